@@ -81,6 +81,11 @@ struct CallFrame {
       repeats @21 :Bool;   # True if the caller repeats the call until the answer is results or
                            # FAILED, although the call was not made by Tell().
       callerShard @20 :UInt32;  # Number of the caller's shard, plus one. 0: not known.
+      predecessor @24 :Wire.Id128;  # Set if the caller has sent this Tell() call before it had the
+                                    # answer to its previous one: the id of the previous call. If
+                                    # the callee has no record of that call, this call does not run
+                                    # and ends OVERLOADED (P6.25). Only sent to nodes that have
+                                    # featurePredecessor (wire.capnp).
     }
   }
 

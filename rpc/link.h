@@ -41,7 +41,7 @@ struct Introduction {
   std::string target;
   ProcessIdentity process;
   uint64_t map_version = 0;
-  uint64_t features = wire::FEATURE_SIGNS;
+  uint64_t features = wire::FEATURE_SIGNS | wire::FEATURE_PREDECESSOR | wire::FEATURE_STATE_PATCH;
   // The common name in the certificate of this side. Empty if it has shown no certificate. The
   // hello does not contain this name: the side that receives the hello reads it from the
   // certificate.

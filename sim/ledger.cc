@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "capnp/serialize.h"
 #include "troupe/actors/actor.h"
+#include "troupe/actors/names/shard_of.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
 #include "troupe/runtime/kj_time.h"
@@ -48,7 +49,15 @@ class LedgerActor final : public Actor<Ledger, LedgerState> {
     Add(entry);
     auto sent = request.send();
     auto reply = co_await sent;
-    Tell(length, hash);
+    const std::string to = call.getParams().getTo().cStr();
+    Tell(context().key(), to, length, hash);
+    if (entry % 2 == 0) {
+      // Makes a second call. If this call leaves the shard, the first answer must be final (P6.24).
+      const std::string bystander = absl::StrCat("bystander", entry / 2 % 4);
+      auto looked = context().Get<Ledger>(bystander).readRequest().send();
+      auto look = co_await looked;
+      Tell(to, bystander, reply.getPage().getLength(), reply.getPage().getHash());
+    }
     Show(call.getResults().initPage());
     call.getResults().setTheirs(reply.getPage());
   }
@@ -58,7 +67,7 @@ class LedgerActor final : public Actor<Ledger, LedgerState> {
     auto other = context().Get<Ledger>(call.getParams().getTo().cStr());
     auto sent = other.readRequest().send();
     auto reply = co_await sent;
-    Tell(entries_.size(), hash_);
+    Tell(context().key(), call.getParams().getTo().cStr(), entries_.size(), hash_);
     open_ = false;
     Add(call.getParams().getEntry());
     Show(call.getResults().initPage());
@@ -79,8 +88,8 @@ class LedgerActor final : public Actor<Ledger, LedgerState> {
     out.setDoubled(doubled_);
     out.setOpen(open_);
   }
-  void Tell(uint64_t length, uint64_t hash) {
-    if (*witness_) (*witness_)(std::string(context().key()), length, hash);
+  void Tell(std::string_view key, const std::string& callee, uint64_t length, uint64_t hash) {
+    if (*witness_) (*witness_)(std::string(key), callee, length, hash);
   }
   void Save(LedgerState::Builder out) const override {
     auto list = out.initEntries(static_cast<unsigned>(entries_.size()));
@@ -109,7 +118,11 @@ void Ledgers::Register(Registry& registry, std::shared_ptr<Witness> witness) {
   registry.Host<LedgerActor>([witness] { return kj::heap<LedgerActor>(witness); });
 }
 
-void Ledgers::OnWitness(const std::string& key, uint64_t length, uint64_t hash) {
+void Ledgers::OnWitness(const std::string& key, const std::string& callee, uint64_t length,
+                        uint64_t hash) {
+  // A call within a shard does not wait for the copies (P6.24), so it proves nothing.
+  const auto map = cluster_.NewestMap();
+  if (ShardOf(IdOf(key), *map) == ShardOf(IdOf(callee), *map)) return;
   ++answered_;
   Fact("a call that left", key, length, hash);
   books_[key].newest = std::max(books_[key].newest, length);

@@ -64,11 +64,13 @@ class Ledgers {
   Ledgers(Cluster& cluster, Random random, LedgerOptions options, Problem problem);
   ~Ledgers() noexcept(false);
   // A function of the test. When a method of a ledger (a test actor) has called another actor, the
-  // ledger calls this function as soon as the answer arrives. `length` and `hash` describe the
-  // ledger's state before the method began. All in-sync copies must have this state by now (P6.6).
-  using Witness = std::function<void(const std::string& key, uint64_t length, uint64_t hash)>;
+  // ledger calls this function as soon as the answer arrives. `length` and `hash` describe a state
+  // of the ledger `key` that the caller knew when it called the ledger `callee`. If these two
+  // ledgers are in different shards, all in-sync copies must have this state by now (P6.6, P6.24).
+  using Witness = std::function<void(const std::string& key, const std::string& callee,
+                                     uint64_t length, uint64_t hash)>;
   static void Register(Registry& registry, std::shared_ptr<Witness> witness);
-  void OnWitness(const std::string& key, uint64_t length, uint64_t hash);
+  void OnWitness(const std::string& key, const std::string& callee, uint64_t length, uint64_t hash);
 
   void Start();
   void Stop() { stopped_ = true; }

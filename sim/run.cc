@@ -166,9 +166,7 @@ class Runner {
     options.pause = kLedgerPause;
     auto ledgers =
         std::make_unique<Ledgers>(cluster, random_.Fork("ledgers"), options, Speaker(cluster));
-    *witness_ = [at = ledgers.get()](const std::string& key, uint64_t length, uint64_t hash) {
-      at->OnWitness(key, length, hash);
-    };
+    *witness_ = [at = ledgers.get()](const auto&... seen) { at->OnWitness(seen...); };
     return ledgers;
   }
 

@@ -73,9 +73,7 @@ class Trial {
     if (random_.Chance(0.4)) ledger_options.entries_max = 5 + random_.Below(20);
     ledgers_ =
         std::make_unique<Ledgers>(*cluster_, random_.Fork("ledgers"), ledger_options, problem);
-    *witness_ = [this](const std::string& key, uint64_t length, uint64_t hash) {
-      ledgers_->OnWitness(key, length, hash);
-    };
+    *witness_ = [this](const auto&... seen) { ledgers_->OnWitness(seen...); };
     if (habits) {
       diaries_ =
           std::make_unique<Diaries>(*cluster_, Random(seed).Fork("diarists"), habits, problem);

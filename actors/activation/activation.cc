@@ -13,6 +13,13 @@
 namespace troupe {
 namespace {
 
+// Returns how many calls may wait at an actor before the call `id` is refused.
+size_t MailboxLimitFor(const CallId& id) {
+  const auto* call = std::get_if<ActorCall>(&id);
+  if (call == nullptr) return kMailboxMax;
+  return call->predecessor.IsZero() ? kMailboxOfActorsMax : kMailboxOfFollowersMax;
+}
+
 // Runs the interceptors for a call. Returns false if an interceptor has refused the call. Skips the
 // interceptors if the call comes from an earlier activation of the actor, where it has passed them
 // already.
@@ -87,6 +94,7 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
                                 " (running: ", Running(), "); call again later")));
     return true;
   }
+  if (call->header().local_epoch != 0) kept_.has_local_calls = true;
   const bool tentative = call->header().transaction != nullptr;
   const ChainLink* link = self_.OwnLink(*call);
   const bool leaves = kept_.open() && kept_.turn->kind == TurnKind::kDeactivate;
@@ -122,8 +130,7 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
     call->Finish(Overloaded(absl::StrCat(self_.Describe(*call), ": ", full)));
     return true;
   }
-  const bool of_actor = std::holds_alternative<ActorCall>(call->header().id);
-  if (waiting >= (of_actor && !nested ? kMailboxOfActorsMax : kMailboxMax) &&
+  if (waiting >= (nested ? kMailboxMax : MailboxLimitFor(call->header().id)) &&
       !lock_.HeldBy(*call)) {
     call->Finish(Overloaded(absl::StrCat("the mailbox of ", self_.Name(), " is full (", waiting,
                                          " calls wait; running: ", Running(), lock_.WhoHolds(),

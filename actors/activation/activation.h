@@ -53,6 +53,9 @@ inline constexpr size_t kMailboxMax = 1024;
 // answer, and an error would leave its work half done.
 inline constexpr size_t kMailboxOfActorsMax = 1 << 16;
 
+// How many calls may wait at one actor before a Tell() call is refused whose caller has an earlier
+// Tell() call under way to this actor (P6.25). So a flood of Tell() calls leaves room for clients.
+inline constexpr size_t kMailboxOfFollowersMax = kMailboxMax / 2;
 // How many $readOnly methods of one actor may run at the same time. Further $readOnly calls wait.
 inline constexpr size_t kReadersMax = 1024;
 

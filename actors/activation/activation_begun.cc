@@ -13,6 +13,7 @@ namespace troupe {
 // If a method has saved a part of its changes by Persisted(), it is repeated only if it is marked
 // $resumable.
 void Activation::NoteBegun() {
+  if (std::exchange(kept_.turn->noted, true)) return;
   if (self_.mutations.begun_outside_batch || kept_.begun != nullptr) return;
   auto begun = std::make_shared<BegunTurn>();
   const TurnKind kind = kept_.turn->kind;
@@ -25,6 +26,9 @@ void Activation::NoteBegun() {
     if (turn_->persisted && !self_.InfoOf(*turn_->call).resumable) return;
     begun->kind = BegunTurn::Kind::kCall;
     begun->header = turn_->call->header();
+    // The call has passed these two checks. It need not pass them again after a failover.
+    begun->header.local_epoch = 0;
+    if (auto* by = std::get_if<ActorCall>(&begun->header.id)) by->predecessor = {};
     begun->params = turn_->call->params();
     begun->deadline = turn_->call->deadline();
     if (begun->bytes() > kBegunBytesMax) return;

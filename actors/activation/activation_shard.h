@@ -35,7 +35,13 @@ class ActivationShard {
   // true, possibly at once. Runs `done` with ok = false if this copy of the shard has stopped
   // serving calls.
   using Done = kj::Function<void(bool ok)>;
-  virtual void Hold(const ActorId& actor, HoldKind kind, ReadTicket ticket, Done done) = 0;
+  virtual void Hold(const ActorId& actor, HoldKind kind, HoldScope scope, ReadTicket ticket,
+                    Done done) = 0;
+  // Called before the actor sends a local call, or the answer to one, without waiting for the
+  // copies: see ShardReplica::Expose().
+  virtual void Expose(const ActorId& actor, TurnState turn) = 0;
+  // Returns true if `actor` belongs to this shard.
+  virtual bool Has(const ActorId& actor) const = 0;
   virtual ReadTicket StartRead() = 0;
   virtual const ReplicaMutations& mutations() const = 0;
   // Returns why the disk cannot take changes now. Empty if it can.

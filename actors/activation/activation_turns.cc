@@ -298,7 +298,7 @@ kj::Maybe<kj::Exception> Activation::Persist() {
 void Activation::StageOpenTurn() {
   // The turn's next calls must also wait until all in-sync copies have the changes that Persist()
   // has saved.
-  kept_.turn->earlier_safe = nullptr;
+  kept_.turn->noted = false;
   kept_.Stage();
   watching_.sender().Proceed();
 }

@@ -144,13 +144,28 @@ bool CallBook::WaitedInVain(kj::Own<InboundCall>& call) {
     EndLate(kj::mv(call), why);
     return true;
   }
-  if (self_.IsRead(*call) || !IsOutdated(*call)) return false;
-  if (PassOnOutdated(call, now)) return false;
+  if (self_.IsRead(*call) || !IsOutdated(*call) || PassOnOutdated(call, now)) {
+    if (HasRunPredecessor(*call)) return false;
+    const auto why =
+        absl::StrCat(self_.Describe(*call),
+                     " did not run, because the told call before it has not run; call again");
+    EndLate(kj::mv(call), why);
+    return true;
+  }
   const auto stale =
       Failed(absl::StrCat("Stale: the caller of ", self_.Describe(*call), " has moved on"));
   FinishRepeats(call->header().id, kj::cp(stale));
   call->Finish(kj::cp(stale));
   return true;
+}
+
+// Returns false for a Tell() call that would run before an earlier Tell() call of its caller
+// (P6.25).
+bool CallBook::HasRunPredecessor(const InboundCall& call) const {
+  const ActorCall* told = ToldCall(call.header().id);
+  if (told == nullptr || told->predecessor.IsZero()) return true;
+  return self_.mutations.predecessor_ignored ||
+         kept_.records.HasAnswered(told->caller, told->predecessor);
 }
 
 // Returns true if the call must not run any more. While the call waited, a newer call of the same
@@ -208,7 +223,16 @@ void CallBook::Answer(kj::Own<InboundCall> call, uint64_t hash, CallOutcome outc
     Record(id, hash, outcome);
     AnswerRepeats(id, hash);
   }
+  // If a turn is open, no batch can contain the new record before that turn has ended.
+  if (call->header().local_epoch != 0 && !kept_.open()) {
+    return FinishLocally(*call, std::move(outcome));
+  }
   FinishWhenSafe(HoldKind::kAnswer, kj::mv(call), std::move(outcome));
+}
+
+void CallBook::FinishLocally(InboundCall& call, CallOutcome&& outcome) {
+  kept_.Expose();
+  call.Finish(std::move(outcome));
 }
 
 void CallBook::AnswerAtOnce(kj::Own<InboundCall> call, uint64_t hash, CallOutcome outcome) {
@@ -252,10 +276,9 @@ void CallBook::FinishRepeats(const CallId& id, const CallOutcome& outcome) {
 
 void CallBook::FinishWhenSafe(HoldKind kind, kj::Own<InboundCall> call, CallOutcome outcome,
                               ReadTicket ticket) {
-  self_.shard.Hold(self_.id, kind, ticket,
-                   [call = kj::mv(call), outcome = std::move(outcome)](bool ok) mutable {
-                     if (ok) call->Finish(std::move(outcome));
-                   });
+  kept_.Hold(kind, ticket, [call = kj::mv(call), outcome = std::move(outcome)](bool ok) mutable {
+    if (ok) call->Finish(std::move(outcome));
+  });
 }
 
 std::vector<kj::Own<InboundCall>> CallBook::TakeRepeats(const CallId& id) {

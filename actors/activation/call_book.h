@@ -40,8 +40,8 @@ class CallBook {
   uint64_t HashOf(const CallId& id) const { return open_.at(KeyOf(id)).argument_hash; }
 
   // ---- Calls whose turn has come
-  // Drops a queued call if its deadline has passed, or if its caller has given it up. Returns true
-  // if the call was dropped.
+  // Drops a queued call if its deadline has passed, if its caller has given it up, or if it would
+  // overtake an earlier Tell() call. Returns true if the call was dropped.
   bool WaitedInVain(kj::Own<InboundCall>& call);
   // If the deadline of a queued call has passed, gives its place in the mailbox to a repeat of the
   // call that has time left.
@@ -70,6 +70,8 @@ class CallBook {
   void FinishWhenSafe(HoldKind kind, kj::Own<InboundCall> call, CallOutcome outcome,
                       ReadTicket ticket = {});
 
+  // Sends the answer to a local call, without waiting for the copies (P6.24).
+  void FinishLocally(InboundCall& call, CallOutcome&& outcome);
   // Removes and returns the repeats of a call.
   std::vector<kj::Own<InboundCall>> TakeRepeats(const CallId& id);
   void Clear() { open_.clear(); }
@@ -84,6 +86,7 @@ class CallBook {
   };
   static CallKey KeyOf(const CallId& id);
   bool RunsFrom(const InboundCall& call, const RecordLookup& found) const;
+  bool HasRunPredecessor(const InboundCall& call) const;
   bool IsOutdated(const InboundCall& call) const;
   bool IsOvertaken(const CallId& id) const;
   bool PassOnOutdated(kj::Own<InboundCall>& place, absl::Time now);

@@ -30,6 +30,7 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
       // Does not pass on the metadata of the method that makes the call. Several $readOnly methods
       // may be running, and it is not known which of them makes the call.
       header.metadata = options.metadata;
+      if (calls_->MayBeLocal(header)) calls_->MakeLocal(header);
       return calls_->CallWithoutTurn(std::move(header), std::move(params), deadline);
     }
     if (kept.turn->tentative) {
@@ -48,17 +49,23 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
         self.CallOf(kept.turn->number, kept.OldestUnsettled(target), options.id.value_or(derived));
     std::get<ActorCall>(header.id).repeats = options.id.has_value();
     calls_->callees_.Note(target, kept.turn->number);
-    return Send(calls_->SafeToCall(), std::move(header), std::move(params), deadline);
+    if (!calls_->MayBeLocal(header)) {
+      return Send(calls_->SafeToCall(), std::move(header), std::move(params), deadline);
+    }
+    self.turns.NoteBegun();
+    calls_->MakeLocal(header);
+    return self.caller.Call(std::move(header), std::move(params), deadline, nullptr);
   }
 
   // Sends the call when `safe` resolves.
   kj::Promise<Payload> Send(kj::Promise<void> safe, CallHeader header, Payload params,
-                            absl::Time deadline) {
+                            absl::Time deadline, ClientSequence* sequence = nullptr) {
     return safe.then([origin = kj::addRef(*this), header = std::move(header),
-                      params = std::move(params), deadline]() mutable -> kj::Promise<Payload> {
+                      params = std::move(params), deadline,
+                      sequence]() mutable -> kj::Promise<Payload> {
       if (origin->calls_ == nullptr) return Disconnected("the calling actor was deactivated");
       return origin->calls_->self_.caller.Call(std::move(header), std::move(params), deadline,
-                                               nullptr);
+                                               sequence);
     });
   }
 
@@ -159,12 +166,22 @@ void CallOrigins::Detach() { of_turns_->Detach(); }
 kj::Own<CallOrigin> CallOrigins::OfTurns() { return kj::addRef(*of_turns_); }
 
 kj::Promise<void> CallOrigins::SafeToCall() {
-  auto& turn = *kept_.turn;
-  if (turn.earlier_safe.get() == nullptr) {
-    self_.turns.NoteBegun();
-    turn.earlier_safe = kj::heap(kept_.EarlierSafe().fork());
-  }
-  return turn.earlier_safe->addBranch();
+  self_.turns.NoteBegun();
+  return kept_.EarlierSafe();
+}
+
+// Returns true if the call may be a local call, which does not wait for the copies (P6.24). A call
+// back to a waiting actor is never local. Otherwise a $reentrant method could begin in the middle
+// of the statement by which that actor makes its own call.
+bool CallOrigins::MayBeLocal(const CallHeader& header) const {
+  if (header.interface_id == kActivationInterface || !self_.shard.Has(header.actor)) return false;
+  return std::ranges::none_of(header.chain,
+                              [&](const ChainLink& link) { return link.actor == header.actor; });
+}
+
+void CallOrigins::MakeLocal(CallHeader& header) {
+  header.local_epoch = self_.shard.epoch();
+  kept_.Expose();
 }
 
 kj::Own<TransactionScope> CallOrigins::BeginTransaction() {
@@ -178,6 +195,11 @@ kj::Promise<Payload> CallOrigins::CallWithoutTurn(CallHeader header, Payload par
                                                   absl::Time deadline) {
   if (!sequence_) sequence_ = std::make_unique<ClientSequence>(self_.host.RandomId());
   header.by_actor = true;
+  if (kept_.has_local_calls && header.local_epoch == 0) {
+    // The parameters may depend on changes of other actors that are not acknowledged yet (P6.24).
+    return of_turns_->Send(kept_.EarlierSafe(), std::move(header), std::move(params), deadline,
+                           sequence_.get());
+  }
   return self_.caller.Call(std::move(header), std::move(params), deadline, sequence_.get());
 }
 

@@ -53,6 +53,9 @@ class CallOrigins {
   class ToldOrigin;
   class TurnScope;
 
+  bool MayBeLocal(const CallHeader& header) const;
+  void MakeLocal(CallHeader& header);
+
   ActorSelf& self_;
   KeptState& kept_;
   Callees callees_;

@@ -54,7 +54,7 @@ KeptState::Snapshot KeptState::TakeSnapshot() const {
 void KeptState::GoBack(const Snapshot& before) {
   resume = before.resume;
   reminders = ReminderTable(before.reminders);
-  outbox = Outbox(before.outbox);
+  if (outbox.snapshot() != before.outbox) outbox = Outbox(before.outbox);
   watches = WatchTable(before.watches);
   facets = before.facets;
 }
@@ -169,11 +169,21 @@ kj::Promise<void> KeptState::EarlierSafe() {
   auto paf = kj::newPromiseAndFulfiller<void>();
   // If a turn is running, waits only for the changes of earlier turns.
   const auto kind = open() ? HoldKind::kOutgoing : HoldKind::kAnswer;
-  self_.shard.Hold(self_.id, kind, {}, [fulfiller = kj::mv(paf.fulfiller)](bool ok) mutable {
+  Hold(kind, {}, [fulfiller = kj::mv(paf.fulfiller)](bool ok) mutable {
     if (ok) return fulfiller->fulfill();
     fulfiller->reject(Disconnected("the shard has moved"));
   });
   return kj::mv(paf.promise);
+}
+
+void KeptState::Hold(HoldKind kind, ReadTicket ticket, ActivationShard::Done done) {
+  const auto scope = has_local_calls ? HoldScope::kExposed : HoldScope::kActor;
+  self_.shard.Hold(self_.id, kind, scope, ticket, kj::mv(done));
+}
+
+void KeptState::Expose() {
+  has_local_calls = true;
+  self_.shard.Expose(self_.id, open() ? TurnState::kOpen : TurnState::kClosed);
 }
 
 ActorChange KeptState::TakeChange() {

@@ -96,9 +96,7 @@ class KeptState {
     std::optional<Id128> watch;                     // If the turn runs OnNotice(): id of the watch.
     // How many $reentrant calls run within the turn.
     size_t nested = 0;
-    // Resolves when all in-sync copies have the changes of earlier turns (P6.6). Created when the
-    // turn makes its first call.
-    kj::Own<kj::ForkedPromise<void>> earlier_safe;
+    bool noted = false;  // ActorTurns::NoteBegun() was called since the turn began or was saved.
   };
   std::unique_ptr<OpenTurn> turn;
   bool open() const { return turn != nullptr; }
@@ -131,6 +129,15 @@ class KeptState {
   // Returns a promise that resolves when all in-sync copies have the changes of completed turns. If
   // the shard moves before that, the promise is rejected.
   kj::Promise<void> EarlierSafe();
+  // Runs `done` when all in-sync copies have the changes on which an answer or a call of this actor
+  // depends: see ActivationShard::Hold().
+  void Hold(HoldKind kind, ReadTicket ticket, ActivationShard::Done done);
+  // Called before the actor sends a local call, or the answer to one (P6.24). Another actor then
+  // learns of the changes of the completed turns, although they are not acknowledged yet.
+  void Expose();
+  // True once the actor has made or received a local call. From then on, the actor may know changes
+  // of other actors that are not acknowledged yet.
+  bool has_local_calls = false;
 
   // Return the number of the oldest turn whose calls may still be repeated (P6.5). OldestOpen()
   // looks at turns that may run again. OldestUnsettled() also looks at unanswered Tell() calls to

@@ -1,9 +1,14 @@
 #include "troupe/actors/activation/outbox_sender.h"
 
 #include <algorithm>
+#include <deque>
+#include <map>
 #include <utility>
+#include <vector>
 
+#include "troupe/actors/activation/told_queue.h"
 #include "troupe/actors/names/observer_key.h"
+#include "troupe/actors/names/pool_key.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
 #include "troupe/runtime/kj_time.h"
@@ -13,7 +18,9 @@ namespace {
 
 constexpr Backoff kTellAgain{absl::Milliseconds(20), absl::Seconds(2)};
 constexpr absl::Duration kFinishPause = absl::Milliseconds(100);
-constexpr size_t kPushedMax = 16;  // How many calls to one observer may be unanswered.
+// If a worker has this many unanswered calls, its actors send only one Tell() call at a time to
+// each receiver. So Tell() calls do not use up the Router's room for ordinary calls.
+constexpr size_t kCrowdedFrom = 1 << 14;
 
 // Returns true for a call that tells a participant of a transaction that the transaction is
 // committed. The first participant, which decides, makes these calls (P6.15).
@@ -21,151 +28,280 @@ bool IsFinish(const Told& told) {
   return told.interface_id == kActivationInterface && told.method_id == kFinishMethod;
 }
 
+ToldQueue::Receiver KindOf(const ActorId& receiver, const ActivationShard& shard) {
+  if (IsObserverKey(receiver.key)) return ToldQueue::Receiver::kObserver;
+  if (IsPoolKey(receiver.key)) return ToldQueue::Receiver::kPool;
+  return shard.Has(receiver) ? ToldQueue::Receiver::kLocalActor : ToldQueue::Receiver::kActor;
+}
+
 }  // namespace
+
+// The unanswered calls of the outbox, in one ToldQueue for each receiver.
+class OutboxSender::Queues {
+ public:
+  explicit Queues(OutboxSender& owner) : owner_(owner), self_(owner.self_), kept_(owner.kept_) {}
+
+  void TakeUpTo(ToldNumber last);
+  void ForgetAnswered();
+
+ private:
+  // For each receiver, the oldest turn whose call to this receiver was removed from the outbox.
+  using Removals = std::map<ActorId, uint64_t>;
+
+  void Await();
+  void OnSafe(ToldNumber safe, uint64_t oldest_open);
+  void SendLater(const ActorId* to);
+  void Send(const ActorId& to);
+  uint64_t OldestUnsettled(const ActorId& to) const;
+  void MakeCall(const ToldQueue::Next& next);
+  void End(const SharedTold& told, CallOutcome&& outcome);
+  bool EndsWith(const Told& told, const kj::Exception& error) const;
+  void Pause(ToldQueue& queue, const Told& told, const kj::Exception& error);
+  void EndFinish(const SharedTold& told, const CallOutcome& outcome);
+  void NoteAnswered(const SharedTold& told);
+
+  OutboxSender& owner_;
+  ActorSelf& self_;
+  KeptState& kept_;
+  std::map<ActorId, ToldQueue> by_receiver_;
+  ToldNumber taken_;                  // The newest outbox entry that TakeUpTo() has seen.
+  ToldNumber safe_;                   // The newest outbox entry that all in-sync copies have.
+  std::deque<SharedTold> unsafe_;     // The entries after safe_ that have to wait for the copies.
+  uint64_t oldest_open_ = 0;          // Turns with a lower number never run again.
+  bool awaiting_ = false;             // Await() waits for the copies.
+  std::vector<SharedTold> answered_;  // Answered calls that are still in the outbox.
+  // Removals of answered calls that not all in-sync copies have yet. Await() is waiting for those
+  // in awaited_removals_. The others came later.
+  Removals awaited_removals_, later_removals_;
+  std::vector<ActorId> due_;  // The receivers that may have a call to send.
+  bool sends_later_ = false;  // SendLater() has scheduled its work.
+};
+
+OutboxSender::OutboxSender(ActorSelf& self, KeptState& kept, Callees& callees, Listener& listener)
+    : self_(self), kept_(kept), callees_(callees), listener_(listener) {}
+
+OutboxSender::~OutboxSender() noexcept(false) = default;
 
 // Returns the number of the newest outbox entry that stays even if the running turn fails or a
 // transaction is rolled back.
 ToldNumber OutboxSender::LastKept() const {
-  const Outbox kept(kept_.open() ? kept_.turn->before.outbox : kept_.outbox.snapshot());
-  if (kept_.lock == nullptr || self_.mutations.told_before_commit) return kept.last();
-  return kept.LastBefore(kept_.lock->grant.turn);
+  const auto kept = kept_.open() ? kept_.turn->before.outbox : kept_.outbox.snapshot();
+  if (kept == nullptr) return {};
+  if (kept_.lock == nullptr || self_.mutations.told_before_commit) return kept->last();
+  return kept->LastBefore({kept_.lock->grant.turn, 0});
 }
 
 void OutboxSender::Proceed() {
-  if (LastKept() > awaited_) Await();
+  if (kept_.outbox.empty()) return;
+  if (queues_ == nullptr) queues_ = std::make_unique<Queues>(*this);
+  queues_->TakeUpTo(LastKept());
 }
 
-void OutboxSender::Await() {
-  awaited_ = std::max(awaited_, LastKept());
-  auto proceed = [this, safe = awaited_, oldest_open = kept_.OldestOpen(),
-                  known = kept_.outbox.snapshot()] {
-    safe_ = std::max(safe_, safe);
-    oldest_open_ = std::max(oldest_open_, oldest_open);
-    known_ = known;
-    Send();
-  };
-  if (self_.mutations.told_early) return proceed();
-  // EarlierSafe() rejects only if the activation is being stopped. Then nothing is left to do.
-  self_.tasks.add(kept_.EarlierSafe().then(kj::mv(proceed), [](kj::Exception&&) {}));
+void OutboxSender::ForgetAnswered() {
+  if (queues_ != nullptr) queues_->ForgetAnswered();
 }
 
-// Sends each receiver its oldest unanswered call. If `to` is not null, sends only to this receiver.
-// The next call waits for the answer, because a failed call is repeated, and must still run before
-// the next one. Calls to an observer (an object in a client) are never repeated, so several of them
-// are sent at once (P6.14).
-void OutboxSender::Send(const ActorId* to) {
-  // Loop over a snapshot of the outbox, because the outbox may get new entries during the loop,
-  // when the actor calls itself.
-  const auto list = kept_.outbox.snapshot();
-  if (list == nullptr) return;
-  for (const auto& told : list->entries) {
-    if (self_.stopped || told->number > safe_) return;
-    if (to != nullptr && told->target != *to) continue;
-    if (answered_.contains(told->number)) continue;
-    if (IsFinish(*told)) {
-      // Send the commit without waiting for earlier calls, because the participant may delay these
-      // calls until the commit ends its transaction lock.
-      if (finishing_.insert(told->number).second) MakeCall(told);
-      continue;
+// ---- When calls may be sent
+
+// Puts the new entries of the outbox, up to the number `last`, into the queues of their receivers.
+void OutboxSender::Queues::TakeUpTo(ToldNumber last) {
+  if (last <= taken_) return;
+  for (SharedTold& told : kept_.outbox.List(std::exchange(taken_, last))) {
+    if (told->number > last) break;
+    if (!IsFinish(*told)) {
+      auto queue = by_receiver_.find(told->target);
+      if (queue == by_receiver_.end()) {
+        queue = by_receiver_.emplace(told->target, KindOf(told->target, self_.shard)).first;
+      }
+      queue->second.Add(told);
+      if (queue->second.IsLocal(*told)) {
+        SendLater(&told->target);
+        continue;
+      }
     }
-    auto& receiver = receivers_[told->target];
-    if (IsObserverKey(told->target.key)) {
-      if (receiver.pushed.size() >= kPushedMax) continue;
-      if (receiver.pushed.insert(told->number).second) MakeCall(told);
-    } else if (!std::exchange(receiver.busy, true)) {
-      MakeCall(told);
+    unsafe_.push_back(std::move(told));
+  }
+  Await();
+}
+
+// Waits until all in-sync copies have the new entries of the outbox, and the removals of answered
+// ones. Only one such wait is under way at a time.
+void OutboxSender::Queues::Await() {
+  if (awaiting_ || (unsafe_.empty() && later_removals_.empty())) return;
+  awaiting_ = true;
+  awaited_removals_ = std::exchange(later_removals_, {});
+  auto on_safe = [this, safe = taken_, oldest = kept_.OldestOpen()] { OnSafe(safe, oldest); };
+  if (self_.mutations.told_early) return on_safe();
+  // EarlierSafe() rejects only if the activation is being stopped. Then nothing is left to do.
+  self_.tasks.add(kept_.EarlierSafe().then(kj::mv(on_safe), [](kj::Exception&&) {}));
+}
+
+void OutboxSender::Queues::OnSafe(ToldNumber safe, uint64_t oldest_open) {
+  if (self_.stopped) return;
+  awaiting_ = false;
+  awaited_removals_.clear();
+  safe_ = safe;
+  oldest_open_ = std::max(oldest_open_, oldest_open);
+  while (!unsafe_.empty() && unsafe_.front()->number <= safe) {
+    const SharedTold told = std::move(unsafe_.front());
+    unsafe_.pop_front();
+    // A commit does not wait for earlier calls, because the participant may delay these calls until
+    // the commit ends its transaction lock.
+    IsFinish(*told) ? MakeCall({told}) : SendLater(&told->target);
+  }
+  Await();
+}
+
+// In a later turn of the event loop, sends the next calls to `to`, unless `to` is null. Then lets
+// the activation remove the answered calls from the outbox. So many answers lead to one change of
+// the outbox, and actors that tell each other in a circle do not fill the stack.
+void OutboxSender::Queues::SendLater(const ActorId* to) {
+  if (to != nullptr && (due_.empty() || due_.back() != *to)) due_.push_back(*to);
+  if (std::exchange(sends_later_, true)) return;
+  self_.tasks.add(kj::evalLater([this] {
+    sends_later_ = false;
+    for (const ActorId& receiver : std::exchange(due_, {})) Send(receiver);
+    if (!self_.stopped && !answered_.empty()) self_.turns.RunReady();
+  }));
+}
+
+// ---- Calls and their answers
+
+void OutboxSender::Queues::Send(const ActorId& to) {
+  const auto queue = by_receiver_.find(to);
+  if (queue == by_receiver_.end()) return;
+  while (!self_.stopped) {
+    const bool crowded = self_.worker.router().outstanding() >= kCrowdedFrom;
+    if (crowded && queue->second.under_way() > 0) return;
+    const auto next = queue->second.TakeNext(safe_);
+    if (!next) break;
+    MakeCall(*next);
+  }
+  if (queue->second.empty()) by_receiver_.erase(queue);
+}
+
+// Returns the oldest turn whose calls to `to` may be repeated, according to the changes that all
+// in-sync copies have (P6.6).
+uint64_t OutboxSender::Queues::OldestUnsettled(const ActorId& to) const {
+  uint64_t oldest = std::min(oldest_open_, kept_.outbox.OldestTurnFor(to));
+  for (const Removals* removals : {&awaited_removals_, &later_removals_}) {
+    if (const auto it = removals->find(to); it != removals->end()) {
+      oldest = std::min(oldest, it->second);
     }
   }
+  return oldest;
 }
 
-void OutboxSender::MakeCall(const SharedTold& told) {
+void OutboxSender::Queues::MakeCall(const ToldQueue::Next& next) {
+  const SharedTold& told = next.told;
   CallHeader header{
       .actor = told->target, .interface_id = told->interface_id, .method_id = told->method_id};
   const uint64_t turn = told->number.turn;
-  const uint64_t oldest = self_.mutations.told_record_dropped
-                              ? kept_.next_turn
-                              : std::min(oldest_open_, Outbox(known_).OldestTurnFor(told->target));
+  // The callee of a local call drops its records in no earlier batch than the one that removes the
+  // answered calls from this outbox. So a local call need not wait until that batch is
+  // acknowledged.
+  const uint64_t oldest = self_.mutations.told_record_dropped ? kept_.next_turn
+                          : next.local                        ? kept_.OldestUnsettled(told->target)
+                                                              : OldestUnsettled(told->target);
   auto id = self_.CallOf(turn, oldest, told->id);
   id.told = true;
+  id.predecessor = next.predecessor;
   header.id = std::move(id);
   header.metadata = told->metadata;
-  callees_.Note(told->target, turn);
+  if (next.local) {
+    header.local_epoch = self_.shard.epoch();
+    kept_.Expose();
+  }
+  owner_.callees_.Note(told->target, turn);
   self_.tasks.add(
       self_.caller.Call(std::move(header), told->params, self_.Now() + kDeadlineDefault, nullptr)
-          .then(
-              [this, told](Payload&& results) {
-                listener_.OnAnswer(*told, results);
-                End(told, nullptr);
-              },
-              [this, told](kj::Exception&& e) { End(told, kj::mv(e)); }));
+          .then([this, told](Payload&& results) { End(told, std::move(results)); },
+                [this, told](kj::Exception&& e) { End(told, kj::mv(e)); }));
 }
 
-void OutboxSender::End(const SharedTold& told, kj::Maybe<kj::Exception> failure) {
+void OutboxSender::Queues::End(const SharedTold& told, CallOutcome&& outcome) {
   if (self_.stopped) return;
-  if (IsFinish(*told)) return EndFinish(told, failure);
-  auto& receiver = receivers_[told->target];
-  receiver.pushed.erase(told->number);
-  KJ_IF_MAYBE (e, failure) {
-    // A failed call to an observer is never repeated. An observer keeps no call records, so a
-    // repeated call could run twice. Besides, calls that the observer does not accept must not fill
-    // the outbox (P6.14).
-    const bool to_observer = IsObserverKey(told->target.key);
-    const bool final =
-        to_observer || e->getType() == kj::Exception::Type::FAILED || listener_.IsInVain(*told);
-    auto& pause = receiver.pause;
-    const auto next = kTellAgain.Next(pause);
-    if (to_observer && e->getType() != kj::Exception::Type::FAILED) {
-      self_.host.log().Debug(
-          "a told call has not reached its observer",
-          {{"actor", self_.Name()}, {"to", told->target.ToString()}, {"error", Words(*e)}});
-    } else if (final || pause == absl::ZeroDuration() || (next == kTellAgain.max && pause < next)) {
-      self_.host.log().Warning(final ? "a told call has failed, and is not sent again"
-                                     : "a told call has no answer yet, and is sent again",
-                               {{"actor", self_.Name()},
-                                {"to", self_.worker.NameOf(told->target)},
-                                {"error", Words(*e)}});
-    }
-    if (!final) {
-      pause = next;
-      self_.tasks.add(self_.host.timer().afterDelay(ToKj(pause)).then([this, to = told->target] {
-        receivers_[to].busy = false;
-        Send(&to);
-      }));
-      return;
-    }
+  if (IsFinish(*told)) return EndFinish(told, outcome);
+  ToldQueue& queue = by_receiver_.at(told->target);
+  const auto* error = std::get_if<kj::Exception>(&outcome);
+  if (error == nullptr || EndsWith(*told, *error)) {
+    queue.OnAnswer(told->number);
+    owner_.listener_.OnAnswer(*told, outcome);
+    NoteAnswered(told);
+  } else if (queue.OnRefusal(told->number) == ToldQueue::Retry::kAfterPause) {
+    Pause(queue, *told, *error);
   }
-  KJ_IF_MAYBE (e, failure) listener_.OnAnswer(*told, kj::cp(*e));
-  if (receiver.pushed.empty()) receivers_.erase(told->target);
-  answered_.insert(told->number);
-  Send(&told->target);
-  if (!self_.stopped) self_.turns.RunReady();
+  SendLater(&told->target);
 }
 
-void OutboxSender::EndFinish(const SharedTold& told, const kj::Maybe<kj::Exception>& failure) {
-  KJ_IF_MAYBE (e, failure) {
-    self_.host.log().Warning(
-        "a participant has not heard yet that its transaction is committed",
-        {{"actor", self_.Name()}, {"to", self_.worker.NameOf(told->target)}, {"error", Words(*e)}});
-    if (e->getType() != kj::Exception::Type::FAILED) {
+// Returns true, and logs the error, if a call that has failed with `error` is not sent again. A
+// failed call to an observer is never repeated. An observer keeps no call records, so a repeated
+// call could run twice. Besides, calls that the observer does not accept must not fill the outbox
+// (P6.14).
+bool OutboxSender::Queues::EndsWith(const Told& told, const kj::Exception& error) const {
+  const bool failed = error.getType() == kj::Exception::Type::FAILED;
+  if (!failed && IsObserverKey(told.target.key)) {
+    self_.host.log().Debug(
+        "a told call has not reached its observer",
+        {{"actor", self_.Name()}, {"to", told.target.ToString()}, {"error", Words(error)}});
+    return true;
+  }
+  if (!failed && !owner_.listener_.IsInVain(told)) return false;
+  self_.host.log().Warning(
+      "a told call has failed, and is not sent again",
+      {{"actor", self_.Name()}, {"to", self_.worker.NameOf(told.target)}, {"error", Words(error)}});
+  return true;
+}
+
+// Lets the queue send its calls again after a pause, which grows with each failure. Logs the first
+// failure, and the failure with which the pause reaches its maximum.
+void OutboxSender::Queues::Pause(ToldQueue& queue, const Told& told, const kj::Exception& error) {
+  const auto before = std::exchange(queue.pause, kTellAgain.Next(queue.pause));
+  if (before == absl::ZeroDuration() || (queue.pause == kTellAgain.max && before < queue.pause)) {
+    self_.host.log().Warning("a told call has no answer yet, and is sent again",
+                             {{"actor", self_.Name()},
+                              {"to", self_.worker.NameOf(told.target)},
+                              {"error", Words(error)}});
+  }
+  self_.tasks.add(self_.host.timer().afterDelay(ToKj(queue.pause)).then([this, to = told.target] {
+    by_receiver_.at(to).EndPause();
+    SendLater(&to);
+  }));
+}
+
+void OutboxSender::Queues::EndFinish(const SharedTold& told, const CallOutcome& outcome) {
+  if (const auto* error = std::get_if<kj::Exception>(&outcome)) {
+    self_.host.log().Warning("a participant has not heard yet that its transaction is committed",
+                             {{"actor", self_.Name()},
+                              {"to", self_.worker.NameOf(told->target)},
+                              {"error", Words(*error)}});
+    if (error->getType() != kj::Exception::Type::FAILED) {
       self_.tasks.add(self_.host.timer().afterDelay(ToKj(kFinishPause)).then([this, told] {
-        finishing_.erase(told->number);
-        Send(&told->target);
+        if (!self_.stopped) MakeCall({told});
       }));
       return;
     }
   }
-  finishing_.erase(told->number);
-  answered_.insert(told->number);
-  self_.turns.RunReady();
+  NoteAnswered(told);
+}
+
+void OutboxSender::Queues::NoteAnswered(const SharedTold& told) {
+  answered_.push_back(told);
+  SendLater(nullptr);
 }
 
 // Removes answered calls from the outbox. Must not be called while a turn is running, because a
 // failure of the turn would bring the removed entries back.
-void OutboxSender::ForgetAnswered() {
+void OutboxSender::Queues::ForgetAnswered() {
   if (answered_.empty()) return;
-  kept_.outbox.Remove(answered_);
-  answered_.clear();
-  listener_.OnForgotten();
+  std::vector<ToldNumber> numbers;
+  for (const SharedTold& told : std::exchange(answered_, {})) {
+    numbers.push_back(told->number);
+    uint64_t& oldest = later_removals_.try_emplace(told->target, told->number.turn).first->second;
+    oldest = std::min(oldest, told->number.turn);
+  }
+  kept_.outbox.Remove(numbers);
+  owner_.listener_.OnForgotten();
   kept_.moved.outbox = true;
   kept_.MarkDirty();
   Await();

@@ -1,12 +1,12 @@
 // OutboxSender: sends the calls that turns have written to the actor's outbox by Tell().
 //
 // Used on one event loop only. A call is sent once all in-sync copies have the changes of the turn
-// that made the call. The call is repeated until it is answered. Then its entry is removed from the
-// outbox (docs/protocol.md P6.6). Calls to one actor are sent in order, one at a time.
+// that made the call (docs/protocol.md P6.6). A call to an actor of the same shard is sent as soon
+// as the turn has ended (P6.24). A call is repeated until it is answered. Then its entry is removed
+// from the outbox. Several calls to one actor can be under way, and they run in order (P6.25).
 #pragma once
 
-#include <map>
-#include <set>
+#include <memory>
 
 #include "absl/time/time.h"
 #include "troupe/actors/activation/actor_self.h"
@@ -35,8 +35,8 @@ class OutboxSender {
   };
 
   // The four references outlive the OutboxSender.
-  OutboxSender(ActorSelf& self, KeptState& kept, Callees& callees, Listener& listener)
-      : self_(self), kept_(kept), callees_(callees), listener_(listener) {}
+  OutboxSender(ActorSelf& self, KeptState& kept, Callees& callees, Listener& listener);
+  ~OutboxSender() noexcept(false);
   KJ_DISALLOW_COPY(OutboxSender);
 
   // Called when a turn has ended or has called Persisted(). Sends the calls that the turn has
@@ -46,32 +46,15 @@ class OutboxSender {
   void ForgetAnswered();
 
  private:
-  struct Receiver {
-    absl::Duration pause = absl::ZeroDuration();
-    bool busy = false;            // A call is under way, or the pause after a failed call lasts.
-    std::set<ToldNumber> pushed;  // Unanswered calls to the receiver, if it is an observer.
-  };
+  class Queues;
 
   ToldNumber LastKept() const;
-  void Await();
-  void Send(const ActorId* to = nullptr);
-  void MakeCall(const SharedTold& told);
-  void End(const SharedTold& told, kj::Maybe<kj::Exception> failure);
-  void EndFinish(const SharedTold& told, const kj::Maybe<kj::Exception>& failure);
 
   ActorSelf& self_;
   KeptState& kept_;
   Callees& callees_;
   Listener& listener_;
-  ToldNumber awaited_;        // The newest outbox entry that was sent to the copies.
-  ToldNumber safe_;           // The newest outbox entry that all in-sync copies have.
-  uint64_t oldest_open_ = 0;  // Turns with a lower number never run again.
-  // The calls that were in the outbox at the last change that all in-sync copies have confirmed. An
-  // answered call that is not in this list is gone from the outbox on all these copies.
-  OutboxSnapshot known_;
-  std::set<ToldNumber> answered_;   // Answered calls that are still in the outbox.
-  std::set<ToldNumber> finishing_;  // Unanswered calls which say that a transaction is committed.
-  std::map<ActorId, Receiver> receivers_;
+  std::unique_ptr<Queues> queues_;  // Null until the actor has something to send.
 };
 
 }  // namespace troupe

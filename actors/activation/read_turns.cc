@@ -38,6 +38,11 @@ void ReadTurns::End(Read& read, kj::Maybe<kj::Exception> failure) {
     failure = read.context->TakeResults([&] { return self_.Describe(*read.call); }, outcome);
   }
   KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::mv(*e));
+  // Without read leases, the voters must first confirm that this copy is still the primary.
+  if (read.call->header().local_epoch != 0 && read.ticket.confirmation == 0) {
+    auto call = kj::mv(read.call);
+    return calls_.FinishLocally(*call, std::move(outcome));
+  }
   calls_.FinishWhenSafe(HoldKind::kRead, kj::mv(read.call), std::move(outcome), read.ticket);
 }
 

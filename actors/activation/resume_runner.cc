@@ -22,10 +22,9 @@ void ResumeRunner::Begin() {
   if (scheduled_ || self_.stopped || kept_.lock != nullptr) return;
   scheduled_ = true;
   auto paf = kj::newPromiseAndFulfiller<void>();
-  self_.shard.Hold(self_.id, HoldKind::kAnswer, {},
-                   [fulfiller = kj::mv(paf.fulfiller)](bool ok) mutable {
-                     if (ok) fulfiller->fulfill();  // If not ok, the activation is ending.
-                   });
+  kept_.Hold(HoldKind::kAnswer, {}, [fulfiller = kj::mv(paf.fulfiller)](bool ok) mutable {
+    if (ok) fulfiller->fulfill();  // If not ok, the activation is ending.
+  });
   auto wait = pause_ > absl::ZeroDuration() ? self_.host.timer().afterDelay(ToKj(pause_))
                                             : kj::Promise<void>(kj::READY_NOW);
   self_.tasks.add(paf.promise.then([wait = kj::mv(wait)]() mutable { return kj::mv(wait); })

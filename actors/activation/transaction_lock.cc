@@ -227,7 +227,7 @@ Decision TransactionLock::DecisionFor(const InboundCall& call, const LockName& n
   if (locked() && kept_.lock->id == name.id) return Decision::kUndecided;
   const auto* asking = std::get_if<ActorCall>(&call.header().id);
   if (asking == nullptr || self_.mutations.ask_forgets_outbox) return Decision::kAborted;
-  for (const auto& told : kept_.outbox.entries()) {
+  for (const auto& told : kept_.outbox.List()) {
     const bool finish = told->interface_id == kActivationInterface &&
                         told->method_id == kFinishMethod && told->target == asking->caller;
     if (!finish) continue;

@@ -67,6 +67,8 @@ Task<WebAnswer> TurnContext::Fetch(WebRequest request) {
     request.timeout = std::min(request.timeout, frame.deadline - self_.Now());
     id = frame.TakeId({0, request.url}, kActivationInterface, 0);
     safe = origins_.SafeToCall();
+  } else if (kept_.has_local_calls) {
+    safe = kept_.EarlierSafe();  // The request may depend on changes of other actors (P6.24).
   }
   if (FindHeader(request.headers, kIdempotencyKey).empty()) {
     request.headers.emplace_back(kIdempotencyKey, id.ToString());

@@ -76,6 +76,7 @@ void EncodeCall(uint64_t number, const CallHeader& header, absl::Duration time_l
     EncodeId(call.id, id.initId());
     id.setTold(call.told);
     id.setRepeats(call.repeats);
+    if (!call.predecessor.IsZero()) EncodeId(call.predecessor, id.initPredecessor());
     if (call.shard) id.setCallerShard(*call.shard + 1);
   }
   auto lane = out.initLane();
@@ -110,6 +111,7 @@ CallHeader DecodeCall(wire::CallFrame::Reader in) {
         DecodeActor(id.getCaller()), id.getLineage(), id.getEpoch(), id.getTurn(), id.getMark(),
         DecodeId(id.getId()),        id.getTold()};
     call.repeats = id.getRepeats();
+    if (id.hasPredecessor()) call.predecessor = DecodeId(id.getPredecessor());
     if (id.getCallerShard() > 0) call.shard = id.getCallerShard() - 1;
     out.id = std::move(call);
   }

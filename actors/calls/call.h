@@ -59,6 +59,10 @@ struct CallHeader {
   // True if an actor's object makes the call, although `id` is a ClientCall. This is the case for
   // calls that are made by a `$readOnly` method, by an object of a pool, or by a child.
   bool by_actor = false;
+  // Not 0 if this is a local call (P6.24): the epoch of the shard of both the caller and the
+  // callee. A local call may depend on changes that only this primary has. So it never leaves the
+  // process, and does not run in another epoch.
+  Epoch local_epoch = 0;
 };
 
 // The answer to a call that did not run, because another node is the shard's primary, or because

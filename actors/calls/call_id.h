@@ -34,6 +34,8 @@ struct ActorCall {
   std::optional<uint32_t> shard = std::nullopt;  // The caller's shard.
   bool repeats = false;  // True if the caller repeats the call after any error but FAILED.
   absl::Time deadline = absl::InfiniteFuture();  // Set by the receiver.
+  // The id of the Tell() call that must have run before this call, or zero (P6.25).
+  Id128 predecessor = {};
 };
 using CallId = std::variant<ClientCall, ActorCall>;
 

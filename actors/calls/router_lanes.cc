@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/router_lane.h"
 #include "troupe/actors/names/pool_key.h"
+#include "troupe/rpc/link.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -13,6 +14,14 @@ namespace {
 
 constexpr absl::Duration kRetryPause = absl::Milliseconds(5);
 constexpr absl::Duration kBeginsAnew = absl::Seconds(1);
+
+// Returns false if the call must run only after another call (P6.25), but the node at the other end
+// of the link is too old to check that.
+bool KeepsOrder(const Link& link, const CallHeader& header) {
+  const ActorCall* told = ToldCall(header.id);
+  return told == nullptr || told->predecessor.IsZero() ||
+         (link.peer().features & wire::FEATURE_PREDECESSOR) != 0;
+}
 
 }  // namespace
 
@@ -41,7 +50,9 @@ void Router::SendWaiting(Lane& lane) {
   while (!lane.waiting.empty() && lane.in_flight < kLaneWindow) {
     auto first = lane.waiting.begin();
     const auto& next = *first->second;
-    const auto [place, node, why] = routes_.Find(next.header.actor, lane.node, next.attempts);
+    const auto [place, node, why] = next.header.local_epoch != 0
+                                        ? CallRoutes::Route{Place::kHere}
+                                        : routes_.Find(next.header.actor, lane.node, next.attempts);
     const bool same_path = place == lane.place && node == lane.node;
     if (lane.in_flight > 0 && (lane.stalled || !same_path)) {
       lane.stalled = true;  // First wait for the answers of the old node.
@@ -56,6 +67,13 @@ void Router::SendWaiting(Lane& lane) {
       lane.waiting.erase(first);
       const bool pooled = IsPoolKey(lost->header.actor.key);
       Complete(kj::mv(lost), pooled ? Unimplemented(why) : Overloaded(why));
+      continue;
+    }
+    if (place == Place::kNode && !KeepsOrder(*links_.Find(node), next.header)) {
+      auto refused = kj::mv(first->second);
+      lane.waiting.erase(first);
+      Complete(kj::mv(refused),
+               Overloaded(absl::StrCat("node ", node, " takes only one told call at a time")));
       continue;
     }
     if (lane.stalled) ++lane.attempt;

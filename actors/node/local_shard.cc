@@ -334,7 +334,7 @@ void LocalShard::Retire(Activation& activation) {
   const auto* stored = replica_.store().Find(actor);
   if (stored == nullptr || !admitting_) return;
   const bool due = stored->duties.watches != nullptr && stored->duties.watches->HasDue();
-  const bool told = stored->duties.outbox != nullptr && !stored->duties.outbox->entries.empty();
+  const bool told = stored->duties.outbox != nullptr;
   if (due || told) Activate(actor, type);
 }
 
@@ -373,12 +373,13 @@ void LocalShard::AddLongTurns(absl::Time now, std::vector<LongTurn>& out, size_t
   });
 }
 
-void LocalShard::Hold(const ActorId& actor, HoldKind kind, ReadTicket ticket, Done done) {
+void LocalShard::Hold(const ActorId& actor, HoldKind kind, HoldScope scope, ReadTicket ticket,
+                      Done done) {
   if (answers_.waiting.empty()) answers_.went_on = host_.clock().Now();
   const HoldToken token = answers_.next++;
   answers_.waiting[token] = kj::mv(done);
   ReplicaEffects effects;
-  replica_.Hold(host_.clock().Now(), token, actor, kind, ticket, effects);
+  replica_.Hold(host_.clock().Now(), token, actor, kind, ticket, effects, scope);
   Perform(effects);
 }
 

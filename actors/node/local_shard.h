@@ -117,7 +117,10 @@ class LocalShard final : private ActorSource,
   Epoch epoch() const override { return replica_.epoch(); }
   void Dirty(const ActorId& actor) override;
   void Stage(const ActorId& actor, ActorChange change) override;
-  void Hold(const ActorId& actor, HoldKind kind, ReadTicket ticket, Done done) override;
+  void Hold(const ActorId& actor, HoldKind kind, HoldScope scope, ReadTicket ticket,
+            Done done) override;
+  void Expose(const ActorId& actor, TurnState turn) override { replica_.Expose(actor, turn); }
+  bool Has(const ActorId& actor) const override;
   ReadTicket StartRead() override;
   const ReplicaMutations& mutations() const override { return mutations_; }
   std::string WhyNoRoom() const override { return replica_.WhyNoRoom(); }

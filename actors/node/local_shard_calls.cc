@@ -11,6 +11,7 @@
 #include "troupe/actors/names/facet_key.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
+#include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/node/local_shard.h"
 #include "troupe/actors/transactions/transaction_message.h"
 #include "troupe/rpc/status.h"
@@ -61,7 +62,16 @@ bool IsForActivation(const CallHeader& header) {
 
 }  // namespace
 
+bool LocalShard::Has(const ActorId& actor) const {
+  if (activations_.Find(actor) != nullptr) return true;
+  if (IsObserverKey(actor.key) || IsPoolKey(actor.key) || IsChildKey(actor.key)) return false;
+  return ShardOf(actor, worker_.map()) == shard_;
+}
+
 void LocalShard::Deliver(kj::Own<InboundCall> call) {
+  if (const Epoch local = call->header().local_epoch; local != 0 && local != epoch()) {
+    return call->Finish(Disconnected("the calling actor has been deactivated"));
+  }
   if (IsTransacted(call->header())) {
     call = UnwrapTransacted(kj::mv(call));
     if (call.get() == nullptr) return;

@@ -85,7 +85,7 @@ void LocalShard::Import(kj::Own<InboundCall> call, const ActorType& type) {
     Stage(actor, std::move(change));
   }
   const absl::Time due = ReminderTable(update.duties.reminders).NextDue(worker_.WallNow());
-  Hold(actor, HoldKind::kAnswer, {},
+  Hold(actor, HoldKind::kAnswer, HoldScope::kActor, {},
        [this, &type, due, resume = update.resume, actor, call = kj::mv(call)](bool ok) mutable {
          if (!ok) return;  // Dropping the call sends it back to its caller.
          RemindAt(actor, due);

@@ -128,8 +128,7 @@ std::vector<std::pair<ActorId, absl::Time>> ActorStore::ListReminders(absl::Time
 bool ActorStore::HasUnfinished() const {
   return std::ranges::any_of(actors_, [](const auto& entry) {
     const Duties& duties = entry.second->duties;
-    return (duties.outbox != nullptr && !duties.outbox->entries.empty()) ||
-           (duties.lock != nullptr && duties.lock->holds());
+    return duties.outbox != nullptr || (duties.lock != nullptr && duties.lock->holds());
   });
 }
 

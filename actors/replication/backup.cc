@@ -1,6 +1,7 @@
 #include "troupe/actors/replication/backup.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "troupe/actors/replication/reconciliation.h"
 
@@ -18,6 +19,7 @@ void Backup::EnterEpoch(Epoch epoch) {
   mode_ = Mode::kIdle;
   seq_ = synced_at_ = said_ = request_ = assembling_ = 0;
   asked_.reset();
+  deferred_.clear();
   next_chunk_ = 0;
 }
 
@@ -33,7 +35,7 @@ void Backup::OnMessage(absl::Time now, const ReplicaMessage& message, ReplicaEff
     return;
   }
   if (const auto* batch = std::get_if<Batch>(&message.body)) OnBatch(message, *batch);
-  if (const auto* snapshot = std::get_if<Snapshot>(&message.body)) OnSnapshot(*snapshot);
+  if (const auto* snapshot = std::get_if<Snapshot>(&message.body)) OnSnapshot(message, *snapshot);
   if (mode_ == Mode::kSynced) {
     copy_.store.RaiseMark({epoch_, std::min(message.mark, seq_)});
   }
@@ -59,6 +61,7 @@ void Backup::OnReportRequest(const ReplicaMessage& message, const ReportRequest&
     mode_ = Mode::kLearning;
     next_chunk_ = 0;
     assembling_ = 0;
+    deferred_.clear();
   } else {
     // From now on, the data of this copy do not change until the primary's first batch arrives
     // (P3.9).
@@ -137,7 +140,7 @@ void Backup::Take(const Batch& batch) {
   copy_.Keep(batch.updates);
 }
 
-void Backup::OnSnapshot(const Snapshot& snapshot) {
+void Backup::OnSnapshot(const ReplicaMessage& message, const Snapshot& snapshot) {
   if (mode_ != Mode::kLearning || snapshot.request != request_ || snapshot.chunk != next_chunk_) {
     return;
   }
@@ -145,12 +148,25 @@ void Backup::OnSnapshot(const Snapshot& snapshot) {
   // A learner may be the last copy that can be elected. So its old data is not deleted when a
   // snapshot begins. Each actor is only replaced by a newer version.
   std::vector<SharedUpdate> taken;
+  const auto take = [&](const SharedUpdate& update) {
+    if (copy_.store.Apply(*update) == ActorStore::Outcome::kApplied) taken.push_back(update);
+  };
+  // A learner that can be elected has all acknowledged changes. It takes all other changes in one
+  // step, because one of them may be the cause of another (P6.24). A learner that has never had a
+  // batch cannot be elected.
+  const bool defers = copy_.position != Version() && !copy_.mutations.snapshot_in_parts;
   for (const SharedUpdate& update : snapshot.updates) {
     if (update->kind == ActorUpdate::Kind::kDelta) continue;
-    if (copy_.store.Apply(*update) == ActorStore::Outcome::kApplied) taken.push_back(update);
+    const bool acknowledged = message.mark > 0 && update->version <= Version{epoch_, message.mark};
+    if (defers && !acknowledged) {
+      deferred_.push_back(update);
+    } else {
+      take(update);
+    }
   }
   ++next_chunk_;
   if (snapshot.last) {
+    for (const SharedUpdate& update : std::exchange(deferred_, {})) take(update);
     mode_ = Mode::kSynced;
     seq_ = synced_at_ = snapshot.seq;
     copy_.position = {epoch_, seq_};

@@ -34,7 +34,7 @@ class Backup {
   void OnBatch(const ReplicaMessage& message, const Batch& batch);
   void OnReportRequest(const ReplicaMessage& message, const ReportRequest& request,
                        ReplicaEffects& out);
-  void OnSnapshot(const Snapshot& snapshot);
+  void OnSnapshot(const ReplicaMessage& message, const Snapshot& snapshot);
   bool Assemble(const Batch& batch);
   void Take(const Batch& batch);
   void Acknowledge(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out);
@@ -57,6 +57,8 @@ class Backup {
   uint64_t assembling_ = 0;  // The batch whose chunks are collected in parts_, or 0.
   std::vector<std::vector<SharedUpdate>> parts_;
   std::vector<bool> have_;
+  // The actors of the present snapshot that the learner applies only with the last chunk (P6.24).
+  std::vector<SharedUpdate> deferred_;
 };
 
 }  // namespace troupe

@@ -34,6 +34,15 @@ void HeldAnswers::Stage(const ActorId& actor, ActorChange change) {
   dirty.for_live.clear();
 }
 
+bool HeldAnswers::Expose(const ActorId& actor, TurnState turn) {
+  auto it = dirty_.find(actor);
+  if (it == dirty_.end()) return false;
+  // While a turn is open, the changes of the earlier turns are in `staged`, or already in a batch.
+  if (turn == TurnState::kOpen && !it->second.staged.has_value()) return false;
+  it->second.exposed = true;
+  return true;
+}
+
 void HeldAnswers::Hold(Held held, const ActorId& actor, HoldKind kind, uint64_t seq) {
   auto it = dirty_.find(actor);
   if (it != dirty_.end() && it->second.live && kind != HoldKind::kOutgoing) {
@@ -54,15 +63,16 @@ std::vector<std::pair<ActorId, ActorChange>> HeldAnswers::Cut(ActorSource& sourc
     Dirty& dirty = dirty_.find(actor)->second;
     std::optional<ActorChange> change;
     std::vector<Held> covered;
-    if (bytes < bytes_max && dirty.staged.has_value() && dirty.live) {
+    const bool fits = std::exchange(dirty.exposed, false) || bytes < bytes_max;
+    if (fits && dirty.staged.has_value() && dirty.live) {
       // The actor has changed again since `staged` was encoded. If the actor runs no method now,
       // put both changes into this batch, so that the last answer does not wait for another batch.
       if (auto newer = source.Encode(actor)) Stage(actor, std::move(*newer));
     }
-    if (bytes < bytes_max && dirty.staged.has_value()) {
+    if (fits && dirty.staged.has_value()) {
       change = std::exchange(dirty.staged, std::nullopt);
       covered = std::exchange(dirty.for_staged, {});
-    } else if (bytes < bytes_max) {
+    } else if (fits) {
       change = source.Encode(actor);
       if (change.has_value()) {
         dirty.live = false;

@@ -30,6 +30,10 @@ class HeldAnswers {
   void MarkDirty(const ActorId& actor) { Slot(actor).live = true; }
   void Stage(const ActorId& actor, ActorChange change);
 
+  // Makes sure that the next batch contains the changes of the finished turns of `actor`, even if
+  // the batch is full (P6.24). Returns false if earlier batches already contain all these changes.
+  bool Expose(const ActorId& actor, TurnState turn);
+
   // Holds an answer of `actor`. If all changes of the actor are already in batches, the answer
   // waits for `seq`, the batch that last changed the actor. Otherwise it waits for the batch that
   // will contain the newer changes. (With kOutgoing, `held` is not an answer, but something that a
@@ -38,7 +42,8 @@ class HeldAnswers {
 
   // Returns the changes for batch `seq`, about `bytes_max` bytes at most, in the order in which the
   // actors changed. The answers that wait for these changes now wait for batch `seq`. The changes
-  // of a method that is still running wait for a later batch.
+  // of a method that is still running wait for a later batch. Exposed changes go into this batch
+  // even if the batch is then larger than `bytes_max`.
   std::vector<std::pair<ActorId, ActorChange>> Cut(ActorSource& source, uint64_t seq,
                                                    size_t bytes_max);
 
@@ -56,6 +61,7 @@ class HeldAnswers {
     // The actor has changed since `staged` was encoded or, if nothing is staged, since the last
     // batch.
     bool live = false;
+    bool exposed = false;               // Expose() was called since the last batch.
     std::vector<Held> for_live;         // Answers that wait for the changes after `staged`.
     std::optional<ActorChange> staged;  // The change that is already encoded for the next batch.
     size_t record_bytes = 0;            // Size of the call records in `staged`.

@@ -129,7 +129,7 @@ bool InSyncCopies::MayGrow(absl::Time now) const {
 // Returns true if the learner has every change on which an answer may already depend (P3.8).
 bool InSyncCopies::HasAllThatCounts(const Peer& peer) const {
   return peer.stage == Peer::Stage::kStreaming &&
-         peer.acked >= std::max({peer.join_seq, led_.complete, uint64_t{1}});
+         peer.acked >= std::max<uint64_t>(led_.complete, 1);
 }
 
 CopySet InSyncCopies::ReadyToJoin(absl::Time now) const {

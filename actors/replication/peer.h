@@ -27,7 +27,6 @@ struct Peer {
   ReportAssembly report;
   std::optional<LearnerFeed> feed;
   LearnerSlots::Slot slot;  // Permission to send this learner its snapshot (see LearnerSlots).
-  uint64_t join_seq = 1;    // A learner must have this batch before it can count as in sync.
   uint64_t sent = 0;        // The last batch that was sent.
   uint64_t acked = 0;
   // The last batch that the copy has in memory. May be above `acked`, because its disk may lag

@@ -151,12 +151,28 @@ ReadTicket Primary::StartRead(absl::Time now, ReplicaEffects& out) {
   return {MayReadLocally(now) ? 0 : confirmations_.ForNewRead(now, out)};
 }
 
+// Returns the batch that has last changed the actor. If the actor last changed in an earlier epoch,
+// returns batch 1 of this epoch. Batch 1 brings all in-sync copies to the same state, so they then
+// have the actor's changes (P6.3).
+uint64_t Primary::LastBatchOf(const ActorId& actor) const {
+  const Version version = copy_.store.VersionOf(actor);
+  return version.epoch == led_.epoch ? version.seq : 1;
+}
+
+void Primary::Expose(const ActorId& actor, TurnState turn) {
+  if (!copy_.mutations.exposed_left_behind && held_.Expose(actor, turn)) {
+    exposed_ = led_.log.newest() + 1;
+  } else if (std::max(exposed_, led_.complete) < led_.log.newest()) {
+    exposed_ = std::max(exposed_, LastBatchOf(actor));
+  }
+}
+
 void Primary::Hold(absl::Time now, HoldToken token, const ActorId& actor, HoldKind kind,
-                   ReadTicket ticket, ReplicaEffects& out) {
-  // If the actor last changed in an earlier epoch, wait for batch 1 of this epoch. This batch
-  // brings all in-sync copies to the same state, so they then have the actor's changes (P6.3).
-  Version version = copy_.store.VersionOf(actor);
-  uint64_t seq = version.epoch == led_.epoch ? version.seq : 1;
+                   ReadTicket ticket, HoldScope scope, ReplicaEffects& out) {
+  uint64_t seq = LastBatchOf(actor);
+  if (scope == HoldScope::kExposed && !copy_.mutations.exposed_not_awaited) {
+    seq = std::max(seq, exposed_);
+  }
   if (copy_.mutations.outgoing_early && kind == HoldKind::kOutgoing) {
     out.released.push_back(token);
     return;
@@ -207,14 +223,13 @@ SharedUpdate Primary::ApplyChange(const ActorId& actor, ActorChange change, Vers
     bare->records = RecordChanges();
     update = bare;
   }
-  // A learner has another version of this actor and could not apply a delta. So send the full
-  // image.
-  if (restamp_.erase(actor) > 0) return copy_.store.Image(actor);
   return update;
 }
 
-void Primary::Cut() {
-  if (led_.collecting() || (!held_.dirty() && restamp_.empty())) return;
+// Makes the next batch, if there are changes. The batch also gives a new version to each actor in
+// `restamp`, even if the actor has not changed.
+void Primary::Cut(const std::vector<ActorId>& restamp) {
+  if (led_.collecting() || (!held_.dirty() && restamp.empty())) return;
   Version version{led_.epoch, led_.log.newest() + 1};
   auto preserve = [this](const ActorId& actor) {
     for (auto& [id, peer] : peers_) {
@@ -226,12 +241,13 @@ void Primary::Cut() {
     preserve(actor);
     updates.push_back(ApplyChange(actor, std::move(change), version));
   }
-  for (const ActorId& actor : std::exchange(restamp_, {})) {
+  for (const ActorId& actor : restamp) {
+    if (copy_.store.VersionOf(actor) == version) continue;
     preserve(actor);
     updates.push_back(copy_.store.Image(actor, version));
     copy_.store.Apply(*updates.back());
   }
-  if (updates.empty()) return;
+  if (updates.empty() && exposed_ < version.seq) return;
   led_.log.Append(updates);
   copy_.position = version;
   copy_.Keep(updates);
@@ -246,7 +262,6 @@ void Primary::EndLoopTurn(absl::Time now, ReplicaEffects& out) {
       before = led_.log.newest();
       Cut();
     }
-    if (!restamp_.empty()) Cut();
   }
   Progress(now, out);
   PlanMove(now, out);
@@ -312,8 +327,7 @@ absl::Status Primary::BeginMove(absl::Time now, CopyId to, ReplicaEffects& out) 
 void Primary::PlanMove(absl::Time now, ReplicaEffects& out) {
   handover_.Proceed(now, out);
   if (!handover_.draining()) return;
-  const bool flushed =
-      !source_.Busy() && held_.empty() && restamp_.empty() && led_.complete == led_.log.newest();
+  const bool flushed = !source_.Busy() && held_.empty() && led_.complete == led_.log.newest();
   if (flushed && !in_sync_.pending()) handover_.Propose(now, out);
 }
 

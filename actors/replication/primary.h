@@ -63,8 +63,9 @@ class Primary {
   ReadTicket StartRead(absl::Time now, ReplicaEffects& out);
   void MarkDirty(const ActorId& actor) { held_.MarkDirty(actor); }
   void Stage(const ActorId& actor, ActorChange change) { held_.Stage(actor, std::move(change)); }
+  void Expose(const ActorId& actor, TurnState turn);
   void Hold(absl::Time now, HoldToken token, const ActorId& actor, HoldKind kind, ReadTicket ticket,
-            ReplicaEffects& out);
+            HoldScope scope, ReplicaEffects& out);
   absl::Status BeginMove(absl::Time now, CopyId to, ReplicaEffects& out);
 
   void EndLoopTurn(absl::Time now, ReplicaEffects& out);
@@ -90,7 +91,8 @@ class Primary {
   void Progress(absl::Time now, ReplicaEffects& out);
   void TryReconcile(absl::Time now, ReplicaEffects& out);
   bool Leased(absl::Time now) const;
-  void Cut();
+  uint64_t LastBatchOf(const ActorId& actor) const;
+  void Cut(const std::vector<ActorId>& restamp = {});
   SharedUpdate ApplyChange(const ActorId& actor, ActorChange change, Version version);
   void PlanIsr(absl::Time now, ReplicaEffects& out);
   void PlanMove(absl::Time now, ReplicaEffects& out);
@@ -109,9 +111,9 @@ class Primary {
   LedEpoch led_;
   std::map<CopyId, Peer> peers_;
   uint64_t last_request_ = 0;
-  // Actors that go into the next batch in full, because a learner had a newer version of them than
-  // this primary (P3.8).
-  std::set<ActorId> restamp_;
+  // The newest batch with changes that an actor has shown to another actor of this shard before
+  // they were acknowledged (P6.24). This may be the next batch, which is not made yet.
+  uint64_t exposed_ = 0;
   HeldAnswers held_;
   InSyncCopies in_sync_;
   Handover handover_;

@@ -72,14 +72,15 @@ void Primary::OnReport(absl::Time now, CopyId from, const Report& report, Replic
 
 // Starts the snapshot for a learner that has reported its versions of the actors (P3.8). The
 // snapshot contains the actors that the learner lacks, as they are after the newest batch. If the
-// learner has a newer version of an actor than this primary, the next batch replaces that version
-// on all copies.
+// learner has a newer version of an actor than this primary, the primary first makes a batch that
+// gives the actor a still newer version.
 void Primary::StartLearner(absl::Time now, Peer& peer) {
   LearnerDifference difference = CompareLearner(copy_.store, peer.report.report().entries);
+  if (!difference.restamp.empty() && !copy_.mutations.no_restamp) {
+    Cut(difference.restamp);
+    difference = CompareLearner(copy_.store, peer.report.report().entries);
+  }
   peer.report.Begin(0);
-  if (copy_.mutations.no_restamp) difference.restamp.clear();
-  peer.join_seq = led_.log.newest() + (difference.restamp.empty() ? 0 : 1);
-  restamp_.insert(difference.restamp.begin(), difference.restamp.end());
   peer.feed.emplace(copy_.store, peer.request, led_.log.newest(), std::move(difference.send));
   peer.stage = Peer::Stage::kSnapshot;
   peer.sent = peer.acked = peer.taken = led_.log.newest();
@@ -213,7 +214,7 @@ bool Primary::HasUnsent(CopyId copy) const {
   if (it == peers_.end()) return false;
   const Peer& peer = it->second;
   if (peer.stage != Peer::Stage::kStreaming) return false;
-  return peer.sent < led_.log.newest() || held_.dirty() || !restamp_.empty();
+  return peer.sent < led_.log.newest() || held_.dirty();
 }
 
 bool Primary::HasUnsentSnapshot(CopyId copy) const {

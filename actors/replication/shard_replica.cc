@@ -222,10 +222,14 @@ void ShardReplica::Stage(const ActorId& actor, ActorChange change) {
   if (serving()) impl_->primary->Stage(actor, std::move(change));
 }
 
+void ShardReplica::Expose(const ActorId& actor, TurnState turn) {
+  if (serving()) impl_->primary->Expose(actor, turn);
+}
+
 void ShardReplica::Hold(absl::Time now, HoldToken token, const ActorId& actor, HoldKind kind,
-                        ReadTicket ticket, ReplicaEffects& out) {
+                        ReadTicket ticket, ReplicaEffects& out, HoldScope scope) {
   if (serving()) {
-    impl_->primary->Hold(now, token, actor, kind, ticket, out);
+    impl_->primary->Hold(now, token, actor, kind, ticket, scope, out);
   } else {
     out.failed.emplace_back(token, HoldFailure::kNotPrimary);
   }

@@ -87,6 +87,16 @@ enum class HoldKind : uint8_t {
   kOutgoing,
 };
 
+// Says which changes an answer waits for. An actor that has made or received a local call (a call
+// within its shard, P6.24) may know changes of other actors that are not acknowledged yet.
+enum class HoldScope : uint8_t {
+  kActor,    // The changes of the actor itself.
+  kExposed,  // Also all changes that were passed to ShardReplica::Expose() so far.
+};
+
+// Says whether an actor is running a turn that may change the actor.
+enum class TurnState : uint8_t { kClosed, kOpen };
+
 // kAwaited: a running method of an actor in this shard waits for this call. Such a call is admitted
 // even if a move has closed the shard for other calls.
 enum class CallKind : uint8_t { kMutating, kReadOnly, kAwaited };
@@ -186,11 +196,15 @@ class ShardReplica {
   // next method, because the batch must not contain changes of a method that is still running
   // (P6.8).
   void Stage(const ActorId& actor, ActorChange change);
+  // Called before another actor of this shard learns of the changes of the finished turns of
+  // `actor`, although they are not acknowledged yet (P6.24). No later batch than the next one will
+  // contain these changes, so no copy can get an effect of these changes without the changes.
+  void Expose(const ActorId& actor, TurnState turn);
   // Holds back the answer with the number `token`. Once the answer may be sent, `token` is in
   // ReplicaEffects::released. If this copy is no longer the primary, `token` is in
   // ReplicaEffects::failed instead. Either can happen at once or later.
   void Hold(absl::Time now, HoldToken token, const ActorId& actor, HoldKind kind, ReadTicket ticket,
-            ReplicaEffects& out);
+            ReplicaEffects& out, HoldScope scope = HoldScope::kActor);
   // Begins to hand the shard over to the in-sync copy `to`. The shard stops admitting calls
   // (kStopAdmit), all changes go to the copies, the command MovePrimary is proposed, and this copy
   // stops serving (kStop). Returns FailedPrecondition if this copy does not serve, if a move is

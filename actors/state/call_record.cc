@@ -62,6 +62,13 @@ RecordLookup RecordTable::Lookup(const CallId& call, uint64_t argument_hash,
   return Judge(record != seen.records.end() ? &record->second : nullptr, argument_hash);
 }
 
+bool RecordTable::HasAnswered(const ActorId& caller, const Id128& id) const {
+  const auto seen = callers_.find(caller);
+  if (seen == callers_.end()) return false;
+  const auto record = seen->second.records.find(id);
+  return record != seen->second.records.end() && record->second.status != RecordStatus::kBegun;
+}
+
 RecordTable::Client& RecordTable::Touch(absl::Time now, const ClientCall& call) {
   Moves().clients[call.client];
   Client& client = clients_[call.client];
@@ -106,6 +113,14 @@ void RecordTable::Put(std::map<Id, CallRecord>& records, const Id& id, CallRecor
     result_bytes_ -= it->second.result->size();
   }
   it->second = std::move(record);
+}
+
+void RecordTable::Put(Caller& caller, const Id128& id, CallRecord record) {
+  if (!(record.turn & kPerhapsUndone)) {
+    caller.by_turn.emplace_back(record.turn, id);
+    std::ranges::push_heap(caller.by_turn, std::greater());
+  }
+  Put(caller.records, id, std::move(record));
 }
 
 // If the results together take too much room, drops the oldest results, because their callers have
@@ -155,12 +170,18 @@ void RecordTable::DropBelow(Client& client, uint64_t floor) {
 
 void RecordTable::DropBelow(Caller& caller, uint64_t mark) {
   caller.mark = std::max(caller.mark, mark);
-  std::erase_if(caller.records, [&](const auto& entry) {
-    const CallRecord& record = entry.second;
-    const bool settled = !(record.turn & kPerhapsUndone) && record.turn < caller.mark;
-    if (settled) Uncount(record);
-    return settled;
-  });
+  auto& by_turn = caller.by_turn;
+  while (!by_turn.empty() && by_turn.front().first < caller.mark) {
+    // A turn with the flag kPerhapsUndone is never below the mark.
+    const auto it = caller.records.find(by_turn.front().second);
+    if (it != caller.records.end() && it->second.turn < caller.mark) {
+      Uncount(it->second);
+      caller.records.erase(it);
+    }
+    std::ranges::pop_heap(by_turn, std::greater());
+    by_turn.pop_back();
+  }
+  if (caller.records.empty() && by_turn.capacity() > 1) by_turn = decltype(caller.by_turn)();
 }
 
 void RecordTable::AdvanceFloor(absl::Time now, const CallId& call,
@@ -236,7 +257,7 @@ void RecordTable::Add(absl::Time now, const CallId& call, uint64_t argument_hash
     if (a.lineage == caller.lineage && a.turn < caller.mark) return;
     record.turn = a.turn;
   }
-  Put(caller.records, a.id, std::move(record));
+  Put(caller, a.id, std::move(record));
   Moves().callers[a.caller].insert(a.id);
   BoundResults(caller.records.at(a.id));
 }
@@ -305,7 +326,7 @@ void RecordTable::Replay(const RecordChanges& changes) {
     caller.moved = std::max(caller.moved, change.moved);
     caller.until = std::max(caller.until, LastArrival(caller.moved, absl::InfiniteFuture()));
     for (const auto& [id, record] : change.records) {
-      Put(caller.records, id, record);
+      Put(caller, id, record);
     }
     if (moves) DropBelow(caller, change.mark);
   }

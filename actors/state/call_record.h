@@ -131,6 +131,9 @@ class RecordTable {
   RecordLookup Lookup(const CallId& call, uint64_t argument_hash,
                       const ReplicaMutations& mutations = kNoMutations) const;
 
+  // Returns true if the table has the answer to the call `id` of the actor `caller`.
+  bool HasAnswered(const ActorId& caller, const Id128& id) const;
+
   // Drops records that nobody needs any more. Each call says which earlier calls its caller will
   // never repeat: a client names its oldest unfinished call, and an actor names its oldest turn
   // (run of a method) that may run again. Drops the records of all calls before that. Also stores
@@ -212,6 +215,9 @@ class RecordTable {
     absl::Time moved = absl::InfinitePast();
     absl::Time until = absl::InfinitePast();
     std::map<Id128, CallRecord> records;
+    // The turn and the id of each record, as a heap with the oldest turn on top. May also list
+    // records that were dropped or have got another turn.
+    std::vector<std::pair<uint64_t, Id128>> by_turn;
   };
 
   Client& Touch(absl::Time now, const ClientCall& call);
@@ -222,6 +228,7 @@ class RecordTable {
   void DropBelow(Caller& caller, uint64_t mark);
   template <typename Id>
   void Put(std::map<Id, CallRecord>& records, const Id& id, CallRecord record);
+  void Put(Caller& caller, const Id128& id, CallRecord record);
   void Uncount(const CallRecord& record);
   void BoundResults(const CallRecord& newest);
   static RecordLookup Judge(const CallRecord* record, uint64_t argument_hash);

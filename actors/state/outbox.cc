@@ -1,6 +1,7 @@
 #include "troupe/actors/state/outbox.h"
 
 #include <algorithm>
+#include <iterator>
 #include <limits>
 #include <utility>
 
@@ -9,19 +10,16 @@
 namespace troupe {
 namespace {
 
-const std::vector<SharedTold>& EntriesOf(const OutboxSnapshot& list) {
-  static const std::vector<SharedTold> kNone;
-  return list == nullptr ? kNone : list->entries;
+// The square root of kOutboxMax, because a change of a shared list copies one page, and one pointer
+// for each page.
+constexpr size_t kPageEntriesMax = 64;
+
+const OutboxList& ListOf(const OutboxSnapshot& list) {
+  static const OutboxList kNone;
+  return list == nullptr ? kNone : *list;
 }
 
 ToldNumber NumberOf(const SharedTold& told) { return told->number; }
-
-OutboxSnapshot Make(std::vector<SharedTold> entries) {
-  auto list = std::make_shared<OutboxList>();
-  for (const auto& told : entries) list->bytes += told->bytes();
-  list->entries = std::move(entries);
-  return list;
-}
 
 std::string Kept(OutboxReserve reserve) {
   if (reserve.entries == 0) return "";
@@ -37,44 +35,134 @@ bool operator==(const Told& a, const Told& b) {
          a.params.words().asBytes() == b.params.words().asBytes();
 }
 
-bool operator==(const OutboxList& a, const OutboxList& b) {
-  return std::equal(a.entries.begin(), a.entries.end(), b.entries.begin(), b.entries.end(),
-                    [](const auto& one, const auto& other) { return *one == *other; });
-}
-
 size_t OutboxChanges::bytes() const {
   size_t out = 16 * done.size();
   for (const auto& told : added) out += told->bytes();
   return out;
 }
 
-const std::vector<SharedTold>& Outbox::entries() const { return EntriesOf(list_); }
+// ---- OutboxList
 
-Outbox::Outbox(OutboxSnapshot list) : list_(std::const_pointer_cast<OutboxList>(list)) {}
+bool operator==(const OutboxList& a, const OutboxList& b) {
+  return std::ranges::equal(a.ListAfter({}), b.ListAfter({}),
+                            [](const auto& one, const auto& other) { return *one == *other; });
+}
 
-ToldNumber Outbox::last() const { return empty() ? ToldNumber() : entries().back()->number; }
+// Returns the index of the first page that has `number` or a higher number. Returns the number of
+// pages if there is no such page.
+size_t OutboxList::PageOf(ToldNumber number) const {
+  const auto last_of = [](const auto& page) { return page->back()->number; };
+  return static_cast<size_t>(std::ranges::lower_bound(pages_, number, {}, last_of) -
+                             pages_.begin());
+}
+
+OutboxList::Page& OutboxList::Own(size_t page) {
+  if (pages_[page].use_count() > 1) pages_[page] = std::make_shared<Page>(*pages_[page]);
+  return *pages_[page];
+}
+
+std::vector<SharedTold> OutboxList::ListAfter(ToldNumber after) const {
+  std::vector<SharedTold> out;
+  for (size_t i = PageOf(after); i < pages_.size(); ++i) {
+    const Page& page = *pages_[i];
+    out.insert(out.end(), std::ranges::upper_bound(page, after, {}, NumberOf), page.end());
+  }
+  return out;
+}
+
+ToldNumber OutboxList::LastBefore(ToldNumber end) const {
+  const size_t i = PageOf(end);
+  if (i < pages_.size() && pages_[i]->front()->number < end) {
+    return (*std::prev(std::ranges::lower_bound(*pages_[i], end, {}, NumberOf)))->number;
+  }
+  return i == 0 ? ToldNumber() : pages_[i - 1]->back()->number;
+}
+
+std::vector<ToldNumber> OutboxList::ListMissingIn(const OutboxList& later) const {
+  std::vector<ToldNumber> out;
+  // The place in `later` of the first call that is not below the calls that were checked so far.
+  size_t at_page = 0, at = 0;
+  const auto pass = [&] {
+    if (++at == later.pages_[at_page]->size()) ++at_page, at = 0;
+  };
+  for (const auto& page : pages_) {
+    if (at_page < later.pages_.size() && later.pages_[at_page] == page) {
+      ++at_page;
+      continue;
+    }
+    for (const SharedTold& told : *page) {
+      const auto next = [&] { return (*later.pages_[at_page])[at]->number; };
+      while (at_page < later.pages_.size() && next() < told->number) pass();
+      if (at_page < later.pages_.size() && next() == told->number) {
+        pass();
+      } else {
+        out.push_back(told->number);
+      }
+    }
+  }
+  return out;
+}
+
+void OutboxList::Append(SharedTold told) {
+  if (pages_.empty() || pages_.back()->size() >= kPageEntriesMax) {
+    pages_.push_back(std::make_shared<Page>());
+  }
+  ++size_;
+  bytes_ += told->bytes();
+  Own(pages_.size() - 1).push_back(std::move(told));
+}
+
+SharedTold OutboxList::Remove(ToldNumber number) {
+  const size_t i = PageOf(number);
+  if (i == pages_.size()) return nullptr;
+  const auto at = std::ranges::lower_bound(*pages_[i], number, {}, NumberOf) - pages_[i]->begin();
+  SharedTold told = pages_[i]->begin()[at];
+  if (told->number != number) return nullptr;
+  Page& page = Own(i);
+  page.erase(page.begin() + at);
+  --size_;
+  bytes_ -= told->bytes();
+  // Joins small pages. Otherwise calls that stay for long could end up with one page each.
+  if (i > 0 && !page.empty() && pages_[i - 1]->size() + page.size() <= kPageEntriesMax / 2) {
+    std::ranges::move(page, std::back_inserter(Own(i - 1)));
+    page.clear();
+  }
+  if (page.empty()) pages_.erase(pages_.begin() + static_cast<ptrdiff_t>(i));
+  return told;
+}
+
+// ---- Outbox
+
+Outbox::Outbox(OutboxSnapshot list) : list_(std::const_pointer_cast<OutboxList>(list)) {
+  for (const auto& told : List()) ++counts_[{told->target, told->number.turn}];
+}
+
+std::vector<SharedTold> Outbox::List(ToldNumber after) const {
+  return empty() ? std::vector<SharedTold>() : list_->ListAfter(after);
+}
+
+ToldNumber Outbox::last() const { return empty() ? ToldNumber() : list_->last(); }
 
 ToldNumber Outbox::LastBefore(uint64_t turn) const {
-  const auto& all = entries();
-  const auto end = std::ranges::lower_bound(all, ToldNumber{turn, 0}, {}, NumberOf);
-  return end == all.begin() ? ToldNumber() : (*std::prev(end))->number;
+  return empty() ? ToldNumber() : list_->LastBefore({turn, 0});
 }
 
 uint64_t Outbox::OldestTurnFor(const ActorId& target) const {
-  for (const auto& told : entries()) {
-    if (told->target == target) return told->number.turn;
-  }
-  return std::numeric_limits<uint64_t>::max();
+  constexpr uint64_t kNone = std::numeric_limits<uint64_t>::max();
+  if (empty()) return kNone;
+  const auto oldest = counts_.lower_bound({target, 0});
+  return oldest != counts_.end() && oldest->first.first == target ? oldest->first.second : kNone;
 }
 
 bool Outbox::HasRoom(OutboxReserve reserve) const {
-  return entries().size() + reserve.entries <= kOutboxMax &&
-         (list_ == nullptr ? 0 : list_->bytes) + reserve.bytes <= kOutboxBytesMax;
+  const OutboxList& list = ListOf(list_);
+  return list.size() + reserve.entries <= kOutboxMax &&
+         list.bytes() + reserve.bytes <= kOutboxBytesMax;
 }
 
 absl::Status Outbox::Add(Told told, OutboxReserve reserve) {
-  const size_t bytes = (list_ == nullptr ? 0 : list_->bytes) + told.bytes();
-  if (entries().size() + reserve.entries >= kOutboxMax) {
+  const size_t bytes = (list_ == nullptr ? 0 : list_->bytes()) + told.bytes();
+  if ((list_ == nullptr ? 0 : list_->size()) + reserve.entries >= kOutboxMax) {
     return absl::ResourceExhaustedError(absl::StrCat(
         kOutboxMax - reserve.entries, " told calls have no answer yet", Kept(reserve)));
   }
@@ -83,26 +171,24 @@ absl::Status Outbox::Add(Told told, OutboxReserve reserve) {
         absl::StrCat("the told calls without an answer would take ", bytes, " bytes; at most ",
                      kOutboxBytesMax - reserve.bytes, " are allowed", Kept(reserve)));
   }
-  OutboxList& list = Own();
-  list.entries.push_back(std::make_shared<const Told>(std::move(told)));
-  list.bytes = bytes;
+  ++counts_[{told.target, told.number.turn}];
+  Own().Append(std::make_shared<const Told>(std::move(told)));
   return absl::OkStatus();
 }
 
-void Outbox::Remove(const std::set<ToldNumber>& done) {
-  if (done.empty()) return;
-  OutboxList& list = Own();
-  std::erase_if(list.entries, [&](const SharedTold& told) {
-    const bool gone = done.contains(told->number);
-    if (gone) list.bytes -= told->bytes();
-    return gone;
-  });
+void Outbox::Remove(const std::vector<ToldNumber>& done) {
+  for (const ToldNumber number : done) {
+    const SharedTold told = Own().Remove(number);
+    if (told == nullptr) continue;
+    const auto count = counts_.find({told->target, number.turn});
+    if (--count->second == 0) counts_.erase(count);
+  }
 }
 
 void Outbox::RemoveSince(uint64_t turn, bool (*keep)(const Told&)) {
-  std::set<ToldNumber> numbers;
-  for (const auto& told : entries()) {
-    if (told->number.turn >= turn && !keep(*told)) numbers.insert(told->number);
+  std::vector<ToldNumber> numbers;
+  for (const auto& told : List(LastBefore(turn))) {
+    if (!keep(*told)) numbers.push_back(told->number);
   }
   Remove(numbers);
 }
@@ -114,27 +200,20 @@ OutboxList& Outbox::Own() {
 }
 
 OutboxChanges Difference(const OutboxSnapshot& before, const OutboxSnapshot& after) {
-  OutboxChanges out;
-  const auto& old = EntriesOf(before);
-  const auto& now = EntriesOf(after);
-  const ToldNumber last = old.empty() ? ToldNumber() : old.back()->number;
-  auto added = std::ranges::upper_bound(now, last, {}, NumberOf);
-  out.added.assign(added, now.end());
-  for (const auto& told : old) {
-    if (!std::ranges::binary_search(now.begin(), added, told->number, {}, NumberOf)) {
-      out.done.push_back(told->number);
-    }
-  }
-  return out;
+  const OutboxList& old = ListOf(before);
+  const OutboxList& now = ListOf(after);
+  return {now.ListAfter(old.last()), old.ListMissingIn(now), after};
 }
 
 OutboxSnapshot Apply(const OutboxSnapshot& before, const OutboxChanges& changes) {
-  auto entries = EntriesOf(before);
-  std::erase_if(entries, [&changes](const SharedTold& told) {
-    return std::ranges::binary_search(changes.done, told->number);
-  });
-  entries.insert(entries.end(), changes.added.begin(), changes.added.end());
-  return entries.empty() ? nullptr : Make(std::move(entries));
+  // The primary keeps the later list itself, so that the next Difference() finds shared pages.
+  if (changes.later != nullptr) return changes.later->size() == 0 ? nullptr : changes.later;
+  auto list = std::make_shared<OutboxList>(ListOf(before));
+  for (const ToldNumber number : changes.done) list->Remove(number);
+  for (const SharedTold& told : changes.added) {
+    if (told->number > list->last()) list->Append(told);
+  }
+  return list->size() == 0 ? nullptr : list;
 }
 
 }  // namespace troupe

@@ -2,18 +2,18 @@
 // are not answered yet.
 //
 // Does no I/O and reads no clock. Not thread-safe. Part of the actor's replicated state. A call
-// made by Tell() is replicated in the same batch as the other changes of the turn. The call is sent
-// once this batch is replicated, and stays in the outbox until it is answered (docs/protocol.md
-// P6.6).
+// made by Tell() is replicated in the same batch as the other changes of the turn. The call stays
+// in the outbox until it is answered (docs/protocol.md P6.6).
 #pragma once
 
 #include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <set>
+#include <utility>
 #include <vector>
 
+#include "absl/container/btree_map.h"
 #include "absl/status/status.h"
 #include "troupe/actors/call_metadata.h"
 #include "troupe/actors/calls/limits.h"
@@ -59,10 +59,34 @@ struct Told {
 };
 using SharedTold = std::shared_ptr<const Told>;
 
-struct OutboxList {
-  std::vector<SharedTold> entries;  // Sorted by number.
-  size_t bytes = 0;                 // Size of all entries.
+// The calls in an outbox, sorted by number. Copies of a list share its pages, so that a copy with a
+// few changes costs little, even if the list is long.
+class OutboxList {
+ public:
+  size_t size() const { return size_; }
+  size_t bytes() const { return bytes_; }  // The size of all entries.
+  // Returns the calls whose numbers are above `after`, in order.
+  std::vector<SharedTold> ListAfter(ToldNumber after) const;
+  // Returns the highest number that is below `end`, or (0, 0) if there is none.
+  ToldNumber LastBefore(ToldNumber end) const;
+  ToldNumber last() const { return size_ == 0 ? ToldNumber() : pages_.back()->back()->number; }
+  // Returns the numbers of the calls that are in this list but not in `later`, in order.
+  std::vector<ToldNumber> ListMissingIn(const OutboxList& later) const;
+
+  void Append(SharedTold told);          // Its number must be above last().
+  SharedTold Remove(ToldNumber number);  // Returns the removed call, or null if there is none.
+
   friend bool operator==(const OutboxList& a, const OutboxList& b);
+
+ private:
+  using Page = std::vector<SharedTold>;
+  size_t PageOf(ToldNumber number) const;
+  Page& Own(size_t page);
+
+  // No page is empty. A page is changed only while no other list shares it.
+  std::vector<std::shared_ptr<Page>> pages_;
+  size_t size_ = 0;
+  size_t bytes_ = 0;
 };
 using OutboxSnapshot = std::shared_ptr<const OutboxList>;  // Null or empty if no calls.
 
@@ -70,6 +94,8 @@ using OutboxSnapshot = std::shared_ptr<const OutboxList>;  // Null or empty if n
 struct OutboxChanges {
   std::vector<SharedTold> added;
   std::vector<ToldNumber> done;  // The removed calls, in rising order.
+  // The later list, if this process has made the difference. Not sent to other processes.
+  OutboxSnapshot later;
   size_t bytes() const;
 };
 
@@ -84,15 +110,16 @@ class Outbox {
   absl::Status Add(Told told, OutboxReserve reserve = {});
   bool HasRoom(OutboxReserve reserve) const;
   // Removes the calls with these numbers. Ignores unknown numbers.
-  void Remove(const std::set<ToldNumber>& done);
+  void Remove(const std::vector<ToldNumber>& done);
 
   // Removes the calls that `turn` and later turns have made, except calls for which `keep` returns
   // true.
   void RemoveSince(
       uint64_t turn, bool (*keep)(const Told&) = [](const Told&) { return false; });
 
-  bool empty() const { return list_ == nullptr || list_->entries.empty(); }
-  const std::vector<SharedTold>& entries() const;
+  bool empty() const { return list_ == nullptr || list_->size() == 0; }
+  // Returns the calls whose numbers are above `after`, in order.
+  std::vector<SharedTold> List(ToldNumber after = {}) const;
   ToldNumber last() const;  // (0, 0) if the outbox is empty.
   ToldNumber LastBefore(uint64_t turn) const;
   // Returns the number of the oldest turn whose call to `target` is still in the outbox, or the
@@ -107,6 +134,8 @@ class Outbox {
   OutboxList& Own();
 
   std::shared_ptr<OutboxList> list_;  // Changed only while no snapshot shares it.
+  // How many calls each turn has made to each receiver, of the calls in list_.
+  absl::btree_map<std::pair<ActorId, uint64_t>, uint32_t> counts_;
 };
 
 OutboxChanges Difference(const OutboxSnapshot& before, const OutboxSnapshot& after);

@@ -209,6 +209,18 @@ struct ReplicaMutations {
   // If true, a participant confirms that its transaction lock has ended before the in-sync copies
   // know it. This breaks rule P6.15.
   bool finish_answered_early = false;
+  // If true, an actor sends answers and calls out of its shard although they depend on changes of
+  // other actors that are not acknowledged yet. This breaks rule P6.24.
+  bool exposed_not_awaited = false;
+  // If true, a change that another actor of the shard has seen may go into a later batch than the
+  // changes of that other actor. This breaks rule P6.24.
+  bool exposed_left_behind = false;
+  // If true, a learner applies each chunk of a snapshot at once, also the changes that are not
+  // acknowledged yet. This breaks rule P6.24.
+  bool snapshot_in_parts = false;
+  // If true, a Tell() call runs although the Tell() call before it has failed and will be repeated.
+  // This breaks rule P6.25.
+  bool predecessor_ignored = false;
 };
 
 inline constexpr ReplicaMutations kNoMutations;

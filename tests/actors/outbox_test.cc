@@ -19,7 +19,7 @@ Told ToldCall(uint64_t turn, uint32_t index = 0, size_t bytes = 8) {
 std::vector<uint64_t> Turns(const OutboxSnapshot& list) {
   std::vector<uint64_t> out;
   if (list == nullptr) return out;
-  for (const auto& told : list->entries) out.push_back(told->number.turn);
+  for (const auto& told : list->ListAfter({})) out.push_back(told->number.turn);
   return out;
 }
 
@@ -35,7 +35,7 @@ TEST(Outbox, KeepsWhatIsToldUntilItIsAnswered) {
   EXPECT_EQ(box.last(), (ToldNumber{5, 1}));
   box.Remove({{3, 0}, {5, 1}, {9, 9}});
   EXPECT_THAT(Turns(box.snapshot()), ElementsAre(5));
-  EXPECT_EQ(box.snapshot()->bytes, ToldCall(5).bytes());
+  EXPECT_EQ(box.snapshot()->bytes(), ToldCall(5).bytes());
 }
 
 TEST(Outbox, TakesBackWhatATurnAndLaterOnesTold) {
@@ -46,7 +46,7 @@ TEST(Outbox, TakesBackWhatATurnAndLaterOnesTold) {
   EXPECT_EQ(box.LastBefore(9), (ToldNumber{6, 0}));
   box.RemoveSince(5);
   EXPECT_THAT(Turns(box.snapshot()), ElementsAre(3));
-  EXPECT_EQ(box.snapshot()->bytes, ToldCall(3).bytes());
+  EXPECT_EQ(box.snapshot()->bytes(), ToldCall(3).bytes());
 }
 
 TEST(Outbox, ChangesNoSnapshotThatWasTaken) {

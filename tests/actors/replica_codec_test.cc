@@ -271,7 +271,7 @@ TEST(ReplicaCodec, FitsTheLargestActorIntoAFrame) {
   }
   image.duties.outbox =
       std::make_shared<const OutboxChanges>(Difference(nullptr, outbox.snapshot()));
-  ASSERT_GT(outbox.snapshot()->bytes, kOutboxBytesMax / 2);
+  ASSERT_GT(outbox.snapshot()->bytes(), kOutboxBytesMax / 2);
   auto begun = std::make_shared<BegunTurn>();
   begun->kind = BegunTurn::Kind::kCall;
   begun->params = Payload::Own(kj::heapArray<capnp::word>((kBegunBytesMax - 512) / 8));
