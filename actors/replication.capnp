@@ -156,9 +156,27 @@ struct Update {
       newState :union {
         same @12 :Void;
         bytes @13 :Data;
+        patch @22 :StatePatch;  # Only in batches, and only for nodes that have featureStatePatch
+                                # (wire.capnp). If the patch does not fit, the copy is out of sync.
       }
       changes @14 :Records;
     }
+  }
+}
+
+struct StatePatch {
+  # The difference between the state of the base version and the new state. The new state consists of
+  # the first `front` bytes and the last `back` bytes of the old state, together at most 8 MiB. If the
+  # old state is shorter than `front`, it is filled up with zeros. Then each run replaces a part of
+  # the first `front` bytes.
+
+  front @0 :UInt32;
+  back @1 :UInt32;
+  runs @2 :List(Run);
+
+  struct Run {
+    offset @0 :UInt32;
+    bytes @1 :Data;
   }
 }
 

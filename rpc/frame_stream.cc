@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "troupe/rpc/small_message.h"
 #include "troupe/runtime/work.h"
 
 namespace troupe {
@@ -43,18 +44,7 @@ void FrameStream::Append(const void* data, size_t bytes) {
 }
 
 void FrameStream::AppendMessage(capnp::MessageBuilder& message) {
-  auto segments = message.getSegmentsForOutput();
-  const uint32_t last = static_cast<uint32_t>(segments.size()) - 1;
-  Append(&last, 4);
-  for (auto segment : segments) {
-    const uint32_t words = static_cast<uint32_t>(segment.size());
-    Append(&words, 4);
-  }
-  if (segments.size() % 2 == 0) {
-    const uint32_t padding = 0;
-    Append(&padding, 4);
-  }
-  for (auto segment : segments) Append(segment.begin(), segment.size() * kWord);
+  WriteFramed(message, [this](const void* data, size_t bytes) { Append(data, bytes); });
 }
 
 void FrameStream::BeginFrame(uint16_t kind, size_t header_words, size_t payload_words) {

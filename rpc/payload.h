@@ -22,9 +22,7 @@ class Payload {
  public:
   Payload() = default;  // An empty payload has no message.
 
-  static Payload Of(capnp::MessageBuilder& message) {
-    return Own(capnp::messageToFlatArray(message));
-  }
+  static Payload Of(capnp::MessageBuilder& message);
   static Payload Own(kj::Array<capnp::word> from) {
     auto words = std::make_shared<kj::Array<capnp::word>>(kj::mv(from));
     const kj::ArrayPtr<const capnp::word> view = *words;

@@ -1,5 +1,7 @@
 #include "troupe/runtime/task.h"
 
+#include <typeinfo>
+
 namespace troupe::internal {
 
 AwaitedNode::AwaitedNode(OwnPromiseNode node, kj::_::ExceptionOrValue& result)
@@ -87,3 +89,15 @@ void TaskFrameBase::traceEvent(kj::_::TraceBuilder& builder) {
 }
 
 }  // namespace troupe::internal
+
+bool troupe::IsReadyNow(kj::Promise<void>& promise) {
+  const auto type_of = [](kj::Promise<void>& of) {
+    const kj::_::PromiseNode& node = kj::_::PromiseNode::from(of);
+    return &typeid(node);
+  };
+  static const std::type_info* const kReady = [&] {
+    kj::Promise<void> ready = kj::READY_NOW;
+    return type_of(ready);
+  }();
+  return *type_of(promise) == *kReady;
+}

@@ -63,11 +63,22 @@ class [[nodiscard]] Task {
   // kj::Promise::wait(). Consumes the task.
   T Wait(kj::WaitScope& scope) { return kj::mv(*this).AsPromise().wait(scope); }
 
+  // Returns the result if the task is a coroutine that has already returned it. Otherwise returns
+  // null. Saves the way through the event loop.
+  kj::_::FixVoid<T>* Returned() {
+    return frame_ != nullptr && node_.get() != nullptr ? frame_->Returned() : nullptr;
+  }
+
  private:
   friend class internal::TaskFrame<T>;
-  explicit Task(internal::OwnPromiseNode node) : node_(kj::mv(node)) {}
+  Task(internal::OwnPromiseNode node, internal::TaskFrame<T>& frame)
+      : node_(kj::mv(node)), frame_(&frame) {}
   internal::OwnPromiseNode node_;
+  internal::TaskFrame<T>* frame_ = nullptr;  // Null if the task was made from a promise.
 };
+
+// Returns true if `promise` was made from kj::READY_NOW.
+bool IsReadyNow(kj::Promise<void>& promise);
 
 // The return type of functions that take a lambda. Store the NamedTask in a variable before you
 // await it:
@@ -138,7 +149,9 @@ internal::SettledPromise<T> Settled(NamedTask<T>&& task) {
   return Settled(kj::mv(task).AsPromise());
 }
 
-inline Task<void> internal::TaskFrame<void>::get_return_object() { return Task<void>(Owned()); }
+inline Task<void> internal::TaskFrame<void>::get_return_object() {
+  return Task<void>(Owned(), *this);
+}
 
 // `co_await Fail("sold out")` ends the task with this error. The code after it does not run.
 inline internal::TaskFailure Fail(kj::Exception&& exception) {

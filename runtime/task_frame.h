@@ -192,13 +192,22 @@ class TaskFrameAwaits : public TaskFrameBase {
   }
 };
 
+// Returns null if `result` has an exception, or no value yet.
+template <typename T>
+T* ValueOf(kj::_::ExceptionOr<T>& result) {
+  if (result.exception != nullptr) return nullptr;
+  KJ_IF_MAYBE (value, result.value) return value;
+  return nullptr;
+}
+
 template <typename T>
 class TaskFrame final : public TaskFrameAwaits {
  public:
   TaskFrame() : TaskFrameAwaits(std::coroutine_handle<TaskFrame>::from_promise(*this), result_) {}
   ~TaskFrame() noexcept {}
 
-  Task<T> get_return_object() { return Task<T>(Owned()); }
+  Task<T> get_return_object() { return Task<T>(Owned(), *this); }
+  T* Returned() { return ValueOf(result_); }
   template <typename U = T>
   void return_value(U&& value) {
     result_.value = T(std::forward<U>(value));
@@ -216,6 +225,7 @@ class TaskFrame<void> final : public TaskFrameAwaits {
   ~TaskFrame() noexcept {}
 
   inline Task<void> get_return_object();
+  kj::_::Void* Returned() { return ValueOf(result_); }
   void return_void() { result_.value = kj::_::Void(); }
   void get(kj::_::ExceptionOrValue& output) noexcept override {
     output.as<kj::_::Void>() = kj::mv(result_);

@@ -232,18 +232,28 @@ void Activation::BetweenTurns() {
 
 void Activation::RunReady() {
   if (self_.mutations.reads_inside_turns) ReadInsideTurn();
-  if (turn_ == nullptr) watching_.sender().ForgetAnswered();
-  BetweenTurns();
-  while (!self_.stopped && turn_ == nullptr && HasWork()) {
-    if (PauseAtEndOfSlice()) return;
+  if (pace_ == Pace::kBusy) return;
+  if (RunTurns()) ProceedToRetire();
+}
+
+// Starts turns until one of them waits, or no work is left. Returns false if there is work that may
+// not run now.
+bool Activation::RunTurns() {
+  // An answer can make its caller send the next call at once. That call must only be queued.
+  const Pace before = std::exchange(pace_, Pace::kBusy);
+  KJ_DEFER(if (pace_ == Pace::kBusy) pace_ = before);
+  while (!self_.stopped && turn_ == nullptr) {
+    watching_.sender().ForgetAnswered();
+    BetweenTurns();
+    if (self_.stopped || !HasWork()) break;
+    if (before == Pace::kPausing || PauseAtEndOfSlice()) return false;
     if (lock_.decided()) {
       lock_.RunOutcome();
-      BetweenTurns();
       continue;
     }
-    if (kept_.reads > 0 && (!object_.ready || resumer_.has_turns())) return;
+    if (kept_.reads > 0 && (!object_.ready || resumer_.has_turns())) return false;
     if (!object_.ready) {
-      if (!Ready()) return;
+      if (!Ready()) return false;
       continue;
     }
     object_.restart_due = false;
@@ -255,13 +265,13 @@ void Activation::RunReady() {
     } else if (const auto next = NextLetter()) {
       const InboundCall* call = mailbox_.at(*next).call.get();
       const bool read_only = call != nullptr && self_.IsRead(*call);
-      if (read_only ? kept_.reads >= kReadersMax : kept_.reads > 0) return;
-      if (!read_only && call != nullptr && calls_.room().MustWait(*call)) return;
+      if (read_only ? kept_.reads >= kReadersMax : kept_.reads > 0) return false;
+      if (!read_only && call != nullptr && calls_.room().MustWait(*call)) return false;
       RunLetter(*next);
       if (anew) OnBegunAnew();
     }
   }
-  ProceedToRetire();
+  return true;
 }
 
 void Activation::RunLetter(size_t index) {
@@ -273,7 +283,7 @@ void Activation::RunLetter(size_t index) {
 }
 
 void Activation::RunCall(kj::Own<InboundCall> call) {
-  if (calls_.WaitedInVain(call)) return;
+  if (calls_.WaitedInVain(call, self_.worker.slice().asked())) return;
   if (self_.IsRead(*call)) {
     reads_.Start(kj::mv(call));
   } else if (call->header().transaction == nullptr ||
@@ -293,10 +303,10 @@ void Activation::ReadInsideTurn() {
 }
 
 bool Activation::PauseAtEndOfSlice() {
-  if (pausing_ || !self_.worker.slice().over()) return pausing_;
-  pausing_ = true;
+  if (!self_.worker.slice().over()) return false;
+  pace_ = Pace::kPausing;
   tasks_.add(self_.worker.slice().NextLook().then([this] {
-    pausing_ = false;
+    pace_ = Pace::kFree;
     RunReady();
   }));
   return true;

@@ -149,6 +149,7 @@ class Activation final : private ActorTurns,
   // ---- activation.cc: decides what runs next
   void RunReady() override;
   void KeepLooking() override;
+  bool RunTurns();
   bool HasWork() const;
   std::optional<size_t> NextLetter() const;  // nullopt if no mailbox entry may run now.
   void BetweenTurns();
@@ -160,9 +161,12 @@ class Activation final : private ActorTurns,
   std::string Running() const;
 
   // ---- activation_turns.cc: turns that may change the actor
-  void BeginTurn(TurnKind kind, Id128 inbound, std::vector<ChainLink> chain, absl::Time deadline);
+  void BeginTurn(TurnKind kind, absl::Time deadline);
+  void BeginOwnTurn(TurnKind kind, Id128 id, const std::vector<ChainLink>& callers,
+                    absl::Time deadline);
   void StartMutating(kj::Own<InboundCall> call);
   void EndMutating(kj::Maybe<kj::Exception> failure);
+  void AnswerTurn(kj::Maybe<kj::Exception> failure);
   void StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise<void>()> work);
   void EndOwn(kj::Maybe<kj::Exception> failure);
   void RunInternalTurn();
@@ -240,7 +244,11 @@ class Activation final : private ActorTurns,
   ReadTurns reads_;
   std::unique_ptr<Turn> turn_;  // The running turn that may change the actor, or null.
   Retirement retirement_;
-  bool pausing_ = false;  // No turn begins until the event loop has read its sockets.
+  enum class Pace : uint8_t {
+    kFree,
+    kBusy,     // A function of this object will start the next turn before it returns.
+    kPausing,  // No turn begins until the event loop has read its sockets.
+  } pace_ = Pace::kFree;
   Router::Caller caller_;
   kj::TaskSet tasks_;
 };

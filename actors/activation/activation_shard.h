@@ -17,6 +17,7 @@
 namespace troupe {
 
 class Activation;
+struct CallHeader;
 
 class ActivationShard {
  public:
@@ -42,6 +43,10 @@ class ActivationShard {
   virtual void Expose(const ActorId& actor, TurnState turn) = 0;
   // Returns true if `actor` belongs to this shard.
   virtual bool Has(const ActorId& actor) const = 0;
+  // Returns true if the call is for a $readOnly method of a type that this node hosts.
+  virtual bool IsReadOnly(const CallHeader& header) const = 0;
+  // Returns true if Hold() would run `done` at once for the answer to a $readOnly call.
+  virtual bool MayAnswerRead(const ActorId& actor, HoldScope scope, ReadTicket ticket) = 0;
   virtual ReadTicket StartRead() = 0;
   virtual const ReplicaMutations& mutations() const = 0;
   // Returns why the disk cannot take changes now. Empty if it can.

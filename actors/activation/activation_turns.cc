@@ -24,25 +24,33 @@ bool IsMadeAgain(const CallId& id, const kj::Maybe<kj::Exception>& failure) {
 
 }  // namespace
 
-void Activation::BeginTurn(TurnKind kind, Id128 inbound, std::vector<ChainLink> chain,
-                           absl::Time deadline) {
-  watching_.sender().ForgetAnswered();
-  if (kept_.dirty) kept_.Stage();
+// The changes of earlier turns must be staged before, or the caller must set `earlier_unstaged`.
+void Activation::BeginTurn(TurnKind kind, absl::Time deadline) {
   turn_ = std::make_unique<Turn>(NestedCalls::Parts{self_, kept_, calls_, origins_, object_});
   kept_.turn = std::make_unique<KeptState::OpenTurn>();
   kept_.turn->kind = kind;
   kept_.turn->number = kept_.next_turn++;
   kept_.turn->before = kept_.TakeSnapshot();
-  kept_.turn->frame = {inbound, std::move(chain), deadline};
-  kept_.turn->frame.chain.push_back({self_.id, LinkOf(inbound)});
+  kept_.turn->frame.deadline = deadline;
+}
+
+void Activation::BeginOwnTurn(TurnKind kind, Id128 id, const std::vector<ChainLink>& callers,
+                              absl::Time deadline) {
+  watching_.sender().ForgetAnswered();
+  if (kept_.dirty) kept_.Stage();
+  BeginTurn(kind, deadline);
+  kept_.turn->frame.Identify(self_.id, id, callers);
 }
 
 // ---- Turns that run a call
 
 void Activation::StartMutating(kj::Own<InboundCall> call) {
   const auto& header = call->header();
-  BeginTurn(TurnKind::kCall, InboundId(header.id), header.chain, call->deadline());
-  kept_.records.AdvanceFloor(self_.Now(), header.id, self_.mutations);
+  const bool unstaged = kept_.StageUnlessSimple();
+  BeginTurn(TurnKind::kCall, call->deadline());
+  kept_.turn->unread_call = &header;
+  kept_.turn->earlier_unstaged = unstaged;
+  kept_.records.AdvanceFloor(self_.worker.slice().asked(), header.id, self_.mutations);
   turn_->argument_hash = calls_.HashOf(header.id);
   if (header.transaction != nullptr) {
     // If the shard is about to move, the move no longer waits for this actor's OnDeactivate().
@@ -51,6 +59,7 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
     if (!lock_.locked() && retirement_.why == Retirement::Why::kForMove) {
       retirement_.why = Retirement::Why::kNone;
     }
+    kept_.StageEarlier();
     lock_.Take(*header.transaction);
     kept_.turn->tentative = true;
   }
@@ -59,7 +68,12 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
   kept_.turn->frame.metadata = header.metadata;
   call->NoteBegin();
   turn_->call = kj::mv(call);
-  turn_->running = object_.Dispatch(*turn_->call, *turn_->context)
+  auto running = object_.Dispatch(*turn_->call, *turn_->context);
+  if (IsReadyNow(running) && turn_->nested.empty()) return AnswerTurn(nullptr);
+  kept_.Frame();
+  kept_.StageEarlier();
+  turn_->waits = true;
+  turn_->running = running
                        .then([this] { EndMutating(nullptr); },
                              [this](kj::Exception&& e) { EndMutating(kj::mv(e)); })
                        .eagerlyEvaluate([this](kj::Exception&& e) { self_.OnBug(kj::mv(e)); });
@@ -71,6 +85,16 @@ void Activation::EndMutating(kj::Maybe<kj::Exception> failure) {
     return turn_->nested.RunAtEnd(
         [this, failure = kj::mv(failure)]() mutable { EndMutating(kj::mv(failure)); });
   }
+  {
+    const Pace before = std::exchange(pace_, Pace::kBusy);
+    KJ_DEFER(pace_ = before);
+    AnswerTurn(kj::mv(failure));
+  }
+  if (!self_.stopped) RunReady();
+}
+
+// Closes the turn of a call, and answers the call.
+void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   if (!self_.stopped) self_.worker.loop_watch().Ended([this] { return OpenTurn(); });
   auto call = kj::mv(turn_->call);
   if (self_.stopped) return;
@@ -91,7 +115,6 @@ void Activation::EndMutating(kj::Maybe<kj::Exception> failure) {
   KJ_IF_MAYBE (e, failure) OnFailedCall(*e);
   watching_.sender().Proceed();
   resumer_.Schedule();
-  RunReady();
 }
 
 // Called when a turn has begun. Removes from the mailbox the calls for whose answers this turn
@@ -120,8 +143,9 @@ void Activation::StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise
   if (kind == TurnKind::kActivate && mailbox_.FirstCall() != nullptr) {
     chain = mailbox_.FirstCall()->header().chain;
   }
-  BeginTurn(kind, inbound, std::move(chain), absl::InfiniteFuture());
+  BeginOwnTurn(kind, inbound, chain, absl::InfiniteFuture());
   turn_->work = kj::mv(work);
+  turn_->waits = true;
   turn_->running =
       self_.worker.loop_watch()
           .Run(
@@ -167,7 +191,7 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
 
 void Activation::RunInternalTurn() {
   auto turn = resumer_.TakeTurn();
-  BeginTurn(TurnKind::kResume, OwnTurnId(), {}, self_.Now() + kDeadlineDefault);
+  BeginOwnTurn(TurnKind::kResume, OwnTurnId(), {}, self_.Now() + kDeadlineDefault);
   kj::Maybe<kj::Exception> failure = kj::runCatchingExceptions([&turn] { turn.work(); });
   CloseTurn(failure);
   kept_.MarkDirty();
@@ -241,7 +265,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   }
   const bool all = undo && !retired->persisted;
   // Destroy the turn later, because its own promise is running now.
-  DestroyLater(self_.tasks, std::move(retired), std::move(closed));
+  if (retired->waits) DestroyLater(self_.tasks, std::move(retired), std::move(closed));
   return all;
 }
 

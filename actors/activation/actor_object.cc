@@ -51,9 +51,7 @@ kj::Promise<void> ActorObject::Dispatch(const InboundCall& call, MethodContext& 
 std::string ActorObject::Encode() const {
   OutgoingMessage message;
   actor_->SaveState(message.root());
-  const auto words = message.ToWords(self_.type.options.state_version);
-  const auto bytes = words.asBytes();
-  return std::string(reinterpret_cast<const char*>(bytes.begin()), bytes.size());
+  return message.ToBytes(self_.type.options.state_version);
 }
 
 kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before) {

@@ -11,6 +11,7 @@ std::string ActorSelf::Name() const { return absl::StrCat(type.name, "/", id.key
 
 const MethodInfo& ActorSelf::InfoOf(const InboundCall& call) const {
   static const MethodInfo kWatchCall{"a watch", false, false};
+  if (call.method != nullptr) return *call.method;
   if (IsWatchCall(call.header())) return kWatchCall;
   return type.methods.at({call.header().interface_id, call.header().method_id});
 }

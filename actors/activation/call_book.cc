@@ -136,8 +136,7 @@ void CallBook::AnswerRecorded(kj::Own<InboundCall> call, const CallRecord& recor
 
 // ---- Calls whose turn has come
 
-bool CallBook::WaitedInVain(kj::Own<InboundCall>& call) {
-  const absl::Time now = self_.Now();
+bool CallBook::WaitedInVain(kj::Own<InboundCall>& call, absl::Time now) {
   PassOn(call, now);
   if (call->deadline() <= now) {
     const auto why = absl::StrCat(self_.Describe(*call), " waited for its turn past its deadline");
@@ -276,6 +275,9 @@ void CallBook::FinishRepeats(const CallId& id, const CallOutcome& outcome) {
 
 void CallBook::FinishWhenSafe(HoldKind kind, kj::Own<InboundCall> call, CallOutcome outcome,
                               ReadTicket ticket) {
+  if (kind == HoldKind::kRead && self_.shard.MayAnswerRead(self_.id, kept_.scope(), ticket)) {
+    return call->Finish(std::move(outcome));
+  }
   kept_.Hold(kind, ticket, [call = kj::mv(call), outcome = std::move(outcome)](bool ok) mutable {
     if (ok) call->Finish(std::move(outcome));
   });

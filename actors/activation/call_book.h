@@ -42,7 +42,7 @@ class CallBook {
   // ---- Calls whose turn has come
   // Drops a queued call if its deadline has passed, if its caller has given it up, or if it would
   // overtake an earlier Tell() call. Returns true if the call was dropped.
-  bool WaitedInVain(kj::Own<InboundCall>& call);
+  bool WaitedInVain(kj::Own<InboundCall>& call, absl::Time now);
   // If the deadline of a queued call has passed, gives its place in the mailbox to a repeat of the
   // call that has time left.
   void PassOn(kj::Own<InboundCall>& place, absl::Time now);

@@ -21,7 +21,8 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
     auto& self = calls_->self_;
     auto& kept = calls_->kept_;
     CallHeader header{.actor = target, .interface_id = interface_id, .method_id = method_id};
-    absl::Time deadline = self.Now() + std::min(options.TimeLimit(), kDeadlineMax);
+    const absl::Time now = self.Now();
+    absl::Time deadline = now + std::min(options.TimeLimit(), kDeadlineMax);
     if (!kept.open()) {
       if (kept.reads == 0) {
         return Failed(absl::StrCat("actor ", self.id.ToString(self.type.name),
@@ -30,7 +31,7 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
       // Does not pass on the metadata of the method that makes the call. Several $readOnly methods
       // may be running, and it is not known which of them makes the call.
       header.metadata = options.metadata;
-      if (calls_->MayBeLocal(header)) calls_->MakeLocal(header);
+      if (calls_->MayBeLocal(header)) kept.MakeLocal(header);
       return calls_->CallWithoutTurn(std::move(header), std::move(params), deadline);
     }
     if (kept.turn->tentative) {
@@ -39,21 +40,27 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
                        " in a call that is part of a transaction: call it in the transaction's "
                        "body, or by Tell(), which is sent when the transaction commits"));
     }
-    TurnFrame& frame = kept.turn->frame;
+    TurnFrame& frame = kept.Frame();
     deadline = std::min(deadline, frame.deadline);
     header.chain = frame.chain;
     header.metadata = frame.metadata.And(options.metadata);
+    const bool local = calls_->MayBeLocal(header);
+    if (local && self.shard.IsReadOnly(header)) {
+      // A read leaves no record, so it needs no id, and the turn need not repeat it after a
+      // failover.
+      header.id = self.CallOf(kept.turn->number, 0, Id128());
+      kept.MakeLocal(header);
+      return self.caller.Call(std::move(header), std::move(params), deadline, nullptr);
+    }
     if (self.mutations.ordinal_forgotten) frame.inbound.lo += self.shard.epoch();
     const Id128 derived = frame.TakeId(target, interface_id, method_id);
     header.id =
         self.CallOf(kept.turn->number, kept.OldestUnsettled(target), options.id.value_or(derived));
     std::get<ActorCall>(header.id).repeats = options.id.has_value();
-    calls_->callees_.Note(target, kept.turn->number);
-    if (!calls_->MayBeLocal(header)) {
-      return Send(calls_->SafeToCall(), std::move(header), std::move(params), deadline);
-    }
+    calls_->callees_.Note(target, kept.turn->number, now);
+    if (!local) return Send(calls_->SafeToCall(), std::move(header), std::move(params), deadline);
     self.turns.NoteBegun();
-    calls_->MakeLocal(header);
+    kept.MakeLocal(header);
     return self.caller.Call(std::move(header), std::move(params), deadline, nullptr);
   }
 
@@ -89,7 +96,7 @@ class CallOrigins::ResumeOrigin final : public CallOrigin {
     header.id = self.CallOf(kept.resume_since, oldest, options.id.value_or(Id128()));
     std::get<ActorCall>(header.id).repeats = true;
     header.metadata = options.metadata;
-    turns_->calls()->callees_.Note(target, kept.resume_since);
+    turns_->calls()->callees_.Note(target, kept.resume_since, self.Now());
     const absl::Time deadline = self.Now() + std::min(options.TimeLimit(), kDeadlineMax);
     return turns_->Send(kept.EarlierSafe(), std::move(header), std::move(params), deadline);
   }
@@ -179,15 +186,10 @@ bool CallOrigins::MayBeLocal(const CallHeader& header) const {
                               [&](const ChainLink& link) { return link.actor == header.actor; });
 }
 
-void CallOrigins::MakeLocal(CallHeader& header) {
-  header.local_epoch = self_.shard.epoch();
-  kept_.Expose();
-}
-
 kj::Own<TransactionScope> CallOrigins::BeginTransaction() {
   kept_.RequireTurn("Transact()");
   kept_.RequireNoTransaction("Transact()");
-  const Id128 id = kept_.turn->frame.TakeId(self_.id, kActivationInterface, kTransactedMethod);
+  const Id128 id = kept_.Frame().TakeId(self_.id, kActivationInterface, kTransactedMethod);
   return kj::refcounted<TurnScope>(*this, kj::addRef(*of_turns_), id);
 }
 

@@ -54,7 +54,6 @@ class CallOrigins {
   class TurnScope;
 
   bool MayBeLocal(const CallHeader& header) const;
-  void MakeLocal(CallHeader& header);
 
   ActorSelf& self_;
   KeptState& kept_;

@@ -18,7 +18,7 @@ constexpr absl::Duration kSettleAgain = absl::Seconds(10);
 
 }  // namespace
 
-void Callees::Note(const ActorId& callee, uint64_t turn) {
+void Callees::Note(const ActorId& callee, uint64_t turn, absl::Time now) {
   // Observers (objects in clients) and pools (objects without state) keep no records of calls, so
   // they need not be told to drop any.
   if (IsObserverKey(callee.key) || IsPoolKey(callee.key)) return;
@@ -29,7 +29,7 @@ void Callees::Note(const ActorId& callee, uint64_t turn) {
     it = called_.try_emplace(callee).first;
   }
   it->second.turn = std::max(it->second.turn, turn);
-  it->second.at = self_.Now();
+  it->second.at = now;
   // Look() later tells the callee to drop its records, so make sure that the shard calls Look().
   // The shard may have stopped doing so, because a call from the outbox is sent after its turn has
   // ended.

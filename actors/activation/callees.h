@@ -24,7 +24,7 @@ class Callees {
   Callees(ActorSelf& self, KeptState& kept) : self_(self), kept_(kept) {}
 
   // Notes that the turn with the number `turn` calls `callee`.
-  void Note(const ActorId& callee, uint64_t turn);
+  void Note(const ActorId& callee, uint64_t turn, absl::Time now);
   // Once the actor has not called a callee for a second, tells this callee to drop its records of
   // the actor's calls.
   void Settle(absl::Time now);

@@ -27,6 +27,13 @@ Id128 TurnFrame::TakeId(const ActorId& callee, uint64_t interface_id, uint16_t m
   return DerivedId(inbound, callee, interface_id, method_id, ordinal);
 }
 
+void TurnFrame::Identify(const ActorId& self, Id128 id, const std::vector<ChainLink>& callers) {
+  inbound = id;
+  chain.reserve(callers.size() + 1);
+  chain = callers;
+  chain.push_back({self, LinkOf(id)});
+}
+
 KeptState::KeptState(ActorSelf& self) : state(std::make_shared<const std::string>()), self_(self) {}
 
 void KeptState::Load(const StoredActor& stored) {
@@ -46,6 +53,13 @@ void KeptState::Load(const StoredActor& stored) {
 }
 
 // ---- Turns
+
+TurnFrame& KeptState::Frame() {
+  if (const CallHeader* call = std::exchange(turn->unread_call, nullptr)) {
+    turn->frame.Identify(self_.id, InboundId(call->id), call->chain);
+  }
+  return turn->frame;
+}
 
 KeptState::Snapshot KeptState::TakeSnapshot() const {
   return {resume, reminders.snapshot(), outbox.snapshot(), watches.snapshot(), facets};
@@ -120,7 +134,7 @@ void KeptState::Tell(Told told) {
                             ", because the child may end before the call is sent: make an ordinary "
                             "call, and wait for the answer or drop the promise")));
   }
-  told.id = turn->frame.TakeId(told.target, told.interface_id, told.method_id);
+  told.id = Frame().TakeId(told.target, told.interface_id, told.method_id);
   told.number = {turn->number, turn->told++};
   // Calls of the framework itself carry no metadata, because the outbox reserves only as much room
   // as they need without metadata.
@@ -165,6 +179,19 @@ void KeptState::Stage() {
   self_.shard.Stage(self_.id, TakeChange());
 }
 
+bool KeptState::StageUnlessSimple() {
+  if (!dirty) return false;
+  // A running turn changes the other parts in place, so TakeChange() would take its changes, too.
+  const Moved simple{.state = moved.state, .all_records = moved.all_records};
+  if (moved == simple) return true;
+  Stage();
+  return false;
+}
+
+void KeptState::StageEarlier() {
+  if (open() && std::exchange(turn->earlier_unstaged, false) && dirty) Stage();
+}
+
 kj::Promise<void> KeptState::EarlierSafe() {
   auto paf = kj::newPromiseAndFulfiller<void>();
   // If a turn is running, waits only for the changes of earlier turns.
@@ -177,13 +204,20 @@ kj::Promise<void> KeptState::EarlierSafe() {
 }
 
 void KeptState::Hold(HoldKind kind, ReadTicket ticket, ActivationShard::Done done) {
-  const auto scope = has_local_calls ? HoldScope::kExposed : HoldScope::kActor;
-  self_.shard.Hold(self_.id, kind, scope, ticket, kj::mv(done));
+  StageEarlier();
+  self_.shard.Hold(self_.id, kind, scope(), ticket, kj::mv(done));
 }
 
 void KeptState::Expose() {
   has_local_calls = true;
+  StageEarlier();
   self_.shard.Expose(self_.id, open() ? TurnState::kOpen : TurnState::kClosed);
+}
+
+void KeptState::MakeLocal(CallHeader& header) {
+  header.local_epoch = self_.shard.epoch();
+  header.local_shard = self_.shard.shard_id();
+  Expose();
 }
 
 ActorChange KeptState::TakeChange() {

@@ -55,6 +55,8 @@ struct TurnFrame {
   // the call, so that the next call gets another id.
   Id128 NextId(const ActorId& callee, uint64_t interface_id, uint16_t method_id) const;
   Id128 TakeId(const ActorId& callee, uint64_t interface_id, uint16_t method_id);
+  // Sets `inbound` and `chain` for a method of the actor `self`, for which `callers` wait.
+  void Identify(const ActorId& self, Id128 id, const std::vector<ChainLink>& callers);
 };
 
 class KeptState {
@@ -87,7 +89,12 @@ class KeptState {
     TurnKind kind = TurnKind::kCall;
     uint64_t number = 0;
     Snapshot before;
+    // Use KeptState::Frame() to read `frame.inbound` or `frame.chain`. They are not set as long as
+    // `unread_call` is not null.
     TurnFrame frame;
+    const CallHeader* unread_call = nullptr;
+    // True if the changes of earlier turns are not staged yet: see StageEarlier().
+    bool earlier_unstaged = false;
     uint32_t told = 0;         // How many calls the turn has written to the outbox.
     bool tentative = false;    // The call is part of a transaction, which may yet be undone.
     bool erases = false;       // Erase() was called.
@@ -100,6 +107,9 @@ class KeptState {
   };
   std::unique_ptr<OpenTurn> turn;
   bool open() const { return turn != nullptr; }
+  // Returns the frame of the running turn. Calculates the id and the chain of the turn when they
+  // are first needed, because most turns make no calls.
+  TurnFrame& Frame();
   size_t reads = 0;  // How many $readOnly methods run now.
 
   // Throw FAILED if the actor may not call the framework function `called` now. RequireTurn()
@@ -123,6 +133,12 @@ class KeptState {
   // Puts the changes of completed turns into the next batch to the copies now. So the batch
   // contains these changes even if another turn is running when the batch is sent.
   void Stage();
+  // Called when a turn is about to begin. Stages the changes of completed turns, or returns true if
+  // this can be left to StageEarlier(). Many turns that never wait then share one change.
+  bool StageUnlessSimple();
+  // Stages the changes of completed turns if StageUnlessSimple() has left them. Must be called
+  // before the running turn waits or sends anything.
+  void StageEarlier();
   // Returns everything that has changed since TakeChange() was last called.
   ActorChange TakeChange();
 
@@ -135,9 +151,12 @@ class KeptState {
   // Called before the actor sends a local call, or the answer to one (P6.24). Another actor then
   // learns of the changes of the completed turns, although they are not acknowledged yet.
   void Expose();
+  // Makes a call of this actor a local call, and calls Expose().
+  void MakeLocal(CallHeader& header);
   // True once the actor has made or received a local call. From then on, the actor may know changes
   // of other actors that are not acknowledged yet.
   bool has_local_calls = false;
+  HoldScope scope() const { return has_local_calls ? HoldScope::kExposed : HoldScope::kActor; }
 
   // Return the number of the oldest turn whose calls may still be repeated (P6.5). OldestOpen()
   // looks at turns that may run again. OldestUnsettled() also looks at unanswered Tell() calls to
@@ -177,6 +196,7 @@ class KeptState {
     bool lock = false;
     bool begun = false;
     bool facets = false;
+    friend bool operator==(const Moved&, const Moved&) = default;
   } moved;
   bool dirty = false;    // TakeChange() has something to return.
   uint64_t changes = 0;  // Rises with each change of the actor.

@@ -39,11 +39,15 @@ class LoopWatch {
   // for the log.
   template <typename Work, typename Name>
   kj::Promise<void> Run(const MethodInfo* method, Work&& work, Name&& name) {
+    // If a method makes a local call, the called method runs within this function, too.
+    const MethodInfo* const outer = method_.load(std::memory_order_relaxed);
     method_.store(method, std::memory_order_relaxed);
-    const absl::Duration start = host_.SinceLook();
+    const absl::Duration start = host_.SinceLook(), of_turns = in_turns_;
     auto running = kj::evalNow(work);
-    const absl::Duration blocked = host_.SinceLook() - start;
-    method_.store(nullptr, std::memory_order_relaxed);
+    const absl::Duration end = host_.SinceLook();
+    method_.store(outer, std::memory_order_relaxed);
+    if (end == start) return running;  // The usual case, because this clock is coarse.
+    const absl::Duration blocked = end - start - (in_turns_ - of_turns);
     in_turns_ += blocked;
     if (blocked >= kBlockedLong) Tell(blocked, name());
     return running;

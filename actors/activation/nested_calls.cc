@@ -27,7 +27,7 @@ kj::Exception CallCycle(const ActorSelf& self, const InboundCall& call) {
 }
 
 bool NestedCalls::Contains(const ChainLink& link) const {
-  if (parts_.kept.turn->frame.chain.back().turn == link.turn) return true;
+  if (parts_.kept.Frame().chain.back().turn == link.turn) return true;
   return std::any_of(runs_.begin(), runs_.end(), [&link](const auto& run) {
     return run->outer.chain.back().turn == link.turn;
   });
@@ -40,12 +40,12 @@ void NestedCalls::Add(kj::Own<InboundCall> call) { waiting_.push_back(kj::mv(cal
 void NestedCalls::Run() {
   while (!parts_.self.stopped && !closed_ && !cut_) {
     const auto next = std::find_if(waiting_.begin(), waiting_.end(), [this](const auto& call) {
-      return parts_.self.OwnLink(*call)->turn == parts_.kept.turn->frame.chain.back().turn;
+      return parts_.self.OwnLink(*call)->turn == parts_.kept.Frame().chain.back().turn;
     });
     if (next == waiting_.end()) return;
     auto call = kj::mv(*next);
     waiting_.erase(next);
-    if (!parts_.calls.WaitedInVain(call)) Start(kj::mv(call));
+    if (!parts_.calls.WaitedInVain(call, parts_.self.Now())) Start(kj::mv(call));
   }
 }
 
@@ -57,8 +57,9 @@ void NestedCalls::Start(kj::Own<InboundCall> call) {
   ++kept.turn->nested;
   NestedRun& run = *runs_.back();
   run.read_only = self.InfoOf(*call).read_only;
-  TurnFrame frame{InboundId(id), header.chain, call->deadline()};
-  frame.chain.push_back({self.id, LinkOf(frame.inbound)});
+  TurnFrame frame;
+  frame.Identify(self.id, InboundId(id), header.chain);
+  frame.deadline = call->deadline();
   frame.metadata = header.metadata;
   call->NoteBegin();
   if (!run.read_only) {

@@ -208,13 +208,11 @@ void OutboxSender::Queues::MakeCall(const ToldQueue::Next& next) {
   id.predecessor = next.predecessor;
   header.id = std::move(id);
   header.metadata = told->metadata;
-  if (next.local) {
-    header.local_epoch = self_.shard.epoch();
-    kept_.Expose();
-  }
-  owner_.callees_.Note(told->target, turn);
+  if (next.local) kept_.MakeLocal(header);
+  const absl::Time now = self_.Now();
+  owner_.callees_.Note(told->target, turn, now);
   self_.tasks.add(
-      self_.caller.Call(std::move(header), told->params, self_.Now() + kDeadlineDefault, nullptr)
+      self_.caller.Call(std::move(header), told->params, now + kDeadlineDefault, nullptr)
           .then([this, told](Payload&& results) { End(told, std::move(results)); },
                 [this, told](kj::Exception&& e) { End(told, kj::mv(e)); }));
 }

@@ -9,12 +9,13 @@ namespace troupe {
 
 void ReadTurns::Start(kj::Own<InboundCall> call) {
   const uint64_t number = next_++;
-  auto& read = *(reads_[number] = std::make_unique<Read>());
   ++kept_.reads;
-  read.ticket = self_.shard.StartRead();
-  call->NoteBegin();
-  read.context = kj::refcounted<MethodContext>(call->params(), origins_.OfTurns());
-  read.call = kj::mv(call);
+  Read begun{kj::mv(call), self_.shard.StartRead()};
+  begun.call->NoteBegin();
+  begun.context = kj::refcounted<MethodContext>(begun.call->params(), origins_.OfTurns());
+  auto running = object_.Dispatch(*begun.call, *begun.context);
+  if (IsReadyNow(running)) return End(begun, nullptr);
+  auto& read = *(reads_[number] = std::make_unique<Read>(std::move(begun)));
   auto ended = [this, number](kj::Maybe<kj::Exception> failure) {
     End(*reads_.at(number), kj::mv(failure));
     auto retired = std::move(reads_.at(number));
@@ -22,7 +23,7 @@ void ReadTurns::Start(kj::Own<InboundCall> call) {
     DestroyLater(self_.tasks, std::move(retired));
     self_.turns.RunReady();
   };
-  read.running = object_.Dispatch(*read.call, *read.context)
+  read.running = running
                      .then([ended]() mutable { ended(nullptr); },
                            [ended](kj::Exception&& e) mutable { ended(kj::mv(e)); })
                      .eagerlyEvaluate([this](kj::Exception&& e) { self_.OnBug(kj::mv(e)); });

@@ -42,7 +42,7 @@ class ReadTurns {
   struct Read {
     kj::Own<InboundCall> call;
     ReadTicket ticket;
-    kj::Own<MethodContext> context;
+    kj::Own<MethodContext> context = {};
     absl::Time seen = absl::InfiniteFuture();
     kj::Promise<void> running = nullptr;
   };

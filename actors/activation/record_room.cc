@@ -24,7 +24,7 @@ constexpr size_t kAskedAtOnce = 1000;
 }  // namespace
 
 bool RecordRoom::MustWait(const InboundCall& call) {
-  full_ = call.deadline() > self_.Now() && !kept_.records.CheckRoom(1).ok();
+  full_ = !kept_.records.CheckRoom(1).ok() && call.deadline() > self_.Now();
   return full_;
 }
 

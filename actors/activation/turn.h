@@ -28,6 +28,7 @@ struct Activation::Turn {
   std::optional<std::string> state_before;
   absl::Time seen = absl::InfiniteFuture();  // When Look(), the regular check, first saw the turn.
   NestedCalls nested;
+  bool waits = false;  // True if `running` is set. A method that never waits needs no promise.
   kj::Promise<void> running = nullptr;
 };
 

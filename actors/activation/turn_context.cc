@@ -28,7 +28,7 @@ const Log& TurnContext::log() const {
   if (log_ != nullptr && log_turn_ == turn) return *log_;
   std::vector<LogField> fields = {{"actor", self_.Name()}};
   if (kept_.open()) {
-    const TurnFrame& frame = kept_.turn->frame;
+    const TurnFrame& frame = kept_.Frame();
     fields.emplace_back("call", frame.inbound.ToString());
     constexpr size_t kTraceAt = 3, kTraceSize = 32;  // In a W3C traceparent.
     const std::string_view trace = frame.metadata.Find("traceparent");
@@ -63,7 +63,7 @@ Task<WebAnswer> TurnContext::Fetch(WebRequest request) {
   kj::Promise<void> safe = kj::READY_NOW;
   if (kept_.open()) {
     kept_.RequireNoTransaction("Fetch()");
-    auto& frame = kept_.turn->frame;
+    auto& frame = kept_.Frame();
     request.timeout = std::min(request.timeout, frame.deadline - self_.Now());
     id = frame.TakeId({0, request.url}, kActivationInterface, 0);
     safe = origins_.SafeToCall();
@@ -211,7 +211,7 @@ void TurnContext::Erase() {
 
 ParentSide::Within TurnContext::CallsWithin() const {
   if (!kept_.open()) return {};
-  const TurnFrame& frame = kept_.turn->frame;
+  const TurnFrame& frame = kept_.Frame();
   return {frame.chain, frame.deadline, frame.metadata};
 }
 

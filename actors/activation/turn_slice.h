@@ -3,20 +3,26 @@
 // Without this limit, the worker would first run all calls of a full mailbox. Meanwhile it would
 // send no answer, and read no acknowledgements from the copies of its shards. So all calls could
 // miss their deadlines, although most of them had run. All activations of a worker share one
-// TurnSlice, on the worker's event loop. In a simulation no time passes while code runs, so this
-// limit is never reached there.
+// TurnSlice, on the worker's event loop.
 #pragma once
+
+#include <utility>
 
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "kj/timer.h"
 #include "troupe/runtime/host.h"
+#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 
 // How long turns may run in a row. This is long compared with the time for reading the sockets, but
 // short enough to renew leases in time.
 inline constexpr absl::Duration kTurnSlice = absl::Milliseconds(2);
+
+// In a simulation no time passes while code runs. There, a slice ends after this many turns, so
+// that time goes on although actors of one shard call each other without end.
+inline constexpr size_t kTurnsInNoTimeMax = 4096;
 
 class TurnSlice {
  public:
@@ -25,21 +31,31 @@ class TurnSlice {
   // Returns true if turns have run for longer than kTurnSlice since the sockets were read. The next
   // turn must then wait for NextLook().
   bool over() {
-    const absl::Time now = host_.clock().Now();
+    const absl::Time before = std::exchange(asked_, host_.clock().Now());
     if (const auto look = host_.timer().now(); look != look_) {
       look_ = look;
-      began_ = now;
+      ends_ = asked_ + kTurnSlice;
     }
-    return now - began_ > kTurnSlice;
+    turns_in_no_time_ = asked_ == before ? turns_in_no_time_ + 1 : 0;
+    return asked_ > ends_ || turns_in_no_time_ > kTurnsInNoTimeMax;
   }
+  // Returns the time at which over() was last called, that is, at which the latest turn began.
+  // Costs less than reading the clock.
+  absl::Time asked() const { return asked_; }
+
   // Returns a promise that resolves after the event loop has read its sockets.
-  kj::Promise<void> NextLook() { return host_.timer().afterDelay(0 * kj::SECONDS); }
+  kj::Promise<void> NextLook() {
+    const bool clock_stands = turns_in_no_time_ > kTurnsInNoTimeMax;
+    return host_.timer().afterDelay(clock_stands ? ToKj(kTurnSlice) : 0 * kj::SECONDS);
+  }
 
  private:
   Host& host_;
   // The time of the loop's timer, which changes only when the loop reads its sockets.
   kj::TimePoint look_;
-  absl::Time began_ = absl::InfiniteFuture();
+  absl::Time ends_ = absl::InfiniteFuture();
+  absl::Time asked_ = absl::InfinitePast();
+  size_t turns_in_no_time_ = 0;
 };
 
 }  // namespace troupe

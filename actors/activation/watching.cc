@@ -55,7 +55,7 @@ void Watching::Watch(const AnyRef& who) {
   if (present != nullptr && present->id != kept_.turn->watch) return;
   Watched watch;
   watch.target = target;
-  watch.id = kept_.turn->frame.NextId(target, kActivationInterface, kWatchMethod);
+  watch.id = kept_.Frame().NextId(target, kActivationInterface, kWatchMethod);
   const Id128 id = watch.id;
   const auto before = kept_.watches.snapshot();
   if (auto set = kept_.watches.Watch(std::move(watch)); !set.ok()) {
@@ -90,7 +90,7 @@ void Watching::WatchNode(std::string_view node) {
   watch.target.key = std::string(node);
   const auto* present = kept_.watches.Find(watch.target);
   if (present != nullptr && present->id != kept_.turn->watch) return;
-  watch.id = kept_.turn->frame.TakeId(watch.target, kActivationInterface, kWatchMethod);
+  watch.id = kept_.Frame().TakeId(watch.target, kActivationInterface, kWatchMethod);
   const auto* entry = self_.worker.map().FindNode(node);
   if (entry != nullptr) watch.since = entry->boot;
   if (auto set = kept_.watches.Watch(std::move(watch)); !set.ok()) {
@@ -113,7 +113,7 @@ void Watching::RunCalls() {
   while (!self_.stopped && !waiting_.empty()) {
     auto call = kj::mv(waiting_.front());
     waiting_.pop_front();
-    if (!calls_.WaitedInVain(call)) Run(kj::mv(call));
+    if (!calls_.WaitedInVain(call, self_.Now())) Run(kj::mv(call));
   }
 }
 

@@ -4,7 +4,9 @@
 #include <span>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/names/hash_input.h"
 #include "troupe/rpc/frame_stream.h"
+#include "troupe/rpc/small_message.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -13,23 +15,8 @@ namespace {
 constexpr uint64_t kIdKey[2] = {0x74726f7570652069ull, 0x6473206f6620636cull};
 constexpr uint64_t kArgumentKey[2] = {0x74726f7570652061ull, 0x7267756d656e7473ull};
 
-std::span<const unsigned char> BytesOf(const std::string& text) {
-  return {reinterpret_cast<const unsigned char*>(text.data()), text.size()};
-}
-
-void PutForHash(std::string& out, uint64_t value) {
-  for (int i = 0; i < 8; ++i) out.push_back(static_cast<char>(value >> (8 * i)));
-}
-
-void PutForHash(std::string& out, const ActorId& actor) {
-  PutForHash(out, actor.type);
-  PutForHash(out, actor.key.size());
-  out += actor.key;
-}
-
-Id128 HashId(const std::string& text) {
-  return {SipHash24(kIdKey[0], kIdKey[1], BytesOf(text)),
-          SipHash24(kIdKey[1], kIdKey[0], BytesOf(text))};
+Id128 HashId(const HashInput& input) {
+  return {input.Hash(kIdKey[0], kIdKey[1]), input.Hash(kIdKey[1], kIdKey[0])};
 }
 
 void EncodeId(const Id128& from, wire::Id128::Builder out) {
@@ -144,13 +131,13 @@ void InboundCall::NoteTime(const CallOutcome& outcome) {
 }
 
 Payload EmptyResults() {
-  capnp::MallocMessageBuilder message;
+  SmallMessage message;
   message.getRoot<capnp::AnyPointer>();
   return Payload::Of(message);
 }
 
 void SendAnswer(FrameStream& stream, uint64_t number, CallOutcome&& outcome, uint64_t map_version) {
-  capnp::MallocMessageBuilder message;
+  SmallMessage message;
   auto answer = message.initRoot<wire::AnswerFrame>();
   answer.setNumber(number);
   if (const auto* results = std::get_if<Payload>(&outcome)) {
@@ -190,30 +177,19 @@ uint64_t ArgumentHash(uint64_t interface_id, uint16_t method_id, const Payload& 
 
 Id128 DerivedId(const Id128& inbound, const ActorId& callee, uint64_t interface_id,
                 uint16_t method_id, uint64_t ordinal) {
-  std::string text;
-  PutForHash(text, inbound.hi);
-  PutForHash(text, inbound.lo);
-  PutForHash(text, callee);
-  PutForHash(text, interface_id);
-  PutForHash(text, method_id);
-  PutForHash(text, ordinal);
-  return HashId(text);
+  HashInput input;
+  input.Add(inbound.hi).Add(inbound.lo).Add(callee);
+  return HashId(input.Add(interface_id).Add(method_id).Add(ordinal));
 }
 
 Id128 InboundId(const CallId& id) {
-  std::string text;
+  HashInput input;
   // Two actors may choose the same id for their calls, so the hash includes the caller.
   if (const auto* call = std::get_if<ActorCall>(&id)) {
-    PutForHash(text, call->caller);
-    PutForHash(text, call->id.hi);
-    PutForHash(text, call->id.lo);
-    return HashId(text);
+    return HashId(input.Add(call->caller).Add(call->id.hi).Add(call->id.lo));
   }
   const auto& client = std::get<ClientCall>(id);
-  PutForHash(text, client.client.hi);
-  PutForHash(text, client.client.lo);
-  PutForHash(text, client.sequence);
-  return HashId(text);
+  return HashId(input.Add(client.client.hi).Add(client.client.lo).Add(client.sequence));
 }
 
 }  // namespace troupe

@@ -27,6 +27,7 @@ namespace troupe {
 
 class Frame;
 class FrameStream;
+struct MethodInfo;
 struct TransactionStamp;
 
 // The place of a call in its lane. A lane consists of the calls of one caller to one actor, in
@@ -63,6 +64,7 @@ struct CallHeader {
   // callee. A local call may depend on changes that only this primary has. So it never leaves the
   // process, and does not run in another epoch.
   Epoch local_epoch = 0;
+  ShardId local_shard = 0;  // The shard of a local call.
 };
 
 // The answer to a call that did not run, because another node is the shard's primary, or because
@@ -90,8 +92,9 @@ class InboundCall {
  public:
   using Answer = kj::Function<void(CallOutcome&&)>;
 
-  InboundCall(CallHeader header, Payload params, absl::Time deadline, Answer answer)
-      : header_(std::move(header)),
+  template <typename Header>
+  InboundCall(Header&& header, Payload params, absl::Time deadline, Answer answer)
+      : header_(std::forward<Header>(header)),
         params_(std::move(params)),
         deadline_(deadline),
         answer_(kj::mv(answer)) {
@@ -117,10 +120,11 @@ class InboundCall {
     answer_(std::move(outcome));
   }
 
-  // Counts the call, and measures the time from now to its answer. `times` outlives this object.
-  void Measure(CallTimes& times) {
+  // Counts the call, and measures the time from `now` to its answer. `times` outlives this object.
+  void Measure(CallTimes& times, absl::Time now) {
     times_ = &times;
-    arrived_ = times.OnArrival();
+    arrived_ = now;
+    times.OnArrival();
   }
 
   void SetMetadata(CallMetadata metadata) { header_.metadata = std::move(metadata); }
@@ -136,6 +140,9 @@ class InboundCall {
   void NoteEnd() {
     if (hook_) hook_->OnEnd();
   }
+
+  // The called method, once the node has looked it up. Null before that.
+  mutable const MethodInfo* method = nullptr;
 
   // Drops the call without an answer, because the event loop of its caller has ended.
   void Abandon() { answered_ = true; }

@@ -42,16 +42,12 @@ class CallTimes {
   // `clock` outlives this object.
   explicit CallTimes(const Clock& clock) : clock_(clock) {}
 
-  // Called when a call arrives at the worker. Returns the present time. When the call has ended,
-  // OnEnd() must be called.
-  absl::Time OnArrival() {
-    ++totals_.unanswered;
-    return clock_.Now();
-  }
+  // Called when a call arrives at the worker. When the call has ended, OnEnd() must be called.
+  void OnArrival() { ++totals_.unanswered; }
   void OnEnd() { --totals_.unanswered; }
   void Note(absl::Time arrived, Outcome outcome) {
     const absl::Duration time = clock_.Now() - arrived;
-    const double seconds = absl::ToDoubleSeconds(time);
+    const double seconds = static_cast<double>(absl::ToInt64Nanoseconds(time)) / 1e9;
     size_t place = 0;
     while (place < CallTotals::kLimits.size() && seconds > CallTotals::kLimits[place]) ++place;
     ++totals_.took[place];

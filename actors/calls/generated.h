@@ -74,12 +74,20 @@ class OutCall {
   OutgoingMessage message_;
 };
 
-inline Dispatched Answer(Task<void> task) { return {kj::mv(task), false}; }
+inline Dispatched Answer(Task<void> task) {
+  if (task.Returned() != nullptr) return {kj::READY_NOW, false};
+  return {kj::mv(task), false};
+}
 
 inline Dispatched AnswerStream(Task<void> task) { return {kj::mv(task), true}; }
 
 template <typename T>
 Dispatched Answer(Task<T> task, AnyCall call, void (*write)(capnp::AnyPointer::Builder, const T&)) {
+  // If the method has not waited, its turn can end without the event loop (IsReadyNow()).
+  if (const T* value = task.Returned()) {
+    write(call.getResults(), *value);
+    return {kj::READY_NOW, false};
+  }
   return {kj::mv(task).AsPromise().then(
               [call, write](T&& value) mutable { write(call.getResults(), value); }),
           false};

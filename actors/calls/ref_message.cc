@@ -63,6 +63,27 @@ kj::Array<capnp::word> OutgoingMessage::ToWords(uint32_t state_version) {
   return words;
 }
 
+Payload OutgoingMessage::Take() {
+  if (refs_.getTable().size() > 0 || message_.getSegmentsForOutput().size() == 0) {
+    return Payload::Own(ToWords());
+  }
+  return Payload::Of(message_);
+}
+
+std::string OutgoingMessage::ToBytes(uint32_t state_version) {
+  if (refs_.getTable().size() > 0 || message_.getSegmentsForOutput().size() == 0 ||
+      state_version != 0) {
+    const auto words = ToWords(state_version);
+    return {words.asChars().begin(), words.asChars().size()};
+  }
+  std::string out;
+  out.reserve(size_bytes());
+  WriteFramed(message_, [&out](const void* data, size_t bytes) {
+    out.append(static_cast<const char*>(data), bytes);
+  });
+  return out;
+}
+
 IncomingMessage::IncomingMessage(Payload payload, kj::Own<CallOrigin> origin)
     : payload_(std::move(payload)), origin_(kj::mv(origin)), reader_(payload_.words()) {}
 

@@ -18,6 +18,7 @@
 #include "capnp/serialize.h"
 #include "troupe/actors/call_origin.h"
 #include "troupe/rpc/payload.h"
+#include "troupe/rpc/small_message.h"
 
 namespace troupe {
 
@@ -25,7 +26,8 @@ inline constexpr size_t kRefsMax = 1 << 16;  // Refs per message.
 
 class OutgoingMessage {
  public:
-  explicit OutgoingMessage(unsigned first_segment_words = 64) : message_(first_segment_words) {}
+  explicit OutgoingMessage(unsigned first_segment_words = SmallMessage::kInlineWords)
+      : message_(first_segment_words) {}
   KJ_DISALLOW_COPY(OutgoingMessage);
 
   capnp::AnyPointer::Builder root() { return refs_.imbue(message_.getRoot<capnp::AnyPointer>()); }
@@ -39,10 +41,12 @@ class OutgoingMessage {
   // (ActorTypeOptions::state_version). Throws FAILED if a capability in the message is not a ref of
   // an actor, or if there are too many refs.
   kj::Array<capnp::word> ToWords(uint32_t state_version = 0);
-  Payload Take() { return Payload::Own(ToWords()); }
+  // Like ToWords(), but with other types of results.
+  Payload Take();
+  std::string ToBytes(uint32_t state_version);
 
  private:
-  capnp::MallocMessageBuilder message_;
+  SmallMessage message_;
   capnp::BuilderCapabilityTable refs_;
 };
 

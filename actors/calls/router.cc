@@ -11,6 +11,7 @@
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/rpc/small_message.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -95,18 +96,48 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, abs
     if (sequence != nullptr) sequence->Complete(std::get<ClientCall>(header.id).sequence);
     return full;
   }
-  auto paf = kj::newPromiseAndFulfiller<Payload>();
-  auto call = kj::heap<Outgoing>();
-  call->serial = router_.next_serial_++;
-  call->lane = lane.get();
-  call->header = std::move(header);
-  call->params = std::move(params);
-  call->started = router_.host_.clock().Now();
-  call->deadline = deadline;
-  call->fulfiller = kj::mv(paf.fulfiller);
-  call->sequence = sequence;
-  router_.Submit(kj::mv(call));
-  return kj::mv(paf.promise);
+  Outgoing call{.serial = router_.next_serial_++,
+                .lane = lane.get(),
+                .header = std::move(header),
+                .params = std::move(params),
+                .deadline = deadline,
+                .sequence = sequence};
+  if (call.header.local_epoch != 0 && lane->idle()) return router_.CallAtOnce(std::move(call));
+  auto& waiting = lane->waiting[call.serial];
+  waiting = kj::heap<Outgoing>(std::move(call));
+  auto answer = router_.Open(*waiting);
+  if (!lane->stalled) router_.Pump(*lane);
+  return answer;
+}
+
+// Delivers a local call that has no earlier call of its lane to wait for. Most local calls are
+// answered before the delivery returns. Only the others become open calls, with a promise and an
+// entry in the lists of this Router.
+kj::Promise<Payload> Router::CallAtOnce(Outgoing&& call) {
+  Lane& lane = *call.lane;
+  lane.place = Place::kHere;
+  lane.node.clear();
+  Number(call);
+  AtOnce delivery{call.number, at_once_};
+  {
+    at_once_ = &delivery;
+    ++lane.in_flight;
+    KJ_DEFER(at_once_ = delivery.outer; --lane.in_flight);
+    DispatchHere(call);
+  }
+  if (auto* results = delivery.outcome ? std::get_if<Payload>(&*delivery.outcome) : nullptr) {
+    if (call.sequence != nullptr) {
+      call.sequence->Complete(std::get<ClientCall>(call.header.id).sequence);
+    }
+    if (!lane.waiting.empty() || lane.stalled) GoOn(lane);
+    return std::move(*results);
+  }
+  ++lane.in_flight;
+  auto& open = in_flight_[delivery.number];
+  open = kj::heap<Outgoing>(std::move(call));
+  auto answer = Open(*open);
+  if (delivery.outcome) OnOutcome(delivery.number, std::move(*delivery.outcome));
+  return answer;
 }
 
 kj::Maybe<kj::Exception> Router::Refuse(const CallHeader& header, const Payload& params) const {
@@ -157,36 +188,44 @@ kj::Maybe<kj::Exception> Router::Refuse(const CallHeader& header, const Payload&
   return nullptr;
 }
 
-void Router::Submit(kj::Own<Outgoing> call) {
-  deadlines_[{call->deadline, call->serial}] = call.get();
-  outstanding_bytes_ += call->params.size_bytes();
+// Adds a call to the lists of open calls. Returns the promise for its answer.
+kj::Promise<Payload> Router::Open(Outgoing& call) {
+  auto paf = kj::newPromiseAndFulfiller<Payload>();
+  call.fulfiller = kj::mv(paf.fulfiller);
+  call.started = host_.clock().Now();
+  deadlines_.emplace_hint(deadlines_.end(), std::pair(call.deadline, call.serial), &call);
+  outstanding_bytes_ += call.params.size_bytes();
   WatchDeadlines();
-  auto& lane = *call->lane;
-  lane.waiting[call->serial] = kj::mv(call);
-  if (!lane.stalled) Pump(lane);
+  return kj::mv(paf.promise);
 }
 
-void Router::Transmit(kj::Own<Outgoing> owned, Place place, const std::string& node) {
-  auto& call = *owned;
-  const absl::Time now = host_.clock().Now();
+// Gives a call the numbers for its next attempt.
+void Router::Number(Outgoing& call) {
   call.number = next_number_++;
-  call.node = node;
   ++call.attempts;
-  ++call.lane->in_flight;
   call.header.lane = {origin_, call.lane->number, call.lane->attempt};
   if (call.sequence != nullptr) {
     std::get<ClientCall>(call.header.id).first_incomplete = call.sequence->first_incomplete();
   }
-  const uint64_t number = call.number;
-  in_flight_[number] = kj::mv(owned);
-  if (place == Place::kHere) {
-    surroundings_.DispatchHere(kj::heap<InboundCall>(
-        call.header, call.params, call.deadline,
-        [this, number](CallOutcome&& outcome) { OnOutcome(number, std::move(outcome)); }));
-    return;
-  }
-  capnp::MallocMessageBuilder message;
-  EncodeCall(number, call.header, call.deadline - now, message.initRoot<wire::CallFrame>());
+}
+
+void Router::DispatchHere(const Outgoing& call) {
+  surroundings_.DispatchHere(kj::heap<InboundCall>(
+      call.header, call.params, call.deadline, [this, number = call.number](CallOutcome&& outcome) {
+        OnOutcome(number, std::move(outcome));
+      }));
+}
+
+void Router::Transmit(kj::Own<Outgoing> owned, Place place, const std::string& node) {
+  auto& call = *owned;
+  Number(call);
+  call.node = node;
+  ++call.lane->in_flight;
+  in_flight_[call.number] = kj::mv(owned);
+  if (place == Place::kHere) return DispatchHere(call);
+  SmallMessage message;
+  EncodeCall(call.number, call.header, call.deadline - host_.clock().Now(),
+             message.initRoot<wire::CallFrame>());
   call.boot = map()->FindNode(node)->boot;
   links_.Find(node)->stream().Send(wire::KIND_CALL, message, call.params.words());
 }
@@ -197,6 +236,9 @@ void Router::OnAnswer(kj::Own<Frame> frame) {
 }
 
 void Router::OnOutcome(uint64_t number, CallOutcome&& outcome) {
+  for (AtOnce* delivery = at_once_; delivery != nullptr; delivery = delivery->outer) {
+    if (delivery->number == number) return (void)delivery->outcome.emplace(std::move(outcome));
+  }
   auto it = in_flight_.find(number);
   if (it == in_flight_.end()) {
     const auto early = early_.find(number);

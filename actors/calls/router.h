@@ -113,7 +113,10 @@ class Router {
   using Place = CallRoutes::Place;
 
   kj::Maybe<kj::Exception> Refuse(const CallHeader& header, const Payload& params) const;
-  void Submit(kj::Own<Outgoing> call);
+  kj::Promise<Payload> CallAtOnce(Outgoing&& call);
+  kj::Promise<Payload> Open(Outgoing& call);
+  void Number(Outgoing& call);
+  void DispatchHere(const Outgoing& call);
   void GoOn(Lane& lane);
   void Pump(Lane& lane);
   void SendWaiting(Lane& lane);
@@ -152,6 +155,12 @@ class Router {
                                                                     // and serial.
   size_t outstanding_bytes_ = 0;       // Size of the parameters of all open calls.
   std::map<uint64_t, Lane*> stalled_;  // Lanes to try again, by number.
+  // The innermost local call that CallAtOnce() is delivering now, or null.
+  struct AtOnce {
+    uint64_t number;
+    AtOnce* outer;
+    std::optional<CallOutcome> outcome = std::nullopt;
+  }* at_once_ = nullptr;
   bool retrying_ = false;
   bool watching_deadlines_ = false;
   Tasks tasks_;

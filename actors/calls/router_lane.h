@@ -41,16 +41,16 @@ struct Router::Outgoing {
   uint64_t serial = 0;
   uint64_t number = 0;  // Changes each time the call is sent. 0: the call is not in flight.
   Lane* lane = nullptr;
-  std::string node;  // The node to which the call was sent. Empty: this node.
-  Boot boot = 0;     // The boot number of `node`, which identifies its process.
+  std::string node = {};  // The node to which the call was sent. Empty: this node.
+  Boot boot = 0;          // The boot number of `node`, which identifies its process.
   CallHeader header;
   Payload params;
-  absl::Time started;
+  absl::Time started = {};
   absl::Time deadline;
-  kj::Own<kj::PromiseFulfiller<Payload>> fulfiller;
+  kj::Own<kj::PromiseFulfiller<Payload>> fulfiller = {};
   ClientSequence* sequence = nullptr;
   int attempts = 0;
-  std::string trouble;  // For error texts: why the call is not answered yet.
+  std::string trouble = {};  // For error texts: why the call is not answered yet.
 };
 
 }  // namespace troupe

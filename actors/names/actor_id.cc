@@ -2,7 +2,9 @@
 
 #include <bit>
 #include <cstdio>
+#include <cstring>
 
+#include "troupe/actors/names/hash_input.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 
@@ -11,6 +13,10 @@ namespace {
 
 uint64_t LittleEndian(const unsigned char* bytes, size_t count) {
   uint64_t value = 0;
+  if (count == 8 && std::endian::native == std::endian::little) {
+    std::memcpy(&value, bytes, 8);
+    return value;
+  }
   for (size_t i = 0; i < count; ++i) value |= uint64_t{bytes[i]} << (8 * i);
   return value;
 }
@@ -18,7 +24,7 @@ uint64_t LittleEndian(const unsigned char* bytes, size_t count) {
 struct SipState {
   uint64_t v0, v1, v2, v3;
 
-  void Round() {
+  [[gnu::always_inline]] void Round() {
     v0 += v1, v2 += v3;
     v1 = std::rotl(v1, 13) ^ v0, v3 = std::rotl(v3, 16) ^ v2;
     v0 = std::rotl(v0, 32);
@@ -26,7 +32,7 @@ struct SipState {
     v1 = std::rotl(v1, 17) ^ v2, v3 = std::rotl(v3, 21) ^ v0;
     v2 = std::rotl(v2, 32);
   }
-  void Compress(uint64_t word) {
+  [[gnu::always_inline]] void Compress(uint64_t word) {
     v3 ^= word;
     Round(), Round();
     v0 ^= word;
@@ -83,11 +89,7 @@ namespace {
 uint64_t KeyHash(uint64_t type, std::string_view key) {
   constexpr uint64_t kKey0 = 0x61206570756f7274;  // The text "troupe a".
   constexpr uint64_t kKey1 = 0x79656b20726f7463;  // The text "ctor key".
-  std::string bytes(8, '\0');
-  for (int i = 0; i < 8; ++i) bytes[i] = static_cast<char>(type >> (8 * i));
-  bytes += key;
-  return SipHash24(kKey0, kKey1,
-                   {reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size()});
+  return HashInput().Add(type).Add(key).Hash(kKey0, kKey1);
 }
 
 }  // namespace

@@ -181,7 +181,6 @@ void LocalShard::Perform(ReplicaEffects& effects) {
     if (it == answers_.waiting.end()) return;
     auto done = kj::mv(it->second);
     answers_.waiting.erase(it);
-    if (ok) ++answers_.answered;
     done(ok);
   };
   if (!effects.released.empty()) answers_.went_on = host_.clock().Now();
@@ -383,9 +382,15 @@ void LocalShard::Hold(const ActorId& actor, HoldKind kind, HoldScope scope, Read
   Perform(effects);
 }
 
+bool LocalShard::MayAnswerRead(const ActorId& actor, HoldScope scope, ReadTicket ticket) {
+  return replica_.MayAnswerRead(actor, scope, ticket);
+}
+
 ReadTicket LocalShard::StartRead() {
+  const absl::Time now = host_.clock().Now();
+  if (replica_.MayReadLocally(now)) return {};
   ReplicaEffects effects;
-  const auto ticket = replica_.StartRead(host_.clock().Now(), effects);
+  const auto ticket = replica_.StartRead(now, effects);
   Perform(effects);
   return ticket;
 }

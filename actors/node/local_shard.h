@@ -94,7 +94,6 @@ class LocalShard final : private ActorSource,
   // Returns why an actor is suspended, for example "Counter/alice: a timer failed: ...". Empty if
   // the actor is not active on this node.
   std::string WhySuspended(const ActorId& actor) const;
-  uint64_t answered() const { return answers_.answered; }
   // Returns for how long this primary has sent no answer although calls wait, or has not begun to
   // serve. Returns zero if the primary answers calls normally.
   absl::Duration StalledFor(absl::Time now) const;
@@ -121,6 +120,8 @@ class LocalShard final : private ActorSource,
             Done done) override;
   void Expose(const ActorId& actor, TurnState turn) override { replica_.Expose(actor, turn); }
   bool Has(const ActorId& actor) const override;
+  bool IsReadOnly(const CallHeader& header) const override;
+  bool MayAnswerRead(const ActorId& actor, HoldScope scope, ReadTicket ticket) override;
   ReadTicket StartRead() override;
   const ReplicaMutations& mutations() const override { return mutations_; }
   std::string WhyNoRoom() const override { return replica_.WhyNoRoom(); }
@@ -180,7 +181,6 @@ class LocalShard final : private ActorSource,
   struct {
     absl::flat_hash_map<HoldToken, Done> waiting;
     HoldToken next = 1;
-    uint64_t answered = 0;
     bool leads = false;  // The map says that this copy is the primary.
     // When this primary last sent an answer, or had none to send.
     absl::Time went_on = absl::InfinitePast();

@@ -62,6 +62,13 @@ bool IsForActivation(const CallHeader& header) {
 
 }  // namespace
 
+bool LocalShard::IsReadOnly(const CallHeader& header) const {
+  const ActorType* type = registry_.Find(header.actor.type);
+  if (type == nullptr) return false;
+  const auto method = type->methods.find({header.interface_id, header.method_id});
+  return method != type->methods.end() && method->second.read_only;
+}
+
 bool LocalShard::Has(const ActorId& actor) const {
   if (activations_.Find(actor) != nullptr) return true;
   if (IsObserverKey(actor.key) || IsPoolKey(actor.key) || IsChildKey(actor.key)) return false;
@@ -93,6 +100,7 @@ void LocalShard::Deliver(kj::Own<InboundCall> call) {
         "actor type ", type->name, " has no interface ", absl::Hex(header.interface_id),
         " with a method ", header.method_id, "; is its schema older here?")));
   }
+  if (!to_activation) call->method = &method->second;
   if (!InOrder(header.lane)) {
     return call->Finish(Moved{worker_.map_version(), kBehindARefusedOne});
   }
@@ -132,8 +140,7 @@ void LocalShard::Unpark() {
 void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
   const auto& header = call->header();
   const bool to_actor = header.interface_id != kActivationInterface;
-  const bool read_only = to_actor && header.transaction == nullptr &&
-                         type.methods.at({header.interface_id, header.method_id}).read_only;
+  const bool read_only = to_actor && header.transaction == nullptr && call->method->read_only;
   const auto kind = !admitting_ && Awaited(*call) ? CallKind::kAwaited
                     : read_only                   ? CallKind::kReadOnly
                                                   : CallKind::kMutating;

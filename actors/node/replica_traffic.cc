@@ -5,6 +5,7 @@
 
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/replica_codec.h"
+#include "troupe/rpc/small_message.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/work.h"
 
@@ -12,6 +13,7 @@ namespace troupe {
 namespace {
 
 constexpr size_t kReplicaFrameBytes = 4 << 20;
+constexpr size_t kFirstSegmentBytesMax = 8 << 10;  // Of the message that a frame is encoded in.
 // The size of a frame with snapshots for learners. Only one such frame at a time is under way to a
 // node. The event loops of both nodes need less than a millisecond for this frame, and can send
 // batches, calls and heartbeats before the next one.
@@ -193,6 +195,8 @@ void ReplicaTraffic::Flush(const std::string& node, Peer& peer) {
 
 void ReplicaTraffic::SendFrame(Link& link, std::vector<ReplicaMessage>& messages, uint64_t number,
                                uint64_t acknowledges) {
+  const absl::Time now = self_.Now();
+  const Patches patches{(link.peer().features & wire::FEATURE_STATE_PATCH) != 0};
   // If the messages need several frames, only the last frame has the `number` that the other node
   // acknowledges. This acknowledgement covers all these frames.
   for (size_t begin = 0; begin < messages.size() || begin == 0;) {
@@ -203,14 +207,15 @@ void ReplicaTraffic::SendFrame(Link& link, std::vector<ReplicaMessage>& messages
       ++end;
     }
     const bool last = end == messages.size();
-    capnp::MallocMessageBuilder message;
+    SmallMessage message(
+        static_cast<unsigned>(std::min(bytes, kFirstSegmentBytesMax) / sizeof(capnp::word) + 32));
     auto frame = message.initRoot<wire::ReplicaFrame>();
     frame.setNumber(last ? number : 0);
     frame.setAcknowledges(last ? acknowledges : 0);
     auto list = frame.initMessages(static_cast<unsigned>(end - begin));
     Spend(self_.host.clock(), Work::kState, bytes);
     for (size_t i = begin; i < end; ++i) {
-      Encode(messages[i], self_.Now(), list[static_cast<unsigned>(i - begin)]);
+      Encode(messages[i], now, list[static_cast<unsigned>(i - begin)], patches);
     }
     link.stream().Send(wire::KIND_REPLICA, message);
     if (last) return;

@@ -147,19 +147,27 @@ void Worker::OnReplicaFrame(Link& link, Frame& frame) {
 
 // ---- Calls
 
-// Returns the number of the worker that owns the actor's shard. For an observer, returns the number
-// of the worker to which the observer's client is connected.
+// Returns nothing for a call to an observer or a pool, which belong to no shard.
+std::optional<ShardId> Worker::ShardFor(const CallHeader& header) const {
+  if (header.local_epoch != 0) return header.local_shard;
+  if (IsObserverKey(header.actor.key) || IsPoolKey(header.actor.key)) return std::nullopt;
+  return ShardOf(header.actor, *self_.map);
+}
+
+// For an observer, returns the number of the worker to which the observer's client is connected.
+// For a call to a pool, returns the number of the worker that runs the call.
 size_t Worker::OwnerOf(const ActorId& actor) const {
   const size_t count = self_.options.count;
   if (auto observer = ObserverKey::Decode(actor.key)) return observer->worker % count;
   if (auto pooled = NumberOfPoolKey(actor.key)) return *pooled % count;
-  return ShardOf(actor, *self_.map) % count;
+  return self_.options.index;  // The key is malformed, and Deliver() says so.
 }
 
 void Worker::DispatchHere(kj::Own<InboundCall> call) {
   if (!self_.map) return SendBack(*call, "the node has no map yet");
-  const size_t owner = OwnerOf(call->header().actor);
-  if (owner == self_.options.index) return Deliver(kj::mv(call));
+  const auto shard = ShardFor(call->header());
+  const size_t owner = shard ? *shard % self_.options.count : OwnerOf(call->header().actor);
+  if (owner == self_.options.index) return Deliver(kj::mv(call), shard);
   const CallLane lane = call->header().lane;
   if (refused_lanes_.Refuses(lane)) return SendBack(*call, kBehindARefusedOne);
   if (!self_.control.Forward(self_.options.index, owner, kj::mv(call))) refused_lanes_.Refuse(lane);
@@ -174,8 +182,15 @@ void Worker::SendBack(InboundCall& call, std::string why) {
 }
 
 void Worker::Deliver(kj::Own<InboundCall> call) {
+  if (!self_.map) return SendBack(*call, "the node has no map yet");
+  const auto shard = ShardFor(call->header());
+  Deliver(kj::mv(call), shard);
+}
+
+void Worker::Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard) {
   const ActorId& actor = call->header().actor;
-  if (call->deadline() <= self_.Now()) {
+  const absl::Time now = self_.Now();
+  if (call->deadline() <= now) {
     return call->Finish(
         Overloaded(absl::StrCat("the call to ", NameOf(actor), std::string(kArrivedLate))));
   }
@@ -183,23 +198,22 @@ void Worker::Deliver(kj::Own<InboundCall> call) {
   const bool asks_schema = call->header().interface_id == kActivationInterface &&
                            call->header().method_id == kSchemaMethod;
   if (asks_schema) return AnswerSchema(*call);
-  if (IsObserverKey(actor.key)) return inbound_.CallObserver(kj::mv(call));
-  Measure(*call);
-  if (IsPoolKey(actor.key)) return CallPool(kj::mv(call));
-  const ShardId shard = ShardOf(actor, *self_.map);
-  auto* shard_copy = copies_.Find(shard);
+  if (!shard && IsObserverKey(actor.key)) return inbound_.CallObserver(kj::mv(call));
+  Measure(*call, now);
+  if (!shard) return CallPool(kj::mv(call));
+  auto* shard_copy = copies_.Find(*shard);
   if (shard_copy == nullptr || admission_ == Admission::kTakesNone) {
-    return SendBack(*call, absl::StrCat("node ", node(), " holds no copy of shard ", shard));
+    return SendBack(*call, absl::StrCat("node ", node(), " holds no copy of shard ", *shard));
   }
   shard_copy->Deliver(kj::mv(call));
 }
 
-void Worker::Measure(InboundCall& call) {
+void Worker::Measure(InboundCall& call, absl::Time now) {
   const CallHeader& header = call.header();
   const bool runs_method =
       header.interface_id != kActivationInterface || header.method_id == kTransactedMethod;
   if (!runs_method) return;
-  if (auto it = times_.find(header.actor.type); it != times_.end()) call.Measure(it->second);
+  if (auto it = times_.find(header.actor.type); it != times_.end()) call.Measure(it->second, now);
 }
 
 void Worker::AnswerSchema(InboundCall& call) const {

@@ -142,10 +142,12 @@ class Worker final : public WorkerBody,
   void DispatchHere(kj::Own<InboundCall> call) override;
   void NeedNewerMap(uint64_t) override {}  // Nothing to do: a worker gets every new map at once.
 
+  std::optional<ShardId> ShardFor(const CallHeader& header) const;
   size_t OwnerOf(const ActorId& actor) const;
   void AnswerSchema(InboundCall& call) const;
   void CallPool(kj::Own<InboundCall> call);
-  void Measure(InboundCall& call);
+  void Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard);
+  void Measure(InboundCall& call, absl::Time now);
   kj::Promise<void> TickLoop();
   void Tick();
   std::vector<std::string> OpenTurns() const;

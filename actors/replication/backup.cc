@@ -34,7 +34,7 @@ void Backup::OnMessage(absl::Time now, const ReplicaMessage& message, ReplicaEff
     OnReportRequest(message, *request, out);
     return;
   }
-  if (const auto* batch = std::get_if<Batch>(&message.body)) OnBatch(message, *batch);
+  if (const auto* batch = std::get_if<Batch>(&message.body)) OnBatch(*batch);
   if (const auto* snapshot = std::get_if<Snapshot>(&message.body)) OnSnapshot(message, *snapshot);
   if (mode_ == Mode::kSynced) {
     copy_.store.RaiseMark({epoch_, std::min(message.mark, seq_)});
@@ -83,7 +83,7 @@ void Backup::OnReportRequest(const ReplicaMessage& message, const ReportRequest&
   }
 }
 
-void Backup::OnBatch(const ReplicaMessage& message, const Batch& batch) {
+void Backup::OnBatch(const Batch& batch) {
   bool reconciliation = mode_ == Mode::kReported && batch.seq == 1;
   bool next = mode_ == Mode::kSynced && batch.seq == seq_ + 1;
   if (copy_.mutations.gap_accepted) next = mode_ == Mode::kSynced && batch.seq > seq_;
@@ -95,8 +95,26 @@ void Backup::OnBatch(const ReplicaMessage& message, const Batch& batch) {
   }
   assembling_ = 0;
   parts_.clear();
-  Take(whole);
-  (void)message;
+  if (ApplyPatches(whole)) {
+    Take(whole);
+  } else {
+    mode_ = Mode::kLost;
+  }
+}
+
+// Replaces each update that has only a patch by an update with the whole new state. Returns false
+// if a patch does not fit the state that this copy has.
+bool Backup::ApplyPatches(Batch& batch) const {
+  for (SharedUpdate& update : batch.updates) {
+    if (update->patch == nullptr || update->state != nullptr) continue;
+    const StoredActor* held = copy_.store.Find(update->actor);
+    auto state = held == nullptr ? std::nullopt : ApplyPatch(*held->state, *update->patch);
+    if (!state) return false;
+    auto whole = std::make_shared<ActorUpdate>(*update);
+    whole->state = std::make_shared<const std::string>(std::move(*state));
+    update = std::move(whole);
+  }
+  return true;
 }
 
 bool Backup::Assemble(const Batch& batch) {

@@ -31,11 +31,12 @@ class Backup {
   enum class Mode : uint8_t { kIdle, kReported, kLearning, kSynced, kLost };
 
   void EnterEpoch(Epoch epoch);
-  void OnBatch(const ReplicaMessage& message, const Batch& batch);
+  void OnBatch(const Batch& batch);
   void OnReportRequest(const ReplicaMessage& message, const ReportRequest& request,
                        ReplicaEffects& out);
   void OnSnapshot(const ReplicaMessage& message, const Snapshot& snapshot);
   bool Assemble(const Batch& batch);
+  bool ApplyPatches(Batch& batch) const;
   void Take(const Batch& batch);
   void Acknowledge(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out);
   Ack WhatItHas(absl::Time now) const;

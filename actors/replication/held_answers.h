@@ -54,6 +54,7 @@ class HeldAnswers {
   std::vector<HoldToken> TakeAll();
 
   bool dirty() const { return !order_.empty(); }
+  bool dirty(const ActorId& actor) const { return dirty() && dirty_.contains(actor); }
   bool empty() const { return !dirty() && waiting_.empty() && unconfirmed_.empty(); }
 
  private:

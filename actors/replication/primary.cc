@@ -93,16 +93,16 @@ void Primary::Progress(absl::Time now, ReplicaEffects& out) {
 
 // Returns true if this primary has a read lease from every copy that could be elected (P4.2).
 bool Primary::Leased(absl::Time now) const {
-  CopySet electable = Union(entry().isr, entry().elr);
-  if (in_sync_.pending() && !copy_.mutations.pending_not_electable) {
-    electable = Union(electable, in_sync_.proposed());
-  }
-  for (CopyId copy : Without(electable, copy_.self)) {
-    const bool held = peers_.at(copy).lease_until > now;
-    if (held && copy_.mutations.leased_by_one) return true;
-    if (!held && !copy_.mutations.leased_by_one) return false;
-  }
-  return !copy_.mutations.leased_by_one || electable.size() == 1;
+  size_t held = 0, missing = 0;
+  const auto count = [&](const CopySet& electable) {
+    for (CopyId copy : electable) {
+      if (copy != copy_.self) ++(peers_.at(copy).lease_until > now ? held : missing);
+    }
+  };
+  count(entry().isr);
+  count(entry().elr);
+  if (in_sync_.pending() && !copy_.mutations.pending_not_electable) count(in_sync_.proposed());
+  return missing == 0 || (held > 0 && copy_.mutations.leased_by_one);
 }
 
 void Primary::OnReadConfirmed(absl::Time now, uint64_t id, ReplicaEffects& out) {
@@ -159,6 +159,19 @@ uint64_t Primary::LastBatchOf(const ActorId& actor) const {
   return version.epoch == led_.epoch ? version.seq : 1;
 }
 
+// Returns the last batch on which an answer of `actor` depends, of the batches that are made or
+// have to contain exposed changes.
+uint64_t Primary::AwaitedBatch(const ActorId& actor, HoldScope scope) const {
+  const bool exposed = scope == HoldScope::kExposed && !copy_.mutations.exposed_not_awaited;
+  return std::max(LastBatchOf(actor), exposed ? exposed_ : 0);
+}
+
+bool Primary::IsAcknowledged(const ActorId& actor, HoldScope scope) const {
+  if (confirmations_.IsSole() || held_.dirty(actor)) return false;
+  return std::max(exposed_, led_.log.newest()) <= led_.complete ||
+         AwaitedBatch(actor, scope) <= led_.complete;
+}
+
 void Primary::Expose(const ActorId& actor, TurnState turn) {
   if (!copy_.mutations.exposed_left_behind && held_.Expose(actor, turn)) {
     exposed_ = led_.log.newest() + 1;
@@ -169,10 +182,7 @@ void Primary::Expose(const ActorId& actor, TurnState turn) {
 
 void Primary::Hold(absl::Time now, HoldToken token, const ActorId& actor, HoldKind kind,
                    ReadTicket ticket, HoldScope scope, ReplicaEffects& out) {
-  uint64_t seq = LastBatchOf(actor);
-  if (scope == HoldScope::kExposed && !copy_.mutations.exposed_not_awaited) {
-    seq = std::max(seq, exposed_);
-  }
+  const uint64_t seq = AwaitedBatch(actor, scope);
   if (copy_.mutations.outgoing_early && kind == HoldKind::kOutgoing) {
     out.released.push_back(token);
     return;
@@ -210,6 +220,11 @@ SharedUpdate Primary::ApplyChange(const ActorId& actor, ActorChange change, Vers
   } else if (held != nullptr && !update->records.whole) {
     update->kind = ActorUpdate::Kind::kDelta;
     update->base = held->version;
+    if (update->state != nullptr && !peers_.empty()) {
+      if (auto patch = MakePatch(*held->state, *update->state)) {
+        update->patch = std::make_shared<const StatePatch>(std::move(*patch));
+      }
+    }
     update->duties = Difference(held->duties, change.duties);
   } else {
     update->kind = ActorUpdate::Kind::kImage;

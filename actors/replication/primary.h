@@ -63,6 +63,8 @@ class Primary {
   ReadTicket StartRead(absl::Time now, ReplicaEffects& out);
   void MarkDirty(const ActorId& actor) { held_.MarkDirty(actor); }
   void Stage(const ActorId& actor, ActorChange change) { held_.Stage(actor, std::move(change)); }
+  // Returns true if nothing delays an answer that depends on the changes of `actor`.
+  bool IsAcknowledged(const ActorId& actor, HoldScope scope) const;
   void Expose(const ActorId& actor, TurnState turn);
   void Hold(absl::Time now, HoldToken token, const ActorId& actor, HoldKind kind, ReadTicket ticket,
             HoldScope scope, ReplicaEffects& out);
@@ -92,6 +94,7 @@ class Primary {
   void TryReconcile(absl::Time now, ReplicaEffects& out);
   bool Leased(absl::Time now) const;
   uint64_t LastBatchOf(const ActorId& actor) const;
+  uint64_t AwaitedBatch(const ActorId& actor, HoldScope scope) const;
   void Cut(const std::vector<ActorId>& restamp = {});
   SharedUpdate ApplyChange(const ActorId& actor, ActorChange change, Version version);
   void PlanIsr(absl::Time now, ReplicaEffects& out);

@@ -31,9 +31,10 @@ class ReadConfirmations {
   // the other nodes, an operator may have declared the shard lost. So such a primary sends answers
   // only for a short time after the voters have confirmed that it is still the primary (P3.13).
   bool MayAnswer(absl::Time now) const;
+  // Returns true if this primary is the only in-sync copy, in a cluster of several nodes.
+  bool IsSole() const { return copy_.view.entry.isr.size() == 1 && copy_.view.nodes > 1; }
 
  private:
-  bool IsSole() const { return copy_.view.entry.isr.size() == 1 && copy_.view.nodes > 1; }
   void Begin(absl::Time now, ReplicaEffects& out);
 
   CopyState& copy_;

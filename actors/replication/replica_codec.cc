@@ -23,6 +23,7 @@ using replica_codec::Size;
 struct BodyEncoder {
   absl::Time now;
   wire::ReplicaMessage::Builder out;
+  Patches patches;
 
   void operator()(const Heartbeat&) { out.setHeartbeat(); }
   void operator()(const Batch& from) {
@@ -30,7 +31,7 @@ struct BodyEncoder {
     batch.setSeq(from.seq);
     batch.setChunk(from.chunk);
     batch.setChunks(from.chunks);
-    EncodeUpdates(from.updates, now, batch.initUpdates(Size(from.updates.size())));
+    EncodeUpdates(from.updates, now, batch.initUpdates(Size(from.updates.size())), patches);
   }
   void operator()(const ReportRequest& from) {
     auto request = out.initReportRequest();
@@ -132,7 +133,8 @@ ReplicaBody DecodeBody(wire::ReplicaMessage::Reader in, absl::Time now) {
 
 }  // namespace
 
-void Encode(const ReplicaMessage& from, absl::Time now, wire::ReplicaMessage::Builder out) {
+void Encode(const ReplicaMessage& from, absl::Time now, wire::ReplicaMessage::Builder out,
+            Patches patches) {
   out.setShard(from.shard);
   out.setLineage(from.lineage);
   out.setEpoch(from.epoch);
@@ -140,7 +142,7 @@ void Encode(const ReplicaMessage& from, absl::Time now, wire::ReplicaMessage::Bu
   out.setTarget(from.target);
   out.setStamp(from.stamp);
   out.setMark(from.mark);
-  std::visit(BodyEncoder{now, out}, from.body);
+  std::visit(BodyEncoder{now, out, patches}, from.body);
 }
 
 absl::StatusOr<ReplicaMessage> DecodeReplicaMessage(wire::ReplicaMessage::Reader in,

@@ -15,6 +15,7 @@
 #include "absl/time/time.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/names/actor_id.h"
+#include "troupe/actors/replication/state_patch.h"
 #include "troupe/actors/state/call_record.h"
 #include "troupe/actors/state/duties.h"
 #include "troupe/membership/map/cluster_state.h"
@@ -66,6 +67,9 @@ struct ActorUpdate {
   // that the actor has no work of this kind. In a kDelta, a null member means that this kind of
   // work has not changed. The outbox of a kDelta has only the calls that were added or answered.
   DutyChanges duties = {};
+  // In a kDelta: the difference between the state of version `base` and the new state, or null. The
+  // primary has both `state` and `patch`. A backup may receive only the patch.
+  std::shared_ptr<const StatePatch> patch = nullptr;
 
   size_t bytes() const;  // The approximate size, by which updates are split into chunks.
 };

@@ -235,6 +235,10 @@ void ShardReplica::Hold(absl::Time now, HoldToken token, const ActorId& actor, H
   }
 }
 
+bool ShardReplica::MayAnswerRead(const ActorId& actor, HoldScope scope, ReadTicket ticket) const {
+  return serving() && ticket.confirmation == 0 && impl_->primary->IsAcknowledged(actor, scope);
+}
+
 absl::Status ShardReplica::BeginMove(absl::Time now, CopyId to, ReplicaEffects& out) {
   if (!impl_->primary.has_value()) return Admit(CallKind::kMutating);
   return impl_->primary->BeginMove(now, to, out);

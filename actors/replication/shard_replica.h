@@ -205,6 +205,9 @@ class ShardReplica {
   // ReplicaEffects::failed instead. Either can happen at once or later.
   void Hold(absl::Time now, HoldToken token, const ActorId& actor, HoldKind kind, ReadTicket ticket,
             ReplicaEffects& out, HoldScope scope = HoldScope::kActor);
+  // Returns true if the answer to a read need not be held, because Hold() would release it at once.
+  // May return false in that case, too.
+  bool MayAnswerRead(const ActorId& actor, HoldScope scope, ReadTicket ticket) const;
   // Begins to hand the shard over to the in-sync copy `to`. The shard stops admitting calls
   // (kStopAdmit), all changes go to the copies, the command MovePrimary is proposed, and this copy
   // stops serving (kStop). Returns FailedPrecondition if this copy does not serve, if a move is

@@ -13,7 +13,28 @@ namespace {
 
 // ---- Updates
 
-void EncodeUpdate(const ActorUpdate& from, absl::Time now, wire::Update::Builder out) {
+void EncodePatch(const StatePatch& from, wire::StatePatch::Builder out) {
+  out.setFront(Size(from.front));
+  out.setBack(Size(from.back));
+  auto runs = out.initRuns(Size(from.runs.size()));
+  for (unsigned i = 0; i < runs.size(); ++i) {
+    runs[i].setOffset(Size(from.runs[i].offset));
+    runs[i].setBytes(Bytes(from.runs[i].bytes));
+  }
+}
+
+std::shared_ptr<const StatePatch> DecodePatch(wire::StatePatch::Reader in) {
+  auto out = std::make_shared<StatePatch>(StatePatch{in.getFront(), in.getBack(), {}});
+  if (out->front + out->back > kStateBytesMax) {
+    throw Malformed{absl::StrCat("a patch for a state of ", out->front + out->back, " bytes")};
+  }
+  CheckLength(in.getRuns(), kEntriesMax, "runs of a patch");
+  for (auto run : in.getRuns()) out->runs.push_back({run.getOffset(), Text(run.getBytes())});
+  return out;
+}
+
+void EncodeUpdate(const ActorUpdate& from, absl::Time now, Patches patches,
+                  wire::Update::Builder out) {
   SetActor(from.actor, out);
   out.setEpoch(from.version.epoch);
   out.setSeq(from.version.seq);
@@ -36,7 +57,11 @@ void EncodeUpdate(const ActorUpdate& from, absl::Time now, wire::Update::Builder
       auto delta = out.initDelta();
       delta.setBaseEpoch(from.base.epoch);
       delta.setBaseSeq(from.base.seq);
-      if (from.state != nullptr) delta.initNewState().setBytes(Bytes(*from.state));
+      if (from.patch != nullptr && patches == Patches::kKnown) {
+        EncodePatch(*from.patch, delta.initNewState().initPatch());
+      } else if (from.state != nullptr) {
+        delta.initNewState().setBytes(Bytes(*from.state));
+      }
       if (!from.records.empty()) EncodeRecords(from.records, now, delta.initChanges());
     }
   }
@@ -66,6 +91,7 @@ SharedUpdate DecodeUpdate(wire::Update::Reader in, absl::Time now) {
       out->kind = ActorUpdate::Kind::kDelta;
       out->base = {delta.getBaseEpoch(), delta.getBaseSeq()};
       if (delta.getNewState().isBytes()) out->state = DecodeState(delta.getNewState().getBytes());
+      if (delta.getNewState().isPatch()) out->patch = DecodePatch(delta.getNewState().getPatch());
       out->records = DecodeRecords(delta.getChanges(), now);
       return out;
     }
@@ -76,8 +102,8 @@ SharedUpdate DecodeUpdate(wire::Update::Reader in, absl::Time now) {
 }  // namespace
 
 void EncodeUpdates(const std::vector<SharedUpdate>& from, absl::Time now,
-                   capnp::List<wire::Update>::Builder out) {
-  for (unsigned i = 0; i < out.size(); ++i) EncodeUpdate(*from[i], now, out[i]);
+                   capnp::List<wire::Update>::Builder out, Patches patches) {
+  for (unsigned i = 0; i < out.size(); ++i) EncodeUpdate(*from[i], now, patches, out[i]);
 }
 
 std::vector<SharedUpdate> DecodeUpdates(capnp::List<wire::Update>::Reader in, absl::Time now) {

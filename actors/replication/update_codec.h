@@ -64,7 +64,7 @@ void EncodeDuties(const DutyChanges& from, absl::Time now, wire::Update::Builder
 DutyChanges DecodeDuties(wire::Update::Reader in, absl::Time now);
 
 void EncodeUpdates(const std::vector<SharedUpdate>& from, absl::Time now,
-                   capnp::List<wire::Update>::Builder out);
+                   capnp::List<wire::Update>::Builder out, Patches patches = Patches::kUnknown);
 std::vector<SharedUpdate> DecodeUpdates(capnp::List<wire::Update>::Reader in, absl::Time now);
 
 }  // namespace troupe::replica_codec

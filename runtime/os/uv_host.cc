@@ -16,6 +16,12 @@ namespace troupe {
 
 namespace {
 
+int64_t NanosOf(clockid_t clock) {
+  timespec now;
+  ::clock_gettime(clock, &now);
+  return int64_t{now.tv_sec} * 1'000'000'000 + now.tv_nsec;
+}
+
 Id128 SystemRandomId() {
   Id128 id;
   ssize_t n = Retrying([&] { return ::getrandom(&id, sizeof id, 0); });
@@ -25,17 +31,9 @@ Id128 SystemRandomId() {
 
 }  // namespace
 
-absl::Time BootClock::Now() const {
-  timespec now;
-  ::clock_gettime(CLOCK_BOOTTIME, &now);
-  return absl::TimeFromTimespec(now);
-}
+absl::Time BootClock::Now() const { return absl::FromUnixNanos(NanosOf(CLOCK_BOOTTIME)); }
 
-absl::Time BootClock::WallNow() const {
-  timespec now;
-  ::clock_gettime(CLOCK_REALTIME, &now);
-  return absl::TimeFromTimespec(now);
-}
+absl::Time BootClock::WallNow() const { return absl::FromUnixNanos(NanosOf(CLOCK_REALTIME)); }
 
 UvHost::UvHost(LogSink& sink, std::string node, WorkPool& pool,
                const CertificateStore& certificates)
@@ -58,10 +56,8 @@ void UvHost::Leave() {
 // The event loop's timer tells when the loop last looked at its sockets. That time is from
 // CLOCK_MONOTONIC, too, so it can be subtracted from `now`.
 absl::Duration UvHost::SinceLook() const {
-  timespec now;
-  ::clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
   const auto look = loop_->port.timer().now() - kj::origin<kj::TimePoint>();
-  return absl::DurationFromTimespec(now) - absl::Nanoseconds(look / kj::NANOSECONDS);
+  return absl::Nanoseconds(NanosOf(CLOCK_MONOTONIC_COARSE) - look / kj::NANOSECONDS);
 }
 
 // The schedstat file has three numbers: how many nanoseconds the thread ran, how many nanoseconds

@@ -1,0 +1,57 @@
+// SmallMessage: a Cap'n Proto message builder that needs no heap memory for its first 512 bytes.
+// WriteFramed(): passes on the bytes of a message in standard framing.
+//
+// Use SmallMessage instead of capnp::MallocMessageBuilder on the paths of calls. That class clears
+// 8 KiB of heap memory for each message. Not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <cstdlib>
+#include <memory>
+#include <vector>
+
+#include "capnp/message.h"
+
+namespace troupe {
+
+class SmallMessage final : public capnp::MessageBuilder {
+ public:
+  static constexpr unsigned kInlineWords = 64;
+
+  // If `first_segment_words` is above kInlineWords, the first segment is on the heap, too. The
+  // segments have the same sizes as those of a capnp::MallocMessageBuilder with this argument.
+  explicit SmallMessage(unsigned first_segment_words = kInlineWords)
+      : next_words_(first_segment_words) {}
+
+  kj::ArrayPtr<capnp::word> allocateSegment(unsigned words_min) override;
+
+ private:
+  struct Free {
+    void operator()(void* segment) const { std::free(segment); }
+  };
+
+  uint64_t inline_[kInlineWords];  // Cleared when it is used.
+  std::vector<std::unique_ptr<void, Free>> on_heap_;
+  unsigned next_words_;
+  bool has_segment_ = false;
+};
+
+// Calls `append(const void* data, size_t bytes)` for each piece of the framed message, in order.
+template <typename Append>
+void WriteFramed(capnp::MessageBuilder& message, Append append) {
+  const auto segments = message.getSegmentsForOutput();
+  // The framing has pairs of numbers: the number of the last segment, the size of each segment, and
+  // perhaps a zero to complete the last pair.
+  const auto size_of = [&](size_t i) {
+    return static_cast<uint32_t>(i < segments.size() ? segments[i].size() : 0);
+  };
+  for (size_t i = 0; i <= segments.size(); i += 2) {
+    const uint32_t pair[] = {i == 0 ? static_cast<uint32_t>(segments.size() - 1) : size_of(i - 1),
+                             size_of(i)};
+    append(pair, sizeof pair);
+  }
+  for (const auto segment : segments) append(segment.begin(), segment.asBytes().size());
+}
+
+}  // namespace troupe
