@@ -48,6 +48,7 @@
 
 namespace troupe {
 
+class ActorPages;
 class Children;
 class ChildGroup;
 class Log;  // Defined in runtime/log.h.
@@ -256,9 +257,9 @@ class ActorContext {
   // Destroys the actor object once the changes of the current turn are replicated. The actor keeps
   // its state. Waiting and later calls run in a new object. May only be called within a turn.
   virtual void Deactivate() = 0;
-  // Like Deactivate(), but also deletes the actor's state and reminders. The next call starts with
-  // empty state. Records of answered calls are kept as long as usual, so that retries still get
-  // their answers.
+  // Like Deactivate(), but also deletes the actor's state, StateMaps and reminders. The next call
+  // starts with empty state. Records of answered calls are kept as long as usual, so that retries
+  // still get their answers.
   virtual void Erase() = 0;
 
   // Returns the wall-clock time, which decides when reminders are due: this node's clock, or
@@ -278,6 +279,12 @@ class ActorContext {
   friend class Children;
   friend class ChildGroup;
   virtual ParentSide& AsParent() = 0;  // Used by Children (children.h).
+
+  // Returns the pages in which the actor's StateMaps are stored (state_map.h). Throws if the actor
+  // may not use them in this way now.
+  friend class UntypedStateMap;
+  enum class PageUse : uint8_t { kRead, kChange };
+  virtual ActorPages& Pages(PageUse use) = 0;
 };
 
 // The functions of the framework that Resume() can call. Resume() is not a turn, but runs beside
@@ -374,6 +381,7 @@ class ActorBase {
   }
 
  private:
+  friend class UntypedStateMap;
   ActorContext* context_ = nullptr;
 };
 
@@ -400,7 +408,8 @@ class ActorOf : public Interface::Server, public ActorBase {
 template <typename Interface, typename State = void>
 class Actor : public ActorOf<Interface> {
  protected:
-  // Writes the whole state of the actor to `out`. Called between turns. Must not change the actor.
+  // Writes the whole state of the actor to `out`, except for its StateMaps (state_map.h). Called
+  // between turns. Must not change the actor.
   virtual void Save(typename State::Builder out) const = 0;
   // Reads the state that Save() wrote. Called once, before the first turn, if a state is stored. If
   // Load() throws, the waiting calls fail with that error, and the stored state stays unchanged.

@@ -41,12 +41,16 @@ struct ExportAnswer {
   export @3 :UInt64;   # Number of the export.
   isLast @4 :Bool;     # This is the last page.
   actors @5 :List(Replication.Update);
-  # Each update has the whole state of one actor, and its reminders.
+  # Each update has the whole state of one actor, and its reminders. Each page of an actor's
+  # StateMaps is an update of its own (names/page_id.h).
 }
 
 struct ImportRequest {
   # Refused if the actor has another state already.
-  actors @0 :List(Replication.Update);  # Exactly one.
+  actors @0 :List(Replication.Update);
+  # The called actor, pages of its StateMaps, or both. The pages of a large actor are sent in
+  # several requests. The last request has the actor and its head page, through which the other
+  # pages are found. Older nodes refuse requests with pages.
 }
 
 struct BackupManifest {

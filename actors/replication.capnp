@@ -95,9 +95,13 @@ struct Batch {
 struct Update {
   # An Update has the state of an actor after the batch that last changed the actor, and the records
   # of the calls that the actor has answered (P6.2).
+  #
+  # An Update with the type 0x7061676573 has one page of an actor's StateMaps as its state (P6.26,
+  # names/page_id.h). An older node stores such an Update like any actor, unless its key is longer
+  # than 1 KiB.
 
   type @0 :UInt64;
-  key @1 :Data;        # At most 1 KiB.
+  key @1 :Data;        # At most 1 KiB, and 16 bytes more for a page.
   epoch @2 :UInt64;    # The actor's version: epoch and seq of the batch that last changed the
                        # actor.
   seq @3 :UInt64;

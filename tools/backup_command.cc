@@ -14,6 +14,7 @@
 #include "connection.h"
 #include "operator_command.h"
 #include "troupe/actors/export/cluster_export.h"
+#include "troupe/actors/names/page_id.h"
 #include "troupe/actors/replication/shard_export.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/flags.h"
@@ -123,8 +124,11 @@ class Backup final : private ClusterExport::Receiver {
     ShardFile& written = files_[shard];
     written.bytes += bytes.size();
     written.crc32c = Crc32c(bytes, written.crc32c);
-    written.actors += actors.size();
-    for (auto actor : actors) types_.insert(actor.getType());
+    for (auto actor : actors) {
+      if (actor.getType() == kPageType) continue;
+      ++written.actors;
+      types_.insert(actor.getType());
+    }
   }
 
   const SharedMap map_;
@@ -169,7 +173,7 @@ class Restoration final : private ClusterExport::Receiver {
     // could call an actor that is not restored yet.
     auto pausing = export_.Pause().eagerlyEvaluate(nullptr);
     for (const auto& [shard, file] : files_) {
-      const std::vector<SharedUpdate> actors = Read(shard, file);
+      const std::vector<ExportedActor> actors = GroupByActor(Read(shard, file));
       size_t next = 0;
       auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(kActorsAtOnce);
       for (size_t i = 0; i < kActorsAtOnce; ++i) {
@@ -231,9 +235,9 @@ class Restoration final : private ClusterExport::Receiver {
     return out;
   }
 
-  Task<void> ImportActors(const std::vector<SharedUpdate>& actors, size_t& next) {
+  Task<void> ImportActors(const std::vector<ExportedActor>& actors, size_t& next) {
     while (next < actors.size()) {
-      auto importing = ImportActor(*origin_, *actors[next++], absl::Now());
+      auto importing = ImportActor(*origin_, actors[next++], absl::Now());
       auto imported = co_await Settled(importing);
       if (imported.ok()) {
         ++restored_;

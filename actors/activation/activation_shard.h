@@ -26,6 +26,8 @@ class ActivationShard {
   virtual ShardId shard_id() const = 0;
   virtual uint64_t lineage() const = 0;
   virtual Epoch epoch() const = 0;
+  // The actors of the shard and their pages, as they were after the last batch.
+  virtual const ActorStore& store() const = 0;
 
   virtual void Dirty(const ActorId& actor) = 0;
   virtual void Stage(const ActorId& actor, ActorChange change) = 0;

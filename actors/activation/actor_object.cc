@@ -59,7 +59,13 @@ std::string ActorObject::Encode() const {
 kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before) {
   return kj::runCatchingExceptions([this, &before] {
     auto bytes = Encode();
-    if (bytes == before) return;
+    // An actor with pages always has a stored state, even if Save() writes nothing. So the actor
+    // does not count as empty, and has the state_version with which its pages were written.
+    const bool paged = self_.pages != nullptr && self_.pages->has_unsaved();
+    if (bytes == (paged ? *kept_.state : before)) {
+      if (paged) self_.pages->Save();
+      return;
+    }
     // During a transaction, the actor also keeps its state from before the transaction. Both states
     // together must fit into one frame, because a node sends an actor to another node in one frame.
     const bool held = kept_.lock != nullptr;
@@ -74,6 +80,7 @@ kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before) {
     }
     kept_.state = std::make_shared<const std::string>(std::move(bytes));
     kept_.moved.state = true;
+    if (paged) self_.pages->Save();
   });
 }
 

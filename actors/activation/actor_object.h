@@ -36,8 +36,9 @@ class ActorObject {
   kj::Promise<void> Dispatch(const InboundCall& call, MethodContext& context);
 
   std::string Encode() const;
-  // Encodes the object's state, and puts it into KeptState if it differs from `before`. Returns an
-  // error if the state is too large or the actor's Save() throws.
+  // Encodes the object's state, and puts it into KeptState if it differs from `before`. Also saves
+  // the changes of the actor's StateMaps. Returns an error, and saves nothing, if the state is too
+  // large or the actor's Save() throws.
   kj::Maybe<kj::Exception> Save(const std::string& before);
 
  private:

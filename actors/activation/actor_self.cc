@@ -3,11 +3,22 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/names/page_id.h"
+#include "troupe/actors/replication/actor_store.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
 
 std::string ActorSelf::Name() const { return absl::StrCat(type.name, "/", id.key); }
+
+ActorPages& ActorSelf::Pages() {
+  if (pages != nullptr) return *pages;
+  pages = std::make_unique<ActorPages>(Name(), [this](uint64_t number) {
+    const StoredActor* stored = shard.store().Find(PageId{id, number}.Encode());
+    return stored == nullptr ? nullptr : stored->state;
+  });
+  return *pages;
+}
 
 const MethodInfo& ActorSelf::InfoOf(const InboundCall& call) const {
   static const MethodInfo kWatchCall{"a watch", false, false};

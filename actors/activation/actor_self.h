@@ -15,6 +15,7 @@
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/router.h"
 #include "troupe/actors/registry.h"
+#include "troupe/actors/state/actor_pages.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {
@@ -56,6 +57,10 @@ struct ActorSelf {
   bool used = true;  // The actor has had work since the last regular check (Look()).
 
   std::unique_ptr<Supervisor> supervisor = nullptr;  // Null while there is no failure to remember.
+  // The pages of the actor's StateMaps. Null until Pages() is called, because most actors have no
+  // maps.
+  std::unique_ptr<ActorPages> pages = nullptr;
+  ActorPages& Pages();
 
   absl::Time Now() const { return host.clock().Now(); }
 

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/child_key.h"
+#include "troupe/actors/state/page_tree.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -48,7 +49,12 @@ void KeptState::Load(const StoredActor& stored) {
 // ---- Turns
 
 KeptState::Snapshot KeptState::TakeSnapshot() const {
-  return {resume, reminders.snapshot(), outbox.snapshot(), watches.snapshot(), facets};
+  return {resume,
+          reminders.snapshot(),
+          outbox.snapshot(),
+          watches.snapshot(),
+          facets,
+          self_.pages == nullptr ? 0 : self_.pages->writes()};
 }
 
 void KeptState::GoBack(const Snapshot& before) {
@@ -57,11 +63,14 @@ void KeptState::GoBack(const Snapshot& before) {
   outbox = Outbox(before.outbox);
   watches = WatchTable(before.watches);
   facets = before.facets;
+  if (self_.pages != nullptr) self_.pages->Undo();
 }
 
 void KeptState::Erase() {
   state = std::make_shared<const std::string>();
   moved.state = true;
+  PageTree::ClearAll(self_.Pages());
+  self_.pages->Save();
   reminders.Clear();
   facets = nullptr;
   resume = false;
@@ -76,7 +85,8 @@ bool KeptState::NoteMoved(const Snapshot& before) {
   moved.watches |= other_watches;
   const bool other_facets = facets != before.facets;
   moved.facets |= other_facets;
-  return other_reminders || other_outbox || other_watches || other_facets;
+  const bool other_pages = self_.pages != nullptr && self_.pages->has_changes();
+  return other_reminders || other_outbox || other_watches || other_facets || other_pages;
 }
 
 void KeptState::RequireTurn(std::string_view called) const {
@@ -187,6 +197,7 @@ ActorChange KeptState::TakeChange() {
   }
   change.records = whole_table ? records.TakeWhole() : records.TakeChanges();
   if (moved.state || moved.all_records) change.state = state;
+  if (self_.pages != nullptr) change.pages = self_.pages->TakeChanges();
   const Moved what = std::exchange(moved, {.all_records = false});
   dirty = false;
   change.turn = next_turn;

@@ -72,14 +72,16 @@ class KeptState {
     OutboxSnapshot outbox;
     WatchSnapshot watches;
     FacetSnapshot facets;
+    uint64_t page_writes = 0;  // Only shows whether a StateMap has changed since.
     friend bool operator==(const Snapshot&, const Snapshot&) = default;
   };
   Snapshot TakeSnapshot() const;
   void GoBack(const Snapshot& before);
-  // Deletes the state and the reminders, and cancels Resume(). Call records stay.
+  // Deletes the state, the StateMaps and the reminders, and cancels Resume(). Call records stay.
   void Erase();
   // Marks the tables (reminders, outbox, watches and facets) that differ from `before`, so that the
-  // next change for the copies contains them. Returns true if any table differs.
+  // next change for the copies contains them. Returns true if any table differs, or if saved
+  // changes of a StateMap must go to the copies.
   bool NoteMoved(const Snapshot& before);
 
   // A running turn that may change the actor. An actor has at most one such turn.
@@ -96,6 +98,8 @@ class KeptState {
     std::optional<Id128> watch;                     // If the turn runs OnNotice(): id of the watch.
     // How many $reentrant calls run within the turn.
     size_t nested = 0;
+    // True while a $readOnly method that runs within the turn has not yet waited for anything.
+    bool starts_read = false;
     // Resolves when all in-sync copies have the changes of earlier turns (P6.6). Created when the
     // turn makes its first call.
     kj::Own<kj::ForkedPromise<void>> earlier_safe;

@@ -77,6 +77,8 @@ void NestedCalls::Start(kj::Own<InboundCall> call) {
   };
   run.running = kj::evalNow([&] {
                   if (!run.read_only) run.state_before = parts_.object.Encode();
+                  parts_.kept.turn->starts_read = run.read_only;
+                  KJ_DEFER(parts_.kept.turn->starts_read = false);
                   return parts_.object.Dispatch(*run.call, *run.context);
                 })
                     .then([over]() mutable { over(nullptr); },

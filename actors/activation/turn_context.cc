@@ -104,6 +104,30 @@ void TurnContext::CancelResume() {
   kept_.resume = false;
 }
 
+// ---- StateMaps (P6.26)
+
+ActorPages& TurnContext::Pages(PageUse use) {
+  // If this copy is no longer the primary, its store may already have pages of the next primary,
+  // which do not fit the pages that this activation knows.
+  if (self_.stopped) kj::throwFatalException(Disconnected("the actor has been deactivated"));
+  if (use == PageUse::kRead) return self_.Pages();
+  if (!kept_.open() || kept_.turn->starts_read) {
+    const bool reads = kept_.open() || kept_.reads > 0;
+    kj::throwFatalException(Failed(
+        absl::StrCat("actor ", self_.Name(), " cannot change a StateMap",
+                     reads ? " in a $Troupe.readOnly method" : " outside of its turns",
+                     ": change it in a turn that may change the actor, such as a method without "
+                     "$Troupe.readOnly")));
+  }
+  if (kept_.lock != nullptr) {
+    kj::throwFatalException(Failed(absl::StrCat(
+        "actor ", self_.Name(),
+        " cannot change a StateMap while it takes part in a transaction, which may still be "
+        "undone: change it in a method that is called outside of transactions")));
+  }
+  return self_.Pages();
+}
+
 // ---- Refs for some methods only
 
 std::string TurnContext::OpenFacet(const std::vector<std::string>& methods) {

@@ -59,6 +59,7 @@ class TurnContext final : public ActorContext, private ParentSide {
   void Deactivate() override;
   void Erase() override;
   ParentSide& AsParent() override { return *this; }
+  ActorPages& Pages(PageUse use) override;
 
   // Implements ParentSide.
   Host& host() override { return self_.host; }

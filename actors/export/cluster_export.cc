@@ -1,6 +1,7 @@
 #include "troupe/actors/export/cluster_export.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -8,7 +9,9 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/names/page_id.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/replication/batch_log.h"
 #include "troupe/actors/replication/shard_export.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -171,9 +174,39 @@ Task<void> ClusterExport::ReadPages(const Shard& shard) {
   }
 }
 
-kj::Promise<void> ImportActor(CallOrigin& origin, const ActorUpdate& actor, absl::Time now) {
-  return origin.Call(actor.actor, kActivationInterface, kImportMethod, EncodeImport(actor, now), {})
-      .ignoreResult();
+std::vector<ExportedActor> GroupByActor(const std::vector<SharedUpdate>& updates) {
+  std::map<ActorId, ExportedActor> by_id;
+  for (const SharedUpdate& update : updates) {
+    const auto page = PageId::Decode(update->actor);
+    if (!page) {
+      by_id[update->actor].actor = update;
+    } else if (page->number == kHeadPage) {
+      by_id[page->owner].head_page = update;
+    } else {
+      by_id[page->owner].pages.push_back(update);
+    }
+  }
+  std::vector<ExportedActor> out;
+  for (auto& [id, exported] : by_id) {
+    // Pages without a head page are left over from a restore that was not finished.
+    if (exported.head_page == nullptr) exported.pages.clear();
+    if (exported.actor != nullptr) out.push_back(std::move(exported));
+  }
+  return out;
+}
+
+// The actor and its head page go last, in one request. So the actor never sees a part of its maps,
+// even if the restore is not finished (P6.26).
+Task<void> ImportActor(CallOrigin& origin, const ExportedActor& actor, absl::Time now) {
+  std::vector<std::vector<SharedUpdate>> requests;
+  if (!actor.pages.empty()) requests = InChunks(actor.pages);
+  requests.emplace_back(1, actor.actor);
+  if (actor.head_page != nullptr) requests.back().push_back(actor.head_page);
+  for (const auto& updates : requests) {
+    auto importing = origin.Call(actor.actor->actor, kActivationInterface, kImportMethod,
+                                 EncodeImport(updates, now), {});
+    co_await importing;
+  }
 }
 
 }  // namespace troupe

@@ -76,8 +76,17 @@ class ClusterExport {
   bool never_quiet_ = false;  // Methods or calls were under way all the time.
 };
 
+// An actor in a backup, with the pages of its StateMaps.
+struct ExportedActor {
+  SharedUpdate actor;
+  SharedUpdate head_page;           // Null if the actor has no pages.
+  std::vector<SharedUpdate> pages;  // The other pages.
+};
+// Takes all updates that one shard has exported, and assigns the pages to their actors.
+std::vector<ExportedActor> GroupByActor(const std::vector<SharedUpdate>& updates);
+
 // Puts an actor from a backup into another cluster. Rejects with FAILED if the actor already has a
-// different state there.
-kj::Promise<void> ImportActor(CallOrigin& origin, const ActorUpdate& actor, absl::Time now);
+// different state there. `origin` and `actor` must exist until the task is done.
+Task<void> ImportActor(CallOrigin& origin, const ExportedActor& actor, absl::Time now);
 
 }  // namespace troupe

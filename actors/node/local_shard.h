@@ -115,6 +115,7 @@ class LocalShard final : private ActorSource,
   ShardId shard_id() const override { return shard_; }
   uint64_t lineage() const override { return replica_.view().entry.lineage; }
   Epoch epoch() const override { return replica_.epoch(); }
+  const ActorStore& store() const override { return replica_.store(); }
   void Dirty(const ActorId& actor) override;
   void Stage(const ActorId& actor, ActorChange change) override;
   void Hold(const ActorId& actor, HoldKind kind, ReadTicket ticket, Done done) override;

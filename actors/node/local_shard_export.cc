@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/names/page_id.h"
 #include "troupe/actors/node/local_shard.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/rpc/status.h"
@@ -12,6 +13,40 @@ namespace {
 // How long the shard stays paused after each request for a pause. `troupe backup` repeats the
 // request. The time is short, so that the shard soon continues if the command is killed.
 constexpr absl::Duration kPause = absl::Seconds(2);
+
+// Returns true if the store already has everything that `imported` contains.
+bool IsImported(const ActorStore& store, const ActorId& actor, const ActorImport& imported) {
+  for (const auto& [number, page] : imported.pages.pages()) {
+    const StoredActor* stored = store.Find(PageId{actor, number}.Encode());
+    if (stored == nullptr || *stored->state != *page) return false;
+  }
+  if (imported.actor == nullptr) return true;
+  const StoredActor* stored = store.Find(actor);
+  const bool has_maps = store.Find(PageId{actor, kHeadPage}.Encode()) != nullptr;
+  return stored != nullptr && *stored->state == *imported.actor->state &&
+         has_maps == imported.pages.pages().contains(kHeadPage);
+}
+
+// Returns the change that stores `imported`. `stored` is null if the shard does not have the actor.
+ActorChange ChangeOfImport(const ActorImport& imported, const StoredActor* stored) {
+  ActorChange change;
+  change.pages = imported.pages;
+  if (imported.actor == nullptr) {
+    // The actor's state comes with a later import. Until then, `called` keeps the shard from
+    // removing the actor because it is empty.
+    change.turn = change.oldest_unsettled = stored == nullptr ? 0 : stored->turn;
+    change.called = true;
+    return change;
+  }
+  const ActorUpdate& update = *imported.actor;
+  change.state = update.state;
+  change.records.whole = true;
+  change.turn = change.oldest_unsettled = update.turn;
+  change.resume = update.resume;
+  change.called = update.called;
+  change.duties.reminders = update.duties.reminders;
+  return change;
+}
 
 }  // namespace
 
@@ -50,19 +85,18 @@ void LocalShard::EndPause() {
   Unpark();
 }
 
-// Stores an actor with the state that it has in a backup made by `troupe backup`. The answer waits
-// until all in-sync copies have the actor.
+// Stores an actor with the state that it has in a backup made by `troupe backup`, or some pages of
+// its StateMaps. The answer waits until all in-sync copies have them.
 void LocalShard::Import(kj::Own<InboundCall> call, const ActorType& type) {
   const ActorId actor = call->header().actor;
-  const auto read = DecodeImport(call->params(), host_.clock().Now());
+  const auto read = DecodeImport(actor, call->params(), host_.clock().Now());
   if (!read.ok()) return call->Finish(Failed(std::string(read.status().message())));
-  const ActorUpdate& update = **read;
   const StoredActor* stored = replica_.store().Find(actor);
   // After a failover, the same import may be sent again, although the actor is stored already. So
   // an actor that has the same state is no error.
-  const bool same = stored != nullptr && *stored->state == *update.state;
+  const bool same = IsImported(replica_.store(), actor, *read);
   const bool has_state = stored != nullptr && !stored->state->empty();
-  if (update.actor != actor || (has_state && !same)) {
+  if (has_state && !same) {
     return call->Finish(
         Failed(absl::StrCat(worker_.NameOf(actor), " has another state in this cluster already")));
   }
@@ -74,16 +108,13 @@ void LocalShard::Import(kj::Own<InboundCall> call, const ActorType& type) {
     lanes_.Refuse(call->header().lane);
     return call->Finish(Moved{worker_.map_version(), "the actor is being called"});
   }
-  if (!same) {
-    ActorChange change;
-    change.state = update.state;
-    change.records.whole = true;
-    change.turn = change.oldest_unsettled = update.turn;
-    change.resume = update.resume;
-    change.called = update.called;
-    change.duties.reminders = update.duties.reminders;
-    Stage(actor, std::move(change));
+  if (!same) Stage(actor, ChangeOfImport(*read, stored));
+  if (read->actor == nullptr) {
+    return Hold(actor, HoldKind::kAnswer, {}, [call = kj::mv(call)](bool ok) mutable {
+      if (ok) call->Finish(EmptyResults());
+    });
   }
+  const ActorUpdate& update = *read->actor;
   const absl::Time due = ReminderTable(update.duties.reminders).NextDue(worker_.WallNow());
   Hold(actor, HoldKind::kAnswer, {},
        [this, &type, due, resume = update.resume, actor, call = kj::mv(call)](bool ok) mutable {

@@ -314,7 +314,7 @@ WorkerStatus Worker::status() const {
     }
     shard_copy->AddLongTurns(now, out.long_turns, kLongTurnsShown);
     out.activations += shard_copy->activation_count();
-    out.stored_actors += shard_copy->replica().store().size();
+    out.stored_actors += shard_copy->replica().store().size_without_pages();
     out.restoring += shard_copy->restoring();
     out.suspended += shard_copy->suspended().size();
     for (const auto& actor : shard_copy->suspended()) {

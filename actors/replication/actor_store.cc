@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "troupe/actors/names/page_id.h"
+
 namespace troupe {
 namespace {
 
@@ -29,7 +31,10 @@ ActorStore::Outcome ActorStore::Check(const ActorUpdate& update) const {
 
 StoredActor& ActorStore::Slot(const ActorId& actor, Version version) {
   auto& slot = actors_[actor];
-  if (slot == nullptr) slot = std::make_unique<StoredActor>();
+  if (slot == nullptr) {
+    slot = std::make_unique<StoredActor>();
+    if (actor.type == kPageType) ++pages_;
+  }
   slot->version = version;
   recent_[version].push_back(actor);
   return *slot;
@@ -103,7 +108,9 @@ void ActorStore::RaiseMark(Version mark) {
     for (const ActorId& actor : it->second) {
       auto held = actors_.find(actor);
       if (held == actors_.end() || held->second->version != it->first) continue;
-      if (held->second->tombstone) actors_.erase(held);
+      if (!held->second->tombstone) continue;
+      if (actor.type == kPageType) --pages_;
+      actors_.erase(held);
     }
   }
   recent_.erase(recent_.begin(), end);

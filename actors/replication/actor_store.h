@@ -7,6 +7,9 @@
 // same updates to it that it sends to the other copies. If another copy needs the whole state of an
 // actor, the primary takes the state from its store, because the actor's object in memory may be in
 // the middle of a method (docs/protocol.md P3.9).
+//
+// The store also has the pages of the actors' StateMaps. It treats each page like an actor whose
+// state is the page (names/page_id.h, P6.26).
 #pragma once
 
 #include <cstddef>
@@ -72,6 +75,7 @@ class ActorStore {
   void AgeRecords(absl::Time now);
 
   size_t size() const { return actors_.size(); }
+  size_t size_without_pages() const { return actors_.size() - pages_; }
   // Adds the actors that `query` asks for to `found`. Looks at no more than `left` actors, and
   // subtracts from `left` how many it has looked at.
   void Find(const ActorQuery& query, size_t& left, FoundActors& found) const;
@@ -97,7 +101,8 @@ class ActorStore {
   // The actors with changes after mark_, by the version of the change. An actor that has changed
   // several times is listed under each of these versions.
   std::map<Version, std::vector<ActorId>> recent_;
-  Version mark_;  // All in-sync copies have every change up to this version.
+  Version mark_;      // All in-sync copies have every change up to this version.
+  size_t pages_ = 0;  // How many entries of actors_ are pages.
 };
 
 }  // namespace troupe

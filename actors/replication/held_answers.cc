@@ -18,6 +18,7 @@ void HeldAnswers::Stage(const ActorId& actor, ActorChange change) {
     ActorChange& older = *dirty.staged;
     if (change.state == nullptr) change.state = older.state;
     change.duties.Merge(older.duties);
+    change.pages.Merge(std::move(older.pages));
     dirty.record_bytes += change.records.bytes();
     older.records.Append(std::move(change.records));
     change.records = std::move(older.records);
@@ -73,6 +74,7 @@ std::vector<std::pair<ActorId, ActorChange>> HeldAnswers::Cut(ActorSource& sourc
       for (const Held& held : covered) waiting_.emplace(seq, held);
       bytes += 256 + change->records.bytes();
       bytes += change->state == nullptr ? 0 : change->state->size();
+      bytes += change->pages.bytes();
       out.emplace_back(actor, std::move(*change));
     }
     if (dirty.live || dirty.staged.has_value()) {

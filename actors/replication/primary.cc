@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/names/page_id.h"
 
 namespace troupe {
 
@@ -223,6 +224,18 @@ void Primary::Cut() {
   };
   std::vector<SharedUpdate> updates;
   for (auto& [actor, change] : held_.Cut(source_, version.seq, kBatchBytesMax)) {
+    // Each changed page is an update of its own, in the same batch as its actor (P6.26).
+    for (const auto& [number, page] : change.pages.pages()) {
+      const ActorId id = PageId{actor, number}.Encode();
+      ActorChange whole{.removed = page == nullptr, .state = page, .records = {}};
+      whole.records.whole = true;
+      preserve(id);
+      if (copy_.mutations.pages_outside_batch) {
+        held_.Stage(id, std::move(whole));
+      } else {
+        updates.push_back(ApplyChange(id, std::move(whole), version));
+      }
+    }
     preserve(actor);
     updates.push_back(ApplyChange(actor, std::move(change), version));
   }

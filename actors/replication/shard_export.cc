@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/names/page_id.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/update_codec.h"
 #include "troupe/rpc/status.h"
@@ -93,23 +94,34 @@ bool ShardExport::IsQuiet() const {
   return !replica_.store().HasUnfinished();
 }
 
-Payload EncodeImport(const ActorUpdate& actor, absl::Time now) {
+Payload EncodeImport(const std::vector<SharedUpdate>& updates, absl::Time now) {
   capnp::MallocMessageBuilder message;
-  const auto shared = SharedUpdate(SharedUpdate(), &actor);  // Does not own `actor`.
-  replica_codec::EncodeUpdates({shared}, now,
-                               message.initRoot<wire::ImportRequest>().initActors(1));
+  auto out = message.initRoot<wire::ImportRequest>();
+  replica_codec::EncodeUpdates(updates, now, out.initActors(replica_codec::Size(updates.size())));
   return Payload::Of(message);
 }
 
-absl::StatusOr<SharedUpdate> DecodeImport(const Payload& request, absl::Time now) {
+absl::StatusOr<ActorImport> DecodeImport(const ActorId& to, const Payload& request,
+                                         absl::Time now) {
   return Decoded([&] {
     capnp::FlatArrayMessageReader reader(request.words());
-    auto actors =
-        replica_codec::DecodeUpdates(reader.getRoot<wire::ImportRequest>().getActors(), now);
-    if (actors.size() != 1 || actors[0]->kind != ActorUpdate::Kind::kImage) {
-      throw replica_codec::Malformed{"expected the whole state of one actor"};
+    ActorImport out;
+    for (SharedUpdate& update :
+         replica_codec::DecodeUpdates(reader.getRoot<wire::ImportRequest>().getActors(), now)) {
+      const auto page = PageId::Decode(update->actor);
+      if (update->kind != ActorUpdate::Kind::kImage || (page ? page->owner : update->actor) != to) {
+        throw replica_codec::Malformed{"expected the whole state of the called actor"};
+      }
+      if (page) {
+        out.pages.Set(page->number, update->state);
+      } else {
+        out.actor = std::move(update);
+      }
     }
-    return std::move(actors[0]);
+    if (out.actor == nullptr && (out.pages.empty() || out.pages.pages().contains(kHeadPage))) {
+      throw replica_codec::Malformed{"expected an actor, or pages without the head page"};
+    }
+    return out;
   });
 }
 

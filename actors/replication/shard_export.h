@@ -47,10 +47,16 @@ class ShardExport {
   std::vector<Export> exports_;
 };
 
-// Encodes and decodes an ImportRequest with one actor. The decoder returns InvalidArgument if the
-// request is malformed.
-Payload EncodeImport(const ActorUpdate& actor, absl::Time now);
-absl::StatusOr<SharedUpdate> DecodeImport(const Payload& request, absl::Time now);
+// The contents of an ImportRequest.
+struct ActorImport {
+  SharedUpdate actor;  // Null if the request has only pages.
+  PageChanges pages;
+};
+
+// Encodes and decodes an ImportRequest for the actor `to`. The decoder returns InvalidArgument if
+// the request is malformed.
+Payload EncodeImport(const std::vector<SharedUpdate>& updates, absl::Time now);
+absl::StatusOr<ActorImport> DecodeImport(const ActorId& to, const Payload& request, absl::Time now);
 
 // Decodes the actors of a page. Errors: InvalidArgument.
 absl::StatusOr<std::vector<SharedUpdate>> DecodeExport(wire::ExportAnswer::Reader page,

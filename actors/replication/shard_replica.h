@@ -32,6 +32,7 @@
 #include "troupe/actors/replication/replica_message.h"
 #include "troupe/actors/replication/shard_view.h"
 #include "troupe/actors/state/call_record.h"
+#include "troupe/actors/state/page_changes.h"
 #include "troupe/membership/map/cluster_state.h"
 
 namespace troupe {
@@ -53,6 +54,7 @@ struct ActorChange {
   bool called = false;
   // Reminders and other work to do. A null member means that this kind of work has not changed.
   Duties duties = {};
+  PageChanges pages = {};  // The changed pages of the actor's StateMaps.
 };
 
 // Questions that a replica asks the actor layer, which runs the actors of the shard.

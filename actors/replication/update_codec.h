@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "troupe/actors/names/page_id.h"
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/replication/replica_message.h"
 
@@ -31,7 +32,7 @@ struct Malformed {
 
 template <typename Reader>
 ActorId GetActor(Reader in) {
-  if (in.getKey().size() > kKeyBytesMax) {
+  if (in.getKey().size() > (in.getType() == kPageType ? kPageKeyBytesMax : kKeyBytesMax)) {
     throw Malformed{absl::StrCat("a key of ", in.getKey().size(), " bytes")};
   }
   return {in.getType(), Text(in.getKey())};

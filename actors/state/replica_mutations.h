@@ -174,6 +174,9 @@ struct ReplicaMutations {
   // If true, an actor's object is destroyed before all in-sync copies have its changes. This breaks
   // rule P6.10.
   bool passivated_early = false;
+  // If true, the changed pages of a StateMap go to the copies one batch later than the other
+  // changes of their turn. This breaks rule P6.26.
+  bool pages_outside_batch = false;
   // If true, a reminder gets its next due time before the turn that runs OnReminder() has ended.
   // This breaks rule P6.13.
   bool reminder_outside_batch = false;

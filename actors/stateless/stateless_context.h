@@ -53,6 +53,7 @@ class StatelessContext : public ActorContext {
   const Log& log() const override { return host_.log(); }
   kj::Own<CallOrigin> ToldOrigin() override { Refuse("Tell()"); }
   kj::Own<TransactionScope> BeginTransaction() override { Refuse("Transact()"); }
+  ActorPages& Pages(PageUse) override { Refuse("a function of a StateMap"); }
 
  private:
   Host& host_;

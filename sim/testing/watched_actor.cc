@@ -18,6 +18,7 @@ struct Protected : ActorContext {
   using ActorContext::BeginTransaction;
   using ActorContext::OpenFacet;
   using ActorContext::Origin;
+  using ActorContext::Pages;
   using ActorContext::RunElsewhere;
   using ActorContext::ToldOrigin;
 };
@@ -64,6 +65,7 @@ class WatchedActor::Context final : public ActorContext {
   kj::Own<CallOrigin> Origin() override { return (real_.*&Protected::Origin)(); }
   kj::Own<CallOrigin> ToldOrigin() override { return (real_.*&Protected::ToldOrigin)(); }
   ParentSide& AsParent() override { return (real_.*&Protected::AsParent)(); }
+  ActorPages& Pages(PageUse use) override { return (real_.*&Protected::Pages)(use); }
   ActorTimer AddTimer(TimerOptions options, ActorTimer::Entry::Work work) override {
     auto timer = std::make_shared<Timer>();
     owner_.timers_.push_back(timer);

@@ -21,8 +21,8 @@ class ExportedActors final : public ClusterExport::Receiver {
   void PutInto(sim::Cluster& cluster, Client& client) const {
     auto origin = client.Origin();
     for (const auto& [shard, actors] : of_shard_) {
-      for (const SharedUpdate& actor : actors) {
-        cluster.Await(ImportActor(*origin, *actor, absl::Now()));
+      for (const ExportedActor& actor : GroupByActor(actors)) {
+        cluster.Await(ImportActor(*origin, actor, absl::Now()));
       }
     }
   }

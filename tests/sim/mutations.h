@@ -171,6 +171,8 @@ inline std::vector<Mutation> AllMutations() {
       COPY_RULE(reads_inside_turns, "P6.9"),
       COPY_RULE(passivated_early, "P6.10", FoundBy::kTrial,
                 "LifeTest.AnObjectThatGoesBeforeItsChangesAreSafeIsFoundOut"),
+      COPY_RULE(pages_outside_batch, "P6.26", FoundBy::kModel,
+                "StateMapWithoutTest.PagesInALaterBatchAreFoundOut"),
       COPY_RULE(reminder_outside_batch, "P6.13", FoundBy::kTrial,
                 "TimeTest.AReminderThatGoesOnOutsideTheBatchOfItsTurnIsFoundOut"),
       COPY_RULE(notice_outside_batch, "P6.16", FoundBy::kTrial,

@@ -1,0 +1,34 @@
+// PageId: names one page of an actor's StateMaps (state_map.h). A shard stores each page like an
+// actor of its own (docs/protocol.md P6.26), so a PageId can be written as an ActorId.
+//
+// Plain values; pure. The type of this ActorId is kPageType. The key consists of the owner's type,
+// the page's number and the owner's key. The numbers have 8 bytes each, and are big-endian. Nobody
+// can call a page, because no node hosts kPageType. A page is in the shard of its owner, whatever
+// ShardOf() returns for the page.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "troupe/actors/names/actor_id.h"
+
+namespace troupe {
+
+// The text "pages". No interface has this id, because Cap'n Proto sets the highest bit of all ids.
+inline constexpr uint64_t kPageType = 0x7061676573;
+inline constexpr size_t kPageKeyBytesMax = 16 + kKeyBytesMax;
+
+// The number of the page that lists the maps of an actor. All other pages are found through it.
+inline constexpr uint64_t kHeadPage = 0;
+
+struct PageId {
+  ActorId owner;
+  uint64_t number = 0;
+
+  ActorId Encode() const;
+  // Returns nothing if `id` does not name a page.
+  static std::optional<PageId> Decode(const ActorId& id);
+};
+
+}  // namespace troupe

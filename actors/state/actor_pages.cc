@@ -1,0 +1,69 @@
+#include "troupe/actors/state/actor_pages.h"
+
+#include "troupe/actors/names/page_id.h"
+#include "troupe/actors/state/map_page.h"
+
+namespace troupe {
+
+// Returns null if only the store can say what the page contains.
+const SharedPage* ActorPages::Find(uint64_t number) const {
+  if (const auto it = unsaved_.pages().find(number); it != unsaved_.pages().end()) {
+    return &it->second;
+  }
+  const auto it = known_.find(number);
+  return it == known_.end() ? nullptr : &it->second;
+}
+
+SharedPage ActorPages::Read(uint64_t number) {
+  if (const SharedPage* page = Find(number)) return *page;
+  SharedPage page = stored_(number);
+  if (!MapPage::IsWellFormed(page)) return nullptr;
+  return known_[number] = std::move(page);
+}
+
+void ActorPages::Write(uint64_t number, std::string bytes) {
+  // The new bytes are not compared with the store, because the store may still have an older page
+  // with this number, whose deletion waits for the next batch.
+  const SharedPage* present = Find(number);
+  if (present != nullptr && *present != nullptr && **present == bytes) return;
+  unsaved_.Set(number, std::make_shared<const std::string>(std::move(bytes)));
+  ++writes_;
+}
+
+void ActorPages::Delete(uint64_t number) {
+  unsaved_.Set(number, nullptr);
+  ++writes_;
+}
+
+ActorPages::Room ActorPages::CheckRoom() {
+  if (unsaved_.bytes() >= kTurnPagesBytesMax) return Room::kTurnIsFull;
+  if (waiting_bytes_ < kWaitingPagesBytesMax) return Room::kEnough;
+  absl::erase_if(waiting_, [this](const auto& page) {
+    const bool arrived = stored_(page.first) == known_.at(page.first);
+    if (arrived) waiting_bytes_ -= page.second;
+    return arrived;
+  });
+  return waiting_bytes_ < kWaitingPagesBytesMax ? Room::kEnough : Room::kTooManyWait;
+}
+
+void ActorPages::Save() {
+  for (const auto& [number, page] : unsaved_.pages()) {
+    saved_.Set(number, page);
+    waiting_bytes_ += SizeOfPage(page);
+    waiting_bytes_ -= std::exchange(waiting_[number], SizeOfPage(page));
+    if (page != nullptr || number == kHeadPage) {
+      known_[number] = page;
+    } else {
+      known_.erase(number);
+      waiting_.erase(number);
+    }
+  }
+  unsaved_ = {};
+}
+
+void ActorPages::Undo() {
+  if (has_unsaved()) ++writes_;
+  unsaved_ = {};
+}
+
+}  // namespace troupe

@@ -1,0 +1,75 @@
+// ActorPages: the pages of an actor's StateMaps, as the actor's running turn sees them
+// (docs/protocol.md P6.26).
+//
+// Does no I/O. Not thread-safe. A page that a turn writes passes through these steps:
+//   Write()        The running turn sees the page. Undo() takes the change back.
+//   Save()         The turn has succeeded, or has called Persisted(). The change stays.
+//   TakeChanges()  The page waits for the next batch, as a part of the actor's change.
+// The shard's store has the page only once this batch is made. So ActorPages remembers the pages
+// that it has saved, and asks the store only for pages that it does not know yet.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "absl/container/flat_hash_map.h"
+#include "troupe/actors/state/page_changes.h"
+
+namespace troupe {
+
+// Limit for the pages that one turn writes without saving them. All these pages go into one batch,
+// and the other actors of the shard wait until the copies have this batch.
+inline constexpr size_t kTurnPagesBytesMax = 16 << 20;
+// Limit for the saved pages of one actor that wait for a batch. An actor may run many turns while
+// its shard waits for a slow copy, and the pages of all these turns go into one batch.
+inline constexpr size_t kWaitingPagesBytesMax = 64 << 20;
+
+class ActorPages {
+ public:
+  // Returns a page from the shard's store, or null if the store does not have the page.
+  using Stored = std::function<SharedPage(uint64_t number)>;
+
+  // `owner` is the name of the actor, for error messages.
+  ActorPages(std::string owner, Stored stored)
+      : owner_(std::move(owner)), stored_(std::move(stored)) {}
+
+  // Returns null if the page does not exist or is not well-formed. Of all deleted pages, only the
+  // head page may be read.
+  SharedPage Read(uint64_t number);
+  void Write(uint64_t number, std::string bytes);
+  void Delete(uint64_t number);
+
+  // Says whether the running turn may write more pages, or which limit it has reached.
+  enum class Room : uint8_t { kEnough, kTurnIsFull, kTooManyWait };
+  Room CheckRoom();
+
+  void Save();
+  void Undo();
+  PageChanges TakeChanges() { return std::exchange(saved_, {}); }
+
+  bool has_unsaved() const { return !unsaved_.empty(); }
+  bool has_changes() const { return !saved_.empty(); }  // TakeChanges() would return pages.
+  // Rises whenever Read() begins to return something else for a page.
+  uint64_t writes() const { return writes_; }
+  const std::string& owner() const { return owner_; }
+
+ private:
+  const SharedPage* Find(uint64_t number) const;
+
+  const std::string owner_;
+  const Stored stored_;
+  PageChanges unsaved_;
+  PageChanges saved_;
+  // The pages that were read or saved. They share their bytes with the store. Only the head page
+  // can be null.
+  absl::flat_hash_map<uint64_t, SharedPage> known_;
+  // The sizes of saved pages that the store may not have yet, and the sum of these sizes.
+  absl::flat_hash_map<uint64_t, size_t> waiting_;
+  size_t waiting_bytes_ = 0;
+  uint64_t writes_ = 0;
+};
+
+}  // namespace troupe
