@@ -116,7 +116,7 @@ add_test(NAME docs_blocks_test
           README.md docs/guide/first-actor.md docs/guide/calls.md docs/guide/testing.md
           docs/guide/failure.md docs/guide/from-others.md docs/guide/deployment.md
           docs/guide/streams.md docs/guide/transactions.md docs/guide/topics.md
-          docs/guide/groups.md docs/guide/durable.md
+          docs/guide/groups.md docs/guide/durable.md docs/guide/large-state.md
           docs/simulation.md)
 add_test(NAME docs_lines_test
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/count_lines.sh
@@ -140,8 +140,11 @@ add_test(NAME versions_golden_test
 add_test(NAME samples_chat_test
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/samples/chat_test.sh $<TARGET_FILE:troupe>
           $<TARGET_FILE:troupe-chat-node> $<TARGET_FILE:troupe-chat>)
-set_tests_properties(docs_deployment_test samples_chat_test tools_backup_test
-  tools_rolling_restart_test versions_golden_test PROPERTIES
+add_test(NAME samples_leaderboard_test
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/samples/leaderboard_test.sh $<TARGET_FILE:troupe>
+          $<TARGET_FILE:troupe-leaderboard>)
+set_tests_properties(docs_deployment_test samples_chat_test samples_leaderboard_test
+  tools_backup_test tools_rolling_restart_test versions_golden_test PROPERTIES
   LABELS fast ${real_nodes} TIMEOUT ${limit})
 
 # Tests of the libraries in clients/, on computers that have their languages.
