@@ -328,6 +328,9 @@ class ActorBase {
   virtual ~ActorBase() noexcept(false) = default;
 
   virtual capnp::Capability::Server& server() = 0;
+  // If the class is derived from a generated class such as Counter::Actor, returns the id of that
+  // interface. Otherwise returns 0.
+  virtual uint64_t generated_interface() const { return 0; }
   virtual void SaveState(capnp::AnyPointer::Builder out) const = 0;
   virtual void LoadState(capnp::AnyPointer::Reader in) = 0;
 
@@ -434,6 +437,7 @@ using Dispatched = capnp::Capability::Server::DispatchCallResult;
 template <typename Interface, typename State = void>
 class TypedActor : public Actor<Interface, State> {
  public:
+  uint64_t generated_interface() const final { return capnp::typeId<Interface>(); }
   Dispatched dispatchCall(uint64_t interface_id, uint16_t method_id, AnyCall call) final {
     using Base = typename Interface::Actor;
     return Base::Dispatch(static_cast<Base&>(*this), interface_id, method_id, call);

@@ -39,6 +39,7 @@ struct CallOptions {
   absl::Duration TimeLimit() const { return deadline.value_or(kDeadlineDefault); }
 };
 
+class DirectRead;
 class Payload;
 
 class CallOrigin : public kj::Refcounted {
@@ -50,6 +51,10 @@ class CallOrigin : public kj::Refcounted {
   virtual kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id,
                                     uint16_t method_id, Payload params,
                                     const CallOptions& options) = 0;
+
+  // Runs a $readOnly method without a message, if that is possible (calls/direct_read.h). Returns
+  // false if the call must be made by Call().
+  virtual bool ReadDirectly(DirectRead&) { return false; }
 
   // ---- Promise pipelining: calls to refs in results that have not arrived yet
 

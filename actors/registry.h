@@ -29,6 +29,8 @@ struct MethodInfo {
   bool read_only = false;
   bool resumable = false;
   bool reentrant = false;
+  bool idempotent = false;
+  bool checkpointed = false;
 };
 
 struct ActorType {

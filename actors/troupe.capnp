@@ -11,8 +11,9 @@
 #
 # The code generator capnpc-troupe, which the CMake function troupe_schema() runs, reads all
 # annotations, and refuses annotations that are used wrongly. When a node runs, it reads the
-# annotations readOnly, resumable, reentrant, idleTimeout and durable from the schema that is
-# compiled into the program. So these annotations also work without capnpc-troupe.
+# annotations readOnly, resumable, reentrant, idempotent, checkpointed, idleTimeout and durable from
+# the schema that is compiled into the program. So these annotations also work without
+# capnpc-troupe.
 
 @0xd8a5f9c3b1e04672;
 
@@ -41,6 +42,18 @@ annotation resumable @0xd4b1907c6ae3f582 (method) :Void;
 # runs the method again from the beginning. The actor's state then has the changes that Persisted()
 # has replicated, and ActorContext::Interrupted() returns true. If the method is not resumable, the
 # retry fails with the error that the call was interrupted.
+
+annotation idempotent @0xb83e5d17c2a9f640 (method) :Void;
+# An idempotent method does no harm if it runs twice. So troupe does not record its answer, which
+# saves memory and traffic, and lets a retry get results of any size. After a failure, a retry may
+# run the method again, even after later calls of the same caller. See docs/guide/speed.md.
+
+annotation checkpointed @0xe9264fa0b7d1c853 (method) :Void;
+# After a checkpointed method, troupe does not call Save(). The changes of the state stay in the
+# actor's object until the next checkpoint: the start of any other turn that may change the actor, a
+# call of Persisted(), or the removal of the object. If the node dies or a checkpointed method
+# fails, the actor goes back to its last checkpoint, although the calls since then were answered.
+# See docs/guide/speed.md.
 
 annotation deadline @0x97d3f1a86c2e4b05 (method) :Duration;
 # The annotation `deadline` says how long a call of the method may take, counted from when the call

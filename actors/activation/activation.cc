@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/turn.h"
+#include "troupe/actors/calls/direct_read.h"
 #include "troupe/actors/calls/interception.h"
 #include "troupe/actors/names/facet_key.h"
 #include "troupe/rpc/status.h"
@@ -12,6 +13,10 @@
 
 namespace troupe {
 namespace {
+
+// How many methods may run within each other on the stack, because each has made a local call to
+// the next one. A deeper call waits for the event loop.
+constexpr size_t kLocalDepthMax = 64;
 
 // Returns how many calls may wait at an actor before the call `id` is refused.
 size_t MailboxLimitFor(const CallId& id) {
@@ -192,6 +197,22 @@ void Activation::DeliverAskState(kj::Own<InboundCall> call) {
   KeepLooking();
 }
 
+bool Activation::MayReadDirectly(const DirectRead& read) const {
+  const bool free = pace_ == Pace::kFree && turn_ == nullptr && mailbox_.empty() && !lock_.locked();
+  if (!free || !object_.ready || self_.stopped || leaving() || self_.supervisor != nullptr)
+    return false;
+  return !resumer_.has_turns() && kept_.reads < kReadersMax && self_.type.interceptors->empty() &&
+         self_.worker.loop_watch().depth() < kLocalDepthMax &&
+         object_.get()->generated_interface() == read.generated_interface;
+}
+
+void Activation::ReadDirectly(DirectRead& read, absl::Time latest) {
+  self_.used = kept_.has_local_calls = true;
+  KeepLooking();
+  reads_.StartDirect(read, latest);
+  if (!mailbox_.empty()) RunReady();  // The method may have caused calls to this actor.
+}
+
 bool Activation::Waits(const ChainLink& link) const {
   return turn_ != nullptr && turn_->nested.Contains(link);
 }
@@ -303,7 +324,8 @@ void Activation::ReadInsideTurn() {
 }
 
 bool Activation::PauseAtEndOfSlice() {
-  if (!self_.worker.slice().over()) return false;
+  const bool too_deep = self_.worker.loop_watch().depth() >= kLocalDepthMax;
+  if (!self_.worker.slice().over() && !too_deep) return false;
   pace_ = Pace::kPausing;
   tasks_.add(self_.worker.slice().NextLook().then([this] {
     pace_ = Pace::kFree;

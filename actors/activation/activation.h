@@ -83,6 +83,10 @@ class Activation final : private ActorTurns,
   // if the activation has ended or has no room for a record of the call. The call must then be sent
   // again later.
   bool Deliver(kj::Own<InboundCall>& call);
+  // MayReadDirectly() returns true if the actor can run the read at once, without the steps of
+  // Deliver(). ReadDirectly() then runs it. The call ends with an error at `latest` at the latest.
+  bool MayReadDirectly(const DirectRead& read) const;
+  void ReadDirectly(DirectRead& read, absl::Time latest);
   // Each call carries a list of the turns that wait for its answer. `link` is an entry of such a
   // list, and names a turn of this actor. Returns true if that turn is still running.
   bool Waits(const ChainLink& link) const;
@@ -113,7 +117,9 @@ class Activation final : private ActorTurns,
   absl::Time idle_since() const { return retirement_.active_at; }
   // Returns true if the shard has stored no state of the actor.
   bool stateless() const { return kept_.state->empty(); }
-  bool looked_after = false;  // True while the shard calls Look(), which checks deadlines.
+  // While the shard calls Look(), which checks deadlines: the place of this activation in the
+  // shard's list of such activations.
+  std::optional<uint32_t> looked_after;
 
   // Ends the activation, perhaps a little later, if the actor is idle and has no unfinished work.
   void RetireIfIdle(absl::Time now);

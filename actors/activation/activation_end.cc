@@ -120,6 +120,7 @@ void Activation::RetireIfIdle(absl::Time now) {
 }
 
 void Activation::RetireForMove() {
+  if (turn_ == nullptr) object_.Checkpoint();
   if (!self_.type.deactivates || !object_.ready || retirement_.deactivated || lock_.locked())
     return;
   retirement_.why = Retirement::Why::kForMove;
@@ -154,6 +155,7 @@ void Activation::ProceedToRetire() {
   }
   if (!Leaving() && !mailbox_.empty()) return;
   if (retirement_.awaiting_safe) return;
+  object_.Checkpoint();
   const absl::Time now = self_.Now();
   if (self_.mutations.passivated_early) {
     if (kept_.dirty) kept_.Stage();

@@ -57,6 +57,10 @@ class ActivationShard {
   // Returns true while no new work may begin, for example because a backup is being made.
   virtual bool paused() const { return false; }
 
+  virtual bool moving() const = 0;  // True while the shard is being handed over to another primary.
+  // Returns the activation of `actor` if a read that starts at `now` may run there directly, as far
+  // as the shard is concerned (calls/direct_read.h). Otherwise returns null.
+  virtual Activation* FindForDirectRead(const ActorId& actor, absl::Time now) = 0;
   // Makes the shard call activation.Look(), which checks deadlines, regularly until it returns
   // false.
   virtual void LookAfter(Activation& activation) = 0;

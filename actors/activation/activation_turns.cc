@@ -37,6 +37,7 @@ void Activation::BeginTurn(TurnKind kind, absl::Time deadline) {
 void Activation::BeginOwnTurn(TurnKind kind, Id128 id, const std::vector<ChainLink>& callers,
                               absl::Time deadline) {
   watching_.sender().ForgetAnswered();
+  object_.Checkpoint();
   if (kept_.dirty) kept_.Stage();
   BeginTurn(kind, deadline);
   kept_.turn->frame.Identify(self_.id, id, callers);
@@ -46,8 +47,11 @@ void Activation::BeginOwnTurn(TurnKind kind, Id128 id, const std::vector<ChainLi
 
 void Activation::StartMutating(kj::Own<InboundCall> call) {
   const auto& header = call->header();
+  const bool checkpointed = self_.InfoOf(*call).checkpointed && header.transaction == nullptr;
+  if (!checkpointed) object_.Checkpoint();
   const bool unstaged = kept_.StageUnlessSimple();
   BeginTurn(TurnKind::kCall, call->deadline());
+  turn_->checkpointed = checkpointed;
   kept_.turn->unread_call = &header;
   kept_.turn->earlier_unstaged = unstaged;
   kept_.records.AdvanceFloor(self_.worker.slice().asked(), header.id, self_.mutations);
@@ -106,12 +110,20 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   if (failure == nullptr) {
     failure = context->TakeResults([&] { return self_.Describe(*call); }, outcome);
   }
+  // If the turn has saved a part of its changes or has made calls, a second run could not repeat
+  // it.
+  const bool repeatable = self_.InfoOf(*call).idempotent && !turn_->persisted &&
+                          kept_.turn->frame.ordinals.empty() && !turn_->nested.have_called() &&
+                          call->header().transaction == nullptr && !ToldCall(call->header().id);
   const bool undone = CloseTurn(failure);
   KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::cp(*e));
   if (call->header().transaction != nullptr) outcome.emplace<Payload>(lock_.Prepared(outcome));
   const bool again = undone && IsMadeAgain(call->header().id, failure);
   using Recorded = CallBook::Recorded;
-  calls_.Answer(kj::mv(call), hash, std::move(outcome), again ? Recorded::kNo : Recorded::kYes);
+  const Recorded recorded = again                              ? Recorded::kNo
+                            : repeatable && failure == nullptr ? Recorded::kNotNeeded
+                                                               : Recorded::kYes;
+  calls_.Answer(kj::mv(call), hash, std::move(outcome), recorded);
   KJ_IF_MAYBE (e, failure) OnFailedCall(*e);
   watching_.sender().Proceed();
   resumer_.Schedule();
@@ -220,7 +232,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
       watching_.TellOfErasure();
       kept_.Erase();
       DropObject();
-    } else {
+    } else if (!turn_->checkpointed || !object_.SaveLater()) {
       unsaved = object_.Save(turn_->state_before ? *turn_->state_before : *kept_.state);
     }
     undo = unsaved != nullptr;  // A state that cannot be saved is a failure of the turn.

@@ -8,6 +8,7 @@
 #include "absl/time/time.h"
 #include "troupe/actors/activation/loop_watch.h"
 #include "troupe/actors/activation/turn_slice.h"
+#include "troupe/actors/calls/call_times.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/membership/map/cluster_state.h"
 
@@ -20,6 +21,7 @@ class ActivationWorker {
   virtual Router& router() = 0;
   virtual TurnSlice& slice() = 0;
   virtual LoopWatch& loop_watch() = 0;
+  virtual CallTimes& TimesOf(uint64_t type) = 0;  // `type` must be hosted by this node.
   // Returns the wall-clock time, which decides when reminders are due.
   virtual absl::Time WallNow() const = 0;
   virtual const ClusterState& map() const = 0;  // Call it only when there is a cluster map.

@@ -31,7 +31,7 @@ bool ActorObject::IsNewer(uint32_t state_version) const {
 }
 
 void ActorObject::Drop() {
-  ready = false;
+  ready = unsaved_ = false;
   DestroyLater(self_.tasks, kj::mv(actor_));
 }
 
@@ -54,9 +54,28 @@ std::string ActorObject::Encode() const {
   return message.ToBytes(self_.type.options.state_version);
 }
 
+bool ActorObject::SaveLater() {
+  // The pages of a StateMap are saved with each turn, and the rest of the state must fit them.
+  const bool paged = self_.pages != nullptr && self_.pages->has_unsaved();
+  if (paged || self_.shard.moving()) return false;
+  unsaved_ = true;
+  return true;
+}
+
+void ActorObject::Checkpoint() {
+  if (!unsaved_) return;
+  KJ_IF_MAYBE (e, Save(*kept_.state)) {
+    unsaved_ = false;
+    self_.host.log().Warning("a checkpoint could not be saved",
+                             {{"actor", self_.Name()}, {"error", Words(*e)}});
+  }
+  if (kept_.moved.state) kept_.MarkDirty();
+}
+
 kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before) {
   return kj::runCatchingExceptions([this, &before] {
     auto bytes = Encode();
+    unsaved_ = false;
     // An actor with pages always has a stored state, even if Save() writes nothing. So the actor
     // does not count as empty, and has the state_version with which its pages were written.
     const bool paged = self_.pages != nullptr && self_.pages->has_unsaved();

@@ -40,11 +40,17 @@ class ActorObject {
   // the changes of the actor's StateMaps. Returns an error, and saves nothing, if the state is too
   // large or the actor's Save() throws.
   kj::Maybe<kj::Exception> Save(const std::string& before);
+  // Called at the end of a $Troupe.checkpointed method. Notes that the object has changes that are
+  // not saved (P6.28). Returns false if they must be saved now after all.
+  bool SaveLater();
+  // Saves the changes that SaveLater() has left, if there are any. Must be called between turns.
+  void Checkpoint();
 
  private:
   ActorSelf& self_;
   KeptState& kept_;
   kj::Own<ActorBase> actor_;
+  bool unsaved_ = false;
 };
 
 }  // namespace troupe

@@ -45,6 +45,14 @@ bool CallBook::RunsFrom(const InboundCall& call, const RecordLookup& found) cons
          self_.InfoOf(call).resumable;
 }
 
+// Returns true for a call of an idempotent method that has no record, although a later call of the
+// same client has one. The call may have run, because it need not have left a record (P6.27).
+bool CallBook::MayRunAgain(const InboundCall& call, const RecordLookup& found) const {
+  using Kind = RecordLookup::Kind;
+  return (found.kind == Kind::kOvertaken || found.kind == Kind::kUnknown) &&
+         call.method != nullptr && call.method->idempotent;
+}
+
 bool CallBook::WasInterrupted(const InboundCall& call) const {
   const auto& id = call.header().id;
   return self_.InfoOf(call).resumable &&
@@ -67,6 +75,7 @@ bool CallBook::AnswerIfKnown(kj::Own<InboundCall>& call, uint64_t argument_hash)
     return true;
   }
   const auto found = kept_.records.Lookup(id, argument_hash, self_.mutations);
+  if (MayRunAgain(*call, found)) return false;
   switch (found.kind) {
     case RecordLookup::Kind::kUnknown:
       if (!IsOvertaken(id)) return false;
@@ -173,7 +182,8 @@ bool CallBook::IsOutdated(const InboundCall& call) const {
   if (self_.mutations.repeat_runs_again) return false;
   const auto& id = call.header().id;
   const auto found = kept_.records.Lookup(id, HashOf(id), self_.mutations);
-  return found.kind != RecordLookup::Kind::kUnknown && !RunsFrom(call, found);
+  return found.kind != RecordLookup::Kind::kUnknown && !RunsFrom(call, found) &&
+         !MayRunAgain(call, found);
 }
 
 void CallBook::PassOn(kj::Own<InboundCall>& place, absl::Time now) {
@@ -218,6 +228,10 @@ void CallBook::Answer(kj::Own<InboundCall> call, uint64_t hash, CallOutcome outc
   kept_.MarkDirty();
   if (recorded == Recorded::kNo) {
     FinishRepeats(id, outcome);
+  } else if (recorded == Recorded::kNotNeeded) {
+    for (auto& repeat : TakeRepeats(id)) {
+      FinishWhenSafe(HoldKind::kAnswer, kj::mv(repeat), std::get<Payload>(outcome));
+    }
   } else {
     Record(id, hash, outcome);
     AnswerRepeats(id, hash);

@@ -52,9 +52,11 @@ class CallBook {
   bool WasInterrupted(const InboundCall& call) const;
 
   // ---- Calls that have ended
-  enum class Recorded : uint8_t { kYes, kNo };
+  enum class Recorded : uint8_t { kYes, kNo, kNotNeeded };
   // Answers the call, and its repeats, once all in-sync copies have the changes that the call has
-  // made. With Recorded::kNo the call gets no record, so that it can run again.
+  // made. With Recorded::kNo the call gets no record, so that it can run again. With
+  // Recorded::kNotNeeded the call has taken effect, but gets no record, as its method is
+  // idempotent.
   void Answer(kj::Own<InboundCall> call, uint64_t hash, CallOutcome outcome, Recorded recorded);
   // Records and answers a call that has not run in a turn, for example because its transaction was
   // refused.
@@ -85,6 +87,7 @@ class CallBook {
     std::vector<kj::Own<InboundCall>> repeats;  // Later arrivals of the same call.
   };
   static CallKey KeyOf(const CallId& id);
+  bool MayRunAgain(const InboundCall& call, const RecordLookup& found) const;
   bool RunsFrom(const InboundCall& call, const RecordLookup& found) const;
   bool HasRunPredecessor(const InboundCall& call) const;
   bool IsOutdated(const InboundCall& call) const;

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/activation.h"
+#include "troupe/actors/calls/direct_read.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -62,6 +64,23 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
     self.turns.NoteBegun();
     kept.MakeLocal(header);
     return self.caller.Call(std::move(header), std::move(params), deadline, nullptr);
+  }
+
+  bool ReadDirectly(DirectRead& read) override {
+    if (calls_ == nullptr) return false;
+    auto& self = calls_->self_;
+    auto& kept = calls_->kept_;
+    // Leaves to Call() what ends with an error, and what could overtake an earlier call.
+    if (kept.open() ? kept.turn->tentative : kept.reads == 0) return false;
+    if (!self.caller.IsIdle(*read.target) || self.worker.slice().over()) return false;
+    const absl::Time now = self.worker.slice().asked();
+    const absl::Time latest = kept.open() ? kept.turn->frame.deadline : absl::InfiniteFuture();
+    if (latest <= now || read.limit <= absl::ZeroDuration()) return false;
+    Activation* const callee = self.shard.FindForDirectRead(*read.target, now);
+    if (callee == nullptr || !callee->MayReadDirectly(read)) return false;
+    kept.Expose();
+    callee->ReadDirectly(read, latest);
+    return true;
   }
 
   // Sends the call when `safe` resolves.

@@ -43,7 +43,9 @@ class LoopWatch {
     const MethodInfo* const outer = method_.load(std::memory_order_relaxed);
     method_.store(method, std::memory_order_relaxed);
     const absl::Duration start = host_.SinceLook(), of_turns = in_turns_;
+    ++depth_;
     auto running = kj::evalNow(work);
+    --depth_;
     const absl::Duration end = host_.SinceLook();
     method_.store(outer, std::memory_order_relaxed);
     if (end == start) return running;  // The usual case, because this clock is coarse.
@@ -52,6 +54,9 @@ class LoopWatch {
     if (blocked >= kBlockedLong) Tell(blocked, name());
     return running;
   }
+
+  // Returns how many calls of Run() are running within each other now.
+  size_t depth() const { return depth_; }
 
   // Runs and times work of the framework itself, such as replication. The time does not include
   // turns of actors that run within `work`.
@@ -118,6 +123,7 @@ class LoopWatch {
   // Time that the framework's own work has taken since Beat() was last called.
   absl::Duration own_ = absl::ZeroDuration();
   absl::Duration in_turns_ = absl::ZeroDuration();  // Time that turns took up to their first wait.
+  size_t depth_ = 0;
   std::atomic<bool> in_own_ = false;
 };
 

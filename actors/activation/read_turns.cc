@@ -1,5 +1,10 @@
 #include "troupe/actors/activation/read_turns.h"
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/direct_read.h"
+#include "troupe/rpc/status.h"
 #include "troupe/runtime/destroy_later.h"
+#include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/work.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,13 +13,63 @@
 namespace troupe {
 
 void ReadTurns::Start(kj::Own<InboundCall> call) {
-  const uint64_t number = next_++;
   ++kept_.reads;
   Read begun{kj::mv(call), self_.shard.StartRead()};
   begun.call->NoteBegin();
   begun.context = kj::refcounted<MethodContext>(begun.call->params(), origins_.OfTurns());
   auto running = object_.Dispatch(*begun.call, *begun.context);
   if (IsReadyNow(running)) return End(begun, nullptr);
+  WaitFor(std::move(begun), kj::mv(running));
+}
+
+void ReadTurns::StartDirect(DirectRead& read, absl::Time latest) {
+  const absl::Time began = self_.worker.slice().asked();
+  const MethodInfo& method = self_.type.methods.at({read.interface_id, read.method_id});
+  CallTimes& times = self_.worker.TimesOf(self_.type.id);
+  ++kept_.reads;
+  auto running = self_.worker.loop_watch().Run(
+      &method,
+      [&] {
+        Spend(self_.host.clock(), Work::kTurn);
+        return read.Run(*object_.get());
+      },
+      [&] { return absl::StrCat(method.name, " on ", self_.Name()); });
+  if (IsReadyNow(running)) {
+    --kept_.reads;
+    kept_.Expose();
+    return times.Note(began, CallTimes::Outcome::kResults);
+  }
+  // The method waits or has failed. From here on, it is treated like any other read.
+  auto paf = kj::newPromiseAndFulfiller<void>();
+  CallHeader header{
+      .actor = self_.id, .interface_id = read.interface_id, .method_id = read.method_id};
+  header.local_epoch = self_.shard.epoch();
+  const absl::Time deadline = std::min(latest, began + std::min(read.limit, kDeadlineMax));
+  auto call = kj::heap<InboundCall>(
+      std::move(header), Payload(), deadline,
+      [caller = kj::mv(paf.fulfiller)](CallOutcome&& outcome) mutable {
+        if (auto* error = std::get_if<kj::Exception>(&outcome))
+          return caller->reject(kj::mv(*error));
+        if (std::holds_alternative<Payload>(outcome)) return caller->fulfill();
+        caller->reject(Disconnected("the calling actor has been deactivated"));
+      });
+  call->Measure(times, began);
+  auto late =
+      self_.host.timer()
+          .afterDelay(ToKj(deadline - began))
+          .then([what = self_.Describe(*call), time = deadline - began]() -> kj::Promise<void> {
+            return Overloaded(
+                absl::StrCat("no answer from actor method ", what, " within ",
+                             absl::FormatDuration(absl::Floor(time, absl::Milliseconds(1))),
+                             " (running at this node)"));
+          });
+  read.answered = paf.promise.exclusiveJoin(kj::mv(late));
+  WaitFor({kj::mv(call), ReadTicket()}, kj::mv(running));
+}
+
+// Keeps a read whose method has not ended yet, and ends the read when the method ends.
+void ReadTurns::WaitFor(Read begun, kj::Promise<void> running) {
+  const uint64_t number = next_++;
   auto& read = *(reads_[number] = std::make_unique<Read>(std::move(begun)));
   auto ended = [this, number](kj::Maybe<kj::Exception> failure) {
     End(*reads_.at(number), kj::mv(failure));
@@ -35,7 +90,7 @@ void ReadTurns::End(Read& read, kj::Maybe<kj::Exception> failure) {
   read.call->NoteEnd();
   self_.worker.loop_watch().Ended([&] { return self_.Describe(*read.call); });
   CallOutcome outcome;
-  if (failure == nullptr) {
+  if (failure == nullptr && read.context.get() != nullptr) {
     failure = read.context->TakeResults([&] { return self_.Describe(*read.call); }, outcome);
   }
   KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::mv(*e));

@@ -26,6 +26,8 @@ class ReadTurns {
   KJ_DISALLOW_COPY(ReadTurns);
 
   void Start(kj::Own<InboundCall> call);
+  // Runs a read of another actor of the shard, which needs no InboundCall unless the method waits.
+  void StartDirect(DirectRead& read, absl::Time latest);
   // Ends methods that have run for longer than the turn_limit of the actor's type. `error` gets the
   // name of the method, and returns the error for its caller.
   void EndOverdue(absl::Time now, kj::Function<kj::Exception(const std::string&)> error);
@@ -42,10 +44,11 @@ class ReadTurns {
   struct Read {
     kj::Own<InboundCall> call;
     ReadTicket ticket;
-    kj::Own<MethodContext> context = {};
+    kj::Own<MethodContext> context = {};  // Null for a direct read.
     absl::Time seen = absl::InfiniteFuture();
     kj::Promise<void> running = nullptr;
   };
+  void WaitFor(Read begun, kj::Promise<void> running);
   void End(Read& read, kj::Maybe<kj::Exception> failure);
 
   ActorSelf& self_;

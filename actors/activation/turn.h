@@ -23,7 +23,8 @@ struct Activation::Turn {
   kj::Own<ActorTimer::Entry> timer;
   std::optional<Notice> notice;
 
-  bool persisted = false;  // Persist() has saved changes, which stay if the turn fails.
+  bool checkpointed = false;  // The method is marked $Troupe.checkpointed.
+  bool persisted = false;     // Persist() has saved changes, which stay if the turn fails.
   // The encoded state before the turn. If it is not set, KeptState::state is that state.
   std::optional<std::string> state_before;
   absl::Time seen = absl::InfiniteFuture();  // When Look(), the regular check, first saw the turn.

@@ -13,6 +13,17 @@ kj::Promise<std::optional<Payload>> CallOrigin::CallEarly(uint64_t, const std::v
   return std::optional<Payload>();
 }
 
+bool DirectRead::Try(const AnyRef& ref, uint64_t interface, uint16_t method,
+                     absl::Duration deadline) {
+  if (ref.origin_.get() == nullptr) return false;
+  target = &ref.actor_;
+  interface_id = interface;
+  method_id = method;
+  limit =
+      ref.options_.deadline.value_or(deadline > absl::ZeroDuration() ? deadline : kDeadlineDefault);
+  return const_cast<CallOrigin&>(*ref.origin_).ReadDirectly(*this);
+}
+
 OutCall::OutCall(const AnyRef& ref, uint64_t interface_id, uint16_t method_id,
                  absl::Duration deadline)
     : ref_(ref), interface_id_(interface_id), method_id_(method_id), deadline_(deadline) {}

@@ -18,6 +18,7 @@
 #include "kj/async.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/any_ref.h"
+#include "troupe/actors/calls/direct_read.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/runtime/task.h"
 

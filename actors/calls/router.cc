@@ -51,6 +51,8 @@ Router::~Router() noexcept(false) = default;
 Router::Caller::Caller(Router& router) : router_(router) {}
 
 Router::Caller::~Caller() noexcept(false) {
+  // Saves the search through the calls of all callers.
+  if (std::ranges::all_of(lanes_, [](const auto& lane) { return lane.second->idle(); })) return;
   auto end = [this](Outgoing& call) {
     router_.Forget(call);
     call.fulfiller->reject(
@@ -70,6 +72,11 @@ Router::Caller::~Caller() noexcept(false) {
     for (auto& [serial, call] : lane->waiting) end(*call);
     router_.stalled_.erase(lane->number);
   }
+}
+
+bool Router::Caller::IsIdle(const ActorId& actor) const {
+  const auto lane = lanes_.find(actor);
+  return lane == lanes_.end() || lane->second->idle();
 }
 
 void Router::Caller::SweepIdleLanes() {

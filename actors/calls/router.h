@@ -71,6 +71,7 @@ class Router {
     // the call has ended. For an actor's call, `header` has the id, and `sequence` is null.
     kj::Promise<Payload> Call(CallHeader header, Payload params, absl::Time deadline,
                               ClientSequence* sequence);
+    bool IsIdle(const ActorId& actor) const;  // True if no call to `actor` is unanswered.
 
    private:
     friend class Router;

@@ -43,7 +43,7 @@ std::vector<Activation*> Activations::List() const {
 }
 
 void Activations::LookAfter(Activation& activation) {
-  activation.looked_after = true;
+  activation.looked_after = static_cast<uint32_t>(looked_after_.size());
   looked_after_.push_back(&activation);
 }
 
@@ -52,7 +52,7 @@ void Activations::Look(absl::Time now) {
     Activation* const activation = looked_after_[i];
     if (activation == nullptr || activation->Look(now) || looked_after_[i] == nullptr) continue;
     looked_after_[i] = nullptr;
-    activation->looked_after = false;
+    activation->looked_after.reset();
     auto timeout = activation->type().idle_timeout;
     const bool unknown = activation->type().state && activation->stateless();
     if (unknown && by_actor_.size() > kManyActivations) {
@@ -63,6 +63,7 @@ void Activations::Look(absl::Time now) {
     }
   }
   std::erase(looked_after_, nullptr);
+  for (uint32_t i = 0; i < looked_after_.size(); ++i) looked_after_[i]->looked_after = i;
   for (const ActorId& actor : idle_.TakeDue(now, kRetiredAtOnce)) {
     Activation* activation = Find(actor);
     if (activation == nullptr || activation->looked_after) continue;
@@ -83,8 +84,7 @@ std::optional<std::vector<kj::Own<InboundCall>>> Activations::Remove(Activation&
   auto waiting = activation.TakeWaiting();
   auto removed = kj::mv(it->second);
   by_actor_.erase(it);
-  std::replace(looked_after_.begin(), looked_after_.end(), &activation,
-               static_cast<Activation*>(nullptr));
+  if (activation.looked_after) looked_after_[*activation.looked_after] = nullptr;
   idle_.Erase(removed->id());
   suspended_.erase(removed->id());
   removed->Stop();

@@ -120,6 +120,8 @@ class LocalShard final : private ActorSource,
   void Hold(const ActorId& actor, HoldKind kind, HoldScope scope, ReadTicket ticket,
             Done done) override;
   void Expose(const ActorId& actor, TurnState turn) override { replica_.Expose(actor, turn); }
+  bool moving() const override { return !admitting_; }
+  Activation* FindForDirectRead(const ActorId& actor, absl::Time now) override;
   bool Has(const ActorId& actor) const override;
   bool IsReadOnly(const CallHeader& header) const override;
   bool MayAnswerRead(const ActorId& actor, HoldScope scope, ReadTicket ticket) override;

@@ -69,6 +69,12 @@ bool LocalShard::IsReadOnly(const CallHeader& header) const {
   return method != type->methods.end() && method->second.read_only;
 }
 
+Activation* LocalShard::FindForDirectRead(const ActorId& actor, absl::Time now) {
+  Activation* const activation = activations_.Find(actor);
+  if (activation == nullptr || !admitting_ || tracer_.follows(actor)) return nullptr;
+  return replica_.MayReadLocally(now) ? activation : nullptr;
+}
+
 bool LocalShard::Has(const ActorId& actor) const {
   if (activations_.Find(actor) != nullptr) return true;
   if (IsObserverKey(actor.key) || IsPoolKey(actor.key) || IsChildKey(actor.key)) return false;

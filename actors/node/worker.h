@@ -129,6 +129,7 @@ class Worker final : public WorkerBody,
   void Touch(ShardId shard) override { traffic_.Touch(shard); }
   Router& router() override { return router_; }
   TurnSlice& slice() override { return slice_; }
+  CallTimes& TimesOf(uint64_t type) override { return times_.at(type); }
   LoopWatch& loop_watch() override { return self_.loop_watch; }
   absl::Time WallNow() const override { return wall_.Read(self_.host.clock()); }
   uint64_t map_version() const override { return self_.map_version(); }

@@ -36,6 +36,7 @@ void HeldAnswers::Stage(const ActorId& actor, ActorChange change) {
 }
 
 bool HeldAnswers::Expose(const ActorId& actor, TurnState turn) {
+  if (!dirty()) return false;
   auto it = dirty_.find(actor);
   if (it == dirty_.end()) return false;
   // While a turn is open, the changes of the earlier turns are in `staged`, or already in a batch.

@@ -136,7 +136,7 @@ void RecordTable::BoundResults(const CallRecord& newest) {
     for (auto& [sequence, record] : client.records) {
       if (record.result->empty() || &record == &newest) continue;
       oldest.push_back({&record, [this, &id = id, &sequence = sequence] {
-                          Moves().clients[id].insert(sequence);
+                          Moves().clients[id].push_back(sequence);
                         }});
     }
   }
@@ -144,7 +144,7 @@ void RecordTable::BoundResults(const CallRecord& newest) {
     for (auto& [call, record] : caller.records) {
       if (record.result->empty() || &record == &newest) continue;
       oldest.push_back(
-          {&record, [this, &id = id, &call = call] { Moves().callers[id].insert(call); }});
+          {&record, [this, &id = id, &call = call] { Moves().callers[id].push_back(call); }});
     }
   }
   std::stable_sort(oldest.begin(), oldest.end(), [](const auto& a, const auto& b) {
@@ -202,7 +202,7 @@ void RecordTable::AdvanceFloor(absl::Time now, const CallId& call,
     for (auto& [id, record] : caller.records) {
       record.turn = a.turn | kPerhapsUndone;
       record.answered = now;
-      Moves().callers[a.caller].insert(id);
+      Moves().callers[a.caller].push_back(id);
     }
   }
   if (a.epoch > caller.epoch) {
@@ -214,7 +214,7 @@ void RecordTable::AdvanceFloor(absl::Time now, const CallId& call,
       if (record.turn & kPerhapsUndone) continue;
       record.turn |= kPerhapsUndone;
       record.answered = now;
-      Moves().callers[a.caller].insert(id);
+      Moves().callers[a.caller].push_back(id);
     }
     caller.epoch = a.epoch;
   }
@@ -242,7 +242,7 @@ void RecordTable::Add(absl::Time now, const CallId& call, uint64_t argument_hash
     Client& client = Touch(now, *c);
     if (c->sequence < client.floor) return;  // The caller has given up the call.
     Put(client.records, c->sequence, std::move(record));
-    Moves().clients[c->client].insert(c->sequence);
+    Moves().clients[c->client].push_back(c->sequence);
     return BoundResults(client.records.at(c->sequence));
   }
   const auto& a = std::get<ActorCall>(call);
@@ -258,7 +258,7 @@ void RecordTable::Add(absl::Time now, const CallId& call, uint64_t argument_hash
     record.turn = a.turn;
   }
   Put(caller, a.id, std::move(record));
-  Moves().callers[a.caller].insert(a.id);
+  Moves().callers[a.caller].push_back(a.id);
   BoundResults(caller.records.at(a.id));
 }
 

@@ -243,8 +243,9 @@ class RecordTable {
   // last called. `moved_` is null if nothing has changed. This saves memory, because most tables
   // seldom change.
   struct Moved {
-    std::map<Id128, std::set<uint64_t>> clients;
-    std::map<ActorId, std::set<Id128>> callers;
+    // The lists are not sorted, and may name a record twice.
+    std::map<Id128, std::vector<uint64_t>> clients;
+    std::map<ActorId, std::vector<Id128>> callers;
     std::set<uint32_t> shards;
   };
   // A unique_ptr that can be copied. The copy owns a copy of the object.

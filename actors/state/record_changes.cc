@@ -27,6 +27,14 @@ void DropOverwritten(Records& records) {
   records.erase(kept, records.end());
 }
 
+// Sorts `ids` and removes duplicates.
+template <typename Id>
+const std::vector<Id>& Distinct(std::vector<Id>& ids) {
+  std::sort(ids.begin(), ids.end());
+  ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
+  return ids;
+}
+
 template <typename Records>
 void MoveTo(Records& to, Records& from) {
   to.insert(to.end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
@@ -69,7 +77,7 @@ RecordChanges RecordTable::TakeWhole() {
 RecordChanges RecordTable::TakeChanges() {
   RecordChanges out;
   if (!moved_) return out;
-  for (const auto& [id, sequences] : Moves().clients) {
+  for (auto& [id, sequences] : Moves().clients) {
     RecordChanges::Client& change = out.clients.emplace_back();
     change.client = id;
     auto client = clients_.find(id);
@@ -77,12 +85,12 @@ RecordChanges RecordTable::TakeChanges() {
     if (change.dropped) continue;
     change.floor = client->second.floor;
     change.moved = client->second.moved;
-    for (uint64_t sequence : sequences) {
+    for (uint64_t sequence : Distinct(sequences)) {
       auto record = client->second.records.find(sequence);
       if (record != client->second.records.end()) change.records.push_back(*record);
     }
   }
-  for (const auto& [id, ids] : Moves().callers) {
+  for (auto& [id, ids] : Moves().callers) {
     RecordChanges::Caller& change = out.callers.emplace_back();
     change.caller = id;
     auto known = callers_.find(id);
@@ -100,7 +108,7 @@ RecordChanges RecordTable::TakeChanges() {
     change.epoch = caller.epoch;
     change.mark = caller.mark;
     change.moved = caller.moved;
-    for (const Id128& call : ids) {
+    for (const Id128& call : Distinct(ids)) {
       auto record = caller.records.find(call);
       if (record != caller.records.end()) change.records.push_back(*record);
     }

@@ -5,6 +5,8 @@
 
 #include <limits>
 
+#include "troupe/runtime/random.h"
+
 namespace troupe {
 namespace {
 
@@ -21,6 +23,12 @@ std::vector<uint64_t> Turns(const OutboxSnapshot& list) {
   if (list == nullptr) return out;
   for (const auto& told : list->ListAfter({})) out.push_back(told->number.turn);
   return out;
+}
+
+// Returns the changes as another copy gets them.
+OutboxChanges AsSent(OutboxChanges changes) {
+  changes.later = nullptr;
+  return changes;
 }
 
 TEST(Outbox, KeepsWhatIsToldUntilItIsAnswered) {
@@ -79,14 +87,43 @@ TEST(Outbox, ADifferenceMakesTheLaterOfTheEarlierList) {
   const auto before = box.snapshot();
   box.Remove({{2, 0}});
   ASSERT_TRUE(box.Add(ToldCall(6)).ok());
-  const auto changes = Difference(before, box.snapshot());
+  const auto changes = AsSent(Difference(before, box.snapshot()));
   EXPECT_THAT(changes.done, ElementsAre(ToldNumber{2, 0}));
   EXPECT_EQ(changes.added.size(), 1u);
   EXPECT_EQ(*Apply(before, changes), *box.snapshot());
 
-  const auto all = Difference(nullptr, box.snapshot());
+  const auto all = AsSent(Difference(nullptr, box.snapshot()));
   EXPECT_EQ(*Apply(nullptr, all), *box.snapshot());
   EXPECT_EQ(Apply(box.snapshot(), Difference(box.snapshot(), nullptr)), nullptr);
+}
+
+TEST(Outbox, AndItsCopyFollowRandomChangesOfALongList) {
+  Random random(1);
+  Outbox box;
+  std::vector<uint64_t> turns;
+  OutboxSnapshot copy;
+  uint64_t turn = 0;
+  for (int round = 0; round < 500; ++round) {
+    const OutboxSnapshot before = box.snapshot();
+    for (uint64_t n = random.Below(80); n > 0; --n) {
+      ASSERT_TRUE(box.Add(ToldCall(turns.emplace_back(++turn))).ok());
+    }
+    // Removes runs of calls, so that some pages become small or empty.
+    size_t at = random.Below(turns.size() + 1);
+    for (uint64_t n = random.Below(turns.size() > 1000 ? 200 : 70); n > 0 && at < turns.size();
+         --n) {
+      box.Remove({{turns[at], 0}});
+      turns.erase(turns.begin() + static_cast<ptrdiff_t>(at));
+      at += random.Chance(0.1);
+    }
+    copy = Apply(copy, AsSent(Difference(before, box.snapshot())));
+    ASSERT_EQ(Turns(box.snapshot()), turns) << round;
+    ASSERT_EQ(Turns(copy), turns) << round;
+    if (turns.size() < 2) continue;
+    EXPECT_EQ(box.OldestTurnFor({7, "to"}), turns.front());
+    const size_t any = 1 + random.Below(turns.size() - 1);
+    EXPECT_EQ(box.LastBefore(turns[any]).turn, turns[any - 1]);
+  }
 }
 
 }  // namespace

@@ -184,7 +184,7 @@ class ReplicaCluster {
     if (cut_off.contains(from) || cut_off.contains(to) || !copies.contains(to)) return;
     capnp::MallocMessageBuilder builder;
     auto root = builder.initRoot<wire::ReplicaMessage>();
-    Encode(message, now, root);
+    Encode(message, now, root, Patches::kKnown);
     auto decoded = DecodeReplicaMessage(root.asReader(), now);
     ASSERT_TRUE(decoded.ok()) << decoded.status();
     ReplicaEffects out;

@@ -197,6 +197,14 @@ inline std::vector<Mutation> AllMutations() {
                 "TransactionWithoutTest.ALockThatEndsByItselfIsFoundOut"),
       COPY_RULE(finish_answered_early, "P6.15", FoundBy::kModel,
                 "TransactionWithoutTest.AFinishThatIsAnsweredBeforeItIsSafeIsFoundOut"),
+      COPY_RULE(exposed_not_awaited, "P6.24", FoundBy::kTrial,
+                "LocalCallTest.AnAnswerThatLeavesBeforeItIsFinalIsFoundOut"),
+      COPY_RULE(exposed_left_behind, "P6.24", FoundBy::kTrial,
+                "ExposedChanges.ThatAreLeftForALaterBatchAreFoundOut"),
+      COPY_RULE(snapshot_in_parts, "P6.24", FoundBy::kModel,
+                "ExposedChanges.ThatReachALearnerOneByOneAreFoundOut"),
+      COPY_RULE(predecessor_ignored, "P6.25", FoundBy::kModel,
+                "LocalCallTest.AToldCallThatIgnoresItsPredecessorIsFoundOut"),
   };
 #undef MAP_RULE
 #undef COPY_RULE

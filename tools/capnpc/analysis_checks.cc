@@ -16,10 +16,11 @@ struct TakenName {
 };
 
 constexpr TakenName kOurs[] = {
-    {annotation::kActor, "actor"},       {annotation::kReadOnly, "readOnly"},
-    {annotation::kDeadline, "deadline"}, {annotation::kIdleTimeout, "idleTimeout"},
-    {annotation::kValue, "value"},       {annotation::kReentrant, "reentrant"},
-    {annotation::kDurable, "durable"},   {annotation::kResumable, "resumable"}};
+    {annotation::kActor, "actor"},           {annotation::kReadOnly, "readOnly"},
+    {annotation::kDeadline, "deadline"},     {annotation::kIdleTimeout, "idleTimeout"},
+    {annotation::kValue, "value"},           {annotation::kReentrant, "reentrant"},
+    {annotation::kDurable, "durable"},       {annotation::kResumable, "resumable"},
+    {annotation::kIdempotent, "idempotent"}, {annotation::kCheckpointed, "checkpointed"}};
 
 }  // namespace
 
@@ -108,10 +109,14 @@ void Analysis::CheckNode(Node node) {
                        "$Troupe.resumable of `" + member +
                            "`: a $Troupe.readOnly method keeps nothing to go on with. Remove one");
     }
+    if (Find(of_method, annotation::kCheckpointed).times > 0 &&
+        Find(of_method, annotation::kReadOnly).times > 0) {
+      schema_.Complain(node, member,
+                       "$Troupe.checkpointed of `" + member +
+                           "`: a $Troupe.readOnly method changes nothing. Remove one");
+    }
     for (const auto& ours : kOurs) {
-      const bool counts = ours.id == annotation::kReadOnly || ours.id == annotation::kDeadline ||
-                          ours.id == annotation::kResumable || ours.id == annotation::kReentrant;
-      if (!counts || Find(of_method, ours.id).times == 0 || OfAnActor(node)) continue;
+      if (Find(of_method, ours.id).times == 0 || OfAnActor(node)) continue;
       schema_.Complain(node, member,
                        "$Troupe." + std::string(ours.name) + " of `" + member + "`: interface " +
                            name + " is no actor, nor does one extend it. Add $Troupe.actor");

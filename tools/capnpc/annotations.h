@@ -19,6 +19,8 @@ inline constexpr uint64_t kIdleTimeout = 0x8f61d2c95be7a340ull;
 inline constexpr uint64_t kValue = 0xb5c91e70d84f2a36ull;
 inline constexpr uint64_t kReentrant = 0xa41f86d3c7095be2ull;
 inline constexpr uint64_t kDurable = 0xf30a7bd1524e9c68ull;
+inline constexpr uint64_t kIdempotent = 0xb83e5d17c2a9f640ull;
+inline constexpr uint64_t kCheckpointed = 0xe9264fa0b7d1c853ull;
 inline constexpr uint64_t kCxxNamespace = 0xb9c6f99ebf805f2cull;
 inline constexpr uint64_t kCxxName = 0xf264a779fef191ceull;
 }  // namespace annotation

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <cstdio>
 
 #include "text.h"
@@ -142,11 +143,34 @@ std::string CallingText(const Method& method, const std::string& begin, const st
          "}\n\n";
 }
 
+// Returns C++ statements that try to run a $readOnly method directly (calls/direct_read.h). Returns
+// nothing if a parameter or result of the method can contain a ref, or needs a message.
+std::string ReadingDirectly(const Interface& interface, const Method& method) {
+  const auto plain = [](const Field& field) {
+    return field.kind == Kind::kScalar || field.kind == Kind::kBytes;
+  };
+  const bool fits = method.read_only && !method.stream && method.results != Results::kBuilder &&
+                    method.results != Results::kWhole &&
+                    std::ranges::all_of(method.params, plain) &&
+                    std::ranges::all_of(method.result_fields, plain);
+  if (!fits) return "";
+  std::vector<std::string> arguments;
+  for (const auto& field : method.params) {
+    arguments.push_back(field.kind == Kind::kBytes ? "::std::string(" + field.name + ")"
+                                                   : field.name);
+  }
+  return "  auto read_ = ::troupe::ReadOf<" + interface.type + ">([&](auto& actor_) {\n" +
+         Listed("    return actor_." + method.name, arguments, ";") + "\n  });\n" +
+         "  if (read_.Try(*this, " + Named(method) + ")) return read_.Result();\n";
+}
+
 std::string RefMethodText(const Interface& interface, const Method& method) {
   return CallingText(
       method,
       "::troupe::Task<" + RefResult(method) + "> " + interface.path + "::Ref::" + method.name,
-      " const {", "call_.", "  ::troupe::OutCall call_(*this, " + Named(method) + ");\n",
+      " const {", "call_.",
+      ReadingDirectly(interface, method) + "  ::troupe::OutCall call_(*this, " + Named(method) +
+          ");\n",
       Sending(method));
 }
 

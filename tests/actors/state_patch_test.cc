@@ -1,0 +1,69 @@
+#include "troupe/actors/replication/state_patch.h"
+
+#include <gtest/gtest.h>
+
+#include "replica_cluster.h"
+#include "troupe/runtime/random.h"
+
+namespace troupe {
+namespace {
+
+std::string NoiseOf(Random& random, size_t size) {
+  std::string out(size, '\0');
+  for (char& c : out) c = static_cast<char>(random.Next());
+  return out;
+}
+
+TEST(StatePatch, MakesTheLaterStateOfTheEarlierOne) {
+  Random random(1);
+  std::string before = NoiseOf(random, 20'000);
+  int patches = 0;
+  for (int i = 0; i < 1000; ++i) {
+    std::string after = before;
+    for (uint64_t edits = 1 + random.Below(2); edits > 0; --edits) {
+      const size_t removed = random.Below(300);
+      const size_t added = random.Chance(0.5) ? removed : random.Below(300);
+      after.replace(random.Below(after.size() + 1), removed, NoiseOf(random, added));
+    }
+    if (const auto patch = MakePatch(before, after)) {
+      ASSERT_EQ(ApplyPatch(before, *patch), after) << i;
+      ++patches;
+    }
+    before = after;
+  }
+  EXPECT_GT(patches, 700);
+}
+
+TEST(StatePatch, IsNotMadeForASmallOrAWhollyNewState) {
+  Random random(1);
+  EXPECT_FALSE(MakePatch(std::string(100, 'a'), std::string(100, 'a')));
+  EXPECT_FALSE(MakePatch(NoiseOf(random, 5000), NoiseOf(random, 5000)));
+  EXPECT_FALSE(MakePatch("", NoiseOf(random, 5000)));
+}
+
+TEST(StatePatch, ThatDoesNotFitIsRefused) {
+  EXPECT_FALSE(ApplyPatch("abc", {0, 4, {}}));
+  EXPECT_FALSE(ApplyPatch("abc", {3, 0, {{2, "xy"}}}));
+  EXPECT_FALSE(ApplyPatch("abc", {3, 0, {{4, ""}}}));
+}
+
+TEST(StatePatch, GoesOnlyToCopiesThatKnowPatches) {
+  ReplicaCluster cluster(3);
+  cluster.Write(cluster.primary(), "a", std::string(100'000, 'x'), 1);
+  cluster.Run();
+  cluster.Write(cluster.primary(), "a", "y", 2);
+  cluster.Collect();
+  const auto bytes = [&](Patches patches) {
+    capnp::MallocMessageBuilder message;
+    Encode(cluster.network.front().message, cluster.now, message.initRoot<wire::ReplicaMessage>(),
+           patches);
+    return capnp::computeSerializedSizeInWords(message) * sizeof(capnp::word);
+  };
+  EXPECT_LT(bytes(Patches::kKnown), 1000u);
+  EXPECT_GT(bytes(Patches::kUnknown), 100'000u);
+  cluster.Run();
+  EXPECT_EQ(cluster.Words(cluster.Backup(), "a"), std::string(100'000, 'x') + "y");
+}
+
+}  // namespace
+}  // namespace troupe

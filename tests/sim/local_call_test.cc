@@ -1,0 +1,192 @@
+// Tests of calls between actors of one shard, which wait for no copy (docs/protocol.md P6.24), and
+// of Tell() calls that are under way at the same time (P6.25).
+#include "../seeds.h"
+#include "neighbor_fixture.h"
+
+namespace troupe {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+
+class LocalCallTest : public NeighborFixture {
+ protected:
+  // Starts six nodes, and creates the actors "{s}a" and "{s}b". Then cuts their primary off from
+  // its backups. Returns the key of an actor that the primary can still reach.
+  std::string StartCutOff(const ReplicaMutations& mutations = kNoMutations) {
+    StartWith({"a", "b", "c", "d", "e", "f"}, mutations);
+    const std::string far = FarFrom("{s}a");
+    cluster_->Await(At("{s}a").Peek("{s}b", "", far));
+    cluster_->Run(absl::Milliseconds(20));
+    CutOffBackupsOf("{s}a");
+    return far;
+  }
+
+  // Lets a read of "{s}a" pass on a change of "{s}b" that is not acknowledged. Returns how much of
+  // this change has left the shard.
+  uint64_t LeakedByARead(const ReplicaMutations& mutations) {
+    const std::string far = StartCutOff(mutations);
+    auto added = Begin(At("{s}b").Add(7));
+    cluster_->Run(absl::Milliseconds(10));
+    auto peeked = Begin(At("{s}a").Peek("{s}b", "", far));
+    cluster_->Run(absl::Milliseconds(40));
+    const uint64_t leaked = log_.added[far];
+    cluster_->Heal();
+    EXPECT_EQ(cluster_->Await(kj::mv(peeked)), 7u);
+    return leaked;
+  }
+
+  // Tells 100 numbers to an actor that refuses two of them for a while. Returns how many numbers
+  // arrived out of order.
+  uint64_t DisorderAfterRefusals(const std::string& to, const ReplicaMutations& mutations) {
+    StartWith({"a", "b", "c"}, mutations);
+    log_.refusals = {{3, 2}, {60, 1}};
+    cluster_->Await(At("{s}a").TellMany(to, 100));
+    EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == 100; }));
+    return log_.out_of_order;
+  }
+};
+
+TEST_P(LocalCallTest, RunsWithoutTheCopiesButItsCallerAnswersOnlyWithThem) {
+  StartCutOff();
+  bool answered = false;
+  auto added = Begin(At("{s}a").AddMany("{s}b", 1000))
+                   .then([&](uint64_t value) {
+                     answered = true;
+                     return value;
+                   })
+                   .eagerlyEvaluate(nullptr);
+  cluster_->Run(absl::Milliseconds(50));
+  EXPECT_EQ(log_.added["{s}b"], 1000u);
+  EXPECT_FALSE(answered);
+  cluster_->Heal();
+  EXPECT_EQ(cluster_->Await(kj::mv(added)), 1000u);
+}
+
+TEST_P(LocalCallTest, ThatIsToldRunsWithoutTheCopies) {
+  StartCutOff();
+  auto told = Begin(At("{s}a").TellMany("{s}b", 1000));
+  cluster_->Run(absl::Milliseconds(50));
+  EXPECT_EQ(log_.taken, 1000u);
+  EXPECT_EQ(log_.out_of_order, 0u);
+}
+
+TEST_P(LocalCallTest, ItsAnswerLeavesTheShardOnlyWhenItIsFinal) {
+  const std::string far = StartCutOff();
+  auto passed = Begin(At("{s}a").Pass("{s}b", far));
+  cluster_->Run(absl::Milliseconds(50));
+  EXPECT_EQ(log_.added["{s}b"], 1u);
+  EXPECT_EQ(log_.added[far], 0u);
+  cluster_->Kill(cluster_->PrimaryOf(IdOf("{s}a")));
+  cluster_->Await(kj::mv(passed));
+  EXPECT_EQ(ValueOf("{s}b"), 1u);
+  EXPECT_EQ(ValueOf(far), 1u);
+}
+
+TEST_P(LocalCallTest, AReadPassesOnOnlyWhatIsFinal) { EXPECT_EQ(LeakedByARead(kNoMutations), 0u); }
+
+TEST_P(LocalCallTest, AnAnswerThatLeavesBeforeItIsFinalIsFoundOut) {
+  EXPECT_EQ(LeakedByARead({.exposed_not_awaited = true}), 7u);
+}
+
+TEST_P(LocalCallTest, AReadAnswersItsClientOnlyWhenWhatItSawIsFinal) {
+  StartCutOff();
+  auto added = Begin(At("{s}b").Add(7));
+  cluster_->Run(absl::Milliseconds(10));
+  EXPECT_FALSE(
+      cluster_->TryAwait(At("{s}a").Peek("{s}b", "", "").AsPromise(), absl::Milliseconds(100)));
+}
+
+TEST_P(LocalCallTest, TakesEffectOnceThroughKills) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  Random random(GetParam());
+  uint64_t calls = 0;
+  for (int round = 0; round < 8; ++round) {
+    std::vector<kj::Promise<void>> open;
+    for (int i = 0; i < 10; ++i, calls += 30) {
+      open.push_back(Begin(At("{s}a").AddMany("{s}b", 30)).ignoreResult());
+      open.push_back(Begin(At("{s}teller").TellMany("{s}taker", 30)));
+      cluster_->Run(absl::Microseconds(static_cast<int64_t>(random.Below(400))));
+    }
+    const std::string victim = cluster_->PrimaryOf(IdOf("{s}a"));
+    cluster_->Kill(victim);
+    for (auto& call : open) cluster_->Await(kj::mv(call));
+    cluster_->Restart(victim);
+    ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+  }
+  EXPECT_EQ(ValueOf("{s}a"), calls);
+  EXPECT_EQ(ValueOf("{s}b"), calls);
+  EXPECT_EQ(ValueOf("{s}taker"), calls);
+  EXPECT_EQ(log_.out_of_order, 0u);
+}
+
+TEST_P(LocalCallTest, ThatReadsMayWaitFailAndBeLate) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  cluster_->Await(At("{s}b").Add(5));
+  EXPECT_EQ(cluster_->Await(At("{s}a").Peek("{s}b", "slowly", "")), 5u);
+  EXPECT_THAT(ErrorOf(At("{s}a").Peek("{s}b", "fail", "").AsPromise().ignoreResult()),
+              HasSubstr("told to fail"));
+  EXPECT_THAT(ErrorOf(At("{s}a").Peek("{s}b", "hastily", "").AsPromise().ignoreResult()),
+              AllOf(HasSubstr("no answer from actor"), HasSubstr("Neighbor/{s}b")));
+}
+
+TEST_P(LocalCallTest, ThatReadsAndWaitsKeepsChangesWaiting) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  cluster_->Await(At("{s}b").Add(5));
+  auto peeked = Begin(At("{s}a").Peek("{s}b", "slowly", ""));
+  cluster_->Run(absl::Milliseconds(100));
+  EXPECT_EQ(cluster_->Await(At("{s}b").Add(1)), 6u);
+  EXPECT_EQ(cluster_->Await(kj::mv(peeked)), 5u);
+}
+
+TEST_P(LocalCallTest, ThatReadsDoesNotOvertakeAChange) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  for (uint64_t i = 1; i <= 3; ++i) EXPECT_EQ(cluster_->Await(At("{s}a").AddAndLook("{s}b")), i);
+}
+
+TEST_P(LocalCallTest, ALongChainOfReadsDoesNotFillTheStack) {
+  StartWith({"a"}, kNoMutations);
+  // The second time, all actors are in memory, and are read directly.
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(cluster_->Await(At("{chain}").Descend(6000)), 6000u);
+}
+
+TEST_P(LocalCallTest, ActorsThatTellEachOtherWithoutEndLetOthersRun) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  cluster_->Await(At("{s}a").Bounce("{s}b"));
+  EXPECT_EQ(cluster_->Await(At("{s}b").Add(1)), 1u);
+  EXPECT_GT(log_.bounces, 100u);
+}
+
+// ---- Tell() calls that are under way at the same time
+
+TEST_P(LocalCallTest, ToldCallsToAnotherShardShareTheirRoundTrips) {
+  StartWith({"a", "b", "c", "d", "e", "f"}, kNoMutations);
+  const std::string far = FarFrom("{s}a");
+  const auto time_for = [&](uint64_t calls) {
+    const absl::Time start = cluster_->world().Now();
+    const uint64_t all = log_.taken + calls;
+    auto told = Begin(At("{s}a").TellMany(far, calls));
+    EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == all; }));
+    return cluster_->world().Now() - start;
+  };
+  time_for(1);
+  EXPECT_LT(time_for(1000), 40 * time_for(1));
+  EXPECT_EQ(log_.out_of_order, 0u);
+}
+
+TEST_P(LocalCallTest, ToldCallsStayInOrderThoughSomeAreRefused) {
+  EXPECT_EQ(DisorderAfterRefusals("elsewhere", kNoMutations), 0u);
+}
+
+TEST_P(LocalCallTest, ToldCallsWithinAShardStayInOrderThoughSomeAreRefused) {
+  EXPECT_EQ(DisorderAfterRefusals("{s}b", kNoMutations), 0u);
+}
+
+TEST_P(LocalCallTest, AToldCallThatIgnoresItsPredecessorIsFoundOut) {
+  EXPECT_GT(DisorderAfterRefusals("elsewhere", {.predecessor_ignored = true}), 0u);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, LocalCallTest, ::testing::ValuesIn(SeedsOr(1, 3)));
+
+}  // namespace
+}  // namespace troupe

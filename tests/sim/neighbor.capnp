@@ -1,0 +1,30 @@
+# A test counter that calls other counters, mostly in its own shard.
+@0xd7c3a91f5be04286;
+
+using Troupe = import "/troupe/actors/troupe.capnp";
+
+interface Neighbor $Troupe.actor(state = "NeighborState") {
+  add @0 (by :UInt64) -> (value :UInt64);
+  look @1 (how :Text) -> (value :UInt64) $Troupe.readOnly;
+  # If `how` is "slowly", look() waits for a second. If `how` is "fail", look() fails.
+  addMany @2 (to :Text, times :UInt64) -> (value :UInt64);
+  pass @3 (to :Text, report :Text) -> ();
+  # pass() adds 1 to `to`, and then adds the new value of `to` to `report`.
+  peek @4 (at :Text, how :Text, report :Text) -> (value :UInt64) $Troupe.readOnly;
+  # peek() calls look() of `at`, with a deadline of 500 ms if `how` is "hastily". Then it adds the
+  # value to `report`, unless `report` is empty.
+  addAndLook @5 (to :Text) -> (value :UInt64);
+  # addAndLook() calls slowAdd() and look() of `to`, and only then waits for both answers.
+  slowAdd @6 () -> ();
+  descend @7 (depth :UInt64) -> (value :UInt64) $Troupe.readOnly;
+  # descend() reads a chain of `depth` actors of one shard, each of which calls the next.
+  tellMany @8 (to :Text, times :UInt64) -> ();
+  take @9 (number :UInt64) -> ();
+  bounce @10 (to :Text) -> ();
+  # bounce() tells `to` to bounce back, without end.
+  set @11 (value :UInt64, bytes :UInt64) -> (filler :Data) $Troupe.idempotent;
+  step @12 (how :Text) -> (value :UInt64) $Troupe.checkpointed;
+  # step() adds 1. If `how` is "fail", step() then fails.
+}
+
+struct NeighborState { value @0 :UInt64; }

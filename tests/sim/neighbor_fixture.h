@@ -1,0 +1,154 @@
+// NeighborFixture: a simulated cluster that hosts the test actor Neighbor (neighbor.capnp).
+#pragma once
+
+#include <algorithm>
+#include <map>
+#include <string>
+
+#include "cluster_fixture.h"
+#include "neighbor.troupe.h"
+#include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/state/replica_mutations.h"
+
+namespace troupe {
+
+// Shows a test what the actors have done, even if their changes are not acknowledged yet.
+struct NeighborLog {
+  std::map<std::string, uint64_t> added;  // The sum of all calls of add(), for each actor.
+  uint64_t taken = 0;                     // How many calls of take() have succeeded.
+  uint64_t out_of_order = 0;
+  std::map<uint64_t, int> refusals;  // How often take() refuses each number with OVERLOADED.
+  uint64_t bounces = 0;
+  uint64_t saves = 0;
+};
+
+class NeighborActor final : public Neighbor::Actor {
+ public:
+  explicit NeighborActor(NeighborLog& log) : log_(log) {}
+
+ private:
+  Neighbor::Ref At(const std::string& key) { return context().Get<Neighbor>(key); }
+  std::string Key() { return std::string(context().key()); }
+
+  Task<uint64_t> Add(uint64_t by) override {
+    log_.added[Key()] += by;
+    co_return value_ += by;
+  }
+  Task<uint64_t> Look(std::string how) override {
+    if (how == "slowly" || how == "hastily") co_await context().Sleep(absl::Seconds(1));
+    if (how == "fail") co_await Fail("told to fail");
+    co_return value_;
+  }
+  Task<uint64_t> AddMany(std::string to, uint64_t times) override {
+    const auto other = At(to);
+    uint64_t value = 0;
+    for (uint64_t i = 0; i < times; ++i) value = co_await other.Add(1);
+    value_ += times;
+    co_return value;
+  }
+  Task<void> Pass(std::string to, std::string report) override {
+    const uint64_t value = co_await At(to).Add(1);
+    co_await At(report).Add(value);
+  }
+  Task<uint64_t> Peek(std::string at, std::string how, std::string report) override {
+    const auto limit = how == "hastily" ? absl::Milliseconds(500) : absl::Seconds(20);
+    const uint64_t value = co_await At(at).WithDeadline(limit).Look(how);
+    if (!report.empty()) co_await At(report).Add(value);
+    co_return value;
+  }
+  Task<uint64_t> AddAndLook(std::string to) override {
+    auto added = At(to).SlowAdd();
+    auto looked = At(to).Look("");
+    co_await added;
+    co_return co_await looked;
+  }
+  Task<void> SlowAdd() override {
+    co_await context().Sleep(absl::Milliseconds(10));
+    ++value_;
+  }
+  Task<uint64_t> Descend(uint64_t depth) override {
+    if (depth == 0) co_return 0;
+    const auto next = At("{chain}" + std::to_string(depth));
+    co_return 1 + co_await next.Descend(depth - 1);
+  }
+  Task<void> TellMany(std::string to, uint64_t times) override {
+    for (uint64_t i = 0; i < times; ++i) context().Tell<Neighbor>(to).Take(++value_);
+    co_return;
+  }
+  Task<void> Take(uint64_t number) override {
+    if (log_.refusals[number]-- > 0) co_await Fail(kj::Exception::Type::OVERLOADED, "not now");
+    log_.out_of_order += number != ++value_;
+    ++log_.taken;
+  }
+  Task<void> Bounce(std::string to) override {
+    ++log_.bounces;
+    context().Tell<Neighbor>(to).Bounce(Key());
+    co_return;
+  }
+  Task<std::string> Set(uint64_t value, uint64_t bytes) override {
+    value_ = value;
+    co_return std::string(bytes, 'x');
+  }
+  Task<uint64_t> Step(std::string how) override {
+    ++value_;
+    if (how == "fail") co_await Fail("told to fail");
+    co_return value_;
+  }
+
+  void Save(NeighborState::Builder out) const override {
+    ++log_.saves;
+    out.setValue(value_);
+  }
+  void Load(NeighborState::Reader in) override { value_ = in.getValue(); }
+
+  NeighborLog& log_;
+  uint64_t value_ = 0;
+};
+
+class NeighborFixture : public ClusterFixture {
+ protected:
+  NeighborFixture() {
+    registry_.Host<NeighborActor>([this] { return kj::heap<NeighborActor>(log_); },
+                                  {.idle_timeout = absl::Seconds(10)});
+  }
+
+  void StartWith(std::vector<std::string> nodes, const ReplicaMutations& mutations) {
+    mutations_ = mutations;
+    auto options = Options();
+    options.node.replica.mutations = &mutations_;
+    Start(std::move(nodes), options);
+  }
+  static ActorId IdOf(const std::string& key) { return {capnp::typeId<Neighbor>(), key}; }
+  Neighbor::Ref At(const std::string& key) { return client_->Get<Neighbor>(key); }
+  uint64_t ValueOf(const std::string& key) { return cluster_->Await(At(key).Look("")); }
+  template <typename T>
+  static kj::Promise<T> Begin(Task<T> task) {
+    return kj::mv(task).AsPromise().eagerlyEvaluate(nullptr);
+  }
+
+  ShardEntry ShardFor(const std::string& key) {
+    const auto map = cluster_->NewestMap();
+    return map->shards[ShardOf(IdOf(key), *map)];
+  }
+  // Returns the key of an actor whose primary has no copy of the shard of `key`.
+  std::string FarFrom(const std::string& key) {
+    const auto copies = ShardFor(key).isr;
+    for (int i = 0;; ++i) {
+      const std::string far = "far" + std::to_string(i);
+      if (std::ranges::find(copies, ShardFor(far).primary) == copies.end()) return far;
+    }
+  }
+  // Cuts the primary of `key` off from the other copies of its shard.
+  void CutOffBackupsOf(const std::string& key) {
+    const std::string primary = cluster_->PrimaryOf(IdOf(key));
+    for (CopyId copy : ShardFor(key).isr) {
+      const std::string other = cluster_->NewestMap()->FindBoot(copy)->name;
+      if (other != primary) cluster_->Cut(primary, other);
+    }
+  }
+
+  NeighborLog log_;
+  ReplicaMutations mutations_;
+};
+
+}  // namespace troupe
