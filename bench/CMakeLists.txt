@@ -6,7 +6,7 @@ troupe_program(troupe-bench-peer
   SCHEMAS bench.capnp DEPENDS troupe::actors CapnProto::capnp-rpc PkgConfig::UV)
 troupe_program(troupe-bench
   SOURCES main.cc report.cc figures.cc server_process.cc
-          rpc_bench.cc replicated_bench.cc failover_bench.cc busy_failover.cc growth_bench.cc
+          rpc_bench.cc replicated_bench.cc failover_bench.cc busy_failover.cc scale_out_bench.cc
           memory_bench.cc
           peers/troupe_echo.cc peers/capnp_echo.cc peers/libuv_echo.cc
   SCHEMAS bench.capnp

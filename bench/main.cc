@@ -13,12 +13,12 @@
 #include <vector>
 
 #include "failover_bench.h"
-#include "growth_bench.h"
 #include "kj/exception.h"
 #include "memory_bench.h"
 #include "replicated_bench.h"
 #include "report.h"
 #include "rpc_bench.h"
+#include "scale_out_bench.h"
 #include "settings.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/flags.h"
@@ -32,7 +32,7 @@ constexpr char kUsage[] =
     "  rpc         calls between two processes, beside plain Cap'n Proto and a raw echo\n"
     "  replicated  calls that change an actor on three nodes, in round trips\n"
     "  failover    kills and returns of nodes under load: how long callers wait\n"
-    "  growth      three nodes become six and three again under load; what six do more\n"
+    "  scale-out   three nodes become six and three again under load; what six do more\n"
     "  memory      bytes of an actor that is active, idle, and reminded\n"
     "Without a name all are run.\n\n";
 
@@ -43,7 +43,7 @@ struct Benchmark {
 constexpr Benchmark kBenchmarks[] = {{"rpc", RunRpcBench},
                                      {"replicated", RunReplicatedBench},
                                      {"failover", RunFailoverBench},
-                                     {"growth", RunGrowthBench},
+                                     {"scale-out", RunScaleOutBench},
                                      {"memory", RunMemoryBench}};
 
 struct Command {

@@ -1,4 +1,4 @@
-#include "growth_bench.h"
+#include "scale_out_bench.h"
 
 #include <signal.h>
 
@@ -135,9 +135,9 @@ bool IsEven(const troupe::ClusterState& map, size_t nodes) {
   return settled && CountUp(map) == nodes && Unevenness(map) <= kUnevenAtMost;
 }
 
-void MeasureGrowth(const BenchSettings& settings, Report& report) {
+void MeasureScaleOut(const BenchSettings& settings, Report& report) {
   report.Begin(absl::StrFormat(
-      "growth: %d nodes under %d open calls to %d actors become %d, and %d again by SIGTERM; a "
+      "scale-out: %d nodes under %d open calls to %d actors become %d, and %d again by SIGTERM; a "
       "call that fails ends the run",
       kFounders, kInFlight, kActors, kGrown, kFounders));
   auto machine = troupe::UvMachine::Create({.node = "bench"}).value();
@@ -152,10 +152,10 @@ void MeasureGrowth(const BenchSettings& settings, Report& report) {
     const auto last = field.LoadUntil(
         [&](const troupe::ClusterState& map) { return IsEven(map, nodes); }, kGrowLimit, latencies);
     const double seconds = absl::ToDoubleSeconds(machine->control().clock().Now() - began);
-    report.Add({absl::StrCat("growth/", name, "/even_after"), last ? seconds : 2 * kGrowLimit, "s",
-                kGrowLimit, "copies and primaries of each node within 20 % of its share"});
+    report.Add({absl::StrCat("scale-out/", name, "/even_after"), last ? seconds : 2 * kGrowLimit,
+                "s", kGrowLimit, "copies and primaries of each node within 20 % of its share"});
     report.Add(
-        {absl::StrCat("growth/", name, "/p99"), Quantile(latencies, 0.99) / before, "x",
+        {absl::StrCat("scale-out/", name, "/p99"), Quantile(latencies, 0.99) / before, "x",
          kLongerAtMost,
          absl::StrFormat("%.1f ms, %.1f before; longest %.0f ms", Quantile(latencies, 0.99) / 1000,
                          before / 1000, Most(latencies) / 1000)});
@@ -211,7 +211,7 @@ void MeasureCapacity(const BenchSettings& settings, Report& report) {
     ratios.push_back(of_three.back() / of_six.back());
   }
   const double ratio = Median(ratios);
-  report.Add({"growth/capacity/three_over_six", ratio, "", kThreeOverSix,
+  report.Add({"scale-out/capacity/three_over_six", ratio, "", kThreeOverSix,
               absl::StrFormat("%.0f calls a second with three, %.0f with six: %.2f times; %s",
                               Median(of_three), Median(of_six), 1 / ratio,
                               even ? absl::StrFormat("even after %.0f s", *even) : "not even")});
@@ -219,7 +219,7 @@ void MeasureCapacity(const BenchSettings& settings, Report& report) {
 
 }  // namespace
 
-void RunGrowthBench(const BenchSettings& settings, Report& report) {
-  MeasureGrowth(settings, report);
+void RunScaleOutBench(const BenchSettings& settings, Report& report) {
+  MeasureScaleOut(settings, report);
   MeasureCapacity(settings, report);
 }

@@ -1,8 +1,0 @@
-// GrowthBench: measures how long callers wait while a cluster grows from three nodes to six and
-// shrinks to three again. Also measures how many more calls six nodes answer than three.
-#pragma once
-
-#include "report.h"
-#include "settings.h"
-
-void RunGrowthBench(const BenchSettings& settings, Report& report);
