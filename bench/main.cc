@@ -13,6 +13,9 @@
 #include <vector>
 
 #include "failover_bench.h"
+#include "growth_bench.h"
+#include "inside_bench.h"
+#include "instructions_bench.h"
 #include "kj/exception.h"
 #include "memory_bench.h"
 #include "replicated_bench.h"
@@ -29,22 +32,35 @@ namespace {
 constexpr char kUsage[] =
     "usage: bench [FLAG]... [NAME]...\n\n"
     "Measures, prints a table, and exits with 1 if a target was missed. NAME is one of\n"
-    "  rpc         calls between two processes, beside plain Cap'n Proto and a raw echo\n"
-    "  replicated  calls that change an actor on three nodes, in round trips\n"
-    "  failover    kills and returns of nodes under load: how long callers wait\n"
-    "  scale-out   three nodes become six and three again under load; what six do more\n"
-    "  memory      bytes of an actor that is active, idle, and reminded\n"
-    "Without a name all are run.\n\n";
+    "  rpc           calls between two processes, beside plain Cap'n Proto and a raw echo\n"
+    "  replicated    calls that change an actor on three nodes, in round trips\n"
+    "  inside        calls between actors, large state, large calls, and idle nodes\n"
+    "  growth        whether the cost of an item stays the same from 10 to 100,000 items\n"
+    "  failover      kills and returns of nodes under load: how long callers wait\n"
+    "  scale-out     three nodes become six and three again under load; what six do more\n"
+    "  memory        bytes of an actor that is active, idle, and reminded\n"
+    "Without a name all of these are run. The following run only if you name them:\n"
+    "  peers         calls beside CAF, Erlang, gRPC and Redis; `./dev bench --setup` installs "
+    "them\n"
+    "  instructions  instructions of five hot paths under valgrind, beside bench/instructions.txt\n"
+    "\n";
+
+enum class Runs { kByDefault, kIfNamed };
 
 struct Benchmark {
   const char* name;
   void (*run)(const BenchSettings&, Report&);
+  Runs runs = Runs::kByDefault;
 };
 constexpr Benchmark kBenchmarks[] = {{"rpc", RunRpcBench},
                                      {"replicated", RunReplicatedBench},
+                                     {"inside", RunInsideBench},
+                                     {"growth", RunGrowthBench},
                                      {"failover", RunFailoverBench},
                                      {"scale-out", RunScaleOutBench},
-                                     {"memory", RunMemoryBench}};
+                                     {"memory", RunMemoryBench},
+                                     {"peers", RunPeersBench, Runs::kIfNamed},
+                                     {"instructions", RunInstructionsBench, Runs::kIfNamed}};
 
 struct Command {
   BenchSettings settings;
@@ -60,6 +76,8 @@ std::optional<int> ReadCommand(int argc, char** argv, Command& out) {
   troupe::Flags flags;
   flags.Switch("json", out.json, "Prints one JSON object as the last line.");
   flags.Switch("quick", quick, "A few short rounds: to see that it works, not for figures.");
+  flags.Switch("rewrite", out.settings.rewrite,
+               "Makes the benchmark instructions write its counts to bench/instructions.txt.");
   flags.Number("kills", out.settings.kills, {1}, "How many nodes the failover benchmark kills.");
   flags.Number("seed", out.settings.seed, {0},
                "Chooses whom to kill, and when. If it is not given, the clock is the seed.");
@@ -74,7 +92,9 @@ std::optional<int> ReadCommand(int argc, char** argv, Command& out) {
   if (const auto code = troupe::ReadCommandLine("bench", help, flags, argc, argv)) return code;
   if (quick) out.settings.length = Length::kQuick;
   if (out.chosen.empty()) {
-    for (const auto& benchmark : kBenchmarks) out.chosen.push_back(&benchmark);
+    for (const auto& benchmark : kBenchmarks) {
+      if (benchmark.runs == Runs::kByDefault) out.chosen.push_back(&benchmark);
+    }
   }
   return std::nullopt;
 }

@@ -1,24 +1,18 @@
 #include "replicated_bench.h"
 
-#include <algorithm>
 #include <map>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "bench.capnp.h"
+#include "bench_cluster.h"
 #include "closed_loop.h"
-#include "cluster_processes.h"
-#include "coverage.h"
 #include "figures.h"
 #include "kj/debug.h"
 #include "peers/typed_echo.h"
 #include "server_process.h"
 #include "sizes.h"
-#include "troupe/actors/client.h"
-#include "troupe/actors/names/actor_id.h"
-#include "troupe/actors/names/shard_of.h"
-#include "troupe/runtime/uv_machine.h"
 
 namespace {
 
@@ -30,65 +24,25 @@ struct Series {
   std::vector<double> echo_p50, echo_p99, add_p50, add_p99, adds_per_second;
 };
 
-// Places the client, the primary (the first node) and the backups so that each message goes from
-// one processor to another, as it would between computers.
-std::vector<NodePlace> Places(std::vector<int> cpus) {
-  auto places = ClusterProcesses::OnLoopback(kNodes);
-  if (cpus.size() < 2) return places;
-  places[0].cpu = cpus[1];
-  cpus.erase(cpus.begin() + 1);
-  // Moves the client's own processor to the end of the list, so that a backup uses this processor
-  // only if there is no other one.
-  std::rotate(cpus.begin(), cpus.begin() + 1, cpus.end());
-  for (size_t i = 1; i < places.size(); ++i) places[i].cpu = cpus[(i - 1) % cpus.size()];
-  return places;
-}
-
-// Returns the key of an actor whose shard has its primary on `node`.
-template <typename Interface>
-std::string KeyAt(const std::string& node, const troupe::ClusterState& map) {
-  constexpr int kTries = 100000;
-  for (int i = 0; i < kTries; ++i) {
-    const std::string key = absl::StrCat("key", i);
-    const auto shard = troupe::ShardOf({capnp::typeId<Interface>(), key}, map);
-    const auto* primary = map.FindBoot(map.shards[shard].primary);
-    if (primary != nullptr && primary->name == node) return key;
-  }
-  KJ_FAIL_REQUIRE("node leads no shard", node.c_str());
-}
-
 class ReplicatedBench {
  public:
   ReplicatedBench(const BenchSettings& settings, Report& report)
-      : settings_(settings),
-        report_(report),
-        cluster_({.binary = settings.programs + "/troupe-bench-node",
-                  .directory = settings.directory,
-                  .places = Places(Processors()),
-                  .arguments = {"--workers", "1"}}) {}
+      : settings_(settings), report_(report), cluster_(settings, PinnedPlaces(kNodes)) {}
 
   void Run() {
     const bool quick = settings_.length == Length::kQuick;
     const int rounds = quick ? kQuickRounds : kRounds;
     const double seconds = quick ? kQuickSeconds : kRoundSeconds;
     Explain(rounds, seconds);
-    const auto cpus = Processors();
-    const Pinned pinned(cpus.size() > 1 ? cpus[0] : -1);
-    auto machine = troupe::UvMachine::Create({.node = "bench"});
-    KJ_REQUIRE(machine.ok(), machine.status().ToString().c_str());
-    scope_ = &(*machine)->wait_scope();
-    cluster_.StartAll();
-    troupe::Client client((*machine)->control(), {.nodes = cluster_.addresses(), .name = "bench"});
-    WaitUntilComplete((*machine)->control(), client);
-    const std::string& leader = cluster_.nodes().front().name;
-    auto echo = client.Get<Echo>(KeyAt<Echo>(leader, *client.map()));
-    auto counter = client.Get<Counter>(KeyAt<Counter>(leader, *client.map()));
+    const Pinned pinned(ClientCpu());
+    auto echo = cluster_.client().Get<Echo>(cluster_.NewAffinity());
+    auto counter = cluster_.client().Get<Counter>(cluster_.NewAffinity());
     for (size_t width : kWidths) Measure(echo, counter, width, kQuickSeconds);
     series_.clear();  // Drops the results of the warm-up.
     for (int round = 0; round < rounds; ++round) {
       for (size_t width : kWidths) Measure(echo, counter, width, seconds);
     }
-    auto count = counter.valueRequest().send().wait(*scope_).getValue();
+    auto count = counter.valueRequest().send().wait(cluster_.scope()).getValue();
     KJ_REQUIRE(count == added_, "the counter is not what was added", count, added_);
     for (size_t width : kWidths) Compare(width);
   }
@@ -114,17 +68,6 @@ class ReplicatedBench {
     report_.Say("  serves; adds of a loop turn share one batch to the backups.");
   }
 
-  void WaitUntilComplete(troupe::Host& host, troupe::Client& client) {
-    client.Connected(kStartLimit).wait(*scope_);
-    const absl::Time deadline = host.clock().Now() + kStartLimit;
-    for (;;) {
-      const auto cover = Cover(*client.map());
-      if (cover.full() && cover.up == kNodes) return;
-      KJ_REQUIRE(host.clock().Now() < deadline, "the cluster did not become complete in time");
-      host.timer().afterDelay(5 * kj::MILLISECONDS).wait(*scope_);
-    }
-  }
-
   void Measure(Echo::Client& echo, Counter::Client& counter, size_t width, double seconds) {
     auto call_echo = [&echo](uint64_t sequence) {
       return CallEcho(echo.echoRequest(EchoSize(kEchoBytes)), sequence, kEchoBytes);
@@ -136,10 +79,10 @@ class ReplicatedBench {
       return request.send().ignoreResult();
     };
     auto& series = series_[width];
-    auto echoed = ClosedLoop(call_echo, width, Latencies::kKeep).Run(*scope_, seconds);
+    auto echoed = ClosedLoop(call_echo, width, Latencies::kKeep).Run(cluster_.scope(), seconds);
     series.echo_p50.push_back(Quantile(echoed.latencies_us, 0.5));
     series.echo_p99.push_back(Quantile(echoed.latencies_us, 0.99));
-    auto added = ClosedLoop(add, width, Latencies::kKeep).Run(*scope_, seconds);
+    auto added = ClosedLoop(add, width, Latencies::kKeep).Run(cluster_.scope(), seconds);
     series.add_p50.push_back(Quantile(added.latencies_us, 0.5));
     series.add_p99.push_back(Quantile(added.latencies_us, 0.99));
     series.adds_per_second.push_back(static_cast<double>(added.calls) / added.seconds);
@@ -171,8 +114,7 @@ class ReplicatedBench {
 
   const BenchSettings& settings_;
   Report& report_;
-  ClusterProcesses cluster_;
-  kj::WaitScope* scope_ = nullptr;
+  BenchCluster cluster_;
   std::map<size_t, Series> series_;  // Results by number of concurrent callers.
   uint64_t added_ = 0;
 };

@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "cluster_processes.h"
+#include "bench_cluster.h"
 #include "figures.h"
 #include "peers/echo_peer.h"
 #include "server_process.h"
@@ -71,10 +71,7 @@ void Compare(const EchoShape& shape, const Times& times, Report& report) {
 }  // namespace
 
 void RunRpcBench(const BenchSettings& settings, Report& report) {
-  const auto cpus = Processors();
-  // Client and server run on different processors, as is usual for such measurements.
-  const int server_cpu = cpus.size() > 1 ? cpus[1] : -1;
-  const int client_cpu = cpus.size() > 1 ? cpus[0] : -1;
+  const int server_cpu = ServerCpu(), client_cpu = ClientCpu();
   const bool quick = settings.length == Length::kQuick;
   const int rounds = quick ? kQuickRounds : kRounds;
   const double seconds = quick ? kQuickSeconds : kRoundSeconds;
@@ -84,8 +81,8 @@ void RunRpcBench(const BenchSettings& settings, Report& report) {
       server_cpu >= 0 ? " on a processor each" : "", rounds, seconds));
 
   const std::string peer_binary = settings.programs + "/troupe-bench-peer";
-  ServerProcess capnp(peer_binary, "capnp", server_cpu);
-  ServerProcess libuv(peer_binary, "libuv", server_cpu);
+  ServerProcess capnp({peer_binary, "capnp"}, server_cpu);
+  ServerProcess libuv({peer_binary, "libuv"}, server_cpu);
   auto places = ClusterProcesses::OnLoopback(1);
   places.front().cpu = server_cpu;
   ClusterProcesses node({.binary = settings.programs + "/troupe-bench-node",

@@ -5,37 +5,56 @@
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include <cstdio>
 #include <cstdlib>
 #include <stdexcept>
 
-ServerProcess::ServerProcess(const std::string& binary, const std::string& kind, int cpu) {
+#include "absl/strings/str_join.h"
+
+ChildProcess::ChildProcess(std::vector<std::string> command, int cpu)
+    : command_(absl::StrJoin(command, " ")) {
   int out[2];
   if (pipe2(out, O_CLOEXEC) != 0) throw std::runtime_error("no pipe");
-  std::string program = binary, argument = kind;
-  char* argv[] = {program.data(), argument.data(), nullptr};
+  std::vector<char*> argv;
+  for (auto& word : command) argv.push_back(word.data());
+  argv.push_back(nullptr);
   pid_ = fork();
   if (pid_ == 0) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     PinTo(cpu);
     dup2(out[1], 1);
-    execv(argv[0], argv);
+    execvp(argv[0], argv.data());
     _exit(127);
   }
   close(out[1]);
-  std::string line;
-  for (char c = 0; read(out[0], &c, 1) == 1 && c != '\n';) line += c;
-  close(out[0]);
-  port_ = atoi(line.c_str());
-  if (port_ == 0) throw std::runtime_error(binary + " " + kind + " did not start");
+  output_ = out[0];
 }
 
-ServerProcess::~ServerProcess() {
+ChildProcess::~ChildProcess() {
+  close(output_);
   if (pid_ <= 0) return;
   kill(pid_, SIGKILL);
   waitpid(pid_, nullptr, 0);
+}
+
+double ChildProcess::ReadNumber() {
+  std::string line;
+  for (char c = 0; read(output_, &c, 1) == 1 && c != '\n';) line += c;
+  const double number = atof(line.c_str());
+  if (number > 0) return number;
+  throw std::runtime_error("expected a number from `" + command_ + "`, got \"" + line + "\"");
+}
+
+double ProcessorSeconds(pid_t pid) {
+  clockid_t clock = 0;
+  timespec used = {};
+  if (clock_getcpuclockid(pid, &clock) != 0 || clock_gettime(clock, &used) != 0) {
+    throw std::runtime_error("a process has ended while it was measured");
+  }
+  return static_cast<double>(used.tv_sec) + static_cast<double>(used.tv_nsec) / 1e9;
 }
 
 namespace {

@@ -1,5 +1,5 @@
-// ServerProcess: runs an echo server as a child process. The child ends when this object is
-// destroyed or when this process ends.
+// ChildProcess: runs a program as a child process. ServerProcess: a child process that is a server.
+// The child ends when its object is destroyed or when this process ends.
 #pragma once
 
 #include <sys/types.h>
@@ -7,21 +7,39 @@
 #include <string>
 #include <vector>
 
+class ChildProcess {
+ public:
+  // Runs `command`, a program and its arguments, on processor `cpu` (-1: any).
+  ChildProcess(std::vector<std::string> command, int cpu);
+  ~ChildProcess();
+  ChildProcess(const ChildProcess&) = delete;
+  ChildProcess& operator=(const ChildProcess&) = delete;
+
+  // Waits until the program has printed a line, and returns the number in this line. Throws
+  // std::runtime_error unless that is a positive number.
+  double ReadNumber();
+
+ private:
+  const std::string command_;
+  pid_t pid_ = 0;
+  int output_ = -1;
+};
+
 class ServerProcess {
  public:
-  // Runs the command `binary kind` on processor `cpu` (-1: any), and waits until the server has
-  // printed its port on 127.0.0.1. Throws std::runtime_error if the server does not start.
-  ServerProcess(const std::string& binary, const std::string& kind, int cpu);
-  ~ServerProcess();
-  ServerProcess(const ServerProcess&) = delete;
-  ServerProcess& operator=(const ServerProcess&) = delete;
+  // Waits until the server has printed its port on 127.0.0.1.
+  ServerProcess(std::vector<std::string> command, int cpu)
+      : process_(std::move(command), cpu), port_(static_cast<int>(process_.ReadNumber())) {}
 
   int port() const { return port_; }
 
  private:
-  pid_t pid_ = 0;
-  int port_ = 0;
+  ChildProcess process_;
+  const int port_;
 };
+
+// Returns how long all threads of a process have run on a processor; 0 means this process.
+double ProcessorSeconds(pid_t pid);
 
 // Pins the calling thread to one processor, and with it all threads and processes that it starts
 // later; -1 changes nothing.

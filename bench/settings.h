@@ -9,6 +9,7 @@ enum class Length { kFull, kQuick };
 
 struct BenchSettings {
   Length length = Length::kFull;
+  bool rewrite = false;  // If true, the benchmark `instructions` stores its counts.
   int kills = 50;
   uint64_t seed = 0;      // The random seed that decides which nodes are killed, and when.
   std::string programs;   // The folder with the compiled programs.

@@ -1,6 +1,8 @@
 // Sizes and times that several benchmarks have in common.
 #pragma once
 
+#include <cstdint>
+
 #include "absl/time/time.h"
 
 inline constexpr int kNodes = 3;
@@ -12,3 +14,6 @@ inline constexpr int kRounds = 11;
 inline constexpr double kRoundSeconds = 0.3;
 inline constexpr int kQuickRounds = 3;
 inline constexpr double kQuickSeconds = 0.1;
+
+// How many calls an actor makes in one turn, in the benchmarks inside, peers and instructions.
+inline constexpr uint64_t kCallsPerTurn = 1000;

@@ -30,3 +30,11 @@ std::unique_ptr<EchoPeer> TroupeEcho(std::string address, TroupeMethod method);
 // Each of these functions runs an echo server: it prints its port and then serves forever.
 int ServeCapnpEcho();
 int ServeLibuvEcho();
+
+// The sink is a raw TCP server that drops the bytes that it gets. It answers with one byte for each
+// kSinkPieceBytes.
+inline constexpr size_t kSinkPieceBytes = 64 << 10;
+int ServeLibuvSink();
+// Sends messages of `bytes` bytes to the sink for about `seconds`, and keeps `width` of them
+// unanswered. `bytes` is a multiple of kSinkPieceBytes. Returns microseconds per message.
+double MeasureLibuvSink(int port, size_t bytes, size_t width, double seconds);

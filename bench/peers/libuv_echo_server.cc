@@ -1,4 +1,5 @@
-// A plain TCP echo server. It sends all bytes of one read back in one write.
+// Two plain TCP servers. The echo server sends all bytes of one read back in one write. The sink
+// only confirms them.
 #include <uv.h>
 
 #include <cstdio>
@@ -13,6 +14,7 @@ constexpr size_t kReadBytes = 64 << 10;
 
 struct Connection {
   uv_tcp_t tcp;
+  size_t unconfirmed = 0;  // Bytes that the sink has got and not confirmed yet.
   char buffer[kReadBytes];
 };
 
@@ -52,6 +54,16 @@ void OnRead(uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer) {
   EchoBack(connection, buffer->base, static_cast<size_t>(size));
 }
 
+void OnSinkRead(uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer) {
+  auto* connection = static_cast<Connection*>(stream->data);
+  if (size < 0) return Close(connection);
+  connection->unconfirmed += static_cast<size_t>(size);
+  const size_t pieces = connection->unconfirmed / kSinkPieceBytes;
+  connection->unconfirmed %= kSinkPieceBytes;
+  if (pieces > 0) EchoBack(connection, buffer->base, pieces);
+}
+
+template <uv_read_cb kOnRead>
 void OnConnection(uv_stream_t* listener, int) {
   auto* connection = new Connection;
   uv_tcp_init(listener->loop, &connection->tcp);
@@ -59,22 +71,25 @@ void OnConnection(uv_stream_t* listener, int) {
   auto* stream = reinterpret_cast<uv_stream_t*>(&connection->tcp);
   if (uv_accept(listener, stream) != 0) return Close(connection);
   uv_tcp_nodelay(&connection->tcp, 1);
-  uv_read_start(stream, Allocate, OnRead);
+  uv_read_start(stream, Allocate, kOnRead);
 }
 
-}  // namespace
-
-int ServeLibuvEcho() {
+int Serve(uv_connection_cb on_connection) {
   uv_loop_t* loop = uv_default_loop();
   uv_tcp_t listener;
   uv_tcp_init(loop, &listener);
   sockaddr_in address;
   uv_ip4_addr("127.0.0.1", 0, &address);
   uv_tcp_bind(&listener, reinterpret_cast<sockaddr*>(&address), 0);
-  if (uv_listen(reinterpret_cast<uv_stream_t*>(&listener), 16, OnConnection) != 0) return 1;
+  if (uv_listen(reinterpret_cast<uv_stream_t*>(&listener), 16, on_connection) != 0) return 1;
   int size = sizeof address;
   uv_tcp_getsockname(&listener, reinterpret_cast<sockaddr*>(&address), &size);
   std::printf("%d\n", ntohs(address.sin_port));
   std::fflush(stdout);
   return uv_run(loop, UV_RUN_DEFAULT);
 }
+
+}  // namespace
+
+int ServeLibuvEcho() { return Serve(OnConnection<OnRead>); }
+int ServeLibuvSink() { return Serve(OnConnection<OnSinkRead>); }

@@ -8,6 +8,7 @@ int main(int argc, char** argv) {
   const std::string_view kind = argc == 2 ? argv[1] : "";
   if (kind == "capnp") return ServeCapnpEcho();
   if (kind == "libuv") return ServeLibuvEcho();
-  std::fputs("usage: troupe-bench-peer capnp|libuv\n", stderr);
+  if (kind == "sink") return ServeLibuvSink();
+  std::fputs("usage: troupe-bench-peer capnp|libuv|sink\n", stderr);
   return 2;
 }

@@ -1,0 +1,50 @@
+// BenchCluster: node processes on this computer, and a client that is connected to them.
+//
+// A BenchCluster has an event loop, so a thread can have only one BenchCluster at a time. Errors
+// are thrown.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster_processes.h"
+#include "settings.h"
+#include "troupe/actors/client.h"
+#include "troupe/runtime/uv_machine.h"
+
+// Return the processors for the client, and for the server or the primary. They differ, so that
+// each message goes from one processor to another, as it would between computers. Both are -1 (any)
+// if this computer has only one processor.
+int ClientCpu();
+int ServerCpu();
+
+// Returns places for `count` nodes. The first node has ServerCpu() to itself.
+std::vector<NodePlace> PinnedPlaces(int count);
+
+class BenchCluster {
+ public:
+  // Starts the nodes, and waits until every shard has all its copies. The nodes have one worker,
+  // unless `arguments` say otherwise. Without `binary`, the nodes run troupe-bench-node.
+  BenchCluster(const BenchSettings& settings, std::vector<NodePlace> places,
+               std::vector<std::string> arguments = {}, std::string binary = {});
+
+  // Returns a text in braces that no earlier call has returned. Actors whose keys contain this text
+  // are in one shard, which is led by the node with the index `node`. If the node has two workers,
+  // `worker` says which of them has the shard.
+  std::string NewAffinity(size_t node = 0, size_t worker = 0);
+
+  troupe::Client& client() { return *client_; }
+  kj::WaitScope& scope() { return machine_->wait_scope(); }
+  const std::vector<NodeProcess>& nodes() const { return processes_.nodes(); }
+
+  // Replaces the client by a new one, and waits until every shard has all its copies.
+  void Connect();
+  void Disconnect() { client_.reset(); }
+
+ private:
+  ClusterProcesses processes_;
+  kj::Own<troupe::UvMachine> machine_;
+  std::optional<troupe::Client> client_;
+  uint64_t affinities_ = 0;
+};

@@ -1,0 +1,239 @@
+#include "growth_bench.h"
+
+#include <algorithm>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "actor_pair.h"
+#include "bench_cluster.h"
+#include "figures.h"
+#include "server_process.h"
+#include "sizes.h"
+#include "stopwatch.h"
+#include "troupe/actors/topic.h"
+#include "troupe/rpc/status.h"
+
+namespace {
+
+using troupe::Task;
+
+// 250, 1000 and 4000 are just below the bounds for children, watchers and told calls.
+constexpr uint64_t kItemCounts[] = {10, 30, 100, 250, 1000, 4000, 10000, 30000, 100000};
+constexpr uint64_t kQuickItemsMax = 4000;
+constexpr double kSlopeMax = 2;
+// No larger step follows once an item costs kHopelessSlope times the least cost, and a run takes
+// kRepeatSeconds. So a cost that grows is a miss, and does not make the benchmark hang.
+constexpr double kHopelessSlope = 4;
+// A run fails once it has taken kRunSecondsMin, and each item has taken kSlowerAtMost times as long
+// as in the step before.
+constexpr double kRunSecondsMin = 10;
+constexpr double kSlowerAtMost = 6;
+// A step is repeated until it has run this often or this long. The median of the runs counts.
+constexpr size_t kRepeatsMax = 7;
+constexpr double kRepeatSeconds = 1;
+constexpr size_t kOpenCalls = 64;
+
+// One run with `count` items. The run has its own driver and target.
+struct Step {
+  troupe::Client& client;
+  ActorPair& pair;
+  uint64_t count;
+
+  // Returns a new actor for each item. The actors are spread over all shards.
+  template <typename Interface>
+  typename Interface::Ref Item(uint64_t i) const {
+    const std::string& key = pair.driver().id().key;
+    return client.Get<Interface>(absl::StrCat(key.substr(1, key.size() - 2), "/", i));
+  }
+};
+
+using ItemWork = std::function<Task<void>(uint64_t item)>;
+
+Task<void> WorkWhileLeft(uint64_t& left, const ItemWork& work) {
+  while (left > 0) co_await work(--left);
+}
+
+// Runs `work` for each item, for kOpenCalls items at a time.
+Task<void> ForEachItem(const Step& step, const ItemWork& work) {
+  uint64_t left = step.count;
+  std::vector<Task<void>> loops;
+  for (size_t i = 0; i < kOpenCalls; ++i) loops.push_back(WorkWhileLeft(left, work));
+  for (auto& loop : loops) co_await loop;
+}
+
+// Calls `read` until it returns `value`.
+Task<void> Until(const Step& step, std::function<Task<uint64_t>()> read, uint64_t value) {
+  for (;;) {
+    const uint64_t found = co_await read();
+    if (found == value) co_return;
+    auto pause = step.client.timer().afterDelay(1 * kj::MILLISECONDS);
+    co_await pause;
+  }
+}
+
+Task<void> ReadsInTurn(const Step& step) { return step.pair.Looks(step.count); }
+Task<void> ChangesInTurn(const Step& step) { return step.pair.Adds(step.count); }
+Task<void> ToldInTurn(const Step& step) { return step.pair.Tells(step.count); }
+Task<void> ChildrenOfOne(const Step& step) { return step.pair.driver().Raise(step.count); }
+
+// The driver makes one told call in each turn. The target runs them only after the last turn.
+Task<void> ToldWithBacklog(const Step& step) {
+  auto gate = step.client.Observe<BellObserver>();
+  auto release = kj::newPromiseAndFulfiller<void>();
+  gate->AnswerAfter(kj::mv(release.promise));
+  auto holds = gate->Next();
+  auto held = step.pair.target().Hold(gate.ref());
+  co_await holds;
+  const ItemWork tell = [&step](uint64_t) {
+    return step.pair.driver().Tells(step.pair.target(), 1, {});
+  };
+  co_await ForEachItem(step, tell);
+  release.fulfiller->fulfill();
+  co_await held;
+  co_await step.pair.Tells(0);
+}
+
+// Each item watches the target, and gets a notice when the target is erased.
+Task<void> WatchersOfOne(const Step& step) {
+  auto& target = step.pair.target();
+  const ItemWork watch = [&](uint64_t i) { return step.Item<Driver>(i).Watch(target); };
+  const ItemWork noticed = [&step](uint64_t i) {
+    return Until(
+        step, [watcher = step.Item<Driver>(i)]() mutable { return watcher.Notices(); }, 1);
+  };
+  co_await ForEachItem(step, watch);
+  auto watched = Until(
+      step, [&target] { return target.Look(); }, step.count);
+  co_await watched;
+  co_await target.Erase();
+  co_await ForEachItem(step, noticed);
+}
+
+// Each item subscribes to a topic, and gets one message.
+Task<void> SubscribersOfOne(const Step& step) {
+  auto topic = step.client.Topic<Target>(step.pair.driver().id().key);
+  const ItemWork subscribe = [&](uint64_t i) -> Task<void> {
+    return topic.Subscribe(step.Item<Target>(i)).AsPromise().ignoreResult();
+  };
+  const ItemWork received = [&step](uint64_t i) {
+    return Until(
+        step, [subscriber = step.Item<Target>(i)]() mutable { return subscriber.Look(); }, 1);
+  };
+  co_await ForEachItem(step, subscribe);
+  auto published = topic.Publish([](auto& all) { all.Take(1); });
+  co_await published;
+  co_await ForEachItem(step, received);
+}
+
+Task<void> NewActors(const Step& step) {
+  const ItemWork take = [&step](uint64_t i) { return step.Item<Target>(i).Take(1); };
+  co_await ForEachItem(step, take);
+}
+
+// Each item is a new actor that calls the target once.
+Task<void> CallersOfOne(const Step& step) {
+  const ItemWork call = [&step](uint64_t i) {
+    return step.Item<Driver>(i).Adds(step.pair.target(), 1, 1);
+  };
+  co_await ForEachItem(step, call);
+}
+
+struct Slope {
+  const char* name;
+  Task<void> (*run)(const Step&);
+  Distance distance = Distance::kSameShard;
+  const char* bound = nullptr;  // A part of the error in docs/errors.md that may end the steps.
+};
+
+constexpr char kOutboxBound[] = "told calls have no answer yet";
+constexpr Slope kSlopes[] = {
+    {"reads_in_turn", ReadsInTurn},
+    {"changes_in_turn", ChangesInTurn},
+    {"changes_other_shard", ChangesInTurn, Distance::kOtherShard},
+    {"told_in_turn", ToldInTurn, Distance::kSameShard, kOutboxBound},
+    {"told_other_shard", ToldInTurn, Distance::kOtherShard, kOutboxBound},
+    {"told_with_backlog", ToldWithBacklog, Distance::kOtherShard, kOutboxBound},
+    {"watchers", WatchersOfOne, Distance::kSameShard, "is watched by at most"},
+    {"subscribers", SubscribersOfOne, Distance::kSameShard, "and no more can"},
+    {"children", ChildrenOfOne, Distance::kSameShard, "would be one too many"},
+    {"actors", NewActors},
+    {"callers_of_one", CallersOfOne}};
+
+// Returns the processor time of the nodes and the client. Unlike the time on the clock, it does not
+// grow when other programs keep the machine busy, and round trips do not hide work in it.
+double UsedSeconds(BenchCluster& cluster) {
+  // The system adds up the time of a thread when the thread pauses.
+  cluster.client().timer().afterDelay(2 * kj::MILLISECONDS).wait(cluster.scope());
+  double seconds = ProcessorSeconds(0);
+  for (const auto& node : cluster.nodes()) seconds += ProcessorSeconds(node.pid);
+  return seconds;
+}
+
+struct StepCost {
+  double us_per_item = 0;  // Processor time.
+  double seconds = 0;      // How long a run takes by the clock.
+};
+
+// Throws if a run fails, or takes longer than `limit_seconds`.
+StepCost MeasureStep(BenchCluster& cluster, const Slope& slope, uint64_t count,
+                     double limit_seconds) {
+  std::vector<double> costs, seconds;
+  const Stopwatch repeats;
+  while (costs.size() < kRepeatsMax && repeats.seconds() < kRepeatSeconds) {
+    ActorPair pair(cluster, slope.distance);
+    const Step step{cluster.client(), pair, count};
+    const double before = UsedSeconds(cluster);
+    const Stopwatch watch;
+    const auto limit = static_cast<int64_t>(limit_seconds) * kj::SECONDS;
+    step.client.timer().timeoutAfter(limit, slope.run(step).AsPromise()).wait(cluster.scope());
+    seconds.push_back(watch.seconds());
+    costs.push_back((UsedSeconds(cluster) - before) * 1e6 / static_cast<double>(count));
+  }
+  return {Median(costs), Median(seconds)};
+}
+
+// Each slope has a new cluster, because a run that has failed may keep its cluster busy.
+void MeasureSlope(const BenchSettings& settings, const Slope& slope, int nodes, Report& report) {
+  BenchCluster cluster(settings, PinnedPlaces(nodes));
+  const Pinned pinned(ClientCpu());
+  std::vector<double> costs;
+  std::string steps, failure;
+  double seconds_per_item = 0;
+  for (const uint64_t count : kItemCounts) {
+    if (settings.length == Length::kQuick && count > kQuickItemsMax) break;
+    const auto items = static_cast<double>(count);
+    const double limit = std::max(kRunSecondsMin, kSlowerAtMost * seconds_per_item * items);
+    try {
+      const StepCost cost = MeasureStep(cluster, slope, count, limit);
+      costs.push_back(cost.us_per_item);
+      absl::StrAppendFormat(&steps, "%d:%.3g ", count, cost.us_per_item);
+      if (costs.back() > kHopelessSlope * Least(costs) && cost.seconds > kRepeatSeconds) break;
+      seconds_per_item = cost.seconds / items;
+    } catch (const kj::Exception& e) {
+      const std::string error = troupe::Words(e);
+      if (slope.bound != nullptr && error.find(slope.bound) != std::string::npos) {
+        absl::StrAppend(&steps, count, ":bound");
+      } else {
+        failure = absl::StrFormat("%d items, limit %.0f s: %s", count, limit, error);
+      }
+      break;
+    }
+  }
+  const auto name = absl::StrCat("growth/", nodes, nodes == 1 ? "_node/" : "_nodes/", slope.name);
+  if (!costs.empty()) report.Add({name, costs.back() / Least(costs), "x", kSlopeMax, steps});
+  if (!failure.empty()) report.Add({name + "/failed", 1, "step", 0.0, failure});
+}
+
+}  // namespace
+
+void RunGrowthBench(const BenchSettings& settings, Report& report) {
+  report.Begin("growth: the cost of an item in the largest step, divided by the least cost");
+  report.Say("N:T: each of N items took T microseconds of processor time, at nodes and client.");
+  report.Say("N:bound: troupe refused N items, with the error of a documented bound.");
+  for (const int nodes : {1, kNodes}) {
+    for (const Slope& slope : kSlopes) MeasureSlope(settings, slope, nodes, report);
+  }
+}

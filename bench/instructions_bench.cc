@@ -1,0 +1,182 @@
+#include "instructions_bench.h"
+
+#include <filesystem>
+#include <fstream>
+#include <map>
+#include <sstream>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "actor_pair.h"
+#include "bench_cluster.h"
+#include "figures.h"
+#include "sizes.h"
+
+namespace {
+
+constexpr char kCountsFile[] = BENCH_SOURCE_DIR "/instructions.txt";
+constexpr char kCountsHeading[] =
+    "# Instructions per operation, on Debian 12 for x86-64. `./dev bench instructions` fails if a\n"
+    "# count has grown by more than 5 %. `./dev bench instructions --rewrite` writes this file.\n";
+constexpr double kCountsTolerance = 1.05;
+// Timers add instructions to some rounds, although their clock is slow (slow_clock.cc). So the
+// round with the fewest instructions counts.
+constexpr int kCountedRounds = 3;
+// Keeps memset() and memcpy() from using `rep stosb` and `rep movsb`, for which callgrind counts
+// one instruction for each byte.
+constexpr char kNoRepeatPrefix[] =
+    "glibc.cpu.x86_rep_stosb_threshold=100000000:glibc.cpu.x86_rep_movsb_threshold=100000000";
+constexpr uint64_t kBursts = 4;
+constexpr uint64_t kBurstCalls = 256;
+constexpr uint64_t kSingleCalls = 200;
+
+// Reads the lines "NAME NUMBER" of a file, and ignores all other lines.
+std::map<std::string, double> ReadNumbers(const std::string& path) {
+  std::map<std::string, double> numbers;
+  std::ifstream file(path);
+  for (std::string line, name; std::getline(file, line);) {
+    if (double number = 0; std::istringstream(line) >> name >> number) numbers[name] = number;
+  }
+  return numbers;
+}
+
+// A function that began before the round has no calls in the profile. callgrind_annotate would
+// count all instructions of its callees as the function's own, so the copy gives it one call.
+void CopyProfile(const std::string& from, const std::string& to) {
+  std::ifstream in(from);
+  std::ofstream out(to);
+  for (std::string line; std::getline(in, line);) {
+    out << (line.starts_with("calls=0 ") ? "calls=1 " + line.substr(8) : line) << '\n';
+  }
+}
+
+struct Counted {
+  std::vector<double> rounds;  // The instructions per operation in each round.
+  std::string profile;         // The file of callgrind for the round with the fewest instructions.
+};
+
+// A cluster whose first node runs under callgrind.
+class CountedCluster {
+ public:
+  // With few shards and the slow profile, the timers of the node have little work.
+  CountedCluster(const BenchSettings& settings, int nodes)
+      : counts_(absl::StrCat(settings.directory, "/callgrind-", nodes)),
+        cluster_(settings, PinnedPlaces(nodes),
+                 {"--shards", "12", "--profile", "wan", "--min-isr", absl::StrCat(nodes)},
+                 WriteScript(settings)) {}
+
+  // Runs `round`, which makes `operations` operations, several times.
+  Counted Count(uint64_t operations, troupe::Task<void> (*round)(ActorPair&)) {
+    Counted counted;
+    for (int i = 0; i < kCountedRounds; ++i) {
+      // On an old connection, the node's slow clock would make the client drop calls as too late.
+      cluster_.Connect();
+      ActorPair pair(cluster_, Distance::kSameShard);
+      round(pair).Wait(cluster_.scope());  // Warms up.
+      Mark(pair);
+      round(pair).Wait(cluster_.scope());
+      const std::string profile = Mark(pair);
+      pair.Check();
+      counted.rounds.push_back(ReadNumbers(profile).at("totals:") /
+                               static_cast<double>(operations));
+      if (counted.rounds.back() == Least(counted.rounds)) counted.profile = profile;
+    }
+    return counted;
+  }
+
+ private:
+  // Returns the path of a script that starts a node. The second argument is the node's name.
+  std::string WriteScript(const BenchSettings& settings) const {
+    const std::string path = counts_ + ".sh";
+    std::ofstream(path) << absl::StrFormat(
+        "#!/bin/sh\n"
+        "export GLIBC_TUNABLES=%3$s LD_PRELOAD='%4$s'\n"
+        "[ \"$2\" = n1 ] || exec '%1$s' \"$@\"\n"
+        "exec valgrind --tool=callgrind --vgdb=no --separate-threads=yes --dump-before=BenchMark "
+        "--callgrind-out-file='%2$s/out' '%1$s' \"$@\"\n",
+        settings.programs + "/troupe-bench-node", counts_, kNoRepeatPrefix,
+        settings.programs + "/libtroupe-bench-slow-clock.so");
+    std::filesystem::permissions(path, std::filesystem::perms::owner_all);
+    std::filesystem::create_directory(counts_);
+    return path;
+  }
+
+  // Returns the file in which callgrind has counted what the worker's thread has run since the last
+  // Mark().
+  std::string Mark(ActorPair& pair) {
+    pair.target().Mark().Wait(cluster_.scope());
+    const std::string name = absl::StrCat("out.", ++marks_, "-");  // The thread's number follows.
+    for (const auto& file : std::filesystem::directory_iterator(counts_)) {
+      if (file.path().filename().string().starts_with(name)) return file.path();
+    }
+    throw std::runtime_error("callgrind has written no counts");
+  }
+
+  const std::string counts_;  // The directory for the files of callgrind.
+  BenchCluster cluster_;
+  int marks_ = 0;
+};
+
+// The client sends the calls of a burst in one write, so the node reads them in the same way each
+// time.
+troupe::Task<void> ReadBursts(ActorPair& pair) {
+  for (uint64_t i = 0; i < kBursts; ++i) {
+    std::vector<troupe::Task<uint64_t>> calls;
+    for (uint64_t k = 0; k < kBurstCalls; ++k) calls.push_back(pair.target().Look());
+    for (auto& call : calls) co_await call;
+  }
+}
+
+troupe::Task<void> AddOneByOne(ActorPair& pair) {
+  for (uint64_t i = 0; i < kSingleCalls; ++i) co_await pair.AddFromClient();
+}
+
+}  // namespace
+
+void RunInstructionsBench(const BenchSettings& settings, Report& report) {
+  report.Begin("instructions: what the worker of a node runs per operation, in the best round");
+  const auto profiles = std::filesystem::path(settings.programs).parent_path() / "callgrind";
+  std::filesystem::create_directory(profiles);
+  report.Say(
+      absl::StrCat("To see the functions, type: callgrind_annotate ", profiles.string(), "/NAME"));
+  const auto kept = ReadNumbers(kCountsFile);
+  std::string lines = kCountsHeading;
+  const auto add = [&](const std::string& name, const Counted& counted) {
+    CopyProfile(counted.profile, profiles / name);
+    const double count = Least(counted.rounds);
+    absl::StrAppendFormat(&lines, "%s %.0f\n", name, count);
+    Result result{"instructions/" + name, count, "", std::nullopt,
+                  absl::StrFormat("%.0f, most %.0f", count, Most(counted.rounds))};
+    if (kept.contains(name)) {
+      absl::StrAppendFormat(&result.detail, "; %+.1f %% from %.0f",
+                            100 * (count / kept.at(name) - 1), kept.at(name));
+    }
+    // A path that is missing in the file is a miss.
+    if (!settings.rewrite) {
+      result.target = kept.contains(name) ? kept.at(name) * kCountsTolerance : 0;
+    }
+    report.Add(std::move(result));
+  };
+  {
+    CountedCluster one(settings, 1);
+    add("read_in_shard",
+        one.Count(kCallsPerTurn, [](auto& pair) { return pair.Looks(kCallsPerTurn); }));
+    add("change_in_shard",
+        one.Count(kCallsPerTurn, [](auto& pair) { return pair.Adds(kCallsPerTurn); }));
+    add("told_in_shard",
+        one.Count(kCallsPerTurn, [](auto& pair) { return pair.Tells(kCallsPerTurn); }));
+    add("remote_read", one.Count(kBursts * kBurstCalls, ReadBursts));
+  }
+  // The primary has one backup. With two, it would need a tenth fewer instructions whenever their
+  // answers happen to arrive together.
+  CountedCluster two(settings, 2);
+  add("replicated_change", two.Count(kSingleCalls, AddOneByOne));
+  if (!settings.rewrite) return;
+  if (!(std::ofstream(kCountsFile) << lines << std::flush)) {
+    throw std::runtime_error(absl::StrCat("cannot write ", kCountsFile));
+  }
+  report.Say(absl::StrCat("The counts are now in ", kCountsFile));
+}
