@@ -1,225 +1,239 @@
 #include "growth_bench.h"
 
-#include <signal.h>
-
 #include <algorithm>
-#include <cmath>
-#include <map>
-#include <optional>
+#include <functional>
+#include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "bench.capnp.h"
-#include "closed_loop.h"
-#include "cluster_processes.h"
-#include "cpu_quota.h"
+#include "actor_pair.h"
+#include "bench_cluster.h"
 #include "figures.h"
-#include "kj/debug.h"
+#include "server_process.h"
 #include "sizes.h"
-#include "troupe/actors/client.h"
-#include "troupe/membership/map/cluster_state.h"
-#include "troupe/runtime/uv_machine.h"
+#include "stopwatch.h"
+#include "troupe/actors/topic.h"
+#include "troupe/rpc/status.h"
 
 namespace {
 
-constexpr size_t kFounders = 3;
-constexpr size_t kGrown = 6;
-constexpr size_t kActors = 5000;
-constexpr size_t kInFlight = 64;
-constexpr double kSlice = 0.5;  // Seconds of load between two checks of the cluster map.
-constexpr double kGrowLimit = 30;
-// While nodes join or leave, the 99th percentile of call times may rise at most by this factor.
-constexpr double kLongerAtMost = 5;
-constexpr double kUnevenAtMost = 0.2;
-// Six nodes must answer 1.7 times as many calls as three.
-constexpr double kThreeOverSix = 1 / 1.7;
-constexpr double kShareOfCpu = 0.11;
+using troupe::Task;
 
-// Returns the largest deviation of any node's number of copies or primaries from an equal share.
-// 0.2 means a deviation of 20 %.
-double Unevenness(const troupe::ClusterState& map) {
-  std::map<troupe::CopyId, double> copies, primaries;
-  double all_copies = 0;
-  for (const auto& node : map.nodes) {
-    if (node.state == troupe::NodeState::kUp) copies[node.boot] = primaries[node.boot] = 0;
-  }
-  for (const auto& shard : map.shards) {
-    if (primaries.contains(shard.primary)) ++primaries[shard.primary];
-    for (troupe::CopyId copy : shard.isr) {
-      if (copies.contains(copy)) ++copies[copy], ++all_copies;
-    }
-  }
-  double most = 0;
-  const auto nodes = static_cast<double>(copies.size());
-  for (const auto& [copy, count] : copies) {
-    most = std::max(most, std::abs(count / (all_copies / nodes) - 1));
-  }
-  for (const auto& [copy, count] : primaries) {
-    most = std::max(most, std::abs(count / (static_cast<double>(map.shards.size()) / nodes) - 1));
-  }
-  return most;
-}
+// 250, 1000 and 4000 are just below the bounds for children, watchers and told calls.
+constexpr uint64_t kItemCounts[] = {10, 30, 100, 250, 1000, 4000, 10000, 30000, 100000};
+constexpr uint64_t kQuickItemsMax = 4000;
+constexpr double kSlopeMax = 2;
+// No larger step follows once an item costs kHopelessSlope times the least cost, and a run takes
+// kRepeatSeconds. So a cost that grows is a miss, and does not make the benchmark hang.
+constexpr double kHopelessSlope = 4;
+// A run fails once it has taken kRunSecondsMin, and each item has taken kSlowerAtMost times as long
+// as in the step before.
+constexpr double kRunSecondsMin = 10;
+constexpr double kSlowerAtMost = 6;
+// A step is repeated until it has run this often or this long. The median of the runs counts.
+constexpr size_t kRepeatsMax = 7;
+constexpr double kRepeatSeconds = 1;
+constexpr size_t kOpenCalls = 64;
 
-// A cluster of node processes, and a client that calls its actors. If a call fails, the benchmark
-// ends.
-class Field {
- public:
-  // `machine` must outlive this object.
-  Field(troupe::UvMachine& machine, const BenchSettings& settings, const std::string& name)
-      : machine_(machine),
-        cluster_({.binary = settings.programs + "/troupe-bench-node",
-                  .directory = settings.directory,
-                  .places = ClusterProcesses::OnLoopback(kGrown),
-                  .arguments = {"--workers", "1"},
-                  .prefix = name,
-                  .founders = kFounders}) {
-    cluster_.StartAll();
-    client_.emplace(machine_.control(), troupe::ClientOptions{.nodes = cluster_.addresses()});
-    client_->Connected(kStartLimit).wait(machine_.wait_scope());
-    for (size_t i = 0; i < kActors; ++i) {
-      counters_.push_back(client_->Get<Counter>(absl::StrCat("counter", i)));
-    }
+// One run with `count` items. The run has its own driver and target.
+struct Step {
+  troupe::Client& client;
+  ActorPair& pair;
+  uint64_t count;
+
+  // Returns a new actor for each item. The actors are spread over all shards.
+  template <typename Interface>
+  typename Interface::Ref Item(uint64_t i) const {
+    const std::string& key = pair.driver().id().key;
+    return client.Get<Interface>(absl::StrCat(key.substr(1, key.size() - 2), "/", i));
   }
-
-  LoopResult Load(double seconds, size_t in_flight = kInFlight) {
-    ClosedLoop loop(
-        [this](uint64_t i) {
-          return counters_[i * 7919 % kActors].addRequest().send().ignoreResult();
-        },
-        in_flight, Latencies::kKeep);
-    LoopResult result = loop.Run(machine_.wait_scope(), seconds);
-    calls_ += result.calls;
-    return result;
-  }
-
-  // Calls actors until `done` returns true for the newest cluster map. Returns how many seconds
-  // that took, or nullopt if it took longer than `limit` seconds. Adds the duration of each call to
-  // `latencies`.
-  template <typename Done>
-  std::optional<double> LoadUntil(Done done, double limit, std::vector<double>& latencies) {
-    const absl::Time began = machine_.control().clock().Now();
-    while (true) {
-      auto slice = Load(kSlice);
-      latencies.insert(latencies.end(), slice.latencies_us.begin(), slice.latencies_us.end());
-      const auto seconds = absl::ToDoubleSeconds(machine_.control().clock().Now() - began);
-      if (done(*NewestMap())) return seconds;
-      if (seconds > limit) return std::nullopt;
-    }
-  }
-
-  // Connects a new client, because a new client gets the whole newest cluster map. A client that is
-  // connected already gets only the changes that concern its calls.
-  troupe::SharedMap NewestMap() {
-    troupe::Client fresh(machine_.control(), {.nodes = cluster_.addresses()});
-    fresh.Connected(kStartLimit).wait(machine_.wait_scope());
-    return fresh.map();
-  }
-
-  ClusterProcesses& cluster() { return cluster_; }
-  uint64_t calls() const { return calls_; }
-
- private:
-  troupe::UvMachine& machine_;
-  ClusterProcesses cluster_;
-  std::optional<troupe::Client> client_;
-  std::vector<Counter::Client> counters_;
-  uint64_t calls_ = 0;
 };
 
-bool IsEven(const troupe::ClusterState& map, size_t nodes) {
-  const bool settled =
-      std::all_of(map.shards.begin(), map.shards.end(), [](const troupe::ShardEntry& shard) {
-        return shard.learners.empty() && shard.isr.size() == 3;
-      });
-  return settled && CountUp(map) == nodes && Unevenness(map) <= kUnevenAtMost;
+using ItemWork = std::function<Task<void>(uint64_t item)>;
+
+Task<void> WorkWhileLeft(uint64_t& left, const ItemWork& work) {
+  while (left > 0) co_await work(--left);
 }
 
-void MeasureGrowth(const BenchSettings& settings, Report& report) {
-  report.Begin(absl::StrFormat(
-      "growth: %d nodes under %d open calls to %d actors become %d, and %d again by SIGTERM; a "
-      "call that fails ends the run",
-      kFounders, kInFlight, kActors, kGrown, kFounders));
-  auto machine = troupe::UvMachine::Create({.node = "bench"}).value();
-  Field field(*machine, settings, "g");
-  const double calm = settings.length == Length::kQuick ? 1 : 5;
-  field.Load(calm);  // Warms up the cluster.
-  const double before = Quantile(field.Load(calm).latencies_us, 0.99);
-  auto change = [&](const std::string& name, size_t nodes, auto begin) {
-    std::vector<double> latencies;
-    const absl::Time began = machine->control().clock().Now();
-    begin(latencies);
-    const auto last = field.LoadUntil(
-        [&](const troupe::ClusterState& map) { return IsEven(map, nodes); }, kGrowLimit, latencies);
-    const double seconds = absl::ToDoubleSeconds(machine->control().clock().Now() - began);
-    report.Add({absl::StrCat("growth/", name, "/even_after"), last ? seconds : 2 * kGrowLimit, "s",
-                kGrowLimit, "copies and primaries of each node within 20 % of its share"});
-    report.Add(
-        {absl::StrCat("growth/", name, "/p99"), Quantile(latencies, 0.99) / before, "x",
-         kLongerAtMost,
-         absl::StrFormat("%.1f ms, %.1f before; longest %.0f ms", Quantile(latencies, 0.99) / 1000,
-                         before / 1000, Most(latencies) / 1000)});
-  };
-  change("three_to_six", kGrown, [&](auto&) {
-    for (size_t i = kFounders; i < kGrown; ++i) field.cluster().Start(i);
-  });
-  const double after = Quantile(field.Load(calm).latencies_us, 0.99);
-  report.Say(absl::StrFormat("  p99 with six nodes at rest: %.1f ms", after / 1000));
-  // The nodes leave one after another, as when an orchestrator shrinks a cluster.
-  change("six_to_three", kFounders, [&](std::vector<double>& latencies) {
-    for (size_t nodes = kGrown; nodes > kFounders; --nodes) {
-      field.cluster().Kill(nodes - 1, SIGTERM);
-      field.LoadUntil([&](const auto& map) { return CountUp(map) < nodes; }, kGrowLimit, latencies);
-    }
-  });
-  report.Say(absl::StrFormat("%d calls, none failed", field.calls()));
+// Runs `work` for each item, for kOpenCalls items at a time.
+Task<void> ForEachItem(const Step& step, const ItemWork& work) {
+  uint64_t left = step.count;
+  std::vector<Task<void>> loops;
+  for (size_t i = 0; i < kOpenCalls; ++i) loops.push_back(WorkWhileLeft(left, work));
+  for (auto& loop : loops) co_await loop;
 }
 
-void MeasureCapacity(const BenchSettings& settings, Report& report) {
-  auto quota = CpuQuota::Make(kShareOfCpu);
-  if (!quota.ok()) {
-    return report.Begin(absl::StrCat("capacity: skipped: ", std::string(quota.status().message())));
+// Calls `read` until it returns `value`.
+Task<void> Until(const Step& step, std::function<Task<uint64_t>()> read, uint64_t value) {
+  for (;;) {
+    const uint64_t found = co_await read();
+    if (found == value) co_return;
+    auto pause = step.client.timer().afterDelay(1 * kj::MILLISECONDS);
+    co_await pause;
   }
-  report.Begin(absl::StrFormat(
-      "capacity: what three nodes answer, and then six, each held to %.0f %% of a processor",
-      100 * kShareOfCpu));
-  constexpr size_t kMany = 1024;  // Number of open calls, which is enough to keep every node busy.
-  auto machine = troupe::UvMachine::Create({.node = "bench"}).value();
-  Field three(*machine, settings, "c"), six(*machine, settings, "d");
-  auto hold = [&](Field& field, size_t first, size_t end) {
-    for (size_t i = first; i < end; ++i) {
-      const auto held = (*quota)->Hold(field.cluster().nodes()[i].pid);
-      KJ_REQUIRE(held.ok(), held.ToString().c_str());
-    }
+}
+
+Task<void> ReadsInTurn(const Step& step) { return step.pair.Looks(step.count); }
+Task<void> ChangesInTurn(const Step& step) { return step.pair.Adds(step.count); }
+Task<void> ToldInTurn(const Step& step) { return step.pair.Tells(step.count); }
+Task<void> ChildrenOfOne(const Step& step) { return step.pair.driver().Raise(step.count); }
+
+// The driver makes one told call in each turn. The target runs them only after the last turn.
+Task<void> ToldWithBacklog(const Step& step) {
+  auto gate = step.client.Observe<BellObserver>();
+  auto release = kj::newPromiseAndFulfiller<void>();
+  gate->AnswerAfter(kj::mv(release.promise));
+  auto holds = gate->Next();
+  auto held = step.pair.target().Hold(gate.ref());
+  co_await holds;
+  const ItemWork tell = [&step](uint64_t) {
+    return step.pair.driver().Tells(step.pair.target(), 1, {});
   };
-  std::vector<double> latencies;
-  for (Field* field : {&three, &six}) {
-    field->LoadUntil([](const auto& map) { return IsEven(map, kFounders); }, kGrowLimit, latencies);
-    hold(*field, 0, kFounders);
+  co_await ForEachItem(step, tell);
+  release.fulfiller->fulfill();
+  co_await held;
+  co_await step.pair.Tells(0);
+}
+
+// Each item watches the target, and gets a notice when the target is erased.
+Task<void> WatchersOfOne(const Step& step) {
+  auto& target = step.pair.target();
+  const ItemWork watch = [&](uint64_t i) { return step.Item<Driver>(i).Watch(target); };
+  const ItemWork noticed = [&step](uint64_t i) {
+    return Until(
+        step, [watcher = step.Item<Driver>(i)]() mutable { return watcher.Notices(); }, 1);
+  };
+  co_await ForEachItem(step, watch);
+  auto watched = Until(
+      step, [&target] { return target.Look(); }, step.count);
+  co_await watched;
+  co_await target.Erase();
+  co_await ForEachItem(step, noticed);
+}
+
+// Each item subscribes to a topic, and gets one message.
+Task<void> SubscribersOfOne(const Step& step) {
+  auto topic = step.client.Topic<Target>(step.pair.driver().id().key);
+  const ItemWork subscribe = [&](uint64_t i) -> Task<void> {
+    return topic.Subscribe(step.Item<Target>(i)).AsPromise().ignoreResult();
+  };
+  const ItemWork received = [&step](uint64_t i) {
+    return Until(
+        step, [subscriber = step.Item<Target>(i)]() mutable { return subscriber.Look(); }, 1);
+  };
+  co_await ForEachItem(step, subscribe);
+  auto published = topic.Publish([](auto& all) { all.Take(1); });
+  co_await published;
+  co_await ForEachItem(step, received);
+}
+
+Task<void> NewActors(const Step& step) {
+  const ItemWork take = [&step](uint64_t i) { return step.Item<Target>(i).Take(1); };
+  co_await ForEachItem(step, take);
+}
+
+// Each item is a new actor that calls the target once.
+Task<void> CallersOfOne(const Step& step) {
+  const ItemWork call = [&step](uint64_t i) {
+    return step.Item<Driver>(i).Adds(step.pair.target(), 1, 1);
+  };
+  co_await ForEachItem(step, call);
+}
+
+struct Slope {
+  const char* name;
+  Task<void> (*run)(const Step&);
+  Distance distance = Distance::kSameShard;
+  const char* bound = nullptr;  // A part of the error in docs/errors.md that may end the steps.
+};
+
+constexpr char kOutboxBound[] = "told calls have no answer yet";
+constexpr Slope kSlopes[] = {
+    {"reads_in_turn", ReadsInTurn},
+    {"changes_in_turn", ChangesInTurn},
+    {"changes_other_shard", ChangesInTurn, Distance::kOtherShard},
+    {"told_in_turn", ToldInTurn, Distance::kSameShard, kOutboxBound},
+    {"told_other_shard", ToldInTurn, Distance::kOtherShard, kOutboxBound},
+    {"told_with_backlog", ToldWithBacklog, Distance::kOtherShard, kOutboxBound},
+    {"watchers", WatchersOfOne, Distance::kSameShard, "is watched by at most"},
+    {"subscribers", SubscribersOfOne, Distance::kSameShard, "and no more can"},
+    {"children", ChildrenOfOne, Distance::kSameShard, "would be one too many"},
+    {"actors", NewActors},
+    {"callers_of_one", CallersOfOne}};
+
+// Returns the processor time of the nodes and the client. Unlike the time on the clock, it does not
+// grow when other programs keep the machine busy, and round trips do not hide work in it.
+double UsedSeconds(BenchCluster& cluster) {
+  // The system adds up the time of a thread when the thread pauses.
+  cluster.client().timer().afterDelay(2 * kj::MILLISECONDS).wait(cluster.scope());
+  double seconds = ProcessorSeconds(0);
+  for (const auto& node : cluster.nodes()) seconds += ProcessorSeconds(node.pid);
+  return seconds;
+}
+
+struct StepCost {
+  double us_per_item = 0;  // Processor time.
+  double seconds = 0;      // How long a run takes by the clock.
+};
+
+// Throws if a run fails, or takes longer than `limit_seconds`.
+StepCost MeasureStep(BenchCluster& cluster, const Slope& slope, uint64_t count,
+                     double limit_seconds) {
+  std::vector<double> costs, seconds;
+  const Stopwatch repeats;
+  while (costs.size() < kRepeatsMax && repeats.seconds() < kRepeatSeconds) {
+    ActorPair pair(cluster, slope.distance);
+    const Step step{cluster.client(), pair, count};
+    const double before = UsedSeconds(cluster);
+    const Stopwatch watch;
+    const auto limit = static_cast<int64_t>(limit_seconds) * kj::SECONDS;
+    step.client.timer().timeoutAfter(limit, slope.run(step).AsPromise()).wait(cluster.scope());
+    seconds.push_back(watch.seconds());
+    costs.push_back((UsedSeconds(cluster) - before) * 1e6 / static_cast<double>(count));
   }
-  for (size_t i = kFounders; i < kGrown; ++i) six.cluster().Start(i);
-  hold(six, kFounders, kGrown);
-  const auto even =
-      six.LoadUntil([](const auto& map) { return IsEven(map, kGrown); }, 2 * kGrowLimit, latencies);
-  // The two clusters are measured alternately, because the speed of a shared machine changes from
-  // minute to minute.
-  const int rounds = settings.length == Length::kQuick ? 1 : 7;
-  std::vector<double> of_three, of_six, ratios;
-  for (int i = 0; i < rounds; ++i) {
-    of_three.push_back(1e6 / three.Load(1.5, kMany).us_per_call());
-    of_six.push_back(1e6 / six.Load(1.5, kMany).us_per_call());
-    ratios.push_back(of_three.back() / of_six.back());
+  return {Median(costs), Median(seconds)};
+}
+
+// Each slope has a new cluster, because a run that has failed may keep its cluster busy.
+void MeasureSlope(const BenchSettings& settings, const Slope& slope, int nodes, Report& report) {
+  BenchCluster cluster(settings, PinnedPlaces(nodes));
+  const Pinned pinned(ClientCpu());
+  std::vector<double> costs;
+  std::string steps, failure;
+  double seconds_per_item = 0;
+  for (const uint64_t count : kItemCounts) {
+    if (settings.length == Length::kQuick && count > kQuickItemsMax) break;
+    const auto items = static_cast<double>(count);
+    const double limit = std::max(kRunSecondsMin, kSlowerAtMost * seconds_per_item * items);
+    try {
+      const StepCost cost = MeasureStep(cluster, slope, count, limit);
+      costs.push_back(cost.us_per_item);
+      absl::StrAppendFormat(&steps, "%d:%.3g ", count, cost.us_per_item);
+      if (costs.back() > kHopelessSlope * Least(costs) && cost.seconds > kRepeatSeconds) break;
+      seconds_per_item = cost.seconds / items;
+    } catch (const kj::Exception& e) {
+      const std::string error = troupe::Words(e);
+      if (slope.bound != nullptr && error.find(slope.bound) != std::string::npos) {
+        absl::StrAppend(&steps, count, ":bound");
+      } else {
+        failure = absl::StrFormat("%d items, limit %.0f s: %s", count, limit, error);
+      }
+      break;
+    }
   }
-  const double ratio = Median(ratios);
-  report.Add({"growth/capacity/three_over_six", ratio, "", kThreeOverSix,
-              absl::StrFormat("%.0f calls a second with three, %.0f with six: %.2f times; %s",
-                              Median(of_three), Median(of_six), 1 / ratio,
-                              even ? absl::StrFormat("even after %.0f s", *even) : "not even")});
+  const auto name = absl::StrCat("growth/", nodes, nodes == 1 ? "_node/" : "_nodes/", slope.name);
+  if (!costs.empty()) report.Add({name, costs.back() / Least(costs), "x", kSlopeMax, steps});
+  if (!failure.empty()) report.Add({name + "/failed", 1, "step", 0.0, failure});
 }
 
 }  // namespace
 
 void RunGrowthBench(const BenchSettings& settings, Report& report) {
-  MeasureGrowth(settings, report);
-  MeasureCapacity(settings, report);
+  report.Begin("growth: the cost of an item in the largest step, divided by the least cost");
+  report.Say("N:T: each of N items took T microseconds of processor time, at nodes and client.");
+  report.Say("N:bound: troupe refused N items, with the error of a documented bound.");
+  for (const int nodes : {1, kNodes}) {
+    for (const Slope& slope : kSlopes) MeasureSlope(settings, slope, nodes, report);
+  }
 }

@@ -1,5 +1,6 @@
-// GrowthBench: measures how long callers wait while a cluster grows from three nodes to six and
-// shrinks to three again. Also measures how many more calls six nodes answer than three.
+// GrowthBench: measures whether the cost of one item stays the same when the number of items grows
+// from 10 to 100,000. The items are calls, told calls, watchers, subscribers, children, actors and
+// callers.
 #pragma once
 
 #include "report.h"
