@@ -149,10 +149,11 @@ struct Slope {
 };
 
 constexpr char kOutboxBound[] = "told calls have no answer yet";
+constexpr char kRecordsBound[] = "no room for more call records";
 constexpr Slope kSlopes[] = {
     {"reads_in_turn", ReadsInTurn},
-    {"changes_in_turn", ChangesInTurn},
-    {"changes_other_shard", ChangesInTurn, Distance::kOtherShard},
+    {"changes_in_turn", ChangesInTurn, Distance::kSameShard, kRecordsBound},
+    {"changes_other_shard", ChangesInTurn, Distance::kOtherShard, kRecordsBound},
     {"told_in_turn", ToldInTurn, Distance::kSameShard, kOutboxBound},
     {"told_other_shard", ToldInTurn, Distance::kOtherShard, kOutboxBound},
     {"told_with_backlog", ToldWithBacklog, Distance::kOtherShard, kOutboxBound},

@@ -117,7 +117,7 @@ add_test(NAME docs_blocks_test
           docs/guide/failure.md docs/guide/from-others.md docs/guide/deployment.md
           docs/guide/streams.md docs/guide/transactions.md docs/guide/topics.md
           docs/guide/groups.md docs/guide/durable.md docs/guide/large-state.md
-          docs/simulation.md)
+          docs/guide/speed.md docs/simulation.md)
 add_test(NAME docs_lines_test
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/count_lines.sh
           ${PROJECT_SOURCE_DIR}/docs/guide/from-others.md)

@@ -307,6 +307,8 @@ void Activation::RunCall(kj::Own<InboundCall> call) {
   if (calls_.WaitedInVain(call, self_.worker.slice().asked())) return;
   if (self_.IsRead(*call)) {
     reads_.Start(kj::mv(call));
+  } else if (calls_.room().RefuseIfFilled(call)) {
+    return;
   } else if (call->header().transaction == nullptr ||
              !lock_.Refuse(call, calls_.HashOf(call->header().id))) {
     StartMutating(kj::mv(call));

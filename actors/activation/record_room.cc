@@ -25,7 +25,24 @@ constexpr size_t kAskedAtOnce = 1000;
 
 bool RecordRoom::MustWait(const InboundCall& call) {
   full_ = !kept_.records.CheckRoom(1).ok() && call.deadline() > self_.Now();
-  return full_;
+  return full_ && !IsFilledByCallerOf(call);
+}
+
+bool RecordRoom::IsFilledByCallerOf(const InboundCall& call) const {
+  const auto* by = std::get_if<ActorCall>(&call.header().id);
+  return by != nullptr && !by->told && kept_.records.CountOfTurn(*by) >= kRecordsMax / 4 * 3;
+}
+
+bool RecordRoom::RefuseIfFilled(kj::Own<InboundCall>& call) {
+  if (!full_ || !IsFilledByCallerOf(*call)) return false;
+  const ActorCall& by = std::get<ActorCall>(call->header().id);
+  const auto why = absl::StrCat(
+      self_.Describe(*call), " did not run, because one turn of ", self_.worker.NameOf(by.caller),
+      " has already made ", kept_.records.CountOfTurn(by),
+      " calls that change this actor, and the actor has no room for more call records: divide the "
+      "calls among several turns, or make the method $Troupe.idempotent");
+  calls_.EndLate(kj::mv(call), why);
+  return true;
 }
 
 std::string RecordRoom::WhyFull() const {

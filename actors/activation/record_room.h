@@ -23,6 +23,10 @@ class RecordRoom {
 
   // Returns true if the call must wait, because there is no room for its record.
   bool MustWait(const InboundCall& call);
+  // Called for a call that need not wait. Answers the call with an error, and returns true, if the
+  // records of its own caller fill the room. The caller's turn may be waiting for this call, and
+  // these records stay until that turn has ended.
+  bool RefuseIfFilled(kj::Own<InboundCall>& call);
   bool full() const { return full_; }
   std::string WhyFull() const;  // For error messages. Empty if there is room.
 
@@ -41,6 +45,7 @@ class RecordRoom {
   void Look(absl::Time now);
 
  private:
+  bool IsFilledByCallerOf(const InboundCall& call) const;
   void AskSilentCallers(absl::Time now);
   void AskMark(const ActorId& caller);
   bool Settle(const ActorCall& last);

@@ -69,6 +69,13 @@ bool RecordTable::HasAnswered(const ActorId& caller, const Id128& id) const {
   return record != seen->second.records.end() && record->second.status != RecordStatus::kBegun;
 }
 
+size_t RecordTable::CountOfTurn(const ActorCall& call) const {
+  const auto seen = callers_.find(call.caller);
+  if (seen == callers_.end()) return 0;
+  const auto& by_turn = seen->second.by_turn;
+  return !by_turn.empty() && by_turn.front().first == call.turn ? by_turn.size() : 0;
+}
+
 RecordTable::Client& RecordTable::Touch(absl::Time now, const ClientCall& call) {
   Moves().clients[call.client];
   Client& client = clients_[call.client];

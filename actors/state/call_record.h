@@ -134,6 +134,10 @@ class RecordTable {
   // Returns true if the table has the answer to the call `id` of the actor `caller`.
   bool HasAnswered(const ActorId& caller, const Id128& id) const;
 
+  // Returns how many records there are of calls by the turn that makes `call`. Returns 0 if the
+  // table also has records of earlier turns of the caller.
+  size_t CountOfTurn(const ActorCall& call) const;
+
   // Drops records that nobody needs any more. Each call says which earlier calls its caller will
   // never repeat: a client names its oldest unfinished call, and an actor names its oldest turn
   // (run of a method) that may run again. Drops the records of all calls before that. Also stores

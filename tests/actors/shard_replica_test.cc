@@ -640,10 +640,9 @@ TEST(ShardReplica, ReplacesWhatALearnerHoldsBeyondThePrimary) {
   EXPECT_EQ(cluster.Words(old, "only"), "-");
 }
 
-// The learner (a copy that catches up) has a write that was never answered. The snapshot does not
-// remove that write, but the next batch of changes does. So the learner must not become an in-sync
-// copy before it has this batch.
-TEST(ShardReplica, LetsALearnerInOnlyWithTheBatchThatReplacesWhatItHoldsBeyond) {
+// The learner (a copy that catches up) has a write that was never answered. The snapshot must
+// remove that write, because the learner may become an in-sync copy before it gets another batch.
+TEST(ShardReplica, ReplacesWhatALearnerHoldsBeyondByTheSnapshotAlone) {
   ReplicaCluster cluster(3);
   const CopyId old = cluster.primary();
   for (CopyId id : {cluster.Backup(0), cluster.Backup(1)}) cluster.cut_off.insert(id);
@@ -674,11 +673,9 @@ TEST(ShardReplica, LetsALearnerInOnlyWithTheBatchThatReplacesWhatItHoldsBeyond) 
       }
     }
   }
-  EXPECT_EQ(cluster.Words(old, "a"), "x");
-  EXPECT_TRUE(cluster.proposed.empty());
+  EXPECT_EQ(cluster.Words(old, "a"), "-");
   cluster.Advance(absl::Seconds(1));
   EXPECT_TRUE(Contains(cluster.entry().isr, old));
-  EXPECT_EQ(cluster.Words(old, "a"), "-");
 }
 
 TEST(ShardReplica, ForgetsARemovedActorEverywhere) {

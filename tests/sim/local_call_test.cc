@@ -144,6 +144,14 @@ TEST_P(LocalCallTest, ThatReadsDoesNotOvertakeAChange) {
   for (uint64_t i = 1; i <= 3; ++i) EXPECT_EQ(cluster_->Await(At("{s}a").AddAndLook("{s}b")), i);
 }
 
+TEST_P(LocalCallTest, ATurnWithMoreCallsThanRecordsFailsAtOnce) {
+  StartWith({"a"}, kNoMutations);
+  EXPECT_THAT(
+      ErrorOf(At("{s}a").AddMany("{s}b", 70'000).AsPromise().ignoreResult(), absl::Seconds(1)),
+      HasSubstr("calls that change this actor, and the actor has no room for more call records"));
+  EXPECT_EQ(cluster_->Await(At("{s}a").AddMany("{s}b", 1)), ValueOf("{s}b"));
+}
+
 TEST_P(LocalCallTest, ALongChainOfReadsDoesNotFillTheStack) {
   StartWith({"a"}, kNoMutations);
   // The second time, all actors are in memory, and are read directly.
