@@ -6,8 +6,8 @@ set_source_files_properties(program/main.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSIO
 set_source_files_properties(json/json_reader.cc PROPERTIES
   COMPILE_OPTIONS -fno-sanitize=pointer-overflow)
 troupe_layer(actors SCHEMAS ${schemas} DEPENDS troupe::membership CapnProto::kj-http
-  ROOMS names schemas . calls state replication transactions activation stateless topics json export
-        status http node program)
+  ROOMS names schemas . calls state replication transactions load activation stateless topics json
+        export status http node program)
 
 # The web page of the dashboard becomes a part of the library.
 file(GLOB page CONFIGURE_DEPENDS http/dashboard/*.html http/dashboard/*.js http/dashboard/*.css

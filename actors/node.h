@@ -33,6 +33,9 @@ struct NodeOptions {
   size_t workers = 1;  // At most 256.
   ReplicaOptions replica;
   HttpOptions http;
+  // If true, busy shards move to less busy nodes (docs/protocol.md P3.23). They move only if this
+  // is true on all nodes.
+  bool move_busy_shards = true;
 };
 
 class Node final {

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/calls/interception.h"
+#include "troupe/actors/load/load_meter.h"
 #include "troupe/actors/names/facet_key.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
@@ -247,6 +248,7 @@ bool Activation::RunTurns() {
     BetweenTurns();
     if (self_.stopped || !HasWork()) break;
     if (before == Pace::kPausing || PauseAtEndOfSlice()) return false;
+    self_.worker.load_meter().OnTurn(self_.shard.shard_id(), self_.worker.slice().asked());
     if (lock_.decided()) {
       lock_.RunOutcome();
       continue;

@@ -13,12 +13,14 @@
 
 namespace troupe {
 
+class LoadMeter;
 class Router;
 
 class ActivationWorker {
  public:
   virtual Router& router() = 0;
   virtual TurnSlice& slice() = 0;
+  virtual LoadMeter& load_meter() = 0;
   virtual LoopWatch& loop_watch() = 0;
   // Returns the wall-clock time, which decides when reminders are due.
   virtual absl::Time WallNow() const = 0;

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/load.capnp.h"
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/schemas.capnp.h"
 #include "troupe/membership/map/cluster_codec.h"
@@ -127,6 +128,9 @@ void InboundLinks::OnFrame(Link& link, kj::Own<Frame> frame) {
       if (link.peer().role == Role::kNode && link.peer().boot != 0) {
         owner_.OnReplicaFrame(link, *frame);
       }
+      return;
+    case wire::KIND_LOAD:
+      if (link.peer().role == Role::kNode) owner_.OnLoadFrame(link, *frame);
       return;
     case wire::KIND_MAP_PULL:
       session.wants_map = true;

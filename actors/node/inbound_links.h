@@ -35,6 +35,7 @@ class InboundLinks final : private Link::Receiver {
     // Sends the call back to its caller, which then sends it again.
     virtual void SendBack(InboundCall& call, std::string why) = 0;
     virtual void OnReplicaFrame(Link& link, Frame& frame) = 0;
+    virtual void OnLoadFrame(Link& link, Frame& frame) = 0;
     // Returns false in the first second after the start of the node. During this second, the node
     // may find out that its schemas are wrong and that it must end. Until then, the node sends back
     // calls that do not fit its schemas, so that another node can run them, instead of refusing

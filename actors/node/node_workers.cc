@@ -27,6 +27,7 @@ kj::Promise<void> NodeWorkers::Start(WorkerControl& control, const Introduction&
     options.count = options_.workers;
     options.replica = options_.replica;
     options.http = options_.http;
+    options.move_busy_shards = options_.move_busy_shards;
     options.why_no_operator = options_.membership.why_no_operator;
     auto worker = kj::heap<Worker>(host, registry_, control, options, introduction);
     workers_[index] = worker.get();

@@ -65,6 +65,7 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
       own_caller_(router_),
       copies_(self_, *this),
       traffic_(self_, links_, copies_),
+      load_(self_, links_, copies_),
       inbound_(self_, *this),
       pool_(host, registry, router_, self_.introduction.node),
       last_tick_(self_.Now()),
@@ -96,13 +97,6 @@ void Worker::OnMap(SharedMap map, Introduction introduction) {
   copies_.OnMap();
   router_.OnMap(std::move(map));
   inbound_.SendMaps(self_.Now());
-}
-
-void Worker::MovePrimaries(const std::vector<WantedMove>& moves) {
-  for (const auto& move : moves) {
-    if (move.from != self_.introduction.boot) continue;
-    if (auto* shard_copy = copies_.Find(move.shard)) shard_copy->BeginMove(move.to);
-  }
 }
 
 // ---- Links that this node has opened

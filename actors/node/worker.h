@@ -24,6 +24,7 @@
 #include "troupe/actors/calls/router.h"
 #include "troupe/actors/names/actor_query.h"
 #include "troupe/actors/node/inbound_links.h"
+#include "troupe/actors/node/load_traffic.h"
 #include "troupe/actors/node/local_shard.h"
 #include "troupe/actors/node/replica_traffic.h"
 #include "troupe/actors/node/shard_copies.h"
@@ -87,7 +88,7 @@ class Worker final : public WorkerBody,
   void Deliver(kj::Own<InboundCall> call);
   // Begins to hand over primaries to in-sync copies on other nodes. Ignores moves of other nodes'
   // primaries.
-  void MovePrimaries(const std::vector<WantedMove>& moves);
+  void MovePrimaries(const std::vector<WantedMove>& moves) { load_.MovePrimaries(moves); }
 
   WorkerStatus status() const;
   // Looks for actors of which this worker has a copy.
@@ -115,6 +116,7 @@ class Worker final : public WorkerBody,
   void OnCall(kj::Own<InboundCall> call) override { DispatchHere(kj::mv(call)); }
   void SendBack(InboundCall& call, std::string why) override;
   void OnReplicaFrame(Link& link, Frame& frame) override;
+  void OnLoadFrame(Link& link, Frame& frame) override { load_.OnFrame(link.peer().boot, frame); }
   bool warmed_up() const override;
   // Implements LocalShard::Worker.
   void SendTo(CopyId copy, ReplicaMessage message) override {
@@ -129,6 +131,7 @@ class Worker final : public WorkerBody,
   void Touch(ShardId shard) override { traffic_.Touch(shard); }
   Router& router() override { return router_; }
   TurnSlice& slice() override { return slice_; }
+  LoadMeter& load_meter() override { return load_.meter(); }
   LoopWatch& loop_watch() override { return self_.loop_watch; }
   absl::Time WallNow() const override { return wall_.Read(self_.host.clock()); }
   uint64_t map_version() const override { return self_.map_version(); }
@@ -165,6 +168,7 @@ class Worker final : public WorkerBody,
   Router::Caller own_caller_;
   ShardCopies copies_;
   ReplicaTraffic traffic_;
+  LoadTraffic load_;
   InboundLinks inbound_;
   ActorPool pool_;
   // Lanes with a call that was sent back. A lane is all calls of one caller to one actor.

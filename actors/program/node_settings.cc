@@ -208,6 +208,10 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        "The number of shards. Each shard holds a part of the actors and moves between nodes as a "
        "whole. Used only when a new cluster starts, and cannot be changed later.",
        [](const std::string& v) { return CountWithin(v, 1, kShardsMax); }},
+      {"move-busy-shards", kSwitch, "", "true", "true or false",
+       "Moves busy shards to less busy nodes. If any node has --move-busy-shards=false, no shard "
+       "of the cluster moves because of its load.",
+       IsSwitch},
       {"profile", kText, "NAME", "lan-fast", "lan-fast, lan, wan or ci",
        "How fast the cluster detects a failed node: in about 1 s (lan-fast), 6 s (lan), 35 s (wan) "
        "or 5 s (ci, for slow machines). Set the same profile on all nodes.",
@@ -299,6 +303,7 @@ absl::StatusOr<NodeSettings> ToNodeSettings(const Settings& settings) {
     out.gossip_key_file = settings.Text("gossip-key-file");
   }
   out.node.workers = Count(settings, "workers");
+  out.node.move_busy_shards = settings.On("move-busy-shards");
   if (!settings.Text("data-dir").empty()) out.data_directory = settings.Text("data-dir");
   if (!settings.Text("trace").empty()) out.trace = settings.Text("trace");
   if (!settings.Text("permissions").empty()) out.permissions_file = settings.Text("permissions");

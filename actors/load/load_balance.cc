@@ -1,0 +1,234 @@
+#include "troupe/actors/load/load_balance.h"
+
+#include <algorithm>
+#include <tuple>
+
+namespace troupe {
+namespace {
+
+// After a move, a worker waits for this many measurements before it offers the next shard, so that
+// both nodes have measured the effect of the move.
+constexpr int kPeriodsBetweenMoves = 2;
+// A hand-over is given up if the shard cannot finish its calls in time (P3.14). The worker then
+// offers its other shards for this time, before it offers the same shard again.
+constexpr absl::Duration kOfferAgain = absl::Seconds(20);
+// A node that has never sent a LoadMessage, and leaves offers unanswered for this time, runs an
+// older program or has switched these moves off.
+constexpr absl::Duration kOfferPatience = absl::Seconds(1);
+
+// Returns true if no node is leaving, and every shard that can have copies has all of them in sync.
+bool IsCalm(const ClusterState& map) {
+  const auto drains = [](const NodeEntry& node) { return node.state == NodeState::kDraining; };
+  if (std::ranges::any_of(map.nodes, drains)) return false;
+  const Copies copies(map);
+  const std::vector<size_t> wanted = CopiesWanted(map, copies);
+  for (ShardId id = 0; id < map.shards.size(); ++id) {
+    const ShardEntry& shard = map.shards[id];
+    if (shard.state != ShardState::kActive) continue;
+    if (!shard.learners.empty() || shard.isr.size() < wanted[map.RoleOf(id)]) return false;
+    if (!std::ranges::all_of(shard.isr, [&](CopyId copy) { return copies.IsUp(copy); }))
+      return false;
+  }
+  return true;
+}
+
+CopySet OtherHosts(const ClusterState& map, CopyId self) {
+  CopySet others;
+  for (const NodeEntry& node : map.nodes) {
+    if (node.state == NodeState::kUp && node.hosts() && node.boot != self)
+      Insert(others, node.boot);
+  }
+  return others;
+}
+
+// Returns true if the copy `to` may become the shard's primary to even out the load (P3.16, P3.20).
+bool CanTakeOver(const ClusterState& map, const Copies& copies, ShardId id, CopyId to) {
+  const ShardEntry& shard = map.shards[id];
+  return to != shard.primary && Contains(shard.isr, to) && copies.IsUp(to) &&
+         shard.learners.empty() && copies.TypesAt(to, id) >= copies.TypesAt(shard.primary, id);
+}
+
+// Returns true if it is worth moving a shard from a worker with the load `from`, which includes the
+// shard, to a worker with the load `to`.
+bool MoveGains(WorkerShare from, WorkerShare to, WorkerShare shard) {
+  return shard >= LoadBalance::kWorthMoving && to + shard + LoadBalance::kGainMin <= from;
+}
+
+// Returns true if the move of a shard cannot cause another move because of load.
+bool MoveIsHarmless(WorkerShare from, WorkerShare to, WorkerShare shard) {
+  return to + shard <= std::max(from, LoadBalance::kRelaxed);
+}
+
+}  // namespace
+
+bool LoadBalance::Leads(const ClusterState& map, ShardId shard) const {
+  return shard < map.shards.size() && shard % workers_ == worker_ &&
+         map.shards[shard].primary == self_;
+}
+
+bool LoadBalance::Stays(absl::Time now, ShardId shard) const {
+  const auto found = stays_until_.find(shard);
+  return found != stays_until_.end() && now < found->second;
+}
+
+// Returns true if the shard would move to a node that is idle.
+bool LoadBalance::MayGive(absl::Time now, const ClusterState& map, ShardId shard) const {
+  return Leads(map, shard) && !Stays(now, shard) && map.shards[shard].isr.size() > 1 &&
+         loads_.Of(shard) >= kWorthMoving && MoveGains(loads_.Total(now, map), 0, loads_.Of(shard));
+}
+
+LoadMessage LoadBalance::OfferOf(absl::Time now, const ClusterState& map, LoadMessage::Kind kind,
+                                 ShardId shard) const {
+  return {kind, loads_.Total(now, map), shard, map.shards[shard].epoch, loads_.Of(shard)};
+}
+
+// ---- Moves because of load
+
+LoadEffects LoadBalance::OnMeasured(absl::Time now, const ClusterState& map,
+                                    const LoadMeasurement& measured) {
+  const bool busy = loads_.Add(now, map, measured) >= kBusy;
+  const CopySet before = std::exchange(others_, OtherHosts(map, self_));
+  const bool counts = busy && others_ == before && map.IsUp(self_) && IsCalm(map);
+  busy_periods_ = counts ? std::min(busy_periods_ + 1, kBusyPeriods) : 0;
+  attempt_.reset();
+  std::erase_if(peers_, [&](const auto& peer) { return map.FindBoot(peer.first) == nullptr; });
+  std::erase_if(stays_until_, [now](const auto& stay) { return stay.second <= now; });
+
+  LoadEffects out;
+  if (busy_periods_ < kBusyPeriods) return out;
+  const auto may_give = [&](ShardId shard) { return MayGive(now, map, shard); };
+  if (std::ranges::none_of(loads_.shards(), may_give)) return out;
+  attempt_ = Attempt();
+  const LoadMessage question{LoadMessage::Kind::kQuestion, loads_.Total(now, map)};
+  for (CopyId node : others_) out.send.emplace_back(node, question);
+  return out;
+}
+
+LoadEffects LoadBalance::OnMessage(absl::Time now, const ClusterState& map, CopyId from,
+                                   const LoadMessage& message) {
+  using enum LoadMessage::Kind;
+  LoadEffects out;
+  if (!map.IsUp(from)) return out;
+  peers_[from].takes_part = true;
+  if (message.kind == kAcceptForLoad || message.kind == kAcceptForCount) {
+    OnAccepted(now, map, from, message, out);
+  } else if (message.kind != kReport) {
+    out.send.emplace_back(from, ReplyTo(now, map, from, message));
+  } else if (attempt_ && !attempt_->offered && Contains(others_, from)) {
+    attempt_->reports[from] = message.load;
+    // All nodes must answer. A silent node may be failing. Or it does not look at loads when it
+    // evens out the numbers of primaries, and could bring a busy shard back.
+    if (attempt_->reports.size() == others_.size()) OfferBest(now, map, out);
+  }
+  return out;
+}
+
+// Offers the shard whose move leaves the least load on the busier of the two workers. If there are
+// several such moves, prefers the node with less load.
+void LoadBalance::OfferBest(absl::Time now, const ClusterState& map, LoadEffects& out) {
+  const Copies copies(map);
+  const WorkerShare here = loads_.Total(now, map);
+  std::optional<std::tuple<WorkerShare, WorkerShare, ShardId, CopyId>> best;
+  for (ShardId shard : loads_.shards()) {
+    if (!MayGive(now, map, shard)) continue;
+    const WorkerShare load = loads_.Of(shard);
+    for (const auto& [node, there] : attempt_->reports) {
+      if (!MoveGains(here, there, load) || !CanTakeOver(map, copies, shard, node)) continue;
+      const std::tuple rank(std::max(here - load, there + load), there, shard, node);
+      if (!best || rank < *best) best = rank;
+    }
+  }
+  if (!best) return attempt_.reset();
+  const auto [highest, there, shard, node] = *best;
+  attempt_->offered = WantedMove{shard, self_, node};
+  out.send.emplace_back(node, OfferOf(now, map, LoadMessage::Kind::kOfferForLoad, shard));
+}
+
+// Answers a question or an offer. The worker that gets a shard decides by its own present load, so
+// several busy nodes cannot all give their shards to one idle node.
+LoadMessage LoadBalance::ReplyTo(absl::Time now, const ClusterState& map, CopyId from,
+                                 const LoadMessage& message) {
+  using enum LoadMessage::Kind;
+  LoadMessage reply{kReport, loads_.Total(now, map) + loads_.rise()};
+  if (message.kind == kQuestion || message.shard >= map.shards.size()) return reply;
+  const ShardEntry& entry = map.shards[message.shard];
+  if (entry.primary != from || entry.epoch != message.epoch) return reply;
+  // If the offer is repeated, this worker has already counted the load of the shard.
+  const WorkerShare here = loads_.TotalWithout(now, map, message.shard) + loads_.rise();
+  const bool for_load = message.kind == kOfferForLoad;
+  const bool accepts = for_load ? MoveGains(message.load, here, message.shard_load) && IsCalm(map)
+                                : MoveIsHarmless(message.load, here, message.shard_load);
+  if (!accepts) return reply;
+  loads_.Expect(now, message.shard, message.shard_load);
+  if (for_load) stays_until_[message.shard] = now + kStay;
+  return {for_load ? kAcceptForLoad : kAcceptForCount, here, message.shard, message.epoch,
+          message.shard_load};
+}
+
+void LoadBalance::OnAccepted(absl::Time now, const ClusterState& map, CopyId from,
+                             const LoadMessage& message, LoadEffects& out) {
+  const ShardId shard = message.shard;
+  if (!Leads(map, shard) || map.shards[shard].epoch != message.epoch) return;
+  if (message.kind == LoadMessage::Kind::kAcceptForCount) {
+    return out.moves_for_count.push_back({shard, self_, from});
+  }
+  const std::optional<WantedMove> offered = attempt_ ? attempt_->offered : std::nullopt;
+  if (!offered || offered->shard != shard || offered->to != from) return;
+  attempt_.reset();
+  if (OtherHosts(map, self_) != others_ || !IsCalm(map)) return;
+  busy_periods_ = kBusyPeriods - kPeriodsBetweenMoves;
+  stays_until_[shard] = now + kOfferAgain;
+  out.move_for_load = {shard, from, message.shard_load, loads_.Total(now, map), message.load};
+}
+
+// ---- Moves that even out the numbers of primaries
+
+LoadEffects LoadBalance::OnPlannedMoves(absl::Time now, const ClusterState& map,
+                                        std::span<const WantedMove> planned) {
+  LoadEffects out;
+  std::set<ShardId> taken;
+  for (const WantedMove& move : planned) taken.insert(move.shard);
+  const bool drains = !map.IsUp(self_);
+  for (WantedMove move : planned) {
+    if (move.from != self_ || move.shard % workers_ != worker_) continue;
+    const bool matters = loads_.Of(move.shard) > kLight || Stays(now, move.shard);
+    if (matters && !drains) {
+      if (!Leads(map, move.shard)) continue;
+      move.shard = LeastBusy(now, map, move, taken);
+      taken.insert(move.shard);
+    }
+    if (drains || loads_.Of(move.shard) <= kLight) {
+      out.moves_for_count.push_back(move);
+    } else if (!Stays(now, move.shard)) {
+      const auto offer = OfferOf(now, map, LoadMessage::Kind::kOfferForCount, move.shard);
+      out.send.emplace_back(move.to, offer);
+      if (IgnoresOffers(now, move.to)) out.moves_for_count.push_back(move);
+    }
+  }
+  return out;
+}
+
+// Returns the shard that moves instead of move.shard, or move.shard itself. Shards that have just
+// moved because of their load come last.
+ShardId LoadBalance::LeastBusy(absl::Time now, const ClusterState& map, const WantedMove& move,
+                               const std::set<ShardId>& taken) const {
+  const Copies copies(map);
+  const auto rank = [&](ShardId shard) { return std::pair(Stays(now, shard), loads_.Of(shard)); };
+  const size_t group = map.RoleOf(move.shard);
+  const ShardId first = map.FirstShardOf(group);
+  ShardId best = move.shard;
+  for (ShardId shard = first; shard < first + map.roles[group].shards; ++shard) {
+    if (!Leads(map, shard) || taken.contains(shard) || rank(shard) >= rank(best)) continue;
+    if (CanTakeOver(map, copies, shard, move.to)) best = shard;
+  }
+  return best;
+}
+
+// Called with each offer for counts to `node`.
+bool LoadBalance::IgnoresOffers(absl::Time now, CopyId node) {
+  Peer& peer = peers_[node];
+  peer.first_offer = std::min(peer.first_offer, now);
+  return !peer.takes_part && now >= peer.first_offer + kOfferPatience;
+}
+
+}  // namespace troupe

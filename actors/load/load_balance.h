@@ -1,0 +1,132 @@
+// LoadBalance: decides which busy shards of one worker move to less busy nodes, and which shards
+// of other nodes this worker accepts (docs/protocol.md P3.23).
+//
+// A shard belongs to the worker of the same number on every node, so only these workers compare
+// their loads. A worker that has been busy for some time asks the other nodes for their loads, and
+// offers one shard to one of them. If that node accepts, the usual hand-over moves the primary.
+// LoadBalance also checks the moves that even out the numbers of primaries (P3.20), so that they do
+// not bring a busy shard back.
+//
+// Does no I/O and reads no clock. Not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "troupe/actors/load/shard_loads.h"
+#include "troupe/membership/map/cluster_state.h"
+#include "troupe/membership/map/placement.h"
+
+namespace troupe {
+
+// A message between two workers. actors/load.capnp explains the fields.
+struct LoadMessage {
+  enum class Kind : uint8_t {
+    kQuestion,
+    kReport,
+    kOfferForLoad,
+    kOfferForCount,
+    kAcceptForLoad,
+    kAcceptForCount,
+  } kind = Kind::kQuestion;
+  WorkerShare load = 0;
+  ShardId shard = 0;
+  Epoch epoch = 0;
+  WorkerShare shard_load = 0;
+};
+
+// A move of a busy shard away from this worker, with the loads that are the reason for the move.
+struct LoadMove {
+  ShardId shard = 0;
+  CopyId to = 0;
+  WorkerShare shard_load = 0;
+  WorkerShare load_here = 0;
+  WorkerShare load_there = 0;
+};
+
+// What the worker has to do.
+struct LoadEffects {
+  std::vector<std::pair<CopyId, LoadMessage>> send;
+  std::optional<LoadMove> move_for_load;
+  std::vector<WantedMove> moves_for_count;
+};
+
+class LoadBalance {
+ public:
+  // A worker is busy from this load on. Below it, calls hardly wait for each other.
+  static constexpr WorkerShare kBusy = 500;
+  // A worker offers a shard only after it was busy in this many measurements in a row.
+  static constexpr int kBusyPeriods = 5;
+  // A shard with less load is not worth a move.
+  static constexpr WorkerShare kWorthMoving = 50;
+  // Even with the shard, the new node must have this much less load than the old node has now. So
+  // the shard moves back only after the loads of other shards have changed by twice this amount.
+  static constexpr WorkerShare kGainMin = 200;
+  // After a move because of its load, a shard stays on its new node for this time.
+  static constexpr absl::Duration kStay = absl::Minutes(2);
+  // Moves that even out the numbers of primaries ignore loads up to kLight for a shard, and up to
+  // kRelaxed for a worker. Both limits are below those that make a shard move because of its load.
+  static constexpr WorkerShare kLight = 20;
+  static constexpr WorkerShare kRelaxed = 400;
+
+  // The worker has the number `worker` of `workers`, on the node with the boot number `self`.
+  LoadBalance(CopyId self, size_t worker, size_t workers)
+      : self_(self), worker_(worker), workers_(workers), loads_(self) {}
+
+  LoadEffects OnMeasured(absl::Time now, const ClusterState& map, const LoadMeasurement& measured);
+  // The fields of `message` may have any values.
+  LoadEffects OnMessage(absl::Time now, const ClusterState& map, CopyId from,
+                        const LoadMessage& message);
+  // Takes the moves that MovePlanner has planned for this node. Lets light shards move as planned.
+  // For any other shard, chooses the least busy shard that can move to the same node. The caller
+  // repeats the planned moves until the map shows that they are no longer needed.
+  LoadEffects OnPlannedMoves(absl::Time now, const ClusterState& map,
+                             std::span<const WantedMove> planned);
+
+ private:
+  // What this worker knows about the worker of the same number on another node.
+  struct Peer {
+    bool takes_part = false;                          // The peer has sent a message.
+    absl::Time first_offer = absl::InfiniteFuture();  // Of the offers for counts.
+  };
+
+  bool Leads(const ClusterState& map, ShardId shard) const;
+  bool Stays(absl::Time now, ShardId shard) const;
+  bool MayGive(absl::Time now, const ClusterState& map, ShardId shard) const;
+  LoadMessage OfferOf(absl::Time now, const ClusterState& map, LoadMessage::Kind kind,
+                      ShardId shard) const;
+  void OfferBest(absl::Time now, const ClusterState& map, LoadEffects& out);
+  LoadMessage ReplyTo(absl::Time now, const ClusterState& map, CopyId from,
+                      const LoadMessage& message);
+  void OnAccepted(absl::Time now, const ClusterState& map, CopyId from, const LoadMessage& message,
+                  LoadEffects& out);
+  ShardId LeastBusy(absl::Time now, const ClusterState& map, const WantedMove& move,
+                    const std::set<ShardId>& taken) const;
+  bool IgnoresOffers(absl::Time now, CopyId node);
+
+  const CopyId self_;
+  const size_t worker_;
+  const size_t workers_;
+  ShardLoads loads_;
+  int busy_periods_ = 0;  // Counts only measurements while the cluster was calm.
+  CopySet others_;        // The other UP nodes with actor types, at the last measurement.
+  std::map<CopyId, Peer> peers_;
+  std::map<ShardId, absl::Time> stays_until_;
+
+  // The attempt to give a shard away. It begins with a measurement, and ends with the next one at
+  // the latest.
+  struct Attempt {
+    std::map<CopyId, WorkerShare> reports;
+    std::optional<WantedMove> offered;
+  };
+  std::optional<Attempt> attempt_;
+};
+
+}  // namespace troupe

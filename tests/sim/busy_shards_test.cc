@@ -1,0 +1,118 @@
+// Busy shards that are all on one node spread over the cluster, and then stay where they are. No
+// call may fail.
+#include <algorithm>
+#include <set>
+
+#include "../seeds.h"
+#include "cluster_fixture.h"
+#include "troupe/sim/shard_keys.h"
+
+namespace troupe {
+namespace {
+
+constexpr char kBusyShardMoves[] = "moving a busy shard to a less busy node";
+
+class BusyShardsTest : public ClusterFixture {
+ protected:
+  // Each caller pauses for 10 ms between its calls. With 10 ms for a turn, one caller keeps a
+  // worker busy for about a third of its time.
+  sim::ClusterOptions SlowTurns() {
+    auto options = Options();
+    options.config.shards = 24;
+    options.world.work = SimWork::Typical();
+    options.world.work.turn = absl::Milliseconds(10);
+    options.world.log_lines_max = 100'000;
+    return options;
+  }
+  // Begins to call one actor in each of `count` shards that worker 0 of node a runs.
+  void LoadNodeA(size_t count) {
+    cluster_->Run(absl::Seconds(3));  // The numbers of primaries become even.
+    const SharedMap map = cluster_->NewestMap();
+    for (const auto& [shard, key] : sim::KeysOfAllShards(capnp::typeId<Counter>(), *map, "k")) {
+      if (busy_.size() == count || shard % cluster_->options().workers != 0) continue;
+      if (cluster_->PrimaryOf(CounterId(key)) != "a") continue;
+      busy_.push_back(key);
+      Drive(traffic_, key);
+    }
+    ASSERT_EQ(busy_.size(), count);
+  }
+  size_t MostOnOneNode() {
+    std::map<std::string, size_t> counts;
+    size_t most = 0;
+    for (const auto& key : busy_) {
+      most = std::max(most, ++counts[cluster_->PrimaryOf(CounterId(key))]);
+    }
+    return most;
+  }
+  size_t LoggedMoves() {
+    return std::ranges::count_if(cluster_->world().log().lines(), [](const std::string& line) {
+      return line.find(kBusyShardMoves) != line.npos;
+    });
+  }
+  void ExpectNoMovesFor(absl::Duration time) {
+    const uint64_t version = cluster_->NewestMap()->version;
+    cluster_->Run(time);
+    EXPECT_EQ(cluster_->NewestMap()->version, version) << cluster_->Describe();
+  }
+
+  std::vector<std::string> busy_;  // The keys of the busy actors.
+  Traffic traffic_;
+};
+
+TEST_P(BusyShardsTest, SpreadOutAndThenStay) {
+  auto options = SlowTurns();
+  options.workers = 1 + GetParam() % 2;
+  options.config.shards = 48;
+  Start({"a", "b", "c"}, options);
+  LoadNodeA(3);
+  ExpectNoMovesFor(absl::Seconds(7));
+  cluster_->Run(absl::Seconds(20));
+  EXPECT_EQ(MostOnOneNode(), 1u) << cluster_->Describe();
+  EXPECT_EQ(LoggedMoves(), 2u);
+  for (const char* name : {"a", "b", "c"}) EXPECT_EQ(cluster_->node(name).primaries(), 16u);
+  ExpectNoMovesFor(absl::Seconds(140));  // Longer than the time for which a shard has to stay.
+  StopAndCheck(traffic_);
+}
+
+TEST_P(BusyShardsTest, SpreadOutAlthoughANodeIsKilled) {
+  Start({"a", "b", "c"}, SlowTurns());
+  LoadNodeA(3);
+  Random random(GetParam());
+  // The kill comes during the first move, or shortly after it.
+  ASSERT_TRUE(cluster_->RunUntil([&] { return LoggedMoves() > 0; }));
+  cluster_->Run(absl::Milliseconds(static_cast<int64_t>(random.Below(2) * random.Below(600))));
+  const std::string victim = cluster_->names()[GetParam() % 3];
+  cluster_->Kill(victim);
+  cluster_->Run(absl::Seconds(2));
+  cluster_->Restart(victim);
+  ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+  cluster_->Run(absl::Seconds(5));
+  EXPECT_EQ(LoggedMoves(), 1u) << "a shard moved for its load right after the failover";
+  cluster_->Run(absl::Seconds(25));
+  EXPECT_EQ(MostOnOneNode(), 1u) << cluster_->Describe();
+  ExpectNoMovesFor(absl::Seconds(20));
+  StopAndCheck(traffic_);
+}
+
+TEST_P(BusyShardsTest, OneBusyShardDoesNotWander) {
+  auto options = SlowTurns();
+  options.world.work.turn = absl::Milliseconds(30);
+  Start({"a", "b", "c"}, options);
+  LoadNodeA(1);
+  ExpectNoMovesFor(absl::Seconds(30));
+  StopAndCheck(traffic_);
+}
+
+TEST_P(BusyShardsTest, StayIfTheMovesAreSwitchedOff) {
+  auto options = SlowTurns();
+  options.node.move_busy_shards = false;
+  Start({"a", "b", "c"}, options);
+  LoadNodeA(3);
+  ExpectNoMovesFor(absl::Seconds(20));
+  StopAndCheck(traffic_);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, BusyShardsTest, ::testing::ValuesIn(SeedsOr(1, 3)));
+
+}  // namespace
+}  // namespace troupe
