@@ -7,6 +7,7 @@
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/calls/direct_read.h"
 #include "troupe/actors/calls/interception.h"
+#include "troupe/actors/load/load_meter.h"
 #include "troupe/actors/names/facet_key.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
@@ -268,6 +269,7 @@ bool Activation::RunTurns() {
     BetweenTurns();
     if (self_.stopped || !HasWork()) break;
     if (before == Pace::kPausing || PauseAtEndOfSlice()) return false;
+    self_.worker.load_meter().OnTurn(self_.shard.shard_id(), self_.worker.slice().asked());
     if (lock_.decided()) {
       lock_.RunOutcome();
       continue;

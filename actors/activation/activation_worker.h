@@ -14,12 +14,14 @@
 
 namespace troupe {
 
+class LoadMeter;
 class Router;
 
 class ActivationWorker {
  public:
   virtual Router& router() = 0;
   virtual TurnSlice& slice() = 0;
+  virtual LoadMeter& load_meter() = 0;
   virtual LoopWatch& loop_watch() = 0;
   virtual CallTimes& TimesOf(uint64_t type) = 0;  // `type` must be hosted by this node.
   // Returns the wall-clock time, which decides when reminders are due.
