@@ -264,11 +264,12 @@ bool Activation::RunTurns() {
   // An answer can make its caller send the next call at once. That call must only be queued.
   const Pace before = std::exchange(pace_, Pace::kBusy);
   KJ_DEFER(if (pace_ == Pace::kBusy) pace_ = before);
-  while (!self_.stopped && turn_ == nullptr) {
+  auto past = TurnSlice::Actor::kHasWaited;
+  for (; !self_.stopped && turn_ == nullptr; past = TurnSlice::Actor::kHasRun) {
     watching_.sender().ForgetAnswered();
     BetweenTurns();
     if (self_.stopped || !HasWork()) break;
-    if (before == Pace::kPausing || PauseAtEndOfSlice()) return false;
+    if (before == Pace::kPausing || PauseAtEndOfSlice(past)) return false;
     self_.worker.load_meter().OnTurn(self_.shard.shard_id(), self_.worker.slice().asked());
     if (lock_.decided()) {
       lock_.RunOutcome();
@@ -327,11 +328,11 @@ void Activation::ReadInsideTurn() {
   }
 }
 
-bool Activation::PauseAtEndOfSlice() {
+bool Activation::PauseAtEndOfSlice(TurnSlice::Actor past) {
   const bool too_deep = self_.worker.loop_watch().depth() >= kLocalDepthMax;
   if (!self_.worker.slice().over() && !too_deep) return false;
   pace_ = Pace::kPausing;
-  tasks_.add(self_.worker.slice().NextLook().then([this] {
+  tasks_.add(self_.worker.slice().NextLook(past).then([this] {
     pace_ = Pace::kFree;
     RunReady();
   }));

@@ -162,7 +162,7 @@ class Activation final : private ActorTurns,
   void RunLetter(size_t index);
   void RunCall(kj::Own<InboundCall> call);
   void ReadInsideTurn();
-  bool PauseAtEndOfSlice();
+  bool PauseAtEndOfSlice(TurnSlice::Actor past);
   bool PassFacet(InboundCall& call) const;
   std::string Running() const;
 

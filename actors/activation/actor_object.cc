@@ -55,7 +55,8 @@ std::string ActorObject::Encode() const {
 }
 
 bool ActorObject::SaveLater() {
-  // The pages of a StateMap are saved with each turn, and the rest of the state must fit them.
+  // Changes of a StateMap are always saved at once. The rest of the state is then saved, too, so
+  // that both show the same moment.
   const bool paged = self_.pages != nullptr && self_.pages->has_unsaved();
   if (paged || self_.shard.moving()) return false;
   unsaved_ = true;

@@ -43,10 +43,14 @@ class TurnSlice {
   // Costs less than reading the clock.
   absl::Time asked() const { return asked_; }
 
-  // Returns a promise that resolves after the event loop has read its sockets.
-  kj::Promise<void> NextLook() {
+  // Returns a promise that resolves after the event loop has read its sockets. Actors that have
+  // just run turns continue after those that have not. Otherwise an actor with a full mailbox would
+  // use up every slice.
+  enum class Actor : uint8_t { kHasWaited, kHasRun };
+  kj::Promise<void> NextLook(Actor actor) {
     const bool clock_stands = turns_in_no_time_ > kTurnsInNoTimeMax;
-    return host_.timer().afterDelay(clock_stands ? ToKj(kTurnSlice) : 0 * kj::SECONDS);
+    const kj::Duration pause = clock_stands ? ToKj(kTurnSlice) : 0 * kj::SECONDS;
+    return host_.timer().afterDelay(pause + (actor == Actor::kHasRun ? 1 : 0) * kj::NANOSECONDS);
   }
 
  private:

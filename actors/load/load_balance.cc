@@ -71,7 +71,7 @@ bool LoadBalance::Stays(absl::Time now, ShardId shard) const {
   return found != stays_until_.end() && now < found->second;
 }
 
-// Returns true if the shard would move to a node that is idle.
+// Returns true if it would be worth moving the shard, provided that the other node is idle.
 bool LoadBalance::MayGive(absl::Time now, const ClusterState& map, ShardId shard) const {
   return Leads(map, shard) && !Stays(now, shard) && map.shards[shard].isr.size() > 1 &&
          loads_.Of(shard) >= kWorthMoving && MoveGains(loads_.Total(now, map), 0, loads_.Of(shard));

@@ -27,8 +27,8 @@ class OtherClients final : private NodePages {
       : self_(self), newcomers_(newcomers), refusals_(refusals) {}
   KJ_DISALLOW_COPY(OtherClients);
 
-  // Takes a new connection, from which `first_bytes` have been read. `origin` sends the calls that
-  // arrive on it.
+  // Takes a new connection, from which `first_bytes` have been read. Calls that arrive on the
+  // connection are passed to `origin`, which forwards them to their actors.
   void Accept(kj::Own<DetachedStream> stream, std::string peer_address, std::string first_bytes,
               kj::Own<CallOrigin> origin);
   // Called when there is a new cluster map.

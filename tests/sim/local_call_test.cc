@@ -165,6 +165,20 @@ TEST_P(LocalCallTest, ActorsThatTellEachOtherWithoutEndLetOthersRun) {
   EXPECT_GT(log_.bounces, 100u);
 }
 
+TEST_P(LocalCallTest, AnActorWithAFullMailboxLetsOthersRun) {
+  auto options = Options();
+  options.world.work = SimWork::Typical();
+  options.world.work.turn = absl::Milliseconds(1);
+  Start({"a"}, options);
+  std::vector<kj::Promise<uint64_t>> open;
+  for (const char* key : {"{s}a", "{s}b", "{s}c"}) {
+    for (int i = 0; i < 200; ++i) open.push_back(Begin(At(key).Add(1)));
+  }
+  ASSERT_TRUE(cluster_->RunUntil([&] { return log_.added["{s}a"] >= 150; }));
+  EXPECT_GT(log_.added["{s}b"], 100u);
+  EXPECT_GT(log_.added["{s}c"], 100u);
+}
+
 // ---- Tell() calls that are under way at the same time
 
 TEST_P(LocalCallTest, ToldCallsToAnotherShardShareTheirRoundTrips) {
