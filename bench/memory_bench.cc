@@ -83,8 +83,7 @@ struct Bench {
     ForAll([](auto sleeper) { return sleeper.touchRequest().send().ignoreResult(); });
     report.Add({"memory/active", PerActor(before), "bytes", {}, "object, mailbox, state, record"});
     Rest();
-    report.Add(
-        {"memory/idle", PerActor(before), "bytes", 1024, "state and the record of one call"});
+    report.Add({"memory/idle", PerActor(before), "bytes", 512, "state and the record of one call"});
     ForAll([](auto sleeper) { return sleeper.remindMeRequest().send().ignoreResult(); });
     Rest();
     report.Add(

@@ -330,11 +330,7 @@ void LocalShard::Retire(Activation& activation) {
   Unpark();
   // Activate the actor again if it still has something to do: a notice has come while its last
   // method ran, or the actor has made calls by Tell() that are not answered yet.
-  const auto* stored = replica_.store().Find(actor);
-  if (stored == nullptr || !admitting_) return;
-  const bool due = stored->duties.watches != nullptr && stored->duties.watches->HasDue();
-  const bool told = stored->duties.outbox != nullptr;
-  if (due || told) Activate(actor, type);
+  if (admitting_ && replica_.store().HasMessages(actor)) Activate(actor, type);
 }
 
 absl::Duration LocalShard::StalledFor(absl::Time now) const {

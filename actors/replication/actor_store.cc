@@ -1,6 +1,7 @@
 #include "troupe/actors/replication/actor_store.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "troupe/actors/names/page_id.h"
 
@@ -12,27 +13,40 @@ bool ById(const Report::Entry& a, const Report::Entry& b) { return a.actor < b.a
 }  // namespace
 
 const StoredActor* ActorStore::Find(const ActorId& actor) const {
-  auto it = actors_.find(actor);
-  return it == actors_.end() || it->second->tombstone ? nullptr : it->second.get();
+  const StoredActor* held = actors_.Use(actor);
+  return held == nullptr || held->tombstone ? nullptr : held;
+}
+
+bool ActorStore::Has(const ActorId& actor) const {
+  const auto* entry = actors_.Peek(actor);
+  return entry != nullptr && !entry->tombstone();
+}
+
+bool ActorStore::HasMessages(const ActorId& actor) const {
+  const auto* entry = actors_.Peek(actor);
+  if (entry == nullptr || entry->packed || entry->tombstone()) return false;
+  const Duties& duties = entry->whole->duties;
+  return duties.outbox != nullptr || (duties.watches != nullptr && duties.watches->HasDue());
 }
 
 Version ActorStore::VersionOf(const ActorId& actor) const {
-  auto it = actors_.find(actor);
-  return it == actors_.end() ? Version() : it->second->version;
+  const auto* entry = actors_.Peek(actor);
+  return entry == nullptr ? Version() : entry->version();
 }
 
 ActorStore::Outcome ActorStore::Check(const ActorUpdate& update) const {
-  Version held = VersionOf(update.actor);
+  const auto* entry = actors_.Peek(update.actor);
+  const Version held = entry == nullptr ? Version() : entry->version();
   if (update.version <= held) return Outcome::kOlder;
   if (update.kind != ActorUpdate::Kind::kDelta) return Outcome::kApplied;
-  return update.base == held && Find(update.actor) != nullptr ? Outcome::kApplied
-                                                              : Outcome::kWrongBase;
+  const bool fits = update.base == held && entry != nullptr && !entry->tombstone();
+  return fits ? Outcome::kApplied : Outcome::kWrongBase;
 }
 
 StoredActor& ActorStore::Slot(const ActorId& actor, Version version) {
-  auto& slot = actors_[actor];
+  StoredActor* slot = actors_.Use(actor);
   if (slot == nullptr) {
-    slot = std::make_unique<StoredActor>();
+    slot = &actors_.Add(actor);
     if (actor.type == kPageType) ++pages_;
   }
   slot->version = version;
@@ -65,11 +79,15 @@ SharedUpdate ActorStore::Image(const ActorId& actor, Version stamp) const {
   auto update = std::make_shared<ActorUpdate>();
   update->actor = actor;
   update->version = stamp;
-  const StoredActor* held = Find(actor);
-  if (held == nullptr) {
+  const auto* entry = actors_.Peek(actor);
+  if (entry == nullptr || entry->tombstone()) {
     update->kind = ActorUpdate::Kind::kTombstone;
     return update;
   }
+  // The actor stays packed, because a snapshot needs the images of all actors.
+  std::optional<StoredActor> unpacked;
+  if (entry->packed) unpacked = actors_.Unpack(*entry->packed);
+  const StoredActor* held = unpacked ? &*unpacked : entry->whole.get();
   update->kind = ActorUpdate::Kind::kImage;
   update->state = held->state;
   update->records = held->records.Whole();
@@ -94,8 +112,8 @@ std::vector<Report::Entry> ActorStore::ListAboveMark() const {
 
 std::vector<Report::Entry> ActorStore::ListAll() const {
   std::vector<Report::Entry> out;
-  out.reserve(actors_.size());
-  for (const auto& [actor, held] : actors_) out.push_back({actor, held->version});
+  out.reserve(size());
+  for (const auto& [actor, entry] : actors_.entries()) out.push_back({actor, entry.version()});
   std::sort(out.begin(), out.end(), ById);
   return out;
 }
@@ -106,42 +124,40 @@ void ActorStore::RaiseMark(Version mark) {
   auto end = recent_.upper_bound(mark);
   for (auto it = recent_.begin(); it != end; ++it) {
     for (const ActorId& actor : it->second) {
-      auto held = actors_.find(actor);
-      if (held == actors_.end() || held->second->version != it->first) continue;
-      if (!held->second->tombstone) continue;
+      const auto* entry = actors_.Peek(actor);
+      if (entry == nullptr || !entry->tombstone() || entry->version() != it->first) continue;
       if (actor.type == kPageType) --pages_;
-      actors_.erase(held);
+      actors_.Erase(actor);
     }
   }
   recent_.erase(recent_.begin(), end);
 }
 
-void ActorStore::AgeRecords(absl::Time now) {
-  for (auto& [actor, held] : actors_) {
-    held->records.Age(now);
-    held->records.ForgetChanges();
-  }
-}
-
 std::vector<std::pair<ActorId, absl::Time>> ActorStore::ListReminders(absl::Time now) const {
   std::vector<std::pair<ActorId, absl::Time>> out;
-  for (const auto& [actor, held] : actors_) {
-    if (held->duties.reminders == nullptr || held->tombstone) continue;
-    out.emplace_back(actor, ReminderTable(held->duties.reminders).NextDue(now));
+  for (const auto& [actor, entry] : actors_.entries()) {
+    const auto& reminders = entry.whole ? entry.whole->duties.reminders : entry.packed->reminders();
+    if (reminders == nullptr || entry.tombstone()) continue;
+    out.emplace_back(actor, ReminderTable(reminders).NextDue(now));
   }
   return out;
 }
 
+// HasUnfinished(), ListWatches(), ListEmpty() and ListToResume() skip packed actors, because the
+// actors that they look for are never packed.
 bool ActorStore::HasUnfinished() const {
-  return std::ranges::any_of(actors_, [](const auto& entry) {
-    const Duties& duties = entry.second->duties;
+  return std::ranges::any_of(actors_.entries(), [](const auto& entry) {
+    if (entry.second.packed) return false;
+    const Duties& duties = entry.second.whole->duties;
     return duties.outbox != nullptr || (duties.lock != nullptr && duties.lock->holds());
   });
 }
 
 std::vector<std::pair<ActorId, WatchSnapshot>> ActorStore::ListWatches() const {
   std::vector<std::pair<ActorId, WatchSnapshot>> out;
-  for (const auto& [actor, held] : actors_) {
+  for (const auto& [actor, entry] : actors_.entries()) {
+    if (entry.packed) continue;
+    const auto& held = entry.whole;
     if (held->duties.watches == nullptr || held->tombstone) continue;
     if (!held->duties.watches->watched.empty()) out.emplace_back(actor, held->duties.watches);
   }
@@ -149,7 +165,7 @@ std::vector<std::pair<ActorId, WatchSnapshot>> ActorStore::ListWatches() const {
 }
 
 void ActorStore::Find(const ActorQuery& query, size_t& left, FoundActors& found) const {
-  for (const auto& [actor, held] : actors_) {
+  for (const auto& [actor, entry] : actors_.entries()) {
     if (left == 0 || found.actors.size() == ActorQuery::kFoundMax) {
       found.all = false;
       return;
@@ -158,13 +174,15 @@ void ActorStore::Find(const ActorQuery& query, size_t& left, FoundActors& found)
     const auto text = query.texts.find(actor.type);
     const bool fits =
         text != query.texts.end() && actor.key.find(text->second) != std::string::npos;
-    if (fits && !held->tombstone) found.actors.push_back(actor);
+    if (fits && !entry.tombstone()) found.actors.push_back(actor);
   }
 }
 
 std::vector<ActorId> ActorStore::ListEmpty() const {
   std::vector<ActorId> out;
-  for (const auto& [actor, held] : actors_) {
+  for (const auto& [actor, entry] : actors_.entries()) {
+    if (entry.packed) continue;
+    const auto& held = entry.whole;
     const bool empty = held->state->empty() && held->records.empty() && held->duties.empty() &&
                        !held->resume && !held->called;
     if (empty && !held->tombstone) out.push_back(actor);
@@ -175,7 +193,9 @@ std::vector<ActorId> ActorStore::ListEmpty() const {
 
 std::vector<ActorId> ActorStore::ListToResume() const {
   std::vector<ActorId> out;
-  for (const auto& [actor, held] : actors_) {
+  for (const auto& [actor, entry] : actors_.entries()) {
+    if (entry.packed) continue;
+    const auto& held = entry.whole;
     const bool due = held->resume || held->duties.MustRun();
     if (due && !held->tombstone) out.push_back(actor);
   }

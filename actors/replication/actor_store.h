@@ -20,29 +20,23 @@
 #include <string>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/time/time.h"
 #include "troupe/actors/names/actor_query.h"
+#include "troupe/actors/replication/actor_table.h"
 #include "troupe/actors/replication/replica_message.h"
 
 namespace troupe {
 
-struct StoredActor {
-  Version version;
-  bool tombstone = false;
-  std::shared_ptr<const std::string> state;  // Never null.
-  RecordTable records;
-  uint64_t turn = 0;
-  uint64_t oldest_unsettled = 0;
-  bool resume = false;
-  bool called = false;
-  Duties duties;
-};
-
 class ActorStore {
  public:
-  // Returns null if the store does not have the actor, or only its tombstone.
+  // Returns null if the store does not have the actor, or only its tombstone. The pointer is valid
+  // until the store changes or Pack() is called.
   const StoredActor* Find(const ActorId& actor) const;
+  // Returns true if Find() would find the actor. Does not unpack the actor.
+  bool Has(const ActorId& actor) const;
+  // Returns true if the actor has a notice that is due, or a Tell() call that is not answered. Does
+  // not unpack the actor.
+  bool HasMessages(const ActorId& actor) const;
   // Returns (0, 0) if the store knows nothing of the actor. A tombstone has a version, too.
   Version VersionOf(const ActorId& actor) const;
 
@@ -72,10 +66,15 @@ class ActorStore {
 
   // Drops call records (the answers of earlier calls) that are too old to be needed (P6.4). Each
   // copy does this by itself, because a record has the same age on all copies.
-  void AgeRecords(absl::Time now);
+  void AgeRecords(absl::Time now) { actors_.AgeRecords(now); }
 
-  size_t size() const { return actors_.size(); }
-  size_t size_without_pages() const { return actors_.size() - pages_; }
+  // Packs some actors that nobody has used lately, so that they need less memory (actor_table.h).
+  // Should be called at NextPacking().
+  void Pack(absl::Time now) { actors_.Pack(now); }
+  absl::Time NextPacking() const { return actors_.NextPacking(); }
+
+  size_t size() const { return actors_.entries().size(); }
+  size_t size_without_pages() const { return size() - pages_; }
   // Adds the actors that `query` asks for to `found`. Looks at no more than `left` actors, and
   // subtracts from `left` how many it has looked at.
   void Find(const ActorQuery& query, size_t& left, FoundActors& found) const;
@@ -97,7 +96,7 @@ class ActorStore {
  private:
   StoredActor& Slot(const ActorId& actor, Version version);
 
-  absl::flat_hash_map<ActorId, std::unique_ptr<StoredActor>> actors_;
+  mutable ActorTable actors_;  // Mutable, because Find() unpacks the actor.
   // The actors with changes after mark_, by the version of the change. An actor that has changed
   // several times is listed under each of these versions.
   std::map<Version, std::vector<ActorId>> recent_;

@@ -8,7 +8,7 @@ LearnerFeed::LearnerFeed(const ActorStore& store, uint64_t request, uint64_t seq
   for (ActorId& actor : actors) {
     // Save the tombstones of deleted actors now, because the store may drop them before they are
     // sent.
-    SharedUpdate image = store.Find(actor) == nullptr ? store.Image(actor) : nullptr;
+    SharedUpdate image = store.Has(actor) ? nullptr : store.Image(actor);
     unread_images_.emplace(std::move(actor), std::move(image));
   }
 }

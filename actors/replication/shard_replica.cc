@@ -178,12 +178,13 @@ void ShardReplica::Tick(absl::Time now, absl::Duration stalled, ReplicaEffects& 
     impl_->copy.store.AgeRecords(now);
     impl_->aged = now;
   }
+  impl_->copy.store.Pack(now);
   if (impl_->primary.has_value()) impl_->primary->Tick(now, out);
   impl_->ToDisk(now, out);
 }
 
 absl::Time ShardReplica::NextDeadline() const {
-  absl::Time next = impl_->aged + kAgeEvery;
+  absl::Time next = std::min(impl_->aged + kAgeEvery, impl_->copy.store.NextPacking());
   return impl_->primary.has_value() ? std::min(next, impl_->primary->NextDeadline()) : next;
 }
 

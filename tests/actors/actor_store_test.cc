@@ -93,5 +93,135 @@ TEST(ActorStore, AnImageHasAllThatIsHeld) {
   EXPECT_EQ(begun->reminded, from.duties.begun->reminded);
 }
 
+// ---- Packing
+
+// Returns an update for an actor that can be packed, with every kind of call record.
+ActorUpdate Packable() {
+  ActorUpdate update = Full();
+  update.resume = false;
+  DutyChanges duties;
+  duties.reminders = update.duties.reminders;
+  update.duties = duties;
+  RecordTable records;
+  records.Add(kNow, ClientCall{{1, 2}, 6, 5}, 77, RecordStatus::kOk, "yes");
+  records.Add(kNow, ClientCall{{1, 2}, 7, 5}, 78, RecordStatus::kBegun, "");
+  const ActorCall call{{6, "caller"}, 1, 2, 3, 0, {8, 8}};
+  records.AdvanceFloor(kNow, call);
+  records.Add(kNow + absl::Seconds(1), call, 79, RecordStatus::kError, "no");
+  update.records = records.Whole();
+  update.records.settled.push_back({123, 1, 2, kNow + absl::Minutes(2)});
+  return update;
+}
+
+// Calls Pack() as a worker does, for as long as two rounds take. Returns the time after that.
+template <typename Table>
+absl::Time LetRest(Table& table, absl::Time now) {
+  for (const absl::Time end = now + 2.5 * kPackingPause; now < end; now += absl::Milliseconds(10)) {
+    table.Pack(now);
+  }
+  return now;
+}
+
+StoredActor& AddTo(ActorTable& table, const ActorUpdate& update) {
+  ActorStore store;
+  store.Apply(update);
+  return table.Add(update.actor) = *store.Find(update.actor);
+}
+
+TEST(ActorTable, PacksOnlyActorsThatAreNotUsed) {
+  ActorTable table;
+  ActorUpdate idle = Packable(), busy = Packable();
+  busy.actor.key = "busy";
+  AddTo(table, idle);
+  const StoredActor* const address = &AddTo(table, busy);
+  for (absl::Time now = kNow; now < kNow + absl::Minutes(1); now += absl::Seconds(1)) {
+    table.Pack(now);
+    ASSERT_FALSE(table.Peek(busy.actor)->packed);
+    ASSERT_EQ(table.Use(busy.actor), address);
+  }
+  EXPECT_TRUE(table.Peek(idle.actor)->packed);
+  LetRest(table, kNow + absl::Minutes(1));
+  EXPECT_TRUE(table.Peek(busy.actor)->packed);
+  EXPECT_EQ(table.NextPacking(), absl::InfiniteFuture());
+}
+
+TEST(ActorTable, PacksManyActorsInSmallSteps) {
+  ActorTable table;
+  ActorUpdate update = Packable();
+  for (int i = 0; i < 2000; ++i) {
+    update.actor.key = std::to_string(i);
+    AddTo(table, update);
+  }
+  size_t packed = 0;
+  for (absl::Time now = kNow; table.NextPacking() < absl::InfiniteFuture();) {
+    now = std::max(now, table.NextPacking());
+    table.Pack(now);
+    const size_t before = std::exchange(packed, 0);
+    for (const auto& [actor, entry] : table.entries()) packed += entry.packed != nullptr;
+    ASSERT_LE(packed, before + 10);
+  }
+  EXPECT_EQ(packed, 2000u);
+}
+
+TEST(ActorTable, PacksAnActorAgainWithoutItsOldRecords) {
+  ActorTable table;
+  AddTo(table, Packable());
+  LetRest(table, kNow);
+  const absl::Time later = kNow + absl::Hours(1);
+  table.AgeRecords(later);
+  LetRest(table, later);
+  const auto& packed = table.Peek(Packable().actor)->packed;
+  ASSERT_TRUE(packed);
+  EXPECT_EQ(packed->Unpack().records.record_count(), 2u);
+  EXPECT_EQ(packed->Unpack().records.settled_count(), 0u);
+}
+
+TEST(ActorStore, PackingChangesNothing) {
+  const ActorId actor = Packable().actor;
+  for (const absl::Duration age : {absl::Minutes(1), absl::Minutes(3), absl::Minutes(11)}) {
+    ActorStore plain, packed;
+    plain.Apply(Packable());
+    packed.Apply(Packable());
+    ASSERT_TRUE(PackedActor::Pack(*plain.Find(actor)));
+    LetRest(packed, kNow);
+    plain.AgeRecords(kNow + age);
+    packed.AgeRecords(kNow + age);
+    EXPECT_TRUE(packed.Has(actor));
+    EXPECT_EQ(packed.VersionOf(actor), plain.VersionOf(actor));
+    EXPECT_EQ(packed.ListReminders(kNow), plain.ListReminders(kNow));
+    EXPECT_EQ(packed.Image(actor)->bytes(), plain.Image(actor)->bytes());
+
+    ActorUpdate delta = Packable();
+    delta.kind = ActorUpdate::Kind::kDelta;
+    delta.base = std::exchange(delta.version, {1, 7});
+    EXPECT_EQ(packed.Check(delta), ActorStore::Outcome::kApplied);
+
+    const StoredActor &ours = *packed.Find(actor), &theirs = *plain.Find(actor);
+    EXPECT_EQ(*ours.state, *theirs.state);
+    EXPECT_EQ(ours.records.Fingerprint(), theirs.records.Fingerprint());
+    EXPECT_EQ(ours.records.NextAging(), theirs.records.NextAging());
+    EXPECT_EQ(ours.records.settled_count(), theirs.records.settled_count());
+    EXPECT_EQ(ours.turn, theirs.turn);
+    EXPECT_EQ(ours.oldest_unsettled, theirs.oldest_unsettled);
+    EXPECT_EQ(ours.called, theirs.called);
+    EXPECT_EQ(DifferentPart(ours.duties, theirs.duties), "");
+  }
+}
+
+TEST(ActorStore, FindsActorsWithWorkLeftThoughTheyHaveRested) {
+  ActorUpdate telling = Packable(), resumed = Packable(), erased;
+  telling.duties.outbox = Full().duties.outbox;
+  resumed.actor.key = "resumed";
+  resumed.resume = true;
+  erased.actor = {5, "erased"};
+  erased.version = {1, 6};
+  ActorStore store;
+  for (const ActorUpdate& update : {telling, resumed, erased}) store.Apply(update);
+  LetRest(store, kNow);
+  EXPECT_TRUE(store.HasUnfinished());
+  EXPECT_EQ(store.ListToResume(), (std::vector{telling.actor, resumed.actor}));
+  EXPECT_EQ(store.ListEmpty(), std::vector{erased.actor});
+}
+
 }  // namespace
 }  // namespace troupe
