@@ -37,6 +37,10 @@ class Activations {
   // Must be called regularly. Answers the calls whose deadlines have passed. Ends activations that
   // have been idle for as long as their idle timeout.
   void Look(absl::Time now);
+  // Returns when Look() has something to do.
+  absl::Time NextLook() const {
+    return looked_after_.empty() ? idle_.next() : absl::InfinitePast();
+  }
 
   // Removes an activation that has ended. Returns the calls that the activation has not begun to
   // run, or nullopt if the activation was already removed.

@@ -67,6 +67,7 @@ class InboundLinks final : private Link::Receiver {
 
   void CallObserver(kj::Own<InboundCall> call);
   ObserverLinks& observers() { return observers_; }
+  const ObserverLinks& observers() const { return observers_; }
   const Outlines& schemas() const { return schemas_.ours(); }
   uint64_t answered() const { return answered_; }
 

@@ -68,6 +68,7 @@ void LocalShard::Begin(RestoredCopy restored) {
 }
 
 void LocalShard::ToDisk(const DiskWrite& write) {
+  worker_.Wake();  // Tick() notices if the disk is full.
   disk_tasks_.add(journal_->Write(write).then([this, number = write.number] {
     ReplicaEffects effects;
     replica_.OnWritten(host_.clock().Now(), number, effects);
@@ -128,6 +129,16 @@ void LocalShard::CheckDeadlines(absl::Time now) {
   activations_.Look(now);
   for (auto& call : TakeLateCalls(parked_.calls, now))
     call->Finish(Overloaded(WhyParked(*call, now)));
+}
+
+absl::Time LocalShard::NextWork(absl::Time now) const {
+  const bool starts_or_moves = restoring_ || (replica_.epoch() != 0 && !admitting_);
+  if (starts_or_moves || !parked_.calls.empty() || paused()) return now;
+  const absl::Time next =
+      std::min(deadline_ == absl::InfinitePast() ? replica_.NextDeadline() : deadline_,
+               activations_.NextLook());
+  if (reminders_.due.size() == 0) return next;
+  return std::min(next, now + (reminders_.due.next() - worker_.WallNow()));
 }
 
 // Returns the error message for a call that has waited for the move of this shard until the

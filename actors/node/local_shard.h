@@ -52,6 +52,8 @@ class LocalShard final : private ActorSource,
     virtual void OnDiskFailure(std::string why) = 0;
     // Makes the worker call EndLoopTurn() at the end of this turn of the event loop.
     virtual void Touch(ShardId shard) = 0;
+    // Makes an idle worker call Tick() and CheckDeadlines() at the full rate again.
+    virtual void Wake() = 0;
     virtual uint64_t map_version() const = 0;
     // Returns an error message which says that this node does not host the actor's type, and which
     // nodes do.
@@ -76,6 +78,9 @@ class LocalShard final : private ActorSource,
   void TickNow(absl::Time now, absl::Duration stalled);
   void EndLoopTurn(absl::Time now);
   void CheckDeadlines(absl::Time now);
+  // Returns when Tick() or CheckDeadlines() has something to do. An idle worker sleeps until then,
+  // but at most for Ticker::kRestMax. For new work that is due sooner, the copy calls Wake().
+  absl::Time NextWork(absl::Time now) const;
 
   // Takes a call to an actor of this shard. The call is answered now or later.
   void Deliver(kj::Own<InboundCall> call);
@@ -129,7 +134,10 @@ class LocalShard final : private ActorSource,
   const ReplicaMutations& mutations() const override { return mutations_; }
   std::string WhyNoRoom() const override { return replica_.WhyNoRoom(); }
   bool paused() const override { return paused_until_ != absl::InfinitePast(); }
-  void LookAfter(Activation& activation) override { activations_.LookAfter(activation); }
+  void LookAfter(Activation& activation) override {
+    activations_.LookAfter(activation);
+    worker_.Wake();
+  }
   void Retire(Activation& activation) override;
   void RemindAt(const ActorId& actor, absl::Time due) override { reminders_.due.Set(actor, due); }
   void OnSuspended(const ActorId& actor, bool suspended) override {

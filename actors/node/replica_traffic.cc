@@ -107,6 +107,14 @@ void ReplicaTraffic::LookForSilence(absl::Time now) {
   }
 }
 
+absl::Time ReplicaTraffic::NextSilence() const {
+  absl::Duration heard = absl::InfiniteDuration();
+  for (const auto& [node, peer] : peers_) {
+    if (!peer.silent) heard = std::min(heard, peer.heard);
+  }
+  return absl::UnixEpoch() + self_.stalled + heard + kSilence;
+}
+
 // ---- Messages that this node sends
 
 void ReplicaTraffic::Touch(ShardId shard) {

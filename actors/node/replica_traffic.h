@@ -44,6 +44,8 @@ class ReplicaTraffic {
 
   // Reports the nodes that have been silent for too long, by WorkerControl::OnSilence().
   void LookForSilence(absl::Time now);
+  // Returns the earliest time at which LookForSilence() may report a node.
+  absl::Time NextSilence() const;
 
  private:
   struct Peer {

@@ -16,7 +16,6 @@
 namespace troupe {
 namespace {
 
-constexpr absl::Duration kTick = absl::Milliseconds(10);
 // If a tick is late by more than this, the event loop was blocked.
 constexpr absl::Duration kStall = absl::Milliseconds(50);
 // Deadlines are checked every 3 ticks, that is, every 30 ms. This is often enough, because a node
@@ -68,10 +67,12 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
       load_(self_, links_, copies_),
       inbound_(self_, *this),
       pool_(host, registry, router_, self_.introduction.node),
-      last_tick_(self_.Now()),
+      ticker_(
+          host, tasks_, [this](absl::Time now, absl::Duration late) { Tick(now, late); },
+          [this](absl::Time now) { return NextWork(now); }),
       tasks_(*this) {
   for (const auto& [id, type] : registry.types()) times_.emplace(id, CallTimes(host.clock()));
-  tasks_.add(TickLoop());
+  ticker_.Start();
 }
 
 Worker::~Worker() noexcept(false) {
@@ -92,6 +93,7 @@ void Worker::OnMap(SharedMap map, Introduction introduction) {
   if (self_.map && map->version <= self_.map->version) return;
   const SharedMap before = std::exchange(self_.map, map);
   self_.introduction = std::move(introduction);
+  Wake();
   traffic_.OnMap();
   inbound_.OnMap(before.get());
   copies_.OnMap();
@@ -102,6 +104,7 @@ void Worker::OnMap(SharedMap map, Introduction introduction) {
 // ---- Links that this node has opened
 
 void Worker::OnLinkUp(const std::string& node, Link& link) {
+  Wake();
   traffic_.OnLinkUp(node);
   self_.control.OnTraffic(node, link.peer().boot);
   SendSchemas(link, inbound_.schemas());  // The node needs the schemas before any call.
@@ -184,6 +187,7 @@ void Worker::Deliver(kj::Own<InboundCall> call) {
 void Worker::Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard) {
   const ActorId& actor = call->header().actor;
   const absl::Time now = self_.Now();
+  Wake();
   if (call->deadline() <= now) {
     return call->Finish(
         Overloaded(absl::StrCat("the call to ", NameOf(actor), std::string(kArrivedLate))));
@@ -234,23 +238,13 @@ void Worker::CallPool(kj::Own<InboundCall> call) {
 
 // ---- Time
 
-kj::Promise<void> Worker::TickLoop() {
-  return self_.host.timer().afterDelay(ToKj(kTick)).then([this] {
-    Tick();
-    return TickLoop();
-  });
-}
-
 bool Worker::warmed_up() const { return ticks_ > kTicksUntilWarm; }
 
-void Worker::Tick() {
-  const absl::Time now = self_.Now();
-  const absl::Duration gap = now - last_tick_ - kTick;
-  if (gap > kStall) self_.stalled += gap;
-  self_.loop_watch.Beat(now, gap, [this] { return OpenTurns(); });
+void Worker::Tick(absl::Time now, absl::Duration late) {
+  if (late > kStall) self_.stalled += late;
+  self_.loop_watch.Beat(now, late, [this] { return OpenTurns(); });
   WallNow();  // Lets wall_ notice jumps of the computer's clock at once.
-  last_tick_ = now;
-  const bool check = ++ticks_ % kTicksPerDeadlineCheck == 0;
+  const bool check = ++ticks_ % kTicksPerDeadlineCheck == 0 || ticker_.resting();
   Spend(self_.host.clock(), Work::kShard, copies_.all().size() / self_.options.count);
   copies_.Look(now);
   inbound_.SendMaps(now);
@@ -271,6 +265,16 @@ void Worker::Tick() {
       }
     }
   });
+}
+
+// Returns when Tick() has something to do that must not be late.
+absl::Time Worker::NextWork(absl::Time now) const {
+  if (pool_.objects() > 0) return now;
+  absl::Time next = std::min(traffic_.NextSilence(), inbound_.observers().NextDeadline());
+  for (const auto& shard_copy : copies_.all()) {
+    if (shard_copy) next = std::min(next, shard_copy->NextWork(now));
+  }
+  return next;
 }
 
 // ---- Status

@@ -28,6 +28,7 @@
 #include "troupe/actors/node/local_shard.h"
 #include "troupe/actors/node/replica_traffic.h"
 #include "troupe/actors/node/shard_copies.h"
+#include "troupe/actors/node/ticker.h"
 #include "troupe/actors/node/worker_self.h"
 #include "troupe/actors/replication/stalled_shard.h"
 #include "troupe/actors/stateless/actor_pool.h"
@@ -129,6 +130,7 @@ class Worker final : public WorkerBody,
   }
   void OnDiskFailure(std::string why) override { self_.control.OnDiskFailure(std::move(why)); }
   void Touch(ShardId shard) override { traffic_.Touch(shard); }
+  void Wake() override { ticker_.Wake(); }
   Router& router() override { return router_; }
   TurnSlice& slice() override { return slice_; }
   CallTimes& TimesOf(uint64_t type) override { return times_.at(type); }
@@ -152,8 +154,8 @@ class Worker final : public WorkerBody,
   void CallPool(kj::Own<InboundCall> call);
   void Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard);
   void Measure(InboundCall& call, absl::Time now);
-  kj::Promise<void> TickLoop();
-  void Tick();
+  void Tick(absl::Time now, absl::Duration late);
+  absl::Time NextWork(absl::Time now) const;
   std::vector<std::string> OpenTurns() const;
   void taskFailed(kj::Exception&& exception) override;
 
@@ -175,7 +177,7 @@ class Worker final : public WorkerBody,
   // Lanes with a call that was sent back. A lane is all calls of one caller to one actor.
   RefusedLanes refused_lanes_;
   Admission admission_ = Admission::kTakesCalls;
-  absl::Time last_tick_;
+  Ticker ticker_;
   uint64_t ticks_ = 0;
   kj::TaskSet tasks_;
 };

@@ -1,6 +1,7 @@
 // Peer: what a primary knows about one other copy during one epoch. Part of Primary.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -62,6 +63,14 @@ struct Peer {
     lost = false;
     sent = acked = taken = 0;
     owes.reset();
+  }
+  // Returns when the copy must get its next heartbeat. This is always a multiple of `interval`, so
+  // that the heartbeats of all shards of a worker are sent together. It is a quarter of an interval
+  // after the last message at the earliest, so that a busy shard needs no heartbeats.
+  absl::Time NextHeartbeat(absl::Duration interval) const {
+    if (asked == absl::InfinitePast()) return asked;
+    const int64_t step = std::max<int64_t>(absl::ToInt64Nanoseconds(interval), 1);
+    return absl::FromUnixNanos((absl::ToUnixNanos(asked) + step + step / 4) / step * step);
   }
   // Returns the last batch of this epoch that the copy has acknowledged, or 0 if the copy does not
   // get batches yet.

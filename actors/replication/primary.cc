@@ -314,7 +314,7 @@ absl::Time Primary::NextDeadline() const {
       std::min({in_sync_.NextDeadline(), handover_.NextDeadline(), confirmations_.NextDeadline()});
   for (const auto& [id, peer] : peers_) {
     if (peer.in_isr || copy_.view.IsAlive(id)) {
-      next = std::min(next, peer.asked + copy_.options.lease / 3);
+      next = std::min(next, peer.NextHeartbeat(copy_.options.lease / 3));
     }
     // Tick() checks whether a learner can now become an in-sync copy or get its snapshot. So while
     // there is such a learner, call Tick() at least every kPlanEvery. The heartbeats are not enough

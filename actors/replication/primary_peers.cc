@@ -205,7 +205,9 @@ void Primary::TickPeers(absl::Time now, ReplicaEffects& out) {
       peer.progress = now;
     }
     bool runs = peer.in_isr || copy_.view.IsAlive(id);
-    if (runs && now >= peer.asked + copy_.options.lease / 3) Send(now, id, peer, Heartbeat{}, out);
+    if (runs && now >= peer.NextHeartbeat(copy_.options.lease / 3)) {
+      Send(now, id, peer, Heartbeat{}, out);
+    }
   }
 }
 

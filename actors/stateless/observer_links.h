@@ -70,6 +70,9 @@ class ObserverLinks {
   // be closed.
   void OnAnswer(uint64_t session, kj::Own<Frame> frame);
   void EndLate(absl::Time now);
+  absl::Time NextDeadline() const {
+    return due_.empty() ? absl::InfiniteFuture() : due_.begin()->first;
+  }
   // Ends the unanswered calls on all links, and forgets the links. Called when no more calls will
   // come.
   void CloseAll();

@@ -388,6 +388,19 @@ TEST(ShardReplica, BeginsANewLineageEmpty) {
   EXPECT_EQ(cluster.Words(other, "a"), "y");
 }
 
+TEST(ShardReplica, SendsHeartbeatsAtTheSameMomentsWheneverItsLastBatchWas) {
+  std::set<absl::Time> moments;
+  for (int ms = 1; ms < 80; ms += 7) {
+    ReplicaCluster cluster(3);
+    const absl::Time end = cluster.now + absl::Milliseconds(540);
+    cluster.Advance(absl::Milliseconds(ms), absl::Milliseconds(1));
+    cluster.Write(cluster.primary(), "a", "x", 1);
+    cluster.Advance(end - cluster.now, absl::Milliseconds(1));
+    moments.insert(cluster.Leader().replica->NextDeadline());
+  }
+  EXPECT_EQ(moments.size(), 1u);
+}
+
 // ---- Reads and leases
 
 TEST(ShardReplica, ReadsUnderLeaseWithoutAskingAnyone) {

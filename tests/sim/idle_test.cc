@@ -1,0 +1,78 @@
+// Tests of an idle cluster: its workers sleep, but nothing is late because of that.
+#include "cluster_fixture.h"
+#include "troupe/actors/node/ticker.h"
+
+namespace troupe {
+namespace {
+
+class IdleTest : public ClusterFixture {
+ protected:
+  // Starts a Ticker on the client's event loop, and lets it come to rest.
+  void StartTicker() {
+    Start({"a"});
+    timers_ = std::make_unique<kj::TaskSet>(errors_);
+    ticker_ = std::make_unique<Ticker>(
+        host(), *timers_, [this](absl::Time now, absl::Duration) { ticks_.push_back(now); },
+        [this](absl::Time now) { return work_ > now ? work_ : absl::InfiniteFuture(); });
+    ticker_->Start();
+    cluster_->Run(absl::Seconds(2));
+    ticks_.clear();
+  }
+  Host& host() { return cluster_->world().machine("client").control(); }
+
+  std::vector<absl::Time> ticks_;
+  absl::Time work_ = absl::InfiniteFuture();
+  std::unique_ptr<Ticker> ticker_;
+  std::unique_ptr<kj::TaskSet> timers_;
+};
+
+TEST_P(IdleTest, ATickerRestsUntilItIsWoken) {
+  StartTicker();
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_NEAR(ticks_.size(), 10, 1);
+  ticks_.clear();
+  ticker_->Wake();
+  cluster_->Run(absl::Milliseconds(11));
+  EXPECT_EQ(ticks_.size(), 1u);
+  cluster_->Run(absl::Milliseconds(500));
+  EXPECT_NEAR(ticks_.size(), 50, 4);
+}
+
+TEST_P(IdleTest, ARestingTickerTicksWhenWorkIsDue) {
+  StartTicker();
+  for (int ms = 110; ms < 220; ms += 13) {
+    work_ = host().clock().Now() + absl::Milliseconds(ms);
+    cluster_->Run(absl::Milliseconds(400));
+    EXPECT_LE(*std::ranges::lower_bound(ticks_, work_) - work_,
+              Ticker::kTick + absl::Milliseconds(1));
+  }
+}
+
+TEST_P(IdleTest, ACallToAnIdleNodeGetsTheNodesErrorBeforeItsDeadline) {
+  Start({"a", "b", "c"});
+  for (int i = 0; i < 8; ++i) {
+    cluster_->Run(absl::Milliseconds(2011));
+    const CallOptions options{.deadline = absl::Milliseconds(1100)};
+    auto counter = client_->Get<Counter>("k" + std::to_string(i), options);
+    EXPECT_THAT(ErrorOf(counter.neverRequest().send().ignoreResult()),
+                ::testing::HasSubstr("still run"));
+  }
+}
+
+TEST_P(IdleTest, ActorsThatWerePackedSurviveFailovers) {
+  Start({"a", "b", "c"});
+  for (int i = 0; i < 30; ++i) Add("k" + std::to_string(i), i);
+  for (const char* node : {"a", "b", "c"}) {
+    cluster_->Run(3 * kPackingPause);
+    cluster_->Kill(node);
+    cluster_->Run(absl::Seconds(1));
+    cluster_->Restart(node);
+    ASSERT_TRUE(cluster_->AwaitStable());
+  }
+  for (int i = 0; i < 30; ++i) EXPECT_EQ(Add("k" + std::to_string(i)), i + 1u);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, IdleTest, ::testing::Values(1, 2));
+
+}  // namespace
+}  // namespace troupe
