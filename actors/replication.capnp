@@ -47,12 +47,14 @@ struct ReplicaMessage {
   mark @6 :UInt64;     # From the primary: all in-sync copies have the batches of this epoch up to
                        # this number (P3.4). 0: not known yet. An in-sync copy stores the highest
                        # mark, but never a mark above the last batch that it has.
+  noLease @14 :Bool;   # From the primary: it needs no read lease, so the copy should grant none
+                       # (P4.6). An older program ignores this field, and sends false.
 
   union {
     heartbeat @7 :Void;
     # The primary sends a heartbeat whenever a third of the lease time has passed, to learners and
-    # to all copies that could be elected as the next primary. The copy answers `ack`, which grants
-    # a read lease (P4.1).
+    # to all copies that could be elected as the next primary. The copy answers `ack`, which may
+    # grant a read lease (P4.1).
 
     batch @8 :Batch;
     # The primary sends batches to in-sync copies, and to learners that have a complete snapshot.
@@ -425,9 +427,9 @@ struct Snapshot {
 }
 
 struct Ack {
-  # An Ack also grants the primary a read lease of 250 ms. For the primary, the lease begins when it
-  # sent the message that is acknowledged (`echo`). For the copy, the lease begins when this message
-  # arrived (P4).
+  # An Ack without `noLease` also grants the primary a read lease of 250 ms. For the primary, the
+  # lease begins when it sent the message that is acknowledged (`echo`). For the copy, the lease
+  # begins when this message arrived (P4).
 
   sync @0 :Sync;
   seq @1 :UInt64;         # If synced: the copy has all batches up to this one.
@@ -442,6 +444,8 @@ struct Ack {
   noRoom @7 :Bool;        # The copy's disk is full. The copy acknowledges further batches when
                           # there is room again.
   owesMs @8 :UInt32;      # How long the copy's oldest unfinished write to disk has taken so far.
+  noLease @9 :Bool;       # This Ack grants no lease. A copy sets this field only if the acknowledged
+                          # message says `noLease`, because an older primary would ignore it (P4.6).
 
   enum Sync { none @0; synced @1; lost @2; }
 }

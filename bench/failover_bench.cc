@@ -131,5 +131,5 @@ void RunFailoverBench(const BenchSettings& settings, Report& report) {
                       .network_namespace = (*lab)->descriptor(i)});
   }
   const InNamespace inside((*lab)->descriptor(kNodes));
-  bench.Run("namespaces", std::move(places), {"--insecure"}, 300);
+  bench.Run("namespaces", std::move(places), {"--insecure"}, 150);
 }

@@ -70,6 +70,12 @@ ClusterOptions DrawCluster(const RunOptions& options, Random& random) {
   cluster.node.replica.mutations = &options.replica;
   cluster.node.membership.mutations = &options.membership;
   cluster.node.replica.wall_patience = kWallPatience;
+  // With the short times, primaries often stop and begin to ask for leases (P4.6). With the
+  // infinite time, every failover has to wait for leases.
+  const absl::Duration after_read[] = {absl::Milliseconds(50), absl::Milliseconds(600),
+                                       ReplicaOptions().leases_after_read,
+                                       absl::InfiniteDuration()};
+  cluster.node.replica.leases_after_read = after_read[Random(options.seed).Fork("leases").Below(4)];
   if (options.adjust) options.adjust(cluster);
   return cluster;
 }

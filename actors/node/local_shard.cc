@@ -395,7 +395,7 @@ bool LocalShard::MayAnswerRead(const ActorId& actor, HoldScope scope, ReadTicket
 
 ReadTicket LocalShard::StartRead() {
   const absl::Time now = host_.clock().Now();
-  if (replica_.MayReadLocally(now)) return {};
+  if (replica_.StartLocalRead(now)) return {};
   ReplicaEffects effects;
   const auto ticket = replica_.StartRead(now, effects);
   Perform(effects);

@@ -225,7 +225,9 @@ void Backup::Acknowledge(absl::Time now, const ReplicaMessage& message, ReplicaE
   if (ack.sync == SyncState::kSynced) said_ = ack.seq;
   ack.echo = message.stamp;
   ack.map_version = copy_.view.map_version;
-  copy_.grants.Note(now, message.primary, message.epoch, now + copy_.options.lease);
+  ack.no_lease = message.no_lease;
+  if (!ack.no_lease)
+    copy_.grants.Note(now, message.primary, message.epoch, now + copy_.options.lease);
   ReplicaMessage reply{.shard = copy_.shard,
                        .lineage = message.lineage,
                        .epoch = message.epoch,

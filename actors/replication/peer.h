@@ -36,7 +36,7 @@ struct Peer {
   // When the copy last acknowledged or reported something, or when the primary began to wait for
   // this. If nothing arrives for some time after that, the primary sends its messages again.
   absl::Time progress = absl::InfinitePast();
-  // When this primary last sent the copy a message whose answer grants a lease.
+  // When this primary last sent the copy a message whose answer can grant a lease.
   absl::Time asked = absl::InfinitePast();
   absl::Time lease_until = absl::InfinitePast();
   // When the oldest unanswered message was sent to the copy, by the clock CopyState::RunTime()

@@ -149,7 +149,12 @@ bool Primary::MayReadLocally(absl::Time now) const {
 }
 
 ReadTicket Primary::StartRead(absl::Time now, ReplicaEffects& out) {
-  return {MayReadLocally(now) ? 0 : confirmations_.ForNewRead(now, out)};
+  if (StartLocalRead(now)) return {};
+  if (confirmations_.AskCopiesFirst(now)) {
+    for (auto& [id, peer] : peers_) peer.asked = absl::InfinitePast();
+    TickPeers(now, out);
+  }
+  return {confirmations_.ForNewRead(now, out)};
 }
 
 // Returns the batch that has last changed the actor. If the actor last changed in an earlier epoch,

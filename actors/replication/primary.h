@@ -60,6 +60,10 @@ class Primary {
   // If no change can be acknowledged because disks are full, returns an error message about this.
   // Otherwise returns an empty string.
   std::string WhyNoRoom() const;
+  bool StartLocalRead(absl::Time now) {
+    confirmations_.NoteRead(now);
+    return MayReadLocally(now);
+  }
   ReadTicket StartRead(absl::Time now, ReplicaEffects& out);
   void MarkDirty(const ActorId& actor) { held_.MarkDirty(actor); }
   void Stage(const ActorId& actor, ActorChange change) { held_.Stage(actor, std::move(change)); }
@@ -108,6 +112,7 @@ class Primary {
   ReplicaMessage Make(absl::Time now, CopyId to, ReplicaBody body) const;
   void Send(absl::Time now, CopyId to, Peer& peer, ReplicaBody body, ReplicaEffects& out);
   void TickPeers(absl::Time now, ReplicaEffects& out);
+  void TakeLease(absl::Time now, Peer& peer, const Ack& ack, ReplicaEffects& out);
 
   CopyState& copy_;
   ActorSource& source_;

@@ -87,25 +87,37 @@ void Primary::StartLearner(absl::Time now, Peer& peer) {
   peer.progress = now;
 }
 
+// A lease counts from the time at which this primary sent the acknowledged message. It counts only
+// if this primary's map is at least as new as the map of the other copy (P4.1). The last missing
+// lease releases the reads that wait for a confirmation (P4.6).
+void Primary::TakeLease(absl::Time now, Peer& peer, const Ack& ack, ReplicaEffects& out) {
+  const ReplicaMutations& mutations = copy_.mutations;
+  const absl::Time asked = absl::FromUnixNanos(ack.echo);
+  const bool granted = !ack.no_lease || mutations.ungranted_lease_counts;
+  const bool newer = ack.map_version > copy_.view.map_version;
+  if (granted && asked <= now && (!newer || mutations.lease_on_old_map)) {
+    const absl::Time from_when = mutations.lease_from_receipt ? now : asked;
+    const absl::Duration length =
+        CountedLease(copy_.options.lease) * (mutations.lease_forever ? 10 : 1);
+    peer.lease_until = std::max(peer.lease_until, from_when + length);
+  }
+  if (confirmations_.awaited() && (MayReadLocally(now) || mutations.first_answer_confirms)) {
+    confirmations_.OnLeased();
+    Progress(now, out);
+  }
+}
+
 void Primary::OnAck(absl::Time now, CopyId from, const Ack& ack, ReplicaEffects& out) {
   auto it = peers_.find(from);
   if (it == peers_.end()) return;
   Peer& peer = it->second;
   peer.unanswered.reset();
   peer.no_room = ack.no_room;
-  // The lease counts from the time at which this primary sent the acknowledged message. It counts
-  // only if this primary's map is at least as new as the map of the other copy (P4.1).
-  absl::Time asked = absl::FromUnixNanos(ack.echo);
+  const absl::Time asked = absl::FromUnixNanos(ack.echo);
   if (asked <= now && copy_.options.response_times != nullptr) {
     copy_.options.response_times->OnAnswer(now, from, now - asked);
   }
-  const bool newer = ack.map_version > copy_.view.map_version;
-  if (asked <= now && (!newer || copy_.mutations.lease_on_old_map)) {
-    absl::Time from_when = copy_.mutations.lease_from_receipt ? now : asked;
-    peer.lease_until =
-        std::max(peer.lease_until, from_when + CountedLease(copy_.options.lease) *
-                                                   (copy_.mutations.lease_forever ? 10 : 1));
-  }
+  TakeLease(now, peer, ack, out);
   if (ack.request != peer.request || std::max(ack.seq, ack.taken) > led_.log.newest()) return;
   if (ack.sync == SyncState::kLost) peer.lost = true;
   if (peer.stage == Peer::Stage::kSnapshot) {
@@ -178,7 +190,8 @@ ReplicaMessage Primary::Make(absl::Time now, CopyId to, ReplicaBody body) const 
           .target = to,
           .stamp = absl::ToUnixNanos(now),
           .mark = copy_.mutations.mark_ahead ? led_.log.newest() : led_.complete,
-          .body = std::move(body)};
+          .body = std::move(body),
+          .no_lease = !confirmations_.WantsLeases(now)};
 }
 
 void Primary::Send(absl::Time now, CopyId to, Peer& peer, ReplicaBody body, ReplicaEffects& out) {
@@ -197,7 +210,7 @@ void Primary::TickPeers(absl::Time now, ReplicaEffects& out) {
       Send(now, id, peer, ReportRequest{scope, peer.request}, out);
       peer.progress = now;
       // The copy will answer this request with a report, and a report grants no lease. So also send
-      // a heartbeat now: the answer to a heartbeat grants a lease.
+      // a heartbeat now: the answer to a heartbeat can grant a lease.
       peer.asked = absl::InfinitePast();
     } else if (peer.awaited() && overdue) {
       if (peer.stage == Peer::Stage::kStreaming) peer.sent = std::max(peer.acked, peer.taken);

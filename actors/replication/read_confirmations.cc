@@ -1,6 +1,7 @@
 #include "troupe/actors/replication/read_confirmations.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe {
 
@@ -8,9 +9,32 @@ namespace {
 // If this primary is the only in-sync copy, it asks the voters at this interval whether it is still
 // the primary. After each confirmation, it may answer calls for 2 s (P3.13).
 constexpr absl::Duration kSoleConfirmEvery = absl::Milliseconds(500);
+// How long reads wait for new leases before the primary asks the voters, too. Within one site, a
+// healthy copy answers much sooner.
+constexpr absl::Duration kCopiesFirst = absl::Milliseconds(10);
 }  // namespace
 
+bool ReadConfirmations::AskCopiesFirst(absl::Time now) {
+  if (now >= std::exchange(copies_first_until_, absl::InfinitePast())) return false;
+  ask_voters_at_ = std::min(ask_voters_at_, now + kCopiesFirst);
+  return true;
+}
+
 uint64_t ReadConfirmations::ForNewRead(absl::Time now, ReplicaEffects& out) {
+  const bool copies_first = ask_voters_at_ != absl::InfiniteFuture();
+  awaited_ = copies_first ? copy_.last_confirmation + 1 : AskVoters(now, out);
+  return awaited_;
+}
+
+void ReadConfirmations::OnLeased() {
+  confirmed_ = ++copy_.last_confirmation;
+  again_ = false;
+  ask_voters_at_ = absl::InfiniteFuture();
+}
+
+// Returns the number of the first request to the voters that is sent from now on.
+uint64_t ReadConfirmations::AskVoters(absl::Time now, ReplicaEffects& out) {
+  ask_voters_at_ = absl::InfiniteFuture();
   if (confirming_ != 0) {
     // The confirmation under way may have begun before this read arrived. So the read needs the
     // next confirmation.
@@ -41,11 +65,13 @@ bool ReadConfirmations::OnConfirmed(absl::Time now, uint64_t id, ReplicaEffects&
 }
 
 void ReadConfirmations::Tick(absl::Time now, ReplicaEffects& out) {
+  if (now >= ask_voters_at_) AskVoters(now, out);
   if (IsSole() && confirming_ == 0 && now >= confirming_since_ + kSoleConfirmEvery) Begin(now, out);
   if (confirming_ != 0 && now >= confirming_since_ + copy_.options.confirm_limit) Begin(now, out);
 }
 
 absl::Time ReadConfirmations::NextDeadline() const {
+  if (ask_voters_at_ != absl::InfiniteFuture()) return ask_voters_at_;
   if (confirming_ != 0) return confirming_since_ + copy_.options.confirm_limit;
   return IsSole() ? confirming_since_ + kSoleConfirmEvery : absl::InfiniteFuture();
 }

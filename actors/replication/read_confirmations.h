@@ -1,9 +1,10 @@
-// ReadConfirmations: asks a majority of the voters to confirm that this copy is still the primary
-// of its shard. Part of Primary.
+// ReadConfirmations: finds out for reads without leases whether this copy is still the primary of
+// its shard, and decides whether the primary asks for leases. Part of Primary.
 //
 // Does no I/O and reads no clock. A read that is not covered by leases waits for a confirmation
-// that began after the read arrived (docs/protocol.md P4.2). A primary that is the only in-sync
-// copy needs a recent confirmation for every answer (P3.13).
+// that began after the read arrived (docs/protocol.md P4.2). A majority of the voters gives this
+// confirmation. Leases that arrive later count as a confirmation, too (P4.6). A primary that is the
+// only in-sync copy needs a recent confirmation by the voters for every answer (P3.13).
 #pragma once
 
 #include <cstdint>
@@ -17,8 +18,23 @@ class ReadConfirmations {
  public:
   explicit ReadConfirmations(CopyState& copy) : copy_(copy) {}
 
+  // Called at the start of each read.
+  void NoteRead(absl::Time now) {
+    if (!WantsLeases(now)) copies_first_until_ = now + copy_.options.lease;
+    last_read_ = now;
+  }
+  bool WantsLeases(absl::Time now) const {
+    return now - last_read_ <= copy_.options.leases_after_read;
+  }
+  // Called for a read without leases. Returns true if leases are missing only because the primary
+  // has not asked for them. The primary must then ask at once, and the voters are asked later.
+  bool AskCopiesFirst(absl::Time now);
   // Returns the number of the confirmation that a read must wait for if it arrives now.
   uint64_t ForNewRead(absl::Time now, ReplicaEffects& out);
+  // Returns true if a read has begun for which there is no confirmation yet.
+  bool awaited() const { return awaited_ > confirmed_; }
+  // Called when the primary has all leases. Confirms all reads that have begun.
+  void OnLeased();
   // Called when a majority of the voters has confirmed the request with the number `id`. Returns
   // false if this copy has never made this request.
   bool OnConfirmed(absl::Time now, uint64_t id, ReplicaEffects& out);
@@ -35,6 +51,7 @@ class ReadConfirmations {
   bool IsSole() const { return copy_.view.entry.isr.size() == 1 && copy_.view.nodes > 1; }
 
  private:
+  uint64_t AskVoters(absl::Time now, ReplicaEffects& out);
   void Begin(absl::Time now, ReplicaEffects& out);
 
   CopyState& copy_;
@@ -44,6 +61,13 @@ class ReadConfirmations {
   uint64_t confirmed_ = 0;
   // When the newest of the confirmed requests was sent.
   absl::Time confirmed_from_ = absl::InfinitePast();
+  uint64_t awaited_ = 0;  // The highest number that ForNewRead() has returned.
+  absl::Time last_read_ = absl::InfinitePast();
+  // Until this time, missing leases are no sign of a silent copy, because the primary has only just
+  // begun to want them.
+  absl::Time copies_first_until_ = absl::InfinitePast();
+  // When the voters are asked for the reads that wait for leases. Infinite if there are none.
+  absl::Time ask_voters_at_ = absl::InfiniteFuture();
 };
 
 }  // namespace troupe

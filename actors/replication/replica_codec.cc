@@ -56,6 +56,7 @@ struct BodyEncoder {
     ack.setEcho(from.echo);
     ack.setMapVersion(from.map_version);
     ack.setNoRoom(from.no_room);
+    ack.setNoLease(from.no_lease);
     ack.setOwesMs(static_cast<uint32_t>(
         std::clamp<int64_t>(absl::ToInt64Milliseconds(from.disk_owes), 0, UINT32_MAX)));
   }
@@ -86,7 +87,8 @@ Ack DecodeAck(wire::Ack::Reader in) {
           in.getEcho(),
           in.getMapVersion(),
           in.getNoRoom(),
-          absl::Milliseconds(in.getOwesMs())};
+          absl::Milliseconds(in.getOwesMs()),
+          in.getNoLease()};
 }
 
 Report DecodeReport(wire::Report::Reader in) {
@@ -142,13 +144,15 @@ void Encode(const ReplicaMessage& from, absl::Time now, wire::ReplicaMessage::Bu
   out.setTarget(from.target);
   out.setStamp(from.stamp);
   out.setMark(from.mark);
+  out.setNoLease(from.no_lease);
   std::visit(BodyEncoder{now, out, patches}, from.body);
 }
 
 absl::StatusOr<ReplicaMessage> DecodeReplicaMessage(wire::ReplicaMessage::Reader in,
                                                     absl::Time now) {
   ReplicaMessage out{in.getShard(),  in.getLineage(), in.getEpoch(), in.getPrimary(),
-                     in.getTarget(), in.getStamp(),   in.getMark(),  {}};
+                     in.getTarget(), in.getStamp(),   in.getMark(),  {},
+                     in.getNoLease()};
   try {
     out.body = DecodeBody(in, now);
   } catch (const Malformed& malformed) {

@@ -77,7 +77,7 @@ using SharedUpdate = std::shared_ptr<const ActorUpdate>;
 
 // ---- Messages from the primary.
 
-struct Heartbeat {};  // Asks for a read lease.
+struct Heartbeat {};  // Asks for an Ack, which may grant a read lease.
 
 struct Batch {
   // Batch 1 is the reconciliation, which brings all copies to the same state (P3.9). Later batches
@@ -122,6 +122,7 @@ struct Ack {
   bool no_room = false;
   // How long this copy's oldest unfinished disk write has taken so far.
   absl::Duration disk_owes = absl::ZeroDuration();
+  bool no_lease = false;  // This Ack grants no read lease (P4.6).
 };
 
 struct Reject {
@@ -153,6 +154,7 @@ struct ReplicaMessage {
   // In messages from the primary: every in-sync copy has all batches of the epoch up to this one.
   uint64_t mark = 0;
   ReplicaBody body;
+  bool no_lease = false;  // In messages from the primary: it needs no read lease (P4.6).
 };
 
 std::string Describe(const ReplicaMessage& message);

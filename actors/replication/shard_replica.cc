@@ -215,6 +215,10 @@ ReadTicket ShardReplica::StartRead(absl::Time now, ReplicaEffects& out) {
   return impl_->primary.has_value() ? impl_->primary->StartRead(now, out) : ReadTicket();
 }
 
+bool ShardReplica::StartLocalRead(absl::Time now) {
+  return serving() && impl_->primary->StartLocalRead(now);
+}
+
 void ShardReplica::MarkDirty(const ActorId& actor) {
   if (serving()) impl_->primary->MarkDirty(actor);
 }

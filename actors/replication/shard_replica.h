@@ -105,8 +105,8 @@ enum class CallKind : uint8_t { kMutating, kReadOnly, kAwaited };
 
 // What one read must wait for, decided when the read starts.
 struct ReadTicket {
-  // The read must wait until the voters have confirmed that this copy is still the primary. This is
-  // the number of the confirmation. 0 if read leases are enough.
+  // The read must wait until the voters or new leases have confirmed that this copy is still the
+  // primary. This is the number of the confirmation. 0 if the present leases are enough.
   uint64_t confirmation = 0;
 };
 
@@ -193,6 +193,9 @@ class ShardReplica {
   // After each of these errors, the call can be retried, because it has left no call record.
   absl::Status Admit(CallKind kind) const;
   ReadTicket StartRead(absl::Time now, ReplicaEffects& out);
+  // A faster form of StartRead() for the usual case. Returns true if the read needs no
+  // confirmation. Otherwise StartRead() must be called.
+  bool StartLocalRead(absl::Time now);
   void MarkDirty(const ActorId& actor);
   // Passes in the changes of an actor, for the next batch. Must be called before the actor runs its
   // next method, because the batch must not contain changes of a method that is still running

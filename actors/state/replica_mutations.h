@@ -86,6 +86,11 @@ struct ReplicaMutations {
   // If true, the primary answers reads without a lease, and without asking the voters whether it is
   // still the primary. This breaks rule P4.2.
   bool reads_without_lease = false;
+  // If true, the primary counts a lease from an answer that grants none. This breaks rule P4.6.
+  bool ungranted_lease_counts = false;
+  // If true, a read that waits for leases is answered as soon as any copy answers. This breaks rule
+  // P4.6.
+  bool first_answer_confirms = false;
   // If true, the primary answers a read when the voters have confirmed that it is still the
   // primary, even if it had asked them before the read arrived. This breaks rule P4.2.
   bool confirmation_shared = false;

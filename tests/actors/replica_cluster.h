@@ -182,6 +182,10 @@ class ReplicaCluster {
     auto [from, to, message] = std::move(network.front());
     network.pop_front();
     if (cut_off.contains(from) || cut_off.contains(to) || !copies.contains(to)) return;
+    if (older.contains(from) || older.contains(to)) {
+      message.no_lease = false;
+      if (auto* ack = std::get_if<Ack>(&message.body)) ack->no_lease = false;
+    }
     capnp::MallocMessageBuilder builder;
     auto root = builder.initRoot<wire::ReplicaMessage>();
     Encode(message, now, root, Patches::kKnown);
@@ -255,6 +259,7 @@ class ReplicaCluster {
   std::deque<Sent> network;
   std::vector<Command> proposed;
   std::set<CopyId> cut_off;
+  std::set<CopyId> older;  // Copies whose program neither reads nor writes the fields `noLease`.
   bool register_down = false;
 
  private:

@@ -198,6 +198,17 @@ std::vector<Step> Prefix(Random& random, int which) {
       write(0), work(false), work(false);
       add(Act::kReadAtOld, 0, 0, 1);
       break;
+    // The primary is replaced while answers to its heartbeats are on their way. These answers
+    // arrive after a read has begun at the old primary.
+    case 12:
+      write(0), work(false), work(false);
+      add(Act::kTime, 4, 1), add(Act::kPump, 2);
+      add(Act::kIsolate, 0, 1, 1), show();
+      for (int i = 0; i < 3; ++i) work(false);
+      write(0), work(false), work(false);
+      add(Act::kReadAtOld, 0, 0, 1);
+      add(Act::kHeal), add(Act::kPump, 20);
+      break;
     // The next primary waits for the end of leases. Meanwhile other copies join, and later one of
     // them becomes the primary.
     default: {
@@ -215,6 +226,14 @@ std::vector<Step> Prefix(Random& random, int which) {
   return steps;
 }
 
+int DrawPrefix(Random& random, bool durable) {
+  for (;;) {
+    const int which = static_cast<int>(random.Below(13));
+    const bool needs_disks = which == 10 || which == 11;
+    if (durable || !needs_disks) return which;
+  }
+}
+
 Totals Walk(uint64_t seed, uint64_t steps_max, const ReplicaMutations& mutations, int prefix = -1,
             bool durable = false) {
   Totals totals;
@@ -227,9 +246,7 @@ Totals Walk(uint64_t seed, uint64_t steps_max, const ReplicaMutations& mutations
     uint64_t sum = 0;
     for (int weight : weights) sum += static_cast<uint64_t>(weight);
     std::vector<Step> steps;
-    if (focused)
-      steps =
-          Prefix(random, prefix >= 0 ? prefix : static_cast<int>(random.Below(durable ? 12 : 10)));
+    if (focused) steps = Prefix(random, prefix >= 0 ? prefix : DrawPrefix(random, durable));
     uint64_t length = steps.size() + (focused ? 40 + random.Below(80) : 100 + random.Below(400));
     for (uint64_t i = 0; i < length; ++i) {
       if (i >= steps.size()) {
@@ -360,6 +377,8 @@ INSTANTIATE_TEST_SUITE_P(
         Mutation{"min_isr_at_admission", &M::min_isr_at_admission, -1, 3'000'000},
         Mutation{"answer_before_reconciled", &M::answer_before_reconciled, 8, 3'000'000},
         Mutation{"no_lease_wait", &M::no_lease_wait, 0, 3'000'000},
+        Mutation{"ungranted_lease_counts", &M::ungranted_lease_counts, 0, 3'000'000},
+        Mutation{"first_answer_confirms", &M::first_answer_confirms, 12, 3'000'000},
         Mutation{"move_while_serving", &M::move_while_serving, 3, 3'000'000},
         Mutation{"pending_not_electable", &M::pending_not_electable, 7, 3'000'000},
         Mutation{"mark_ahead", &M::mark_ahead, -1, 3'000'000},

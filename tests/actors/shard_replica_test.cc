@@ -403,8 +403,87 @@ TEST(ShardReplica, SendsHeartbeatsAtTheSameMomentsWheneverItsLastBatchWas) {
 
 // ---- Reads and leases
 
+// Reads at the primary, which asks for leases from then on.
+void BeginToRead(ReplicaCluster& cluster) {
+  const HoldToken token = cluster.Read(cluster.primary(), "a");
+  cluster.Run();
+  ASSERT_TRUE(cluster.Released(cluster.primary(), token));
+}
+
+// Cuts the primary off, and fences it without proof of its death. Returns true if the next primary
+// serves at once.
+bool FailsOverAtOnce(ReplicaCluster& cluster) {
+  cluster.cut_off.insert(cluster.primary());
+  cluster.FenceCopy(cluster.primary());
+  cluster.ShowMap();
+  cluster.Run();
+  return Serves(cluster, cluster.primary());
+}
+
+TEST(ShardReplica, DoesNotWaitIfNobodyHasRead) {
+  ReplicaCluster cluster(3);
+  const CopyId old = cluster.primary();
+  cluster.Write(old, "a", "x", 1);
+  cluster.Advance(absl::Milliseconds(100));
+  EXPECT_TRUE(FailsOverAtOnce(cluster));
+  const HoldToken stale = cluster.Read(old, "a");
+  cluster.Advance(absl::Seconds(1));
+  EXPECT_FALSE(cluster.Released(old, stale));
+}
+
+TEST(ShardReplica, AnswersAFirstReadWhenAllCopiesHaveGranted) {
+  ReplicaCluster cluster(3);
+  cluster.register_down = true;
+  const HoldToken first = cluster.Read(cluster.primary(), "a");
+  const HoldToken second = cluster.Read(cluster.primary(), "b");
+  ASSERT_EQ(cluster.network.size(), 2u) << "one heartbeat for each backup";
+  for (int i = 0; i < 3; ++i) cluster.DeliverOne();
+  EXPECT_FALSE(cluster.Released(cluster.primary(), first));
+  cluster.DeliverOne();
+  EXPECT_TRUE(cluster.Released(cluster.primary(), first));
+  EXPECT_TRUE(cluster.Released(cluster.primary(), second));
+  cluster.Advance(absl::Milliseconds(50));
+  EXPECT_FALSE(cluster.Leader().confirm.has_value()) << "the voters are not asked";
+}
+
+TEST(ShardReplica, AsksTheVotersIfACopyDoesNotGrantForAFirstRead) {
+  ReplicaCluster cluster(3);
+  cluster.cut_off.insert(cluster.Backup());
+  const HoldToken token = cluster.Read(cluster.primary(), "a");
+  cluster.Run();
+  EXPECT_FALSE(cluster.Released(cluster.primary(), token));
+  cluster.now += absl::Milliseconds(10);
+  EXPECT_LE(cluster.Leader().replica->NextDeadline(), cluster.now);
+  cluster.Advance(absl::Milliseconds(1), absl::Milliseconds(1));
+  EXPECT_TRUE(cluster.Released(cluster.primary(), token));
+}
+
+TEST(ShardReplica, StopsAskingForLeasesWhenReadsHaveStopped) {
+  ReplicaCluster cluster(3);
+  BeginToRead(cluster);
+  for (int i = 0; i < 3; ++i) {
+    cluster.Advance(absl::Seconds(50));
+    EXPECT_TRUE(cluster.Leader().replica->StartLocalRead(cluster.now));
+  }
+  cluster.Advance(absl::Seconds(61));
+  EXPECT_FALSE(cluster.Leader().replica->MayReadLocally(cluster.now));
+  EXPECT_TRUE(FailsOverAtOnce(cluster));
+}
+
+TEST(ShardReplica, KeepsLeasesWithAnOlderProgram) {
+  for (const bool primary_is_older : {true, false}) {
+    ReplicaCluster cluster(3);
+    cluster.older = primary_is_older ? std::set{cluster.primary()}
+                                     : std::set{cluster.Backup(0), cluster.Backup(1)};
+    cluster.Advance(absl::Milliseconds(100));
+    EXPECT_TRUE(cluster.Leader().replica->MayReadLocally(cluster.now));
+    EXPECT_FALSE(FailsOverAtOnce(cluster));
+  }
+}
+
 TEST(ShardReplica, ReadsUnderLeaseWithoutAskingAnyone) {
   ReplicaCluster cluster(3);
+  BeginToRead(cluster);
   cluster.Advance(absl::Milliseconds(100));
   ReplicaEffects out;
   EXPECT_EQ(cluster.Leader().replica->StartRead(cluster.now, out).confirmation, 0u);
@@ -424,6 +503,7 @@ void ExpectHeldUntilTheRegisterAnswers(ReplicaCluster& cluster, HoldToken token)
 
 TEST(ShardReplica, ConfirmsReadsWhenOneElectableCopyHasNotGranted) {
   ReplicaCluster cluster(3);
+  BeginToRead(cluster);
   CopyId primary = cluster.primary();
   cluster.cut_off.insert(cluster.Backup());
   cluster.Advance(absl::Milliseconds(250));
@@ -434,6 +514,7 @@ TEST(ShardReplica, ConfirmsReadsWhenOneElectableCopyHasNotGranted) {
 
 TEST(ShardReplica, LetsAReadWaitForTheStateItSaw) {
   ReplicaCluster cluster(3);
+  BeginToRead(cluster);
   CopyId primary = cluster.primary();
   cluster.Advance(absl::Milliseconds(100));
   cluster.Write(primary, "a", "x", 1);
@@ -447,6 +528,7 @@ TEST(ShardReplica, LetsAReadWaitForTheStateItSaw) {
 
 TEST(ShardReplica, WaitsOutTheLeaseItGranted) {
   ReplicaCluster cluster(3);
+  BeginToRead(cluster);
   CopyId old = cluster.primary();
   cluster.Advance(absl::Milliseconds(100));
   cluster.cut_off.insert(old);
@@ -461,6 +543,7 @@ TEST(ShardReplica, WaitsOutTheLeaseItGranted) {
 
 TEST(ShardReplica, DoesNotWaitForTheLeaseOfTheProvenDead) {
   ReplicaCluster cluster(3);
+  BeginToRead(cluster);
   CopyId old = cluster.primary();
   cluster.Advance(absl::Milliseconds(100));
   cluster.cut_off.insert(old);
@@ -471,7 +554,7 @@ TEST(ShardReplica, DoesNotWaitForTheLeaseOfTheProvenDead) {
 }
 
 TEST(ShardReplica, DoesNotWaitForWhoHandedOverBeforeTheLastPrimaryDied) {
-  ReplicaCluster cluster(3);
+  ReplicaCluster cluster(3, 3, {.leases_after_read = absl::InfiniteDuration()});
   const CopyId first = cluster.primary();
   cluster.Advance(absl::Milliseconds(100));
   ReplicaEffects out;

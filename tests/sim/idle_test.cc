@@ -1,5 +1,6 @@
 // Tests of an idle cluster: its workers sleep, but nothing is late because of that.
 #include "cluster_fixture.h"
+#include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/node/ticker.h"
 
 namespace troupe {
@@ -70,6 +71,28 @@ TEST_P(IdleTest, ActorsThatWerePackedSurviveFailovers) {
     ASSERT_TRUE(cluster_->AwaitStable());
   }
   for (int i = 0; i < 30; ++i) EXPECT_EQ(Add("k" + std::to_string(i)), i + 1u);
+}
+
+TEST_P(IdleTest, OnlyShardsThatAreReadWaitForLeasesAfterAKill) {
+  Start({"a", "b", "c"});
+  const auto id_of = [](const std::string& key) { return ActorId{capnp::typeId<Counter>(), key}; };
+  const std::string victim = cluster_->PrimaryOf(id_of("read"));
+  std::string unread = "k";
+  const auto shard_of = [&](const std::string& key) {
+    return ShardOf(id_of(key), *cluster_->NewestMap());
+  };
+  while (cluster_->PrimaryOf(id_of(unread)) != victim || shard_of(unread) == shard_of("read"))
+    unread += "k";
+  Add(unread);
+  Get("read");
+  cluster_->Run(absl::Seconds(3));
+  Get("read");
+  const absl::Time killed = cluster_->world().Now();
+  cluster_->Kill(victim);
+  EXPECT_EQ(Add(unread), 2u);
+  EXPECT_LT(cluster_->world().Now() - killed, absl::Milliseconds(120));
+  EXPECT_EQ(Add("read"), 1u);
+  EXPECT_GT(cluster_->world().Now() - killed, absl::Milliseconds(140));
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, IdleTest, ::testing::Values(1, 2));
