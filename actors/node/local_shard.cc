@@ -212,7 +212,7 @@ void LocalShard::OnServing(const ServingChange& change) {
       parked_.yields_until =
           parked_.calls.empty() ? host_.clock().Now() + kYield : absl::InfinitePast();
       for (auto* activation : activations_.List()) activation->RetireForMove();
-      return;
+      return worker_.Touch(shard_);  // Lets the move continue at the end of this loop turn.
     }
     case ServingChange::Kind::kAdmit: {
       admitting_ = true;

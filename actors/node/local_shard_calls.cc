@@ -72,7 +72,7 @@ bool LocalShard::IsReadOnly(const CallHeader& header) const {
 Activation* LocalShard::FindForDirectRead(const ActorId& actor, absl::Time now) {
   Activation* const activation = activations_.Find(actor);
   if (activation == nullptr || !admitting_ || tracer_.follows(actor)) return nullptr;
-  return replica_.MayReadLocally(now) ? activation : nullptr;
+  return replica_.StartLocalRead(now) ? activation : nullptr;
 }
 
 bool LocalShard::Has(const ActorId& actor) const {

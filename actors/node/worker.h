@@ -89,7 +89,10 @@ class Worker final : public WorkerBody,
   void Deliver(kj::Own<InboundCall> call);
   // Begins to hand over primaries to in-sync copies on other nodes. Ignores moves of other nodes'
   // primaries.
-  void MovePrimaries(const std::vector<WantedMove>& moves) { load_.MovePrimaries(moves); }
+  void MovePrimaries(const std::vector<WantedMove>& moves) {
+    if (!moves.empty()) Wake();
+    load_.MovePrimaries(moves);
+  }
 
   WorkerStatus status() const;
   // Looks for actors of which this worker has a copy.

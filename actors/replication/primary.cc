@@ -358,8 +358,10 @@ absl::Status Primary::BeginMove(absl::Time now, CopyId to, ReplicaEffects& out) 
 // Continues the move of the shard, if there is one. Proposes the move once all in-sync copies have
 // all changes.
 void Primary::PlanMove(absl::Time now, ReplicaEffects& out) {
+  // If the shard is closed only now, its actors first get the chance to save their last changes.
+  const bool was_closed = handover_.draining();
   handover_.Proceed(now, out);
-  if (!handover_.draining()) return;
+  if (!was_closed || !handover_.draining()) return;
   const bool flushed = !source_.Busy() && held_.empty() && led_.complete == led_.log.newest();
   if (flushed && !in_sync_.pending()) handover_.Propose(now, out);
 }

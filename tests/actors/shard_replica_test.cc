@@ -774,6 +774,22 @@ TEST(ShardReplica, ReplacesWhatALearnerHoldsBeyondByTheSnapshotAlone) {
   EXPECT_TRUE(Contains(cluster.entry().isr, old));
 }
 
+// When a move begins, actors may still save a checkpoint, or run OnDeactivate().
+TEST(ShardReplica, ProposesAMoveOnlyWithTheChangesThatItsBeginningCauses) {
+  ReplicaCluster cluster(3);
+  const CopyId old = cluster.primary(), next = cluster.Backup();
+  ReplicaEffects out;
+  ASSERT_TRUE(cluster.Leader().replica->BeginMove(cluster.now, next, out).ok());
+  ASSERT_EQ(out.serving.at(0).kind, ServingChange::Kind::kStopAdmit);
+  cluster.Take(old, out);
+  cluster.Leader().actors->Get(*cluster.Leader().replica, {7, "a"}).words = "last words";
+  cluster.Leader().replica->MarkDirty({7, "a"});
+  cluster.ApplyProposed();
+  cluster.Advance(absl::Milliseconds(100));
+  EXPECT_EQ(cluster.primary(), next);
+  EXPECT_EQ(cluster.Words(next, "a"), "last words");
+}
+
 TEST(ShardReplica, ForgetsARemovedActorEverywhere) {
   ReplicaCluster cluster(3);
   CopyId primary = cluster.primary(), backup = cluster.Backup();
