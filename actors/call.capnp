@@ -86,6 +86,7 @@ struct CallFrame {
                                     # the callee has no record of that call, this call does not run
                                     # and ends OVERLOADED (P6.25). Only sent to nodes that have
                                     # featurePredecessor (wire.capnp).
+      predecessorTurn @25 :UInt64;  # The `turn` of the predecessor.
     }
   }
 

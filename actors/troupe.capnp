@@ -44,9 +44,9 @@ annotation resumable @0xd4b1907c6ae3f582 (method) :Void;
 # retry fails with the error that the call was interrupted.
 
 annotation idempotent @0xb83e5d17c2a9f640 (method) :Void;
-# An idempotent method does no harm if it runs twice. So troupe does not record its answer, which
-# saves memory and traffic, and lets a retry get results of any size. After a failure, a retry may
-# run the method again, even after later calls of the same caller. See docs/guide/speed.md.
+# An idempotent method does no harm if it runs twice. So troupe does not record its answers to
+# clients, which saves memory and traffic, and lets a retry get results of any size. After a failure,
+# a retry may run the method again, even after later calls. See docs/guide/speed.md.
 
 annotation checkpointed @0xe9264fa0b7d1c853 (method) :Void;
 # After a checkpointed method, troupe does not call Save(). The changes of the state stay in the

@@ -172,6 +172,7 @@ class Activation final : private ActorTurns,
                     absl::Time deadline);
   void StartMutating(kj::Own<InboundCall> call);
   void EndMutating(kj::Maybe<kj::Exception> failure);
+  bool NeedsRecord(const InboundCall& call) const;
   void AnswerTurn(kj::Maybe<kj::Exception> failure);
   void StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise<void>()> work);
   void EndOwn(kj::Maybe<kj::Exception> failure);

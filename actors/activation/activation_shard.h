@@ -42,7 +42,7 @@ class ActivationShard {
                     Done done) = 0;
   // Called before the actor sends a local call, or the answer to one, without waiting for the
   // copies: see ShardReplica::Expose().
-  virtual void Expose(const ActorId& actor, TurnState turn) = 0;
+  virtual void Expose(const ActorId& actor, TurnState turn, size_t bytes) = 0;
   // Returns true if `actor` belongs to this shard.
   virtual bool Has(const ActorId& actor) const = 0;
   // Returns true if the call is for a $readOnly method of a type that this node hosts.

@@ -97,6 +97,14 @@ void Activation::EndMutating(kj::Maybe<kj::Exception> failure) {
   if (!self_.stopped) RunReady();
 }
 
+// Returns false if the call of the running turn may simply run again when it is repeated (P6.27).
+bool Activation::NeedsRecord(const InboundCall& call) const {
+  if (!self_.InfoOf(call).idempotent || !std::holds_alternative<ClientCall>(call.header().id))
+    return true;
+  return call.header().transaction != nullptr || turn_->persisted ||
+         !kept_.turn->frame.ordinals.empty() || turn_->nested.have_called();
+}
+
 // Closes the turn of a call, and answers the call.
 void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   if (!self_.stopped) self_.worker.loop_watch().Ended([this] { return OpenTurn(); });
@@ -110,19 +118,24 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   if (failure == nullptr) {
     failure = context->TakeResults([&] { return self_.Describe(*call); }, outcome);
   }
-  // If the turn has saved a part of its changes or has made calls, a second run could not repeat
-  // it.
-  const bool repeatable = self_.InfoOf(*call).idempotent && !turn_->persisted &&
-                          kept_.turn->frame.ordinals.empty() && !turn_->nested.have_called() &&
-                          call->header().transaction == nullptr && !ToldCall(call->header().id);
+  const bool needs_record = NeedsRecord(*call);
+  const bool resumes = turn_->persisted && self_.InfoOf(*call).resumable && !kept_.KeepsFailures();
   const bool undone = CloseTurn(failure);
+  const bool made_again = IsMadeAgain(call->header().id, failure);
+  const bool again = made_again && (undone || resumes);
+  if (made_again && !again && call->header().transaction == nullptr) {
+    // Some changes of the turn stay, so the call must not run again. Its caller repeats the call
+    // after all errors except FAILED, and would get the recorded error for ever.
+    failure = Failed(absl::StrCat(
+        "Interrupted: ", self_.Describe(*call),
+        " has failed, and some of its changes stay: ", Words(KJ_ASSERT_NONNULL(failure))));
+  }
   KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::cp(*e));
   if (call->header().transaction != nullptr) outcome.emplace<Payload>(lock_.Prepared(outcome));
-  const bool again = undone && IsMadeAgain(call->header().id, failure);
   using Recorded = CallBook::Recorded;
-  const Recorded recorded = again                              ? Recorded::kNo
-                            : repeatable && failure == nullptr ? Recorded::kNotNeeded
-                                                               : Recorded::kYes;
+  const Recorded recorded = again                                 ? Recorded::kNo
+                            : !needs_record && failure == nullptr ? Recorded::kNotNeeded
+                                                                  : Recorded::kYes;
   calls_.Answer(kj::mv(call), hash, std::move(outcome), recorded);
   KJ_IF_MAYBE (e, failure) OnFailedCall(*e);
   watching_.sender().Proceed();

@@ -11,6 +11,11 @@
 namespace troupe {
 namespace {
 
+// A Tell() call with a predecessor goes back to its caller if it has waited this long. Otherwise a
+// row of slow Tell() calls would use up their deadlines in the mailbox, and keep all other calls
+// waiting.
+constexpr absl::Duration kFollowerWaitMax = absl::Milliseconds(100);
+
 std::string ToBytes(kj::ArrayPtr<const capnp::word> words) {
   const auto bytes = words.asBytes();
   return std::string(reinterpret_cast<const char*>(bytes.begin()), bytes.size());
@@ -50,7 +55,7 @@ bool CallBook::RunsFrom(const InboundCall& call, const RecordLookup& found) cons
 bool CallBook::MayRunAgain(const InboundCall& call, const RecordLookup& found) const {
   using Kind = RecordLookup::Kind;
   return (found.kind == Kind::kOvertaken || found.kind == Kind::kUnknown) &&
-         call.method != nullptr && call.method->idempotent;
+         call.header().interface_id != kActivationInterface && self_.InfoOf(call).idempotent;
 }
 
 bool CallBook::WasInterrupted(const InboundCall& call) const {
@@ -153,10 +158,10 @@ bool CallBook::WaitedInVain(kj::Own<InboundCall>& call, absl::Time now) {
     return true;
   }
   if (self_.IsRead(*call) || !IsOutdated(*call) || PassOnOutdated(call, now)) {
-    if (HasRunPredecessor(*call)) return false;
-    const auto why =
-        absl::StrCat(self_.Describe(*call),
-                     " did not run, because the told call before it has not run; call again");
+    if (MayFollow(*call, now)) return false;
+    const auto why = absl::StrCat(self_.Describe(*call),
+                                  " did not run, because the told call before it has not run, or "
+                                  "has taken long; call again");
     EndLate(kj::mv(call), why);
     return true;
   }
@@ -167,13 +172,12 @@ bool CallBook::WaitedInVain(kj::Own<InboundCall>& call, absl::Time now) {
   return true;
 }
 
-// Returns false for a Tell() call that would run before an earlier Tell() call of its caller
-// (P6.25).
-bool CallBook::HasRunPredecessor(const InboundCall& call) const {
+// Returns false for a Tell() call with a predecessor that must go back to its caller (P6.25).
+bool CallBook::MayFollow(const InboundCall& call, absl::Time now) const {
   const ActorCall* told = ToldCall(call.header().id);
   if (told == nullptr || told->predecessor.IsZero()) return true;
-  return self_.mutations.predecessor_ignored ||
-         kept_.records.HasAnswered(told->caller, told->predecessor);
+  if (now > call.arrived() + kFollowerWaitMax || self_.shard.moving()) return false;
+  return self_.mutations.predecessor_ignored || kept_.records.HasPredecessorOf(*told);
 }
 
 // Returns true if the call must not run any more. While the call waited, a newer call of the same

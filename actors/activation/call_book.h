@@ -89,7 +89,7 @@ class CallBook {
   static CallKey KeyOf(const CallId& id);
   bool MayRunAgain(const InboundCall& call, const RecordLookup& found) const;
   bool RunsFrom(const InboundCall& call, const RecordLookup& found) const;
-  bool HasRunPredecessor(const InboundCall& call) const;
+  bool MayFollow(const InboundCall& call, absl::Time now) const;
   bool IsOutdated(const InboundCall& call) const;
   bool IsOvertaken(const CallId& id) const;
   bool PassOnOutdated(kj::Own<InboundCall>& place, absl::Time now);

@@ -221,7 +221,9 @@ void KeptState::Hold(HoldKind kind, ReadTicket ticket, ActivationShard::Done don
 void KeptState::Expose() {
   has_local_calls = true;
   StageEarlier();
-  self_.shard.Expose(self_.id, open() ? TurnState::kOpen : TurnState::kClosed);
+  const size_t bytes = (moved.state ? state->size() : 0) +
+                       (self_.pages == nullptr ? 0 : self_.pages->changed_bytes());
+  self_.shard.Expose(self_.id, open() ? TurnState::kOpen : TurnState::kClosed, bytes);
 }
 
 void KeptState::MakeLocal(CallHeader& header) {

@@ -205,7 +205,10 @@ void OutboxSender::Queues::MakeCall(const ToldQueue::Next& next) {
                                                               : OldestUnsettled(told->target);
   auto id = self_.CallOf(turn, oldest, told->id);
   id.told = true;
-  id.predecessor = next.predecessor;
+  if (next.predecessor != nullptr) {
+    id.predecessor = next.predecessor->id;
+    id.predecessor_turn = next.predecessor->number.turn;
+  }
   header.id = std::move(id);
   header.metadata = told->metadata;
   if (next.local) kept_.MakeLocal(header);

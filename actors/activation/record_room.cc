@@ -40,7 +40,7 @@ bool RecordRoom::RefuseIfFilled(kj::Own<InboundCall>& call) {
       self_.Describe(*call), " did not run, because one turn of ", self_.worker.NameOf(by.caller),
       " has already made ", kept_.records.CountOfTurn(by),
       " calls that change this actor, and the actor has no room for more call records: divide the "
-      "calls among several turns, or make the method $Troupe.idempotent");
+      "calls among several turns, or pass a list in one call");
   calls_.EndLate(kj::mv(call), why);
   return true;
 }

@@ -36,7 +36,7 @@ std::optional<ToldQueue::Next> ToldQueue::TakeNext(ToldNumber safe) {
     const Entry& before = entries_[next_ - 1];
     // A call that was answered out of turn does not prove that the calls before it have run.
     if (before.answered || GoesAlone(*before.told) || GoesAlone(*entry.told)) return std::nullopt;
-    next.predecessor = before.told->id;
+    next.predecessor = before.told;
   }
   ++next_;
   ++under_way_;

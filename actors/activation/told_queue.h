@@ -40,7 +40,7 @@ class ToldQueue {
   struct Next {
     SharedTold told;
     bool local = false;
-    Id128 predecessor = {};  // The id of the call that must run before this one, or zero.
+    SharedTold predecessor = nullptr;  // The call that must run before this one, or null.
   };
   // Returns the call that may be sent now, if there is one. The call then counts as under way.
   // `safe` is the newest call that all in-sync copies of the caller have in its outbox.

@@ -108,6 +108,7 @@ class InboundCall {
   const CallHeader& header() const { return header_; }
   const Payload& params() const { return params_; }
   absl::Time deadline() const { return deadline_; }
+  absl::Time arrived() const { return arrived_; }  // Set by Measure().
   bool answered() const { return answered_; }
 
   // Answers the call. Does nothing if the call was already answered, for example because its

@@ -34,8 +34,10 @@ struct ActorCall {
   std::optional<uint32_t> shard = std::nullopt;  // The caller's shard.
   bool repeats = false;  // True if the caller repeats the call after any error but FAILED.
   absl::Time deadline = absl::InfiniteFuture();  // Set by the receiver.
-  // The id of the Tell() call that must have run before this call, or zero (P6.25).
+  // The id of the Tell() call that must have run before this call, or zero (P6.25), and the turn
+  // that has made that call.
   Id128 predecessor = {};
+  uint64_t predecessor_turn = 0;
 };
 using CallId = std::variant<ClientCall, ActorCall>;
 

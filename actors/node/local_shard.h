@@ -124,7 +124,9 @@ class LocalShard final : private ActorSource,
   void Stage(const ActorId& actor, ActorChange change) override;
   void Hold(const ActorId& actor, HoldKind kind, HoldScope scope, ReadTicket ticket,
             Done done) override;
-  void Expose(const ActorId& actor, TurnState turn) override { replica_.Expose(actor, turn); }
+  void Expose(const ActorId& actor, TurnState turn, size_t bytes) override {
+    replica_.Expose(actor, turn, bytes);
+  }
   bool moving() const override { return !admitting_; }
   Activation* FindForDirectRead(const ActorId& actor, absl::Time now) override;
   bool Has(const ActorId& actor) const override;

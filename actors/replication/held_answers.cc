@@ -3,6 +3,11 @@
 #include <utility>
 
 namespace troupe {
+namespace {
+
+constexpr size_t kUpdateBytes = 256;  // The size of an update without its state and call records.
+
+}  // namespace
 
 HeldAnswers::Dirty& HeldAnswers::Slot(const ActorId& actor) {
   auto [it, fresh] = dirty_.try_emplace(actor);
@@ -35,13 +40,17 @@ void HeldAnswers::Stage(const ActorId& actor, ActorChange change) {
   dirty.for_live.clear();
 }
 
-bool HeldAnswers::Expose(const ActorId& actor, TurnState turn) {
+bool HeldAnswers::Expose(const ActorId& actor, TurnState turn, size_t live_bytes) {
   if (!dirty()) return false;
   auto it = dirty_.find(actor);
   if (it == dirty_.end()) return false;
   // While a turn is open, the changes of the earlier turns are in `staged`, or already in a batch.
   if (turn == TurnState::kOpen && !it->second.staged.has_value()) return false;
-  it->second.exposed = true;
+  size_t bytes = kUpdateBytes + live_bytes;
+  if (const auto& staged = it->second.staged) {
+    bytes += staged->pages.bytes() + (staged->state == nullptr ? 0 : staged->state->size());
+  }
+  exposed_bytes_ += bytes - std::exchange(it->second.exposed_bytes, bytes);
   return true;
 }
 
@@ -65,7 +74,7 @@ std::vector<std::pair<ActorId, ActorChange>> HeldAnswers::Cut(ActorSource& sourc
     Dirty& dirty = dirty_.find(actor)->second;
     std::optional<ActorChange> change;
     std::vector<Held> covered;
-    const bool fits = std::exchange(dirty.exposed, false) || bytes < bytes_max;
+    const bool fits = std::exchange(dirty.exposed_bytes, 0) > 0 || bytes < bytes_max;
     if (fits && dirty.staged.has_value() && dirty.live) {
       // The actor has changed again since `staged` was encoded. If the actor runs no method now,
       // put both changes into this batch, so that the last answer does not wait for another batch.
@@ -83,7 +92,7 @@ std::vector<std::pair<ActorId, ActorChange>> HeldAnswers::Cut(ActorSource& sourc
     }
     if (change.has_value()) {
       for (const Held& held : covered) waiting_.emplace(seq, held);
-      bytes += 256 + change->records.bytes();
+      bytes += kUpdateBytes + change->records.bytes();
       bytes += change->state == nullptr ? 0 : change->state->size();
       bytes += change->pages.bytes();
       out.emplace_back(actor, std::move(*change));
@@ -95,6 +104,7 @@ std::vector<std::pair<ActorId, ActorChange>> HeldAnswers::Cut(ActorSource& sourc
     }
   }
   order_ = std::move(left);
+  exposed_bytes_ = 0;
   return out;
 }
 

@@ -32,7 +32,9 @@ class HeldAnswers {
 
   // Makes sure that the next batch contains the changes of the finished turns of `actor`, even if
   // the batch is full (P6.24). Returns false if earlier batches already contain all these changes.
-  bool Expose(const ActorId& actor, TurnState turn);
+  // `live_bytes` is the size of the changes that are not staged.
+  bool Expose(const ActorId& actor, TurnState turn, size_t live_bytes);
+  size_t exposed_bytes() const { return exposed_bytes_; }  // Of the changes for the next batch.
 
   // Holds an answer of `actor`. If all changes of the actor are already in batches, the answer
   // waits for `seq`, the batch that last changed the actor. Otherwise it waits for the batch that
@@ -62,7 +64,7 @@ class HeldAnswers {
     // The actor has changed since `staged` was encoded or, if nothing is staged, since the last
     // batch.
     bool live = false;
-    bool exposed = false;               // Expose() was called since the last batch.
+    size_t exposed_bytes = 0;           // Not 0 if Expose() was called since the last batch.
     std::vector<Held> for_live;         // Answers that wait for the changes after `staged`.
     std::optional<ActorChange> staged;  // The change that is already encoded for the next batch.
     size_t record_bytes = 0;            // Size of the call records in `staged`.
@@ -72,6 +74,7 @@ class HeldAnswers {
 
   absl::flat_hash_map<ActorId, Dirty> dirty_;
   std::vector<ActorId> order_;  // The actors in dirty_, in the order in which they changed.
+  size_t exposed_bytes_ = 0;
   std::multimap<uint64_t, Held> waiting_;  // Answers that wait for a batch, by its number.
   // Reads that wait only until the voters have confirmed that this copy is still the primary. The
   // key is the number of the confirmation.

@@ -10,6 +10,9 @@
 namespace troupe {
 
 namespace {
+// Exposed changes cannot be divided among batches (P6.24). When they have this size, calls that
+// would change an actor wait for the next batch.
+constexpr size_t kExposedBytesMax = 8 << 20;
 constexpr absl::Duration kPlanEvery = absl::Milliseconds(20);
 }  // namespace
 
@@ -127,6 +130,10 @@ absl::Status Primary::Admit(CallKind kind) const {
         absl::StrCat("NotEnoughCopies: shard ", copy_.shard, " has ", entry().isr.size(),
                      " copies in sync, needs ", copy_.view.min_isr));
   }
+  if (held_.exposed_bytes() >= kExposedBytesMax) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat("the next batch of shard ", copy_.shard, " is full"));
+  }
   uint64_t behind = led_.log.newest() - led_.complete;
   if (behind >= copy_.options.unacknowledged_batches_max ||
       led_.log.bytes() >= copy_.options.unacknowledged_bytes_max) {
@@ -178,8 +185,8 @@ bool Primary::IsAcknowledged(const ActorId& actor, HoldScope scope) const {
          AwaitedBatch(actor, scope) <= led_.complete;
 }
 
-void Primary::Expose(const ActorId& actor, TurnState turn) {
-  if (!copy_.mutations.exposed_left_behind && held_.Expose(actor, turn)) {
+void Primary::Expose(const ActorId& actor, TurnState turn, size_t bytes) {
+  if (!copy_.mutations.exposed_left_behind && held_.Expose(actor, turn, bytes)) {
     exposed_ = led_.log.newest() + 1;
   } else if (std::max(exposed_, led_.complete) < led_.log.newest()) {
     exposed_ = std::max(exposed_, LastBatchOf(actor));

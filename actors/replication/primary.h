@@ -69,7 +69,7 @@ class Primary {
   void Stage(const ActorId& actor, ActorChange change) { held_.Stage(actor, std::move(change)); }
   // Returns true if nothing delays an answer that depends on the changes of `actor`.
   bool IsAcknowledged(const ActorId& actor, HoldScope scope) const;
-  void Expose(const ActorId& actor, TurnState turn);
+  void Expose(const ActorId& actor, TurnState turn, size_t bytes);
   void Hold(absl::Time now, HoldToken token, const ActorId& actor, HoldKind kind, ReadTicket ticket,
             HoldScope scope, ReplicaEffects& out);
   absl::Status BeginMove(absl::Time now, CopyId to, ReplicaEffects& out);

@@ -227,8 +227,8 @@ void ShardReplica::Stage(const ActorId& actor, ActorChange change) {
   if (serving()) impl_->primary->Stage(actor, std::move(change));
 }
 
-void ShardReplica::Expose(const ActorId& actor, TurnState turn) {
-  if (serving()) impl_->primary->Expose(actor, turn);
+void ShardReplica::Expose(const ActorId& actor, TurnState turn, size_t bytes) {
+  if (serving()) impl_->primary->Expose(actor, turn, bytes);
 }
 
 void ShardReplica::Hold(absl::Time now, HoldToken token, const ActorId& actor, HoldKind kind,

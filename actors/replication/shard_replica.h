@@ -204,7 +204,8 @@ class ShardReplica {
   // Called before another actor of this shard learns of the changes of the finished turns of
   // `actor`, although they are not acknowledged yet (P6.24). No later batch than the next one will
   // contain these changes, so no copy can get an effect of these changes without the changes.
-  void Expose(const ActorId& actor, TurnState turn);
+  // `bytes` is the size of the changes that were not passed to Stage().
+  void Expose(const ActorId& actor, TurnState turn, size_t bytes = 0);
   // Holds back the answer with the number `token`. Once the answer may be sent, `token` is in
   // ReplicaEffects::released. If this copy is no longer the primary, `token` is in
   // ReplicaEffects::failed instead. Either can happen at once or later.

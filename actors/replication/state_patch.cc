@@ -52,7 +52,9 @@ std::optional<StatePatch> MakePatch(std::string_view before, std::string_view af
 }
 
 std::optional<std::string> ApplyPatch(std::string_view before, const StatePatch& patch) {
-  if (patch.back > before.size()) return std::nullopt;
+  size_t known = before.size();
+  for (const auto& run : patch.runs) known += run.bytes.size();
+  if (patch.back > before.size() || patch.front > known) return std::nullopt;
   std::string out;
   out.reserve(patch.front + patch.back);
   out += before.substr(0, patch.front);

@@ -53,6 +53,7 @@ class ActorPages {
   bool has_unsaved() const { return !unsaved_.empty(); }
   bool has_changes() const { return !saved_.empty(); }  // TakeChanges() would return pages.
   // Rises whenever Read() begins to return something else for a page.
+  size_t changed_bytes() const { return saved_.bytes(); }  // The size of these pages.
   uint64_t writes() const { return writes_; }
   const std::string& owner() const { return owner_; }
 

@@ -62,11 +62,16 @@ RecordLookup RecordTable::Lookup(const CallId& call, uint64_t argument_hash,
   return Judge(record != seen.records.end() ? &record->second : nullptr, argument_hash);
 }
 
-bool RecordTable::HasAnswered(const ActorId& caller, const Id128& id) const {
-  const auto seen = callers_.find(caller);
+bool RecordTable::HasPredecessorOf(const ActorCall& call) const {
+  const auto seen = callers_.find(call.caller);
   if (seen == callers_.end()) return false;
-  const auto record = seen->second.records.find(id);
-  return record != seen->second.records.end() && record->second.status != RecordStatus::kBegun;
+  const auto found = seen->second.records.find(call.predecessor);
+  if (found == seen->second.records.end()) return false;
+  // A $resumable method that runs again can make a second call under the id of an earlier one. The
+  // record of the earlier call does not prove that all calls before the second one have run.
+  const CallRecord& record = found->second;
+  return record.status != RecordStatus::kBegun &&
+         (record.turn & ~kPerhapsUndone) == call.predecessor_turn;
 }
 
 size_t RecordTable::CountOfTurn(const ActorCall& call) const {

@@ -31,6 +31,15 @@ TEST_P(IdempotentTest, RunsAgainIfItsAnswerWasLost) {
   EXPECT_EQ(cluster_->Await(kj::mv(added)), 5u);
 }
 
+TEST_P(IdempotentTest, DoesNotRunAgainWhenTheTurnOfItsCallerDoes) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  auto done = Begin(At("{s}a").SetAndAdd("{s}b"));
+  cluster_->Run(absl::Milliseconds(100));
+  cluster_->Kill(cluster_->PrimaryOf(IdOf("{s}a")));
+  cluster_->Await(kj::mv(done));
+  EXPECT_EQ(ValueOf("{s}b"), 5u);
+}
+
 class CheckpointedTest : public NeighborFixture {
  protected:
   void Steps(int count) {

@@ -152,6 +152,15 @@ TEST_P(LocalCallTest, ATurnWithMoreCallsThanRecordsFailsAtOnce) {
   EXPECT_EQ(cluster_->Await(At("{s}a").AddMany("{s}b", 1)), ValueOf("{s}b"));
 }
 
+TEST_P(LocalCallTest, WaitsForTheCopiesOnceTheNextBatchIsFull) {
+  StartCutOff();
+  auto filled = Begin(At("{s}a").FillMany(30, 1 << 20));
+  cluster_->Run(absl::Milliseconds(100));
+  EXPECT_LT(log_.filled, 20u);
+  cluster_->Heal();
+  cluster_->Await(kj::mv(filled));
+}
+
 TEST_P(LocalCallTest, ALongChainOfReadsDoesNotFillTheStack) {
   StartWith({"a"}, kNoMutations);
   // The second time, all actors are in memory, and are read directly.
@@ -206,6 +215,25 @@ TEST_P(LocalCallTest, ToldCallsWithinAShardStayInOrderThoughSomeAreRefused) {
 
 TEST_P(LocalCallTest, AToldCallThatIgnoresItsPredecessorIsFoundOut) {
   EXPECT_GT(DisorderAfterRefusals("elsewhere", {.predecessor_ignored = true}), 0u);
+}
+
+TEST_P(LocalCallTest, SlowToldCallsDoNotKeepAClientWaiting) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  log_.take_lasts = absl::Milliseconds(300);
+  cluster_->Await(At("{s}a").TellMany("elsewhere", 200));
+  cluster_->Run(absl::Milliseconds(100));
+  EXPECT_TRUE(cluster_->TryAwait(At("elsewhere").Look("").AsPromise(), absl::Seconds(1)));
+  EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == 10; }));
+  EXPECT_EQ(log_.out_of_order, 0u);
+}
+
+TEST_P(LocalCallTest, AToldCallThatIsRefusedAfterPersistedDoesNotBlockTheNextOnes) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  log_.take_persists = true;
+  log_.refusals = {{2, 1}};
+  cluster_->Await(At("{s}a").TellMany("elsewhere", 300));
+  // The second call ends with "has failed, and some of its changes stay".
+  EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == 299; }));
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, LocalCallTest, ::testing::ValuesIn(SeedsOr(1, 3)));

@@ -25,6 +25,14 @@ interface Neighbor $Troupe.actor(state = "NeighborState") {
   set @11 (value :UInt64, bytes :UInt64) -> (filler :Data) $Troupe.idempotent;
   step @12 (how :Text) -> (value :UInt64) $Troupe.checkpointed;
   # step() adds 1. If `how` is "fail", step() then fails.
+  setAndAdd @13 (to :Text) -> ();
+  # setAndAdd() sets `to` to 0, adds 5 to it, and then waits for a second.
+  fillMany @14 (count :UInt64, bytes :UInt64) -> ();
+  # fillMany() calls fill() of `count` actors of its shard, one after the other.
+  fill @15 (bytes :UInt64) -> ();
 }
 
-struct NeighborState { value @0 :UInt64; }
+struct NeighborState {
+  value @0 :UInt64;
+  filler @1 :Data;
+}

@@ -18,6 +18,9 @@ struct NeighborLog {
   uint64_t taken = 0;                     // How many calls of take() have succeeded.
   uint64_t out_of_order = 0;
   std::map<uint64_t, int> refusals;  // How often take() refuses each number with OVERLOADED.
+  absl::Duration take_lasts;         // How long take() waits.
+  bool take_persists = false;        // take() begins with Persisted().
+  uint64_t filled = 0;
   uint64_t bounces = 0;
   uint64_t saves = 0;
 };
@@ -76,6 +79,8 @@ class NeighborActor final : public Neighbor::Actor {
     co_return;
   }
   Task<void> Take(uint64_t number) override {
+    if (log_.take_persists) co_await context().Persisted();
+    if (log_.take_lasts > absl::ZeroDuration()) co_await context().Sleep(log_.take_lasts);
     if (log_.refusals[number]-- > 0) co_await Fail(kj::Exception::Type::OVERLOADED, "not now");
     log_.out_of_order += number != ++value_;
     ++log_.taken;
@@ -94,15 +99,33 @@ class NeighborActor final : public Neighbor::Actor {
     if (how == "fail") co_await Fail("told to fail");
     co_return value_;
   }
+  Task<void> SetAndAdd(std::string to) override {
+    const std::string filler = co_await At(to).Set(0, 0);
+    co_await At(to).Add(5);
+    co_await context().Sleep(absl::Seconds(1));
+  }
+  Task<void> FillMany(uint64_t count, uint64_t bytes) override {
+    for (uint64_t i = 0; i < count; ++i) {
+      const auto other = At(context().KeyBeside(std::to_string(i)));
+      co_await other.Fill(bytes);
+    }
+  }
+  Task<void> Fill(uint64_t bytes) override {
+    filler_bytes_ = static_cast<unsigned>(bytes);
+    ++log_.filled;
+    co_return;
+  }
 
   void Save(NeighborState::Builder out) const override {
     ++log_.saves;
     out.setValue(value_);
+    out.initFiller(filler_bytes_);
   }
   void Load(NeighborState::Reader in) override { value_ = in.getValue(); }
 
   NeighborLog& log_;
   uint64_t value_ = 0;
+  unsigned filler_bytes_ = 0;
 };
 
 class NeighborFixture : public ClusterFixture {
