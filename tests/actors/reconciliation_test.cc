@@ -9,12 +9,12 @@
 namespace troupe {
 namespace {
 
-ActorId Actor(const std::string& key) { return {7, key}; }
+ActorId Named(const std::string& key) { return {7, key}; }
 
 void Put(ActorStore& store, const std::string& key, Version version,
          ActorUpdate::Kind kind = ActorUpdate::Kind::kImage) {
   ActorUpdate update;
-  update.actor = Actor(key);
+  update.actor = Named(key);
   update.version = version;
   update.kind = kind;
   if (kind == ActorUpdate::Kind::kImage) update.state = std::make_shared<const std::string>(key);
@@ -50,33 +50,33 @@ TEST_F(Reconciliation, LeavesOutWhatBothHold) {
 TEST_F(Reconciliation, FindsWhatOnlyThePrimaryHas) {
   Put(own_, "a", {1, 6});
   Put(own_, "old", {1, 7});
-  EXPECT_EQ(Differing(own_, other_), (std::vector{Actor("a"), Actor("old")}));
+  EXPECT_EQ(Differing(own_, other_), (std::vector{Named("a"), Named("old")}));
 }
 
 TEST_F(Reconciliation, FindsWhatOnlyAnotherCopyHas) {
   Put(other_, "a", {1, 6});
   Put(other_, "old", {1, 7});
-  EXPECT_EQ(Differing(own_, other_), (std::vector{Actor("a"), Actor("old")}));
+  EXPECT_EQ(Differing(own_, other_), (std::vector{Named("a"), Named("old")}));
 }
 
 // Each epoch numbers its batches anew, so equal numbers do not mean equal batches.
 TEST_F(Reconciliation, FindsWhatWasChangedByBatchesOfOneNumberInTwoEpochs) {
   Put(own_, "a", {1, 6});
   Put(other_, "a", {2, 6});
-  EXPECT_EQ(Differing(own_, other_), std::vector{Actor("a")});
-  EXPECT_EQ(Differing(other_, own_), std::vector{Actor("a")});
+  EXPECT_EQ(Differing(own_, other_), std::vector{Named("a")});
+  EXPECT_EQ(Differing(other_, own_), std::vector{Named("a")});
 }
 
 TEST_F(Reconciliation, FindsActorsThatOnlyOneOfTheTwoHasErased) {
   Put(other_, "old", {1, 6}, ActorUpdate::Kind::kTombstone);
-  EXPECT_EQ(Differing(own_, other_), std::vector{Actor("old")});
-  EXPECT_EQ(Differing(other_, own_), std::vector{Actor("old")});
+  EXPECT_EQ(Differing(own_, other_), std::vector{Named("old")});
+  EXPECT_EQ(Differing(other_, own_), std::vector{Named("old")});
 }
 
 // A report of many actors is sent in several messages.
 TEST(ReportAssembly, IsWholeWithAllChunksInOrderAndWithNothingElse) {
   std::vector<Report::Entry> entries;
-  for (int i = 0; i < 20000; ++i) entries.push_back({Actor(absl::StrCat(i)), {1, 1}});
+  for (int i = 0; i < 20000; ++i) entries.push_back({Named(absl::StrCat(i)), {1, 1}});
   const auto chunks = ReportInChunks(3, {1, 0}, entries);
   ASSERT_GT(chunks.size(), 2u);
   ReportAssembly assembly;
