@@ -891,6 +891,7 @@ TEST(ShardReplica, RepeatsAProposedMoveAndServesNothingMeanwhile) {
   cluster.register_down = true;
   ReplicaEffects out;
   ASSERT_TRUE(cluster.copies.at(old).replica->BeginMove(cluster.now, to, out).ok());
+  cluster.copies.at(old).replica->EndLoopTurn(cluster.now, out);
   ASSERT_EQ(out.propose.size(), 1u);
   ReplicaEffects later;
   cluster.copies.at(old).replica->Tick(cluster.now + absl::Seconds(2), absl::Seconds(2), later);

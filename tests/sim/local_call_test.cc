@@ -149,7 +149,8 @@ TEST_P(LocalCallTest, ATurnWithMoreCallsThanRecordsFailsAtOnce) {
   EXPECT_THAT(
       ErrorOf(At("{s}a").AddMany("{s}b", 70'000).AsPromise().ignoreResult(), absl::Seconds(1)),
       HasSubstr("calls that change this actor, and the actor has no room for more call records"));
-  EXPECT_EQ(cluster_->Await(At("{s}a").AddMany("{s}b", 1)), ValueOf("{s}b"));
+  const uint64_t value = cluster_->Await(At("{s}a").AddMany("{s}b", 1));
+  EXPECT_EQ(ValueOf("{s}b"), value);
 }
 
 TEST_P(LocalCallTest, WaitsForTheCopiesOnceTheNextBatchIsFull) {
