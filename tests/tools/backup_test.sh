@@ -44,9 +44,11 @@ sleep 0.5
 "$command" backup "$work/busy" --nodes "$seeds"
 rm "$work/go"
 
-# total BACKUP PORT: restores a backup into a new cluster, and prints the sum of all accounts.
+# total BACKUP PORT: restores a backup into a new cluster, and sets `sum` to the sum of all accounts.
+# Do not call it in a subshell, or nobody ends the new node.
 total() {
-  local sum=0 i balance node=127.0.0.1:$2
+  local i balance node=127.0.0.1:$2
+  sum=0
   "$program" --name "m$2" --listen "$node" --shards 7 >"$work/m$2.log" 2>&1 &
   pids+=($!)
   until grep -q ' ready ' "$work/m$2.log"; do sleep 0.1; done
@@ -58,11 +60,10 @@ total() {
     balance=$("$command" call "Account/$i" balance --nodes "$node" | tr -dc 0-9)
     sum=$((sum + balance))
   done
-  echo "$sum"
 }
-sum=$(total "$work/quiet" $((port + 4)))
+total "$work/quiet" $((port + 4))
 [[ $sum == $((accounts * 1000)) ]] || { echo "quiet: $sum"; exit 1; }
-sum=$(total "$work/busy" $((port + 5)))
+total "$work/busy" $((port + 5))
 [[ $sum == $((accounts * 1000)) ]] || { echo "during transfers: $sum"; exit 1; }
 printf x >>"$work/quiet/shard-00000"
 ! "$command" restore "$work/quiet" --nodes "$seeds" 2>"$work/damaged"
