@@ -146,6 +146,10 @@ void LocalShard::Unpark() {
 void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
   const auto& header = call->header();
   const bool to_actor = header.interface_id != kActivationInterface;
+  // A call that an activation has handed back need not have come through Deliver().
+  if (to_actor && call->method == nullptr) {
+    call->method = &type.methods.at({header.interface_id, header.method_id});
+  }
   const bool read_only = to_actor && header.transaction == nullptr && call->method->read_only;
   const auto kind = !admitting_ && Awaited(*call) ? CallKind::kAwaited
                     : read_only                   ? CallKind::kReadOnly
