@@ -1,6 +1,7 @@
 #include "troupe/actors/replication/backup.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "troupe/actors/replication/reconciliation.h"
@@ -103,10 +104,12 @@ void Backup::OnBatch(const Batch& batch) {
 }
 
 // Replaces each update that has only a patch by an update with the whole new state. Returns false
-// if a patch does not fit the state that this copy has.
+// if a patch does not fit the state that this copy has, or if an actor has two patches.
 bool Backup::ApplyPatches(Batch& batch) const {
+  std::set<ActorId> patched;
   for (SharedUpdate& update : batch.updates) {
     if (update->patch == nullptr || update->state != nullptr) continue;
+    if (!patched.insert(update->actor).second) return false;
     const StoredActor* held = copy_.store.Find(update->actor);
     auto state = held == nullptr ? std::nullopt : ApplyPatch(*held->state, *update->patch);
     if (!state) return false;

@@ -30,6 +30,7 @@ std::optional<StatePatch> MakePatch(std::string_view before, std::string_view af
   StatePatch patch;
   patch.back = before.size() == after.size() ? 0 : EqualAtEnd(before, after);
   patch.front = after.size() - patch.back;
+  before.remove_suffix(patch.back);  // ApplyPatch() uses each byte of the old state only once.
   const std::string_view front = after.substr(0, patch.front);
   const auto is_unchanged = [&](size_t at, size_t block) {
     const std::string_view part = front.substr(at, block);
@@ -52,9 +53,10 @@ std::optional<StatePatch> MakePatch(std::string_view before, std::string_view af
 }
 
 std::optional<std::string> ApplyPatch(std::string_view before, const StatePatch& patch) {
+  // The state may grow only by the bytes of the patch, so a small patch cannot use up the memory.
   size_t known = before.size();
   for (const auto& run : patch.runs) known += run.bytes.size();
-  if (patch.back > before.size() || patch.front > known) return std::nullopt;
+  if (patch.back > before.size() || patch.front > known - patch.back) return std::nullopt;
   std::string out;
   out.reserve(patch.front + patch.back);
   out += before.substr(0, patch.front);

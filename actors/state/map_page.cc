@@ -1,6 +1,7 @@
 #include "troupe/actors/state/map_page.h"
 
 #include "troupe/actors/names/big_endian.h"
+#include "troupe/actors/untyped_state_map.h"
 
 namespace troupe {
 namespace {
@@ -54,6 +55,7 @@ bool MapPage::IsWellFormed(const SharedPage& bytes) {
   for (size_t i = 0; i < page.size(); ++i) {
     const size_t end = page.NumberAt(PageSlotOf(i) + 2, 4);
     if (begin + page.NumberAt(PageSlotOf(i), 2) > end || end > bytes->size()) return false;
+    if (page.at(i).key.size() > kStateMapKeyBytesMax) return false;
     if (page.level() > 0 && page.at(i).value.size() != 8) return false;
     if (i > first_with_key && page.at(i - 1).key >= page.at(i).key) return false;
     begin = end;

@@ -42,17 +42,20 @@ size_t MiddleOfFullPage(std::span<const MapPage::Entry> entries) {
   return middle;
 }
 
-// Deletes a page and all pages below it. Reads no leaves, except if the page itself is a leaf.
-void DeletePageAndChildren(ActorPages& pages, uint64_t number) {
+// Deletes a page and all pages below it. Reads no leaves, except if the page itself is a leaf. If
+// `level` is given and the page has another level, the page is damaged, and its children are left.
+void DeletePageAndChildren(ActorPages& pages, uint64_t number,
+                           std::optional<int> level = std::nullopt) {
   SharedPage bytes = pages.Read(number);
   pages.Delete(number);
   if (bytes == nullptr) return;
   const MapPage page(std::move(bytes));
+  if (level.has_value() && page.level() != *level) return;
   for (size_t i = 0; page.level() > 0 && i < page.size(); ++i) {
     if (page.level() == 1) {
       pages.Delete(page.child(i));
     } else {
-      DeletePageAndChildren(pages, page.child(i));
+      DeletePageAndChildren(pages, page.child(i), page.level() - 1);
     }
   }
 }
@@ -129,8 +132,9 @@ MapPosition PageTree::SeekIn(const MapPage& page, std::optional<std::string_view
   }
   if (key.has_value()) index = page.IndexOfChildFor(*key);
   if (MapPosition found = SeekIn(ReadChild(page, index), key, search)) return found;
+  // All entries of the neighbouring child are beyond the key, so the nearest one is the result.
   index = ascends ? index + 1 : index - 1;
-  return index < page.size() ? SeekIn(ReadChild(page, index), key, search) : MapPosition{};
+  return index < page.size() ? SeekIn(ReadChild(page, index), std::nullopt, search) : MapPosition{};
 }
 
 // ---- New and changed entries

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 
+#include "troupe/actors/names/big_endian.h"
 #include "troupe/actors/state_map_types.h"
 #include "troupe/runtime/random.h"
 
@@ -46,6 +47,23 @@ class PageTreeTest : public ::testing::Test {
       return error.what;
     }
     return "no error";
+  }
+
+  // Creates a map with one entry, and replaces its pages by a chain of `count` inner pages above a
+  // leaf. Both children of each inner page are the next page. `level_of` gets the number of pages
+  // below a page.
+  void PlantChain(uint64_t count, const std::function<int(uint64_t)>& level_of) {
+    Tree().Put("a", "value");
+    Replicate();
+    const auto [root, leaf] = *store_.rbegin();
+    store_[root + count] = leaf;
+    for (uint64_t i = 0; i < count; ++i) {
+      const std::string next = ToBigEndian(root + i + 1);
+      const MapPage::Entry children[] = {{"", next}, {"z", next}};
+      store_[root + i] =
+          std::make_shared<const std::string>(MapPage::Encode(level_of(count - i), children));
+    }
+    Activate();
   }
 
   void ExpectAt(const MapPosition& found, const Model& model, Model::const_iterator expected) {
@@ -224,6 +242,25 @@ TEST_F(PageTreeTest, ReportsDamagedPages) {
     PageTree::ClearAll(*pages_);
   }
   EXPECT_THAT(errors, HasSubstr("is missing or damaged: restore the actor"));
+}
+
+TEST_F(PageTreeTest, RefusesAPageWithAKeyThatIsTooLong) {
+  const std::string key(5000, 'z');
+  const MapPage::Entry entries[] = {{"a", "value"}, {key, "value"}};
+  EXPECT_FALSE(
+      MapPage::IsWellFormed(std::make_shared<const std::string>(MapPage::Encode(0, entries))));
+}
+
+TEST_F(PageTreeTest, ClearDoesNotFollowPagesOfAWrongLevel) {
+  PlantChain(1000, [](uint64_t) { return 2; });
+  reads_ = 0;
+  Tree().Clear();
+  EXPECT_LT(reads_, 10u);
+}
+
+TEST_F(PageTreeTest, ASearchEndsSoonThoughPagesHaveTheSameChildren) {
+  PlantChain(64, [](uint64_t below) { return static_cast<int>(below); });
+  EXPECT_TRUE(Tree().Seek("m", MapSearch::kAtOrAbove));  // Must not try all 2^64 paths.
 }
 
 TEST(MapKey, IsSortedLikeTheKeyItself) {

@@ -47,6 +47,14 @@ TEST(StatePatch, ThatDoesNotFitIsRefused) {
   EXPECT_FALSE(ApplyPatch("abc", {3, 0, {{4, ""}}}));
 }
 
+TEST(StatePatch, CannotAddMoreBytesThanItHas) {
+  EXPECT_FALSE(ApplyPatch("abc", {3, 3, {}}));
+  const std::string before(8192, '\0'), after(9000, '\0');
+  const auto patch = MakePatch(before, after);
+  ASSERT_TRUE(patch);
+  EXPECT_EQ(ApplyPatch(before, *patch), after);
+}
+
 TEST(StatePatch, GoesOnlyToCopiesThatKnowPatches) {
   ReplicaCluster cluster(3);
   cluster.Write(cluster.primary(), "a", std::string(100'000, 'x'), 1);
