@@ -250,7 +250,7 @@ class ActorContext {
   RefOf<Language> Narrow(const std::vector<std::string>& methods) {
     return RefOf<Language>(AnyRef(Origin(), {id().type, OpenFacet(methods)}, {}));
   }
-  // Makes a ref that Narrow() returned invalid: calls by this ref fail from now on. Returns false
+  // Invalidates a ref that Narrow() has returned: calls by this ref fail from now on. Returns false
   // if `ref` does not come from Narrow() of this actor, or was revoked before.
   virtual bool Revoke(const AnyRef& ref) = 0;
 

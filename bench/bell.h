@@ -9,13 +9,13 @@
 
 class BellObserver final : public Bell::Actor {
  public:
-  // Resolves at the first ring for which no earlier promise waits.
+  // Returns a promise for one call of Ring(). Each Ring() resolves the oldest waiting promise.
   kj::Promise<void> Next() {
     auto next = kj::newPromiseAndFulfiller<void>();
     waiting_.push_back(kj::mv(next.fulfiller));
     return kj::mv(next.promise);
   }
-  // Makes the next ring wait for its answer until `release` resolves.
+  // Makes the next call of Ring() return only when `release` resolves.
   void AnswerAfter(kj::Promise<void> release) { answer_ = kj::mv(release); }
 
  private:

@@ -20,18 +20,20 @@ namespace {
 
 using troupe::Task;
 
-// 250, 1000 and 4000 are just below the bounds for children, watchers and told calls.
+// 250, 1000 and 4000 are just below an actor's limits for children, watchers and unanswered Tell()
+// calls.
 constexpr uint64_t kItemCounts[] = {10, 30, 100, 250, 1000, 4000, 10000, 30000, 100000};
 constexpr uint64_t kQuickItemsMax = 4000;
 constexpr double kSlopeMax = 2;
-// No larger step follows once an item costs kHopelessSlope times the least cost, and a run takes
-// kRepeatSeconds. So a cost that grows is a miss, and does not make the benchmark hang.
+// The benchmark tries no higher item count once the cost per item is kHopelessSlope times the
+// lowest cost so far, and a run takes over kRepeatSeconds. A growing cost is thus reported as a
+// missed target, and does not make the benchmark hang.
 constexpr double kHopelessSlope = 4;
-// A run fails once it has taken kRunSecondsMin, and each item has taken kSlowerAtMost times as long
-// as in the step before.
+// The time limit of a run: each item may take kSlowerAtMost times as long as with the previous item
+// count. The limit is at least kRunSecondsMin.
 constexpr double kRunSecondsMin = 10;
 constexpr double kSlowerAtMost = 6;
-// A step is repeated until it has run this often or this long. The median of the runs counts.
+// The run for one item count is repeated this often, or for this long. The median counts.
 constexpr size_t kRepeatsMax = 7;
 constexpr double kRepeatSeconds = 1;
 constexpr size_t kOpenCalls = 64;
@@ -79,7 +81,8 @@ Task<void> ChangesInTurn(const Step& step) { return step.pair.Adds(step.count); 
 Task<void> ToldInTurn(const Step& step) { return step.pair.Tells(step.count); }
 Task<void> ChildrenOfOne(const Step& step) { return step.pair.driver().Raise(step.count); }
 
-// The driver makes one told call in each turn. The target runs them only after the last turn.
+// The driver actor makes one Tell() call in each turn. The target actor is blocked until the last
+// turn, so the calls pile up.
 Task<void> ToldWithBacklog(const Step& step) {
   auto gate = step.client.Observe<BellObserver>();
   auto release = kj::newPromiseAndFulfiller<void>();
@@ -145,7 +148,9 @@ struct Slope {
   const char* name;
   Task<void> (*run)(const Step&);
   Distance distance = Distance::kSameShard;
-  const char* bound = nullptr;  // A part of the error in docs/errors.md that may end the steps.
+  // An error that contains this text means that the item count has reached a documented limit
+  // (docs/errors.md). It ends the measurement, but is no failure.
+  const char* bound = nullptr;
 };
 
 constexpr char kOutboxBound[] = "told calls have no answer yet";
@@ -196,7 +201,8 @@ StepCost MeasureStep(BenchCluster& cluster, const Slope& slope, uint64_t count,
   return {Median(costs), Median(seconds)};
 }
 
-// Each slope has a new cluster, because a run that has failed may keep its cluster busy.
+// Measures how the cost per item grows with the number of items. Starts a new cluster, because a
+// failed run of an earlier measurement may keep its cluster busy.
 void MeasureSlope(const BenchSettings& settings, const Slope& slope, int nodes, Report& report) {
   BenchCluster cluster(settings, PinnedPlaces(nodes));
   const Pinned pinned(ClientCpu());

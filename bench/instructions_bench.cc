@@ -43,8 +43,9 @@ std::map<std::string, double> ReadNumbers(const std::string& path) {
   return numbers;
 }
 
-// A function that began before the round has no calls in the profile. callgrind_annotate would
-// count all instructions of its callees as the function's own, so the copy gives it one call.
+// Copies a callgrind profile, and changes `calls=0` to `calls=1`. A function that was entered
+// before the counting began has 0 calls, and callgrind_annotate would then count the instructions
+// of its callees as the function's own.
 void CopyProfile(const std::string& from, const std::string& to) {
   std::ifstream in(from);
   std::ofstream out(to);
@@ -154,7 +155,7 @@ void RunInstructionsBench(const BenchSettings& settings, Report& report) {
       absl::StrAppendFormat(&result.detail, "; %+.1f %% from %.0f",
                             100 * (count / kept.at(name) - 1), kept.at(name));
     }
-    // A path that is missing in the file is a miss.
+    // A code path without a stored count gets the target 0, so that the check fails.
     if (!settings.rewrite) {
       result.target = kept.contains(name) ? kept.at(name) * kCountsTolerance : 0;
     }

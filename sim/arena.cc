@@ -142,8 +142,9 @@ void Arena::Kill(const std::string& name, SimDiskAfter disk) {
   cluster.Kill(name, disk);
 }
 
-// Tells the node to leave the cluster. The node answers calls until the cluster no longer needs it.
-// So the node's process may end only after the last fault of the run.
+// Tells the node to leave the cluster, and returns without waiting. The node runs on until the
+// cluster no longer needs its copies. Injected faults can delay that, so the node may still be
+// running when the simulation stops injecting faults.
 void Arena::Leave(const std::string& name) {
   NoteLoss(name, SimDiskAfter::kKeep);
   cluster.Leave(name, kLeaveLimit);

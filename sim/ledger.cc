@@ -52,7 +52,8 @@ class LedgerActor final : public Actor<Ledger, LedgerState> {
     const std::string to = call.getParams().getTo().cStr();
     Tell(context().key(), to, length, hash);
     if (entry % 2 == 0) {
-      // Makes a second call. If this call leaves the shard, the first answer must be final (P6.24).
+      // Calls a third actor. If that actor is in another shard, the state that `reply` shows must
+      // be replicated before the call is sent (P6.24). The test checks this.
       const std::string bystander = absl::StrCat("bystander", entry / 2 % 4);
       auto looked = context().Get<Ledger>(bystander).readRequest().send();
       auto look = co_await looked;
@@ -120,7 +121,8 @@ void Ledgers::Register(Registry& registry, std::shared_ptr<Witness> witness) {
 
 void Ledgers::OnWitness(const std::string& key, const std::string& callee, uint64_t length,
                         uint64_t hash) {
-  // A call within a shard does not wait for the copies (P6.24), so it proves nothing.
+  // A call within one shard is sent without waiting for replication (P6.24). So it does not prove
+  // that the state described by `length` and `hash` is replicated.
   const auto map = cluster_.NewestMap();
   if (ShardOf(IdOf(key), *map) == ShardOf(IdOf(callee), *map)) return;
   ++answered_;

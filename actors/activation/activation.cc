@@ -15,8 +15,8 @@
 namespace troupe {
 namespace {
 
-// How many methods may run within each other on the stack, because each has made a local call to
-// the next one. A deeper call waits for the event loop.
+// A call to an actor of the same shard can run on the caller's stack. This is the limit for the
+// depth of such nested calls. A deeper call waits for the event loop.
 constexpr size_t kLocalDepthMax = 64;
 
 // Returns how many calls may wait at an actor before the call `id` is refused.

@@ -53,8 +53,8 @@ inline constexpr size_t kMailboxMax = 1024;
 // answer, and an error would leave its work half done.
 inline constexpr size_t kMailboxOfActorsMax = 1 << 16;
 
-// How many calls may wait at one actor before a Tell() call is refused whose caller has an earlier
-// Tell() call under way to this actor (P6.25). So a flood of Tell() calls leaves room for clients.
+// A lower mailbox limit for Tell() calls that were sent before the caller's previous Tell() call to
+// this actor was answered (P6.25). A flood of Tell() calls thus leaves room for clients.
 inline constexpr size_t kMailboxOfFollowersMax = kMailboxMax / 2;
 // How many $readOnly methods of one actor may run at the same time. Further $readOnly calls wait.
 inline constexpr size_t kReadersMax = 1024;
@@ -83,8 +83,9 @@ class Activation final : private ActorTurns,
   // if the activation has ended or has no room for a record of the call. The call must then be sent
   // again later.
   bool Deliver(kj::Own<InboundCall>& call);
-  // MayReadDirectly() returns true if the actor can run the read at once, without the steps of
-  // Deliver(). ReadDirectly() then runs it. The call ends with an error at `latest` at the latest.
+  // A direct read is a $readOnly call from the same shard that skips the mailbox. MayReadDirectly()
+  // returns true if the actor can run `read` now. ReadDirectly() runs it, and fails it if it has
+  // not ended by the time `latest`.
   bool MayReadDirectly(const DirectRead& read) const;
   void ReadDirectly(DirectRead& read, absl::Time latest);
   // Each call carries a list of the turns that wait for its answer. `link` is an entry of such a
@@ -117,8 +118,8 @@ class Activation final : private ActorTurns,
   absl::Time idle_since() const { return retirement_.active_at; }
   // Returns true if the shard has stored no state of the actor.
   bool stateless() const { return kept_.state->empty(); }
-  // While the shard calls Look(), which checks deadlines: the place of this activation in the
-  // shard's list of such activations.
+  // The index of this activation in the list of activations whose deadlines the shard checks
+  // regularly, by calling Look(). Empty if the activation is not in that list.
   std::optional<uint32_t> looked_after;
 
   // Ends the activation, perhaps a little later, if the actor is idle and has no unfinished work.

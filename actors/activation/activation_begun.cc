@@ -26,7 +26,8 @@ void Activation::NoteBegun() {
     if (turn_->persisted && !self_.InfoOf(*turn_->call).resumable) return;
     begun->kind = BegunTurn::Kind::kCall;
     begun->header = turn_->call->header();
-    // The call has passed these two checks. It need not pass them again after a failover.
+    // `local_epoch` and `predecessor` are conditions for starting the call. The call has started,
+    // so clear both: they must not keep it from running again after a failover.
     begun->header.local_epoch = 0;
     if (auto* by = std::get_if<ActorCall>(&begun->header.id)) by->predecessor = {};
     begun->params = turn_->call->params();

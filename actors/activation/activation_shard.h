@@ -27,7 +27,7 @@ class ActivationShard {
   virtual ShardId shard_id() const = 0;
   virtual uint64_t lineage() const = 0;
   virtual Epoch epoch() const = 0;
-  // The actors of the shard and their pages, as they were after the last batch.
+  // The shard's actors and the contents of their StateMaps, as of the last replication batch.
   virtual const ActorStore& store() const = 0;
 
   virtual void Dirty(const ActorId& actor) = 0;
@@ -40,8 +40,8 @@ class ActivationShard {
   using Done = kj::Function<void(bool ok)>;
   virtual void Hold(const ActorId& actor, HoldKind kind, HoldScope scope, ReadTicket ticket,
                     Done done) = 0;
-  // Called before the actor sends a local call, or the answer to one, without waiting for the
-  // copies: see ShardReplica::Expose().
+  // Called before `actor` calls or answers another actor of this shard, which thereby sees changes
+  // that are not replicated yet. See ShardReplica::Expose().
   virtual void Expose(const ActorId& actor, TurnState turn, size_t bytes) = 0;
   // Returns true if `actor` belongs to this shard.
   virtual bool Has(const ActorId& actor) const = 0;

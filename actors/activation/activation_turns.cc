@@ -24,7 +24,8 @@ bool IsMadeAgain(const CallId& id, const kj::Maybe<kj::Exception>& failure) {
 
 }  // namespace
 
-// The changes of earlier turns must be staged before, or the caller must set `earlier_unstaged`.
+// The caller must first queue the changes of earlier turns for replication (KeptState::Stage()), or
+// else set `earlier_unstaged` in the new turn.
 void Activation::BeginTurn(TurnKind kind, absl::Time deadline) {
   turn_ = std::make_unique<Turn>(NestedCalls::Parts{self_, kept_, calls_, origins_, object_});
   kept_.turn = std::make_unique<KeptState::OpenTurn>();
@@ -124,8 +125,9 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   const bool made_again = IsMadeAgain(call->header().id, failure);
   const bool again = made_again && (undone || resumes);
   if (made_again && !again && call->header().transaction == nullptr) {
-    // Some changes of the turn stay, so the call must not run again. Its caller repeats the call
-    // after all errors except FAILED, and would get the recorded error for ever.
+    // The turn has failed, but some of its changes stay, so the error is recorded and the call
+    // never runs again. The caller retries after any error except FAILED, and would get the
+    // recorded error for ever. So turn the error into FAILED.
     failure = Failed(absl::StrCat(
         "Interrupted: ", self_.Describe(*call),
         " has failed, and some of its changes stay: ", Words(KJ_ASSERT_NONNULL(failure))));
@@ -345,8 +347,8 @@ kj::Maybe<kj::Exception> Activation::Persist() {
 }
 
 void Activation::StageOpenTurn() {
-  // The turn's next calls must also wait until all in-sync copies have the changes that Persist()
-  // has saved.
+  // Clear `noted`, so that the calls that this turn makes from now on wait until all in-sync copies
+  // have the changes that Persist() has just saved.
   kept_.turn->noted = false;
   kept_.Stage();
   watching_.sender().Proceed();

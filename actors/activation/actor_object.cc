@@ -77,8 +77,9 @@ kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before) {
   return kj::runCatchingExceptions([this, &before] {
     auto bytes = Encode();
     unsaved_ = false;
-    // An actor with pages always has a stored state, even if Save() writes nothing. So the actor
-    // does not count as empty, and has the state_version with which its pages were written.
+    // An actor with StateMap entries always gets a stored state, even if Save() writes nothing.
+    // Otherwise the actor would count as empty, and the state_version with which the entries were
+    // written would not be stored.
     const bool paged = self_.pages != nullptr && self_.pages->has_unsaved();
     if (bytes == (paged ? *kept_.state : before)) {
       if (paged) self_.pages->Save();

@@ -43,7 +43,7 @@ class ActorObject {
   // Called at the end of a $Troupe.checkpointed method. Notes that the object has changes that are
   // not saved (P6.28). Returns false if they must be saved now after all.
   bool SaveLater();
-  // Saves the changes that SaveLater() has left, if there are any. Must be called between turns.
+  // Saves the object's state if SaveLater() has postponed that. Must be called between turns.
   void Checkpoint();
 
  private:

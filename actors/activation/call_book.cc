@@ -11,9 +11,10 @@
 namespace troupe {
 namespace {
 
-// A Tell() call with a predecessor goes back to its caller if it has waited this long. Otherwise a
-// row of slow Tell() calls would use up their deadlines in the mailbox, and keep all other calls
-// waiting.
+// An actor may send a Tell() call before its previous one is answered. If such a call has waited
+// this long in the receiver's mailbox, the receiver refuses it, and the sender sends it again
+// later. Otherwise many slow Tell() calls would fill the mailbox, miss their deadlines there, and
+// delay all other calls.
 constexpr absl::Duration kFollowerWaitMax = absl::Milliseconds(100);
 
 std::string ToBytes(kj::ArrayPtr<const capnp::word> words) {
@@ -50,8 +51,8 @@ bool CallBook::RunsFrom(const InboundCall& call, const RecordLookup& found) cons
          self_.InfoOf(call).resumable;
 }
 
-// Returns true for a call of an idempotent method that has no record, although a later call of the
-// same client has one. The call may have run, because it need not have left a record (P6.27).
+// Returns true for a call of an idempotent method that has no record. Such a call may run even
+// after a later call of the same client, because its first run need not have left a record (P6.27).
 bool CallBook::MayRunAgain(const InboundCall& call, const RecordLookup& found) const {
   using Kind = RecordLookup::Kind;
   return (found.kind == Kind::kOvertaken || found.kind == Kind::kUnknown) &&
@@ -172,7 +173,9 @@ bool CallBook::WaitedInVain(kj::Own<InboundCall>& call, absl::Time now) {
   return true;
 }
 
-// Returns false for a Tell() call with a predecessor that must go back to its caller (P6.25).
+// Checks a Tell() call that was sent before the caller's previous one was answered (P6.25). Returns
+// false if the call must be refused: the previous call has not run, this call has waited too long,
+// or the shard is moving. Returns true for all other calls.
 bool CallBook::MayFollow(const InboundCall& call, absl::Time now) const {
   const ActorCall* told = ToldCall(call.header().id);
   if (told == nullptr || told->predecessor.IsZero()) return true;
@@ -240,7 +243,8 @@ void CallBook::Answer(kj::Own<InboundCall> call, uint64_t hash, CallOutcome outc
     Record(id, hash, outcome);
     AnswerRepeats(id, hash);
   }
-  // If a turn is open, no batch can contain the new record before that turn has ended.
+  // A caller in the same shard gets its answer without waiting for replication, but only if the
+  // call's record can go into the next replication batch. It cannot while a turn is running.
   if (call->header().local_epoch != 0 && !kept_.open()) {
     return FinishLocally(*call, std::move(outcome));
   }

@@ -72,7 +72,7 @@ class CallBook {
   void FinishWhenSafe(HoldKind kind, kj::Own<InboundCall> call, CallOutcome outcome,
                       ReadTicket ticket = {});
 
-  // Sends the answer to a local call, without waiting for the copies (P6.24).
+  // Answers a call from an actor of the same shard, without waiting for replication (P6.24).
   void FinishLocally(InboundCall& call, CallOutcome&& outcome);
   // Removes and returns the repeats of a call.
   std::vector<kj::Own<InboundCall>> TakeRepeats(const CallId& id);

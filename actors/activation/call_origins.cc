@@ -70,7 +70,8 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
     if (calls_ == nullptr) return false;
     auto& self = calls_->self_;
     auto& kept = calls_->kept_;
-    // Leaves to Call() what ends with an error, and what could overtake an earlier call.
+    // Returning false makes the caller use an ordinary Call(). Do so if the read would have to
+    // fail, or could overtake an earlier call to the same actor.
     if (kept.open() ? kept.turn->tentative : kept.reads == 0) return false;
     if (!self.caller.IsIdle(*read.target) || self.worker.slice().over()) return false;
     const absl::Time now = self.worker.slice().asked();
@@ -196,9 +197,10 @@ kj::Promise<void> CallOrigins::SafeToCall() {
   return kept_.EarlierSafe();
 }
 
-// Returns true if the call may be a local call, which does not wait for the copies (P6.24). A call
-// back to a waiting actor is never local. Otherwise a $reentrant method could begin in the middle
-// of the statement by which that actor makes its own call.
+// Returns true if the call may be *local*: delivered within the shard, without waiting for
+// replication (P6.24). A call back to an actor that is waiting for this actor is never local.
+// Otherwise a $reentrant method of that actor could begin in the middle of the statement by which
+// that actor makes its own call.
 bool CallOrigins::MayBeLocal(const CallHeader& header) const {
   if (header.interface_id == kActivationInterface || !self_.shard.Has(header.actor)) return false;
   return std::ranges::none_of(header.chain,
@@ -217,7 +219,8 @@ kj::Promise<Payload> CallOrigins::CallWithoutTurn(CallHeader header, Payload par
   if (!sequence_) sequence_ = std::make_unique<ClientSequence>(self_.host.RandomId());
   header.by_actor = true;
   if (kept_.has_local_calls && header.local_epoch == 0) {
-    // The parameters may depend on changes of other actors that are not acknowledged yet (P6.24).
+    // The parameters may depend on unreplicated changes of other actors of this shard. So send the
+    // call only after all in-sync copies have these changes (P6.24).
     return of_turns_->Send(kept_.EarlierSafe(), std::move(header), std::move(params), deadline,
                            sequence_.get());
   }

@@ -191,7 +191,9 @@ void KeptState::Stage() {
 
 bool KeptState::StageUnlessSimple() {
   if (!dirty) return false;
-  // A running turn changes the other parts in place, so TakeChange() would take its changes, too.
+  // Staging can be postponed if only the encoded state and the call records have changed. The next
+  // turn modifies all other data in place, so a later TakeChange() would include unfinished
+  // changes.
   const Moved simple{.state = moved.state, .all_records = moved.all_records};
   if (moved == simple) return true;
   Stage();

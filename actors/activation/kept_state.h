@@ -55,7 +55,8 @@ struct TurnFrame {
   // the call, so that the next call gets another id.
   Id128 NextId(const ActorId& callee, uint64_t interface_id, uint16_t method_id) const;
   Id128 TakeId(const ActorId& callee, uint64_t interface_id, uint16_t method_id);
-  // Sets `inbound` and `chain` for a method of the actor `self`, for which `callers` wait.
+  // Sets `inbound` and `chain` for the call `id` to the actor `self`. `callers` are the actors that
+  // are waiting for this call.
   void Identify(const ActorId& self, Id128 id, const std::vector<ChainLink>& callers);
 };
 
@@ -95,7 +96,7 @@ class KeptState {
     // `unread_call` is not null.
     TurnFrame frame;
     const CallHeader* unread_call = nullptr;
-    // True if the changes of earlier turns are not staged yet: see StageEarlier().
+    // True if the changes of earlier turns are not yet queued for replication: see StageEarlier().
     bool earlier_unstaged = false;
     uint32_t told = 0;         // How many calls the turn has written to the outbox.
     bool tentative = false;    // The call is part of a transaction, which may yet be undone.
@@ -137,11 +138,12 @@ class KeptState {
   // Puts the changes of completed turns into the next batch to the copies now. So the batch
   // contains these changes even if another turn is running when the batch is sent.
   void Stage();
-  // Called when a turn is about to begin. Stages the changes of completed turns, or returns true if
-  // this can be left to StageEarlier(). Many turns that never wait then share one change.
+  // Called before a turn begins. Queues ("stages") the changes of completed turns for replication,
+  // or returns true if StageEarlier() can do that later. Postponing lets many turns that never wait
+  // be replicated as one change.
   bool StageUnlessSimple();
-  // Stages the changes of completed turns if StageUnlessSimple() has left them. Must be called
-  // before the running turn waits or sends anything.
+  // Queues the changes of completed turns for replication, if StageUnlessSimple() has postponed
+  // that. Must be called before the running turn waits or sends anything.
   void StageEarlier();
   // Returns everything that has changed since TakeChange() was last called.
   ActorChange TakeChange();
@@ -152,13 +154,15 @@ class KeptState {
   // Runs `done` when all in-sync copies have the changes on which an answer or a call of this actor
   // depends: see ActivationShard::Hold().
   void Hold(HoldKind kind, ReadTicket ticket, ActivationShard::Done done);
-  // Called before the actor sends a local call, or the answer to one (P6.24). Another actor then
-  // learns of the changes of the completed turns, although they are not acknowledged yet.
+  // Called before this actor calls or answers an actor of the same shard without waiting for
+  // replication (P6.24). Makes sure that the changes of this actor's completed turns are replicated
+  // no later than their effects on the other actor.
   void Expose();
-  // Makes a call of this actor a local call, and calls Expose().
+  // Marks an outgoing call as local: it stays within the shard, and does not wait for replication.
+  // Also calls Expose().
   void MakeLocal(CallHeader& header);
-  // True once the actor has made or received a local call. From then on, the actor may know changes
-  // of other actors that are not acknowledged yet.
+  // True once the actor has made or received a local call, that is, a call within the shard that
+  // does not wait for replication. From then on, it may know unreplicated changes of other actors.
   bool has_local_calls = false;
   HoldScope scope() const { return has_local_calls ? HoldScope::kExposed : HoldScope::kActor; }
 

@@ -39,7 +39,7 @@ class LoopWatch {
   // for the log.
   template <typename Work, typename Name>
   kj::Promise<void> Run(const MethodInfo* method, Work&& work, Name&& name) {
-    // If a method makes a local call, the called method runs within this function, too.
+    // Run() can be nested: a method that calls an actor of its own shard may run it on this stack.
     const MethodInfo* const outer = method_.load(std::memory_order_relaxed);
     method_.store(method, std::memory_order_relaxed);
     const absl::Duration start = host_.SinceLook(), of_turns = in_turns_;

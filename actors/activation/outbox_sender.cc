@@ -45,7 +45,8 @@ class OutboxSender::Queues {
   void ForgetAnswered();
 
  private:
-  // For each receiver, the oldest turn whose call to this receiver was removed from the outbox.
+  // Describes answered calls that were removed from the outbox. Maps each receiver to the oldest
+  // turn that made such a call.
   using Removals = std::map<ActorId, uint64_t>;
 
   void Await();
@@ -70,8 +71,8 @@ class OutboxSender::Queues {
   uint64_t oldest_open_ = 0;          // Turns with a lower number never run again.
   bool awaiting_ = false;             // Await() waits for the copies.
   std::vector<SharedTold> answered_;  // Answered calls that are still in the outbox.
-  // Removals of answered calls that not all in-sync copies have yet. Await() is waiting for those
-  // in awaited_removals_. The others came later.
+  // Answered calls whose removal from the outbox has not reached all in-sync copies yet. Await() is
+  // waiting for awaited_removals_. later_removals_ were made after that wait began.
   Removals awaited_removals_, later_removals_;
   std::vector<ActorId> due_;  // The receivers that may have a call to send.
   bool sends_later_ = false;  // SendLater() has scheduled its work.
@@ -145,16 +146,17 @@ void OutboxSender::Queues::OnSafe(ToldNumber safe, uint64_t oldest_open) {
   while (!unsafe_.empty() && unsafe_.front()->number <= safe) {
     const SharedTold told = std::move(unsafe_.front());
     unsafe_.pop_front();
-    // A commit does not wait for earlier calls, because the participant may delay these calls until
-    // the commit ends its transaction lock.
+    // A transaction's commit is sent at once, ahead of earlier Tell() calls. The receiver may be
+    // delaying those calls until the commit releases its transaction lock.
     IsFinish(*told) ? MakeCall({told}) : SendLater(&told->target);
   }
   Await();
 }
 
-// In a later turn of the event loop, sends the next calls to `to`, unless `to` is null. Then lets
-// the activation remove the answered calls from the outbox. So many answers lead to one change of
-// the outbox, and actors that tell each other in a circle do not fill the stack.
+// Schedules two steps on the event loop: send the next calls to `to` (unless it is null), and let
+// the activation remove the answered calls from the outbox. Deferring them combines many answers
+// into one change of the outbox. It also keeps the stack from overflowing when actors send Tell()
+// calls to each other in a circle.
 void OutboxSender::Queues::SendLater(const ActorId* to) {
   if (to != nullptr && (due_.empty() || due_.back() != *to)) due_.push_back(*to);
   if (std::exchange(sends_later_, true)) return;
@@ -197,9 +199,10 @@ void OutboxSender::Queues::MakeCall(const ToldQueue::Next& next) {
   CallHeader header{
       .actor = told->target, .interface_id = told->interface_id, .method_id = told->method_id};
   const uint64_t turn = told->number.turn;
-  // The callee of a local call drops its records in no earlier batch than the one that removes the
-  // answered calls from this outbox. So a local call need not wait until that batch is
-  // acknowledged.
+  // `oldest` lets the receiver drop its records of this actor's calls from older turns. That is
+  // safe only if a failover cannot bring these calls back into the outbox. A receiver in another
+  // shard must therefore wait until their removal is replicated. A receiver in this shard need not,
+  // because its own changes are replicated no earlier than the removal.
   const uint64_t oldest = self_.mutations.told_record_dropped ? kept_.next_turn
                           : next.local                        ? kept_.OldestUnsettled(told->target)
                                                               : OldestUnsettled(told->target);

@@ -26,7 +26,8 @@ class ReadTurns {
   KJ_DISALLOW_COPY(ReadTurns);
 
   void Start(kj::Own<InboundCall> call);
-  // Runs a read of another actor of the shard, which needs no InboundCall unless the method waits.
+  // Runs a $readOnly call that comes from another actor of this shard. Creates an InboundCall only
+  // if the method waits or fails.
   void StartDirect(DirectRead& read, absl::Time latest);
   // Ends methods that have run for longer than the turn_limit of the actor's type. `error` gets the
   // name of the method, and returns the error for its caller.

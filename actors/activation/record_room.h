@@ -23,9 +23,9 @@ class RecordRoom {
 
   // Returns true if the call must wait, because there is no room for its record.
   bool MustWait(const InboundCall& call);
-  // Called for a call that need not wait. Answers the call with an error, and returns true, if the
-  // records of its own caller fill the room. The caller's turn may be waiting for this call, and
-  // these records stay until that turn has ended.
+  // Answers the call with an error, and returns true, if there is no room for its record and most
+  // records are of calls by the caller's present turn. Waiting could deadlock: these records stay
+  // until that turn ends, and that turn may be waiting for this call.
   bool RefuseIfFilled(kj::Own<InboundCall>& call);
   bool full() const { return full_; }
   std::string WhyFull() const;  // For error messages. Empty if there is room.

@@ -34,7 +34,8 @@ std::optional<ToldQueue::Next> ToldQueue::TakeNext(ToldNumber safe) {
   entry.follows = next_ > 0 && receiver_ != Receiver::kObserver;
   if (entry.follows) {
     const Entry& before = entries_[next_ - 1];
-    // A call that was answered out of turn does not prove that the calls before it have run.
+    // The receiver checks only that `before` has run. If `before` was answered while older calls
+    // are still open, that check proves nothing about the older calls, so this call has to wait.
     if (before.answered || GoesAlone(*before.told) || GoesAlone(*entry.told)) return std::nullopt;
     next.predecessor = before.told;
   }
@@ -60,7 +61,8 @@ void ToldQueue::OnAnswer(ToldNumber number) {
 }
 
 ToldQueue::Retry ToldQueue::OnRefusal(ToldNumber number) {
-  // A call with a predecessor may have been refused only because of that predecessor.
+  // A call that was sent while an earlier one was unanswered may have been refused only because the
+  // earlier one had not run. Such a refusal is no reason to pause.
   const bool pauses = !Find(number).follows;
   paused_ |= pauses;
   refused_ = true;

@@ -34,7 +34,8 @@ class ToldQueue {
   void Add(SharedTold told) { entries_.push_back({std::move(told)}); }
   bool empty() const { return entries_.empty() && !paused_; }
   size_t under_way() const { return under_way_; }
-  // Returns true if `told` is a local call, which does not wait for the copies (P6.24).
+  // Returns true if the Tell() call stays within the shard and need not wait for replication
+  // (P6.24).
   bool IsLocal(const Told& told) const;
 
   struct Next {
@@ -59,7 +60,7 @@ class ToldQueue {
  private:
   struct Entry {
     SharedTold told;
-    bool follows = false;  // The call was last sent with a predecessor.
+    bool follows = false;  // When last sent, the call named an earlier call that must run first.
     bool answered = false;
   };
   Entry& Find(ToldNumber number);

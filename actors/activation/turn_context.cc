@@ -109,8 +109,9 @@ void TurnContext::CancelResume() {
 // ---- StateMaps (P6.26)
 
 ActorPages& TurnContext::Pages(PageUse use) {
-  // If this copy is no longer the primary, its store may already have pages of the next primary,
-  // which do not fit the pages that this activation knows.
+  // A stopped activation must not read its StateMaps. Another node may have become the primary, and
+  // the store may then mix that node's newer map data with the data that this activation has
+  // cached.
   if (self_.stopped) kj::throwFatalException(Disconnected("the actor has been deactivated"));
   if (use == PageUse::kRead) return self_.Pages();
   if (!kept_.open() || kept_.turn->starts_read) {

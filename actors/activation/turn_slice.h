@@ -20,8 +20,9 @@ namespace troupe {
 // short enough to renew leases in time.
 inline constexpr absl::Duration kTurnSlice = absl::Milliseconds(2);
 
-// In a simulation no time passes while code runs. There, a slice ends after this many turns, so
-// that time goes on although actors of one shard call each other without end.
+// A slice is the time for which turns may run before the event loop reads its sockets again. In a
+// simulation, the clock stands still while code runs, so a slice ends after this many turns.
+// Otherwise actors that call each other without end would stop the simulated clock.
 inline constexpr size_t kTurnsInNoTimeMax = 4096;
 
 class TurnSlice {

@@ -63,7 +63,7 @@ MapPosition UntypedStateMap::Seek(std::optional<std::string_view> key, MapSearch
 }
 
 void UntypedStateMap::Advance(MapPosition& position, MapSearch search) const {
-  // An index before the first entry wraps around, and is then too high.
+  // Stepping back from index 0 wraps around to SIZE_MAX, so one bounds check covers both ends.
   const size_t next = search == MapSearch::kAbove ? position.index + 1 : position.index - 1;
   if (position.writes == PagesToRead().writes() && next < MapPage(position.page).size()) {
     position.index = next;

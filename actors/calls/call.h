@@ -60,9 +60,9 @@ struct CallHeader {
   // True if an actor's object makes the call, although `id` is a ClientCall. This is the case for
   // calls that are made by a `$readOnly` method, by an object of a pool, or by a child.
   bool by_actor = false;
-  // Not 0 if this is a local call (P6.24): the epoch of the shard of both the caller and the
-  // callee. A local call may depend on changes that only this primary has. So it never leaves the
-  // process, and does not run in another epoch.
+  // Not 0 for a local call: a call between two actors of one shard that does not wait for
+  // replication (P6.24). The value is the shard's epoch. The call may depend on changes that only
+  // this primary has, so it never leaves the process, and does not run in another epoch.
   Epoch local_epoch = 0;
   ShardId local_shard = 0;  // The shard of a local call.
 };

@@ -52,7 +52,7 @@ class TypedDirectRead<Actor, Method, Task<T>> final : public DirectRead {
     generated_interface = capnp::typeId<typename Actor::ActorInterface>();
   }
 
-  // Call it once, after Try() has returned true.
+  // Returns the method's result. Must be called once, after Try() has returned true.
   Task<T> Result() {
     KJ_IF_MAYBE (promise, answered) {
       if constexpr (std::is_void_v<T>) {

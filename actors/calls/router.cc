@@ -51,7 +51,7 @@ Router::~Router() noexcept(false) = default;
 Router::Caller::Caller(Router& router) : router_(router) {}
 
 Router::Caller::~Caller() noexcept(false) {
-  // Saves the search through the calls of all callers.
+  // If this caller has no open calls, skip the search through the calls of all callers.
   if (std::ranges::all_of(lanes_, [](const auto& lane) { return lane.second->idle(); })) return;
   auto end = [this](Outgoing& call) {
     router_.Forget(call);
@@ -117,9 +117,9 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, abs
   return answer;
 }
 
-// Delivers a local call that has no earlier call of its lane to wait for. Most local calls are
-// answered before the delivery returns. Only the others become open calls, with a promise and an
-// entry in the lists of this Router.
+// Delivers a call within one shard at once. The caller has no earlier call to the same actor to
+// wait for. Most such calls are answered before the delivery returns. Only the others get a promise
+// and an entry in this Router's lists of open calls.
 kj::Promise<Payload> Router::CallAtOnce(Outgoing&& call) {
   Lane& lane = *call.lane;
   lane.place = Place::kHere;

@@ -188,15 +188,17 @@ std::vector<ExportedActor> GroupByActor(const std::vector<SharedUpdate>& updates
   }
   std::vector<ExportedActor> out;
   for (auto& [id, exported] : by_id) {
-    // Pages without a head page are left over from a restore that was not finished.
+    // An actor's StateMaps are stored in pages, which are all found through its head page. Pages
+    // without a head page are left over from an unfinished restore.
     if (exported.head_page == nullptr) exported.pages.clear();
     if (exported.actor != nullptr) out.push_back(std::move(exported));
   }
   return out;
 }
 
-// The actor and its head page go last, in one request. So the actor never sees a part of its maps,
-// even if the restore is not finished (P6.26).
+// Sends the pages of the actor's StateMaps first. The last request has the actor and its head page,
+// through which all other pages are found. So the actor never sees half-restored maps, even if the
+// restore is interrupted (P6.26).
 Task<void> ImportActor(CallOrigin& origin, const ExportedActor& actor, absl::Time now) {
   std::vector<std::vector<SharedUpdate>> requests;
   if (!actor.pages.empty()) requests = InChunks(actor.pages);

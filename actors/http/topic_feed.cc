@@ -35,7 +35,7 @@ TopicFeed::TopicFeed(Host& host, JsonCalls& calls, size_t& active, ActorId topic
       options_(std::move(options)) {}
 TopicFeed::~TopicFeed() noexcept(false) = default;
 
-// Asks the topic for its messages from a place on.
+// Asks the topic for its messages, beginning at the position `from`.
 kj::Promise<TopicFeed::Part> TopicFeed::Ask(TopicPlace from) {
   auto request = ReferTo(calls_.origin(), topic_, options_).castAs<schema::Topic>().readRequest();
   request.setLog(from.log);

@@ -12,8 +12,9 @@ constexpr int kPeriodsBetweenMoves = 2;
 // A hand-over is given up if the shard cannot finish its calls in time (P3.14). The worker then
 // offers its other shards for this time, before it offers the same shard again.
 constexpr absl::Duration kOfferAgain = absl::Seconds(20);
-// A node that has never sent a LoadMessage, and leaves offers unanswered for this time, runs an
-// older program or has switched these moves off.
+// How long this worker waits for a node to answer its offers to hand over a shard. If that node has
+// never sent a LoadMessage by then, it is assumed to run an older program, or to have
+// --move-busy-shards switched off.
 constexpr absl::Duration kOfferPatience = absl::Seconds(1);
 
 // Returns true if no node is leaving, and every shard that can have copies has all of them in sync.
@@ -116,8 +117,9 @@ LoadEffects LoadBalance::OnMessage(absl::Time now, const ClusterState& map, Copy
     out.send.emplace_back(from, ReplyTo(now, map, from, message));
   } else if (attempt_ && !attempt_->offered && Contains(others_, from)) {
     attempt_->reports[from] = message.load;
-    // All nodes must answer. A silent node may be failing. Or it does not look at loads when it
-    // evens out the numbers of primaries, and could bring a busy shard back.
+    // Offer a shard only after all other nodes have reported their loads. A silent node may be
+    // failing. Or it may ignore loads, and move a busy shard back here to even out the numbers of
+    // primaries.
     if (attempt_->reports.size() == others_.size()) OfferBest(now, map, out);
   }
   return out;
@@ -144,8 +146,9 @@ void LoadBalance::OfferBest(absl::Time now, const ClusterState& map, LoadEffects
   out.send.emplace_back(node, OfferOf(now, map, LoadMessage::Kind::kOfferForLoad, shard));
 }
 
-// Answers a question or an offer. The worker that gets a shard decides by its own present load, so
-// several busy nodes cannot all give their shards to one idle node.
+// Answers another node that asks for this worker's load, or offers to hand a shard over. This
+// worker accepts a shard only if its own present load allows it, so several busy nodes cannot all
+// give their shards to one idle node.
 LoadMessage LoadBalance::ReplyTo(absl::Time now, const ClusterState& map, CopyId from,
                                  const LoadMessage& message) {
   using enum LoadMessage::Kind;
@@ -208,8 +211,8 @@ LoadEffects LoadBalance::OnPlannedMoves(absl::Time now, const ClusterState& map,
   return out;
 }
 
-// Returns the shard that moves instead of move.shard, or move.shard itself. Shards that have just
-// moved because of their load come last.
+// Returns the least busy shard that can make the planned `move`, which may be move.shard itself. A
+// shard that has recently moved because of its load is chosen only if there is no other.
 ShardId LoadBalance::LeastBusy(absl::Time now, const ClusterState& map, const WantedMove& move,
                                const std::set<ShardId>& taken) const {
   const Copies copies(map);
@@ -224,7 +227,8 @@ ShardId LoadBalance::LeastBusy(absl::Time now, const ClusterState& map, const Wa
   return best;
 }
 
-// Called with each offer for counts to `node`.
+// Called whenever this worker offers `node` a shard to even out the numbers of primaries. Returns
+// true if the first such offer is kOfferPatience old, and `node` has never sent a LoadMessage.
 bool LoadBalance::IgnoresOffers(absl::Time now, CopyId node) {
   Peer& peer = peers_[node];
   peer.first_offer = std::min(peer.first_offer, now);

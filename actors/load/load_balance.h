@@ -66,8 +66,9 @@ class LoadBalance {
   static constexpr int kBusyPeriods = 5;
   // A shard with less load is not worth a move.
   static constexpr WorkerShare kWorthMoving = 50;
-  // Even with the shard, the new node must have this much less load than the old node has now. So
-  // the shard moves back only after the loads of other shards have changed by twice this amount.
+  // A shard moves only if the new node's load, including the shard, is this much below the old
+  // node's present load. A move back needs the same margin, so the loads of other shards must first
+  // change by twice this amount.
   static constexpr WorkerShare kGainMin = 200;
   // After a move because of its load, a shard stays on its new node for this time.
   static constexpr absl::Duration kStay = absl::Minutes(2);
@@ -93,8 +94,9 @@ class LoadBalance {
  private:
   // What this worker knows about the worker of the same number on another node.
   struct Peer {
-    bool takes_part = false;                          // The peer has sent a message.
-    absl::Time first_offer = absl::InfiniteFuture();  // Of the offers for counts.
+    bool takes_part = false;  // The peer has sent a message.
+    // When this worker first offered the peer a shard to even out the numbers of primaries.
+    absl::Time first_offer = absl::InfiniteFuture();
   };
 
   bool Leads(const ClusterState& map, ShardId shard) const;

@@ -6,8 +6,8 @@
 namespace troupe {
 namespace {
 
-// How long an accepted shard keeps the load that its previous primary has measured. This is enough
-// for the hand-over and for the measurement in which the shard arrives.
+// When this worker agrees to take over a shard, it assumes for this long that the shard has the
+// load that the old primary measured. That covers the hand-over and the measurement in progress.
 constexpr absl::Duration kExpectedFor = absl::Seconds(4);
 
 WorkerShare RoundedShare(double load) { return static_cast<WorkerShare>(std::lround(load)); }

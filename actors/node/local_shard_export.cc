@@ -32,8 +32,8 @@ ActorChange ChangeOfImport(const ActorImport& imported, const StoredActor* store
   ActorChange change;
   change.pages = imported.pages;
   if (imported.actor == nullptr) {
-    // The actor's state comes with a later import. Until then, `called` keeps the shard from
-    // removing the actor because it is empty.
+    // This request has only StateMap data, and the actor's state comes in a later request. Until
+    // then, `called` keeps the shard from removing the actor as empty.
     change.turn = change.oldest_unsettled = stored == nullptr ? 0 : stored->turn;
     change.called = true;
     return change;

@@ -84,7 +84,8 @@ SharedUpdate ActorStore::Image(const ActorId& actor, Version stamp) const {
     update->kind = ActorUpdate::Kind::kTombstone;
     return update;
   }
-  // The actor stays packed, because a snapshot needs the images of all actors.
+  // Unpacks only a temporary copy. A snapshot reads every actor, and unpacking them all in the
+  // store would cost much memory.
   std::optional<StoredActor> unpacked;
   if (entry->packed) unpacked = actors_.Unpack(*entry->packed);
   const StoredActor* held = unpacked ? &*unpacked : entry->whole.get();
@@ -143,8 +144,8 @@ std::vector<std::pair<ActorId, absl::Time>> ActorStore::ListReminders(absl::Time
   return out;
 }
 
-// HasUnfinished(), ListWatches(), ListEmpty() and ListToResume() skip packed actors, because the
-// actors that they look for are never packed.
+// HasUnfinished(), ListWatches(), ListEmpty() and ListToResume() skip packed actors (idle actors in
+// a compact form), because PackedActor::Pack() refuses the actors that they look for.
 bool ActorStore::HasUnfinished() const {
   return std::ranges::any_of(actors_.entries(), [](const auto& entry) {
     if (entry.second.packed) return false;

@@ -5,9 +5,9 @@
 namespace troupe {
 namespace {
 
-// One call of Pack() looks at kLookedAtLeast actors, and at one more for every kActorsPerLook
-// actors of the table. So a round blocks the event loop only briefly, and still ends after at most
-// kActorsPerLook calls.
+// Pack() compacts idle actors, a few at a time. Each call checks kLookedAtLeast actors, plus one
+// for every kActorsPerLook actors in the table. So a call blocks the event loop only briefly, and a
+// pass over all actors takes at most kActorsPerLook calls.
 constexpr size_t kLookedAtLeast = 4;
 constexpr size_t kActorsPerLook = 1024;
 

@@ -17,8 +17,8 @@
 
 namespace troupe {
 
-// The pause between two rounds. It is long enough that packing costs next to nothing for an actor
-// that is used regularly.
+// The pause between two passes over the table that pack idle actors into a compact form. It is long
+// enough that packing costs next to nothing for an actor that is used regularly.
 inline constexpr absl::Duration kPackingPause = absl::Seconds(5);
 
 class ActorTable {
@@ -51,7 +51,7 @@ class ActorTable {
   // unpacked, or in the next round.
   void AgeRecords(absl::Time now);
 
-  // Does a small part of a round, if one is due.
+  // Packs a few idle actors, if a pass over the table is under way or due.
   void Pack(absl::Time now);
   // Returns when Pack() has work to do.
   absl::Time NextPacking() const;

@@ -172,9 +172,10 @@ void Backup::OnSnapshot(const ReplicaMessage& message, const Snapshot& snapshot)
   const auto take = [&](const SharedUpdate& update) {
     if (copy_.store.Apply(*update) == ActorStore::Outcome::kApplied) taken.push_back(update);
   };
-  // A learner that can be elected has all acknowledged changes. It takes all other changes in one
-  // step, because one of them may be the cause of another (P6.24). A learner that has never had a
-  // batch cannot be elected.
+  // This copy is catching up, but may be elected primary before the snapshot is complete. It must
+  // not then have one unacknowledged change without another that caused it (P6.24). So it applies
+  // all unacknowledged changes together, with the last chunk. A copy that has never had a batch
+  // cannot be elected, and applies each chunk at once.
   const bool defers = copy_.position != Version() && !copy_.mutations.snapshot_in_parts;
   for (const SharedUpdate& update : snapshot.updates) {
     if (update->kind == ActorUpdate::Kind::kDelta) continue;

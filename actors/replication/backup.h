@@ -58,7 +58,8 @@ class Backup {
   uint64_t assembling_ = 0;  // The batch whose chunks are collected in parts_, or 0.
   std::vector<std::vector<SharedUpdate>> parts_;
   std::vector<bool> have_;
-  // The actors of the present snapshot that the learner applies only with the last chunk (P6.24).
+  // While this copy catches up from a snapshot: the updates that are not acknowledged yet. They are
+  // applied together, when the last chunk arrives (P6.24).
   std::vector<SharedUpdate> deferred_;
 };
 

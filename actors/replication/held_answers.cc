@@ -44,7 +44,8 @@ bool HeldAnswers::Expose(const ActorId& actor, TurnState turn, size_t live_bytes
   if (!dirty()) return false;
   auto it = dirty_.find(actor);
   if (it == dirty_.end()) return false;
-  // While a turn is open, the changes of the earlier turns are in `staged`, or already in a batch.
+  // Only changes of finished turns count here. While a turn runs, those are in `staged`. If
+  // `staged` is empty, they have already gone into a batch.
   if (turn == TurnState::kOpen && !it->second.staged.has_value()) return false;
   size_t bytes = kUpdateBytes + live_bytes;
   if (const auto& staged = it->second.staged) {

@@ -10,8 +10,9 @@
 namespace troupe {
 
 namespace {
-// Exposed changes cannot be divided among batches (P6.24). When they have this size, calls that
-// would change an actor wait for the next batch.
+// Changes are *exposed* if another actor of the shard has seen them before they were replicated.
+// They must all go into the next batch (P6.24). Once they reach this size, calls that would change
+// an actor wait until that batch is made.
 constexpr size_t kExposedBytesMax = 8 << 20;
 constexpr absl::Duration kPlanEvery = absl::Milliseconds(20);
 }  // namespace
@@ -172,8 +173,9 @@ uint64_t Primary::LastBatchOf(const ActorId& actor) const {
   return version.epoch == led_.epoch ? version.seq : 1;
 }
 
-// Returns the last batch on which an answer of `actor` depends, of the batches that are made or
-// have to contain exposed changes.
+// Returns the batch that all in-sync copies must have before `actor` may answer. With
+// HoldScope::kExposed, this covers the unreplicated changes that actors of the shard have shown to
+// each other. Ignores other changes that are not in a batch yet.
 uint64_t Primary::AwaitedBatch(const ActorId& actor, HoldScope scope) const {
   const bool exposed = scope == HoldScope::kExposed && !copy_.mutations.exposed_not_awaited;
   return std::max(LastBatchOf(actor), exposed ? exposed_ : 0);
@@ -266,7 +268,8 @@ void Primary::Cut(const std::vector<ActorId>& restamp) {
   };
   std::vector<SharedUpdate> updates;
   for (auto& [actor, change] : held_.Cut(source_, version.seq, kBatchBytesMax)) {
-    // Each changed page is an update of its own, in the same batch as its actor (P6.26).
+    // StateMaps are stored in pages. Each changed page is an update of its own, in the same batch
+    // as its actor (P6.26).
     for (const auto& [number, page] : change.pages.pages()) {
       const ActorId id = PageId{actor, number}.Encode();
       ActorChange whole{.removed = page == nullptr, .state = page, .records = {}};
@@ -365,7 +368,8 @@ absl::Status Primary::BeginMove(absl::Time now, CopyId to, ReplicaEffects& out) 
 // Continues the move of the shard, if there is one. Proposes the move once all in-sync copies have
 // all changes.
 void Primary::PlanMove(absl::Time now, ReplicaEffects& out) {
-  // If the shard is closed only now, its actors first get the chance to save their last changes.
+  // Proceed() may close the shard for new calls, and the actors react by saving their last changes.
+  // To include these changes, propose the move only if the shard was closed before Proceed().
   const bool was_closed = handover_.draining();
   handover_.Proceed(now, out);
   if (!was_closed || !handover_.draining()) return;

@@ -87,9 +87,9 @@ void Primary::StartLearner(absl::Time now, Peer& peer) {
   peer.progress = now;
 }
 
-// A lease counts from the time at which this primary sent the acknowledged message. It counts only
-// if this primary's map is at least as new as the map of the other copy (P4.1). The last missing
-// lease releases the reads that wait for a confirmation (P4.6).
+// Takes the read lease that `ack` grants. The lease counts from the time at which this primary sent
+// the acknowledged message, and only if this primary's cluster map is at least as new as that of
+// the other copy (P4.1). Once the primary has all leases, waiting reads may be answered (P4.6).
 void Primary::TakeLease(absl::Time now, Peer& peer, const Ack& ack, ReplicaEffects& out) {
   const ReplicaMutations& mutations = copy_.mutations;
   const absl::Time asked = absl::FromUnixNanos(ack.echo);

@@ -9,8 +9,9 @@ namespace {
 // If this primary is the only in-sync copy, it asks the voters at this interval whether it is still
 // the primary. After each confirmation, it may answer calls for 2 s (P3.13).
 constexpr absl::Duration kSoleConfirmEvery = absl::Milliseconds(500);
-// How long reads wait for new leases before the primary asks the voters, too. Within one site, a
-// healthy copy answers much sooner.
+// A read needs proof that this copy is still the primary. The primary waits this long for read
+// leases from the other copies, and then also asks the voters, which decide on the cluster map.
+// Within one site, a healthy copy answers much sooner.
 constexpr absl::Duration kCopiesFirst = absl::Milliseconds(10);
 }  // namespace
 

@@ -66,7 +66,8 @@ class ReadConfirmations {
   // Until this time, missing leases are no sign of a silent copy, because the primary has only just
   // begun to want them.
   absl::Time copies_first_until_ = absl::InfinitePast();
-  // When the voters are asked for the reads that wait for leases. Infinite if there are none.
+  // When the primary stops waiting for leases alone, and asks the voters to confirm that it is
+  // still the primary. Infinite if no read waits for leases.
   absl::Time ask_voters_at_ = absl::InfiniteFuture();
 };
 

@@ -201,10 +201,10 @@ class ShardReplica {
   // next method, because the batch must not contain changes of a method that is still running
   // (P6.8).
   void Stage(const ActorId& actor, ActorChange change);
-  // Called before another actor of this shard learns of the changes of the finished turns of
-  // `actor`, although they are not acknowledged yet (P6.24). No later batch than the next one will
-  // contain these changes, so no copy can get an effect of these changes without the changes.
-  // `bytes` is the size of the changes that were not passed to Stage().
+  // Called before another actor of this shard sees the changes of the finished turns of `actor`,
+  // although they are not acknowledged yet (P6.24). Puts these changes into the next batch at the
+  // latest, so that no copy gets their effects without them. `bytes` is the size of the changes
+  // that were not passed to Stage().
   void Expose(const ActorId& actor, TurnState turn, size_t bytes = 0);
   // Holds back the answer with the number `token`. Once the answer may be sent, `token` is in
   // ReplicaEffects::released. If this copy is no longer the primary, `token` is in

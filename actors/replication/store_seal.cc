@@ -38,8 +38,8 @@ absl::StatusOr<Token> Within(Machine& machine) {
 absl::Status CheckSeal(Machine& machine) {
   const auto beside = Beside(machine);
   if (!beside.ok()) return beside.status();
-  // The data directory has no seal yet. So this node has never acknowledged a change that is in the
-  // record store, and there is nothing to check.
+  // A node writes the seal file before it acknowledges the first change in its record store. If
+  // there is no such file yet, no acknowledged change can be missing.
   if (beside->empty()) return absl::OkStatus();
   const auto within = Within(machine);
   if (!within.ok()) return within.status();

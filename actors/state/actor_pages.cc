@@ -5,7 +5,8 @@
 
 namespace troupe {
 
-// Returns null if only the store can say what the page contains.
+// Looks for the page among those that this object holds. Returns null if the caller must ask the
+// shard's store.
 const SharedPage* ActorPages::Find(uint64_t number) const {
   if (const auto it = unsaved_.pages().find(number); it != unsaved_.pages().end()) {
     return &it->second;

@@ -36,8 +36,8 @@ class ActorPages {
   ActorPages(std::string owner, Stored stored)
       : owner_(std::move(owner)), stored_(std::move(stored)) {}
 
-  // Returns null if the page does not exist or is not well-formed. Of all deleted pages, only the
-  // head page may be read.
+  // Returns null if the page does not exist or is not well-formed. A deleted page must not be read,
+  // except for the head page (kHeadPage).
   SharedPage Read(uint64_t number);
   void Write(uint64_t number, std::string bytes);
   void Delete(uint64_t number);
@@ -51,9 +51,9 @@ class ActorPages {
   PageChanges TakeChanges() { return std::exchange(saved_, {}); }
 
   bool has_unsaved() const { return !unsaved_.empty(); }
-  bool has_changes() const { return !saved_.empty(); }  // TakeChanges() would return pages.
+  bool has_changes() const { return !saved_.empty(); }     // TakeChanges() would return pages.
+  size_t changed_bytes() const { return saved_.bytes(); }  // The size of those pages.
   // Rises whenever Read() begins to return something else for a page.
-  size_t changed_bytes() const { return saved_.bytes(); }  // The size of these pages.
   uint64_t writes() const { return writes_; }
   const std::string& owner() const { return owner_; }
 

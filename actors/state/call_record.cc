@@ -67,8 +67,8 @@ bool RecordTable::HasPredecessorOf(const ActorCall& call) const {
   if (seen == callers_.end()) return false;
   const auto found = seen->second.records.find(call.predecessor);
   if (found == seen->second.records.end()) return false;
-  // A $resumable method that runs again can make a second call under the id of an earlier one. The
-  // record of the earlier call does not prove that all calls before the second one have run.
+  // Compare the turn as well as the id. A $resumable method that runs again can reuse the id of an
+  // earlier call, and the record of that earlier call proves nothing about the new one.
   const CallRecord& record = found->second;
   return record.status != RecordStatus::kBegun &&
          (record.turn & ~kPerhapsUndone) == call.predecessor_turn;
@@ -184,7 +184,8 @@ void RecordTable::DropBelow(Caller& caller, uint64_t mark) {
   caller.mark = std::max(caller.mark, mark);
   auto& by_turn = caller.by_turn;
   while (!by_turn.empty() && by_turn.front().first < caller.mark) {
-    // A turn with the flag kPerhapsUndone is never below the mark.
+    // Records flagged kPerhapsUndone are kept: the flag is the top bit of `turn`, so their `turn`
+    // is never below `caller.mark`.
     const auto it = caller.records.find(by_turn.front().second);
     if (it != caller.records.end() && it->second.turn < caller.mark) {
       Uncount(it->second);

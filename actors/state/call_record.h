@@ -131,7 +131,8 @@ class RecordTable {
   RecordLookup Lookup(const CallId& call, uint64_t argument_hash,
                       const ReplicaMutations& mutations = kNoMutations) const;
 
-  // Returns true if the table has the answer to the predecessor of `call` (P6.25).
+  // Returns true if the table has the answer to `call.predecessor`, the Tell() call that must run
+  // before `call` (P6.25).
   bool HasPredecessorOf(const ActorCall& call) const;
 
   // Returns how many records there are of calls by the turn that makes `call`. Returns 0 if the

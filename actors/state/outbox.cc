@@ -10,8 +10,8 @@
 namespace troupe {
 namespace {
 
-// The square root of kOutboxMax, because a change of a shared list copies one page, and one pointer
-// for each page.
+// An OutboxList keeps its calls in pages of at most this many entries. Changing a shared list
+// copies one page, and one pointer for each page. The square root of kOutboxMax minimizes that sum.
 constexpr size_t kPageEntriesMax = 64;
 
 const OutboxList& ListOf(const OutboxSnapshot& list) {
@@ -206,7 +206,8 @@ OutboxChanges Difference(const OutboxSnapshot& before, const OutboxSnapshot& aft
 }
 
 OutboxSnapshot Apply(const OutboxSnapshot& before, const OutboxChanges& changes) {
-  // The primary keeps the later list itself, so that the next Difference() finds shared pages.
+  // On the primary, `changes.later` is the resulting list. Reuse it instead of building a new one:
+  // it shares memory with the actor's outbox, which makes the next Difference() fast.
   if (changes.later != nullptr) return changes.later->size() == 0 ? nullptr : changes.later;
   auto list = std::make_shared<OutboxList>(ListOf(before));
   for (const ToldNumber number : changes.done) list->Remove(number);

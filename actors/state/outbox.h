@@ -94,7 +94,7 @@ using OutboxSnapshot = std::shared_ptr<const OutboxList>;  // Null or empty if n
 struct OutboxChanges {
   std::vector<SharedTold> added;
   std::vector<ToldNumber> done;  // The removed calls, in rising order.
-  // The later list, if this process has made the difference. Not sent to other processes.
+  // The whole list after these changes. Set only in the process that has computed the changes.
   OutboxSnapshot later;
   size_t bytes() const;
 };

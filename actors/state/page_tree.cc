@@ -118,8 +118,8 @@ MapPosition PageTree::Seek(std::optional<std::string_view> key, MapSearch search
 MapPosition PageTree::SeekIn(const MapPage& page, std::optional<std::string_view> key,
                              MapSearch search) {
   const bool ascends = search == MapSearch::kAtOrAbove || search == MapSearch::kAbove;
-  // An index before the first entry wraps around, and is then too high like an index after the last
-  // entry.
+  // Stepping back from index 0 wraps around to SIZE_MAX, so one bounds check covers both ends of
+  // the page.
   size_t index = ascends ? 0 : page.size() - 1;
   if (page.level() == 0) {
     if (key.has_value()) {
@@ -206,8 +206,8 @@ std::vector<PageTree::Sibling> PageTree::WriteOrSplit(uint64_t number, int level
     pages_.Write(number, MapPage::Encode(level, entries));
     return {};
   }
-  // If the keys only rise, as in a history, the first page will get no more entries. So it stays
-  // full.
+  // A new entry at the very end suggests that keys only rise, as in a log. The left page would then
+  // get no more entries, so keep it full, and move only the new entry to the new page.
   if (added == Place::kLast) middle = entries.size() - 1;
   auto siblings = WriteOrSplit(number, level, entries.first(middle), Place::kInside);
   const uint64_t second = next_number_++;

@@ -86,7 +86,8 @@ struct ReplicaMutations {
   // If true, the primary answers reads without a lease, and without asking the voters whether it is
   // still the primary. This breaks rule P4.2.
   bool reads_without_lease = false;
-  // If true, the primary counts a lease from an answer that grants none. This breaks rule P4.6.
+  // If true, the primary assumes a read lease even if the copy's Ack says `no_lease`. This breaks
+  // rule P4.6.
   bool ungranted_lease_counts = false;
   // If true, a read that waits for leases is answered as soon as any copy answers. This breaks rule
   // P4.6.

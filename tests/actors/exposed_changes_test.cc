@@ -10,8 +10,8 @@
 namespace troupe {
 namespace {
 
-// Returns true if the first batch has the effect but not its cause. That batch is full before the
-// primary comes to the cause.
+// The actor "effect" changes after it has seen a change of the actor "cause". A large write fills
+// the batch in between. Returns true if the batch has the change of "effect" but not of "cause".
 bool BatchLacksTheCause(const ReplicaMutations& mutations) {
   ReplicaCluster cluster(3, 3, {.mutations = &mutations});
   const CopyId primary = cluster.primary();
@@ -25,8 +25,8 @@ bool BatchLacksTheCause(const ReplicaMutations& mutations) {
   return cluster.Words(primary, "effect") == "earlierx" && cluster.Words(primary, "cause") != "x";
 }
 
-// Returns true if a learner that can be elected has at some moment only one of two changes that
-// were made together. Each change fills a chunk of the snapshot.
+// Returns true if a copy that is catching up, and could be elected primary, ever has only one of
+// two changes that were made together. Each change fills a chunk of the snapshot.
 bool LearnerHasAHalf(const ReplicaMutations& mutations) {
   ReplicaCluster cluster(3, 3, {.mutations = &mutations});
   const CopyId primary = cluster.primary();

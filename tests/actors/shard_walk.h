@@ -207,7 +207,8 @@ class ShardWalk {
   std::vector<Confirmation> confirmations_;
   std::vector<Call> calls_;
   uint64_t sequences_[2] = {0, 0};
-  // For each of the two actors: the longest history that was in an answer.
+  // The state of a test actor is a string with one byte for each write applied to it. For each of
+  // the two actors, this is the longest state that any answer has returned so far.
   std::string answered_[2];
   std::map<Epoch, CopyId> answered_by_;
   std::map<std::pair<ActorId, Version>, std::string> contents_;

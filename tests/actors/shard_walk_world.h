@@ -20,8 +20,8 @@ inline ShardWalk::ShardWalk(uint32_t setup, const ReplicaMutations& mutations, b
   options_.resend_after = absl::Milliseconds(3);
   options_.repeat_after = absl::Milliseconds(10);
   options_.resign_after = absl::Milliseconds(400);
-  // In half of the walks, primaries always ask for leases, because most errors in leases show only
-  // then.
+  // In half of the random runs, primaries ask for read leases all the time, because most lease bugs
+  // show only then. In the other runs, they stop asking this long after the last read.
   static constexpr int kAfterReadMs[] = {0, 100, 1000};
   options_.leases_after_read = setup >> 20 & 1 ? absl::Milliseconds(kAfterReadMs[(setup >> 21) % 3])
                                                : absl::InfiniteDuration();

@@ -20,7 +20,8 @@ TEST_P(IdempotentTest, RunsAgainIfItsAnswerWasLost) {
   StartWith({"a", "b", "c"}, kNoMutations);
   ValueOf("x");
   const std::string primary = cluster_->PrimaryOf(IdOf("x"));
-  // The result is too large for a record, and a later call of the client gets a record.
+  // The result of Set() is too large to be recorded for retries. The later Add() is recorded.
+  // Neither fact may keep the retry of Set() from running again.
   auto set = Begin(At("x").Set(5, 100'000));
   auto added = Begin(At("x").Add(0));
   ASSERT_TRUE(cluster_->RunUntil([&] { return log_.added.contains("x"); }));

@@ -164,7 +164,7 @@ TEST_P(LocalCallTest, WaitsForTheCopiesOnceTheNextBatchIsFull) {
 
 TEST_P(LocalCallTest, ALongChainOfReadsDoesNotFillTheStack) {
   StartWith({"a"}, kNoMutations);
-  // The second time, all actors are in memory, and are read directly.
+  // In the second round all actors are in memory, so the reads bypass their mailboxes.
   for (int i = 0; i < 2; ++i) EXPECT_EQ(cluster_->Await(At("{chain}").Descend(6000)), 6000u);
 }
 

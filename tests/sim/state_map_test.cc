@@ -209,8 +209,8 @@ TEST_P(StateMapStormTest, OfADurableTypeSurvivesWhenAllNodesLosePower) {
   EXPECT_EQ(Digest(), DigestOfDepot(model_));
 }
 
-// Calls may fail here, so the test does not know which of them take effect. But the contents of the
-// depot depend only on the number of its rounds, which each call checks.
+// Calls may fail here, so the test does not know which of them take effect. But the actor counts
+// its changes, and each call checks that the actor's maps have the entries that fit this count.
 TEST_P(StateMapStormTest, FitsTheRestOfTheStateThroughFaultsOfAllKinds) {
   if (GetParam() % 2 == 0) registry_ = registry_.OnDisk();
   Start({"a", "b", "c"});
@@ -306,14 +306,17 @@ TEST_P(StateMapTest, IsInABackupAndIsRestoredIntoOtherShards) {
   }
   cluster_ = nullptr;
   Start({"a", "b", "c"}, {.seed = GetParam(), .config = {.shards = 5}});
-  const uint64_t empty = Digest();  // Leaves an object that must not hide the restored maps.
+  // Digest() activates the actor with empty maps. After the restore, the actor must see the
+  // restored entries all the same.
+  const uint64_t empty = Digest();
   backup.PutInto(*cluster_, *client_);
   backup.PutInto(*cluster_, *client_);  // A repeated restore is no error.
   EXPECT_NE(Digest(), empty);
   KillPrimary();
   EXPECT_EQ(Digest(), DigestOfDepot(model_));
 
-  // The state that Save() writes is still the same, but the map is not.
+  // Change only a StateMap, and not the state that Save() writes. The restore must still be
+  // refused.
   Fill(7, 8, 1);
   const auto refusal = kj::runCatchingExceptions([&] { backup.PutInto(*cluster_, *client_); });
   EXPECT_THAT(Words(KJ_ASSERT_NONNULL(refusal)), HasSubstr("has another state"));
@@ -404,7 +407,7 @@ TEST_P(StateMapTest, LimitsWhatOneTurnChanges) {
   });
   EXPECT_EQ(cluster_->Await(Ref().Change(in_two_parts)), 20u);
 
-  // No batch is made while this method runs, because it never waits.
+  // The change below never waits, so none of its pages is replicated before it has ended.
   const auto error = ErrorOfChange([=](DepotActor& depot) {
     for (int64_t key = 100; key < 200; key += 8) {
       put_megabytes(depot, key, key + 8);
