@@ -5,16 +5,10 @@ set -euo pipefail
 
 command=$1 program=$2 caller=$3
 troupe() { "$command" "$@"; }
-work=$(mktemp -d)
+source "$(dirname "${BASH_SOURCE[0]}")/../work_directory.sh"
 port=$((20000 + $$ % 10000))
 seeds=127.0.0.1:$((port + 1)),127.0.0.1:$((port + 2)),127.0.0.1:$((port + 3))
 declare -A pids
-end() {
-  kill -9 "${pids[@]}" || true
-  wait
-  rm -rf "$work"
-}
-trap 'end 2>/dev/null' EXIT
 
 start() {
   "$program" --name "$1" --listen "127.0.0.1:$((port + ${1#n}))" --join "$seeds" --expect 3 \

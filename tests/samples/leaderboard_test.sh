@@ -4,16 +4,10 @@
 set -euo pipefail
 
 command=$1 program=$2
-work=$(mktemp -d)
+source "$(dirname "${BASH_SOURCE[0]}")/../work_directory.sh"
 port=$((27000 + $$ % 500 * 5))
 seeds=127.0.0.1:$((port + 1)),127.0.0.1:$((port + 2)),127.0.0.1:$((port + 3))
 declare -A pids
-end() {
-  kill -9 "${pids[@]}" || true
-  wait
-  rm -rf "$work"
-}
-trap 'end 2>/dev/null' EXIT
 trap 'tail -n 20 "$work"/*.log >&2' ERR
 
 start() {

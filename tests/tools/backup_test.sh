@@ -4,15 +4,9 @@
 set -euo pipefail
 
 command=$1 program=$2
-work=$(mktemp -d)
+source "$(dirname "${BASH_SOURCE[0]}")/../work_directory.sh"
 port=$((17000 + $$ % 2000 * 5))
 pids=()
-end() {
-  kill -9 "${pids[@]}" || true
-  wait
-  rm -rf "$work"
-}
-trap 'end 2>/dev/null' EXIT
 trap 'tail -n 20 "$work"/*.log >&2' ERR
 
 seeds=127.0.0.1:$((port + 1)),127.0.0.1:$((port + 2)),127.0.0.1:$((port + 3))

@@ -5,15 +5,9 @@ set -euo pipefail
 
 command=$1 savings=$2 hello=$3
 here=$(dirname "$(readlink -f "$0")")
-work=$(mktemp -d)
+source "$(dirname "${BASH_SOURCE[0]}")/../work_directory.sh"
 port=$((12000 + $$ % 1000 * 2))
 pids=()
-end() {
-  kill -9 "${pids[@]}" || true
-  wait
-  rm -rf "$work"
-}
-trap 'end 2>/dev/null' EXIT
 trap 'tail -n 20 "$work"/*.log >&2' ERR
 
 # ---- The data directories
