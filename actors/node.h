@@ -36,6 +36,8 @@ struct NodeOptions {
   // If true, busy shards move to less busy nodes (docs/protocol.md P3.23). They move only if this
   // is true on all nodes.
   bool move_busy_shards = true;
+  // What clients may ask of the node's extension (node_extension.h). Null if they may ask all.
+  WhyNotAllowed why_not_allowed = nullptr;
 };
 
 class Node final {

@@ -7,6 +7,7 @@
 // the node's actors, which reach it through ActorContext::node().
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -18,10 +19,17 @@ namespace troupe {
 struct ClusterState;
 struct Introduction;
 
+// Returns the reason why a client with this certificate may not use `method` of `type`, such as
+// "Blobs.put" of "Blobs", or an empty string if it may. Thread-safe.
+using WhyNotAllowed = std::function<std::string(
+    const std::string& certificate, const std::string& type, const std::string& method)>;
+
 class NodeExtension {
  public:
   virtual ~NodeExtension() noexcept(false) = default;
 
+  // Called before all other functions, if the node restricts what clients may do.
+  virtual void Restrict(WhyNotAllowed why_not) = 0;
   // Called for each newer cluster map while the node's workers run, before any actor sees the map.
   // `self` describes this node.
   virtual void OnMap(const std::shared_ptr<const ClusterState>& map, const Introduction& self) = 0;
@@ -31,6 +39,9 @@ class NodeExtension {
   // Called when the node drains. The node stays until the promise resolves, but not longer than its
   // drain limit.
   virtual kj::Promise<void> Drain() = 0;
+  // Called when the node has stopped its workers to join a cluster anew. The extension must stop
+  // all work for the old cluster. The next map belongs to the new membership.
+  virtual void Stop() = 0;
 };
 
 }  // namespace troupe

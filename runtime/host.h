@@ -127,7 +127,7 @@ class Machine {
   virtual Host& worker(size_t index) = 0;  // Other loops may only post to this host.
 
   // Starts a thread that may block (blocking_thread.h). May be called from any thread. Destroy the
-  // handle before the machine.
+  // handle before the machine. Throws if the system has no thread or no file descriptor left.
   virtual kj::Own<ThreadHandle> StartThread(ThreadOptions options,
                                             kj::Function<void(BlockingThread&)> body) = 0;
 

@@ -28,9 +28,9 @@ class ClientIdentity {
   // FAILED if the entries that the node adds make the metadata too large.
   CallMetadata Complete(const CallMetadata& sent) const;
 
-  // Returns the reason why the client may not make this call, or an empty string. Checks the id of
-  // the call, and whether a client may call this method if it is a method of troupe itself.
-  // Interceptors decide who may call the methods of actors.
+  // Returns the reason why the client may not make this call, or an empty string. The call's id
+  // must be one that this client may use. Some of troupe's own methods are only for nodes or
+  // operators. Who may call the methods of actors is decided later, by interceptors.
   std::string WhyNot(const CallHeader& header, const WhyNoOperator& why_no_operator) const;
 
  private:

@@ -58,7 +58,11 @@ Node::Impl::Impl(Machine& machine, const Registry& registry, NodeOptions options
                                                static_cast<Membership::Watcher&>(*this))),
       troubles_(machine, workers_, listener_),
       moves_alarm_(machine.control(), [this] { MovePrimaries(); }),
-      tasks_(NewTasks()) {}
+      tasks_(NewTasks()) {
+  if (extension_ != nullptr && options_.why_not_allowed) {
+    extension_->Restrict(options_.why_not_allowed);
+  }
+}
 
 // Stops the workers before any member is destroyed, because the workers use requests_.
 Node::Impl::~Impl() noexcept(false) { workers_.Stop(); }

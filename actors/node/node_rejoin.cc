@@ -65,6 +65,7 @@ kj::Promise<void> Node::Impl::JoinAnew(const Outcast& outcast) {
   machine_.control().log().Warning("stops serving and joins anew",
                                    {{"by", absl::StrJoin(outcast.addresses, ",")}});
   workers_.Stop();
+  if (extension_ != nullptr) extension_->Stop();
   saw_whole_voters_ = false;
   boot_ = 0;
   tasks_ = NewTasks();

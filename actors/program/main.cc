@@ -162,6 +162,11 @@ absl::Status Main::AddInterceptors(NodeSettings& settings) {
           [permissions = *permissions](const std::string& certificate) {
             return permissions.WhyNoOperator(certificate);
           };
+      settings.node.why_not_allowed = [permissions = *permissions](const std::string& certificate,
+                                                                   const std::string& type,
+                                                                   const std::string& method) {
+        return permissions.WhyNot({.certificate = certificate}, type, method);
+      };
     } else {
       settings.node.http.why_no_state = [permissions = *permissions](const CallMetadata& caller,
                                                                      const HostedType& type) {

@@ -13,7 +13,7 @@ kj::Promise<BulkConnection> EncryptBulk(Host& host, kj::Own<kj::AsyncIoStream> s
   auto* socket = stream.get();
   if (!host.network().encrypts()) return BulkConnection{kj::mv(stream), socket};
   return host.network().Encrypt(kj::mv(stream), side).then([socket](Encrypted&& encrypted) {
-    return BulkConnection{kj::mv(encrypted.stream), socket, encrypted.is_node};
+    return BulkConnection{kj::mv(encrypted.stream), socket, encrypted.is_node, encrypted.peer};
   });
 }
 

@@ -37,6 +37,7 @@ struct BulkConnection {
   kj::AsyncIoStream* socket = nullptr;  // The unencrypted stream below `stream`.
   // False if the peer has the certificate of a client. True if the cluster uses no certificates.
   bool peer_may_be_node = true;
+  std::string certificate = "";  // The common name in the peer's certificate, if it has one.
 };
 
 // An accepted connection on its way to the thread that serves it.

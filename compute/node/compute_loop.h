@@ -38,6 +38,7 @@ struct ComputeLoop {
   Boot boot;
   SharedMap map;  // The newest map of the node. Never null.
   NodeAccess access;
+  WhyNotAllowed why_not_allowed;  // Null if clients may do everything.
 };
 
 class NodeService {

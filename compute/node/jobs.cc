@@ -15,8 +15,10 @@ constexpr char kJobsKey[] = "all";
 // A node reads the list this often without a notification. Idle nodes should cost next to nothing.
 constexpr absl::Duration kListEvery = absl::Seconds(2);
 constexpr absl::Duration kListAgain = absl::Milliseconds(100);  // After a call that failed.
-// Jobs notifies the nodes at most once in this time, however many jobs change.
+// Jobs notifies the nodes at most once in this time, however many jobs change. The time grows with
+// the list, so that reading the list never takes more than a small part of a node's time.
 constexpr absl::Duration kNotifyDelay = absl::Milliseconds(1);
+constexpr absl::Duration kNotifyDelayPerJob = absl::Microseconds(20);
 
 class JobsActor final : public compute::Jobs::Actor {
   Task<void> Touch(bool is_team, std::string name) override {
@@ -52,7 +54,8 @@ class JobsActor final : public compute::Jobs::Actor {
 
   void NotifySoon() {
     if (std::exchange(will_notify_, true)) return;
-    timer_ = context().StartTimer({.after = kNotifyDelay}, [this] {
+    const absl::Duration delay = kNotifyDelay + kNotifyDelayPerJob * jobs_.size();
+    timer_ = context().StartTimer({.after = delay}, [this] {
       will_notify_ = false;
       for (const auto& [node, watcher] : watchers_) context().Tell(watcher).Changed();
     });
@@ -114,13 +117,14 @@ uint64_t HostJobs(Registry& registry) {
   return capnp::typeId<compute::Jobs>();
 }
 
+bool RunsProgram(const NodeEntry& node) {
+  return std::ranges::binary_search(node.types, capnp::typeId<compute::Jobs>());
+}
+
 std::vector<const NodeEntry*> ComputeNodes(const ClusterState& map) {
   std::vector<const NodeEntry*> nodes;
   for (const auto& node : map.nodes) {
-    if (node.state == NodeState::kUp &&
-        std::ranges::binary_search(node.types, capnp::typeId<compute::Jobs>())) {
-      nodes.push_back(&node);
-    }
+    if (node.state == NodeState::kUp && RunsProgram(node)) nodes.push_back(&node);
   }
   return nodes;
 }

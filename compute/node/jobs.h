@@ -21,6 +21,7 @@ struct Job {
 
 // Adds the Jobs actor to the registry, and returns the id of its type.
 uint64_t HostJobs(Registry& registry);
+bool RunsProgram(const NodeEntry& node);  // True if the node runs a troupe::Program.
 // Returns the nodes that are UP and run a troupe::Program, sorted by name. Only these nodes store
 // blobs and run ranks and tasks. The pointers are valid as long as the map.
 std::vector<const NodeEntry*> ComputeNodes(const ClusterState& map);

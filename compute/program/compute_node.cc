@@ -6,35 +6,31 @@
 #include "troupe/compute/node/compute_loop.h"
 #include "troupe/compute/teams/team_service.h"
 #include "troupe/rpc/link.h"
+#include "troupe/runtime/host_inbox.h"
 #include "troupe/runtime/tasks.h"
 
 namespace troupe {
-namespace {
-
-// The inbox of the control loop or of a worker.
-class HostInbox final : public ThreadInbox {
- public:
-  explicit HostInbox(Host& host) : host_(host) {}
-  bool Post(kj::Function<void()> work) override { return host_.PostControl(kj::mv(work)); }
-
- private:
-  Host& host_;
-};
-
-}  // namespace
 
 // The services of the node. Only the compute thread may call the functions. The thread makes the
 // services before it first waits, so they exist whenever it runs posted work.
 class ComputeNode::Services final : public BlobBackend {
  public:
+  explicit Services(WhyNotAllowed why_not_allowed) : why_not_allowed_(std::move(why_not_allowed)) {}
+
   void Run(BlockingThread& thread, Machine& machine, const Functions& functions, SharedMap map,
            const Introduction& self) {
     Host& host = thread.host();
     const ClientOptions options{
         {self.address}, self.cluster_name, absl::StrCat("node ", self.node)};
     Client client(host, options);
-    ComputeLoop loop{
-        machine, host, client, self.node, self.boot, std::move(map), {ref(thread), options, this}};
+    ComputeLoop loop{machine,
+                     host,
+                     client,
+                     self.node,
+                     self.boot,
+                     std::move(map),
+                     {ref(thread), options, this},
+                     why_not_allowed_};
     loop_ = &loop;
     KJ_DEFER(tasks_ = nullptr; bags_ = nullptr; teams_ = nullptr; blobs_ = nullptr);
     blobs_ = StartBlobService(loop);
@@ -81,6 +77,7 @@ class ComputeNode::Services final : public BlobBackend {
  private:
   std::array<NodeService*, 3> all() const { return {blobs_.get(), teams_.get(), bags_.get()}; }
 
+  const WhyNotAllowed why_not_allowed_;
   ComputeLoop* loop_ = nullptr;
   std::unique_ptr<BlobService> blobs_;
   std::unique_ptr<NodeService> teams_;
@@ -94,18 +91,23 @@ ComputeNode::ComputeNode(Machine& machine, std::shared_ptr<const Functions> func
 ComputeNode::~ComputeNode() noexcept(false) = default;
 
 void ComputeNode::OnMap(const SharedMap& map, const Introduction& self) {
-  if (self.boot == boot_ && map->cluster == cluster_) {
+  if (services_ != nullptr) {
     thread_->inbox()->Post([services = services_, map] { services->OnMap(map); });
     return;
   }
-  boot_ = self.boot;
-  cluster_ = map->cluster;
-  thread_ = nullptr;
-  services_ = std::make_shared<Services>();
+  auto services = std::make_shared<Services>(why_not_allowed_);
   thread_ = machine_.StartThread(
       {.name = "compute"},
-      [services = services_, &machine = machine_, functions = functions_, map,
-       self](BlockingThread& thread) { services->Run(thread, machine, *functions, map, self); });
+      [services, &machine = machine_, functions = functions_, map, self](BlockingThread& thread) {
+        services->Run(thread, machine, *functions, map, self);
+      });
+  services_ = std::move(services);
+  cluster_ = map->cluster;
+}
+
+void ComputeNode::Stop() {
+  thread_ = nullptr;
+  services_ = nullptr;
 }
 
 kj::Promise<void> ComputeNode::OnBulkStream(kj::Own<kj::AsyncIoStream> stream, std::string peer) {

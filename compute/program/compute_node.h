@@ -19,9 +19,11 @@ class ComputeNode final : public NodeExtension {
   ComputeNode(Machine& machine, std::shared_ptr<const Functions> functions);
   ~ComputeNode() noexcept(false) override;
 
+  void Restrict(WhyNotAllowed why_not) override { why_not_allowed_ = std::move(why_not); }
   void OnMap(const std::shared_ptr<const ClusterState>& map, const Introduction& self) override;
   kj::Promise<void> OnBulkStream(kj::Own<kj::AsyncIoStream> stream, std::string peer) override;
   kj::Promise<void> Drain() override;
+  void Stop() override;
 
   // Returns Blobs for the actors of the worker with this host. Called on that worker's thread.
   Blobs BlobsFor(Host& worker);
@@ -31,9 +33,9 @@ class ComputeNode final : public NodeExtension {
 
   Machine& machine_;
   const std::shared_ptr<const Functions> functions_;
+  WhyNotAllowed why_not_allowed_;
   Id128 cluster_;
-  Boot boot_ = 0;
-  // Both are null before the first map. They change only while the workers run no actors.
+  // Both are null until the node has a map. They change only while the workers run no actors.
   std::shared_ptr<Services> services_;
   kj::Own<ThreadHandle> thread_;
 };

@@ -1,7 +1,10 @@
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
+#include <algorithm>
 #include <filesystem>
+#include <mutex>
 
 #include "troupe/runtime/os/disk_blob_files.h"
 #include "troupe/runtime/os/file_bytes.h"
@@ -9,6 +12,19 @@
 
 namespace troupe {
 namespace {
+
+// Blobs leave room for this many files, or a twentieth of all that the file system can have.
+constexpr uint64_t kSpareInodes = 16384;
+
+absl::Status CheckSpareInodes(int fd, const std::string& path) {
+  struct statvfs disk = {};
+  if (::fstatvfs(fd, &disk) != 0) return absl::OkStatus();
+  // A file system without a limit reports 0 for both numbers.
+  const uint64_t spare = std::min<uint64_t>(kSpareInodes, disk.f_files / 20);
+  if (disk.f_favail >= spare) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      absl::StrCat("no room for another file in ", path, ": ", spare, " inodes must stay free"));
+}
 
 OwnFd OpenBlobPath(const std::string& path, int flags) {
   return OwnFd(Retrying([&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0600); }));
@@ -60,6 +76,8 @@ class BlobDirectory final : public BlobFiles {
     }
     if (!fd) return FileError("create", path, errno);
     std::shared_ptr<BlobFile> file = std::make_shared<NamedBlobFile>(path, size);
+    if (auto room = CheckSpareInodes(fd.get(), path_); !room.ok()) return room;
+    const std::lock_guard lock(reserving_);
     if (auto room = ReserveFileRange(fd.get(), path_, 0, size); !room.ok()) return room;
     return file;
   }
@@ -80,6 +98,7 @@ class BlobDirectory final : public BlobFiles {
 
  private:
   const std::string path_;
+  std::mutex reserving_;  // Otherwise two threads could both count on the same free room.
 };
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <sched.h>
 #include <uv.h>
 
+#include <unistd.h>
 #include <csignal>
 #include <cstdint>
 #include <memory>
@@ -100,7 +101,12 @@ UvEventPort::UvEventPort(Inbox& inbox) : inbox_(inbox), timer_(Now()), handles_(
            SIG_IGN);
   Handles& h = *handles_;
   h.inbox = &inbox;
-  Check(uv_loop_init(&h.loop), "uv_loop_init");
+  if (const int error = uv_loop_init(&h.loop); error != 0) {
+    // libuv 1.44 leaves this descriptor open if it gets none for the rest of the loop.
+    if (uv_backend_fd(&h.loop) > 0) ::close(uv_backend_fd(&h.loop));
+    delete handles_;
+    Check(error, "uv_loop_init");
+  }
   h.wake.data = h.timer.data = &h;
   Check(uv_timer_init(&h.loop, &h.timer), "uv_timer_init");
   Check(uv_poll_init(&h.loop, &h.wake, inbox.wake_fd()), "uv_poll_init");

@@ -63,7 +63,7 @@ UvMachine::UvMachine(kj::Badge<UvMachine>, UvMachineOptions options)
 
 UvMachine::~UvMachine() noexcept(false) {
   StopWorkers();
-  threads_ = nullptr;
+  threads_->Close();
   starting_ = nullptr;
   // Closes the record store first, while the data directory is still locked.
   if (record_store_ != nullptr) close_records_();

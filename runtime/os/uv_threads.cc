@@ -6,14 +6,25 @@
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
+#include <future>
 #include <mutex>
 #include <thread>
 
+#include "kj/debug.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/os/uv_host.h"
 #include "troupe/runtime/thread_name.h"
 
 namespace troupe {
+namespace {
+
+void LowerPriorityOfThread() {
+  constexpr int kLowerBy = 5;  // A thread of normal priority then gets three times as much time.
+  const auto self = static_cast<id_t>(::gettid());
+  ::setpriority(PRIO_PROCESS, self, ::getpriority(PRIO_PROCESS, self) + kLowerBy);
+}
+
+}  // namespace
 
 // What the threads of one machine share. A thread that outlives the machine keeps it alive.
 struct UvThreads::Shared {
@@ -24,9 +35,10 @@ struct UvThreads::Shared {
   const std::string node;
   const std::shared_ptr<const CertificateStore> certificates;
   WorkPool pool;
-  std::mutex mutex;  // Guards `running`.
+  std::mutex mutex;  // Guards `running` and `closed`.
   std::condition_variable ended;
   size_t running = 0;
+  bool closed = false;
 };
 
 class UvThreads::Thread final : public BlockingThread,
@@ -39,16 +51,19 @@ class UvThreads::Thread final : public BlockingThread,
         host_(shared_->log, shared_->node, shared_->pool, *shared_->certificates) {}
   ~Thread() noexcept override {}
 
-  void Run(const ThreadOptions& options) {
-    constexpr int kLowerBy = 5;  // A thread of normal priority then gets three times as much time.
+  // Sets `entered` to the reason why the thread has no event loop, or to null if it has one.
+  void Run(const ThreadOptions& options, std::promise<kj::Maybe<kj::Exception>> entered) {
     SetThreadName(options.name);
-    if (options.priority == ThreadOptions::Priority::kLow) {
-      const auto self = static_cast<id_t>(::gettid());
-      ::setpriority(PRIO_PROCESS, self, ::getpriority(PRIO_PROCESS, self) + kLowerBy);
+    auto error = kj::runCatchingExceptions([this] {
+      host_.Enter();
+      host_.port().UseExactTimer();
+    });
+    const bool has_loop = error == nullptr;
+    entered.set_value(kj::mv(error));
+    if (has_loop) {
+      if (options.priority == ThreadOptions::Priority::kLow) LowerPriorityOfThread();
+      internal::RunThreadBody(*this, kj::mv(body_));
     }
-    host_.Enter();
-    host_.port().UseExactTimer();
-    internal::RunThreadBody(*this, kj::mv(body_));
     host_.Leave();
     const std::lock_guard lock(shared_->mutex);
     --shared_->running;
@@ -97,16 +112,23 @@ UvThreads::UvThreads(LogSink& log, std::string node,
                      std::shared_ptr<const CertificateStore> certificates)
     : shared_(std::make_shared<Shared>(log, std::move(node), std::move(certificates))) {}
 
-UvThreads::~UvThreads() {
+void UvThreads::Close() {
   std::unique_lock lock(shared_->mutex);
+  shared_->closed = true;
   shared_->ended.wait_for(lock, std::chrono::seconds(2), [&] { return shared_->running == 0; });
 }
 
 kj::Own<ThreadHandle> UvThreads::Start(ThreadOptions options, ThreadBody body) {
   auto thread = std::make_shared<Thread>(shared_, kj::mv(body));
-  const std::lock_guard lock(shared_->mutex);
-  std::thread([thread, options = std::move(options)] { thread->Run(options); }).detach();
-  ++shared_->running;
+  std::promise<kj::Maybe<kj::Exception>> entered;
+  auto error = entered.get_future();
+  {
+    const std::lock_guard lock(shared_->mutex);
+    KJ_REQUIRE(!shared_->closed, "no thread can start, because the node ends");
+    std::thread(&Thread::Run, thread, std::move(options), std::move(entered)).detach();
+    ++shared_->running;
+  }
+  KJ_IF_MAYBE (e, error.get()) kj::throwFatalException(kj::mv(*e));
   return kj::heap<Handle>(std::move(thread));
 }
 

@@ -1,7 +1,6 @@
 // UvThreads: starts the blocking threads of a UvMachine (blocking_thread.h).
 //
-// Thread-safe. The destructor waits up to two seconds for threads that still run, and then leaves
-// them running.
+// Thread-safe.
 #pragma once
 
 #include <memory>
@@ -16,9 +15,12 @@ namespace troupe {
 class UvThreads {
  public:
   UvThreads(LogSink& log, std::string node, std::shared_ptr<const CertificateStore> certificates);
-  ~UvThreads();
 
+  // Returns when the thread has its event loop. Throws if the system has no thread or no file
+  // descriptor left, and after Close().
   kj::Own<ThreadHandle> Start(ThreadOptions options, ThreadBody body);
+  // Waits up to two seconds for the threads that still run, and then leaves them running.
+  void Close();
 
  private:
   struct Shared;

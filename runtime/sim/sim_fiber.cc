@@ -1,24 +1,17 @@
 #include "troupe/runtime/sim/sim_fiber.h"
 
+#include "troupe/runtime/host_inbox.h"
+
 namespace troupe::internal {
 namespace {
 
 // As large as the stack of a real thread. Only the pages that a fiber touches use memory.
 constexpr size_t kFiberStackBytes = 8 << 20;
 
-class FiberInbox final : public ThreadInbox {
- public:
-  explicit FiberInbox(SimHost& host) : host_(host) {}
-  bool Post(kj::Function<void()> work) override { return host_.PostControl(kj::mv(work)); }
-
- private:
-  SimHost& host_;
-};
-
 class SimFiber final : public BlockingThread, public ThreadHandle {
  public:
   SimFiber(SimHost& host, ThreadBody body)
-      : host_(host), inbox_(std::make_shared<FiberInbox>(host)), body_(kj::mv(body)) {
+      : host_(host), inbox_(std::make_shared<HostInbox>(host)), body_(kj::mv(body)) {
     // The fiber starts in an event of its process, so that it does not start while that is paused.
     host_.PostControl([this] {
       fiber_ = kj::startFiber(kFiberStackBytes, [this](kj::WaitScope& scope) {

@@ -5,6 +5,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <sys/resource.h>
 #include <atomic>
 #include <csignal>
 #include <cstdio>
@@ -17,6 +18,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "kj/debug.h"
+#include "troupe/runtime/blocking_thread.h"
 #include "troupe/runtime/thread_name.h"
 
 namespace troupe {
@@ -319,6 +321,35 @@ TEST(UvMachine, SeesTheDeathOfAnotherProcess) {
   child.Kill();
   exit->wait(machine->wait_scope());
   EXPECT_FALSE(machine->WatchExit(process).has_value());
+}
+
+TEST(UvMachine, AThreadWithoutFileDescriptorsThrowsAtItsStart) {
+  auto machine = MakeMachine();
+  rlimit before;
+  ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
+  KJ_DEFER(::setrlimit(RLIMIT_NOFILE, &before));
+  // Tries each number of free descriptors, until the thread has enough.
+  const int first_free = ::dup(0);
+  ::close(first_free);
+  for (rlim_t spare = 0;; ++spare) {
+    const rlimit few{first_free + spare, before.rlim_max};
+    ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &few), 0);
+    const auto start = [&] { machine->StartThread({}, [](BlockingThread&) {}); };
+    if (kj::runCatchingExceptions(start) == nullptr) break;
+    ASSERT_LT(spare, 100u);
+  }
+}
+
+TEST(UvMachine, AThreadMayTryToStartAnotherWhileTheMachineEnds) {
+  std::atomic<bool> refused = false;
+  auto machine = MakeMachine();
+  machine->StartThread({}, [&refused, &machine = *machine](BlockingThread&) {
+    const auto start = [&] { machine.StartThread({}, [](BlockingThread&) {}); };
+    while (kj::runCatchingExceptions(start) == nullptr) continue;
+    refused = true;
+  });
+  machine = nullptr;
+  EXPECT_TRUE(refused);
 }
 
 TEST(UvMachine, DoesNotWatchWhatIsNotThatProcess) {
