@@ -183,8 +183,8 @@ void Collectives::AllReduceByHalving(Bytes data, const Reduction& reduction, con
   const Bytes mine = me_ < partner ? low : high, theirs = me_ < partner ? high : low;
   const bool is_last = 2 * distance == cube.size;
   const size_t piece = std::max<size_t>(kReducePieceBytes / element, 1) * element;
-  // The last piece is shorter than the others, even if it is empty. So partners whose data differs
-  // in size notice that.
+  // The loop always ends with a piece that is not full, and may be empty. If the data of the two
+  // ranks differs in size, one of them therefore gets a piece of the wrong size, and fails.
   for (size_t offset = 0; offset <= high.size(); offset += piece) {
     const Bytes my_piece = PieceOf(mine, offset, piece),
                 their_piece = PieceOf(theirs, offset, piece);

@@ -1,13 +1,13 @@
 #include "troupe/compute/teams/local_team.h"
 
 #include <algorithm>
-#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "capnp/message.h"
 #include "troupe/compute/teams/team_codec.h"
 #include "troupe/runtime/backoff.h"
+#include "troupe/runtime/twin_process.h"
 
 namespace troupe {
 namespace {
@@ -16,8 +16,12 @@ namespace {
 constexpr absl::Duration kAskTeamEvery = absl::Seconds(2);
 constexpr absl::Duration kAskTeamAgain = absl::Milliseconds(100);  // After a call that failed.
 // A connection usually breaks because a node has died. The node waits this long for the map that
-// says so, since the ranks would otherwise start again on the dead node.
-constexpr Backoff kWaitForMap{absl::Milliseconds(100), absl::Seconds(2)};
+// says so, since the ranks would otherwise start again on the dead node, and then once more. On a
+// busy computer, the map can take some hundred milliseconds. The map ends the wait at once.
+constexpr Backoff kWaitForMap{absl::Milliseconds(500), absl::Seconds(2)};
+// A node that has reported its parts of a step asks after these pauses whether the step is saved.
+// A notification through Jobs would make all nodes read the list of all jobs.
+constexpr Backoff kAskIfSaved{absl::Milliseconds(1), absl::Milliseconds(100)};
 // Waking a thread costs about 30 us, so after 1 ms of polling it no longer matters.
 constexpr absl::Duration kRankPoll = absl::Milliseconds(1);
 // Saved data whose node dies before the step is complete is erased after this time.
@@ -42,8 +46,8 @@ class LocalTeam::Epoch final : public RankEvents {
     if (++finished_ == ranks.size()) team_.AskActor();
   }
   void OnBroken(std::string why) override { team_.Interrupt(std::move(why), Delay()); }
-  // The error breaks the connections of the other nodes. It is reported sooner than they report
-  // that, so the actor learns the true reason.
+  // Stopping this node's ranks breaks their connections, and the other nodes report that after
+  // Delay(). This node waits only half as long, so the team's actor learns the first error.
   void OnInterrupted(std::string why) override { team_.Interrupt(std::move(why), Delay() / 2); }
   void OnFailed(std::string why) override { team_.Fail(std::move(why)); }
 
@@ -87,11 +91,20 @@ Task<void> LocalTeam::Run() {
       for (const auto& [rank, text] : news.results) news_.results.erase(rank);
       OnTeam(ReadTeam(answer.value().getTeam()));
       if (!team_->running() && !asked_ && storing_ == 0) co_return;
-      pause = news_.interruption.empty() ? kAskTeamEvery : report_at_ - clock.Now();
+      pause = NextPause();
     }
     auto sleep = wakeup_.Sleep(pause);
     co_await sleep;
   }
+}
+
+absl::Duration LocalTeam::NextPause() {
+  if (!news_.interruption.empty()) return report_at_ - loop_.host.clock().Now();
+  return has_all_parts() ? kAskIfSaved.Doubled(asked_if_saved_++) : kAskTeamEvery;
+}
+
+bool LocalTeam::has_all_parts() const {
+  return epoch_ != nullptr && news_.parts.size() == epoch_->ranks.size();
 }
 
 void LocalTeam::AskActor() {
@@ -157,7 +170,7 @@ absl::Duration LocalTeam::PollTime() const {
   const size_t ranks = std::ranges::count_if(team_->node_of_rank, [&](uint16_t node) {
     return ComputerOf(team_->nodes[node].address) == here;
   });
-  return ranks <= std::thread::hardware_concurrency() ? kRankPoll : absl::ZeroDuration();
+  return ranks <= UsableCores() ? kRankPoll : absl::ZeroDuration();
 }
 
 void LocalTeam::OnMap() {
@@ -214,7 +227,8 @@ Task<void> LocalTeam::Store(uint32_t rank, RankPart part, SharedBytes bytes) {
                                        " cannot be stored: ", Words(blob.exception())));
   } else {
     news_.parts[rank] = part;
-    if (news_.parts.size() == epoch_->ranks.size()) AskActor();
+    asked_if_saved_ = 0;
+    if (has_all_parts()) AskActor();
   }
 }
 

@@ -9,6 +9,7 @@
 // Threads: only the rank's thread. Messages move only while that thread waits.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -134,6 +135,9 @@ class Messenger {
     int32_t tag = 0;
   };
 
+  static constexpr size_t kEarlyOverheadBytes = 128;  // The memory of an Early without its bytes.
+  static int32_t QueueOf(int32_t tag) { return std::max(tag, -1); }
+
   Peer& PeerAt(int rank);
   void Check();
   void Open(Transfer& transfer, int peer, int32_t tag, std::span<const std::byte> data);
@@ -148,6 +152,7 @@ class Messenger {
   void Signal(int rank, Transfer& signal, MessageHeader::Kind kind);
   void Write(int rank);
 
+  Task<void> ReadMessages(int from, kj::AsyncIoStream& stream);  // Never resolves.
   // Returns the oldest receive for the message, if it has one and the two fit together.
   Transfer* TakeReceive(int from, const MessageHeader& header);
   bool Fits(int from, const Transfer& receive, const MessageHeader& header);
@@ -175,6 +180,7 @@ class Messenger {
   uint64_t ticks_ = 0;
   bool finished_ = false;
   bool broken_ = false;
+  bool warned_ = false;  // Of a long wait.
   std::string error_;
   std::unique_ptr<Tasks> tasks_;  // Null after Close().
 };

@@ -1,47 +1,22 @@
 #include "troupe/compute/teams/rank_run.h"
 
-#include <cstring>
-
 #include "absl/strings/str_cat.h"
+#include "troupe/compute/teams/saved_pieces.h"
+#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 namespace {
 
-constexpr char kWrongPart[] = "the data of the saved step was not written by Save()";
+// If no node has its saved data, a rank waits this long. A node with a copy may come back: it may
+// just have been unreachable, or it may start again with its files.
+constexpr absl::Duration kWaitForLostPart = absl::Seconds(20);
+constexpr absl::Duration kLookForLostPartEvery = absl::Milliseconds(250);
 
 [[noreturn]] void FailRank(const std::string& why) { kj::throwFatalException(Failed(why)); }
 
-// The saved data of a rank is the number of its pieces, the size of each piece, and then the
-// pieces.
-SharedBytes JoinPieces(std::initializer_list<Input> data) {
-  std::vector<uint64_t> sizes = {data.size()};
-  size_t total = (data.size() + 1) * sizeof(uint64_t);
-  for (const Input& piece : data) total += sizes.emplace_back(piece.bytes.size());
-  std::shared_ptr<std::byte[]> bytes(new std::byte[total]);
-  std::byte* next = std::ranges::copy(std::as_bytes(std::span(sizes)), bytes.get()).out;
-  for (const Input& piece : data) next = std::ranges::copy(piece.bytes, next).out;
-  return {{bytes.get(), total}, bytes};
-}
-
-void SplitPieces(const SharedBytes& saved, std::initializer_list<RestoreTarget> data) {
-  const auto sizes = saved.As<uint64_t>();
-  if (sizes.empty() || sizes[0] >= sizes.size()) FailRank(kWrongPart);
-  if (sizes[0] != data.size()) {
-    FailRank(absl::StrCat("Restore() has ", data.size(), " arguments for data, but Save() had ",
-                          sizes[0]));
-  }
-  const std::byte* next = saved.bytes().data() + (data.size() + 1) * sizeof(uint64_t);
-  const std::byte* const end = saved.bytes().data() + saved.size();
-  for (size_t i = 1; const RestoreTarget& target : data) {
-    if (sizes[i] > static_cast<size_t>(end - next)) FailRank(kWrongPart);
-    const std::span<std::byte> memory = target.fit(sizes[i]);
-    if (memory.size() != sizes[i]) {
-      FailRank(absl::StrCat("argument ", i, " of Restore() has ", memory.size(),
-                            " bytes, but Save() had ", sizes[i]));
-    }
-    std::copy_n(next, memory.size(), memory.data());
-    next += sizes[i++];
-  }
+Task<Outcome<SharedBytes>> OutcomeOf(Task<SharedBytes> task) {
+  auto outcome = co_await Settled(task);
+  co_return kj::mv(outcome);
 }
 
 }  // namespace
@@ -141,17 +116,31 @@ std::optional<uint64_t> RankRun::Restore(std::initializer_list<RestoreTarget> da
     FailRank("Restore() was called after Save(): call it at the start of the function");
   }
   if (!last_step_) return std::nullopt;
-  SplitPieces(FetchPart(setup.team->saved.at(setup.rank)), data);
+  const absl::Status split = SplitPieces(FetchPart(setup.team->saved.at(setup.rank)), data);
+  if (!split.ok()) FailRank(std::string(split.message()));
   return last_step_;
 }
 
-// The nodes with the copies may come back, so even a lost part only makes the team start again.
 SharedBytes RankRun::FetchPart(const RankPart& part) {
-  return thread.Wait(
-      blobs().Get(part.blob).AsPromise().catch_([&](kj::Exception&& e) -> kj::Promise<SharedBytes> {
-        return Overloaded(
-            absl::StrCat("its data of step ", part.step, " cannot be read: ", Words(e)));
-      }));
+  Host& host = thread.host();
+  const absl::Time give_up_at = host.clock().Now() + kWaitForLostPart;
+  for (bool first = true;; first = false) {
+    auto got = thread.Wait(OutcomeOf(blobs().Get(part.blob)));
+    if (got.ok()) return std::move(got.value());
+    const auto data = absl::StrCat("its data of step ", part.step);
+    if (!IsBlobLost(got.exception())) {
+      kj::throwFatalException(
+          Overloaded(absl::StrCat(data, " cannot be read: ", Words(got.exception()))));
+    }
+    if (host.clock().Now() >= give_up_at) {
+      FailRank(absl::StrCat(data, " is lost, because all nodes with a copy have died"));
+    }
+    if (first) {
+      host.log().Warning("no node has the saved step of this rank; waits for one to come back",
+                         {{"team", setup.name}, {"rank", setup.rank}, {"step", part.step}});
+    }
+    thread.Wait(host.timer().afterDelay(ToKj(kLookForLostPartEvery)));
+  }
 }
 
 void RankRun::SetResult(std::string text) {

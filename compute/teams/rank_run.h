@@ -68,7 +68,7 @@ class RankRun {
   void Run();
   void OnStepSaved(uint64_t step);
 
-  // These do the work of the functions of Rank with the same names.
+  // Rank::Save(), Rank::Restore() and the others call these functions. rank.h describes them.
   void Save(uint64_t step, std::initializer_list<Input> data);
   std::optional<uint64_t> Restore(std::initializer_list<RestoreTarget> data);
   void SetResult(std::string text);

@@ -1,8 +1,9 @@
 # RankTeam: the actor of one team. It alone decides where the ranks run, when they start again, and
 # which step is saved. Rules: docs/protocol.md P7.
 #
-# Each node calls sync() when its ranks have news, when a node with ranks is gone, and when Jobs
-# (node/jobs.capnp) says that the team has changed. The node then does what the answer says.
+# Each node calls sync() when its ranks have news, when a node with ranks is gone, while it waits for
+# a step to be saved, and when Jobs (node/jobs.capnp) says that an epoch has begun or the team has
+# ended. The node then does what the answer says.
 
 @0x9b3e71c5d08a46f2;
 
@@ -15,10 +16,12 @@ interface RankTeam $Troupe.actor(state = "TeamRecord") {
   start @0 (team :TeamRecord) -> ();
   # Only the id, the options and the candidates of `team` are set.
   sync @1 (news :NodeNews) -> (team :TeamRecord) $Troupe.idempotent;
-  # The answer has no candidates and no parts of an unfinished step, and has results only if the
-  # team has finished and the caller is a client. The method is not readOnly even without news, so
-  # that the actor's shard needs no read leases, which would delay its failover.
+  # For nodes. The answer has no candidates, no results and no parts of an unfinished step.
   cancel @2 () -> ();
+  status @3 () -> (team :TeamRecord) $Troupe.idempotent;
+  # For clients. The answer has results if the team has finished. It names no blobs, because a client
+  # could erase them. The method is not readOnly, so that the actor's shard needs no read leases,
+  # which would delay its failover.
 }
 
 struct TeamNode {
@@ -82,5 +85,4 @@ struct NodeNews {
   failure @5 :Text;       # If set: why the team must fail.
   parts @6 :List(RankPart);
   results @7 :List(RankResult);
-  wantsResults @8 :Bool;
 }

@@ -30,10 +30,7 @@ Task<void> StartTeam(Client& client, std::string name, TeamOptions options) {
 }
 
 Task<TeamStatus> StatusOfTeam(Client& client, std::string name) {
-  capnp::MallocMessageBuilder message;
-  auto news = message.initRoot<compute::NodeNews>();
-  news.setWantsResults(true);
-  auto asked = client.Get<compute::RankTeam>(name).Sync(news.asReader());
+  auto asked = client.Get<compute::RankTeam>(name).Status();
   auto answer = co_await asked;
   co_return ReadTeam(answer.getTeam()).Status();
 }

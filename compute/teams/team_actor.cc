@@ -24,8 +24,11 @@ class TeamActor final : public compute::RankTeam::Actor {
   Task<void> Sync(compute::NodeNews::Reader news,
                   compute::RankTeam::SyncResults::Builder out) override {
     if (team_.Apply(ReadNews(news))) TellNodes();
-    WriteTeam(team_, news.getWantsResults() ? RecordFor::kClient : RecordFor::kNode,
-              out.initTeam());
+    WriteTeam(team_, RecordFor::kNode, out.initTeam());
+    co_return;
+  }
+  Task<void> Status(compute::RankTeam::StatusResults::Builder out) override {
+    WriteTeam(team_, RecordFor::kClient, out.initTeam());
     co_return;
   }
   Task<void> Cancel() override {

@@ -89,7 +89,11 @@ void WriteTeam(const TeamState& team, RecordFor reader, compute::TeamRecord::Bui
   out.setWhy(team.why.c_str());
   WriteNodes(team.nodes, out.initNodes(team.nodes.size()));
   out.setNodeOfRank(kj::arrayPtr(team.node_of_rank.data(), team.node_of_rank.size()));
-  WriteParts(team.saved, out.initSaved(team.saved.size()));
+  if (reader != RecordFor::kClient) {
+    WriteParts(team.saved, out.initSaved(team.saved.size()));
+  } else if (const auto step = team.saved_step()) {
+    out.initSaved(1)[0].setStep(*step);
+  }
   if (reader == RecordFor::kActor) {
     WriteCandidates(team.candidates, out.initCandidates());
     WriteParts(team.saving, out.initSaving(team.saving.size()));

@@ -110,7 +110,7 @@ bool TeamState::Apply(const NodeNews& news) {
     Fail(news.failure);
     return true;
   }
-  const bool changed = AddParts(news.parts);
+  AddParts(news.parts);
   if (!running()) return true;
   for (const auto& [rank, text] : news.results) {
     if (rank < node_of_rank.size()) results[rank] = text.substr(0, kRankResultBytesMax);
@@ -120,35 +120,33 @@ bool TeamState::Apply(const NodeNews& news) {
   } else if (!news.interruption.empty()) {
     Restart(news.interruption);
   } else {
-    return changed;
+    return false;
   }
   return true;
 }
 
-// Returns true if a newer step is saved now.
-bool TeamState::AddParts(const std::map<uint32_t, RankPart>& parts) {
+void TeamState::AddParts(const std::map<uint32_t, RankPart>& parts) {
   for (const auto& [rank, part] : parts) {
     if (rank >= node_of_rank.size() || part.step <= saved_step()) continue;
     if (!saving.empty() && saving.begin()->second.step != part.step) {
       Fail(absl::StrCat("all ranks must save the same steps, but rank ", saving.begin()->first,
                         " has saved step ", saving.begin()->second.step, " and rank ", rank,
                         " step ", part.step));
-      return false;
+      return;
     }
     saving[rank] = part;
   }
-  if (saving.size() < node_of_rank.size()) return false;
+  if (saving.size() < node_of_rank.size()) return;
   uint64_t balance = 0;
   for (const auto& [rank, part] : saving) balance += part.balance;
   if (balance != 0) {
     Fail(absl::StrCat(
         "a message was on its way when the ranks saved step ", saving.begin()->second.step,
         ", so a restart would lose it: receive all messages of a step before Save()"));
-    return false;
+    return;
   }
   saved = std::exchange(saving, {});
   saved_in_epoch = epoch;
-  return true;
 }
 
 void TeamState::Restart(const std::string& reason) {

@@ -55,7 +55,7 @@ struct TeamState {
   // Returns a running team. Errors: InvalidArgument if the options are wrong.
   static absl::StatusOr<TeamState> Start(Id128 id, TeamOptions options, TeamCandidates candidates);
 
-  // Applies the news of a node. Returns true if the nodes need to know what has changed.
+  // Applies the news of a node. Returns true if a new epoch has begun or the team has ended.
   bool Apply(const NodeNews& news);
   void Fail(std::string reason);
 
@@ -82,7 +82,7 @@ struct TeamState {
  private:
   void Restart(const std::string& reason);
   void Place(std::vector<const TeamNode*> wanted);
-  bool AddParts(const std::map<uint32_t, RankPart>& parts);
+  void AddParts(const std::map<uint32_t, RankPart>& parts);
   void End(TeamStatus::State end);
 };
 

@@ -2,6 +2,8 @@
 // an error that names them.
 #include <gmock/gmock.h>
 
+#include "troupe/compute/teams/saved_pieces.h"
+
 #include <array>
 #include <numeric>
 
@@ -223,6 +225,38 @@ TEST(RankMistakes, FailTheTeamWithAnErrorThatNamesThem) {
                 save_twice(me, 1);
               }),
               HasSubstr("a message was on its way when the ranks saved step 1"));
+}
+
+TEST(RankMistakes, ARankThatCatchesItsErrorFailsWithItAtItsNextCall) {
+  TeamWorld world([](Rank& me) {
+    int one = 0;
+    if (me.index() == 0) {
+      (void)me.StartReceive(1, one);
+      kj::runCatchingExceptions([&] { me.Barrier(); });
+      me.Barrier();
+    }
+    me.Barrier();
+  });
+  EXPECT_THAT(world.ErrorOf({.ranks = 2}), HasSubstr("a Request was destroyed"));
+  EXPECT_EQ(world.Status().restarts, 0);
+}
+
+TEST(RankMistakes, ARankThatWaitsForRanksThatNeverSaveSaysSoInTheLog) {
+  TeamWorld world([](Rank& me) {
+    for (int step = 1; step < 3 && me.index() == 0; ++step) me.Save(step, step);
+    me.Barrier();
+  });
+  world.Start({.ranks = 2});
+  world.cluster.Run(absl::Seconds(11));
+  EXPECT_TRUE(world.cluster.world().log().Contains("all ranks to save step 1"));
+}
+
+TEST(SavedPieces, SizesBeyondTheEndOfTheBytesAreRefused) {
+  for (const auto& words : {std::vector<uint64_t>{}, {1}, {1, 9, 0}, {1, ~uint64_t{0}}, {7, 0}}) {
+    std::vector<char> target;
+    const SharedBytes saved(std::as_bytes(std::span(words)), nullptr);
+    EXPECT_TRUE(absl::IsDataLoss(SplitPieces(saved, {RestoreTarget(target)})));
+  }
 }
 
 TEST(TeamHandle, RefusesWrongOptionsAndASecondStart) {

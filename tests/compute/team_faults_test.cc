@@ -7,7 +7,9 @@
 #include "../seeds.h"
 #include "absl/strings/str_format.h"
 #include "team_world.h"
+#include "troupe/actors/interceptor.h"
 #include "troupe/compute/teams/team_state.h"
+#include "troupe/membership/service/operator_call.h"
 
 namespace troupe::team_faults_test {
 
@@ -112,6 +114,66 @@ TEST(TeamFaults, WithThreeCopiesATeamSurvivesTwoDeathsAtOnce) {
   }
 }
 
+// With 30 ranks on five nodes, any two nodes have both copies of some rank's part.
+TEST(TeamFaults, ATeamWhoseSavedStepIsLostFailsAndSaysSo) {
+  Simulation run(60, {.nodes = {"a", "b", "c", "d", "e"}});
+  run.world.Start({.ranks = 30});
+  run.world.cluster.Run(absl::Seconds(1));
+  run.world.cluster.Kill("a");
+  run.world.cluster.Kill("b");
+  run.world.cluster.Run(absl::Seconds(25));
+  const TeamStatus end = run.world.Status();
+  EXPECT_THAT(end.error, HasSubstr("is lost, because all nodes with a copy have died"));
+  EXPECT_LE(end.restarts, 2);
+}
+
+TEST(TeamFaults, ATeamGoesOnIfTheNodesWithItsSavedStepComeBack) {
+  const auto expected = WithoutFaults(60, 30);
+  Simulation run(60, {.nodes = {"a", "b", "c", "d", "e"}});
+  run.world.Start({.ranks = 30});
+  run.world.cluster.Run(absl::Seconds(1));
+  for (const char* node : {"a", "b"}) run.world.cluster.Isolate(node);
+  run.world.cluster.Run(absl::Seconds(10));
+  EXPECT_TRUE(run.world.cluster.world().log().Contains("no node has the saved step"));
+  run.world.cluster.Heal();
+  EXPECT_EQ(run.world.Wait().results, expected);
+}
+
+TEST(TeamFaults, NodesThatJoinAnewRunRanksAgain) {
+  TeamWorld world([](Rank& me) { me.Barrier(); });
+  sim::Cluster& cluster = world.cluster;
+  cluster.Isolate("a");
+  cluster.Pause("b");
+  cluster.Run(absl::Seconds(8));
+  cluster.Await(AskNode(cluster.client("driver").host(), cluster.AddressOf("c"), "troupe",
+                        {OperatorRequest::Kind::kNewGeneration, {}}, absl::Seconds(20)));
+  cluster.Heal();
+  cluster.Resume("b");
+  ASSERT_TRUE(cluster.AwaitStable(absl::Minutes(1)));
+  cluster.Run(absl::Seconds(5));
+  EXPECT_EQ(world.Run({.ranks = 3}).nodes.size(), 3u);
+}
+
+TEST(TeamCost, SavingAStepDoesNotMakeTheNodesReadTheListOfAllJobs) {
+  struct ListCounter final : Interceptor {
+    void Before(CallInfo& call) override { lists += call.method == "Jobs.list"; }
+    int lists = 0;
+  };
+  const auto counter = std::make_shared<ListCounter>();
+  Program program;
+  program.registry().Intercept(counter);
+  program.Team("work", [](Rank& me) {
+    for (int step = 1; step <= 100; ++step) me.Save(step, step);
+  });
+  sim::Cluster cluster({}, program.registry());
+  Team team(cluster.AddClient("driver"), "crew");
+  ASSERT_TRUE(cluster.AwaitStable());
+  counter->lists = 0;
+  cluster.Await(team.Start({.ranks = 3}));
+  EXPECT_GE(cluster.Await(team.Wait(), absl::Seconds(3)).saved_step, 99u);
+  EXPECT_LT(counter->lists, 30);
+}
+
 TEST(TeamFaults, RanksWhoseConnectionIsForgottenStartAgain) {
   const auto expected = WithoutFaults(60, 3);
   Simulation run(60);
@@ -163,7 +225,7 @@ TEST(TeamFaults, NewsOfAnEarlierEpochChangeNothing) {
 
 // Causes one fault, ends it, and waits until the cluster has made new copies. Two copies of a saved
 // step survive only one loss at a time.
-void Strike(sim::Cluster& cluster, Random& random, bool& has_forgotten) {
+void Strike(sim::Cluster& cluster, Random& random) {
   const auto names = cluster.names();
   const std::string node = names[random.Below(names.size())];
   const std::string other = node == names[0] ? names[1] : names[0];
@@ -182,9 +244,6 @@ void Strike(sim::Cluster& cluster, Random& random, bool& has_forgotten) {
   if (cluster.paused(node)) cluster.Resume(node);
   if (!cluster.has(node)) cluster.Restart(node);
   EXPECT_TRUE(cluster.AwaitStable(absl::Minutes(1))) << cluster.Describe();
-  // A new copy may first be sent on a forgotten connection, which takes seconds to notice.
-  if (kind <= 1 && has_forgotten) cluster.Run(absl::Seconds(8));
-  has_forgotten |= kind == 6;
   cluster.Run(absl::Milliseconds(300) + absl::Seconds(1) * random.Unit());
 }
 
@@ -199,8 +258,7 @@ uint64_t Storm(uint64_t seed, int& restarts) {
   Simulation run(kSteps, options);
   run.world.Start({.ranks = ranks});
   run.world.cluster.Run(absl::Seconds(1) * random.Unit());
-  bool has_forgotten = false;
-  for (int fault = 0; fault < 6; ++fault) Strike(run.world.cluster, random, has_forgotten);
+  for (int fault = 0; fault < 6; ++fault) Strike(run.world.cluster, random);
   const auto end = run.world.Wait();
   EXPECT_EQ(end.results, expected);
   restarts += end.restarts;

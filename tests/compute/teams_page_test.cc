@@ -1,13 +1,24 @@
 // The code that docs/guide/teams.md shows.
 #include <gtest/gtest.h>
 
+#include "troupe/compute/blocks.h"
 #include "troupe/compute/program.h"
 #include "troupe/compute/team.h"
 #include "troupe/sim/cluster.h"
 
 namespace teams_page {
 
+void ShareRows(troupe::Rank& me) {
+  constexpr int kColumns = 4;
+  const troupe::Blocks rows(me, 10);  // With three ranks: rows 0 to 2, 3 to 5, and 6 to 9.
+  std::vector<int> mine, all(10 * kColumns);
+  for (int row : rows.mine().items()) mine.insert(mine.end(), kColumns, row);
+  me.AllGather(mine, all, rows.Counts(kColumns));
+  for (int cell = 0; cell < 10 * kColumns; ++cell) EXPECT_EQ(all[cell], cell / kColumns);
+}
+
 void Contest(troupe::Rank& me) {
+  ShareRows(me);
   for (int round = 0; round < 100; ++round) me.Barrier();
   const double score = me.index() % 4;
   struct Best {

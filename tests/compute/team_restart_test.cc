@@ -1,0 +1,46 @@
+// What docs/guide/launch.md says about restarts: of a team on a busy computer, and of all nodes.
+#include <gmock/gmock.h>
+
+#include "team_world.h"
+#include "troupe/membership/service/operator_call.h"
+
+namespace troupe::team_restart_test {
+
+void Meet(Rank& me) {
+  for (int i = 0; i < 100; ++i) {
+    me.Barrier();
+    me.Sleep(absl::Milliseconds(20));
+  }
+}
+
+// The coordinator writes the map that excludes the dead node, so its pause delays that map. With
+// seven nodes, the team's actor often needs neither of the two nodes, and answers meanwhile.
+TEST(TeamRestart, OneKillCausesOneRestartEvenIfTheMapIsLate) {
+  for (const std::string victim : {"b", "c", "d", "e", "f", "g"}) {
+    TeamWorld world(Meet, {.nodes = {"a", "b", "c", "d", "e", "f", "g"}});
+    world.Start({.ranks = 6, .nodes = {"b", "c", "d", "e", "f", "g"}});
+    world.cluster.Run(absl::Seconds(1));
+    ASSERT_EQ(world.cluster.Coordinator(), "a");
+    world.cluster.Pause("a");
+    world.cluster.Kill(victim);
+    world.cluster.Run(absl::Milliseconds(300));
+    world.cluster.Resume("a");
+    EXPECT_EQ(world.Wait().restarts, 1) << victim << " died";
+  }
+}
+
+TEST(TeamRestart, AfterARestartOfAllNodesTeamsRunOnceAnOperatorHasRecovered) {
+  TeamWorld world(Meet);
+  sim::Cluster& cluster = world.cluster;
+  world.Run({.ranks = 3});
+  for (const auto& name : cluster.names()) cluster.PowerOff(name, SimDiskAfter::kKeep);
+  for (const auto& name : cluster.names()) cluster.Restart(name);
+  cluster.Run(absl::Seconds(20));
+  EXPECT_THAT(world.ErrorOf({.ranks = 3}), ::testing::HasSubstr("troupe recover"));
+  cluster.Await(AskNode(cluster.client("driver").host(), cluster.AddressOf("a"), "troupe",
+                        {OperatorRequest::Kind::kRecoverShards, {}}, absl::Seconds(20)));
+  cluster.Run(absl::Seconds(1));
+  EXPECT_EQ(world.Run({.ranks = 3}).state, TeamStatus::State::kFinished);
+}
+
+}  // namespace troupe::team_restart_test
