@@ -31,9 +31,9 @@ struct PutOptions {
   // If true, the node of the caller gets the first copy. Has no effect in a client.
   bool here = false;
   // If true, Put() answers only when the disks have the copies. Otherwise it answers when the
-  // copies are in the page caches of the nodes.
+  // copies are in the page caches of the nodes. Only nodes with a data directory get durable blobs.
   bool durable = false;
-  // The nodes erase a copy that nobody has read for this long.
+  // The nodes erase the blob when nobody has read it for this long, or up to a quarter longer.
   absl::Duration keep_unread = absl::InfiniteDuration();
 };
 
@@ -64,7 +64,7 @@ class Blobs {
   Task<SharedBytes> Get(const Blob& blob) const { return Get(blob, 0, blob.size); }
   Task<SharedBytes> Get(const Blob& blob, uint64_t offset, uint64_t size) const;
   // Erases all copies. Does nothing if the blob does not exist. Bytes that Get() has returned stay
-  // valid.
+  // valid. Rejects with OVERLOADED if a node that is up does not answer, or if no node is up.
   Task<void> Erase(const Blob& blob) const;
 
  private:

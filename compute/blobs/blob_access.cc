@@ -2,6 +2,7 @@
 #include "troupe/compute/blobs/blob_access.h"
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "troupe/compute/blobs/blob_placement.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -21,10 +22,13 @@ Task<BlobVerdict> EraseBlobAt(BlobAccess& access, const NodeEntry& node, Blob bl
 }  // namespace
 
 void BlobPatience::Note(const NodeEntry& node, const BlobVerdict& verdict) {
+  if (verdict.answer == BlobAnswer::kForbidden) forbidden_ = verdict.text;
   if (verdict.text.empty()) {
     reasons_.erase(node.name);
   } else {
-    reasons_[node.name] = verdict.text;
+    // The text may have the path of the blob's file.
+    reasons_[node.name] =
+        absl::StrReplaceAll(verdict.text, {{blob_.id.ToString(), ShownBlobId(blob_.id)}});
   }
 }
 
@@ -37,7 +41,16 @@ std::string BlobPatience::Reasons() const {
   return text;
 }
 
+kj::Exception BlobPatience::Error(const std::string& failure) const {
+  if (!forbidden_.empty()) return Failed(forbidden_);
+  if (!reasons_.empty()) return Overloaded(failure + Reasons());
+  return Overloaded(absl::StrCat(failure, ": no node that runs a troupe::Program ",
+                                 IsDurableBlob(blob_) ? "and has a data directory " : "",
+                                 "is up, or the map is old"));
+}
+
 bool BlobPatience::Remains() {
+  if (!forbidden_.empty()) return false;
   if (rounds_++ == 0) end_ = host_.clock().Now() + kBlobPatience;
   return rounds_ <= 2 || host_.clock().Now() < end_;
 }
@@ -50,7 +63,7 @@ kj::Promise<void> BlobPatience::Pause() {
 // map, it may have offered the blob to a node that has just joined. So Erase() waits for that map.
 Task<void> BlobAccess::Erase(Blob blob) {
   if (!blob || blob.size == 0) co_return;
-  BlobPatience patience(host);
+  BlobPatience patience(host, blob);
   std::set<Boot> told;
   uint64_t newest_version = 0;
   while (true) {
@@ -59,7 +72,7 @@ Task<void> BlobAccess::Erase(Blob blob) {
     for (const NodeEntry* node : BlobSources(*used, blob)) {
       if (!told.contains(node->boot)) asked.emplace_back(node, EraseBlobAt(*this, *node, blob));
     }
-    if (asked.empty() && used->version >= newest_version) co_return;
+    if (asked.empty() && !told.empty() && used->version >= newest_version) co_return;
     bool failed = asked.empty();
     for (auto& [node, asking] : asked) {
       const auto verdict = co_await asking;
@@ -70,8 +83,8 @@ Task<void> BlobAccess::Erase(Blob blob) {
     }
     if (!failed) continue;
     if (!patience.Remains()) {
-      co_await Fail(Overloaded(absl::StrCat("blob ", blob.id.ToString(),
-                                            " is not erased on all nodes", patience.Reasons())));
+      co_await Fail(patience.Error(
+          absl::StrCat("blob ", ShownBlobId(blob.id), " is not erased on all nodes")));
     }
     auto pause = patience.Pause();
     co_await pause;

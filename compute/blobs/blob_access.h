@@ -17,6 +17,10 @@ namespace troupe {
 // Every error for a lost blob contains these words. IsBlobLost() looks for them.
 inline constexpr char kBlobLostWords[] = " is erased, or all its copies are lost";
 
+// Returns the first half of the id, for errors and logs. They must not show the whole id, because
+// the id is all that a client needs to erase the blob.
+inline std::string ShownBlobId(Id128 id) { return id.ToString().substr(0, 16); }
+
 struct BlobAccess {
   // `newest` is the variable that has the newest map. It must not be null during an operation.
   BlobAccess(Host& loop, const SharedMap& newest) : host(loop), map(newest), links(loop, newest) {}
@@ -38,11 +42,14 @@ struct BlobAccess {
 // An operation asks the nodes in rounds. It gives up if the rounds achieve nothing for some time.
 class BlobPatience {
  public:
-  explicit BlobPatience(Host& host) : host_(host) {}
+  BlobPatience(Host& host, const Blob& blob) : host_(host), blob_(blob) {}
 
   void Note(const NodeEntry& node, const BlobVerdict& verdict);  // Remembers why a node failed.
   // Returns the reasons of all nodes, for an error message.
   std::string Reasons() const;
+  // Returns the error of an operation that gives up: OVERLOADED with `failure` and the reasons, or
+  // FAILED if a node has forbidden the operation.
+  kj::Exception Error(const std::string& failure) const;
   // Call it after a round that has failed. Returns false if the operation should give up.
   bool Remains();
   kj::Promise<void> Pause();     // Waits before the next round, each time longer.
@@ -50,6 +57,8 @@ class BlobPatience {
 
  private:
   Host& host_;
+  const Blob blob_;
+  std::string forbidden_;  // Why a node has forbidden the operation.
   std::map<std::string, std::string> reasons_;
   int rounds_ = 0;
   absl::Time end_;

@@ -60,7 +60,8 @@ absl::StatusOr<BlobInfo> ReadBlobLabel(BlobFile& file) {
   BlobLabel label;
   if (file.size() < sizeof label) return absl::DataLossError("the file is too short");
   const auto read = file.Read(file.size() - sizeof label, sizeof label);
-  // The disk may work again later. DataLoss would make the node delete the file.
+  // A read error may be temporary, so it is reported as Unavailable. The node deletes a file for
+  // which this function returns DataLoss.
   if (!read.ok()) return absl::UnavailableError(read.status().message());
   std::ranges::copy(read->bytes, BlobMessageBytes(label).begin());
   if (label.hash != label.Hash()) return absl::DataLossError("the file has no label");

@@ -28,7 +28,9 @@ BlobAnswer BlobFetcher::Consider(const BlobOffer& offer) {
   if (access_.store->IsErased(blob.id)) return BlobAnswer::kErased;
   if (offer.only_asks != 0) return BlobAnswer::kMissing;
   if (access_.store->closed()) return BlobAnswer::kRefused;
-  if (auto* copy = access_.store->Find(blob.id); copy != nullptr && !copy->damaged) {
+  auto* copy = access_.store->Find(blob.id);
+  if (copy != nullptr && copy->info != offer.info) return BlobAnswer::kRefused;
+  if (copy != nullptr && !copy->damaged) {
     copy->read_at = std::max(copy->read_at, read_at);
     // The holder may drop its copy after a kYes, so a check that is planned must end first.
     return copy->checked_at == absl::InfiniteFuture() ? BlobAnswer::kLater : BlobAnswer::kYes;
@@ -99,7 +101,7 @@ Task<void> BlobFetcher::Fetch(BlobInfo info, absl::Time read_at) {
     at += size;
   }
   if (verdict.answer == BlobAnswer::kYes) {
-    if (auto* copy = access_.store->Find(blob.id)) copy->read_at = read_at;
+    if (auto* copy = access_.store->Find(blob.id)) copy->read_at = copy->announced_at = read_at;
     on_fetched_(blob.id);
   } else if (verdict.answer == BlobAnswer::kRefused) {
     full_until_ = access_.host.clock().Now() + kBlobFullFor;
@@ -126,7 +128,7 @@ Task<void> BlobFetcher::Examine(Id128 id) {
   copy->damaged = answer == BlobAnswer::kDamaged;
   copy->checked_at = copy->damaged ? access_.host.clock().Now() : absl::InfinitePast();
   if (!copy->damaged) co_return;
-  access_.host.log().Warning("copy of a blob is damaged", {{"blob", id.ToString()}});
+  access_.host.log().Warning("copy of a blob is damaged", {{"blob", ShownBlobId(id)}});
   if (!fetching_.insert(id).second) co_return;
   auto fetching = Fetch(info, access_.host.clock().Now());
   co_await fetching;

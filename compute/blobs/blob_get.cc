@@ -22,7 +22,7 @@ class BlobDownload {
         begin_(begin),
         end_(end),
         next_(begin),
-        patience_(access.host) {}
+        patience_(access.host, blob) {}
 
   Task<SharedBytes> Run() {
     if (access_.store != nullptr && access_.store->Find(blob_.id) != nullptr) {
@@ -46,7 +46,7 @@ class BlobDownload {
       } else if (all_deny && std::exchange(denied, map) == map) {
         co_await Fail(Lost(*map));
       } else if (!all_deny) {
-        if (!patience_.Remains()) co_await Fail(Unanswered());
+        if (!patience_.Remains()) co_await Fail(patience_.Error(Name() + " cannot be read now"));
         auto pause = patience_.Pause();
         co_await pause;
       }
@@ -67,7 +67,8 @@ class BlobDownload {
         verdict.text = "its copy is damaged";
       }
       patience_.Note(*node, verdict);
-      all_deny &= verdict.answer != BlobAnswer::kLater && verdict.map_version <= map.version;
+      all_deny &= verdict.answer != BlobAnswer::kLater &&
+                  verdict.answer != BlobAnswer::kForbidden && verdict.map_version <= map.version;
     }
     co_return all_deny;
   }
@@ -76,7 +77,8 @@ class BlobDownload {
     auto asking = access_.links.Ask(node, [this](BlobWire& wire) { return Talk(wire); });
     auto verdict = co_await asking;
     if (verdict.answer == BlobAnswer::kDamaged) {
-      auto telling = access_.links.Ask(node, {BlobRequest::Kind::kCheck, {blob_}});
+      const uint64_t size = std::min(kBlobChunkBytes, end_ - next_);
+      auto telling = access_.links.Ask(node, {BlobRequest::Kind::kCheck, {blob_}, next_, size});
       const auto ignored = co_await telling;
     }
     co_return verdict;
@@ -140,17 +142,10 @@ class BlobDownload {
     return {buffer_.get() + (from - begin_), to - from};
   }
 
-  std::string Name() const { return absl::StrCat("blob ", blob_.id.ToString()); }
+  std::string Name() const { return absl::StrCat("blob ", ShownBlobId(blob_.id)); }
   kj::Exception NoMemory() const {
     return Failed(absl::StrCat("no memory for ", end_ - begin_, " bytes of ", Name(),
                                "; read the blob in smaller ranges"));
-  }
-  kj::Exception Unanswered() const {
-    const std::string reasons = patience_.Reasons();
-    return Overloaded(absl::StrCat(
-        Name(), " cannot be read now",
-        reasons.empty() ? ": no node that runs a troupe::Program is up, or the map is old"
-                        : reasons));
   }
   kj::Exception Lost(const ClusterState& map) const {
     const auto down = std::ranges::count(map.nodes, NodeState::kFenced, &NodeEntry::state);

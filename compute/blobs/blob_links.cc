@@ -52,6 +52,7 @@ Task<BlobVerdict> BlobLinks::Run(const NodeEntry& node, Talk talk) {
       if (wire->is_open()) idle_.push_back({node.boot, now, std::move(wire)});
       co_return std::move(outcome.value());
     }
+    // The other idle connections to this node are probably broken too.
     std::erase_if(idle_, [&](const Idle& idle) { return idle.boot == node.boot; });
     const bool silent = outcome.exception().getType() == kj::Exception::Type::OVERLOADED;
     if (was_idle && !silent) continue;  // A new connection may work.
@@ -76,10 +77,15 @@ Task<BlobVerdict> BlobLinks::DialAndTalk(const NodeEntry& node, BlobWire& wire, 
 
 // Rejects when the request should be given up: with OVERLOADED if the node is silent.
 Task<BlobVerdict> BlobLinks::Watch(Boot boot, BlobWire& wire) {
+  const uint64_t read_before = wire.read_bytes();  // Not 0 if the connection was idle.
   while (true) {
     auto sleep = host_.timer().afterDelay(ToKj(kBlobWatchEvery));
     co_await sleep;
     if (!ServesBlobs(*map_, boot)) co_await Fail(Disconnected(kBlobNodeGone));
+    // A firewall may have forgotten an idle connection. A new one costs less than more waiting.
+    if (read_before > 0 && wire.read_bytes() == read_before && wire.Repeats()) {
+      co_await Fail(Disconnected("an idle connection no longer works"));
+    }
     if (wire.IsStalled()) co_await Fail(Overloaded("the node's computer acknowledges no bytes"));
     // Ends a little before the limit of DialBulk(), so that a dial without an answer is a silence.
     if (wire.Silence(kBlobWatchEvery) >= kBlobSilenceLimit * (wire.is_open() ? 1 : 0.7)) {

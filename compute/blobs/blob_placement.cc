@@ -11,6 +11,7 @@ namespace troupe {
 std::vector<const NodeEntry*> BlobPlaces(const ClusterState& map, const Blob& blob) {
   std::vector<std::pair<uint64_t, const NodeEntry*>> scored;
   for (const NodeEntry* node : ComputeNodes(map)) {
+    if (!CanStoreBlob(*node, blob)) continue;
     const uint64_t score = PlacementScore(static_cast<ShardId>(blob.id.hi), node->name);
     scored.emplace_back(node->boot == blob.home ? 0 : ~score, node);
   }
@@ -27,8 +28,7 @@ std::vector<const NodeEntry*> BlobPlaces(const ClusterState& map, const Blob& bl
 std::vector<const NodeEntry*> BlobSources(const ClusterState& map, const Blob& blob) {
   auto sources = BlobPlaces(map, blob);
   for (const auto& node : map.nodes) {
-    if (node.state == NodeState::kDraining &&
-        std::ranges::binary_search(node.types, capnp::typeId<compute::Jobs>())) {
+    if (node.state == NodeState::kDraining && RunsProgram(node) && CanStoreBlob(node, blob)) {
       sources.push_back(&node);
     }
   }

@@ -12,8 +12,17 @@
 
 namespace troupe {
 
-// Returns all nodes that take blobs. A blob with n copies belongs on the first n of them. The
-// blob's home comes first, and then one node of each other zone.
+// The lowest bit of a blob's id says whether the blob is durable, because readers have only the
+// Blob, and must find the same nodes as the writer.
+inline constexpr uint64_t kDurableBlobBit = 1;
+inline bool IsDurableBlob(const Blob& blob) { return (blob.id.lo & kDurableBlobBit) != 0; }
+// Returns false if the blob is durable and the node has no data directory.
+inline bool CanStoreBlob(const NodeEntry& node, const Blob& blob) {
+  return !IsDurableBlob(blob) || !node.storage.IsZero();
+}
+
+// Returns all nodes that can take the blob. A blob with n copies belongs on the first n of them.
+// The blob's home comes first, and then one node of each other zone.
 std::vector<const NodeEntry*> BlobPlaces(const ClusterState& map, const Blob& blob);
 // Returns all nodes that may have the blob: BlobPlaces(), and then the nodes that drain.
 std::vector<const NodeEntry*> BlobSources(const ClusterState& map, const Blob& blob);

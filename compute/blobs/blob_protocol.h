@@ -2,20 +2,19 @@
 //
 // The dialer sends a BlobRequest, and sends the next one only when the node has answered. A piece
 // is sent as the sums of its chunks, followed by its bytes (blob_sums.h). A node closes the
-// connection if a request is wrong or of an unknown kind.
+// connection if a request is wrong or of an unknown kind. If the permissions do not allow a
+// request, the node answers kForbidden.
 //
 //   kPut    The dialer sends the blob in pieces of kBlobPutPieceBytes, and the node answers with a
 //           BlobReply. If there are several pieces, the node first reserves their room, and sends a
-//           BlobReply. The pieces follow only after kYes.
+//           BlobReply. The pieces follow only after kYes. A node never replaces an intact copy.
 //   kGet    For each kBlobGetPieceBytes of the range, the node sends a BlobReply and a piece. Any
 //           answer but kYes has no piece, and ends the request. The dialer checks the sums.
 //   kErase  The node erases its copy, remembers that the blob is erased, and sends a BlobReply.
-//   kCheck  The dialer got a chunk with a wrong sum. The node sends a BlobReply. Later it checks
-//   its
-//           copy, and replaces it if it is damaged.
+//   kCheck  The dialer got a chunk with a wrong sum. The node checks this chunk, and sends a
+//           BlobReply. If the chunk is damaged, the node later replaces its copy.
 //   kOffer  The dialer is a node, and sends `size` BlobOffers for copies that it has. The node
-//   sends
-//           a BlobReply, and a BlobAnswer for each offer. It fetches missing copies later, by kGet.
+//           sends a BlobReply, and a BlobAnswer for each offer. It fetches missing copies later.
 #pragma once
 
 #include <cstdint>
@@ -44,6 +43,7 @@ struct BlobInfo {
     return blob && blob.size > 0 && blob.size <= kBlobBytesMax && copies >= 1 &&
            copies <= kBlobCopiesMax;
   }
+  friend bool operator==(const BlobInfo&, const BlobInfo&) = default;
   absl::Duration keep_unread() const {
     return keep_unread_ms == 0 ? absl::InfiniteDuration()
                                : absl::Milliseconds(1) * static_cast<double>(keep_unread_ms);
@@ -53,18 +53,19 @@ struct BlobInfo {
 struct BlobRequest {
   enum class Kind : uint64_t { kPut = 1, kGet, kErase, kCheck, kOffer } kind = Kind::kGet;
   BlobInfo info = {};   // Only kPut needs more than `info.blob`.
-  uint64_t offset = 0;  // For kGet: the range, which consists of whole chunks.
+  uint64_t offset = 0;  // For kGet: a range of whole chunks. For kCheck: one chunk.
   uint64_t size = 0;
   uint64_t layout = 0;  // For kPut: BlobLayoutOf() the dialer's map.
 };
 
 enum class BlobAnswer : uint8_t {
-  kYes,      // Done. For an offer: the node has an intact copy.
-  kMissing,  // The node has no copy.
-  kDamaged,  // The node cannot read its copy.
-  kRefused,  // The node has no room for the copy, or drains.
-  kLater,    // Ask again. For an offer: the node fetches the copy, or is busy with others.
-  kErased,   // The blob was erased.
+  kYes,        // Done. For an offer: the node has an intact copy.
+  kMissing,    // The node has no copy.
+  kDamaged,    // The node cannot read its copy.
+  kRefused,    // The node has no room for the copy, drains, or has another blob with this id.
+  kLater,      // Ask again. For an offer: the node fetches the copy, or is busy with others.
+  kErased,     // The blob was erased.
+  kForbidden,  // The permissions do not allow the dialer this request.
 };
 
 struct BlobReply {

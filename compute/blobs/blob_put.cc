@@ -27,20 +27,20 @@ Task<std::vector<uint64_t>> SumBlob(Host& host, Id128 id, SharedBytes bytes) {
 class BlobUpload {
  public:
   BlobUpload(BlobAccess& access, BlobInfo info, BlobPiece all)
-      : access_(access), info_(info), all_(std::move(all)), patience_(access.host) {}
+      : access_(access), info_(info), all_(std::move(all)), patience_(access.host, info.blob) {}
 
-  // Returns an error message, or an empty text if all copies exist.
-  Task<std::string> Run() {
+  // Resolves when all copies exist.
+  Task<void> Run() {
     while (true) {
       const SharedMap map = access_.map;
       auto places = BlobPlaces(*map, info_.blob);
       const size_t wanted = std::clamp<size_t>(places.size(), 1, info_.copies);
       const size_t have = std::erase_if(places, [&](auto* n) { return stored_.contains(n->boot); });
-      if (have >= wanted) co_return "";
+      if (have >= wanted) co_return;
       std::erase_if(places, [&](auto* node) { return full_.contains(node->boot); });
       const bool no_room = !full_.empty() && have + places.size() < wanted;
       std::erase_if(places, [&](auto* node) { return failed_.contains(node->boot); });
-      if (no_room || (places.empty() && !patience_.Remains())) co_return Failure(have, wanted);
+      if (no_room || (places.empty() && !patience_.Remains())) co_await Fail(Failure(have, wanted));
       access_.links.PreferAnswering(places);
       places.resize(std::min(places.size(), wanted - have));
       auto step = places.empty() ? Pause() : SendToAll(places, BlobLayoutOf(*map));
@@ -63,11 +63,9 @@ class BlobUpload {
   }
 
  private:
-  std::string Failure(size_t have, size_t wanted) const {
-    const std::string reasons = patience_.Reasons();
-    return absl::StrCat("a blob of ", info_.blob.size, " bytes got ", have, " of ", wanted,
-                        " copies",
-                        reasons.empty() ? ": no node that runs a troupe::Program is up" : reasons);
+  kj::Exception Failure(size_t have, size_t wanted) const {
+    return patience_.Error(absl::StrCat("a blob of ", info_.blob.size, " bytes got ", have, " of ",
+                                        wanted, " copies"));
   }
 
   Task<void> Pause() {
@@ -134,9 +132,12 @@ class BlobUpload {
 };
 
 Task<Blob> BlobAccess::Put(SharedBytes bytes, PutOptions options) {
-  BlobInfo info{.blob = {host.RandomId(), bytes.size(), 0, options.here ? boot : 0},
+  BlobInfo info{.blob = {host.RandomId(), bytes.size()},
                 .copies = static_cast<uint32_t>(options.copies),
                 .durable = options.durable};
+  info.blob.id.lo = (info.blob.id.lo & ~kDurableBlobBit) | (options.durable ? kDurableBlobBit : 0);
+  const NodeEntry* here = options.here && boot != 0 ? map->FindBoot(boot) : nullptr;
+  if (here != nullptr && CanStoreBlob(*here, info.blob)) info.blob.home = boot;
   if (bytes.size() == 0) co_return info.blob;  // Readers know its bytes without a node.
   if (options.keep_unread != absl::InfiniteDuration()) {
     info.keep_unread_ms = std::max<int64_t>(1, absl::ToInt64Milliseconds(options.keep_unread));
@@ -146,11 +147,11 @@ Task<Blob> BlobAccess::Put(SharedBytes bytes, PutOptions options) {
   info.blob.checksum = BlobChecksumOf(info.blob.id, sums);
   BlobUpload upload(*this, info, {0, std::move(bytes), std::move(sums)});
   auto running = upload.Run();
-  const std::string error = co_await running;
-  if (error.empty()) co_return info.blob;
+  auto outcome = co_await Settled(running);
+  if (outcome.ok()) co_return info.blob;
   auto erasing = upload.TakeBack();
   co_await erasing;
-  co_await Fail(Overloaded(error));
+  co_await Fail(kj::mv(outcome.exception()));
   co_return Blob();
 }
 

@@ -11,6 +11,7 @@ namespace {
 // Nodes often come and go together. The repair waits this long after the first change.
 constexpr absl::Duration kBlobRepairDelay = absl::Milliseconds(200);
 constexpr absl::Duration kBlobRoundPause = absl::Milliseconds(50);
+constexpr absl::Duration kBlobDrainWarnAfter = absl::Seconds(5);
 // Without a change of the map. A full disk may have room again.
 constexpr absl::Duration kBlobOfferAllEvery = absl::Minutes(10);
 // So many further nodes are asked whether a blob is erased. The nodes on which it belongs may all
@@ -64,7 +65,12 @@ void BlobRepair::OfferAll() {
 Task<void> BlobRepair::Drain() {
   access_.store->Close();
   OfferAll();
+  absl::Time warn_at = access_.host.clock().Now() + kBlobDrainWarnAfter;
   while (!open_.empty()) {
+    if (access_.host.clock().Now() > warn_at) {
+      warn_at += kBlobDrainWarnAfter;
+      access_.host.log().Warning("blobs are not handed over yet", {{"left", open_.size()}});
+    }
     auto sleep = access_.host.timer().afterDelay(ToKj(kBlobRoundPause / 5));
     co_await sleep;
   }
@@ -89,17 +95,21 @@ Task<void> BlobRepair::RunForEver() {
 Task<bool> BlobRepair::Round() {
   const SharedMap map = access_.map;
   const bool was_closed = access_.store->closed();
+  const bool fenced = !ServesBlobs(*map, access_.boot);
+  // Nobody fetches from a fenced node. If the node drains, its copies wait until it is back.
+  if (fenced && was_closed) co_return false;
   std::deque<Case> cases;
   Targets by_node;
   for (size_t n = std::min<size_t>(queue_.size(), kBlobOffersMax); n > 0; --n, queue_.pop_front()) {
     const auto* copy = access_.store->Find(queue_.front());
     // A node that is out of the cluster offers its copies when it is back.
-    if (copy == nullptr || copy->damaged || !ServesBlobs(*map, access_.boot)) {
+    if (copy == nullptr || copy->damaged || fenced) {
       open_.erase(queue_.front());
       continue;
     }
     const auto unread_ms = absl::ToInt64Milliseconds(access_.host.clock().Now() - copy->read_at);
-    Case& next = cases.emplace_back(Case{{copy->info, static_cast<uint64_t>(unread_ms)}});
+    Case& next = cases.emplace_back(
+        Case{{copy->info, static_cast<uint64_t>(unread_ms)}, copy->announced_at});
     Plan(*map, next, by_node);
   }
   std::vector<Task<void>> steps;
@@ -115,8 +125,8 @@ Task<bool> BlobRepair::Round() {
                        !was_closed && map->IsUp(access_.boot);
     // A copy is dropped only if its keepers had the same map. Otherwise two nodes could each drop
     // their copy because the other has one.
-    if (!done.erased &&
-        (done.confirmed < done.offers || !unchanged || (spare && done.maps_differ))) {
+    if (!done.erased && (NeedsAnotherRound(done) || !unchanged || (spare && done.maps_differ))) {
+      if (done.lacks_places && was_closed) open_.at(id).clear();  // Asks all nodes again.
       queue_.push_back(id);
       all_done = false;
       continue;
@@ -128,6 +138,13 @@ Task<bool> BlobRepair::Round() {
   }
   for (auto& step : steps) co_await step;
   co_return all_done;
+}
+
+bool BlobRepair::NeedsAnotherRound(const Case& done) {
+  const auto* copy = access_.store->Find(done.offer.info.blob.id);
+  const bool read_meanwhile = copy != nullptr && copy->announced_at != done.announced_at;
+  return done.confirmed < done.offers || read_meanwhile ||
+         (done.lacks_places && access_.store->closed());
 }
 
 // Adds the nodes that get an offer of this copy to `targets`.
@@ -144,6 +161,7 @@ void BlobRepair::Plan(const ClusterState& map, Case& next, Targets& targets) {
     next.offers += belongs && !here;
     if (!here) targets[node].push_back({&next, !belongs});
   }
+  next.lacks_places = places < info.copies && !refused.empty();
 }
 
 Task<void> BlobRepair::Send(const NodeEntry& node, const std::vector<Target>& targets,

@@ -27,17 +27,20 @@ class BlobRepair {
   // Plans to offer a new copy, unless its writer has placed it as this node would.
   void OnPut(const BlobInfo& info, uint64_t layout);
   void OnMap();
-  // Resolves when other nodes have all blobs of this node, as far as they have room. The node keeps
-  // its files, because it may come back.
+  // Resolves when the other nodes that are up have all blobs of this node. Goes on trying while
+  // they refuse a blob, or while this node is fenced. The node keeps its files, because it may come
+  // back.
   Task<void> Drain();
 
  private:
   // The offers of one copy in one round.
   struct Case {
     BlobOffer offer;
+    absl::Time announced_at;  // Of the copy, when the round began.
     size_t offers = 0;
     size_t confirmed = 0;  // By nodes that have a copy.
     bool belongs_here = false;
+    bool lacks_places = false;  // So many nodes have refused the blob that too few are left.
     bool maps_differ = false;
     bool erased = false;
   };
@@ -50,6 +53,7 @@ class BlobRepair {
 
   void OfferAll();
   Task<bool> Round();
+  bool NeedsAnotherRound(const Case& done);
   void Plan(const ClusterState& map, Case& next, Targets& targets);
   Task<void> Send(const NodeEntry& node, const std::vector<Target>& targets, uint64_t map_version);
 

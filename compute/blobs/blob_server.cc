@@ -6,9 +6,11 @@
 namespace troupe {
 namespace {
 
-constexpr size_t kBlobConnectionsMax = 4096;  // Further dialers are closed, and try again.
 constexpr absl::Duration kBlobServerWatchEvery = absl::Seconds(5);
+// In this time, a connection must end a request or move this many bytes. So a peer cannot keep a
+// connection, and the room that it has reserved, with a byte now and then.
 constexpr absl::Duration kBlobServerSilenceLimit = absl::Seconds(30);
+constexpr uint64_t kBlobServerBytesMin = 16 << 10;
 
 bool IsRangeOfChunks(const BlobRequest& request) {
   const uint64_t all = request.info.blob.size;
@@ -17,37 +19,36 @@ bool IsRangeOfChunks(const BlobRequest& request) {
          (request.size % kBlobChunkBytes == 0 || request.offset + request.size == all);
 }
 
-Task<BlobPiece> ReceiveBlobPiece(BlobWire& wire, uint64_t offset, uint64_t size) {
-  const auto buffer = NewByteBuffer(size);
-  if (buffer == nullptr) co_await Fail(Overloaded("no memory for a piece of a blob"));
-  BlobPiece piece{
-      offset, {{buffer.get(), size}, buffer}, std::vector<uint64_t>(BlobChunksIn(size))};
-  auto sums = wire.Read(std::as_writable_bytes(std::span(piece.sums)));
-  co_await sums;
-  auto bytes = wire.Read({buffer.get(), size});
-  co_await bytes;
-  co_return piece;
+// Gives the piece's passes back as soon as the piece is written.
+Task<BlobVerdict> WriteArrivedPiece(BlobWriter& writer, BlobIntake::Arrived& arrived) {
+  const auto passes = std::move(arrived.passes);
+  auto writing = writer.Append(std::move(arrived.piece), BlobCheck::kYes);
+  auto verdict = co_await writing;
+  co_return verdict;
 }
 
 }  // namespace
 
-BlobServer::BlobServer(BlobAccess& access, BlobFetcher& fetcher)
-    : access_(access), fetcher_(fetcher), tasks_(access.host.log(), "blob server failed") {}
+BlobServer::BlobServer(BlobAccess& access, BlobFetcher& fetcher, WhyNotAllowed why_not_allowed)
+    : access_(access),
+      fetcher_(fetcher),
+      why_not_allowed_(std::move(why_not_allowed)),
+      intake_(access.host.timer()),
+      tasks_(access.host.log(), "blob server failed") {}
 
 void BlobServer::Accept(BulkArrival arrival) {
-  if (connections_ == kBlobConnectionsMax) return;
   auto kept = kj::heap(kj::mv(arrival));
   auto serving = Serve(*kept).AsPromise();
   tasks_.add(serving.attach(kj::mv(kept)));
 }
 
 Task<void> BlobServer::Serve(BulkArrival& arrival) {
-  ++connections_;
   const std::string peer = arrival.peer;
+  const auto seat = intake_.Admit(peer);
+  if (seat == nullptr) co_return;
   BlobWire wire(access_.host);
-  auto serving = AnswerAll(wire, arrival).AsPromise().exclusiveJoin(Watch(wire));
+  auto serving = AnswerAll(*seat, wire, arrival).AsPromise().exclusiveJoin(Watch(wire));
   auto outcome = co_await Settled(serving);
-  --connections_;
   if (outcome.ok()) co_return;
   access_.host.log().Debug("blob connection ended",
                            {{"peer", peer}, {"reason", Words(outcome.exception())}});
@@ -58,10 +59,10 @@ Task<void> BlobServer::Watch(BlobWire& wire) {
   do {
     auto sleep = access_.host.timer().afterDelay(ToKj(kBlobServerWatchEvery));
     co_await sleep;
-  } while (wire.Silence(kBlobServerWatchEvery) < kBlobServerSilenceLimit);
+  } while (wire.Silence(kBlobServerWatchEvery, kBlobServerBytesMin) < kBlobServerSilenceLimit);
 }
 
-Task<void> BlobServer::AnswerAll(BlobWire& wire, BulkArrival& arrival) {
+Task<void> BlobServer::AnswerAll(Seat& seat, BlobWire& wire, BulkArrival& arrival) {
   auto accepting = AcceptBulk(access_.host, kj::mv(arrival));
   auto connection = co_await accepting;
   wire.Open(kj::mv(connection));
@@ -71,19 +72,21 @@ Task<void> BlobServer::AnswerAll(BlobWire& wire, BulkArrival& arrival) {
     BlobRequest request;
     auto reading = wire.Read(BlobMessageBytes(request));
     co_await reading;
-    auto answering = Answer(wire, request);
+    auto answering = Answer(seat, wire, request);
     co_await answering;
+    wire.EndSilence();
   }
 }
 
-Task<void> BlobServer::Answer(BlobWire& wire, const BlobRequest& request) {
+Task<void> BlobServer::Answer(Seat& seat, BlobWire& wire, const BlobRequest& request) {
   using Kind = BlobRequest::Kind;
-  if (request.kind == Kind::kPut && request.info.IsValid()) return Put(wire, request);
-  if (request.kind == Kind::kGet && IsRangeOfChunks(request)) return Get(wire, request);
+  if (request.kind == Kind::kPut && request.info.IsValid()) return Put(seat, wire, request);
   if (request.kind == Kind::kErase) return Erase(wire, request.info.blob.id);
-  if (request.kind == Kind::kCheck) {
-    fetcher_.Check(request.info.blob.id);
-    return Reply(wire, {});
+  const bool checks = request.kind == Kind::kCheck && request.size <= kBlobChunkBytes;
+  if ((request.kind == Kind::kGet || checks) && IsRangeOfChunks(request)) {
+    const BlobVerdict permit = Permit(wire, "Blobs.get");
+    if (permit.answer != BlobAnswer::kYes) return Reply(wire, permit);
+    return checks ? Check(wire, request) : Get(wire, request);
   }
   if (request.kind == Kind::kOffer && request.size <= kBlobOffersMax && wire.peer_may_be_node()) {
     return Consider(wire, request.size);
@@ -91,26 +94,34 @@ Task<void> BlobServer::Answer(BlobWire& wire, const BlobRequest& request) {
   return kj::Promise<void>(Failed("the request is not one of the blob protocol"));
 }
 
+BlobVerdict BlobServer::Permit(const BlobWire& wire, const char* method) const {
+  if (wire.peer_may_be_node() || !why_not_allowed_) return {};
+  std::string why_not = why_not_allowed_(wire.certificate(), "Blobs", method);
+  if (why_not.empty()) return {};
+  return {BlobAnswer::kForbidden, std::move(why_not)};
+}
+
 // Receives each piece while the one before is checked and written.
-Task<void> BlobServer::Put(BlobWire& wire, const BlobRequest& request) {
-  auto entering = puts_.Enter();
-  const auto pass = co_await entering;
+Task<void> BlobServer::Put(Seat& seat, BlobWire& wire, const BlobRequest& request) {
   const uint64_t size = request.info.blob.size;
   BlobWriter writer(*access_.store, request.info);
+  BlobVerdict room = Permit(wire, "Blobs.put");
   if (size > kBlobPutPieceBytes) {
-    auto reserving = writer.Reserve();
-    const auto room = co_await reserving;
+    if (room.answer == BlobAnswer::kYes) {
+      auto reserving = writer.Reserve();
+      room = co_await reserving;
+    }
     auto replying = Reply(wire, room);
     co_await replying;
     if (room.answer != BlobAnswer::kYes) co_return;
   }
-  Task<BlobVerdict> writing = kj::Promise<BlobVerdict>(BlobVerdict());
+  Task<BlobVerdict> writing = kj::Promise<BlobVerdict>(std::move(room));
   for (uint64_t at = 0; at < size; at += kBlobPutPieceBytes) {
-    auto receiving = ReceiveBlobPiece(wire, at, std::min(kBlobPutPieceBytes, size - at));
-    auto piece = co_await receiving;
+    auto receiving = intake_.Receive(seat, wire, at, std::min(kBlobPutPieceBytes, size - at));
+    auto arrived = co_await receiving;
     auto before = co_await writing;
     if (before.answer == BlobAnswer::kYes) {
-      writing = writer.Append(std::move(piece), BlobCheck::kYes);
+      writing = WriteArrivedPiece(writer, arrived);
     } else {
       writing = kj::Promise<BlobVerdict>(std::move(before));  // The dialer sends all pieces anyway.
     }
@@ -142,10 +153,23 @@ Task<BlobStore::Reading> BlobServer::ReadPiece(const Blob& blob, uint64_t at, ui
   return access_.store->Read(blob, at, std::min(kBlobGetPieceBytes, end - at), BlobCheck::kNo);
 }
 
+// The store plans a check of the whole copy if this chunk is damaged. The dialer's word is not
+// enough, because a check costs much more than a request.
+Task<void> BlobServer::Check(BlobWire& wire, const BlobRequest& request) {
+  auto reading =
+      access_.store->Read(request.info.blob, request.offset, request.size, BlobCheck::kYes);
+  const auto read = co_await reading;
+  auto replying = Reply(wire, read.verdict);
+  co_await replying;
+}
+
 Task<void> BlobServer::Erase(BlobWire& wire, Id128 id) {
-  auto erasing = access_.store->Erase(id);
-  co_await erasing;
-  auto replying = Reply(wire, {});
+  const BlobVerdict permit = Permit(wire, "Blobs.erase");
+  if (permit.answer == BlobAnswer::kYes) {
+    auto erasing = access_.store->Erase(id);
+    co_await erasing;
+  }
+  auto replying = Reply(wire, permit);
   co_await replying;
 }
 

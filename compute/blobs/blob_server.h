@@ -4,26 +4,33 @@
 // For the compute thread.
 #pragma once
 
+#include "troupe/actors/node_extension.h"
 #include "troupe/compute/blobs/blob_access.h"
 #include "troupe/compute/blobs/blob_fetcher.h"
+#include "troupe/compute/blobs/blob_intake.h"
 
 namespace troupe {
 
 class BlobServer {
  public:
-  // `access` must be that of a node. Both arguments must outlive this object.
-  BlobServer(BlobAccess& access, BlobFetcher& fetcher);
+  // `access` must be that of a node. `access` and `fetcher` must outlive this object. If
+  // `why_not_allowed` is null, all clients may store, read and erase blobs.
+  BlobServer(BlobAccess& access, BlobFetcher& fetcher, WhyNotAllowed why_not_allowed);
   ~BlobServer() noexcept {}
 
   void Accept(BulkArrival arrival);
 
  private:
+  using Seat = BlobIntake::Seat;
+
   Task<void> Serve(BulkArrival& arrival);
-  Task<void> AnswerAll(BlobWire& wire, BulkArrival& arrival);
-  Task<void> Answer(BlobWire& wire, const BlobRequest& request);
+  Task<void> AnswerAll(Seat& seat, BlobWire& wire, BulkArrival& arrival);
+  Task<void> Answer(Seat& seat, BlobWire& wire, const BlobRequest& request);
+  BlobVerdict Permit(const BlobWire& wire, const char* method) const;  // kYes or kForbidden.
   Task<void> Watch(BlobWire& wire);
-  Task<void> Put(BlobWire& wire, const BlobRequest& request);
+  Task<void> Put(Seat& seat, BlobWire& wire, const BlobRequest& request);
   Task<void> Get(BlobWire& wire, const BlobRequest& request);
+  Task<void> Check(BlobWire& wire, const BlobRequest& request);
   Task<BlobStore::Reading> ReadPiece(const Blob& blob, uint64_t at, uint64_t end);
   Task<void> Erase(BlobWire& wire, Id128 id);
   Task<void> Consider(BlobWire& wire, uint64_t count);
@@ -32,8 +39,8 @@ class BlobServer {
 
   BlobAccess& access_;
   BlobFetcher& fetcher_;
-  size_t connections_ = 0;
-  Turnstile puts_{128};  // Each has up to two pieces in memory.
+  const WhyNotAllowed why_not_allowed_;
+  BlobIntake intake_;
   Tasks tasks_;
 };
 

@@ -8,7 +8,7 @@ namespace troupe {
 // The copies that earlier processes have left, and an error if some could not be read.
 struct FoundBlobs {
   absl::Status status;
-  std::vector<std::pair<BlobInfo, std::shared_ptr<BlobFile>>> copies;
+  std::map<Id128, std::pair<BlobInfo, std::shared_ptr<BlobFile>>> copies;
 };
 
 namespace {
@@ -17,23 +17,6 @@ namespace {
 // their holders.
 constexpr size_t kErasedBlobsMax = 1 << 18;
 constexpr absl::Duration kBlobExpiryEvery = absl::Seconds(1);
-
-// Removes the files that are unfinished or have a damaged label.
-FoundBlobs FindBlobs(BlobFiles& files) {
-  auto listed = files.List();
-  FoundBlobs found{listed.status(), {}};
-  if (!listed.ok()) return found;
-  for (auto& file : *listed) {
-    if (const auto info = ReadBlobLabel(*file); info.ok()) {
-      found.copies.emplace_back(*info, std::move(file));
-    } else if (absl::IsDataLoss(info.status())) {
-      file->SetFate(BlobFile::Fate::kRemove);
-    } else {
-      found.status = info.status();
-    }
-  }
-  return found;
-}
 
 BlobStore::Reading ReadBlobCopy(BlobFile& file, const Blob& blob, uint64_t offset, uint64_t size,
                                 BlobCheck check) {
@@ -46,6 +29,56 @@ BlobStore::Reading ReadBlobCopy(BlobFile& file, const Blob& blob, uint64_t offse
   const uint64_t intact = IntactBlobBytes(blob.id, offset, piece->bytes.bytes(), piece->sums);
   piece->bytes = piece->bytes.Slice(0, intact);
   return {{intact == size ? BlobAnswer::kYes : BlobAnswer::kDamaged}, *std::move(piece)};
+}
+
+bool IsIntactBlobCopy(BlobFile& file, const Blob& blob) {
+  for (uint64_t at = 0; at < blob.size; at += kBlobGetPieceBytes) {
+    const uint64_t size = std::min(kBlobGetPieceBytes, blob.size - at);
+    const auto read = ReadBlobCopy(file, blob, at, size, BlobCheck::kYes);
+    if (read.verdict.answer != BlobAnswer::kYes) return false;
+  }
+  return true;
+}
+
+// A blob has two files if the process has died while it replaced a damaged copy. A file is removed
+// only if the other one is intact. Otherwise both stay on the disk, and the next start decides.
+void AddFoundBlob(FoundBlobs& found, const BlobInfo& info, std::shared_ptr<BlobFile> file) {
+  const auto [entry, is_first] = found.copies.try_emplace(info.blob.id, info, file);
+  if (is_first) return;
+  auto& [first_info, first_file] = entry->second;
+  if (IsIntactBlobCopy(*first_file, first_info.blob)) {
+    file->SetFate(BlobFile::Fate::kRemove);
+  } else if (IsIntactBlobCopy(*file, info.blob)) {
+    first_file->SetFate(BlobFile::Fate::kRemove);
+    entry->second = {info, std::move(file)};
+  }
+}
+
+// Removes the files that are unfinished or have a damaged label.
+FoundBlobs FindBlobs(BlobFiles& files) {
+  auto listed = files.List();
+  FoundBlobs found{listed.status(), {}};
+  if (!listed.ok()) return found;
+  for (auto& file : *listed) {
+    if (const auto info = ReadBlobLabel(*file); info.ok()) {
+      AddFoundBlob(found, *info, std::move(file));
+    } else if (absl::IsDataLoss(info.status())) {
+      file->SetFate(BlobFile::Fate::kRemove);
+    } else {
+      found.status = info.status();
+    }
+  }
+  return found;
+}
+
+// Readers use only one copy. Its node tells the other holders of a read only if it has not told
+// them for this long. So each copy stays this much longer than BlobInfo::keep_unread().
+absl::Duration UnannouncedReadTime(const BlobInfo& info) {
+  return info.copies > 1 ? info.keep_unread() / 4 : absl::ZeroDuration();
+}
+
+absl::Time BlobExpiry(const BlobInfo& info, absl::Time read_at) {
+  return read_at + (info.keep_unread() + UnannouncedReadTime(info));
 }
 
 }  // namespace
@@ -71,11 +104,12 @@ Task<void> BlobStore::Load() {
   if (!found->status.ok()) {
     host_.log().Warning("blobs cannot be read", {{"reason", found->status.message()}});
   }
-  for (auto& [info, file] : found->copies) {
+  for (auto& [id, copy] : found->copies) {
+    auto& [info, file] = copy;
     Insert(info, std::move(file));
-    hooks_.offer(info.blob.id);
+    hooks_.offer(id);
     // After a power failure, a file that was never synced may lack some of its bytes.
-    if (!info.durable) hooks_.check(info.blob.id);
+    if (!info.durable) hooks_.check(id);
   }
   loaded_ = true;
 }
@@ -88,7 +122,7 @@ BlobStore::Copy* BlobStore::Find(Id128 id) {
 BlobStore::Copy& BlobStore::Insert(const BlobInfo& info, std::shared_ptr<BlobFile> file) {
   const Id128 id = info.blob.id;
   if (copies_.contains(id)) tasks_.add(Drop(id));
-  const absl::Time now = host_.clock().Now(), end = now + info.keep_unread();
+  const absl::Time now = host_.clock().Now(), end = BlobExpiry(info, now);
   file->SetFate(BlobFile::Fate::kKeep);
   if (end != absl::InfiniteFuture()) expiries_.emplace(end, id);
   return copies_[id] = {info, std::move(file), now, now, end};
@@ -114,8 +148,8 @@ void BlobStore::Touch(Id128 id) {
   Copy* copy = Find(id);
   if (copy == nullptr) return;
   copy->read_at = host_.clock().Now();
-  // Readers use only one copy. The other copies must not expire meanwhile.
-  if (copy->info.copies > 1 && copy->read_at - copy->announced_at > copy->info.keep_unread() / 4) {
+  if (copy->info.copies > 1 &&
+      copy->read_at - copy->announced_at > UnannouncedReadTime(copy->info)) {
     copy->announced_at = copy->read_at;
     hooks_.offer(id);
   }
@@ -145,7 +179,7 @@ Task<void> BlobStore::ExpireForEver() {
     while (!expiries_.empty() && expiries_.begin()->first <= host_.clock().Now()) {
       const Id128 id = expiries_.extract(expiries_.begin()).value().second;
       Copy& copy = copies_.at(id);
-      copy.expires_at = copy.read_at + copy.info.keep_unread();
+      copy.expires_at = BlobExpiry(copy.info, copy.read_at);
       if (copy.expires_at > host_.clock().Now()) {
         expiries_.emplace(copy.expires_at, id);
       } else {
@@ -182,7 +216,7 @@ BlobWriter::BlobWriter(BlobStore& store, const BlobInfo& info) : store_(store) {
 }
 
 BlobWriter::~BlobWriter() {
-  if (!stored_) store_.tasks_.add(store_.Release(std::move(draft_)));
+  if (may_have_file_) store_.tasks_.add(store_.Release(std::move(draft_)));
 }
 
 Task<BlobVerdict> BlobWriter::Reserve() {
@@ -202,6 +236,7 @@ Task<BlobVerdict> BlobWriter::Append(BlobPiece piece, BlobCheck check) {
 
 Task<BlobVerdict> BlobWriter::Run(std::function<absl::Status(BlobDraft&, BlobFiles&)> step) {
   if (auto admitted = Admit(); admitted.answer != BlobAnswer::kYes) co_return admitted;
+  may_have_file_ = true;
   auto status = std::make_shared<absl::Status>();
   auto working = store_.OnDisk([status, step = std::move(step), draft = draft_,
                                 files = store_.files_] { *status = step(*draft, *files); });
@@ -212,9 +247,12 @@ Task<BlobVerdict> BlobWriter::Run(std::function<absl::Status(BlobDraft&, BlobFil
         std::string(status->message())};
   }
   auto admitted = Admit();
-  if (admitted.answer == BlobAnswer::kYes && draft_->written_bytes == draft_->info.blob.size) {
+  const auto* old = store_.Find(draft_->info.blob.id);
+  // If a writer sends a blob again, the intact copy stays. So nobody can change a stored copy.
+  if (admitted.answer == BlobAnswer::kYes && draft_->written_bytes == draft_->info.blob.size &&
+      (old == nullptr || old->damaged)) {
     store_.Insert(draft_->info, std::move(draft_->file));
-    stored_ = true;
+    may_have_file_ = false;
   }
   co_return admitted;
 }
@@ -222,6 +260,9 @@ Task<BlobVerdict> BlobWriter::Run(std::function<absl::Status(BlobDraft&, BlobFil
 BlobVerdict BlobWriter::Admit() const {
   if (store_.IsErased(draft_->info.blob.id)) return {BlobAnswer::kErased, "the blob is erased"};
   if (store_.closed()) return {BlobAnswer::kLater, "the node drains"};
+  if (const auto* old = store_.Find(draft_->info.blob.id); old && old->info != draft_->info) {
+    return {BlobAnswer::kRefused, "the node has another blob with this id"};
+  }
   return {};
 }
 

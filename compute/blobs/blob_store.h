@@ -108,7 +108,7 @@ class BlobWriter {
 
   BlobStore& store_;
   std::shared_ptr<BlobDraft> draft_;
-  bool stored_ = false;
+  bool may_have_file_ = false;  // True if the draft may have a file that the store lacks.
 };
 
 }  // namespace troupe

@@ -7,12 +7,13 @@ namespace {
 
 // A fast sender keeps the socket full. After this many bytes, the loop serves its other sockets.
 constexpr uint64_t kBlobYieldBytes = 4 << 20;
+constexpr uint64_t kBlobReadCostMin = 16 << 10;  // A small read counts as this many bytes.
 
 }  // namespace
 
 Task<size_t> BlobWire::ReadSome(std::span<std::byte> into) {
-  if (read_bytes_ - read_bytes_at_yield_ >= kBlobYieldBytes) {
-    read_bytes_at_yield_ = read_bytes_;
+  if (cost_since_yield_ >= kBlobYieldBytes) {
+    cost_since_yield_ = 0;
     auto yield = host_.timer().afterDelay(0 * kj::SECONDS);
     co_await yield;
   }
@@ -20,6 +21,7 @@ Task<size_t> BlobWire::ReadSome(std::span<std::byte> into) {
   const size_t size = co_await reading;
   if (size == 0) co_await Fail(Disconnected("the connection was closed"));
   read_bytes_ += size;
+  cost_since_yield_ += std::max<uint64_t>(size, kBlobReadCostMin);
   co_return size;
 }
 
@@ -44,7 +46,7 @@ Task<BlobVerdict> BlobWire::ReadVerdict() {
   BlobReply reply;
   auto reading = Read(BlobMessageBytes(reply));
   co_await reading;
-  if (reply.text_bytes > kBlobReplyTextBytesMax || reply.answer > BlobAnswer::kErased) {
+  if (reply.text_bytes > kBlobReplyTextBytesMax || reply.answer > BlobAnswer::kForbidden) {
     co_await Fail(Disconnected("the answer is not one of the blob protocol"));
   }
   BlobVerdict verdict{reply.answer, std::string(reply.text_bytes, ' '), reply.map_version};
@@ -64,10 +66,11 @@ Task<void> BlobWire::WriteVerdict(BlobVerdict verdict, Bytes first, Bytes second
   co_await writing;
 }
 
-absl::Duration BlobWire::Silence(absl::Duration period) {
+absl::Duration BlobWire::Silence(absl::Duration period, uint64_t bytes_min) {
   const uint64_t sent =
       is_open() ? host_.network().DeliveryOf(*connection_.socket).acknowledged : 0;
-  const bool moved = std::exchange(moved_bytes_, read_bytes_ + sent) != read_bytes_ + sent;
+  const bool moved = read_bytes_ + sent - moved_bytes_ >= bytes_min;
+  if (moved) moved_bytes_ = read_bytes_ + sent;
   silence_ = moved ? absl::ZeroDuration() : silence_ + period;
   return silence_ - excused_;
 }

@@ -28,6 +28,8 @@ class BlobWire {
   void Open(BulkConnection connection) { connection_ = kj::mv(connection); }
   bool is_open() const { return connection_.socket != nullptr; }
   bool peer_may_be_node() const { return connection_.peer_may_be_node; }
+  const std::string& certificate() const { return connection_.certificate; }
+  uint64_t read_bytes() const { return read_bytes_; }
   // Closes the connection. For a dialer that does not want the rest of an answer.
   void Close() { connection_ = {}; }
 
@@ -38,19 +40,22 @@ class BlobWire {
   Task<BlobVerdict> ReadVerdict();
   Task<void> WriteVerdict(BlobVerdict verdict, Bytes first = {}, Bytes second = {});
 
-  // Call this function each `period`. Returns for how long no bytes have moved. It adds up the
-  // periods and reads no clock, so a pause of this process does not count.
-  absl::Duration Silence(absl::Duration period);
+  // Call this function each `period`. Returns the time in which fewer than `bytes_min` bytes have
+  // moved. It adds up the periods and reads no clock, so a pause of this process does not count.
+  absl::Duration Silence(absl::Duration period, uint64_t bytes_min = 1);
+  void EndSilence() { silence_ = absl::ZeroDuration(); }
   // Lets Silence() ignore this much time, in which a disk works.
   void Excuse(absl::Duration time) { excused_ = time; }
   bool IsStalled() { return is_open() && troupe::IsStalled(host_, *connection_.socket); }
+  // Returns true if the kernel has had to send bytes again, which takes 0.2 s or more.
+  bool Repeats() { return host_.network().DeliveryOf(*connection_.socket).repeats > 0; }
 
  private:
   Host& host_;
   BulkConnection connection_;
   uint64_t read_bytes_ = 0;
-  uint64_t read_bytes_at_yield_ = 0;
-  uint64_t moved_bytes_ = 0;  // Read or acknowledged, at the last call of Silence().
+  uint64_t cost_since_yield_ = 0;
+  uint64_t moved_bytes_ = 0;  // Read or acknowledged, when the silence began.
   absl::Duration silence_;
   absl::Duration excused_;
 };

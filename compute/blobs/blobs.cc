@@ -68,7 +68,7 @@ Task<SharedBytes> Blobs::Get(const Blob& blob, uint64_t offset, uint64_t size) c
   if (offset > blob.size || size > blob.size - offset) {
     return kj::Promise<SharedBytes>(
         Failed(absl::StrCat("cannot read ", size, " bytes at offset ", offset, " of blob ",
-                            blob.id.ToString(), ", which has ", blob.size, " bytes")));
+                            ShownBlobId(blob.id), ", which has ", blob.size, " bytes")));
   }
   return StartBlobWork(backend_->Get(blob, offset, size), backend_);
 }

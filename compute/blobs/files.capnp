@@ -20,7 +20,7 @@ struct StoredFile {
 
 interface StoredFiles $Troupe.actor(state = "StoredFilesState") $Troupe.durable {
   add @0 (content :UInt64, index :UInt32, part :Blob) -> ();
-  # The indexes of a content rise from 0.
+  # The indexes of a content rise from 0. A part has 1 byte to 64 MiB. `content` must not be 0.
   commit @1 (name :Text, content :UInt64, parts :UInt32) -> ();
   # Replaces the file of this name. Fails unless the content has this many parts.
   discard @2 (content :UInt64) -> ();

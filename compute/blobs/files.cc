@@ -61,7 +61,7 @@ Task<void> PutStoredFile(Client& client, Blobs blobs, std::string name, Files::S
                          FileOptions options) {
   auto reaching = ReachStoredFiles(client, name);
   const auto names = co_await reaching;
-  const uint64_t content = client.host().RandomId().lo;
+  const uint64_t content = client.host().RandomId().lo | 1;  // Must not be 0.
   auto adding = AddFileParts(names, blobs, content, source, options);
   auto count = co_await Settled(adding);
   if (!count.ok()) {
@@ -84,10 +84,22 @@ Task<std::optional<FileInfo>> FindStoredFile(Client& client, std::string name) {
   co_return file;
 }
 
+bool PartsFitFile(const FileInfo& file) {
+  uint64_t total = 0;
+  for (const Blob& part : file.parts) {
+    if (part.size > kFilePartBytesMax) return false;
+    total += part.size;
+  }
+  return total == file.size;
+}
+
 Task<FileInfo> OpenStoredFile(Client& client, std::string name) {
   auto finding = FindStoredFile(client, name);
   auto file = co_await finding;
   if (!file) co_await Fail(Failed(absl::StrCat("there is no file \"", name, "\"")));
+  if (!PartsFitFile(*file)) {
+    co_await Fail(Failed(absl::StrCat("the parts of the file \"", name, "\" do not fit its size")));
+  }
   co_return std::move(*file);
 }
 
@@ -119,13 +131,6 @@ Task<void> GetStoredFileInto(Client& client, Blobs blobs, std::string name, File
 Task<SharedBytes> GetStoredFile(Client& client, Blobs blobs, std::string name) {
   auto opening = OpenStoredFile(client, name);
   const FileInfo file = co_await opening;
-  uint64_t total = 0;
-  for (const Blob& part : file.parts) total += std::min<uint64_t>(part.size, kFilePartBytesMax + 1);
-  if (total != file.size || std::ranges::any_of(file.parts, [](const Blob& part) {
-        return part.size > kFilePartBytesMax;
-      })) {
-    co_await Fail(Failed(absl::StrCat("the parts of the file \"", name, "\" do not fit its size")));
-  }
   SharedBytes all;
   std::byte* next = nullptr;
   if (file.parts.size() > 1) {

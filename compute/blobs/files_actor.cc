@@ -14,7 +14,15 @@ namespace {
 constexpr absl::Duration kUnnamedContentLife = absl::Hours(24);
 constexpr size_t kFilesListedMax = 1000;     // In one answer.
 constexpr size_t kFilePartsErasedMax = 256;  // Between two turns.
+// The content of all empty files. It takes no parts, so nobody can add parts to a stored file.
+constexpr uint64_t kNoFileContent = 0;
 constexpr char kFilesReminder[] = "erase unnamed contents";
+
+absl::Status CheckFilePart(const Blob& part) {
+  if (part && part.size > 0 && part.size <= kFilePartBytesMax) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("a part of a file must be a blob of 1 to ",
+                                                 kFilePartBytesMax, " bytes, got ", part.size));
+}
 
 class StoredFilesActor final : public compute::StoredFiles::Actor {
   using PartKey = std::pair<uint64_t, uint64_t>;  // The content, and the index of the part.
@@ -24,10 +32,13 @@ class StoredFilesActor final : public compute::StoredFiles::Actor {
       co_await Fail(absl::StrCat("a file may have at most ", kFilePartsMax, " parts of up to ",
                                  kFilePartBytesMax, " bytes"));
     }
+    const Blob blob = Blob::Read(part);
+    if (auto valid = CheckFilePart(blob); !valid.ok()) co_await Fail(std::string(valid.message()));
+    if (content == kNoFileContent) co_await Fail("the number of a file's content must not be 0");
     if (parts_.Contains({content, index}) || (index > 0 && !IsOpenAfter(content, index))) {
       co_await Fail(kGivenUp);
     }
-    parts_.Put({content, index}, Blob::Read(part));
+    parts_.Put({content, index}, blob);
     unnamed_.Put(content, absl::ToUnixMillis(context().WallNow() + kUnnamedContentLife));
     context().SetReminder(kFilesReminder, {.every = kUnnamedContentLife / 4});
   }
@@ -39,6 +50,7 @@ class StoredFilesActor final : public compute::StoredFiles::Actor {
       co_await Fail(kGivenUp);
     uint64_t size = 0;
     for (const Blob& part : parts) size += part.size;
+    if (count == 0) content = kNoFileContent;
     if (const auto old = files_.Get(name)) Doom(old->content);
     unnamed_.Erase(content);
     files_.Put(name, {"", content, size, absl::ToUnixMillis(context().WallNow())});
@@ -87,7 +99,8 @@ class StoredFilesActor final : public compute::StoredFiles::Actor {
     co_return;
   }
 
-  // Erases the blobs of doomed contents. A part is forgotten only when its blob is erased.
+  // Erases the blobs of files that were removed, replaced or never completed (`doomed_`). The actor
+  // forgets a part of such a file only after its blob is erased.
   Task<void> Resume(ResumeContext& work) override {
     const Blobs blobs(context());
     std::vector<std::pair<PartKey, Blob>> batch;
@@ -99,8 +112,8 @@ class StoredFilesActor final : public compute::StoredFiles::Actor {
       });
       co_await turn;
       if (batch.empty()) co_return;
-      // A failover could still undo the turn that has doomed these parts. This call is sent only
-      // when all earlier turns are replicated. It is readOnly, so its id does not matter.
+      // A failover could still undo the turn that has removed or replaced the file. This call is
+      // sent only when all earlier turns are replicated. It is readOnly, so its id does not matter.
       auto replicated = work.Get<compute::StoredFiles>(context().key(), Id128{1, 1}).Find("any");
       if (auto outcome = co_await Settled(replicated); !outcome.ok()) co_return;
       std::vector<Task<void>> erasing;

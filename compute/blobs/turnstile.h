@@ -31,6 +31,11 @@ class Turnstile {
     waiting_.push_back(kj::mv(turn.fulfiller));
     return kj::mv(turn.promise);
   }
+  // Returns true if a coroutine waits for a pass.
+  bool HasQueue() {
+    while (!waiting_.empty() && !waiting_.front()->isWaiting()) waiting_.pop_front();
+    return !waiting_.empty();
+  }
 
  private:
   void PassOn() {

@@ -63,12 +63,26 @@ inline std::string RandomText(uint64_t seed, size_t size) {
   return text;
 }
 
+// Returns the message of the task's error, or an empty text if the task succeeds.
+template <typename T>
+std::string ErrorOf(sim::Cluster& cluster, Task<T> task) {
+  try {
+    cluster.Await(kj::mv(task), absl::Minutes(2));
+  } catch (const kj::Exception& error) {
+    return Words(error);
+  }
+  return "";
+}
+
+enum class WithFiles { kNo, kYes };  // With Program::Files(), all nodes need a data directory.
+
 // Must outlive the cluster, so BlobCluster has it as its first base.
 struct NodePrograms {
-  sim::ClusterOptions Prepare(sim::ClusterOptions options) {
+  sim::ClusterOptions Prepare(sim::ClusterOptions options, WithFiles with_files) {
     for (const std::string name : {"a", "b", "c", "d", "e", "f"}) {
       files[name] = std::make_shared<SimBlobFiles>();
-      Registry& registry = registries[name] = Program().Files().registry();
+      Registry& registry = registries[name] = Program().registry();
+      if (with_files == WithFiles::kYes) HostStoredFiles(registry);
       Registry other;
       registry.Extend(HostJobs(other), [this, name](Machine& machine) {
         machines.push_back(std::make_unique<MachineWithFiles>(machine, files[name]));
@@ -85,8 +99,9 @@ struct NodePrograms {
 
 class BlobCluster : public NodePrograms, public sim::Cluster {
  public:
-  explicit BlobCluster(sim::ClusterOptions options = {})
-      : sim::Cluster(Prepare(std::move(options)), registries["a"]), blobs(AddClient("user")) {
+  explicit BlobCluster(sim::ClusterOptions options = {}, WithFiles with_files = WithFiles::kYes)
+      : sim::Cluster(Prepare(std::move(options), with_files), registries["a"]),
+        blobs(AddClient("user")) {
     EXPECT_TRUE(AwaitStable()) << Describe();
   }
 
@@ -94,15 +109,9 @@ class BlobCluster : public NodePrograms, public sim::Cluster {
     return Await(blobs.Put(std::move(text), options));
   }
   std::string Get(const Blob& blob) { return std::string(Await(blobs.Get(blob)).text()); }
-  // Returns the message of the task's error, or an empty text if the task succeeds.
   template <typename T>
   std::string ErrorOf(Task<T> task) {
-    try {
-      Await(kj::mv(task), absl::Minutes(2));
-    } catch (const kj::Exception& error) {
-      return Words(error);
-    }
-    return "";
+    return blob_test::ErrorOf(*this, kj::mv(task));
   }
   // Returns the running nodes that have a file of the blob.
   std::vector<std::string> Holders(const Blob& blob) {

@@ -174,7 +174,7 @@ TEST(BlobSim, CopiesExpireUnlessOneOfThemIsRead) {
   }
   EXPECT_THAT(cluster.Holders(read), SizeIs(2));
   EXPECT_THAT(cluster.Holders(unread), IsEmpty());
-  cluster.Run(absl::Seconds(12));
+  cluster.Run(absl::Seconds(14));
   EXPECT_EQ(cluster.CountFiles(), 0u);
 }
 

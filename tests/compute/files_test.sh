@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # files_test.sh TROUPE NODE [certs]: checks `troupe files` with real processes. A file is read to
 # its end although a node that holds it is killed, its copies are repaired, and it survives a kill
-# of all nodes. With `certs`, all connections are encrypted.
+# of all nodes. With `certs`, all connections are encrypted, and the nodes have permissions.
 set -euo pipefail
 
 command=$1 program=$2
@@ -14,7 +14,16 @@ trap 'echo "failed in line $LINENO" >&2; tail -n 20 "$work"/*.log >&2' ERR
 node_flags=() client_flags=(--nodes "$seeds")
 if [[ ${3:-} == certs ]]; then
   "$command" certs "$work/certs" >/dev/null
-  node_flags=(--certs "$work/certs/node") client_flags+=(--certs "$work/certs/client")
+  principal() { printf '[[principal]]\nname = "%s"\ncertificate = "%s"\nallow = [%s]\n' "$1" "$@"; }
+  {
+    principal troupe-node '"Jobs"'
+    principal client '"StoredFiles", "Blobs"'
+    principal reader '"StoredFiles", "Blobs.get"'
+    principal writer '"StoredFiles", "Blobs.put"'
+  } >"$work/permissions.toml"
+  for name in reader writer; do "$command" certs "$work/certs" --client "$name" >/dev/null; done
+  node_flags=(--certs "$work/certs/node" --permissions "$work/permissions.toml")
+  client_flags+=(--certs "$work/certs/client")
 fi
 
 start() {
@@ -44,6 +53,15 @@ fails_with 'there is no file "missing"' get missing "$work/missing"
 [[ -z $(compgen -G "$work/missing*") ]]
 fails_with "cannot read $work/missing" put "$work/missing"
 fails_with 'expected put, get, ls or rm' cat
+
+if [[ ${3:-} == certs ]]; then
+  as() { local client_flags=(--nodes "$seeds" --certs "$work/certs/$1"); "${@:2}"; }
+  [[ $(as reader files get notes/today -) == new ]]
+  as writer fails_with 'principal writer may not call Blobs.get' get notes/today -
+  as reader fails_with 'principal reader may not call Blobs.put' put "$work/large"
+  echo newer | as reader fails_with 'principal reader may not call Blobs.put' put - notes/today
+  has_copies 8 n1 n2 n3
+fi
 
 # The reader has got the first part when the node dies that has the most copies.
 victim=$(for node in n1 n2 n3; do echo "$(copies "$node") $node"; done |

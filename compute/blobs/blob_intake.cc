@@ -1,0 +1,77 @@
+#include "troupe/compute/blobs/blob_intake.h"
+
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/blob_files.h"
+
+namespace troupe {
+namespace {
+
+constexpr size_t kBlobConnectionsMax = 4096;  // Further dialers are closed, and try again.
+constexpr size_t kBlobConnectionsOfAddressMax = 1024;
+// While others wait, a sender must send this many bytes in each period. A network of 100 Mbit/s is
+// fast enough for all senders together. The period is shorter than the 5 s that a dialer waits.
+constexpr uint64_t kBlobSenderBytesMin = 64 << 10;
+constexpr auto kBlobSenderPeriod = 2 * kj::SECONDS;
+
+Task<void> ReadSumsAndBytes(BlobWire& wire, std::span<uint64_t> sums, std::span<std::byte> bytes) {
+  auto reading_sums = wire.Read(std::as_writable_bytes(sums));
+  co_await reading_sums;
+  auto reading_bytes = wire.Read(bytes);
+  co_await reading_bytes;
+}
+
+}  // namespace
+
+BlobIntake::Seat::Seat(BlobIntake& intake, Shares::iterator share)
+    : intake_(intake), share_(share) {
+  ++intake_.connections_;
+  ++share_->second.connections;
+}
+
+BlobIntake::Seat::~Seat() {
+  --intake_.connections_;
+  if (--share_->second.connections == 0) intake_.shares_.erase(share_);
+}
+
+std::unique_ptr<BlobIntake::Seat> BlobIntake::Admit(const std::string& peer) {
+  if (connections_ == kBlobConnectionsMax) return nullptr;
+  const auto share = shares_.try_emplace(peer.substr(0, peer.rfind(':'))).first;
+  if (share->second.connections == kBlobConnectionsOfAddressMax) return nullptr;
+  return std::make_unique<Seat>(*this, share);
+}
+
+Task<BlobIntake::Arrived> BlobIntake::Receive(Seat& seat, BlobWire& wire, uint64_t offset,
+                                              uint64_t size) {
+  Turnstile& of_address = seat.share_->second.pieces;
+  Turnstile& of_all = wire.peer_may_be_node() ? pieces_of_nodes_ : pieces_of_clients_;
+  Arrived arrived;
+  auto first = of_address.Enter();
+  arrived.passes.first = co_await first;
+  auto second = of_all.Enter();
+  arrived.passes.second = co_await second;
+
+  const auto buffer = NewByteBuffer(size);
+  if (buffer == nullptr) co_await Fail(Overloaded("no memory for a piece of a blob"));
+  arrived.piece = {
+      offset, {{buffer.get(), size}, buffer}, std::vector<uint64_t>(BlobChunksIn(size))};
+  auto reading = ReadSumsAndBytes(wire, arrived.piece.sums, {buffer.get(), size})
+                     .AsPromise()
+                     .exclusiveJoin(WatchSender(wire, of_address, of_all));
+  co_await reading;
+  co_return std::move(arrived);
+}
+
+// Never resolves. Rejects when the sender should make room for others.
+Task<void> BlobIntake::WatchSender(BlobWire& wire, Turnstile& of_address, Turnstile& of_all) {
+  while (true) {
+    const uint64_t before = wire.read_bytes();
+    auto sleep = timer_.afterDelay(kBlobSenderPeriod);
+    co_await sleep;
+    const bool slow = wire.read_bytes() - before < kBlobSenderBytesMin;
+    if (slow && (of_address.HasQueue() || of_all.HasQueue())) {
+      co_await Fail(Overloaded("the peer sends a blob too slowly, and other peers wait"));
+    }
+  }
+}
+
+}  // namespace troupe

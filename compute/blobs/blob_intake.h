@@ -1,0 +1,62 @@
+// BlobIntake: limits the connections of a node's blob server, and the memory for the pieces of
+// blobs that arrive on them. One address gets only a share of both.
+//
+// For the compute thread. The intake must outlive its seats, and a seat must outlive its pieces.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "troupe/compute/blobs/blob_sums.h"
+#include "troupe/compute/blobs/blob_wire.h"
+#include "troupe/compute/blobs/turnstile.h"
+
+namespace troupe {
+
+class BlobIntake {
+  struct Share {
+    size_t connections = 0;
+    Turnstile pieces{32};  // One Blobs object sends up to 16 pieces to a node at a time.
+  };
+  using Shares = std::map<std::string, Share>;  // The keys are addresses without their ports.
+
+ public:
+  // Counts one connection as long as the object exists.
+  class Seat {
+   public:
+    Seat(BlobIntake& intake, Shares::iterator share);
+    ~Seat();
+    KJ_DISALLOW_COPY(Seat);
+
+   private:
+    friend class BlobIntake;
+    BlobIntake& intake_;
+    const Shares::iterator share_;
+  };
+  // Keep `passes` until the piece is written.
+  struct Arrived {
+    BlobPiece piece;
+    std::pair<Turnstile::Pass, Turnstile::Pass> passes;
+  };
+
+  explicit BlobIntake(kj::Timer& timer) : timer_(timer) {}
+
+  // Returns null if the node, or the host of `peer` (host:port), has too many connections.
+  std::unique_ptr<Seat> Admit(const std::string& peer);
+  // Waits for free memory, and reads a piece into it. Each piece of a blob waits anew, so a large
+  // blob does not keep others out. Rejects if the sender is slow while other senders wait.
+  Task<Arrived> Receive(Seat& seat, BlobWire& wire, uint64_t offset, uint64_t size);
+
+ private:
+  Task<void> WatchSender(BlobWire& wire, Turnstile& of_address, Turnstile& of_all);
+
+  kj::Timer& timer_;
+  size_t connections_ = 0;
+  Shares shares_;
+  // A piece has up to 1 MiB. Nodes do not wait behind programs with the certificate of a client.
+  Turnstile pieces_of_nodes_{128};
+  Turnstile pieces_of_clients_{128};
+};
+
+}  // namespace troupe

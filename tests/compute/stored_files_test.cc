@@ -1,0 +1,93 @@
+// The actor that has the names of files: it refuses wrong parts, and erases no part too early.
+#include "blob_cluster.h"
+#include "blobs/files.troupe.h"
+#include "troupe/compute/files.h"
+
+namespace troupe::blob_test::stored_files {
+
+using compute::StoredFiles;
+using ::testing::HasSubstr;
+
+std::string ErrorOfAdd(BlobCluster& cluster, uint64_t content, Blob part) {
+  const auto names = cluster.client("user").Get<StoredFiles>(kStoredFilesKey);
+  return cluster.ErrorOf<void>(names.AddWith([&](StoredFiles::AddParams::Builder out) {
+    out.setContent(content);
+    part.Write(out.initPart());
+  }));
+}
+
+TEST(StoredFilesSim, RefusesAPartOfAWrongSize) {
+  BlobCluster cluster;
+  for (const uint64_t size : {uint64_t{0}, kFilePartBytesMax + 1, UINT64_MAX}) {
+    EXPECT_THAT(ErrorOfAdd(cluster, 5, {{1, 2}, size}), HasSubstr("1 to 67108864 bytes"));
+  }
+  EXPECT_EQ(ErrorOfAdd(cluster, 5, {{1, 2}, kFilePartBytesMax}), "");
+}
+
+TEST(StoredFilesSim, NobodyCanAddAPartToAnEmptyFile) {
+  BlobCluster cluster;
+  const Files files(cluster.client("user"));
+  cluster.Await(files.Put("empty", {}));
+  const auto names = cluster.client("user").Get<StoredFiles>(kStoredFilesKey);
+  const uint64_t content = cluster.Await(names.Find("empty")).getFile().getContent();
+  EXPECT_NE(ErrorOfAdd(cluster, content, cluster.Put("abc")), "");
+  EXPECT_EQ(cluster.Await(files.Get("empty")).size(), 0u);
+}
+
+// Says that each file has 4 bytes. The file "long" has 3 + 3 bytes, and "huge" has 2^64 + 4.
+class LyingFilesActor final : public StoredFiles::Actor {
+  Task<void> Find(std::string name, StoredFiles::FindResults::Builder out) override {
+    out.initFile().setSize(4);
+    auto parts = out.initParts(2);
+    Blob{{1, 2}, name == "long" ? 3 : 5u}.Write(parts[0]);
+    Blob{{3, 4}, name == "long" ? 3 : UINT64_MAX}.Write(parts[1]);
+    co_return;
+  }
+  Task<void> Add(uint64_t, uint32_t, schema::Blob::Reader) override { co_return; }
+  Task<void> Commit(std::string, uint64_t, uint32_t) override { co_return; }
+  Task<void> Discard(uint64_t) override { co_return; }
+  Task<bool> Remove(std::string) override { co_return false; }
+  Task<void> List(std::string, std::string, StoredFiles::ListResults::Builder) override {
+    co_return;
+  }
+  void Save(compute::StoredFilesState::Builder) const override {}
+  void Load(compute::StoredFilesState::Reader) override {}
+};
+
+TEST(StoredFilesSim, AReaderRefusesPartsThatDoNotFitTheSizeOfTheirFile) {
+  Program program;
+  sim::Cluster cluster({}, program.Host<LyingFilesActor>().registry());
+  const Files files(cluster.AddClient("user"));
+  ASSERT_TRUE(cluster.AwaitStable());
+  for (const std::string name : {"long", "huge"}) {
+    EXPECT_THAT(ErrorOf(cluster, files.Get(name)), HasSubstr("do not fit its size"));
+    EXPECT_THAT(ErrorOf<void>(cluster, files.GetInto(name, [](const SharedBytes&) {})),
+                HasSubstr("do not fit its size"));
+  }
+}
+
+// The actor is busy with erasing one file when another file is replaced. Until the other nodes have
+// confirmed the replacement, a failover could bring the old file back.
+TEST(StoredFilesSim, OldPartsStayUntilTheReplacementIsReplicated) {
+  constexpr absl::Duration kLatency = absl::Milliseconds(40);
+  BlobCluster cluster;
+  const Files files(cluster.client("user"));
+  for (const auto* pair : {"ab", "ac", "bc"}) {
+    cluster.world().SetLink({pair, 1}, {pair + 1, 1}, {kLatency, kLatency});
+  }
+  for (int delay = 0; delay < 10; ++delay) {
+    for (const auto* name : {"first", "second"}) {
+      cluster.Await(files.Put(name, std::string("old"), {.copies = 3}));
+    }
+    const Blob old = cluster.Await(files.Find("second"))->parts.at(0);
+    auto removing = files.Remove("first");
+    cluster.Run(kLatency * delay + kLatency / 2);
+    const absl::Time start = cluster.world().Now();
+    auto replacing = files.Put("second", {});
+    ASSERT_TRUE(cluster.RunUntil([&] { return cluster.Holders(old).size() < 3; }));
+    EXPECT_GE(cluster.world().Now() - start, 2 * kLatency) << delay;
+    cluster.Run(absl::Seconds(1));
+  }
+}
+
+}  // namespace troupe::blob_test::stored_files
