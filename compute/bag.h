@@ -40,7 +40,8 @@ struct BagOptions {
   enum class Workers : uint8_t { kNodes, kVolunteers, kAll } workers = Workers::kNodes;
   // A result counts once this many different workers have returned the same bytes: 1 to 7.
   int votes = 1;
-  // A task fails once its function has thrown this often: 1 to 100.
+  // A task fails once its function has thrown this often: 1 to 100. Each try goes to another
+  // worker, as long as there is one.
   int tries = 1;
   // If true, workers run the tasks in child processes, so that no task can crash a node. False
   // saves some microseconds for each task, and a copy of each blob. Nodes then use child processes

@@ -1,9 +1,10 @@
 // TaskProcess: runs tasks in another process, so that a task that crashes cannot end its worker.
 //
-// Program::Run() uses child processes. A simulator has no processes, so there the worker's own
-// thread runs such tasks, unless a test passes a replacement in TaskWorkerOptions.
+// Program::Run() uses child processes. A worker without TaskWorkerOptions::start_process, such as a
+// node in the simulator, runs such tasks on its own threads, and logs a warning.
 //
-// Threads: each task thread makes its own TaskProcess when it first needs one.
+// Threads: each task thread makes its own TaskProcess when it needs one, and destroys it after a
+// minute without tasks.
 #pragma once
 
 #include <cstddef>
@@ -24,6 +25,7 @@ struct RunOutcome {
     kThrew,
     kCrashed,   // The process that ran the task has ended.
     kReturned,  // The worker gives the task back without running it to its end.
+    kUnable,    // The worker cannot start a process or a thread. The task is not to blame.
   };
   Kind kind = Kind::kResult;
   std::string bytes = "";  // The result, or the text of the error.
@@ -36,7 +38,8 @@ RunOutcome RunTask(const TaskFunctions& functions, const std::string& function, 
 class TaskProcess {
  public:
   virtual ~TaskProcess() = default;
-  // Blocks until the task has ended, or until `task.stopped()` is true.
+  // Blocks until the task has ended, or until `task.stopped()` is true. Returns kUnable if the
+  // process does not start.
   virtual RunOutcome Run(const std::string& function, TaskContext& task,
                          std::string_view input) = 0;
 };

@@ -22,6 +22,7 @@ class Volunteer {
  public:
   // `client.name` is the name of the volunteer: 1 to 64 letters, digits and `.-_@`. Volunteers with
   // the same name have only one vote together. Throws FAILED if the name or an address is wrong.
+  // Without `options.start_process`, all tasks run in this process, despite BagOptions::isolate.
   Volunteer(Machine& machine, ClientOptions client, TaskFunctions functions,
             TaskWorkerOptions options = {});
   ~Volunteer() noexcept(false);

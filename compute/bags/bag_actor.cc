@@ -58,6 +58,7 @@ class SavedBagTable final : public BagTable<Key, Value> {
 
 class TaskBagActor final : public compute::TaskBag::Actor {
   using Watcher = compute::BagWatcher::Ref;
+  enum class Caller : uint8_t { kVolunteer, kOther };
 
   Task<std::string> Open(uint64_t id, std::string packed) override {
     BagOptions options;
@@ -149,7 +150,7 @@ class TaskBagActor final : public compute::TaskBag::Actor {
     if (!orders.refusal.empty()) return orders;
     report.worker.volunteer = kind.volunteer;
     orders = book_->OnReport(Now(), std::move(report));
-    AfterTurn();
+    AfterTurn(kind.volunteer ? Caller::kVolunteer : Caller::kOther);
     return orders;
   }
 
@@ -161,19 +162,30 @@ class TaskBagActor final : public compute::TaskBag::Actor {
     for (const Watcher& watcher : std::exchange(watchers_, {})) context().Tell(watcher).Changed();
   }
 
-  void AfterTurn() {
+  void AfterTurn(Caller caller = Caller::kOther) {
     const BagBook::Effects effects = book_->TakeEffects();
     for (const std::string& node : effects.watch_nodes) {
       context().UnwatchNode(node);  // This watch may be for an earlier process of the node.
       context().WatchNode(node);
     }
-    if (head_.listed ? effects.call_nodes : !book_->idle()) {
+    if (head_.listed && effects.call_nodes && caller == Caller::kVolunteer) {
+      CallNodesSoon();
+    } else if (head_.listed ? effects.call_nodes : !book_->idle()) {
       head_.listed = true;
       TouchJob(context(), Job::Kind::kBag, name());
     }
     if (std::exchange(ended_, head_.ended) != head_.ended) WakeWatchers();
     WriteLog(effects);
     SetTimers();
+  }
+
+  // The calls of a turn need the permissions of its caller, and a volunteer may not call
+  // Jobs.touch. The calls of a timer need no permissions.
+  void CallNodesSoon() {
+    if (call_nodes_.running()) return;
+    call_nodes_ = context().StartTimer({.after = absl::Milliseconds(1)}, [this] {
+      if (head_.listed) TouchJob(context(), Job::Kind::kBag, name());
+    });
   }
 
   void WriteLog(const BagBook::Effects& effects) {
@@ -228,6 +240,7 @@ class TaskBagActor final : public compute::TaskBag::Actor {
   uint64_t ended_ = 0;  // head_.ended after the last turn.
   ActorTimer unlist_;
   ActorTimer dismiss_;
+  ActorTimer call_nodes_;
 };
 
 }  // namespace

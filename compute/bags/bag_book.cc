@@ -10,8 +10,12 @@ namespace {
 constexpr uint64_t kTaskNumberMax = uint64_t{1} << 63;
 constexpr size_t kBagNodesMax = 1000;  // An actor can watch little more.
 constexpr size_t kBagVolunteersMax = 10'000;
-// A volunteer is set aside at this many strikes. One wrong result is enough. An error on a task
-// that others could run counts as one strike, because it may have been bad luck.
+// Each start of a volunteer is a session, which stays until it has been silent for some time. The
+// limit keeps one volunteer from taking all places and all tasks.
+constexpr size_t kVolunteerSessionsMax = 16;
+// A volunteer is set aside at this many strikes. A wrong result counts as all of them. If a task
+// throws at the volunteer but succeeds elsewhere, that counts as one strike, because it may have
+// been bad luck.
 constexpr uint64_t kStrikesMax = 3;
 // A turn may change 16 MiB of pages, and a changed task changes at least one page of 4 KiB.
 constexpr size_t kDismissBytesPerTurn = 4 << 20;
@@ -104,6 +108,10 @@ std::string BagBook::WhyRefused(const WorkerReport& report) {
     if (known == nullptr && leases_.worker_count() - leases_.node_count() >= kBagVolunteersMax) {
       return absl::StrCat("this bag has ", kBagVolunteersMax, " volunteers already");
     }
+    if (known == nullptr && leases_.SessionsOf(report.worker) >= kVolunteerSessionsMax) {
+      return absl::StrCat("this bag has ", kVolunteerSessionsMax,
+                          " volunteers with this name already: choose another name");
+    }
     return WhyNoVolunteerName(report.worker.name);
   }
   if (options_.workers == Workers::kVolunteers) return "this bag is only for volunteers";
@@ -118,13 +126,16 @@ std::string BagBook::WhyRefused(const WorkerReport& report) {
 }
 
 BagBook::Worker& BagBook::Admit(absl::Time now, const WorkerReport& report) {
-  if (!report.worker.volunteer) nodes_ = report.nodes;
+  if (!report.worker.volunteer && std::exchange(nodes_, report.nodes) != report.nodes) ++scan_;
   if (Worker* known = leases_.Find(report.worker, report.session)) {
     known->heard = now;
     if (known->session == report.session) return *known;
     Dismiss(*known, Parting::kDied);  // The node is back before the notice of its death.
   }
-  if (!report.worker.volunteer) effects_.watch_nodes.push_back(report.worker.name);
+  if (!report.worker.volunteer) {
+    effects_.watch_nodes.push_back(report.worker.name);
+    ++scan_;  // The node may have tried tasks in an earlier boot.
+  }
   return leases_.AddWorker(now, report.worker, report.session);
 }
 
@@ -156,6 +167,7 @@ void BagBook::Dismiss(Worker& worker, Parting parting) {
     }
     Store(number, record);
   }
+  if (ScansAgain(worker.id)) ++scan_;  // Tasks may have waited for this worker.
   leases_.RemoveWorker(worker);
 }
 
@@ -165,14 +177,17 @@ void BagBook::TakeOutcome(absl::Time now, Worker& worker, WorkerReport::Finished
   const LeaseList::Held held = leases_.Revoke(finished.ticket);
   TaskRecord record = OpenTask(held.number);
   RunOutcome& outcome = finished.outcome;
-  if (outcome.kind >= Kind::kReturned) return Store(held.number, record);
+  // Volunteers come and go, so the record does not list those that were unable.
+  const bool unable_node = outcome.kind == Kind::kUnable && !worker.id.volunteer;
+  if (outcome.kind >= Kind::kReturned && !unable_node) return Store(held.number, record);
   if (outcome.bytes.size() > kTaskBytesMax) outcome = {Kind::kThrew, "the result is too large"};
   if (outcome.kind == Kind::kCrashed) head_.crashed = true;
   if (outcome.kind == Kind::kResult) {
     const absl::Duration took = std::max(now - held.since, absl::Nanoseconds(1));
     head_.typical += head_.typical == absl::ZeroDuration() ? took : (took - head_.typical) / 8;
   }
-  auto end = AddRun(record, worker.id, std::move(outcome), options_, nodes_);
+  auto end = AddRun(record, worker.id, std::move(outcome), options_);
+  if (!end) end = EndIfHopeless(record, options_, WhoHasTried(record));
   if (!end) return Store(held.number, record);
   EndTask(held.number, record, *std::move(end));
 }
@@ -205,6 +220,20 @@ void BagBook::StrikeLosers(const TaskRecord& record) {
     tables_.strikes.Put(run.worker.name, strikes);
     if (strikes >= kStrikesMax) effects_.set_aside.push_back(run.worker.name);
   }
+}
+
+// A node that is in the map counts as a worker even before its first report.
+TriedBy BagBook::WhoHasTried(const TaskRecord& record) const {
+  std::set<std::pair<bool, std::string_view>> tried;
+  size_t unable = 0;
+  for (const PastRun& run : record.runs) {
+    if (leases_.SessionsOf(run.worker) == 0) continue;
+    tried.emplace(run.worker.volunteer, run.worker.name);
+    unable += run.kind == RunOutcome::Kind::kUnable;
+  }
+  const size_t workers = std::max(nodes_, leases_.node_count()) + leases_.volunteer_names();
+  if (tried.size() < workers) return TriedBy::kNotAll;
+  return unable < workers ? TriedBy::kAll : TriedBy::kAllUnable;
 }
 
 bool BagBook::IsSetAside(const WorkerId& id) const {

@@ -8,6 +8,9 @@
 // at most one node. The death of a worker never counts against a task. It only makes the worker's
 // tasks suspects, which run in child processes. There, a crash shows which task is to blame.
 //
+// Tasks that fail: the error may be that of one worker, such as a missing mount. So a worker gets
+// the task again only when all workers have tried it, or when it has waited very long for them.
+//
 // Sources: second copies are from Dean and Ghemawat, "MapReduce", 2004. Votes are from Anderson,
 // "BOINC: a system for public-resource computing and storage", 2004.
 #pragma once
@@ -65,6 +68,7 @@ class BagBook {
   void TakeOutcome(absl::Time now, Worker& worker, WorkerReport::Finished finished);
   void EndTask(uint64_t number, const TaskRecord& record, TaskEnd end);
   void StrikeLosers(const TaskRecord& record);
+  TriedBy WhoHasTried(const TaskRecord& record) const;
   bool IsSetAside(const WorkerId& id) const;
   TaskRecord OpenTask(uint64_t number) const;
   void Store(uint64_t number, TaskRecord& record);
@@ -73,12 +77,15 @@ class BagBook {
   // ---- In bag_book_orders.cc: handing tasks out.
   struct Handout;
   void GiveOrders(absl::Time now, Worker& worker, const WorkerReport& report, WorkerOrders& orders);
+  void NoteOverdueTasks(absl::Time now);
   void GiveAgain(Handout& out);
   void GiveFresh(Handout& out);
   void GiveCopies(Handout& out);
   void Give(Handout& out, uint64_t number, const TaskRecord& record, bool isolate);
   bool MayRun(const Worker& worker, uint64_t number, const TaskRecord& record) const;
   bool IsolatesAll(const WorkerId& id) const;
+  // Returns true if a task that this worker had to skip may become one that it can run or end.
+  bool ScansAgain(const WorkerId& id) const { return options_.votes == 1 || !id.volunteer; }
 
   BagTables& tables_;
   BagHead& head_;
@@ -87,6 +94,13 @@ class BagBook {
   size_t nodes_ = 0;        // How many nodes can run tasks, according to the last report.
   bool idle_nodes_ = true;  // A node may wait for tasks.
   bool new_work_ = false;   // This turn has added or queued a task.
+  // Rises when the workers must look at the whole queue BagTables::again once more.
+  uint64_t scan_ = 1;
+  // The tasks in this queue with keys up to `overdue_` have waited too long for other workers. The
+  // keys up to `marked_` existed at the time `marked_at_`.
+  uint64_t overdue_ = 0;
+  uint64_t marked_ = 0;
+  absl::Time marked_at_ = absl::InfinitePast();
   std::vector<uint64_t> ended_now_;
   Effects effects_;
 };

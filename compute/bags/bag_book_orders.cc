@@ -15,12 +15,27 @@ constexpr absl::Duration kReportAgainMin = absl::Milliseconds(50);
 // least kStragglerAgeMin. Shorter delays are normal on a busy computer.
 constexpr int kStragglerFactor = 3;
 constexpr absl::Duration kStragglerAgeMin = absl::Seconds(1);
+// Before the first result, the typical time is unknown. A volunteer's task then gets a copy at this
+// age, or one volunteer could keep all tasks for ever.
+constexpr absl::Duration kFirstStragglerAge = absl::Minutes(1);
+// A task that has failed waits once to twice this long for a worker that has not tried it, or
+// longer if the tasks of the bag are slow. All threads of that worker may hang.
+constexpr absl::Duration kOtherWorkersAwaited = absl::Minutes(10);
+// A worker that gives tasks back gets none for this long, so that other workers can take them.
+constexpr absl::Duration kPauseAfterReturn = absl::Milliseconds(250);
 // A worker gets no further task while the inputs of its tasks have this size. So they fit into one
 // answer, and one turn can take them all back.
 constexpr size_t kLeasedBytesMax = 4 << 20;
 // One turn looks at this many tasks that it cannot give to the worker, and at this many bytes.
 constexpr size_t kSkippedTasksMax = 2048;
 constexpr size_t kSkippedBytesMax = 8 << 20;
+constexpr size_t kEndedTasksMax = 64;  // Of these, it ends this many. Each changes several pages.
+
+bool GivesTasksBack(const WorkerReport& report) {
+  return std::ranges::any_of(report.finished, [](const WorkerReport::Finished& finished) {
+    return finished.outcome.kind >= RunOutcome::Kind::kReturned;
+  });
+}
 
 }  // namespace
 
@@ -36,6 +51,7 @@ struct BagBook::Handout {
     skipped_bytes += record.input.size();
     return ++skipped < kSkippedTasksMax && skipped_bytes < kSkippedBytesMax;
   }
+  bool End(const TaskRecord& record) { return Skip(record) && ++ended < kEndedTasksMax; }
 
   const absl::Time now;
   Worker& worker;
@@ -43,6 +59,7 @@ struct BagBook::Handout {
   const size_t limit;  // How many leases the worker may have afterwards.
   size_t skipped = 0;
   size_t skipped_bytes = 0;
+  size_t ended = 0;
 };
 
 void BagBook::GiveOrders(absl::Time now, Worker& worker, const WorkerReport& report,
@@ -65,20 +82,36 @@ void BagBook::GiveOrders(absl::Time now, Worker& worker, const WorkerReport& rep
                          : kNodeReportsEvery;
   const size_t most = worker.id.volunteer ? kVolunteerLeasesMax : kNodeLeasesMax;
   Handout out{now, worker, orders, std::min(held.size() + std::min(report.more, most), most)};
+  if (GivesTasksBack(report)) return out.AskAgainIn(kPauseAfterReturn);
+  NoteOverdueTasks(now);
   GiveAgain(out);
   GiveFresh(out);
   if (options_.second_copies) GiveCopies(out);
   if (out.wants() && !worker.id.volunteer) idle_nodes_ = true;
 }
 
+void BagBook::NoteOverdueTasks(absl::Time now) {
+  if (now - marked_at_ < std::max(head_.typical * kStragglerFactor, kOtherWorkersAwaited)) return;
+  overdue_ = std::exchange(marked_, head_.counter);
+  marked_at_ = now;
+  ++scan_;
+}
+
 void BagBook::GiveAgain(Handout& out) {
+  if (ScansAgain(out.worker.id) && std::exchange(out.worker.scan, scan_) != scan_) {
+    out.worker.cursor = 0;
+  }
   for (uint64_t from = out.worker.cursor; out.wants();) {
     const auto entry = tables_.again.From(from);
     if (!entry) return;
     const auto [key, number] = *entry;
     from = key + 1;
     TaskRecord record = OpenTask(number);
-    if (MayRun(out.worker, number, record)) {
+    // The last worker that has not tried the task may be gone by now.
+    if (auto end = EndIfHopeless(record, options_, WhoHasTried(record))) {
+      EndTask(number, record, *std::move(end));
+      if (!out.End(record)) return out.AskAgainIn(absl::ZeroDuration());
+    } else if (MayRun(out.worker, number, record)) {
       Give(out, number, record, record.suspect);
       // A task that needs further workers keeps its place in the queue.
       if (RunsNeeded(record, options_) <= leases_.TicketsOf(number).size()) Store(number, record);
@@ -107,15 +140,18 @@ void BagBook::GiveFresh(Handout& out) {
 
 // A copy always runs in a child process, because the first run may be about to crash its node.
 void BagBook::GiveCopies(Handout& out) {
-  if (head_.typical == absl::ZeroDuration()) return;
-  const absl::Duration slow = std::max(head_.typical * kStragglerFactor, kStragglerAgeMin);
+  const bool first = head_.typical == absl::ZeroDuration();
+  if (first && !has_volunteers()) return;
+  const absl::Duration slow =
+      first ? kFirstStragglerAge : std::max(head_.typical * kStragglerFactor, kStragglerAgeMin);
   for (const auto& [ticket, held] : leases_.by_ticket()) {
     if (!out.wants()) return;
-    if (held.worker == &out.worker) continue;
+    if (held.worker == &out.worker || (first && !held.worker->id.volunteer)) continue;
     if (out.now - held.since < slow) return out.AskAgainIn(held.since + slow - out.now);
     const TaskRecord record = OpenTask(held.number);
     if (leases_.TicketsOf(held.number).size() <= RunsNeeded(record, options_) &&
-        MayRun(out.worker, held.number, record)) {
+        !leases_.Holds(out.worker.id, held.number) &&
+        !std::ranges::count(record.runs, out.worker.id, &PastRun::worker)) {
       Give(out, held.number, record, record.suspect || !out.worker.id.volunteer);
     } else if (!out.Skip(record)) {
       return;
@@ -129,9 +165,13 @@ void BagBook::Give(Handout& out, uint64_t number, const TaskRecord& record, bool
   out.orders.tasks.push_back({ticket, number, record.input, isolate});
 }
 
+// For a task in the queue BagTables::again.
 bool BagBook::MayRun(const Worker& worker, uint64_t number, const TaskRecord& record) const {
   if (leases_.Holds(worker.id, number)) return false;
-  return options_.votes == 1 || !std::ranges::count(record.runs, worker.id, &PastRun::worker);
+  const auto own = std::ranges::find(record.runs, worker.id, &PastRun::worker);
+  if (own == record.runs.end()) return true;
+  if (options_.votes > 1 && own->kind != RunOutcome::Kind::kUnable) return false;
+  return record.queued <= overdue_ || WhoHasTried(record) != TriedBy::kNotAll;
 }
 
 // With votes, several nodes run a task at the same time. While there are suspects, the bag may have

@@ -166,7 +166,7 @@ void BagLink::Accept(std::vector<WorkerOrders::Given> tasks) {
 
 void BagLink::OnDone(const HeldTask& task) {
   if (task.stopped) return;
-  size_.OnRun(task.took);
+  if (task.outcome.kind < RunOutcome::Kind::kReturned) size_.OnRun(task.took);
   Finish(task.ticket, task.outcome);
 }
 
@@ -204,7 +204,7 @@ void BagLink::ReturnWaiting() {
   size_.OnJam();
   const auto own = [this](const HeldTask& task) { return task.shared == shared_; };
   for (const auto& task : threads_.TakeBack(own)) {
-    Finish(task->ticket, {RunOutcome::Kind::kReturned});
+    Finish(task->ticket, threads_.OutcomeOfWaiting());
   }
 }
 

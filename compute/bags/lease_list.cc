@@ -18,6 +18,7 @@ LeaseList::LeaseList(BagTables& tables, absl::Time now) : tables_(tables) {
 }
 
 LeaseList::Worker& LeaseList::Insert(absl::Time now, uint64_t key, WorkerRecord record) {
+  volunteer_names_ += record.id.volunteer && SessionsOf(record.id) == 0;
   Worker& worker = workers_[NameInLeaseList(record.id, record.session)];
   worker = {std::move(record), key, now};
   nodes_ += !worker.id.volunteer;
@@ -34,6 +35,11 @@ LeaseList::Worker* LeaseList::Find(const WorkerId& id, uint64_t session) {
   return found == workers_.end() ? nullptr : &found->second;
 }
 
+size_t LeaseList::SessionsOf(const WorkerId& id) const {
+  return std::distance(workers_.lower_bound(NameInLeaseList(id, 0)),
+                       workers_.upper_bound(NameInLeaseList(id, UINT64_MAX)));
+}
+
 LeaseList::Worker& LeaseList::AddWorker(absl::Time now, const WorkerId& id, uint64_t session) {
   Worker& worker = Insert(now, ++tables_.head.counter, {id, session});
   changed_[worker.key] = &worker;
@@ -44,6 +50,7 @@ void LeaseList::RemoveWorker(Worker& worker) {
   changed_.erase(worker.key);
   tables_.workers.Erase(worker.key);
   nodes_ -= !worker.id.volunteer;
+  volunteer_names_ -= worker.id.volunteer && SessionsOf(worker.id) == 1;
   workers_.erase(NameInLeaseList(worker.id, worker.session));
 }
 

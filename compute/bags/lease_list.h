@@ -21,6 +21,7 @@ class LeaseList {
     uint64_t key = 0;  // In the table.
     absl::Time heard;
     size_t input_bytes = 0;  // Of all its leases.
+    uint64_t scan = 0;       // The value of BagBook::scan_ for which the cursor is valid.
   };
   struct Held {
     Worker* worker;
@@ -33,6 +34,7 @@ class LeaseList {
   LeaseList(BagTables& tables, absl::Time now);
 
   Worker* Find(const WorkerId& id, uint64_t session);  // Null if the worker is unknown.
+  size_t SessionsOf(const WorkerId& id) const;         // At most 1 for a node.
   Worker& AddWorker(absl::Time now, const WorkerId& id, uint64_t session);
   void RemoveWorker(Worker& worker);  // The worker must have no leases.
   void MoveCursor(Worker& worker, uint64_t cursor);
@@ -49,6 +51,7 @@ class LeaseList {
   std::map<Name, Worker>& workers() { return workers_; }
   size_t worker_count() const { return workers_.size(); }
   size_t node_count() const { return nodes_; }
+  size_t volunteer_names() const { return volunteer_names_; }
   const std::map<uint64_t, Held>& by_ticket() const { return by_ticket_; }  // Oldest first.
   size_t tasks_held() const { return by_number_.size(); }
 
@@ -58,6 +61,7 @@ class LeaseList {
   BagTables& tables_;
   std::map<Name, Worker> workers_;
   size_t nodes_ = 0;
+  size_t volunteer_names_ = 0;
   std::map<uint64_t, Held> by_ticket_;
   std::map<uint64_t, std::set<uint64_t>> by_number_;
   std::map<uint64_t, const Worker*> changed_;  // By key.

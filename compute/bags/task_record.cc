@@ -13,9 +13,9 @@ using RunKind = RunOutcome::Kind;
 
 // One crash may have another cause than the task, such as a lack of memory.
 constexpr int kTaskCrashesMax = 2;
-// A task fails if it has this many more runs than it needs votes, and still no result. Its function
-// then most likely gives another result each time.
-constexpr size_t kSpareVotes = 12;
+// A task may run this often in addition to the number of its votes. If too few of these runs agree,
+// the task fails: its function most likely returns other bytes in each run.
+constexpr int kSpareVotes = 12;
 
 std::string DigestOfResult(const std::string& result) {
   std::string digest(SHA256_DIGEST_LENGTH, '\0');
@@ -48,18 +48,21 @@ TaskEnd FailedEnd(const TaskRecord& record, std::string error) {
 }
 
 // With votes, each worker runs a task only once. So a bag without volunteers can run out of voters.
-bool VotesAreUsedUp(const TaskRecord& record, const BagOptions& options, size_t nodes) {
-  const auto votes = static_cast<size_t>(options.votes);
-  if (votes == 1) return false;
-  if (record.runs.size() >= votes + kSpareVotes) return true;
-  return options.workers == BagOptions::Workers::kNodes && nodes > 0 &&
-         record.runs.size() >= std::max(nodes, votes);
+bool VotesAreUsedUp(const TaskRecord& record, const BagOptions& options, TriedBy tried) {
+  if (options.votes == 1) return false;
+  const auto cast = std::ssize(record.runs) - CountRuns(record, RunKind::kUnable);
+  if (cast >= options.votes + kSpareVotes) return true;
+  return options.workers == BagOptions::Workers::kNodes && tried != TriedBy::kNotAll &&
+         cast >= options.votes;
 }
 
 }  // namespace
 
 std::optional<TaskEnd> AddRun(TaskRecord& record, const WorkerId& worker, RunOutcome outcome,
-                              const BagOptions& options, size_t nodes) {
+                              const BagOptions& options) {
+  std::erase_if(record.runs, [&worker](const PastRun& run) {
+    return run.kind == RunKind::kUnable && run.worker == worker;
+  });
   record.runs.push_back({worker, outcome.kind, ""});
   if (outcome.kind == RunKind::kResult) {
     if (options.votes > 1) record.runs.back().digest = DigestOfResult(outcome.bytes);
@@ -75,7 +78,13 @@ std::optional<TaskEnd> AddRun(TaskRecord& record, const WorkerId& worker, RunOut
       CountRuns(record, RunKind::kCrashed) >= std::max(kTaskCrashesMax, options.votes)) {
     return FailedEnd(record, record.error);
   }
-  if (!VotesAreUsedUp(record, options, nodes)) return std::nullopt;
+  return std::nullopt;
+}
+
+std::optional<TaskEnd> EndIfHopeless(const TaskRecord& record, const BagOptions& options,
+                                     TriedBy tried) {
+  if (tried == TriedBy::kAllUnable) return FailedEnd(record, record.error);
+  if (!VotesAreUsedUp(record, options, tried)) return std::nullopt;
   return FailedEnd(record,
                    absl::StrCat("no ", options.votes, " workers returned the same result",
                                 record.error.empty() ? "" : "; the last error: ", record.error));

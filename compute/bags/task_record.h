@@ -14,7 +14,7 @@
 
 namespace troupe {
 
-// A run that has ended without ending its task.
+// A run that has ended without ending its task. A record has at most one kUnable for each node.
 struct PastRun {
   WorkerId worker;
   RunOutcome::Kind kind;
@@ -32,10 +32,15 @@ struct TaskRecord {
   std::optional<TaskEnd> end = std::nullopt;
 };
 
-// Adds a run to the record. Returns the end of the task if this run decides it. `nodes` is the
-// number of nodes that can run tasks, or 0 if it is not known.
+// Adds a run to the record. Returns the end of the task if this run decides it.
 std::optional<TaskEnd> AddRun(TaskRecord& record, const WorkerId& worker, RunOutcome outcome,
-                              const BagOptions& options, size_t nodes);
+                              const BagOptions& options);
+
+// How far the present workers of a bag have got with a task.
+enum class TriedBy : uint8_t { kNotAll, kAll, kAllUnable };
+// Returns the failure of the task if no further run can give it a result.
+std::optional<TaskEnd> EndIfHopeless(const TaskRecord& record, const BagOptions& options,
+                                     TriedBy tried);
 
 // Returns how many further runs the task needs at least, including those that are under way.
 size_t RunsNeeded(const TaskRecord& record, const BagOptions& options);

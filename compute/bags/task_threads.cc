@@ -6,23 +6,48 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
+namespace {
+
+constexpr absl::Duration kTaskThreadRests = absl::Seconds(5);
+// A lack of memory or processes may pass. So a worker only gives its tasks back for this long,
+// before it tells the bags that it is unable to run them.
+constexpr absl::Duration kWorkerUnableAfter = absl::Seconds(30);
+// An idle child only takes memory. But it may need a long time to start again.
+constexpr absl::Duration kTaskProcessIdleMax = absl::Minutes(1);
+
+}  // namespace
 
 struct TaskThreads::Shared {
   struct Slot {
     std::shared_ptr<HeldTask> running;
     BlockingThread* idle = nullptr;  // Set while the thread waits for a task.
+    bool failed = false;             // The thread could not start a process for its last task.
+    bool resting = false;
   };
+
+  // Returns the outcome of a task that has found no process or no thread. Needs the mutex.
+  RunOutcome OnFailedStart(absl::Time now, std::string why) {
+    failing_since = std::min(failing_since, now);
+    const auto works = [](const Slot& slot) { return slot.running != nullptr && !slot.failed; };
+    if (now - failing_since >= kWorkerUnableAfter && std::ranges::none_of(slots, works)) {
+      return {RunOutcome::Kind::kUnable, std::move(why)};
+    }
+    return {RunOutcome::Kind::kReturned};
+  }
 
   TaskThreadsOptions options;
   std::function<void(HeldTasks)> on_done;  // Only the host's loop uses it.
+  std::atomic<bool> warned_of_no_isolation = false;
 
   std::mutex mutex;  // Guards the rest.
   Host* host;        // Null once the TaskThreads object is gone.
   std::deque<std::shared_ptr<HeldTask>> queue;
   HeldTasks done;
-  std::vector<Slot> slots;  // One for each thread.
+  std::vector<Slot> slots;                            // One for each thread.
+  absl::Time failing_since = absl::InfiniteFuture();  // No task has run since this failed start.
 };
 
 // One task thread.
@@ -35,12 +60,13 @@ class TaskThreads::Runner final : public TaskContext {
     while (!thread_.stopped()) {
       SwapTask();
       if (task_ == nullptr) {
-        thread_.Park();
+        AwaitTask();
         continue;
       }
       const absl::Time start = thread_.host().clock().Now();
       task_->outcome = RunHeldTask();
       task_->took = thread_.host().clock().Now() - start;
+      if (task_->outcome.kind == RunOutcome::Kind::kUnable) ReturnTaskAndRest();
     }
   }
 
@@ -59,13 +85,47 @@ class TaskThreads::Runner final : public TaskContext {
   // Hands the finished task back, and takes the next one if there is one.
   void SwapTask() {
     const std::lock_guard lock(shared_->mutex);
-    if (task_ != nullptr) HandBack(std::move(task_));
+    Shared::Slot& slot = shared_->slots[slot_];
+    if (task_ != nullptr) {
+      slot.failed = false;
+      shared_->failing_since = absl::InfiniteFuture();
+      HandBack(std::move(task_));
+    }
     if (!shared_->queue.empty()) {
       task_ = std::move(shared_->queue.front());
       shared_->queue.pop_front();
       task_->started = true;
     }
-    shared_->slots[slot_] = {task_, task_ == nullptr ? &thread_ : nullptr};
+    slot = {task_, task_ == nullptr ? &thread_ : nullptr, slot.failed};
+  }
+
+  void AwaitTask() {
+    if (process_ == nullptr) return thread_.Park();
+    bool too_long = false;
+    const auto timer = thread_.host()
+                           .timer()
+                           .afterDelay(ToKj(kTaskProcessIdleMax))
+                           .then([this, &too_long] {
+                             too_long = true;
+                             thread_.Unpark();
+                           })
+                           .eagerlyEvaluate(nullptr);
+    thread_.Park();
+    if (too_long) process_ = nullptr;
+  }
+
+  void ReturnTaskAndRest() {
+    if (task_->stopped) return;  // The process has not failed: the thread has stopped to wait.
+    Host& host = thread_.host();
+    const std::string why = "no child process for the task: " + task_->outcome.bytes;
+    std::unique_lock lock(shared_->mutex);
+    const bool first = shared_->failing_since == absl::InfiniteFuture();
+    shared_->slots[slot_] = {.running = nullptr, .failed = true, .resting = true};
+    task_->outcome = shared_->OnFailedStart(host.clock().Now(), why);
+    HandBack(std::move(task_));
+    lock.unlock();
+    if (first) host.log().Warning("this worker gives tasks back", {{"reason", why}});
+    Sleep(kTaskThreadRests);
   }
 
   void HandBack(std::shared_ptr<HeldTask> task) {
@@ -83,17 +143,25 @@ class TaskThreads::Runner final : public TaskContext {
   RunOutcome RunHeldTask() {
     const TaskThreadsOptions& options = shared_->options;
     const std::string& function = task_->shared->function;
-    if (!(task_->isolate || task_->shared->isolate_all) || options.how.start_process == nullptr) {
-      return RunTask(*options.functions, function, *this, task_->input);
+    const bool isolate = task_->isolate || task_->shared->isolate_all;
+    if (isolate && options.how.start_process != nullptr) return RunInProcess(function);
+    if (isolate && !shared_->warned_of_no_isolation.exchange(true)) {
+      thread_.host().log().Warning(
+          "tasks run without child processes, so a task that crashes ends this worker",
+          {{"bag", bag()}, {"reason", "TaskWorkerOptions::start_process is not set"}});
     }
+    return RunTask(*options.functions, function, *this, task_->input);
+  }
+
+  RunOutcome RunInProcess(const std::string& function) {
     RunOutcome outcome;
     const auto error = kj::runCatchingExceptions([&] {
-      if (process_ == nullptr) process_ = options.how.start_process();
+      if (process_ == nullptr) process_ = shared_->options.how.start_process();
       outcome = process_->Run(function, *this, task_->input);
     });
     KJ_IF_MAYBE (e, error) {
-      process_ = nullptr;
-      return {RunOutcome::Kind::kCrashed, Words(*e)};
+      const bool started = std::exchange(process_, nullptr) != nullptr;
+      return {started ? RunOutcome::Kind::kCrashed : RunOutcome::Kind::kUnable, Words(*e)};
     }
     return outcome;
   }
@@ -133,13 +201,33 @@ void TaskThreads::Add(const HeldTasks& tasks) {
     threads_[i]->inbox()->Post([idle] { idle->Unpark(); });
     --wanted;
   }
-  for (; wanted > 0 && threads_.size() < threads_max_; --wanted) {
-    const size_t slot = threads_.size();
-    shared_->slots.emplace_back();
+  while (wanted > 0 && threads_.size() < threads_max_ && StartThread()) --wanted;
+}
+
+// Needs the mutex. If no thread starts, the tasks stay in the queue until their link takes them
+// back.
+bool TaskThreads::StartThread() {
+  const size_t slot = threads_.size();
+  const auto error = kj::runCatchingExceptions([&] {
     threads_.push_back(machine_.StartThread(
         {absl::StrCat("task-", slot), ThreadOptions::Priority::kLow},
         [shared = shared_, slot](BlockingThread& thread) { Runner(shared, slot, thread).Run(); }));
+  });
+  KJ_IF_MAYBE (e, error) {
+    if (std::exchange(start_error_, "no thread for the task: " + Words(*e)).empty()) {
+      shared_->host->log().Warning("this worker gives tasks back", {{"reason", start_error_}});
+    }
+    return false;
   }
+  start_error_.clear();
+  shared_->slots.emplace_back();
+  return true;
+}
+
+RunOutcome TaskThreads::OutcomeOfWaiting() {
+  if (!threads_.empty()) return {RunOutcome::Kind::kReturned};
+  const std::lock_guard lock(shared_->mutex);
+  return shared_->OnFailedStart(shared_->host->clock().Now(), start_error_);
 }
 
 HeldTasks TaskThreads::TakeBack(const std::function<bool(const HeldTask&)>& which) {
@@ -158,7 +246,7 @@ HeldTasks TaskThreads::TakeBack(const std::function<bool(const HeldTask&)>& whic
 size_t TaskThreads::usable() const {
   const std::lock_guard lock(shared_->mutex);
   return threads_max_ - std::ranges::count_if(shared_->slots, [](const Shared::Slot& slot) {
-           return slot.running != nullptr && slot.running->stopped;
+           return slot.resting || (slot.running != nullptr && slot.running->stopped);
          });
 }
 

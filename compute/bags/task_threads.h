@@ -1,6 +1,7 @@
 // TaskThreads: the threads on which a node or a volunteer runs tasks, and their queue.
 //
-// A thread starts only when a task finds no idle thread. The threads have a low priority.
+// A thread starts only when a task finds no idle thread. The threads have a low priority. A
+// thread that cannot start a child process gives its task back, and rests for some seconds.
 //
 // Threads: use a TaskThreads object only on the event loop of its host. The task threads may
 // outlive it, until their present tasks end.
@@ -60,17 +61,21 @@ class TaskThreads {
   void Add(const HeldTasks& tasks);
   // Takes the tasks for which `which` returns true out of the queue, and returns them.
   HeldTasks TakeBack(const std::function<bool(const HeldTask&)>& which);
-  // Returns the number of threads, without those that still run a stopped task.
+  // Returns the outcome of a task that has waited in vain for a thread.
+  RunOutcome OutcomeOfWaiting();
+  // Returns the number of threads, without those that rest or still run a stopped task.
   size_t usable() const;
 
  private:
   struct Shared;
   class Runner;
+  bool StartThread();
 
   Machine& machine_;
   const std::shared_ptr<Shared> shared_;
   const size_t threads_max_;
   std::vector<kj::Own<ThreadHandle>> threads_;
+  std::string start_error_;  // Empty unless the last start of a thread has failed.
 };
 
 }  // namespace troupe

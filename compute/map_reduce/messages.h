@@ -48,7 +48,8 @@ struct TaskName {
   }
 };
 
-// BagOptions::common has the Settings, and then MapReduceOptions::argument.
+// The settings of a job, which all its tasks get. The bytes of BagOptions::common are this struct,
+// followed by MapReduceOptions::argument.
 struct Settings {
   internal::JobShape shape;
   uint32_t record_bytes;

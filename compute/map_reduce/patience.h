@@ -11,19 +11,22 @@
 
 #include "kj/timer.h"
 #include "troupe/compute/blobs.h"
+#include "troupe/runtime/backoff.h"
+#include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe::map_reduce {
 
 // Far longer than the cluster needs to declare a silent node dead.
 inline constexpr kj::Duration kPatience = 60 * kj::SECONDS;
-inline constexpr kj::Duration kPauseBeforeRetry = 100 * kj::MILLISECONDS;
+inline constexpr Backoff kPauseBeforeRetry{absl::Milliseconds(50), absl::Seconds(1)};
 
 // Calls `start` until its task succeeds or fails for good, or until kPatience has passed since its
 // first failure.
 template <typename T>
 Task<T> Retry(kj::Timer& timer, std::function<Task<T>()> start) {
-  for (std::optional<kj::TimePoint> first_failure;;) {
+  std::optional<kj::TimePoint> first_failure;
+  for (uint64_t failures = 0;; ++failures) {
     auto attempt = start();
     auto outcome = co_await Settled(attempt);
     if (outcome.ok()) {
@@ -39,7 +42,7 @@ Task<T> Retry(kj::Timer& timer, std::function<Task<T>()> start) {
         IsBlobLost(outcome.exception()) || timer.now() - *first_failure > kPatience) {
       co_await Fail(kj::mv(outcome.exception()));
     }
-    auto pause = timer.afterDelay(kPauseBeforeRetry);
+    auto pause = timer.afterDelay(ToKj(kPauseBeforeRetry.Doubled(failures)));
     co_await pause;
   }
 }

@@ -74,7 +74,7 @@ class TaskChildProcess final : public TaskProcess {
         task.Sleep(absl::Seconds(1));
         why = Start(task);
       }
-      if (!why.empty()) return {RunOutcome::Kind::kThrew, "no child process for the task: " + why};
+      if (!why.empty()) return {RunOutcome::Kind::kUnable, why};
     }
     const ChildPipe pipe{child_->channel(), [&] { return task.stopped() || child_->ended(); }};
     bool open =

@@ -52,7 +52,7 @@ class BagBookTest : public ::testing::Test {
     WorkerReport report{{name, name.size() != 1}, session_, head_.id};
     for (const auto& [number, ticket] : held_[name]) report.held.push_back(ticket);
     report.more = more;
-    report.nodes = 3;
+    report.nodes = nodes_;
     return report;
   }
   // Returns the numbers of the tasks that the worker gets.
@@ -79,6 +79,10 @@ class BagBookTest : public ::testing::Test {
     Send(report);
     return report;
   }
+  void Try(const std::string& name, Kind kind, const std::string& bytes = "no") {
+    ASSERT_THAT(Ask(name, 1), ElementsAre(0));
+    Finish(name, 0, bytes, kind);
+  }
   // Returns the result, the text of the failure, or "open".
   std::string EndOf(uint64_t number) {
     const EndBatch batch = EndsByNumber(tables_, number, 1);
@@ -96,6 +100,7 @@ class BagBookTest : public ::testing::Test {
   std::optional<BagBook> book_;
   absl::Time now_;
   uint64_t session_ = 1;
+  size_t nodes_ = 3;
   std::map<std::string, std::map<uint64_t, uint64_t>> held_;  // Tickets by worker and number.
   WorkerOrders orders_;
 };
@@ -135,6 +140,7 @@ TEST_F(BagBookTest, SendsTheTasksOfALostAnswerAgain) {
 }
 
 TEST_F(BagBookTest, CountsARepeatedReportOnce) {
+  nodes_ = 1;
   Open({.tries = 2}, 1);
   Ask("a", 1);
   const WorkerReport report = Finish("a", 0, "no luck", Kind::kThrew);
@@ -271,6 +277,107 @@ TEST_F(BagBookTest, FailsATaskOnWhichNoNodesAgree) {
     Finish(node, 0, node);
   }
   EXPECT_THAT(EndOf(0), HasSubstr("3 tries on a, b, c: no 2 workers returned the same result"));
+}
+
+TEST_F(BagBookTest, FailsATaskWithVotesWhenItsLastVoterDies) {
+  Open({.votes = 2}, 1);
+  Ask("c", 0);
+  for (const char* node : {"a", "b"}) Try(node, Kind::kResult, node);
+  Ask("a", 1);
+  book_->OnNodeGone("c");
+  Ask("a", 1);
+  EXPECT_EQ(EndOf(0), "open");
+  nodes_ = 2;
+  Ask("a", 1);
+  EXPECT_THAT(EndOf(0), HasSubstr("no 2 workers returned the same result"));
+}
+
+TEST_F(BagBookTest, AwaitsTheVoteOfALivingNodeAlthoughAVoterHasDied) {
+  Open({.votes = 2}, 1);
+  Try("a", Kind::kResult, "true");
+  book_->OnNodeGone("a");
+  nodes_ = 2;
+  Try("b", Kind::kResult, "false");
+  Try("c", Kind::kResult, "true");
+  EXPECT_EQ(EndOf(0), "true");
+}
+
+TEST_F(BagBookTest, RepeatsAFailedTaskOnANodeOnlyWhenAllNodesHaveTriedIt) {
+  Open({.tries = 5}, 1);
+  Try("a", Kind::kThrew);
+  EXPECT_THAT(Ask("a", 1), IsEmpty());
+  Try("b", Kind::kCrashed);
+  FailOver();
+  EXPECT_THAT(Ask("b", 1), IsEmpty());
+  Try("c", Kind::kThrew);
+  EXPECT_THAT(Ask("a", 1), ElementsAre(0));
+}
+
+TEST_F(BagBookTest, RepeatsAFailedTaskWhenTheOtherWorkersAreGone) {
+  nodes_ = 2;
+  Open({.workers = Workers::kAll, .tries = 5}, 1);
+  Ask("ann", 0);
+  Try("a", Kind::kThrew);
+  nodes_ = 1;
+  EXPECT_THAT(Ask("a", 1), IsEmpty());
+  now_ += absl::Seconds(30);
+  book_->DismissSilent(now_);
+  EXPECT_THAT(Ask("a", 1), ElementsAre(0));
+}
+
+TEST_F(BagBookTest, RepeatsAFailedTaskIfTheOtherNodesNeverTakeIt) {
+  Open({.tries = 5}, 1);
+  Try("a", Kind::kThrew);
+  int minutes = 0;
+  for (; minutes < 30 && Ask("a", 1).empty(); ++minutes) now_ += absl::Minutes(1);
+  EXPECT_EQ(minutes, 20);
+}
+
+TEST_F(BagBookTest, GivesNoCopyToAWorkerOnWhichTheTaskHasFailed) {
+  Open({.tries = 2}, 2);
+  Try("a", Kind::kThrew);
+  Ask("b", 2);
+  Finish("b", 1, "r");
+  now_ += absl::Hours(1);
+  EXPECT_THAT(Ask("a", 1), IsEmpty());
+  EXPECT_THAT(Ask("c", 1), ElementsAre(0));
+}
+
+TEST_F(BagBookTest, FailsATaskOnlyIfAllNodesAreUnableToStartIt) {
+  Open({}, 1);
+  for (const char* node : {"a", "b"}) Try(node, Kind::kUnable);
+  EXPECT_THAT(Ask("a", 1), IsEmpty());
+  Try("c", Kind::kUnable, "no child");
+  EXPECT_EQ(EndOf(0), "task 0 failed after 3 tries on a, b, c: no child");
+}
+
+TEST_F(BagBookTest, TakesTheVoteOfANodeThatWasUnable) {
+  Open({.votes = 3}, 1);
+  for (const char* node : {"a", "b"}) Try(node, Kind::kResult, "r");
+  for (int i = 0; i < 20; ++i) Try("c", Kind::kUnable);
+  Try("c", Kind::kResult, "r");
+  EXPECT_EQ(EndOf(0), "r");
+}
+
+TEST_F(BagBookTest, LetsOthersTakeATaskThatAWorkerGivesBack) {
+  Open({}, 1);
+  Ask("a", 1);
+  WorkerReport report = ReportOf("a", 1);
+  report.finished = {{std::exchange(report.held, {}).at(0), {Kind::kReturned}}};
+  EXPECT_THAT(Send(report), IsEmpty());
+  EXPECT_THAT(Ask("b", 1), ElementsAre(0));
+}
+
+TEST_F(BagBookTest, LetsNoVolunteerKeepAllTasksOrAllPlaces) {
+  Open({.workers = Workers::kVolunteers}, 300);
+  for (session_ = 1; session_ <= 17; ++session_) {
+    orders_ = book_->OnReport(now_, ReportOf("mallory", SIZE_MAX));
+  }
+  EXPECT_THAT(orders_.refusal, HasSubstr("16 volunteers with this name"));
+  EXPECT_THAT(Ask("ann", 1), IsEmpty());
+  now_ += absl::Minutes(1);
+  Try("ann", Kind::kResult, "r");
+  EXPECT_THAT(Ask("ann", 2), ElementsAre(1, 2));
 }
 
 TEST_F(BagBookTest, WithstandsOddReports) {

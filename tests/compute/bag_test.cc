@@ -6,6 +6,7 @@
 #include "../seeds.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "troupe/actors/authorization.h"
 #include "troupe/compute/program.h"
 #include "troupe/compute/volunteer.h"
 #include "troupe/sim/cluster.h"
@@ -18,7 +19,7 @@ using ::testing::HasSubstr;
 using Workers = BagOptions::Workers;
 
 struct Work {
-  enum Kind : uint64_t { kPlain, kThrows, kCrashes, kSlowAtFirst };
+  enum Kind : uint64_t { kPlain, kThrows, kCrashes, kSlowAtFirst, kThrowsOnA };
   uint64_t millis = 0;
   Kind kind = kPlain;
 };
@@ -33,7 +34,12 @@ class Grid {
     uint64_t disturbances;  // Of the worker, so far.
   };
 
-  explicit Grid(uint64_t seed, std::vector<std::string> nodes = {"a", "b", "c"}) {
+  explicit Grid(uint64_t seed, std::vector<std::string> nodes = {"a", "b", "c"},
+                const std::string& permissions = "") {
+    if (!permissions.empty()) {
+      program.registry().Intercept(
+          std::make_shared<Authorization>(Permissions::Parse(permissions, "test").value()));
+    }
     program.Tasks("work", [this](TaskContext& task, Work work) { return Run(task, work); });
     program.Worker({2, [this] { return std::make_unique<FakeChild>(*this); }});
     cluster.emplace(sim::ClusterOptions{.seed = seed, .nodes = nodes}, program.registry());
@@ -76,11 +82,13 @@ class Grid {
   }
 
   // The volunteer is behind a NAT: no node can dial it.
-  void AddVolunteer(const std::string& name, TaskFunctions functions) {
+  void AddVolunteer(const std::string& name, TaskFunctions functions,
+                    const std::string& token = "") {
     SimWorld& sim = world();
     const bool known = !volunteers.try_emplace(name).second;
     Machine& machine = known ? sim.Restart(name) : sim.AddMachine(name);
     ClientOptions client{.nodes = {}, .name = name};
+    if (!token.empty()) client.metadata = {{kAuthorization, token}};
     for (const std::string& node : cluster->names()) {
       client.nodes.push_back(cluster->AddressOf(node));
       sim.Refuse(node, name);
@@ -99,6 +107,9 @@ class Grid {
   std::map<std::string, uint64_t> disturbances;
   std::set<uint64_t> started_in_vain;  // Tasks that started again although their worker was well.
   std::vector<std::string> crashed;    // The nodes that tasks have killed.
+  std::set<std::string> childless;     // The nodes that cannot start child processes.
+  int failed_starts = 0;
+  std::shared_ptr<int> children = std::make_shared<int>();  // Each child has a copy.
   int child_runs = 0;
   int stopped_runs = 0;
   std::optional<sim::Cluster> cluster;
@@ -109,6 +120,10 @@ class Grid {
   struct FakeChild final : TaskProcess {
     explicit FakeChild(Grid& owner) : grid(owner) {}
     RunOutcome Run(const std::string& function, TaskContext& task, std::string_view in) override {
+      if (grid.childless.contains(task.worker())) {
+        ++grid.failed_starts;
+        return {RunOutcome::Kind::kUnable, "no memory"};
+      }
       ++grid.child_runs;
       const Work work = FromBytes<Work>(in);
       if (work.kind != Work::kCrashes) {
@@ -118,6 +133,7 @@ class Grid {
       return {RunOutcome::Kind::kCrashed, "boom"};
     }
     Grid& grid;
+    const std::shared_ptr<int> alive = grid.children;
   };
 
   uint64_t Run(TaskContext& task, Work work) {
@@ -128,6 +144,7 @@ class Grid {
       return start.disturbances % 2 == 0 && start.disturbances == disturbances[start.worker];
     };
     if (std::ranges::count_if(own, well) > 1) started_in_vain.insert(task.number());
+    if (work.kind == Work::kThrowsOnA && worker == "a") throw std::runtime_error("no mount");
     if (work.kind == Work::kSlowAtFirst && own.size() == 1) work.millis = 1'000'000;
     for (uint64_t left = work.millis; left > 0; left -= std::min<uint64_t>(left, 100)) {
       if (task.stopped()) return ++stopped_runs;
@@ -249,6 +266,69 @@ TEST(BagSim, TheCopyOfASlowTaskThatCrashesKillsNoNode) {
   EXPECT_LE(grid.crashed.size(), 1);
 }
 
+TEST(BagSim, OneNodeThatAlwaysThrowsFailsNoTask) {
+  Grid grid(1);
+  grid.Fill({.tries = 2}, std::vector<Work>(40, {1500, Work::kThrowsOnA}));
+  EXPECT_THAT(grid.Collect(40), ElementsAre());
+}
+
+TEST(BagSim, ANodeWithoutChildProcessesFailsNoTaskAndDoesNotSpin) {
+  Grid grid(1);
+  grid.childless = {"a"};
+  grid.cluster->Await(grid.bag->Open());
+  grid.cluster->Await(grid.bag->Add(0, std::vector<Work>(240, {1000})));  // For one minute.
+  EXPECT_THAT(grid.Collect(240), ElementsAre());
+  EXPECT_THAT(grid.failed_starts, testing::AllOf(testing::Gt(4), testing::Lt(30)));
+}
+
+TEST(BagSim, TasksFailIfNoNodeCanStartAChildProcessForLong) {
+  Grid grid(1);
+  grid.childless = {"a", "b", "c"};
+  grid.cluster->Await(grid.bag->Open());
+  grid.cluster->Await(grid.bag->Add(0, std::vector<Work>(1)));
+  grid.cluster->Run(absl::Seconds(20));
+  grid.childless.clear();
+  EXPECT_THAT(grid.Collect(1), ElementsAre());
+  grid.childless = {"a", "b", "c"};
+  grid.cluster->Await(grid.bag->Add(1, std::vector<Work>(1)));
+  EXPECT_EQ(grid.Next(1).at(0).error, "no child process for the task: no memory");
+}
+
+TEST(BagSim, EndsIdleChildProcesses) {
+  Grid grid(1);
+  grid.cluster->Await(grid.bag->Open());
+  for (const uint64_t first : {0, 12}) {
+    grid.cluster->Await(grid.bag->Map<uint64_t>(std::vector<Work>(12, {500}), first));
+    grid.cluster->Run(absl::Seconds(50));
+    EXPECT_EQ(grid.children.use_count() - 1, 6);
+    grid.cluster->Run(absl::Seconds(11));
+    EXPECT_EQ(grid.children.use_count() - 1, 0);
+  }
+}
+
+// Erase() and Add() both tell the list of jobs. If the first call overtook the second one, the
+// nodes would never hear of the new bag.
+TEST(BagSim, RunsABagThatIsOpenedAgainAtOnceAlsoIfANodeDies) {
+  for (const uint64_t seed : SeedsOr(1, 3)) {
+    SCOPED_TRACE(seed);
+    Grid grid(seed);
+    for (const std::string node : {"a", "b", "c"}) {
+      grid.Fill({}, {{60'000}});
+      grid.world().After(absl::Microseconds(seed * 700 % 5000),
+                         [&grid, node] { grid.cluster->PowerOff(node, SimDiskAfter::kKeep); });
+      for (int i = 0; i < 3; ++i) {
+        grid.cluster->Await(grid.bag->Erase());
+        grid.Fill({}, std::vector<Work>(5));
+      }
+      EXPECT_THAT(grid.Collect(5), ElementsAre());
+      grid.cluster->Await(grid.bag->Erase());
+      grid.cluster->Run(absl::Milliseconds(10));
+      grid.cluster->Restart(node);
+      ASSERT_TRUE(grid.cluster->AwaitStable(absl::Minutes(2)));
+    }
+  }
+}
+
 // Causes one fault, and ends it.
 void Disturb(Grid& grid, std::mt19937_64& random) {
   sim::Cluster& cluster = *grid.cluster;
@@ -333,6 +413,65 @@ TEST(BagSim, AVolunteerReadsAndStoresBlobs) {
   grid.cluster->Await(grid.bag->Open({.workers = Workers::kVolunteers}));
   const Blob result = grid.cluster->Await(grid.bag->Map<Blob>(inputs)).at(0);
   EXPECT_EQ(grid.cluster->Await(blobs.Get(result)).text(), "abab");
+}
+
+// A machine on which threads start only after some time.
+class ThreadlessMachine final : public Machine {
+ public:
+  ThreadlessMachine(Machine& real, absl::Time until) : real_(real), until_(until) {}
+  kj::Own<ThreadHandle> StartThread(ThreadOptions options, ThreadBody body) override {
+    if (control().clock().Now() >= until_) return real_.StartThread(options, kj::mv(body));
+    ++failed_starts;
+    throw std::runtime_error("too many threads");
+  }
+  int failed_starts = 0;
+
+ private:
+  using MakeWorker = kj::Function<kj::Own<WorkerBody>(size_t, Host&)>;
+  Host& control() override { return real_.control(); }
+  kj::Promise<void> StartWorkers(size_t, MakeWorker) override { KJ_UNREACHABLE; }
+  void StopWorkers() override {}
+  size_t worker_count() const override { return 0; }
+  Host& worker(size_t) override { KJ_UNREACHABLE; }
+  DataDirectory* data_directory() override { return nullptr; }
+  RecordStore* record_store() override { return nullptr; }
+  std::shared_ptr<BlobFiles> OpenBlobFiles() override { return nullptr; }
+  ProcessIdentity process() const override { return {}; }
+  std::optional<kj::Promise<void>> WatchExit(const ProcessIdentity&) override { return {}; }
+  kj::Promise<void> Offload(kj::Function<void()>) override { KJ_UNREACHABLE; }
+
+  Machine& real_;
+  const absl::Time until_;
+};
+
+TEST(BagSim, AWorkerGoesOnAfterItCouldNotStartThreads) {
+  Grid grid(1);
+  Machine& real = grid.world().AddMachine("ann");
+  ThreadlessMachine machine(real, real.control().clock().Now() + absl::Seconds(5));
+  const Volunteer ann(machine, {.nodes = {grid.cluster->AddressOf("a")}, .name = "ann"},
+                      grid.program.task_functions());
+  grid.Fill({.workers = Workers::kVolunteers}, std::vector<Work>(5));
+  grid.cluster->Await(grid.bag->Results(0, 5), absl::Seconds(7));
+  EXPECT_THAT(machine.failed_starts, testing::AllOf(testing::Gt(1), testing::Lt(20)));
+}
+
+// The permissions are those of docs/security.md. bags_test.sh tries them with certificates.
+TEST(BagSim, AVolunteerWithFewPermissionsHandsItsTaskToAnIdleNodeAtOnce) {
+  Grid grid(1, {"a", "b", "c"}, R"(
+      anonymous = ["Jobs", "RankTeam", "TaskBag"]
+      [[principal]]
+      name = "ann"
+      token = "the-secret-token-of-ann"
+      allow = ["Jobs.list", "TaskBag.volunteer"])");
+  grid.AddVolunteer("ann", grid.program.task_functions(), "the-secret-token-of-ann");
+  grid.Fill({.workers = Workers::kAll, .second_copies = false}, std::vector<Work>(7, {3100}));
+  grid.cluster->Run(absl::Milliseconds(3300));
+  ASSERT_EQ(grid.starts[6].size(), 1);
+  ASSERT_EQ(grid.starts[6][0].worker, "ann");
+  grid.cluster->Await(grid.volunteers["ann"]->Leave());
+  grid.cluster->Run(absl::Milliseconds(100));
+  EXPECT_EQ(grid.starts[6].size(), 2);
+  EXPECT_THAT(grid.Collect(7), ElementsAre());
 }
 
 TEST(BagSim, AVolunteerKeepsALongTaskUntilItLeaves) {

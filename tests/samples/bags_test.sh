@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # bags_test.sh TROUPE PRIMES ODD_TASKS: runs bags in real processes. Counts the primes although a
 # node is killed, and checks that tasks that crash fail. They kill no node, or one without `isolate`.
+# Also tries the permissions that docs/security.md gives to a volunteer.
 set -Eeuo pipefail
 
 command=$1 primes=$2 odd=$3
@@ -26,12 +27,39 @@ has 'task 1300 failed after 2 tries on .*: its process exited with code 3'
 
 run --team abort "$odd"
 has '20 failed'
-(($(grep -c ' died with ' "$work/log") == 0))
+(($(grep -c ' died with ' "$work/log" || true) == 0))
 
 run --team blobs "$odd"
 has appended
 run --team empty "$odd" 20000
 has '^(.*: )?right, '
+run --team stop "$odd" "$work/pid"
+has stopped
+
+"$command" certs "$work/certs" >/dev/null
+"$command" certs "$work/certs" --client ann >/dev/null
+sed -n '/^## Parallel programs/,/^```$/p' "$(dirname "${BASH_SOURCE[0]}")/../../docs/security.md" |
+  sed '1,/^```toml/d;$d' >"$work/permissions.toml"
+"$command" run -n 1 --team volunteers --certs "$work/certs" --log-level warning \
+  --node-flag "--permissions=$work/permissions.toml" "$odd" "$work/done" \
+  >"$work/out" 2>"$work/log" &
+pids+=($!)
+for _ in {1..1000}; do grep -q ', address ' "$work/log" && break; sleep 0.02; done
+address=$(sed -nE '/.*, address ([0-9.:]+).*/{s//\1/p;q}' "$work/log")
+"$odd" --volunteer --join "$address" --name ann --certs "$work/certs/ann" 2>"$work/ann.log" &
+pids+=($!)
+call_as() { "$command" call "${@:2}" --nodes "$address" --certs "$work/certs/$1" 2>&1 || true; }
+all_done() { [[ $(call_as client TaskBag/empty status) =~ \"done\":\ ?\"?100 ]]; }
+for _ in {1..200}; do all_done && break; sleep 0.1; done
+all_done
+for call in TaskBag/empty:{open,add,next,results,failures,status,erase,work} \
+  Jobs/all:{touch,close,watch}; do
+  [[ $(call_as ann "${call%:*}" "${call#*:}") == *'not allowed'* ]]
+done
+touch "$work/done"
+wait "${pids[0]}"
+has 'right, 100 tasks'
+(($(grep -c 'told call has failed' "$work/log" || true) == 0))
 
 # refuses ERROR ARGUMENT...
 refuses() {

@@ -1,5 +1,9 @@
 // A program for bags_test.sh: tasks that crash their process, use blobs in a child, or do nothing.
+#include <unistd.h>
+
 #include <csignal>
+#include <filesystem>
+#include <fstream>
 #include <numeric>
 
 #include "absl/strings/str_cat.h"
@@ -70,6 +74,40 @@ void RunBlobTask(Rank& me) {
   me.SetResult(me.Wait(me.blobs().Get(blob)).text() == large + "+append" ? "appended" : "wrong");
 }
 
+// Writes the id of its process into the file that `common` names, and reads the blob for ever.
+uint64_t ReadForEver(TaskContext& task, Blob blob) {
+  std::ofstream(task.common()) << ::getpid() << std::endl;
+  while (true) task.Wait(task.blobs().Get(blob));
+}
+
+void StopBusyTask(Rank& me) {
+  const auto within_seconds = [&me](auto done) {
+    for (int i = 0; i < 1000 && !done(); ++i) {
+      me.Wait(me.client().timer().afterDelay(10 * kj::MILLISECONDS));
+    }
+    return done();
+  };
+  const std::string path = me.arguments().at(0);
+  const Bag bag(me.client(), "read");
+  me.Wait(bag.Open({.common = path}));
+  me.Wait(bag.Add(0, std::vector<Blob>{me.Wait(me.blobs().Put(std::string("x"), {.copies = 3}))}));
+  int pid = 0;
+  if (!within_seconds([&] { return std::ifstream(path) >> pid && pid > 0; })) return;
+  me.Wait(bag.Erase());
+  me.SetResult(within_seconds([pid] { return ::kill(pid, 0) != 0; }) ? "stopped" : "runs on");
+}
+
+// Runs until the file of the first argument exists, so that the test can try forbidden calls.
+void RunOnVolunteers(Rank& me) {
+  const Bag bag(me.client(), "empty");
+  me.Wait(bag.Open({.workers = BagOptions::Workers::kVolunteers}));
+  const bool right = me.Wait(bag.Map<uint64_t>(NumbersBelow(100))) == NumbersBelow(100);
+  while (!std::filesystem::exists(me.arguments().at(0))) {
+    me.Wait(me.client().timer().afterDelay(10 * kj::MILLISECONDS));
+  }
+  me.SetResult(absl::StrCat(right ? "right, " : "wrong, ", me.Wait(bag.Status()).tasks, " tasks"));
+}
+
 void RunEmptyTasks(Rank& me) {
   const auto inputs = NumbersBelow(std::stoull(me.arguments().at(0)));
   const Clock& clock = me.client().host().clock();
@@ -93,5 +131,7 @@ int main(int argc, char** argv) {
   program.Team("abort", troupe::RunTasksThatAllCrash);
   program.Tasks("abort", [](uint64_t) -> uint64_t { std::abort(); });
   program.Team("empty", troupe::RunEmptyTasks).Tasks("empty", [](uint64_t n) { return n; });
+  program.Team("stop", troupe::StopBusyTask).Tasks("read", troupe::ReadForEver);
+  program.Team("volunteers", troupe::RunOnVolunteers);
   return program.Run(argc, argv);
 }
