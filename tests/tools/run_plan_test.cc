@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "run/run_roster.h"
+#include "run/run_saved_step.h"
 
 namespace troupe {
 namespace {
@@ -143,6 +144,7 @@ TEST(RunOptions, AnErrorNamesTheFlag) {
              {"--hostfil f p", "the nearest known is --hostfile"},
              {"-q p", "expected a flag, got \"-q\""},
              {"--kill-after 5 p", "--kill-after: expected a time"},
+             {"--copies 4 p", "--copies: expected"},
              {"--ports 9-8 p", "--ports: expected"},
              {"--node-flag workers p", "--node-flag: expected"},
              {"--hosts a --nodes-here 3 p", "does not go with --hosts"},
@@ -172,6 +174,11 @@ TEST(RunPlan, HasThreeNodesAndAZoneForEachHost) {
   EXPECT_THAT(plan.nodes[2].command, Not(Contains("--insecure")));
 }
 
+TEST(RunPlan, HasFiveNodesForThreeCopies) {
+  EXPECT_EQ(Plan("--copies 3 p")->nodes.size(), 5u);
+  EXPECT_THAT(Plan("--copies 3 --hosts a,b,c p")->host_of_node, ElementsAre(0, 0, 1, 1, 2));
+}
+
 TEST(RunPlan, StaysOnTheLoopbackAddressOnlyIfAllHostsDo) {
   EXPECT_TRUE(Plan("p")->on_loopback);
   EXPECT_TRUE(Plan("--hosts localhost,127.0.0.2 p")->on_loopback);
@@ -190,6 +197,38 @@ TEST(KeeperMessage, CarriesAllBytesInOneLine) {
   EXPECT_EQ(line.find('\n'), line.size() - 1);
   EXPECT_EQ(KeeperMessage::Decode(line), message);
   EXPECT_EQ(KeeperMessage::Decode("a\tb\\\r\n"), (KeeperMessage{"a", {"b\\"}}));
+}
+
+TeamStatus Saved(uint64_t step, int restarts = 0, std::optional<uint64_t> restored = {}) {
+  TeamStatus status;
+  status.saved_step = step;
+  status.restarts = restarts;
+  status.restored_step = restored;
+  return status;
+}
+
+TEST(SavedStepWatch, DoesNotTrustTheStepFromWhichTheTeamStartsAgain) {
+  SavedStepWatch watch;
+  watch.OnStatus(Saved(1), 0);
+  EXPECT_TRUE(watch.HasAllCopies(0));
+  EXPECT_FALSE(watch.HasAllCopies(1));
+  watch.OnStatus(Saved(2), 1);
+  EXPECT_FALSE(watch.HasAllCopies(1));
+  watch.OnStatus(Saved(2, 1, 2), 1);
+  EXPECT_FALSE(watch.HasAllCopies(1));
+  watch.OnStatus(Saved(3, 1, 2), 1);
+  EXPECT_TRUE(watch.HasAllCopies(1));
+}
+
+TEST(SavedStepWatch, WaitsForTwoStepsAfterTheDeathOfANodeWithoutRanks) {
+  SavedStepWatch watch;
+  watch.OnStatus(Saved(1), 0);
+  for (const uint64_t step : {2, 2, 3}) {
+    watch.OnStatus(Saved(step), 1);
+    EXPECT_FALSE(watch.HasAllCopies(1));
+  }
+  watch.OnStatus(Saved(4), 1);
+  EXPECT_TRUE(watch.HasAllCopies(1));
 }
 
 class RosterTest : public ::testing::Test {

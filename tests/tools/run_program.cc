@@ -13,6 +13,7 @@ namespace {
 
 // Sums the numbers of all steps and ranks. Ends after the first step in which it finds the file
 // arguments()[0], or has started again arguments()[1] times. Every rank checks its sum.
+// Saves no steps while the file "no-saves" exists.
 void Count(troupe::Rank& me) {
   const auto ranks = static_cast<uint64_t>(me.size());
   uint64_t sum = 0;
@@ -21,7 +22,9 @@ void Count(troupe::Rank& me) {
     uint64_t part = ++step;
     me.AllReduce(part, troupe::kSum);
     sum += part;
-    if (step % 5 == 0) me.Save(step, sum);
+    int saves = step % 5 == 0 && ::access("no-saves", F_OK) != 0;
+    me.AllReduce(saves, troupe::kMin);
+    if (saves != 0) me.Save(step, sum);
     ::usleep(5000);
     ends = ::access(me.arguments().at(0).c_str(), F_OK) == 0 ||
            (me.arguments().size() > 1 && me.restarts() >= std::stoi(me.arguments()[1]));

@@ -16,7 +16,8 @@ plain_node=$(realpath "$3")
 shift 3
 cd "$home"
 ulimit -c 0
-unset SLURM_JOB_NODELIST WORD
+seeds=${TROUPE_SEEDS:-1..6}
+unset SLURM_JOB_NODELIST WORD TROUPE_SEEDS
 export TMPDIR=$work/tmp PATH=$work/bin:$PATH RUN_TEST=$work
 program="./my program" out=$work/out err=$work/err
 
@@ -77,6 +78,8 @@ finish() {
   prints "the sum is right"
 }
 pid_of() { sed -nE "s/^troupe: node $1.*: pid ([0-9]+).*/\1/p" "$err" | tail -n 1; }
+recovered() { (($(grep -c "the run has recovered" "$err") >= $1)); }
+children_of() { cat "/proc/$1"/task/*/children 2>/dev/null || true; }
 address_of() { sed -nE "s/^troupe: node $1.* address ([^,]+),.*/\1/p" "$err"; }
 no_files() { [[ -z $(ls -A "$TMPDIR") ]]; }
 # Keepers and nodes have the working directory of this test.
@@ -104,20 +107,110 @@ survives_planned_kills() {
   prints "the sum is right"
   says "died with signal 9"
   says "the team starts again from step [1-9][0-9]+ \(restart 1\)"
-  says "node n1 is back"
+  says "node n1 starts again: pid [0-9]+"
+  says "the run has recovered: all actors and step [0-9]+ have their copies"
   says "\(restart 2\)"
 }
 
 survives_the_death_of_each_node() {
   start
+  local pid deaths=0
   for node in n3 n1 n2; do
-    local pid
     pid=$(pid_of $node)
     [[ $node != n2 ]] || read -r _ _ _ pid _ < <(sed 's/(.*)/name/' "/proc/$pid/stat") # Its keeper.
     kill -9 "$pid"
-    await grep -q "node $node is back" "$err"
+    await recovered $((++deaths))
   done
   finish
+}
+
+reports_no_recovery_before_a_new_step() {
+  start
+  sleep 0.5
+  touch no-saves
+  sleep 0.1
+  kill -9 "$(pid_of n3)"
+  await grep -q "step [0-9]* may still lack a copy" "$err"
+  ! recovered 1 || fail "the step is called safe"
+  rm no-saves
+  await recovered 1
+  finish
+}
+
+survives_two_deaths_at_once() {
+  start --copies 3
+  await grep -q "node n5: pid" "$err"
+  sleep 0.3
+  kill -9 "$(pid_of n1)" "$(pid_of n2)"
+  await recovered 1
+  finish
+}
+
+# Kills a node or a keeper at a random moment of the start. TROUPE_SEEDS=A..B sets the seeds.
+survives_kills_during_the_start() {
+  local seed keepers victim
+  for ((seed = ${seeds%..*}; seed <= ${seeds#*..}; ++seed)); do
+    RANDOM=$seed
+    rm -f end
+    "$troupe" run -n 4 "$program" end >"$out" 2>"$err" &
+    launcher=$!
+    keepers=() victim=
+    while ((${#keepers[@]} < 3)) && kill -0 "$launcher"; do
+      read -ra keepers <<<"$(children_of "$launcher")"
+    done
+    local keeper=${keepers[RANDOM % 3]}
+    while [[ -z $victim ]] && kill -0 "$launcher"; do
+      read -r victim <<<"$(children_of "$keeper")"
+    done
+    ((seed % 4 != 0)) || victim=$keeper
+    sleep "$(printf '0.%03d' $((seed == 1 ? 0 : RANDOM % 100)))"
+    kill -9 "$victim"
+    finish
+  done
+}
+
+starts_again_only_after_a_kill() {
+  # Node n1 is killed in the first start, and its keeper in the second.
+  cat >victim <<'END'
+#!/bin/sh
+if [ "$1" = --name=n1 ]; then
+  mkdir first 2>/dev/null && kill -TERM $$
+  mkdir second 2>/dev/null && kill -9 $PPID && exec sleep 60
+fi
+exec "./my program" "$@"
+END
+  # shellcheck disable=SC2016
+  printf '#!/bin/sh\nkill -$SIGNAL $$\n' >doomed
+  chmod +x victim doomed
+  run 0 --team echo ./victim
+  says "node n1 .* died with signal 15 .* while it started; all nodes start again"
+  says "node n1 is lost: .*; all nodes start again"
+  SIGNAL=9 run 1 ./doomed
+  says "nodes were killed in each of 10 starts"
+  SIGNAL=11 run 1 ./doomed
+  says "signal 11 .* while it started: ./doomed has crashed"
+  ! grep -q "start again" "$err" || fail "a crash was repeated"
+}
+
+removes_the_keys_after_a_failed_restart() {
+  printf '#!/bin/sh\ntest -e broken || exec "./my program" "$@"\nexit 3\n' >fragile
+  chmod +x fragile
+  program=./fragile start --hosts a,b,c
+  await no_files
+  touch broken
+  kill -9 "$(pid_of n3)"
+  await grep -q "died with exit code 3" "$err"
+  await no_files
+  finish
+}
+
+names_the_launcher_if_started_alone() {
+  ! "$program" 160 2>"$err" || fail "a node has taken an argument of the ranks"
+  says "troupe run -n RANKS ./my program"
+  TROUPE_LISTEN=127.0.0.1:0 "$program" 2>"$err" &
+  await grep -q listening "$err"
+  kill $!
+  says "troupe run -n RANKS"
 }
 
 shares_a_computer_and_ports() {
@@ -186,7 +279,8 @@ survives_the_loss_of_a_host() {
   await grep -q "node n2 on b cannot be reached" "$err"
   says "node n2 on b is lost"
   rm "$work/down.b"
-  await grep -q "node n2 on b is back" "$err"
+  await recovered 1
+  says "node n2 on b starts again"
   finish
 }
 
@@ -221,7 +315,10 @@ leaves_nothing_after_a_signal() {
 (($# > 0)) || set -- forwards_output_and_arguments survives_planned_kills \
   survives_the_death_of_each_node shares_a_computer_and_ports reports_failures_of_the_program \
   refuses_other_programs uses_ssh_with_certificates survives_the_loss_of_a_host \
-  names_a_host_that_fails uses_slurm leaves_nothing_after_a_signal
+  names_a_host_that_fails uses_slurm leaves_nothing_after_a_signal \
+  reports_no_recovery_before_a_new_step survives_two_deaths_at_once \
+  survives_kills_during_the_start starts_again_only_after_a_kill \
+  removes_the_keys_after_a_failed_restart names_the_launcher_if_started_alone
 for case; do
   "$case"
   await nothing_left

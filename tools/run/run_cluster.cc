@@ -15,6 +15,8 @@ namespace {
 
 constexpr auto kStartLookPause = 2 * kj::MILLISECONDS;
 constexpr size_t kRunFoundersMax = 16;  // Further nodes join the cluster of the first ones.
+// If nodes are killed this often during the start, the killer is hardly a person or a test.
+constexpr int kRunStartsMax = 10;
 
 std::vector<std::string> NamesIn(const RunPlan& plan) {
   std::vector<std::string> names;
@@ -50,13 +52,25 @@ RunCluster::~RunCluster() noexcept(false) {
 }
 
 Task<std::vector<std::string>> RunCluster::Start() {
-  for (size_t i = 0; i < nodes_.size(); ++i) StartKeeper(i);
-  auto ready =
-      AwaitAll([this](size_t i) { return nodes_[i].ready; }, "got no answer from its host");
-  co_await ready;
+  // A half-founded cluster may wait for a dead founder for ever (docs/protocol.md P2.11). It has no
+  // state yet, so the launcher ends all nodes and founds a new cluster.
+  for (int starts = 1;; ++starts) {
+    auto forming = FormCluster();
+    auto formed = co_await Settled(forming);
+    if (last_death_.empty()) {
+      if (formed.ok()) break;
+      co_await Fail(kj::mv(formed.exception()));
+    }
+    if (last_cause_ == Cause::kOwnFault) co_await Fail(last_death_);
+    if (starts == kRunStartsMax) {
+      co_await Fail(absl::StrCat("nodes were killed in each of ", starts,
+                                 " starts (has a host too little memory?)", LastDeath()));
+    }
+    console_.Say(last_death_ + "; all nodes start again");
+    auto ending = EndNodes();
+    co_await ending;
+  }
   std::vector<std::string> nodes_of_ranks = NodesOfRanks();
-  auto formed = FormCluster();
-  co_await formed;
   if (ComputeNodes(*client_->map()).empty()) {
     co_await Fail(absl::StrCat(options_.program,
                                " is a node, but runs no teams: its main() must call "
@@ -71,6 +85,13 @@ Task<std::vector<std::string>> RunCluster::Start() {
 }
 
 Task<void> RunCluster::FormCluster() {
+  for (size_t i = 0; i < nodes_.size(); ++i) {
+    if (nodes_[i].link == nullptr) StartKeeper(i);
+  }
+  auto ready =
+      AwaitAll([this](size_t i) { return nodes_[i].ready; }, "got no answer from its host");
+  co_await ready;
+  NodesOfRanks();  // Throws if the ranks do not fit, before any node starts.
   const size_t founders = Founders().size();
   for (size_t i = 0; i < founders; ++i) StartNode(i);
   const absl::Time limit = host_.clock().Now() + options_.start_limit;
@@ -93,6 +114,26 @@ Task<void> RunCluster::FormCluster() {
   co_await whole;
 }
 
+// Kills the nodes of a failed start, and forgets their cluster. The keepers keep their ports.
+Task<void> RunCluster::EndNodes() {
+  client_.reset();
+  for (Node& node : nodes_) {
+    if (node.started) node.link->Send({KeeperMessage::kKill});
+  }
+  const absl::Time limit = host_.clock().Now() + options_.start_limit;
+  for (size_t i = 0; i < nodes_.size(); ++i) {
+    while (nodes_[i].started) {
+      if (host_.clock().Now() > limit) {
+        co_await Fail(absl::StrCat(Named(i), " got no answer from its host within ",
+                                   absl::FormatDuration(options_.start_limit), " (--start-limit)"));
+      }
+      co_await host_.timer().afterDelay(kStartLookPause);
+    }
+  }
+  roster_ = Roster(NamesIn(plan_));
+  last_death_.clear();
+}
+
 // Waits until `done` is true for all nodes. `complaint` says what is wrong with a slow node.
 Task<void> RunCluster::AwaitAll(std::function<bool(size_t)> done, std::string complaint) {
   const absl::Time limit = host_.clock().Now() + options_.start_limit;
@@ -113,7 +154,8 @@ Task<void> RunCluster::AwaitListening(size_t node, absl::Time limit) {
   while (last_death_.empty()) {
     auto dialing = host_.network().Dial(nodes_[node].address, absl::Seconds(1));
     const Dialed dialed = co_await dialing;
-    if (dialed.outcome == DialOutcome::kConnected) co_return;
+    nodes_[node].listens = dialed.outcome == DialOutcome::kConnected;
+    if (nodes_[node].listens) co_return;
     if (host_.clock().Now() > limit) {
       co_await Fail(absl::StrCat(
           Named(node), " does not listen at ", nodes_[node].address, " after ",
@@ -174,6 +216,8 @@ void RunCluster::StartNode(size_t index) {
   // A node that starts again expects more founders than there are, so it never founds a cluster.
   order.fields.push_back(absl::StrCat("--expect=", Founders().size() + (formed_ ? 1 : 0)));
   node.link->Send(order);
+  node.started = true;
+  node.listens = false;
 }
 
 void RunCluster::OnMessage(size_t index, const KeeperMessage& message) {
@@ -191,12 +235,25 @@ void RunCluster::OnMessage(size_t index, const KeeperMessage& message) {
   } else if (message.kind == KeeperMessage::kStarted) {
     node.pid = message.field(0);
     roster_.OnStarted(index);
+    if (formed_) console_.Say(absl::StrCat(Named(index), " starts again: pid ", node.pid));
   } else if (message.kind == KeeperMessage::kDied) {
-    const std::string hint = absl::StrCat(" while it started: is ", options_.program,
-                                          " a troupe::Program, and does it accept its settings?");
-    OnDeath(index,
-            absl::StrCat("(pid ", node.pid, ") died with ", message.field(0), formed_ ? "" : hint));
+    OnNodeEnded(index, message.field(0));
   }
+}
+
+void RunCluster::OnNodeEnded(size_t index, const std::string& how) {
+  const Node& node = nodes_[index];
+  std::string what = absl::StrCat("(pid ", node.pid, ") died with ", how);
+  // A node that listens has a handler for SIGTERM and SIGINT, and then exits with code 0.
+  const bool killed = WasKilled(how) || (node.listens && how == "exit code 0");
+  if (!formed_) what += " while it started";
+  if (!formed_ && !killed) {
+    what += how.starts_with("signal")
+                ? absl::StrCat(": ", options_.program, " has crashed before any rank ran")
+                : absl::StrCat(": is ", options_.program,
+                               " a troupe::Program, and does it accept its settings?");
+  }
+  OnDeath(index, what, killed ? Cause::kKilled : Cause::kOwnFault);
 }
 
 void RunCluster::OnClosed(size_t index, const std::string& why) {
@@ -204,21 +261,28 @@ void RunCluster::OnClosed(size_t index, const std::string& why) {
   node.link = nullptr;
   const bool was_ready = std::exchange(node.ready, false);
   if (!node.failure.empty()) return OnDeath(index, "failed: " + std::exchange(node.failure, ""));
-  if (!was_ready) return OnDeath(index, "cannot be reached: the command ended with " + why);
+  if (!was_ready) {
+    return OnDeath(index, "cannot be reached: the command ended with " + why,
+                   WasKilled(why) ? Cause::kKilled : Cause::kOwnFault);
+  }
   // A node that has died before its keeper has its restart planned already.
   if (node.resting) return;
-  OnDeath(index, "is lost: the connection to it ended with " + why);
+  OnDeath(index, "is lost: the connection to it ended with " + why, Cause::kKilled);
 }
 
-void RunCluster::OnDeath(size_t index, const std::string& what) {
-  const std::string text = absl::StrCat(Named(index), " ", what);
-  if (formed_ || last_death_.empty()) last_death_ = text;
-  if (!formed_) return;
-  console_.Say(text);
+void RunCluster::OnDeath(size_t index, const std::string& what, Cause cause) {
   Node& node = nodes_[index];
   node.pid.clear();
-  node.wanted = node.joined = node.killed = false;
-  node.returning = node.resting = true;
+  node.started = node.wanted = node.joined = node.killed = false;
+  const std::string text = absl::StrCat(Named(index), " ", what);
+  if (formed_ || last_death_.empty()) {
+    last_death_ = text;
+    last_cause_ = cause;
+  }
+  if (!formed_) return;
+  console_.Say(text);
+  ++deaths_;
+  node.resting = true;
   const auto pause = roster_.OnDeath(host_.clock().Now(), index);
   if (!pause) return console_.Say(Named(index) + " has failed too often, and stays down");
   restarts_.add(host_.timer().afterDelay(ToKj(*pause)).then([this, index] { StartNode(index); }));
@@ -228,13 +292,8 @@ void RunCluster::OnMap() {
   roster_.OnMap(client_->map());
   for (size_t i = 0; i < nodes_.size(); ++i) {
     Node& node = nodes_[i];
-    if (node.link == nullptr || !roster_.IsMember(i) || std::exchange(node.joined, true)) continue;
+    if (!node.started || !roster_.IsMember(i) || std::exchange(node.joined, true)) continue;
     node.link->Send({KeeperMessage::kJoined});
-  }
-  if (!roster_.IsWhole()) return;
-  for (size_t i = 0; i < nodes_.size(); ++i) {
-    if (!roster_.IsMember(i) || !std::exchange(nodes_[i].returning, false)) continue;
-    console_.Say(absl::StrCat(Named(i), " is back: pid ", nodes_[i].pid));
   }
 }
 

@@ -33,8 +33,9 @@ class RunCluster {
   // Kills all nodes, and waits until their last output is printed.
   ~RunCluster() noexcept(false);
 
-  // Resolves when all nodes are members. Returns the name of the node of each rank. Rejects with
-  // FAILED if a host or node fails or is too slow.
+  // Resolves when all nodes are members. Returns the name of the node of each rank. If somebody
+  // kills a node meanwhile, all nodes start again. Rejects with FAILED if a host or node fails by
+  // itself or is too slow.
   Task<std::vector<std::string>> Start();
 
   // Call the remaining functions only after Start() has resolved.
@@ -43,6 +44,7 @@ class RunCluster {
   // Sends SIGKILL to the node with this name. Does nothing, and returns false, if the node is no
   // member, or if a node that was killed before has not died yet.
   bool Kill(const std::string& name);
+  size_t deaths() const { return deaths_; }  // Since Start() has resolved.
   // Returns the end of an error message that names the last death, or "" if no node has died.
   std::string LastDeath() const;
 
@@ -52,18 +54,22 @@ class RunCluster {
     bool ready = false;                // True if the present keeper has reserved `address`.
     std::string address;
     int cores = 0;
-    std::string pid;         // Empty while the node does not run.
-    bool resting = false;    // True from the node's death until its next start.
-    bool wanted = false;     // True if the node is to start as soon as its keeper is ready.
-    bool joined = false;     // True once the keeper was told that the present process is a member.
-    bool killed = false;     // True between Kill() and the notice of the death.
-    bool returning = false;  // True from the node's death until the cluster is whole again.
-    std::string failure;     // Why the keeper has ended, in its own words.
+    std::string pid;       // Empty while the node does not run.
+    bool started = false;  // True from the order to start the node until the node's death.
+    bool listens = false;  // True if the launcher has reached the port of the present process.
+    bool resting = false;  // True from the node's death until its next start.
+    bool wanted = false;   // True if the node is to start as soon as its keeper is ready.
+    bool joined = false;   // True once the keeper was told that the present process is a member.
+    bool killed = false;   // True between Kill() and the notice of the death.
+    std::string failure;   // Why the keeper has ended, in its own words.
   };
+
+  enum class Cause : uint8_t { kKilled, kOwnFault };  // Of a death.
 
   Task<void> AwaitAll(std::function<bool(size_t)> done, std::string complaint);
   Task<void> AwaitListening(size_t node, absl::Time limit);
   Task<void> FormCluster();
+  Task<void> EndNodes();
   std::vector<std::string> NodesOfRanks() const;
   std::vector<std::string> Founders() const;
 
@@ -71,7 +77,8 @@ class RunCluster {
   void StartNode(size_t node);
   void OnMessage(size_t node, const KeeperMessage& message);
   void OnClosed(size_t node, const std::string& why);
-  void OnDeath(size_t node, const std::string& what);
+  void OnNodeEnded(size_t node, const std::string& how);
+  void OnDeath(size_t node, const std::string& what, Cause cause = Cause::kOwnFault);
   void OnMap();
   std::string Named(size_t node) const;
 
@@ -82,7 +89,10 @@ class RunCluster {
   Roster roster_;
   std::vector<Node> nodes_;
   bool formed_ = false;
-  std::string last_death_;  // Before the cluster has formed: the first death, which ends the run.
+  size_t deaths_ = 0;
+  // Before the cluster has formed, these two describe the first death, which ends the attempt.
+  std::string last_death_;
+  Cause last_cause_ = Cause::kOwnFault;
   // Expires with this object, so that posted events of the links are then dropped.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
   std::optional<Client> client_;

@@ -236,6 +236,7 @@ class Keeper {
   // Kills the node unless it has ended, and forwards its last output. Returns how it has ended.
   std::string EndNode() {
     const std::string how = EndProcess(std::exchange(node_, 0));
+    directory_.Remove();
     output_.Finish(Forward(KeeperMessage::kOutput));
     errors_.Finish(Forward(KeeperMessage::kErrors));
     return how;
@@ -248,7 +249,8 @@ class Keeper {
   kj::AutoCloseFd port_;
   std::string address_;
   std::map<std::string, std::string> certificates_;
-  // Has the certificates only while the node starts, so that even a killed keeper leaves no files.
+  // Has the certificates only while the node starts, so that a keeper that is killed later leaves
+  // no files.
   SecretDirectory directory_;
   pid_t node_ = 0;  // 0 while no node runs.
   LineReader output_;

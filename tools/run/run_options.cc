@@ -38,6 +38,9 @@ void AddTeamFlags(Flags& flags, TeamOptions& team) {
             });
   flags.Text("team", "FUNCTION", team.function,
              "The function that the ranks run. The default is the program's first function.");
+  flags.Number("copies", team.copies, {2, 3},
+               "On how many nodes a saved step is stored. With 3, the run has at least five nodes, "
+               "and survives two deaths at the same moment.");
   flags.Number("restarts-max", team.restarts_max, {0, 1000},
                "How often the team may start again without saving a step.");
   flags.Add({"wait-limit", "DURATION", absl::FormatDuration(team.wait_limit), "a time such as 30s",

@@ -109,8 +109,10 @@ std::vector<std::string> NodeCommand(const RunOptions& options, const RunPlan& p
 
 absl::StatusOr<RunPlan> PlanRun(const RunOptions& options, const RunSurroundings& here) {
   const Starter starter = ChooseStarter(options, here);
-  const size_t nodes_min =
-      options.nodes_here != 0 ? static_cast<size_t>(options.nodes_here) : kRunNodesMin;
+  // Each further copy lets the run survive one more death, if a majority of the nodes is left.
+  const size_t nodes_min = options.nodes_here != 0
+                               ? static_cast<size_t>(options.nodes_here)
+                               : kRunNodesMin + 2 * static_cast<size_t>(options.team.copies - 2);
   const auto hosts = ChooseHosts(options, here, starter, nodes_min);
   if (!hosts.ok()) return hosts.status();
   const auto variables = VariableOrders(options, here);

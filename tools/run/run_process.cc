@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <csignal>
@@ -126,6 +127,12 @@ std::string EndProcess(pid_t child) {
   }
   if (!WIFSIGNALED(status)) return absl::StrCat("exit code ", WEXITSTATUS(status));
   return absl::StrCat("signal ", WTERMSIG(status), " (", ::strsignal(WTERMSIG(status)), ")");
+}
+
+bool WasKilled(std::string_view how) {
+  return std::ranges::any_of(std::array{SIGKILL, SIGTERM, SIGINT, SIGHUP}, [how](int signal) {
+    return how.starts_with(absl::StrCat("signal ", signal, " "));
+  });
 }
 
 bool WriteAll(int fd, std::string_view bytes) {

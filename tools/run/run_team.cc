@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "run_saved_step.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -30,8 +31,10 @@ class TeamWatch {
     started_ = answered_ = host_.clock().Now();
     while (true) {
       // If the call fails, FailWhenLost() decides whether there is still hope.
+      const size_t deaths = cluster_.deaths();
       auto asking = team_.Status();
       auto answer = co_await Settled(asking);
+      if (answer.ok()) saved_step_.OnStatus(answer.value(), deaths);
       if (answer.ok() && OnStatus(answer.value())) co_return std::move(answer.value());
       const bool hurried = kills_ < options_.kills.size();
       co_await host_.timer().afterDelay(ToKj(
@@ -70,19 +73,38 @@ class TeamWatch {
       ReportEnd();
       return true;
     }
+    ReportCopies(status);
     KillIfDue(status);
     return false;
   }
 
   void ReportRestart(const TeamStatus& status) {
     // The cluster has reported a death already. Other reasons are a silent node or a broken link.
-    if (std::exchange(last_death_, cluster_.LastDeath()) == cluster_.LastDeath()) {
+    if (std::exchange(deaths_at_restart_, cluster_.deaths()) == cluster_.deaths()) {
       console_.Say("the ranks were interrupted: " + status.restart_reason);
     }
     const auto& step = status.restored_step;
     console_.Say(absl::StrCat("the team starts again from ",
                               step ? absl::StrCat("step ", *step) : "the beginning", " (restart ",
                               status.restarts, ")"));
+  }
+
+  bool HasRecovered() const {
+    return cluster_.roster().IsWhole() && saved_step_.HasAllCopies(cluster_.deaths());
+  }
+
+  void ReportCopies(const TeamStatus& status) {
+    const size_t deaths = cluster_.deaths();
+    if (deaths == deaths_recovered_ || !cluster_.roster().IsWhole()) return;
+    const auto& step = status.saved_step;
+    if (HasRecovered()) {
+      deaths_recovered_ = deaths;
+      console_.Say(absl::StrCat("the run has recovered: all actors",
+                                step ? absl::StrCat(" and step ", *step) : "",
+                                " have their copies"));
+    } else if (step && std::exchange(deaths_warned_, deaths) != deaths) {
+      console_.Say(absl::StrCat("step ", *step, " may still lack a copy"));
+    }
   }
 
   void ReportEnd() {
@@ -98,7 +120,7 @@ class TeamWatch {
     if (kills_ == options_.kills.size() || status.nodes.empty()) return;
     const PlannedKill& kill = options_.kills[kills_];
     if (age() < kill.after || status.saved_step < kill.saved_step) return;
-    if (cluster_.roster().IsWhole() && cluster_.Kill(status.nodes.front())) ++kills_;
+    if (HasRecovered() && cluster_.Kill(status.nodes.front())) ++kills_;
   }
 
   Host& host_;
@@ -109,7 +131,11 @@ class TeamWatch {
   absl::Time started_ = host_.clock().Now();
   absl::Time answered_ = started_;
   int restarts_ = 0;
-  std::string last_death_;  // At the time of the newest restart.
+  SavedStepWatch saved_step_;
+  // The values of RunCluster::deaths() at the newest restart, and at the two reports on copies.
+  size_t deaths_at_restart_ = 0;
+  size_t deaths_recovered_ = 0;
+  size_t deaths_warned_ = 0;
   size_t kills_ = 0;
 };
 

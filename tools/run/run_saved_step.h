@@ -1,0 +1,53 @@
+// SavedStepWatch: tells `troupe run` whether the team's saved step surely has all its copies.
+//
+// The nodes replace lost copies in the background, and the launcher cannot see when they are done.
+// But a step that the ranks began to store after the last death has never lost a copy.
+//
+// Pure; not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "troupe/compute/team.h"
+
+namespace troupe {
+
+class SavedStepWatch {
+ public:
+  // Call this for each status. `deaths` is the number of nodes that had died when the launcher
+  // asked for the status.
+  void OnStatus(const TeamStatus& status, size_t deaths) {
+    if (std::exchange(deaths_, deaths) != deaths) {
+      restarts_at_death_ = restarts_;
+      steps_since_death_ = 0;
+    } else if (status.saved_step != step_) {
+      ++steps_since_death_;
+    }
+    step_ = status.saved_step;
+    restarts_ = status.restarts;
+    restored_ = status.saved_step == status.restored_step;
+  }
+
+  // `deaths` is the number of nodes that have died so far. Also true if no step is saved.
+  bool HasAllCopies(size_t deaths) const {
+    if (deaths != deaths_) return false;
+    if (!step_) return true;
+    if (restored_) return false;
+    // The death of a node without ranks causes no restart. The ranks may have begun to store the
+    // next step before that death, but not the step after it.
+    return deaths == 0 || restarts_ > restarts_at_death_ || steps_since_death_ >= 2;
+  }
+
+ private:
+  size_t deaths_ = 0;
+  std::optional<uint64_t> step_;
+  int restarts_ = 0;
+  bool restored_ = false;  // True if the team has saved no step since its last restart.
+  int restarts_at_death_ = 0;
+  uint64_t steps_since_death_ = 0;
+};
+
+}  // namespace troupe
