@@ -152,6 +152,12 @@ set_tests_properties(docs_deployment_test samples_chat_test samples_leaderboard_
 # Tests of blobs, teams, bags and MapReduce: in the simulator, and then with real processes.
 troupe_layer_tests(compute troupe::sim)
 troupe_schema(compute_tests compute/blob_album.capnp)
+troupe_program(troupe-test-parallel SOURCES process/parallel_node.cc DEPENDS troupe::compute)
+troupe_test(process_parallel_test SOURCES process/parallel_test.cc DEPENDS troupe_lab troupe::compute)
+target_compile_definitions(process_parallel_test PRIVATE TROUPE_TEST_SLOWDOWN=${TROUPE_TEST_SLOWDOWN}
+  TROUPE_PARALLEL_NODE="$<TARGET_FILE:troupe-test-parallel>")
+add_dependencies(process_parallel_test troupe-test-parallel)
+set_tests_properties(process_parallel_test PROPERTIES ${real_nodes})
 troupe_test(tools_run_plan_test SOURCES tools/run_plan_test.cc DEPENDS troupe_commands)
 troupe_program(troupe-test-run SOURCES tools/run_program.cc DEPENDS troupe::compute)
 troupe_program(troupe-odd-tasks SOURCES samples/odd_tasks.cc DEPENDS troupe::compute)
@@ -170,6 +176,11 @@ foreach(test "compute/files;${bin}/troupe-files-node"
   math(EXPR long_limit "2 * ${limit}")
   set_tests_properties(${name} PROPERTIES LABELS fast ${real_nodes} TIMEOUT ${long_limit})
 endforeach()
+add_test(NAME compute_files_with_permissions_test
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compute/files_test.sh $<TARGET_FILE:troupe>
+          ${bin}/troupe-files-node certs)
+set_tests_properties(compute_files_with_permissions_test PROPERTIES
+  LABELS fast ${real_nodes} TIMEOUT ${long_limit})
 
 # Tests of the libraries in clients/, on computers that have their languages.
 foreach(client "python;python3;-m;unittest;discover;-s;tests" "javascript;node;--test")
