@@ -1,23 +1,13 @@
 #include "troupe/actors/node/load_traffic.h"
 
-#include <algorithm>
 #include <string>
 
 #include "absl/strings/str_cat.h"
 #include "capnp/message.h"
-#include "troupe/actors/load.capnp.h"
+#include "troupe/actors/load/load_codec.h"
 
 namespace troupe {
 namespace {
-
-// LoadMessage::Kind has the same values as the kinds on the wire.
-constexpr auto kLastLoadKind = wire::LoadFrame::Kind::ACCEPT_FOR_COUNT;
-static_assert(static_cast<int>(kLastLoadKind) ==
-              static_cast<int>(LoadMessage::Kind::kAcceptForCount));
-
-uint16_t ShareOnWire(WorkerShare load) {
-  return static_cast<uint16_t>(std::clamp<WorkerShare>(load, 0, UINT16_MAX));
-}
 
 std::string ShareInPercent(WorkerShare load) {
   return absl::StrCat((100 * load + kWholeWorker / 2) / kWholeWorker, "%");
@@ -43,14 +33,11 @@ void LoadTraffic::OnMeasured(absl::Time now, const LoadMeasurement& measured) {
 
 void LoadTraffic::OnFrame(CopyId from, Frame& frame) {
   if (!self_.options.move_busy_shards || !self_.map) return;
-  const auto in = frame.header<wire::LoadFrame>();
-  if (in.getKind() > kLastLoadKind) return;
-  const LoadMessage message{static_cast<LoadMessage::Kind>(in.getKind()), in.getLoad(),
-                            in.getShard(), in.getEpoch(),
-                            std::min<WorkerShare>(in.getShardLoad(), kWholeWorker)};
+  const auto message = DecodeLoad(frame.header<wire::LoadFrame>());
+  if (!message) return;
   const absl::Time now = self_.Now();
   meter_.ReportIfDue(now);  // The last measurement is old if no turn has run since then.
-  Perform(balance_.OnMessage(now, *self_.map, from, message));
+  Perform(balance_.OnMessage(now, *self_.map, from, *message));
 }
 
 void LoadTraffic::MovePrimaries(const std::vector<WantedMove>& planned) {
@@ -79,12 +66,7 @@ void LoadTraffic::Send(CopyId to, const LoadMessage& message) {
   Link* link = node == nullptr ? nullptr : links_.Find(node->name);
   if (link == nullptr) return;
   capnp::MallocMessageBuilder header(/*firstSegmentWords=*/8);
-  auto out = header.initRoot<wire::LoadFrame>();
-  out.setKind(static_cast<wire::LoadFrame::Kind>(message.kind));
-  out.setLoad(ShareOnWire(message.load));
-  out.setShard(message.shard);
-  out.setEpoch(message.epoch);
-  out.setShardLoad(ShareOnWire(message.shard_load));
+  EncodeLoad(message, header.initRoot<wire::LoadFrame>());
   link->stream().Send(wire::KIND_LOAD, header);
 }
 

@@ -4,6 +4,17 @@
 #include "troupe/actors/state/map_page.h"
 
 namespace troupe {
+namespace {
+
+// A missing head page means that the actor has no maps, so a damaged head page must not seem to be
+// missing. This page takes its place. PageTree reports it as damaged, because it lacks the empty
+// key.
+SharedPage StandInForDamagedHead() {
+  const MapPage::Entry entry{"damaged", ""};
+  return std::make_shared<const std::string>(MapPage::Encode(0, {&entry, 1}));
+}
+
+}  // namespace
 
 // Returns the page if this activation has already read or written it. Returns null if the page
 // must be read from the shard's store.
@@ -18,8 +29,8 @@ const SharedPage* ActorPages::Find(uint64_t number) const {
 SharedPage ActorPages::Read(uint64_t number) {
   if (const SharedPage* page = Find(number)) return *page;
   SharedPage page = stored_(number);
-  if (!MapPage::IsWellFormed(page)) return nullptr;
-  return known_[number] = std::move(page);
+  if (MapPage::IsWellFormed(page)) return known_[number] = std::move(page);
+  return number == kHeadPage && page != nullptr ? StandInForDamagedHead() : nullptr;
 }
 
 void ActorPages::Write(uint64_t number, std::string bytes) {

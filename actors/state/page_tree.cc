@@ -65,6 +65,20 @@ PageTree::Error DamagedPage(uint64_t number) {
                        " is missing or damaged: restore the actor from a backup, or erase it")};
 }
 
+bool IsBeyond(std::string_view found, std::string_view key, MapSearch search) {
+  switch (search) {
+    case MapSearch::kAtOrAbove:
+      return found >= key;
+    case MapSearch::kAbove:
+      return found > key;
+    case MapSearch::kAtOrBelow:
+      return found <= key;
+    case MapSearch::kBelow:
+      return found < key;
+  }
+  return false;
+}
+
 }  // namespace
 
 PageTree::PageTree(ActorPages& pages, std::string_view name, std::string_view types)
@@ -112,7 +126,14 @@ MapPosition PageTree::Find(std::string_view key) {
 }
 
 MapPosition PageTree::Seek(std::optional<std::string_view> key, MapSearch search) {
-  return size_ == 0 ? MapPosition{} : SeekIn(Read(root_), key, search);
+  if (size_ == 0) return {};
+  MapPosition found = SeekIn(Read(root_), key, search);
+  // If the leaves were in a wrong order, a loop over the map might never end.
+  if (found && key.has_value() &&
+      !IsBeyond(MapPage(found.page).at(found.index).key, *key, search)) {
+    throw DamagedPage(root_);
+  }
+  return found;
 }
 
 MapPosition PageTree::SeekIn(const MapPage& page, std::optional<std::string_view> key,
@@ -267,6 +288,9 @@ bool PageTree::Merge(const MapPage& parent, size_t left) {
   for (const Entry& entry : moved) bytes += entry.bytes();
   if (bytes > kMergedPageBytes) return false;
   std::vector<Entry> entries = first.Entries();
+  if (first.level() == 0 && entries.back().key >= moved[0].key) {
+    throw DamagedPage(parent.child(left + 1));
+  }
   entries.insert(entries.end(), moved.begin(), moved.end());
   pages_.Write(parent.child(left), MapPage::Encode(first.level(), entries));
   pages_.Delete(parent.child(left + 1));

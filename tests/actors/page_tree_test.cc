@@ -260,7 +260,31 @@ TEST_F(PageTreeTest, ClearDoesNotFollowPagesOfAWrongLevel) {
 
 TEST_F(PageTreeTest, ASearchEndsSoonThoughPagesHaveTheSameChildren) {
   PlantChain(64, [](uint64_t below) { return static_cast<int>(below); });
-  EXPECT_TRUE(Tree().Seek("m", MapSearch::kAtOrAbove));  // Must not try all 2^64 paths.
+  // Must not try all 2^64 paths.
+  EXPECT_THAT(ErrorOf([&] { Tree().Seek("m", MapSearch::kAtOrAbove); }), HasSubstr("damaged"));
+}
+
+// Otherwise a loop over the map would block its worker for ever.
+TEST_F(PageTreeTest, ASearchNeverReturnsToItsKey) {
+  PlantChain(1, [](uint64_t) { return 1; });
+  EXPECT_THAT(ErrorOf([&] { Tree().Seek("a", MapSearch::kAbove); }), HasSubstr("damaged"));
+}
+
+TEST_F(PageTreeTest, DoesNotMergeLeavesThatAreInAWrongOrder) {
+  PlantChain(1, [](uint64_t) { return 1; });
+  const MapPage::Entry entries[] = {{"a", "1"}, {"b", "2"}};
+  store_.rbegin()->second = std::make_shared<const std::string>(MapPage::Encode(0, entries));
+  EXPECT_THAT(ErrorOf([&] { Tree().Erase("a"); }), HasSubstr("damaged"));
+}
+
+TEST_F(PageTreeTest, ADamagedHeadPageDoesNotMakeTheMapSeemEmpty) {
+  Tree().Put("a", "value");
+  Replicate();
+  store_.at(0) = std::make_shared<const std::string>("damaged");
+  Activate();
+  EXPECT_THAT(ErrorOf([&] { Tree(); }), HasSubstr("its page 0 is missing or damaged"));
+  PageTree::ClearAll(*pages_);
+  EXPECT_EQ(Tree().size(), 0u);
 }
 
 TEST(MapKey, IsSortedLikeTheKeyItself) {

@@ -21,6 +21,7 @@ troupe_fuzz(hello troupe::rpc)
 troupe_fuzz(frame troupe::actors)
 troupe_fuzz(snapshot troupe::actors)
 troupe_fuzz(disk troupe::actors)
+troupe_fuzz(pages troupe::actors)
 troupe_fuzz(node "troupe::sim;troupe_test_actors")
 
 # This program writes the first inputs of each corpus, using troupe's own encoders.

@@ -8,11 +8,15 @@
 
 #include "capnp/rpc.capnp.h"
 #include "counter.capnp.h"
+#include "three_nodes.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/disk.capnp.h"
 #include "troupe/actors/gateway.capnp.h"
+#include "troupe/actors/load/load_codec.h"
+#include "troupe/actors/names/big_endian.h"
 #include "troupe/actors/replication/replica_codec.h"
 #include "troupe/actors/replication/update_codec.h"
+#include "troupe/actors/state/map_page.h"
 #include "troupe/membership/control.capnp.h"
 #include "troupe/membership/gossip/gossip_codec.h"
 #include "troupe/membership/map/cluster_codec.h"
@@ -76,21 +80,8 @@ void WriteDatagrams(Corpus& corpus) {
 
 // ---- Register.
 
-ClusterState ThreeNodes() {
-  std::vector<Founder> founders(3);
-  for (size_t i = 0; i < 3; ++i) {
-    founders[i].name = Text(1, static_cast<char>('a' + i));
-    founders[i].nonce = {7, i + 1};
-    founders[i].addresses = {"10.0.0.1:1"};
-    founders[i].types = {{77, "Word"}};
-  }
-  ClusterConfig config;
-  config.shards = 2;
-  return Found({1, 1}, config, std::move(founders));
-}
-
 void WriteRegister(Corpus& corpus) {
-  const auto state = ThreeNodes();
+  const auto state = fuzz::ThreeNodes(2);
   const auto& a = state.nodes.at(0);
   const std::vector<std::pair<Text, Command>> commands = {
       {"register",
@@ -167,6 +158,27 @@ void WriteStreams(Corpus& corpus) {
   corpus.Write("frame", "answer", Text(1, '\0') + fuzz::FrameOf(wire::KIND_ANSWER, Of(answer)));
 }
 
+// Writes a talk in which the worker of frame_fuzz.cc hands a shard over, and one in which the
+// worker gets offers.
+void WriteLoads(Corpus& corpus) {
+  using enum LoadMessage::Kind;
+  const auto map = fuzz::ThreeNodes(fuzz::kLoadShards);
+  auto frame = [&](LoadMessage::Kind kind, WorkerShare load, ShardId shard) {
+    capnp::MallocMessageBuilder message;
+    EncodeLoad({kind, load, shard, map.shards[shard].epoch, 100},
+               message.initRoot<wire::LoadFrame>());
+    return fuzz::FrameOf(wire::KIND_LOAD, Of(message));
+  };
+  corpus.Write("frame", "load_move",
+               Text(1, '\0') + frame(kReport, 0, 0) + frame(kReport, 300, 0) +
+                   frame(kAcceptForLoad, 0, 0) + frame(kAcceptForCount, 0, 0));
+  Text offers(1, '\0');
+  for (ShardId shard = 0; shard < fuzz::kLoadShards; ++shard) {
+    offers += frame(kOfferForLoad, 2000, shard) + frame(kOfferForCount, 2000, shard);
+  }
+  corpus.Write("frame", "load_offers", offers + frame(kQuestion, 900, 0));
+}
+
 // ---- Replication.
 
 SharedUpdate Update(ActorUpdate::Kind kind) {
@@ -210,6 +222,65 @@ void WriteSnapshots(Corpus& corpus) {
   write("ack", Ack{SyncState::kSynced, 1, 0, 0, 5, 1});
   write("reject", Reject{2});
   write("report", Report{1, 0, true, {1, 1}, {{{0x1234, "key"}, {1, 1}}}});
+}
+
+// Writes the messages that bring a backup in sync, followed by a batch with a patch.
+void WritePatches(Corpus& corpus) {
+  const ShardEntry shard = fuzz::ThreeNodes(1).shards[0];
+  auto piece = [&shard](ReplicaBody body) {
+    const ReplicaMessage message{.lineage = shard.lineage,
+                                 .epoch = shard.epoch,
+                                 .primary = shard.primary,
+                                 .target = shard.primary % 3 + 1,
+                                 .body = std::move(body)};
+    capnp::MallocMessageBuilder out;
+    Encode(message, absl::FromUnixSeconds(1000), out.initRoot<wire::ReplicaMessage>(),
+           Patches::kKnown);
+    return Piece(Of(out));
+  };
+  const Text before = Text(512, 'a') + Text(512, 'b');
+  auto write = [&](const Text& name, const Text& after) {
+    auto image = std::make_shared<ActorUpdate>(), delta = std::make_shared<ActorUpdate>();
+    image->actor = delta->actor = {0x1234, "key"};
+    image->version = delta->base = {shard.epoch, 1};
+    image->state = std::make_shared<const Text>(before);
+    delta->kind = ActorUpdate::Kind::kDelta;
+    delta->version = {shard.epoch, 2};
+    delta->patch = std::make_shared<const StatePatch>(MakePatch(before, after).value());
+    corpus.Write("snapshot", name,
+                 piece(ReportRequest{ReportRequest::Scope::kAboveMark, 1}) +
+                     piece(Batch{1, 0, 1, {image}}) + piece(Batch{2, 0, 1, {delta}}));
+  };
+  write("patch_in_place", Text(before).replace(0, 1, "x").replace(700, 1, "y"));
+  write("patch_grows", Text(before).insert(512, "inserted"));
+}
+
+// ---- Pages of a StateMap, in the format of pages_fuzz.cc.
+
+void WritePages(Corpus& corpus) {
+  auto page = [](int level, const std::vector<MapPage::Entry>& entries) {
+    return Piece(MapPage::Encode(level, entries));
+  };
+  auto leaf = [&](const char* first, const char* last) {
+    return page(0, {{first, "1"}, {last, "2"}});
+  };
+  auto inner = [&](int level, uint64_t left, const char* key, uint64_t right) {
+    return page(level, {{"", ToBigEndian(left)}, {key, ToBigEndian(right)}});
+  };
+  auto head = [&](uint64_t next_page, uint64_t size) {
+    return page(0,
+                {{"", ToBigEndian(next_page)}, {"m", ToBigEndian(1) + ToBigEndian(size) + "ss"}});
+  };
+  const Text reads = Piece(Text("\0a\4A\5z", 6));
+  const Text erases = Piece("\3a\4A\3h\7.\3c\3d\5z\3b\10.\6.");
+  const Text splits = Piece("\2a\2b\2x\2y\1c\7.\4A\3x\3a\5z");
+  const Text tree = head(8, 8) + inner(2, 2, "e", 3) + inner(1, 4, "c", 5) + inner(1, 6, "g", 7) +
+                    leaf("a", "b") + leaf("c", "d") + leaf("e", "f") + leaf("g", "h");
+  corpus.Write("pages", "no_pages", splits);
+  corpus.Write("pages", "one_leaf", splits + head(2, 2) + leaf("a", "b"));
+  corpus.Write("pages", "reads", reads + tree);
+  corpus.Write("pages", "erases", erases + tree);
+  corpus.Write("pages", "splits", splits + tree);
 }
 
 // ---- Records on disk, as ShardJournal writes them.
@@ -335,7 +406,10 @@ int main(int argc, char** argv) {
   troupe::WriteDatagrams(corpus);
   troupe::WriteRegister(corpus);
   troupe::WriteStreams(corpus);
+  troupe::WriteLoads(corpus);
   troupe::WriteSnapshots(corpus);
+  troupe::WritePatches(corpus);
+  troupe::WritePages(corpus);
   troupe::WriteDisk(corpus);
   troupe::WriteNodes(corpus);
 }

@@ -1,12 +1,12 @@
 // Fuzzes the snapshots, batches and reports that the copies of a shard send each other. A backup
 // and a primary must survive these messages, and must be able to encode again whatever they have
-// stored.
+// stored. A batch may have patches in place of states.
 #include "capnp/serialize.h"
 #include "fuzz.h"
+#include "three_nodes.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/replica_codec.h"
 #include "troupe/actors/replication/shard_replica.h"
-#include "troupe/membership/map/cluster_state.h"
 #include "troupe/rpc/words.h"
 
 namespace troupe {
@@ -17,20 +17,6 @@ class NoActors final : public ActorSource {
   std::optional<ActorChange> Encode(const ActorId&) override { return std::nullopt; }
   bool Busy() const override { return false; }
 };
-
-ClusterState ThreeNodes() {
-  std::vector<Founder> founders(3);
-  founders[0].name = "a";
-  founders[1].name = "b";
-  founders[2].name = "c";
-  for (size_t i = 0; i < 3; ++i) {
-    founders[i].nonce = {7, i + 1};
-    founders[i].types = {{77, "Word"}};
-  }
-  ClusterConfig config;
-  config.shards = 1;
-  return Found({1, 1}, config, std::move(founders));
-}
 
 // Returns nullopt if the bytes cannot be decoded.
 std::optional<ReplicaMessage> Read(std::span<const std::byte> bytes, absl::Time now) {
@@ -47,7 +33,7 @@ std::optional<ReplicaMessage> Read(std::span<const std::byte> bytes, absl::Time 
 
 void EncodeAgain(const ReplicaMessage& message, absl::Time now) {
   capnp::MallocMessageBuilder out;
-  Encode(message, now, out.initRoot<wire::ReplicaMessage>());
+  Encode(message, now, out.initRoot<wire::ReplicaMessage>(), Patches::kKnown);
   const auto words = capnp::messageToFlatArray(out);
   fuzz::Require(
       Read({reinterpret_cast<const std::byte*>(words.begin()), words.asBytes().size()}, now)
@@ -55,8 +41,19 @@ void EncodeAgain(const ReplicaMessage& message, absl::Time now) {
       "a message survives encoding");
 }
 
+// Applies a received patch, whatever the versions say. Then makes the patch for the same change.
+void TryPatch(const std::string& before, const StatePatch& patch) {
+  const auto after = ApplyPatch(before, patch);
+  if (!after) return;
+  fuzz::Require(after->size() == patch.front + patch.back, "a state has the size of its patch");
+  const auto own = MakePatch(before, *after);
+  fuzz::Require(!own || ApplyPatch(before, *own) == after, "a patch yields the new state");
+}
+
 void Store(ActorStore& store, const std::vector<SharedUpdate>& updates) {
   for (const auto& update : updates) {
+    const StoredActor* held = store.Find(update->actor);
+    if (held != nullptr && update->patch != nullptr) TryPatch(*held->state, *update->patch);
     store.Apply(*update);
     store.Image(update->actor);
   }
@@ -65,7 +62,7 @@ void Store(ActorStore& store, const std::vector<SharedUpdate>& updates) {
 // Three copies of one shard on nodes with the boot numbers 1 to 3. `primary` is the boot number of
 // the primary.
 struct ThreeCopies {
-  explicit ThreeCopies(absl::Time now) : map(ThreeNodes()), primary(map.shards[0].primary) {
+  explicit ThreeCopies(absl::Time now) : map(fuzz::ThreeNodes(1)), primary(map.shards[0].primary) {
     for (CopyId copy = 1; copy <= 3; ++copy) {
       replicas.push_back(std::make_unique<ShardReplica>(0, copy, ReplicaOptions(), source));
       replicas.back()->OnMap(now, ViewOf(map, 0, copy), effects);
