@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/cut_turn.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/calls/direct_read.h"
 #include "troupe/actors/calls/interception.h"
@@ -33,6 +34,29 @@ bool Intercepted(const ActorSelf& self, InboundCall& call, bool by_facet) {
   if (self.type.interceptors->empty() || call.hooked()) return true;
   return Intercept(call, self.type, self.InfoOf(call).name, self.host, self.worker.node(),
                    by_facet);
+}
+
+// Checks a call that was made by a ref through which only some methods can be called. The metadata
+// of such a call contains the secret of the ref. If the ref does not allow the call, answers the
+// call with an error and returns false. Otherwise removes the secret from the metadata, because the
+// actor sends the metadata on with its own calls.
+bool PassFacet(const ActorSelf& self, const FacetSnapshot& facets, InboundCall& call) {
+  const auto& header = call.header();
+  const Facet* facet = FindFacet(facets, header.metadata.Find(kFacet));
+  if (facet == nullptr) {
+    call.Finish(Failed(absl::StrCat("not allowed: the ref to ", self.Name(),
+                                    " by which it was called has been revoked")));
+    return false;
+  }
+  const MethodId method{header.interface_id, header.method_id};
+  if (std::ranges::find(facet->methods, method) == facet->methods.end()) {
+    call.Finish(
+        Failed(absl::StrCat("not allowed: the ref to ", self.Name(),
+                            " is for some methods only, and not for ", self.Describe(call))));
+    return false;
+  }
+  call.SetMetadata(header.metadata.With(kFacet, ""));
+  return true;
 }
 
 }  // namespace
@@ -65,7 +89,12 @@ void Activation::Load(const StoredActor* stored) {
   if (stored == nullptr) return;
   kept_.Load(*stored);
   lock_.Load();
-  if (kept_.begun != nullptr) LoadBegun();
+  if (kept_.begun != nullptr) {
+    QueueCutTurn(kept_, calls_, mailbox_);
+    tasks_.add(kj::evalLater([this] {
+      if (!self_.stopped) RunReady();
+    }));
+  }
   resumer_.Schedule();
   if (kept_.watches.HasDue()) OnWatchedEnd();
   if (!kept_.outbox.empty()) watching_.sender().Proceed();
@@ -122,7 +151,7 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
                                       : mailbox_.size();
   if (!read_only && calls_.room().full()) calls_.room().HearOf(call->header().id);
   const bool by_facet = !call->header().metadata.Find(kFacet).empty();
-  if (by_facet && !PassFacet(*call)) return true;
+  if (by_facet && !PassFacet(self_, kept_.facets, *call)) return true;
   if (!watch_call && !Intercepted(self_, *call, by_facet)) return true;
   // Refuse the call only after the interceptors have run, because the error text says how the actor
   // has failed. A caller that an interceptor refuses must not learn that.
@@ -160,29 +189,6 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
   }
   KeepLooking();
   RunReady();
-  return true;
-}
-
-// Checks a call that was made by a ref through which only some methods can be called. The metadata
-// of such a call contains the secret of the ref. If the ref does not allow the call, answers the
-// call with an error and returns false. Otherwise removes the secret from the metadata, because the
-// actor sends the metadata on with its own calls.
-bool Activation::PassFacet(InboundCall& call) const {
-  const auto& header = call.header();
-  const Facet* facet = FindFacet(kept_.facets, header.metadata.Find(kFacet));
-  if (facet == nullptr) {
-    call.Finish(Failed(absl::StrCat("not allowed: the ref to ", self_.Name(),
-                                    " by which it was called has been revoked")));
-    return false;
-  }
-  const MethodId method{header.interface_id, header.method_id};
-  if (std::ranges::find(facet->methods, method) == facet->methods.end()) {
-    call.Finish(
-        Failed(absl::StrCat("not allowed: the ref to ", self_.Name(),
-                            " is for some methods only, and not for ", self_.Describe(call))));
-    return false;
-  }
-  call.SetMetadata(header.metadata.With(kFacet, ""));
   return true;
 }
 
@@ -281,7 +287,8 @@ bool Activation::RunTurns() {
       continue;
     }
     object_.restart_due = false;
-    const bool anew = kept_.begins_anew && BeginsAnew();
+    if (kept_.begins_anew && !CutTurnIsNext(kept_, mailbox_)) StopWaitingForCutTurn(self_, kept_);
+    const bool anew = kept_.begins_anew;
     if (!anew && !lock_.locked() && resumer_.due()) {
       resumer_.StartDue();
     } else if (!anew && !lock_.locked() && resumer_.has_turns()) {
@@ -292,7 +299,7 @@ bool Activation::RunTurns() {
       if (read_only ? kept_.reads >= kReadersMax : kept_.reads > 0) return false;
       if (!read_only && call != nullptr && calls_.room().MustWait(*call)) return false;
       RunLetter(*next);
-      if (anew) OnBegunAnew();
+      if (anew) StopWaitingForCutTurn(self_, kept_);
     }
   }
   return true;

@@ -164,7 +164,6 @@ class Activation final : private ActorTurns,
   void RunCall(kj::Own<InboundCall> call);
   void ReadInsideTurn();
   bool PauseAtEndOfSlice(TurnSlice::Actor past);
-  bool PassFacet(InboundCall& call) const;
   std::string Running() const;
 
   // ---- activation_turns.cc: turns that may change the actor
@@ -178,19 +177,12 @@ class Activation final : private ActorTurns,
   void StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise<void>()> work);
   void EndOwn(kj::Maybe<kj::Exception> failure);
   void RunInternalTurn();
-  Id128 OwnTurnId() const;
   void TakeReturned();
   bool CloseTurn(kj::Maybe<kj::Exception>& failure);
   bool NoteMoved(TurnKind kind, const KeptState::Snapshot& before);
   kj::Maybe<kj::Exception> Persist() override;
   void StageOpenTurn() override;
-
-  // ---- activation_begun.cc: a turn that was cut short by a failover runs first (P6.21)
   void NoteBegun() override;
-  void ForgetBegun();
-  void LoadBegun();
-  bool BeginsAnew();
-  void OnBegunAnew();
 
   // ---- activation_own_turns.cc: timers, reminders, notices
   void OnTimer(kj::Own<ActorTimer::Entry> entry) override;

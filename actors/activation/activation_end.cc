@@ -180,7 +180,7 @@ void Activation::ProceedToRetire() {
   }
   if (!std::exchange(retirement_.deactivated, true) && self_.type.deactivates && object_.ready) {
     LimitDeactivation();
-    return StartOwn(TurnKind::kDeactivate, OwnTurnId(),
+    return StartOwn(TurnKind::kDeactivate, kept_.OwnTurnId(),
                     [this]() -> kj::Promise<void> { return object_.get()->OnDeactivate(); });
   }
   AnnounceReminders();

@@ -40,7 +40,7 @@ void Activation::BeginObject() {
     if (self_.supervisor) self_.supervisor->OnActivated();
     return;
   }
-  StartOwn(TurnKind::kActivate, OwnTurnId(),
+  StartOwn(TurnKind::kActivate, kept_.OwnTurnId(),
            [this]() -> kj::Promise<void> { return object_.get()->OnActivate(); });
 }
 

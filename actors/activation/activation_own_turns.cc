@@ -37,7 +37,7 @@ void Activation::OnTimer(kj::Own<ActorTimer::Entry> entry) {
 
 void Activation::StartTimerTurn(kj::Own<ActorTimer::Entry> entry) {
   if (entry->cancelled()) return;
-  StartOwn(TurnKind::kTimer, OwnTurnId(), [this, entry = kj::mv(entry)]() mutable {
+  StartOwn(TurnKind::kTimer, kept_.OwnTurnId(), [this, entry = kj::mv(entry)]() mutable {
     auto& work = *entry;
     turn_->timer = kj::mv(entry);
     return work.Run();
@@ -58,7 +58,7 @@ void Activation::Remind() {
 void Activation::StartReminderTurn() {
   auto& reminders = kept_.reminders;
   const auto changed = [this] {
-    kept_.moved.reminders = true;
+    kept_.unsent.reminders = true;
     kept_.MarkDirty();
   };
   absl::Time now = self_.worker.WallNow();
@@ -126,7 +126,7 @@ void Activation::StartNoticeTurn() {
   if (!due) return;
   if (self_.mutations.notice_outside_batch) {
     kept_.watches.Remove(due->watch);
-    kept_.moved.watches = true;
+    kept_.unsent.watches = true;
     kept_.MarkDirty();
   }
   // The id of the turn is the same on every node. So if the turn runs again on another node, its

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/cut_turn.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/destroy_later.h"
@@ -156,13 +157,6 @@ void Activation::TakeReturned() {
 
 // ---- Turns that are not started by a call
 
-// Returns an id for a turn that no call has started. The id differs from the ids of all calls and
-// of all earlier turns. (But if a turn has changed nothing and made no calls, the next turn may get
-// its id.)
-Id128 Activation::OwnTurnId() const {
-  return DerivedId({self_.shard.lineage(), self_.shard.epoch()}, self_.id, 0, 0, kept_.next_turn);
-}
-
 void Activation::StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise<void>()> work) {
   // OnActivate() runs because of the first call in the mailbox. So the actors that wait for that
   // call also wait for OnActivate().
@@ -218,7 +212,7 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
 
 void Activation::RunInternalTurn() {
   auto turn = resumer_.TakeTurn();
-  BeginOwnTurn(TurnKind::kResume, OwnTurnId(), {}, self_.Now() + kDeadlineDefault);
+  BeginOwnTurn(TurnKind::kResume, kept_.OwnTurnId(), {}, self_.Now() + kDeadlineDefault);
   kj::Maybe<kj::Exception> failure = kj::runCatchingExceptions([&turn] { turn.work(); });
   CloseTurn(failure);
   kept_.MarkDirty();
@@ -273,7 +267,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   if (undo) resumer_.BeginAnew();
   // If begins_anew is set, this turn was only OnActivate(). The turn in kept_.begun, which a
   // failover has cut short, still has to run.
-  if (!kept_.begins_anew) ForgetBegun();
+  if (!kept_.begins_anew) ForgetBegunTurn(kept_);
   resumer_.OnTurnOver();
   if (!undo && (closed->deactivates || closed->erases) &&
       retirement_.why != Retirement::Why::kForMove) {
@@ -296,10 +290,10 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   return all;
 }
 
-// Marks the tables that the turn has changed (reminders, outbox, watches and facets), so that the
-// next batch to the copies of the shard contains them. Returns true if the turn has changed any
-// table. If the reminders have changed, also tells the shard when the next reminder is due. After
-// the turn of a reminder, EndOwn() tells the shard instead.
+// Marks the duties that the turn has changed, such as reminders, so that the next batch to the
+// copies of the shard contains them. Returns true if the turn has changed any duty. If the
+// reminders have changed, also tells the shard when the next reminder is due. After the turn of a
+// reminder, EndOwn() tells the shard instead.
 bool Activation::NoteMoved(TurnKind kind, const KeptState::Snapshot& before) {
   const bool reminders = kept_.reminders.snapshot() != before.reminders;
   const bool moved = kept_.NoteMoved(before);
@@ -342,8 +336,16 @@ kj::Maybe<kj::Exception> Activation::Persist() {
   // Some changes are now saved, so only a $resumable method runs again from the beginning after a
   // failover. For any other method, delete the note that says which turn is running. If a failover
   // cuts the method short, its caller gets the error Interrupted.
-  if (call != nullptr && !self_.InfoOf(*call).resumable) ForgetBegun();
+  if (call != nullptr && !self_.InfoOf(*call).resumable) ForgetBegunTurn(kept_);
   return nullptr;
+}
+
+// If a method has saved a part of its changes by Persisted(), it is repeated after a failover only
+// if it is marked $resumable.
+void Activation::NoteBegun() {
+  const InboundCall* call = turn_->call.get();
+  const bool runs_once = call != nullptr && turn_->persisted && !self_.InfoOf(*call).resumable;
+  NoteBegunTurn(self_, kept_, runs_once ? nullptr : call);
 }
 
 void Activation::StageOpenTurn() {

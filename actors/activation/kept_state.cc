@@ -45,12 +45,7 @@ void KeptState::Load(const StoredActor& stored) {
   resume = stored.resume;
   resume_since = stored.oldest_unsettled;
   state = stored.state;
-  reminders = ReminderTable(stored.duties.reminders);
-  outbox = Outbox(stored.duties.outbox);
-  watches = WatchTable(stored.duties.watches);
-  lock = stored.duties.lock;
-  begun = stored.duties.begun;
-  facets = stored.duties.facets;
+  LoadDuties(stored.duties);
 }
 
 // ---- Turns
@@ -63,20 +58,12 @@ TurnFrame& KeptState::Frame() {
 }
 
 KeptState::Snapshot KeptState::TakeSnapshot() const {
-  return {resume,
-          reminders.snapshot(),
-          outbox.snapshot(),
-          watches.snapshot(),
-          facets,
-          self_.pages == nullptr ? 0 : self_.pages->writes()};
+  return {SnapshotOfDuties(), resume, self_.pages == nullptr ? 0 : self_.pages->writes()};
 }
 
 void KeptState::GoBack(const Snapshot& before) {
   resume = before.resume;
-  reminders = ReminderTable(before.reminders);
-  if (outbox.snapshot() != before.outbox) outbox = Outbox(before.outbox);
-  watches = WatchTable(before.watches);
-  facets = before.facets;
+  RestoreDuties(before);
   if (self_.pages != nullptr) self_.pages->Undo();
 }
 
@@ -85,22 +72,12 @@ void KeptState::Erase() {
   moved.state = true;
   PageTree::ClearAll(self_.Pages());
   self_.pages->Save();
-  reminders.Clear();
-  facets = nullptr;
+  EraseDuties();
   resume = false;
 }
 
 bool KeptState::NoteMoved(const Snapshot& before) {
-  const bool other_reminders = reminders.snapshot() != before.reminders;
-  const bool other_outbox = outbox.snapshot() != before.outbox;
-  const bool other_watches = watches.snapshot() != before.watches;
-  moved.reminders |= other_reminders;
-  moved.outbox |= other_outbox;
-  moved.watches |= other_watches;
-  const bool other_facets = facets != before.facets;
-  moved.facets |= other_facets;
-  const bool other_pages = self_.pages != nullptr && self_.pages->has_changes();
-  return other_reminders || other_outbox || other_watches || other_facets || other_pages;
+  return NoteChangedDuties(before) || (self_.pages != nullptr && self_.pages->has_changes());
 }
 
 void KeptState::RequireTurn(std::string_view called) const {
@@ -159,6 +136,10 @@ void KeptState::Tell(Told told) {
   has_called = true;
 }
 
+Id128 KeptState::OwnTurnId() const {
+  return DerivedId({self_.shard.lineage(), self_.shard.epoch()}, self_.id, 0, 0, next_turn);
+}
+
 uint64_t KeptState::OldestUnsettled(const ActorId& callee) const {
   if (open() && self_.mutations.caller_mark_ahead) return turn->number + 1;
   return std::min(OldestOpen(), outbox.OldestTurnFor(callee));
@@ -194,8 +175,7 @@ bool KeptState::StageUnlessSimple() {
   // Staging can be postponed if only the encoded state and the call records have changed. The next
   // turn modifies all other data in place, so a later TakeChange() would include unfinished
   // changes.
-  const Moved simple{.state = moved.state, .all_records = moved.all_records};
-  if (moved == simple) return true;
+  if (unsent == Unsent()) return true;
   Stage();
   return false;
 }
@@ -246,32 +226,13 @@ ActorChange KeptState::TakeChange() {
   change.records = whole_table ? records.TakeWhole() : records.TakeChanges();
   if (moved.state || moved.all_records) change.state = state;
   if (self_.pages != nullptr) change.pages = self_.pages->TakeChanges();
-  const Moved what = std::exchange(moved, {.all_records = false});
+  moved = {.all_records = false};
   dirty = false;
   change.turn = next_turn;
   change.oldest_unsettled = resumes ? resume_since : next_turn;
   change.called = has_called;
   change.resume = resumes;
-  if (what.reminders) {
-    static const auto kNone = std::make_shared<const ReminderTable::List>();
-    change.duties.reminders = reminders.snapshot() != nullptr ? reminders.snapshot() : kNone;
-  }
-  if (what.outbox && !self_.mutations.told_outside_batch) {
-    static const auto kNothing = std::make_shared<const OutboxList>();
-    change.duties.outbox = outbox.snapshot() != nullptr ? outbox.snapshot() : kNothing;
-  }
-  if (what.watches && !self_.mutations.watches_outside_batch) {
-    static const auto kUnwatched = std::make_shared<const WatchLists>();
-    change.duties.watches = watches.snapshot() != nullptr ? watches.snapshot() : kUnwatched;
-  }
-  if (what.facets) {
-    static const auto kNoFacets = std::make_shared<const FacetList>();
-    change.duties.facets = facets != nullptr ? facets : kNoFacets;
-  }
-  if (what.begun) change.duties.begun = begun != nullptr ? begun : NothingBegun();
-  if (what.lock && !self_.mutations.lock_outside_batch) {
-    change.duties.lock = lock != nullptr ? lock : NoActorLock();
-  }
+  change.duties = TakeUnsentDuties(self_.mutations);
   return change;
 }
 

@@ -19,10 +19,7 @@
 #include "troupe/actors/activation/actor_self.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/shard_replica.h"
-#include "troupe/actors/state/begun_turn.h"
-#include "troupe/actors/state/outbox.h"
-#include "troupe/actors/state/reminder_table.h"
-#include "troupe/actors/state/watch_table.h"
+#include "troupe/actors/state/duties.h"
 
 namespace troupe {
 
@@ -60,7 +57,7 @@ struct TurnFrame {
   void Identify(const ActorId& self, Id128 id, const std::vector<ChainLink>& callers);
 };
 
-class KeptState {
+class KeptState : public DutyTables {
  public:
   explicit KeptState(ActorSelf& self);
   KJ_DISALLOW_COPY(KeptState);
@@ -69,12 +66,8 @@ class KeptState {
 
   // The values that are restored if a turn fails. The encoded state is not needed here, because it
   // does not change before the turn succeeds or calls Persisted().
-  struct Snapshot {
+  struct Snapshot : DutySnapshot {
     bool resume = false;
-    ReminderTable::Snapshot reminders;
-    OutboxSnapshot outbox;
-    WatchSnapshot watches;
-    FacetSnapshot facets;
     uint64_t page_writes = 0;  // Only shows whether a StateMap has changed since.
     friend bool operator==(const Snapshot&, const Snapshot&) = default;
   };
@@ -82,9 +75,9 @@ class KeptState {
   void GoBack(const Snapshot& before);
   // Deletes the state, the StateMaps and the reminders, and cancels Resume(). Call records stay.
   void Erase();
-  // Marks the tables (reminders, outbox, watches and facets) that differ from `before`, so that the
-  // next change for the copies contains them. Returns true if any table differs, or if saved
-  // changes of a StateMap must go to the copies.
+  // Marks the duties that differ from `before`, so that the next change for the copies contains
+  // them. Returns true if any duty differs, or if saved changes of a StateMap must go to the
+  // copies.
   bool NoteMoved(const Snapshot& before);
 
   // A running turn that may change the actor. An actor has at most one such turn.
@@ -132,6 +125,11 @@ class KeptState {
   // Throws OVERLOADED, naming the limit, if the outbox is full.
   void Tell(Told told);
 
+  // Returns an id for a turn that no call has started. The id differs from the ids of all calls and
+  // of all earlier turns. (But if a turn has changed nothing and made no calls, the next turn may
+  // get its id.)
+  Id128 OwnTurnId() const;
+
   // Notes that a completed turn has changed the actor, so that the next batch to the copies
   // contains the change.
   void MarkDirty();
@@ -176,12 +174,6 @@ class KeptState {
   // The state as the actor's Save() wrote it. The pointer is never null. The string is empty if the
   // actor has no state yet.
   std::shared_ptr<const std::string> state;
-  ReminderTable reminders;
-  Outbox outbox;
-  WatchTable watches;
-  FacetSnapshot facets;  // Refs that allow only some methods. Null if there are none.
-  SharedActorLock lock;  // The transaction lock. Null if the actor is not locked.
-  SharedBegun begun;     // The running turn, if the copies know of it, or null.
   // True until the turn in `begun` runs again, after a failover has cut it short. It must run
   // before all other turns.
   bool begins_anew = false;
@@ -193,18 +185,11 @@ class KeptState {
   // True if the actor has called other actors, which may still have records of these calls.
   bool has_called = false;
 
-  // Which parts of the actor have changed since the last message to the copies. The next message
-  // must contain them.
+  // What has changed since the last message to the copies, besides the duties (DutyTables::unsent).
+  // The next message must contain it.
   struct Moved {
     bool state = false;
     bool all_records = true;  // All call records, not only changed ones.
-    bool reminders = false;
-    bool outbox = false;
-    bool watches = false;
-    bool lock = false;
-    bool begun = false;
-    bool facets = false;
-    friend bool operator==(const Moved&, const Moved&) = default;
   } moved;
   bool dirty = false;    // TakeChange() has something to return.
   uint64_t changes = 0;  // Rises with each change of the actor.

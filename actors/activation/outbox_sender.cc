@@ -306,7 +306,7 @@ void OutboxSender::Queues::ForgetAnswered() {
   }
   kept_.outbox.Remove(numbers);
   owner_.listener_.OnForgotten();
-  kept_.moved.outbox = true;
+  kept_.unsent.outbox = true;
   kept_.MarkDirty();
   Await();
 }

@@ -76,7 +76,7 @@ void TransactionLock::Take(const TransactionStamp& stamp) {
   lock->resume = kept_.resume;
   lock->resume_since = kept_.resume_since;
   kept_.lock = std::move(lock);
-  kept_.moved.lock = true;
+  kept_.unsent.lock = true;
   since_ = self_.Now();
   until_ = since_ + stamp.limit;
   asking_ = false;
@@ -190,7 +190,7 @@ CommitReply TransactionLock::Commit(const InboundCall& call) {
   if (!request.others.empty()) {
     ++kept_.next_turn;
     kept_.has_called = true;
-    kept_.moved.outbox = true;
+    kept_.unsent.outbox = true;
   }
   Keep();
   return {true, ""};
@@ -241,27 +241,27 @@ Decision TransactionLock::DecisionFor(const InboundCall& call, const LockName& n
 
 void TransactionLock::Keep() {
   kept_.lock = nullptr;
-  kept_.moved.lock = true;
+  kept_.unsent.lock = true;
   kept_.MarkDirty();
   owner_.OnCommitted();
 }
 
 void TransactionLock::RollBack(std::string_view why) {
   const SharedActorLock lock = std::exchange(kept_.lock, nullptr);
-  kept_.moved.lock = true;
+  kept_.unsent.lock = true;
   self_.host.log().Debug(
       "a transaction has ended without a commit",
       {{"actor", self_.Name()}, {"transaction", Short(lock->id)}, {"why", std::string(why)}});
   kept_.state = lock->state;
   kept_.moved.state = true;
   kept_.reminders = ReminderTable(lock->reminders);
-  kept_.moved.reminders = true;
+  kept_.unsent.reminders = true;
   // Remove all calls that the transaction has written to the outbox. Keep notices which say that
   // the actor was suspended, because no turn of the transaction has made these.
   kept_.outbox.RemoveSince(lock->grant.turn, [](const Told& told) {
     return told.interface_id == kActivationInterface && told.method_id == kNoticeMethod;
   });
-  kept_.moved.outbox = true;
+  kept_.unsent.outbox = true;
   kept_.resume = lock->resume;
   kept_.resume_since = lock->resume_since;
   kept_.MarkDirty();

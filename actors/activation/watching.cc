@@ -145,7 +145,7 @@ Payload Watching::Take(const InboundCall& call) {
       if (const auto* watch = kept_.watches.Find(caller->caller)) id = watch->id;
     }
     const auto text = notice.getText();
-    kept_.moved.watches |= kept_.watches.End(id, why, std::string_view(text.begin(), text.size()));
+    kept_.unsent.watches |= kept_.watches.End(id, why, std::string_view(text.begin(), text.size()));
     return EmptyResults();
   }
   if (caller == nullptr) {
@@ -154,7 +154,7 @@ Payload Watching::Take(const InboundCall& call) {
   const Id128 id = IdIn(params.root().getAs<wire::WatchParams>().getId());
   if (method == kUnwatchMethod) {
     kept_.watches.RemoveWatcher({caller->caller, id});
-    kept_.moved.watches = true;
+    kept_.unsent.watches = true;
     return EmptyResults();
   }
   AddWatcher(*caller, id);
@@ -177,7 +177,7 @@ void Watching::AddWatcher(const ActorCall& caller, Id128 watch) {
         "actor ", self_.Name(),
         " cannot be watched now: its outbox is full of told calls without an answer")));
   }
-  kept_.moved.watches = true;
+  kept_.unsent.watches = true;
   if (self_.suspended()) {
     TellWatchers(Notice::Why::kSuspended, self_.supervisor->last_error());
   }
@@ -209,7 +209,7 @@ void Watching::TellWatchers(Notice::Why why, const std::string& text) {
     kept_.turn->told = index;
     return;  // The notices are saved and sent when the turn ends.
   }
-  kept_.moved.watches = kept_.moved.outbox = true;
+  kept_.unsent.watches = kept_.unsent.outbox = true;
   kept_.MarkDirty();
   sender_.Proceed();
 }
@@ -235,13 +235,13 @@ void Watching::OnAnswer(const Told& told, const CallOutcome& outcome) {
     auto answer = message.root().getAs<wire::WatchResults>();
     answers_.push_back([this, id, shard = answer.getShard(), lineage = answer.getLineage()] {
       kept_.watches.Registered(id, shard, lineage);
-      kept_.moved.watches = true;
+      kept_.unsent.watches = true;
     });
     return;
   }
   const auto why = IsInVain(told) ? Notice::Why::kStateLost : Notice::Why::kRefused;
   answers_.push_back([this, id, why, words = Words(std::get<kj::Exception>(outcome))] {
-    kept_.moved.watches |= kept_.watches.End(id, why, words);
+    kept_.unsent.watches |= kept_.watches.End(id, why, words);
   });
 }
 
@@ -260,7 +260,7 @@ bool Watching::IsInVain(const Told& told) const {
 bool Watching::LookForEnds() {
   if (std::exchange(map_moved_, false) || kept_.watches.snapshot() != compared_) {
     if (kept_.watches.EndByMap(self_.worker.map())) {
-      kept_.moved.watches = true;
+      kept_.unsent.watches = true;
       kept_.MarkDirty();
     }
     compared_ = kept_.watches.snapshot();

@@ -47,9 +47,6 @@ inline constexpr size_t kBegunBytesMax = 768 << 10;
 // Limit for an actor's watches: the list of actors and nodes that it watches, and the list of
 // actors that watch it. Each change of a watch replicates both lists as a whole.
 inline constexpr size_t kWatchesBytesMax = 160 << 10;
-// Limit for an actor's table of refs through which only some of its methods can be called
-// (state/facets.h).
-inline constexpr size_t kFacetsBytesMax = 64 << 10;
 
 // ---- The checks
 
@@ -66,12 +63,12 @@ static_assert(
     kCallBytesMax + kFrameRestBytes <= kFrameBytesMax,
     "The parameters or results of a call do not fit into a frame: raise kFrameBytesMax in "
     "rpc/limits.h");
-static_assert(
-    kStateBytesMax + kRecordTableBytesMax + kOutboxBytesMax + kBegunBytesMax + kWatchesBytesMax +
-            kFacetsBytesMax + kFrameRestBytes <=
-        kFrameBytesMax,
-    "The state, call records, outbox, open turn and watches of one actor do not fit into a "
-    "frame: lower one of these limits, or raise kFrameBytesMax in rpc/limits.h");
+static_assert(kStateBytesMax + kRecordTableBytesMax + kFrameRestBytes < kFrameBytesMax,
+              "The state and the call records of one actor do not fit into a frame: lower one of "
+              "these limits, or raise kFrameBytesMax in rpc/limits.h");
+// The room that is left for an actor's duties, such as its outbox. state/duties.h checks it.
+inline constexpr size_t kDutiesBytesMax =
+    kFrameBytesMax - kStateBytesMax - kRecordTableBytesMax - kFrameRestBytes;
 static_assert(
     kRecordResultBytesMax <= kRecordResultsBytesMax &&
         kRecordResultsBytesMax <= kRecordTableBytesMax &&

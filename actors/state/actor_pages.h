@@ -36,8 +36,9 @@ class ActorPages {
   ActorPages(std::string owner, Stored stored)
       : owner_(std::move(owner)), stored_(std::move(stored)) {}
 
-  // Returns null if the page does not exist or is not well-formed. A deleted page must not be read,
-  // except for the head page (kHeadPage).
+  // Returns null if the page does not exist or is not well-formed. For a damaged head page, returns
+  // a page that PageTree reports as damaged. A deleted page must not be read, except for the head
+  // page (kHeadPage).
   SharedPage Read(uint64_t number);
   void Write(uint64_t number, std::string bytes);
   void Delete(uint64_t number);

@@ -1,5 +1,7 @@
 #include "troupe/actors/state/duties.h"
 
+#include <utility>
+
 namespace troupe {
 namespace {
 
@@ -11,6 +13,13 @@ void MergePart(Part& part, const Part& older) {
 template <typename Part>
 bool IsSame(const Part& a, const Part& b) {
   return a == b || (a != nullptr && b != nullptr && *a == *b);
+}
+
+// In a change, an empty value says that no duty of this kind is left, and null says nothing.
+template <typename List>
+std::shared_ptr<const List> OrEmpty(std::shared_ptr<const List> list) {
+  static const auto kEmpty = std::make_shared<const List>();
+  return list != nullptr ? std::move(list) : kEmpty;
 }
 
 bool IsSameTurn(const SharedBegun& a, const SharedBegun& b) {
@@ -74,6 +83,56 @@ void Apply(const DutyChanges& changes, Duties& to) {
   if (changes.begun != nullptr) {
     to.begun = changes.begun->kind != BegunTurn::Kind::kNone ? changes.begun : nullptr;
   }
+}
+
+void DutyTables::LoadDuties(const Duties& stored) {
+  reminders = ReminderTable(stored.reminders);
+  outbox = Outbox(stored.outbox);
+  watches = WatchTable(stored.watches);
+  lock = stored.lock;
+  begun = stored.begun;
+  facets = stored.facets;
+}
+
+DutySnapshot DutyTables::SnapshotOfDuties() const {
+  return {reminders.snapshot(), outbox.snapshot(), watches.snapshot(), facets};
+}
+
+void DutyTables::RestoreDuties(const DutySnapshot& before) {
+  reminders = ReminderTable(before.reminders);
+  if (outbox.snapshot() != before.outbox) outbox = Outbox(before.outbox);
+  watches = WatchTable(before.watches);
+  facets = before.facets;
+}
+
+void DutyTables::EraseDuties() {
+  reminders.Clear();
+  facets = nullptr;
+}
+
+bool DutyTables::NoteChangedDuties(const DutySnapshot& before) {
+  bool any = false;
+  const auto note = [&any](bool& flag, bool differs) {
+    flag |= differs;
+    any |= differs;
+  };
+  note(unsent.reminders, reminders.snapshot() != before.reminders);
+  note(unsent.outbox, outbox.snapshot() != before.outbox);
+  note(unsent.watches, watches.snapshot() != before.watches);
+  note(unsent.facets, facets != before.facets);
+  return any;
+}
+
+Duties DutyTables::TakeUnsentDuties(const ReplicaMutations& mutations) {
+  const Unsent what = std::exchange(unsent, {});
+  Duties out;
+  if (what.reminders) out.reminders = OrEmpty(reminders.snapshot());
+  if (what.outbox && !mutations.told_outside_batch) out.outbox = OrEmpty(outbox.snapshot());
+  if (what.watches && !mutations.watches_outside_batch) out.watches = OrEmpty(watches.snapshot());
+  if (what.lock && !mutations.lock_outside_batch) out.lock = lock != nullptr ? lock : NoActorLock();
+  if (what.begun) out.begun = begun != nullptr ? begun : NothingBegun();
+  if (what.facets) out.facets = OrEmpty(facets);
+  return out;
 }
 
 std::string DifferentPart(const Duties& a, const Duties& b) {

@@ -2,27 +2,34 @@
 // calls that are not answered yet. The copies of the actor's shard store the duties beside the
 // actor's state.
 //
-// The members of Duties are shared values that never change. To add a new kind of duty, change this
-// file, duties.cc, the codec (replication/duties_codec.cc), the schema (replication.capnp), and the
-// code that gives the duty to an actor.
+// The duties have three forms: Duties are what a copy stores, DutyChanges what the primary sends,
+// and DutyTables what the turns of an active actor change. To add a kind of duty, write its type,
+// and change this file, duties.cc, replication/duties_codec.cc and replication.capnp.
 #pragma once
 
 #include <cstddef>
 #include <memory>
 #include <string>
 
+#include "troupe/actors/calls/limits.h"
 #include "troupe/actors/state/actor_lock.h"
 #include "troupe/actors/state/begun_turn.h"
 #include "troupe/actors/state/facets.h"
 #include "troupe/actors/state/outbox.h"
 #include "troupe/actors/state/reminder_table.h"
+#include "troupe/actors/state/replica_mutations.h"
 #include "troupe/actors/state/watch_table.h"
 
 namespace troupe {
 
-// A null member means that the actor has no duties of this kind. If a Duties object describes a
-// change of an actor, a null member means that nothing has changed, and an empty member means that
-// the actor has no duties of this kind any more.
+static_assert(kOutboxBytesMax + kBegunBytesMax + kWatchesBytesMax + kFacetsBytesMax <=
+                  kDutiesBytesMax,
+              "The duties of one actor do not fit into a frame beside its state and call records: "
+              "lower one of their limits, or raise kFrameBytesMax in rpc/limits.h");
+
+// The members are shared values that never change. A null member means that the actor has no duties
+// of this kind. If a Duties object describes a change of an actor, a null member means that nothing
+// has changed, and an empty member means that the actor has no duties of this kind any more.
 struct Duties {
   ReminderTable::Snapshot reminders;
   OutboxSnapshot outbox;  // Tell() calls that are not answered yet.
@@ -57,6 +64,45 @@ struct DutyChanges {
 // there.
 DutyChanges Difference(const Duties& before, const Duties& change);
 void Apply(const DutyChanges& changes, Duties& to);
+
+// The duties that are restored if a turn fails.
+struct DutySnapshot {
+  ReminderTable::Snapshot reminders;
+  OutboxSnapshot outbox;
+  WatchSnapshot watches;
+  FacetSnapshot facets;
+  friend bool operator==(const DutySnapshot&, const DutySnapshot&) = default;
+};
+
+// The duties of an active actor.
+struct DutyTables {
+  void LoadDuties(const Duties& stored);
+  DutySnapshot SnapshotOfDuties() const;
+  void RestoreDuties(const DutySnapshot& before);
+  void EraseDuties();  // Deletes the duties that end with the actor's state.
+  // Sets the flags in `unsent` for the duties that differ from `before`. Returns true if any does.
+  bool NoteChangedDuties(const DutySnapshot& before);
+  // Returns the duties that `unsent` names, as a change, and clears `unsent`.
+  Duties TakeUnsentDuties(const ReplicaMutations& mutations);
+
+  ReminderTable reminders;
+  Outbox outbox;
+  WatchTable watches;
+  SharedActorLock lock;  // The transaction lock. Null if the actor is not locked.
+  SharedBegun begun;     // The running turn, if the copies know of it, or null.
+  FacetSnapshot facets;  // Refs that allow only some methods. Null if there are none.
+
+  // Which duties have changed since the last message to the copies.
+  struct Unsent {
+    bool reminders = false;
+    bool outbox = false;
+    bool watches = false;
+    bool lock = false;
+    bool begun = false;
+    bool facets = false;
+    friend bool operator==(const Unsent&, const Unsent&) = default;
+  } unsent;
+};
 
 // For checks: compares the duties that two copies have for the same actor. Returns the name of the
 // first member that differs, or an empty string. Ignores values that each copy calculates by its

@@ -14,8 +14,9 @@
 
 namespace troupe {
 
-// How many facets an actor can have. kFacetsBytesMax limits their total size.
+// How many facets an actor can have, and the limit for their total size.
 inline constexpr size_t kFacetsMax = 1024;
+inline constexpr size_t kFacetsBytesMax = 64 << 10;
 
 using MethodId = std::pair<uint64_t, uint16_t>;  // The interface, and the number of the method.
 
