@@ -47,7 +47,7 @@ struct BagOptions {
   // saves some microseconds for each task, and a copy of each blob. Nodes then use child processes
   // only after a node has died, so tasks that crash at the same moment can kill several nodes.
   bool isolate = true;
-  // If true, a task that takes much longer than the others gets a second copy on an idle worker.
+  // If true, a task that takes much longer than the others gets copies on idle workers.
   bool second_copies = true;
   // A volunteer loses its tasks if the bag hears nothing from it for this long: 1 s to 1 hour.
   absl::Duration volunteer_silence = absl::Seconds(30);

@@ -5,7 +5,7 @@
 #include "bags/bag.troupe.h"
 #include "troupe/actors/client.h"
 #include "troupe/compute/bags/bag_book.h"
-#include "troupe/compute/bags/bag_wire.h"
+#include "troupe/compute/bags/bag_codec.h"
 #include "troupe/compute/node/wakeup.h"
 #include "troupe/rpc/status.h"
 

@@ -5,7 +5,7 @@
 #include "bags/bag.troupe.h"
 #include "troupe/actors/state_map.h"
 #include "troupe/compute/bags/bag_book.h"
-#include "troupe/compute/bags/bag_wire.h"
+#include "troupe/compute/bags/bag_codec.h"
 #include "troupe/compute/node/jobs.h"
 #include "troupe/runtime/exception_words.h"
 #include "troupe/runtime/host.h"
@@ -13,7 +13,6 @@
 namespace troupe {
 namespace {
 
-constexpr char kBagNotOpen[] = "the bag is not open: call Open() first";
 // A bag whose tasks have all ended stays on the list of jobs for this long. So the workers are
 // ready if the driver adds tasks in rounds.
 constexpr absl::Duration kBagStaysListed = absl::Seconds(5);

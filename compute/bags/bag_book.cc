@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/compute/bags/bag_limits.h"
 
 namespace troupe {
 namespace {
@@ -17,9 +18,6 @@ constexpr size_t kVolunteerSessionsMax = 16;
 // throws at the volunteer but succeeds elsewhere, that counts as one strike, because it may have
 // been bad luck.
 constexpr uint64_t kStrikesMax = 3;
-// A turn may change 16 MiB of pages, and a changed task changes at least one page of 4 KiB.
-constexpr size_t kDismissBytesPerTurn = 4 << 20;
-constexpr size_t kBytesPerChangedTask = 8 << 10;
 constexpr size_t kSetAsideListedMax = 10'000;
 
 std::string WhyOutOfRange(const char* name, int value, int most) {
@@ -150,7 +148,7 @@ bool BagBook::DismissSilent(absl::Time now) {
   for (auto next = workers.begin(); next != workers.end() && bytes < kDismissBytesPerTurn;) {
     Worker& worker = next++->second;
     if (!worker.id.volunteer || now - worker.heard < options_.volunteer_silence) continue;
-    bytes += worker.input_bytes + (1 + worker.leases.size()) * kBytesPerChangedTask;
+    bytes += PageBytesOfDismissal(worker.input_bytes, worker.leases.size());
     Dismiss(worker, Parting::kDied);
   }
   EndTurn();
@@ -159,7 +157,7 @@ bool BagBook::DismissSilent(absl::Time now) {
 
 void BagBook::Dismiss(Worker& worker, Parting parting) {
   while (!worker.leases.empty()) {
-    const uint64_t number = leases_.Revoke(worker.leases.begin()->first).number;
+    const uint64_t number = leases_.GiveUp(worker.leases.begin()->first).number;
     TaskRecord record = OpenTask(number);
     if (parting == Parting::kDied && !std::exchange(record.suspect, true)) {
       ++head_.suspects;
@@ -174,12 +172,15 @@ void BagBook::Dismiss(Worker& worker, Parting parting) {
 void BagBook::TakeOutcome(absl::Time now, Worker& worker, WorkerReport::Finished finished) {
   using Kind = RunOutcome::Kind;
   if (!worker.leases.contains(finished.ticket)) return;
-  const LeaseList::Held held = leases_.Revoke(finished.ticket);
-  TaskRecord record = OpenTask(held.number);
   RunOutcome& outcome = finished.outcome;
+  const bool has_run = outcome.kind < Kind::kReturned;
+  const LeaseList::Held held =
+      has_run ? leases_.Revoke(finished.ticket) : leases_.GiveUp(finished.ticket);
+  if (has_run) leases_.ForgetGiveUps(held.number);
+  TaskRecord record = OpenTask(held.number);
   // Volunteers come and go, so the record does not list those that were unable.
   const bool unable_node = outcome.kind == Kind::kUnable && !worker.id.volunteer;
-  if (outcome.kind >= Kind::kReturned && !unable_node) return Store(held.number, record);
+  if (!has_run && !unable_node) return Store(held.number, record);
   if (outcome.bytes.size() > kTaskBytesMax) outcome = {Kind::kThrew, "the result is too large"};
   if (outcome.kind == Kind::kCrashed) head_.crashed = true;
   if (outcome.kind == Kind::kResult) {
@@ -197,6 +198,7 @@ void BagBook::EndTask(uint64_t number, const TaskRecord& record, TaskEnd end) {
   for (const uint64_t ticket : leases_.TicketsOf(number)) {
     if (!leases_.Revoke(ticket).worker->id.volunteer) effects_.call_nodes = true;
   }
+  leases_.ForgetGiveUps(number);
   if (record.queued != 0) tables_.again.Erase(record.queued);
   head_.suspects -= record.suspect;
   ++head_.ended;

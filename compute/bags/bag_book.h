@@ -11,6 +11,10 @@
 // Tasks that fail: the error may be that of one worker, such as a missing mount. So a worker gets
 // the task again only when all workers have tried it, or when it has waited very long for them.
 //
+// Tasks that hang, and volunteers that keep tasks: an idle worker gets a copy of a task that is old
+// (lease_list.h). Each copy doubles the age that the next copy needs. A name can hold a task only
+// once, so with a bounded number of names, each idle worker gets each open task in the end.
+//
 // Sources: second copies are from Dean and Ghemawat, "MapReduce", 2004. Votes are from Anderson,
 // "BOINC: a system for public-resource computing and storage", 2004.
 #pragma once
@@ -82,7 +86,10 @@ class BagBook {
   void GiveFresh(Handout& out);
   void GiveCopies(Handout& out);
   void Give(Handout& out, uint64_t number, const TaskRecord& record, bool isolate);
-  bool MayRun(const Worker& worker, uint64_t number, const TaskRecord& record) const;
+  bool MayRun(const Handout& out, uint64_t number, const TaskRecord& record) const;
+  // Returns the age from which the worker may run a copy of the task. May be infinite.
+  absl::Duration CopyAge(const WorkerId& id, uint64_t number, const TaskRecord& record) const;
+  absl::Duration OtherWorkersAwaited() const;
   bool IsolatesAll(const WorkerId& id) const;
   // Returns true if a task that this worker had to skip may become one that it can run or end.
   bool ScansAgain(const WorkerId& id) const { return options_.votes == 1 || !id.volunteer; }

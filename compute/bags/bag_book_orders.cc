@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "troupe/compute/bags/bag_book.h"
+#include "troupe/compute/bags/bag_limits.h"
 
 namespace troupe {
 namespace {
@@ -18,18 +19,36 @@ constexpr absl::Duration kStragglerAgeMin = absl::Seconds(1);
 // Before the first result, the typical time is unknown. A volunteer's task then gets a copy at this
 // age, or one volunteer could keep all tasks for ever.
 constexpr absl::Duration kFirstStragglerAge = absl::Minutes(1);
+// A volunteer's task gets a copy at this age at the latest. Otherwise a volunteer could make the
+// typical time as long as it likes, by returning each result a little later than the one before.
+constexpr absl::Duration kVolunteerStragglerAgeMax = absl::Hours(1);
 // A task that has failed waits once to twice this long for a worker that has not tried it, or
 // longer if the tasks of the bag are slow. All threads of that worker may hang.
 constexpr absl::Duration kOtherWorkersAwaited = absl::Minutes(10);
 // A worker that gives tasks back gets none for this long, so that other workers can take them.
 constexpr absl::Duration kPauseAfterReturn = absl::Milliseconds(250);
-// A worker gets no further task while the inputs of its tasks have this size. So they fit into one
-// answer, and one turn can take them all back.
-constexpr size_t kLeasedBytesMax = 4 << 20;
 // One turn looks at this many tasks that it cannot give to the worker, and at this many bytes.
 constexpr size_t kSkippedTasksMax = 2048;
 constexpr size_t kSkippedBytesMax = 8 << 20;
 constexpr size_t kEndedTasksMax = 64;  // Of these, it ends this many. Each changes several pages.
+
+// These two return the age at which a task gets its second copy, depending on who holds the task.
+absl::Duration StragglerAgeAtNode(absl::Duration typical) {
+  if (typical == absl::ZeroDuration()) return absl::InfiniteDuration();
+  return std::max(typical * kStragglerFactor, kStragglerAgeMin);
+}
+absl::Duration StragglerAgeAtVolunteer(absl::Duration typical) {
+  if (typical == absl::ZeroDuration()) return kFirstStragglerAge;
+  return std::min(StragglerAgeAtNode(typical), kVolunteerStragglerAgeMax);
+}
+
+enum class OwnRun : uint8_t { kNone, kMayRepeat, kVoted };
+OwnRun OwnRunOf(const WorkerId& id, const TaskRecord& record, const BagOptions& options) {
+  const auto own = std::ranges::find(record.runs, id, &PastRun::worker);
+  if (own == record.runs.end()) return OwnRun::kNone;
+  const bool voted = options.votes > 1 && own->kind != RunOutcome::Kind::kUnable;
+  return voted ? OwnRun::kVoted : OwnRun::kMayRepeat;
+}
 
 bool GivesTasksBack(const WorkerReport& report) {
   return std::ranges::any_of(report.finished, [](const WorkerReport::Finished& finished) {
@@ -90,8 +109,12 @@ void BagBook::GiveOrders(absl::Time now, Worker& worker, const WorkerReport& rep
   if (out.wants() && !worker.id.volunteer) idle_nodes_ = true;
 }
 
+absl::Duration BagBook::OtherWorkersAwaited() const {
+  return std::max(head_.typical * kStragglerFactor, kOtherWorkersAwaited);
+}
+
 void BagBook::NoteOverdueTasks(absl::Time now) {
-  if (now - marked_at_ < std::max(head_.typical * kStragglerFactor, kOtherWorkersAwaited)) return;
+  if (now - marked_at_ < OtherWorkersAwaited()) return;
   overdue_ = std::exchange(marked_, head_.counter);
   marked_at_ = now;
   ++scan_;
@@ -111,7 +134,7 @@ void BagBook::GiveAgain(Handout& out) {
     if (auto end = EndIfHopeless(record, options_, WhoHasTried(record))) {
       EndTask(number, record, *std::move(end));
       if (!out.End(record)) return out.AskAgainIn(absl::ZeroDuration());
-    } else if (MayRun(out.worker, number, record)) {
+    } else if (MayRun(out, number, record)) {
       Give(out, number, record, record.suspect);
       // A task that needs further workers keeps its place in the queue.
       if (RunsNeeded(record, options_) <= leases_.TicketsOf(number).size()) Store(number, record);
@@ -140,23 +163,37 @@ void BagBook::GiveFresh(Handout& out) {
 
 // A copy always runs in a child process, because the first run may be about to crash its node.
 void BagBook::GiveCopies(Handout& out) {
-  const bool first = head_.typical == absl::ZeroDuration();
-  if (first && !has_volunteers()) return;
-  const absl::Duration slow =
-      first ? kFirstStragglerAge : std::max(head_.typical * kStragglerFactor, kStragglerAgeMin);
-  for (const auto& [ticket, held] : leases_.by_ticket()) {
-    if (!out.wants()) return;
-    if (held.worker == &out.worker || (first && !held.worker->id.volunteer)) continue;
-    if (out.now - held.since < slow) return out.AskAgainIn(held.since + slow - out.now);
-    const TaskRecord record = OpenTask(held.number);
-    if (leases_.TicketsOf(held.number).size() <= RunsNeeded(record, options_) &&
-        !leases_.Holds(out.worker.id, held.number) &&
-        !std::ranges::count(record.runs, out.worker.id, &PastRun::worker)) {
-      Give(out, held.number, record, record.suspect || !out.worker.id.volunteer);
-    } else if (!out.Skip(record)) {
-      return;
+  const absl::Duration age_min =
+      has_volunteers() ? StragglerAgeAtVolunteer(head_.typical) : StragglerAgeAtNode(head_.typical);
+  const auto& by_age = leases_.by_age();
+  for (auto next = by_age.begin(); next != by_age.end() && out.wants();) {
+    const auto [since, number] = *next++;  // Give() may move this entry to the end.
+    if (leases_.Holds(out.worker.id, number)) continue;
+    const absl::Duration age = out.now - since;
+    if (age < age_min) return out.AskAgainIn(age_min - age);
+    const TaskRecord record = OpenTask(number);
+    if (const absl::Duration due = CopyAge(out.worker.id, number, record); age >= due) {
+      Give(out, number, record, record.suspect || !out.worker.id.volunteer);
+    } else {
+      out.AskAgainIn(due - age);
+      if (!out.Skip(record)) return;
     }
   }
+}
+
+absl::Duration BagBook::CopyAge(const WorkerId& id, uint64_t number,
+                                const TaskRecord& record) const {
+  const size_t leases = leases_.TicketsOf(number).size();
+  const size_t volunteers = leases_.VolunteersHolding(number);
+  absl::Duration age =
+      volunteers > 0 ? StragglerAgeAtVolunteer(head_.typical) : StragglerAgeAtNode(head_.typical);
+  for (size_t copy = RunsNeeded(record, options_); copy < leases; ++copy) age *= 2;
+  const OwnRun own = OwnRunOf(id, record, options_);
+  if (own == OwnRun::kNone) return age;
+  // A worker on which the task has failed could use up its tries. So that worker waits for the run
+  // of a node, which the bag trusts, but not for ever for the runs of volunteers.
+  if (own == OwnRun::kVoted || volunteers < leases) return absl::InfiniteDuration();
+  return std::max(age, OtherWorkersAwaited());
 }
 
 void BagBook::Give(Handout& out, uint64_t number, const TaskRecord& record, bool isolate) {
@@ -166,12 +203,13 @@ void BagBook::Give(Handout& out, uint64_t number, const TaskRecord& record, bool
 }
 
 // For a task in the queue BagTables::again.
-bool BagBook::MayRun(const Worker& worker, uint64_t number, const TaskRecord& record) const {
-  if (leases_.Holds(worker.id, number)) return false;
-  const auto own = std::ranges::find(record.runs, worker.id, &PastRun::worker);
-  if (own == record.runs.end()) return true;
-  if (options_.votes > 1 && own->kind != RunOutcome::Kind::kUnable) return false;
-  return record.queued <= overdue_ || WhoHasTried(record) != TriedBy::kNotAll;
+bool BagBook::MayRun(const Handout& out, uint64_t number, const TaskRecord& record) const {
+  if (leases_.Holds(out.worker.id, number)) return false;
+  const OwnRun own = OwnRunOf(out.worker.id, record, options_);
+  if (own != OwnRun::kMayRepeat) return own == OwnRun::kNone;
+  // A task that volunteers keep taking and giving up gets new keys, so only its age shows its wait.
+  return record.queued <= overdue_ || leases_.AgeOf(out.now, number) >= OtherWorkersAwaited() ||
+         WhoHasTried(record) != TriedBy::kNotAll;
 }
 
 // With votes, several nodes run a task at the same time. While there are suspects, the bag may have

@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "bags/bag.troupe.h"
-#include "troupe/compute/bags/bag_wire.h"
+#include "troupe/compute/bags/bag_codec.h"
 #include "troupe/runtime/exception_words.h"
 
 namespace troupe {
@@ -123,7 +123,8 @@ void BagLink::Obey(const WorkerReport& report, WorkerOrders orders) {
     DropAll();
     bag_has_more_ = false;
     report_at_ = Now() + kAskAfterRefusal;
-    if (volunteer_) OnRefusal(orders.refusal);
+    // A worker knows only bags that were open. So this bag is erased, which is its normal end.
+    if (volunteer_ && orders.refusal != kBagNotOpen) OnRefusal(orders.refusal);
     return;
   }
   if (orders.bag != bag_id_) {

@@ -5,6 +5,9 @@
 namespace troupe {
 namespace {
 
+// Honest volunteers give tasks up, too, but rarely the same task this often.
+constexpr size_t kTaskGiveUpsMax = 3;
+
 LeaseList::Name NameInLeaseList(const WorkerId& id, uint64_t session) {
   return {id.volunteer, id.name, id.volunteer ? session : 0};
 }
@@ -24,10 +27,18 @@ LeaseList::Worker& LeaseList::Insert(absl::Time now, uint64_t key, WorkerRecord 
   nodes_ += !worker.id.volunteer;
   for (const auto& [ticket, lease] : worker.leases) {
     worker.input_bytes += lease.input_bytes;
-    by_ticket_[ticket] = {&worker, lease.number, now};
-    by_number_[lease.number].insert(ticket);
+    Index(ticket, {&worker, lease.number, now});
   }
   return worker;
+}
+
+void LeaseList::Index(uint64_t ticket, Held held) {
+  by_ticket_.emplace_hint(by_ticket_.end(), ticket, held);
+  Holding& task = by_number_[held.number];
+  if (!task.tickets.empty()) by_age_.erase({task.since, held.number});
+  if (!held.worker->id.volunteer || task.give_ups < kTaskGiveUpsMax) task.since = held.since;
+  task.tickets.insert(ticket);
+  by_age_.emplace_hint(by_age_.end(), task.since, held.number);
 }
 
 LeaseList::Worker* LeaseList::Find(const WorkerId& id, uint64_t session) {
@@ -63,8 +74,7 @@ uint64_t LeaseList::Grant(absl::Time now, Worker& worker, TaskLease lease) {
   const uint64_t ticket = ++tables_.head.counter;
   worker.leases.emplace_hint(worker.leases.end(), ticket, lease);
   worker.input_bytes += lease.input_bytes;
-  by_ticket_.emplace_hint(by_ticket_.end(), ticket, Held{&worker, lease.number, now});
-  by_number_[lease.number].insert(ticket);
+  Index(ticket, {&worker, lease.number, now});
   changed_[worker.key] = &worker;
   return ticket;
 }
@@ -72,22 +82,49 @@ uint64_t LeaseList::Grant(absl::Time now, Worker& worker, TaskLease lease) {
 LeaseList::Held LeaseList::Revoke(uint64_t ticket) {
   const Held held = by_ticket_.extract(ticket).mapped();
   held.worker->input_bytes -= held.worker->leases.extract(ticket).mapped().input_bytes;
-  const auto tickets = by_number_.find(held.number);
-  tickets->second.erase(ticket);
-  if (tickets->second.empty()) by_number_.erase(tickets);
+  Holding& task = by_number_.at(held.number);
+  task.tickets.erase(ticket);
+  if (task.tickets.empty()) {
+    by_age_.erase({task.since, held.number});
+    if (task.give_ups == 0) by_number_.erase(held.number);
+  }
   changed_[held.worker->key] = held.worker;
   return held;
+}
+
+LeaseList::Held LeaseList::GiveUp(uint64_t ticket) {
+  const Held& held = by_ticket_.at(ticket);
+  by_number_.at(held.number).give_ups += held.worker->id.volunteer;
+  return Revoke(ticket);
+}
+
+void LeaseList::ForgetGiveUps(uint64_t number) {
+  const auto found = by_number_.find(number);
+  if (found == by_number_.end()) return;
+  found->second.give_ups = 0;
+  if (found->second.tickets.empty()) by_number_.erase(found);
 }
 
 std::vector<uint64_t> LeaseList::TicketsOf(uint64_t number) const {
   const auto found = by_number_.find(number);
   if (found == by_number_.end()) return {};
-  return {found->second.begin(), found->second.end()};
+  return {found->second.tickets.begin(), found->second.tickets.end()};
 }
 
 bool LeaseList::Holds(const WorkerId& id, uint64_t number) const {
   return std::ranges::any_of(
       TicketsOf(number), [&](uint64_t ticket) { return by_ticket_.at(ticket).worker->id == id; });
+}
+
+size_t LeaseList::VolunteersHolding(uint64_t number) const {
+  return std::ranges::count_if(TicketsOf(number), [&](uint64_t ticket) {
+    return by_ticket_.at(ticket).worker->id.volunteer;
+  });
+}
+
+absl::Duration LeaseList::AgeOf(absl::Time now, uint64_t number) const {
+  const auto found = by_number_.find(number);
+  return found == by_number_.end() ? absl::ZeroDuration() : now - found->second.since;
 }
 
 void LeaseList::Save() {

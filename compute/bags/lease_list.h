@@ -1,5 +1,9 @@
 // LeaseList: which worker of a bag holds which task, and since when.
 //
+// The age of a task is the time since its newest lease. But once volunteers have given a task up
+// three times, further leases of volunteers leave its age alone. Otherwise a volunteer could keep
+// a task young for ever, by giving it up and taking it again.
+//
 // Keeps BagTables::workers in memory, with indexes. The times are not saved: after a failover, all
 // leases count as new. Does no I/O and reads no clock.
 #pragma once
@@ -9,6 +13,7 @@
 #include <set>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "troupe/compute/bags/bag_tables.h"
@@ -41,9 +46,15 @@ class LeaseList {
 
   uint64_t Grant(absl::Time now, Worker& worker, TaskLease lease);  // Returns the ticket.
   Held Revoke(uint64_t ticket);
+  Held GiveUp(uint64_t ticket);  // Like Revoke(), for a lease that ends without an outcome.
+  // Call it when a run of the task has had an outcome, and when the task ends.
+  void ForgetGiveUps(uint64_t number);
   // Returns the tickets of the task's leases, oldest first.
   std::vector<uint64_t> TicketsOf(uint64_t number) const;
   bool Holds(const WorkerId& id, uint64_t number) const;
+  size_t VolunteersHolding(uint64_t number) const;
+  // Zero if no worker holds the task, and no volunteer has given it up.
+  absl::Duration AgeOf(absl::Time now, uint64_t number) const;
 
   // Writes the workers that have changed to the table. Call it at the end of each turn.
   void Save();
@@ -52,10 +63,19 @@ class LeaseList {
   size_t worker_count() const { return workers_.size(); }
   size_t node_count() const { return nodes_; }
   size_t volunteer_names() const { return volunteer_names_; }
-  const std::map<uint64_t, Held>& by_ticket() const { return by_ticket_; }  // Oldest first.
-  size_t tasks_held() const { return by_number_.size(); }
+  // The tasks that workers hold, oldest first: the start of the age, and the number.
+  const std::set<std::pair<absl::Time, uint64_t>>& by_age() const { return by_age_; }
+  size_t tasks_held() const { return by_age_.size(); }
 
  private:
+  // Exists while the task has tickets or give-ups.
+  struct Holding {
+    std::set<uint64_t> tickets;
+    absl::Time since;  // The start of the task's age.
+    size_t give_ups = 0;
+  };
+
+  void Index(uint64_t ticket, Held held);
   Worker& Insert(absl::Time now, uint64_t key, WorkerRecord record);
 
   BagTables& tables_;
@@ -63,7 +83,8 @@ class LeaseList {
   size_t nodes_ = 0;
   size_t volunteer_names_ = 0;
   std::map<uint64_t, Held> by_ticket_;
-  std::map<uint64_t, std::set<uint64_t>> by_number_;
+  std::map<uint64_t, Holding> by_number_;
+  std::set<std::pair<absl::Time, uint64_t>> by_age_;
   std::map<uint64_t, const Worker*> changed_;  // By key.
 };
 

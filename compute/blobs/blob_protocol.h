@@ -1,4 +1,4 @@
-// The messages on a bulk connection for blobs (lane/bulk_lane.h).
+// The messages on a bulk connection for blobs (bulk/bulk_connection.h).
 //
 // The dialer sends a BlobRequest, and sends the next one only when the node has answered. A piece
 // is sent as the sums of its chunks, followed by its bytes (blob_sums.h). A node closes the

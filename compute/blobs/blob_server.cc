@@ -11,6 +11,8 @@ constexpr absl::Duration kBlobServerWatchEvery = absl::Seconds(5);
 // connection, and the room that it has reserved, with a byte now and then.
 constexpr absl::Duration kBlobServerSilenceLimit = absl::Seconds(30);
 constexpr uint64_t kBlobServerBytesMin = 16 << 10;
+// Until the TLS handshake has ended, the peer may be a program without a certificate.
+constexpr kj::Duration kBlobHandshakeLimit = 5 * kj::SECONDS;
 
 bool IsRangeOfChunks(const BlobRequest& request) {
   const uint64_t all = request.info.blob.size;
@@ -25,6 +27,16 @@ Task<BlobVerdict> WriteArrivedPiece(BlobWriter& writer, BlobIntake::Arrived& arr
   auto writing = writer.Append(std::move(arrived.piece), BlobCheck::kYes);
   auto verdict = co_await writing;
   co_return verdict;
+}
+
+// Reads a piece and its sums, but takes no memory for them from the intake.
+Task<void> DiscardPiece(BlobWire& wire, uint64_t size) {
+  std::vector<std::byte> scrap(4 << 10);
+  for (uint64_t left = BlobChunksIn(size) * sizeof(uint64_t) + size; left > 0;) {
+    auto reading = wire.ReadSome(std::span(scrap).first(std::min<uint64_t>(left, scrap.size())));
+    const size_t read = co_await reading;
+    left -= read;
+  }
 }
 
 }  // namespace
@@ -63,7 +75,8 @@ Task<void> BlobServer::Watch(BlobWire& wire) {
 }
 
 Task<void> BlobServer::AnswerAll(Seat& seat, BlobWire& wire, BulkArrival& arrival) {
-  auto accepting = AcceptBulk(access_.host, kj::mv(arrival));
+  auto accepting = access_.host.timer().timeoutAfter(kBlobHandshakeLimit,
+                                                     AcceptBulk(access_.host, kj::mv(arrival)));
   auto connection = co_await accepting;
   wire.Open(kj::mv(connection));
   auto ready = access_.store->Ready();
@@ -114,6 +127,12 @@ Task<void> BlobServer::Put(Seat& seat, BlobWire& wire, const BlobRequest& reques
     auto replying = Reply(wire, room);
     co_await replying;
     if (room.answer != BlobAnswer::kYes) co_return;
+  } else if (room.answer != BlobAnswer::kYes) {
+    auto discarding = DiscardPiece(wire, size);  // The dialer sends a single piece without asking.
+    co_await discarding;
+    auto replying = Reply(wire, room);
+    co_await replying;
+    co_return;
   }
   Task<BlobVerdict> writing = kj::Promise<BlobVerdict>(std::move(room));
   for (uint64_t at = 0; at < size; at += kBlobPutPieceBytes) {

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "troupe/compute/blobs/blob_protocol.h"
-#include "troupe/compute/lane/bulk_lane.h"
+#include "troupe/compute/bulk/bulk_connection.h"
 
 namespace troupe {
 

@@ -157,7 +157,11 @@ class JobDriver {
     };
     for (uint32_t index : indexes) count({round_, step, index});
     while (true) {
-      if (!failure().empty()) co_await Fail(failure());
+      if (!failure().empty()) {
+        auto explaining = bag_.AddInputToFailure(plan_);
+        co_await Settled(explaining);
+        co_await Fail(failure());
+      }
       ShowProgress(step, indexes.size() - made);
       if (open == 0) break;
       auto reading = bag_.ReadMore();

@@ -1,9 +1,12 @@
 #include "troupe/compute/map_reduce/job_bag.h"
 
+#include <array>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/actors/client.h"
 #include "troupe/compute/map_reduce/patience.h"
+#include "troupe/compute/map_reduce/splits.h"
 
 namespace troupe::map_reduce {
 namespace {
@@ -58,7 +61,11 @@ Task<std::vector<TaskName>> JobBag::ReadMore() {
 
 void JobBag::Note(TaskEnd end) {
   if (end.failed) {
-    if (failure_.empty()) failure_ = DescribeFailure(end);
+    if (!failure_.empty()) return;
+    failure_ = DescribeFailure(end);
+    if (const TaskName name = TaskName::Of(end.number); name.step == Step::kMap) {
+      failed_map_ = name.index;
+    }
     return;
   }
   const auto report = HeadOf<Report>(end.result);
@@ -66,6 +73,19 @@ void JobBag::Note(TaskEnd end) {
   if (report.made) (is_output ? outputs_ : scratch_).insert(report.made);
   if (report.list) scratch_.insert(report.list);
   results_[end.number] = std::move(end.result);
+}
+
+// A task that has crashed cannot say what it has read, so the driver looks into the plan.
+Task<void> JobBag::AddInputToFailure(Blob plan) {
+  if (!failed_map_) co_return;
+  using Ends = std::array<SectionOffset, 2>;
+  auto reading_ends = blobs_.Get(plan, (*failed_map_ + 1) * sizeof(SectionOffset), sizeof(Ends));
+  const SharedBytes end_bytes = co_await reading_ends;
+  const Ends ends = FromBytes<Ends>(end_bytes.text());
+  auto reading_split = blobs_.Get(plan, ends[0], ends[1] - ends[0]);
+  const SharedBytes split = co_await reading_split;
+  absl::StrAppend(&failure_, " (the task's input: ", DescribeSplit(DecodePieces(split.text())),
+                  ")");
 }
 
 const std::string* JobBag::ResultOf(TaskName name) const {

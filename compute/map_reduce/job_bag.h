@@ -5,6 +5,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -29,6 +30,8 @@ class JobBag {
   // Returns null if ReadMore() has not read a result of this task.
   const std::string* ResultOf(TaskName name) const;
   const std::string& failure() const { return failure_; }  // Empty if no task has failed.
+  // If failure() is that of a map task, adds the task's input to it. `plan` is the job's plan.
+  Task<void> AddInputToFailure(Blob plan);
 
   Task<void> EraseScratch();  // Erases all known blobs of the job but its output.
   Task<void> EraseAll();      // Erases the bag and all its blobs.
@@ -43,6 +46,7 @@ class JobBag {
   uint64_t cursor_ = 0;
   std::map<uint64_t, std::string> results_;  // By the number of the task.
   std::string failure_;
+  std::optional<uint32_t> failed_map_;
   std::set<Blob> scratch_;
   std::set<Blob> outputs_;
 };

@@ -7,6 +7,7 @@
 #include <deque>
 #include <functional>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "kj/timer.h"
@@ -20,6 +21,14 @@ namespace troupe::map_reduce {
 // Far longer than the cluster needs to declare a silent node dead.
 inline constexpr kj::Duration kPatience = 60 * kj::SECONDS;
 inline constexpr Backoff kPauseBeforeRetry{absl::Milliseconds(50), absl::Seconds(1)};
+
+// Returns false if the error stays until a person acts, or for ever.
+inline bool MayPass(const kj::Exception& error) {
+  const kj::Exception::Type type = error.getType();
+  return (type == kj::Exception::Type::OVERLOADED || type == kj::Exception::Type::DISCONNECTED) &&
+         !IsBlobLost(error) &&
+         std::string_view(error.getDescription().cStr()).find("StateLost: ") == std::string::npos;
+}
 
 // Calls `start` until its task succeeds or fails for good, or until kPatience has passed since its
 // first failure.
@@ -37,9 +46,7 @@ Task<T> Retry(kj::Timer& timer, std::function<Task<T>()> start) {
       }
     }
     if (!first_failure) first_failure = timer.now();
-    const kj::Exception::Type type = outcome.exception().getType();
-    if ((type != kj::Exception::Type::OVERLOADED && type != kj::Exception::Type::DISCONNECTED) ||
-        IsBlobLost(outcome.exception()) || timer.now() - *first_failure > kPatience) {
+    if (!MayPass(outcome.exception()) || timer.now() - *first_failure > kPatience) {
       co_await Fail(kj::mv(outcome.exception()));
     }
     auto pause = timer.afterDelay(ToKj(kPauseBeforeRetry.Doubled(failures)));

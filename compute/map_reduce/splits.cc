@@ -70,6 +70,16 @@ std::vector<Piece> DecodePieces(std::string_view bytes) {
   return pieces;
 }
 
+std::string DescribeSplit(const Split& split) {
+  const auto describe = [](const Piece& piece) {
+    return absl::StrCat(piece.name, " from offset ", piece.begin, " to ", piece.end);
+  };
+  if (split.empty()) return "nothing";
+  if (split.size() == 1) return describe(split.front());
+  return absl::StrCat(split.size(), " pieces, first ", describe(split.front()), ", last ",
+                      describe(split.back()));
+}
+
 uint64_t DefaultSplitBytes(JobSize size) {
   const uint64_t per_round = kSplitsPerNode * size.nodes;
   const uint64_t rounds =

@@ -27,6 +27,9 @@ using Split = std::vector<Piece>;  // The input of one map task.
 std::string EncodePieces(const std::vector<Piece>& pieces);
 std::vector<Piece> DecodePieces(std::string_view bytes);
 
+// Names the first and the last piece of the split, for an error message.
+std::string DescribeSplit(const Split& split);
+
 struct JobSize {
   uint64_t input_bytes;
   uint64_t nodes;

@@ -22,6 +22,7 @@ constexpr absl::Duration kNotifyDelayPerJob = absl::Microseconds(20);
 
 class JobsActor final : public compute::Jobs::Actor {
   Task<void> Touch(bool is_team, std::string name) override {
+    if (name.size() > kKeyBytesMax) co_await Fail("the name of a job must be the key of an actor");
     jobs_[{is_team, std::move(name)}] = ++version_;
     NotifySoon();
     co_return;

@@ -24,6 +24,8 @@ constexpr Backoff kWaitForMap{absl::Milliseconds(500), absl::Seconds(2)};
 constexpr Backoff kAskIfSaved{absl::Milliseconds(1), absl::Milliseconds(100)};
 // Waking a thread costs about 30 us, so after 1 ms of polling it no longer matters.
 constexpr absl::Duration kRankPoll = absl::Milliseconds(1);
+// With more ranks, the node's own threads may get too little time to answer heartbeats.
+constexpr size_t kRanksPerCoreAdvised = 32;
 // Saved data whose node dies before the step is complete is erased after this time.
 constexpr absl::Duration kKeepParts = absl::Hours(7 * 24);
 
@@ -160,6 +162,11 @@ void LocalTeam::StartRanks() {
     epoch_->ranks.try_emplace(rank, loop_.machine,
                               RankSetup{name_, team_, rank, loop_.map->cluster, poll,
                                         function->second, loop_.access, epoch_});
+  }
+  if (team_->epoch == 0 && epoch_->ranks.size() > kRanksPerCoreAdvised * UsableCores()) {
+    loop_.host.log().Warning(
+        "far more ranks than cores: the cluster may take this node for dead",
+        {{"team", name_}, {"ranks", epoch_->ranks.size()}, {"cores", UsableCores()}});
   }
 }
 

@@ -232,8 +232,7 @@ void Messenger::Dial(int rank) {
 
 void Messenger::OnArrival(BulkArrival arrival) {
   const auto from = static_cast<int>(arrival.to.from);
-  if (tasks_ == nullptr || from < 0 || from >= size() || from == index()) return;
-  if (std::exchange(PeerAt(from).accepted, true)) return;
+  if (tasks_ == nullptr) return;
   Watch(from, AcceptBulk(host_, kj::mv(arrival)).then([this, from](BulkConnection&& connection) {
     if (!connection.peer_may_be_node) return Break(from, "the peer has a client's certificate");
     Adopt(from, kj::mv(connection));

@@ -21,7 +21,7 @@
 #include <string>
 #include <vector>
 
-#include "troupe/compute/lane/bulk_lane.h"
+#include "troupe/compute/bulk/bulk_connection.h"
 #include "troupe/compute/teams/team_state.h"
 #include "troupe/runtime/blocking_thread.h"
 #include "troupe/runtime/tasks.h"
@@ -101,7 +101,7 @@ class Messenger {
   // Tells the other ranks that this rank has finished. The thread must go on waiting afterwards.
   void Finish();
 
-  void OnArrival(BulkArrival arrival);
+  void OnArrival(BulkArrival arrival);           // At most once for each other rank of the team.
   uint64_t balance() const { return balance_; }  // See RankPart::balance.
   size_t open_transfers() const { return open_transfers_; }
 
@@ -116,7 +116,6 @@ class Messenger {
   struct Peer {
     std::vector<BulkConnection> connections;  // This rank sends on the first one.
     bool dialed = false;
-    bool accepted = false;
     bool finished = false;
     std::deque<Transfer*> sends;             // The first one is being written.
     kj::ArrayPtr<const kj::byte> pieces[2];  // Of the write that is under way.

@@ -21,7 +21,9 @@ Task<Outcome<SharedBytes>> OutcomeOf(Task<SharedBytes> task) {
 
 }  // namespace
 
-RankThread::RankThread(Machine& machine, RankSetup setup) {
+RankThread::RankThread(Machine& machine, RankSetup setup)
+    : arrived_(setup.team->node_of_rank.size()) {
+  arrived_[setup.rank] = true;
   const ThreadOptions options{absl::StrCat("rank-", setup.rank), ThreadOptions::Priority::kLow};
   thread_ = machine.StartThread(
       options,
@@ -32,7 +34,11 @@ RankThread::RankThread(Machine& machine, RankSetup setup) {
       });
 }
 
+// The check is made here, because the rank may compute for a long time, and all connections would
+// stay open in its inbox.
 void RankThread::OnArrival(BulkArrival arrival) {
+  if (arrival.to.from >= arrived_.size() || arrived_[arrival.to.from]) return;
+  arrived_[arrival.to.from] = true;
   thread_->inbox()->Post([run = run_, arrival = kj::mv(arrival)]() mutable {
     (*run)->messenger.OnArrival(kj::mv(arrival));
   });

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "troupe/compute/node/compute_loop.h"
 #include "troupe/compute/program.h"
@@ -50,12 +51,13 @@ class RankThread {
   RankThread(Machine& machine, RankSetup setup);
   ~RankThread() noexcept {}
 
-  void OnArrival(BulkArrival arrival);
-  void OnStepSaved(uint64_t step);  // All ranks' parts of this step are stored.
+  void OnArrival(BulkArrival arrival);  // Takes one connection from each other rank.
+  void OnStepSaved(uint64_t step);      // All ranks' parts of this step are stored.
 
  private:
   // Only the rank's thread uses the pointer. It is set whenever that thread waits.
   std::shared_ptr<RankRun*> run_ = std::make_shared<RankRun*>();
+  std::vector<bool> arrived_;  // For each rank: true if a connection from it has arrived.
   kj::Own<ThreadHandle> thread_;
 };
 

@@ -1,22 +1,26 @@
 #include "troupe/compute/teams/team_service.h"
 
 #include <algorithm>
-#include <list>
 
+#include "troupe/actors/node/new_connections.h"
 #include "troupe/compute/teams/local_team.h"
+#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 namespace {
 
 // A connection may arrive before this node knows of its team or epoch. At most this many such
-// connections wait, each for at most kEarlyArrivalLimit.
-constexpr size_t kEarlyArrivalsMax = 16384;
-constexpr absl::Duration kEarlyArrivalLimit = absl::Seconds(30);
+// connections wait, each for at most kEarlyArrivalLimit. Their peers have not shown a certificate
+// yet, so they must not get all file descriptors of the node.
+constexpr size_t kEarlyArrivalsMax = 1024;
+constexpr absl::Duration kEarlyArrivalLimit = absl::Seconds(10);
 
 class TeamService final : public NodeService {
  public:
   TeamService(ComputeLoop& loop, const TeamFunctions& functions)
-      : loop_(loop), functions_(functions), tasks_(loop.host.log(), "team task failed") {}
+      : loop_(loop), functions_(functions), tasks_(loop.host.log(), "team task failed") {
+    OnEpoch();
+  }
   ~TeamService() noexcept override {}
 
   void OnMap() override {
@@ -34,13 +38,14 @@ class TeamService final : public NodeService {
     for (auto& [name, entry] : teams_) {
       if (std::exchange(entry.version, versions[name]) != versions[name]) entry.team->AskActor();
     }
-    const absl::Time too_old = loop_.host.clock().Now() - kEarlyArrivalLimit;
-    while (!early_.empty() && early_.front().since < too_old) early_.pop_front();
   }
 
   void OnArrival(BulkArrival arrival) override {
-    if (Pass(arrival) || early_.size() == kEarlyArrivalsMax) return;
-    early_.push_back({kj::mv(arrival), loop_.host.clock().Now()});
+    if (Pass(arrival)) return;
+    const std::string peer = arrival.peer;
+    auto passed =
+        loop_.host.timer().timeoutAfter(ToKj(kEarlyArrivalLimit), PassLater(kj::mv(arrival)));
+    tasks_.add(early_.Run(peer, kj::mv(passed)).catch_([](kj::Exception&&) {}));
   }
 
  private:
@@ -48,19 +53,24 @@ class TeamService final : public NodeService {
     LocalTeam* team;
     uint64_t version;  // Of the job. Zero if the list of jobs does not have the team.
   };
-  struct EarlyArrival {
-    BulkArrival arrival;
-    absl::Time since;
-  };
 
   Task<void> Follow(std::string name, uint64_t version) {
-    LocalTeam team(loop_, functions_, tasks_, name, [this] {
-      early_.remove_if([this](EarlyArrival& early) { return Pass(early.arrival); });
-    });
+    LocalTeam team(loop_, functions_, tasks_, name, [this] { OnEpoch(); });
     teams_[name] = {&team, version};
     KJ_DEFER(teams_.erase(name));
     auto running = team.Run();
     co_await running;
+  }
+  void OnEpoch() {
+    if (epoch_begins_.get() != nullptr) epoch_begins_->fulfill();
+    auto next = kj::newPromiseAndFulfiller<void>();
+    next_epoch_ = next.promise.fork();
+    epoch_begins_ = kj::mv(next.fulfiller);
+  }
+  kj::Promise<void> PassLater(BulkArrival arrival) {
+    return next_epoch_.addBranch().then([this, arrival = kj::mv(arrival)]() mutable {
+      return Pass(arrival) ? kj::READY_NOW : PassLater(kj::mv(arrival));
+    });
   }
   bool Pass(BulkArrival& arrival) {
     return std::ranges::any_of(teams_,
@@ -70,7 +80,9 @@ class TeamService final : public NodeService {
   ComputeLoop& loop_;
   const TeamFunctions& functions_;
   std::map<std::string, Entry> teams_;
-  std::list<EarlyArrival> early_;  // The oldest is first.
+  NewConnections early_{kEarlyArrivalsMax};
+  kj::ForkedPromise<void> next_epoch_ = nullptr;  // Resolves when an epoch of any team begins.
+  kj::Own<kj::PromiseFulfiller<void>> epoch_begins_;
   Tasks tasks_;
 };
 

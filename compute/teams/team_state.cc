@@ -21,6 +21,10 @@ absl::Status CheckTeamOptions(const TeamOptions& options) {
     return wrong("TeamOptions::nodes must name a node for each of the ", options.ranks,
                  " ranks, but has ", options.nodes.size(), " names");
   }
+  if (options.function.size() > kKeyBytesMax) {
+    return wrong("the name of a team's function may have ", kKeyBytesMax,
+                 " bytes, but this one has ", options.function.size());
+  }
   if (options.copies != 2 && options.copies != 3) {
     return wrong("TeamOptions::copies must be 2 or 3, but is ", options.copies);
   }

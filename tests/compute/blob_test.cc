@@ -4,8 +4,8 @@
 #include "blob_cluster.h"
 #include "troupe/compute/blobs/blob_placement.h"
 #include "troupe/compute/blobs/blob_protocol.h"
+#include "troupe/compute/bulk/bulk_connection.h"
 #include "troupe/compute/files.h"
-#include "troupe/compute/lane/bulk_lane.h"
 
 namespace troupe::blob_test {
 namespace {

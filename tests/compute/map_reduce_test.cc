@@ -15,6 +15,7 @@
 #include "troupe/compute/bag.h"
 #include "troupe/compute/map_reduce/messages.h"
 #include "troupe/compute/program.h"
+#include "troupe/membership/service/operator_call.h"
 #include "troupe/runtime/exception_words.h"
 #include "troupe/sim/cluster.h"
 
@@ -294,6 +295,34 @@ TEST(MapReduceJob, ErrorsSayWhatIsWrongAndFreeTheName) {
   EXPECT_EQ(world.ErrorOf<CountLines>(options), "no error");
   options.blobs.pop_back();
   EXPECT_THAT(world.ErrorOf<CountLines>(options), HasSubstr("other options"));
+}
+
+// The driver adds this text, so a task that crashes gets it, too.
+TEST(MapReduceJob, TheErrorOfAMapTaskNamesItsInput) {
+  World world(5);
+  const Blob good = world.Put(std::string("a\n")),
+             bad = world.Put(std::string("1234\n6789\npoison\n"));
+  EXPECT_THAT(world.ErrorOf<CountLines>({.function = "count", .blobs = {bad}, .split_bytes = 9}),
+              testing::EndsWith("bad line (the task's input: blob 0 from offset 9 to 17)"));
+  EXPECT_THAT(world.ErrorOf<CountLines>({.function = "count", .blobs = {good, good, bad}}),
+              HasSubstr("3 pieces, first blob 0 from offset 0 to 2, last blob 2 from offset 0 to"));
+}
+
+TEST(MapReduceFaults, AfterARestartOfAllNodesAJobFailsAtOnceUntilAnOperatorHasRecovered) {
+  World world(1);
+  sim::Cluster& cluster = world.cluster;
+  for (const auto& name : cluster.names()) cluster.PowerOff(name, SimDiskAfter::kKeep);
+  for (const auto& name : cluster.names()) cluster.Restart(name);
+  cluster.Run(absl::Seconds(20));
+  const MapReduceOptions options = world.RandomText();
+  const absl::Time start = cluster.world().Now();
+  EXPECT_THAT(world.ErrorOf<CountLines>(options), HasSubstr("StateLost"));
+  EXPECT_LT(cluster.world().Now() - start, absl::Seconds(5));
+  cluster.Await(AskNode(world.client().host(), cluster.AddressOf("a"), "troupe",
+                        {OperatorRequest::Kind::kRecoverShards, {}}, absl::Seconds(20)));
+  cluster.Run(absl::Seconds(1));
+  world.Start<CountLines>(options);
+  world.ExpectCounts(world.Finish());
 }
 
 TEST(MapReduceFaults, ADeathInTheShuffleRepeatsOnlyTheMapsOfTheDeadNode) {

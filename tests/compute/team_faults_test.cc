@@ -8,6 +8,7 @@
 #include "absl/strings/str_format.h"
 #include "team_world.h"
 #include "troupe/actors/interceptor.h"
+#include "troupe/compute/bulk/bulk_connection.h"
 #include "troupe/compute/teams/team_state.h"
 #include "troupe/membership/service/operator_call.h"
 
@@ -152,6 +153,27 @@ TEST(TeamFaults, NodesThatJoinAnewRunRanksAgain) {
   ASSERT_TRUE(cluster.AwaitStable(absl::Minutes(1)));
   cluster.Run(absl::Seconds(5));
   EXPECT_EQ(world.Run({.ranks = 3}).nodes.size(), 3u);
+}
+
+TEST(TeamFaults, ANodeKeepsFewConnectionsForTeamsThatItDoesNotKnow) {
+  TeamWorld world([](Rank& me) { me.Barrier(); });
+  sim::Cluster& cluster = world.cluster;
+  const BulkAddress to{cluster.NewestMap()->cluster, BulkAddress::Service::kRank, 0, {1, 2}};
+  Host& stranger = cluster.AddClient("stranger").host();
+  std::vector<kj::Promise<void>> reads;
+  int closed = 0;
+  char byte;
+  for (int i = 0; i < 1500; ++i) {
+    auto stream = cluster.Await(DialBulk(stranger, cluster.AddressOf("a"), to)).stream;
+    auto read = stream->tryRead(&byte, 1, 1).attach(kj::mv(stream));
+    reads.push_back(
+        read.ignoreResult().catch_([](auto&&) {}).then([&] { ++closed; }).eagerlyEvaluate(nullptr));
+  }
+  cluster.Run(absl::Milliseconds(100));
+  EXPECT_GE(closed, 1500 - 1024);
+  EXPECT_EQ(world.Run({.ranks = 6}).restarts, 0);
+  cluster.Run(absl::Seconds(10));
+  EXPECT_EQ(closed, 1500);
 }
 
 TEST(TeamCost, SavingAStepDoesNotMakeTheNodesReadTheListOfAllJobs) {

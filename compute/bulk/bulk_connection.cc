@@ -1,4 +1,4 @@
-#include "troupe/compute/lane/bulk_lane.h"
+#include "troupe/compute/bulk/bulk_connection.h"
 
 #include "troupe/rpc/link.h"
 #include "troupe/rpc/status.h"

@@ -1,4 +1,4 @@
-// The bulk lane: connections that carry raw bytes between a node and another node or a client.
+// Bulk connections: carry raw bytes between a node and another node or a client.
 //
 // Bytes go from the sender's memory into the receiver's, and never wait behind calls. A bulk
 // connection goes to the node's usual port. The dialer sends the preamble (rpc/wire.capnp) and a

@@ -1,4 +1,4 @@
-#include "troupe/compute/bags/bag_wire.h"
+#include "troupe/compute/bags/bag_codec.h"
 
 #include "capnp/message.h"
 #include "capnp/serialize-packed.h"

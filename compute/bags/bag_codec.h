@@ -12,6 +12,9 @@
 
 namespace troupe {
 
+// The refusal of a bag that was never opened, or was erased.
+inline constexpr char kBagNotOpen[] = "the bag is not open: call Open() first";
+
 inline std::string_view ViewOfData(capnp::Data::Reader data) {
   return {data.asChars().begin(), data.size()};
 }
