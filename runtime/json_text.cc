@@ -1,6 +1,7 @@
 #include "troupe/runtime/json_text.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -51,6 +52,12 @@ Json Json::Object(std::initializer_list<Member> members) {
   Json out;
   out.text_ = "{}";
   out.Add(members);
+  return out;
+}
+
+Json Json::Raw(std::string text) {
+  Json out;
+  out.text_ = std::move(text);
   return out;
 }
 

@@ -47,6 +47,7 @@ class Json {
   static Json Object(std::initializer_list<Member> members);
   // Returns `value` as a number with `digits` digits after the decimal point.
   static Json Fixed(double value, int digits);
+  static Json Raw(std::string text);  // `text` must be JSON already.
 
   // Adds members at the end of an object.
   Json& Add(std::initializer_list<Member> members);

@@ -101,13 +101,12 @@ kj::Promise<HttpReply> Dashboard::ShowState(const HttpRequest& request, const Id
           const NodeEntry* node = map->FindBoot(copy);
           if (node != nullptr && node != primary) copies.push_back(node->name);
         }
-        std::string out = Json::Object({{"actor", NameOf(actor, map.get())},
-                                        {"shard", shard},
-                                        {"node", primary == nullptr ? "" : primary->name},
-                                        {"backups", copies}})
-                              .text();
-        out.pop_back();
-        return HttpReply{.body = absl::StrCat(out, ",\"state\":", state, "}")};
+        const Json out = Json::Object({{"actor", NameOf(actor, map.get())},
+                                       {"shard", shard},
+                                       {"node", primary == nullptr ? "" : primary->name},
+                                       {"backups", copies},
+                                       {"state", Json::Raw(state)}});
+        return HttpReply{.body = out.text()};
       });
 }
 

@@ -1,9 +1,11 @@
 #include "troupe/actors/http/openapi.h"
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -17,113 +19,115 @@ namespace {
 
 using Which = capnp::schema::Type::Which;
 
-// Adds a member whose value is JSON already.
-void Append(std::string& object, std::string_view name, std::string_view json) {
-  absl::StrAppend(&object, object.empty() ? "{" : ",", QuotedJson(name), ":", std::string(json));
-}
-std::string Closed(std::string object) { return object.empty() ? "{}" : object + "}"; }
+using JsonList = std::vector<Json>;
 
-std::string AnyOf(const std::string& one, const std::string& other) {
-  return absl::StrCat("{\"anyOf\":[", one, ",", other, "]}");
+Json AnyOf(const JsonList& schemas) { return Json::Object({{"anyOf", schemas}}); }
+Json OfType(const char* type) { return Json::Object({{"type", type}}); }
+Json OneOfTexts(const JsonList& texts) { return Json::Object({{"enum", texts}}); }
+Json ComponentRef(const std::string& name) {
+  return Json::Object({{"$ref", "#/components/schemas/" + name}});
+}
+
+const char* NameOfField(capnp::StructSchema::Field field) {
+  return field.getProto().getName().cStr();
+}
+
+// Returns a schema for each pair of members of a union. It matches objects that have both members.
+JsonList PairsOfUnion(capnp::StructSchema schema) {
+  const auto members = schema.getUnionFields();
+  JsonList pairs;
+  for (unsigned i = 0; i < members.size(); ++i) {
+    for (unsigned j = 0; j < i; ++j) {
+      const JsonList both = {NameOfField(members[i]), NameOfField(members[j])};
+      pairs.push_back(Json::Object({{"required", both}}));
+    }
+  }
+  return pairs;
+}
+
+Json EnumOrNumber(capnp::EnumSchema schema) {
+  JsonList names;
+  for (auto one : schema.getEnumerants()) names.push_back(one.getProto().getName().cStr());
+  return AnyOf({OneOfTexts(names), OfType("integer").Add({{"minimum", 0}, {"maximum", 65535}})});
+}
+
+Json ProblemSchema() {
+  const Json properties = Json::Object(
+      {{"type", OfType("string")},
+       {"title", OfType("string")},
+       {"status", OfType("integer")},
+       {"detail", OfType("string")},
+       {"kind", OneOfTexts({"failed", "overloaded", "disconnected", "unimplemented"})}});
+  return OfType("object").Add(
+      {{"properties", properties}, {"required", JsonList{"title", "status", "detail"}}});
 }
 
 // Describes the types of fields, as schemas under "#/components/schemas".
 class OpenApiTypes {
  public:
   // Returns the schema of an object with the parameters or the results of a method.
-  std::string Object(capnp::StructSchema schema, bool is_result) {
-    std::string properties, required;
-    const auto members = schema.getUnionFields();
+  Json Object(capnp::StructSchema schema, bool is_result) {
+    Json properties = Json::Object({});
     for (auto field : schema.getFields()) {
-      Append(properties, field.getProto().getName().cStr(), Field(field, is_result));
+      properties.Add({{NameOfField(field), Field(field, is_result)}});
     }
-    for (auto field : schema.getNonUnionFields()) {
-      absl::StrAppend(&required, required.empty() ? "" : ",",
-                      QuotedJson(field.getProto().getName().cStr()));
+    Json out = OfType("object").Add({{"properties", properties}});
+    if (is_result) {
+      JsonList required;
+      for (auto field : schema.getNonUnionFields()) required.push_back(NameOfField(field));
+      if (!required.empty()) out.Add({{"required", required}});
+    } else {
+      out.Add({{"additionalProperties", false}});
+      // At most one member of a union can be set, so the schema forbids each pair of members.
+      const JsonList pairs = PairsOfUnion(schema);
+      if (!pairs.empty()) out.Add({{"not", AnyOf(pairs)}});
     }
-    std::string out;
-    Append(out, "type", "\"object\"");
-    Append(out, "properties", Closed(properties));
-    if (is_result && !required.empty()) Append(out, "required", absl::StrCat("[", required, "]"));
-    if (!is_result) Append(out, "additionalProperties", "false");
-    // At most one member of a union can be set, so the schema forbids each pair of members.
-    if (!is_result && members.size() > 0) {
-      std::string pairs;
-      for (unsigned i = 0; i < members.size(); ++i) {
-        for (unsigned j = 0; j < i; ++j) {
-          absl::StrAppend(&pairs, pairs.empty() ? "" : ",", "{\"required\":[",
-                          QuotedJson(members[i].getProto().getName().cStr()), ",",
-                          QuotedJson(members[j].getProto().getName().cStr()), "]}");
-        }
-      }
-      if (!pairs.empty()) Append(out, "not", absl::StrCat("{\"anyOf\":[", pairs, "]}"));
-    }
-    return Closed(out);
+    return out;
   }
 
   // Returns the schemas of all structs and enums that were used.
-  std::string Components() {
-    std::string out;
+  Json Components() {
+    Json out = Json::Object({});
     for (size_t i = 0; i < waiting_.size(); ++i) {
       const auto [schema, is_result] = waiting_[i];
       const std::string name = ComponentName(schema, is_result);
-      if (schema.getProto().isEnum()) {
-        std::string names;
-        for (auto one : schema.asEnum().getEnumerants()) {
-          absl::StrAppend(&names, names.empty() ? "" : ",",
-                          QuotedJson(one.getProto().getName().cStr()));
-        }
-        Append(out, name,
-               AnyOf(absl::StrCat("{\"enum\":[", names, "]}"),
-                     "{\"type\":\"integer\",\"minimum\":0,\"maximum\":65535}"));
-      } else {
-        Append(out, name, Object(schema.asStruct(), is_result));
-      }
+      out.Add({{name, schema.getProto().isEnum() ? EnumOrNumber(schema.asEnum())
+                                                 : Object(schema.asStruct(), is_result)}});
     }
-    Append(out, "Int64",
-           LongInteger(
-               "int64", "-9007199254740992",
-               absl::StrCat("^-?(", AtMost("9223372036854775807"), ")$|^-9223372036854775808$")));
-    Append(out, "UInt64",
-           LongInteger("uint64", "0", absl::StrCat("^(", AtMost("18446744073709551615"), ")$")));
-    Append(out, "Problem",
-           R"({"type":"object","properties":{"type":{"type":"string"},"title":{"type":"string"},)"
-           R"("status":{"type":"integer"},"detail":{"type":"string"},"kind":{"enum":["failed",)"
-           R"("overloaded","disconnected","unimplemented"]}},"required":["title","status",)"
-           R"("detail"]})");
-    return Closed(out);
+    const std::string with_sign =
+        absl::StrCat("^-?(", AtMost("9223372036854775807"), ")$|^-9223372036854775808$");
+    const std::string without_sign = absl::StrCat("^(", AtMost("18446744073709551615"), ")$");
+    return out.Add({{"Int64", LongInteger("int64", -kExactMax, with_sign)},
+                    {"UInt64", LongInteger("uint64", 0, without_sign)},
+                    {"Problem", ProblemSchema()}});
   }
 
  private:
-  std::string Field(capnp::StructSchema::Field field, bool is_result) {
+  static constexpr int64_t kExactMax = int64_t{1} << 53;  // JavaScript rounds larger numbers.
+
+  Json Field(capnp::StructSchema::Field field, bool is_result) {
     if (field.getProto().isGroup()) {
-      const std::string group = Object(field.getType().asStruct(), is_result);
-      return is_result ? group : AnyOf(group, R"({"type":"null"})");
+      const Json group = Object(field.getType().asStruct(), is_result);
+      return is_result ? group : AnyOf({group, OfType("null")});
     }
-    std::string type = Type(field.getType(), is_result);
+    Json type = Type(field.getType(), is_result);
     // In parameters, null stands for the default value.
     const bool nullable = !is_result || field.getType().isStruct();
     if (nullable && !field.getType().isVoid() && !field.getType().isInterface()) {
-      type = AnyOf(type, R"({"type":"null"})");
+      type = AnyOf({type, OfType("null")});
     }
-    if (const auto value = DefaultOf(field); value && !is_result) {
-      type.pop_back();
-      absl::StrAppend(&type, R"(,"default":)", *value, "}");
-    }
+    if (const auto value = DefaultOf(field); value && !is_result) type.Add({{"default", *value}});
     return type;
   }
 
-  static std::string Integer(const char* format, const char* least, const char* most) {
-    return absl::StrCat(R"({"type":"integer","format":")", format, R"(","minimum":)", least,
-                        R"(,"maximum":)", most, "}");
+  static Json Integer(const char* format, int64_t least, int64_t most) {
+    return OfType("integer").Add({{"format", format}, {"minimum", least}, {"maximum", most}});
   }
-  // Returns the schema of a 64-bit integer: a number up to 2^53, or a string that matches
-  // `pattern`. JavaScript would round larger numbers.
-  static std::string LongInteger(const char* format, const char* least,
-                                 const std::string& pattern) {
-    return AnyOf(Integer(format, least, "9007199254740992"),
-                 absl::StrCat(R"({"type":"string","format":")", format, R"(","pattern":)",
-                              QuotedJson(pattern), "}"));
+  // Returns the schema of a 64-bit integer: a number up to kExactMax, or a string that matches
+  // `pattern`.
+  static Json LongInteger(const char* format, int64_t least, const std::string& pattern) {
+    return AnyOf({Integer(format, least, kExactMax),
+                  OfType("string").Add({{"format", format}, {"pattern", pattern}})});
   }
   // Returns a regular expression for numbers of at least 16 digits that are not above `most`.
   static std::string AtMost(std::string_view most) {
@@ -138,38 +142,37 @@ class OpenApiTypes {
     return absl::StrCat(out, "|", std::string(most));
   }
 
-  std::string Type(capnp::Type type, bool is_result) {
+  Json Type(capnp::Type type, bool is_result) {
     switch (type.which()) {
       case Which::VOID:
-        return R"({"type":"null"})";
+        return OfType("null");
       case Which::BOOL:
-        return R"({"type":"boolean"})";
+        return OfType("boolean");
       case Which::INT8:
-        return Integer("int8", "-128", "127");
+        return Integer("int8", INT8_MIN, INT8_MAX);
       case Which::INT16:
-        return Integer("int16", "-32768", "32767");
+        return Integer("int16", INT16_MIN, INT16_MAX);
       case Which::INT32:
-        return Integer("int32", "-2147483648", "2147483647");
+        return Integer("int32", INT32_MIN, INT32_MAX);
       case Which::INT64:
-        return R"({"$ref":"#/components/schemas/Int64"})";
+        return ComponentRef("Int64");
       case Which::UINT8:
-        return Integer("uint8", "0", "255");
+        return Integer("uint8", 0, UINT8_MAX);
       case Which::UINT16:
-        return Integer("uint16", "0", "65535");
+        return Integer("uint16", 0, UINT16_MAX);
       case Which::UINT32:
-        return Integer("uint32", "0", "4294967295");
+        return Integer("uint32", 0, UINT32_MAX);
       case Which::UINT64:
-        return R"({"$ref":"#/components/schemas/UInt64"})";
+        return ComponentRef("UInt64");
       case Which::FLOAT32:
       case Which::FLOAT64:
-        return AnyOf(R"({"type":"number"})", R"({"enum":["NaN","Infinity","-Infinity"]})");
+        return AnyOf({OfType("number"), OneOfTexts({"NaN", "Infinity", "-Infinity"})});
       case Which::TEXT:
-        return R"({"type":"string"})";
+        return OfType("string");
       case Which::DATA:
-        return R"({"type":"string","contentEncoding":"base64"})";
+        return OfType("string").Add({{"contentEncoding", "base64"}});
       case Which::LIST:
-        return absl::StrCat(R"({"type":"array","items":)",
-                            Type(type.asList().getElementType(), is_result), "}");
+        return OfType("array").Add({{"items", Type(type.asList().getElementType(), is_result)}});
       case Which::ENUM:
         return Use(type.asEnum(), is_result);
       case Which::STRUCT:
@@ -181,19 +184,20 @@ class OpenApiTypes {
         return Ref(absl::StrCat("an actor with the interface ",
                                 type.asInterface().getShortDisplayName().cStr()));
       default:
-        return R"({"type":"null"})";
+        return OfType("null");
     }
   }
-  static std::string Ref(const std::string& what) {
-    return absl::StrCat(
-        R"({"type":["string","null"],"format":"actor","pattern":"^[^/]+/","description":)",
-        QuotedJson(absl::StrCat("TYPE/KEY of ", what)), "}");
+  static Json Ref(const std::string& what) {
+    return Json::Object({{"type", JsonList{"string", "null"}},
+                         {"format", "actor"},
+                         {"pattern", "^[^/]+/"},
+                         {"description", "TYPE/KEY of " + what}});
   }
 
-  std::string Use(capnp::Schema schema, bool is_result) {
+  Json Use(capnp::Schema schema, bool is_result) {
     const std::string name = ComponentName(schema, is_result);
     if (used_.insert(name).second) waiting_.emplace_back(schema, is_result);
-    return absl::StrCat("{\"$ref\":\"#/components/schemas/", name, "\"}");
+    return ComponentRef(name);
   }
 
   // Returns the name of the schema for a type. If several types have the same name, the names of
@@ -215,130 +219,141 @@ class OpenApiTypes {
   std::vector<std::pair<capnp::Schema, bool>> waiting_;
 };
 
-constexpr char kKeyParameter[] =
-    R"({"name":"key","in":"path","required":true,"description":"At most 1024 )"
-    R"(bytes.","schema":{"type":"string","maxLength":256}})";
-constexpr char kIdempotencyParameter[] =
-    R"({"name":"Idempotency-Key","in":"header","description":"A repeated call with the same key )"
-    R"(takes effect once.","schema":{"type":"string","maxLength":256}})";
-
-std::string TimeoutParameter(std::optional<absl::Duration> deadline) {
-  return absl::StrCat(
-      R"({"name":"Request-Timeout","in":"header","description":"How many seconds the call may )",
-      R"(take.","schema":{"type":"number","exclusiveMinimum":0,"maximum":300,"default":)",
-      absl::ToDoubleSeconds(deadline.value_or(kDeadlineDefault)), "}}");
+Json PathParameter(const char* name) {
+  return Json::Object({{"name", name}, {"in", "path"}, {"required", true}});
 }
 
-std::string Content(const std::string& schema) {
-  return absl::StrCat(R"({"application/json":{"schema":)", schema, "}}");
+Json HeaderParameter(const char* name) { return Json::Object({{"name", name}, {"in", "header"}}); }
+
+Json KeyParameter() {
+  return PathParameter("key").Add({{"description", "At most 1024 bytes."},
+                                   {"schema", OfType("string").Add({{"maxLength", 256}})}});
 }
 
-std::string Responses(const std::string& results) {
-  return absl::StrCat(
-      R"({"200":{"description":"The results of the method.","content":)", Content(results),
-      R"(},"default":{"description":"The call has failed.","content":{"application/problem+json":)",
-      R"({"schema":{"$ref":"#/components/schemas/Problem"}}}}})");
+Json TopicNameParameter() {
+  return PathParameter("name").Add(
+      {{"schema", OfType("string").Add({{"minLength", 1}, {"maxLength", 225}})}});
 }
 
-std::string Operation(const TypeSchema& type, const TypeSchema::Method& method, bool reads,
-                      OpenApiTypes& types) {
-  std::string parameters = TimeoutParameter(method.deadline), out;
-  if (!reads) absl::StrAppend(&parameters, ",", kIdempotencyParameter);
+Json IdempotencyParameter() {
+  return HeaderParameter("Idempotency-Key")
+      .Add({{"description", "A repeated call with the same key takes effect once."},
+            {"schema", OfType("string").Add({{"maxLength", 256}})}});
+}
+
+Json TimeoutParameter(std::optional<absl::Duration> deadline) {
+  const double seconds = absl::ToDoubleSeconds(deadline.value_or(kDeadlineDefault));
+  const Json schema =
+      OfType("number").Add({{"exclusiveMinimum", 0}, {"maximum", 300}, {"default", seconds}});
+  return HeaderParameter("Request-Timeout")
+      .Add({{"description", "How many seconds the call may take."}, {"schema", schema}});
+}
+
+Json Content(const char* media_type, const Json& schema) {
+  return Json::Object({{media_type, Json::Object({{"schema", schema}})}});
+}
+
+Json RequestBody(const Json& schema) {
+  return Json::Object({{"content", Content("application/json", schema)}});
+}
+
+// Returns the two responses of an operation: `content`, or a problem. `success` and `failure` are
+// their descriptions.
+Json Responses(const char* success, const Json& content, const char* failure) {
+  const Json problem = Content("application/problem+json", ComponentRef("Problem"));
+  return Json::Object(
+      {{"200", Json::Object({{"description", success}, {"content", content}})},
+       {"default", Json::Object({{"description", failure}, {"content", problem}})}});
+}
+
+Json CallResponses(const Json& results) {
+  return Responses("The results of the method.", Content("application/json", results),
+                   "The call has failed.");
+}
+
+Json BeginOperation(const std::string& id, const std::string& tag, const JsonList& parameters) {
+  return Json::Object({{"operationId", id}, {"tags", JsonList{tag}}, {"parameters", parameters}});
+}
+
+Json Operation(const TypeSchema& type, const TypeSchema::Method& method, bool reads,
+               OpenApiTypes& types) {
+  JsonList parameters = {TimeoutParameter(method.deadline)};
   if (reads) {
     for (auto field : method.schema.getParamType().getFields()) {
-      absl::StrAppend(&parameters, R"(,{"in":"query","name":)",
-                      QuotedJson(field.getProto().getName().cStr()),
-                      R"(,"schema":{"type":"string"}})");
+      parameters.push_back(Json::Object(
+          {{"in", "query"}, {"name", NameOfField(field)}, {"schema", OfType("string")}}));
+    }
+  } else {
+    parameters.push_back(IdempotencyParameter());
+  }
+  Json out = BeginOperation(absl::StrCat(type.name(), ".", method.name, reads ? ".get" : ""),
+                            type.name(), parameters);
+  if (!reads) {
+    out.Add({{"requestBody", RequestBody(types.Object(method.schema.getParamType(), false))}});
+  }
+  return out.Add({{"responses", CallResponses(types.Object(method.schema.getResultType(), true))}});
+}
+
+Json ReadTopic(const TypeSchema& language) {
+  const Json place = OfType("string").Add({{"pattern", "^[0-9]{1,18}-[0-9]{1,18}$"}});
+  Json operation = BeginOperation(absl::StrCat("topics.", language.name()), "topics",
+                                  {HeaderParameter("Last-Event-ID").Add({{"schema", place}})});
+  operation.Add({{"responses", Responses("The messages, as server-sent events.",
+                                         Content("text/event-stream", OfType("string")),
+                                         "The topic cannot be read.")}});
+  return Json::Object({{"parameters", JsonList{TopicNameParameter()}}, {"get", operation}});
+}
+
+Json PublishTo(const TypeSchema& language, const TypeSchema::Method& method, OpenApiTypes& types) {
+  const Json number = Json::Object({{"number", OfType("integer").Add({{"minimum", 1}})}});
+  const Json results =
+      OfType("object").Add({{"properties", number}, {"required", JsonList{"number"}}});
+  Json operation = BeginOperation(absl::StrCat("topics.", language.name(), ".", method.name),
+                                  "topics", {TimeoutParameter({}), IdempotencyParameter()});
+  operation.Add({{"requestBody", RequestBody(types.Object(method.schema.getParamType(), false))},
+                 {"responses", CallResponses(results)}});
+  return Json::Object({{"parameters", JsonList{TopicNameParameter()}}, {"post", operation}});
+}
+
+Json PathsOf(const TypeSchemas& types, const TypeSchemas& languages, OpenApiTypes& components) {
+  Json paths = Json::Object({});
+  for (const auto& type : types) {
+    for (const auto& [name, method] : type->methods()) {
+      Json item = Json::Object({{"parameters", JsonList{KeyParameter()}},
+                                {"post", Operation(*type, method, false, components)}});
+      if (method.read_only) item.Add({{"get", Operation(*type, method, true, components)}});
+      paths.Add({{absl::StrCat("/actors/", type->name(), "/{key}/", name), item}});
     }
   }
-  Append(out, "operationId",
-         QuotedJson(absl::StrCat(type.name(), ".", method.name, reads ? ".get" : "")));
-  Append(out, "tags", absl::StrCat("[", QuotedJson(type.name()), "]"));
-  Append(out, "parameters", absl::StrCat("[", parameters, "]"));
-  if (!reads) {
-    Append(out, "requestBody",
-           absl::StrCat(R"({"content":)",
-                        Content(types.Object(method.schema.getParamType(), false)), "}"));
+  for (const auto& language : languages) {
+    const std::string path = absl::StrCat("/topics/", language->name(), "/{name}");
+    paths.Add({{path, ReadTopic(*language)}});
+    for (const auto& [name, method] : language->methods()) {
+      paths.Add({{absl::StrCat(path, "/", name), PublishTo(*language, method, components)}});
+    }
   }
-  Append(out, "responses", Responses(types.Object(method.schema.getResultType(), true)));
-  return Closed(out);
-}
-
-constexpr char kNameParameter[] =
-    R"({"name":"name","in":"path","required":true,"schema":{"type":"string","minLength":1,)"
-    R"("maxLength":225}})";
-
-std::string ReadTopic(const TypeSchema& language) {
-  std::string operation, item;
-  Append(operation, "operationId", QuotedJson(absl::StrCat("topics.", language.name())));
-  Append(operation, "tags", R"(["topics"])");
-  Append(operation, "parameters",
-         R"([{"name":"Last-Event-ID","in":"header","schema":{"type":"string",)"
-         R"("pattern":"^[0-9]{1,18}-[0-9]{1,18}$"}}])");
-  Append(operation, "responses",
-         R"({"200":{"description":"The messages, as server-sent events.","content":)"
-         R"({"text/event-stream":{"schema":{"type":"string"}}}},"default":{"description":)"
-         R"("The topic cannot be read.","content":{"application/problem+json":{"schema":{"$ref":)"
-         R"("#/components/schemas/Problem"}}}}})");
-  Append(item, "parameters", absl::StrCat("[", kNameParameter, "]"));
-  Append(item, "get", Closed(operation));
-  return Closed(item);
-}
-
-std::string PublishTo(const TypeSchema& language, const TypeSchema::Method& method,
-                      OpenApiTypes& types) {
-  std::string operation, item;
-  Append(operation, "operationId",
-         QuotedJson(absl::StrCat("topics.", language.name(), ".", method.name)));
-  Append(operation, "tags", R"(["topics"])");
-  Append(operation, "parameters",
-         absl::StrCat("[", TimeoutParameter({}), ",", kIdempotencyParameter, "]"));
-  Append(operation, "requestBody",
-         absl::StrCat(R"({"content":)", Content(types.Object(method.schema.getParamType(), false)),
-                      "}"));
-  Append(operation, "responses",
-         Responses(R"({"type":"object","properties":{"number":{"type":"integer","minimum":1}},)"
-                   R"("required":["number"]})"));
-  Append(item, "parameters", absl::StrCat("[", kNameParameter, "]"));
-  Append(item, "post", Closed(operation));
-  return Closed(item);
+  return paths;
 }
 
 }  // namespace
 
 std::string OpenApiOf(const std::string& cluster, const TypeSchemas& types,
                       const TypeSchemas& languages) {
-  OpenApiTypes components;
-  std::string paths;
-  for (const auto& type : types) {
-    for (const auto& [name, method] : type->methods()) {
-      std::string item;
-      Append(item, "parameters", absl::StrCat("[", kKeyParameter, "]"));
-      Append(item, "post", Operation(*type, method, false, components));
-      if (method.read_only) Append(item, "get", Operation(*type, method, true, components));
-      Append(paths, absl::StrCat("/actors/", type->name(), "/{key}/", name), Closed(item));
-    }
-  }
-  for (const auto& language : languages) {
-    const std::string path = absl::StrCat("/topics/", language->name(), "/{name}");
-    Append(paths, path, ReadTopic(*language));
-    for (const auto& [name, method] : language->methods()) {
-      Append(paths, absl::StrCat(path, "/", name), PublishTo(*language, method, components));
-    }
-  }
-  std::string info, out;
-  Append(info, "title", QuotedJson("Actors of the cluster " + cluster));
-  Append(info, "version", "\"1\"");
-  Append(out, "openapi", "\"3.1.0\"");
-  Append(out, "info", Closed(info));
-  Append(out, "servers", R"([{"url":"/"}])");
-  Append(out, "paths", Closed(paths));
-  std::string parts;
-  Append(parts, "schemas", components.Components());
-  Append(parts, "securitySchemes", R"({"token":{"type":"http","scheme":"bearer"}})");
-  Append(out, "components", Closed(parts));
-  Append(out, "security", R"([{},{"token":[]}])");
-  return Closed(out);
+  OpenApiTypes used;
+  const Json paths = PathsOf(types, languages, used);
+  const Json info = Json::Object({{"title", "Actors of the cluster " + cluster}, {"version", "1"}});
+  const Json schemes = Json::Object({{"token", OfType("http").Add({{"scheme", "bearer"}})}});
+  const Json components =
+      Json::Object({{"schemas", used.Components()}, {"securitySchemes", schemes}});
+  // A request may come without a token or with one.
+  const JsonList security = {Json::Object({}), Json::Object({{"token", JsonList()}})};
+  return Json::Object({{"openapi", "3.1.0"},
+                       {"info", info},
+                       {"servers", JsonList{Json::Object({{"url", "/"}})}},
+                       {"paths", paths},
+                       {"components", components},
+                       {"security", security}})
+      .text();
 }
 
 }  // namespace troupe

@@ -8,6 +8,7 @@
 #include "troupe/actors/json/json_message.h"
 #include "troupe/actors/ref.h"
 #include "troupe/actors/topic.capnp.h"
+#include "troupe/runtime/json_text.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
@@ -68,7 +69,8 @@ kj::Promise<TopicNews> TopicFeed::Read(TopicPlace from) {
   return Ask(from).then([](Part&& part) {
     TopicNews news{part.place, {}};
     if (part.missed > 0) {
-      absl::StrAppend(&news.events, "event: missed\ndata: {\"count\":", part.missed, "}\n\n");
+      const Json missed = Json::Object({{"count", part.missed}});
+      absl::StrAppend(&news.events, "event: missed\ndata: ", missed.text(), "\n\n");
     }
     for (const auto& event : part.events) news.events += event.text;
     return news;

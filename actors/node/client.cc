@@ -29,11 +29,9 @@ class Client::Impl::ClientOrigin final : public CallOrigin {
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
     last_ = 0;
-    const auto early = client_.early_.find(target);
-    if (early != client_.early_.end() && !options.id) {
-      return early->second.done.addBranch().then([self = kj::addRef(*this), target, interface_id,
-                                                  method_id, params = std::move(params),
-                                                  options]() mutable {
+    if (auto early = options.id ? std::nullopt : client_.after_early_.WaitFor(target)) {
+      return early->then([self = kj::addRef(*this), target, interface_id, method_id,
+                          params = std::move(params), options]() mutable {
         return self->CallNow(target, interface_id, method_id, std::move(params), options);
       });
     }
@@ -53,21 +51,7 @@ class Client::Impl::ClientOrigin final : public CallOrigin {
     return client_.router_.CallEarly(after, path, header, params, DeadlineOf(options), last_);
   }
   void WaitBeforeCalling(const ActorId& actor, kj::Promise<void> early) override {
-    auto& known = client_.early_;
-    if (auto before = known.find(actor); before != known.end()) {
-      early = kj::joinPromises(kj::arr(before->second.done.addBranch(), kj::mv(early)));
-      known.erase(before);
-    }
-    const uint64_t serial = ++client_.early_serial_;
-    auto& entry = known.emplace(actor, Impl::EarlyCallsTo{early.fork(), serial}).first->second;
-    auto erase = [&known, actor, serial] {
-      const auto it = known.find(actor);
-      if (it != known.end() && it->second.serial == serial) known.erase(it);
-    };
-    // Erase the entry only after the waiting calls have been sent, so that later calls to the actor
-    // do not overtake them.
-    client_.tasks_.add(
-        entry.done.addBranch().then([erase] { return kj::evalLast([erase] { erase(); }); }));
+    client_.after_early_.Add(actor, kj::mv(early));
   }
 
  private:
@@ -179,7 +163,8 @@ Client::Impl::Impl(Host& host, ClientOptions options)
       caller_(router_),
       questions_(host, links_, troubles_),
       observers_(host, links_, worker_),
-      tasks_(host.log(), "client task failed") {
+      finder_(host, options_.nodes, links_, router_, troubles_),
+      after_early_(host.log()) {
   KJ_REQUIRE(!options_.nodes.empty(),
              "ClientOptions::nodes is empty: a client needs the host:port of at least one node");
   for (const auto& node : options_.nodes) {
@@ -188,7 +173,7 @@ Client::Impl::Impl(Host& host, ClientOptions options)
         "ClientOptions::nodes has \"", node,
         "\"; expected host:port, such as 10.0.0.1:7100, node1.example:7100 or [::1]:7100")));
   }
-  Find();
+  finder_.Start();
 }
 
 Client::Impl::~Impl() noexcept(false) {
@@ -220,8 +205,7 @@ kj::Promise<void> Client::Impl::Connected(absl::Duration limit) {
 
 void Client::Impl::OnLinkUp(const std::string& node, Link& link) {
   troubles_.erase(node);
-  estranged_.erase(node);
-  unlinked_since_ = absl::InfiniteFuture();
+  finder_.OnLinkUp(node);
   capnp::MallocMessageBuilder message;
   message.initRoot<wire::MapPull>().setHave(map() ? map()->version : 0);
   link.stream().Send(wire::KIND_MAP_PULL, message);
@@ -266,7 +250,7 @@ void Client::Impl::TakeMap(const std::string& node, Frame& frame) {
     return;
   }
   Spend(host_.clock(), Work::kShard, state->shards.size());
-  if (map() && state->cluster != map()->cluster) return OnForeignMap(node, *state);
+  if (map() && state->cluster != map()->cluster) return finder_.OnForeignMap(node, *state);
   if (map() && state->version <= map()->version) return;
   auto fresh = std::make_shared<const ClusterState>(std::move(*state));
   // Keep a link to every node: if one dies, another one sends the next map.
@@ -284,12 +268,12 @@ void Client::Impl::TakeMap(const std::string& node, Frame& frame) {
 
 void Client::Impl::OnLinkDown(const std::string& node, const LinkLoss& loss) {
   troubles_[node] = loss.detail;
-  if (!links_.HasLink()) unlinked_since_ = std::min(unlinked_since_, host_.clock().Now());
+  finder_.OnLinkDown();
   if (loss.was_up && loss.end == LinkEnd::kSilent) {
     host_.log().Warning("link replaced", {{"node", node}, {"detail", loss.detail}});
   }
   if (loss.was_up) router_.OnLinkDown(node, loss.detail);
-  if (loss.refused == wire::Refusal::Reason::CLUSTER_ID) OnOtherCluster(node);
+  if (loss.refused == wire::Refusal::Reason::CLUSTER_ID) finder_.OnOtherCluster(node);
 }
 
 std::string Client::Impl::Troubles() const {

@@ -1,12 +1,14 @@
 // Client::Impl: has the links of a client to all nodes, the newest cluster map, and the calls that
 // are under way.
 //
-// Used on one event loop only. ClientObservers takes the calls to the client's observers, and
-// StatusQuestions asks nodes for their status.
+// Used on one event loop only. The parts around it:
+//   ClusterFinder    finds the cluster, and changes to another one when the cluster has ended
+//   ClientObservers  takes the calls to the client's observers
+//   StatusQuestions  asks nodes for their status
+//   CallsAfterEarly  keeps calls from overtaking early calls to the same actor
 #pragma once
 
 #include <map>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,13 +16,13 @@
 #include "kj/async.h"
 #include "troupe/actors/calls/router.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/node/calls_after_early.h"
 #include "troupe/actors/node/client_observers.h"
+#include "troupe/actors/node/cluster_finder.h"
 #include "troupe/actors/node/status_questions.h"
 #include "troupe/actors/schemas/schema_outline.h"
 #include "troupe/rpc/link_pool.h"
 #include "troupe/runtime/host.h"
-#include "troupe/runtime/task.h"
-#include "troupe/runtime/tasks.h"
 
 namespace troupe {
 
@@ -62,15 +64,6 @@ class Client::Impl final : private LinkPool::Watcher, private Router::Surroundin
   std::string Troubles() const override;
   std::string TroubleWith(const std::string& node) const override;
   void TakeMap(const std::string& node, Frame& frame);
-  // Defined in client_cluster.cc.
-  void Find();
-  void WantSeeds();
-  Task<void> Seek(std::string node);
-  void TakeAddresses(const std::string& node, std::vector<std::string> found,
-                     std::vector<std::string>& before);
-  void OnOtherCluster(const std::string& node);
-  void OnForeignMap(const std::string& node, const ClusterState& foreign);
-  void BeginAnew();
   Introduction Introduce() const;
 
   Host& host_;
@@ -84,9 +77,6 @@ class Client::Impl final : private LinkPool::Watcher, private Router::Surroundin
   Outlines schemas_;
   kj::Function<void(const ClusterState&)> on_map_ = [](const ClusterState&) {};
   std::map<std::string, std::string> troubles_;  // For each unreachable node, the reason.
-  // Names of nodes that are in map(), but have said that they are in another cluster now.
-  std::set<std::string> estranged_;
-  absl::Time unlinked_since_ = absl::InfiniteFuture();  // Since when the client has no link.
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> waiting_;
   StatusQuestions questions_;
   absl::Time asked_ = absl::InfinitePast();
@@ -96,20 +86,8 @@ class Client::Impl final : private LinkPool::Watcher, private Router::Surroundin
   // Each open transaction uses a TransactionCaller of its own, which actors see as a separate
   // caller. A new TransactionCaller is added only if all others are in use.
   std::vector<kj::Own<TransactionCaller>> transactions_;
-  // Unfinished look-ups of host names, and scheduled calls of BeginAnew(), which changes to another
-  // cluster.
-  std::vector<kj::Promise<void>> seeking_;
-  // For an actor to which this client has made early calls, that is, calls by a ref that had not
-  // arrived yet (CallOrigin::CallEarly). `done` resolves when these calls are answered. Once the
-  // ref has arrived, further calls to the actor wait for `done`, so that they do not overtake the
-  // early calls.
-  struct EarlyCallsTo {
-    kj::ForkedPromise<void> done;
-    uint64_t serial = 0;
-  };
-  std::map<ActorId, EarlyCallsTo> early_;
-  uint64_t early_serial_ = 0;
-  Tasks tasks_;
+  ClusterFinder finder_;
+  CallsAfterEarly after_early_;
 };
 
 }  // namespace troupe

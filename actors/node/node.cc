@@ -14,14 +14,6 @@
 namespace troupe {
 namespace {
 
-// After a new map, a draining node waits this long before it plans moves, because several maps
-// often arrive shortly after each other.
-constexpr absl::Duration kDrainDelay = absl::Milliseconds(10);
-// After a new map, a node that is not draining waits this long before it plans moves that even out
-// the load. These moves are not urgent, because no call waits for them.
-constexpr absl::Duration kBalanceDelay = absl::Milliseconds(250);
-constexpr absl::Duration kMovesAgain = absl::Milliseconds(250);
-
 NodeOptions Announcing(NodeOptions options, const Registry& registry) {
   options.membership.types.clear();
   for (const auto& [id, type] : registry.types()) {
@@ -57,7 +49,10 @@ Node::Impl::Impl(Machine& machine, const Registry& registry, NodeOptions options
       membership_(std::make_unique<Membership>(machine, options_.membership,
                                                static_cast<Membership::Watcher&>(*this))),
       troubles_(machine, workers_, listener_),
-      moves_alarm_(machine.control(), [this] { MovePrimaries(); }),
+      mover_(machine.control(), workers_,
+             [this] {
+               return PrimaryMover::NodeNow{membership_->map(), boot_, draining_};
+             }),
       tasks_(NewTasks()) {
   if (extension_ != nullptr && options_.why_not_allowed) {
     extension_->Restrict(options_.why_not_allowed);
@@ -136,7 +131,7 @@ void Node::Impl::PublishMap() {
   if (!workers_.running() || !map) return;
   if (extension_ != nullptr) extension_->OnMap(map, membership_->Introduce());
   workers_.OnMap(map, membership_->Introduce());
-  MovePrimariesSoon();
+  mover_.OnNewMap();
   if (membership_->coordinator() == options_.membership.node) {
     for (const Recover& command : StatelessShards(*map, registry_)) requests_->Propose(command);
   }
@@ -144,23 +139,6 @@ void Node::Impl::PublishMap() {
   // then stop the next node, even if that node is a voter and has its vote only in memory.
   if (map->IsUp(boot_) && VotersAreWhole(*map)) saw_whole_voters_ = true;
   if (ready()) outcome_.SetReady();
-}
-
-// ---- Moves of primaries
-
-void Node::Impl::MovePrimariesSoon() {
-  moves_alarm_.SetNoLaterThan(machine_.control().clock().Now() +
-                              (draining_ ? kDrainDelay : kBalanceDelay));
-}
-
-void Node::Impl::MovePrimaries() {
-  const auto map = membership_->map();
-  if (!map || !workers_.running()) return;
-  const absl::Time now = machine_.control().clock().Now();
-  const std::vector<WantedMove> moves =
-      draining_ ? moves_.MovesOfDrain(*map, boot_, now) : moves_.MovesOfBalance(*map, boot_, now);
-  if (moves_.has_planned()) moves_alarm_.SetNoLaterThan(now + kMovesAgain);
-  if (!moves.empty()) workers_.MovePrimaries(moves);
 }
 
 // ---- Node

@@ -5,7 +5,7 @@
 //   NodeListener    accepts connections, and hands them to the membership or to a worker
 //   NodeWorkers     starts and stops the workers, and runs functions on their event loops
 //   WorkerRequests  does what the workers ask of the rest of the node
-//   MovePlanner     decides which primaries move to other nodes
+//   PrimaryMover    moves primaries to other nodes
 //   NodeTroubles    notices a full disk, blocked workers and the like
 #pragma once
 
@@ -18,15 +18,14 @@
 #include "absl/status/status.h"
 #include "kj/async.h"
 #include "troupe/actors/node.h"
-#include "troupe/actors/node/move_planner.h"
 #include "troupe/actors/node/node_listener.h"
 #include "troupe/actors/node/node_outcome.h"
 #include "troupe/actors/node/node_troubles.h"
 #include "troupe/actors/node/node_workers.h"
+#include "troupe/actors/node/primary_mover.h"
 #include "troupe/actors/node/worker_requests.h"
 #include "troupe/actors/status/cluster_log.h"
 #include "troupe/membership/membership.h"
-#include "troupe/membership/service/alarm.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/tasks.h"
 
@@ -67,8 +66,6 @@ class Node::Impl final : private Membership::Watcher, private WorkerRequests::Ow
   kj::Own<Tasks> NewTasks() const {
     return kj::heap<Tasks>(machine_.control().log(), "node task failed");
   }
-  void MovePrimariesSoon();
-  void MovePrimaries();
   kj::Promise<void> WaitUntilMoved(absl::Time deadline);
   kj::Promise<void> JoinAnew(const Outcast& outcast);
 
@@ -88,8 +85,7 @@ class Node::Impl final : private Membership::Watcher, private WorkerRequests::Ow
   bool saw_whole_voters_ = false;
   Boot boot_ = 0;
   bool draining_ = false;
-  Alarm moves_alarm_;
-  MovePlanner moves_;
+  PrimaryMover mover_;
   NodeOutcome outcome_;
   kj::Own<Tasks> tasks_;
   bool joining_anew_ = false;

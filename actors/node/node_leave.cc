@@ -53,7 +53,7 @@ kj::Promise<void> Node::Impl::WaitUntilMoved(absl::Time deadline) {
   } else if (held.last + held.movable == 0) {
     return kj::READY_NOW;
   }
-  MovePrimaries();
+  mover_.MoveNow();
   return host.timer().afterDelay(kMovePoll).then(
       [this, deadline] { return WaitUntilMoved(deadline); });
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "troupe/rpc/status.h"
@@ -31,18 +32,23 @@ void SpanExport::Write(std::string line) {
 
 // Returns the next spans as an ExportTraceServiceRequest, or an empty text if there are none.
 std::string SpanExport::TakeRequest() {
-  std::string spans;
+  std::vector<Json> spans;
   const std::lock_guard lock(mutex_);
   const size_t count = std::min(waiting_.size(), kSpansAtOnce);
   for (size_t i = 0; i < count; ++i) {
-    absl::StrAppend(&spans, i == 0 ? "" : ",", waiting_.front());
+    spans.push_back(Json::Raw(std::move(waiting_.front())));
     waiting_.pop_front();
   }
   if (count == 0) return "";
-  return absl::StrCat(
-      R"({"resourceSpans":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":)",
-      QuotedJson(service_), R"(}}]},"scopeSpans":[{"scope":{"name":"troupe"},"spans":[)", spans,
-      "]}]}]}");
+  const std::vector attributes(
+      1, Json::Object(
+             {{"key", "service.name"}, {"value", Json::Object({{"stringValue", service_}})}}));
+  const std::vector scopes(
+      1, Json::Object({{"scope", Json::Object({{"name", "troupe"}})}, {"spans", spans}}));
+  const std::vector resources(
+      1, Json::Object(
+             {{"resource", Json::Object({{"attributes", attributes}})}, {"scopeSpans", scopes}}));
+  return Json::Object({{"resourceSpans", resources}}).text();
 }
 
 kj::Promise<void> SpanExport::Send(Host& host) {

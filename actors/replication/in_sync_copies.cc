@@ -24,6 +24,8 @@ constexpr absl::Duration kAdmissionPause = absl::Seconds(5);
 // their disks are full, too.
 constexpr absl::Duration kFullIsSaid = absl::Milliseconds(500);
 
+// If enough other copies are in sync, a primary waits at most this long for a silent copy, even if
+// this copy has been slow lately. Meanwhile, the shard answers no calls that change an actor.
 constexpr absl::Duration kSilenceMax = absl::Seconds(1);
 
 }  // namespace

@@ -101,11 +101,11 @@ class SchemaPrinter {
   }
 
   static std::string Default(capnp::StructSchema::Field field) {
-    auto value = DefaultOf(field);
+    const auto value = DefaultOf(field);
     if (!value) return "";
     // In the schema language, the names of enums have no quotes.
-    if (field.getType().isEnum()) value = value->substr(1, value->size() - 2);
-    return " = " + *value;
+    const std::string& text = value->text();
+    return " = " + (field.getType().isEnum() ? text.substr(1, text.size() - 2) : text);
   }
 
   std::string Fields(capnp::StructSchema schema) {
@@ -192,41 +192,41 @@ Payload EncodeTypeSchema(capnp::InterfaceSchema interface,
   return Payload::Of(message);
 }
 
-std::optional<std::string> DefaultOf(capnp::StructSchema::Field field) {
+std::optional<Json> DefaultOf(capnp::StructSchema::Field field) {
   const auto proto = field.getProto();
   if (!proto.isSlot() || !proto.getSlot().getHadExplicitDefault()) return std::nullopt;
   const auto value = proto.getSlot().getDefaultValue();
   switch (value.which()) {
     case capnp::schema::Value::BOOL:
-      return value.getBool() ? "true" : "false";
+      return Json(value.getBool());
     case capnp::schema::Value::INT8:
-      return absl::StrCat(value.getInt8());
+      return Json(value.getInt8());
     case capnp::schema::Value::INT16:
-      return absl::StrCat(value.getInt16());
+      return Json(value.getInt16());
     case capnp::schema::Value::INT32:
-      return absl::StrCat(value.getInt32());
+      return Json(value.getInt32());
     case capnp::schema::Value::INT64:
-      return absl::StrCat(value.getInt64());
+      return Json(value.getInt64());
     case capnp::schema::Value::UINT8:
-      return absl::StrCat(value.getUint8());
+      return Json(value.getUint8());
     case capnp::schema::Value::UINT16:
-      return absl::StrCat(value.getUint16());
+      return Json(value.getUint16());
     case capnp::schema::Value::UINT32:
-      return absl::StrCat(value.getUint32());
+      return Json(value.getUint32());
     case capnp::schema::Value::UINT64:
-      return absl::StrCat(value.getUint64());
+      return Json(value.getUint64());
     case capnp::schema::Value::FLOAT32:
-      return std::isfinite(value.getFloat32()) ? std::optional(absl::StrCat(value.getFloat32()))
-                                               : std::nullopt;
+      if (!std::isfinite(value.getFloat32())) return std::nullopt;
+      return Json(value.getFloat32());
     case capnp::schema::Value::FLOAT64:
-      return std::isfinite(value.getFloat64()) ? std::optional(absl::StrCat(value.getFloat64()))
-                                               : std::nullopt;
+      if (!std::isfinite(value.getFloat64())) return std::nullopt;
+      return Json(value.getFloat64());
     case capnp::schema::Value::TEXT:
-      return QuotedJson(value.getText().cStr());
+      return Json(value.getText().cStr());
     case capnp::schema::Value::ENUM: {
       const auto names = field.getType().asEnum().getEnumerants();
       if (value.getEnum() >= names.size()) return std::nullopt;
-      return QuotedJson(names[value.getEnum()].getProto().getName().cStr());
+      return Json(names[value.getEnum()].getProto().getName().cStr());
     }
     default:
       return std::nullopt;

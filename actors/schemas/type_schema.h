@@ -16,6 +16,7 @@
 #include "capnp/schema.h"
 #include "kj/common.h"
 #include "troupe/rpc/payload.h"
+#include "troupe/runtime/json_text.h"
 
 namespace troupe {
 
@@ -26,7 +27,7 @@ Payload EncodeTypeSchema(capnp::InterfaceSchema interface,
 // Returns the default value that the schema sets for a field, as JSON. An enum value is returned as
 // its name in quotes. Returns nullopt if the schema sets no default value, or if the field is not a
 // number, a text, an enum or a bool.
-std::optional<std::string> DefaultOf(capnp::StructSchema::Field field);
+std::optional<Json> DefaultOf(capnp::StructSchema::Field field);
 
 class TypeSchema {
  public:

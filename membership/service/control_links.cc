@@ -96,7 +96,7 @@ void ControlLinks::VoidReplaced(const ClusterState& before, const ClusterState& 
 // as replaced may have arrived on this very link.
 void ControlLinks::Retire(kj::Own<Link> link) {
   retired_.push_back(kj::mv(link));
-  sweep_ = kj::evalLater([this] { retired_.clear(); }).eagerlyEvaluate(nullptr);
+  sweep_.Request();
 }
 
 LinkNumber ControlLinks::NumberOf(const Link& link) const {

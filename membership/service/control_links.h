@@ -20,6 +20,7 @@
 #include "kj/async.h"
 #include "troupe/membership/service/self.h"
 #include "troupe/rpc/link_pool.h"
+#include "troupe/runtime/destroy_later.h"
 
 namespace troupe {
 
@@ -133,7 +134,7 @@ class ControlLinks final : private LinkPool::Watcher, private Link::Receiver {
   LinkNumber last_link_ = 0;
   std::unique_ptr<LinkPool> pool_;
   std::vector<kj::Own<Link>> retired_;  // Links to destroy later: one may be in use now.
-  kj::Promise<void> sweep_ = nullptr;
+  Sweep sweep_{[this] { retired_.clear(); }};
 };
 
 }  // namespace troupe

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "troupe/membership/service/founding.h"
-#include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
@@ -26,12 +25,7 @@ Stranded::Stranded(Self& self, GossipShell& gossip, MapStore& maps, RegisterShel
       shell_(shell),
       evidence_(evidence),
       alarm_(self.host, [this] { Tick(); }),
-      tasks_(*this) {}
-
-void Stranded::taskFailed(kj::Exception&& exception) {
-  asking_ = false;
-  self_.log().Error("asking for a majority failed", {{"error", Words(exception)}});
-}
+      tasks_(self.log(), "asking for a majority failed") {}
 
 bool Stranded::Says(const Member& member) { return member.metadata == kStranded; }
 
@@ -69,8 +63,8 @@ void Stranded::Say(bool stranded) {
 // even if it has no command for them.
 void Stranded::Ask() {
   if (std::exchange(asking_, true)) return;
-  tasks_.add(
-      shell_.Execute(std::nullopt, kVoterAskLimit).then([this](absl::Status) { asking_ = false; }));
+  auto asked = shell_.Execute(std::nullopt, kVoterAskLimit).ignoreResult();
+  tasks_.add(asked.attach(kj::defer([this] { asking_ = false; })));
 }
 
 }  // namespace troupe

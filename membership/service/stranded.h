@@ -22,10 +22,11 @@
 #include "troupe/membership/service/gossip_shell.h"
 #include "troupe/membership/service/register_shell.h"
 #include "troupe/membership/service/self.h"
+#include "troupe/runtime/tasks.h"
 
 namespace troupe {
 
-class Stranded final : private kj::TaskSet::ErrorHandler {
+class Stranded final {
  public:
   Stranded(Self& self, GossipShell& gossip, MapStore& maps, RegisterShell& shell,
            EvidenceShell& evidence);
@@ -37,7 +38,6 @@ class Stranded final : private kj::TaskSet::ErrorHandler {
   bool now() const { return said_; }  // True while no majority of the voters answers this node.
 
  private:
-  void taskFailed(kj::Exception&& exception) override;
   void Tick();
   void Say(bool stranded);
   void Ask();
@@ -55,7 +55,7 @@ class Stranded final : private kj::TaskSet::ErrorHandler {
   bool said_ = false;
   bool asking_ = false;
   Alarm alarm_;
-  kj::TaskSet tasks_;
+  Tasks tasks_;
 };
 
 }  // namespace troupe

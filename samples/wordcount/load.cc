@@ -18,7 +18,7 @@ Load::Load(troupe::Host& host, troupe::Client& client, const std::vector<std::st
       in_flight_max_(in_flight),
       began_(in_flight, absl::InfiniteFuture()),
       done_(nullptr),
-      tasks_(errors_handler_) {
+      tasks_(host.log(), "a task of the load failed") {
   for (size_t slot = in_flight; slot-- > 0;) free_slots_.push_back(slot);
   auto paf = kj::newPromiseAndFulfiller<void>();
   done_fulfiller_ = kj::mv(paf.fulfiller);

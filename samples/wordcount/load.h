@@ -11,6 +11,7 @@
 #include "kj/async.h"
 #include "troupe/actors/client.h"
 #include "troupe/runtime/host.h"
+#include "troupe/runtime/tasks.h"
 #include "wordcount.troupe.h"
 
 class Load {
@@ -66,8 +67,5 @@ class Load {
   absl::Duration gap_ = absl::ZeroDuration();
   kj::Own<kj::PromiseFulfiller<void>> done_fulfiller_;
   kj::ForkedPromise<void> done_;
-  struct Errors final : kj::TaskSet::ErrorHandler {
-    void taskFailed(kj::Exception&& e) override { KJ_LOG(ERROR, e); }
-  } errors_handler_;
-  kj::TaskSet tasks_;
+  troupe::Tasks tasks_;
 };

@@ -1,6 +1,6 @@
 // Tests of connections that the network silently drops: calls continue over new connections within
-// two seconds, and no call is lost or done twice. Also tests that a client uses the new cluster if
-// the nodes that it knows create one.
+// two seconds, and no call is lost or done twice. Also tests how long a primary waits for a
+// silent copy, and that a client uses the new cluster if the nodes that it knows create one.
 #include "cluster_fixture.h"
 #include "troupe/actors/call.capnp.h"
 
@@ -45,6 +45,31 @@ class SilenceTest : public ClusterFixture {
   static Pairs All() {
     return {{"a", "b"}, {"a", "c"}, {"b", "c"}, {"client", "a"}, {"client", "b"}, {"client", "c"}};
   }
+  // Makes calls in a cluster in which messages from and to node c take `one_way`, and pauses c for
+  // longer than ReplicaOptions::silence_min. Returns how often the in-sync copies changed then.
+  uint64_t IsrChangesByAPause(absl::Duration one_way) {
+    Start({"a", "b", "c"});
+    Traffic traffic;
+    DriveMany(traffic, 12);
+    for (const auto* other : {"a", "b"}) {
+      cluster_->world().SetLink(other, "c", {.latency_min = one_way, .latency_max = one_way});
+    }
+    cluster_->Run(absl::Seconds(5));
+    const uint64_t before = SumOfIsrVersions();
+    cluster_->Pause("c");
+    cluster_->Run(absl::Milliseconds(450));
+    cluster_->Resume("c");
+    cluster_->Run(absl::Seconds(2));
+    const uint64_t changes = SumOfIsrVersions() - before;
+    StopAndCheck(traffic);
+    return changes;
+  }
+  uint64_t SumOfIsrVersions() {
+    const SharedMap map = cluster_->NewestMap();
+    uint64_t sum = 0;
+    for (const ShardEntry& shard : map->shards) sum += shard.isr_version;
+    return sum;
+  }
   std::string NoticeOf(const std::string& node) {
     auto status = cluster_->Await(client_->Status(node, absl::Seconds(5)));
     capnp::FlatArrayMessageReader reader(status.words());
@@ -71,6 +96,16 @@ TEST_P(SilenceTest, OfTheClientsConnectionsToo) {
 
 TEST_P(SilenceTest, OfSomeConnectionsBetweenTwoNodesToo) {
   EXPECT_LT(LongestGap({{"a", "b"}, {"b", "a"}}, SimWays::kBoth, 0.5), 2.0);
+}
+
+// ---- How long a primary waits for a silent copy
+
+TEST_P(SilenceTest, AShortPauseRemovesACopyOnAFastNetwork) {
+  EXPECT_GT(IsrChangesByAPause(absl::Milliseconds(1)), 0u);
+}
+
+TEST_P(SilenceTest, AShortPauseRemovesNoCopyOnASlowNetwork) {
+  EXPECT_EQ(IsrChangesByAPause(absl::Milliseconds(100)), 0u);
 }
 
 // ---- A new cluster on the same nodes

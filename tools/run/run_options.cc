@@ -136,6 +136,12 @@ Flags RunFlags(RunOptions& options) {
   return flags;
 }
 
+// Returns true if `flag` is valid without a value.
+bool IsSwitch(const std::string& flag) {
+  RunOptions unused;
+  return RunFlags(unused).Read({flag}).ok();
+}
+
 // Returns the flag for which a flag of mpirun stands, or else `word`.
 std::string LongFlag(const std::string& word) {
   if (word == "-n" || word == "-np") return "--ranks";
@@ -172,7 +178,7 @@ absl::StatusOr<RunOptions> ReadRunOptions(const std::vector<std::string>& argume
     options.help = AsksForHelp({flag});
     if (options.help) return options;
     own.push_back(flag);
-    const bool complete = flag == "--insecure" || flag == "--quiet" || flag.find('=') != flag.npos;
+    const bool complete = flag.find('=') != flag.npos || IsSwitch(flag);
     if (!complete && next != arguments.end()) own.push_back(*next++);
   }
   if (absl::Status read = RunFlags(options).Read(own); !read.ok()) return read;

@@ -1,9 +1,9 @@
-// Client::Impl: finds the cluster, and changes to another cluster when the old one has ended.
+#include "troupe/actors/node/cluster_finder.h"
+
 #include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/node/client_impl.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/socket_address.h"
 
@@ -18,23 +18,23 @@ constexpr absl::Duration kGivesUpCluster = absl::Seconds(10);
 
 }  // namespace
 
-void Client::Impl::Find() {
+void ClusterFinder::Start() {
   WantSeeds();
-  for (const auto& node : options_.nodes) {
+  for (const auto& node : seeds_) {
     if (SocketAddress::Parse(node).ok()) continue;
     seeking_.push_back(Seek(node).AsPromise().eagerlyEvaluate(nullptr));
   }
 }
 
-void Client::Impl::WantSeeds() {
-  for (const auto& node : options_.nodes) {
+void ClusterFinder::WantSeeds() {
+  for (const auto& node : seeds_) {
     if (SocketAddress::Parse(node).ok()) links_.Want(node, node, 0);
   }
 }
 
 // Looks up the host name `node` again and again, as long as the client has no link. The cluster map
 // has the addresses of all nodes, but all nodes may have moved to new addresses.
-Task<void> Client::Impl::Seek(std::string node) {
+Task<void> ClusterFinder::Seek(std::string node) {
   std::vector<std::string> addresses;  // The result of the last look-up.
   for (;;) {
     if (!links_.HasLink()) {
@@ -47,8 +47,8 @@ Task<void> Client::Impl::Seek(std::string node) {
   }
 }
 
-void Client::Impl::TakeAddresses(const std::string& node, std::vector<std::string> found,
-                                 std::vector<std::string>& before) {
+void ClusterFinder::TakeAddresses(const std::string& node, std::vector<std::string> found,
+                                  std::vector<std::string>& before) {
   if (found.empty()) {
     troubles_[node] = "the name is not known";
     return;
@@ -61,12 +61,21 @@ void Client::Impl::TakeAddresses(const std::string& node, std::vector<std::strin
   before = std::move(found);
 }
 
-// Called when a node says that it is in another cluster than the client. If only a few nodes of the
-// client's map say so, they may have been restarted without the addresses of the other nodes, and
-// the client's cluster still exists. If most nodes say so, the client's cluster must have ended. (A
-// cluster in memory ends when all its nodes restart.) The client then changes to the new cluster.
-// The client also changes to the new cluster if it has had no link to any node for kGivesUpCluster.
-void Client::Impl::OnOtherCluster(const std::string& node) {
+void ClusterFinder::OnLinkUp(const std::string& node) {
+  estranged_.erase(node);
+  unlinked_since_ = absl::InfiniteFuture();
+}
+
+void ClusterFinder::OnLinkDown() {
+  if (!links_.HasLink()) unlinked_since_ = std::min(unlinked_since_, host_.clock().Now());
+}
+
+// If only a few nodes of the client's map are in another cluster, they may have been restarted
+// without the addresses of the other nodes, and the client's cluster still exists. If most nodes
+// are in another cluster, the client's cluster must have ended. (A cluster in memory ends when all
+// its nodes restart.) The client then changes to the new cluster. The client also changes to the
+// new cluster if it has had no link to any node for kGivesUpCluster.
+void ClusterFinder::OnOtherCluster(const std::string& node) {
   if (!map()) return;
   const bool gone = host_.clock().Now() - unlinked_since_ >= kGivesUpCluster;
   if (map()->FindNode(node) != nullptr) {
@@ -83,10 +92,7 @@ void Client::Impl::OnOtherCluster(const std::string& node) {
                      }).eagerlyEvaluate(nullptr));
 }
 
-// Called when a node of another cluster has sent its map. This happens if the addresses that the
-// client was given belong to different clusters. The client stays in the cluster whose map it got
-// first.
-void Client::Impl::OnForeignMap(const std::string& node, const ClusterState& foreign) {
+void ClusterFinder::OnForeignMap(const std::string& node, const ClusterState& foreign) {
   host_.log().Warning("a node of another cluster is ignored",
                       {{"node", node},
                        {"its_cluster", foreign.cluster.ToString()},
@@ -94,7 +100,7 @@ void Client::Impl::OnForeignMap(const std::string& node, const ClusterState& for
   links_.Forget(node);
 }
 
-void Client::Impl::BeginAnew() {
+void ClusterFinder::BeginAnew() {
   const std::string why =
       absl::StrCat("the nodes have lost cluster ", map()->cluster.ToString(),
                    " and are in another one: the state that actors kept in memory is lost, and it "
