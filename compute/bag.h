@@ -40,12 +40,13 @@ struct BagOptions {
   enum class Workers : uint8_t { kNodes, kVolunteers, kAll } workers = Workers::kNodes;
   // A result counts once this many different workers have returned the same bytes: 1 to 7.
   int votes = 1;
-  // A task fails once its function has thrown this often: 1 to 100. Each try goes to another
-  // worker, as long as there is one.
+  // A task fails once its function has thrown this often (1 to 100), and at least `votes` times.
+  // Each try goes to a worker that has not tried the task, as long as there is one.
   int tries = 1;
   // If true, workers run the tasks in child processes, so that no task can crash a node. False
-  // saves some microseconds for each task, and a copy of each blob. Nodes then use child processes
-  // only after a node has died, so tasks that crash at the same moment can kill several nodes.
+  // saves some microseconds for each task, and a copy of each blob. With false, nodes use child
+  // processes only after a worker or a child process has died, for second copies, or if `votes` is
+  // above 1. So tasks that crash at the same moment can kill several nodes.
   bool isolate = true;
   // If true, a task that takes much longer than the others gets copies on idle workers.
   bool second_copies = true;
@@ -61,8 +62,8 @@ struct TaskEnd {
   bool failed = false;
   std::string result;  // Empty if the task has failed. FromBytes() converts it.
   std::string error;   // If the task has failed: its last error.
-  int tries = 0;       // If the task has failed: how many of its runs have thrown or crashed.
-  // The workers that have returned the result, or on which the task has thrown or crashed.
+  int tries = 0;       // If the task has failed: the number of its recorded runs.
+  // The workers that have returned the result. If the task has failed: all workers that tried it.
   std::vector<std::string> workers;
 };
 
@@ -70,12 +71,12 @@ struct TaskEnd {
 std::string Describe(const TaskEnd& end);
 
 struct BagStatus {
-  uint64_t tasks = 0;  // All that were added.
+  uint64_t tasks = 0;  // The tasks that were added, whether ended or not.
   uint64_t done = 0;   // The tasks that have a result.
   uint64_t failed = 0;
   uint64_t running = 0;  // The tasks that a worker has now.
   uint64_t workers = 0;  // The nodes and volunteers that the bag knows now.
-  // The volunteers that get no more tasks, because they have lost votes. Sorted.
+  // The volunteers that get no more tasks, because other workers have outvoted them. Sorted.
   std::vector<std::string> set_aside;
 };
 

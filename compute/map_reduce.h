@@ -94,8 +94,9 @@ class MapReduce {
 
   // Runs or continues the job, and resolves when all parts exist. If the job has finished before,
   // returns that result again. Rejects with FAILED if the options are wrong, or if a job of this
-  // name exists with other options. Rejects with FAILED, and erases the job, if a task fails three
-  // times. Rejects with OVERLOADED or DISCONNECTED if the cluster does not answer for a minute.
+  // name exists with other options. Rejects with FAILED, and erases the job, if a task throws three
+  // times or crashes twice. Rejects with OVERLOADED or DISCONNECTED if the cluster does not answer
+  // for a minute.
   Task<MapReduceResult> Run(MapReduceOptions options) const {
     return internal::RunMapReduce(*client_, name_, Job::kShape, std::move(options));
   }

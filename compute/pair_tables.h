@@ -36,7 +36,7 @@ struct KeyDigest {
       first = uint8_t(at[0]) << 16 | uint8_t(at[size / 2]) << 8 | uint8_t(at[size - 1]);
     }
   }
-  // The same in every process, because it decides which part gets the key.
+  // The hash must be equal in all processes, because it decides which part gets the key.
   uint64_t Hash() const {
     return Mix(first ^ 0x9e3779b97f4a7c15, (last + size) ^ 0xc2b2ae3d27d4eb4f);
   }
@@ -104,7 +104,7 @@ class KeyTable {
 class PartWriter {
  public:
   // Without `bounds`, a hash of the key chooses the part. With `bounds`, which must be sorted, a
-  // key goes to the part whose number says how many bounds are not above the key.
+  // key goes to part n, where n is the number of bounds that are less than or equal to the key.
   PartWriter(size_t parts, std::optional<std::vector<std::string>> bounds, uint64_t bytes_max);
 
   void Reserve(uint64_t bytes);  // Prepares for this many bytes in all parts together.

@@ -53,8 +53,8 @@ class Program {
     return *this;
   }
 
-  // Registers the class of a MapReduce job (map_reduce_job.h, map_reduce.h). Throws FAILED if the
-  // name is taken, also by Tasks().
+  // Registers the class of a MapReduce job (map_reduce_job.h, map_reduce.h). Throws FAILED if
+  // another job or a function of Tasks() has this name.
   template <typename Job>
   Program& MapReduce(std::string name) {
     return AddTasks(std::move(name), internal::MapReduceTasks<Job>());

@@ -46,8 +46,8 @@ class TaskProcess {
 
 // How a node or a volunteer runs tasks.
 struct TaskWorkerOptions {
-  // How many tasks run at the same time. With 0, Program::Run() takes the number of cores, and
-  // everybody else takes 2.
+  // How many tasks run at the same time. With 0, Program::Run() uses the number of cores, and a
+  // worker that is started in any other way uses 2.
   size_t threads = 0;
   std::function<std::unique_ptr<TaskProcess>()> start_process = nullptr;
 };

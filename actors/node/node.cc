@@ -129,7 +129,12 @@ void Node::Impl::OnMap(const SharedMap& map) {
 void Node::Impl::PublishMap() {
   auto map = membership_->map();
   if (!workers_.running() || !map) return;
-  if (extension_ != nullptr) extension_->OnMap(map, membership_->Introduce());
+  const auto error = kj::runCatchingExceptions([&] {
+    if (extension_ != nullptr) extension_->OnMap(map, membership_->Introduce());
+  });
+  KJ_IF_MAYBE (e, error) {
+    return outcome_.Fail(absl::StrCat("this node cannot start its services: ", Words(*e)));
+  }
   workers_.OnMap(map, membership_->Introduce());
   mover_.OnNewMap();
   if (membership_->coordinator() == options_.membership.node) {

@@ -136,7 +136,8 @@ class TaskBagActor final : public compute::TaskBag::Actor {
   void Save(compute::TaskBagState::Builder out) const override { ToWire(head_, out); }
   void Load(compute::TaskBagState::Reader in) override { head_ = FromWire(in); }
 
-  // The method that was called says whether the worker is a volunteer, and not the report.
+  // `kind` says whether the worker is a volunteer. It depends on which method was called, because
+  // the report cannot be trusted.
   WorkerOrders OnReport(compute::BagReport::Reader in, const WorkerId& kind) {
     WorkerReport report;
     WorkerOrders orders;
@@ -178,8 +179,8 @@ class TaskBagActor final : public compute::TaskBag::Actor {
     SetTimers();
   }
 
-  // The calls of a turn need the permissions of its caller, and a volunteer may not call
-  // Jobs.touch. The calls of a timer need no permissions.
+  // Notifies the nodes from a timer, whose calls need no permissions. A call made within the turn
+  // would have the permissions of the volunteer, which is not allowed to call Jobs.touch.
   void CallNodesSoon() {
     if (call_nodes_.running()) return;
     call_nodes_ = context().StartTimer({.after = absl::Milliseconds(1)}, [this] {

@@ -9,14 +9,14 @@ namespace troupe {
 namespace {
 
 constexpr uint64_t kTaskNumberMax = uint64_t{1} << 63;
-constexpr size_t kBagNodesMax = 1000;  // An actor can watch little more.
+constexpr size_t kBagNodesMax = 1000;  // Close to the most nodes that an actor can watch.
 constexpr size_t kBagVolunteersMax = 10'000;
 // Each start of a volunteer is a session, which stays until it has been silent for some time. The
 // limit keeps one volunteer from taking all places and all tasks.
 constexpr size_t kVolunteerSessionsMax = 16;
-// A volunteer is set aside at this many strikes. A wrong result counts as all of them. If a task
-// throws at the volunteer but succeeds elsewhere, that counts as one strike, because it may have
-// been bad luck.
+// A volunteer with this many strikes is set aside: it gets no more tasks. One wrong result is
+// enough to reach the limit. If a task throws at the volunteer but succeeds elsewhere, that counts
+// as one strike, because it may have been bad luck.
 constexpr uint64_t kStrikesMax = 3;
 constexpr size_t kSetAsideListedMax = 10'000;
 
@@ -178,7 +178,7 @@ void BagBook::TakeOutcome(absl::Time now, Worker& worker, WorkerReport::Finished
       has_run ? leases_.Revoke(finished.ticket) : leases_.GiveUp(finished.ticket);
   if (has_run) leases_.ForgetGiveUps(held.number);
   TaskRecord record = OpenTask(held.number);
-  // Volunteers come and go, so the record does not list those that were unable.
+  // The record lists kUnable outcomes only for nodes, because volunteers come and go.
   const bool unable_node = outcome.kind == Kind::kUnable && !worker.id.volunteer;
   if (!has_run && !unable_node) return Store(held.number, record);
   if (outcome.bytes.size() > kTaskBytesMax) outcome = {Kind::kThrew, "the result is too large"};
@@ -249,8 +249,8 @@ TaskRecord BagBook::OpenTask(uint64_t number) const {
   return record;
 }
 
-// Writes the record, and puts the task at the end of the queue if it needs further workers. There,
-// it is ahead of the cursors of all workers.
+// Writes the record, and puts the task at the end of the queue if it needs further workers. No
+// worker's cursor has passed the end of the queue, so every worker will see the task.
 void BagBook::Store(uint64_t number, TaskRecord& record) {
   if (record.queued != 0) tables_.again.Erase(std::exchange(record.queued, 0));
   if (RunsNeeded(record, options_) > leases_.TicketsOf(number).size()) {

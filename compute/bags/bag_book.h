@@ -3,17 +3,19 @@
 // Does no I/O and reads no clock. Each function that changes the tables is one turn of the actor.
 // No input makes a function throw.
 //
-// Tasks that kill their worker: a node runs a task in its own process only while nothing speaks
-// against the bag, and only if no other worker runs the task at the same time. So one task can kill
-// at most one node. The death of a worker never counts against a task. It only makes the worker's
-// tasks suspects, which run in child processes. There, a crash shows which task is to blame.
+// Tasks that kill their worker: a node runs a task in its own process only while the bag needs no
+// isolation (see IsolatesAll()), and only if no other worker runs the task at the same time. So one
+// task can kill at most one node. The death of a worker never counts against a task. It only makes
+// the worker's tasks suspects, which run in child processes. There, a crash shows which task is to
+// blame.
 //
 // Tasks that fail: the error may be that of one worker, such as a missing mount. So a worker gets
 // the task again only when all workers have tried it, or when it has waited very long for them.
 //
 // Tasks that hang, and volunteers that keep tasks: an idle worker gets a copy of a task that is old
-// (lease_list.h). Each copy doubles the age that the next copy needs. A name can hold a task only
-// once, so with a bounded number of names, each idle worker gets each open task in the end.
+// (lease_list.h). Each copy doubles the age that the next copy needs. Workers with the same name
+// hold at most one lease on a task. So if the number of names is bounded, each idle worker
+// eventually gets each open task.
 //
 // Sources: second copies are from Dean and Ghemawat, "MapReduce", 2004. Votes are from Anderson,
 // "BOINC: a system for public-resource computing and storage", 2004.
@@ -29,7 +31,7 @@
 
 namespace troupe {
 
-// These return what is wrong, or an empty text.
+// Both functions return an error message, or an empty text if the arguments are valid.
 std::string WhyWrong(const BagOptions& options);
 std::string WhyWrongInput(uint64_t number, std::string_view input);
 
@@ -91,7 +93,8 @@ class BagBook {
   absl::Duration CopyAge(const WorkerId& id, uint64_t number, const TaskRecord& record) const;
   absl::Duration OtherWorkersAwaited() const;
   bool IsolatesAll(const WorkerId& id) const;
-  // Returns true if a task that this worker had to skip may become one that it can run or end.
+  // Returns true if the worker must look again at queued tasks that it has skipped, because it may
+  // later be able to run or end them.
   bool ScansAgain(const WorkerId& id) const { return options_.votes == 1 || !id.volunteer; }
 
   BagTables& tables_;
@@ -103,8 +106,8 @@ class BagBook {
   bool new_work_ = false;   // This turn has added or queued a task.
   // Rises when the workers must look at the whole queue BagTables::again once more.
   uint64_t scan_ = 1;
-  // The tasks in this queue with keys up to `overdue_` have waited too long for other workers. The
-  // keys up to `marked_` existed at the time `marked_at_`.
+  // The tasks in BagTables::again with keys up to `overdue_` have waited too long for other
+  // workers. The keys up to `marked_` existed at the time `marked_at_`.
   uint64_t overdue_ = 0;
   uint64_t marked_ = 0;
   absl::Time marked_at_ = absl::InfinitePast();

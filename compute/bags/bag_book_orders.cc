@@ -22,15 +22,18 @@ constexpr absl::Duration kFirstStragglerAge = absl::Minutes(1);
 // A volunteer's task gets a copy at this age at the latest. Otherwise a volunteer could make the
 // typical time as long as it likes, by returning each result a little later than the one before.
 constexpr absl::Duration kVolunteerStragglerAgeMax = absl::Hours(1);
-// A task that has failed waits once to twice this long for a worker that has not tried it, or
-// longer if the tasks of the bag are slow. All threads of that worker may hang.
+// After a failed run, a task waits for a worker that has not tried it. The wait lasts one to two
+// times this long, or longer if the tasks of the bag are slow. It has a limit because all threads
+// of that worker may hang.
 constexpr absl::Duration kOtherWorkersAwaited = absl::Minutes(10);
 // A worker that gives tasks back gets none for this long, so that other workers can take them.
 constexpr absl::Duration kPauseAfterReturn = absl::Milliseconds(250);
-// One turn looks at this many tasks that it cannot give to the worker, and at this many bytes.
+// One turn skips at most this many tasks that it cannot give to the worker, and at most this many
+// bytes of their inputs.
 constexpr size_t kSkippedTasksMax = 2048;
 constexpr size_t kSkippedBytesMax = 8 << 20;
-constexpr size_t kEndedTasksMax = 64;  // Of these, it ends this many. Each changes several pages.
+// One turn ends at most this many queued tasks, because each end changes several pages.
+constexpr size_t kEndedTasksMax = 64;
 
 // These two return the age at which a task gets its second copy, depending on who holds the task.
 absl::Duration StragglerAgeAtNode(absl::Duration typical) {
@@ -130,8 +133,11 @@ void BagBook::GiveAgain(Handout& out) {
     const auto [key, number] = *entry;
     from = key + 1;
     TaskRecord record = OpenTask(number);
-    // The last worker that has not tried the task may be gone by now.
-    if (auto end = EndIfHopeless(record, options_, WhoHasTried(record))) {
+    // The last worker that has not tried the task may be gone by now. Workers that were unable to
+    // start it may be able by now, so they get another try.
+    const TriedBy tried = WhoHasTried(record);
+    if (auto end =
+            EndIfHopeless(record, options_, tried == TriedBy::kAllUnable ? TriedBy::kAll : tried)) {
       EndTask(number, record, *std::move(end));
       if (!out.End(record)) return out.AskAgainIn(absl::ZeroDuration());
     } else if (MayRun(out, number, record)) {
@@ -190,8 +196,9 @@ absl::Duration BagBook::CopyAge(const WorkerId& id, uint64_t number,
   for (size_t copy = RunsNeeded(record, options_); copy < leases; ++copy) age *= 2;
   const OwnRun own = OwnRunOf(id, record, options_);
   if (own == OwnRun::kNone) return age;
-  // A worker on which the task has failed could use up its tries. So that worker waits for the run
-  // of a node, which the bag trusts, but not for ever for the runs of volunteers.
+  // A worker on which the task has failed could use up the task's tries. So that worker gets no
+  // copy while a node runs the task, because the bag trusts nodes. If only volunteers run the task,
+  // the worker gets a copy after a long wait.
   if (own == OwnRun::kVoted || volunteers < leases) return absl::InfiniteDuration();
   return std::max(age, OtherWorkersAwaited());
 }
@@ -202,18 +209,20 @@ void BagBook::Give(Handout& out, uint64_t number, const TaskRecord& record, bool
   out.orders.tasks.push_back({ticket, number, record.input, isolate});
 }
 
-// For a task in the queue BagTables::again.
+// Returns true if the worker may run this task from the queue BagTables::again.
 bool BagBook::MayRun(const Handout& out, uint64_t number, const TaskRecord& record) const {
   if (leases_.Holds(out.worker.id, number)) return false;
   const OwnRun own = OwnRunOf(out.worker.id, record, options_);
   if (own != OwnRun::kMayRepeat) return own == OwnRun::kNone;
-  // A task that volunteers keep taking and giving up gets new keys, so only its age shows its wait.
+  // A task gets a new queue key each time a volunteer gives it up. So the key may hide how long the
+  // task has waited, and its age is checked too.
   return record.queued <= overdue_ || leases_.AgeOf(out.now, number) >= OtherWorkersAwaited() ||
          WhoHasTried(record) != TriedBy::kNotAll;
 }
 
-// With votes, several nodes run a task at the same time. While there are suspects, the bag may have
-// further tasks that crash. The cluster can lose any number of volunteers, so they take the risk.
+// Nodes isolate all tasks if the bag has votes, because several nodes then run the same task at
+// once. They also do so while there are suspects, because further tasks may crash. Neither rule
+// applies to volunteers, because the cluster can lose any number of them.
 bool BagBook::IsolatesAll(const WorkerId& id) const {
   if (options_.isolate || head_.crashed) return true;
   return !id.volunteer && (options_.votes > 1 || head_.suspects > 0);

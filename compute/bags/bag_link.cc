@@ -123,7 +123,8 @@ void BagLink::Obey(const WorkerReport& report, WorkerOrders orders) {
     DropAll();
     bag_has_more_ = false;
     report_at_ = Now() + kAskAfterRefusal;
-    // A worker knows only bags that were open. So this bag is erased, which is its normal end.
+    // A worker learns of a bag only after it was opened. So kBagNotOpen means that the bag was
+    // erased, which is normal and needs no warning.
     if (volunteer_ && orders.refusal != kBagNotOpen) OnRefusal(orders.refusal);
     return;
   }
@@ -193,7 +194,7 @@ void BagLink::DropAll() {
   finished_.clear();
 }
 
-// Returns when the task that has waited longest will have waited too long.
+// Returns the time at which the oldest waiting task will have waited too long for a thread.
 absl::Time BagLink::JamAt() const {
   for (const auto& [ticket, task] : open_) {
     if (!task->started) return task->arrived + kTaskJamAfter;

@@ -23,7 +23,7 @@ class BagLink {
   // The worker, which has one link for each bag.
   class Owner {
    public:
-    // Returns how many threads the other links do not need for long tasks.
+    // Returns how many threads are left for `link` after the long tasks of the other links.
     virtual size_t ThreadsFor(const BagLink& link) const = 0;
     virtual void OnThreadsFreed(const BagLink& by) = 0;
     virtual bool CanRun(const std::string& function) const = 0;
@@ -72,10 +72,10 @@ class BagLink {
   std::string refusal_;                    // The last refusal, which the log has already.
 
   std::map<uint64_t, std::shared_ptr<HeldTask>> open_;  // Waiting and running tasks, by ticket.
-  std::map<uint64_t, RunOutcome> finished_;             // Until the bag has answered.
+  std::map<uint64_t, RunOutcome> finished_;             // Outcomes that the bag has not confirmed.
   absl::Time first_finished_;
   BatchSize size_;
-  size_t asked_ = 0;           // By the call that is under way.
+  size_t asked_ = 0;           // How many tasks the call that is under way has asked for.
   bool bag_has_more_ = false;  // The bag may have tasks for this worker.
   bool poked_ = true;
   absl::Time report_at_;

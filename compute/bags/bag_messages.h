@@ -20,7 +20,7 @@ namespace troupe {
 // for empty tasks. A volunteer holds fewer, because there may be thousands of volunteers.
 inline constexpr size_t kNodeLeasesMax = 1024;
 inline constexpr size_t kVolunteerLeasesMax = 256;
-// A call that adds tasks, or carries results, takes no further one once it has this many bytes.
+// A call takes no further inputs or results once it carries this many bytes.
 inline constexpr size_t kBagBatchBytes = 1 << 20;
 // How many tasks one call may add or read. So no turn of the bag blocks its thread for long.
 inline constexpr size_t kBagBatchTasks = 2048;

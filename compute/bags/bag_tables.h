@@ -38,8 +38,8 @@ struct TaskLease {
 struct WorkerRecord {
   WorkerId id;
   uint64_t session = 0;
-  // This worker may not run any task whose key in BagTables::again is lower than the cursor,
-  // until BagBook begins a new scan.
+  // The worker's position in BagTables::again. The worker skips all tasks with lower keys until
+  // BagBook begins a new scan.
   uint64_t cursor = 0;
   std::map<uint64_t, TaskLease> leases = {};  // By ticket.
 };

@@ -63,7 +63,8 @@ class LeaseList {
   size_t worker_count() const { return workers_.size(); }
   size_t node_count() const { return nodes_; }
   size_t volunteer_names() const { return volunteer_names_; }
-  // The tasks that workers hold, oldest first: the start of the age, and the number.
+  // The tasks that workers hold, oldest first. Each entry has the time from which the task's age
+  // counts, and the task's number.
   const std::set<std::pair<absl::Time, uint64_t>>& by_age() const { return by_age_; }
   size_t tasks_held() const { return by_age_.size(); }
 

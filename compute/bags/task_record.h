@@ -36,7 +36,7 @@ struct TaskRecord {
 std::optional<TaskEnd> AddRun(TaskRecord& record, const WorkerId& worker, RunOutcome outcome,
                               const BagOptions& options);
 
-// How far the present workers of a bag have got with a task.
+// Whether all present workers of a bag have tried a task, and whether all were unable to run it.
 enum class TriedBy : uint8_t { kNotAll, kAll, kAllUnable };
 // Returns the failure of the task if no further run can give it a result.
 std::optional<TaskEnd> EndIfHopeless(const TaskRecord& record, const BagOptions& options,

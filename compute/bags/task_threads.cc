@@ -12,8 +12,8 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kTaskThreadRests = absl::Seconds(5);
-// A lack of memory or processes may pass. So a worker only gives its tasks back for this long,
-// before it tells the bags that it is unable to run them.
+// A lack of memory or processes may pass. So a worker at first just gives its tasks back. Only
+// after this time does it tell the bags that it is unable to run them.
 constexpr absl::Duration kWorkerUnableAfter = absl::Seconds(30);
 // An idle child only takes memory. But it may need a long time to start again.
 constexpr absl::Duration kTaskProcessIdleMax = absl::Minutes(1);
@@ -115,7 +115,8 @@ class TaskThreads::Runner final : public TaskContext {
   }
 
   void ReturnTaskAndRest() {
-    if (task_->stopped) return;  // The process has not failed: the thread has stopped to wait.
+    // The start did not fail: it was abandoned because the task was stopped.
+    if (task_->stopped) return;
     Host& host = thread_.host();
     const std::string why = "no child process for the task: " + task_->outcome.bytes;
     std::unique_lock lock(shared_->mutex);

@@ -59,8 +59,9 @@ kj::Promise<void> BlobPatience::Pause() {
   return host_.timer().afterDelay(std::min(rounds_, 20) * 10 * kj::MILLISECONDS);
 }
 
-// Tells all nodes, because any node may have a copy or may be fetching one. If a node knows a newer
-// map, it may have offered the blob to a node that has just joined. So Erase() waits for that map.
+// Tells all nodes, because any node may have a copy or may be fetching one. A node with a newer map
+// may have offered the blob to a node that has just joined. So Erase() waits until it has that map
+// too.
 Task<void> BlobAccess::Erase(Blob blob) {
   if (!blob || blob.size == 0) co_return;
   BlobPatience patience(host, blob);

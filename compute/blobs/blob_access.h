@@ -35,7 +35,8 @@ struct BlobAccess {
   // The other members are set only in a node, which reaches its own store without a connection.
   BlobStore* store = nullptr;
   Boot boot = 0;
-  // Called when the store has got a copy from a writer whose map had this BlobLayoutOf().
+  // Called when the store has got a copy from a writer. `layout` is BlobLayoutOf() the writer's
+  // map.
   std::function<void(const BlobInfo&, uint64_t layout)> on_put;
 };
 

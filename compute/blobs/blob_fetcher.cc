@@ -11,8 +11,10 @@ constexpr int kBlobFetchWorkers = 4;
 // Leaves most of a disk and of a fast network to the users.
 constexpr double kBlobFetchBytesPerSecond = 256 << 20;
 constexpr absl::Duration kBlobFullFor = absl::Seconds(5);
-// Otherwise two damaged copies would make their nodes check them in turn for ever.
+// The pause before a damaged copy is checked again. Without it, two nodes with damaged copies would
+// trigger each other's checks for ever.
 constexpr absl::Duration kBlobCheckAgainAfter = absl::Seconds(30);
+constexpr absl::Duration kBlobReadAgainAfter = absl::Seconds(1);
 
 }  // namespace
 
@@ -75,7 +77,6 @@ Task<void> BlobFetcher::Work() {
       working = Examine(id);
     }
     auto outcome = co_await Settled(working);
-    fetching_.erase(id);
     if (!outcome.ok() && !access_.store->IsErased(id)) {
       access_.host.log().Warning("blob is not copied", {{"reason", Words(outcome.exception())}});
     }
@@ -86,6 +87,7 @@ Task<void> BlobFetcher::Work() {
 // Takes each chunk from any copy in which it is intact, including this node's damaged copy.
 Task<void> BlobFetcher::Fetch(BlobInfo info, absl::Time read_at) {
   const Blob blob = info.blob;
+  const auto fetched = kj::defer([this, blob] { fetching_.erase(blob.id); });
   BlobWriter writer(*access_.store, info);
   auto reserving = writer.Reserve();
   BlobVerdict verdict = co_await reserving;
@@ -124,6 +126,12 @@ Task<void> BlobFetcher::Examine(Id128 id) {
     answer = read.verdict.answer;
     at += size;
   }
+  if (answer == BlobAnswer::kLater) {  // A copy that cannot be read now must not count as intact.
+    auto pause = access_.host.timer().afterDelay(ToKj(kBlobReadAgainAfter));
+    co_await pause;
+    checks_.push_back(id);
+    co_return;
+  }
   if (copy = access_.store->Find(id); copy == nullptr) co_return;
   copy->damaged = answer == BlobAnswer::kDamaged;
   copy->checked_at = copy->damaged ? access_.host.clock().Now() : absl::InfinitePast();
@@ -134,7 +142,7 @@ Task<void> BlobFetcher::Examine(Id128 id) {
   co_await fetching;
 }
 
-// Waits until the bytes before these have had their time.
+// Limits the rate to kBlobFetchBytesPerSecond: waits until `bytes` more bytes may be read.
 kj::Promise<void> BlobFetcher::Pace(uint64_t bytes) {
   const absl::Time now = access_.host.clock().Now(), start = std::max(now, paced_until_);
   paced_until_ = start + absl::Seconds(static_cast<double>(bytes) / kBlobFetchBytesPerSecond);

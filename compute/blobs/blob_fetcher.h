@@ -36,7 +36,8 @@ class BlobFetcher {
   std::deque<Id128> checks_;                             // At most one entry for each copy.
   int workers_ = 0;
   absl::Time paced_until_ = absl::InfinitePast();
-  // Until this time, the fetcher refuses blobs that are as large as the last one without room.
+  // Until this time, the fetcher refuses blobs of `full_bytes_` or more. That is the size of the
+  // last blob for which the store had no room.
   absl::Time full_until_ = absl::InfinitePast();
   uint64_t full_bytes_ = 0;
   Tasks tasks_;

@@ -1,4 +1,5 @@
-// BlobAccess::Get(): asks one node after the other. Each goes on where the one before has stopped.
+// BlobAccess::Get(): asks one node after the other. Each node sends the bytes from the offset at
+// which the previous node stopped.
 #include "absl/strings/str_cat.h"
 #include "troupe/compute/blobs/blob_access.h"
 #include "troupe/compute/blobs/blob_placement.h"
@@ -31,8 +32,8 @@ class BlobDownload {
       auto local = co_await reading;
       if (local.verdict.answer == BlobAnswer::kYes) co_return std::move(local.piece.bytes);
     }
-    // A repair may move the blob to a node that has just denied it. So all nodes must deny it
-    // twice, according to one map.
+    // A repair may move the blob to a node that has just said that it has no copy. So the blob
+    // counts as lost only if all nodes say so in two rounds that use the same map.
     for (SharedMap denied;;) {
       const SharedMap map = access_.map;
       const uint64_t before = next_;

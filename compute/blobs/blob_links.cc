@@ -14,7 +14,8 @@ constexpr absl::Duration kBlobWatchEvery = absl::Milliseconds(20);
 // The map usually shows a dead node sooner. This limit is for a node that only we cannot reach.
 constexpr absl::Duration kBlobSilenceLimit = absl::Seconds(5);
 constexpr absl::Duration kBlobAvoidFor = absl::Seconds(10);
-constexpr absl::Duration kBlobIdleLimit = absl::Seconds(20);  // The node closes them after 30 s.
+// A node closes idle connections after 30 s.
+constexpr absl::Duration kBlobIdleLimit = absl::Seconds(20);
 constexpr size_t kBlobIdleMax = 256;
 constexpr char kBlobNodeGone[] = "the node is no longer in the cluster";
 
@@ -39,7 +40,8 @@ Task<BlobVerdict> BlobLinks::Run(const NodeEntry& node, Talk talk) {
   const auto connection = co_await entering;
   auto starting = requests_.Enter();
   const auto request = co_await starting;
-  // Otherwise each request in the queue would wait for a silent node in turn.
+  // Gives up if another request has found the node silent meanwhile. Otherwise each request in the
+  // queue would wait for that node in turn.
   if (peer->silences != silences) co_return BlobVerdict{BlobAnswer::kLater, "the node is silent"};
   while (ServesBlobs(*map_, node.boot)) {
     auto wire = TakeWire(node.boot);
@@ -87,7 +89,8 @@ Task<BlobVerdict> BlobLinks::Watch(Boot boot, BlobWire& wire) {
       co_await Fail(Disconnected("an idle connection no longer works"));
     }
     if (wire.IsStalled()) co_await Fail(Overloaded("the node's computer acknowledges no bytes"));
-    // Ends a little before the limit of DialBulk(), so that a dial without an answer is a silence.
+    // While dialing, the limit is a little shorter than the limit of DialBulk(). So a dial without
+    // an answer counts as a silent node.
     if (wire.Silence(kBlobWatchEvery) >= kBlobSilenceLimit * (wire.is_open() ? 1 : 0.7)) {
       co_await Fail(Overloaded("the node is silent"));
     }

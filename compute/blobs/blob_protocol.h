@@ -62,7 +62,7 @@ enum class BlobAnswer : uint8_t {
   kYes,        // Done. For an offer: the node has an intact copy.
   kMissing,    // The node has no copy.
   kDamaged,    // The node cannot read its copy.
-  kRefused,    // The node has no room for the copy, drains, or has another blob with this id.
+  kRefused,    // The node has no room, has another blob with this id, or (for an offer) drains.
   kLater,      // Ask again. For an offer: the node fetches the copy, or is busy with others.
   kErased,     // The blob was erased.
   kForbidden,  // The permissions do not allow the dialer this request.

@@ -9,8 +9,9 @@
 namespace troupe {
 namespace {
 
-constexpr size_t kBlobSumInlineBytesMax = 256 << 10;  // Takes less time than a change of threads.
-// The node may sync the file at this speed before it answers.
+// Summing this many bytes takes less time than handing them to another thread.
+constexpr size_t kBlobSumInlineBytesMax = 256 << 10;
+// The slowest speed at which a node is expected to sync a durable blob before it answers.
 constexpr uint64_t kBlobSyncBytesPerSecond = 5 << 20;
 
 Task<std::vector<uint64_t>> SumBlob(Host& host, Id128 id, SharedBytes bytes) {
@@ -138,7 +139,7 @@ Task<Blob> BlobAccess::Put(SharedBytes bytes, PutOptions options) {
   info.blob.id.lo = (info.blob.id.lo & ~kDurableBlobBit) | (options.durable ? kDurableBlobBit : 0);
   const NodeEntry* here = options.here && boot != 0 ? map->FindBoot(boot) : nullptr;
   if (here != nullptr && CanStoreBlob(*here, info.blob)) info.blob.home = boot;
-  if (bytes.size() == 0) co_return info.blob;  // Readers know its bytes without a node.
+  if (bytes.size() == 0) co_return info.blob;  // No node needs to store an empty blob.
   if (options.keep_unread != absl::InfiniteDuration()) {
     info.keep_unread_ms = std::max<int64_t>(1, absl::ToInt64Milliseconds(options.keep_unread));
   }

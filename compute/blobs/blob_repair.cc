@@ -12,10 +12,11 @@ namespace {
 constexpr absl::Duration kBlobRepairDelay = absl::Milliseconds(200);
 constexpr absl::Duration kBlobRoundPause = absl::Milliseconds(50);
 constexpr absl::Duration kBlobDrainWarnAfter = absl::Seconds(5);
-// Without a change of the map. A full disk may have room again.
+// The node offers all its copies this often even if the map does not change, because a full disk
+// may have room again.
 constexpr absl::Duration kBlobOfferAllEvery = absl::Minutes(10);
-// So many further nodes are asked whether a blob is erased. The nodes on which it belongs may all
-// have missed that, because they were down or have joined later.
+// The repair asks this many further nodes whether a blob is erased. The nodes on which the blob
+// belongs may all have missed the erasure, because they were down or have joined later.
 constexpr size_t kBlobWitnesses = 2;
 
 Task<BlobVerdict> OfferBlobs(BlobWire& wire, const std::vector<BlobOffer>& offers,
@@ -123,8 +124,8 @@ Task<bool> BlobRepair::Round() {
     const Id128 id = done.offer.info.blob.id;
     const bool spare = !done.belongs_here && done.confirmed == done.offer.info.copies &&
                        !was_closed && map->IsUp(access_.boot);
-    // A copy is dropped only if its keepers had the same map. Otherwise two nodes could each drop
-    // their copy because the other has one.
+    // This node drops its copy only if the nodes that keep the blob had the same map as this node.
+    // Otherwise two nodes could each drop their copy because the other has one.
     if (!done.erased && (NeedsAnotherRound(done) || !unchanged || (spare && done.maps_differ))) {
       if (done.lacks_places && was_closed) open_.at(id).clear();  // Asks all nodes again.
       queue_.push_back(id);

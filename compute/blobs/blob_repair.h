@@ -24,7 +24,8 @@ class BlobRepair {
 
   Task<void> RunForEver();
   void Offer(Id128 id);  // Plans to offer a copy.
-  // Plans to offer a new copy, unless its writer has placed it as this node would.
+  // Plans to offer a new copy, unless the writer's map has the same layout as this node's, and the
+  // copy belongs on this node.
   void OnPut(const BlobInfo& info, uint64_t layout);
   void OnMap();
   // Resolves when the other nodes that are up have all blobs of this node. Goes on trying while

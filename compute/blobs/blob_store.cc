@@ -71,8 +71,8 @@ FoundBlobs FindBlobs(BlobFiles& files) {
   return found;
 }
 
-// Readers use only one copy. Its node tells the other holders of a read only if it has not told
-// them for this long. So each copy stays this much longer than BlobInfo::keep_unread().
+// A reader uses only one copy. The node with that copy reports reads to the other holders at most
+// once in this time. So each copy stays this much longer than BlobInfo::keep_unread().
 absl::Duration UnannouncedReadTime(const BlobInfo& info) {
   return info.copies > 1 ? info.keep_unread() / 4 : absl::ZeroDuration();
 }
@@ -199,7 +199,7 @@ Task<void> BlobStore::Offload(std::function<void()> work) {
     auto outcome = co_await Settled(working);
     if (outcome.ok()) co_return;
     if (*shared == nullptr) co_await Fail(kj::mv(outcome.exception()));
-    // Others have filled the queue of the threads.
+    // The queue of Host::Offload() is full of other work. Tries again soon.
     auto sleep = host_.timer().afterDelay(10 * kj::MILLISECONDS);
     co_await sleep;
   }

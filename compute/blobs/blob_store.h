@@ -27,7 +27,7 @@ class BlobStore {
     BlobInfo info;
     std::shared_ptr<BlobFile> file;
     absl::Time read_at;       // The last read of any copy, as far as this node knows.
-    absl::Time announced_at;  // The last read of which the other holders know.
+    absl::Time announced_at;  // The last read that the other holders were told about.
     absl::Time expires_at;    // The key in `expiries_`. Later reads do not change it.
     // When a check has found damage. The infinite future while a check is planned.
     absl::Time checked_at = absl::InfinitePast();
@@ -78,7 +78,7 @@ class BlobStore {
   Host& host_;
   const std::shared_ptr<BlobFiles> files_;
   const Hooks hooks_;
-  Turnstile disk_{8};  // Leaves half of the threads for Offload() to others.
+  Turnstile disk_{8};  // The store uses at most half of the threads of Host::Offload().
   std::map<Id128, Copy> copies_;
   std::set<std::pair<absl::Time, Id128>> expiries_;
   absl::flat_hash_set<Id128> erased_;

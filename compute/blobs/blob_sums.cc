@@ -6,7 +6,7 @@
 namespace troupe {
 namespace {
 
-// `bytes` begin at `offset` of the blob, and the chunk begins at `at` of the bytes.
+// `offset` is the position of `bytes` in the blob. `at` is the position of the chunk in `bytes`.
 uint64_t SumBlobChunk(Id128 id, uint64_t offset, std::span<const std::byte> bytes, uint64_t at) {
   const auto chunk = bytes.subspan(at, std::min<uint64_t>(kBlobChunkBytes, bytes.size() - at));
   const uint64_t placed[] = {HashBlobBytes(chunk), offset + at};

@@ -31,7 +31,7 @@ struct BlobPiece {
 uint64_t HashBlobBytes(std::span<const std::byte> bytes);
 // In the next two, `bytes` are whole chunks from `offset` on.
 std::vector<uint64_t> SumBlobChunks(Id128 id, uint64_t offset, std::span<const std::byte> bytes);
-// Returns the number of bytes before the first chunk that does not have its sum.
+// Returns the number of bytes before the first chunk that does not match its sum.
 uint64_t IntactBlobBytes(Id128 id, uint64_t offset, std::span<const std::byte> bytes,
                          std::span<const uint64_t> sums);
 // Returns what these sums add to Blob::checksum.

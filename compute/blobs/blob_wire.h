@@ -44,7 +44,7 @@ class BlobWire {
   // moved. It adds up the periods and reads no clock, so a pause of this process does not count.
   absl::Duration Silence(absl::Duration period, uint64_t bytes_min = 1);
   void EndSilence() { silence_ = absl::ZeroDuration(); }
-  // Lets Silence() ignore this much time, in which a disk works.
+  // Makes Silence() subtract this much time, to allow for a slow disk.
   void Excuse(absl::Duration time) { excused_ = time; }
   bool IsStalled() { return is_open() && troupe::IsStalled(host_, *connection_.socket); }
   // Returns true if the kernel has had to send bytes again, which takes 0.2 s or more.

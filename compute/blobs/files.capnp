@@ -2,7 +2,8 @@
 #
 # The content of a file is a list of blobs, which has a random number. A writer stores the blobs,
 # adds them to a new content, and then gives the content a name. The actor erases the blobs of a
-# content that has lost its name, or has got neither a blob nor a name for a day.
+# content when its file is replaced or removed, or when the writer has neither added a blob nor
+# committed for a day.
 
 @0xd3a94be07c51f826;
 

@@ -48,7 +48,7 @@ kj::Promise<BulkConnection> AcceptBulk(Host& host, BulkArrival arrival) {
 }
 
 bool IsStalled(Host& host, kj::AsyncIoStream& socket) {
-  constexpr int kRepeatsMax = 4;  // The first comes after 0.2 s, and the pauses double.
+  constexpr int kRepeatsMax = 4;  // TCP first resends after 0.2 s, and then doubles the pause.
   return host.network().DeliveryOf(socket).repeats >= kRepeatsMax;
 }
 

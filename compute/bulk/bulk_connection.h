@@ -4,7 +4,7 @@
 // connection goes to the node's usual port. The dialer sends the preamble (rpc/wire.capnp) and a
 // BulkAddress. If the processes have certificates, all that follows is encrypted. The address is
 // not encrypted, because it tells the node which thread gets the connection, and only that thread
-// can encrypt it. The service defines what follows. All numbers are little-endian.
+// can set up the encryption. The service defines what follows. All numbers are little-endian.
 #pragma once
 
 #include <bit>

@@ -130,8 +130,8 @@ class JobDriver {
     }
     to_map_ = Missing(outputs_);
   }
-  // After a loss, the next round runs no map task yet. Its index task finds all that the dead node
-  // had, so that these map tasks run again side by side.
+  // After a loss, the next round runs no map task yet. The index task of that round first finds all
+  // map outputs that the dead node had, so that their map tasks run again in parallel.
   void NoteReduced(uint32_t part) {
     const Report report = ReportOf(Step::kReduce, part);
     result_.parts[part] = report.made;

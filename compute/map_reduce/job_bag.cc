@@ -108,7 +108,7 @@ Task<void> JobBag::EraseEach(std::vector<Blob> blobs) {
   }
 }
 
-// The bag goes first, so that no driver finds a finished job whose output is gone.
+// Erases the bag before the blobs, so that no driver finds a finished job whose output is gone.
 Task<void> JobBag::EraseAll() {
   auto asking = Patiently(timer_, [this] { return bag_.Status(); });
   auto status = co_await Settled(asking);

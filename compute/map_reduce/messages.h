@@ -27,7 +27,8 @@
 
 namespace troupe::map_reduce {
 
-inline constexpr uint32_t kMapsMax = 1 << 16;  // So that one bit for each fits a task's result.
+// A task's result must have room for one bit for each map task.
+inline constexpr uint32_t kMapsMax = 1 << 16;
 inline constexpr uint64_t kIndexEntriesMax = 1 << 25;  // Maps times parts. The index has 256 MiB.
 // The plan, the index and the lists of blobs are as safe as the state of the bag.
 inline constexpr int kControlCopies = 3;
@@ -58,7 +59,7 @@ struct Settings {
   uint64_t split_bytes;
   uint64_t task_bytes_max;
   int64_t keep_unread_ms;  // INT64_MAX: for ever.
-  uint64_t inputs_hash;    // Only makes the options of jobs with different inputs differ.
+  uint64_t inputs_hash;    // Its only use: jobs with different inputs get different settings.
 
   // The first copy stays on the node that has made the blob, which saves one transfer.
   PutOptions Copies(int copies) const {
@@ -83,7 +84,7 @@ struct Report {
   Blob made = {};      // Names no blob if map outputs are lost.
   Blob list = {};      // Plan, index: Order::list. An earlier driver may have stored it.
   uint64_t count = 0;  // Plan: the bytes of the input. Reduce: the pairs of the part.
-  uint32_t maps = 0;   // Plan only, like the next.
+  uint32_t maps = 0;   // `maps` and `parts` are set only by the plan task.
   uint32_t parts = 0;
 };
 

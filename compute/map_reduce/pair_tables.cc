@@ -11,8 +11,8 @@ namespace troupe::internal {
 namespace {
 
 constexpr size_t kKeySlotsAtFirst = 1024;
-// A table is at most this many times as large as its number of keys, and at least half of that. In
-// a fuller table, more keys miss their first slot.
+// A table that has grown has at most this many slots for each key, and at least half as many. In a
+// fuller table, more keys miss their first slot.
 constexpr size_t kSlotsPerKeyMax = 4;
 constexpr size_t kPrefixBytes = 7;
 constexpr size_t kPairsForBucketsMin = 2048;  // Fewer pairs sort faster by comparisons alone.
@@ -85,7 +85,8 @@ size_t KeyTable::Insert(size_t at, std::string_view key) {
   return number;
 }
 
-// Frequent keys tend to come early. They are put in first again, so they keep the best slots.
+// Frequent keys tend to come early. Grow() inserts the keys in their original order, so the
+// frequent ones keep the best slots.
 void KeyTable::Grow() {
   mask_ = 2 * slots_.size() - 1;
   slots_ = std::vector<Slot>();

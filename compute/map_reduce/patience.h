@@ -22,7 +22,7 @@ namespace troupe::map_reduce {
 inline constexpr kj::Duration kPatience = 60 * kj::SECONDS;
 inline constexpr Backoff kPauseBeforeRetry{absl::Milliseconds(50), absl::Seconds(1)};
 
-// Returns false if the error stays until a person acts, or for ever.
+// Returns true if the error may be temporary, so that a retry may succeed.
 inline bool MayPass(const kj::Exception& error) {
   const kj::Exception::Type type = error.getType();
   return (type == kj::Exception::Type::OVERLOADED || type == kj::Exception::Type::DISCONNECTED) &&
@@ -72,7 +72,7 @@ inline Task<SharedBytes> GetPatiently(const Blobs& blobs, kj::Timer& timer, Blob
 
 class ReadAhead {
  public:
-  // Reads up to `ahead` ranges that Next() was not yet asked for.
+  // Reads up to `ahead` ranges in advance, before the caller asks for them with Next().
   ReadAhead(Blobs blobs, kj::Timer& timer, std::vector<BlobRange> ranges, size_t ahead)
       : blobs_(std::move(blobs)), timer_(timer), ranges_(std::move(ranges)), ahead_(ahead) {}
 

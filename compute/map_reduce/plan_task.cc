@@ -50,7 +50,8 @@ std::vector<Piece> ListInputs(const JobTask& task) {
 // Returns the bounds of the parts as the keys of pairs.
 std::string SampleBounds(const JobTask& task, const std::vector<Piece>& inputs, uint32_t parts) {
   if (!task.settings.sorted || parts == 1) return "";
-  // The job's PartOf() sees the true number of parts. All other keys go to the first part.
+  // The writer has the true number of parts, because the job's PartOf() gets that number. It has no
+  // bounds, so each key that PartOf() does not place goes to the first part.
   internal::PartWriter out(parts, std::vector<std::string>(), task.settings.task_bytes_max);
   task.MapPieces(SamplePieces(inputs, parts, task.settings.record_bytes), out);
   internal::SortedPairs sample(UINT32_MAX);

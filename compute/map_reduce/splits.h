@@ -35,7 +35,7 @@ struct JobSize {
   uint64_t nodes;
 };
 uint64_t DefaultSplitBytes(JobSize size);
-// `part_input_bytes` is the input whose pairs fit one reduce task well.
+// `part_input_bytes` is the amount of input whose pairs one reduce task can handle well.
 uint32_t DefaultParts(JobSize size, uint64_t part_input_bytes);
 
 // Cuts the inputs, in their order, into splits of `split_bytes`. Small inputs share a split.

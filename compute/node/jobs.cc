@@ -47,7 +47,7 @@ class JobsActor final : public compute::Jobs::Actor {
     if (auto it = watchers_.find(node); it != watchers_.end()) out.setWatcher(it->second);
     co_return;
   }
-  // A notification may have been lost with the actor's last node.
+  // A notification may have been lost when the actor's previous node died.
   Task<void> OnActivate() override {
     NotifySoon();
     co_return;

@@ -34,7 +34,7 @@ struct ChildHead {
     kErase,
     kOutcome,
   } kind;
-  uint64_t number = 0;  // Of the task, or the kind of an outcome or an error.
+  uint64_t number = 0;  // The task's number, a RunOutcome::Kind, or the type of an error.
   Blob blob = {};
   uint64_t offset = 0;
   uint64_t size = 0;

@@ -8,8 +8,9 @@
 
 namespace troupe {
 
-// If this process is a volunteer or a child for tasks, runs it and returns its exit code. Otherwise
-// completes `functions.worker` for a node, and removes --task-threads from `arguments`.
+// In a child process for tasks, runs the tasks and exits. In a volunteer, runs the volunteer and
+// returns the exit code. In a node, completes `functions.worker`, removes --task-threads from
+// `arguments`, and returns an exit code only if that flag is wrong.
 std::optional<int> RunOnlyTasks(std::vector<char*>& arguments, Functions& functions);
 
 // If `arguments` has --help, prints the flags that the help of a node does not list.

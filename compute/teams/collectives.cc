@@ -24,7 +24,7 @@ Collectives::Bytes PieceOf(Collectives::Bytes data, size_t offset, size_t size) 
   return data.subspan(offset, std::min(size, data.size() - offset));
 }
 
-// The two may be the same memory.
+// `from` and `to` may be the same memory.
 void CopyBytes(Collectives::ConstBytes from, Collectives::Bytes to) {
   if (!from.empty() && from.data() != to.data()) std::memmove(to.data(), from.data(), from.size());
 }

@@ -12,14 +12,15 @@
 namespace troupe {
 namespace {
 
-// The node asks the actor this often without a reason, in case that a notification was lost.
+// The node polls the team's actor this often, in case a notification was lost.
 constexpr absl::Duration kAskTeamEvery = absl::Seconds(2);
 constexpr absl::Duration kAskTeamAgain = absl::Milliseconds(100);  // After a call that failed.
 // A connection usually breaks because a node has died. The node waits this long for the map that
 // says so, since the ranks would otherwise start again on the dead node, and then once more. On a
 // busy computer, the map can take some hundred milliseconds. The map ends the wait at once.
 constexpr Backoff kWaitForMap{absl::Milliseconds(500), absl::Seconds(2)};
-// A node that has reported its parts of a step asks after these pauses whether the step is saved.
+// After a node has reported its parts of a step, it polls with these pauses until the step is
+// saved.
 // A notification through Jobs would make all nodes read the list of all jobs.
 constexpr Backoff kAskIfSaved{absl::Milliseconds(1), absl::Milliseconds(100)};
 // Waking a thread costs about 30 us, so after 1 ms of polling it no longer matters.
@@ -181,7 +182,8 @@ absl::Duration LocalTeam::PollTime() const {
 }
 
 void LocalTeam::OnMap() {
-  // A node that is missing in an older map than the actor's may just have joined.
+  // Only a map that is newer than the actor's shows that a node is gone. An older map may lack a
+  // node that has just joined.
   if (!team_->running() || loop_.map->version <= team_->candidates.map_version) return;
   for (const TeamNode& node : team_->nodes) {
     if (loop_.map->IsUp(node.boot)) continue;
@@ -228,7 +230,7 @@ Task<void> LocalTeam::Store(uint32_t rank, RankPart part, SharedBytes bytes) {
   --storing_;
   if (blob.ok()) own_parts_[part.blob = blob.value()] = own;
   if (own.team != team_->id || own.epoch != team_->epoch || epoch_ == nullptr) {
-    AskActor();  // With the answer, the part is erased.
+    AskActor();  // When the actor answers, EraseOldParts() erases the part.
   } else if (!blob.ok()) {
     epoch_->OnInterrupted(absl::StrCat("step ", part.step, " of rank ", rank,
                                        " cannot be stored: ", Words(blob.exception())));

@@ -63,7 +63,7 @@ class LocalTeam {
   std::shared_ptr<const TeamState> team_ = std::make_shared<TeamState>();
   NodeNews news_;                 // What the actor may not know yet.
   bool asked_ = false;            // True if AskActor() was called since the last call began.
-  uint64_t asked_if_saved_ = 0;   // How often since the last part was stored.
+  uint64_t asked_if_saved_ = 0;   // The number of polls since the last part was stored.
   absl::Time report_at_;          // When the actor may learn of the interruption.
   std::shared_ptr<Epoch> epoch_;  // Null while no ranks run.
   std::map<Blob, OwnPart> own_parts_;

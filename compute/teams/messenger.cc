@@ -322,7 +322,8 @@ void Messenger::SetError(std::string error) {
 }
 
 // Ends all reads and writes, so that none of them uses the rank's memory any more. The connections
-// stay open, or the other ranks would report their end before this rank has reported its error.
+// stay open. Otherwise the other ranks would report broken connections before this rank has
+// reported its error.
 void Messenger::Close() {
   tasks_ = nullptr;
   holding_.clear();

@@ -87,7 +87,8 @@ class Messenger {
   int index() const { return static_cast<int>(options_.self.from); }
   int size() const { return static_cast<int>(peers_.size()); }
 
-  // All functions that follow throw ThreadStopped, and throw FAILED after any earlier error.
+  // The following functions throw ThreadStopped if the thread is stopped, and FAILED after any
+  // earlier error.
   void StartSend(Transfer& transfer, int to, int32_t tag, std::span<const std::byte> data);
   void StartReceive(Transfer& transfer, int from, int32_t tag, std::span<std::byte> data);
   void Wait(Transfer& transfer);
@@ -169,7 +170,7 @@ class Messenger {
   BlockingThread& thread_;
   Host& host_;
   const MessengerOptions options_;
-  std::vector<std::unique_ptr<Peer>> peers_;  // Null until the ranks have to do with each other.
+  std::vector<std::unique_ptr<Peer>> peers_;  // By rank. An entry is null until its first use.
   std::set<int> holding_;                     // The peers with a held message.
   std::optional<Awaited> awaited_;
   size_t dialing_ = 0;
@@ -179,7 +180,7 @@ class Messenger {
   uint64_t ticks_ = 0;
   bool finished_ = false;
   bool broken_ = false;
-  bool warned_ = false;  // Of a long wait.
+  bool warned_ = false;  // True once the warning about a long wait is logged.
   std::string error_;
   std::unique_ptr<Tasks> tasks_;  // Null after Close().
 };

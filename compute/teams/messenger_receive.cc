@@ -66,7 +66,7 @@ class Messenger::Reader {
     return stream_.read(to + taken, size - taken);
   }
 
-  // The short way for a small message whose receive waits already.
+  // The fast path for a message that is completely in the buffer, and whose receive waits already.
   bool ReceiveFromBuffer(const MessageHeader& header) {
     Transfer* receive = header.size <= buffered() ? messenger_.TakeReceive(from_, header) : nullptr;
     if (receive == nullptr) return false;

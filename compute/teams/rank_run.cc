@@ -34,8 +34,8 @@ RankThread::RankThread(Machine& machine, RankSetup setup)
       });
 }
 
-// The check is made here, because the rank may compute for a long time, and all connections would
-// stay open in its inbox.
+// Closes duplicate and invalid connections here, on the compute thread. The rank may compute for a
+// long time, and meanwhile these connections would stay open in its inbox.
 void RankThread::OnArrival(BulkArrival arrival) {
   if (arrival.to.from >= arrived_.size() || arrived_[arrival.to.from]) return;
   arrived_[arrival.to.from] = true;

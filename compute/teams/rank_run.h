@@ -25,7 +25,8 @@ class RankEvents {
   virtual void OnSave(uint32_t rank, uint64_t step, uint64_t balance, SharedBytes bytes) = 0;
   virtual void OnFinished(uint32_t rank, std::string result) = 0;
   virtual void OnBroken(std::string why) = 0;  // A connection to another rank has broken.
-  // The function has thrown an error that may not happen again, or one that ends the team.
+  // The rank's function has thrown. OnInterrupted() reports an error that may be temporary, and
+  // OnFailed() reports an error that ends the team.
   virtual void OnInterrupted(std::string why) = 0;
   virtual void OnFailed(std::string why) = 0;
 
@@ -55,7 +56,7 @@ class RankThread {
   void OnStepSaved(uint64_t step);      // All ranks' parts of this step are stored.
 
  private:
-  // Only the rank's thread uses the pointer. It is set whenever that thread waits.
+  // Only the rank's thread uses the pointer. The thread sets it before it first waits.
   std::shared_ptr<RankRun*> run_ = std::make_shared<RankRun*>();
   std::vector<bool> arrived_;  // For each rank: true if a connection from it has arrived.
   kj::Own<ThreadHandle> thread_;

@@ -9,11 +9,15 @@
 namespace troupe {
 namespace {
 
-// A connection may arrive before this node knows of its team or epoch. At most this many such
-// connections wait, each for at most kEarlyArrivalLimit. Their peers have not shown a certificate
-// yet, so they must not get all file descriptors of the node.
-constexpr size_t kEarlyArrivalsMax = 1024;
+// A connection may arrive before this node knows of its team or epoch. It then waits this long.
 constexpr absl::Duration kEarlyArrivalLimit = absl::Seconds(10);
+
+// The peers of waiting connections have not shown a certificate yet, so they get only a part of the
+// node's file descriptors. A simulated machine reports no limit.
+size_t EarlyArrivalsMax(const Machine& machine) {
+  const uint64_t files = machine.figures().files_max;
+  return files == 0 ? 1024 : std::min<uint64_t>(files / 4, 16384);
+}
 
 class TeamService final : public NodeService {
  public:
@@ -80,7 +84,7 @@ class TeamService final : public NodeService {
   ComputeLoop& loop_;
   const TeamFunctions& functions_;
   std::map<std::string, Entry> teams_;
-  NewConnections early_{kEarlyArrivalsMax};
+  NewConnections early_{EarlyArrivalsMax(loop_.machine)};
   kj::ForkedPromise<void> next_epoch_ = nullptr;  // Resolves when an epoch of any team begins.
   kj::Own<kj::PromiseFulfiller<void>> epoch_begins_;
   Tasks tasks_;

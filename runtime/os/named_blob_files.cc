@@ -77,7 +77,10 @@ class BlobDirectory final : public BlobFiles {
     if (!fd) return FileError("create", path, errno);
     std::shared_ptr<BlobFile> file = std::make_shared<NamedBlobFile>(path, size);
     if (auto room = CheckSpareInodes(fd.get(), path_); !room.ok()) return room;
-    const std::lock_guard lock(reserving_);
+    // Small blobs hardly change the free room, so they do not wait for large ones.
+    constexpr uint64_t kLargeBytes = 1 << 20;
+    std::unique_lock lock(reserving_, std::defer_lock);
+    if (size >= kLargeBytes) lock.lock();
     if (auto room = ReserveFileRange(fd.get(), path_, 0, size); !room.ok()) return room;
     return file;
   }

@@ -21,6 +21,7 @@ class SimBlobFiles::File final : public BlobFile {
   }
   absl::Status Sync() override { return absl::OkStatus(); }
   absl::StatusOr<FileBytes> Read(uint64_t offset, uint64_t size) override {
+    if (size > files_->read_bytes_max_) return absl::UnavailableError("Cannot allocate memory");
     return FileBytes{{contents_->bytes.get() + offset, size}, contents_->bytes};
   }
 

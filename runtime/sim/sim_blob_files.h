@@ -21,6 +21,8 @@ class SimBlobFiles final : public BlobFiles, public std::enable_shared_from_this
   size_t Count(std::string_view name_prefix = "") const;
   // Flips a bit in each of these files. Bytes that were read before stay as they are.
   void Damage(std::string_view name_prefix, uint64_t offset);
+  // Larger reads fail with Unavailable, as when the process has no memory left.
+  void SetReadLimit(uint64_t bytes) { read_bytes_max_ = bytes; }
   void SetCapacity(uint64_t bytes) { capacity_bytes_ = bytes; }
 
  private:
@@ -31,6 +33,7 @@ class SimBlobFiles final : public BlobFiles, public std::enable_shared_from_this
   };
   std::map<std::string, std::shared_ptr<Contents>> files_;
   uint64_t used_bytes_ = 0;
+  uint64_t read_bytes_max_ = UINT64_MAX;
   uint64_t capacity_bytes_ = uint64_t{4} << 30;
 };
 

@@ -223,6 +223,17 @@ TEST_F(BagBookTest, FailsATaskOnlyIfAllNodesAreUnableToStartIt) {
   EXPECT_EQ(EndOf(0), "task 0 failed after 3 tries on a, b, c: no child");
 }
 
+TEST_F(BagBookTest, AsksANodeThatWasUnableAgainWhenTheOtherNodeDies) {
+  nodes_ = 2;
+  Open({}, 1);
+  Try("a", Kind::kUnable);
+  EXPECT_THAT(Ask("b", 1), ElementsAre(0));
+  book_->OnNodeGone("b");
+  nodes_ = 1;
+  Try("a", Kind::kResult, "r");
+  EXPECT_EQ(EndOf(0), "r");
+}
+
 TEST_F(BagBookTest, TakesTheVoteOfANodeThatWasUnable) {
   Open({.votes = 3}, 1);
   for (const char* node : {"a", "b"}) Try(node, Kind::kResult, "r");

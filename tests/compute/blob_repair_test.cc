@@ -45,6 +45,23 @@ TEST(BlobRepairSim, ForgottenIdleConnectionsHardlyDelayTheRepair) {
   }
 }
 
+TEST(BlobRepairSim, ACheckThatCannotReadTheCopyIsRepeated) {
+  BlobCluster cluster;
+  const std::string text = RandomText(1, 50'000);
+  const Blob blob = cluster.Put(text);
+  const auto holders = cluster.Holders(blob);
+  SimBlobFiles& files = *cluster.files[holders[0]];
+  cluster.Kill(holders[0], SimDiskAfter::kKeep);
+  files.Damage("", 40'000);
+  files.SetReadLimit(1000);
+  cluster.Restart(holders[0]);
+  cluster.Run(absl::Seconds(5));
+  files.SetReadLimit(UINT64_MAX);
+  cluster.Run(absl::Seconds(5));
+  cluster.Kill(holders[1]);
+  EXPECT_TRUE(cluster.Get(blob) == text);
+}
+
 TEST(BlobRepairSim, OnlyNodesWithADataDirectoryGetDurableBlobs) {
   BlobCluster cluster({.nodes = {"a", "b", "c", "d", "e"}, .diskless = {"a", "e"}}, WithFiles::kNo);
   const auto blobs = PutNumbers(cluster, {.durable = true});

@@ -15,7 +15,8 @@ namespace {
 
 constexpr auto kStartLookPause = 2 * kj::MILLISECONDS;
 constexpr size_t kRunFoundersMax = 16;  // Further nodes join the cluster of the first ones.
-// If nodes are killed this often during the start, the killer is hardly a person or a test.
+// The launcher gives up if nodes are killed in this many starts. The cause is then probably a lack
+// of memory, and not a person or a test.
 constexpr int kRunStartsMax = 10;
 
 std::vector<std::string> NamesIn(const RunPlan& plan) {
@@ -149,7 +150,8 @@ Task<void> RunCluster::AwaitAll(std::function<bool(size_t)> done, std::string co
   if (!last_death_.empty()) co_await Fail(last_death_);
 }
 
-// A client that finds no node waits a second before it tries again, so the launcher dials first.
+// A client that finds no node waits a second before it tries again, so the launcher waits until the
+// node listens before it creates its client.
 Task<void> RunCluster::AwaitListening(size_t node, absl::Time limit) {
   while (last_death_.empty()) {
     auto dialing = host_.network().Dial(nodes_[node].address, absl::Seconds(1));
@@ -265,7 +267,7 @@ void RunCluster::OnClosed(size_t index, const std::string& why) {
     return OnDeath(index, "cannot be reached: the command ended with " + why,
                    WasKilled(why) ? Cause::kKilled : Cause::kOwnFault);
   }
-  // A node that has died before its keeper has its restart planned already.
+  // If the node died before its keeper did, the node's restart is planned already.
   if (node.resting) return;
   OnDeath(index, "is lost: the connection to it ended with " + why, Cause::kKilled);
 }

@@ -41,7 +41,7 @@ RunSurroundings SurroundingsHere() {
     const size_t equals = variable.find('=');
     here.environment.emplace(variable.substr(0, equals), variable.substr(equals + 1));
   }
-  // Other hosts more likely know the path with its symbolic links, as the user's shell has it.
+  // Prefers $PWD, which keeps symbolic links: that path is more likely to exist on other hosts.
   if (const char* known = std::getenv("PWD");
       known != nullptr && known[0] == '/' && std::filesystem::equivalent(known, ".", error)) {
     here.directory = known;

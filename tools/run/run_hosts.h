@@ -21,7 +21,7 @@ struct RunHost {
   std::string name;
   std::string user = "";  // For ssh. Empty if ssh chooses the user.
   int slots = 1;          // The number of ranks that the host has room for. 0 means one per core.
-  int slots_max = 0;      // The host never starts with more ranks. 0 means that there is no limit.
+  int slots_max = 0;      // The most ranks that start on the host. 0 means no limit.
   friend bool operator==(const RunHost&, const RunHost&) = default;
 };
 using RunHosts = std::vector<RunHost>;

@@ -62,7 +62,8 @@ std::string OwnAddress(const std::string& name) {
   std::ranges::copy(LocalAddresses(AF_INET6), std::back_inserter(ours));
   std::vector<std::string> wanted;
   if (ours.size() > 1) AppendAddressesOf(name, wanted);
-  // A name with addresses of both families stands for its IPv4 address, at all hosts alike.
+  // If the name has IPv4 and IPv6 addresses, IPv4 comes first, so that all hosts choose the same
+  // family.
   std::ranges::stable_partition(wanted, [](const std::string& host) { return host[0] != '['; });
   if (const char* connection = std::getenv("SSH_CONNECTION")) {
     // The client's address and port, then the server's address and port.

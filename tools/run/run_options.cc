@@ -142,7 +142,7 @@ bool IsSwitch(const std::string& flag) {
   return RunFlags(unused).Read({flag}).ok();
 }
 
-// Returns the flag for which a flag of mpirun stands, or else `word`.
+// Translates a flag of mpirun, such as -np, to our long flag. Returns any other word unchanged.
 std::string LongFlag(const std::string& word) {
   if (word == "-n" || word == "-np") return "--ranks";
   if (word == "-x") return "--env";

@@ -66,7 +66,8 @@ std::vector<std::string> KeeperCommand(const RunOptions& options, const RunSurro
             script,
             here.troupe_path};
   }
-  // The user's shell on the host reads the last word. It may be any shell, so it only starts sh.
+  // The user's login shell on the host runs the last argument. That shell may be of any kind, so
+  // the argument does nothing but start sh.
   return {"/bin/sh",
           "-c",
           absl::StrCat(options.ssh, " \"$@\""),

@@ -18,10 +18,11 @@ class Roster {
   // A node is given up when it has died this often within kDeathsWindow.
   static constexpr size_t kDeathsMax = 10;
   static constexpr absl::Duration kDeathsWindow = absl::Minutes(1);
-  // How long the team may not answer after most voters have died. The map may be out of date, so
-  // the deaths alone do not prove that the cluster is lost.
+  // How long the launcher waits for the team to answer once at least half of the voters have died.
+  // The map may be out of date, so the deaths alone do not prove that the cluster is lost.
   static constexpr absl::Duration kSilenceAfterDeathsMax = absl::Seconds(3);
-  // How long the team may not answer otherwise. The slowest profile finds a dead node in 35 s.
+  // How long the launcher waits for the team to answer in all other cases. The slowest profile
+  // finds a dead node in 35 s.
   static constexpr absl::Duration kSilenceMax = absl::Seconds(60);
 
   explicit Roster(const std::vector<std::string>& names);

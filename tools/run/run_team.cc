@@ -79,7 +79,8 @@ class TeamWatch {
   }
 
   void ReportRestart(const TeamStatus& status) {
-    // The cluster has reported a death already. Other reasons are a silent node or a broken link.
+    // If a node has died, RunCluster has printed that already. So this prints only the other
+    // reasons, such as a silent node or a broken link.
     if (std::exchange(deaths_at_restart_, cluster_.deaths()) == cluster_.deaths()) {
       console_.Say("the ranks were interrupted: " + status.restart_reason);
     }
