@@ -1,5 +1,5 @@
-// ObserverMailbox: one observer, which is an object in a client program that actors can call, with
-// the calls that wait for it. The class Observers has all observers of one client.
+// ObserverMailbox: holds one observer and the calls that wait for it. An observer is an object in a
+// client program that actors can call. The class Observers has all observers of one client.
 //
 // Internal to Client and Observer. Used on one event loop only. An observer runs one call at a
 // time, in order of arrival (ObjectMailbox). If a call made with Tell() is repeated, it does not

@@ -242,7 +242,8 @@ bool BagBook::IsSetAside(const WorkerId& id) const {
   return id.volunteer && tables_.strikes.Get(id.name).value_or(0) >= kStrikesMax;
 }
 
-// Returns a task that has not ended, without the votes of volunteers that are set aside.
+// Returns the record of the task `number`, which must not have ended. If a volunteer is set aside,
+// its votes are left out of the record.
 TaskRecord BagBook::OpenTask(uint64_t number) const {
   TaskRecord record = tables_.tasks.Get(number).value();
   std::erase_if(record.runs, [this](const PastRun& run) { return IsSetAside(run.worker); });

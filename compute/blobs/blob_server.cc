@@ -7,8 +7,8 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kBlobServerWatchEvery = absl::Seconds(5);
-// In this time, a connection must end a request or move this many bytes. So a peer cannot keep a
-// connection, and the room that it has reserved, with a byte now and then.
+// The node closes a connection that, within the time below, neither completes a request nor moves
+// the bytes below. So a peer that sends only a byte now and then loses its reserved room.
 constexpr absl::Duration kBlobServerSilenceLimit = absl::Seconds(30);
 constexpr uint64_t kBlobServerBytesMin = 16 << 10;
 // Until the TLS handshake has ended, the peer may be a program without a certificate.

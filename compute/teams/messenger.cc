@@ -148,7 +148,9 @@ void Messenger::Check() {
   kj::throwFatalException(Failed(error_));
 }
 
-// Also waits for dials, because the other node closes a connection that stays silent at its start.
+// Runs the event loop until `done` returns true and this rank has opened all its new connections.
+// If the rank went back to computing earlier, a new connection would not get its first bytes in
+// time, and the other node would close it.
 template <typename Done>
 void Messenger::Block(Awaited awaited, Done done, const std::function<std::string()>& what) {
   Check();

@@ -264,7 +264,8 @@ TEST_F(PageTreeTest, ASearchEndsSoonThoughPagesHaveTheSameChildren) {
   EXPECT_THAT(ErrorOf([&] { Tree().Seek("m", MapSearch::kAtOrAbove); }), HasSubstr("damaged"));
 }
 
-// Otherwise a loop over the map would block its worker for ever.
+// If a search for the next key could return the same key again, a loop over the map would never
+// end.
 TEST_F(PageTreeTest, ASearchNeverReturnsToItsKey) {
   PlantChain(1, [](uint64_t) { return 1; });
   EXPECT_THAT(ErrorOf([&] { Tree().Seek("a", MapSearch::kAbove); }), HasSubstr("damaged"));

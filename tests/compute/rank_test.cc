@@ -227,13 +227,13 @@ TEST(RankMistakes, FailTheTeamWithAnErrorThatNamesThem) {
               HasSubstr("a message was on its way when the ranks saved step 1"));
 }
 
-TEST(RankMistakes, ARankThatCatchesItsErrorFailsWithItAtItsNextCall) {
+TEST(RankMistakes, ARankThatGoesOnAfterItsMistakeStillReportsIt) {
   TeamWorld world([](Rank& me) {
     int one = 0;
+    me.Barrier();
     if (me.index() == 0) {
       (void)me.StartReceive(1, one);
-      kj::runCatchingExceptions([&] { me.Barrier(); });
-      me.Barrier();
+      me.Wait(Task<void>(me.client().timer().afterDelay(3 * kj::SECONDS)));
     }
     me.Barrier();
   });
