@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <exception>
 
 #include "absl/strings/str_cat.h"
 #include "troupe/rpc/status.h"
@@ -32,6 +33,9 @@ Transfer::~Transfer() {
   if (done()) return;
   messenger->SetError(
       "a Request was destroyed before its transfer was complete: call Wait() first");
+  // Closing may break a connection that is being opened, and the team would then start again.
+  // During an exception, that exception is the error to report.
+  if (std::uncaught_exceptions() == 0) messenger->options_.on_mistake(messenger->error_);
   messenger->Close();
 }
 

@@ -77,6 +77,8 @@ struct MessengerOptions {
   absl::Duration poll;  // How long a wait polls before it sleeps.
   // Called once when a connection breaks. Waits then last until the thread is stopped.
   std::function<void(std::string why)> on_broken;
+  // Called when the rank has dropped a transfer and goes on. Its next call throws this error, too.
+  std::function<void(const std::string& error)> on_mistake;
 };
 
 class Messenger {

@@ -70,7 +70,15 @@ MessengerOptions RankRun::OptionsOfMessenger() {
   return {{setup.cluster, BulkAddress::Service::kRank, team.epoch, team.id, setup.rank},
           setup.team,
           setup.poll,
-          [this](std::string why) { Report([why](RankEvents& to) { to.OnBroken(why); }); }};
+          [this](std::string why) { Report([why](RankEvents& to) { to.OnBroken(why); }); },
+          [this](const std::string& error) {
+            Report([why = WithRank(error)](RankEvents& to) { to.OnFailed(why); });
+          }};
+}
+
+std::string RankRun::WithRank(const std::string& error) const {
+  return absl::StrCat("rank ", setup.rank, " on node ", setup.team->NodeOf(setup.rank).name, ": ",
+                      error.substr(0, kFailureTextBytesMax / 2));
 }
 
 void RankRun::Run() {
@@ -84,9 +92,7 @@ void RankRun::Run() {
     // An error of these two types may be due to the death of a node, so another run may succeed.
     const bool may_pass = e->getType() == kj::Exception::Type::OVERLOADED ||
                           e->getType() == kj::Exception::Type::DISCONNECTED;
-    const auto why =
-        absl::StrCat("rank ", setup.rank, " on node ", setup.team->NodeOf(setup.rank).name, ": ",
-                     Words(*e).substr(0, kFailureTextBytesMax / 2));
+    const auto why = WithRank(Words(*e));
     Report(
         [may_pass, why](RankEvents& to) { may_pass ? to.OnInterrupted(why) : to.OnFailed(why); });
   } else {

@@ -87,6 +87,7 @@ class RankRun {
   template <typename Event>
   void Report(Event event);
   MessengerOptions OptionsOfMessenger();
+  std::string WithRank(const std::string& error) const;
   SharedBytes FetchPart(const RankPart& part);
 
   std::optional<uint64_t> last_step_;   // The newest step that this rank has saved.
