@@ -1,5 +1,6 @@
 #include "troupe/compute/blobs/blob_wire.h"
 
+#include "kj/vector.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
