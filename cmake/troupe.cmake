@@ -113,6 +113,8 @@ function(troupe_layer name)
   troupe_install_layer(${name} ${ARG_SCHEMAS})
   if(CMAKE_VERIFY_INTERFACE_HEADER_SETS)
     file(GLOB_RECURSE headers FOLLOW_SYMLINKS CONFIGURE_DEPENDS ${root}/troupe/${name}/*.h)
+    # The folder sim/testing is a layer of its own, which checks these headers.
+    list(FILTER headers EXCLUDE REGEX "/troupe/sim/testing/")
     add_library(troupe_${name}_headers INTERFACE)
     target_link_libraries(troupe_${name}_headers INTERFACE troupe_${name})
     target_sources(troupe_${name}_headers

@@ -6,6 +6,7 @@
 
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/state/actor_pages.h"
+#include "troupe/compute/bag.h"
 #include "troupe/compute/bags/bag_messages.h"
 
 namespace troupe {
