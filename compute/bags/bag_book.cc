@@ -12,7 +12,7 @@ constexpr uint64_t kTaskNumberMax = uint64_t{1} << 63;
 constexpr size_t kBagNodesMax = 1000;  // Close to the most nodes that an actor can watch.
 constexpr size_t kBagVolunteersMax = 10'000;
 // Each start of a volunteer is a session, which stays until it has been silent for some time. The
-// limit keeps one volunteer from taking all places and all tasks.
+// limit keeps one volunteer from using up the bag's limit of volunteers, and from taking all tasks.
 constexpr size_t kVolunteerSessionsMax = 16;
 // A volunteer with this many strikes is set aside: it gets no more tasks. One wrong result is
 // enough to reach the limit. If a task throws at the volunteer but succeeds elsewhere, that counts

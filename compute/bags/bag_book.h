@@ -13,9 +13,9 @@
 // the task again only when all workers have tried it, or when it has waited very long for them.
 //
 // Tasks that hang, and volunteers that keep tasks: an idle worker gets a copy of a task that is old
-// (lease_list.h). Each copy doubles the age that the next copy needs. Workers with the same name
-// hold at most one lease on a task. So if the number of names is bounded, each idle worker
-// eventually gets each open task.
+// (lease_list.h). With each running copy, the bag waits twice as long before it starts the next
+// one. Workers with the same name hold at most one lease on a task. So if the number of names is
+// bounded, each idle worker eventually gets each open task.
 //
 // Sources: second copies are from Dean and Ghemawat, "MapReduce", 2004. Votes are from Anderson,
 // "BOINC: a system for public-resource computing and storage", 2004.

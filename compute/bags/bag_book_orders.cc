@@ -196,9 +196,9 @@ absl::Duration BagBook::CopyAge(const WorkerId& id, uint64_t number,
   for (size_t copy = RunsNeeded(record, options_); copy < leases; ++copy) age *= 2;
   const OwnRun own = OwnRunOf(id, record, options_);
   if (own == OwnRun::kNone) return age;
-  // A worker on which the task has failed could use up the task's tries. So that worker gets no
-  // copy while a node runs the task, because the bag trusts nodes. If only volunteers run the task,
-  // the worker gets a copy after a long wait.
+  // If the task has failed on this worker before, it may fail there again, and reach its limit of
+  // tries. So that worker gets no copy while a node runs the task, because the bag trusts nodes. If
+  // only volunteers run the task, the worker gets a copy after a long wait.
   if (own == OwnRun::kVoted || volunteers < leases) return absl::InfiniteDuration();
   return std::max(age, OtherWorkersAwaited());
 }

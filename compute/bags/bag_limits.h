@@ -40,7 +40,8 @@ static_assert(
     kTaskBytesMax <= kBagBatchBytes && kNodeLeasesMax <= kBagBatchTasks &&
         kVolunteerLeasesMax <= kBagBatchTasks,
     "The bag refuses the report of a busy worker: raise kBagBatchBytes or kBagBatchTasks");
-// The bag accepts a report with twice kBagBatchBytes.
+// The results in a worker's report may have up to 2 * kBagBatchBytes, so the next checks use that
+// size.
 static_assert(2 * kBagBatchBytes + kBagBatchTasks * kBytesPerSentTask <= kCallBytesMax,
               "A batch of inputs or results does not fit into one call: lower kBagBatchBytes");
 static_assert(2 * kBagBatchBytes + kNodeLeasesMax * kBytesPerChangedTask <= kTurnPagesBytesMax,

@@ -1,7 +1,8 @@
 // BlobIntake: limits the connections of a node's blob server, and the memory for the pieces of
 // blobs that arrive on them. One address gets only a share of both.
 //
-// For the compute thread. The intake must outlive its seats, and a seat must outlive its pieces.
+// Used only on the node's compute thread. A Seat stands for one admitted connection. The BlobIntake
+// must outlive each Seat, and a Seat must outlive the pieces that were received with it.
 #pragma once
 
 #include <map>

@@ -37,7 +37,7 @@ class BlobRepair {
   // The offers of one copy in one round.
   struct Case {
     BlobOffer offer;
-    absl::Time announced_at;  // Of the copy, when the round began.
+    absl::Time announced_at;  // Its value in the store when the round began.
     size_t offers = 0;
     size_t confirmed = 0;  // By nodes that have a copy.
     bool belongs_here = false;

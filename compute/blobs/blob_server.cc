@@ -21,7 +21,7 @@ bool IsRangeOfChunks(const BlobRequest& request) {
          (request.size % kBlobChunkBytes == 0 || request.offset + request.size == all);
 }
 
-// Gives the piece's passes back as soon as the piece is written.
+// As soon as the piece is written, it no longer counts against BlobIntake's limits for memory.
 Task<BlobVerdict> WriteArrivedPiece(BlobWriter& writer, BlobIntake::Arrived& arrived) {
   const auto passes = std::move(arrived.passes);
   auto writing = writer.Append(std::move(arrived.piece), BlobCheck::kYes);

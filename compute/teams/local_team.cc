@@ -20,8 +20,7 @@ constexpr absl::Duration kAskTeamAgain = absl::Milliseconds(100);  // After a ca
 // busy computer, the map can take some hundred milliseconds. The map ends the wait at once.
 constexpr Backoff kWaitForMap{absl::Milliseconds(500), absl::Seconds(2)};
 // After a node has reported its parts of a step, it polls with these pauses until the step is
-// saved.
-// A notification through Jobs would make all nodes read the list of all jobs.
+// saved. A notification through Jobs would make all nodes read the list of all jobs.
 constexpr Backoff kAskIfSaved{absl::Milliseconds(1), absl::Milliseconds(100)};
 // Waking a thread costs about 30 us, so after 1 ms of polling it no longer matters.
 constexpr absl::Duration kRankPoll = absl::Milliseconds(1);

@@ -1,4 +1,5 @@
-// BlobServer with certificates: a peer without a certificate or a permission can hold only little.
+// BlobServer with certificates: a peer without a certificate loses its connection soon, and a
+// forbidden put takes no memory from other senders.
 #include "blob_cluster.h"
 #include "troupe/compute/blobs/blob_server.h"
 

@@ -1,4 +1,5 @@
-// The actor that has the names of files: it refuses wrong parts, and erases no part too early.
+// StoredFiles, the actor that maps file names to blobs, refuses invalid blobs, and erases a
+// replaced file's blobs only after the replacement is replicated.
 #include "blob_cluster.h"
 #include "blobs/files.troupe.h"
 #include "troupe/compute/files.h"
