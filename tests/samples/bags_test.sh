@@ -7,7 +7,7 @@ set -Eeuo pipefail
 command=$1 primes=$2 odd=$3
 source "$(dirname "${BASH_SOURCE[0]}")/../work_directory.sh"
 pids=()
-trap 'echo "failed: $BASH_COMMAND" >&2; tail -n 20 "$work/log" "$work/out" >&2' ERR
+trap 'echo "failed: $BASH_COMMAND" >&2; tail -n 20 "$work"/*log "$work/out" >&2' ERR
 ulimit -c 0
 
 run() { "$command" run -n 1 "$@" >"$work/out" 2>"$work/log"; }
@@ -40,18 +40,19 @@ has stopped
 "$command" certs "$work/certs" --client ann >/dev/null
 sed -n '/^## Parallel programs/,/^```$/p' "$(dirname "${BASH_SOURCE[0]}")/../../docs/security.md" |
   sed '1,/^```toml/d;$d' >"$work/permissions.toml"
+: >"$work/log"  # Otherwise the loop below may find the address of the last run's node.
 "$command" run -n 1 --team volunteers --certs "$work/certs" --log-level warning \
   --node-flag "--permissions=$work/permissions.toml" "$odd" "$work/done" \
   >"$work/out" 2>"$work/log" &
 pids+=($!)
-for _ in {1..1000}; do grep -q ', address ' "$work/log" && break; sleep 0.02; done
+deadline=$((SECONDS + 60))
+until grep -q ', address .*, ' "$work/log"; do ((SECONDS < deadline)); sleep 0.02; done
 address=$(sed -nE '/.*, address ([0-9.:]+).*/{s//\1/p;q}' "$work/log")
 "$odd" --volunteer --join "$address" --name ann --certs "$work/certs/ann" 2>"$work/ann.log" &
 pids+=($!)
 call_as() { "$command" call "${@:2}" --nodes "$address" --certs "$work/certs/$1" 2>&1 || true; }
 all_done() { [[ $(call_as client TaskBag/empty status) =~ \"done\":\ ?\"?100 ]]; }
-for _ in {1..200}; do all_done && break; sleep 0.1; done
-all_done
+until all_done; do ((SECONDS < deadline)); sleep 0.1; done
 for call in TaskBag/empty:{open,add,next,results,failures,status,erase,work} \
   Jobs/all:{touch,close,watch}; do
   [[ $(call_as ann "${call%:*}" "${call#*:}") == *'not allowed'* ]]
