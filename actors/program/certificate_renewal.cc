@@ -1,5 +1,6 @@
 #include "troupe/actors/program/certificate_renewal.h"
 
+#include <filesystem>
 #include <memory>
 #include <utility>
 
@@ -16,10 +17,14 @@ constexpr absl::Duration kLookAgain = absl::Seconds(30);
 kj::Promise<void> CertificateRenewal::Look() {
   // The thread that reads the files may still run when this object is gone. So the thread writes to
   // a shared result, not to this object.
-  auto read = std::make_shared<absl::StatusOr<Certificates>>();
+  auto found = std::make_shared<std::pair<absl::StatusOr<Certificates>, bool>>();
   return machine_
-      .Offload([directory = directory_, read] { *read = ReadNodeCertificates(directory); })
-      .then([this, read] { TakeUp(std::move(*read)); });
+      .Offload([directory = directory_, found] {
+        std::error_code error;
+        found->first = ReadNodeCertificates(directory);
+        found->second = !found->first.ok() && !std::filesystem::exists(directory, error) && !error;
+      })
+      .then([this, found] { TakeUp(std::move(found->first), found->second); });
 }
 
 kj::Promise<void> CertificateRenewal::Run() {
@@ -30,10 +35,16 @@ kj::Promise<void> CertificateRenewal::Run() {
       .then([this] { return Run(); });
 }
 
-void CertificateRenewal::TakeUp(absl::StatusOr<Certificates> read) {
+void CertificateRenewal::TakeUp(absl::StatusOr<Certificates> read, bool gone) {
   const Log& log = machine_.control().log();
   const std::string complaint(read.status().message());
-  if (!read.ok() && complaint != complaint_) {
+  if (gone) {
+    // `troupe run` deletes the directory as soon as the node has started, to protect the keys.
+    if (complaint != complaint_) {
+      log.Info("the directory of the certificates is gone; the old ones stay in use",
+               {{"directory", directory_}});
+    }
+  } else if (!read.ok() && complaint != complaint_) {
     log.Warning("the new certificates cannot be used; the old ones stay in use",
                 {{"reason", complaint}});
   }

@@ -25,7 +25,8 @@ class CertificateRenewal {
   kj::Promise<void> Run();
 
  private:
-  void TakeUp(absl::StatusOr<Certificates> read);
+  // `gone` says that the directory does not exist.
+  void TakeUp(absl::StatusOr<Certificates> read, bool gone);
 
   UvMachine& machine_;
   const std::string directory_;

@@ -187,6 +187,11 @@ TEST_F(CertificatesTest, RenewedCertificatesAreTakenUpWithoutARestart) {
   }
   nodes.Kill(0, SIGHUP);
   ASSERT_TRUE(Logs(nodes.nodes()[0], "the new certificates cannot be used"));
+  // `troupe run` deletes the directory on purpose, so that is no reason for a warning.
+  std::filesystem::rename(certs() + "/node", certs() + "/away");
+  nodes.Kill(0, SIGHUP);
+  ASSERT_TRUE(Logs(nodes.nodes()[0], "the directory of the certificates is gone"));
+  std::filesystem::rename(certs() + "/away", certs() + "/node");
   EXPECT_THAT(ErrorOf(*old, nodes), HasSubstr("certificate"));
   old = nullptr;
   auto renewed = MachineWith(certs() + "/client");
