@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "troupe/rpc/small_message.h"
 #include "troupe/runtime/work.h"
@@ -14,6 +15,9 @@ constexpr size_t kPrefixBytes = 16;
 constexpr size_t kWord = sizeof(capnp::word);
 // How many frames a stream handles in a row before the event loop handles other events.
 constexpr int kFramesAtOnce = 16;
+// A stream that has collected this many frames writes them at once. The peer can then work on them
+// while this side makes the next frames. Otherwise the two would take turns, and one would be idle.
+constexpr int kFramesPerWrite = 48;
 // How fast two clocks may drift apart: 0.5 ms per second. Normal quartz clocks drift only a tenth
 // as fast.
 constexpr double kClockDrift = 500e-6;
@@ -38,13 +42,8 @@ FrameStream::FrameStream(kj::Own<kj::AsyncIoStream> stream, Clock& clock, ReadWh
 
 FrameStream::~FrameStream() noexcept(false) = default;
 
-void FrameStream::Append(const void* data, size_t bytes) {
-  auto* from = static_cast<const kj::byte*>(data);
-  gathering_.insert(gathering_.end(), from, from + bytes);
-}
-
 void FrameStream::AppendMessage(capnp::MessageBuilder& message) {
-  WriteFramed(message, [this](const void* data, size_t bytes) { Append(data, bytes); });
+  WriteFramed(message, [this](const void* data, size_t bytes) { gathering_.Append(data, bytes); });
 }
 
 void FrameStream::BeginFrame(uint16_t kind, size_t header_words, size_t payload_words) {
@@ -55,7 +54,7 @@ void FrameStream::BeginFrame(uint16_t kind, size_t header_words, size_t payload_
   if (first_sent_ == absl::InfinitePast()) first_sent_ = now;
   const Prefix prefix{static_cast<uint32_t>(header_words), static_cast<uint32_t>(payload_words),
                       kind, 0, static_cast<uint32_t>(absl::ToInt64Milliseconds(now - first_sent_))};
-  Append(&prefix, sizeof prefix);
+  gathering_.Append(&prefix, sizeof prefix);
   if (kind >= kFirstNews && awaits_send_.get() != nullptr) {
     awaits_send_->fulfill();
     awaits_send_ = nullptr;
@@ -67,7 +66,7 @@ void FrameStream::Send(uint16_t kind, capnp::MessageBuilder& header,
   if (broken_) return;
   BeginFrame(kind, capnp::computeSerializedSizeInWords(header), payload.size());
   AppendMessage(header);
-  Append(payload.begin(), payload.size() * kWord);
+  gathering_.Append(payload.begin(), payload.size() * kWord);
   ScheduleFlush();
 }
 
@@ -81,12 +80,23 @@ void FrameStream::Send(uint16_t kind, capnp::MessageBuilder& header,
   ScheduleFlush();
 }
 
+void FrameStream::Send(uint16_t kind, capnp::MessageBuilder& header, const Payload& payload) {
+  if (broken_) return;
+  BeginFrame(kind, capnp::computeSerializedSizeInWords(header), payload.words().size());
+  AppendMessage(header);
+  gathering_.Append(payload);
+  ScheduleFlush();
+}
+
 void FrameStream::SendPreamble(kj::ArrayPtr<const kj::byte> preamble) {
-  Append(preamble.begin(), preamble.size());
+  gathering_.Append(preamble.begin(), preamble.size());
   ScheduleFlush();
 }
 
 void FrameStream::ScheduleFlush() {
+  if (++gathered_frames_ >= kFramesPerWrite && writing_.size() == 0) {
+    early_write_ = kj::evalNow([this] { return WriteGathered(); }).eagerlyEvaluate(nullptr);
+  }
   if (flush_scheduled_) return;
   flush_scheduled_ = true;
   // Writes at the end of this turn of the event loop, so that one write sends all frames of the
@@ -95,8 +105,8 @@ void FrameStream::ScheduleFlush() {
                   .then([this] { return kj::evalLast([this] { return Flush(); }); })
                   .catch_([this](kj::Exception&&) {
                     broken_ = true;  // Run() reports the error.
-                    gathering_.clear();
-                    writing_.clear();
+                    gathering_.Clear();
+                    writing_.Clear();
                   })
                   .fork();
   // KJ runs a forked promise even if nobody waits for it. Each flush starts after the flush before
@@ -104,13 +114,20 @@ void FrameStream::ScheduleFlush() {
 }
 
 kj::Promise<void> FrameStream::Flush() {
+  KJ_IF_MAYBE (write, early_write_) {
+    auto flushed = write->then([this] { return Flush(); });
+    early_write_ = nullptr;
+    return flushed;
+  }
   flush_scheduled_ = false;
-  if (broken_ || gathering_.empty()) return kj::READY_NOW;
-  writing_.swap(gathering_);
-  return stream_->write(writing_.data(), writing_.size()).then([this] {
-    if (writing_.capacity() > kBacklogPause) std::vector<kj::byte>().swap(writing_);
-    writing_.clear();
-  });
+  if (broken_ || gathering_.size() == 0) return kj::READY_NOW;
+  return WriteGathered();
+}
+
+kj::Promise<void> FrameStream::WriteGathered() {
+  gathered_frames_ = 0;
+  std::swap(writing_, gathering_);
+  return writing_.WriteTo(*stream_).then([this] { writing_.Clear(); });
 }
 
 kj::Promise<void> FrameStream::Flushed() { return flushing_.addBranch(); }

@@ -1,15 +1,14 @@
 // FrameStream: sends and receives frames (wire.capnp) over any kj::AsyncIoStream.
 //
 // Use a FrameStream only on one event loop. Sends never block: frames are collected in a buffer,
-// which is written once, just before the loop sleeps. While a write is under way, new frames are
-// collected in a second buffer. Each received frame keeps the buffer alive that it was read into,
-// and may outlive the stream.
+// which is written just before the loop sleeps, or earlier if it has many frames. While a write is
+// under way, new frames are collected in a second buffer. Each received frame keeps the buffer
+// alive that it was read into, and may outlive the stream.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <string>
-#include <vector>
 
 #include "absl/time/time.h"
 #include "capnp/message.h"
@@ -18,6 +17,8 @@
 #include "kj/async.h"
 #include "kj/refcount.h"
 #include "troupe/rpc/limits.h"
+#include "troupe/rpc/payload.h"
+#include "troupe/rpc/send_buffer.h"
 #include "troupe/runtime/clock.h"
 
 namespace troupe {
@@ -105,6 +106,8 @@ class FrameStream {
   void Send(uint16_t kind, capnp::MessageBuilder& header,
             kj::ArrayPtr<const capnp::word> payload = nullptr);
   void Send(uint16_t kind, capnp::MessageBuilder& header, capnp::MessageBuilder& payload);
+  // Does not copy a large payload, but keeps it until it is written.
+  void Send(uint16_t kind, capnp::MessageBuilder& header, const Payload& payload);
   void SendPreamble(kj::ArrayPtr<const kj::byte> preamble);
 
   size_t backlog() const { return gathering_.size() + writing_.size(); }  // Bytes not yet written.
@@ -127,10 +130,10 @@ class FrameStream {
 
  private:
   void BeginFrame(uint16_t kind, size_t header_words, size_t payload_words);
-  void Append(const void* data, size_t bytes);
   void AppendMessage(capnp::MessageBuilder& message);
   void ScheduleFlush();
   kj::Promise<void> Flush();
+  kj::Promise<void> WriteGathered();
   kj::Promise<void> ReadMore();
   kj::Own<Frame> NextFrame(size_t bytes_max);  // Null when more bytes are needed.
   void EnsureRoom(size_t frame_words);
@@ -141,8 +144,10 @@ class FrameStream {
   Clock& clock_;
   const ReadWhen reads_;
 
-  std::vector<kj::byte> gathering_;
-  std::vector<kj::byte> writing_;
+  SendBuffer gathering_;
+  SendBuffer writing_;
+  int gathered_frames_ = 0;
+  kj::Maybe<kj::Promise<void>> early_write_;  // A write that began before Flush() was due.
   bool flush_scheduled_ = false;
   bool broken_ = false;
   absl::Time first_sent_ = absl::InfinitePast();

@@ -21,6 +21,9 @@ class Frame;
 class Payload {
  public:
   Payload() = default;  // An empty payload has no message.
+  // `owner` keeps `words` alive. Nobody may change them any more.
+  Payload(std::shared_ptr<const void> owner, kj::ArrayPtr<const capnp::word> words)
+      : owner_(std::move(owner)), words_(words) {}
 
   static Payload Of(capnp::MessageBuilder& message);
   static Payload Own(kj::Array<capnp::word> from) {
@@ -42,9 +45,6 @@ class Payload {
   size_t size_bytes() const { return words_.size() * sizeof(capnp::word); }
 
  private:
-  Payload(std::shared_ptr<const void> owner, kj::ArrayPtr<const capnp::word> words)
-      : owner_(std::move(owner)), words_(words) {}
-
   std::shared_ptr<const void> owner_;
   kj::ArrayPtr<const capnp::word> words_;
 };

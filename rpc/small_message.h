@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "capnp/message.h"
+#include "troupe/rpc/payload.h"
 
 namespace troupe {
 
@@ -26,13 +27,23 @@ class SmallMessage final : public capnp::MessageBuilder {
 
   kj::ArrayPtr<capnp::word> allocateSegment(unsigned words_min) override;
 
+  // Returns the message in standard framing. Does not copy a large last segment, but shares it with
+  // the payload. So the message must not be changed afterwards.
+  Payload Finish();
+
  private:
+  // Each segment on the heap has this many free words before it. Finish() writes the framing and
+  // the earlier segments there, if they fit.
+  static constexpr unsigned kHeadWords = kInlineWords + 8;
+
   struct Free {
-    void operator()(void* segment) const { std::free(segment); }
+    void operator()(void* memory) const { std::free(memory); }
   };
 
   uint64_t inline_[kInlineWords];  // Cleared when it is used.
-  std::vector<std::unique_ptr<void, Free>> on_heap_;
+  std::vector<std::unique_ptr<uint64_t, Free>> on_heap_;
+  std::shared_ptr<const void> shared_;  // The segment that Finish() has shared with a payload.
+  unsigned last_words_ = 0;             // The size of the last segment on the heap.
   unsigned next_words_;
   bool has_segment_ = false;
 };

@@ -159,8 +159,12 @@ void ComingResults::Arrive(const Payload& results) {
   arrived_.emplace(results, Share(origin_));
   if (open_ == 0) return;
   for (const Path& path : called_) {
-    origin_->WaitBeforeCalling(ActorAt(path), all_done_.addBranch().attach(kj::addRef(*this)));
+    origin_->WaitBeforeCalling(ActorAt(path), AllDone().attach(kj::addRef(*this)));
   }
+}
+
+kj::Promise<void> ComingResults::AllDone() {
+  return all_done_ ? all_done_->addBranch() : kj::READY_NOW;
 }
 
 kj::Maybe<kj::Own<capnp::ClientHook>> ComingResults::Find(const Path& path) {
@@ -191,7 +195,7 @@ kj::Own<ComingResults> ComingResults::Call(const Path& path, uint64_t interface_
   // answers in another order.
   auto answer =
       tried
-          .then([this, directly, options, before = all_done_.addBranch()](
+          .then([this, directly, options, before = AllDone()](
                     std::optional<Payload>&& early) mutable -> kj::Promise<Payload> {
             if (early) return *std::move(early);
             // To keep the order, first wait for the early calls that were made before this one.
@@ -205,8 +209,8 @@ kj::Own<ComingResults> ComingResults::Call(const Path& path, uint64_t interface_
     called_.insert(path);
     ++open_;
     all_done_ =
-        kj::joinPromises(kj::arr(all_done_.addBranch(),
-                                 answer.addBranch().ignoreResult().catch_([](kj::Exception&&) {})))
+        kj::joinPromises(
+            kj::arr(AllDone(), answer.addBranch().ignoreResult().catch_([](kj::Exception&&) {})))
             .then([this] { --open_; })
             .fork();
   }

@@ -56,13 +56,14 @@ class ComingResults final : public kj::Refcounted {
  private:
   void Arrive(const Payload& results);
   ActorId ActorAt(const Path& path);
+  kj::Promise<void> AllDone();  // Resolves when the early calls made so far have ended.
 
   kj::Own<CallOrigin> origin_;
   const uint64_t call_;
   std::optional<IncomingMessage> arrived_;
-  std::set<Path> called_;  // The refs that were called early.
-  size_t open_ = 0;        // Early calls without an answer.
-  kj::ForkedPromise<void> all_done_ = kj::Promise<void>(kj::READY_NOW).fork();
+  std::set<Path> called_;                            // The refs that were called early.
+  size_t open_ = 0;                                  // Early calls without an answer.
+  std::optional<kj::ForkedPromise<void>> all_done_;  // Empty until the first early call.
   kj::ForkedPromise<Payload> results_;
 };
 

@@ -64,10 +64,9 @@ kj::Array<capnp::word> OutgoingMessage::ToWords(uint32_t state_version) {
 }
 
 Payload OutgoingMessage::Take() {
-  if (refs_.getTable().size() > 0 || message_.getSegmentsForOutput().size() == 0) {
-    return Payload::Own(ToWords());
-  }
-  return Payload::Of(message_);
+  if (refs_.getTable().size() > 0) return Payload::Own(ToWords());
+  if (message_.getSegmentsForOutput().size() == 0) (void)message_.getRoot<capnp::AnyPointer>();
+  return message_.Finish();
 }
 
 std::string OutgoingMessage::ToBytes(uint32_t state_version) {

@@ -41,7 +41,8 @@ class OutgoingMessage {
   // (ActorTypeOptions::state_version). Throws FAILED if a capability in the message is not a ref of
   // an actor, or if there are too many refs.
   kj::Array<capnp::word> ToWords(uint32_t state_version = 0);
-  // Like ToWords(), but these return the encoded message as a Payload or as a string.
+  // Like ToWords(), but these return the encoded message as a Payload or as a string. After
+  // Take(), the message must not be changed any more.
   Payload Take();
   std::string ToBytes(uint32_t state_version);
 

@@ -34,7 +34,7 @@ kj::Promise<std::optional<Payload>> Router::CallEarly(uint64_t after,
   EncodeCall(number, header, time_left, frame);
   frame.setAfter(after);
   frame.setPath(kj::arrayPtr(path.data(), path.size()));
-  link->stream().Send(wire::KIND_CALL, message, params.words());
+  link->stream().Send(wire::KIND_CALL, message, params);
   auto paf = kj::newPromiseAndFulfiller<std::optional<Payload>>();
   early_[number] = {node, kj::mv(paf.fulfiller)};
   // If there is no answer in time, resolve to nothing. The caller then makes the call in the

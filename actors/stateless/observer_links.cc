@@ -110,7 +110,7 @@ std::optional<uint64_t> ObserverLinks::Call(kj::Own<InboundCall> call, const Obs
   const uint64_t number = next_number_++;
   capnp::MallocMessageBuilder message;
   EncodeCall(number, call->header(), time_left, message.initRoot<wire::CallFrame>());
-  link.link->stream().Send(wire::KIND_CALL, message, call->params().words());
+  link.link->stream().Send(wire::KIND_CALL, message, call->params());
   link.calls.insert(number);
   link.bytes += bytes;
   bytes_ += bytes;
