@@ -8,6 +8,7 @@ set_source_files_properties(json/json_reader.cc PROPERTIES
 troupe_layer(actors SCHEMAS ${schemas} DEPENDS troupe::membership CapnProto::kj-http
   ROOMS names schemas . calls state replication transactions load activation stateless topics json
         export status http node program)
+target_include_directories(troupe_actors SYSTEM PRIVATE ${XXHASH_INCLUDE_DIR})
 
 # The web page of the dashboard becomes a part of the library.
 file(GLOB page CONFIGURE_DEPENDS http/dashboard/*.html http/dashboard/*.js http/dashboard/*.css

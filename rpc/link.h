@@ -42,7 +42,8 @@ struct Introduction {
   std::string target;
   ProcessIdentity process;
   uint64_t map_version = 0;
-  uint64_t features = wire::FEATURE_SIGNS | wire::FEATURE_PREDECESSOR | wire::FEATURE_STATE_PATCH;
+  uint64_t features = wire::FEATURE_SIGNS | wire::FEATURE_PREDECESSOR | wire::FEATURE_STATE_PATCH |
+                      wire::FEATURE_XXH3;
   // The common name in the certificate of this side. Empty if it has shown no certificate. The
   // hello does not contain this name: the side that receives the hello reads it from the
   // certificate.

@@ -83,6 +83,7 @@ struct Hello {
 const featureSigns :UInt64 = 1;
 const featurePredecessor :UInt64 = 2;  # The node obeys `predecessor` in a CallFrame (call.capnp).
 const featureStatePatch :UInt64 = 4;   # The node reads `patch` in an Update (replication.capnp).
+const featureXxh3 :UInt64 = 8;         # The node knows call records whose hash is XXH3 (P6.3).
 
 struct Sign {
   # A sign of life, which either side may send at any time after the hello. A side that receives a

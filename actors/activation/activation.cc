@@ -142,8 +142,7 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
   const bool read_only = self_.IsRead(*call);
   uint64_t hash = 0;
   if (!read_only) {
-    hash = ArgumentHash(call->header().interface_id, call->header().method_id, call->params());
-    if (tentative) hash ^= call->header().transaction->id.lo;
+    hash = calls_.HashArguments(call->header(), call->params());
     if (calls_.AnswerIfKnown(call, hash)) return true;
   }
   const size_t waiting = nested       ? turn_->nested.waiting()

@@ -5,6 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "capnp/serialize.h"
+#include "troupe/actors/calls/argument_hash.h"
+#include "troupe/actors/state/actor_lock.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
 
@@ -45,6 +47,29 @@ CallBook::CallKey CallBook::KeyOf(const CallId& id) {
 }
 
 // ---- Calls that arrive
+
+uint64_t CallBook::HashArguments(const CallHeader& header, const Payload& params) const {
+  // The same call within another transaction counts as a call with other arguments.
+  const uint64_t salt = header.transaction != nullptr ? header.transaction->id.lo : 0;
+  const auto hash_with = [&](HashFunction function) {
+    return ArgumentHash(function, header.interface_id, header.method_id, params) ^ salt;
+  };
+  if (params.size_bytes() < kXxh3FromBytes) return hash_with(HashFunction::kSipHash);
+  const bool xxh3 =
+      self_.worker.router().routes().CopiesHave(self_.shard.shard_id(), wire::FEATURE_XXH3);
+  const uint64_t hash = hash_with(xxh3 ? HashFunction::kXxh3 : HashFunction::kSipHash);
+  if (!HasOtherHash(header.id, hash)) return hash;
+  // The first arrival of this call may have been hashed with the other function.
+  return hash_with(xxh3 ? HashFunction::kSipHash : HashFunction::kXxh3);
+}
+
+bool CallBook::HasOtherHash(const CallId& id, uint64_t argument_hash) const {
+  if (const auto open = open_.find(KeyOf(id)); open != open_.end()) {
+    return open->second.argument_hash != argument_hash;
+  }
+  const auto found = kept_.records.Lookup(id, argument_hash, self_.mutations);
+  return found.kind == RecordLookup::Kind::kMismatch;
+}
 
 bool CallBook::RunsFrom(const InboundCall& call, const RecordLookup& found) const {
   return found.record != nullptr && found.record->status == RecordStatus::kBegun &&

@@ -31,6 +31,9 @@ class CallBook {
   static bool IsSame(const CallId& a, const CallId& b) { return KeyOf(a) == KeyOf(b); }
 
   // ---- Calls that arrive
+  // Returns the hash by which this actor knows the call's arguments. The other methods take it as
+  // `argument_hash`.
+  uint64_t HashArguments(const CallHeader& header, const Payload& params) const;
   // Answers a call that has arrived before, either from its record or as soon as its first arrival
   // has run. Returns false if the call must run, because the call is new, or because its method is
   // $resumable and was interrupted.
@@ -87,6 +90,7 @@ class CallBook {
     std::vector<kj::Own<InboundCall>> repeats;  // Later arrivals of the same call.
   };
   static CallKey KeyOf(const CallId& id);
+  bool HasOtherHash(const CallId& id, uint64_t argument_hash) const;
   bool MayRunAgain(const InboundCall& call, const RecordLookup& found) const;
   bool RunsFrom(const InboundCall& call, const RecordLookup& found) const;
   bool MayFollow(const InboundCall& call, absl::Time now) const;

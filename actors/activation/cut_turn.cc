@@ -46,7 +46,7 @@ void QueueCutTurn(KeptState& kept, CallBook& calls, Mailbox& mailbox) {
     mailbox.PutNotice();
   } else {
     const auto& header = begun.header;
-    calls.Open(header.id, ArgumentHash(header.interface_id, header.method_id, begun.params));
+    calls.Open(header.id, calls.HashArguments(header, begun.params));
     // The answer of this run goes to nobody. The caller sends the call again, and then gets the
     // recorded answer.
     mailbox.Put(kj::heap<InboundCall>(header, begun.params, begun.deadline, [](CallOutcome&&) {}));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <deque>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -19,7 +20,8 @@ namespace {
 constexpr Backoff kTellAgain{absl::Milliseconds(20), absl::Seconds(2)};
 constexpr absl::Duration kFinishPause = absl::Milliseconds(100);
 // If a worker has this many unanswered calls, its actors send only one Tell() call at a time to
-// each receiver. So Tell() calls do not use up the Router's room for ordinary calls.
+// each receiver. If the Router is nearly full, they send none. So Tell() calls do not use up the
+// Router's room for ordinary calls.
 constexpr size_t kCrowdedFrom = 1 << 14;
 
 // Returns true for a call that tells a participant of a transaction that the transaction is
@@ -53,6 +55,7 @@ class OutboxSender::Queues {
   void OnSafe(ToldNumber safe, uint64_t oldest_open);
   void SendLater(const ActorId* to);
   void Send(const ActorId& to);
+  void WaitForRoom();
   uint64_t OldestUnsettled(const ActorId& to) const;
   void MakeCall(const ToldQueue::Next& next);
   void End(const SharedTold& told, CallOutcome&& outcome);
@@ -76,6 +79,12 @@ class OutboxSender::Queues {
   Removals awaited_removals_, later_removals_;
   std::vector<ActorId> due_;  // The receivers that may have a call to send.
   bool sends_later_ = false;  // SendLater() has scheduled its work.
+  // The receivers whose calls wait, because the Router was nearly full.
+  struct {
+    std::set<ActorId> receivers;
+    absl::Duration pause = absl::ZeroDuration();
+    bool waiting = false;  // WaitForRoom() has set its timer.
+  } postponed_;
 };
 
 OutboxSender::OutboxSender(ActorSelf& self, KeptState& kept, Callees& callees, Listener& listener)
@@ -172,14 +181,34 @@ void OutboxSender::Queues::SendLater(const ActorId* to) {
 void OutboxSender::Queues::Send(const ActorId& to) {
   const auto queue = by_receiver_.find(to);
   if (queue == by_receiver_.end()) return;
-  while (!self_.stopped) {
-    const bool crowded = self_.worker.router().outstanding() >= kCrowdedFrom;
+  const Router& router = self_.worker.router();
+  while (!self_.stopped && !queue->second.empty()) {
+    const bool crowded = router.outstanding() >= kCrowdedFrom || router.nearly_full();
     if (crowded && queue->second.under_way() > 0) return;
+    if (router.nearly_full()) {
+      postponed_.receivers.insert(to);
+      return WaitForRoom();
+    }
     const auto next = queue->second.TakeNext(safe_);
     if (!next) break;
     MakeCall(*next);
   }
   if (queue->second.empty()) by_receiver_.erase(queue);
+}
+
+// Sends the postponed calls after a pause, which grows as long as the Router stays nearly full.
+void OutboxSender::Queues::WaitForRoom() {
+  if (std::exchange(postponed_.waiting, true)) return;
+  postponed_.pause = kTellAgain.Next(postponed_.pause);
+  self_.tasks.add(self_.host.timer().afterDelay(ToKj(postponed_.pause)).then([this] {
+    auto& receivers = postponed_.receivers;
+    while (!self_.stopped && !receivers.empty() && !self_.worker.router().nearly_full()) {
+      postponed_.pause = absl::ZeroDuration();
+      Send(receivers.extract(receivers.begin()).value());
+    }
+    postponed_.waiting = false;
+    if (!self_.stopped && !receivers.empty()) WaitForRoom();
+  }));
 }
 
 // Returns the oldest turn whose calls to `to` may be repeated, according to the changes that all

@@ -109,8 +109,7 @@ Payload TransactionLock::Prepared(const CallOutcome& outcome) const {
 
 bool TransactionLock::Deliver(kj::Own<InboundCall>& call) {
   if (call->header().method_id == kCommitMethod) {
-    const uint64_t hash =
-        ArgumentHash(call->header().interface_id, call->header().method_id, call->params());
+    const uint64_t hash = calls_.HashArguments(call->header(), call->params());
     if (calls_.AnswerIfKnown(call, hash)) return true;
     if (!kept_.records.CheckRoom(1).ok()) return false;
     calls_.Open(call->header().id, hash);

@@ -13,7 +13,6 @@ namespace troupe {
 namespace {
 
 constexpr uint64_t kIdKey[2] = {0x74726f7570652069ull, 0x6473206f6620636cull};
-constexpr uint64_t kArgumentKey[2] = {0x74726f7570652061ull, 0x7267756d656e7473ull};
 
 Id128 HashId(const HashInput& input) {
   return {input.Hash(kIdKey[0], kIdKey[1]), input.Hash(kIdKey[1], kIdKey[0])};
@@ -144,7 +143,7 @@ void SendAnswer(FrameStream& stream, uint64_t number, CallOutcome&& outcome, uin
   answer.setNumber(number);
   if (const auto* results = std::get_if<Payload>(&outcome)) {
     answer.setResults();
-    return stream.Send(wire::KIND_ANSWER, message, results->words());
+    return stream.Send(wire::KIND_ANSWER, message, *results);
   }
   if (const auto* error = std::get_if<kj::Exception>(&outcome)) {
     EncodeFailure(*error, answer.initFailure());
@@ -169,12 +168,6 @@ CallOutcome ReadAnswer(kj::Own<Frame> frame) {
   }
   auto moved = answer.getMoved();
   return Moved{moved.getMapVersion(), std::string(moved.getText().begin(), moved.getText().size())};
-}
-
-uint64_t ArgumentHash(uint64_t interface_id, uint16_t method_id, const Payload& params) {
-  const auto bytes = params.words().asBytes();
-  const uint64_t hash = SipHash24(kArgumentKey[0], kArgumentKey[1], {bytes.begin(), bytes.size()});
-  return hash ^ (interface_id * 0x9E3779B97F4A7C15ull) ^ method_id;
 }
 
 Id128 DerivedId(const Id128& inbound, const ActorId& callee, uint64_t interface_id,

@@ -214,9 +214,6 @@ void SendAnswer(FrameStream& stream, uint64_t number, CallOutcome&& outcome, uin
 // Decodes an answer frame.
 CallOutcome ReadAnswer(kj::Own<Frame> frame);
 
-// Returns a hash of the method and the encoded parameters.
-uint64_t ArgumentHash(uint64_t interface_id, uint16_t method_id, const Payload& params);
-
 // Returns the id for a call that an actor makes while it runs the call `inbound` (docs/protocol.md
 // P6.5). If the inbound call runs again and makes its calls in the same order, the ids are the
 // same.

@@ -51,24 +51,16 @@ Router::~Router() noexcept(false) = default;
 Router::Caller::Caller(Router& router) : router_(router) {}
 
 Router::Caller::~Caller() noexcept(false) {
-  // If this caller has no open calls, skip the search through the calls of all callers.
-  if (std::ranges::all_of(lanes_, [](const auto& lane) { return lane.second->idle(); })) return;
   auto end = [this](Outgoing& call) {
     router_.Forget(call);
     call.fulfiller->reject(
         Disconnected(absl::StrCat("the caller of ", NameOf(call.header.actor, router_.map().get()),
                                   " has ended, so it is not known whether the call took effect")));
   };
-  auto mine = [this](const Outgoing& call) {
-    auto it = lanes_.find(call.header.actor);
-    return it != lanes_.end() && it->second.get() == call.lane;
-  };
-  absl::erase_if(router_.in_flight_, [&](auto& entry) {
-    if (!mine(*entry.second)) return false;
-    end(*entry.second);
-    return true;
-  });
   for (auto& [actor, lane] : lanes_) {
+    for (const uint64_t number : lane->sent) {
+      if (auto call = router_.in_flight_.extract(number)) end(*call.mapped());
+    }
     for (auto& [serial, call] : lane->waiting) end(*call);
     router_.stalled_.erase(lane->number);
   }
@@ -139,10 +131,7 @@ kj::Promise<Payload> Router::CallAtOnce(Outgoing&& call) {
     if (!lane.waiting.empty() || lane.stalled) GoOn(lane);
     return std::move(*results);
   }
-  ++lane.in_flight;
-  auto& open = in_flight_[delivery.number];
-  open = kj::heap<Outgoing>(std::move(call));
-  auto answer = Open(*open);
+  auto answer = Open(AddInFlight(kj::heap<Outgoing>(std::move(call))));
   if (delivery.outcome) OnOutcome(delivery.number, std::move(*delivery.outcome));
   return answer;
 }
@@ -195,6 +184,11 @@ kj::Maybe<kj::Exception> Router::Refuse(const CallHeader& header, const Payload&
   return nullptr;
 }
 
+bool Router::nearly_full() const {
+  return outstanding() >= kOutstandingMax / 4 * 3 ||
+         outstanding_bytes_ >= kOutstandingBytesMax / 4 * 3;
+}
+
 // Adds a call to the lists of open calls. Returns the promise for its answer.
 kj::Promise<Payload> Router::Open(Outgoing& call) {
   auto paf = kj::newPromiseAndFulfiller<Payload>();
@@ -216,6 +210,16 @@ void Router::Number(Outgoing& call) {
   }
 }
 
+Router::Outgoing& Router::AddInFlight(kj::Own<Outgoing> call) {
+  Lane& lane = *call->lane;
+  if (lane.in_flight++ == 0) lane.sent.clear();
+  if (lane.sent.size() >= 2 * kLaneWindow) {
+    std::erase_if(lane.sent, [this](uint64_t number) { return !in_flight_.contains(number); });
+  }
+  lane.sent.push_back(call->number);
+  return *(in_flight_[lane.sent.back()] = kj::mv(call));
+}
+
 void Router::DispatchHere(const Outgoing& call) {
   surroundings_.DispatchHere(kj::heap<InboundCall>(
       call.header, call.params, call.deadline, [this, number = call.number](CallOutcome&& outcome) {
@@ -224,17 +228,15 @@ void Router::DispatchHere(const Outgoing& call) {
 }
 
 void Router::Transmit(kj::Own<Outgoing> owned, Place place, const std::string& node) {
-  auto& call = *owned;
-  Number(call);
+  Number(*owned);
+  Outgoing& call = AddInFlight(kj::mv(owned));
   call.node = node;
-  ++call.lane->in_flight;
-  in_flight_[call.number] = kj::mv(owned);
   if (place == Place::kHere) return DispatchHere(call);
   SmallMessage message;
   EncodeCall(call.number, call.header, call.deadline - host_.clock().Now(),
              message.initRoot<wire::CallFrame>());
   call.boot = map()->FindNode(node)->boot;
-  links_.Find(node)->stream().Send(wire::KIND_CALL, message, call.params.words());
+  links_.Find(node)->stream().Send(wire::KIND_CALL, message, call.params);
 }
 
 void Router::OnAnswer(kj::Own<Frame> frame) {

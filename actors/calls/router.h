@@ -102,7 +102,11 @@ class Router {
   void OnAnswer(kj::Own<Frame> frame);
 
   const SharedMap& map() const { return routes_.map(); }
+  const CallRoutes& routes() const { return routes_; }
   size_t outstanding() const { return deadlines_.size(); }
+  // Returns true if three quarters of the room for unanswered calls are in use. Calls that can wait
+  // should then leave the rest to those that cannot.
+  bool nearly_full() const;
 
  private:
   struct Outgoing;
@@ -117,6 +121,7 @@ class Router {
   kj::Promise<Payload> CallAtOnce(Outgoing&& call);
   kj::Promise<Payload> Open(Outgoing& call);
   void Number(Outgoing& call);
+  Outgoing& AddInFlight(kj::Own<Outgoing> call);
   void DispatchHere(const Outgoing& call);
   void GoOn(Lane& lane);
   void Pump(Lane& lane);

@@ -5,6 +5,7 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "troupe/actors/calls/router.h"
 
@@ -27,6 +28,7 @@ class Router::Lane {
   const uint64_t number;
   const bool to_observer;
   size_t in_flight = 0;
+  std::vector<uint64_t> sent;  // The numbers of the calls in flight, and of some that have ended.
   uint32_t attempt = 0;
   // If true, the lane sends no calls until all calls in flight have ended. Then it sends the
   // unanswered calls again.

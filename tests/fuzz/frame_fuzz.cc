@@ -8,6 +8,7 @@
 
 #include "fuzz.h"
 #include "three_nodes.h"
+#include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/load/load_codec.h"
@@ -98,7 +99,8 @@ class HeaderReader final : public FrameSink {
       }
       case wire::KIND_CALL: {
         const auto header = DecodeCall(frame->header<wire::CallFrame>());
-        ArgumentHash(header.interface_id, header.method_id, Payload::Copy(frame->payload()));
+        ArgumentHash(HashFunction::kSipHash, header.interface_id, header.method_id,
+                     Payload::Copy(frame->payload()));
         CheckMessage(frame->payload());
         break;
       }

@@ -237,6 +237,23 @@ TEST_P(LocalCallTest, AToldCallThatIsRefusedAfterPersistedDoesNotBlockTheNextOne
   EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == 299; }));
 }
 
+using ManyToldCallsTest = NeighborFixture;
+
+// A worker has room for 65,536 unanswered calls, and the actors here tell 68,000.
+TEST_P(ManyToldCallsTest, LeaveRoomForOtherCallsAndAllArrive) {
+  StartWith({"a"}, kNoMutations);
+  log_.take_lasts = absl::Milliseconds(300);
+  for (int i = 0; i < 17; ++i) {
+    const std::string teller = "{s}" + std::to_string(i);
+    cluster_->Await(At(teller).TellEach(teller + "/", 4000));
+  }
+  ASSERT_EQ(log_.taken, 0u);
+  EXPECT_EQ(cluster_->Await(At("{s}a").AddMany("{s}b", 1)), 1u);
+  EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == 17 * 4000; }));
+  EXPECT_EQ(log_.out_of_order, 0u);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, ManyToldCallsTest, ::testing::ValuesIn(SeedsOr(1, 1)));
 INSTANTIATE_TEST_SUITE_P(Seeds, LocalCallTest, ::testing::ValuesIn(SeedsOr(1, 3)));
 
 }  // namespace

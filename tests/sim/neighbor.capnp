@@ -30,6 +30,8 @@ interface Neighbor $Troupe.actor(state = "NeighborState") {
   fillMany @14 (count :UInt64, bytes :UInt64) -> ();
   # fillMany() calls fill() of `count` actors of its shard, one after the other.
   fill @15 (bytes :UInt64) -> ();
+  tellEach @16 (prefix :Text, count :UInt64) -> ();
+  # tellEach() tells take(1) to `count` actors, whose keys begin with `prefix`.
 }
 
 struct NeighborState {

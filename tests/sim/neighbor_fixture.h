@@ -78,6 +78,12 @@ class NeighborActor final : public Neighbor::Actor {
     for (uint64_t i = 0; i < times; ++i) context().Tell<Neighbor>(to).Take(++value_);
     co_return;
   }
+  Task<void> TellEach(std::string prefix, uint64_t count) override {
+    for (uint64_t i = 0; i < count; ++i) {
+      context().Tell<Neighbor>(prefix + std::to_string(i)).Take(1);
+    }
+    co_return;
+  }
   Task<void> Take(uint64_t number) override {
     if (log_.take_persists) co_await context().Persisted();
     if (log_.take_lasts > absl::ZeroDuration()) co_await context().Sleep(log_.take_lasts);

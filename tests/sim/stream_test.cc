@@ -306,6 +306,36 @@ TEST_P(StreamTest, AnObserverThatGoesEndsIt) {
   EXPECT_THAT(cluster_->Await(kj::mv(read)), HasSubstr("has been dropped by its client"));
 }
 
+// A primary hashes large parameters with SipHash while it has no link to one of its copies, and
+// with XXH3 otherwise (P6.3). Here the link ends between the two arrivals of each call, or returns.
+TEST_P(StreamTest, ALargeCallIsRecognizedThoughTheHashFunctionHasChanged) {
+  Begin();
+  const std::string primary = cluster_->PrimaryOf({capnp::typeId<Upload>(), "file"});
+  const std::string backup = primary == "a" ? "b" : "a";
+  SimWorld& world = cluster_->world();
+  uint64_t chunks = 0;
+  for (const bool linked_first : {true, false}) {
+    const auto unlink = [&] {
+      world.Cut(primary, backup);
+      world.ResetConnections(primary, backup);
+      cluster_->Run(absl::Milliseconds(5));
+    };
+    if (!linked_first) unlink();
+    world.CutOneWay(primary, "client");
+    auto writing = File().Write(chunks++, std::string(20000, 'x')).AsPromise();
+    ASSERT_TRUE(cluster_->RunUntil([&] { return office_.taken == chunks; }));
+    cluster_->Run(absl::Milliseconds(5));
+    cluster_->Heal();
+    linked_first ? unlink() : cluster_->Run(absl::Milliseconds(200));
+    world.ResetConnections(primary, "client");
+    cluster_->Await(kj::mv(writing));
+    cluster_->Heal();
+    ASSERT_TRUE(cluster_->AwaitStable());
+  }
+  EXPECT_EQ(Look().chunks, 2u);
+  EXPECT_EQ(Look().refused, 0u);
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, StreamTest, ::testing::Range<uint64_t>(1, 6));
 
 }  // namespace
