@@ -1,5 +1,6 @@
 #include "troupe/compute/blobs/blob_intake.h"
 
+#include "troupe/actors/node/address_counts.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/blob_files.h"
 
@@ -7,7 +8,6 @@ namespace troupe {
 namespace {
 
 constexpr size_t kBlobConnectionsMax = 4096;  // Further dialers are closed, and try again.
-constexpr size_t kBlobConnectionsOfAddressMax = 1024;
 // While others wait, a sender must send this many bytes in each period. A network of 100 Mbit/s is
 // fast enough for all senders together. The period is shorter than the 5 s that a dialer waits.
 constexpr uint64_t kBlobSenderBytesMin = 64 << 10;
@@ -22,6 +22,9 @@ Task<void> ReadSumsAndBytes(BlobWire& wire, std::span<uint64_t> sums, std::span<
 
 }  // namespace
 
+BlobIntake::Share::Share(size_t quarters)
+    : connections_max(kBlobConnectionsMax / 4 * quarters), pieces(kPiecesMax / 4 * quarters) {}
+
 BlobIntake::Seat::Seat(BlobIntake& intake, Shares::iterator share)
     : intake_(intake), share_(share) {
   ++intake_.connections_;
@@ -35,8 +38,11 @@ BlobIntake::Seat::~Seat() {
 
 std::unique_ptr<BlobIntake::Seat> BlobIntake::Admit(const std::string& peer) {
   if (connections_ == kBlobConnectionsMax) return nullptr;
-  const auto share = shares_.try_emplace(peer.substr(0, peer.rfind(':'))).first;
-  if (share->second.connections == kBlobConnectionsOfAddressMax) return nullptr;
+  // All addresses of an IPv6 network count as one. That network may have all nodes of the cluster,
+  // so its share is larger.
+  const size_t quarters = peer.starts_with('[') ? 3 : 1;
+  const auto share = shares_.try_emplace(CountedPart(peer), quarters).first;
+  if (share->second.connections == share->second.connections_max) return nullptr;
   return std::make_unique<Seat>(*this, share);
 }
 

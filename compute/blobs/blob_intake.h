@@ -16,11 +16,16 @@
 namespace troupe {
 
 class BlobIntake {
+  // A piece has up to 1 MiB. One Blobs object sends up to 16 pieces to a node at a time.
+  static constexpr size_t kPiecesMax = 128;
+
   struct Share {
+    explicit Share(size_t quarters);  // How many quarters of the node's limits the address gets.
+    const size_t connections_max;
     size_t connections = 0;
-    Turnstile pieces{32};  // One Blobs object sends up to 16 pieces to a node at a time.
+    Turnstile pieces;
   };
-  using Shares = std::map<std::string, Share>;  // The keys are addresses without their ports.
+  using Shares = std::map<std::string, Share>;  // The keys are results of CountedPart().
 
  public:
   // Counts one connection as long as the object exists.
@@ -43,7 +48,7 @@ class BlobIntake {
 
   explicit BlobIntake(kj::Timer& timer) : timer_(timer) {}
 
-  // Returns null if the node, or the host of `peer` (host:port), has too many connections.
+  // Returns null if the node, or the address of `peer` (host:port), has too many connections.
   std::unique_ptr<Seat> Admit(const std::string& peer);
   // Waits for free memory, and reads a piece into it. Each piece of a blob waits anew, so a large
   // blob does not keep others out. Rejects if the sender is slow while other senders wait.
@@ -55,9 +60,9 @@ class BlobIntake {
   kj::Timer& timer_;
   size_t connections_ = 0;
   Shares shares_;
-  // A piece has up to 1 MiB. Nodes do not wait behind programs with the certificate of a client.
-  Turnstile pieces_of_nodes_{128};
-  Turnstile pieces_of_clients_{128};
+  // Nodes do not wait behind programs with the certificate of a client.
+  Turnstile pieces_of_nodes_{kPiecesMax};
+  Turnstile pieces_of_clients_{kPiecesMax};
 };
 
 }  // namespace troupe

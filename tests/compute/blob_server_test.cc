@@ -1,5 +1,6 @@
 // A program that speaks the blob protocol by hand can harm neither a node nor its other clients.
 #include "blob_cluster.h"
+#include "troupe/compute/blobs/blob_intake.h"
 #include "troupe/compute/blobs/blob_sums.h"
 #include "troupe/compute/blobs/blob_wire.h"
 
@@ -51,6 +52,20 @@ TEST(BlobServerSim, OneAddressCannotDelayThePutsOfOthers) {
   BeginPuts(cluster, strangers, "mallory", 200);
   while (strangers.size() < 4200) strangers.emplace_back(cluster, "mallory");
   cluster.Await(cluster.blobs.Put(std::string("x"), {.copies = 3}), absl::Milliseconds(50));
+}
+
+TEST(BlobIntake, TheAddressesOfOneIpv6NetworkCannotTakeAllConnections) {
+  kj::TimerImpl timer(kj::origin<kj::TimePoint>());
+  BlobIntake intake(timer);
+  std::vector<std::unique_ptr<BlobIntake::Seat>> seats;
+  for (int i = 0; i < 5000; ++i) {
+    if (auto seat = intake.Admit(absl::StrCat("[2001:db8::", i, "]:7400"))) {
+      seats.push_back(std::move(seat));
+    }
+  }
+  EXPECT_EQ(seats.size(), 3072u);
+  EXPECT_NE(intake.Admit("[2001:db8:0:1::1]:7400"), nullptr);
+  EXPECT_NE(intake.Admit("10.0.0.1:7400"), nullptr);
 }
 
 TEST(BlobServerSim, SlowSendersMakeRoomForOthers) {
