@@ -7,11 +7,11 @@
 #include <deque>
 #include <functional>
 #include <optional>
-#include <string_view>
 #include <vector>
 
 #include "kj/timer.h"
 #include "troupe/compute/blobs.h"
+#include "troupe/compute/node/temporary_error.h"
 #include "troupe/runtime/backoff.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/task.h"
@@ -21,14 +21,6 @@ namespace troupe::map_reduce {
 // Far longer than the cluster needs to declare a silent node dead.
 inline constexpr kj::Duration kPatience = 60 * kj::SECONDS;
 inline constexpr Backoff kPauseBeforeRetry{absl::Milliseconds(50), absl::Seconds(1)};
-
-// Returns true if the error may be temporary, so that a retry may succeed.
-inline bool MayPass(const kj::Exception& error) {
-  const kj::Exception::Type type = error.getType();
-  return (type == kj::Exception::Type::OVERLOADED || type == kj::Exception::Type::DISCONNECTED) &&
-         !IsBlobLost(error) &&
-         std::string_view(error.getDescription().cStr()).find("StateLost: ") == std::string::npos;
-}
 
 // Calls `start` until its task succeeds or fails for good, or until kPatience has passed since its
 // first failure.
@@ -46,7 +38,7 @@ Task<T> Retry(kj::Timer& timer, std::function<Task<T>()> start) {
       }
     }
     if (!first_failure) first_failure = timer.now();
-    if (!MayPass(outcome.exception()) || timer.now() - *first_failure > kPatience) {
+    if (!MayBeTemporary(outcome.exception()) || timer.now() - *first_failure > kPatience) {
       co_await Fail(kj::mv(outcome.exception()));
     }
     auto pause = timer.afterDelay(ToKj(kPauseBeforeRetry.Doubled(failures)));

@@ -1,6 +1,7 @@
 #include "troupe/compute/teams/rank_run.h"
 
 #include "absl/strings/str_cat.h"
+#include "troupe/compute/node/temporary_error.h"
 #include "troupe/compute/teams/saved_pieces.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -89,12 +90,9 @@ void RankRun::Run() {
   });
   client_ = nullptr;
   KJ_IF_MAYBE (e, error) {
-    // An error of these two types may be due to the death of a node, so another run may succeed.
-    const bool may_pass = e->getType() == kj::Exception::Type::OVERLOADED ||
-                          e->getType() == kj::Exception::Type::DISCONNECTED;
+    const bool restart = MayBeTemporary(*e);
     const auto why = WithRank(Words(*e));
-    Report(
-        [may_pass, why](RankEvents& to) { may_pass ? to.OnInterrupted(why) : to.OnFailed(why); });
+    Report([restart, why](RankEvents& to) { restart ? to.OnInterrupted(why) : to.OnFailed(why); });
   } else {
     Report([rank = setup.rank, result = result_](RankEvents& to) { to.OnFinished(rank, result); });
   }

@@ -232,6 +232,21 @@ TEST(TeamFaults, ATeamThatNeverGetsOnFailsAndSaysWhy) {
   EXPECT_THAT(error, HasSubstr("the licence server is busy"));
 }
 
+TEST(TeamFaults, ALostShardOrBlobFailsTheTeamAtOnce) {
+  const std::pair<RankFunction, std::string> cases[] = {
+      {[](Rank&) { kj::throwFatalException(Overloaded("StateLost: no copy of shard 7 is left")); },
+       "StateLost"},
+      {[](Rank& me) {
+         me.Wait(me.blobs().Get(Blob{{7, 8}, 3}));
+       },
+       "are lost"}};
+  for (const auto& [function, words] : cases) {
+    const auto error = TeamWorld(function).ErrorOf({.ranks = 1});
+    EXPECT_THAT(error, HasSubstr(words));
+    EXPECT_THAT(error, ::testing::Not(HasSubstr("started again")));
+  }
+}
+
 TEST(TeamFaults, NewsOfAnEarlierEpochChangeNothing) {
   auto team = *TeamState::Start({1, 2}, {.ranks = 2}, {1, {{"a", 1, ""}, {"b", 2, ""}}});
   NodeNews old{{1, 2}, 0, "", {}, "", {{0, {5, {}, 0}}}, {{0, "old"}}};
