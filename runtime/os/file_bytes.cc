@@ -6,7 +6,9 @@
 #include <sys/statvfs.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdlib>
+#include <mutex>
 
 #include "troupe/runtime/os/posix.h"
 
@@ -32,6 +34,14 @@ absl::StatusOr<FileBytes> CopyFileRange(int fd, const std::string& path, uint64_
     done += static_cast<uint64_t>(got);
   }
   return FileBytes{{buffer.get(), size}, buffer};
+}
+
+// Returns the mutex for reservations on the file system of `fd`. Different file systems rarely
+// share a mutex, so a disk that hangs does not stop the reservations on other disks.
+std::mutex& ReservationMutexOf(int fd) {
+  static std::array<std::mutex, 61> mutexes;
+  struct stat file = {};
+  return mutexes[::fstat(fd, &file) == 0 ? file.st_dev % mutexes.size() : 0];
 }
 
 }  // namespace
@@ -77,6 +87,11 @@ absl::Status WriteFileRange(int fd, const std::string& path, uint64_t offset,
 }
 
 absl::Status ReserveFileRange(int fd, const std::string& path, uint64_t offset, uint64_t size) {
+  // Without the lock, two threads could both count on the same free room. Small files hardly change
+  // the free room, so they do not wait for large ones.
+  const bool small = size < kMappedBytesMin;
+  std::unique_lock<std::mutex> lock;
+  if (!small) lock = std::unique_lock(ReservationMutexOf(fd));
   if (struct statvfs disk = {}; ::fstatvfs(fd, &disk) == 0 && disk.f_blocks != 0) {
     const uint64_t free = uint64_t{disk.f_bavail} * disk.f_frsize;
     const uint64_t spare = std::min(kDiskSpareBytes, uint64_t{disk.f_blocks} * disk.f_frsize / 20);
@@ -87,7 +102,7 @@ absl::Status ReserveFileRange(int fd, const std::string& path, uint64_t offset, 
     }
   }
   // A small file is written at once. Without a reservation, the write reports a full disk.
-  if (size < kMappedBytesMin) return absl::OkStatus();
+  if (small) return absl::OkStatus();
   const int result = Retrying(
       [&] { return ::fallocate(fd, 0, static_cast<off_t>(offset), static_cast<off_t>(size)); });
   if (result == 0 || errno == EOPNOTSUPP) return absl::OkStatus();

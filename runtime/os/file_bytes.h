@@ -16,7 +16,8 @@ absl::StatusOr<FileBytes> ReadFileRange(int fd, const std::string& path, uint64_
                                         uint64_t size, std::shared_ptr<const void> keep = nullptr);
 absl::Status WriteFileRange(int fd, const std::string& path, uint64_t offset,
                             std::span<const std::byte> bytes);
-// Reserves room on the disk. Leaves some room free for the other data of the node.
+// Reserves room on the disk. Leaves some room free for the other data of the node, even if several
+// threads reserve room at the same time.
 absl::Status ReserveFileRange(int fd, const std::string& path, uint64_t offset, uint64_t size);
 
 }  // namespace troupe

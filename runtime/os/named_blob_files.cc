@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <mutex>
 
 #include "troupe/runtime/os/disk_blob_files.h"
 #include "troupe/runtime/os/file_bytes.h"
@@ -77,10 +76,6 @@ class BlobDirectory final : public BlobFiles {
     if (!fd) return FileError("create", path, errno);
     std::shared_ptr<BlobFile> file = std::make_shared<NamedBlobFile>(path, size);
     if (auto room = CheckSpareInodes(fd.get(), path_); !room.ok()) return room;
-    // Small blobs hardly change the free room, so they do not wait for large ones.
-    constexpr uint64_t kLargeBytes = 1 << 20;
-    std::unique_lock lock(reserving_, std::defer_lock);
-    if (size >= kLargeBytes) lock.lock();
     if (auto room = ReserveFileRange(fd.get(), path_, 0, size); !room.ok()) return room;
     return file;
   }
@@ -101,7 +96,6 @@ class BlobDirectory final : public BlobFiles {
 
  private:
   const std::string path_;
-  std::mutex reserving_;  // Otherwise two threads could both count on the same free room.
 };
 
 }  // namespace

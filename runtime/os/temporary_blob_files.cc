@@ -40,9 +40,6 @@ class UnnamedBlobFiles final : public BlobFiles,
   absl::StatusOr<std::shared_ptr<BlobFile>> Create(const std::string&, uint64_t size) override {
     auto file = Place(size);
     if (!file.ok()) return file.status();
-    // Small blobs hardly change the free room, so they do not wait for large ones.
-    std::unique_lock lock(reserving_, std::defer_lock);
-    if (size >= kOwnFileBytesMin) lock.lock();
     if (auto room = (*file)->Reserve(); !room.ok()) return room;
     return std::shared_ptr<BlobFile>(*std::move(file));
   }
@@ -124,8 +121,7 @@ class UnnamedBlobFiles final : public BlobFiles,
 
   const std::string directory_ = TemporaryBlobDirectory();
   std::atomic<int> own_files_ = 0;
-  std::mutex reserving_;  // Otherwise two threads could both count on the same free room.
-  std::mutex mutex_;      // Guards the members below. `shared_` never changes once it is open.
+  std::mutex mutex_;  // Guards the members below. `shared_` never changes once it is open.
   OwnFd shared_;
   FreeRanges free_;
   std::vector<std::pair<uint64_t, uint64_t>> unused_;  // Ranges that still take room on the disk.

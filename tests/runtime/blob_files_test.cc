@@ -55,16 +55,17 @@ TEST(DiskBlobFiles, LeaveSomeInodesFree) {
 TEST(DiskBlobFiles, TwoThreadsDoNotTakeTheSpareRoomTogether) {
   ExpectOnSmallDisk([](const std::string& directory) {
     constexpr uint64_t kSize = 39 << 19;
-    for (int round = 0; round < 20; ++round) {
-      const auto files = round % 2 ? NamedBlobFiles(directory + "/blobs") : TemporaryBlobFiles();
+    const std::shared_ptr<BlobFiles> kinds[] = {NamedBlobFiles(directory + "/blobs"),
+                                                TemporaryBlobFiles()};
+    for (int round = 0; round < 40; ++round) {  // Tries each pair of kinds.
       absl::StatusOr<std::shared_ptr<BlobFile>> first, second;
       std::atomic<int> ready = 0;
-      const auto create = [&](const char* name) {
+      const auto create = [&](BlobFiles& files, const char* name) {
         for (++ready; ready < 2;) std::this_thread::yield();
-        return files->Create(name, kSize);
+        return files.Create(name, kSize);
       };
-      std::thread other([&] { first = create("first"); });
-      second = create("second");
+      std::thread other([&] { first = create(*kinds[round % 2], "first"); });
+      second = create(*kinds[round / 2 % 2], "second");
       other.join();
       if (first.ok() == second.ok()) return false;
     }
