@@ -1,7 +1,8 @@
 // UntypedStateMap: the part of StateMap (state_map.h) that does not depend on the types of its keys
 // and values. Keys and values are bytes here. This header also has the limits of a StateMap.
 //
-// Actors use StateMap, not this class. Errors are thrown as kj::Exception.
+// Actors use StateMap, not this class. This header is among the public ones only because the
+// templates of state_map.h need it. Errors are thrown as kj::Exception.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,8 @@
 // The tables in which the tasks of a MapReduce job collect, fold and sort their pairs (pairs.h).
 //
-// Programs do not use these classes. The templates of map_reduce_job.h do. Keys and values are
-// bytes here. The classes do no I/O, and are not thread-safe.
+// Programs do not use these classes. This header is among the public ones only because the
+// templates of map_reduce_job.h need it. Keys and values are bytes here. The classes do no I/O, and
+// are not thread-safe.
 #pragma once
 
 #include <cstddef>
