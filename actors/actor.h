@@ -50,7 +50,7 @@ namespace troupe {
 
 class ActorPages;
 class Children;
-class ChildGroup;
+class ChildSet;
 class Host;           // Defined in runtime/host.h.
 class Log;            // Defined in runtime/log.h.
 class NodeExtension;  // Defined in node_extension.h.
@@ -287,7 +287,7 @@ class ActorContext {
   virtual kj::Promise<void> RunElsewhere(kj::Function<void()> work) = 0;
 
   friend class Children;
-  friend class ChildGroup;
+  friend class ChildSet;
   virtual ParentSide& AsParent() = 0;  // Used by Children (children.h).
 
   // Returns the pages in which the actor's StateMaps are stored (state_map.h). Throws if the actor

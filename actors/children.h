@@ -89,7 +89,7 @@ struct ChildOptions {
   } errors = Errors::kFail;
 };
 
-class ChildGroup;
+class ChildSet;
 
 class Children {
  public:
@@ -144,7 +144,7 @@ class Children {
            ChildOptions options);
   kj::Own<CallOrigin> Origin();
 
-  kj::Own<ChildGroup> group_;
+  kj::Own<ChildSet> child_set_;
 };
 
 }  // namespace troupe

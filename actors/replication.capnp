@@ -110,7 +110,7 @@ struct Update {
   turn @4 :UInt64;             # Number of the actor's next turn. A turn is one run of a method.
                                # Each call that a method makes carries the number of the method's
                                # turn.
-  oldestUnsettled @5 :UInt64;  # The lowest turn whose calls to other actors may still be repeated.
+  oldestRepeatable @5 :UInt64;  # The lowest turn whose calls to other actors may still be repeated.
   resume @6 :Bool;             # True if the actor has asked for Resume(). A new primary then
                                # activates the actor at once.
 
@@ -321,10 +321,10 @@ struct Records {
 
   clients @0 :List(Client);
   callers @1 :List(Caller);
-  settled @2 :List(Settled);  # In a delta: only the changed entries of shards, no entries of
+  finished @2 :List(FinishedCaller);  # In a delta: only the changed entries of shards, no entries of
                               # actors.
 
-  struct Settled {
+  struct FinishedCaller {
     # When a calling actor will repeat none of its calls, a small Settled entry replaces the records
     # of these calls. Because of this entry, a call of that actor that arrives late does not run a
     # second time. There is also an entry for each shard that has such calling actors.

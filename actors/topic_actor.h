@@ -80,7 +80,7 @@ class Topic final : public Actor<schema::Topic, schema::TopicState> {
   // Fires after deliveries, to store in the topic's state what was delivered. Fires again when no
   // message has come for a while, to tell subscribers that they may drop their call records.
   ActorTimer quiet_;
-  bool settling_ = false;  // True while `quiet_` measures how long no message has come.
+  bool marks_next_ = false;  // True while `quiet_` measures how long no message has come.
 };
 
 }  // namespace troupe

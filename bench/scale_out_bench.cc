@@ -128,11 +128,11 @@ class Field {
 };
 
 bool IsEven(const troupe::ClusterState& map, size_t nodes) {
-  const bool settled =
+  const bool in_sync =
       std::all_of(map.shards.begin(), map.shards.end(), [](const troupe::ShardEntry& shard) {
         return shard.learners.empty() && shard.isr.size() == 3;
       });
-  return settled && CountUp(map) == nodes && Unevenness(map) <= kUnevenAtMost;
+  return in_sync && CountUp(map) == nodes && Unevenness(map) <= kUnevenAtMost;
 }
 
 void MeasureScaleOut(const BenchSettings& settings, Report& report) {

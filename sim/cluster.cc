@@ -132,7 +132,8 @@ bool Cluster::stable() {
   const Copies copies(*newest);
   std::vector<size_t> wanted;  // How many copies the shards of each role should have.
   for (size_t role = 0; role < newest->roles.size(); ++role) {
-    wanted.push_back(std::min<size_t>(newest->config.replicas, CountHosts(*newest, copies, role)));
+    wanted.push_back(
+        std::min<size_t>(newest->config.replicas, CountHostingNodes(*newest, copies, role)));
   }
   return std::all_of(newest->shards.begin(), newest->shards.end(), [&](const ShardEntry& shard) {
     if (shard.state == ShardState::kLost) return true;
@@ -241,11 +242,11 @@ void Cluster::Resume(const std::string& name) {
   world_.Resume(name);
 }
 
-void Cluster::Partition(const std::vector<std::vector<std::string>>& groups) {
-  for (size_t i = 0; i < groups.size(); ++i) {
-    for (size_t j = i + 1; j < groups.size(); ++j) {
-      for (const auto& a : groups[i]) {
-        for (const auto& b : groups[j]) world_.Cut(a, b);
+void Cluster::Partition(const std::vector<std::vector<std::string>>& sides) {
+  for (size_t i = 0; i < sides.size(); ++i) {
+    for (size_t j = i + 1; j < sides.size(); ++j) {
+      for (const auto& a : sides[i]) {
+        for (const auto& b : sides[j]) world_.Cut(a, b);
       }
     }
   }

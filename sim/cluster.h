@@ -152,7 +152,7 @@ class Cluster {
   void Isolate(const std::string& name) { world_.Isolate(name); }
   // Cuts the network so that messages pass only within a group. Machines that are in no group reach
   // all others.
-  void Partition(const std::vector<std::vector<std::string>>& groups);
+  void Partition(const std::vector<std::vector<std::string>>& sides);
   void Heal() { world_.HealAll(); }  // Ends all network faults.
 
   // ---- Changes that an operator makes

@@ -21,7 +21,7 @@ std::string Say(Version v) { return absl::StrCat("(", v.epoch, ", ", v.seq, ")")
 // they are equal.
 std::string Difference(const StoredActor& a, const StoredActor& b) {
   if (*a.state != *b.state) return "state";
-  if (a.turn != b.turn || a.oldest_unsettled != b.oldest_unsettled) return "turn";
+  if (a.turn != b.turn || a.oldest_repeatable != b.oldest_repeatable) return "turn";
   if (a.resume != b.resume || a.called != b.called) return "marks";
   if (auto part = DifferentPart(a.duties, b.duties); !part.empty()) return part;
   return a.records.Fingerprint() == b.records.Fingerprint() ? "" : "records";

@@ -173,7 +173,7 @@ class Restoration final : private ClusterExport::Receiver {
     // could call an actor that is not restored yet.
     auto pausing = export_.Pause().eagerlyEvaluate(nullptr);
     for (const auto& [shard, file] : files_) {
-      const std::vector<ExportedActor> actors = GroupByActor(Read(shard, file));
+      const std::vector<ExportedActor> actors = SplitByActor(Read(shard, file));
       size_t next = 0;
       auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(kActorsAtOnce);
       for (size_t i = 0; i < kActorsAtOnce; ++i) {

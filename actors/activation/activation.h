@@ -92,11 +92,11 @@ class Activation final : private ActorTurns,
   // list, and names a turn of this actor. Returns true if that turn is still running.
   bool Waits(const ChainLink& link) const;
   // An actor keeps a record of each call that it has answered, so that a repeated call does not run
-  // twice (P6.5). DeliverSettle() handles a message in which a caller says that it will not repeat
+  // twice (P6.5). DeliverMark() handles a message in which a caller says that it will not repeat
   // its earlier calls, and drops the records of these calls. DeliverAskMark() is called when an
   // actor B, which this actor has called, asks which records of these calls it can drop. It sends
   // the answer to B.
-  void DeliverSettle(kj::Own<InboundCall> call) { calls_.room().DeliverSettle(kj::mv(call)); }
+  void DeliverMark(kj::Own<InboundCall> call) { calls_.room().DeliverMark(kj::mv(call)); }
   void DeliverAskMark(kj::Own<InboundCall> call) { calls_.room().DeliverAskMark(kj::mv(call)); }
   // Answers a call that asks for the actor's state. The answer is the state that was saved last,
   // without the changes of an open transaction.

@@ -15,8 +15,8 @@ namespace {
 // ends, it tells these other actors to drop the records (P6.5). If they do not answer, the
 // activation ends without their answers: one second after Deactivate(), or after one minute if the
 // actor is idle.
-constexpr absl::Duration kSettleLimit = absl::Seconds(1);
-constexpr absl::Duration kSettleOfIdleLimit = absl::Minutes(1);
+constexpr absl::Duration kSendMarksLimit = absl::Seconds(1);
+constexpr absl::Duration kSendMarksOfIdleLimit = absl::Minutes(1);
 
 }  // namespace
 
@@ -27,15 +27,15 @@ bool Activation::Look(absl::Time now) {
   }
   lock_.Look(now);
   calls_.room().Look(now);
-  origins_.callees().Settle(now);
+  origins_.callees().SendMarks(now);
   if (self_.stopped) return false;
   failures_.Look(now);
   if (self_.used || !idle()) retirement_.active_at = now;
   self_.used = false;
   if (leaving()) ProceedToRetire();
-  const bool settled =
-      origins_.callees().settled() || now >= retirement_.active_at + kSettleOfIdleLimit;
-  return !idle() || !settled || lock_.locked() || leaving();
+  const bool all_marks_sent =
+      origins_.callees().all_marks_sent() || now >= retirement_.active_at + kSendMarksOfIdleLimit;
+  return !idle() || !all_marks_sent || lock_.locked() || leaving();
 }
 
 // ---- Calls whose deadline has passed
@@ -174,9 +174,9 @@ void Activation::ProceedToRetire() {
     return;
   }
   auto& callees = origins_.callees();
-  if (retirement_.why == Retirement::Why::kAsked && !callees.settled() &&
-      now < retirement_.since + kSettleLimit) {
-    return callees.SettleAll(now, retirement_.since);  // Look() calls this function again.
+  if (retirement_.why == Retirement::Why::kAsked && !callees.all_marks_sent() &&
+      now < retirement_.since + kSendMarksLimit) {
+    return callees.SendAllMarks(now, retirement_.since);  // Look() calls this function again.
   }
   if (!std::exchange(retirement_.deactivated, true) && self_.type.deactivates && object_.ready) {
     LimitDeactivation();

@@ -57,7 +57,7 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
     if (self.mutations.ordinal_forgotten) frame.inbound.lo += self.shard.epoch();
     const Id128 derived = frame.TakeId(target, interface_id, method_id);
     header.id =
-        self.CallOf(kept.turn->number, kept.OldestUnsettled(target), options.id.value_or(derived));
+        self.CallOf(kept.turn->number, kept.OldestRepeatable(target), options.id.value_or(derived));
     std::get<ActorCall>(header.id).repeats = options.id.has_value();
     calls_->callees_.Note(target, kept.turn->number, now);
     if (!local) return Send(calls_->SafeToCall(), std::move(header), std::move(params), deadline);

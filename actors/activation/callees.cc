@@ -11,10 +11,10 @@ namespace {
 
 // When an actor has not called a callee for this long, it tells the callee to drop the records of
 // the actor's calls.
-constexpr absl::Duration kSettleAfter = absl::Seconds(1);
+constexpr absl::Duration kSendMarkAfter = absl::Seconds(1);
 // If a callee does not answer when an actor tells it to drop the records of the actor's calls, the
 // actor tells it again after this time.
-constexpr absl::Duration kSettleAgain = absl::Seconds(10);
+constexpr absl::Duration kSendMarkAgain = absl::Seconds(10);
 
 }  // namespace
 
@@ -36,41 +36,41 @@ void Callees::Note(const ActorId& callee, uint64_t turn, absl::Time now) {
   if (!self_.stopped) self_.turns.KeepLooking();
 }
 
-void Callees::Settle(absl::Time now) {
+void Callees::SendMarks(absl::Time now) {
   // The running turn may have cancelled Resume(). If this turn fails, the cancellation is undone.
   // So Resume() still counts as requested.
   const bool resumes = kept_.resume || (kept_.open() && kept_.turn->before.resume);
   if (called_.empty() || now < next_look_ || self_.stopped || resumes) return;
-  next_look_ = now + kSettleAfter;
+  next_look_ = now + kSendMarkAfter;
   for (auto& [callee, called] : called_) {
-    if (called.settling || now < called.at + kSettleAfter) continue;
-    const uint64_t mark = kept_.OldestUnsettled(callee);
+    if (called.sending_mark || now < called.at + kSendMarkAfter) continue;
+    const uint64_t mark = kept_.OldestRepeatable(callee);
     if (called.turn >= mark) continue;
-    called.settling = true;
+    called.sending_mark = true;
     self_.tasks.add(kept_.EarlierSafe().then(
         [this, callee = callee, mark] { return Tell(callee, mark); }, [](kj::Exception&&) {}));
   }
 }
 
-void Callees::SettleAll(absl::Time now, absl::Time since) {
-  for (auto& [callee, called] : called_) called.at = std::min(called.at, since - kSettleAfter);
+void Callees::SendAllMarks(absl::Time now, absl::Time since) {
+  for (auto& [callee, called] : called_) called.at = std::min(called.at, since - kSendMarkAfter);
   next_look_ = std::min(next_look_, now);
-  Settle(now);
+  SendMarks(now);
 }
 
 kj::Promise<void> Callees::Tell(const ActorId& callee, uint64_t mark) {
   if (self_.stopped) return kj::READY_NOW;
   CallHeader header{
-      .actor = callee, .interface_id = kActivationInterface, .method_id = kSettleMethod};
+      .actor = callee, .interface_id = kActivationInterface, .method_id = kSendMarkMethod};
   header.id = self_.CallOf(mark, mark, Id128{0, mark});
   auto ended = [this, callee, mark](bool told) {
     auto it = called_.find(callee);
     if (it == called_.end()) return;
-    it->second.settling = false;
+    it->second.sending_mark = false;
     if (told && it->second.turn < mark) {
       called_.erase(it);
     } else if (!told) {
-      it->second.at = self_.Now() + kSettleAgain;
+      it->second.at = self_.Now() + kSendMarkAgain;
     }
   };
   return self_.caller

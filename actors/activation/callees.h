@@ -27,18 +27,18 @@ class Callees {
   void Note(const ActorId& callee, uint64_t turn, absl::Time now);
   // Once the actor has not called a callee for a second, tells this callee to drop its records of
   // the actor's calls.
-  void Settle(absl::Time now);
+  void SendMarks(absl::Time now);
   // Tells all callees at once to drop their records of the actor's calls, because the activation
   // ends. `since` is the time at which the activation began to end.
-  void SettleAll(absl::Time now, absl::Time since);
+  void SendAllMarks(absl::Time now, absl::Time since);
   // Returns true if all callees know that they can drop their records.
-  bool settled() const { return called_.empty(); }
+  bool all_marks_sent() const { return called_.empty(); }
 
  private:
   struct Called {
     uint64_t turn = 0;  // The newest turn that called the callee.
     absl::Time at;
-    bool settling = false;
+    bool sending_mark = false;
   };
   kj::Promise<void> Tell(const ActorId& callee, uint64_t mark);
 

@@ -43,7 +43,7 @@ void KeptState::Load(const StoredActor& stored) {
   next_turn = std::max<uint64_t>(1, stored.turn);
   has_called = stored.called;
   resume = stored.resume;
-  resume_since = stored.oldest_unsettled;
+  resume_since = stored.oldest_repeatable;
   state = stored.state;
   LoadDuties(stored.duties);
 }
@@ -140,7 +140,7 @@ Id128 KeptState::OwnTurnId() const {
   return DerivedId({self_.shard.lineage(), self_.shard.epoch()}, self_.id, 0, 0, next_turn);
 }
 
-uint64_t KeptState::OldestUnsettled(const ActorId& callee) const {
+uint64_t KeptState::OldestRepeatable(const ActorId& callee) const {
   if (open() && self_.mutations.caller_mark_ahead) return turn->number + 1;
   return std::min(OldestOpen(), outbox.OldestTurnFor(callee));
 }
@@ -229,7 +229,7 @@ ActorChange KeptState::TakeChange() {
   moved = {.all_records = false};
   dirty = false;
   change.turn = next_turn;
-  change.oldest_unsettled = resumes ? resume_since : next_turn;
+  change.oldest_repeatable = resumes ? resume_since : next_turn;
   change.called = has_called;
   change.resume = resumes;
   change.duties = TakeUnsentDuties(self_.mutations);

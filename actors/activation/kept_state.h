@@ -165,10 +165,10 @@ class KeptState : public DutyTables {
   HoldScope scope() const { return has_local_calls ? HoldScope::kExposed : HoldScope::kActor; }
 
   // Return the number of the oldest turn whose calls may still be repeated (P6.5). OldestOpen()
-  // looks at turns that may run again. OldestUnsettled() also looks at unanswered Tell() calls to
+  // looks at turns that may run again. OldestRepeatable() also looks at unanswered Tell() calls to
   // `callee`, because such a call may be repeated without its turn.
   uint64_t OldestOpen() const;
-  uint64_t OldestUnsettled(const ActorId& callee) const;
+  uint64_t OldestRepeatable(const ActorId& callee) const;
 
   RecordTable records;
   // The state as the actor's Save() wrote it. The pointer is never null. The string is empty if the

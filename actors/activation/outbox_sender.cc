@@ -53,7 +53,7 @@ class OutboxSender::Queues {
   void OnSafe(ToldNumber safe, uint64_t oldest_open);
   void SendLater(const ActorId* to);
   void Send(const ActorId& to);
-  uint64_t OldestUnsettled(const ActorId& to) const;
+  uint64_t OldestRepeatable(const ActorId& to) const;
   void MakeCall(const ToldQueue::Next& next);
   void End(const SharedTold& told, CallOutcome&& outcome);
   bool EndsWith(const Told& told, const kj::Exception& error) const;
@@ -184,7 +184,7 @@ void OutboxSender::Queues::Send(const ActorId& to) {
 
 // Returns the oldest turn whose calls to `to` may be repeated, according to the changes that all
 // in-sync copies have (P6.6).
-uint64_t OutboxSender::Queues::OldestUnsettled(const ActorId& to) const {
+uint64_t OutboxSender::Queues::OldestRepeatable(const ActorId& to) const {
   uint64_t oldest = std::min(oldest_open_, kept_.outbox.OldestTurnFor(to));
   for (const Removals* removals : {&awaited_removals_, &later_removals_}) {
     if (const auto it = removals->find(to); it != removals->end()) {
@@ -204,8 +204,8 @@ void OutboxSender::Queues::MakeCall(const ToldQueue::Next& next) {
   // shard must therefore wait until their removal is replicated. A receiver in this shard need not,
   // because its own changes are replicated no earlier than the removal.
   const uint64_t oldest = self_.mutations.told_record_dropped ? kept_.next_turn
-                          : next.local                        ? kept_.OldestUnsettled(told->target)
-                                                              : OldestUnsettled(told->target);
+                          : next.local                        ? kept_.OldestRepeatable(told->target)
+                                                              : OldestRepeatable(told->target);
   auto id = self_.CallOf(turn, oldest, told->id);
   id.told = true;
   if (next.predecessor != nullptr) {

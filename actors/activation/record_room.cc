@@ -68,20 +68,20 @@ void RecordRoom::Look(absl::Time now) {
   AskSilentCallers(now);
 }
 
-bool RecordRoom::Settle(const ActorCall& last) {
-  if (!kept_.records.Settle(self_.Now(), last)) return false;
+bool RecordRoom::TakeMark(const ActorCall& last) {
+  if (!kept_.records.TakeMark(self_.Now(), last)) return false;
   kept_.MarkDirty();
   if (full_) self_.turns.RunReady();
   return true;
 }
 
-void RecordRoom::DeliverSettle(kj::Own<InboundCall> call) {
+void RecordRoom::DeliverMark(kj::Own<InboundCall> call) {
   const auto* last = std::get_if<ActorCall>(&call->header().id);
   if (last == nullptr) return call->Finish(Failed("a client cannot settle calls: only actors can"));
   auto results = EmptyResults();
-  ActorCall settled = *last;
-  settled.deadline = absl::InfinitePast();  // None of the caller's calls can still be under way.
-  if (!Settle(settled)) return call->Finish(std::move(results));
+  ActorCall mark = *last;
+  mark.deadline = absl::InfinitePast();  // None of the caller's calls can still be under way.
+  if (!TakeMark(mark)) return call->Finish(std::move(results));
   // The answer tells the caller that the records of its calls are gone for good. So the answer
   // waits until all in-sync copies have dropped these records.
   calls_.FinishWhenSafe(HoldKind::kAnswer, kj::mv(call), std::move(results));
@@ -104,19 +104,19 @@ void RecordRoom::AskMark(const ActorId& caller) {
   CallHeader header{
       .actor = caller, .interface_id = kActivationInterface, .method_id = kAskMarkMethod};
   header.id = self_.CallOf(kept_.next_turn, kept_.OldestOpen(), Id128());
-  auto settle = [this, caller](Payload&& reply) {
+  auto take_mark = [this, caller](Payload&& reply) {
     if (self_.stopped) return;
     IncomingMessage message(reply, {});
     const auto mark = message.root().getAs<wire::MarkResults>();
     ActorCall last{caller, mark.getLineage(), mark.getEpoch(), mark.getMark(), mark.getMark(), {}};
     last.shard = ShardOf(caller, self_.worker.map());
     last.deadline = absl::InfinitePast();
-    Settle(last);
+    TakeMark(last);
   };
   // A caller that does not answer is asked again later.
   self_.tasks.add(
       self_.caller.Call(std::move(header), EmptyResults(), self_.Now() + kAskEvery, nullptr)
-          .then(kj::mv(settle), [](kj::Exception&&) {}));
+          .then(kj::mv(take_mark), [](kj::Exception&&) {}));
 }
 
 void RecordRoom::DeliverAskMark(kj::Own<InboundCall> call) {
@@ -128,7 +128,7 @@ void RecordRoom::DeliverAskMark(kj::Own<InboundCall> call) {
   auto results = message.initRoot<wire::MarkResults>();
   results.setLineage(self_.shard.lineage());
   results.setEpoch(self_.shard.epoch());
-  results.setMark(kept_.OldestUnsettled(asking->caller));
+  results.setMark(kept_.OldestRepeatable(asking->caller));
   calls_.FinishWhenSafe(kept_.open() ? HoldKind::kOutgoing : HoldKind::kAnswer, kj::mv(call),
                         Payload::Of(message));
 }

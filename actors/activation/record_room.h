@@ -35,7 +35,7 @@ class RecordRoom {
   void HearOf(const CallId& id);
   // Handles a message in which a calling actor says which of its calls it will not repeat. Drops
   // the records of these calls.
-  void DeliverSettle(kj::Own<InboundCall> call);
+  void DeliverMark(kj::Own<InboundCall> call);
   // Called when an actor B, which this actor has called, asks which records of these calls it can
   // drop. Sends the answer to B.
   void DeliverAskMark(kj::Own<InboundCall> call);
@@ -48,7 +48,7 @@ class RecordRoom {
   bool IsFilledByCallerOf(const InboundCall& call) const;
   void AskSilentCallers(absl::Time now);
   void AskMark(const ActorId& caller);
-  bool Settle(const ActorCall& last);
+  bool TakeMark(const ActorCall& last);
 
   ActorSelf& self_;
   KeptState& kept_;

@@ -283,7 +283,7 @@ void TransactionLock::AskFirst() {
   const auto lock = kept_.lock;
   CallHeader header{
       .actor = lock->first, .interface_id = kActivationInterface, .method_id = kAskMethod};
-  header.id = self_.CallOf(kept_.next_turn, kept_.OldestUnsettled(lock->first), lock->id);
+  header.id = self_.CallOf(kept_.next_turn, kept_.OldestRepeatable(lock->first), lock->id);
   auto ended = [this, lock](Decision decision) {
     if (self_.stopped || kept_.lock != lock) return;
     asking_ = false;

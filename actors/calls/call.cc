@@ -59,7 +59,7 @@ void EncodeCall(uint64_t number, const CallHeader& header, absl::Duration time_l
     id.setLineage(call.lineage);
     id.setEpoch(call.epoch);
     id.setTurn(call.turn);
-    id.setMark(call.oldest_unsettled);
+    id.setMark(call.oldest_repeatable);
     EncodeId(call.id, id.initId());
     id.setTold(call.told);
     id.setRepeats(call.repeats);

@@ -164,7 +164,7 @@ class InboundCall {
 // Calls with this interface id are handled by troupe itself, not by a method of the actor
 // (call.capnp, CallFrame). No actor has an interface with this id.
 inline constexpr uint64_t kActivationInterface = 0;
-inline constexpr uint16_t kSettleMethod = 0;
+inline constexpr uint16_t kSendMarkMethod = 0;
 inline constexpr uint16_t kUnsuspendMethod = 1;
 inline constexpr uint16_t kAskMarkMethod = 2;
 inline constexpr uint16_t kWatchMethod = 8;

@@ -28,7 +28,7 @@ struct ActorCall {
   uint64_t turn = 0;
   // The number of the caller's oldest turn that may have to run again, and would then repeat its
   // calls.
-  uint64_t oldest_unsettled = 0;
+  uint64_t oldest_repeatable = 0;
   Id128 id;                                      // The call's id. P6.5 says how it is made.
   bool told = false;                             // True if the call was made by Tell() (P6.6).
   std::optional<uint32_t> shard = std::nullopt;  // The caller's shard.

@@ -23,7 +23,7 @@ size_t Spread(uint64_t number, size_t count) {
 }  // namespace
 
 void CallRoutes::SetMap(SharedMap map) {
-  hosts_.clear();
+  hosting_nodes_.clear();
   map_ = std::move(map);
 }
 
@@ -78,12 +78,12 @@ CallRoutes::Route CallRoutes::FindObserver(const ActorId& actor, const std::stri
 }
 
 // Returns the nodes that are UP and host the type.
-const std::vector<const NodeEntry*>& CallRoutes::HostsOf(uint64_t type) {
-  auto [it, is_new] = hosts_.try_emplace(type);
+const std::vector<const NodeEntry*>& CallRoutes::NodesHosting(uint64_t type) {
+  auto [it, is_new] = hosting_nodes_.try_emplace(type);
   if (is_new) {
     for (const auto& node : map_->nodes) {
-      const bool hosts = std::binary_search(node.types.begin(), node.types.end(), type);
-      if (hosts && node.state == NodeState::kUp) it->second.push_back(&node);
+      const bool has_type = std::binary_search(node.types.begin(), node.types.end(), type);
+      if (has_type && node.state == NodeState::kUp) it->second.push_back(&node);
     }
   }
   return it->second;
@@ -92,8 +92,8 @@ const std::vector<const NodeEntry*>& CallRoutes::HostsOf(uint64_t type) {
 // Chooses the node for a call to a pool (P6.18). The first choice is this node, if it hosts the
 // type. Each time that the call has to be sent again, chooses the next node that hosts the type.
 CallRoutes::Route CallRoutes::FindPool(const ActorId& actor, int attempts) {
-  const auto& hosts = HostsOf(actor.type);
-  if (hosts.empty()) {
+  const auto& nodes = NodesHosting(actor.type);
+  if (nodes.empty()) {
     const bool may_come =
         std::any_of(map_->nodes.begin(), map_->nodes.end(), [&](const auto& node) {
           return node.state != NodeState::kLeft &&
@@ -104,18 +104,18 @@ CallRoutes::Route CallRoutes::FindPool(const ActorId& actor, int attempts) {
             absl::StrCat("no node that is up hosts the type, in map ", map_->version)};
   }
   const size_t tries = static_cast<size_t>(attempts);
-  const size_t first = Spread(*NumberOfPoolKey(actor.key), hosts.size()) + tries;
-  for (size_t i = 0; i < hosts.size() && tries == 0; ++i) {
-    if (hosts[i]->boot == self_) return {Place::kHere};
+  const size_t first = Spread(*NumberOfPoolKey(actor.key), nodes.size()) + tries;
+  for (size_t i = 0; i < nodes.size() && tries == 0; ++i) {
+    if (nodes[i]->boot == self_) return {Place::kHere};
   }
-  for (size_t i = 0; i < hosts.size(); ++i) {
-    const auto& host = *hosts[(first + i) % hosts.size()];
-    if (host.boot == self_) return {Place::kHere};
-    if (links_.Find(host.name) != nullptr) return {Place::kNode, host.name};
-    links_.Want(host.name, host.addresses.empty() ? "" : host.addresses.front(), host.boot);
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    const auto& node = *nodes[(first + i) % nodes.size()];
+    if (node.boot == self_) return {Place::kHere};
+    if (links_.Find(node.name) != nullptr) return {Place::kNode, node.name};
+    links_.Want(node.name, node.addresses.empty() ? "" : node.addresses.front(), node.boot);
   }
   return {Place::kNowhere, "",
-          absl::StrCat("no connection to any of the ", hosts.size(), " nodes that host the type",
+          absl::StrCat("no connection to any of the ", nodes.size(), " nodes that host the type",
                        surroundings_.Troubles())};
 }
 

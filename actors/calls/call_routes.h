@@ -42,14 +42,14 @@ class CallRoutes {
   Route FindPrimary(const ActorId& actor);
   Route FindObserver(const ActorId& actor, const std::string& before);
   Route FindPool(const ActorId& actor, int attempts);
-  const std::vector<const NodeEntry*>& HostsOf(uint64_t type);
+  const std::vector<const NodeEntry*>& NodesHosting(uint64_t type);
 
   LinkPool& links_;
   const RouterSurroundings& surroundings_;
   const Boot self_;
   SharedMap map_;
   // Cache of HostsOf(): for each type, the nodes in map_ that host it.
-  std::map<uint64_t, std::vector<const NodeEntry*>> hosts_;
+  std::map<uint64_t, std::vector<const NodeEntry*>> hosting_nodes_;
 };
 
 }  // namespace troupe

@@ -174,7 +174,7 @@ Task<void> ClusterExport::ReadPages(const Shard& shard) {
   }
 }
 
-std::vector<ExportedActor> GroupByActor(const std::vector<SharedUpdate>& updates) {
+std::vector<ExportedActor> SplitByActor(const std::vector<SharedUpdate>& updates) {
   std::map<ActorId, ExportedActor> by_id;
   for (const SharedUpdate& update : updates) {
     const auto page = PageId::Decode(update->actor);

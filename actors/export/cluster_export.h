@@ -83,7 +83,7 @@ struct ExportedActor {
   std::vector<SharedUpdate> pages;  // The other pages.
 };
 // Takes all updates that one shard has exported, and assigns the pages to their actors.
-std::vector<ExportedActor> GroupByActor(const std::vector<SharedUpdate>& updates);
+std::vector<ExportedActor> SplitByActor(const std::vector<SharedUpdate>& updates);
 
 // Puts an actor from a backup into another cluster. Rejects with FAILED if the actor already has a
 // different state there. `origin` and `actor` must exist until the task is done.

@@ -20,7 +20,7 @@ constexpr absl::Duration kSchemaLimit = absl::Seconds(10);
 
 // Returns a hash that changes when other processes host the type. It is calculated from the boot
 // numbers of the nodes that host the type. A node gets a new boot number at each start.
-uint64_t HostsOf(uint64_t type, const ClusterState& map) {
+uint64_t HashOfHostingNodes(uint64_t type, const ClusterState& map) {
   std::vector<Boot> boots;
   for (const NodeEntry& node : map.nodes) {
     if (std::ranges::binary_search(node.types, type)) boots.push_back(node.boot);
@@ -51,7 +51,7 @@ kj::Promise<JsonCalls::SharedSchema> JsonCalls::SchemaOf(uint64_t type) {
   if (map == nullptr) return Disconnected("there is no cluster map yet");
   auto it = known_.find(type);
   if (it != known_.end() && it->second.map_version != map->version) {
-    const bool same = it->second.hosts == HostsOf(type, *map);
+    const bool same = it->second.nodes_hash == HashOfHostingNodes(type, *map);
     it->second.map_version = map->version;
     if (!same) {
       known_.erase(it);
@@ -60,7 +60,7 @@ kj::Promise<JsonCalls::SharedSchema> JsonCalls::SchemaOf(uint64_t type) {
   }
   if (it != known_.end()) return it->second.schema;
   auto keep = [this, type, map](SharedSchema schema) {
-    known_[type] = {schema, map->version, HostsOf(type, *map)};
+    known_[type] = {schema, map->version, HashOfHostingNodes(type, *map)};
     return schema;
   };
   if (registry_ != nullptr) {

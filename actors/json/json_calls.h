@@ -62,8 +62,8 @@ class JsonCalls {
  private:
   struct Known {
     SharedSchema schema;
-    uint64_t map_version = 0;  // The newest map for which `hosts` was computed.
-    uint64_t hosts = 0;        // Hash of the processes that host the type.
+    uint64_t map_version = 0;  // The newest map for which `nodes_hash` was computed.
+    uint64_t nodes_hash = 0;   // Hash of the processes that host the type.
   };
 
   kj::Own<CallOrigin> origin_;

@@ -33,7 +33,7 @@ bool IsCalm(const ClusterState& map) {
   return true;
 }
 
-CopySet OtherHosts(const ClusterState& map, CopyId self) {
+CopySet OtherHostingNodes(const ClusterState& map, CopyId self) {
   CopySet others;
   for (const NodeEntry& node : map.nodes) {
     if (node.state == NodeState::kUp && node.hosts() && node.boot != self)
@@ -88,7 +88,7 @@ LoadMessage LoadBalance::OfferOf(absl::Time now, const ClusterState& map, LoadMe
 LoadEffects LoadBalance::OnMeasured(absl::Time now, const ClusterState& map,
                                     const LoadMeasurement& measured) {
   const bool busy = loads_.Add(now, map, measured) >= kBusy;
-  const CopySet before = std::exchange(others_, OtherHosts(map, self_));
+  const CopySet before = std::exchange(others_, OtherHostingNodes(map, self_));
   const bool counts = busy && others_ == before && map.IsUp(self_) && IsCalm(map);
   busy_periods_ = counts ? std::min(busy_periods_ + 1, kBusyPeriods) : 0;
   attempt_.reset();
@@ -178,7 +178,7 @@ void LoadBalance::OnAccepted(absl::Time now, const ClusterState& map, CopyId fro
   const std::optional<WantedMove> offered = attempt_ ? attempt_->offered : std::nullopt;
   if (!offered || offered->shard != shard || offered->to != from) return;
   attempt_.reset();
-  if (OtherHosts(map, self_) != others_ || !IsCalm(map)) return;
+  if (OtherHostingNodes(map, self_) != others_ || !IsCalm(map)) return;
   busy_periods_ = kBusyPeriods - kPeriodsBetweenMoves;
   stays_until_[shard] = now + kOfferAgain;
   out.move_for_load = {shard, from, message.shard_load, loads_.Total(now, map), message.load};
@@ -217,10 +217,10 @@ ShardId LoadBalance::LeastBusy(absl::Time now, const ClusterState& map, const Wa
                                const std::set<ShardId>& taken) const {
   const Copies copies(map);
   const auto rank = [&](ShardId shard) { return std::pair(Stays(now, shard), loads_.Of(shard)); };
-  const size_t group = map.RoleOf(move.shard);
-  const ShardId first = map.FirstShardOf(group);
+  const size_t shard_set = map.RoleOf(move.shard);
+  const ShardId first = map.FirstShardOf(shard_set);
   ShardId best = move.shard;
-  for (ShardId shard = first; shard < first + map.roles[group].shards; ++shard) {
+  for (ShardId shard = first; shard < first + map.roles[shard_set].shards; ++shard) {
     if (!Leads(map, shard) || taken.contains(shard) || rank(shard) >= rank(best)) continue;
     if (CanTakeOver(map, copies, shard, move.to)) best = shard;
   }

@@ -79,9 +79,9 @@ std::string WhyNotHosted(const ActorId& actor, std::string_view node, const Clus
   const std::string start =
       absl::StrCat("actor ", name, ": node ", std::string(node),
                    ", to which it belongs now, hosts no actors of type ", type->name);
-  const std::string hosts = ListHosts(map, actor.type);
-  if (hosts.empty()) return absl::StrCat(start, ", and no node does any more");
-  return absl::StrCat(start, "; ", hosts,
+  const std::string hosting_nodes = ListHostingNodes(map, actor.type);
+  if (hosting_nodes.empty()) return absl::StrCat(start, ", and no node does any more");
+  return absl::StrCat(start, "; ", hosting_nodes,
                       " can host it. Such calls fail until all nodes run a program that hosts it");
 }
 

@@ -54,7 +54,7 @@ bool BeginsWork(const CallHeader& header) {
 bool IsForActivation(const CallHeader& header) {
   if (header.interface_id != kActivationInterface) return false;
   const bool decides = header.method_id >= kCommitMethod && header.method_id <= kAskMethod;
-  return decides || IsWatchCall(header) || header.method_id == kSettleMethod ||
+  return decides || IsWatchCall(header) || header.method_id == kSendMarkMethod ||
          header.method_id == kUnsuspendMethod || header.method_id == kAskMarkMethod ||
          header.method_id == kStateMethod || header.method_id == kExportMethod ||
          header.method_id == kImportMethod || header.method_id == kTraceMethod;
@@ -165,8 +165,8 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
   if (header.method_id == kTraceMethod) {
     return call->Finish(tracer_.Answer(header.actor, call->params()));
   }
-  if (header.method_id == kSettleMethod) {
-    return Activate(header.actor, type).DeliverSettle(kj::mv(call));
+  if (header.method_id == kSendMarkMethod) {
+    return Activate(header.actor, type).DeliverMark(kj::mv(call));
   }
   if (header.method_id == kAskMarkMethod) {
     return Activate(header.actor, type).DeliverAskMark(kj::mv(call));

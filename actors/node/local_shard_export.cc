@@ -35,14 +35,14 @@ ActorChange ChangeOfImport(const ActorImport& imported, const StoredActor* store
   if (imported.actor == nullptr) {
     // This request has only StateMap data, and the actor's state comes in a later request. Until
     // then, `called` keeps the shard from removing the actor as empty.
-    change.turn = change.oldest_unsettled = stored == nullptr ? 0 : stored->turn;
+    change.turn = change.oldest_repeatable = stored == nullptr ? 0 : stored->turn;
     change.called = true;
     return change;
   }
   const ActorUpdate& update = *imported.actor;
   change.state = update.state;
   change.records.whole = true;
-  change.turn = change.oldest_unsettled = update.turn;
+  change.turn = change.oldest_repeatable = update.turn;
   change.resume = update.resume;
   change.called = update.called;
   change.duties.reminders = update.duties.reminders;

@@ -69,7 +69,7 @@ ActorStore::Outcome ActorStore::Apply(const ActorUpdate& update) {
   troupe::Apply(update.duties, held.duties);
   held.records.Replay(update.records);
   held.turn = update.turn;
-  held.oldest_unsettled = update.oldest_unsettled;
+  held.oldest_repeatable = update.oldest_repeatable;
   held.resume = update.resume;
   held.called = update.called;
   return outcome;
@@ -93,7 +93,7 @@ SharedUpdate ActorStore::Image(const ActorId& actor, Version stamp) const {
   update->state = held->state;
   update->records = held->records.Whole();
   update->turn = held->turn;
-  update->oldest_unsettled = held->oldest_unsettled;
+  update->oldest_repeatable = held->oldest_repeatable;
   update->resume = held->resume;
   update->called = held->called;
   update->duties = Difference(Duties(), held->duties);

@@ -124,8 +124,8 @@ bool InSyncCopies::Follows(CopyId copy) const {
 // ended. Otherwise a new in-sync copy could become primary without waiting for leases that only
 // other copies have granted.
 bool InSyncCopies::MayGrow(absl::Time now) const {
-  const bool settled = !led_.collecting() && led_.acked_by_all >= 1 && now >= led_.wait_until;
-  return settled || copy_.mutations.grow_in_lease_wait;
+  const bool ready = !led_.collecting() && led_.acked_by_all >= 1 && now >= led_.wait_until;
+  return ready || copy_.mutations.grow_in_lease_wait;
 }
 
 // Returns true if the learner has every change on which an answer may already depend (P3.8).

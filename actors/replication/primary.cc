@@ -223,7 +223,7 @@ SharedUpdate Primary::ApplyChange(const ActorId& actor, ActorChange change, Vers
   update->actor = actor;
   update->version = version;
   update->turn = change.turn;
-  update->oldest_unsettled = change.oldest_unsettled;
+  update->oldest_repeatable = change.oldest_repeatable;
   update->resume = change.resume;
   update->called = change.called;
   update->state = std::move(change.state);

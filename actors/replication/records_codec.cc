@@ -85,12 +85,12 @@ void EncodeRecords(const RecordChanges& from, absl::Time now, wire::Records::Bui
       EncodeRecord(caller.records[k].second, now, records[k].initRecord());
     }
   }
-  auto settled = out.initSettled(Size(from.settled.size()));
-  for (unsigned i = 0; i < settled.size(); ++i) {
-    settled[i].setKey(from.settled[i].key);
-    settled[i].setMark(from.settled[i].number);
-    settled[i].setLineage(static_cast<uint32_t>(from.settled[i].lineage));
-    settled[i].setKeepS(KeepSeconds(from.settled[i].until, now));
+  auto finished = out.initFinished(Size(from.finished.size()));
+  for (unsigned i = 0; i < finished.size(); ++i) {
+    finished[i].setKey(from.finished[i].key);
+    finished[i].setMark(from.finished[i].number);
+    finished[i].setLineage(static_cast<uint32_t>(from.finished[i].lineage));
+    finished[i].setKeepS(KeepSeconds(from.finished[i].until, now));
   }
 }
 
@@ -125,11 +125,11 @@ RecordChanges DecodeRecords(wire::Records::Reader in, absl::Time now) {
       change.records.emplace_back(ReadId(record.getId()), std::move(decoded));
     }
   }
-  CheckLength(in.getSettled(), kChangedOriginsMax, "settled callers");
-  out.settled.reserve(in.getSettled().size());
-  for (auto settled : in.getSettled()) {
-    out.settled.push_back({settled.getKey(), settled.getLineage(), settled.getMark(),
-                           now + absl::Seconds(settled.getKeepS())});
+  CheckLength(in.getFinished(), kChangedOriginsMax, "settled callers");
+  out.finished.reserve(in.getFinished().size());
+  for (auto finished : in.getFinished()) {
+    out.finished.push_back({finished.getKey(), finished.getLineage(), finished.getMark(),
+                            now + absl::Seconds(finished.getKeepS())});
   }
   return out;
 }

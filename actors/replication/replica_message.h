@@ -58,7 +58,7 @@ struct ActorUpdate {
   uint64_t turn = 0;  // Number of the actor's next turn, that is, run of a method (P6.5).
   // The number of this actor's oldest turn (run of a method) that may have to run again after a
   // failover. Such a turn repeats its calls to other actors (P6.5).
-  uint64_t oldest_unsettled = 0;
+  uint64_t oldest_repeatable = 0;
   bool resume = false;  // A new primary activates the actor without waiting for a call.
   // True if this actor has called other actors. These actors have stored the numbers of the turns
   // that called them, so this actor must never use these numbers again (P6.5).

@@ -49,7 +49,7 @@ struct ActorChange {
   std::shared_ptr<const std::string> state;  // Null if unchanged.
   RecordChanges records;  // The changed call records. The first ActorChange has all records.
   uint64_t turn = 0;
-  uint64_t oldest_unsettled = 0;
+  uint64_t oldest_repeatable = 0;
   bool resume = false;
   bool called = false;
   // Reminders and other work to do. A null member means that this kind of work has not changed.

@@ -17,8 +17,8 @@ template <typename T, typename Visitor>
 void VisitMembers(T& value, Visitor& visit) {
   using Plain = std::remove_const_t<T>;
   if constexpr (std::is_same_v<Plain, RecordChanges>) {
-    auto& [whole, clients, callers, settled] = value;
-    visit(whole, clients, callers, settled);
+    auto& [whole, clients, callers, finished] = value;
+    visit(whole, clients, callers, finished);
   } else if constexpr (std::is_same_v<Plain, RecordChanges::Client>) {
     auto& [client, floor, moved, dropped, records] = value;
     visit(client, floor, moved, dropped, records);
@@ -112,8 +112,8 @@ class Unpacker {
 }  // namespace
 
 std::unique_ptr<PackedActor> PackedActor::Pack(const StoredActor& actor) {
-  const auto& [version, tombstone, state, records, turn, oldest_unsettled, resume, called, duties] =
-      actor;
+  const auto& [version, tombstone, state, records, turn, oldest_repeatable, resume, called,
+               duties] = actor;
   Duties others = duties;
   others.reminders = nullptr;
   if (tombstone || resume || !others.empty() || (state->empty() && !called)) return nullptr;
@@ -121,12 +121,12 @@ std::unique_ptr<PackedActor> PackedActor::Pack(const StoredActor& actor) {
 
   const RecordChanges whole = records.Whole();
   Packer pack;
-  pack(state, turn, oldest_unsettled, called, whole);
+  pack(state, turn, oldest_repeatable, called, whole);
   auto packed = std::make_unique<PackedActor>();
   packed->version_ = version;
   packed->next_aging_ = records.NextAging();
-  for (const auto& settled : whole.settled) {
-    packed->next_aging_ = std::min(packed->next_aging_, settled.until);
+  for (const auto& finished : whole.finished) {
+    packed->next_aging_ = std::min(packed->next_aging_, finished.until);
   }
   packed->reminders_ = duties.reminders;
   packed->bytes_ = std::make_unique_for_overwrite<char[]>(pack.bytes().size());
@@ -140,7 +140,7 @@ StoredActor PackedActor::Unpack() const {
   actor.duties.reminders = reminders_;
   RecordChanges whole;
   Unpacker unpack(bytes_.get());
-  unpack(actor.state, actor.turn, actor.oldest_unsettled, actor.called, whole);
+  unpack(actor.state, actor.turn, actor.oldest_repeatable, actor.called, whole);
   actor.records.Replay(whole);
   return actor;
 }

@@ -21,7 +21,7 @@ struct StoredActor {
   std::shared_ptr<const std::string> state;  // Never null.
   RecordTable records;
   uint64_t turn = 0;
-  uint64_t oldest_unsettled = 0;
+  uint64_t oldest_repeatable = 0;
   bool resume = false;
   bool called = false;
   Duties duties;

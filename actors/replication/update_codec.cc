@@ -39,7 +39,7 @@ void EncodeUpdate(const ActorUpdate& from, absl::Time now, Patches patches,
   out.setEpoch(from.version.epoch);
   out.setSeq(from.version.seq);
   out.setTurn(from.turn);
-  out.setOldestUnsettled(from.oldest_unsettled);
+  out.setOldestRepeatable(from.oldest_repeatable);
   out.setResume(from.resume);
   out.setCalled(from.called);
   EncodeDuties(from.duties, now, out);
@@ -72,7 +72,7 @@ SharedUpdate DecodeUpdate(wire::Update::Reader in, absl::Time now) {
   out->actor = GetActor(in);
   out->version = {in.getEpoch(), in.getSeq()};
   out->turn = in.getTurn();
-  out->oldest_unsettled = in.getOldestUnsettled();
+  out->oldest_repeatable = in.getOldestRepeatable();
   out->resume = in.getResume();
   out->called = in.getCalled();
   out->duties = DecodeDuties(in, now);

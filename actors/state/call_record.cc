@@ -44,10 +44,10 @@ RecordLookup RecordTable::Lookup(const CallId& call, uint64_t argument_hash,
     return {mutations.overtaken_runs ? Kind::kUnknown : Kind::kOvertaken, nullptr};
   }
   const auto& a = std::get<ActorCall>(call);
-  if (a.turn < a.oldest_unsettled) return {Kind::kStale, nullptr};
+  if (a.turn < a.oldest_repeatable) return {Kind::kStale, nullptr};
   auto caller = callers_.find(a.caller);
   if (caller == callers_.end()) {
-    const Kind kind = mutations.settled_forgotten ? Kind::kUnknown : JudgeSettled(a);
+    const Kind kind = mutations.finished_forgotten ? Kind::kUnknown : JudgeFinished(a);
     const bool runs = kind == Kind::kRefused && mutations.lower_caller_epoch;
     return {runs ? Kind::kUnknown : kind, nullptr};
   }
@@ -95,13 +95,13 @@ RecordTable::Caller& RecordTable::Touch(absl::Time now, const ActorCall& call) {
   Caller& caller = it->second;
   if (fresh) {
     key_bytes_ += call.caller.key.size();
-    if (const auto* settled = settled_.Find(SettledCallers::KeyOf(call.caller))) {
-      caller.lineage = settled->lineage;
-      caller.mark = settled->number;
-      caller.until = settled->until;
-      settled_.Erase(settled->key);
+    if (const auto* finished = finished_.Find(FinishedCallers::KeyOf(call.caller))) {
+      caller.lineage = finished->lineage;
+      caller.mark = finished->number;
+      caller.until = finished->until;
+      finished_.Erase(finished->key);
       const auto* shard =
-          call.shard ? settled_.Find(SettledCallers::KeyOfShard(*call.shard)) : nullptr;
+          call.shard ? finished_.Find(FinishedCallers::KeyOfShard(*call.shard)) : nullptr;
       if (shard != nullptr && shard->lineage == caller.lineage) caller.epoch = shard->number;
     }
   }
@@ -231,7 +231,7 @@ void RecordTable::AdvanceFloor(absl::Time now, const CallId& call,
     }
     caller.epoch = a.epoch;
   }
-  if (a.oldest_unsettled > caller.mark) DropBelow(caller, a.oldest_unsettled);
+  if (a.oldest_repeatable > caller.mark) DropBelow(caller, a.oldest_repeatable);
 }
 
 absl::Status RecordTable::CheckRoom(size_t open) const {
@@ -259,7 +259,7 @@ void RecordTable::Add(absl::Time now, const CallId& call, uint64_t argument_hash
     return BoundResults(client.records.at(c->sequence));
   }
   const auto& a = std::get<ActorCall>(call);
-  if (!callers_.contains(a.caller) && JudgeSettled(a) == RecordLookup::Kind::kStale) return;
+  if (!callers_.contains(a.caller) && JudgeFinished(a) == RecordLookup::Kind::kStale) return;
   Caller& caller = Touch(now, a);
   if (a.epoch < caller.epoch || a.lineage < caller.lineage) {
     // While this call ran, the caller's shard got a new primary. AdvanceFloor() has then marked the
@@ -300,7 +300,7 @@ uint64_t RecordTable::Fingerprint() const {
 
 void RecordTable::Replay(const RecordChanges& changes) {
   if (changes.whole) *this = RecordTable();
-  for (const auto& settled : changes.settled) settled_.Put(settled);
+  for (const auto& finished : changes.finished) finished_.Put(finished);
   for (const RecordChanges::Client& change : changes.clients) {
     if (change.dropped) {
       auto gone = clients_.find(change.client);
@@ -318,10 +318,10 @@ void RecordTable::Replay(const RecordChanges& changes) {
     DropBelow(client, change.floor);
   }
   for (const RecordChanges::Caller& change : changes.callers) {
-    const uint64_t key = SettledCallers::KeyOf(change.caller);
-    settled_.Erase(key);
+    const uint64_t key = FinishedCallers::KeyOf(change.caller);
+    finished_.Erase(key);
     if (change.dropped) {
-      if (change.mark > 0) settled_.Put({key, change.lineage, change.mark, change.until});
+      if (change.mark > 0) finished_.Put({key, change.lineage, change.mark, change.until});
       auto gone = callers_.find(change.caller);
       if (gone == callers_.end()) continue;
       for (const auto& [id, record] : gone->second.records) Uncount(record);

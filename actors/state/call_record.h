@@ -23,8 +23,8 @@
 #include "troupe/actors/calls/call_id.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/names/actor_id.h"
+#include "troupe/actors/state/finished_callers.h"
 #include "troupe/actors/state/replica_mutations.h"
-#include "troupe/actors/state/settled_callers.h"
 #include "troupe/runtime/ids.h"
 
 namespace troupe {
@@ -110,11 +110,11 @@ struct RecordChanges {
   std::vector<Client> clients;
   std::vector<Caller> callers;
   // What the actor still knows about callers whose records it has dropped, so that it can refuse
-  // their old calls if these arrive late (settled_callers.h). Each entry is about all callers in
+  // their old calls if these arrive late (finished_callers.h). Each entry is about all callers in
   // one shard. If `whole` is true, there are also entries about single callers.
-  std::vector<SettledCallers::Entry> settled;
+  std::vector<FinishedCallers::Entry> finished;
 
-  bool empty() const { return !whole && clients.empty() && callers.empty() && settled.empty(); }
+  bool empty() const { return !whole && clients.empty() && callers.empty() && finished.empty(); }
   size_t bytes() const;  // An estimate, never less than the encoded size.
 
   // Appends later changes of the same table.
@@ -151,7 +151,7 @@ class RecordTable {
   // calls. Drops the records of these calls, as AdvanceFloor() does. If the caller has no records
   // left, keeps only a few bytes for this caller. Ignores unknown callers, and messages from an
   // older epoch. Returns false if nothing changed.
-  bool Settle(absl::Time now, const ActorCall& last);
+  bool TakeMark(absl::Time now, const ActorCall& last);
 
   // Returns OK if there is room for the records of `open` more calls. If there is no room, new
   // calls must wait before they run.
@@ -197,8 +197,8 @@ class RecordTable {
   size_t record_count() const { return record_count_; }
   size_t result_bytes() const { return result_bytes_; }
   size_t encoded_bytes() const;  // An estimate for the whole table, never too low.
-  size_t settled_count() const { return settled_.size(); }
-  bool empty() const { return clients_.empty() && callers_.empty() && settled_.empty(); }
+  size_t finished_count() const { return finished_.size(); }
+  bool empty() const { return clients_.empty() && callers_.empty() && finished_.empty(); }
   // Returns a hash of all data that decides how a call is answered. Checks use the hash to compare
   // copies. Callers that will not repeat any calls are left out, because the copies do not all
   // forget such a caller at the same time.
@@ -227,7 +227,7 @@ class RecordTable {
 
   Client& Touch(absl::Time now, const ClientCall& call);
   Caller& Touch(absl::Time now, const ActorCall& call);
-  RecordLookup::Kind JudgeSettled(const ActorCall& call) const;
+  RecordLookup::Kind JudgeFinished(const ActorCall& call) const;
   void Retire(std::map<ActorId, Caller>::iterator caller, uint32_t shard);
   void DropBelow(Client& client, uint64_t floor);
   void DropBelow(Caller& caller, uint64_t mark);
@@ -240,7 +240,7 @@ class RecordTable {
 
   std::map<Id128, Client> clients_;
   std::map<ActorId, Caller> callers_;
-  SettledCallers settled_;  // Callers that are no longer in callers_, and their shards.
+  FinishedCallers finished_;  // Callers that are no longer in callers_, and their shards.
   size_t record_count_ = 0;
   size_t result_bytes_ = 0;
   size_t key_bytes_ = 0;  // Bytes of the keys in callers_.

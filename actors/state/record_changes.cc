@@ -12,7 +12,7 @@ namespace {
 constexpr size_t kClientBytes = 64;
 constexpr size_t kCallerBytes = 104;
 constexpr size_t kRecordBytes = 80;
-constexpr size_t kSettledBytes = 24;
+constexpr size_t kFinishedCallerBytes = 24;
 
 template <typename Records>
 void DropOverwritten(Records& records) {
@@ -44,7 +44,7 @@ void MoveTo(Records& to, Records& from) {
 
 size_t RecordTable::encoded_bytes() const {
   return clients_.size() * kClientBytes + callers_.size() * kCallerBytes + key_bytes_ +
-         record_count_ * kRecordBytes + settled_.size() * kSettledBytes + result_bytes_;
+         record_count_ * kRecordBytes + finished_.size() * kFinishedCallerBytes + result_bytes_;
 }
 
 RecordChanges RecordTable::Whole() const {
@@ -63,7 +63,7 @@ RecordChanges RecordTable::Whole() const {
                            false,
                            {caller.records.begin(), caller.records.end()}});
   }
-  out.settled = settled_.All();
+  out.finished = finished_.All();
   return out;
 }
 
@@ -96,10 +96,10 @@ RecordChanges RecordTable::TakeChanges() {
     auto known = callers_.find(id);
     change.dropped = known == callers_.end();
     if (change.dropped) {
-      if (const auto* settled = settled_.Find(SettledCallers::KeyOf(id))) {
-        change.lineage = settled->lineage;
-        change.mark = settled->number;
-        change.until = settled->until;
+      if (const auto* finished = finished_.Find(FinishedCallers::KeyOf(id))) {
+        change.lineage = finished->lineage;
+        change.mark = finished->number;
+        change.until = finished->until;
       }
       continue;
     }
@@ -114,15 +114,15 @@ RecordChanges RecordTable::TakeChanges() {
     }
   }
   for (uint32_t shard : Moves().shards) {
-    const auto* seen = settled_.Find(SettledCallers::KeyOfShard(shard));
-    if (seen != nullptr) out.settled.push_back(*seen);
+    const auto* seen = finished_.Find(FinishedCallers::KeyOfShard(shard));
+    if (seen != nullptr) out.finished.push_back(*seen);
   }
   ForgetChanges();
   return out;
 }
 
 size_t RecordChanges::bytes() const {
-  size_t bytes = settled.size() * kSettledBytes;
+  size_t bytes = finished.size() * kFinishedCallerBytes;
   for (const Client& client : clients) {
     bytes += kClientBytes;
     for (const auto& [sequence, record] : client.records) {
@@ -143,7 +143,7 @@ void RecordChanges::Append(RecordChanges&& later) {
   }
   MoveTo(clients, later.clients);
   MoveTo(callers, later.callers);
-  MoveTo(settled, later.settled);
+  MoveTo(finished, later.finished);
 }
 
 // Merges the changes of each client and each caller into one entry. Replay() still has the same
@@ -169,10 +169,10 @@ void RecordChanges::Compact() {
     DropOverwritten(client.records);
     std::erase_if(client.records, [&](const auto& entry) { return entry.first < client.floor; });
   }
-  std::map<uint64_t, SettledCallers::Entry> last;
-  for (const auto& entry : settled) last.insert_or_assign(entry.key, entry);
-  settled.clear();
-  for (const auto& [key, entry] : last) settled.push_back(entry);
+  std::map<uint64_t, FinishedCallers::Entry> last;
+  for (const auto& entry : finished) last.insert_or_assign(entry.key, entry);
+  finished.clear();
+  for (const auto& [key, entry] : last) finished.push_back(entry);
   std::vector<Caller> old_callers = std::exchange(callers, {});
   std::map<ActorId, size_t> caller_at;
   for (Caller& change : old_callers) {

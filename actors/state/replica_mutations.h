@@ -148,7 +148,7 @@ struct ReplicaMutations {
   bool begun_outside_batch = false;
   // If true, an actor forgets a caller as soon as the last record of this caller's calls is
   // dropped. This breaks rule P6.5.
-  bool settled_forgotten = false;
+  bool finished_forgotten = false;
   // If true, a Tell() call is sent before all in-sync copies have it. This breaks rule P6.6.
   bool told_early = false;
   // If true, the copies do not get the Tell() calls of an actor. This breaks rule P6.6.

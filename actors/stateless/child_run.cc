@@ -10,7 +10,7 @@ namespace troupe {
 
 // Sends the calls that the object makes. Refs may keep this CallOrigin alive after the object is
 // gone.
-class ChildGroup::Run::OwnOrigin final : public CallOrigin {
+class ChildSet::Run::OwnOrigin final : public CallOrigin {
  public:
   explicit OwnOrigin(Run& run) : run_(&run) {}
   void Detach() { run_ = nullptr; }
@@ -20,8 +20,8 @@ class ChildGroup::Run::OwnOrigin final : public CallOrigin {
     if (run_ == nullptr) return Disconnected("the calling child has ended");
     auto within = run_->CallsWithin();
     if (IsChildKey(target.key)) {
-      return run_->group_->Call(target, interface_id, method_id, std::move(params), options,
-                                std::move(within));
+      return run_->child_set_->Call(target, interface_id, method_id, std::move(params), options,
+                                    std::move(within));
     }
     CallHeader header{.actor = target, .interface_id = interface_id, .method_id = method_id};
     // `chain` lists all actors and children that wait for this child, and so also for the call that
@@ -39,9 +39,9 @@ class ChildGroup::Run::OwnOrigin final : public CallOrigin {
   Run* run_;
 };
 
-ChildGroup::Run::Run(ChildGroup& group, ParentSide& parent, std::string name, ActorId id)
+ChildSet::Run::Run(ChildSet& child_set, ParentSide& parent, std::string name, ActorId id)
     : StatelessContext(parent.host()),
-      group_(&group),
+      child_set_(&child_set),
       host_(parent.host()),
       parent_(parent),
       number_(host_.RandomId().lo),
@@ -52,40 +52,40 @@ ChildGroup::Run::Run(ChildGroup& group, ParentSide& parent, std::string name, Ac
       mailbox_(kj::refcounted<ObjectMailbox>(host_, name_, kj::addRef(*origin_),
                                              static_cast<ObjectMailbox::Owner&>(*this))) {}
 
-ChildGroup::Run::~Run() noexcept(false) { kj::downcast<OwnOrigin>(*origin_).Detach(); }
+ChildSet::Run::~Run() noexcept(false) { kj::downcast<OwnOrigin>(*origin_).Detach(); }
 
-void ChildGroup::Run::Open(const Make& make) {
+void ChildSet::Run::Open(const Make& make) {
   opened_ = true;
   kj::Own<ActorBase> object;
   auto failure = kj::runCatchingExceptions([&] {
     object = make();
     object->Attach(*this);
   });
-  KJ_IF_MAYBE (e, failure) return group_->OnFailed(*this, *e);
+  KJ_IF_MAYBE (e, failure) return child_set_->OnFailed(*this, *e);
   mailbox_->RunFirst([this, &object = *object]() -> kj::Promise<void> {
     return object.OnActivate().AsPromise().then([this] {
-      if (group_ == nullptr) return;
+      if (child_set_ == nullptr) return;
       activated_ = true;
-      group_->OnActivated();
+      child_set_->OnActivated();
     });
   });
   mailbox_->Open(kj::mv(object));
 }
 
-void ChildGroup::Run::End(const kj::Exception& why) {
-  group_ = nullptr;
+void ChildSet::Run::End(const kj::Exception& why) {
+  child_set_ = nullptr;
   kj::downcast<OwnOrigin>(*origin_).Detach();
   timers_.CancelAll();
   mailbox_->End(why);
 }
 
-kj::Promise<Payload> ChildGroup::Run::CallOut(CallHeader header, Payload params,
-                                              absl::Time deadline) {
-  if (group_ == nullptr) return Disconnected("the calling child has ended");
+kj::Promise<Payload> ChildSet::Run::CallOut(CallHeader header, Payload params,
+                                            absl::Time deadline) {
+  if (child_set_ == nullptr) return Disconnected("the calling child has ended");
   return parent_.CallOut(std::move(header), std::move(params), deadline);
 }
 
-ParentSide::Within ChildGroup::Run::CallsWithin() const {
+ParentSide::Within ChildSet::Run::CallsWithin() const {
   Within out;
   const auto* call = mailbox_->running();
   if (call == nullptr) return out;
@@ -96,38 +96,38 @@ ParentSide::Within ChildGroup::Run::CallsWithin() const {
   return out;
 }
 
-void ChildGroup::Run::OnError(const InboundCall* call, const kj::Exception& error) {
-  if (group_ == nullptr) return;
-  const auto* slot = group_->Find(NameOfChildKey(id_.key));
+void ChildSet::Run::OnError(const InboundCall* call, const kj::Exception& error) {
+  if (child_set_ == nullptr) return;
+  const auto* slot = child_set_->Find(NameOfChildKey(id_.key));
   const bool answers = slot != nullptr && slot->options.errors == ChildOptions::Errors::kAreAnswers;
   if (call != nullptr && answers && error.getType() == kj::Exception::Type::FAILED) return;
-  group_->OnFailed(*this, error);
+  child_set_->OnFailed(*this, error);
 }
 
-void ChildGroup::Run::OnTimer(kj::Own<ActorTimer::Entry> entry) {
+void ChildSet::Run::OnTimer(kj::Own<ActorTimer::Entry> entry) {
   mailbox_->Run([this, entry = kj::mv(entry)]() mutable -> kj::Promise<void> {
     if (entry->cancelled()) return kj::READY_NOW;
     auto& work = *entry;
     return work.Run().then([this, entry = kj::mv(entry)]() mutable {
-      if (group_ != nullptr) timers_.Ended(*entry);
+      if (child_set_ != nullptr) timers_.Ended(*entry);
     });
   });
 }
 
-void ChildGroup::Run::Discard(kj::Promise<void> wait) {
+void ChildSet::Run::Discard(kj::Promise<void> wait) {
   parent_.RunLater([wait = kj::mv(wait)]() mutable { wait = nullptr; });
 }
 
-void ChildGroup::Run::Deactivate() {
-  if (group_ == nullptr) return;
+void ChildSet::Run::Deactivate() {
+  if (child_set_ == nullptr) return;
   // The method that has called Deactivate() is still running. End the child after this method.
   mailbox_->RunFirst([this]() -> kj::Promise<void> {
-    if (group_ != nullptr) group_->OnEnded(*this);
+    if (child_set_ != nullptr) child_set_->OnEnded(*this);
     return kj::READY_NOW;
   });
 }
 
-kj::Exception ChildGroup::Run::Refusal(std::string_view asked) const {
+kj::Exception ChildSet::Run::Refusal(std::string_view asked) const {
   return Failed(absl::StrCat(name_, " called ", std::string(asked),
                              ": a child has no stored state, so let its parent do this"));
 }

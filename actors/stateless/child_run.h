@@ -1,24 +1,24 @@
-// ChildGroup::Run: one object of a child, from its start until it fails or ends, with its mailbox,
+// ChildSet::Run: one object of a child, from its start until it fails or ends, with its mailbox,
 // its timers and its context().
 //
-// Internal to child_group.cc and child_run.cc. Used on one event loop only.
+// Internal to child_set.cc and child_run.cc. Used on one event loop only.
 #pragma once
 
 #include <string>
 
 #include "troupe/actors/actor_timer.h"
-#include "troupe/actors/stateless/child_group.h"
+#include "troupe/actors/stateless/child_set.h"
 #include "troupe/actors/stateless/object_mailbox.h"
 #include "troupe/actors/stateless/stateless_context.h"
 
 namespace troupe {
 
-class ChildGroup::Run final : private StatelessContext,
-                              private ParentSide,
-                              private ObjectMailbox::Owner,
-                              private ActorTimers::Owner {
+class ChildSet::Run final : private StatelessContext,
+                            private ParentSide,
+                            private ObjectMailbox::Owner,
+                            private ActorTimers::Owner {
  public:
-  Run(ChildGroup& group, ParentSide& parent, std::string name, ActorId id);
+  Run(ChildSet& child_set, ParentSide& parent, std::string name, ActorId id);
   ~Run() noexcept(false);
 
   void Open(const Make& make);
@@ -52,7 +52,7 @@ class ChildGroup::Run final : private StatelessContext,
   ParentSide& AsParent() override { return *this; }
   kj::Exception Refusal(std::string_view asked) const override;
 
-  ChildGroup* group_;  // Null if this run has ended.
+  ChildSet* child_set_;  // Null if this run has ended.
   Host& host_;
   ParentSide& parent_;
   const uint64_t number_;  // Random, so that no other run has the same number.

@@ -129,7 +129,7 @@ Json JsonOf(const StatusReport& report) {
                        {"voters", report.voters},
                        {"healthy", report.healthy()},
                        {"nodes_up", report.nodes_up},
-                       {"hosts_up", report.hosts_up},
+                       {"hosts_up", report.hosting_nodes_up},
                        {"types", JsonOfRows(report.types)},
                        {"actors", actors},
                        {"suspended", report.suspended},

@@ -85,7 +85,7 @@ NodeRow MakeRow(const NodeEntry& node, const ClusterState& map,
 void CountShards(const ClusterState& map, StatusReport& report) {
   for (const auto& node : map.nodes) {
     report.nodes_up += node.state == NodeState::kUp;
-    report.hosts_up += node.state == NodeState::kUp && node.hosts();
+    report.hosting_nodes_up += node.state == NodeState::kUp && node.hosts();
   }
   const std::vector<size_t> wanted = CopiesWanted(map, Copies(map));
   report.copies_possible = map.config.replicas;

@@ -93,7 +93,7 @@ struct StatusReport {
   std::vector<HostedType> types;    // All types that the nodes host or once hosted.
   std::vector<std::string> hosted;  // Names of the types that a node hosts now, sorted.
   uint64_t nodes_up = 0;
-  uint64_t hosts_up = 0;  // Nodes that are up and host types. Only these nodes have copies.
+  uint64_t hosting_nodes_up = 0;  // Nodes that are up and host types. Only these nodes have copies.
   std::vector<RoleEntry> roles;
   // The number of copies that every shard can have with the nodes that are up; at most
   // `config.replicas`. Some shards could have more copies, because more nodes host their actor

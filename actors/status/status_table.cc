@@ -89,7 +89,7 @@ std::string ShardLine(const StatusReport& report, Paint paint) {
             : absl::StrCat(
                   "all shards serve, with ", report.copies_possible, " of ", report.config.replicas,
                   " copies: no more nodes ",
-                  report.hosts_up < report.nodes_up || report.roles.size() > 1
+                  report.hosting_nodes_up < report.nodes_up || report.roles.size() > 1
                       ? "that could hold them "
                       : "",
                   "are up",

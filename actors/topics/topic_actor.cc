@@ -21,7 +21,7 @@ namespace {
 constexpr absl::Duration kNoteAfter = absl::Milliseconds(50);
 // When the topic has had nothing to deliver for this time, it tells its subscribers that they can
 // drop their records of its calls.
-constexpr absl::Duration kSettleTopicAfter = absl::Seconds(5);
+constexpr absl::Duration kTopicSendsMarksAfter = absl::Seconds(5);
 constexpr size_t kReadBytes = 256 << 10;  // How many bytes of messages read() returns, about.
 
 }  // namespace
@@ -101,7 +101,7 @@ kj::Promise<void> Topic::subscribe(SubscribeContext call) {
   }
   call.getResults().setNext(*next);
   if (before && delivery_ != nullptr && book_->Find(before->serial) == nullptr) {
-    delivery_->SettleLeft(*before);
+    delivery_->SendLastMark(*before);
   }
   Proceed();
   return kj::READY_NOW;
@@ -111,7 +111,7 @@ kj::Promise<void> Topic::unsubscribe(UnsubscribeContext call) {
   BeginTurn();
   const auto gone = book_->Unsubscribe(ReadActor(call.getParams().getSubscriber()));
   call.getResults().setWas(gone.has_value());
-  if (gone && delivery_ != nullptr) delivery_->SettleLeft(*gone);
+  if (gone && delivery_ != nullptr) delivery_->SendLastMark(*gone);
   return kj::READY_NOW;
 }
 
@@ -163,8 +163,8 @@ Task<void> Topic::Resume(ResumeContext& work) {
 }
 
 void Topic::OnProgress() {
-  if (quiet_.running() && !settling_) return;
-  settling_ = false;
+  if (quiet_.running() && !marks_next_) return;
+  marks_next_ = false;
   WakeAfter(kNoteAfter);
 }
 
@@ -180,12 +180,12 @@ void Topic::OnQuiet() {
     return;
   }
   context().CancelResume();
-  if (settling_) {
-    if (delivery_ != nullptr) delivery_->Settle();
+  if (marks_next_) {
+    if (delivery_ != nullptr) delivery_->SendMarks();
     return;
   }
-  settling_ = true;
-  WakeAfter(kSettleTopicAfter);
+  marks_next_ = true;
+  WakeAfter(kTopicSendsMarksAfter);
 }
 
 }  // namespace troupe

@@ -198,28 +198,29 @@ void TopicDelivery::NoteInBook() {
   }
 }
 
-void TopicDelivery::Settle() {
+void TopicDelivery::SendMarks() {
   for (const auto& [serial, subscriber] : book_.subscribers()) {
     auto& sending = sending_[serial];
     const uint64_t mark = subscriber.oldest();
-    if (subscriber.is_observer() || sending.settled >= mark) continue;
-    sending.settled = mark;
-    SendSettle(subscriber.id, serial, mark);
+    if (subscriber.is_observer() || sending.sent_mark >= mark) continue;
+    sending.sent_mark = mark;
+    SendMark(subscriber.id, serial, mark);
   }
 }
 
-void TopicDelivery::SettleLeft(const TopicSubscriber& left) {
+void TopicDelivery::SendLastMark(const TopicSubscriber& left) {
   if (left.is_observer()) return;
   // Tells the subscriber to refuse all calls with numbers below the given one. All calls that may
   // still be under way have lower numbers, so none of them runs any more.
-  SendSettle(left.id, left.serial, std::max(book_.next(), left.oldest()) + 1);
+  SendMark(left.id, left.serial, std::max(book_.next(), left.oldest()) + 1);
 }
 
 // Tells a subscriber to drop its records of the calls with numbers below `mark`. If this message is
 // lost, the subscriber merely keeps some records until a later message arrives.
-void TopicDelivery::SendSettle(const ActorId& to, uint64_t serial, uint64_t mark) {
-  NumberedCall call{to,   kActivationInterface, kSettleMethod, EmptyResults(), serial,
-                    mark, /*part=*/kNotice,     mark};
+void TopicDelivery::SendMark(const ActorId& to, uint64_t serial, uint64_t mark) {
+  NumberedCall call{
+      to,  kActivationInterface, kSendMarkMethod, EmptyResults(), serial, mark, /*part=*/kNotice,
+      mark};
   tasks_.add(work_.Call(std::move(call)).then([](Payload&&) {}, [](kj::Exception&&) {}));
 }
 

@@ -51,17 +51,17 @@ class TopicDelivery {
   void NoteInBook();
   // Tells subscribers that they can drop their records of all earlier calls. Call this only when
   // nothing is left to deliver.
-  void Settle();
+  void SendMarks();
   // Tells a subscriber that has unsubscribed that it can drop its records of all earlier calls.
   // `left` is the subscriber's last entry in the TopicBook.
-  void SettleLeft(const TopicSubscriber& left);
+  void SendLastMark(const TopicSubscriber& left);
 
  private:
   struct Sending {
     bool busy = false;
     uint64_t delivered = 0;  // The last delivered message. The TopicBook may lag behind.
     bool noticed = false;    // The notice is delivered, but the TopicBook does not show this yet.
-    uint64_t settled = 0;    // The subscriber was told to drop records of calls below this number.
+    uint64_t sent_mark = 0;  // The subscriber was told to drop records of calls below this number.
     absl::Duration pause = absl::ZeroDuration();
     // Sum of all pauses since the subscriber was last reached.
     absl::Duration unreached = absl::ZeroDuration();
@@ -77,7 +77,7 @@ class TopicDelivery {
   void OnDelivered(const TopicSubscriber& to, Sending& sending, uint64_t delivers,
                    const Payload* results);
   bool GivesUp(const TopicSubscriber& to, const Sending& sending) const;
-  void SendSettle(const ActorId& to, uint64_t serial, uint64_t mark);
+  void SendMark(const ActorId& to, uint64_t serial, uint64_t mark);
 
   const std::string topic_;
   TopicBook& book_;

@@ -118,7 +118,7 @@ Result Change::operator()(const Register& c) {
   node->roles = c.roles;
   node->storage = c.storage;
   node->types = IdsOf(c.types);
-  TakeTypesAndShardGroups(after_, c.types);
+  TakeTypesAndShardSets(after_, c.types);
   if (keeps_copies && current != 0) RenameDurable(current, node->boot);
   if (mutations_.entry_by_node && current != 0) TakePlaces(current, node->boot);
   return Outcome::kChanged;

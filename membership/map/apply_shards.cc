@@ -133,13 +133,13 @@ Result Change::operator()(const Recover& c) {
                    shard.state == ShardState::kLost ? "lost" : "not lost", ", expected lost in ",
                    c.lineage);
   }
-  std::vector<CopyId> host = ChooseHosts(before_, Copies(before_), c.shard, {}, 1);
-  if (host.empty())
+  std::vector<CopyId> chosen = ChooseNodesForCopies(before_, Copies(before_), c.shard, {}, 1);
+  if (chosen.empty())
     return Refused("there is no UP node that hosts types of role ",
                    Describe(before_.roles[before_.RoleOf(c.shard)]), " to hold shard ", c.shard);
   shard.lineage += 1;
-  shard.isr = host;
-  Elect(shard, host.front(), 0);
+  shard.isr = chosen;
+  Elect(shard, chosen.front(), 0);
   return Outcome::kChanged;
 }
 

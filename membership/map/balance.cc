@@ -36,15 +36,15 @@ struct Transfers {
 using TransfersByNode = std::map<CopyId, Transfers>;
 
 // Plans the moves of copies within one shard group, whose shards are [first_, end_).
-class ShardGroupBalance {
+class ShardSetBalance {
  public:
-  ShardGroupBalance(const ClusterState& state, const Copies& copies, size_t role, size_t at_once,
-                    TransfersByNode& transfers, Balance& out)
+  ShardSetBalance(const ClusterState& state, const Copies& copies, size_t role, size_t at_once,
+                  TransfersByNode& transfers, Balance& out)
       : state_(state),
         copies_(copies),
         first_(state.FirstShardOf(role)),
         end_(first_ + state.roles[role].shards),
-        wanted_(std::min<size_t>(state.config.replicas, CountHosts(state, copies, role))),
+        wanted_(std::min<size_t>(state.config.replicas, CountHostingNodes(state, copies, role))),
         at_once_(at_once),
         transfers_(transfers),
         out_(out) {}
@@ -87,16 +87,16 @@ class ShardGroupBalance {
     size_t total = 0;
     for (ShardId id = first_; id < end_; ++id) {
       const ShardEntry& shard = state_.shards[id];
-      settled_.push_back(shard.state == ShardState::kActive && shard.learners.empty() &&
-                         shard.isr.size() == wanted_ && Up(shard.isr).size() == wanted_);
+      stable_.push_back(shard.state == ShardState::kActive && shard.learners.empty() &&
+                        shard.isr.size() == wanted_ && Up(shard.isr).size() == wanted_);
       if (shard.state != ShardState::kActive) continue;
       for (CopyId copy : Union(shard.isr, shard.learners)) {
         if (Holder* holder = Find(copy)) ++holder->copies, ++total;
       }
     }
-    const size_t hosts = std::count_if(holders_.begin(), holders_.end(),
-                                       [](const auto& entry) { return entry.second.types > 0; });
-    share_ = total / std::max<size_t>(1, hosts);
+    const size_t hosting_nodes = std::count_if(
+        holders_.begin(), holders_.end(), [](const auto& entry) { return entry.second.types > 0; });
+    share_ = total / std::max<size_t>(1, hosting_nodes);
     tolerated_ = std::max<size_t>(1, share_ / kToleratedPart);
   }
 
@@ -178,7 +178,7 @@ class ShardGroupBalance {
     ++taker->copies;
     ++transfers_[move->to].in;
     ++transfers_[shard.primary].out;
-    settled_[move->shard - first_] = false;
+    stable_[move->shard - first_] = false;
     out_.commands.push_back(AddLearner{move->shard, shard.epoch, move->to});
     return true;
   }
@@ -198,7 +198,7 @@ class ShardGroupBalance {
     std::tuple<size_t, size_t, uint64_t> best_rank;
     for (ShardId id = first_; id < end_; ++id) {
       const ShardEntry& shard = state_.shards[id];
-      if (!settled_[id - first_] || Contains(shard.isr, to)) continue;
+      if (!stable_[id - first_] || Contains(shard.isr, to)) continue;
       if (transfers_[shard.primary].out >= at_once_) continue;
       const size_t before = Spread(shard.isr, 0, 0);
       for (CopyId copy : shard.isr) {
@@ -226,7 +226,7 @@ class ShardGroupBalance {
   std::map<CopyId, Holder> holders_;
   std::set<std::string> zones_;
   // For each shard of the group: true if all its copies are there and in sync, and none is moving.
-  std::vector<bool> settled_;
+  std::vector<bool> stable_;
   size_t share_ = 0;  // Copies per node if all nodes had the same number.
   size_t tolerated_ = 1;
 };
@@ -244,7 +244,7 @@ Balance PlanBalance(const ClusterState& state, size_t at_once) {
     }
   }
   for (size_t role = 0; role < state.roles.size(); ++role) {
-    ShardGroupBalance(state, copies, role, at_once, transfers, balance).Plan();
+    ShardSetBalance(state, copies, role, at_once, transfers, balance).Plan();
   }
   return balance;
 }

@@ -90,12 +90,13 @@ ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> fou
   std::sort(state.nodes.begin(), state.nodes.end(),
             [](const NodeEntry& a, const NodeEntry& b) { return a.name < b.name; });
   state.voters = WantedVoters(state);
-  std::set<std::tuple<bool, std::string, bool>> groups;  // Sorted: the default role comes first.
+  std::set<std::tuple<bool, std::string, bool>>
+      shard_sets;  // Sorted: the default role comes first.
   for (const HostedType& type : state.types) {
-    groups.emplace(type.role != kDefaultRole, type.role, type.durable);
+    shard_sets.emplace(type.role != kDefaultRole, type.role, type.durable);
   }
-  if (groups.empty()) groups.emplace(false, kDefaultRole, false);
-  for (const auto& [other, role, durable] : groups) AddRole(state, role, durable);
+  if (shard_sets.empty()) shard_sets.emplace(false, kDefaultRole, false);
+  for (const auto& [other, role, durable] : shard_sets) AddRole(state, role, durable);
   RaiseMinIsr(state);
   return state;
 }
@@ -161,8 +162,8 @@ struct Describer {
 
 std::string Describe(const Command& command) { return std::visit(Describer{}, command); }
 
-std::string Describe(const RoleEntry& group) {
-  return group.durable ? absl::StrCat(group.name, ", on disk") : group.name;
+std::string Describe(const RoleEntry& shard_set) {
+  return shard_set.durable ? absl::StrCat(shard_set.name, ", on disk") : shard_set.name;
 }
 
 size_t CountUp(const ClusterState& state) {

@@ -295,6 +295,6 @@ const char* Name(NodeState state);
 size_t CountUp(const ClusterState& state);  // The number of nodes that are UP.
 // Returns the first address of each node, except of the node `but`.
 std::vector<std::string> AddressesOfNodes(const ClusterState& state, std::string_view but = "");
-std::string Describe(const RoleEntry& group);  // Returns a text like "gpu, on disk".
+std::string Describe(const RoleEntry& shard_set);  // Returns a text like "gpu, on disk".
 
 }  // namespace troupe

@@ -16,8 +16,8 @@ namespace {
 constexpr size_t kListed = 6;      // How many names an error message lists.
 constexpr size_t kNameShown = 48;  // How many bytes of a name an error message shows.
 
-using ShardGroup = std::pair<std::string_view, bool>;
-ShardGroup ShardGroupOf(const HostedType& type) { return {type.role, type.durable}; }
+using ShardSet = std::pair<std::string_view, bool>;
+ShardSet ShardSetOf(const HostedType& type) { return {type.role, type.durable}; }
 
 bool IsThere(const NodeEntry& node) {
   return node.state == NodeState::kUp || node.state == NodeState::kDraining;
@@ -64,10 +64,10 @@ absl::Status DoesNotFit(const ClusterState& state, std::string_view name,
 }
 
 absl::Status HasOtherName(const HostedType& type, const HostedType& known, std::string_view name,
-                          const NodeEntry& host) {
+                          const NodeEntry& other) {
   return absl::InvalidArgumentError(absl::StrCat(
       "node ", Shown(name), " hosts type ", HexId(type.id), " as ", Shown(type.name), ", but node ",
-      Shown(host.name), " hosts it as ", Shown(known.name),
+      Shown(other.name), " hosts it as ", Shown(known.name),
       ": an interface must have the same name on all nodes; give the new interface a new id"));
 }
 
@@ -93,10 +93,10 @@ bool Names(const NodeEntry& node, uint64_t type) {
 
 absl::Status CheckRoomForRoles(const ClusterState& state, std::string_view name,
                                const std::vector<HostedType>& types) {
-  std::set<ShardGroup> fresh;
+  std::set<ShardSet> fresh;
   for (const HostedType& type : types) {
     if (state.FindRole(type.role, type.durable) == state.roles.size())
-      fresh.insert(ShardGroupOf(type));
+      fresh.insert(ShardSetOf(type));
   }
   const size_t roles = state.roles.size() + fresh.size();
   const size_t shards = state.shards.size() + fresh.size() * state.config.shards;
@@ -125,17 +125,17 @@ std::vector<HostedType> TypesOf(const ClusterState& state, const NodeEntry& node
 }
 
 bool Fit(const std::vector<HostedType>& a, const std::vector<HostedType>& b) {
-  using ByShardGroup = std::map<ShardGroup, std::vector<uint64_t>>;
-  auto by_group = [](const std::vector<HostedType>& types) {
-    ByShardGroup out;
-    for (const HostedType& type : types) out[ShardGroupOf(type)].push_back(type.id);
+  using ByShardSet = std::map<ShardSet, std::vector<uint64_t>>;
+  auto by_shard_set = [](const std::vector<HostedType>& types) {
+    ByShardSet out;
+    for (const HostedType& type : types) out[ShardSetOf(type)].push_back(type.id);
     return out;
   };
-  const ByShardGroup ours = by_group(a), theirs = by_group(b);
-  return std::all_of(ours.begin(), ours.end(), [&](const auto& group) {
-    const auto other = theirs.find(group.first);
+  const ByShardSet ours = by_shard_set(a), theirs = by_shard_set(b);
+  return std::all_of(ours.begin(), ours.end(), [&](const auto& shard_set) {
+    const auto other = theirs.find(shard_set.first);
     if (other == theirs.end()) return true;
-    const auto &x = group.second, &y = other->second;
+    const auto &x = shard_set.second, &y = other->second;
     return std::includes(x.begin(), x.end(), y.begin(), y.end()) ||
            std::includes(y.begin(), y.end(), x.begin(), x.end());
   });
@@ -234,7 +234,7 @@ void TakeTypes(ClusterState& state, const std::vector<HostedType>& types) {
   });
 }
 
-void TakeTypesAndShardGroups(ClusterState& state, const std::vector<HostedType>& types) {
+void TakeTypesAndShardSets(ClusterState& state, const std::vector<HostedType>& types) {
   TakeTypes(state, types);
   for (const HostedType& type : types) {
     const bool there = state.FindRole(type.role, type.durable) < state.roles.size();
@@ -249,16 +249,16 @@ std::string ListTypes(const std::vector<HostedType>& types) {
     if (plain && !type.durable) {
       names.push_back(type.name);
     } else {
-      const std::string group =
+      const std::string shard_set =
           plain ? "on disk" : Describe(RoleEntry{type.role, 0, 1, type.durable});
-      names.push_back(absl::StrCat(type.name, " (", group, ")"));
+      names.push_back(absl::StrCat(type.name, " (", shard_set, ")"));
     }
   }
   std::sort(names.begin(), names.end());
   return names.empty() ? "nothing" : List(names);
 }
 
-std::string ListHosts(const ClusterState& state, uint64_t type) {
+std::string ListHostingNodes(const ClusterState& state, uint64_t type) {
   std::vector<std::string> names;
   for (const NodeEntry& node : state.nodes) {
     if (IsThere(node) && Names(node, type)) names.push_back(node.name);

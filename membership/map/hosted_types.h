@@ -42,16 +42,16 @@ absl::Status CheckFits(const ClusterState& state, std::string_view name,
 absl::Status CheckFits(const ClusterState& state, const NodeEntry& node);
 
 // Adds `types`, which must be checked before, to `state.types`. If `state.types` is then too long,
-// drops the types that no member hosts. TakeTypesAndShardGroups() also adds the shard groups that
+// drops the types that no member hosts. TakeTypesAndShardSets() also adds the shard groups that
 // `types` need.
 void TakeTypes(ClusterState& state, const std::vector<HostedType>& types);
-void TakeTypesAndShardGroups(ClusterState& state, const std::vector<HostedType>& types);
+void TakeTypesAndShardSets(ClusterState& state, const std::vector<HostedType>& types);
 
 // Lists type names with their groups for a message, sorted and shortened: "Counter, Ledger (on
 // disk), Trainer (gpu) and 7 more". Returns "nothing" for an empty list.
 std::string ListTypes(const std::vector<HostedType>& types);
 // Lists the UP or DRAINING nodes that host the type, for errors: "n1, n2 and 5 more". May be empty.
-std::string ListHosts(const ClusterState& state, uint64_t type);
+std::string ListHostingNodes(const ClusterState& state, uint64_t type);
 
 // Checks the list of types in a map, and that nodes host only types in this list. Errors:
 // InvalidArgument.

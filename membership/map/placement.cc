@@ -113,8 +113,8 @@ uint64_t PlacementScore(ShardId shard, std::string_view node) {
   return hash ^ (hash >> 31);
 }
 
-std::vector<CopyId> ChooseHosts(const ClusterState& state, const Copies& copies, ShardId shard,
-                                const CopySet& present, size_t count) {
+std::vector<CopyId> ChooseNodesForCopies(const ClusterState& state, const Copies& copies,
+                                         ShardId shard, const CopySet& present, size_t count) {
   struct Candidate {
     uint64_t score;
     const NodeEntry* node;
@@ -149,7 +149,7 @@ std::vector<CopyId> ChooseHosts(const ClusterState& state, const Copies& copies,
   return chosen;
 }
 
-size_t CountHosts(const ClusterState& state, const Copies& copies, size_t role) {
+size_t CountHostingNodes(const ClusterState& state, const Copies& copies, size_t role) {
   const ShardId shard = state.FirstShardOf(role);
   return static_cast<size_t>(
       std::count_if(state.nodes.begin(), state.nodes.end(), [&](const NodeEntry& node) {
@@ -160,7 +160,8 @@ size_t CountHosts(const ClusterState& state, const Copies& copies, size_t role) 
 std::vector<size_t> CopiesWanted(const ClusterState& state, const Copies& copies) {
   std::vector<size_t> wanted;
   for (size_t role = 0; role < state.roles.size(); ++role) {
-    wanted.push_back(std::min<size_t>(state.config.replicas, CountHosts(state, copies, role)));
+    wanted.push_back(
+        std::min<size_t>(state.config.replicas, CountHostingNodes(state, copies, role)));
   }
   return wanted;
 }
@@ -172,23 +173,24 @@ void AddRole(ClusterState& state, const std::string& name, bool durable) {
   if (durable) state.format = std::max(state.format, kDurableFormat);
   state.roles.push_back({name, state.config.shards, 1, durable});
   const Copies copies(state);
-  const size_t hosts = std::max<size_t>(1, CountHosts(state, copies, state.roles.size() - 1));
-  const size_t ceiling = (state.config.shards + hosts - 1) / hosts;
+  const size_t hosting_nodes =
+      std::max<size_t>(1, CountHostingNodes(state, copies, state.roles.size() - 1));
+  const size_t ceiling = (state.config.shards + hosting_nodes - 1) / hosting_nodes;
   absl::flat_hash_map<CopyId, size_t> dealt;
   for (uint32_t i = 0; i < state.config.shards; ++i) {
     const auto id = static_cast<ShardId>(state.shards.size());
     ShardEntry& shard = state.shards.emplace_back();
-    shard.isr = ChooseHosts(state, copies, id, {}, state.config.replicas);
+    shard.isr = ChooseNodesForCopies(state, copies, id, {}, state.config.replicas);
     if (shard.isr.empty()) {
       shard.state = ShardState::kLost;
       continue;
     }
     size_t most = 0;
-    for (CopyId host : shard.isr) most = std::max(most, copies.TypesAt(host, id));
+    for (CopyId copy : shard.isr) most = std::max(most, copies.TypesAt(copy, id));
     CopySet fullest = shard.isr;
-    std::erase_if(fullest, [&](CopyId host) { return copies.TypesAt(host, id) < most; });
+    std::erase_if(fullest, [&](CopyId copy) { return copies.TypesAt(copy, id) < most; });
     const auto free = std::find_if(fullest.begin(), fullest.end(),
-                                   [&](CopyId host) { return dealt[host] < ceiling; });
+                                   [&](CopyId copy) { return dealt[copy] < ceiling; });
     shard.primary = free == fullest.end() ? fullest.front() : *free;
     ++dealt[shard.primary];
     std::sort(shard.isr.begin(), shard.isr.end());
@@ -254,8 +256,8 @@ std::vector<VoterId> WantedVoters(const ClusterState& state) {
   const size_t up = kept.size() + fresh.size();
   size_t size = members >= 5 && up >= 4 ? 5 : members >= 3 ? 3 : 1;
   std::vector<VoterId> wanted;
-  for (const auto* group : {&kept, &fresh, &fenced}) {
-    for (const VoterId& voter : *group) {
+  for (const auto* candidates : {&kept, &fresh, &fenced}) {
+    for (const VoterId& voter : *candidates) {
       if (wanted.size() < size) wanted.push_back(voter);
     }
   }

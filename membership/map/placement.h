@@ -60,12 +60,12 @@ bool IsLastCopy(const ShardEntry& shard, const Copies& copies, CopyId copy);
 
 // Returns up to `count` UP nodes that host actor types of the shard's group and have no copy in
 // `present`. Nodes in zones without a copy come first, then those with the higher PlacementScore().
-std::vector<CopyId> ChooseHosts(const ClusterState& state, const Copies& copies, ShardId shard,
-                                const CopySet& present, size_t count);
+std::vector<CopyId> ChooseNodesForCopies(const ClusterState& state, const Copies& copies,
+                                         ShardId shard, const CopySet& present, size_t count);
 
 // Returns how many nodes can hold copies of a group's shards now: nodes that are UP and host actor
 // types of the group.
-size_t CountHosts(const ClusterState& state, const Copies& copies, size_t role);
+size_t CountHostingNodes(const ClusterState& state, const Copies& copies, size_t role);
 // Returns, for each shard group, how many copies each shard of the group should have.
 std::vector<size_t> CopiesWanted(const ClusterState& state, const Copies& copies);
 

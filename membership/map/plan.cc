@@ -55,9 +55,10 @@ void PlanLearners(const ClusterState& state, const Copies& copies, size_t limit,
   for (const Shortage& shortage : shortages) {
     const ShardEntry& shard = state.shards[shortage.shard];
     CopySet present = Union(shard.isr, shard.learners);
-    for (CopyId host : ChooseHosts(state, copies, shortage.shard, present, shortage.missing)) {
+    for (CopyId learner :
+         ChooseNodesForCopies(state, copies, shortage.shard, present, shortage.missing)) {
       if (plan.size() >= limit) return;
-      plan.push_back(AddLearner{shortage.shard, shard.epoch, host});
+      plan.push_back(AddLearner{shortage.shard, shard.epoch, learner});
     }
   }
 }

@@ -22,10 +22,11 @@ std::vector<Command> PlanReachableLearners(
     const CopySet present = Union(shard.isr, shard.learners);
     const auto have = static_cast<size_t>(std::count_if(present.begin(), present.end(), reached));
     if (have >= needed) continue;
-    std::vector<CopyId> hosts = ChooseHosts(state, copies, id, present, state.nodes.size());
-    std::erase_if(hosts, [&](CopyId host) { return !reached(host); });
-    hosts.resize(std::min(hosts.size(), needed - have));
-    for (CopyId host : hosts) plan.push_back(AddLearner{id, shard.epoch, host});
+    std::vector<CopyId> learners =
+        ChooseNodesForCopies(state, copies, id, present, state.nodes.size());
+    std::erase_if(learners, [&](CopyId learner) { return !reached(learner); });
+    learners.resize(std::min(learners.size(), needed - have));
+    for (CopyId learner : learners) plan.push_back(AddLearner{id, shard.epoch, learner});
   }
   return plan;
 }

@@ -127,12 +127,12 @@ namespace {
 
 uint32_t WantedMinIsr(const ClusterState& state, const Copies& copies, size_t role) {
   const ShardId shard = state.FirstShardOf(role);
-  auto hosts = static_cast<uint32_t>(
+  auto hosting_nodes = static_cast<uint32_t>(
       std::count_if(state.nodes.begin(), state.nodes.end(), [&](const NodeEntry& node) {
         return node.state != NodeState::kLeft && copies.TypesAt(node.boot, shard) > 0;
       }));
   uint32_t setting = state.config.min_isr_setting;
-  uint32_t wanted = setting != 0 ? std::min(setting, hosts) : hosts >= 3 ? 2 : 1;
+  uint32_t wanted = setting != 0 ? std::min(setting, hosting_nodes) : hosting_nodes >= 3 ? 2 : 1;
   return std::clamp<uint32_t>(wanted, 1, std::max<uint32_t>(1, state.config.replicas));
 }
 

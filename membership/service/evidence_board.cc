@@ -16,7 +16,7 @@ const NodeEntry* FindLiving(const ClusterState& map, const std::string& name, Bo
 }
 
 // Returns the computer that a node runs on, judging by its address.
-std::string HostOf(const NodeEntry& node) {
+std::string ComputerOf(const NodeEntry& node) {
   if (node.addresses.empty()) return node.name;
   const std::string& address = node.addresses.front();
   return address.substr(0, address.rfind(':'));
@@ -68,20 +68,20 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
 // host.
 bool EvidenceBoard::AgreedByObservers(absl::Time now, const ClusterState& map,
                                       const std::string& node, const Subject& subject) const {
-  std::set<std::string> all_hosts, hosts;
+  std::set<std::string> all_computers, computers;
   size_t others = 0, observers = 0;
   for (const NodeEntry& other : map.nodes) {
     if (other.state == NodeState::kLeft) continue;
-    all_hosts.insert(HostOf(other));
+    all_computers.insert(ComputerOf(other));
     if (other.name == node || other.state == NodeState::kFenced) continue;
     if (subjects_.contains(other.name) && subjects_.at(other.name).exited) continue;
     ++others;
     auto at = subject.lost.find(other.name);
     if (at == subject.lost.end() || now - at->second > options_.window) continue;
     ++observers;
-    hosts.insert(HostOf(other));
+    computers.insert(ComputerOf(other));
   }
-  const size_t counted = all_hosts.size() == 1 ? observers : hosts.size();
+  const size_t counted = all_computers.size() == 1 ? observers : computers.size();
   return others > 0 && counted >= std::min<size_t>(2, others);
 }
 

@@ -103,7 +103,7 @@ void Founding::Compose() {
     NodeEntry& node = together.nodes.emplace_back();
     node.name = founder.name;
     node.types = IdsOf(founder.types);
-    TakeTypesAndShardGroups(together, founder.types);
+    TakeTypesAndShardSets(together, founder.types);
   }
   attempt_->cluster = self_.host.RandomId();
   attempt_->value = ValueOf(Found(attempt_->cluster, self_.options.config, founders));

@@ -148,7 +148,7 @@ void SimMachine::Dispose() {
 std::shared_ptr<BlobFiles> SimMachine::OpenBlobFiles() { return std::make_shared<SimBlobFiles>(); }
 
 ProcessIdentity SimMachine::process() const {
-  uint64_t computer = exits_.same_host ? 1 : process_.computer().index + 1;
+  uint64_t computer = exits_.same_computer ? 1 : process_.computer().index + 1;
   return ProcessIdentity{static_cast<int64_t>(process_.gate_id()), process_.gate_id() * 100,
                          computer, computer};
 }

@@ -60,7 +60,7 @@ class SimExitWait;
 
 // All simulated processes, and the WatchExit() calls that wait for their end.
 struct SimExits {
-  bool same_host = false;
+  bool same_computer = false;
   struct Run {
     SimProcess* process;
     std::vector<SimExitWait*> watchers;

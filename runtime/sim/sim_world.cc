@@ -67,7 +67,7 @@ class SimWorld::Impl {
         loop_(port_),
         scope_(loop_),
         fabric_(schedule_, root_.Fork("network"), options.link, options.stream_window) {
-    exits_.same_host = options.hosts == SimHosts::kShared;
+    exits_.same_computer = options.computers == SimComputers::kShared;
     if (work_.takes_time()) internal::spend = &SpendSimulated;
   }
 

@@ -46,14 +46,14 @@ enum class SimPause {
   kProcess,  // Like SIGSTOP: the kernel still answers the peers.
   kComputer  // Like a paused virtual machine: the peers get no answer at all.
 };
-enum class SimHosts {
+enum class SimComputers {
   kOneEach,  // Each machine is a separate computer. No machine can watch another one's process.
   kShared    // All machines count as one computer. Each can watch the processes of the others.
 };
 
 struct SimOptions {
   SimLink link = {};
-  SimHosts hosts = SimHosts::kOneEach;
+  SimComputers computers = SimComputers::kOneEach;
   size_t stream_window = 256 * 1024;  // Writes wait while the peer has this many unread bytes.
   LogLevel log_level = LogLevel::kInfo;
   size_t log_lines_max = 1000;

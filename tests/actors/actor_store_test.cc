@@ -23,7 +23,7 @@ ActorUpdate Full() {
   records.Add(kNow, ClientCall{{1, 2}, 6, 5}, 77, RecordStatus::kOk, "yes");
   update.records = records.Whole();
   update.turn = 21;
-  update.oldest_unsettled = 20;
+  update.oldest_repeatable = 20;
   update.resume = true;
   update.called = true;
   update.duties.reminders = std::make_shared<const ReminderTable::List>(1, Reminder{"bell", kNow});
@@ -71,8 +71,8 @@ TEST(ActorStore, AnImageHasAllThatIsHeld) {
   const StoredActor& from = *store.Find(Full().actor);
   // This structured binding lists all fields, so the test no longer compiles when StoredActor gets
   // a new field. Then add the new field to Full(), and check it below.
-  const auto& [version, tombstone, state, records, turn, oldest_unsettled, resume, called, duties] =
-      *other.Find(Full().actor);
+  const auto& [version, tombstone, state, records, turn, oldest_repeatable, resume, called,
+               duties] = *other.Find(Full().actor);
   const auto& [reminders, outbox, watches, lock, begun, facets] = duties;
   EXPECT_EQ(version, (Version{2, 1}));
   EXPECT_FALSE(tombstone);
@@ -80,7 +80,7 @@ TEST(ActorStore, AnImageHasAllThatIsHeld) {
   EXPECT_EQ(records.Fingerprint(), from.records.Fingerprint());
   EXPECT_EQ(records.record_count(), 1u);
   EXPECT_EQ(turn, from.turn);
-  EXPECT_EQ(oldest_unsettled, from.oldest_unsettled);
+  EXPECT_EQ(oldest_repeatable, from.oldest_repeatable);
   EXPECT_TRUE(resume);
   EXPECT_TRUE(called);
   ASSERT_TRUE(reminders && outbox && watches && lock && begun && facets);
@@ -109,7 +109,7 @@ ActorUpdate Packable() {
   records.AdvanceFloor(kNow, call);
   records.Add(kNow + absl::Seconds(1), call, 79, RecordStatus::kError, "no");
   update.records = records.Whole();
-  update.records.settled.push_back({123, 1, 2, kNow + absl::Minutes(2)});
+  update.records.finished.push_back({123, 1, 2, kNow + absl::Minutes(2)});
   return update;
 }
 
@@ -173,7 +173,7 @@ TEST(ActorTable, PacksAnActorAgainWithoutItsOldRecords) {
   const auto& packed = table.Peek(Packable().actor)->packed;
   ASSERT_TRUE(packed);
   EXPECT_EQ(packed->Unpack().records.record_count(), 2u);
-  EXPECT_EQ(packed->Unpack().records.settled_count(), 0u);
+  EXPECT_EQ(packed->Unpack().records.finished_count(), 0u);
 }
 
 TEST(ActorStore, PackingChangesNothing) {
@@ -200,9 +200,9 @@ TEST(ActorStore, PackingChangesNothing) {
     EXPECT_EQ(*ours.state, *theirs.state);
     EXPECT_EQ(ours.records.Fingerprint(), theirs.records.Fingerprint());
     EXPECT_EQ(ours.records.NextAging(), theirs.records.NextAging());
-    EXPECT_EQ(ours.records.settled_count(), theirs.records.settled_count());
+    EXPECT_EQ(ours.records.finished_count(), theirs.records.finished_count());
     EXPECT_EQ(ours.turn, theirs.turn);
-    EXPECT_EQ(ours.oldest_unsettled, theirs.oldest_unsettled);
+    EXPECT_EQ(ours.oldest_repeatable, theirs.oldest_repeatable);
     EXPECT_EQ(ours.called, theirs.called);
     EXPECT_EQ(DifferentPart(ours.duties, theirs.duties), "");
   }

@@ -16,9 +16,9 @@ const ActorId kCaller{5, "caller"};
 ClientCall FromClient(uint64_t sequence, uint64_t first_incomplete = 0) {
   return {{1, 2}, sequence, first_incomplete};
 }
-ActorCall Caller(uint64_t turn, uint64_t id, uint64_t oldest_unsettled = 0, Epoch epoch = 3,
+ActorCall Caller(uint64_t turn, uint64_t id, uint64_t oldest_repeatable = 0, Epoch epoch = 3,
                  uint64_t lineage = 1) {
-  return {kCaller, lineage, epoch, turn, oldest_unsettled, {9, id}};
+  return {kCaller, lineage, epoch, turn, oldest_repeatable, {9, id}};
 }
 Kind Meets(const RecordTable& table, const CallId& call, uint64_t hash = kHash) {
   return table.Lookup(call, hash).kind;
@@ -186,23 +186,23 @@ TEST(RecordTable, DropsACallersRecordsBelowItsMark) {
 }
 
 // Returns a call by an actor in shard 4, with the deadline kStart + 30 s.
-ActorCall CallerIn4(const std::string& key, uint64_t turn, uint64_t oldest_unsettled = 0,
+ActorCall CallerIn4(const std::string& key, uint64_t turn, uint64_t oldest_repeatable = 0,
                     Epoch epoch = 3) {
-  ActorCall call = Caller(turn, turn, oldest_unsettled, epoch);
+  ActorCall call = Caller(turn, turn, oldest_repeatable, epoch);
   call.caller.key = key;
   call.shard = 4;
   call.deadline = kStart + absl::Seconds(30);
   return call;
 }
 
-TEST(RecordTable, HasRoomForVeryManyCallersThatHaveSettled) {
+TEST(RecordTable, HasRoomForVeryManyCallersThatHaveFinished) {
   RecordTable table, copy;
   for (uint64_t i = 0; i < 100'000; ++i) {
     const std::string key = std::to_string(i);
     ASSERT_TRUE(table.CheckRoom(1).ok()) << i;
     Answer(table, CallerIn4(key, 7));
     if (i % 100 == 0) copy.Replay(table.TakeChanges());
-    ASSERT_TRUE(table.Settle(kStart, CallerIn4(key, 8, 8)));
+    ASSERT_TRUE(table.TakeMark(kStart, CallerIn4(key, 8, 8)));
   }
   EXPECT_EQ(table.record_count(), 0u);
   EXPECT_LE(table.encoded_bytes(), 100'000u * 30);
@@ -216,16 +216,16 @@ TEST(RecordTable, HasRoomForVeryManyCallersThatHaveSettled) {
         << "the caller's shard has a newer epoch";
   }
   table.Age(kStart + absl::Seconds(30) + kTransitUnseenMax);
-  EXPECT_EQ(table.settled_count(), 1u) << "only the entry for the callers' shard is left";
+  EXPECT_EQ(table.finished_count(), 1u) << "only the entry for the callers' shard is left";
   EXPECT_EQ(Meets(table, CallerIn4("77", 7, 0, 2)), Kind::kRefused);
   table.Age(kStart + kRecordAge);
   EXPECT_TRUE(table.empty());
 }
 
-TEST(RecordTable, GoesOnWithACallerThatHadSettled) {
+TEST(RecordTable, GoesOnWithACallerThatHadFinished) {
   RecordTable table, copy;
   Answer(table, CallerIn4("x", 7));
-  ASSERT_TRUE(table.Settle(kStart, CallerIn4("x", 8, 8)));
+  ASSERT_TRUE(table.TakeMark(kStart, CallerIn4("x", 8, 8)));
   copy.Replay(table.TakeWhole());
   Answer(table, CallerIn4("x", 9, 9));
   copy.Replay(table.TakeChanges());
@@ -238,8 +238,8 @@ TEST(RecordTable, GoesOnWithACallerThatHadSettled) {
 TEST(RecordTable, ForgetsACallerThatIsSilentAndOfWhomNothingIsKept) {
   RecordTable table, copy;
   Answer(table, Caller(7, 1));
-  ASSERT_TRUE(table.Settle(kStart, Caller(8, 0, 8)));
-  EXPECT_FALSE(table.Settle(kStart, Caller(8, 0, 8)));
+  ASSERT_TRUE(table.TakeMark(kStart, Caller(8, 0, 8)));
+  EXPECT_FALSE(table.TakeMark(kStart, Caller(8, 0, 8)));
   copy.Replay(table.TakeWhole());
   table.Age(kStart + kRecordAge - absl::Seconds(1));
   EXPECT_FALSE(table.empty()) << "calls of this caller may still arrive";
@@ -293,7 +293,7 @@ TEST(RecordTable, KeepsWhatStillRanWhenAFailoverUndidItsTurn) {
   // A turn is one run of a method by the caller. A failover has undone turn 7 of epoch 3, but a
   // call that this turn made still runs. Epoch 4 has its own turn 7, which has ended. Still, the
   // table must keep the record of the running call.
-  ASSERT_TRUE(table.Settle(kStart, Caller(8, 0, 8, 4)));
+  ASSERT_TRUE(table.TakeMark(kStart, Caller(8, 0, 8, 4)));
   table.Add(kStart, running, kHash, RecordStatus::kOk, "r");
   EXPECT_EQ(Meets(table, Caller(9, 1, 9, 4)), Kind::kKnown)
       << "the undone turn runs again and repeats this call";
@@ -326,7 +326,7 @@ TEST(RecordTable, KeepsWhatStillRanWhenItsCallersShardWasLost) {
   EXPECT_EQ(Meets(table, Caller(2, 1, 2, 4, 2)), Kind::kKnown);
 }
 
-TEST(RecordTable, KeepsWhatIsUnsettledThroughAFailoverHoweverOld) {
+TEST(RecordTable, KeepsWhatIsRepeatableThroughAFailoverHoweverOld) {
   RecordTable table;
   Answer(table, Caller(5, 1, 5, 3));
   // After the caller's failover, its turn 5 (one run of a method) may run again and repeat its

@@ -42,7 +42,7 @@ ActorUpdate SomeDelta() {
   update.version = {7, 9};
   update.base = {7, 4};
   update.turn = 21;
-  update.oldest_unsettled = 20;
+  update.oldest_repeatable = 20;
   update.resume = true;
   RecordTable table;
   table.Add(kHere - absl::Seconds(30), ClientCall{{1, 2}, 6, 5}, 77, RecordStatus::kError, "no");

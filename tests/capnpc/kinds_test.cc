@@ -38,11 +38,11 @@ class GeneratedCode : public ::testing::Test {
                                       [](kj::Exception&& e) { return troupe::Words(e); }));
   }
   // Kills the node that has the actor. Another node makes the actor again from its saved state.
-  void KillHostOf(const Kinds::Ref& ref) {
-    const auto host = cluster_->PrimaryOf(ref.id());
-    cluster_->Kill(host);
+  void KillPrimaryOf(const Kinds::Ref& ref) {
+    const auto primary = cluster_->PrimaryOf(ref.id());
+    cluster_->Kill(primary);
     cluster_->Run(absl::Seconds(2));
-    cluster_->Restart(host);
+    cluster_->Restart(primary);
     ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
   }
 
@@ -180,10 +180,10 @@ TEST_F(GeneratedCode, RefsArePassedAndKept) {
   EXPECT_EQ(Kinds::Ref(friends.getAll()[2]), Get("f"));
   EXPECT_EQ(Await(ref.AskFriend(0)), "c,d,e,f");
 
-  KillHostOf(ref);
+  KillPrimaryOf(ref);
   EXPECT_EQ(Await(ref.AskFriend(0)), "c,d,e,f");
   EXPECT_EQ(Await(ref.Befriend({})), Get("c"));
-  KillHostOf(ref);
+  KillPrimaryOf(ref);
   EXPECT_FALSE(Await(ref.Befriend({})));
 }
 
@@ -193,7 +193,7 @@ TEST_F(GeneratedCode, ACallWithRefsTakesEffectOnceThoughItsNodeDies) {
   // This call runs, but its answer is lost with the node.
   auto before = ref.Befriend(Get("c"));
   cluster_->Run(absl::Milliseconds(1));
-  KillHostOf(ref);
+  KillPrimaryOf(ref);
   EXPECT_EQ(Await(kj::mv(before)), Get("b"));
   EXPECT_EQ(Await(ref.AskFriend(0)), "c");
 }

@@ -318,11 +318,11 @@ FaultDeck::Nodes FaultDeck::ShuffledNodes() {
   return out;
 }
 
-std::string FaultDeck::Names(const Nodes& hosts) const {
+std::string FaultDeck::Names(const Nodes& computers) const {
   std::string out;
-  for (size_t host : hosts) {
+  for (size_t computer : computers) {
     absl::StrAppend(&out, out.empty() ? "" : " ",
-                    host == cluster_.size() ? "clients" : cluster_.name(host));
+                    computer == cluster_.size() ? "clients" : cluster_.name(computer));
   }
   return out;
 }

@@ -73,7 +73,7 @@ class FaultDeck {
   void CutBetween(const Nodes& from, const Nodes& to);
   absl::Duration Between(double least_seconds, double most_seconds);
   Nodes ShuffledNodes();
-  std::string Names(const Nodes& hosts) const;
+  std::string Names(const Nodes& computers) const;
   // Returns the number of the host on which the clients run. It follows the numbers of the nodes.
   size_t clients() const { return cluster_.size(); }
   bool Has(const char* kind) const;

@@ -114,7 +114,7 @@ std::string LoopbackProxy::SourceOf(size_t node) {
   return text.substr(0, text.find(':'));
 }
 
-size_t LoopbackProxy::HostOf(const sockaddr_in& source) const {
+size_t LoopbackProxy::ComputerOf(const sockaddr_in& source) const {
   const uint32_t number = ntohl(source.sin_addr.s_addr) - kInner;
   return number < nodes_ ? number : nodes_;
 }
@@ -171,7 +171,7 @@ void LoopbackProxy::Accept(size_t node) {
   if (fd < 0) return;
   if (connections_.size() >= kConnectionsMax) return Reset(fd);
   auto& connection = connections_.emplace_back();
-  connection.there.from = connection.back.to = HostOf(source);
+  connection.there.from = connection.back.to = ComputerOf(source);
   connection.there.to = connection.back.from = node;
   connection.there.in = connection.back.out = fd;
 }
@@ -261,7 +261,7 @@ void LoopbackProxy::TakeDatagrams(size_t node) {
     // This error concerns an earlier datagram, whose receiver has ended.
     if (size < 0 && errno == ECONNREFUSED) continue;
     if (size < 0) return;
-    const size_t from = HostOf(source);
+    const size_t from = ComputerOf(source);
     const LinkRule& rule = RuleOf(from, node);
     if (from == nodes_ || rule.cut || Chance(rule.loss)) continue;
     absl::Duration delay = rule.delay;

@@ -34,7 +34,7 @@ class LoopbackProxy final : public LinkRules {
   LoopbackProxy(size_t nodes, uint64_t seed);
   ~LoopbackProxy() override;
 
-  size_t hosts() const override { return nodes_ + 1; }
+  size_t computers() const override { return nodes_ + 1; }
   void SetRule(size_t from, size_t to, LinkRule rule) override;
 
   std::string InnerAddress(size_t node) const;
@@ -79,8 +79,8 @@ class LoopbackProxy final : public LinkRules {
   void GiveDatagrams();
   absl::Duration Pause();
   bool Chance(double share);
-  size_t HostOf(const sockaddr_in& source) const;
-  LinkRule& RuleOf(size_t from, size_t to) { return rules_[from * hosts() + to]; }
+  size_t ComputerOf(const sockaddr_in& source) const;
+  LinkRule& RuleOf(size_t from, size_t to) { return rules_[from * computers() + to]; }
 
   const size_t nodes_;
   std::vector<int> listeners_, sockets_;  // TCP and UDP sockets, by node.

@@ -24,25 +24,26 @@ class NetworkLab {
  public:
   // Errors: PermissionDenied or Unavailable if the system does not allow such a network. The error
   // message says what is missing.
-  static absl::StatusOr<std::unique_ptr<NetworkLab>> Make(int hosts, Joint joint = Joint::kBridge);
+  static absl::StatusOr<std::unique_ptr<NetworkLab>> Make(int computers,
+                                                          Joint joint = Joint::kBridge);
   ~NetworkLab();
   NetworkLab(const NetworkLab&) = delete;
   NetworkLab& operator=(const NetworkLab&) = delete;
 
-  size_t size() const { return hosts_.size(); }
-  int descriptor(size_t host) const { return hosts_[host]; }
+  size_t size() const { return computers_.size(); }
+  int descriptor(size_t computer) const { return computers_[computer]; }
   // For Joint::kTaps: the descriptors of the hosts' network devices. Each read or write is one
   // Ethernet frame. The sixth byte of a host's Ethernet address is the host's number, from 1.
   const std::vector<int>& taps() const { return taps_; }
-  static std::string AddressOf(size_t host);  // IPv4, without a port.
+  static std::string AddressOf(size_t computer);  // IPv4, without a port.
 
  private:
   NetworkLab() = default;
-  absl::Status BuildBridge(int hosts);
-  absl::Status BuildTaps(int hosts);
+  absl::Status BuildBridge(int computers);
+  absl::Status BuildTaps(int computers);
 
   int switch_ = -1;
-  std::vector<int> hosts_;
+  std::vector<int> computers_;
   std::vector<int> taps_;
 };
 

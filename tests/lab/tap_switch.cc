@@ -24,8 +24,8 @@ absl::Time Now() {
 }  // namespace
 
 void LinkRules::SetAll(LinkRule rule) {
-  for (size_t from = 0; from < hosts(); ++from) {
-    for (size_t to = 0; to < hosts(); ++to) SetRule(from, to, rule);
+  for (size_t from = 0; from < computers(); ++from) {
+    for (size_t to = 0; to < computers(); ++to) SetRule(from, to, rule);
   }
 }
 

@@ -35,7 +35,7 @@ struct LinkRule {
 class LinkRules {
  public:
   virtual ~LinkRules() = default;
-  virtual size_t hosts() const = 0;
+  virtual size_t computers() const = 0;
   virtual void SetRule(size_t from, size_t to, LinkRule rule) = 0;
   void SetAll(LinkRule rule);
 };
@@ -50,7 +50,7 @@ class TapSwitch final : public LinkRules {
   TapSwitch(const TapSwitch&) = delete;
   TapSwitch& operator=(const TapSwitch&) = delete;
 
-  size_t hosts() const override { return taps_.size(); }
+  size_t computers() const override { return taps_.size(); }
   void SetRule(size_t from, size_t to, LinkRule rule) override;
 
  private:

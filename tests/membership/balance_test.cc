@@ -269,7 +269,7 @@ TEST(Balance, SpreadsCopiesOverAZoneThatIsNew) {
   }
 }
 
-TEST(Balance, IsOfEachGroupByItself) {
+TEST(Balance, IsOfEachShardSetByItself) {
   const HostedType a{1, "A"}, t{2, "T", "gpu"};
   ClusterState state = ClusterOf({{a}, {a}, {a}, {t}, {t}, {t}}, 60);
   Do(state, Joining("g", {a}));

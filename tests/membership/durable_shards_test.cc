@@ -41,7 +41,7 @@ const ShardEntry& OnDisk(const ClusterState& state) { return state.shards[kOnDis
 
 // ---- Groups of shards
 
-TEST(DurableGroups, OfFoundersStandBehindTheRolesOtherShards) {
+TEST(DurableShardSets, OfFoundersStandBehindTheRolesOtherShards) {
   const ClusterState state = DurableCluster(3, 4, 3, {kThing, kLedger, kArchive, kIndex});
   ASSERT_TRUE(Validate(state).ok()) << Validate(state);
   ASSERT_EQ(state.roles.size(), 4u);
@@ -57,7 +57,7 @@ TEST(DurableGroups, OfFoundersStandBehindTheRolesOtherShards) {
   EXPECT_EQ(Describe(state.roles[3]), "disk, on disk");
 }
 
-TEST(DurableGroups, AreAppendedWithTheFormatByTheFirstNodeThatHostsATypeOfThem) {
+TEST(DurableShardSets, AreAppendedWithTheFormatByTheFirstNodeThatHostsATypeOfThem) {
   ClusterState state = MakeCluster(3, 4);
   EXPECT_EQ(state.format, 1u);
   Do(state, Rejoin("d", 40, 0));
@@ -71,7 +71,7 @@ TEST(DurableGroups, AreAppendedWithTheFormatByTheFirstNodeThatHostsATypeOfThem) 
   EXPECT_EQ(state.format, kDurableFormat) << "the format must never fall";
 }
 
-TEST(DurableGroups, KeepToNodesThatHostDurableTypes) {
+TEST(DurableShardSets, KeepToNodesThatHostDurableTypes) {
   ClusterState state = DurableCluster(2, 4);
   Do(state, Joining("c", {kThing}));
   Repair(state);
@@ -84,7 +84,7 @@ TEST(DurableGroups, KeepToNodesThatHostDurableTypes) {
   EXPECT_THAT(std::string(refused.message()), HasSubstr("no types of role default, on disk"));
 }
 
-TEST(DurableGroups, AreComparedApartFromTheOthersOfTheRole) {
+TEST(DurableShardSets, AreComparedApartFromTheOthersOfTheRole) {
   const HostedType other{94, "Other"}, more{95, "More", kDefaultRole, true};
   const ClusterState state = DurableCluster(1, 4, 3, {kThing, other, kLedger});
   EXPECT_EQ(CodeOf(state, Restart(state, "x", 40, {kThing, kLedger, more})), absl::StatusCode::kOk);
@@ -93,7 +93,7 @@ TEST(DurableGroups, AreComparedApartFromTheOthersOfTheRole) {
                     HasSubstr("separately for durable types")));
 }
 
-TEST(DurableGroups, CountAmongTheRolesThatThereMayBe) {
+TEST(DurableShardSets, CountAmongTheRolesThatThereMayBe) {
   const ClusterState state = MakeCluster(1);
   Types types;
   for (uint64_t i = 1; 2 * i < kRolesMax; ++i) {
@@ -136,7 +136,7 @@ TEST(DurableTypes, NeedStorage) {
 
 // ---- Encoding
 
-TEST(DurableCodec, CarriesGroupsAndTypes) {
+TEST(DurableCodec, CarriesShardSetsAndTypes) {
   const ClusterState from = MakeCluster(3, 4);
   ClusterState to = from;
   const Register command = Restart(to, "d", 40, {kThing, kLedger, kArchive});
@@ -156,7 +156,7 @@ TEST(DurableCodec, CarriesGroupsAndTypes) {
   EXPECT_EQ(*patched, later);
 }
 
-TEST(DurableCodec, RefusesADurableGroupInAnOlderFormat) {
+TEST(DurableCodec, RefusesADurableShardSetInAnOlderFormat) {
   ClusterState state = DurableCluster(3);
   state.format = 1;
   EXPECT_EQ(DecodeClusterState(Encode(state)).status().code(), kInvalid);

@@ -23,7 +23,7 @@ class EvidenceBoardTest : public testing::Test {
     }
     return Found(Id128{9, 9}, ClusterConfig{}, founders);
   }
-  static ClusterState FiveHosts() {
+  static ClusterState FiveComputers() {
     return MapOf({{"a", "10.0.0.1:1"},
                   {"b", "10.0.0.2:1"},
                   {"c", "10.0.0.3:1"},
@@ -45,7 +45,7 @@ class EvidenceBoardTest : public testing::Test {
 
   absl::Time now_ = kFirstReport;
   absl::Time sign_ = absl::InfinitePast();
-  ClusterState map_ = FiveHosts();
+  ClusterState map_ = FiveComputers();
   EvidenceBoard board_;
 };
 
@@ -70,7 +70,7 @@ TEST_F(EvidenceBoardTest, TheOnlyOtherOneSuffices) {
   EXPECT_EQ(Judge("b"), Verdict::kShown);
 }
 
-TEST_F(EvidenceBoardTest, ObserversOnOneHostCountAsOneUnlessAllAreThere) {
+TEST_F(EvidenceBoardTest, ObserversOnOneComputerCountAsOneUnlessAllAreThere) {
   map_ =
       MapOf({{"a", "10.0.0.1:1"}, {"b", "10.0.0.1:2"}, {"c", "10.0.0.3:1"}, {"d", "10.0.0.4:1"}});
   for (const auto* observer : {"a", "b"}) {

@@ -66,8 +66,8 @@ TEST(HostedTypes, AreInTheTableAndAtTheNodesThatSaidSo) {
   EXPECT_THAT(state.FindNode("c")->types, ElementsAre(1, 2, 3));
   EXPECT_EQ(state.FindType(2)->name, "Branch");
   EXPECT_EQ(state.FindType(9), nullptr);
-  EXPECT_EQ(ListHosts(state, 2), "b, c");
-  EXPECT_EQ(ListHosts(state, 9), "");
+  EXPECT_EQ(ListHostingNodes(state, 2), "b, c");
+  EXPECT_EQ(ListHostingNodes(state, 9), "");
 }
 
 TEST(HostedTypes, OfAnotherProgramAreRefusedWithWhatEachHosts) {
@@ -162,7 +162,7 @@ TEST(HostedTypes, AreListedShortly) {
 
 // ---- Nodes that host no types
 
-TEST(HostlessNodes, GetNoCopyAtFounding) {
+TEST(NodesWithoutTypes, GetNoCopyAtFounding) {
   const ClusterState state = ClusterOf({{kA}, {}, {kA}});
   EXPECT_THAT(CopiesOf(state), ElementsAre(1, 3));
   EXPECT_THAT(PrimariesOf(state), ElementsAre(1, 3));
@@ -170,7 +170,7 @@ TEST(HostlessNodes, GetNoCopyAtFounding) {
   EXPECT_TRUE(Validate(state).ok()) << Validate(state);
 }
 
-TEST(HostlessNodes, GetNoCopyByRepairsMovesElectionsOrCommand) {
+TEST(NodesWithoutTypes, GetNoCopyByRepairsMovesElectionsOrCommand) {
   ClusterState state = ClusterOf({{kA}, {kA}, {kA}});
   Do(state, Joining("m", {}));
   const Boot member = state.FindNode("m")->boot;
@@ -186,7 +186,7 @@ TEST(HostlessNodes, GetNoCopyByRepairsMovesElectionsOrCommand) {
   EXPECT_THAT(CopiesOf(state), Not(::testing::Contains(member)));
 }
 
-TEST(HostlessNodes, AreNotWhereALostShardStartsAgain) {
+TEST(NodesWithoutTypes, AreNotWhereALostShardStartsAgain) {
   ClusterState state = ClusterOf({{kA}, {}}, 1);
   Do(state, Restarting(state, "a", {}));
   ASSERT_EQ(state.shards[0].state, ShardState::kLost);
@@ -196,7 +196,7 @@ TEST(HostlessNodes, AreNotWhereALostShardStartsAgain) {
   EXPECT_EQ(state.shards[0].primary, state.FindNode("h")->boot);
 }
 
-TEST(HostlessNodes, DoNotCountForReplicasAndMinIsr) {
+TEST(NodesWithoutTypes, DoNotCountForReplicasAndMinIsr) {
   ClusterState state = ClusterOf({{kA}, {kA}, {}, {}});
   EXPECT_EQ(state.roles[0].min_isr, 1u) << "only two nodes can hold copies";
   Repair(state);
@@ -209,13 +209,13 @@ TEST(HostlessNodes, DoNotCountForReplicasAndMinIsr) {
   EXPECT_EQ(state.roles[0].min_isr, 2u);
 }
 
-TEST(HostlessNodes, ThatCameBackSoDoNotLowerMinIsr) {
+TEST(NodesWithoutTypes, ThatCameBackSoDoNotLowerMinIsr) {
   ClusterState state = ClusterOf({{kA}, {kA}, {kA}});
   Do(state, Restarting(state, "c", {}));
   EXPECT_EQ(state.roles[0].min_isr, 2u);
 }
 
-TEST(HostlessNodes, AloneLeaveAllShardsLost) {
+TEST(NodesWithoutTypes, AloneLeaveAllShardsLost) {
   const ClusterState state = ClusterOf({{}, {}});
   EXPECT_TRUE(Validate(state).ok()) << Validate(state);
   EXPECT_EQ(state.shards[0].state, ShardState::kLost);

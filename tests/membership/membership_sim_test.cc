@@ -346,7 +346,7 @@ TEST_P(Death, OfTheCoordinatorToo) {
 
 TEST_P(Death, ObservedOnTheSameComputerIsProof) {
   SimOptions options;
-  options.hosts = SimHosts::kShared;
+  options.computers = SimComputers::kShared;
   MembershipWorld world(seed(), options);
   EXPECT_LT(KillAndWait(world, seed() % 2 == 0 ? "a" : "b"), absl::Milliseconds(100))
       << world.Log();
@@ -705,7 +705,7 @@ TEST_P(MembershipSim, TwoSurviveTheLossOfTheOneThatDoesNotVote) {
 
 TEST_P(MembershipSim, TwoThatDieTogetherAreOneChangeOfTheMap) {
   SimOptions options;
-  options.hosts = SimHosts::kShared;
+  options.computers = SimComputers::kShared;
   MembershipWorld world(seed(), options);
   const Names names = {"a", "b", "c", "d", "e"};
   world.AddMachines(names);

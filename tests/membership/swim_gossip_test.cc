@@ -117,7 +117,7 @@ TEST_F(SwimGossip, AFewMembersAreAllTold) {
   }
 }
 
-TEST_F(SwimGossip, OfManyMembersAFewPerRoundAndASettledLimit) {
+TEST_F(SwimGossip, OfManyMembersAFewPerRoundAndAFixedLimit) {
   answering = {"*"};
   std::vector<std::string> names;
   for (int i = 0; i < 40; ++i) names.push_back("n" + std::to_string(i));

@@ -79,7 +79,7 @@ class ProcessTest : public ::testing::Test {
     return true;
   }
   // Returns true if all three nodes are up, and every shard has three in-sync copies.
-  bool Settled() {
+  bool IsStable() {
     const auto& map = client_->map();
     if (!map || map->nodes.size() != 3) return false;
     for (const auto& node : map->nodes) {
@@ -94,7 +94,7 @@ class ProcessTest : public ::testing::Test {
     return true;
   }
   void Start() {
-    ASSERT_TRUE(RunUntil([&] { return Settled(); }));
+    ASSERT_TRUE(RunUntil([&] { return IsStable(); }));
     load_->Start();
     ASSERT_TRUE(RunUntil([&] { return load_->answered() > 500; }));
   }
@@ -126,7 +126,7 @@ class ProcessTest : public ::testing::Test {
         << "no node noticed the death of " << name;
     Run(absl::Milliseconds(500));
     cluster_->Start(IndexOf(name));
-    ASSERT_TRUE(RunUntil([&] { return Settled(); })) << name << " did not join the cluster again";
+    ASSERT_TRUE(RunUntil([&] { return IsStable(); })) << name << " did not join the cluster again";
   }
 
   const std::vector<std::string> words_ = MakeWords();
@@ -154,7 +154,8 @@ TEST_F(ProcessTest, ARestartFasterThanDetectionLosesAndDoublesNothing) {
   const Boot before = client_->map()->FindNode("n2")->boot;
   cluster_->Kill(IndexOf("n2"), SIGKILL);
   cluster_->Start(IndexOf("n2"));
-  ASSERT_TRUE(RunUntil([&] { return client_->map()->FindNode("n2")->boot > before && Settled(); }));
+  ASSERT_TRUE(
+      RunUntil([&] { return client_->map()->FindNode("n2")->boot > before && IsStable(); }));
   StopAndCheck();
 }
 
@@ -165,7 +166,7 @@ TEST_F(ProcessTest, AStoppedNodeIsReplacedAndComesBackAsABackup) {
   ASSERT_TRUE(RunUntil([&] { return !IsUp(stopped); }));
   Run(absl::Seconds(1));
   cluster_->Kill(IndexOf(stopped), SIGCONT);
-  ASSERT_TRUE(RunUntil([&] { return Settled(); }));
+  ASSERT_TRUE(RunUntil([&] { return IsStable(); }));
   StopAndCheck();
 }
 
@@ -197,7 +198,7 @@ TEST_F(ProcessTest, AHangupEndsNobody) {
 // Two of the three nodes are killed. The third node may have the only copies that are left, and
 // cannot hand them over without a majority of the voters. So it ends only at the second SIGTERM.
 TEST_F(ProcessTest, ToldToEndWithoutAQuorumItGoesOnUntilItIsToldAgain) {
-  ASSERT_TRUE(RunUntil([&] { return Settled(); }));
+  ASSERT_TRUE(RunUntil([&] { return IsStable(); }));
   cluster_->Kill(IndexOf("n1"), SIGKILL);
   cluster_->Kill(IndexOf("n2"), SIGKILL);
   cluster_->Kill(IndexOf("n3"), SIGTERM);

@@ -392,7 +392,7 @@ TEST_F(SimDatagramTest, CutLosesThem) {
   EXPECT_EQ(SendNumbered(10).size(), 10u);
 }
 
-TEST_F(SimDatagramTest, UnboundPortAnswersRefusedAndSilentHostDoesNot) {
+TEST_F(SimDatagramTest, UnboundPortAnswersRefusedAndSilentComputerDoesNot) {
   a_->Send(At("b", 6), Bytes("x"));
   auto event = Await(a_->Receive());
   EXPECT_EQ(event.kind, DatagramEvent::Kind::kRefused);

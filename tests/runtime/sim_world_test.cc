@@ -299,19 +299,19 @@ TEST_F(SimWorldTest, ExitsOfOtherComputersCannotBeWatched) {
   EXPECT_FALSE(world_.machine("a").WatchExit(world_.machine("b").process()).has_value());
 }
 
-class SharedHostTest : public SimTest {
+class SharedComputerTest : public SimTest {
  public:
-  SharedHostTest() : SimTest(Shared()) {}
+  SharedComputerTest() : SimTest(Shared()) {}
 
  private:
   static SimOptions Shared() {
     SimOptions options;
-    options.hosts = SimHosts::kShared;
+    options.computers = SimComputers::kShared;
     return options;
   }
 };
 
-TEST_F(SharedHostTest, ExitIsSeenSoonAfterTheKill) {
+TEST_F(SharedComputerTest, ExitIsSeenSoonAfterTheKill) {
   auto b = world_.machine("b").process();
   Pending<void> exit(*world_.machine("a").WatchExit(b));
   world_.RunFor(kSoon);

@@ -25,7 +25,7 @@ class BridgeTest : public ClusterFixture {
         node.state = NodeState::kFenced;
       }
     }
-    return ChooseHosts(map, Copies(map), shard, {entry.primary}, kLearners);
+    return ChooseNodesForCopies(map, Copies(map), shard, {entry.primary}, kLearners);
   }
 };
 

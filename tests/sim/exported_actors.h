@@ -21,7 +21,7 @@ class ExportedActors final : public ClusterExport::Receiver {
   void PutInto(sim::Cluster& cluster, Client& client) const {
     auto origin = client.Origin();
     for (const auto& [shard, actors] : of_shard_) {
-      for (const ExportedActor& actor : GroupByActor(actors)) {
+      for (const ExportedActor& actor : SplitByActor(actors)) {
         cluster.Await(ImportActor(*origin, actor, absl::Now()));
       }
     }

@@ -146,7 +146,7 @@ TEST_P(LeagueTest, OneActorIsCalledByManyMoreThanItRemembers) {
       << "all callers have confirmed their answers, so no record is needed";
   EXPECT_LE(records.encoded_bytes(), kPlayers * 30);
   cluster_->Run(absl::Minutes(2));
-  EXPECT_LE(RecordsOf({capnp::typeId<Board>(), "all"}).settled_count(), 16u)
+  EXPECT_LE(RecordsOf({capnp::typeId<Board>(), "all"}).finished_count(), 16u)
       << "only the entries for the callers' shards may be left";
 }
 

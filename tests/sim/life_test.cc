@@ -174,7 +174,7 @@ TEST_P(LifeTest, OnDeactivateThatNeverEndsIsCutShortAndChangesNothing) {
   EXPECT_EQ(office_.activated["x"], 2u);
 }
 
-TEST_P(LifeTest, OnDeactivateIsCutShortThoughACallerSettlesMeanwhile) {
+TEST_P(LifeTest, OnDeactivateIsCutShortThoughAMarkArrivesMeanwhile) {
   office_.never_deactivates.insert("x");
   // When z is activated, it calls x. One second later, z tells x that this call is settled, which
   // means that z will never repeat the call.

@@ -81,7 +81,7 @@ TEST_P(ResumeTest, PayersWhoUseTheSameNumberAreAllHeard) {
 // must keep their records of these calls, or a repeated call would take effect twice. They keep the
 // records as long as the method that asked for Resume() counts as unsettled (its calls may be
 // repeated). The next primary must still count this method as unsettled.
-TEST_P(ResumeTest, TheTurnThatAskedForItStaysUnsettledThroughAFailover) {
+TEST_P(ResumeTest, TheTurnThatAskedForItStaysRepeatableThroughAFailover) {
   sim::Cluster cluster({.seed = GetParam()}, registry_);
   auto& teller = cluster.AddClient("teller");
   ASSERT_TRUE(cluster.AwaitStable()) << cluster.Describe();
@@ -92,17 +92,17 @@ TEST_P(ResumeTest, TheTurnThatAskedForItStaysUnsettledThroughAFailover) {
   // first batch of an epoch does not count as a change, because with it a new primary only repeats
   // older changes.
   auto resuming = [&](Epoch epoch) {
-    std::vector<uint64_t> unsettled;
+    std::vector<uint64_t> repeatable;
     for (const auto& name : cluster.names()) {
       if (!cluster.has(name)) continue;
       cluster.node(name).ForEachReplica([&](const ShardReplica& replica) {
         const auto* stored = replica.store().Find(payer);
         if (stored == nullptr || !stored->resume) return;
         if (stored->version.epoch != epoch || stored->version.seq == 1) return;
-        unsettled.push_back(stored->oldest_unsettled);
+        repeatable.push_back(stored->oldest_repeatable);
       });
     }
-    return unsettled;
+    return repeatable;
   };
   auto paid = At(teller, 0).Transfer(At(teller, 1), 13).AsPromise().eagerlyEvaluate(nullptr);
   ASSERT_TRUE(cluster.RunUntil([&] { return resuming(1).size() == 3; }));

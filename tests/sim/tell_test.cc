@@ -153,7 +153,7 @@ TEST_P(TellTest, ThatIsNotPartOfTheBatchIsFoundOut) {
   EXPECT_GT(WrongThroughKills(mutations, 16), 0u);
 }
 
-TEST_P(TellTest, ThatCountsAsSettledBeforeItIsAnsweredIsFoundOut) {
+TEST_P(TellTest, ThatCountsAsFinishedBeforeItIsAnsweredIsFoundOut) {
   ReplicaMutations mutations;
   mutations.told_record_dropped = true;
   EXPECT_GT(WrongThroughKills(mutations, 16), 0u);

@@ -72,14 +72,14 @@ class Transfers : public ::testing::TestWithParam<uint64_t> {
     sim::Storm storm(arena, sim::DrawNemeses(arena.random));
     storm.Rage(absl::Seconds(6));
     storm.Heal();
-    auto settle = [&] {
+    auto await_stable = [&] {
       ASSERT_TRUE(cluster.AwaitStable(absl::Minutes(2))) << cluster.Describe() << "\n"
                                                          << absl::StrJoin(storm.said(), "\n");
     };
-    settle();
+    await_stable();
     then(random);
     open = false;
-    settle();
+    await_stable();
     cluster.Await(kj::mv(transfers));
   }
 

@@ -35,7 +35,7 @@ class FakeControl final : public WorkerControl {
       kj::throwFatalException(Failed("told to throw"));
     }
     if (call->header().interface_id == kActivationInterface) {
-      settled.push_back(std::get<ActorCall>(call->header().id).oldest_unsettled);
+      marks.push_back(std::get<ActorCall>(call->header().id).oldest_repeatable);
       call->Finish(Payload(call->params()));
       return true;
     }
@@ -76,7 +76,7 @@ class FakeControl final : public WorkerControl {
   SharedMap map;
   bool throw_next = false;
   bool refuse_next = false;
-  std::vector<uint64_t> refused, forwarded, settled;
+  std::vector<uint64_t> refused, forwarded, marks;
   std::vector<kj::Function<void(Payload)>> statuses;
 
  private:
@@ -146,7 +146,7 @@ class WorkerTest : public ::testing::Test {
   void DeliverAddTo(ActorCall id, std::string& outcome) {
     DeliverByActor(capnp::typeId<Counter>(), 3, id, outcome);
   }
-  void DeliverSettle(ActorCall id, std::string& outcome) {
+  void DeliverMark(ActorCall id, std::string& outcome) {
     DeliverByActor(kActivationInterface, 0, id, outcome);
   }
   void DeliverByActor(uint64_t interface_id, uint16_t method, ActorCall id, std::string& outcome) {
@@ -301,28 +301,28 @@ TEST_F(WorkerTest, AnActorTellsItsMarkToWhomItHasCalled) {
           .eagerlyEvaluate(nullptr);
   world_.RunFor(absl::Seconds(3));
   EXPECT_THAT(control_.forwarded, ElementsAre(5));
-  EXPECT_THAT(control_.settled, ElementsAre()) << "the turn of the call is still open";
+  EXPECT_THAT(control_.marks, ElementsAre()) << "the turn of the call is still open";
   control_.AnswerAll();
   world_.RunFor(absl::Seconds(3));
   EXPECT_TRUE(answered);
-  EXPECT_THAT(control_.settled, ElementsAre(2));
+  EXPECT_THAT(control_.marks, ElementsAre(2));
   world_.RunFor(absl::Seconds(30));
-  EXPECT_THAT(control_.settled, ElementsAre(2)) << "once";
+  EXPECT_THAT(control_.marks, ElementsAre(2)) << "once";
 }
 
-TEST_F(WorkerTest, AnswersWhoAsksAgainForACallThatIsSettledWhileItRuns) {
+TEST_F(WorkerTest, AnswersWhoAsksAgainForACallThatAMarkPassesWhileItRuns) {
   GiveMap();
   world_.RunFor(absl::Seconds(1));
   const ActorId caller{CounterId("x").type, "caller"};
-  std::string first, again, settled, later;
+  std::string first, again, mark_answer, later;
   DeliverAddTo({caller, 1, 1, 7, 7, {1, 1}}, first);
   DeliverAddTo({caller, 1, 1, 7, 7, {1, 1}}, again);
-  DeliverSettle({caller, 1, 2, 8, 8, {0, 8}}, settled);
+  DeliverMark({caller, 1, 2, 8, 8, {0, 8}}, mark_answer);
   ASSERT_THAT(control_.forwarded, ElementsAre(5));
   control_.AnswerAll();
   world_.RunFor(absl::Seconds(1));
   EXPECT_EQ(first, "results");
-  EXPECT_EQ(settled, "results");
+  EXPECT_EQ(mark_answer, "results");
   EXPECT_THAT(again, ::testing::HasSubstr("Stale: the caller of"));
   // A failover has undone the method that made the call. In the next epoch, the caller makes the
   // same call again.
@@ -337,14 +337,14 @@ TEST_F(WorkerTest, RunsAWaitingCallThatALaterEpochOfItsCallerHasMadeAgain) {
   GiveMap();
   world_.RunFor(absl::Seconds(1));
   const ActorId other{CounterId("x").type, "other"}, caller{CounterId("x").type, "caller"};
-  std::string earlier, running, first, again, settled;
+  std::string earlier, running, first, again, mark_answer;
   DeliverAddTo({caller, 1, 1, 6, 6, {1, 1}}, earlier);
   control_.AnswerAll();
   world_.RunFor(absl::Seconds(1));
   DeliverAddTo({other, 1, 1, 1, 1, {1, 1}}, running);
   DeliverAddTo({caller, 1, 1, 7, 7, {2, 2}}, first);
   DeliverAddTo({caller, 1, 2, 9, 7, {2, 2}}, again);
-  DeliverSettle({caller, 1, 2, 9, 8, {0, 9}}, settled);
+  DeliverMark({caller, 1, 2, 9, 8, {0, 9}}, mark_answer);
   ASSERT_THAT(control_.forwarded, ElementsAre(5, 5)) << "one call runs and the others wait";
   control_.AnswerAll();
   world_.RunFor(absl::Seconds(1));
@@ -724,7 +724,7 @@ TEST_F(WorkerLimitsTest, AClientThatCallsInAnActorsNameIsRefused) {
   EXPECT_THAT(failures_, ::testing::ElementsAre(::testing::HasSubstr("only nodes send those"),
                                                 ::testing::HasSubstr("only nodes send those")));
   EXPECT_THAT(control_.forwarded, ::testing::IsEmpty());
-  EXPECT_THAT(control_.settled, ::testing::IsEmpty());
+  EXPECT_THAT(control_.marks, ::testing::IsEmpty());
   EXPECT_FALSE(ended_);
 }
 

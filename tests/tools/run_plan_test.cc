@@ -21,11 +21,12 @@ using ::testing::Optional;
 using Table = std::vector<std::pair<std::string, std::string>>;
 
 // Returns a text like "me@a:4/8 b:1", or the error message.
-std::string Shown(const absl::StatusOr<RunHosts>& hosts) {
-  if (!hosts.ok()) return std::string(hosts.status().message());
-  return absl::StrJoin(*hosts, " ", [](std::string* out, const RunHost& host) {
-    absl::StrAppend(out, host.user, host.user.empty() ? "" : "@", host.name, ":", host.slots);
-    if (host.slots_max != 0) absl::StrAppend(out, "/", host.slots_max);
+std::string Shown(const absl::StatusOr<RunComputers>& computers) {
+  if (!computers.ok()) return std::string(computers.status().message());
+  return absl::StrJoin(*computers, " ", [](std::string* out, const RunComputer& computer) {
+    absl::StrAppend(out, computer.user, computer.user.empty() ? "" : "@", computer.name, ":",
+                    computer.slots);
+    if (computer.slots_max != 0) absl::StrAppend(out, "/", computer.slots_max);
   });
 }
 
@@ -40,22 +41,22 @@ absl::StatusOr<RunPlan> Plan(const std::string& line,
                   [](const std::string&) -> absl::StatusOr<std::string> { return "f slots=2"; }});
 }
 
-TEST(RunHosts, ReadsAList) {
-  for (const auto& [text, hosts] :
+TEST(RunComputers, ReadsAList) {
+  for (const auto& [text, computers] :
        Table{{"a", "a:1"},
              {"a:4,me@b.org:2", "a:4 me@b.org:2"},
              {"a,b,a:2,a", "a:4 b:1"},
              {"10.0.0.1:3,[fe80::1]:2,me@[::1]", "10.0.0.1:3 fe80::1:2 me@::1:1"}}) {
-    EXPECT_EQ(Shown(ParseHostList(text)), hosts);
+    EXPECT_EQ(Shown(ParseComputerList(text)), computers);
   }
   for (const char* text : {"", "a,", "a:", "a:0", "a:-1", "a:1025", "a:x", "a:1:2", "@a",
                            "-oProxyCommand", "-x@a", "a b", "a;b", "$(x)"}) {
-    EXPECT_THAT(Shown(ParseHostList(text)), HasSubstr("--hosts: expected [USER@]HOST")) << text;
+    EXPECT_THAT(Shown(ParseComputerList(text)), HasSubstr("--hosts: expected [USER@]HOST")) << text;
   }
 }
 
-TEST(RunHosts, ReadsAHostfile) {
-  for (const auto& [text, hosts] :
+TEST(RunComputers, ReadsAHostfile) {
+  for (const auto& [text, computers] :
        Table{{"a\nb slots=4\n", "a:0 b:4"},
              {"# all\r\n\r\n  me@a\tslots = 2  max_slots=3 # two\r\n", "me@a:2/3"},
              {"a\nb\na\na", "a:3 b:0"},
@@ -70,30 +71,32 @@ TEST(RunHosts, ReadsAHostfile) {
               "f:1: expected no more slots than max_slots, got \"a slots=3 max_slots=2\""},
              {"=", "f:1: expected HOST or USER@HOST at the start of the line, got \"=\""},
              {"me@a\nyou@a", "f:2: expected the same user as before for a, got \"you\""}}) {
-    EXPECT_EQ(Shown(ParseHostfile(text, "f")), hosts);
+    EXPECT_EQ(Shown(ParseHostfile(text, "f")), computers);
   }
 }
 
-TEST(RunHosts, ReadsTheVariablesOfSlurm) {
-  for (const auto& [list, hosts] : Table{{"a", "a:1"},
-                                         {"n[08-10,3],gpu", "n08:1 n09:1 n10:1 n3:1 gpu:1"},
-                                         {"n[9-10]-ib", "n9-ib:1 n10-ib:1"},
-                                         {"r[1-2]n[0,5]", "r1n0:1 r1n5:1 r2n0:1 r2n5:1"}}) {
-    EXPECT_EQ(Shown(ParseSlurmHosts(list, "")), hosts);
+TEST(RunComputers, ReadsTheVariablesOfSlurm) {
+  for (const auto& [list, computers] : Table{{"a", "a:1"},
+                                             {"n[08-10,3],gpu", "n08:1 n09:1 n10:1 n3:1 gpu:1"},
+                                             {"n[9-10]-ib", "n9-ib:1 n10-ib:1"},
+                                             {"r[1-2]n[0,5]", "r1n0:1 r1n5:1 r2n0:1 r2n5:1"}}) {
+    EXPECT_EQ(Shown(ParseSlurmComputers(list, "")), computers);
   }
-  EXPECT_EQ(Shown(ParseSlurmHosts("n[1-4]", "2(x3),1")), "n1:2 n2:2 n3:2 n4:1");
+  EXPECT_EQ(Shown(ParseSlurmComputers("n[1-4]", "2(x3),1")), "n1:2 n2:2 n3:2 n4:1");
   for (const char* list : {"", "n[", "n]", "n[]", "n[2-1]", "n[1-2-3]", "n[a]", "a,,b", "n[[1]]"}) {
-    EXPECT_THAT(Shown(ParseSlurmHosts(list, "")), HasSubstr("expected host names such as")) << list;
+    EXPECT_THAT(Shown(ParseSlurmComputers(list, "")), HasSubstr("expected host names such as"))
+        << list;
   }
   for (const char* list : {"n[1-257]", "n[0-999999999]m[0-999999999]k[0-999999999]"}) {
-    EXPECT_THAT(Shown(ParseSlurmHosts(list, "")), HasSubstr("at most 256 hosts")) << list;
+    EXPECT_THAT(Shown(ParseSlurmComputers(list, "")), HasSubstr("at most 256 hosts")) << list;
   }
   for (const char* tasks : {"2", "2(x3)", "2(x2", "0,1", "x", "1(x)", "1(x999999999)"}) {
-    EXPECT_THAT(Shown(ParseSlurmHosts("a,b", tasks)), HasSubstr("SLURM_TASKS_PER_NODE")) << tasks;
+    EXPECT_THAT(Shown(ParseSlurmComputers("a,b", tasks)), HasSubstr("SLURM_TASKS_PER_NODE"))
+        << tasks;
   }
 }
 
-TEST(RunHosts, RanksFillTheSlotsAndThenSpreadEvenly) {
+TEST(RunComputers, RanksFillTheSlotsAndThenSpreadEvenly) {
   struct Row {
     const char* hostfile;
     int ranks;
@@ -110,14 +113,14 @@ TEST(RunHosts, RanksFillTheSlotsAndThenSpreadEvenly) {
            {"a max_slots=2", 3, "the max_slots of the hosts allow only 2 ranks, not 3"},
            {"a slots=1024\nb slots=1", 0,
             "the hosts have 1025 slots, but a team has at most 1024 ranks: set -n"}}) {
-    const RunHosts hosts = ParseHostfile(row.hostfile, "f").value();
-    const auto nodes = PlaceRanks(hosts, PlaceNodes(hosts.size(), 3), row.ranks);
+    const RunComputers computers = ParseHostfile(row.hostfile, "f").value();
+    const auto nodes = PlaceRanks(computers, PlaceNodes(computers.size(), 3), row.ranks);
     EXPECT_EQ(nodes.ok() ? absl::StrJoin(*nodes, "") : std::string(nodes.status().message()),
               row.nodes);
   }
 }
 
-TEST(RunHosts, ANodeListensAtAnAddressOfItsOwnComputer) {
+TEST(RunComputers, ANodeListensAtAnAddressOfItsOwnComputer) {
   EXPECT_EQ(ChooseNodeAddress({"10.0.0.1", "10.1.0.1"}, {"127.0.1.1", "10.1.0.1", "10.0.0.1"}),
             "10.1.0.1");
   EXPECT_EQ(ChooseNodeAddress({"10.0.0.1", "10.1.0.1"}, {"8.8.8.8"}), "10.0.0.1");
@@ -153,20 +156,20 @@ TEST(RunOptions, AnErrorNamesTheFlag) {
   }
 }
 
-TEST(RunPlan, TakesHostsFromTheFlagThenTheFileThenSlurm) {
+TEST(RunPlan, TakesComputersFromTheFlagThenTheFileThenSlurm) {
   const std::map<std::string, std::string> slurm = {{"SLURM_JOB_NODELIST", "s"}};
-  for (const auto& [line, hosts] : Table{{"--hostfile f --hosts a p", "a:1"},
-                                         {"--hostfile f p", "f:2"},
-                                         {"p", "s:1"},
-                                         {"--nodes-here 5 p", "localhost:5"}}) {
-    EXPECT_EQ(Shown(Plan(line, slurm)->hosts), hosts);
+  for (const auto& [line, computers] : Table{{"--hostfile f --hosts a p", "a:1"},
+                                             {"--hostfile f p", "f:2"},
+                                             {"p", "s:1"},
+                                             {"--nodes-here 5 p", "localhost:5"}}) {
+    EXPECT_EQ(Shown(Plan(line, slurm)->computers), computers);
   }
-  EXPECT_EQ(Shown(Plan("p")->hosts), "localhost:3");
+  EXPECT_EQ(Shown(Plan("p")->computers), "localhost:3");
 }
 
-TEST(RunPlan, HasThreeNodesAndAZoneForEachHost) {
+TEST(RunPlan, HasThreeNodesAndAZoneForEachComputer) {
   const RunPlan plan = Plan("--hosts own,b p").value();
-  EXPECT_THAT(plan.host_of_node, ElementsAre(0, 0, 1));
+  EXPECT_THAT(plan.computer_of_node, ElementsAre(0, 0, 1));
   EXPECT_THAT(plan.nodes[1].keeper, ElementsAre("/bin/troupe", "keep-node"));
   EXPECT_THAT(plan.nodes[1].command, Contains("--zone=host1"));
   EXPECT_THAT(plan.nodes[2].keeper, Contains("b"));
@@ -176,10 +179,10 @@ TEST(RunPlan, HasThreeNodesAndAZoneForEachHost) {
 
 TEST(RunPlan, HasFiveNodesForThreeCopies) {
   EXPECT_EQ(Plan("--copies 3 p")->nodes.size(), 5u);
-  EXPECT_THAT(Plan("--copies 3 --hosts a,b,c p")->host_of_node, ElementsAre(0, 0, 1, 1, 2));
+  EXPECT_THAT(Plan("--copies 3 --hosts a,b,c p")->computer_of_node, ElementsAre(0, 0, 1, 1, 2));
 }
 
-TEST(RunPlan, StaysOnTheLoopbackAddressOnlyIfAllHostsDo) {
+TEST(RunPlan, StaysOnTheLoopbackAddressOnlyIfAllComputersDo) {
   EXPECT_TRUE(Plan("p")->on_loopback);
   EXPECT_TRUE(Plan("--hosts localhost,127.0.0.2 p")->on_loopback);
   EXPECT_FALSE(Plan("--hosts localhost,127.example.org p")->on_loopback);
@@ -296,7 +299,7 @@ TEST_F(RosterTest, GivesANodeUpOnlyIfItDiesOftenInAShortTime) {
   EXPECT_FALSE(die_and_return(now_ + absl::Hours(1)));
 }
 
-TEST_F(RosterTest, TriesAnUnreachableHostTenTimesWithGrowingPauses) {
+TEST_F(RosterTest, TriesAnUnreachableComputerTenTimesWithGrowingPauses) {
   absl::Time now = now_;
   for (int i = 0; i < 10; ++i) {
     const auto pause = roster_.OnDeath(now, 0);

@@ -272,7 +272,7 @@ uses_ssh_with_certificates() {
   finish
 }
 
-survives_the_loss_of_a_host() {
+survives_the_loss_of_a_computer() {
   start --hosts a,b,c
   touch "$work/down.b"
   kill -9 "$(<"$work/ssh.b")"
@@ -284,7 +284,7 @@ survives_the_loss_of_a_host() {
   finish
 }
 
-names_a_host_that_fails() {
+names_a_computer_that_fails() {
   touch "$work/down.gone"
   run 1 --hosts a,gone,c "$program"
   says "node n2 on gone cannot be reached: .*No route to host"
@@ -314,8 +314,8 @@ leaves_nothing_after_a_signal() {
 
 (($# > 0)) || set -- forwards_output_and_arguments survives_planned_kills \
   survives_the_death_of_each_node shares_a_computer_and_ports reports_failures_of_the_program \
-  refuses_other_programs uses_ssh_with_certificates survives_the_loss_of_a_host \
-  names_a_host_that_fails uses_slurm leaves_nothing_after_a_signal \
+  refuses_other_programs uses_ssh_with_certificates survives_the_loss_of_a_computer \
+  names_a_computer_that_fails uses_slurm leaves_nothing_after_a_signal \
   reports_no_recovery_before_a_new_step survives_two_deaths_at_once \
   survives_kills_during_the_start starts_again_only_after_a_kill \
   removes_the_keys_after_a_failed_restart names_the_launcher_if_started_alone

@@ -170,12 +170,12 @@ Task<void> RunCluster::AwaitListening(size_t node, absl::Time limit) {
 }
 
 std::vector<std::string> RunCluster::NodesOfRanks() const {
-  RunHosts hosts = plan_.hosts;
+  RunComputers computers = plan_.computers;
   for (size_t i = 0; i < nodes_.size(); ++i) {
-    int& slots = hosts[plan_.host_of_node[i]].slots;
+    int& slots = computers[plan_.computer_of_node[i]].slots;
     if (slots == 0) slots = std::clamp(nodes_[i].cores, 1, kRanksMax);
   }
-  const auto placed = PlaceRanks(hosts, plan_.host_of_node, options_.team.ranks);
+  const auto placed = PlaceRanks(computers, plan_.computer_of_node, options_.team.ranks);
   if (!placed.ok()) throw Failed(std::string(placed.status().message()));
   std::vector<std::string> names;
   for (const size_t node : *placed) names.push_back(plan_.nodes[node].name);

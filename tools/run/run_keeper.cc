@@ -20,7 +20,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "run_hosts.h"
+#include "run_computers.h"
 #include "run_messages.h"
 #include "run_process.h"
 #include "troupe/actors/names/setting_values.h"

@@ -48,14 +48,14 @@ void AddTeamFlags(Flags& flags, TeamOptions& team) {
             [&team](const std::string& value) { return ReadTime(value, team.wait_limit); });
 }
 
-void AddHostFlags(Flags& flags, RunOptions& options) {
+void AddComputerFlags(Flags& flags, RunOptions& options) {
   flags.Add({"hosts", "HOST:SLOTS,...", "", "",
              "Starts the nodes on these hosts, by ssh. A host may be USER@HOST. Without :SLOTS, it "
              "has room for one rank."},
             [&options](const std::string& value) {
-              auto hosts = ParseHostList(value);
-              if (hosts.ok()) options.hosts = *hosts;
-              return hosts.status();
+              auto computers = ParseComputerList(value);
+              if (computers.ok()) options.computers = *computers;
+              return computers.status();
             });
   flags.Text("hostfile", "FILE", options.hostfile,
              "Like --hosts, but reads the hosts from a hostfile of Open MPI.");
@@ -128,7 +128,7 @@ void AddKillFlags(Flags& flags, std::vector<PlannedKill>& kills) {
 Flags RunFlags(RunOptions& options) {
   Flags flags;
   AddTeamFlags(flags, options.team);
-  AddHostFlags(flags, options);
+  AddComputerFlags(flags, options);
   AddNetworkFlags(flags, options);
   AddNodeFlags(flags, options);
   AddKillFlags(flags, options.kills);
@@ -157,7 +157,7 @@ absl::Status CheckRunOptions(const RunOptions& options) {
   if (options.program.empty()) {
     return absl::InvalidArgumentError("run: expected a program, as in `troupe run -n 4 ./heat`");
   }
-  if (options.nodes_here != 0 && (!options.hosts.empty() || !options.hostfile.empty())) {
+  if (options.nodes_here != 0 && (!options.computers.empty() || !options.hostfile.empty())) {
     return absl::InvalidArgumentError("--nodes-here does not go with --hosts or --hostfile");
   }
   if (options.insecure && !options.certs.empty()) {

@@ -10,7 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "run_hosts.h"
+#include "run_computers.h"
 #include "troupe/compute/team.h"
 
 namespace troupe {
@@ -25,7 +25,7 @@ struct RunOptions {
   bool help = false;
   std::string program;
   TeamOptions team = {.ranks = 0};  // 0 ranks means one for each slot.
-  RunHosts hosts;                   // From --hosts.
+  RunComputers computers;           // From --hosts.
   std::string hostfile;
   int nodes_here = 0;  // 0 if --nodes-here is not set.
   std::string ssh = "ssh -T -o BatchMode=yes -o ConnectTimeout=5 -o ServerAliveInterval=10";

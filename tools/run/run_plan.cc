@@ -21,27 +21,29 @@ std::string VariableOf(const RunSurroundings& here, const std::string& name) {
 }
 
 Starter ChooseStarter(const RunOptions& options, const RunSurroundings& here) {
-  if (!options.hosts.empty() || !options.hostfile.empty()) return Starter::kSsh;
+  if (!options.computers.empty() || !options.hostfile.empty()) return Starter::kSsh;
   const bool slurm = options.nodes_here == 0 && !VariableOf(here, "SLURM_JOB_NODELIST").empty();
   return slurm ? Starter::kSrun : Starter::kNone;
 }
 
-absl::StatusOr<RunHosts> ChooseHosts(const RunOptions& options, const RunSurroundings& here,
-                                     Starter starter, size_t nodes_min) {
-  if (starter == Starter::kNone) return RunHosts{{"localhost", "", static_cast<int>(nodes_min)}};
+absl::StatusOr<RunComputers> ChooseComputers(const RunOptions& options, const RunSurroundings& here,
+                                             Starter starter, size_t nodes_min) {
+  if (starter == Starter::kNone)
+    return RunComputers{{"localhost", "", static_cast<int>(nodes_min)}};
   if (starter == Starter::kSrun) {
-    return ParseSlurmHosts(VariableOf(here, "SLURM_JOB_NODELIST"),
-                           VariableOf(here, "SLURM_TASKS_PER_NODE"));
+    return ParseSlurmComputers(VariableOf(here, "SLURM_JOB_NODELIST"),
+                               VariableOf(here, "SLURM_TASKS_PER_NODE"));
   }
-  if (!options.hosts.empty()) return options.hosts;
+  if (!options.computers.empty()) return options.computers;
   const auto text = here.read_file(options.hostfile);
   if (!text.ok()) return absl::InvalidArgumentError(text.status().message());
   return ParseHostfile(*text, options.hostfile);
 }
 
 std::vector<std::string> KeeperCommand(const RunOptions& options, const RunSurroundings& here,
-                                       Starter starter, const RunHost& host) {
-  const bool own = host.user.empty() && (host.name == "localhost" || host.name == here.host_name);
+                                       Starter starter, const RunComputer& computer) {
+  const bool own =
+      computer.user.empty() && (computer.name == "localhost" || computer.name == here.host_name);
   if (starter == Starter::kNone || (starter == Starter::kSsh && own)) {
     return {here.troupe_path, kKeeperCommand};
   }
@@ -55,7 +57,7 @@ std::vector<std::string> KeeperCommand(const RunOptions& options, const RunSurro
             "--nodes=1",
             "--ntasks=1",
             "--ntasks-per-node=1",
-            "--nodelist=" + host.name,
+            "--nodelist=" + computer.name,
             "--no-kill",
             "--kill-on-bad-exit=0",
             "--overlap",
@@ -72,7 +74,7 @@ std::vector<std::string> KeeperCommand(const RunOptions& options, const RunSurro
           "-c",
           absl::StrCat(options.ssh, " \"$@\""),
           "sh",
-          absl::StrCat(host.user, host.user.empty() ? "" : "@", host.name),
+          absl::StrCat(computer.user, computer.user.empty() ? "" : "@", computer.name),
           absl::StrCat("exec /bin/sh -c ", QuoteForShell(script), " ",
                        QuoteForShell(here.troupe_path))};
 }
@@ -94,13 +96,13 @@ absl::StatusOr<std::vector<KeeperMessage>> VariableOrders(const RunOptions& opti
 }
 
 std::vector<std::string> NodeCommand(const RunOptions& options, const RunPlan& plan, size_t node) {
-  const size_t shards = std::max(kRunShardsMin, kRunShardsPerNode * plan.host_of_node.size());
+  const size_t shards = std::max(kRunShardsMin, kRunShardsPerNode * plan.computer_of_node.size());
   std::vector<std::string> command = {options.program,    absl::StrCat("--name=n", node + 1),
                                       "--cluster=troupe", absl::StrCat("--shards=", shards),
                                       "--workers=1",      "--log-level=" + options.log_level};
   // With a zone for each host, the copies of a state go to different hosts.
-  if (plan.hosts.size() > 1)
-    command.push_back(absl::StrCat("--zone=host", plan.host_of_node[node] + 1));
+  if (plan.computers.size() > 1)
+    command.push_back(absl::StrCat("--zone=host", plan.computer_of_node[node] + 1));
   if (options.insecure) command.push_back("--insecure");
   command.insert(command.end(), options.node_flags.begin(), options.node_flags.end());
   return command;
@@ -114,21 +116,21 @@ absl::StatusOr<RunPlan> PlanRun(const RunOptions& options, const RunSurroundings
   const size_t nodes_min = options.nodes_here != 0
                                ? static_cast<size_t>(options.nodes_here)
                                : kRunNodesMin + 2 * static_cast<size_t>(options.team.copies - 2);
-  const auto hosts = ChooseHosts(options, here, starter, nodes_min);
-  if (!hosts.ok()) return hosts.status();
+  const auto computers = ChooseComputers(options, here, starter, nodes_min);
+  if (!computers.ok()) return computers.status();
   const auto variables = VariableOrders(options, here);
   if (!variables.ok()) return variables.status();
-  RunPlan plan{*hosts,
-               PlaceNodes(hosts->size(), nodes_min),
+  RunPlan plan{*computers,
+               PlaceNodes(computers->size(), nodes_min),
                {},
-               std::ranges::all_of(*hosts, IsLoopbackHost)};
-  for (size_t i = 0; i < plan.host_of_node.size(); ++i) {
-    const RunHost& host = plan.hosts[plan.host_of_node[i]];
-    PlannedNode node{absl::StrCat("n", i + 1), starter == Starter::kNone ? "" : " on " + host.name,
-                     KeeperCommand(options, here, starter, host), *variables,
-                     NodeCommand(options, plan, i)};
+               std::ranges::all_of(*computers, IsLoopbackComputer)};
+  for (size_t i = 0; i < plan.computer_of_node.size(); ++i) {
+    const RunComputer& computer = plan.computers[plan.computer_of_node[i]];
+    PlannedNode node{
+        absl::StrCat("n", i + 1), starter == Starter::kNone ? "" : " on " + computer.name,
+        KeeperCommand(options, here, starter, computer), *variables, NodeCommand(options, plan, i)};
     node.orders.push_back({KeeperMessage::kPrepare,
-                           {plan.on_loopback ? "" : host.name, here.directory,
+                           {plan.on_loopback ? "" : computer.name, here.directory,
                             absl::StrCat(options.first_port), absl::StrCat(options.last_port)}});
     plan.nodes.push_back(std::move(node));
   }

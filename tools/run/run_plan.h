@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "run_hosts.h"
+#include "run_computers.h"
 #include "run_messages.h"
 #include "run_options.h"
 
@@ -34,8 +34,8 @@ struct PlannedNode {
 };
 
 struct RunPlan {
-  RunHosts hosts;  // Without hosts, this computer is the only host.
-  std::vector<size_t> host_of_node;
+  RunComputers computers;  // Without hosts, this computer is the only host.
+  std::vector<size_t> computer_of_node;
   std::vector<PlannedNode> nodes;
   bool on_loopback = false;  // True if no other computer can reach the nodes.
 };

@@ -1,4 +1,4 @@
-#include "run_hosts.h"
+#include "run_computers.h"
 
 #include <algorithm>
 #include <optional>
@@ -32,44 +32,45 @@ std::optional<int> NumberWithin(const std::string& text, int least, int most) {
 bool IsPlainName(const std::string& name) { return IsName(name) && name.front() != '-'; }
 
 // Reads "name" or "user@name". The name may be an IPv6 address, with or without brackets.
-std::optional<RunHost> HostNamed(std::string text) {
-  RunHost host;
+std::optional<RunComputer> ComputerNamed(std::string text) {
+  RunComputer computer;
   if (const size_t at = text.find('@'); at != text.npos) {
-    host.user = text.substr(0, at);
+    computer.user = text.substr(0, at);
     text.erase(0, at + 1);
-    if (!IsPlainName(host.user)) return {};
+    if (!IsPlainName(computer.user)) return {};
   }
   if (text.starts_with('[') && text.ends_with(']')) text = text.substr(1, text.size() - 2);
   if (!IsPlainName(text) && !SocketAddress::Parse(absl::StrCat("[", text, "]:1")).ok()) return {};
-  host.name = std::move(text);
-  return host;
+  computer.name = std::move(text);
+  return computer;
 }
 
 // Adds a host to the list, or adds its slots to the host's earlier entry.
-absl::Status AddHost(RunHosts& hosts, RunHost host, const std::string& where) {
-  const auto known = std::ranges::find(hosts, host.name, &RunHost::name);
-  if (known == hosts.end()) {
-    if (hosts.size() == kRunHostsMax) {
-      return Expected(where, absl::StrCat("at most ", kRunHostsMax, " hosts"), host.name);
+absl::Status AddComputer(RunComputers& computers, RunComputer computer, const std::string& where) {
+  const auto known = std::ranges::find(computers, computer.name, &RunComputer::name);
+  if (known == computers.end()) {
+    if (computers.size() == kRunComputersMax) {
+      return Expected(where, absl::StrCat("at most ", kRunComputersMax, " hosts"), computer.name);
     }
-    hosts.push_back(std::move(host));
+    computers.push_back(std::move(computer));
     return absl::OkStatus();
   }
-  if (!host.user.empty() && !known->user.empty() && host.user != known->user) {
-    return Expected(where, absl::StrCat("the same user as before for ", host.name), host.user);
+  if (!computer.user.empty() && !known->user.empty() && computer.user != known->user) {
+    return Expected(where, absl::StrCat("the same user as before for ", computer.name),
+                    computer.user);
   }
-  if (known->user.empty()) known->user = host.user;
-  known->slots = std::min(std::max(known->slots, 1) + std::max(host.slots, 1), kRanksMax);
-  const bool limited = known->slots_max != 0 && host.slots_max != 0;
-  known->slots_max = limited ? std::min(known->slots_max + host.slots_max, kRanksMax) : 0;
+  if (known->user.empty()) known->user = computer.user;
+  known->slots = std::min(std::max(known->slots, 1) + std::max(computer.slots, 1), kRanksMax);
+  const bool limited = known->slots_max != 0 && computer.slots_max != 0;
+  known->slots_max = limited ? std::min(known->slots_max + computer.slots_max, kRanksMax) : 0;
   return absl::OkStatus();
 }
 
-absl::StatusOr<RunHost> ParseHostfileLine(const std::string& line, const std::string& where) {
+absl::StatusOr<RunComputer> ParseHostfileLine(const std::string& line, const std::string& where) {
   const Texts words = absl::StrSplit(line, absl::ByAnyChar(" \t="), absl::SkipEmpty());
-  auto host = words.empty() ? std::nullopt : HostNamed(words.front());
-  if (!host) return Expected(where, "HOST or USER@HOST at the start of the line", line);
-  host->slots = 0;
+  auto computer = words.empty() ? std::nullopt : ComputerNamed(words.front());
+  if (!computer) return Expected(where, "HOST or USER@HOST at the start of the line", line);
+  computer->slots = 0;
   for (size_t i = 1; i < words.size(); i += 2) {
     const bool limit = words[i] == "max_slots" || words[i] == "max-slots";
     const bool slots = words[i] == "slots" || words[i] == "cpu" || words[i] == "count";
@@ -78,13 +79,13 @@ absl::StatusOr<RunHost> ParseHostfileLine(const std::string& line, const std::st
       return Expected(where, absl::StrCat("slots=N or max_slots=N, with N from 1 to ", kRanksMax),
                       line);
     }
-    (limit ? host->slots_max : host->slots) = *count;
+    (limit ? computer->slots_max : computer->slots) = *count;
   }
-  if (host->slots == 0) host->slots = host->slots_max;
-  if (host->slots_max != 0 && host->slots > host->slots_max) {
+  if (computer->slots == 0) computer->slots = computer->slots_max;
+  if (computer->slots_max != 0 && computer->slots > computer->slots_max) {
     return Expected(where, "no more slots than max_slots", line);
   }
-  return *std::move(host);
+  return *std::move(computer);
 }
 
 // Expands "01-03,7" to 01, 02, 03 and 7. Stops once there are too many numbers.
@@ -96,7 +97,7 @@ std::optional<Texts> ExpandRanges(const std::string& ranges) {
     const auto first = NumberWithin(ends.front(), 0, kNumberMax);
     const auto last = NumberWithin(ends.back(), 0, kNumberMax);
     if (ends.size() > 2 || !first || !last || *first > *last) return {};
-    for (int i = *first; i <= *last && out.size() <= kRunHostsMax; ++i) {
+    for (int i = *first; i <= *last && out.size() <= kRunComputersMax; ++i) {
       out.push_back(absl::StrFormat("%0*d", static_cast<int>(ends.front().size()), i));
     }
   }
@@ -107,7 +108,7 @@ std::optional<Texts> ExpandRanges(const std::string& ranges) {
 std::optional<Texts> ExpandNodeList(std::string_view list) {
   Texts out;
   Texts begun = {""};
-  for (size_t i = 0; i <= list.size() && out.size() <= kRunHostsMax; ++i) {
+  for (size_t i = 0; i <= list.size() && out.size() <= kRunComputersMax; ++i) {
     if (i == list.size() || list[i] == ',') {
       for (std::string& name : std::exchange(begun, {""})) out.push_back(std::move(name));
     } else if (list[i] == '[') {
@@ -118,7 +119,7 @@ std::optional<Texts> ExpandNodeList(std::string_view list) {
       for (const std::string& start : std::exchange(begun, {})) {
         for (const std::string& number : *numbers) begun.push_back(start + number);
       }
-      begun.resize(std::min(begun.size(), kRunHostsMax + 1));
+      begun.resize(std::min(begun.size(), kRunComputersMax + 1));
       i = end;
     } else {
       for (std::string& name : begun) name += list[i];
@@ -137,7 +138,7 @@ std::optional<std::vector<int>> ExpandTaskCounts(std::string_view text) {
     if (words.size() != 2 || !words[1].ends_with(')')) return {};
     words[1].pop_back();
     const auto tasks = NumberWithin(words[0], 1, kRanksMax);
-    const auto times = NumberWithin(words[1], 1, kRunHostsMax);
+    const auto times = NumberWithin(words[1], 1, kRunComputersMax);
     if (!tasks || !times) return {};
     out.insert(out.end(), static_cast<size_t>(*times), *tasks);
   }
@@ -145,17 +146,17 @@ std::optional<std::vector<int>> ExpandTaskCounts(std::string_view text) {
 }
 
 // Returns the number of ranks on each host.
-absl::StatusOr<std::vector<int>> CountRanks(const RunHosts& hosts, int ranks) {
+absl::StatusOr<std::vector<int>> CountRanks(const RunComputers& computers, int ranks) {
   std::vector<int> counts;
   int left = ranks;
-  for (const RunHost& host : hosts) {
-    counts.push_back(std::min(host.slots, left));
+  for (const RunComputer& computer : computers) {
+    counts.push_back(std::min(computer.slots, left));
     left -= counts.back();
   }
   while (left > 0) {
     const int before = left;
-    for (size_t i = 0; i < hosts.size() && left > 0; ++i) {
-      if (hosts[i].slots_max != 0 && counts[i] >= hosts[i].slots_max) continue;
+    for (size_t i = 0; i < computers.size() && left > 0; ++i) {
+      if (computers[i].slots_max != 0 && counts[i] >= computers[i].slots_max) continue;
       ++counts[i];
       --left;
     }
@@ -169,87 +170,88 @@ absl::StatusOr<std::vector<int>> CountRanks(const RunHosts& hosts, int ranks) {
 
 }  // namespace
 
-absl::StatusOr<RunHosts> ParseHostList(std::string_view text) {
-  RunHosts hosts;
+absl::StatusOr<RunComputers> ParseComputerList(std::string_view text) {
+  RunComputers computers;
   for (const std::string& entry : Texts(absl::StrSplit(std::string(text), ','))) {
     const size_t colon = entry.find(':', entry.find(']') + 1);  // Without ']', searches from 0.
-    auto host = HostNamed(entry.substr(0, colon));
+    auto computer = ComputerNamed(entry.substr(0, colon));
     const auto slots =
         NumberWithin(colon == entry.npos ? "1" : entry.substr(colon + 1), 1, kRanksMax);
-    if (!host || !slots) {
+    if (!computer || !slots) {
       return Expected("--hosts",
                       absl::StrCat("[USER@]HOST[:SLOTS], with 1 to ", kRanksMax, " slots"), entry);
     }
-    host->slots = *slots;
-    if (auto added = AddHost(hosts, *std::move(host), "--hosts"); !added.ok()) return added;
+    computer->slots = *slots;
+    if (auto added = AddComputer(computers, *std::move(computer), "--hosts"); !added.ok())
+      return added;
   }
-  return hosts;
+  return computers;
 }
 
-absl::StatusOr<RunHosts> ParseHostfile(std::string_view text, const std::string& path) {
-  RunHosts hosts;
+absl::StatusOr<RunComputers> ParseHostfile(std::string_view text, const std::string& path) {
+  RunComputers computers;
   int number = 0;
   for (std::string& line : Texts(absl::StrSplit(std::string(text), '\n'))) {
     const std::string where = absl::StrCat(path, ":", ++number);
     line = line.substr(0, line.find('#'));
     absl::StripAsciiWhitespace(&line);
     if (line.empty()) continue;
-    auto host = ParseHostfileLine(line, where);
-    if (!host.ok()) return host.status();
-    if (auto added = AddHost(hosts, *std::move(host), where); !added.ok()) return added;
+    auto computer = ParseHostfileLine(line, where);
+    if (!computer.ok()) return computer.status();
+    if (auto added = AddComputer(computers, *std::move(computer), where); !added.ok()) return added;
   }
-  if (hosts.empty()) return absl::InvalidArgumentError(absl::StrCat(path, " names no host"));
-  return hosts;
+  if (computers.empty()) return absl::InvalidArgumentError(absl::StrCat(path, " names no host"));
+  return computers;
 }
 
-absl::StatusOr<RunHosts> ParseSlurmHosts(std::string_view node_list,
-                                         std::string_view tasks_per_node) {
+absl::StatusOr<RunComputers> ParseSlurmComputers(std::string_view node_list,
+                                                 std::string_view tasks_per_node) {
   const std::string where = "SLURM_JOB_NODELIST";
   const auto names = ExpandNodeList(node_list);
   if (!names) return Expected(where, "host names such as n[01-03,7],gpu", node_list);
-  RunHosts hosts;
+  RunComputers computers;
   for (const std::string& name : *names) {
-    if (auto added = AddHost(hosts, {name}, where); !added.ok()) return added;
+    if (auto added = AddComputer(computers, {name}, where); !added.ok()) return added;
   }
-  if (tasks_per_node.empty()) return hosts;
+  if (tasks_per_node.empty()) return computers;
   const auto counts = ExpandTaskCounts(tasks_per_node);
-  if (!counts || counts->size() != hosts.size()) {
+  if (!counts || counts->size() != computers.size()) {
     return Expected("SLURM_TASKS_PER_NODE",
-                    absl::StrCat("counts such as 2(x3),1 for ", hosts.size(), " hosts"),
+                    absl::StrCat("counts such as 2(x3),1 for ", computers.size(), " hosts"),
                     tasks_per_node);
   }
-  for (size_t i = 0; i < hosts.size(); ++i) hosts[i].slots = (*counts)[i];
-  return hosts;
+  for (size_t i = 0; i < computers.size(); ++i) computers[i].slots = (*counts)[i];
+  return computers;
 }
 
-bool IsLoopbackHost(const RunHost& host) {
-  return host.name == "localhost" || host.name == "::1" ||
-         (host.name.starts_with("127.") && SocketAddress::Parse(host.name + ":1").ok());
+bool IsLoopbackComputer(const RunComputer& computer) {
+  return computer.name == "localhost" || computer.name == "::1" ||
+         (computer.name.starts_with("127.") && SocketAddress::Parse(computer.name + ":1").ok());
 }
 
-std::vector<size_t> PlaceNodes(size_t hosts, size_t nodes_min) {
+std::vector<size_t> PlaceNodes(size_t computers, size_t nodes_min) {
   std::vector<size_t> nodes;
-  for (size_t i = 0; i < std::max(hosts, nodes_min); ++i) nodes.push_back(i % hosts);
+  for (size_t i = 0; i < std::max(computers, nodes_min); ++i) nodes.push_back(i % computers);
   std::ranges::sort(nodes);
   return nodes;
 }
 
-absl::StatusOr<std::vector<size_t>> PlaceRanks(const RunHosts& hosts,
+absl::StatusOr<std::vector<size_t>> PlaceRanks(const RunComputers& computers,
                                                const std::vector<size_t>& nodes, int ranks) {
   if (ranks == 0) {
-    for (const RunHost& host : hosts) ranks += host.slots;
+    for (const RunComputer& computer : computers) ranks += computer.slots;
   }
   if (ranks > kRanksMax) {
     return absl::InvalidArgumentError(absl::StrCat(
         "the hosts have ", ranks, " slots, but a team has at most ", kRanksMax, " ranks: set -n"));
   }
-  const auto counts = CountRanks(hosts, ranks);
+  const auto counts = CountRanks(computers, ranks);
   if (!counts.ok()) return counts.status();
   std::vector<size_t> out;
-  for (size_t host = 0; host < hosts.size(); ++host) {
-    const auto own = std::ranges::equal_range(nodes, host);
+  for (size_t computer = 0; computer < computers.size(); ++computer) {
+    const auto own = std::ranges::equal_range(nodes, computer);
     const auto first = static_cast<size_t>(own.begin() - nodes.begin());
-    const auto count = static_cast<size_t>((*counts)[host]);
+    const auto count = static_cast<size_t>((*counts)[computer]);
     for (size_t i = 0; i < count; ++i)
       out.push_back(first + i * std::min(own.size(), count) / count);
   }

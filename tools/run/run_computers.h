@@ -14,37 +14,37 @@
 namespace troupe {
 
 // Each host costs the launcher a process, a thread and three file descriptors.
-inline constexpr size_t kRunHostsMax = 256;
+inline constexpr size_t kRunComputersMax = 256;
 inline constexpr size_t kRunNodesMin = 3;  // A smaller cluster cannot survive the death of a node.
 
-struct RunHost {
+struct RunComputer {
   std::string name;
   std::string user = "";  // For ssh. Empty if ssh chooses the user.
   int slots = 1;          // The number of ranks that the host has room for. 0 means one per core.
   int slots_max = 0;      // The most ranks that start on the host. 0 means no limit.
-  friend bool operator==(const RunHost&, const RunHost&) = default;
+  friend bool operator==(const RunComputer&, const RunComputer&) = default;
 };
-using RunHosts = std::vector<RunHost>;
+using RunComputers = std::vector<RunComputer>;
 
 // Reads a list such as "a:4,me@b,[::1]:2". The slots of a repeated host add up.
-absl::StatusOr<RunHosts> ParseHostList(std::string_view text);
+absl::StatusOr<RunComputers> ParseComputerList(std::string_view text);
 // Reads lines such as "me@a slots=4 max_slots=8 # comment". `path` is only for error messages.
-absl::StatusOr<RunHosts> ParseHostfile(std::string_view text, const std::string& path);
+absl::StatusOr<RunComputers> ParseHostfile(std::string_view text, const std::string& path);
 // Reads the values of SLURM_JOB_NODELIST, such as "n[01-03,7],gpu", and of SLURM_TASKS_PER_NODE,
 // such as "2(x4),1". If `tasks_per_node` is empty, each host has one slot.
-absl::StatusOr<RunHosts> ParseSlurmHosts(std::string_view node_list,
-                                         std::string_view tasks_per_node);
+absl::StatusOr<RunComputers> ParseSlurmComputers(std::string_view node_list,
+                                                 std::string_view tasks_per_node);
 
 // Returns true for "localhost" and for loopback addresses.
-bool IsLoopbackHost(const RunHost& host);
+bool IsLoopbackComputer(const RunComputer& computer);
 
 // Returns the index of the host of each node. Each host gets one node, and the first hosts get
 // further nodes until there are `nodes_min`. The nodes of one host are neighbours in the result.
-std::vector<size_t> PlaceNodes(size_t hosts, size_t nodes_min);
+std::vector<size_t> PlaceNodes(size_t computers, size_t nodes_min);
 // Returns the index of the node of each rank. Fills the slots of one host after the other, and
 // spreads further ranks evenly over the hosts. The nodes of a host share its ranks evenly. If
 // `ranks` is 0, each slot gets a rank. No host may have 0 slots. `nodes` is from PlaceNodes().
-absl::StatusOr<std::vector<size_t>> PlaceRanks(const RunHosts& hosts,
+absl::StatusOr<std::vector<size_t>> PlaceRanks(const RunComputers& computers,
                                                const std::vector<size_t>& nodes, int ranks);
 
 // Chooses the address at which a node listens. Returns the first address of `wanted` that is in

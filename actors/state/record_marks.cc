@@ -6,13 +6,14 @@
 namespace troupe {
 
 // Decides whether a call may run if its caller no longer has an entry in callers_.
-RecordLookup::Kind RecordTable::JudgeSettled(const ActorCall& call) const {
+RecordLookup::Kind RecordTable::JudgeFinished(const ActorCall& call) const {
   using Kind = RecordLookup::Kind;
-  const auto* shard = call.shard ? settled_.Find(SettledCallers::KeyOfShard(*call.shard)) : nullptr;
+  const auto* shard =
+      call.shard ? finished_.Find(FinishedCallers::KeyOfShard(*call.shard)) : nullptr;
   if (shard != nullptr && (call.lineage < shard->lineage || call.epoch < shard->number)) {
     return Kind::kRefused;
   }
-  const auto* caller = settled_.Find(SettledCallers::KeyOf(call.caller));
+  const auto* caller = finished_.Find(FinishedCallers::KeyOf(call.caller));
   if (caller == nullptr || call.lineage > caller->lineage) return Kind::kUnknown;
   return call.turn < caller->number ? Kind::kStale : Kind::kUnknown;
 }
@@ -21,28 +22,28 @@ RecordLookup::Kind RecordTable::JudgeSettled(const ActorCall& call) const {
 // arrive late: the number of its oldest turn that may run again, and the newest epoch of its shard.
 void RecordTable::Retire(std::map<ActorId, Caller>::iterator it, uint32_t shard) {
   const Caller& caller = it->second;
-  SettledCallers::Entry newest{SettledCallers::KeyOfShard(shard), caller.lineage, caller.epoch,
-                               caller.moved + kRecordAge};
-  if (const auto* seen = settled_.Find(newest.key)) {
+  FinishedCallers::Entry newest{FinishedCallers::KeyOfShard(shard), caller.lineage, caller.epoch,
+                                caller.moved + kRecordAge};
+  if (const auto* seen = finished_.Find(newest.key)) {
     newest.lineage = std::max(newest.lineage, seen->lineage);
     newest.number = std::max(newest.number, seen->number);
     newest.until = std::max(newest.until, seen->until);
   }
-  settled_.Put(newest);
+  finished_.Put(newest);
   Moves().shards.insert(shard);
-  settled_.Put({SettledCallers::KeyOf(it->first), caller.lineage, caller.mark, caller.until});
+  finished_.Put({FinishedCallers::KeyOf(it->first), caller.lineage, caller.mark, caller.until});
   Moves().callers[it->first].clear();
   key_bytes_ -= it->first.key.size();
   callers_.erase(it);
 }
 
-bool RecordTable::Settle(absl::Time now, const ActorCall& last) {
+bool RecordTable::TakeMark(absl::Time now, const ActorCall& last) {
   auto known = callers_.find(last.caller);
   if (known == callers_.end()) return false;
   const Caller& seen = known->second;
   if (last.epoch < seen.epoch || last.lineage < seen.lineage) return false;
   const bool same = last.epoch == seen.epoch && last.lineage == seen.lineage;
-  const bool news = !same || last.oldest_unsettled > seen.mark;
+  const bool news = !same || last.oldest_repeatable > seen.mark;
   if (news) AdvanceFloor(now, last);
   const bool gone = seen.records.empty() && last.shard.has_value();
   if (gone) Retire(known, *last.shard);
@@ -50,7 +51,7 @@ bool RecordTable::Settle(absl::Time now, const ActorCall& last) {
 }
 
 bool RecordTable::Age(absl::Time now) {
-  settled_.Age(now);
+  finished_.Age(now);
   bool single = false;
   for (auto it = clients_.begin(); it != clients_.end();) {
     auto& [id, client] = *it;

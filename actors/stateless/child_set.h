@@ -1,5 +1,5 @@
-// ChildGroup: the children of an actor or of another child. Children are helper objects that are
-// restarted when they fail (children.h). ChildGroup decides which children are restarted when one
+// ChildSet: the children of an actor or of another child. Children are helper objects that are
+// restarted when they fail (children.h). ChildSet decides which children are restarted when one
 // of them has failed.
 //
 // Internal to Children. Used on one event loop only.
@@ -20,9 +20,9 @@
 
 namespace troupe {
 
-class ChildGroup final : public kj::Refcounted {
+class ChildSet final : public kj::Refcounted {
  public:
-  ChildGroup(ActorContext& context, ParentSide& parent, ChildrenOptions options);
+  ChildSet(ActorContext& context, ParentSide& parent, ChildrenOptions options);
 
   using Make = std::function<kj::Own<ActorBase>()>;
   void Add(std::string_view name, uint64_t type, Make make, ChildOptions options);

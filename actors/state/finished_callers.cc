@@ -1,10 +1,10 @@
-#include "troupe/actors/state/settled_callers.h"
+#include "troupe/actors/state/finished_callers.h"
 
 #include <algorithm>
 
 namespace troupe {
 
-std::vector<SettledCallers::Entry> SettledCallers::All() const {
+std::vector<FinishedCallers::Entry> FinishedCallers::All() const {
   std::vector<Entry> out;
   out.reserve(entries_.size());
   for (const auto& [key, entry] : entries_) out.push_back(entry);

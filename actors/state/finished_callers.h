@@ -1,4 +1,4 @@
-// SettledCallers: the part of a RecordTable (an actor's records of the calls that it has answered)
+// FinishedCallers: the part of a RecordTable (an actor's records of the calls that it has answered)
 // about calling actors that will not repeat any of their calls.
 //
 // Does no I/O and reads no clock. Not thread-safe. A call of such an actor may still be on its way,
@@ -18,7 +18,7 @@
 
 namespace troupe {
 
-class SettledCallers {
+class FinishedCallers {
  public:
   struct Entry {
     uint64_t key = 0;

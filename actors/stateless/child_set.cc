@@ -1,4 +1,4 @@
-#include "troupe/actors/stateless/child_group.h"
+#include "troupe/actors/stateless/child_set.h"
 
 #include <algorithm>
 #include <utility>
@@ -24,27 +24,28 @@ Supervision RulesOf(const ChildrenOptions& options) {
 }  // namespace
 
 // Sends the calls that the parent's own code makes to children.
-class ChildGroup::ParentOrigin final : public CallOrigin {
+class ChildSet::ParentOrigin final : public CallOrigin {
  public:
-  ParentOrigin(kj::Own<ChildGroup> group, kj::Own<CallOrigin> others)
-      : group_(kj::mv(group)), others_(kj::mv(others)) {}
+  ParentOrigin(kj::Own<ChildSet> child_set, kj::Own<CallOrigin> others)
+      : child_set_(kj::mv(child_set)), others_(kj::mv(others)) {}
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
     if (!IsChildKey(target.key)) {  // An actor, not a child. Children can return refs to actors.
       return others_->Call(target, interface_id, method_id, std::move(params), options);
     }
-    auto within = group_->over_.empty() ? group_->parent_.CallsWithin() : ParentSide::Within();
-    return group_->Call(target, interface_id, method_id, std::move(params), options,
-                        std::move(within));
+    auto within =
+        child_set_->over_.empty() ? child_set_->parent_.CallsWithin() : ParentSide::Within();
+    return child_set_->Call(target, interface_id, method_id, std::move(params), options,
+                            std::move(within));
   }
 
  private:
-  kj::Own<ChildGroup> group_;
+  kj::Own<ChildSet> child_set_;
   kj::Own<CallOrigin> others_;
 };
 
-ChildGroup::ChildGroup(ActorContext& context, ParentSide& parent, ChildrenOptions options)
+ChildSet::ChildSet(ActorContext& context, ParentSide& parent, ChildrenOptions options)
     : context_(context),
       parent_(parent),
       options_(options),
@@ -55,32 +56,32 @@ ChildGroup::ChildGroup(ActorContext& context, ParentSide& parent, ChildrenOption
   place_ = context_.StartTimer({.after = kForever, .keeps_active = options_.keeps_active}, [] {});
 }
 
-kj::Own<CallOrigin> ChildGroup::MakeOrigin() {
+kj::Own<CallOrigin> ChildSet::MakeOrigin() {
   return kj::refcounted<ParentOrigin>(kj::addRef(*this), context_.Origin());
 }
 
-std::string ChildGroup::Name(const Slot& slot) const {
+std::string ChildSet::Name(const Slot& slot) const {
   return absl::StrCat("child ", slot.name, " of ", parent_name_);
 }
 
-ChildGroup::Slot* ChildGroup::Find(std::string_view name) const {
+ChildSet::Slot* ChildSet::Find(std::string_view name) const {
   auto it = std::ranges::find_if(slots_, [&](const auto& slot) { return slot->name == name; });
   return it == slots_.end() ? nullptr : it->get();
 }
 
-bool ChildGroup::Has(std::string_view name) const {
+bool ChildSet::Has(std::string_view name) const {
   const Slot* slot = Find(name);
   return slot != nullptr && slot->run.get() != nullptr;
 }
 
-size_t ChildGroup::size() const {
+size_t ChildSet::size() const {
   return static_cast<size_t>(
       std::ranges::count_if(slots_, [](const auto& slot) { return slot->run.get() != nullptr; }));
 }
 
 // ---- Starts and ends
 
-void ChildGroup::Add(std::string_view name, uint64_t type, Make make, ChildOptions options) {
+void ChildSet::Add(std::string_view name, uint64_t type, Make make, ChildOptions options) {
   auto refuse = [&](const std::string& why) {
     kj::throwFatalException(
         Failed(absl::StrCat("child ", std::string(name), " of ", parent_name_, why)));
@@ -110,7 +111,7 @@ void ChildGroup::Add(std::string_view name, uint64_t type, Make make, ChildOptio
   OpenDue();
 }
 
-bool ChildGroup::Stop(std::string_view name) {
+bool ChildSet::Stop(std::string_view name) {
   Slot* slot = Find(name);
   if (slot == nullptr || slot->run.get() == nullptr) return false;
   EndSlot(*slot, "its parent has stopped it",
@@ -119,7 +120,7 @@ bool ChildGroup::Stop(std::string_view name) {
   return true;
 }
 
-void ChildGroup::End() {
+void ChildSet::End() {
   if (over_.empty()) over_ = "its parent's object has gone";
   for (auto it = slots_.rbegin(); it != slots_.rend(); ++it) {
     if ((*it)->run.get() == nullptr) continue;
@@ -129,7 +130,7 @@ void ChildGroup::End() {
   place_ = {};
 }
 
-void ChildGroup::EndSlot(Slot& slot, const std::string& why, kj::Exception answer) {
+void ChildSet::EndSlot(Slot& slot, const std::string& why, kj::Exception answer) {
   auto run = kj::mv(slot.run);
   slot.ended = why;
   run->End(answer);
@@ -138,12 +139,12 @@ void ChildGroup::EndSlot(Slot& slot, const std::string& why, kj::Exception answe
 
 // Prepares a new run of a child, which starts no earlier than `not_before`. Calls that arrive
 // before the start wait for the new object.
-void ChildGroup::Renew(Slot& slot, absl::Time not_before) {
+void ChildSet::Renew(Slot& slot, absl::Time not_before) {
   slot.run = kj::heap<Run>(*this, parent_, Name(slot), ActorId{slot.type, ChildKey(slot.name)});
   slot.not_before = not_before;
 }
 
-void ChildGroup::OpenDue() {
+void ChildSet::OpenDue() {
   const absl::Time now = parent_.host().clock().Now();
   bool before_are_up = true;
   for (size_t i = 0; i < slots_.size() && over_.empty(); ++i) {
@@ -156,7 +157,7 @@ void ChildGroup::OpenDue() {
   }
 }
 
-void ChildGroup::WakeAt(absl::Time when) {
+void ChildSet::WakeAt(absl::Time when) {
   if (when >= wake_at_) return;
   wake_at_ = when;
   const auto pause = when - parent_.host().clock().Now();
@@ -166,13 +167,13 @@ void ChildGroup::WakeAt(absl::Time when) {
   }));
 }
 
-void ChildGroup::OnActivated() {
+void ChildSet::OnActivated() {
   if (tasks_) tasks_->add(kj::evalLater([this] { OpenDue(); }));
 }
 
 // ---- Failures
 
-void ChildGroup::OnFailed(Run& run, const kj::Exception& error) {
+void ChildSet::OnFailed(Run& run, const kj::Exception& error) {
   const auto failed =
       std::ranges::find_if(slots_, [&](const auto& slot) { return slot->run.get() == &run; });
   if (failed == slots_.end()) return;
@@ -211,7 +212,7 @@ void ChildGroup::OnFailed(Run& run, const kj::Exception& error) {
 }
 
 // Called when a child has called Deactivate(), and so has ended without a failure.
-void ChildGroup::OnEnded(Run& run) {
+void ChildSet::OnEnded(Run& run) {
   const auto ended =
       std::ranges::find_if(slots_, [&](const auto& slot) { return slot->run.get() == &run; });
   if (ended == slots_.end()) return;
@@ -226,7 +227,7 @@ void ChildGroup::OnEnded(Run& run) {
 
 // Ends all children and makes a timer of the parent fail with the error `why`. The rules for
 // failures of the parent then decide what follows.
-void ChildGroup::Escalate(const std::string& why) {
+void ChildSet::Escalate(const std::string& why) {
   place_ = {};
   over_ = why;
   for (auto it = slots_.rbegin(); it != slots_.rend(); ++it) {
@@ -239,9 +240,9 @@ void ChildGroup::Escalate(const std::string& why) {
 
 // ---- Calls
 
-kj::Promise<Payload> ChildGroup::Call(const ActorId& target, uint64_t interface_id,
-                                      uint16_t method_id, Payload params,
-                                      const CallOptions& options, ParentSide::Within within) {
+kj::Promise<Payload> ChildSet::Call(const ActorId& target, uint64_t interface_id,
+                                    uint16_t method_id, Payload params, const CallOptions& options,
+                                    ParentSide::Within within) {
   const std::string name(NameOfChildKey(target.key));
   const std::string whole = absl::StrCat("child ", name, " of ", parent_name_);
   Slot* slot = Find(name);
@@ -289,18 +290,18 @@ kj::Promise<Payload> ChildGroup::Call(const ActorId& target, uint64_t interface_
 // ---- Children
 
 Children::Children(ActorContext& parent, ChildrenOptions options)
-    : group_(kj::refcounted<ChildGroup>(parent, parent.AsParent(), options)) {}
-Children::~Children() noexcept(false) { group_->End(); }
+    : child_set_(kj::refcounted<ChildSet>(parent, parent.AsParent(), options)) {}
+Children::~Children() noexcept(false) { child_set_->End(); }
 
-bool Children::Stop(std::string_view name) { return group_->Stop(name); }
-bool Children::Has(std::string_view name) const { return group_->Has(name); }
-size_t Children::size() const { return group_->size(); }
+bool Children::Stop(std::string_view name) { return child_set_->Stop(name); }
+bool Children::Has(std::string_view name) const { return child_set_->Has(name); }
+size_t Children::size() const { return child_set_->size(); }
 
 void Children::Add(std::string_view name, uint64_t type, std::function<kj::Own<ActorBase>()> make,
                    ChildOptions options) {
-  group_->Add(name, type, std::move(make), options);
+  child_set_->Add(name, type, std::move(make), options);
 }
 
-kj::Own<CallOrigin> Children::Origin() { return group_->MakeOrigin(); }
+kj::Own<CallOrigin> Children::Origin() { return child_set_->MakeOrigin(); }
 
 }  // namespace troupe
