@@ -321,11 +321,11 @@ struct Records {
 
   clients @0 :List(Client);
   callers @1 :List(Caller);
-  finished @2 :List(FinishedCaller);  # In a delta: only the changed entries of shards, no entries of
-                              # actors.
+  finished @2 :List(FinishedCaller);  # In a delta: only the changed entries of shards, no entries
+                                      # of actors.
 
   struct FinishedCaller {
-    # When a calling actor will repeat none of its calls, a small Settled entry replaces the records
+    # When a calling actor will repeat none of its calls, this small entry replaces the records
     # of these calls. Because of this entry, a call of that actor that arrives late does not run a
     # second time. There is also an entry for each shard that has such calling actors.
     key @0 :UInt64;      # A hash of the calling actor's type and key, or of the shard's number.

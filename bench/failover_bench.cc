@@ -111,8 +111,8 @@ class FailoverBench {
 void RunFailoverBench(const BenchSettings& settings, Report& report) {
   FailoverBench bench(settings, report);
   report.Begin(absl::StrFormat(
-      "failover, one host: kill -9 of random nodes of %d under %d open calls to %d actors, default "
-      "settings; gap: the longest that a call open at the kill or begun later waited",
+      "failover, one computer: kill -9 of random nodes of %d under %d open calls to %d actors, "
+      "default settings; gap: the longest that a call open at the kill or begun later waited",
       kNodes, kCallsInFlight, kWords));
   bench.Run("one_host", ClusterProcesses::OnLoopback(kNodes), {}, 50);
   RunBusyFailover(settings, report);
@@ -124,7 +124,7 @@ void RunFailoverBench(const BenchSettings& settings, Report& report) {
   }
   report.Begin(
       "failover, each node and the client in a network namespace of its own: no proof of "
-      "death from the same host");
+      "death from the same computer");
   std::vector<NodePlace> places;
   for (size_t i = 0; i < kNodes; ++i) {
     places.push_back({.address = absl::StrCat(NetworkLab::AddressOf(i), ":", kPort),

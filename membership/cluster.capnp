@@ -21,7 +21,7 @@ struct ClusterState {
   # changes nor uses it.
 
   format @0 :UInt32;            # Only programs that know this format can change the map. The format
-                                # is 1, and 2 once there is a shard group for durable types. The
+                                # is 1, and 2 once there is a shard set for durable types. The
                                 # format never goes back to 1.
   version @1 :UInt64;           # Rises with every command that changes the map. Never 0.
   generation @2 :UInt64;        # Rises with `troupe recover --node`, which an operator runs after
@@ -34,21 +34,21 @@ struct ClusterState {
 
   config @6 :ClusterConfig;
   nodes @7 :List(Node);         # Sorted by name.
-  shards @8 :List(Shard);       # In the order of their ids. The groups in `roles` say how many
+  shards @8 :List(Shard);       # In the order of their ids. The shard sets in `roles` say how many
                                 # shards there are.
   types @9 :List(HostedType);   # All actor types that nodes host or once hosted, sorted by id.
                                 # Empty in maps that older programs wrote.
-  roles @10 :List(Role);        # The shard groups, in the order of their shards. Empty in maps that
-                                # older programs wrote: then one group, named "default", has all
+  roles @10 :List(Role);        # The shard sets, in the order of their shards. Empty in maps that
+                                # older programs wrote: then one set, named "default", has all
                                 # shards.
 }
 
 struct Role {
-  # A group of shards. A role, such as "gpu", is a label of actor types. Each role has one group of
-  # shards for its durable types, whose state is on disk, and one group for its other types.
-  name @0 :Text;                # Name of the role, not empty. A durable and an in-memory group may
+  # A shard set. A role, such as "gpu", is a label of actor types. Each role has one set of shards
+  # for its durable types, whose state is on disk, and one set for its other types.
+  name @0 :Text;                # Name of the role, not empty. A durable and an in-memory set may
                                 # have the same name.
-  shards @1 :UInt32;            # Number of shards. Their ids follow the ids of the previous group's
+  shards @1 :UInt32;            # Number of shards. Their ids follow the ids of the previous set's
                                 # shards.
   minIsr @2 :UInt32;            # How many copies of a shard must be in sync before the shard
                                 # answers calls.
@@ -60,7 +60,7 @@ struct HostedType {
   name @1 :Text;                # Name of the actor type. Not empty.
   role @2 :Text;                # The actors of this type are in the shards of this role. Empty
                                 # means "default".
-  durable @3 :Bool;             # True if the actors are kept on disk, in the durable group of the
+  durable @3 :Bool;             # True if the actors are kept on disk, in the durable set of the
                                 # role. Older programs do not know this field. So nodes with
                                 # durable types register with the command `registerDurable`, which
                                 # older programs refuse.
@@ -70,9 +70,9 @@ struct ClusterConfig {
   replicas @0 :UInt32;
   minIsrSetting @1 :UInt32;     # The configured minimum of in-sync copies. 0 means that this
                                 # minimum follows from the number of nodes.
-  minIsr @2 :UInt32;            # The minIsr of the first group in `roles`, for older programs,
+  minIsr @2 :UInt32;            # The minIsr of the first shard set in `roles`, for older programs,
                                 # which do not know `roles`.
-  shards @3 :UInt32;            # Number of shards in each shard group. Fixed when the cluster is
+  shards @3 :UInt32;            # Number of shards in each shard set. Fixed when the cluster is
                                 # created.
 }
 
@@ -136,7 +136,7 @@ struct ClusterDifference {
   shards @10 :List(Change);     # New or changed shards, sorted by id. The ids of new shards follow
                                 # the old ids without a gap.
   types @11 :List(HostedType);  # All types of the new map. Absent if no type has changed.
-  roles @12 :List(Role);        # All groups of the new map. Absent if no group has changed.
+  roles @12 :List(Role);        # All shard sets of the new map. Absent if none has changed.
 
   struct Change {
     id @0 :UInt32;

@@ -107,10 +107,10 @@ class Membership {
   ~Membership() noexcept(false);
 
   // Starts gossip, and begins to join or create a cluster. `address` is where this node's TCP
-  // listener is bound; the gossip socket gets the same host and port. Errors: AlreadyExists if the
-  // port is in use, InvalidArgument for options that contradict each other, DataLoss for a damaged
-  // data directory, FailedPrecondition for the data directory of another node. Joining has no time
-  // limit; OnRegistered() is called when this process has joined.
+  // listener is bound; the gossip socket gets the same address and port. Errors: AlreadyExists if
+  // the port is in use, InvalidArgument for options that contradict each other, DataLoss for a
+  // damaged data directory, FailedPrecondition for the data directory of another node. Joining has
+  // no time limit; OnRegistered() is called when this process has joined.
   absl::Status Start(const std::string& address);
 
   // Changes the numeric address that other nodes dial. Does nothing once this process is a member.

@@ -62,7 +62,7 @@ class Host {
   // the seed).
   virtual Id128 RandomId() = 0;
 
-  // Runs `work` on this host's loop. May be called from any thread; work posted by one thread runs
+  // Runs `work` on this Host's loop. May be called from any thread; work posted by one thread runs
   // in the order of its posts. Returns false, and drops `work`, if the inbox is full (kInboxBound)
   // or the loop has stopped. The caller should then fail with OVERLOADED. `work` must not throw.
   [[nodiscard]] virtual bool Post(kj::Function<void()> work) = 0;
@@ -124,7 +124,7 @@ class Machine {
   // Destroys each WorkerBody on its own loop, and joins the threads. Call it from the control loop.
   virtual void StopWorkers() = 0;
   virtual size_t worker_count() const = 0;
-  virtual Host& worker(size_t index) = 0;  // Other loops may only post to this host.
+  virtual Host& worker(size_t index) = 0;  // Other loops may only post to this Host.
 
   // Starts a thread that may block (blocking_thread.h). May be called from any thread. Destroy the
   // handle before the machine. Throws if the system has no thread or no file descriptor left.

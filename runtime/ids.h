@@ -34,7 +34,7 @@ using Boot = uint64_t;
 // messages with an older epoch.
 using Epoch = uint64_t;
 
-// Number of a shard, which is a group of actors that are stored and moved together.
+// Number of a shard, which is a set of actors that are stored and moved together.
 using ShardId = uint32_t;
 
 }  // namespace troupe

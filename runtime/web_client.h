@@ -1,7 +1,7 @@
 // WebClient: sends HTTP requests to services outside the cluster. Keeps connections open for later
 // requests.
 //
-// Use it only on the event loop of its Host, and destroy it before the host. Certificates of
+// Use it only on the event loop of its Host, and destroy it before the Host. Certificates of
 // services are checked with the authorities that the system trusts (the environment variable
 // SSL_CERT_FILE can name others).
 #pragma once

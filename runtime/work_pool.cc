@@ -24,7 +24,7 @@ struct WorkPool::Job {
   kj::Maybe<kj::Function<void()>> work;  // Null once a thread has taken it.
   kj::Maybe<kj::Exception> error;        // What `work` threw.
   Host* host = nullptr;                  // Null when nobody waits for the result.
-  Waiter* waiter = nullptr;              // Used only on the host's loop.
+  Waiter* waiter = nullptr;              // Used only on the Host's loop.
 };
 
 struct WorkPool::State {
@@ -130,8 +130,8 @@ void WorkPool::Serve(const std::shared_ptr<State>& state) {
     ++state->free;
     job->error = kj::mv(error);
     if (job->host == nullptr) continue;
-    // Posts while holding the lock, so that the host still exists: the caller's Waiter is destroyed
-    // before the host, and its destructor needs the same lock.
+    // Posts while holding the lock, so that the Host still exists: the caller's Waiter is destroyed
+    // before the Host, and its destructor needs the same lock.
     job->host->PostControl([job] {
       if (job->waiter != nullptr) job->waiter->Done();
     });

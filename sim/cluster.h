@@ -150,8 +150,8 @@ class Cluster {
   void Resume(const std::string& name);
   void Cut(const std::string& a, const std::string& b) { world_.Cut(a, b); }
   void Isolate(const std::string& name) { world_.Isolate(name); }
-  // Cuts the network so that messages pass only within a group. Machines that are in no group reach
-  // all others.
+  // Cuts the network so that messages pass only within each side. Machines that are on no side
+  // reach all others.
   void Partition(const std::vector<std::vector<std::string>>& sides);
   void Heal() { world_.HealAll(); }  // Ends all network faults.
 

@@ -140,9 +140,9 @@ bool Liveness::TogetherSince(const std::string& a, const std::string& b, absl::T
   return it != together_.end() && it->second <= since;
 }
 
-// Returns groups of nodes in which all nodes have reached each other since the time `since`. Each
-// group has more than half of all nodes, and more than half of all voters. Builds only one group
-// around each node, so it may miss some groups.
+// Returns sets of nodes in which all nodes have reached each other since the time `since`. Each
+// set has more than half of all nodes, and more than half of all voters. Builds only one set
+// around each node, so it may miss some sets.
 std::vector<Liveness::Names> Liveness::Majorities(const ClusterState& map, absl::Time since) const {
   std::vector<Names> found;
   for (const auto& first : cluster_.names()) {

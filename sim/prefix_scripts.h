@@ -1,4 +1,4 @@
-// The scripts with which simulated runs can begin (see Prefix in prefixes.h), grouped by the rules
+// The scripts with which simulated runs can begin (see Prefix in prefixes.h), sorted by the rules
 // that the scripts test.
 #pragma once
 

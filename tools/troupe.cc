@@ -46,7 +46,7 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
   new DIR                  creates a project: an actor, its node and its test; the name of the
                            program is the last part of DIR
   run [FLAG]... PROGRAM [ARGUMENT]...
-                           starts a parallel program here or on other hosts, and prints its
+                           runs a parallel program here or on other computers, and prints its
                            results: `troupe run -n 8 ./heat`. `troupe run --help` lists its flags
   status                   shows the members, the coordinator, the shards and the actors
   doctor                   checks the nodes: ports, clocks, limits, disks, certificates and versions.

@@ -1,6 +1,6 @@
 // Callees: remembers which other actors (callees) an actor has called. Callees keep records of the
-// actor's calls until the actor tells them that it will not repeat these calls (docs/protocol.md
-// P6.5).
+// actor's calls until the actor tells them that it will not repeat these calls. For this, the actor
+// sends its mark: the number of its oldest turn that may run again (docs/protocol.md P6.5).
 //
 // Used on one event loop only.
 #pragma once

@@ -77,7 +77,7 @@ bool RecordRoom::TakeMark(const ActorCall& last) {
 
 void RecordRoom::DeliverMark(kj::Own<InboundCall> call) {
   const auto* last = std::get_if<ActorCall>(&call->header().id);
-  if (last == nullptr) return call->Finish(Failed("a client cannot settle calls: only actors can"));
+  if (last == nullptr) return call->Finish(Failed("a client cannot send a mark: only actors can"));
   auto results = EmptyResults();
   ActorCall mark = *last;
   mark.deadline = absl::InfinitePast();  // None of the caller's calls can still be under way.
@@ -123,7 +123,7 @@ void RecordRoom::DeliverAskMark(kj::Own<InboundCall> call) {
   const auto* asking = std::get_if<ActorCall>(&call->header().id);
   if (asking == nullptr)
     return call->Finish(
-        Failed("a client cannot ask which calls an actor has settled: only actors can"));
+        Failed("a client cannot ask which calls an actor may repeat: only actors can"));
   capnp::MallocMessageBuilder message;
   auto results = message.initRoot<wire::MarkResults>();
   results.setLineage(self_.shard.lineage());

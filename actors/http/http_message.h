@@ -70,8 +70,8 @@ struct HttpRequest {
   // header Sec-Fetch-Site.
   enum class Page : uint8_t {
     kNone,   // No page has made the request, or the header Origin names the page.
-    kOwn,    // The page comes from the host to which the request goes.
-    kOther,  // The page comes from another host.
+    kOwn,    // The page comes from the host:port to which the request goes.
+    kOther,  // The page comes from another host:port.
   };
   static Page PageOf(const kj::HttpHeaders& headers, const HttpNames& names);
   // Reads the parts of the request that the node uses. Throws FAILED if the path or a header is

@@ -25,7 +25,7 @@ inline constexpr size_t kNewConnectionsMax = 1024;
 
 class NodeListener {
  public:
-  // `host` must be the host of the control loop. `extension` may be null. All arguments outlive
+  // `host` must be the Host of the control loop. `extension` may be null. All arguments outlive
   // this object.
   NodeListener(Host& host, NodeWorkers& workers, NodeExtension* extension)
       : host_(host),

@@ -38,7 +38,7 @@ class WorkerRequests final : public WorkerControl {
     ~Owner() = default;
   };
 
-  // `control` is the host of the control loop. All arguments outlive this object, except `tasks`,
+  // `control` is the Host of the control loop. All arguments outlive this object, except `tasks`,
   // which is destroyed first. Destroy this object only after the workers have stopped. Requests of
   // the workers that still wait at that time are dropped.
   WorkerRequests(Host& control, NodeWorkers& workers, Membership& membership, kj::TaskSet& tasks,

@@ -125,7 +125,7 @@ RecordChanges DecodeRecords(wire::Records::Reader in, absl::Time now) {
       change.records.emplace_back(ReadId(record.getId()), std::move(decoded));
     }
   }
-  CheckLength(in.getFinished(), kChangedOriginsMax, "settled callers");
+  CheckLength(in.getFinished(), kChangedOriginsMax, "finished callers");
   out.finished.reserve(in.getFinished().size());
   for (auto finished : in.getFinished()) {
     out.finished.push_back({finished.getKey(), finished.getLineage(), finished.getMark(),

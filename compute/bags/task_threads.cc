@@ -39,7 +39,7 @@ struct TaskThreads::Shared {
   }
 
   TaskThreadsOptions options;
-  std::function<void(HeldTasks)> on_done;  // Only the host's loop uses it.
+  std::function<void(HeldTasks)> on_done;  // Only the Host's loop uses it.
   std::atomic<bool> warned_of_no_isolation = false;
 
   std::mutex mutex;  // Guards the rest.

@@ -3,7 +3,7 @@
 // A thread starts only when a task finds no idle thread. The threads have a low priority. A
 // thread that cannot start a child process gives its task back, and rests for some seconds.
 //
-// Threads: use a TaskThreads object only on the event loop of its host. The task threads may
+// Threads: use a TaskThreads object only on the event loop of its Host. The task threads may
 // outlive it, until their present tasks end.
 #pragma once
 

@@ -25,7 +25,7 @@ class ComputeNode final : public NodeExtension {
   kj::Promise<void> Drain() override;
   void Stop() override;
 
-  // Returns Blobs for the actors of the worker with this host. Called on that worker's thread.
+  // Returns Blobs for the actors of the worker with this Host. Called on that worker's thread.
   Blobs BlobsFor(Host& worker);
 
  private:

@@ -23,7 +23,7 @@ struct Exchange {
   std::string address;
   std::string name;  // Empty for a seed, whose name is not known.
   absl::Time expires;
-  // The buckets (groups of members, see gossip_digest.h) whose members this node sends. Set only in
+  // The buckets (sets of members, see gossip_digest.h) whose members this node sends. Set only in
   // the second request of an exchange (gossip.capnp, PushPull).
   std::vector<uint16_t> buckets = {};
 };

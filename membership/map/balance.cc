@@ -18,11 +18,11 @@ namespace {
 // a tenth of a node's share. Smaller differences are not worth the cost of copying.
 constexpr size_t kToleratedPart = 10;
 
-// How many copies of one group's shards a node holds. Moves that are under way or planned count as
-// done.
+// How many copies of the shards of one shard set a node holds. Moves that are under way or planned
+// count as done.
 struct Holder {
   const NodeEntry* node = nullptr;
-  size_t types = 0;  // How many actor types of the group the node hosts. If 0, it gets no copies.
+  size_t types = 0;  // How many actor types of the set the node hosts. If 0, it gets no copies.
   size_t copies = 0;
   bool full = false;  // True if no shard is left whose copy could usefully move to this node.
 };
@@ -35,7 +35,7 @@ struct Transfers {
 };
 using TransfersByNode = std::map<CopyId, Transfers>;
 
-// Plans the moves of copies within one shard group, whose shards are [first_, end_).
+// Plans the moves of copies within one shard set, whose shards are [first_, end_).
 class ShardSetBalance {
  public:
   ShardSetBalance(const ClusterState& state, const Copies& copies, size_t role, size_t at_once,
@@ -184,7 +184,7 @@ class ShardSetBalance {
   }
 
   // Returns true if a copy should move from one node to the other: for a better spread over zones,
-  // because `from` hosts no actor types of the group, or to even out the numbers of copies. A copy
+  // because `from` hosts no actor types of the set, or to even out the numbers of copies. A copy
   // never moves to a node that hosts fewer actor types.
   bool Helps(const Holder& from, const Holder& to, size_t spread_before,
              size_t spread_after) const {
@@ -221,11 +221,11 @@ class ShardSetBalance {
   const ShardId end_;
   const size_t wanted_;  // How many copies each shard should have.
   const size_t at_once_;
-  TransfersByNode& transfers_;  // Shared by the plans of all groups.
+  TransfersByNode& transfers_;  // Shared by the plans of all shard sets.
   Balance& out_;
   std::map<CopyId, Holder> holders_;
   std::set<std::string> zones_;
-  // For each shard of the group: true if all its copies are there and in sync, and none is moving.
+  // For each shard of the set: true if all its copies are there and in sync, and none is moving.
   std::vector<bool> stable_;
   size_t share_ = 0;  // Copies per node if all nodes had the same number.
   size_t tolerated_ = 1;

@@ -90,8 +90,8 @@ ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> fou
   std::sort(state.nodes.begin(), state.nodes.end(),
             [](const NodeEntry& a, const NodeEntry& b) { return a.name < b.name; });
   state.voters = WantedVoters(state);
-  std::set<std::tuple<bool, std::string, bool>>
-      shard_sets;  // Sorted: the default role comes first.
+  // Sorted: the default role comes first.
+  std::set<std::tuple<bool, std::string, bool>> shard_sets;
   for (const HostedType& type : state.types) {
     shard_sets.emplace(type.role != kDefaultRole, type.role, type.durable);
   }

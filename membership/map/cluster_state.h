@@ -93,16 +93,16 @@ struct ClusterConfig {
   // The configured minimum of in-sync copies (min_isr). 0 means that the minimum follows from the
   // number of nodes (P3.12).
   uint32_t min_isr_setting = 0;
-  uint32_t shards = 256;  // Number of shards in each shard group.
+  uint32_t shards = 256;  // Number of shards in each shard set.
   friend bool operator==(const ClusterConfig&, const ClusterConfig&) = default;
 };
 
-// A shard group: a set of shards with its own placement. Each role has one group for its durable
-// actor types and one for its in-memory actor types. Only nodes that host actor types of the group
+// A shard set: consecutive shards with their own placement. Each role has one set for its durable
+// actor types and one for its in-memory actor types. Only nodes that host actor types of the set
 // have copies of its shards (P3.17).
 struct RoleEntry {
   std::string name;
-  uint32_t shards = 0;   // Number of shards. Their ids follow those of the previous group.
+  uint32_t shards = 0;   // Number of shards. Their ids follow those of the previous shard set.
   uint32_t min_isr = 1;  // How many copies must now be in sync for a shard to answer calls.
   bool durable = false;
   friend bool operator==(const RoleEntry&, const RoleEntry&) = default;
@@ -121,12 +121,12 @@ struct ClusterState {
   std::vector<ShardEntry> shards;
   std::vector<HostedType> types;  // Every type that a node hosts or once hosted, sorted by id.
 
-  std::vector<RoleEntry> roles;  // Shard groups in the order of their shards. None is ever removed.
+  std::vector<RoleEntry> roles;  // Shard sets in the order of their shards. None is ever removed.
 
   const HostedType* FindType(uint64_t id) const;
-  // Return the index of a shard group in `roles`. RoleOf() finds the group of an existing shard.
-  // FindRole() finds the group of a role's durable or in-memory types, and returns roles.size() if
-  // there is none. RoleOfType() finds the group of an actor type, and returns 0 if the type is
+  // Return the index of a shard set in `roles`. RoleOf() finds the set of an existing shard.
+  // FindRole() finds the set of a role's durable or in-memory types, and returns roles.size() if
+  // there is none. RoleOfType() finds the set of an actor type, and returns 0 if the type is
   // unknown.
   size_t RoleOf(ShardId shard) const;
   size_t FindRole(std::string_view name, bool durable) const;

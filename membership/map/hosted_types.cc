@@ -103,8 +103,8 @@ absl::Status CheckRoomForRoles(const ClusterState& state, std::string_view name,
   if (roles <= kRolesMax && (fresh.empty() || shards <= kShardsMax)) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(
       "with node ", Shown(name), " there would be ", roles,
-      " groups of shards (for each role, one for durable types and one for other types) with ",
-      shards, " shards, expected at most ", kRolesMax, " and ", kShardsMax));
+      " shard sets (for each role, one for durable types and one for other types) with ", shards,
+      " shards, expected at most ", kRolesMax, " and ", kShardsMax));
 }
 
 }  // namespace

@@ -1,8 +1,8 @@
 // Hosted types: which actor types nodes host, and which nodes fit into one cluster.
 //
-// Pure functions. A node that hosts types of a shard group may become the primary of any shard of
-// the group. So if two nodes host types of the same group, one of them must host all types of the
-// group that the other hosts. A rolling upgrade that only adds types, or only drops types, keeps to
+// Pure functions. A node that hosts types of a shard set may become the primary of any shard of
+// the set. So if two nodes host types of the same shard set, one of them must host all types of the
+// set that the other hosts. A rolling upgrade that only adds types, or only drops types, keeps to
 // this rule (docs/protocol.md P1.7). All lists of types are sorted by id.
 #pragma once
 
@@ -19,7 +19,7 @@ namespace troupe {
 
 std::vector<uint64_t> IdsOf(const std::vector<HostedType>& types);
 
-// Returns true if nodes with these actor types fit into one cluster: in each shard group that
+// Returns true if nodes with these actor types fit into one cluster: in each shard set that
 // occurs in both lists, one list has all types of the other.
 bool Fit(const std::vector<HostedType>& a, const std::vector<HostedType>& b);
 // Returns the types that `node` hosts, with names and roles from `state`.
@@ -42,12 +42,12 @@ absl::Status CheckFits(const ClusterState& state, std::string_view name,
 absl::Status CheckFits(const ClusterState& state, const NodeEntry& node);
 
 // Adds `types`, which must be checked before, to `state.types`. If `state.types` is then too long,
-// drops the types that no member hosts. TakeTypesAndShardSets() also adds the shard groups that
+// drops the types that no member hosts. TakeTypesAndShardSets() also adds the shard sets that
 // `types` need.
 void TakeTypes(ClusterState& state, const std::vector<HostedType>& types);
 void TakeTypesAndShardSets(ClusterState& state, const std::vector<HostedType>& types);
 
-// Lists type names with their groups for a message, sorted and shortened: "Counter, Ledger (on
+// Lists type names with their shard sets for a message, sorted and shortened: "Counter, Ledger (on
 // disk), Trainer (gpu) and 7 more". Returns "nothing" for an empty list.
 std::string ListTypes(const std::vector<HostedType>& types);
 // Lists the UP or DRAINING nodes that host the type, for errors: "n1, n2 and 5 more". May be empty.

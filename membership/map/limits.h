@@ -23,8 +23,7 @@ inline constexpr size_t kShardsMax = 65536;
 inline constexpr size_t kReplicasMax = 16;
 inline constexpr size_t kVotersMax = 9;
 inline constexpr size_t kAddressesMax = 16;
-inline constexpr size_t kRolesMax =
-    32;  // Roles of one node. Also the limit for the shard groups of the cluster.
+inline constexpr size_t kRolesMax = 32;       // Roles of one node, and shard sets of the cluster.
 inline constexpr size_t kTypesMax = 512;      // Actor types in the whole cluster.
 inline constexpr size_t kTextBytesMax = 255;  // Length of a name, zone, role or address.
 inline constexpr size_t kCopiesMax = 64;      // In-sync copies in one AlterIsr command.

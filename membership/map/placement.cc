@@ -41,8 +41,8 @@ bool IsCopySet(const CopySet& set) {
 }
 
 Copies::Copies(const ClusterState& state) : state_(state) {
-  // For each entry of `state.types`: the index of its shard group, or roles.size() if the map has
-  // no such group yet.
+  // For each entry of `state.types`: the index of its shard set, or roles.size() if the map has
+  // no such shard set yet.
   std::vector<size_t> role_of;
   for (const HostedType& type : state.types) {
     role_of.push_back(state.FindRole(type.role, type.durable));
@@ -166,9 +166,9 @@ std::vector<size_t> CopiesWanted(const ClusterState& state, const Copies& copies
   return wanted;
 }
 
-// Adds a group of shards, and chooses the nodes for them. Each node gets about the same number of
+// Adds a shard set, and chooses the nodes for its shards. Each node gets about the same number of
 // primaries, so that a new cluster starts balanced. A shard's primary is on one of those nodes that
-// host the most actor types of the group.
+// host the most actor types of the set.
 void AddRole(ClusterState& state, const std::string& name, bool durable) {
   if (durable) state.format = std::max(state.format, kDurableFormat);
   state.roles.push_back({name, state.config.shards, 1, durable});

@@ -35,12 +35,12 @@ class Copies {
   bool Exists(CopyId copy) const { return Node(copy) != nullptr; }
   bool IsUp(CopyId copy) const;
   bool IsAlive(CopyId copy) const;  // True if the node is UP or DRAINING.
-  // Returns how many actor types of the shard's group the copy's node hosts. A node that hosts none
+  // Returns how many actor types of the shard's set the copy's node hosts. A node that hosts none
   // of them gets no copy of the shard.
   size_t TypesAt(CopyId copy, ShardId shard) const;
 
   // Returns the copy to elect as primary among `candidates`; 0 if none is on a live node. Prefers
-  // UP nodes to DRAINING ones, then nodes that host more actor types of the shard's group (P3.16),
+  // UP nodes to DRAINING ones, then nodes that host more actor types of the shard's set (P3.16),
   // then the node with the higher PlacementScore(). A primary on a DRAINING node is better than
   // none.
   CopyId Elect(ShardId shard, const CopySet& candidates) const;
@@ -48,7 +48,7 @@ class Copies {
  private:
   struct At {
     const NodeEntry* node;
-    std::vector<size_t> types;  // How many actor types of each shard group the node hosts.
+    std::vector<size_t> types;  // How many actor types of each shard set the node hosts.
   };
   const ClusterState& state_;
   absl::flat_hash_map<CopyId, At> by_boot_;  // Never iterated, because its order is random.
@@ -58,19 +58,19 @@ class Copies {
 // is on a live node.
 bool IsLastCopy(const ShardEntry& shard, const Copies& copies, CopyId copy);
 
-// Returns up to `count` UP nodes that host actor types of the shard's group and have no copy in
+// Returns up to `count` UP nodes that host actor types of the shard's set and have no copy in
 // `present`. Nodes in zones without a copy come first, then those with the higher PlacementScore().
 std::vector<CopyId> ChooseNodesForCopies(const ClusterState& state, const Copies& copies,
                                          ShardId shard, const CopySet& present, size_t count);
 
-// Returns how many nodes can hold copies of a group's shards now: nodes that are UP and host actor
-// types of the group.
+// Returns how many nodes can hold copies of a set's shards now: nodes that are UP and host actor
+// types of the set.
 size_t CountHostingNodes(const ClusterState& state, const Copies& copies, size_t role);
-// Returns, for each shard group, how many copies each shard of the group should have.
+// Returns, for each shard set, how many copies each shard of the set should have.
 std::vector<size_t> CopiesWanted(const ClusterState& state, const Copies& copies);
 
-// Appends a shard group and spreads its shards over the nodes that host its actor types. Without
-// such nodes the shards are LOST. A durable group raises `format` to kDurableFormat.
+// Appends a shard set and spreads its shards over the nodes that host its actor types. Without
+// such nodes the shards are LOST. A durable shard set raises `format` to kDurableFormat.
 void AddRole(ClusterState& state, const std::string& name, bool durable);
 
 // Returns the voter id of a node: its storage id if it has one, else the nonce of its process.

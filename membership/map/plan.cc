@@ -76,7 +76,7 @@ void PlanRemovals(const ClusterState& state, const Copies& copies, size_t limit,
   }
 }
 
-// Counts the primaries on each UP node, for each shard group. Planned moves count as done.
+// Counts the primaries on each UP node, for each shard set. Planned moves count as done.
 class Load {
  public:
   Load(const ClusterState& state, const Copies& copies) : state_(state), copies_(copies) {
@@ -85,14 +85,14 @@ class Load {
     }
   }
 
-  // Returns how many shards of this shard's group have `copy` as primary.
+  // Returns how many shards of this shard's set have `copy` as primary.
   size_t Of(ShardId shard, CopyId copy) const {
     auto found = primaries_.find({state_.RoleOf(shard), copy});
     return found == primaries_.end() ? 0 : found->second;
   }
 
   // Returns the copy that should become the shard's new primary; 0 if there is none. This copy is
-  // in sync, and on an UP node that hosts at least `types_min` actor types of the shard's group.
+  // in sync, and on an UP node that hosts at least `types_min` actor types of the shard's set.
   // Prefers nodes that host the most types, then the node with the fewest primaries (P3.16).
   CopyId Least(ShardId shard, size_t types_min) const {
     CopyId best = 0;

@@ -33,8 +33,8 @@ void Elect(ShardEntry& shard, CopyId copy, Boot no_wait);
 void UpdateShards(const ClusterState& before, ClusterState& after, Boot no_wait,
                   const MembershipMutations& mutations = kNoMembershipMutations);
 
-// Adjust min_isr, the number of copies that must be in sync, for each shard group. This number
-// depends on how many nodes host the group's actor types (P3.12). Call LowerMinIsr() before
+// Adjust min_isr, the number of copies that must be in sync, for each shard set. This number
+// depends on how many nodes host the set's actor types (P3.12). Call LowerMinIsr() before
 // UpdateShards(), and RaiseMinIsr() after it.
 void LowerMinIsr(ClusterState& state);
 void RaiseMinIsr(ClusterState& state);

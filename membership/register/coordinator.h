@@ -135,7 +135,7 @@ struct VoterView {
 
 // Returns all voters in the order in which to ask them. The first one is the coordinator. The order
 // is: UP voters with the newest map, then UP voters with an older map, draining voters, fenced
-// voters, and voters that are gone. Within each of these groups, voters are sorted by id.
+// voters, and voters that are gone. Within each of these classes, voters are sorted by id.
 std::vector<VoterId> CoordinatorOrder(const ClusterState& map, std::span<const VoterView> views);
 
 }  // namespace troupe

@@ -1,7 +1,7 @@
 // Alarm: calls a function at a given time.
 //
 // Setting the alarm again replaces the time. Threads: use it only on the event loop of its Host.
-// The function may set the alarm but must not destroy it. Times are those of the host's clock.
+// The function may set the alarm but must not destroy it. Times are those of the Host's clock.
 #pragma once
 
 #include "absl/time/time.h"

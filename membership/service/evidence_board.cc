@@ -64,8 +64,8 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
 }
 
 // Returns true if at least two other nodes have lost their links to the node. One is enough if
-// there is only one other node. Nodes on the same host count as one, unless all nodes are on that
-// host.
+// there is only one other node. Nodes on the same computer count as one, unless all nodes are on
+// that computer.
 bool EvidenceBoard::AgreedByObservers(absl::Time now, const ClusterState& map,
                                       const std::string& node, const Subject& subject) const {
   std::set<std::string> all_computers, computers;

@@ -1,6 +1,6 @@
 // GossipShell: sends and receives messages for the failure detector (Swim), and runs its timers.
 //
-// Swim decides, and this class does the I/O. The gossip socket has the same host and port as the
+// Swim decides, and this class does the I/O. The gossip socket has the same address and port as the
 // TCP listener. Nodes exchange their whole lists of members (views) over control links. For an
 // exchange with a seed, this class opens a link just for that exchange. With gossip keys, datagrams
 // and exchanges are encrypted (gossip_seal.h). Messages that cannot be decrypted are counted and

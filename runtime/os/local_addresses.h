@@ -6,7 +6,7 @@
 
 namespace troupe {
 
-// Returns the addresses of this computer's network interfaces, as numeric hosts without a port.
+// Returns the addresses of this computer's network interfaces, in numeric form and without a port.
 // Leaves out interfaces that are down, loopback addresses, and link-local addresses. `family` is
 // AF_INET or AF_INET6. IPv6 addresses are in brackets. Returns an empty list on failure. Threads:
 // any.

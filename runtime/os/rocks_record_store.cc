@@ -31,7 +31,7 @@ struct RocksRecordStore::Job {
   std::vector<RecordChange> changes;
   size_t bytes = 0;
   Host* host = nullptr;
-  Waiter* waiter = nullptr;  // Used only on the host's loop. Null when nobody waits for the result.
+  Waiter* waiter = nullptr;  // Used only on the Host's loop. Null when nobody waits for the result.
 };
 
 class RocksRecordStore::Waiter {
@@ -168,7 +168,7 @@ void RocksRecordStore::Resolve(const Jobs& jobs, const absl::Status& status) {
     of_host->second.push_back(job);
   }
   for (auto& [host, done] : by_host) {
-    // PostControl() fails if the host's loop has stopped. Then nobody waits for the result.
+    // PostControl() fails if the Host's loop has stopped. Then nobody waits for the result.
     host->PostControl([status, done = std::move(done)] {
       for (const auto& job : done) {
         if (job->waiter != nullptr) job->waiter->Done(status);

@@ -4,7 +4,7 @@
 // an existing database. One thread writes all waiting changes as one RocksDB batch, up to
 // kBatchBytesMax, and waits for the disk once per batch.
 //
-// Threads: see RecordStore. The store must be destroyed before the hosts (host.h) that call it, and
+// Threads: see RecordStore. The store must be destroyed before the Hosts (host.h) that call it, and
 // the parent directory must stay locked as long as the store exists. Errors of Write(): FAILED,
 // with the path and the disk's error.
 #pragma once

@@ -1,6 +1,6 @@
 // UvHost: the Host of one thread of a UvMachine.
 //
-// Any thread may create a UvHost, and may post to the host as long as the host exists. The host's
+// Any thread may create a UvHost, and may post to the Host as long as the Host exists. The Host's
 // own thread calls Enter() to start the event loop, and Leave() to end it.
 #pragma once
 
@@ -27,7 +27,7 @@ class BootClock final : public Clock {
 
 class UvHost final : public Host {
  public:
-  // `pool` and `certificates` must outlive everything made on this host.
+  // `pool` and `certificates` must outlive everything made on this Host.
   UvHost(LogSink& sink, std::string node, WorkPool& pool, const CertificateStore& certificates);
 
   void Enter();

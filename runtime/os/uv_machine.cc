@@ -99,7 +99,7 @@ kj::Promise<void> UvMachine::StartWorkers(
   starting_ = std::unique_ptr<Starting>(
       new Starting{{}, kj::mv(make), count, kj::mv(paf.fulfiller), nullptr, ++starts_});
   if (count == 0) starting_->result->fulfill();
-  // Creates all hosts before the first WorkerBody, because a WorkerBody may post to the hosts of
+  // Creates all Hosts before the first WorkerBody, because a WorkerBody may post to the Hosts of
   // the others.
   for (size_t i = 0; i < count; ++i) {
     workers_.push_back(

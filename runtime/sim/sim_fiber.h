@@ -10,7 +10,7 @@
 
 namespace troupe::internal {
 
-// `host` becomes the host of the thread, and must outlive the handle and the thread's inbox.
+// `host` becomes the Host of the thread, and must outlive the handle and the thread's inbox.
 kj::Own<ThreadHandle> StartFiber(SimHost& host, ThreadBody body);
 
 }  // namespace troupe::internal

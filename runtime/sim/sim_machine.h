@@ -108,7 +108,7 @@ class SimMachine final : public Machine {
   kj::Maybe<kj::Function<kj::Own<WorkerBody>(size_t, Host&)>> make_;
   std::vector<kj::Own<SimHost>> workers_;
   std::vector<kj::Own<SimHost>> former_workers_;
-  std::vector<kj::Own<SimHost>> threads_;  // The hosts of all threads that were ever started.
+  std::vector<kj::Own<SimHost>> threads_;  // The Hosts of all threads that were ever started.
   std::vector<kj::Own<WorkerBody>> bodies_;
 };
 

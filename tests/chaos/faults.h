@@ -74,7 +74,8 @@ class FaultDeck {
   absl::Duration Between(double least_seconds, double most_seconds);
   Nodes ShuffledNodes();
   std::string Names(const Nodes& computers) const;
-  // Returns the number of the host on which the clients run. It follows the numbers of the nodes.
+  // Returns the number of the computer on which the clients run. It follows the numbers of the
+  // nodes.
   size_t clients() const { return cluster_.size(); }
   bool Has(const char* kind) const;
 

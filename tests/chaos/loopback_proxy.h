@@ -30,7 +30,8 @@ inline constexpr char kSourceVariable[] = "CHAOS_SOURCE";
 
 class LoopbackProxy final : public LinkRules {
  public:
-  // Host number i is node i, and the last host is that of the clients. Throws std::runtime_error.
+  // Computer number i is node i, and the last computer is that of the clients. Throws
+  // std::runtime_error.
   LoopbackProxy(size_t nodes, uint64_t seed);
   ~LoopbackProxy() override;
 
@@ -48,7 +49,7 @@ class LoopbackProxy final : public LinkRules {
   };
   // One direction of a connection.
   struct Direction {
-    size_t from, to;  // Numbers of hosts.
+    size_t from, to;  // Numbers of computers.
     int in = -1, out = -1;
     std::deque<Chunk> chunks;
     size_t bytes = 0;

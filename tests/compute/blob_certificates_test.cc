@@ -5,7 +5,7 @@
 
 namespace troupe::blob_test::certificates {
 
-// The simulator has no TLS. On this host, a connection is a pipe, and its handshake reports
+// The simulator has no TLS. On this Host, a connection is a pipe, and its handshake reports
 // `certificate`. The handshake never ends if `certificate` is empty.
 class HostWithHandshakes final : public Host, Network {
  public:

@@ -48,8 +48,8 @@ absl::Status Ip(int descriptor, const std::string& arguments) {
   return absl::UnavailableError(absl::StrCat("ip ", arguments, ": ", said));
 }
 
-// Makes the network device eth0 in the namespace `host`, and returns a descriptor. Reading from the
-// descriptor gives the frames that eth0 sends, and writing to it lets eth0 receive frames.
+// Makes the network device eth0 in the namespace `computer`, and returns a descriptor. Reading from
+// the descriptor gives the frames that eth0 sends, and writing to it lets eth0 receive frames.
 absl::StatusOr<int> NewTap(int computer) {
   const InNamespace inside(computer);
   const int tap = open("/dev/net/tun", O_RDWR | O_CLOEXEC | O_NONBLOCK);
@@ -114,9 +114,9 @@ absl::Status NetworkLab::BuildBridge(int computers) {
   return absl::OkStatus();
 }
 
-// Tells each namespace beforehand which Ethernet address each host has. Otherwise the kernel would
-// have to ask for the addresses. A lossy network may lose these requests, and the kernel repeats
-// them only once a second.
+// Tells each namespace beforehand which Ethernet address each computer has. Otherwise the kernel
+// would have to ask for the addresses. A lossy network may lose these requests, and the kernel
+// repeats them only once a second.
 absl::Status NetworkLab::BuildTaps(int computers) {
   for (int i = 0; i < computers; ++i) {
     auto computer = NewNamespace();

@@ -32,8 +32,9 @@ class NetworkLab {
 
   size_t size() const { return computers_.size(); }
   int descriptor(size_t computer) const { return computers_[computer]; }
-  // For Joint::kTaps: the descriptors of the hosts' network devices. Each read or write is one
-  // Ethernet frame. The sixth byte of a host's Ethernet address is the host's number, from 1.
+  // For Joint::kTaps: the descriptors of the computers' network devices. Each read or write is one
+  // Ethernet frame. The sixth byte of a computer's Ethernet address is the computer's number,
+  // from 1.
   const std::vector<int>& taps() const { return taps_; }
   static std::string AddressOf(size_t computer);  // IPv4, without a port.
 

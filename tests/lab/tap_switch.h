@@ -17,7 +17,7 @@
 
 #include "absl/time/time.h"
 
-// What happens to the frames from one host to another.
+// What happens to the frames from one computer to another.
 struct LinkRule {
   bool cut = false;
   absl::Duration delay = absl::ZeroDuration();

@@ -39,7 +39,7 @@ ClusterState OneDurable(CopyId primary) {
 }
 const ShardEntry& OnDisk(const ClusterState& state) { return state.shards[kOnDisk]; }
 
-// ---- Groups of shards
+// ---- Shard sets
 
 TEST(DurableShardSets, OfFoundersStandBehindTheRolesOtherShards) {
   const ClusterState state = DurableCluster(3, 4, 3, {kThing, kLedger, kArchive, kIndex});
@@ -78,7 +78,7 @@ TEST(DurableShardSets, KeepToNodesThatHostDurableTypes) {
   for (ShardId id = 0; id < 4; ++id) EXPECT_THAT(state.shards[id].isr, ElementsAre(1, 2, 3));
   for (ShardId id = 4; id < 8; ++id) EXPECT_THAT(state.shards[id].isr, ElementsAre(1, 2));
   EXPECT_EQ(state.min_isr(0), 2u);
-  EXPECT_EQ(state.min_isr(4), 1u) << "of the group's own hosts";
+  EXPECT_EQ(state.min_isr(4), 1u) << "only nodes that host the set's types count";
   const absl::Status refused = Apply(state, AddLearner{4, state.shards[4].epoch, 3}).status();
   EXPECT_EQ(refused.code(), kRefused);
   EXPECT_THAT(std::string(refused.message()), HasSubstr("no types of role default, on disk"));
@@ -105,7 +105,7 @@ TEST(DurableShardSets, CountAmongTheRolesThatThereMayBe) {
   types.push_back({501, "T", "one-more", true});
   EXPECT_THAT(WhyNot(state, Restart(state, "x", 40, types)),
               AllOf(HasSubstr("would be 33"),
-                    HasSubstr("groups of shards (for each role, one for durable types and ")));
+                    HasSubstr("shard sets (for each role, one for durable types and ")));
 }
 
 TEST(DurableTypes, StayDurable) {

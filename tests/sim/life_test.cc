@@ -176,8 +176,8 @@ TEST_P(LifeTest, OnDeactivateThatNeverEndsIsCutShortAndChangesNothing) {
 
 TEST_P(LifeTest, OnDeactivateIsCutShortThoughAMarkArrivesMeanwhile) {
   office_.never_deactivates.insert("x");
-  // When z is activated, it calls x. One second later, z tells x that this call is settled, which
-  // means that z will never repeat the call.
+  // When z is activated, it calls x. One second later, z sends x its mark, which says that z will
+  // never repeat the call.
   office_.activates_with = {{"z", "x"}};
   HostClerks({.idle_timeout = absl::Milliseconds(500)});
   Start({"a", "b", "c"});

@@ -79,18 +79,17 @@ TEST_P(ResumeTest, PayersWhoUseTheSameNumberAreAllHeard) {
 
 // After a failover, the payer may repeat the calls that it made in Resume(). So the called actors
 // must keep their records of these calls, or a repeated call would take effect twice. They keep the
-// records as long as the method that asked for Resume() counts as unsettled (its calls may be
-// repeated). The next primary must still count this method as unsettled.
+// records as long as the method that asked for Resume() counts as repeatable. The next primary must
+// still count this method as repeatable.
 TEST_P(ResumeTest, TheTurnThatAskedForItStaysRepeatableThroughAFailover) {
   sim::Cluster cluster({.seed = GetParam()}, registry_);
   auto& teller = cluster.AddClient("teller");
   ASSERT_TRUE(cluster.AwaitStable()) << cluster.Describe();
   cluster.Await(At(teller, 0).Deposit(13));
   const ActorId payer{capnp::typeId<Courier>(), Name(0)};
-  // Returns, for each copy of the shard, the number of the payer's oldest unsettled method run (one
-  // whose calls may be repeated). Skips copies in which the payer has not changed in `epoch`. The
-  // first batch of an epoch does not count as a change, because with it a new primary only repeats
-  // older changes.
+  // Returns, for each copy of the shard, the number of the payer's oldest repeatable turn. Skips
+  // copies in which the payer has not changed in `epoch`. The first batch of an epoch does not
+  // count as a change, because with it a new primary only repeats older changes.
   auto resuming = [&](Epoch epoch) {
     std::vector<uint64_t> repeatable;
     for (const auto& name : cluster.names()) {

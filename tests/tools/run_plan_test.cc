@@ -1,4 +1,4 @@
-// The pure parts of `troupe run`: its command line, its hosts, its messages and its roster.
+// The pure parts of `troupe run`: its command line, its computers, its messages and its roster.
 #include "run/run_plan.h"
 
 #include <gmock/gmock.h>
@@ -62,7 +62,7 @@ TEST(RunComputers, ReadsAHostfile) {
              {"a\nb\na\na", "a:3 b:0"},
              {"a slots=2\na slots=3", "a:5"},
              {"a max-slots=6\nb cpu=2\n::1 count=3", "a:6/6 b:2 ::1:3"},
-             {"# none\n", "f names no host"},
+             {"# none\n", "f names no computer"},
              {"a\nb slot=2",
               "f:2: expected slots=N or max_slots=N, with N from 1 to 1024, got \"b slot=2\""},
              {"a slots=",
@@ -88,7 +88,7 @@ TEST(RunComputers, ReadsTheVariablesOfSlurm) {
         << list;
   }
   for (const char* list : {"n[1-257]", "n[0-999999999]m[0-999999999]k[0-999999999]"}) {
-    EXPECT_THAT(Shown(ParseSlurmComputers(list, "")), HasSubstr("at most 256 hosts")) << list;
+    EXPECT_THAT(Shown(ParseSlurmComputers(list, "")), HasSubstr("at most 256 computers")) << list;
   }
   for (const char* tasks : {"2", "2(x3)", "2(x2", "0,1", "x", "1(x)", "1(x999999999)"}) {
     EXPECT_THAT(Shown(ParseSlurmComputers("a,b", tasks)), HasSubstr("SLURM_TASKS_PER_NODE"))
@@ -110,9 +110,9 @@ TEST(RunComputers, RanksFillTheSlotsAndThenSpreadEvenly) {
            {"a slots=4\nb slots=2", 0, "001122"},
            {"a slots=2\nb slots=2\nc slots=2\nd slots=2", 5, "00112"},
            {"a slots=1\nb slots=1 max_slots=1\nc slots=2", 7, "0001222"},
-           {"a max_slots=2", 3, "the max_slots of the hosts allow only 2 ranks, not 3"},
+           {"a max_slots=2", 3, "the max_slots of the computers allow only 2 ranks, not 3"},
            {"a slots=1024\nb slots=1", 0,
-            "the hosts have 1025 slots, but a team has at most 1024 ranks: set -n"}}) {
+            "the computers have 1025 slots, but a team has at most 1024 ranks: set -n"}}) {
     const RunComputers computers = ParseHostfile(row.hostfile, "f").value();
     const auto nodes = PlaceRanks(computers, PlaceNodes(computers.size(), 3), row.ranks);
     EXPECT_EQ(nodes.ok() ? absl::StrJoin(*nodes, "") : std::string(nodes.status().message()),

@@ -289,7 +289,7 @@ names_a_computer_that_fails() {
   run 1 --hosts a,gone,c "$program"
   says "node n2 on gone cannot be reached: .*No route to host"
   run 1 --hosts a,b,hung --start-limit 2s "$program"
-  says "node n3 on hung got no answer from its host"
+  says "node n3 on hung got no answer from its computer"
   run 1 --hosts a --ssh "printf 'troupe-keeper\t0\n'; cat >/dev/null #" "$program"
   says "another version of the command troupe"
 }

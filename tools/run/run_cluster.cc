@@ -65,7 +65,7 @@ Task<std::vector<std::string>> RunCluster::Start() {
     if (last_cause_ == Cause::kOwnFault) co_await Fail(last_death_);
     if (starts == kRunStartsMax) {
       co_await Fail(absl::StrCat("nodes were killed in each of ", starts,
-                                 " starts (has a host too little memory?)", LastDeath()));
+                                 " starts (has a computer too little memory?)", LastDeath()));
     }
     console_.Say(last_death_ + "; all nodes start again");
     auto ending = EndNodes();
@@ -90,7 +90,7 @@ Task<void> RunCluster::FormCluster() {
     if (nodes_[i].link == nullptr) StartKeeper(i);
   }
   auto ready =
-      AwaitAll([this](size_t i) { return nodes_[i].ready; }, "got no answer from its host");
+      AwaitAll([this](size_t i) { return nodes_[i].ready; }, "got no answer from its computer");
   co_await ready;
   NodesOfRanks();  // Throws if the ranks do not fit, before any node starts.
   const size_t founders = Founders().size();
@@ -103,7 +103,8 @@ Task<void> RunCluster::FormCluster() {
   client_.emplace(host_, ClientOptions{.nodes = Founders(), .name = "troupe run"});
   client_->OnMapChange([this](const ClusterState&) { OnMap(); });
   const std::string complaint =
-      "listens, but has not joined the cluster (can the hosts reach each other by TCP and UDP?)";
+      "listens, but has not joined the cluster (can the computers reach each other by TCP and "
+      "UDP?)";
   auto founded =
       AwaitAll([=, this](size_t i) { return i >= founders || roster_.IsMember(i); }, complaint);
   co_await founded;
@@ -125,7 +126,7 @@ Task<void> RunCluster::EndNodes() {
   for (size_t i = 0; i < nodes_.size(); ++i) {
     while (nodes_[i].started) {
       if (host_.clock().Now() > limit) {
-        co_await Fail(absl::StrCat(Named(i), " got no answer from its host within ",
+        co_await Fail(absl::StrCat(Named(i), " got no answer from its computer within ",
                                    absl::FormatDuration(options_.start_limit), " (--start-limit)"));
       }
       co_await host_.timer().afterDelay(kStartLookPause);
@@ -225,7 +226,7 @@ void RunCluster::StartNode(size_t index) {
 void RunCluster::OnMessage(size_t index, const KeeperMessage& message) {
   Node& node = nodes_[index];
   if (message.kind == KeeperMessage::kHello && message.field(0) != kKeeperVersion) {
-    node.failure = "its host has another version of the command troupe";
+    node.failure = "its computer has another version of the command troupe";
     node.link->Close();
   } else if (message.kind == KeeperMessage::kFailed) {
     node.failure = message.field(0);

@@ -2,7 +2,7 @@
 //
 // The Roster (run_roster.h) makes the decisions, and a keeper (run_keeper.h) controls each node.
 //
-// Threads: use it only on the event loop of its host.
+// Threads: use it only on the event loop of its Host.
 #pragma once
 
 #include <functional>
@@ -28,14 +28,14 @@ struct Console {
 
 class RunCluster {
  public:
-  // The host, the options and the console must outlive this object.
+  // `host`, the options and the console must outlive this object.
   RunCluster(Host& host, const RunOptions& options, RunPlan plan, Console& console);
   // Kills all nodes, and waits until their last output is printed.
   ~RunCluster() noexcept(false);
 
   // Resolves when all nodes are members. Returns the name of the node of each rank. If somebody
-  // kills a node meanwhile, all nodes start again. Rejects with FAILED if a host or node fails by
-  // itself or is too slow.
+  // kills a node meanwhile, all nodes start again. Rejects with FAILED if a computer or node fails
+  // by itself or is too slow.
   Task<std::vector<std::string>> Start();
 
   // Call the remaining functions only after Start() has resolved.

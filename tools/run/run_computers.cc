@@ -45,12 +45,13 @@ std::optional<RunComputer> ComputerNamed(std::string text) {
   return computer;
 }
 
-// Adds a host to the list, or adds its slots to the host's earlier entry.
+// Adds a computer to the list, or adds its slots to the computer's earlier entry.
 absl::Status AddComputer(RunComputers& computers, RunComputer computer, const std::string& where) {
   const auto known = std::ranges::find(computers, computer.name, &RunComputer::name);
   if (known == computers.end()) {
     if (computers.size() == kRunComputersMax) {
-      return Expected(where, absl::StrCat("at most ", kRunComputersMax, " hosts"), computer.name);
+      return Expected(where, absl::StrCat("at most ", kRunComputersMax, " computers"),
+                      computer.name);
     }
     computers.push_back(std::move(computer));
     return absl::OkStatus();
@@ -145,7 +146,7 @@ std::optional<std::vector<int>> ExpandTaskCounts(std::string_view text) {
   return out;
 }
 
-// Returns the number of ranks on each host.
+// Returns the number of ranks on each computer.
 absl::StatusOr<std::vector<int>> CountRanks(const RunComputers& computers, int ranks) {
   std::vector<int> counts;
   int left = ranks;
@@ -161,7 +162,7 @@ absl::StatusOr<std::vector<int>> CountRanks(const RunComputers& computers, int r
       --left;
     }
     if (left == before) {
-      return absl::InvalidArgumentError(absl::StrCat("the max_slots of the hosts allow only ",
+      return absl::InvalidArgumentError(absl::StrCat("the max_slots of the computers allow only ",
                                                      ranks - left, " ranks, not ", ranks));
     }
   }
@@ -200,7 +201,8 @@ absl::StatusOr<RunComputers> ParseHostfile(std::string_view text, const std::str
     if (!computer.ok()) return computer.status();
     if (auto added = AddComputer(computers, *std::move(computer), where); !added.ok()) return added;
   }
-  if (computers.empty()) return absl::InvalidArgumentError(absl::StrCat(path, " names no host"));
+  if (computers.empty())
+    return absl::InvalidArgumentError(absl::StrCat(path, " names no computer"));
   return computers;
 }
 
@@ -217,7 +219,7 @@ absl::StatusOr<RunComputers> ParseSlurmComputers(std::string_view node_list,
   const auto counts = ExpandTaskCounts(tasks_per_node);
   if (!counts || counts->size() != computers.size()) {
     return Expected("SLURM_TASKS_PER_NODE",
-                    absl::StrCat("counts such as 2(x3),1 for ", computers.size(), " hosts"),
+                    absl::StrCat("counts such as 2(x3),1 for ", computers.size(), " computers"),
                     tasks_per_node);
   }
   for (size_t i = 0; i < computers.size(); ++i) computers[i].slots = (*counts)[i];
@@ -242,8 +244,9 @@ absl::StatusOr<std::vector<size_t>> PlaceRanks(const RunComputers& computers,
     for (const RunComputer& computer : computers) ranks += computer.slots;
   }
   if (ranks > kRanksMax) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "the hosts have ", ranks, " slots, but a team has at most ", kRanksMax, " ranks: set -n"));
+    return absl::InvalidArgumentError(absl::StrCat("the computers have ", ranks,
+                                                   " slots, but a team has at most ", kRanksMax,
+                                                   " ranks: set -n"));
   }
   const auto counts = CountRanks(computers, ranks);
   if (!counts.ok()) return counts.status();

@@ -1,4 +1,4 @@
-// The hosts of `troupe run`: reads lists of hosts, and spreads nodes and ranks over the hosts.
+// Reads the lists of computers for `troupe run`, and spreads nodes and ranks over the computers.
 //
 // Pure. Errors: InvalidArgument. The message names the wrong text, and says what is expected.
 // Sources: the section "Hostfiles" of Open MPI's manual, and the manual page srun(1) of Slurm.
@@ -13,37 +13,39 @@
 
 namespace troupe {
 
-// Each host costs the launcher a process, a thread and three file descriptors.
+// Each computer costs the launcher a process, a thread and three file descriptors.
 inline constexpr size_t kRunComputersMax = 256;
 inline constexpr size_t kRunNodesMin = 3;  // A smaller cluster cannot survive the death of a node.
 
 struct RunComputer {
   std::string name;
   std::string user = "";  // For ssh. Empty if ssh chooses the user.
-  int slots = 1;          // The number of ranks that the host has room for. 0 means one per core.
-  int slots_max = 0;      // The most ranks that start on the host. 0 means no limit.
+  int slots = 1;      // The number of ranks that the computer has room for. 0 means one per core.
+  int slots_max = 0;  // The most ranks that start on the computer. 0 means no limit.
   friend bool operator==(const RunComputer&, const RunComputer&) = default;
 };
 using RunComputers = std::vector<RunComputer>;
 
-// Reads a list such as "a:4,me@b,[::1]:2". The slots of a repeated host add up.
+// Reads a list such as "a:4,me@b,[::1]:2". The slots of a repeated computer add up.
 absl::StatusOr<RunComputers> ParseComputerList(std::string_view text);
 // Reads lines such as "me@a slots=4 max_slots=8 # comment". `path` is only for error messages.
 absl::StatusOr<RunComputers> ParseHostfile(std::string_view text, const std::string& path);
 // Reads the values of SLURM_JOB_NODELIST, such as "n[01-03,7],gpu", and of SLURM_TASKS_PER_NODE,
-// such as "2(x4),1". If `tasks_per_node` is empty, each host has one slot.
+// such as "2(x4),1". If `tasks_per_node` is empty, each computer has one slot.
 absl::StatusOr<RunComputers> ParseSlurmComputers(std::string_view node_list,
                                                  std::string_view tasks_per_node);
 
 // Returns true for "localhost" and for loopback addresses.
 bool IsLoopbackComputer(const RunComputer& computer);
 
-// Returns the index of the host of each node. Each host gets one node, and the first hosts get
-// further nodes until there are `nodes_min`. The nodes of one host are neighbours in the result.
+// Returns the index of the computer of each node. Each computer gets one node, and the first
+// computers get further nodes until there are `nodes_min`. The nodes of one computer are neighbours
+// in the result.
 std::vector<size_t> PlaceNodes(size_t computers, size_t nodes_min);
-// Returns the index of the node of each rank. Fills the slots of one host after the other, and
-// spreads further ranks evenly over the hosts. The nodes of a host share its ranks evenly. If
-// `ranks` is 0, each slot gets a rank. No host may have 0 slots. `nodes` is from PlaceNodes().
+// Returns the index of the node of each rank. Fills the slots of one computer after the other, and
+// spreads further ranks evenly over the computers. The nodes of a computer share its ranks evenly.
+// If `ranks` is 0, each slot gets a rank. No computer may have 0 slots. `nodes` is from
+// PlaceNodes().
 absl::StatusOr<std::vector<size_t>> PlaceRanks(const RunComputers& computers,
                                                const std::vector<size_t>& nodes, int ranks);
 

@@ -55,15 +55,15 @@ void AppendAddressesOf(const std::string& name, std::vector<std::string>& out) {
   ::freeaddrinfo(found);
 }
 
-// Returns the address of this computer at which other hosts most likely reach it. `name` is the
+// Returns the address of this computer at which other computers most likely reach it. `name` is the
 // name by which the user knows this computer.
 std::string OwnAddress(const std::string& name) {
   std::vector<std::string> ours = LocalAddresses(AF_INET);
   std::ranges::copy(LocalAddresses(AF_INET6), std::back_inserter(ours));
   std::vector<std::string> wanted;
   if (ours.size() > 1) AppendAddressesOf(name, wanted);
-  // If the name has IPv4 and IPv6 addresses, IPv4 comes first, so that all hosts choose the same
-  // family.
+  // If the name has IPv4 and IPv6 addresses, IPv4 comes first, so that all computers choose the
+  // same family.
   std::ranges::stable_partition(wanted, [](const std::string& host) { return host[0] != '['; });
   if (const char* connection = std::getenv("SSH_CONNECTION")) {
     // The client's address and port, then the server's address and port.

@@ -20,7 +20,7 @@ inline constexpr char kKeeperVersion[] = "1";
 struct KeeperMessage {
   // From the launcher to the keeper:
   // HOST, DIRECTORY, FIRST PORT, LAST PORT: change to the directory, and reserve a port. An empty
-  // host means the loopback address, and port 0 means any port. The keeper answers with kReady.
+  // HOST means the loopback address, and port 0 means any port. The keeper answers with kReady.
   static constexpr char kPrepare[] = "prepare";
   static constexpr char kVariable[] = "variable";        // NAME, VALUE: for the environment.
   static constexpr char kCertificate[] = "certificate";  // NAME, TEXT: a file for --certs.

@@ -15,14 +15,14 @@ namespace {
 constexpr int kNodesHereMax = 64;
 constexpr const char* kRunUsage = R"(usage: troupe run [-n RANKS] [FLAG]... PROGRAM [ARGUMENT]...
 
-Starts PROGRAM, a troupe::Program, as a node on each host, runs a team with the arguments, and
+Starts PROGRAM, a troupe::Program, as a node on each computer, runs a team with the arguments, and
 prints the results of the ranks. If a node dies, the team goes on from its last saved step. The
-hosts come from --hosts, --hostfile, or a Slurm allocation. Without hosts, three nodes run here.
+computers come from --hosts, --hostfile, or a Slurm allocation. Otherwise three nodes run here.
 
 )";
 constexpr const char* kRunExitCodes = R"(
 Exit codes: 0 the team has finished; 1 the team has failed or could not start; 2 the command line or
-the list of hosts is not valid.
+the list of computers is not valid.
 )";
 
 bool ReadTime(const std::string& text, absl::Duration& time) {
@@ -32,7 +32,7 @@ bool ReadTime(const std::string& text, absl::Duration& time) {
 void AddTeamFlags(Flags& flags, TeamOptions& team) {
   flags.Add({"ranks", "N", "", absl::StrCat("a number from 1 to ", kRanksMax),
              "The number of ranks. -n is short for it. The default is one rank for each slot, or "
-             "for each node if there are no hosts."},
+             "for each node if no computers are named."},
             [&team](const std::string& value) {
               return CountWithin(value, 1, kRanksMax) && absl::SimpleAtoi(value, &team.ranks);
             });
@@ -50,15 +50,15 @@ void AddTeamFlags(Flags& flags, TeamOptions& team) {
 
 void AddComputerFlags(Flags& flags, RunOptions& options) {
   flags.Add({"hosts", "HOST:SLOTS,...", "", "",
-             "Starts the nodes on these hosts, by ssh. A host may be USER@HOST. Without :SLOTS, it "
-             "has room for one rank."},
+             "Starts the nodes on these computers, by ssh. An entry may be USER@HOST. Without "
+             ":SLOTS, it has room for one rank."},
             [&options](const std::string& value) {
               auto computers = ParseComputerList(value);
               if (computers.ok()) options.computers = *computers;
               return computers.status();
             });
   flags.Text("hostfile", "FILE", options.hostfile,
-             "Like --hosts, but reads the hosts from a hostfile of Open MPI.");
+             "Like --hosts, but reads the computers from a hostfile of Open MPI.");
   flags.Add({"nodes-here", "N", "", absl::StrCat("a number from 1 to ", kNodesHereMax),
              "Starts so many nodes on this computer, even within a Slurm allocation."},
             [&options](const std::string& value) {
@@ -66,13 +66,13 @@ void AddComputerFlags(Flags& flags, RunOptions& options) {
                      absl::SimpleAtoi(value, &options.nodes_here);
             });
   flags.Text("ssh", "COMMAND", options.ssh,
-             "A shell command that gets a host and a command line, and runs the line there.");
+             "A shell command that gets a host name and a command line, and runs the line there.");
 }
 
 void AddNetworkFlags(Flags& flags, RunOptions& options) {
   flags.Text("certs", "DIR", options.certs,
              "Uses the certificates that `troupe certs DIR` has made. By default, nodes on other "
-             "hosts get new certificates for this run.");
+             "computers get new certificates for this run.");
   flags.Switch("insecure", options.insecure,
                "Uses no certificates. That is faster, but everybody in the network can control the "
                "nodes.");
@@ -108,7 +108,7 @@ void AddNodeFlags(Flags& flags, RunOptions& options) {
             });
   flags.Add(
       {"start-limit", "DURATION", absl::FormatDuration(options.start_limit), "a time such as 30s",
-       "How long a host may take to answer, a node to listen, and the cluster to form."},
+       "How long a computer may take to answer, a node to listen, and the cluster to form."},
       [&options](const std::string& value) { return ReadTime(value, options.start_limit); });
 }
 

@@ -47,12 +47,12 @@ std::vector<std::string> KeeperCommand(const RunOptions& options, const RunSurro
   if (starter == Starter::kNone || (starter == Starter::kSsh && own)) {
     return {here.troupe_path, kKeeperCommand};
   }
-  // If the other host has no troupe at the same path, it may have one in its PATH.
+  // If the other computer has no troupe at the same path, it may have one in its PATH.
   const std::string script = absl::StrCat("test -x \"$0\" && exec \"$0\" ", kKeeperCommand,
                                           "; exec troupe ", kKeeperCommand);
   if (starter == Starter::kSrun) {
     // Each node is a job step of its own, so that it can start again. With --overlap and --whole,
-    // the steps on a host share all CPUs that the job has there.
+    // the steps on a computer share all CPUs that the job has there.
     return {"srun",
             "--nodes=1",
             "--ntasks=1",
@@ -68,8 +68,8 @@ std::vector<std::string> KeeperCommand(const RunOptions& options, const RunSurro
             script,
             here.troupe_path};
   }
-  // The user's login shell on the host runs the last argument. That shell may be of any kind, so
-  // the argument does nothing but start sh.
+  // The user's login shell on the computer runs the last argument. That shell may be of any kind,
+  // so the argument does nothing but start sh.
   return {"/bin/sh",
           "-c",
           absl::StrCat(options.ssh, " \"$@\""),
@@ -100,7 +100,7 @@ std::vector<std::string> NodeCommand(const RunOptions& options, const RunPlan& p
   std::vector<std::string> command = {options.program,    absl::StrCat("--name=n", node + 1),
                                       "--cluster=troupe", absl::StrCat("--shards=", shards),
                                       "--workers=1",      "--log-level=" + options.log_level};
-  // With a zone for each host, the copies of a state go to different hosts.
+  // With a zone for each computer, the copies of a state go to different computers.
   if (plan.computers.size() > 1)
     command.push_back(absl::StrCat("--zone=host", plan.computer_of_node[node] + 1));
   if (options.insecure) command.push_back("--insecure");

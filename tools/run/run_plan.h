@@ -1,4 +1,4 @@
-// RunPlan: says on which hosts `troupe run` starts which processes, and by which commands.
+// RunPlan: says on which computers `troupe run` starts which processes, and by which commands.
 //
 // Pure. Errors: InvalidArgument if the options, the hostfile or Slurm's variables are wrong.
 #pragma once
@@ -26,7 +26,7 @@ struct RunSurroundings {
 
 struct PlannedNode {
   std::string name;
-  std::string place;                  // For messages: " on HOST", or empty if the run has no hosts.
+  std::string place;                  // For messages: " on HOST". Empty without named computers.
   std::vector<std::string> keeper;    // The command that starts the node's keeper.
   std::vector<KeeperMessage> orders;  // The first messages to the keeper.
   // The node's command line. It still lacks the addresses and the certificates.
@@ -34,7 +34,7 @@ struct PlannedNode {
 };
 
 struct RunPlan {
-  RunComputers computers;  // Without hosts, this computer is the only host.
+  RunComputers computers;  // If the user names none, this computer is the only one.
   std::vector<size_t> computer_of_node;
   std::vector<PlannedNode> nodes;
   bool on_loopback = false;  // True if no other computer can reach the nodes.
