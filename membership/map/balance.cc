@@ -18,11 +18,11 @@ namespace {
 // a tenth of a node's share. Smaller differences are not worth the cost of copying.
 constexpr size_t kToleratedPart = 10;
 
-// How many copies of one group's shards a node holds. Moves that are under way or planned count as
-// done.
+// How many copies of the shards of one shard set a node holds. Moves that are under way or planned
+// count as done.
 struct Holder {
   const NodeEntry* node = nullptr;
-  size_t types = 0;  // How many actor types of the group the node hosts. If 0, it gets no copies.
+  size_t types = 0;  // How many actor types of the set the node hosts. If 0, it gets no copies.
   size_t copies = 0;
   bool full = false;  // True if no shard is left whose copy could usefully move to this node.
 };
@@ -35,16 +35,16 @@ struct Transfers {
 };
 using TransfersByNode = std::map<CopyId, Transfers>;
 
-// Plans the moves of copies within one shard group, whose shards are [first_, end_).
-class ShardGroupBalance {
+// Plans the moves of copies within one shard set, whose shards are [first_, end_).
+class ShardSetBalance {
  public:
-  ShardGroupBalance(const ClusterState& state, const Copies& copies, size_t role, size_t at_once,
-                    TransfersByNode& transfers, Balance& out)
+  ShardSetBalance(const ClusterState& state, const Copies& copies, size_t role, size_t at_once,
+                  TransfersByNode& transfers, Balance& out)
       : state_(state),
         copies_(copies),
         first_(state.FirstShardOf(role)),
         end_(first_ + state.roles[role].shards),
-        wanted_(std::min<size_t>(state.config.replicas, CountHosts(state, copies, role))),
+        wanted_(std::min<size_t>(state.config.replicas, CountHostingNodes(state, copies, role))),
         at_once_(at_once),
         transfers_(transfers),
         out_(out) {}
@@ -87,16 +87,16 @@ class ShardGroupBalance {
     size_t total = 0;
     for (ShardId id = first_; id < end_; ++id) {
       const ShardEntry& shard = state_.shards[id];
-      settled_.push_back(shard.state == ShardState::kActive && shard.learners.empty() &&
-                         shard.isr.size() == wanted_ && Up(shard.isr).size() == wanted_);
+      stable_.push_back(shard.state == ShardState::kActive && shard.learners.empty() &&
+                        shard.isr.size() == wanted_ && Up(shard.isr).size() == wanted_);
       if (shard.state != ShardState::kActive) continue;
       for (CopyId copy : Union(shard.isr, shard.learners)) {
         if (Holder* holder = Find(copy)) ++holder->copies, ++total;
       }
     }
-    const size_t hosts = std::count_if(holders_.begin(), holders_.end(),
-                                       [](const auto& entry) { return entry.second.types > 0; });
-    share_ = total / std::max<size_t>(1, hosts);
+    const size_t hosting_nodes = std::count_if(
+        holders_.begin(), holders_.end(), [](const auto& entry) { return entry.second.types > 0; });
+    share_ = total / std::max<size_t>(1, hosting_nodes);
     tolerated_ = std::max<size_t>(1, share_ / kToleratedPart);
   }
 
@@ -178,13 +178,13 @@ class ShardGroupBalance {
     ++taker->copies;
     ++transfers_[move->to].in;
     ++transfers_[shard.primary].out;
-    settled_[move->shard - first_] = false;
+    stable_[move->shard - first_] = false;
     out_.commands.push_back(AddLearner{move->shard, shard.epoch, move->to});
     return true;
   }
 
   // Returns true if a copy should move from one node to the other: for a better spread over zones,
-  // because `from` hosts no actor types of the group, or to even out the numbers of copies. A copy
+  // because `from` hosts no actor types of the set, or to even out the numbers of copies. A copy
   // never moves to a node that hosts fewer actor types.
   bool Helps(const Holder& from, const Holder& to, size_t spread_before,
              size_t spread_after) const {
@@ -198,7 +198,7 @@ class ShardGroupBalance {
     std::tuple<size_t, size_t, uint64_t> best_rank;
     for (ShardId id = first_; id < end_; ++id) {
       const ShardEntry& shard = state_.shards[id];
-      if (!settled_[id - first_] || Contains(shard.isr, to)) continue;
+      if (!stable_[id - first_] || Contains(shard.isr, to)) continue;
       if (transfers_[shard.primary].out >= at_once_) continue;
       const size_t before = Spread(shard.isr, 0, 0);
       for (CopyId copy : shard.isr) {
@@ -221,12 +221,12 @@ class ShardGroupBalance {
   const ShardId end_;
   const size_t wanted_;  // How many copies each shard should have.
   const size_t at_once_;
-  TransfersByNode& transfers_;  // Shared by the plans of all groups.
+  TransfersByNode& transfers_;  // Shared by the plans of all shard sets.
   Balance& out_;
   std::map<CopyId, Holder> holders_;
   std::set<std::string> zones_;
-  // For each shard of the group: true if all its copies are there and in sync, and none is moving.
-  std::vector<bool> settled_;
+  // For each shard of the set: true if all its copies are there and in sync, and none is moving.
+  std::vector<bool> stable_;
   size_t share_ = 0;  // Copies per node if all nodes had the same number.
   size_t tolerated_ = 1;
 };
@@ -244,7 +244,7 @@ Balance PlanBalance(const ClusterState& state, size_t at_once) {
     }
   }
   for (size_t role = 0; role < state.roles.size(); ++role) {
-    ShardGroupBalance(state, copies, role, at_once, transfers, balance).Plan();
+    ShardSetBalance(state, copies, role, at_once, transfers, balance).Plan();
   }
   return balance;
 }

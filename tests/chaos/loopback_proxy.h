@@ -30,11 +30,12 @@ inline constexpr char kSourceVariable[] = "CHAOS_SOURCE";
 
 class LoopbackProxy final : public LinkRules {
  public:
-  // Host number i is node i, and the last host is that of the clients. Throws std::runtime_error.
+  // Computer number i is node i, and the last computer is that of the clients. Throws
+  // std::runtime_error.
   LoopbackProxy(size_t nodes, uint64_t seed);
   ~LoopbackProxy() override;
 
-  size_t hosts() const override { return nodes_ + 1; }
+  size_t computers() const override { return nodes_ + 1; }
   void SetRule(size_t from, size_t to, LinkRule rule) override;
 
   std::string InnerAddress(size_t node) const;
@@ -48,7 +49,7 @@ class LoopbackProxy final : public LinkRules {
   };
   // One direction of a connection.
   struct Direction {
-    size_t from, to;  // Numbers of hosts.
+    size_t from, to;  // Numbers of computers.
     int in = -1, out = -1;
     std::deque<Chunk> chunks;
     size_t bytes = 0;
@@ -79,8 +80,8 @@ class LoopbackProxy final : public LinkRules {
   void GiveDatagrams();
   absl::Duration Pause();
   bool Chance(double share);
-  size_t HostOf(const sockaddr_in& source) const;
-  LinkRule& RuleOf(size_t from, size_t to) { return rules_[from * hosts() + to]; }
+  size_t ComputerOf(const sockaddr_in& source) const;
+  LinkRule& RuleOf(size_t from, size_t to) { return rules_[from * computers() + to]; }
 
   const size_t nodes_;
   std::vector<int> listeners_, sockets_;  // TCP and UDP sockets, by node.
