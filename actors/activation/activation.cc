@@ -145,8 +145,10 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
     hash = calls_.HashArguments(call->header(), call->params());
     if (calls_.AnswerIfKnown(call, hash)) return true;
   }
+  const bool of_client = std::holds_alternative<ClientCall>(call->header().id);
   const size_t waiting = nested       ? turn_->nested.waiting()
                          : watch_call ? watching_.waiting()
+                         : of_client  ? mailbox_.calls_of_clients()
                                       : mailbox_.size();
   if (!read_only && calls_.room().full()) calls_.room().HearOf(call->header().id);
   const bool by_facet = !call->header().metadata.Find(kFacet).empty();

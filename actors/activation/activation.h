@@ -45,7 +45,7 @@
 
 namespace troupe {
 
-// How many calls may wait at one actor. Further calls of clients fail with OVERLOADED, so that the
+// How many calls of clients may wait at one actor. Further ones fail with OVERLOADED, so that the
 // clients slow down.
 inline constexpr size_t kMailboxMax = 1024;
 // How many calls may wait at one actor before calls of other actors are refused, too. This limit is
@@ -54,7 +54,7 @@ inline constexpr size_t kMailboxMax = 1024;
 inline constexpr size_t kMailboxOfActorsMax = 1 << 16;
 
 // A lower mailbox limit for Tell() calls that were sent before the caller's previous Tell() call to
-// this actor was answered (P6.25). A flood of Tell() calls thus leaves room for clients.
+// this actor was answered (P6.25). So clients do not wait behind a flood of Tell() calls.
 inline constexpr size_t kMailboxOfFollowersMax = kMailboxMax / 2;
 // How many $readOnly methods of one actor may run at the same time. Further $readOnly calls wait.
 inline constexpr size_t kReadersMax = 1024;

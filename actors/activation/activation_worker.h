@@ -11,6 +11,7 @@
 #include "troupe/actors/calls/call_times.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/membership/map/cluster_state.h"
+#include "troupe/runtime/log_throttle.h"
 
 namespace troupe {
 
@@ -23,6 +24,7 @@ class ActivationWorker {
   virtual TurnSlice& slice() = 0;
   virtual LoadMeter& load_meter() = 0;
   virtual LoopWatch& loop_watch() = 0;
+  virtual LogThrottle& retry_warnings() = 0;      // For the warnings about repeated Tell() calls.
   virtual CallTimes& TimesOf(uint64_t type) = 0;  // `type` must be hosted by this node.
   // Returns the wall-clock time, which decides when reminders are due.
   virtual absl::Time WallNow() const = 0;

@@ -5,6 +5,13 @@
 #include <utility>
 
 namespace troupe {
+namespace {
+
+bool IsOfClient(const InboundCall& call) {
+  return std::holds_alternative<ClientCall>(call.header().id);
+}
+
+}  // namespace
 
 const InboundCall* Mailbox::FirstCall() const {
   return letters_.empty() ? nullptr : letters_.front().call.get();
@@ -13,6 +20,7 @@ const InboundCall* Mailbox::FirstCall() const {
 void Mailbox::Put(kj::Own<InboundCall> call) {
   first_deadline_ = std::min(first_deadline_, call->deadline());
   has_returned_ |= self_.OwnLink(*call) != nullptr;
+  calls_of_clients_ += IsOfClient(*call);
   letters_.push_back({kj::mv(call), {}});
 }
 
@@ -31,6 +39,7 @@ bool Mailbox::PutNotice() {
 Mailbox::Letter Mailbox::Take(size_t index) {
   auto letter = kj::mv(letters_[index]);
   letters_.erase(letters_.begin() + static_cast<ptrdiff_t>(index));
+  if (letter.call.get() != nullptr) calls_of_clients_ -= IsOfClient(*letter.call);
   if (letter.notice) notice_waits_ = false;
   if (letter.reminder()) reminder_waits_ = false;
   return letter;
@@ -47,6 +56,7 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeCalls(Matches matches) {
   std::vector<kj::Own<InboundCall>> out;
   std::erase_if(letters_, [&](Letter& letter) {
     if (letter.call.get() == nullptr || !matches(*letter.call)) return false;
+    calls_of_clients_ -= IsOfClient(*letter.call);
     out.push_back(kj::mv(letter.call));
     return true;
   });
@@ -81,6 +91,7 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeLate(
 
 std::deque<Mailbox::Letter> Mailbox::TakeAll() {
   reminder_waits_ = notice_waits_ = false;
+  calls_of_clients_ = 0;
   return std::exchange(letters_, {});
 }
 

@@ -30,6 +30,7 @@ class Mailbox {
 
   bool empty() const { return letters_.empty(); }
   size_t size() const { return letters_.size(); }
+  size_t calls_of_clients() const { return calls_of_clients_; }
   const Letter& at(size_t index) const { return letters_[index]; }
   // Returns the call in the first entry. Returns null if the first entry is not a call, or if the
   // mailbox is empty.
@@ -64,6 +65,7 @@ class Mailbox {
  private:
   const ActorSelf& self_;
   std::deque<Letter> letters_;
+  size_t calls_of_clients_ = 0;
   absl::Time first_deadline_ = absl::InfiniteFuture();
   bool has_returned_ = false;  // True if a running turn perhaps waits for a call in this mailbox.
   bool reminder_waits_ = false;

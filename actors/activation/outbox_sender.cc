@@ -287,14 +287,19 @@ bool OutboxSender::Queues::EndsWith(const Told& told, const kj::Exception& error
 }
 
 // Lets the queue send its calls again after a pause, which grows with each failure. Logs the first
-// failure, and the failure with which the pause reaches its maximum.
+// failure, and the failure with which the pause reaches its maximum, unless this worker has just
+// logged such a failure.
 void OutboxSender::Queues::Pause(ToldQueue& queue, const Told& told, const kj::Exception& error) {
   const auto before = std::exchange(queue.pause, kTellAgain.Next(queue.pause));
-  if (before == absl::ZeroDuration() || (queue.pause == kTellAgain.max && before < queue.pause)) {
+  const bool notable =
+      before == absl::ZeroDuration() || (queue.pause == kTellAgain.max && before < queue.pause);
+  const auto held_back = notable ? self_.worker.retry_warnings().Admit(self_.Now()) : std::nullopt;
+  if (held_back) {
     self_.host.log().Warning("a told call has no answer yet, and is sent again",
                              {{"actor", self_.Name()},
                               {"to", self_.worker.NameOf(told.target)},
-                              {"error", Words(error)}});
+                              {"error", Words(error)},
+                              {"not_logged", *held_back}});
   }
   self_.tasks.add(self_.host.timer().afterDelay(ToKj(queue.pause)).then([this, to = told.target] {
     by_receiver_.at(to).EndPause();

@@ -12,6 +12,13 @@ namespace {
 
 constexpr absl::Duration kDeadlineCheck = absl::Milliseconds(20);
 
+std::string WhatWasAsked(const CallHeader& header) {
+  if (header.interface_id != kActivationInterface) return absl::StrCat("method ", header.method_id);
+  if (header.method_id == kSchemaMethod) return "asked for the schema of its type";
+  if (header.method_id == kStateMethod) return "asked for its state";
+  return absl::StrCat("troupe's own method ", header.method_id);
+}
+
 }  // namespace
 
 void Router::WatchDeadlines() {
@@ -58,8 +65,8 @@ std::string Router::Explain(const Outgoing& call) const {
   const std::string where = call.number == 0    ? std::string("not sent")
                             : call.node.empty() ? std::string("waiting at this node")
                                                 : absl::StrCat("sent to node ", call.node);
-  return absl::StrCat("no answer from actor ", NameOf(call.header.actor, map().get()), ", method ",
-                      call.header.method_id, ", within ", spent, " (", where, ", attempt ",
+  return absl::StrCat("no answer from actor ", NameOf(call.header.actor, map().get()), ", ",
+                      WhatWasAsked(call.header), ", within ", spent, " (", where, ", attempt ",
                       call.attempts, call.trouble.empty() ? "" : "; ", call.trouble, ")");
 }
 

@@ -2,11 +2,11 @@
 // connect again and again cannot fill the log. Use it only on one event loop.
 #pragma once
 
-#include <cstdint>
 #include <string>
 
 #include "absl/time/time.h"
 #include "troupe/runtime/host.h"
+#include "troupe/runtime/log_throttle.h"
 
 namespace troupe {
 
@@ -16,21 +16,15 @@ class RefusalLog {
   explicit RefusalLog(Host& host) : host_(host) {}
 
   void Add(const std::string& peer_address, const std::string& why) {
-    const absl::Time now = host_.clock().Now();
-    if (now < next_) {
-      ++not_logged_;
-      return;
-    }
+    const auto held_back = throttle_.Admit(host_.clock().Now());
+    if (!held_back) return;
     host_.log().Info("connection refused",
-                     {{"peer", peer_address}, {"reason", why}, {"not_logged", not_logged_}});
-    next_ = now + absl::Seconds(10);
-    not_logged_ = 0;
+                     {{"peer", peer_address}, {"reason", why}, {"not_logged", *held_back}});
   }
 
  private:
   Host& host_;
-  absl::Time next_ = absl::InfinitePast();  // When the next refusal may be logged.
-  uint64_t not_logged_ = 0;                 // Refusals since the last one that was logged.
+  LogThrottle throttle_{absl::Seconds(10)};
 };
 
 }  // namespace troupe

@@ -139,6 +139,7 @@ class Worker final : public WorkerBody,
   CallTimes& TimesOf(uint64_t type) override { return times_.at(type); }
   LoadMeter& load_meter() override { return load_.meter(); }
   LoopWatch& loop_watch() override { return self_.loop_watch; }
+  LogThrottle& retry_warnings() override { return self_.retry_warnings; }
   absl::Time WallNow() const override { return wall_.Read(self_.host.clock()); }
   uint64_t map_version() const override { return self_.map_version(); }
   const ClusterState& map() const override { return *self_.map; }

@@ -17,6 +17,7 @@
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/rpc/link.h"
 #include "troupe/runtime/host.h"
+#include "troupe/runtime/log_throttle.h"
 
 namespace troupe {
 
@@ -32,6 +33,7 @@ struct WorkerSelf {
   SharedMap map = nullptr;  // Null before the first map.
   // Total time for which the event loop was blocked.
   absl::Duration stalled = absl::ZeroDuration();
+  LogThrottle retry_warnings{absl::Seconds(1)};
 
   absl::Time Now() const { return host.clock().Now(); }
   uint64_t map_version() const { return map ? map->version : 0; }

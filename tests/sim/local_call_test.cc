@@ -253,6 +253,16 @@ TEST_P(ManyToldCallsTest, LeaveRoomForOtherCallsAndAllArrive) {
   EXPECT_EQ(log_.out_of_order, 0u);
 }
 
+TEST_P(ManyToldCallsTest, DoNotTakeThePlacesOfClientsInTheMailbox) {
+  StartWith({"a"}, kNoMutations);
+  log_.take_lasts = absl::Milliseconds(5);
+  std::vector<kj::Promise<void>> told;
+  for (int i = 0; i < 1500; ++i) told.push_back(Begin(At(std::to_string(i)).TellMany("hub", 1)));
+  cluster_->Run(absl::Seconds(1));
+  ASSERT_LT(log_.taken, 1500u - 1024);
+  EXPECT_EQ(cluster_->Await(At("hub").Look("")), 1500u);
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, ManyToldCallsTest, ::testing::ValuesIn(SeedsOr(1, 1)));
 INSTANTIATE_TEST_SUITE_P(Seeds, LocalCallTest, ::testing::ValuesIn(SeedsOr(1, 3)));
 
