@@ -128,12 +128,13 @@ void CopyInvariants::CheckTwins() {
   for (const auto& [node, primary] : present_) {
     if (!primary->serving()) continue;
     for (const auto& [other, copy] : present_) {
-      const bool twin = copy->shard() == primary->shard() && copy != primary &&
-                        Contains(primary->view().entry.isr, copy->self()) &&
-                        copy->position().epoch == primary->epoch() &&
-                        copy->promised() == primary->epoch();
+      // A replaced primary may still believe that it serves. It must not make us forget how far the
+      // copies of the new primary were compared, or we would compare all actors at every step.
+      if (copy->shard() != primary->shard() || copy->promised() != primary->epoch()) continue;
+      const bool twin = copy != primary && Contains(primary->view().entry.isr, copy->self()) &&
+                        copy->position().epoch == primary->epoch();
       if (!twin) {
-        if (copy->shard() == primary->shard()) twins_.erase({primary->shard(), copy->self()});
+        twins_.erase({primary->shard(), copy->self()});
         continue;
       }
       auto& last = twins_[{primary->shard(), copy->self()}];
@@ -142,8 +143,8 @@ void CopyInvariants::CheckTwins() {
       const bool same_epoch = compared.epoch == primary->epoch();
       // A comparison lists all actors of the shard, so the copies of a large shard are compared
       // less often.
-      const uint64_t together = same_epoch ? primary->store().size() / kLookedAtTogether : 0;
-      if (last == now || now.second.seq < compared.seq + together) continue;
+      const uint64_t together = primary->store().size() / kLookedAtTogether;
+      if (last == now || (same_epoch && now.second.seq < compared.seq + together)) continue;
       last = now;
       CompareTwins(*primary, *copy, *other, same_epoch ? compared : Version());
     }
