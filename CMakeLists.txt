@@ -13,18 +13,29 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 
 option(TROUPE_WERROR "Treat warnings as errors" OFF)
+option(TROUPE_CHECK "Only check that each source and header compiles by itself" OFF)
 option(TROUPE_TESTS "Build the samples, benchmarks and tests, too" ON)
 option(TROUPE_FUZZ "Link the fuzz targets to libFuzzer (clang only)" OFF)
 set(TROUPE_SANITIZE "" CACHE STRING "Sanitizers for -fsanitize=, for example address,undefined")
+# The preset `asan` leaves out UBSan's checks of pointers, which take a third of its time to compile.
+# ASan finds most of the same faults, and the preset `fuzz` has all checks.
+set(TROUPE_SANITIZE_NOT "" CACHE STRING "Checks of these sanitizers to leave out")
 
 if(NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER)
   find_program(CCACHE ccache)
   if(CCACHE)
-    # What ccache has to be told before it stores anything compiled with precompiled headers.
-    # Without this sloppiness ccache keeps nothing that was compiled with precompiled headers.
-    set(CMAKE_CXX_COMPILER_LAUNCHER
-      env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
+    # Without this sloppiness ccache keeps nothing that was compiled with precompiled headers. With
+    # CCACHE_DEPEND, ccache does not run the preprocessor before it compiles a new source.
+    set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_DEPEND=1
+      CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
   endif()
+endif()
+set(TROUPE_REAL_LAUNCHER ${CMAKE_CXX_COMPILER_LAUNCHER})
+if(TROUPE_CHECK)
+  include(cmake/check.cmake)
+  list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/cmake/check_syntax.sh)
+else()
+  list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/cmake/keep_warnings.sh)
 endif()
 
 find_package(CapnProto REQUIRED)

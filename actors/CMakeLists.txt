@@ -20,6 +20,7 @@ add_custom_command(OUTPUT ${page_source}
   DEPENDS ${page} ${PROJECT_SOURCE_DIR}/cmake/embed_files.cmake VERBATIM)
 target_sources(troupe_actors PRIVATE ${page_source})
 set_source_files_properties(${page_source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+troupe_generate_early(troupe_actors)
 
 # For programs that call actors but are no nodes: leaves out the code of nodes, and the libraries
 # that only nodes need, such as RocksDB.

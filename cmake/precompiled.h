@@ -1,7 +1,7 @@
 // Headers of the standard library and of other projects that most sources include, compiled once
 // for all targets. The list has no headers of troupe itself, because a change of such a header
-// would recompile everything. Each source must still include every header that it uses. The preset
-// `dev` builds without this file, and so finds missing includes.
+// would recompile everything. Each source must still include every header that it uses. `./dev
+// check` compiles the public headers without this file, because users do not have it.
 #pragma once
 
 #include <absl/container/btree_map.h>

@@ -8,6 +8,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # and about copies in std::string and std::vector that overlap or overrun.
   target_compile_options(troupe_flags INTERFACE
     -Wno-maybe-uninitialized -Wno-restrict -Wno-array-bounds -Wno-stringop-overread -Wno-stringop-overflow)
+  # g++ then collects its garbage only when it has used 1 GB, which saves a tenth of its time.
+  target_compile_options(troupe_flags INTERFACE --param=ggc-min-heapsize=1048576)
 else()
   # KJ's macros use statement expressions, which clang warns of.
   target_compile_options(troupe_flags INTERFACE -Wno-gnu-statement-expression-from-macro-expansion)
@@ -18,6 +20,9 @@ endif()
 if(TROUPE_SANITIZE)
   target_compile_options(troupe_flags INTERFACE -fsanitize=${TROUPE_SANITIZE} -fno-omit-frame-pointer)
   target_link_options(troupe_flags INTERFACE -fsanitize=${TROUPE_SANITIZE})
+  if(TROUPE_SANITIZE_NOT)
+    target_compile_options(troupe_flags INTERFACE -fno-sanitize=${TROUPE_SANITIZE_NOT})
+  endif()
   # Makes undefined behaviour end the program. Without this option the program would only print a
   # report, and the test would pass.
   target_compile_options(troupe_flags INTERFACE -fno-sanitize-recover=undefined)
@@ -66,7 +71,7 @@ find_program(CAPNPC_CXX capnpc-c++ REQUIRED)
 
 # Compiles the sources of a target 12 at a time, as if they were one file. This saves time, because
 # the compiler reads the headers only once for 12 sources. In return, no two sources of a folder may
-# define the same name in an anonymous namespace. The preset `dev` compiles each source by itself.
+# define the same name in an anonymous namespace. `./dev check` compiles each source by itself.
 option(TROUPE_JOIN_SOURCES "Compile the sources of a library several at a time" ON)
 function(troupe_join_sources target)
   if(TROUPE_JOIN_SOURCES)
@@ -111,14 +116,8 @@ function(troupe_layer name)
     troupe_schema_sources(troupe_${name} ${root}/troupe/${name} troupe/${name} ${ARG_SCHEMAS})
   endif()
   troupe_install_layer(${name} ${ARG_SCHEMAS})
-  if(CMAKE_VERIFY_INTERFACE_HEADER_SETS)
-    file(GLOB_RECURSE headers FOLLOW_SYMLINKS CONFIGURE_DEPENDS ${root}/troupe/${name}/*.h)
-    # The folder sim/testing is a layer of its own, which checks these headers.
-    list(FILTER headers EXCLUDE REGEX "/troupe/sim/testing/")
-    add_library(troupe_${name}_headers INTERFACE)
-    target_link_libraries(troupe_${name}_headers INTERFACE troupe_${name})
-    target_sources(troupe_${name}_headers
-      INTERFACE FILE_SET HEADERS BASE_DIRS ${root} FILES ${headers})
+  if(TROUPE_CHECK)
+    troupe_check_headers(${name} ${root})
   endif()
   if(ARG_ROOMS)
     add_test(NAME ${name}_rooms_test
@@ -150,6 +149,22 @@ function(troupe_schema_sources target source_dir prefix)
     target_sources(${target} PRIVATE ${generated})
   endforeach()
   target_include_directories(${target} PUBLIC $<BUILD_INTERFACE:${out}>)
+endfunction()
+
+# Lets the build generate the sources of `target` at its start. Otherwise, CMake generates them only
+# after all libraries that the target links are complete, and a core is idle at the end of each
+# library. Call this function after all sources were added to the target.
+function(troupe_generate_early target)
+  get_target_property(sources ${target} SOURCES)
+  set(generated "")
+  foreach(source ${sources})
+    get_source_file_property(is_generated ${source} GENERATED)
+    if(is_generated)
+      list(APPEND generated ${source})
+    endif()
+  endforeach()
+  add_custom_target(${target}_generated DEPENDS ${generated})
+  add_dependencies(${target} ${target}_generated)
 endfunction()
 
 # Generates C++ for the schemas of a program or a test. For "dir/x.capnp", its sources include
@@ -202,19 +217,20 @@ function(troupe_test name)
   troupe_add_test(${name} COMMAND ${name} TIMEOUT ${ARG_TIMEOUT} LABELS ${ARG_LABELS})
 endfunction()
 
-# troupe_joined_tests(prefix SOURCES ... DEPENDS ... [PRECOMPILED target] [TIMEOUT seconds]): builds
-# all sources as one program, because headers take most of the time to compile a test. The file
-# x_test.cc becomes the test <prefix>_x_test, which runs the tests of this file only. The target
-# <prefix>_x_test builds the program.
+# troupe_joined_tests(prefix SOURCES ... DEPENDS ... [PRECOMPILED target] [TIMEOUT seconds]
+# [LAUNCHER command]): builds all sources as one program, because headers take most of the time to
+# compile a test. The file x_test.cc becomes the test <prefix>_x_test, which runs the tests of this
+# file only. The target <prefix>_x_test builds the program.
 function(troupe_joined_tests prefix)
-  cmake_parse_arguments(ARG "" "TIMEOUT" "SOURCES" ${ARGN})
+  cmake_parse_arguments(ARG "" "TIMEOUT;LAUNCHER" "SOURCES" ${ARGN})
   set(program ${prefix}_tests)
   troupe_test_program(${program} SOURCES ${ARG_SOURCES} ${ARG_UNPARSED_ARGUMENTS})
   foreach(source ${ARG_SOURCES})
     get_filename_component(name ${source} NAME_WE)
     if(name MATCHES "_test$")
       troupe_add_test(${prefix}_${name} TIMEOUT ${ARG_TIMEOUT}
-        COMMAND ${PROJECT_SOURCE_DIR}/cmake/run_tests_of.sh $<TARGET_FILE:${program}> ${source})
+        COMMAND ${ARG_LAUNCHER} ${PROJECT_SOURCE_DIR}/cmake/run_tests_of.sh
+                $<TARGET_FILE:${program}> ${source})
       add_custom_target(${prefix}_${name} DEPENDS ${program})
     endif()
   endforeach()

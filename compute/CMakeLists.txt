@@ -8,3 +8,4 @@ troupe_layer(compute SCHEMAS blob.capnp DEPENDS troupe::actors
 target_include_directories(troupe_compute SYSTEM PRIVATE ${XXHASH_INCLUDE_DIR})
 # The schemas of the layer's own actors. They are not installed.
 troupe_schema(troupe_compute node/jobs.capnp blobs/files.capnp teams/team.capnp bags/bag.capnp)
+troupe_generate_early(troupe_compute)

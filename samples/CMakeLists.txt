@@ -24,6 +24,7 @@ target_include_directories(troupe_wordcount PUBLIC wordcount)
 target_precompile_headers(troupe_wordcount REUSE_FROM troupe_precompiled)
 troupe_schema(troupe_wordcount wordcount/wordcount.capnp)
 troupe_join_sources(troupe_wordcount)
+troupe_generate_early(troupe_wordcount)
 troupe_program(troupe-wordcount SOURCES wordcount/node.cc DEPENDS troupe_wordcount)
 troupe_program(troupe-demo SOURCES wordcount/demo.cc DEPENDS troupe_wordcount)
 

@@ -3,6 +3,7 @@ list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
 file(GLOB schemas CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.capnp)
 troupe_layer(sim SOURCES ${sources} SCHEMAS ${schemas} DEPENDS troupe::actors)
 troupe_schema(troupe_sim traders/trader.capnp)
+troupe_generate_early(troupe_sim)
 troupe_program(troupe-sim SOURCES main.cc DEPENDS troupe::sim)
 troupe_fast_malloc(troupe-sim)
 

@@ -31,6 +31,7 @@ target_link_libraries(troupe_test_actors PUBLIC troupe::actors PRIVATE troupe_fl
 target_precompile_headers(troupe_test_actors REUSE_FROM troupe_precompiled)
 target_include_directories(troupe_test_actors PUBLIC sim)
 troupe_join_sources(troupe_test_actors)
+troupe_generate_early(troupe_test_actors)
 
 # Tests of whole clusters on virtual time: sim/x_test.cc becomes sim_x_test.
 file(GLOB sources CONFIGURE_DEPENDS sim/*_test.cc)
@@ -40,16 +41,24 @@ troupe_precompiled_headers(troupe_precompiled_sim_test
   <troupe/sim/cluster.h> <troupe/sim/run.h>)
 target_link_libraries(troupe_precompiled_sim_test PRIVATE troupe::sim GTest::gmock)
 target_compile_options(troupe_precompiled_sim_test PRIVATE ${TROUPE_TEST_OPTIONS})
+# The simulations run beside the tests of real nodes, with a low priority, because only the real
+# nodes mind a delay. The longest simulations start first, so that none runs alone at the end.
 troupe_joined_tests(sim SOURCES ${sources} sim/courier.cc DEPENDS troupe::sim troupe_test_actors
-  TIMEOUT 300 PRECOMPILED troupe_precompiled_sim_test)
+  TIMEOUT 600 PRECOMPILED troupe_precompiled_sim_test LAUNCHER nice)
+get_directory_property(simulations TESTS)
+list(FILTER simulations INCLUDE REGEX "^sim_")
+set_tests_properties(${simulations} PROPERTIES COST 100)
+set_tests_properties(sim_return_test sim_seeds_test sim_handover_test sim_trial_test
+  PROPERTIES COST 200)
 set_tests_properties(sim_mutation_test PROPERTIES LABELS long TIMEOUT 14400)
 troupe_add_test(sim_day_full_test TIMEOUT 3600 LABELS long
   COMMAND ${PROJECT_SOURCE_DIR}/cmake/run_tests_of.sh $<TARGET_FILE:sim_tests>
           ${CMAKE_CURRENT_SOURCE_DIR}/sim/day_test.cc)
 set_property(TEST sim_day_full_test APPEND PROPERTY ENVIRONMENT LOAD_SIZE=full)
-# Runs one seed in two processes. Both runs must be identical.
+# Runs the same seeds in two processes. Both runs must be identical. `.ci/run` compares more seeds,
+# and two different builds.
 add_test(NAME sim_hashes COMMAND ${PROJECT_SOURCE_DIR}/dev sim --compare
-  $<TARGET_FILE:troupe-sim> $<TARGET_FILE:troupe-sim> --nodes 3 --minutes 0.03)
+  $<TARGET_FILE:troupe-sim> $<TARGET_FILE:troupe-sim> --nodes 3 --minutes 0.03 --seeds 1..5)
 math(EXPR limit "300 * ${TROUPE_TEST_SLOWDOWN}")
 set_tests_properties(sim_hashes PROPERTIES TIMEOUT ${limit} LABELS fast)
 # A library for tests and benchmarks of real node processes: it starts the processes, connects them
@@ -161,6 +170,9 @@ set_tests_properties(process_parallel_test PROPERTIES ${real_nodes})
 troupe_test(tools_run_plan_test SOURCES tools/run_plan_test.cc DEPENDS troupe_commands)
 troupe_program(troupe-test-run SOURCES tools/run_program.cc DEPENDS troupe::compute)
 troupe_program(troupe-odd-tasks SOURCES samples/odd_tasks.cc DEPENDS troupe::compute)
+foreach(program ledger-first ledger-second parallel run)
+  target_compile_options(troupe-test-${program} PRIVATE ${TROUPE_TEST_OPTIONS})
+endforeach()
 set(bin ${PROJECT_BINARY_DIR}/bin)
 # Each entry has a test's script, and the arguments that follow the path of the command `troupe`.
 foreach(test "compute/files;${bin}/troupe-files-node"

@@ -6,6 +6,8 @@ target_link_libraries(troupe_commands PUBLIC troupe::compute PRIVATE troupe_flag
 target_include_directories(troupe_commands PUBLIC .)
 target_precompile_headers(troupe_commands REUSE_FROM troupe_precompiled)
 troupe_join_sources(troupe_commands)
+# The commands mostly wait for nodes, and -O1 takes a quarter less time to compile than -O2.
+target_compile_options(troupe_commands PRIVATE $<$<CONFIG:Release>:-O1>)
 troupe_program(troupe SOURCES troupe.cc DEPENDS troupe_commands)
 # The script that `troupe new` runs, and the project that it copies.
 install(PROGRAMS new.sh DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe COMPONENT troupe)

@@ -8,3 +8,5 @@ troupe_program(troupe-chaos
   SCHEMAS chaos.capnp DEPENDS troupe::sim troupe_lab)
 target_include_directories(troupe-chaos PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 add_dependencies(troupe-chaos troupe-chaos-node)
+# No test needs this program. `./dev chaos` and `./dev soak` build it.
+set_target_properties(troupe-chaos PROPERTIES EXCLUDE_FROM_ALL ON)

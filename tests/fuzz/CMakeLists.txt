@@ -9,11 +9,17 @@ function(troupe_fuzz name depends)
     set_target_properties(${name}_fuzz PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
     return()
   endif()
-  target_sources(${name}_fuzz PRIVATE replay.cc)
+  target_link_libraries(${name}_fuzz PRIVATE fuzz_replay)
+  target_compile_options(${name}_fuzz PRIVATE ${TROUPE_TEST_OPTIONS})
   add_test(NAME fuzz_${name} COMMAND ${name}_fuzz ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
   math(EXPR limit "60 * ${TROUPE_TEST_SLOWDOWN}")
   set_tests_properties(fuzz_${name} PROPERTIES TIMEOUT ${limit} LABELS fast)
 endfunction()
+
+if(NOT TROUPE_FUZZ)
+  add_library(fuzz_replay OBJECT replay.cc)
+  target_link_libraries(fuzz_replay PRIVATE troupe_flags)
+endif()
 
 troupe_fuzz(datagram troupe::membership)
 troupe_fuzz(register troupe::membership)
@@ -24,7 +30,8 @@ troupe_fuzz(disk troupe::actors)
 troupe_fuzz(pages troupe::actors)
 troupe_fuzz(node "troupe::sim;troupe_test_actors")
 
-# This program writes the first inputs of each corpus, using troupe's own encoders.
-add_executable(make_corpus make_corpus.cc)
+# This program writes the first inputs of each corpus, using troupe's own encoders. To build
+# it, type `./dev build release make_corpus`.
+add_executable(make_corpus EXCLUDE_FROM_ALL make_corpus.cc)
 target_link_libraries(make_corpus PRIVATE troupe::actors troupe_test_actors troupe_flags)
 target_precompile_headers(make_corpus REUSE_FROM troupe_precompiled)
