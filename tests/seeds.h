@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <cstdlib>
+#include <string_view>
 #include <vector>
 
 namespace troupe {
@@ -11,6 +12,14 @@ namespace troupe {
 inline uint64_t FromEnvironment(const char* name, uint64_t otherwise) {
   const char* text = std::getenv(name);
   return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
+}
+
+// Returns the size of a test, such as its number of seeds: `short_size` in `./dev test`, and
+// `full_size` with TROUPE_TEST_SIZE=full, which `.ci/run` sets. Do not shorten a size that a test
+// needs in order to show a certain fault.
+inline uint64_t ShortOrFull(uint64_t short_size, uint64_t full_size) {
+  const char* size = std::getenv("TROUPE_TEST_SIZE");
+  return size != nullptr && std::string_view(size) == "full" ? full_size : short_size;
 }
 
 // Returns the seeds `first` to `last`. If the environment has TROUPE_SEEDS=A..B, returns the

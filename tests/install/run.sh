@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# run.sh BUILD CXX: installs the build into a temporary directory, and builds three user projects
-# with the installed copy alone. The first project is this folder, the second is samples/counter,
-# and the third is made by `troupe new`. Runs the tests and the programs of the first and the third
-# project. Then builds the first two projects again with pkg-config, without CMake.
+# run.sh BUILD CXX: installs the build into a temporary directory, and builds user projects with the
+# installed copy alone. The first project is made by `troupe new`. With TROUPE_TEST_SIZE=full, this
+# folder, samples/counter and samples/pi follow. Runs their tests and programs. Then builds two of
+# them again with pkg-config, without CMake.
 set -euo pipefail
 
 build=$1 compiler=$2
@@ -24,6 +24,12 @@ build_project() {
     -DCMAKE_CXX_COMPILER="$compiler" -G Ninja >/dev/null
   cmake --build "$work/$name/build"
 }
+"$work/installed/bin/troupe" new "$work/my-shop"
+build_project my-shop
+ctest --test-dir "$work/my-shop/build" --output-on-failure --no-tests=error
+"$work/my-shop/build/my-shop" --help >/dev/null
+[[ ${TROUPE_TEST_SIZE:-} == full ]] || exit 0
+
 copy_project "$here"
 build_project install
 "$work/install/build/shop_test"
@@ -42,11 +48,7 @@ check_client "$work/counter/build/count"
 copy_project "$here/../../samples/pi"
 build_project pi
 "$work/installed/bin/troupe" run -n 4 "$work/pi/build/pi" | grep -q '^3\.14159265358'
-"$work/installed/bin/troupe" new "$work/my-shop"
-build_project my-shop
-ctest --test-dir "$work/my-shop/build" --output-on-failure --no-tests=error
-"$work/my-shop/build/my-shop" --help >/dev/null
-# Builds the program as the project's Containerfile does: linked statically, so that it needs no
+# Builds my-shop as the project's Containerfile does: linked statically, so that it needs no
 # other file.
 cmake -DSTATIC=ON "$work/my-shop/build" >/dev/null
 cmake --build "$work/my-shop/build" --target my-shop

@@ -80,7 +80,7 @@ TEST_P(BankTest, ABackupDuringTransfersAndKillsHasAllTheMoney) {
 // coordinator then counted the voter as dead forever, and made no more changes to the cluster map.
 INSTANTIATE_TEST_SUITE_P(Found, BankTest, ::testing::Values(uint64_t{737}));
 
-INSTANTIATE_TEST_SUITE_P(Seeds, BankTest, ::testing::ValuesIn(SeedsOr(1, 20)));
+INSTANTIATE_TEST_SUITE_P(Seeds, BankTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(5, 20))));
 
 }  // namespace
 }  // namespace troupe

@@ -112,7 +112,7 @@ TEST_P(BusyShardsTest, StayIfTheMovesAreSwitchedOff) {
   StopAndCheck(traffic_);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, BusyShardsTest, ::testing::ValuesIn(SeedsOr(1, 3)));
+INSTANTIATE_TEST_SUITE_P(Seeds, BusyShardsTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 
 }  // namespace
 }  // namespace troupe

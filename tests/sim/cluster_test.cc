@@ -2,6 +2,7 @@
 // docs/semantics.md lists.
 #include <cstring>
 
+#include "../seeds.h"
 #include "cluster_fixture.h"
 #include "troupe/actors/activation/activation.h"
 #include "troupe/actors/replication/shard_replica.h"
@@ -530,7 +531,7 @@ TEST_P(ClusterTest, AClientIsNotGivenWhatIsNoAddress) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, ClusterTest, ::testing::Values(1, 2, 3));
+INSTANTIATE_TEST_SUITE_P(Seeds, ClusterTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 
 }  // namespace
 }  // namespace troupe

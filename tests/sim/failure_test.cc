@@ -1,4 +1,5 @@
 // Tests of what happens to actors that fail.
+#include "../seeds.h"
 #include "clerk_fixture.h"
 #include "troupe/actors/authorization.h"
 
@@ -217,7 +218,7 @@ TEST_P(FailureTest, EscalateSuspendsAtTheFirstFailure) {
   EXPECT_EQ(Add("x"), 2u);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, FailureTest, ::testing::Range<uint64_t>(1, 4));
+INSTANTIATE_TEST_SUITE_P(Seeds, FailureTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 
 }  // namespace
 }  // namespace troupe

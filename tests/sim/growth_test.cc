@@ -110,7 +110,7 @@ TEST_P(GrowthTest, GoesOnThroughKills) {
   StopAndCheck(traffic);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, GrowthTest, ::testing::ValuesIn(SeedsOr(1, 4)));
+INSTANTIATE_TEST_SUITE_P(Seeds, GrowthTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 4))));
 
 }  // namespace
 }  // namespace troupe

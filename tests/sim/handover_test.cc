@@ -105,7 +105,7 @@ TEST_P(HandoverTest, ToNodesThatJoinIsHardlyFelt) {
   EXPECT_LT(longest_, absl::Milliseconds(300));
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, HandoverTest, ::testing::ValuesIn(SeedsOr(1, 5)));
+INSTANTIATE_TEST_SUITE_P(Seeds, HandoverTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 5))));
 
 }  // namespace
 }  // namespace troupe

@@ -186,7 +186,7 @@ TEST_P(LeagueTest, WhatIsToldALostShardWaitsAndKeepsNoRecordsElsewhere) {
   EXPECT_TRUE(cluster_->RunUntil([&] { return LookAt("gone").sum == 1; }));
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, LeagueTest, ::testing::ValuesIn(SeedsOr(1, 3)));
+INSTANTIATE_TEST_SUITE_P(Seeds, LeagueTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 
 }  // namespace
 }  // namespace troupe

@@ -1,4 +1,5 @@
 // Tests of actors that are activated, deactivated (when idle or on request) and erased.
+#include "../seeds.h"
 #include "clerk_fixture.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/trace.capnp.h"
@@ -253,7 +254,7 @@ TEST_P(LifeTest, AnObjectThatGoesBeforeItsChangesAreSafeIsFoundOut) {
   EXPECT_GT(WrongWhileObjectsComeAndGo(early), 0u);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, LifeTest, ::testing::Range<uint64_t>(1, 4));
+INSTANTIATE_TEST_SUITE_P(Seeds, LifeTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 
 }  // namespace
 }  // namespace troupe

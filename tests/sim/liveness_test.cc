@@ -41,7 +41,7 @@ TEST_P(LivenessTest, IsFoundMissingWhereDeathsAreFoundLate) {
   EXPECT_EQ(RunSeed(options).checker, "liveness");
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, LivenessTest, ::testing::ValuesIn(SeedsOr(1, 3)));
+INSTANTIATE_TEST_SUITE_P(Seeds, LivenessTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 
 }  // namespace
 }  // namespace troupe::sim

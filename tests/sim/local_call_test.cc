@@ -237,7 +237,7 @@ TEST_P(LocalCallTest, AToldCallThatIsRefusedAfterPersistedDoesNotBlockTheNextOne
   EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == 299; }));
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, LocalCallTest, ::testing::ValuesIn(SeedsOr(1, 3)));
+INSTANTIATE_TEST_SUITE_P(Seeds, LocalCallTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 
 }  // namespace
 }  // namespace troupe

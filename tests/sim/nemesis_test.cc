@@ -177,7 +177,7 @@ TEST_P(NemesisTest, LosesAndDoublesNothing) {
   EXPECT_EQ(to, pairs) << "seed " << GetParam();
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, NemesisTest, ::testing::ValuesIn(SeedsOr(1, 12)));
+INSTANTIATE_TEST_SUITE_P(Seeds, NemesisTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(4, 12))));
 
 }  // namespace
 }  // namespace troupe

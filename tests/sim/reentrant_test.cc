@@ -308,7 +308,8 @@ TEST_P(ReentrantLimitTest, WhatWaitsToRunWithinATurnThatIsCutShortRunsAfterIt) {
   EXPECT_EQ(Look("x").marks, 1u);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, ReentrantLimitTest, ::testing::ValuesIn(SeedsOr(1, 3)));
+INSTANTIATE_TEST_SUITE_P(Seeds, ReentrantLimitTest,
+                         ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 
 TEST_P(ReentrantTest, OneCannotEraseTheActor) {
   Start({"a", "b", "c"});
@@ -361,7 +362,7 @@ TEST_P(ReentrantTest, AnActorGivesKeysThatAreInItsOwnShard) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, ReentrantTest, ::testing::ValuesIn(SeedsOr(1, 3)));
+INSTANTIATE_TEST_SUITE_P(Seeds, ReentrantTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 
 }  // namespace
 }  // namespace troupe

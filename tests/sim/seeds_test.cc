@@ -33,7 +33,7 @@ TEST_P(SeedsTest, NothingAnsweredIsLostAndTheClusterServesAgain) {
   EXPECT_GT(result.answered, trial ? 30u : 100u);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, SeedsTest, ::testing::ValuesIn(SeedsOr(1, 12)));
+INSTANTIATE_TEST_SUITE_P(Seeds, SeedsTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(4, 12))));
 
 class KindTest : public ::testing::TestWithParam<const Nemesis*> {};
 
@@ -108,7 +108,7 @@ RunOptions Brief(uint64_t seed) {
 }
 
 TEST(SeedsHashTest, TheSameSeedIsTheSameRunTwice) {
-  for (uint64_t seed = 1; seed <= 5; ++seed) {
+  for (uint64_t seed = 1; seed <= ShortOrFull(2, 5); ++seed) {
     EXPECT_EQ(RunSeed(Brief(seed)).trace_hash, RunSeed(Brief(seed)).trace_hash) << "seed " << seed;
   }
 }

@@ -1,6 +1,7 @@
 // Tests of connections that the network silently drops: calls continue over new connections within
 // two seconds, and no call is lost or done twice. Also tests how long a primary waits for a
 // silent copy, and that a client uses the new cluster if the nodes that it knows create one.
+#include "../seeds.h"
 #include "cluster_fixture.h"
 #include "troupe/actors/call.capnp.h"
 
@@ -134,7 +135,7 @@ TEST_P(SilenceTest, OfACallThatAnEndedClusterHadIsSaidWhatHappened) {
   EXPECT_THAT(ErrorOf(kj::mv(call), absl::Seconds(15)), HasSubstr("the nodes have lost cluster"));
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, SilenceTest, ::testing::Range<uint64_t>(1, 4));
+INSTANTIATE_TEST_SUITE_P(Seeds, SilenceTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 
 }  // namespace
 }  // namespace troupe

@@ -268,7 +268,7 @@ TEST_P(TellTest, PersistedInAReadIsRefused) {
                     HasSubstr(" in a $Troupe.readOnly method")));
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, TellTest, ::testing::ValuesIn(SeedsOr(1, 3)));
+INSTANTIATE_TEST_SUITE_P(Seeds, TellTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 
 }  // namespace
 }  // namespace troupe

@@ -1,6 +1,7 @@
 // Tests of timers and reminders, also while nodes are killed.
 #include <map>
 
+#include "../seeds.h"
 #include "clerk_fixture.h"
 #include "exported_actors.h"
 #include "troupe/actors/replication/actor_store.h"
@@ -336,7 +337,7 @@ TEST_P(TimeTest, ClocksThatAreApartServeNothingTwice) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, TimeTest, ::testing::Range<uint64_t>(1, 4));
+INSTANTIATE_TEST_SUITE_P(Seeds, TimeTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 
 }  // namespace
 }  // namespace troupe

@@ -146,7 +146,8 @@ TEST_P(TransactionStormTest, NobodySeesAHalfThroughFaultsOfAllKinds) {
                              << absl::StrJoin(storm.said(), "\n");
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, TransactionStormTest, ::testing::ValuesIn(SeedsOr(1, 10)));
+INSTANTIATE_TEST_SUITE_P(Seeds, TransactionStormTest,
+                         ::testing::ValuesIn(SeedsOr(1, ShortOrFull(2, 10))));
 
 // ---- Tests that switch off a rule, and expect a fault
 

@@ -19,7 +19,7 @@ namespace {
 TEST(Trial, FindsNothingWrong) {
   uint64_t answered = 0;
   absl::Duration time;
-  const auto seeds = SeedsOr(1, 40);
+  const auto seeds = SeedsOr(1, ShortOrFull(10, 40));
   for (uint64_t seed : seeds) {
     const auto result = RunTrial(seed);
     if (std::getenv("TROUPE_VERBOSE")) {

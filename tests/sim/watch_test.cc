@@ -2,6 +2,7 @@
 // when nodes are killed and shards move to other nodes.
 #include <map>
 
+#include "../seeds.h"
 #include "cluster_fixture.h"
 #include "guard.h"
 #include "troupe/actors/names/shard_of.h"
@@ -518,7 +519,7 @@ TEST_P(WatchTest, TheLossOfAllCopiesIsSaidToWatchersOnce) {
   EXPECT_THAT(Notices(watcher), SizeIs(1));
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, WatchTest, ::testing::Range<uint64_t>(1, 4));
+INSTANTIATE_TEST_SUITE_P(Seeds, WatchTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 
 }  // namespace
 }  // namespace troupe
