@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/register/register_codec.h"
+#include "troupe/membership/service/alarm.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
