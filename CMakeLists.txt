@@ -24,16 +24,20 @@ set(TROUPE_SANITIZE_NOT "" CACHE STRING "Checks of these sanitizers to leave out
 if(NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER)
   find_program(CCACHE ccache)
   if(CCACHE)
-    # Without this sloppiness ccache keeps nothing that was compiled with precompiled headers. With
-    # CCACHE_DEPEND, ccache does not run the preprocessor before it compiles a new source.
-    set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_DEPEND=1
-      CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
+    # Without this sloppiness ccache keeps nothing that was compiled with precompiled headers.
+    set(CMAKE_CXX_COMPILER_LAUNCHER
+      env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
+    if(TROUPE_CHECK)
+      # ccache then does not run the preprocessor first, which would be a large part of a check.
+      list(INSERT CMAKE_CXX_COMPILER_LAUNCHER 1 CCACHE_DEPEND=1)
+    endif()
   endif()
 endif()
 set(TROUPE_REAL_LAUNCHER ${CMAKE_CXX_COMPILER_LAUNCHER})
 if(TROUPE_CHECK)
   include(cmake/check.cmake)
   list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/cmake/check_syntax.sh)
+  set(CMAKE_CXX_LINKER_LAUNCHER ${PROJECT_SOURCE_DIR}/cmake/check_syntax.sh)
 else()
   list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/cmake/keep_warnings.sh)
 endif()

@@ -1,5 +1,5 @@
 # The preset `check` proves that each source and each header compiles by itself. It generates no
-# code, so its programs cannot be linked. `./dev check` builds only its object files.
+# code, so its programs are empty files. `./dev check` builds only its object files.
 
 # Returns in `result` whether x.cc begins with `header`, which is x.h. Such a source already proves
 # that the header compiles by itself.

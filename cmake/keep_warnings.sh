@@ -4,7 +4,7 @@
 # second build with -Werror, and a warning does not stop other builds.
 set -u
 
-object= previous=
+object='' previous=''
 for argument; do
   [ "$previous" != -o ] || object=$argument
   previous=$argument

@@ -9,5 +9,6 @@ set_target_properties(capnpc-troupe PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
 add_executable(troupe::capnpc-troupe ALIAS capnpc-troupe)
 if(TROUPE_CHECK)
   # The check needs the headers that this program generates, so this program is really built.
-  set_target_properties(capnpc-troupe PROPERTIES CXX_COMPILER_LAUNCHER "${TROUPE_REAL_LAUNCHER}")
+  set_target_properties(capnpc-troupe PROPERTIES
+    CXX_COMPILER_LAUNCHER "${TROUPE_REAL_LAUNCHER}" CXX_LINKER_LAUNCHER "")
 endif()
