@@ -264,7 +264,7 @@ TEST_P(ManyToldCallsTest, DoNotTakeThePlacesOfClientsInTheMailbox) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ManyToldCallsTest, ::testing::ValuesIn(SeedsOr(1, 1)));
-INSTANTIATE_TEST_SUITE_P(Seeds, LocalCallTest, ::testing::ValuesIn(SeedsOr(1, 3)));
+INSTANTIATE_TEST_SUITE_P(Seeds, LocalCallTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 
 }  // namespace
 }  // namespace troupe
