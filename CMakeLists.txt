@@ -17,9 +17,6 @@ option(TROUPE_CHECK "Only check that each source and header compiles by itself" 
 option(TROUPE_TESTS "Build the samples, benchmarks and tests, too" ON)
 option(TROUPE_FUZZ "Link the fuzz targets to libFuzzer (clang only)" OFF)
 set(TROUPE_SANITIZE "" CACHE STRING "Sanitizers for -fsanitize=, for example address,undefined")
-# The preset `asan` leaves out UBSan's checks of pointers, which cost a third of the compile time.
-# ASan finds most of the same faults, and the preset `fuzz` has all checks.
-set(TROUPE_SANITIZE_NOT "" CACHE STRING "Checks of these sanitizers to leave out")
 
 if(NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER)
   find_program(CCACHE ccache)

@@ -20,9 +20,6 @@ endif()
 if(TROUPE_SANITIZE)
   target_compile_options(troupe_flags INTERFACE -fsanitize=${TROUPE_SANITIZE} -fno-omit-frame-pointer)
   target_link_options(troupe_flags INTERFACE -fsanitize=${TROUPE_SANITIZE})
-  if(TROUPE_SANITIZE_NOT)
-    target_compile_options(troupe_flags INTERFACE -fno-sanitize=${TROUPE_SANITIZE_NOT})
-  endif()
   # Makes undefined behaviour end the program. Without this option the program would only print a
   # report, and the test would pass.
   target_compile_options(troupe_flags INTERFACE -fno-sanitize-recover=undefined)
