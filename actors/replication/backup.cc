@@ -7,13 +7,6 @@
 #include "troupe/actors/replication/reconciliation.h"
 
 namespace troupe {
-namespace {
-
-// The maximum number of chunks in a batch, about 1 GiB in total. Even the first batch of a new
-// primary, which brings all copies to the same state, is smaller.
-constexpr uint32_t kBatchChunksMax = 4096;
-
-}  // namespace
 
 void Backup::EnterEpoch(Epoch epoch) {
   epoch_ = epoch;
@@ -91,7 +84,7 @@ void Backup::OnBatch(const Batch& batch) {
   if (copy_.DiskIsFull()) return;  // The primary will send the batch again.
   if ((!reconciliation && !next) || !Assemble(batch)) return;
   Batch whole{batch.seq, 0, 1, {}};
-  for (auto& part : parts_) {
+  for (auto& [chunk, part] : parts_) {
     whole.updates.insert(whole.updates.end(), part.begin(), part.end());
   }
   assembling_ = 0;
@@ -120,18 +113,18 @@ bool Backup::ApplyPatches(Batch& batch) const {
   return true;
 }
 
+// Keeps one chunk. Returns true if all chunks of the batch have arrived. The number of chunks has
+// no limit here, because a shard could never begin to serve if a copy refused the first batch of
+// its primary. The primary has the whole batch in memory, too.
 bool Backup::Assemble(const Batch& batch) {
-  if (batch.chunks == 0 || batch.chunks > kBatchChunksMax || batch.chunk >= batch.chunks)
-    return false;
-  if (assembling_ != batch.seq || parts_.size() != batch.chunks) {
+  if (batch.chunk >= batch.chunks) return false;
+  if (assembling_ != batch.seq || chunks_ != batch.chunks) {
     assembling_ = batch.seq;
-    parts_.assign(batch.chunks, {});
-    have_.assign(batch.chunks, false);
+    chunks_ = batch.chunks;
+    parts_.clear();
   }
   parts_[batch.chunk] = batch.updates;
-  have_[batch.chunk] = true;
-  if (copy_.mutations.part_of_batch) return true;
-  return std::find(have_.begin(), have_.end(), false) == have_.end();
+  return parts_.size() == chunks_ || copy_.mutations.part_of_batch;
 }
 
 // Applies the whole batch or nothing: checks all updates before it applies the first (P3.3).

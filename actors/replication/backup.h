@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -56,8 +57,8 @@ class Backup {
   uint64_t request_ = 0;     // Number of the newest ReportRequest of the epoch.
   uint32_t next_chunk_ = 0;  // The snapshot chunk that a learner needs next.
   uint64_t assembling_ = 0;  // The batch whose chunks are collected in parts_, or 0.
-  std::vector<std::vector<SharedUpdate>> parts_;
-  std::vector<bool> have_;
+  uint32_t chunks_ = 0;      // How many chunks that batch has.
+  std::map<uint32_t, std::vector<SharedUpdate>> parts_;
   // While this copy catches up from a snapshot: the updates that are not acknowledged yet. They are
   // applied together, when the last chunk arrives (P6.24).
   std::vector<SharedUpdate> deferred_;

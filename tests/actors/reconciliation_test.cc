@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include "troupe/actors/replication/backup.h"
+
 #include "absl/strings/str_cat.h"
 
 namespace troupe {
@@ -93,6 +95,28 @@ TEST(ReportAssembly, IsWholeWithAllChunksInOrderAndWithNothingElse) {
   }
   EXPECT_TRUE(assembly.whole());
   EXPECT_EQ(assembly.report().entries.size(), entries.size());
+}
+
+// The first batch of a new primary has the whole state of each actor in which the copies differ.
+TEST(Reconciliation, ACopyTakesABatchWithAnyNumberOfChunksOnlyAsAWhole) {
+  CopyState copy(0, 2, {});
+  Backup backup(copy);
+  const auto send = [&](ReplicaBody body) {
+    ReplicaEffects out;
+    backup.OnMessage(absl::UnixEpoch(),
+                     {.epoch = 1, .primary = 1, .target = 2, .body = std::move(body)}, out);
+  };
+  send(ReportRequest{.request = 1});
+  constexpr uint32_t kChunks = 5000;
+  for (uint32_t chunk = 0; chunk < kChunks; ++chunk) {
+    ASSERT_EQ(copy.store.size(), 0u);
+    auto update = std::make_shared<ActorUpdate>();
+    update->actor = {7, std::to_string(chunk)};
+    update->version = {1, 1};
+    send(Batch{1, chunk, kChunks, {update}});
+    send(Batch{1, chunk, kChunks, {update}});  // A repeated chunk does not count twice.
+  }
+  EXPECT_EQ(copy.store.size(), kChunks);
 }
 
 }  // namespace
