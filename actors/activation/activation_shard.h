@@ -29,6 +29,8 @@ class ActivationShard {
   virtual Epoch epoch() const = 0;
   // The shard's actors and the contents of their StateMaps, as of the last replication batch.
   virtual const ActorStore& store() const = 0;
+  // Returns the size of the actor's StateMap pages that are staged, but not in a batch yet.
+  virtual size_t StagedPageBytes(const ActorId& actor) const = 0;
 
   virtual void Dirty(const ActorId& actor) = 0;
   virtual void Stage(const ActorId& actor, ActorChange change) = 0;

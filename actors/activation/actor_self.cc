@@ -13,10 +13,12 @@ std::string ActorSelf::Name() const { return absl::StrCat(type.name, "/", id.key
 
 ActorPages& ActorSelf::Pages() {
   if (pages != nullptr) return *pages;
-  pages = std::make_unique<ActorPages>(Name(), [this](uint64_t number) {
+  const auto stored_page = [this](uint64_t number) {
     const StoredActor* stored = shard.store().Find(PageId{id, number}.Encode());
     return stored == nullptr ? nullptr : stored->state;
-  });
+  };
+  pages = std::make_unique<ActorPages>(Name(), stored_page,
+                                       [this] { return shard.StagedPageBytes(id); });
   return *pages;
 }
 

@@ -120,6 +120,9 @@ class LocalShard final : private ActorSource,
   uint64_t lineage() const override { return replica_.view().entry.lineage; }
   Epoch epoch() const override { return replica_.epoch(); }
   const ActorStore& store() const override { return replica_.store(); }
+  size_t StagedPageBytes(const ActorId& actor) const override {
+    return replica_.StagedPageBytes(actor);
+  }
   void Dirty(const ActorId& actor) override;
   void Stage(const ActorId& actor, ActorChange change) override;
   void Hold(const ActorId& actor, HoldKind kind, HoldScope scope, ReadTicket ticket,

@@ -40,6 +40,11 @@ void HeldAnswers::Stage(const ActorId& actor, ActorChange change) {
   dirty.for_live.clear();
 }
 
+size_t HeldAnswers::StagedPageBytes(const ActorId& actor) const {
+  const auto it = dirty_.find(actor);
+  return it == dirty_.end() || !it->second.staged ? 0 : it->second.staged->pages.bytes();
+}
+
 bool HeldAnswers::Expose(const ActorId& actor, TurnState turn, size_t live_bytes) {
   if (!dirty()) return false;
   auto it = dirty_.find(actor);

@@ -227,6 +227,10 @@ void ShardReplica::Stage(const ActorId& actor, ActorChange change) {
   if (serving()) impl_->primary->Stage(actor, std::move(change));
 }
 
+size_t ShardReplica::StagedPageBytes(const ActorId& actor) const {
+  return serving() ? impl_->primary->StagedPageBytes(actor) : 0;
+}
+
 void ShardReplica::Expose(const ActorId& actor, TurnState turn, size_t bytes) {
   if (serving()) impl_->primary->Expose(actor, turn, bytes);
 }

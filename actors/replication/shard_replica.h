@@ -201,6 +201,8 @@ class ShardReplica {
   // next method, because the batch must not contain changes of a method that is still running
   // (P6.8).
   void Stage(const ActorId& actor, ActorChange change);
+  // Returns the size of the actor's StateMap pages that are staged, but not in a batch yet.
+  size_t StagedPageBytes(const ActorId& actor) const;
   // Called before another actor of this shard sees the changes of the finished turns of `actor`,
   // although they are not acknowledged yet (P6.24). Puts these changes into the next batch at the
   // latest, so that no copy gets their effects without them. `bytes` is the size of the changes

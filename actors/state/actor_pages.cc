@@ -4,17 +4,6 @@
 #include "troupe/actors/state/map_page.h"
 
 namespace troupe {
-namespace {
-
-// A missing head page means that the actor has no maps, so a damaged head page must not seem to be
-// missing. This page takes its place. PageTree reports it as damaged, because it lacks the empty
-// key.
-SharedPage StandInForDamagedHead() {
-  const MapPage::Entry entry{"damaged", ""};
-  return std::make_shared<const std::string>(MapPage::Encode(0, {&entry, 1}));
-}
-
-}  // namespace
 
 // Returns the page if this activation has already read or written it. Returns null if the page
 // must be read from the shard's store.
@@ -30,7 +19,13 @@ SharedPage ActorPages::Read(uint64_t number) {
   if (const SharedPage* page = Find(number)) return *page;
   SharedPage page = stored_(number);
   if (MapPage::IsWellFormed(page)) return known_[number] = std::move(page);
-  return number == kHeadPage && page != nullptr ? StandInForDamagedHead() : nullptr;
+  return nullptr;
+}
+
+bool ActorPages::IsDamaged(uint64_t number) const {
+  if (Find(number) != nullptr) return false;
+  const SharedPage page = stored_(number);
+  return page != nullptr && !MapPage::IsWellFormed(page);
 }
 
 void ActorPages::Write(uint64_t number, std::string bytes) {
@@ -47,27 +42,19 @@ void ActorPages::Delete(uint64_t number) {
   ++writes_;
 }
 
-ActorPages::Room ActorPages::CheckRoom() {
+ActorPages::Room ActorPages::CheckRoom() const {
   if (unsaved_.bytes() >= kTurnPagesBytesMax) return Room::kTurnIsFull;
-  if (waiting_bytes_ < kWaitingPagesBytesMax) return Room::kEnough;
-  absl::erase_if(waiting_, [this](const auto& page) {
-    const bool arrived = stored_(page.first) == known_.at(page.first);
-    if (arrived) waiting_bytes_ -= page.second;
-    return arrived;
-  });
-  return waiting_bytes_ < kWaitingPagesBytesMax ? Room::kEnough : Room::kTooManyWait;
+  const size_t waiting = saved_.bytes() + staged_bytes_();
+  return waiting < kWaitingPagesBytesMax ? Room::kEnough : Room::kTooManyWait;
 }
 
 void ActorPages::Save() {
   for (const auto& [number, page] : unsaved_.pages()) {
     saved_.Set(number, page);
-    waiting_bytes_ += SizeOfPage(page);
-    waiting_bytes_ -= std::exchange(waiting_[number], SizeOfPage(page));
     if (page != nullptr || number == kHeadPage) {
       known_[number] = page;
     } else {
       known_.erase(number);
-      waiting_.erase(number);
     }
   }
   unsaved_ = {};

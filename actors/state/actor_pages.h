@@ -31,21 +31,26 @@ class ActorPages {
  public:
   // Returns a page from the shard's store, or null if the store does not have the page.
   using Stored = std::function<SharedPage(uint64_t number)>;
+  // Returns the size of the pages that TakeChanges() has returned, and that are in no batch yet.
+  using StagedBytes = std::function<size_t()>;
 
   // `owner` is the name of the actor, for error messages.
-  ActorPages(std::string owner, Stored stored)
-      : owner_(std::move(owner)), stored_(std::move(stored)) {}
+  ActorPages(std::string owner, Stored stored, StagedBytes staged_bytes)
+      : owner_(std::move(owner)),
+        stored_(std::move(stored)),
+        staged_bytes_(std::move(staged_bytes)) {}
 
-  // Returns null if the page does not exist or is not well-formed. For a damaged head page, returns
-  // a page that PageTree reports as damaged. A deleted page must not be read, except for the head
-  // page (kHeadPage).
+  // Returns null if the page is missing or damaged. A deleted page must not be read, except for the
+  // head page (kHeadPage).
   SharedPage Read(uint64_t number);
+  // Returns true if the page exists, but is not well-formed.
+  bool IsDamaged(uint64_t number) const;
   void Write(uint64_t number, std::string bytes);
   void Delete(uint64_t number);
 
   // Says whether the running turn may write more pages, or which limit it has reached.
   enum class Room : uint8_t { kEnough, kTurnIsFull, kTooManyWait };
-  Room CheckRoom();
+  Room CheckRoom() const;
 
   void Save();
   void Undo();
@@ -63,14 +68,12 @@ class ActorPages {
 
   const std::string owner_;
   const Stored stored_;
+  const StagedBytes staged_bytes_;
   PageChanges unsaved_;
   PageChanges saved_;
-  // The pages that were read or saved. They share their bytes with the store. Only the head page
-  // can be null.
+  // The pages that were read or saved. They share their bytes with the store, until the store packs
+  // a small page. Only the head page can be null.
   absl::flat_hash_map<uint64_t, SharedPage> known_;
-  // The sizes of saved pages that the store may not have yet, and the sum of these sizes.
-  absl::flat_hash_map<uint64_t, size_t> waiting_;
-  size_t waiting_bytes_ = 0;
   uint64_t writes_ = 0;
 };
 

@@ -87,7 +87,8 @@ PageTree::PageTree(ActorPages& pages, std::string_view name, std::string_view ty
     throw Error{absl::StrCat("the name of a map must have 1 to ", kStateMapNameBytesMax, " bytes")};
   }
   SharedPage bytes = pages_.Read(kHeadPage);
-  if (bytes == nullptr) return;
+  if (bytes == nullptr && pages_.IsDamaged(kHeadPage)) throw DamagedPage(kHeadPage);
+  if (bytes == nullptr) return;  // The actor has no maps.
   const MapPage head(std::move(bytes));
   if (head.level() != 0 || !head.HasAt(0, "")) throw DamagedPage(kHeadPage);
   next_number_ = FromBigEndian(head.at(0).value);
@@ -305,6 +306,7 @@ void PageTree::Clear() {
 }
 
 void PageTree::ClearAll(ActorPages& pages) {
+  if (pages.IsDamaged(kHeadPage)) return pages.Delete(kHeadPage);
   SharedPage bytes = pages.Read(kHeadPage);
   if (bytes == nullptr) return;
   const MapPage head(std::move(bytes));

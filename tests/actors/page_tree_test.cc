@@ -24,10 +24,11 @@ class PageTreeTest : public ::testing::Test {
 
   // Forgets all pages that are not in the store, as a failover does.
   void Activate() {
-    pages_ = std::make_unique<ActorPages>("Depot/north", [this](uint64_t number) {
+    const auto stored = [this](uint64_t number) {
       ++reads_;
       return store_.contains(number) ? store_.at(number) : nullptr;
-    });
+    };
+    pages_ = std::make_unique<ActorPages>("Depot/north", stored, [this] { return staged_bytes_; });
   }
   // Ends a turn, and puts its pages into the store. Returns their size.
   size_t Replicate() {
@@ -86,6 +87,7 @@ class PageTreeTest : public ::testing::Test {
 
   std::map<uint64_t, SharedPage> store_;
   size_t reads_ = 0;
+  size_t staged_bytes_ = 0;
   std::unique_ptr<ActorPages> pages_;
 };
 
@@ -205,6 +207,17 @@ TEST_F(PageTreeTest, RefusesWhatIsBeyondItsLimits) {
               HasSubstr("its entries were saved with other types"));
 }
 
+// The store packs small pages that are idle, and then returns a copy of them.
+TEST_F(PageTreeTest, PagesThatTheStoreHasCopiedDoNotCountAsWaiting) {
+  const std::string value(kStateMapValueBytesMax, 'v');
+  for (size_t bytes = 0; bytes < kWaitingPagesBytesMax; bytes += value.size()) {
+    Tree().Put(ToBigEndian(bytes), value);
+    Replicate();
+  }
+  for (auto& [number, page] : store_) page = std::make_shared<const std::string>(*page);
+  EXPECT_EQ(pages_->CheckRoom(), ActorPages::Room::kEnough);
+}
+
 TEST_F(PageTreeTest, LimitsThePagesThatWaitForTheStore) {
   const std::string value(kStateMapValueBytesMax, 'v');
   for (size_t bytes = 0; bytes < kWaitingPagesBytesMax; bytes += value.size()) {
@@ -213,7 +226,9 @@ TEST_F(PageTreeTest, LimitsThePagesThatWaitForTheStore) {
     pages_->Save();
   }
   EXPECT_EQ(pages_->CheckRoom(), ActorPages::Room::kTooManyWait);
-  Replicate();
+  staged_bytes_ = pages_->TakeChanges().bytes();
+  EXPECT_EQ(pages_->CheckRoom(), ActorPages::Room::kTooManyWait);
+  staged_bytes_ = 0;
   EXPECT_EQ(pages_->CheckRoom(), ActorPages::Room::kEnough);
 }
 

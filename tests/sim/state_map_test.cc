@@ -269,6 +269,22 @@ class StateMapTest : public StateMapFixture {
   void SetUp() override { Start({"a", "b", "c"}); }
 };
 
+TEST_P(StateMapTest, RefusesChangesOnlyWhileTooManyPagesWaitForABatch) {
+  std::string error;
+  std::vector<kj::Promise<uint64_t>> calls;
+  for (int64_t call = 0; call < 7; ++call) {
+    const uint32_t step = AsyncStep([call](DepotActor& depot) -> Task<uint64_t> {
+      for (int64_t key = 0; key < 15; ++key)
+        depot.goods.Put(call * 15 + key, std::string(1'000'000, 'v'));
+      co_return 0;
+    });
+    calls.push_back(Ref().Change(step).AsPromise().eagerlyEvaluate(nullptr));
+  }
+  for (auto& call : calls) error += ClusterFixture::ErrorOf(call.ignoreResult());
+  EXPECT_THAT(error, HasSubstr("still wait for the copies"));
+  EXPECT_EQ(ErrorOfChange([](DepotActor& depot) { depot.goods.Put(-1, "v"); }), "no error");
+}
+
 TEST_P(StateMapTest, LargerThanAFrameReachesNewCopies) {
   for (int64_t key = 0; key < 2000; key += 500) Fill(key, key + 500, 10'000);
   // Each node in turn loses its copy, so in the end all entries have passed through a snapshot.
