@@ -128,6 +128,7 @@ class Activation final : private ActorTurns,
   // once the mailbox is empty, and then ends the activation. Otherwise does nothing.
   void RetireForMove();
   void StayAfterAll();  // Cancels RetireForMove(): the shard does not move.
+  bool SecureCheckpoint() { return object_.SecureCheckpoint(); }
   bool leaving() const { return retirement_.why != Retirement::Why::kNone; }
   // Removes and returns the calls that have not begun to run, in order. Called when the activation
   // has ended.

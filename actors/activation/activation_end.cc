@@ -114,6 +114,8 @@ void Activation::RetireIfIdle(absl::Time now) {
                     lock_.locked() || timers_.KeepActive() || object_.restart_due ||
                     (self_.supervisor && !self_.supervisor->Forgettable(now));
   if (held || !idle() || leaving()) return;
+  object_.Checkpoint();
+  if (object_.has_checkpoint_error()) return;  // The activation stays to tell the next caller.
   retirement_.why = Retirement::Why::kIdle;
   retirement_.since = now;
   ProceedToRetire();

@@ -74,7 +74,10 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
   kept_.turn->frame.metadata = header.metadata;
   call->NoteBegin();
   turn_->call = kj::mv(call);
-  auto running = object_.Dispatch(*turn_->call, *turn_->context);
+  // After a failed checkpoint, this call fails instead of running, so that a caller learns of it.
+  const auto lost = object_.TakeCheckpointError();
+  auto running = lost != nullptr ? kj::Promise<void>(kj::mv(*lost))
+                                 : object_.Dispatch(*turn_->call, *turn_->context);
   if (IsReadyNow(running) && turn_->nested.empty()) return AnswerTurn(nullptr);
   kept_.Frame();
   kept_.StageEarlier();

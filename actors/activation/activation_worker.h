@@ -26,6 +26,7 @@ class ActivationWorker {
   virtual CallTimes& TimesOf(uint64_t type) = 0;  // `type` must be hosted by this node.
   // Returns the wall-clock time, which decides when reminders are due.
   virtual absl::Time WallNow() const = 0;
+  virtual bool draining() const = 0;            // True once this node has been told to end.
   virtual const ClusterState& map() const = 0;  // Call it only when there is a cluster map.
   virtual std::string NameOf(const ActorId& actor) const = 0;  // For error messages.
   virtual const std::string& node() const = 0;                 // The name of this node, for errors.

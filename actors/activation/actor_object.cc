@@ -1,5 +1,6 @@
 #include "troupe/actors/activation/actor_object.h"
 
+#include <bit>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -32,6 +33,7 @@ bool ActorObject::IsNewer(uint32_t state_version) const {
 
 void ActorObject::Drop() {
   ready = unsaved_ = false;
+  steps_.of_object = 0;
   DestroyLater(self_.tasks, kj::mv(actor_));
 }
 
@@ -58,9 +60,23 @@ bool ActorObject::SaveLater() {
   // Changes of a StateMap are always saved at once. The rest of the state is then saved, too, so
   // that both show the same moment.
   const bool paged = self_.pages != nullptr && self_.pages->has_unsaved();
-  if (paged || self_.shard.moving()) return false;
+  // In these cases, the last checkpoint may have been taken already.
+  const bool last = self_.shard.moving() || self_.shard.paused() || self_.worker.draining() ||
+                    kept_.turn->deactivates;
+  if (paged || last) return false;
+  // Try after the steps 1, 2, 4, 8 and so on whether a checkpoint would work. If not, Save() fails
+  // this turn, and its caller learns of the problem before many steps are lost.
+  if (std::has_single_bit(++steps_.of_object) && !CanBeSaved()) return false;
+  ++steps_.all;
   unsaved_ = true;
   return true;
+}
+
+bool ActorObject::CanBeSaved() const {
+  bool fits = false;
+  const auto failure =
+      kj::runCatchingExceptions([this, &fits] { fits = Encode().size() <= kStateBytesMax; });
+  return failure == nullptr && fits;
 }
 
 void ActorObject::Checkpoint() {
@@ -69,14 +85,24 @@ void ActorObject::Checkpoint() {
     unsaved_ = false;
     self_.host.log().Warning("a checkpoint could not be saved",
                              {{"actor", self_.Name()}, {"error", Words(*e)}});
+    checkpoint_error_ = std::make_unique<kj::Exception>(kj::mv(*e));
   }
   if (kept_.moved.state) kept_.MarkDirty();
 }
 
+bool ActorObject::SecureCheckpoint() {
+  if (steps_.secured == steps_.all) return true;
+  if (!kept_.open()) Checkpoint();
+  if (unsaved_ || std::exchange(steps_.awaited, steps_.all) == steps_.all) return false;
+  // EarlierSafe() rejects only if the activation is being stopped. Then nothing is left to do.
+  self_.tasks.add(kept_.EarlierSafe().then([this, steps = steps_.all] { steps_.secured = steps; },
+                                           [](kj::Exception&&) {}));
+  return false;
+}
+
 kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before) {
-  return kj::runCatchingExceptions([this, &before] {
+  auto failure = kj::runCatchingExceptions([this, &before] {
     auto bytes = Encode();
-    unsaved_ = false;
     // An actor with StateMap entries always gets a stored state, even if Save() writes nothing.
     // Otherwise the actor would count as empty, and the state_version with which the entries were
     // written would not be stored.
@@ -101,6 +127,16 @@ kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before) {
     kept_.moved.state = true;
     if (paged) self_.pages->Save();
   });
+  KJ_IF_MAYBE (e, failure) {
+    if (!unsaved_) return failure;
+    return Failed(absl::StrCat(
+        "a checkpoint has failed, so ", self_.Name(),
+        " loses its $Troupe.checkpointed calls since the last checkpoint: ", Words(*e)));
+  }
+  unsaved_ = false;
+  // If the object whose checkpoint has failed is saved after all, no step is lost.
+  if (steps_.of_object > 0) checkpoint_error_ = nullptr;
+  return nullptr;
 }
 
 }  // namespace troupe

@@ -5,7 +5,9 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
+#include <utility>
 
 #include "kj/async.h"
 #include "troupe/actors/activation/actor_self.h"
@@ -44,12 +46,28 @@ class ActorObject {
   // not saved (P6.28). Returns false if they must be saved now after all.
   bool SaveLater();
   // Saves the object's state if SaveLater() has postponed that. Must be called between turns.
+  // If the state cannot be saved, keeps the error for the next caller.
   void Checkpoint();
+  bool has_checkpoint_error() const { return checkpoint_error_ != nullptr; }
+  std::unique_ptr<kj::Exception> TakeCheckpointError() { return std::move(checkpoint_error_); }
+  // Takes a checkpoint, unless a turn is running. Returns true if all in-sync copies have the
+  // changes that SaveLater() has postponed. The caller repeats the call until it returns true.
+  bool SecureCheckpoint();
 
  private:
+  bool CanBeSaved() const;
+
   ActorSelf& self_;
   KeptState& kept_;
   kj::Own<ActorBase> actor_;
+  std::unique_ptr<kj::Exception> checkpoint_error_;
+  // A *step* is a turn after which SaveLater() has postponed the saving.
+  struct {
+    uint32_t of_object = 0;  // The steps of the present object.
+    uint32_t all = 0;        // The steps of all objects of this activation.
+    uint32_t awaited = 0;    // SecureCheckpoint() waits until the copies have this many steps.
+    uint32_t secured = 0;    // All in-sync copies have this many steps.
+  } steps_;
   bool unsaved_ = false;
 };
 

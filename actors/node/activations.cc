@@ -114,6 +114,12 @@ void Activations::SetSuspended(const ActorId& actor, bool suspended) {
   }
 }
 
+size_t Activations::SecureCheckpoints() {
+  size_t open = 0;
+  for (auto& [id, activation] : by_actor_) open += !activation->SecureCheckpoint();
+  return open;
+}
+
 bool Activations::AnyBusy() const {
   return std::any_of(by_actor_.begin(), by_actor_.end(),
                      [](const auto& entry) { return entry.second->busy(); });

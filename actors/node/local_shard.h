@@ -88,6 +88,9 @@ class LocalShard final : private ActorSource,
   // Begins to hand the shard over to the in-sync copy `to`. Returns false if this is not possible
   // now.
   bool BeginMove(CopyId to);
+  // Takes a checkpoint of each actor with unsaved $checkpointed calls (P6.28). Returns how many of
+  // these checkpoints are not on all in-sync copies yet. The caller repeats the call until it is 0.
+  size_t SecureCheckpoints() { return activations_.SecureCheckpoints(); }
 
   bool restoring() const { return restoring_; }
   ShardReplica& replica() { return replica_; }

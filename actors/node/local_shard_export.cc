@@ -58,9 +58,11 @@ void LocalShard::Export(kj::Own<InboundCall> call) {
   capnp::MallocMessageBuilder message;
   auto out = message.initRoot<wire::ExportAnswer>();
   absl::Status done;
+  size_t open_checkpoints = 0;
   switch (request.which()) {
     case wire::ExportRequest::PAUSE:
       paused_until_ = now + kPause;
+      open_checkpoints = SecureCheckpoints();
       break;
     case wire::ExportRequest::RESUME:
       EndPause();
@@ -77,7 +79,8 @@ void LocalShard::Export(kj::Own<InboundCall> call) {
   const Version position = replica_.position();
   out.getPosition().setEpoch(position.epoch);
   out.getPosition().setSeq(position.seq);
-  out.getPosition().setIsQuiet(!Busy() && answers_.waiting.empty() && export_.IsQuiet());
+  out.getPosition().setIsQuiet(open_checkpoints == 0 && !Busy() && answers_.waiting.empty() &&
+                               export_.IsQuiet());
   call->Finish(Payload::Of(message));
 }
 

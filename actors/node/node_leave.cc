@@ -38,6 +38,17 @@ StillHeld FindStillHeld(const Membership& membership, Boot boot) {
 
 }  // namespace
 
+// Takes a checkpoint of all actors with unsaved $checkpointed calls, and waits until all in-sync
+// copies have these checkpoints (P6.28).
+kj::Promise<void> Node::Impl::WaitForCheckpoints() {
+  if (!workers_.running()) return kj::READY_NOW;
+  return workers_.SecureCheckpoints().then([this](size_t open) -> kj::Promise<void> {
+    if (open == 0) return kj::READY_NOW;
+    return machine_.control().timer().afterDelay(kMovePoll).then(
+        [this] { return WaitForCheckpoints(); });
+  });
+}
+
 // Waits until other nodes have taken over the shards of this node. After the deadline, continues to
 // wait only if shards would be lost without this node.
 kj::Promise<void> Node::Impl::WaitUntilMoved(absl::Time deadline) {
@@ -64,8 +75,17 @@ kj::Promise<void> Node::Impl::Drain(absl::Duration limit) {
   host.log().Info("draining", {{"shards", primaries()}});
   draining_ = true;
   const absl::Time deadline = host.clock().Now() + limit;
-  return membership_
-      ->Submit(troupe::Drain{options_.membership.node, boot_}, std::min(limit, kDrainAskLimit))
+  // The checkpoints come before the command Drain. If all nodes are told to end, the other nodes
+  // stay only as long as the map shows this node as UP, and the checkpoints need their copies.
+  auto late = host.timer().afterDelay(ToKj(limit / 2)).then([&host] {
+    host.log().Warning("draining before all checkpoints are saved");
+  });
+  return WaitForCheckpoints()
+      .exclusiveJoin(kj::mv(late))
+      .then([this, limit] {
+        return membership_->Submit(troupe::Drain{options_.membership.node, boot_},
+                                   std::min(limit, kDrainAskLimit));
+      })
       .catch_([&host](kj::Exception&& e) {
         host.log().Warning("drain is not recorded yet", {{"reason", Words(e)}});
       })

@@ -107,6 +107,15 @@ kj::Promise<WorkerStatus> NodeWorkers::SumOfStatus(std::optional<Worker::Admissi
   });
 }
 
+kj::Promise<size_t> NodeWorkers::SecureCheckpoints() {
+  struct Open {
+    size_t count = 0;
+    void Add(const Open& more) { count += more.count; }
+  };
+  return AddUp<Open>([](Worker& worker) { return Open{worker.SecureCheckpoints()}; })
+      .then([](Open open) { return open.count; });
+}
+
 kj::Promise<FoundActors> NodeWorkers::FindActors(const ActorQuery& query) {
   return AddUp<FoundActors>([query](Worker& worker) { return worker.FindActors(query); });
 }

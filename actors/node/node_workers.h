@@ -44,6 +44,8 @@ class NodeWorkers {
   // Returns the sum of the status of all workers. If `admission` is given, each worker first starts
   // or stops taking calls, as `admission` says.
   kj::Promise<WorkerStatus> SumOfStatus(std::optional<Worker::Admission> admission = std::nullopt);
+  // Returns the sum of Worker::SecureCheckpoints() for all workers.
+  kj::Promise<size_t> SecureCheckpoints();
   // Looks for actors on all workers.
   kj::Promise<FoundActors> FindActors(const ActorQuery& query);
   // Returns how long the event loop of a worker has been blocked, and by what.

@@ -101,6 +101,15 @@ void Worker::OnMap(SharedMap map, Introduction introduction) {
   inbound_.SendMaps(self_.Now());
 }
 
+size_t Worker::SecureCheckpoints() {
+  draining_ = true;
+  size_t open = 0;
+  for (const auto& shard_copy : copies_.all()) {
+    if (shard_copy) open += shard_copy->SecureCheckpoints();
+  }
+  return open;
+}
+
 // ---- Links that this node has opened
 
 void Worker::OnLinkUp(const std::string& node, Link& link) {

@@ -94,6 +94,10 @@ class Worker final : public WorkerBody,
     load_.MovePrimaries(moves);
   }
 
+  // Called when this node has been told to end. From then on, $checkpointed methods are saved like
+  // all others. Returns the sum of LocalShard::SecureCheckpoints() for all shards.
+  size_t SecureCheckpoints();
+
   WorkerStatus status() const;
   // Looks for actors of which this worker has a copy.
   FoundActors FindActors(const ActorQuery& query) const;
@@ -140,6 +144,7 @@ class Worker final : public WorkerBody,
   LoadMeter& load_meter() override { return load_.meter(); }
   LoopWatch& loop_watch() override { return self_.loop_watch; }
   absl::Time WallNow() const override { return wall_.Read(self_.host.clock()); }
+  bool draining() const override { return draining_; }
   uint64_t map_version() const override { return self_.map_version(); }
   const ClusterState& map() const override { return *self_.map; }
   std::string NameOf(const ActorId& actor) const override { return self_.NameOf(actor); }
@@ -180,6 +185,7 @@ class Worker final : public WorkerBody,
   // Lanes with a call that was sent back. A lane is all calls of one caller to one actor.
   RefusedLanes refused_lanes_;
   Admission admission_ = Admission::kTakesCalls;
+  bool draining_ = false;
   Ticker ticker_;
   uint64_t ticks_ = 0;
   kj::TaskSet tasks_;

@@ -1,10 +1,14 @@
 // Tests of the annotations $Troupe.idempotent and $Troupe.checkpointed, by which a method gives up
 // some promises to be faster (docs/protocol.md P6.27, P6.28).
 #include "../seeds.h"
+#include "exported_actors.h"
 #include "neighbor_fixture.h"
+#include "vault.h"
 
 namespace troupe {
 namespace {
+
+using ::testing::HasSubstr;
 
 class IdempotentTest : public NeighborFixture {};
 
@@ -43,8 +47,11 @@ TEST_P(IdempotentTest, DoesNotRunAgainWhenTheTurnOfItsCallerDoes) {
 
 class CheckpointedTest : public NeighborFixture {
  protected:
-  void Steps(int count) {
-    for (int i = 0; i < count; ++i) cluster_->Await(At("x").Step(""));
+  void Steps(int count, const std::string& how = "") {
+    for (int i = 0; i < count; ++i) cluster_->Await(At("x").Step(how));
+  }
+  std::string ErrorOfStep(const std::string& how) {
+    return ErrorOf(At("x").Step(how).AsPromise().ignoreResult());
   }
   void KillPrimary() { cluster_->Kill(cluster_->PrimaryOf(IdOf("x"))); }
 };
@@ -54,9 +61,9 @@ TEST_P(CheckpointedTest, SavesNothingAndGoesBackToTheCheckpointAfterAKill) {
   Steps(3);
   cluster_->Await(At("x").Add(0));
   const uint64_t saves = log_.saves;
-  Steps(4);
-  EXPECT_EQ(log_.saves, saves);
-  EXPECT_EQ(ValueOf("x"), 7u);
+  Steps(60);
+  EXPECT_EQ(log_.saves, saves + 4);  // Only the trials after the steps 4, 8, 16 and 32.
+  EXPECT_EQ(ValueOf("x"), 63u);
   KillPrimary();
   EXPECT_EQ(ValueOf("x"), 3u);
 }
@@ -88,6 +95,75 @@ TEST_P(CheckpointedTest, LosesNothingIfTheActorIsIdleOrItsNodeLeaves) {
   EXPECT_EQ(ValueOf("x"), 5u);
 }
 
+TEST_P(CheckpointedTest, FailsEarlyIfTheStateCouldNotBeSaved) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  Steps(7, "grow");
+  EXPECT_THAT(ErrorOfStep("grow"), HasSubstr("a checkpoint has failed, so Neighbor/x loses"));
+  EXPECT_EQ(ValueOf("x"), 0u);
+  Steps(1);
+}
+
+TEST_P(CheckpointedTest, TellsTheNextCallerIfTheCheckpointOfAnIdleActorHasFailed) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  Steps(2);
+  cluster_->Await(At("x").Add(0));
+  Steps(10, "grow");
+  cluster_->Run(absl::Seconds(30));
+  EXPECT_EQ(ValueOf("x"), 12u);
+  EXPECT_THAT(ErrorOfStep(""), ::testing::AllOf(HasSubstr("a checkpoint has failed"),
+                                                HasSubstr("the state of Neighbor/x would be")));
+  EXPECT_EQ(cluster_->Await(At("x").Step("")), 3u);
+}
+
+TEST_P(CheckpointedTest, IsInABackup) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  Steps(3);
+  ExportedActors actors;
+  {
+    ClusterExport backup(*client_, actors);
+    cluster_->Await(backup.Run());
+  }
+  cluster_ = nullptr;
+  StartWith({"a"}, kNoMutations);
+  actors.PutInto(*cluster_, *client_);
+  EXPECT_EQ(ValueOf("x"), 3u);
+}
+
+// All nodes are told to end at the same time, so no node can hand over its shards.
+class CheckpointedStopTest : public ClusterFixture {
+ protected:
+  CheckpointedStopTest() { registry_.Host<VaultActor>(); }
+
+  Vault::Ref At(int key) { return client_->Get<Vault>(std::to_string(key)); }
+  void StopAndStartAgain() {
+    const auto names = cluster_->names();
+    for (const auto& name : names) cluster_->Leave(name);
+    ASSERT_TRUE(cluster_->RunUntil([&] {
+      return std::ranges::none_of(names, [&](const auto& name) { return cluster_->has(name); });
+    }));
+    for (const auto& name : names) cluster_->Restart(name);
+    ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+  }
+};
+
+TEST_P(CheckpointedStopTest, OfTheOnlyNodeLosesNothing) {
+  Start({"a"});
+  for (int i = 0; i < 5; ++i) cluster_->Await(At(0).Accrue(0));
+  StopAndStartAgain();
+  EXPECT_EQ(cluster_->Await(At(0).Balance()), 5u);
+}
+
+TEST_P(CheckpointedStopTest, OfAllNodesLosesNothingThoughAStepIsRunning) {
+  Start({"a", "b", "c"});
+  for (int i = 0; i < 30; ++i) cluster_->Await(At(i % 6).Accrue(0));
+  auto running = At(0).Accrue(3000).AsPromise().eagerlyEvaluate(nullptr);
+  cluster_->Run(absl::Milliseconds(100));
+  StopAndStartAgain();
+  EXPECT_EQ(cluster_->Await(kj::mv(running)), 6u);
+  for (int i = 0; i < 6; ++i) EXPECT_EQ(cluster_->Await(At(i).Balance()), i == 0 ? 6u : 5u);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, CheckpointedStopTest, ::testing::ValuesIn(SeedsOr(1, 3)));
 INSTANTIATE_TEST_SUITE_P(Seeds, IdempotentTest, ::testing::ValuesIn(SeedsOr(1, 3)));
 INSTANTIATE_TEST_SUITE_P(Seeds, CheckpointedTest, ::testing::ValuesIn(SeedsOr(1, 3)));
 

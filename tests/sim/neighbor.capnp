@@ -24,7 +24,8 @@ interface Neighbor $Troupe.actor(state = "NeighborState") {
   # bounce() tells `to` to bounce back, without end.
   set @11 (value :UInt64, bytes :UInt64) -> (filler :Data) $Troupe.idempotent;
   step @12 (how :Text) -> (value :UInt64) $Troupe.checkpointed;
-  # step() adds 1. If `how` is "fail", step() then fails.
+  # step() adds 1. If `how` is "fail", step() then fails. If `how` is "grow", step() makes the
+  # state 1 MiB larger.
   setAndAdd @13 (to :Text) -> ();
   # setAndAdd() sets `to` to 0, adds 5 to it, and then waits for a second.
   fillMany @14 (count :UInt64, bytes :UInt64) -> ();

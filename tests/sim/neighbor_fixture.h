@@ -96,6 +96,7 @@ class NeighborActor final : public Neighbor::Actor {
   }
   Task<uint64_t> Step(std::string how) override {
     ++value_;
+    if (how == "grow") filler_bytes_ += 1 << 20;
     if (how == "fail") co_await Fail("told to fail");
     co_return value_;
   }

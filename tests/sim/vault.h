@@ -19,6 +19,10 @@ class VaultActor final : public Vault::Actor {
     ballast_ = bytes;
     co_return;
   }
+  Task<uint64_t> Accrue(uint32_t millis) override {
+    if (millis > 0) co_await context().Sleep(absl::Milliseconds(millis));
+    co_return ++balance_;
+  }
   void Save(VaultState::Builder out) const override {
     out.setBalance(balance_);
     if (ballast_ > 0) out.initBallast(ballast_);
