@@ -94,6 +94,10 @@ class Worker final : public WorkerBody,
     load_.MovePrimaries(moves);
   }
 
+  // Called when this node has been told to end. From then on, $checkpointed methods are saved like
+  // all others. Returns the sum of LocalShard::SecureCheckpoints() for all shards.
+  size_t SecureCheckpoints();
+
   WorkerStatus status() const;
   // Looks for actors of which this worker has a copy.
   FoundActors FindActors(const ActorQuery& query) const;
@@ -141,6 +145,7 @@ class Worker final : public WorkerBody,
   LoopWatch& loop_watch() override { return self_.loop_watch; }
   LogThrottle& retry_warnings() override { return self_.retry_warnings; }
   absl::Time WallNow() const override { return wall_.Read(self_.host.clock()); }
+  bool draining() const override { return draining_; }
   uint64_t map_version() const override { return self_.map_version(); }
   const ClusterState& map() const override { return *self_.map; }
   std::string NameOf(const ActorId& actor) const override { return self_.NameOf(actor); }
@@ -181,6 +186,7 @@ class Worker final : public WorkerBody,
   // Lanes with a call that was sent back. A lane is all calls of one caller to one actor.
   RefusedLanes refused_lanes_;
   Admission admission_ = Admission::kTakesCalls;
+  bool draining_ = false;
   Ticker ticker_;
   uint64_t ticks_ = 0;
   kj::TaskSet tasks_;
