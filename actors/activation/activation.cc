@@ -252,6 +252,7 @@ std::optional<size_t> Activation::NextLetter() const {
 // these calls wait, because a rollback would undo their changes.
 void Activation::BetweenTurns() {
   if (turn_ != nullptr || self_.stopped) return;
+  origins_.callees().SettleBusy();
   if (!lock_.locked()) watching_.RunCalls();
   if (!watching_.LookForEnds() || !mailbox_.PutNotice()) return;
   self_.used = true;
@@ -293,11 +294,15 @@ bool Activation::RunTurns() {
       resumer_.StartDue();
     } else if (!anew && !lock_.locked() && resumer_.has_turns()) {
       RunInternalTurn();
-    } else if (const auto next = NextLetter()) {
+    } else if (auto next = NextLetter()) {
       const InboundCall* call = mailbox_.at(*next).call.get();
       const bool read_only = call != nullptr && self_.IsRead(*call);
       if (read_only ? kept_.reads >= kReadersMax : kept_.reads > 0) return false;
-      if (!read_only && call != nullptr && calls_.room().MustWait(*call)) return false;
+      // A turn that a failover has cut short has had room before, and no call may pass it.
+      if (!read_only && call != nullptr && calls_.room().MustWait(*call) && !anew) {
+        next = lock_.locked() ? std::nullopt : calls_.room().FindPassingCall(mailbox_);
+        if (!next) return false;
+      }
       RunLetter(*next);
       if (anew) StopWaitingForCutTurn(self_, kept_);
     }
@@ -314,6 +319,7 @@ void Activation::RunLetter(size_t index) {
 }
 
 void Activation::RunCall(kj::Own<InboundCall> call) {
+  if (calls_.room().RefuseFollower(call)) return;
   if (calls_.WaitedInVain(call, self_.worker.slice().asked())) return;
   if (self_.IsRead(*call)) {
     reads_.Start(kj::mv(call));

@@ -53,11 +53,12 @@ void Activation::EndLateLetters(absl::Time now) {
   const size_t waiting = mailbox_.size();
   auto late =
       mailbox_.TakeLate(now, [this, now](kj::Own<InboundCall>& call) { calls_.PassOn(call, now); });
+  const std::string why_full = late.empty() ? "" : calls_.room().WhyFull();
   for (auto& call : late) {
     const auto why =
         absl::StrCat(self_.Describe(*call), " did not get its turn before its deadline: ", waiting,
                      " calls wait", turn_ ? absl::StrCat(", running: ", Running()) : "",
-                     lock_.WhoHolds(), calls_.room().WhyFull());
+                     lock_.WhoHolds(), why_full);
     calls_.EndLate(kj::mv(call), why);
   }
 }

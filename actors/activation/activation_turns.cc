@@ -265,6 +265,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
     kept_.watches.Remove(*closed->watch);
   }
   if (undo) resumer_.BeginAnew();
+  if (undo) origins_.callees().ForgetBusy();
   // If begins_anew is set, this turn was only OnActivate(). The turn in kept_.begun, which a
   // failover has cut short, still has to run.
   if (!kept_.begins_anew) ForgetBegunTurn(kept_);

@@ -94,6 +94,11 @@ bool CallBook::AnswerIfKnown(kj::Own<InboundCall>& call, uint64_t argument_hash)
       return true;
     case RecordLookup::Kind::kKnown:
       if (RunsFrom(*call, found)) return false;
+      // Adopt() makes calls from before the caller's failover stale. The call of a turn that must
+      // run again (P6.21) may be one of them. The copies get the change with the next batch.
+      if (const auto* by = std::get_if<ActorCall>(&id); by != nullptr && !kept_.begins_anew) {
+        kept_.records.Adopt(self_.Now(), *by);
+      }
       AnswerRecorded(kj::mv(call), *found.record);
       return true;
     case RecordLookup::Kind::kMismatch:

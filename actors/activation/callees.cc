@@ -15,6 +15,10 @@ constexpr absl::Duration kSettleAfter = absl::Seconds(1);
 // If a callee does not answer when an actor tells it to drop the records of the actor's calls, the
 // actor tells it again after this time.
 constexpr absl::Duration kSettleAgain = absl::Seconds(10);
+// After a turn with this many calls to one callee, one more call to settle them costs little.
+constexpr uint32_t kManyCalls = 256;
+// How many such callees an actor remembers. It checks each of them after every turn.
+constexpr size_t kBusyCalleesMax = 16;
 
 }  // namespace
 
@@ -28,6 +32,11 @@ void Callees::Note(const ActorId& callee, uint64_t turn, absl::Time now) {
     if (called_.size() >= kCalledMax) return;
     it = called_.try_emplace(callee).first;
   }
+  if (turn > it->second.turn) it->second.calls = 0;
+  if (++it->second.calls == kManyCalls && busy_.size() < kBusyCalleesMax &&
+      std::ranges::find(busy_, callee) == busy_.end()) {
+    busy_.push_back(callee);
+  }
   it->second.turn = std::max(it->second.turn, turn);
   it->second.at = now;
   // Look() later tells the callee to drop its records, so make sure that the shard calls Look().
@@ -36,11 +45,14 @@ void Callees::Note(const ActorId& callee, uint64_t turn, absl::Time now) {
   if (!self_.stopped) self_.turns.KeepLooking();
 }
 
+// The running turn may have cancelled Resume(). If this turn fails, the cancellation is undone. So
+// Resume() still counts as requested.
+bool Callees::ResumeIsRequested() const {
+  return kept_.resume || (kept_.open() && kept_.turn->before.resume);
+}
+
 void Callees::Settle(absl::Time now) {
-  // The running turn may have cancelled Resume(). If this turn fails, the cancellation is undone.
-  // So Resume() still counts as requested.
-  const bool resumes = kept_.resume || (kept_.open() && kept_.turn->before.resume);
-  if (called_.empty() || now < next_look_ || self_.stopped || resumes) return;
+  if (called_.empty() || now < next_look_ || self_.stopped || ResumeIsRequested()) return;
   next_look_ = now + kSettleAfter;
   for (auto& [callee, called] : called_) {
     if (called.settling || now < called.at + kSettleAfter) continue;
@@ -50,6 +62,25 @@ void Callees::Settle(absl::Time now) {
     self_.tasks.add(kept_.EarlierSafe().then(
         [this, callee = callee, mark] { return Tell(callee, mark); }, [](kj::Exception&&) {}));
   }
+}
+
+void Callees::SettleListed() {
+  if (ResumeIsRequested()) return;
+  std::erase_if(busy_, [this](const ActorId& callee) {
+    const auto it = called_.find(callee);
+    if (it == called_.end()) return true;
+    const uint64_t mark = kept_.OldestUnsettled(callee);
+    if (it->second.settling || it->second.turn >= mark) return false;
+    it->second.settling = true;
+    auto tell = [this, callee, mark]() -> kj::Promise<void> {
+      if (self_.stopped || self_.caller.IsIdle(callee)) return Tell(callee, mark);
+      // The message would make calls stale that the turn has made without waiting for them.
+      called_.at(callee).settling = false;
+      return kj::READY_NOW;
+    };
+    self_.tasks.add(kept_.EarlierSafe().then(kj::mv(tell), [](kj::Exception&&) {}));
+    return true;
+  });
 }
 
 void Callees::SettleAll(absl::Time now, absl::Time since) {

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <map>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "kj/async.h"
@@ -28,6 +29,14 @@ class Callees {
   // Once the actor has not called a callee for a second, tells this callee to drop its records of
   // the actor's calls.
   void Settle(absl::Time now);
+  // Called between turns. If a turn has made many calls to one callee and will not repeat them,
+  // tells this callee at once to drop their records. Other callers may be waiting for the room, and
+  // after a failover the records would stay for minutes.
+  void SettleBusy() {
+    if (!busy_.empty()) SettleListed();
+  }
+  // Called when a turn has failed. Its callees are told only after the usual second.
+  void ForgetBusy() { busy_.clear(); }
   // Tells all callees at once to drop their records of the actor's calls, because the activation
   // ends. `since` is the time at which the activation began to end.
   void SettleAll(absl::Time now, absl::Time since);
@@ -38,13 +47,17 @@ class Callees {
   struct Called {
     uint64_t turn = 0;  // The newest turn that called the callee.
     absl::Time at;
+    uint32_t calls = 0;  // How many calls `turn` has sent to the callee.
     bool settling = false;
   };
+  void SettleListed();
+  bool ResumeIsRequested() const;
   kj::Promise<void> Tell(const ActorId& callee, uint64_t mark);
 
   ActorSelf& self_;
   KeptState& kept_;
   std::map<ActorId, Called> called_;
+  std::vector<ActorId> busy_;  // Callees to which one turn has made many calls.
   absl::Time next_look_ = absl::InfinitePast();
 };
 

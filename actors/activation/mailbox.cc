@@ -33,7 +33,24 @@ Mailbox::Letter Mailbox::Take(size_t index) {
   letters_.erase(letters_.begin() + static_cast<ptrdiff_t>(index));
   if (letter.notice) notice_waits_ = false;
   if (letter.reminder()) reminder_waits_ = false;
+  if (index < skipped()) {
+    if (const ActorCall* by = letter.by_actor()) {
+      if (--skipped_->by_caller.at(by->caller) == 0) skipped_->by_caller.erase(by->caller);
+    }
+    if (--skipped_->count == 0) RestartSearch();
+  }
   return letter;
+}
+
+void Mailbox::Skip() {
+  if (skipped_ == nullptr) skipped_ = std::make_unique<Skipped>();
+  if (const ActorCall* by = letters_[skipped_->count++].by_actor()) {
+    ++skipped_->by_caller[by->caller];
+  }
+}
+
+bool Mailbox::HasSkippedCallOf(const ActorId& caller) const {
+  return skipped_ != nullptr && skipped_->by_caller.contains(caller);
 }
 
 std::optional<size_t> Mailbox::Find(Matches matches) const {
@@ -50,6 +67,7 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeCalls(Matches matches) {
     out.push_back(kj::mv(letter.call));
     return true;
   });
+  if (!out.empty()) RestartSearch();
   return out;
 }
 
@@ -81,6 +99,7 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeLate(
 
 std::deque<Mailbox::Letter> Mailbox::TakeAll() {
   reminder_waits_ = notice_waits_ = false;
+  RestartSearch();
   return std::exchange(letters_, {});
 }
 

@@ -7,6 +7,8 @@
 
 #include <cstddef>
 #include <deque>
+#include <map>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -24,6 +26,10 @@ class Mailbox {
     kj::Own<ActorTimer::Entry> timer;  // Null if the entry is no timer.
     bool notice = false;
     bool reminder() const { return call.get() == nullptr && timer.get() == nullptr && !notice; }
+    // Returns null unless the entry is a call that a turn of an actor has made.
+    const ActorCall* by_actor() const {
+      return call.get() == nullptr ? nullptr : std::get_if<ActorCall>(&call->header().id);
+    }
   };
 
   explicit Mailbox(const ActorSelf& self) : self_(self) {}
@@ -52,6 +58,15 @@ class Mailbox {
   // another actor, which now calls this actor back. `is_open` says whether a turn is still running.
   std::vector<kj::Own<InboundCall>> TakeReturned(kj::Function<bool(const ChainLink&)> is_open);
 
+  // While the first call waits for room for its record, calls of other actors may run (P6.5). The
+  // mailbox remembers how many entries the search for such a call has skipped, so that each new
+  // call does not cause another search of the whole mailbox. Removing several entries at once
+  // restarts the search.
+  size_t skipped() const { return skipped_ == nullptr ? 0 : skipped_->count; }
+  void Skip();  // Skips the entry with the index skipped().
+  bool HasSkippedCallOf(const ActorId& caller) const;
+  void RestartSearch() { skipped_.reset(); }
+
   // No waiting call has a deadline before this time.
   absl::Time first_deadline() const { return first_deadline_; }
   // Removes and returns the calls whose deadline has passed. Before that, passes each call to
@@ -62,8 +77,14 @@ class Mailbox {
   std::deque<Letter> TakeAll();
 
  private:
+  struct Skipped {
+    size_t count = 0;
+    std::map<ActorId, size_t> by_caller;  // How many of the entries are calls by each actor.
+  };
+
   const ActorSelf& self_;
   std::deque<Letter> letters_;
+  std::unique_ptr<Skipped> skipped_;  // Null if no entry is skipped.
   absl::Time first_deadline_ = absl::InfiniteFuture();
   bool has_returned_ = false;  // True if a running turn perhaps waits for a call in this mailbox.
   bool reminder_waits_ = false;

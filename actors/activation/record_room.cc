@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/call_book.h"
+#include "troupe/actors/activation/mailbox.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/rpc/status.h"
@@ -20,57 +21,131 @@ constexpr size_t kAskFrom = 1024;
 constexpr absl::Duration kAskEvery = absl::Seconds(5);
 constexpr absl::Duration kSilentFor = absl::Seconds(10);
 constexpr size_t kAskedAtOnce = 1000;
+// If one message drops this many records, all waiting calls are checked again at once. After fewer
+// records, only the first call is, and the others after kMakeRoomEvery.
+constexpr size_t kSearchAgainFrom = 64;
+
+static_assert(kRecordsToldReserve >= kOutboxMax, "All told calls of one turn must find room");
+
+bool NamesPredecessor(const InboundCall& call) {
+  const ActorCall* told = ToldCall(call.header().id);
+  return told != nullptr && !told->predecessor.IsZero();
+}
 
 }  // namespace
 
 bool RecordRoom::MustWait(const InboundCall& call) {
-  full_ = !kept_.records.CheckRoom(1).ok() && call.deadline() > self_.Now();
-  return full_ && !IsFilledByCallerOf(call);
+  full_ = kept_.records.Excess() > 0;
+  return full_ && !HasRoomFor(call) && !IsFilledByCallerOf(call) && !NamesPredecessor(call);
+}
+
+bool RecordRoom::HasRoomFor(const InboundCall& call) const {
+  if (kept_.records.Admits(call.header().id)) return true;
+  // Admits() can come to refuse all callers: if turns make more calls than the reserve holds, or if
+  // records were added that wait for no room, such as those of watches. Ordinary calls then end at
+  // their deadlines, but Tell() calls are repeated for ever. So one caller may always send those.
+  const ActorCall* told = ToldCall(call.header().id);
+  return told != nullptr && IsLargestCaller(told->caller) &&
+         kept_.records.Excess() <= kRecordsReserve + kRecordsToldReserve;
+}
+
+// Returns true if Look() has found that `caller` has the most records, and the caller still has as
+// many.
+bool RecordRoom::IsLargestCaller(const ActorId& caller) const {
+  return largest_count_ > 0 && kept_.records.CountOf(caller) >= largest_count_ &&
+         ActorKeyHash(caller) == largest_;
+}
+
+std::optional<size_t> RecordRoom::FindPassingCall(Mailbox& mailbox) {
+  if (std::exchange(search_again_, false)) mailbox.RestartSearch();
+  for (; mailbox.skipped() < mailbox.size(); mailbox.Skip()) {
+    const Mailbox::Letter& letter = mailbox.at(mailbox.skipped());
+    const ActorCall* by = letter.by_actor();
+    if (by == nullptr) continue;
+    // A call without room is taken only so that RefuseFollower() refuses it.
+    const bool passes = HasRoomFor(*letter.call) ? !mailbox.HasSkippedCallOf(by->caller)
+                                                 : NamesPredecessor(*letter.call);
+    if (passes) return mailbox.skipped();
+  }
+  return std::nullopt;
+}
+
+bool RecordRoom::RefuseFollower(kj::Own<InboundCall>& call) {
+  if (!full_ || !NamesPredecessor(*call) || HasRoomFor(*call)) return false;
+  const auto why = absl::StrCat(
+      self_.Describe(*call), " did not run, because the actor has no room for more call records");
+  calls_.EndLate(kj::mv(call), why);
+  return true;
 }
 
 bool RecordRoom::IsFilledByCallerOf(const InboundCall& call) const {
+  constexpr size_t kMost = kRecordsMax / 4 * 3;
   const auto* by = std::get_if<ActorCall>(&call.header().id);
-  return by != nullptr && !by->told && kept_.records.CountOfTurn(*by) >= kRecordsMax / 4 * 3;
+  if (by == nullptr || by->told) return false;
+  const size_t of_turn = kept_.records.CountOfTurn(*by);
+  // The caller's other records are from before a failover, and stay for minutes.
+  return of_turn >= kMost ||
+         (of_turn > 0 && kept_.records.CountOf(by->caller) >= kMost && !HasRoomFor(call));
 }
 
 bool RecordRoom::RefuseIfFilled(kj::Own<InboundCall>& call) {
-  if (!full_ || !IsFilledByCallerOf(*call)) return false;
+  if (!full_ || kept_.begins_anew || !IsFilledByCallerOf(*call)) return false;
   const ActorCall& by = std::get<ActorCall>(call->header().id);
+  const size_t of_turn = kept_.records.CountOfTurn(by);
+  const bool has_older = kept_.records.CountOf(by.caller) > of_turn;
   const auto why = absl::StrCat(
       self_.Describe(*call), " did not run, because one turn of ", self_.worker.NameOf(by.caller),
-      " has already made ", kept_.records.CountOfTurn(by),
+      " has already made ", of_turn,
       " calls that change this actor, and the actor has no room for more call records: divide the "
-      "calls among several turns, or pass a list in one call");
+      "calls among several turns, or pass a list in one call",
+      has_older ? kept_.records.DescribeUndone(self_.Now()) : "");
   calls_.EndLate(kj::mv(call), why);
   return true;
 }
 
 std::string RecordRoom::WhyFull() const {
-  if (!full_) return "";
-  return absl::StrCat("; it keeps ", std::string(kept_.records.CheckRoom(1).message()));
+  if (!full_ || kept_.records.Excess() == 0) return "";
+  return absl::StrCat("; it keeps ", std::string(kept_.records.CheckRoom(1).message()),
+                      kept_.records.DescribeUndone(self_.Now()));
 }
 
 void RecordRoom::HearOf(const CallId& id) {
+  // An unknown caller has no records to drop, and its new entry would take more room.
+  const auto* by = std::get_if<ActorCall>(&id);
+  if (by != nullptr && kept_.records.CountOf(by->caller) == 0) return;
+  if (by == nullptr && !kept_.records.HasClient(std::get<ClientCall>(id).client)) return;
+  const size_t before = kept_.records.record_count();
   kept_.records.AdvanceFloor(self_.Now(), id, self_.mutations);
+  NoteDropped(before);
+}
+
+void RecordRoom::NoteDropped(size_t count_before) {
+  search_again_ |= kept_.records.record_count() + kSearchAgainFrom <= count_before;
   kept_.MarkDirty();
 }
 
 void RecordRoom::Look(absl::Time now) {
   if (full_ && now >= made_room_ + kMakeRoomEvery) {
     made_room_ = now;
+    const size_t excess = kept_.records.Excess();
     kept_.moved.all_records |= kept_.records.Age(now);
     kept_.records.Relieve(now);
-    if (kept_.records.CheckRoom(1).ok()) {
-      kept_.MarkDirty();
-      self_.turns.RunReady();
-    }
+    if (kept_.records.Excess() < excess) kept_.MarkDirty();
+    full_ = kept_.records.Excess() > 0;
+    const ActorId* largest = full_ ? kept_.records.FindLargestCaller() : nullptr;
+    largest_ = largest == nullptr ? 0 : ActorKeyHash(*largest);
+    largest_count_ =
+        largest == nullptr ? 0 : static_cast<uint32_t>(kept_.records.CountOf(*largest));
+    search_again_ = true;
+    self_.turns.RunReady();
   }
   AskSilentCallers(now);
 }
 
 bool RecordRoom::Settle(const ActorCall& last) {
+  const size_t before = kept_.records.record_count();
   if (!kept_.records.Settle(self_.Now(), last)) return false;
-  kept_.MarkDirty();
+  NoteDropped(before);
   if (full_) self_.turns.RunReady();
   return true;
 }

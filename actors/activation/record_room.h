@@ -3,9 +3,12 @@
 //
 // Used on one event loop only. Records are removed when their callers say that they will not repeat
 // the calls, and when they are old (docs/protocol.md P6.5). While there is no room for another
-// record, the next call waits.
+// record, the next call waits, and only actors that have records here may finish their turns.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <string>
 
 #include "absl/time/time.h"
@@ -15,6 +18,7 @@
 namespace troupe {
 
 class CallBook;
+class Mailbox;
 
 class RecordRoom {
  public:
@@ -23,6 +27,12 @@ class RecordRoom {
 
   // Returns true if the call must wait, because there is no room for its record.
   bool MustWait(const InboundCall& call);
+  // Called when the first call in the mailbox must wait. Returns the index of a later call that
+  // need not wait, and that overtakes no call of the same caller.
+  std::optional<size_t> FindPassingCall(Mailbox& mailbox);
+  // Refuses a Tell() call that names a predecessor (P6.25), and returns true, if there is no room
+  // for its record. If such calls waited, the mailbox would refuse those of callers that have room.
+  bool RefuseFollower(kj::Own<InboundCall>& call);
   // Answers the call with an error, and returns true, if there is no room for its record and most
   // records are of calls by the caller's present turn. Waiting could deadlock: these records stay
   // until that turn ends, and that turn may be waiting for this call.
@@ -45,7 +55,10 @@ class RecordRoom {
   void Look(absl::Time now);
 
  private:
+  bool HasRoomFor(const InboundCall& call) const;
+  bool IsLargestCaller(const ActorId& caller) const;
   bool IsFilledByCallerOf(const InboundCall& call) const;
+  void NoteDropped(size_t count_before);
   void AskSilentCallers(absl::Time now);
   void AskMark(const ActorId& caller);
   bool Settle(const ActorCall& last);
@@ -53,7 +66,12 @@ class RecordRoom {
   ActorSelf& self_;
   KeptState& kept_;
   CallBook& calls_;
-  bool full_ = false;  // True if the next call must wait for room.
+  bool full_ = false;          // True if the table had no room when the last call's turn came.
+  bool search_again_ = false;  // Calls that FindPassingCall() has skipped may have room now.
+  // The calling actor that had the most records when Look() last found the table full: the number
+  // of its records, and the hash of its name.
+  uint32_t largest_count_ = 0;
+  uint64_t largest_ = 0;
   absl::Time made_room_ = absl::InfinitePast();
   absl::Time asked_ = absl::InfinitePast();
 };

@@ -112,7 +112,7 @@ bool TransactionLock::Deliver(kj::Own<InboundCall>& call) {
     const uint64_t hash =
         ArgumentHash(call->header().interface_id, call->header().method_id, call->params());
     if (calls_.AnswerIfKnown(call, hash)) return true;
-    if (!kept_.records.CheckRoom(1).ok()) return false;
+    if (!kept_.records.Admits(call->header().id)) return false;
     calls_.Open(call->header().id, hash);
   }
   outcomes_.push_back(kj::mv(call));

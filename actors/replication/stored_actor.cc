@@ -26,9 +26,9 @@ void VisitMembers(T& value, Visitor& visit) {
     auto& [caller, lineage, epoch, mark, moved, dropped, records, until] = value;
     visit(caller, lineage, epoch, mark, moved, dropped, records, until);
   } else if constexpr (std::is_same_v<Plain, CallRecord>) {
-    auto& [argument_hash, status, result, answered, turn] = value;
-    visit(argument_hash, status, result, answered, turn);
-  } else {  // An ActorId or a std::pair.
+    auto& [argument_hash, status, adopted, result, answered, turn] = value;
+    visit(argument_hash, status, result, answered, turn);  // Only an activation needs `adopted`.
+  } else {                                                 // An ActorId or a std::pair.
     auto& [first, second] = value;
     visit(first, second);
   }

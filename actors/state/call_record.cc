@@ -81,6 +81,17 @@ size_t RecordTable::CountOfTurn(const ActorCall& call) const {
   return !by_turn.empty() && by_turn.front().first == call.turn ? by_turn.size() : 0;
 }
 
+size_t RecordTable::CountOf(const ActorId& caller) const {
+  const auto seen = callers_.find(caller);
+  return seen == callers_.end() ? 0 : seen->second.records.size();
+}
+
+const ActorId* RecordTable::FindLargestCaller() const {
+  const auto largest = std::ranges::max_element(
+      callers_, {}, [](const auto& entry) { return entry.second.records.size(); });
+  return largest == callers_.end() ? nullptr : &largest->first;
+}
+
 RecordTable::Client& RecordTable::Touch(absl::Time now, const ClientCall& call) {
   Moves().clients[call.client];
   Client& client = clients_[call.client];
@@ -180,7 +191,9 @@ void RecordTable::DropBelow(Client& client, uint64_t floor) {
   client.records.erase(client.records.begin(), end);
 }
 
-void RecordTable::DropBelow(Caller& caller, uint64_t mark) {
+// Returns true if it has dropped a record that Adopt() had changed.
+bool RecordTable::DropBelow(Caller& caller, uint64_t mark) {
+  bool adopted = false;
   caller.mark = std::max(caller.mark, mark);
   auto& by_turn = caller.by_turn;
   while (!by_turn.empty() && by_turn.front().first < caller.mark) {
@@ -188,6 +201,7 @@ void RecordTable::DropBelow(Caller& caller, uint64_t mark) {
     // is never below `caller.mark`.
     const auto it = caller.records.find(by_turn.front().second);
     if (it != caller.records.end() && it->second.turn < caller.mark) {
+      adopted |= it->second.adopted;
       Uncount(it->second);
       caller.records.erase(it);
     }
@@ -195,6 +209,7 @@ void RecordTable::DropBelow(Caller& caller, uint64_t mark) {
     by_turn.pop_back();
   }
   if (caller.records.empty() && by_turn.capacity() > 1) by_turn = decltype(caller.by_turn)();
+  return adopted;
 }
 
 void RecordTable::AdvanceFloor(absl::Time now, const CallId& call,
@@ -205,6 +220,31 @@ void RecordTable::AdvanceFloor(absl::Time now, const CallId& call,
   }
   const auto& a = std::get<ActorCall>(call);
   Caller& caller = Touch(now, a);
+  NoteFailover(now, a, caller);
+  if (a.oldest_unsettled > caller.mark && DropBelow(caller, a.oldest_unsettled)) {
+    // The copies may still have an adopted record with its old turn, and would not drop it.
+    Moves().replaced.insert(a.caller);
+  }
+}
+
+void RecordTable::Adopt(absl::Time now, const ActorCall& call) {
+  const auto seen = callers_.find(call.caller);
+  if (call.told || seen == callers_.end()) return;
+  Caller& caller = seen->second;
+  const auto found = caller.records.find(call.id);
+  if (found == caller.records.end() || call.epoch < caller.epoch) return;
+  NoteFailover(now, call, caller);
+  if (!(found->second.turn & kPerhapsUndone)) return;
+  CallRecord record = found->second;
+  record.turn = call.turn;
+  record.adopted = true;
+  Put(Touch(now, call), call.id, std::move(record));
+  Moves().callers[call.caller].push_back(call.id);
+}
+
+// Marks the caller's records with kPerhapsUndone if the call `a` shows that the caller's shard has
+// got a new primary, or has lost its state.
+void RecordTable::NoteFailover(absl::Time now, const ActorCall& a, Caller& caller) {
   if (a.lineage > caller.lineage) {
     // The caller's shard has lost its state, so the caller may number its turns (runs of methods)
     // from the start again. The calls that it made before have taken effect here, so keep their
@@ -229,9 +269,9 @@ void RecordTable::AdvanceFloor(absl::Time now, const CallId& call,
       record.answered = now;
       Moves().callers[a.caller].push_back(id);
     }
+    caller.by_turn.clear();
     caller.epoch = a.epoch;
   }
-  if (a.oldest_unsettled > caller.mark) DropBelow(caller, a.oldest_unsettled);
 }
 
 absl::Status RecordTable::CheckRoom(size_t open) const {
@@ -240,6 +280,13 @@ absl::Status RecordTable::CheckRoom(size_t open) const {
   return absl::ResourceExhaustedError(
       absl::StrCat(record_count_, " records of calls from ", clients_.size() + callers_.size(),
                    " callers, who have not said yet that they are done with them"));
+}
+
+bool RecordTable::Admits(const CallId& call) const {
+  const size_t excess = Excess();
+  if (excess == 0) return true;
+  const auto* by = std::get_if<ActorCall>(&call);
+  return by != nullptr && excess <= std::min(CountOf(by->caller), kRecordsReserve);
 }
 
 void RecordTable::Add(absl::Time now, const CallId& call, uint64_t argument_hash,

@@ -35,6 +35,12 @@ inline constexpr absl::Duration kRecordAge = absl::Minutes(10);
 // How many records an actor can have. When the limit is reached, new calls wait in the mailbox
 // until callers no longer need earlier records. The limits in bytes are in calls/limits.h.
 inline constexpr size_t kRecordsMax = 65536;
+// How many records a full table still takes from actors that have records in it. The records of a
+// turn stay until its last call has run, so without this reserve, half-finished turns could fill
+// the table and wait for each other (P6.5). A turn with at most this many calls can always finish.
+inline constexpr size_t kRecordsReserve = 8192;
+// How many records beyond kRecordsReserve are kept for the Tell() calls of one turn.
+inline constexpr size_t kRecordsToldReserve = 4096;
 // For this long after its deadline, a call can still arrive and be accepted. Each call says how
 // much time is left until its deadline, and the receiver subtracts the time that the call was on
 // its way. But a link can only measure how much slower a frame was than the fastest frame. So the
@@ -61,6 +67,7 @@ enum class RecordStatus : uint8_t {
 struct CallRecord {
   uint64_t argument_hash = 0;
   RecordStatus status = RecordStatus::kOk;
+  bool adopted = false;                          // Set by Adopt(). Not replicated.
   std::shared_ptr<const std::string> result;     // Never null. Empty if there is no result.
   absl::Time answered = absl::InfiniteFuture();  // Time of the answer. Infinite for kBegun.
   uint64_t turn = 0;                             // The turn that made the call. 0 for clients.
@@ -138,6 +145,16 @@ class RecordTable {
   // Returns how many records there are of calls by the turn that makes `call`. Returns 0 if the
   // table also has records of earlier turns of the caller.
   size_t CountOfTurn(const ActorCall& call) const;
+  size_t CountOf(const ActorId& caller) const;  // Returns how many records the caller has here.
+  bool HasClient(const Id128& client) const { return clients_.contains(client); }
+  // Returns the calling actor with the most records, or null. Slow, because it checks all callers.
+  const ActorId* FindLargestCaller() const;
+
+  // Called when `call` is answered from its record. If the record is from before a failover of the
+  // caller, it now counts as a record of the turn that repeats the call. So it is dropped with the
+  // other records of this turn, and not after kRecordAge (P6.5). Does nothing for Tell() calls,
+  // because HasPredecessorOf() needs the turn that has first made such a call.
+  void Adopt(absl::Time now, const ActorCall& call);
 
   // Drops records that nobody needs any more. Each call says which earlier calls its caller will
   // never repeat: a client names its oldest unfinished call, and an actor names its oldest turn
@@ -156,6 +173,16 @@ class RecordTable {
   // Returns OK if there is room for the records of `open` more calls. If there is no room, new
   // calls must wait before they run.
   absl::Status CheckRoom(size_t open) const;
+  // Returns how many records must be dropped before there is room for one more. 0 if there is room.
+  size_t Excess() const;
+  // Returns true if `call` may run as far as the room for its record is concerned: the table has
+  // room, or would have room without the records of the calling actor and the reserve is not used
+  // up. So the caller that was admitted last can always go on, and when its turn has finished, the
+  // table has room again. Source: the banker's algorithm (Dijkstra, EWD 108).
+  bool Admits(const CallId& call) const;
+  // Returns a part of an error message about the records that are marked kPerhapsUndone: how many
+  // there are, and how long they stay. Empty if there are none. Slow.
+  std::string DescribeUndone(absl::Time now) const;
 
   // Adds a record of a call that was answered or has begun. Replaces a kBegun record with the same
   // id. If the result is over the limit, the record gets the status kTooLarge. Before the call
@@ -230,7 +257,8 @@ class RecordTable {
   RecordLookup::Kind JudgeSettled(const ActorCall& call) const;
   void Retire(std::map<ActorId, Caller>::iterator caller, uint32_t shard);
   void DropBelow(Client& client, uint64_t floor);
-  void DropBelow(Caller& caller, uint64_t mark);
+  bool DropBelow(Caller& caller, uint64_t mark);
+  void NoteFailover(absl::Time now, const ActorCall& call, Caller& caller);
   template <typename Id>
   void Put(std::map<Id, CallRecord>& records, const Id& id, CallRecord record);
   void Put(Caller& caller, const Id128& id, CallRecord record);
@@ -252,6 +280,7 @@ class RecordTable {
     std::map<Id128, std::vector<uint64_t>> clients;
     std::map<ActorId, std::vector<Id128>> callers;
     std::set<uint32_t> shards;
+    std::set<ActorId> replaced;  // Callers whose entries the copies must replace as a whole.
   };
   // A unique_ptr that can be copied. The copy owns a copy of the object.
   struct MovedOwner : std::unique_ptr<Moved> {

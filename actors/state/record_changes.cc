@@ -14,6 +14,11 @@ constexpr size_t kCallerBytes = 104;
 constexpr size_t kRecordBytes = 80;
 constexpr size_t kSettledBytes = 24;
 
+static_assert(kRecordFixedBytesMax + (kRecordsReserve + kRecordsToldReserve) * kRecordBytes +
+                      kRecordResultBytesMax <=
+                  kRecordTableBytesMax,
+              "The reserves of a full table of call records must fit into kRecordTableBytesMax");
+
 template <typename Records>
 void DropOverwritten(Records& records) {
   auto by_id = [](const auto& a, const auto& b) { return a.first < b.first; };
@@ -45,6 +50,13 @@ void MoveTo(Records& to, Records& from) {
 size_t RecordTable::encoded_bytes() const {
   return clients_.size() * kClientBytes + callers_.size() * kCallerBytes + key_bytes_ +
          record_count_ * kRecordBytes + settled_.size() * kSettledBytes + result_bytes_;
+}
+
+size_t RecordTable::Excess() const {
+  const size_t fixed = encoded_bytes() - result_bytes_;
+  const size_t by_count = record_count_ + 1 < kRecordsMax ? 0 : record_count_ + 2 - kRecordsMax;
+  if (fixed < kRecordFixedBytesMax) return by_count;
+  return std::max(by_count, (fixed - kRecordFixedBytesMax) / kRecordBytes + 1);
 }
 
 RecordChanges RecordTable::Whole() const {
@@ -89,6 +101,14 @@ RecordChanges RecordTable::TakeChanges() {
       auto record = client->second.records.find(sequence);
       if (record != client->second.records.end()) change.records.push_back(*record);
     }
+  }
+  for (const ActorId& id : Moves().replaced) {
+    // First let the copies drop the entry. The next loop then sends the entry with all its records.
+    const auto known = callers_.find(id);
+    if (known == callers_.end()) continue;
+    out.callers.push_back({.caller = id, .dropped = true, .records = {}});
+    auto& ids = Moves().callers[id];
+    for (const auto& [call, record] : known->second.records) ids.push_back(call);
   }
   for (auto& [id, ids] : Moves().callers) {
     RecordChanges::Caller& change = out.callers.emplace_back();
@@ -180,6 +200,7 @@ void RecordChanges::Compact() {
     const bool apart = fresh || change.dropped || callers[at->second].dropped ||
                        change.lineage != callers[at->second].lineage;
     if (apart) {
+      if (!fresh && change.dropped) callers[at->second].records.clear();
       at->second = callers.size();
       callers.push_back(std::move(change));
       continue;

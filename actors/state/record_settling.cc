@@ -1,6 +1,7 @@
 // RecordTable, part three: decides which records may be dropped, and when.
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
 #include "troupe/actors/state/call_record.h"
 
 namespace troupe {
@@ -109,6 +110,23 @@ void RecordTable::Relieve(absl::Time now) {
     Moves().clients[id].clear();
     return true;
   });
+}
+
+std::string RecordTable::DescribeUndone(absl::Time now) const {
+  size_t count = 0;
+  absl::Time until = now;
+  for (const auto& [id, caller] : callers_) {
+    for (const auto& [call, record] : caller.records) {
+      if (!(record.turn & kPerhapsUndone) || record.status == RecordStatus::kBegun) continue;
+      ++count;
+      until = std::max(until, record.answered + kRecordAge);
+    }
+  }
+  if (count == 0) return "";
+  return absl::StrCat("; ", count,
+                      " records are from before a failover of their callers, and stay "
+                      "for another ",
+                      absl::FormatDuration(absl::Ceil(until - now, absl::Seconds(1))));
 }
 
 absl::Time RecordTable::NextAging() const {

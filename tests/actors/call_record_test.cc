@@ -343,6 +343,65 @@ TEST(RecordTable, IsBounded) {
   EXPECT_EQ(table.CheckRoom(10).code(), absl::StatusCode::kResourceExhausted);
 }
 
+TEST(RecordTable, LetsHalfFinishedTurnsFinishWhenItIsFull) {
+  RecordTable table;
+  std::vector<ActorCall> turns(20, Caller(1, 0));  // The next call of each caller.
+  for (size_t i = 0; i < turns.size(); ++i) turns[i].caller.key = std::to_string(i);
+  while (!turns.empty()) {
+    bool ran = false;
+    for (ActorCall& call : turns) {
+      if (!table.Admits(call)) continue;
+      ran = true;
+      Answer(table, call);
+      if (++call.id.lo < kRecordsReserve) continue;
+      call.turn = call.oldest_unsettled = 2;
+      table.Settle(kStart, call);
+    }
+    ASSERT_TRUE(ran) << turns.size() << " turns wait for each other";
+    ASSERT_EQ(table.Admits(FromClient(1)), table.CheckRoom(1).ok());
+    ASSERT_LE(table.record_count(), kRecordsMax + kRecordsReserve);
+    std::erase_if(turns, [](const ActorCall& call) { return call.turn == 2; });
+  }
+}
+
+TEST(RecordTable, DropsTheRecordsThatATurnHasAdoptedWithThisTurn) {
+  // The copy gets the changes after all steps whose bit is set in `sent`, and at the end.
+  for (unsigned sent = 0; sent < 16; ++sent) {
+    RecordTable table, copy;
+    RecordChanges unsent;
+    unsigned step = 0;
+    const auto take = [&] {
+      unsent.Append(table.TakeChanges());
+      unsent.Compact();
+      if ((sent | 16) >> step++ & 1) copy.Replay(std::exchange(unsent, {}));
+    };
+    for (uint64_t id = 1; id <= 3; ++id) Answer(table, Caller(5, id, 5, 3));
+    take();
+    table.Adopt(kStart, Caller(6, 1, 6, 4));  // After a failover, turn 6 repeats calls 1 and 2.
+    take();
+    Answer(table, Caller(6, 4, 6, 4));
+    take();
+    table.Adopt(kStart, Caller(6, 2, 6, 4));
+    EXPECT_EQ(table.record_count(), 4u);
+    take();
+    table.Settle(kStart, Caller(7, 0, 7, 4));
+    take();
+    EXPECT_EQ(table.record_count(), 1u);
+    EXPECT_EQ(Meets(table, Caller(7, 3, 7, 4)), Kind::kKnown);
+    EXPECT_EQ(Print(copy), Print(table)) << sent;
+  }
+}
+
+TEST(RecordTable, KeepsAnAdoptedRecordThroughAnotherFailover) {
+  RecordTable table;
+  Answer(table, Caller(5, 1, 5, 3));
+  table.Adopt(kStart, Caller(6, 1, 6, 4));
+  table.Settle(kStart, Caller(7, 0, 7, 5));
+  EXPECT_EQ(Meets(table, Caller(7, 1, 7, 5)), Kind::kKnown);
+  EXPECT_EQ(table.DescribeUndone(kStart + absl::Minutes(1)),
+            "; 1 records are from before a failover of their callers, and stay for another 9m");
+}
+
 TEST(RecordTable, IsBoundedInCallersToo) {
   RecordTable table;
   uint64_t callers = 0;

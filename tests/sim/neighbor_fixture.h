@@ -20,6 +20,7 @@ struct NeighborLog {
   std::map<uint64_t, int> refusals;  // How often take() refuses each number with OVERLOADED.
   absl::Duration take_lasts;         // How long take() waits.
   bool take_persists = false;        // take() begins with Persisted().
+  absl::Duration add_many_waits;     // How long addMany() waits after its calls.
   uint64_t filled = 0;
   uint64_t bounces = 0;
   uint64_t saves = 0;
@@ -46,6 +47,7 @@ class NeighborActor final : public Neighbor::Actor {
     const auto other = At(to);
     uint64_t value = 0;
     for (uint64_t i = 0; i < times; ++i) value = co_await other.Add(1);
+    if (log_.add_many_waits > absl::ZeroDuration()) co_await context().Sleep(log_.add_many_waits);
     value_ += times;
     co_return value;
   }

@@ -1,0 +1,82 @@
+// Tests of actors whose table of call records is full (docs/protocol.md P6.5).
+#include "../seeds.h"
+#include "neighbor_fixture.h"
+
+namespace troupe {
+namespace {
+
+class RecordRoomTest : public NeighborFixture {
+ protected:
+  // Together, these callers make more calls than a table holds.
+  static constexpr uint64_t kCallers = 20;
+  static constexpr uint64_t kCallsOfEach = 4000;
+  static constexpr uint64_t kOverHalf = 40'000;  // More than half of a table with its reserve.
+
+  Neighbor::Ref CallerAt(uint64_t i) { return At("{s}caller" + std::to_string(i)); }
+
+  void ExpectAllToldCallsToArrive(const std::string& hub) {
+    std::vector<kj::Promise<void>> open;
+    for (uint64_t i = 0; i < kCallers; ++i) {
+      open.push_back(Begin(CallerAt(i).TellMany(hub, kCallsOfEach)));
+    }
+    for (auto& call : open) cluster_->Await(kj::mv(call));
+    ASSERT_TRUE(cluster_->RunUntil([&] { return log_.taken == kCallers * kCallsOfEach; }))
+        << log_.taken;
+    EXPECT_EQ(cluster_->Await(At(hub).Add(0)), kCallers * kCallsOfEach);
+  }
+};
+
+TEST_P(RecordRoomTest, ToldCallsOfManySendersAllArrive) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  ExpectAllToldCallsToArrive("hub");
+}
+
+TEST_P(RecordRoomTest, LocalToldCallsOfManySendersAllArrive) {
+  StartWith({"a"}, kNoMutations);
+  ExpectAllToldCallsToArrive("{s}hub");
+}
+
+TEST_P(RecordRoomTest, TurnsThatFillTheTableTogetherAllFinish) {
+  StartWith({"a"}, kNoMutations);
+  std::vector<kj::Promise<uint64_t>> open;
+  for (uint64_t i = 0; i < kCallers; ++i) {
+    open.push_back(Begin(CallerAt(i).AddMany("hub", kCallsOfEach)));
+  }
+  for (auto& call : open) cluster_->Await(kj::mv(call));
+  EXPECT_EQ(ValueOf("hub"), kCallers * kCallsOfEach);
+}
+
+TEST_P(RecordRoomTest, ATurnThatRanAgainLeavesNoRecordsBehind) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  log_.add_many_waits = absl::Seconds(2);
+  auto first = Begin(At("{s}a").AddMany("{s}b", kOverHalf));
+  cluster_->Run(absl::Seconds(1));
+  cluster_->Kill(cluster_->PrimaryOf(IdOf("{s}a")));
+  EXPECT_EQ(cluster_->Await(kj::mv(first)), kOverHalf);
+  EXPECT_EQ(cluster_->Await(At("{s}a").AddMany("{s}b", kOverHalf)), 2 * kOverHalf);
+}
+
+TEST_P(RecordRoomTest, ATurnThatEndedJustBeforeAFailoverLeavesNoRecordsBehind) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  cluster_->Await(At("{s}a").AddMany("{s}b", kOverHalf));
+  cluster_->Run(absl::Milliseconds(50));
+  cluster_->Kill(cluster_->PrimaryOf(IdOf("{s}a")));
+  EXPECT_EQ(cluster_->Await(At("{s}a").AddMany("{s}b", kOverHalf)), 2 * kOverHalf);
+}
+
+TEST_P(RecordRoomTest, TheErrorSaysHowLongRecordsFromBeforeAFailoverStay) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  // The node dies during a turn that does not run again, because its deadline has passed.
+  log_.add_many_waits = absl::Seconds(2);
+  auto first = Begin(At("{s}a").WithDeadline(absl::Seconds(1)).AddMany("{s}b", kOverHalf));
+  cluster_->Run(absl::Milliseconds(1500));
+  cluster_->Kill(cluster_->PrimaryOf(IdOf("{s}a")));
+  EXPECT_THAT(
+      ErrorOf(At("{s}a").AddMany("{s}b", kOverHalf).AsPromise().ignoreResult(), absl::Seconds(10)),
+      ::testing::HasSubstr("40000 records are from before a failover of their callers"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, RecordRoomTest, ::testing::ValuesIn(SeedsOr(1, 1)));
+
+}  // namespace
+}  // namespace troupe
