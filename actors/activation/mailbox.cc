@@ -42,7 +42,24 @@ Mailbox::Letter Mailbox::Take(size_t index) {
   if (letter.call.get() != nullptr) calls_of_clients_ -= IsOfClient(*letter.call);
   if (letter.notice) notice_waits_ = false;
   if (letter.reminder()) reminder_waits_ = false;
+  if (index < skipped()) {
+    if (const ActorCall* by = letter.by_actor()) {
+      if (--skipped_->by_caller.at(by->caller) == 0) skipped_->by_caller.erase(by->caller);
+    }
+    if (--skipped_->count == 0) RestartSearch();
+  }
   return letter;
+}
+
+void Mailbox::Skip() {
+  if (skipped_ == nullptr) skipped_ = std::make_unique<Skipped>();
+  if (const ActorCall* by = letters_[skipped_->count++].by_actor()) {
+    ++skipped_->by_caller[by->caller];
+  }
+}
+
+bool Mailbox::HasSkippedCallOf(const ActorId& caller) const {
+  return skipped_ != nullptr && skipped_->by_caller.contains(caller);
 }
 
 std::optional<size_t> Mailbox::Find(Matches matches) const {
@@ -60,6 +77,7 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeCalls(Matches matches) {
     out.push_back(kj::mv(letter.call));
     return true;
   });
+  if (!out.empty()) RestartSearch();
   return out;
 }
 
@@ -92,6 +110,7 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeLate(
 std::deque<Mailbox::Letter> Mailbox::TakeAll() {
   reminder_waits_ = notice_waits_ = false;
   calls_of_clients_ = 0;
+  RestartSearch();
   return std::exchange(letters_, {});
 }
 
