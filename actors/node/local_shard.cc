@@ -8,7 +8,6 @@
 #include "troupe/actors/calls/late_calls.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/disk_room.h"
 #include "troupe/runtime/work.h"
 
 namespace troupe {
@@ -68,7 +67,7 @@ void LocalShard::Begin(RestoredCopy restored) {
 }
 
 void LocalShard::ToDisk(const DiskWrite& write) {
-  worker_.Wake();  // Tick() notices if the disk is full.
+  worker_.Wake();  // The next tick notices if the disk is full.
   disk_tasks_.add(journal_->Write(write).then([this, number = write.number] {
     ReplicaEffects effects;
     replica_.OnWritten(host_.clock().Now(), number, effects);
@@ -105,18 +104,28 @@ void LocalShard::OnConfirmed(uint64_t id, const ClusterState& map) {
   Perform(effects);
 }
 
+void LocalShard::SetNoRoom(absl::Time now, bool no_room) {
+  if (journal_ == nullptr) return;
+  replica_.SetNoRoom(now, no_room);
+  ForgetDeadline();
+}
+
+// Called when the next deadline of `replica_` may have changed. The next tick asks for it again.
+void LocalShard::ForgetDeadline() {
+  deadline_ = absl::InfinitePast();
+  worker_.MarkDue(shard_);
+}
+
 void LocalShard::Tick(absl::Time now, absl::Duration stalled) {
-  if (journal_ != nullptr) replica_.SetNoRoom(now, IsFull(journal_->records()));
   if (reminders_.due.size() > 0) RemindDue();
   if (paused() && now >= paused_until_) EndPause();
   if (tracer_.follows_any()) tracer_.ForgetUnasked();
+  if (admitting_ && now >= forgotten_ + kForgetEvery) ForgetErased(now);
   if (deadline_ == absl::InfinitePast()) deadline_ = replica_.NextDeadline();
-  replica_.OnStalled(stalled);
   if (deadline_ > now) return;
   ReplicaEffects effects;
   replica_.Tick(now, stalled, effects);
   Perform(effects);
-  if (admitting_ && now >= forgotten_ + kForgetEvery) ForgetErased(now);
   worker_.Touch(shard_);
 }
 
@@ -181,8 +190,7 @@ bool LocalShard::BeginMove(CopyId to) {
 // Does what the ShardReplica asks for in `effects`. If this causes further effects, another call of
 // Perform() handles them.
 void LocalShard::Perform(ReplicaEffects& effects) {
-  // Ask `replica_` for its next deadline again, because the deadline may have changed.
-  deadline_ = absl::InfinitePast();
+  ForgetDeadline();
   for (const auto& write : effects.write) ToDisk(write);
   for (auto& out : effects.send) worker_.SendTo(out.to, std::move(out.message));
   for (auto& command : effects.propose) worker_.Propose(std::move(command));
@@ -249,6 +257,7 @@ void LocalShard::StopServing() {
 
 Activation& LocalShard::Activate(const ActorId& id, const ActorType& type) {
   if (auto* activation = activations_.Find(id)) return *activation;
+  worker_.MarkDue(shard_);
   auto& activation = activations_.Add(
       kj::heap<Activation>(host_, static_cast<Activation::Shard&>(*this), id, type));
   activation.Load(replica_.store().Find(id));

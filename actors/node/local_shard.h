@@ -54,6 +54,8 @@ class LocalShard final : private ActorSource,
     virtual void Touch(ShardId shard) = 0;
     // Makes an idle worker call Tick() and CheckDeadlines() at the full rate again.
     virtual void Wake() = 0;
+    // Makes the worker's next tick visit the copy, because NextWork() may have become earlier.
+    virtual void MarkDue(ShardId shard) = 0;
     virtual uint64_t map_version() const = 0;
     // Returns an error message which says that this node does not host the actor's type, and which
     // nodes do.
@@ -73,13 +75,16 @@ class LocalShard final : private ActorSource,
   void OnMap(const ClusterState& map);
   void OnMessage(CopyId from, const ReplicaMessage& message);
   void OnConfirmed(uint64_t id, const ClusterState& map);
+  // `no_room` is true if the disk of this node is full.
+  void SetNoRoom(absl::Time now, bool no_room);
   void Tick(absl::Time now, absl::Duration stalled);
   // Like Tick(), but `replica_` does its regular work even if its next deadline has not passed yet.
   void TickNow(absl::Time now, absl::Duration stalled);
   void EndLoopTurn(absl::Time now);
   void CheckDeadlines(absl::Time now);
-  // Returns when Tick() or CheckDeadlines() has something to do. An idle worker sleeps until then,
-  // but at most for Ticker::kRestMax. For new work that is due sooner, the copy calls Wake().
+  // Returns when Tick() or CheckDeadlines() has something to do. The worker leaves the copy alone
+  // until then, but at most for a second. For new work that is due sooner, the copy calls
+  // MarkDue(). If the work cannot wait for Ticker::kRestMax, the copy also calls Wake().
   absl::Time NextWork(absl::Time now) const;
 
   // Takes a call to an actor of this shard. The call is answered now or later.
@@ -138,10 +143,14 @@ class LocalShard final : private ActorSource,
   bool paused() const override { return paused_until_ != absl::InfinitePast(); }
   void LookAfter(Activation& activation) override {
     activations_.LookAfter(activation);
+    worker_.MarkDue(shard_);
     worker_.Wake();
   }
   void Retire(Activation& activation) override;
-  void RemindAt(const ActorId& actor, absl::Time due) override { reminders_.due.Set(actor, due); }
+  void RemindAt(const ActorId& actor, absl::Time due) override {
+    reminders_.due.Set(actor, due);
+    worker_.MarkDue(shard_);
+  }
   void OnSuspended(const ActorId& actor, bool suspended) override {
     activations_.SetSuspended(actor, suspended);
   }
@@ -153,6 +162,7 @@ class LocalShard final : private ActorSource,
   void Begin(RestoredCopy restored);
   void ToDisk(const DiskWrite& write);
   void Perform(ReplicaEffects& effects);
+  void ForgetDeadline();
   bool InOrder(const CallLane& lane);
   void OnServing(const ServingChange& change);
   void StartServing();

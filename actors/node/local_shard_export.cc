@@ -61,6 +61,7 @@ void LocalShard::Export(kj::Own<InboundCall> call) {
   switch (request.which()) {
     case wire::ExportRequest::PAUSE:
       paused_until_ = now + kPause;
+      worker_.MarkDue(shard_);
       break;
     case wire::ExportRequest::RESUME:
       EndPause();

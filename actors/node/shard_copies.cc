@@ -5,6 +5,7 @@
 
 #include "troupe/actors/replication/shard_journal.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/disk_room.h"
 #include "troupe/runtime/work.h"
 
 namespace troupe {
@@ -14,6 +15,9 @@ namespace {
 // than the leases that the copy has granted, and longer than any message to the copy can be under
 // way.
 constexpr absl::Duration kUnneededCopyStays = absl::Seconds(10);
+// How often a tick visits all copies, even those that are not due. So the copies notice changes of
+// the wall clock, and do the work that has no exact time.
+constexpr absl::Duration kAllDueEvery = absl::Seconds(1);
 
 bool HasCopy(const ShardEntry& entry, CopyId copy) {
   return Contains(entry.isr, copy) || Contains(entry.elr, copy) || Contains(entry.learners, copy);
@@ -35,6 +39,7 @@ void ShardCopies::OnMap() {
   const auto& shards = self_.map->shards;
   const size_t count = self_.options.count;
   shards_.resize(std::max(shards_.size(), shards.size()));
+  due_.resize(shards_.size(), absl::InfiniteFuture());
   Spend(self_.host.clock(), Work::kShard, shards.size() / count);
   for (size_t shard = self_.options.index; shard < shards.size(); shard += count) {
     TakeShard(static_cast<ShardId>(shard));
@@ -63,6 +68,8 @@ void ShardCopies::TakeShard(ShardId shard) {
     slot = std::make_unique<LocalShard>(self_.host, self_.registry, worker_, shard, self, options,
                                         std::move(journal));
     slot->replica().OnStalled(self_.stalled);
+    slot->SetNoRoom(self_.Now(), no_room_);
+    MarkDue(shard);
   }
   if (ours) {
     unneeded_.erase(shard);
@@ -75,6 +82,55 @@ void ShardCopies::TakeShard(ShardId shard) {
   if (!slot) return;
   slot->OnMap(map);
   worker_.Touch(shard);
+}
+
+// ---- Time
+
+void ShardCopies::Tick(absl::Time now, Deadlines deadlines) {
+  LookAtDisk(now);
+  const bool all = now >= all_due_;
+  if (all) all_due_ = now + kAllDueEvery;
+  for (size_t shard = self_.options.index; shard < due_.size(); shard += self_.options.count) {
+    if (!all && due_[shard] > now) continue;
+    LocalShard* const shard_copy = shards_[shard].get();
+    if (shard_copy == nullptr) {
+      due_[shard] = absl::InfiniteFuture();
+      continue;
+    }
+    Spend(self_.host.clock(), Work::kShard);
+    // An error in one shard must not prevent the ticks of the other shards.
+    auto failure = kj::runCatchingExceptions([&] {
+      shard_copy->Tick(now, self_.stalled);
+      if (deadlines == Deadlines::kCheck) shard_copy->CheckDeadlines(now);
+      due_[shard] = shard_copy->NextWork(now);
+    });
+    KJ_IF_MAYBE (e, failure) {
+      self_.host.log().Error("tick failed", {{"shard", shard}, {"error", Words(*e)}});
+    }
+  }
+}
+
+absl::Time ShardCopies::NextWork() const {
+  absl::Time next = absl::InfiniteFuture();
+  for (size_t shard = self_.options.index; shard < due_.size(); shard += self_.options.count) {
+    next = std::min(next, due_[shard]);
+  }
+  return next;
+}
+
+void ShardCopies::OnStalled() {
+  for (const auto& shard_copy : shards_) {
+    if (shard_copy) shard_copy->replica().OnStalled(self_.stalled);
+  }
+}
+
+// Tells the copies when the disk has become full, or has room again.
+void ShardCopies::LookAtDisk(absl::Time now) {
+  const bool no_room = IsFull(self_.options.records);
+  if (std::exchange(no_room_, no_room) == no_room) return;
+  for (const auto& shard_copy : shards_) {
+    if (shard_copy) shard_copy->SetNoRoom(now, no_room);
+  }
 }
 
 // Called when a shard that had to wait may begin to send data to its learner. Calls the shard's

@@ -31,6 +31,13 @@ class ShardCopies {
   LocalShard* Find(ShardId shard) const;  // Null if this worker has no copy.
 
   void OnMap();
+  // Ticks the copies that have something to do. With kCheck, they also check the deadlines of
+  // their calls.
+  enum class Deadlines : uint8_t { kSkip, kCheck };
+  void Tick(absl::Time now, Deadlines deadlines);
+  absl::Time NextWork() const;  // Returns when the next copy has something to do.
+  void MarkDue(ShardId shard) { due_[shard] = absl::InfinitePast(); }
+  void OnStalled();  // Called when WorkerSelf::stalled has grown.
   // Drops copies that have not been needed for some time.
   void Look(absl::Time now);
   // Called when a primary of the shard has sent something to the copy on this worker. So the
@@ -50,6 +57,7 @@ class ShardCopies {
  private:
   void TakeShard(ShardId shard);
   void TickSoon(ShardId shard);
+  void LookAtDisk(absl::Time now);
   void Drop(ShardId shard);
   void EraseFromDisk(ShardId shard);
   void BeginConfirmation();
@@ -59,6 +67,11 @@ class ShardCopies {
   ResponseTimes response_times_;
   LearnerSlots learner_slots_;
   std::vector<std::unique_ptr<LocalShard>> shards_;  // Indexed by shard.
+  // When each copy needs its next tick. Indexed by shard. The times are not stored in the copies,
+  // so that a tick does not read the memory of idle copies.
+  std::vector<absl::Time> due_;
+  absl::Time all_due_ = absl::InfinitePast();  // When a tick next visits all copies.
+  bool no_room_ = false;                       // The disk was full at the last tick.
 
   // Copies on this worker that the cluster map does not list. For each such copy: since when the
   // map has not listed it, or when a primary last sent something to it, if that was later.

@@ -11,7 +11,6 @@
 #include "troupe/actors/schemas/type_schema.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
-#include "troupe/runtime/work.h"
 
 namespace troupe {
 namespace {
@@ -241,40 +240,27 @@ void Worker::CallPool(kj::Own<InboundCall> call) {
 bool Worker::warmed_up() const { return ticks_ > kTicksUntilWarm; }
 
 void Worker::Tick(absl::Time now, absl::Duration late) {
-  if (late > kStall) self_.stalled += late;
+  if (late > kStall) {
+    self_.stalled += late;
+    copies_.OnStalled();
+  }
   self_.loop_watch.Beat(now, late, [this] { return OpenTurns(); });
   WallNow();  // Lets wall_ notice jumps of the computer's clock at once.
   const bool check = ++ticks_ % kTicksPerDeadlineCheck == 0 || ticker_.resting();
-  Spend(self_.host.clock(), Work::kShard, copies_.all().size() / self_.options.count);
   copies_.Look(now);
   inbound_.SendMaps(now);
   inbound_.observers().EndLate(now);
   if (check) pool_.Tick(now);
   if (check) traffic_.LookForSilence(now);
-  self_.loop_watch.RunOwn([&] {
-    for (const auto& shard_copy : copies_.all()) {
-      if (!shard_copy) continue;
-      // An error in one shard must not prevent the ticks of the other shards.
-      auto failure = kj::runCatchingExceptions([&] {
-        shard_copy->Tick(now, self_.stalled);
-        if (check) shard_copy->CheckDeadlines(now);
-      });
-      KJ_IF_MAYBE (e, failure) {
-        self_.host.log().Error("tick failed",
-                               {{"shard", shard_copy->replica().shard()}, {"error", Words(*e)}});
-      }
-    }
-  });
+  using Deadlines = ShardCopies::Deadlines;
+  self_.loop_watch.RunOwn([&] { copies_.Tick(now, check ? Deadlines::kCheck : Deadlines::kSkip); });
 }
 
 // Returns when Tick() has something to do that must not be late.
 absl::Time Worker::NextWork(absl::Time now) const {
   if (pool_.objects() > 0) return now;
-  absl::Time next = std::min(traffic_.NextSilence(), inbound_.observers().NextDeadline());
-  for (const auto& shard_copy : copies_.all()) {
-    if (shard_copy) next = std::min(next, shard_copy->NextWork(now));
-  }
-  return next;
+  return std::min(
+      {traffic_.NextSilence(), inbound_.observers().NextDeadline(), copies_.NextWork()});
 }
 
 // ---- Status

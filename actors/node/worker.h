@@ -134,6 +134,7 @@ class Worker final : public WorkerBody,
   void OnDiskFailure(std::string why) override { self_.control.OnDiskFailure(std::move(why)); }
   void Touch(ShardId shard) override { traffic_.Touch(shard); }
   void Wake() override { ticker_.Wake(); }
+  void MarkDue(ShardId shard) override { copies_.MarkDue(shard); }
   Router& router() override { return router_; }
   TurnSlice& slice() override { return slice_; }
   CallTimes& TimesOf(uint64_t type) override { return times_.at(type); }
