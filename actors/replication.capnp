@@ -24,10 +24,14 @@ struct ReplicaFrame {
   # the replies on the same link, also as a ReplicaFrame.
 
   messages @0 :List(ReplicaMessage);
-  number @1 :UInt64;        # Number of a frame with batches, counted per link. 0: the frame has no
-                            # batches.
+  number @1 :UInt64;        # Number of a frame with batches, counted per link. A number with the
+                            # highest bit set: the frame is a worker's heartbeat (P3.24), and may
+                            # have no messages. The receiver answers each frame that has a number.
   acknowledges @2 :UInt64;  # In an answer: `number` of the frame that is answered. After this
                             # answer, the next batches may be sent.
+  noRoom @3 :Bool;          # In an answer: the sender's disk is full. When this field becomes true,
+                            # resting primaries ask their copies (P3.24). An older program sends
+                            # false.
 }
 
 struct ReplicaMessage {
@@ -49,12 +53,14 @@ struct ReplicaMessage {
                        # mark, but never a mark above the last batch that it has.
   noLease @14 :Bool;   # From the primary: it needs no read lease, so the copy should grant none
                        # (P4.6). An older program ignores this field, and sends false.
+  shortLease @15 :Bool;  # From the primary: the copy should grant a lease of half the length
+                         # (P4.7). An older program ignores this field, and sends false.
 
   union {
     heartbeat @7 :Void;
-    # The primary sends a heartbeat whenever a third of the lease time has passed, to learners and
-    # to all copies that could be elected as the next primary. The copy answers `ack`, which may
-    # grant a read lease (P4.1).
+    # The primary sends a heartbeat every 83 ms, or every 50 ms for short leases, to learners and
+    # to all copies that could be elected as the next primary. A resting primary sends none (P3.24).
+    # The copy answers `ack`, which may grant a read lease (P4.1).
 
     batch @8 :Batch;
     # The primary sends batches to in-sync copies, and to learners that have a complete snapshot.
@@ -446,6 +452,8 @@ struct Ack {
   owesMs @8 :UInt32;      # How long the copy's oldest unfinished write to disk has taken so far.
   noLease @9 :Bool;       # This Ack grants no lease. A copy sets this field only if the acknowledged
                           # message says `noLease`, because an older primary would ignore it (P4.6).
+  shortLease @10 :Bool;   # The lease lasts only 125 ms. A copy sets this field only if the
+                          # acknowledged message says `shortLease` (P4.7).
 
   enum Sync { none @0; synced @1; lost @2; }
 }

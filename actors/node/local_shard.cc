@@ -104,6 +104,11 @@ void LocalShard::OnConfirmed(uint64_t id, const ClusterState& map) {
   Perform(effects);
 }
 
+void LocalShard::OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence) {
+  replica_.OnPeerSilent(now, peer, silence);
+  ForgetDeadline();
+}
+
 void LocalShard::SetNoRoom(absl::Time now, bool no_room) {
   if (journal_ == nullptr) return;
   replica_.SetNoRoom(now, no_room);

@@ -75,6 +75,8 @@ class LocalShard final : private ActorSource,
   void OnMap(const ClusterState& map);
   void OnMessage(CopyId from, const ReplicaMessage& message);
   void OnConfirmed(uint64_t id, const ClusterState& map);
+  // Like ShardReplica::OnPeerSilent(). The next tick acts on it.
+  void OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence);
   // `no_room` is true if the disk of this node is full.
   void SetNoRoom(absl::Time now, bool no_room);
   void Tick(absl::Time now, absl::Duration stalled);

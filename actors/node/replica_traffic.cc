@@ -5,6 +5,7 @@
 
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/replica_codec.h"
+#include "troupe/actors/state/replica_mutations.h"
 #include "troupe/rpc/small_message.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/work.h"
@@ -21,8 +22,12 @@ constexpr size_t kSnapshotFrameBytes = 256 << 10;
 // The pause after a frame with snapshots, as a multiple of the time from sending the frame until
 // its acknowledgement.
 constexpr int kPauses = 2;
-// A node counts as silent after this time, which is a little more than three heartbeats.
+// A node counts as silent after this time, which is as long as three heartbeats.
 constexpr absl::Duration kSilence = absl::Milliseconds(300);
+constexpr absl::Duration kHeartbeatEvery = absl::Milliseconds(100);
+// The number of a worker's heartbeat has this bit, and the time of sending in nanoseconds. The
+// answer repeats the number.
+constexpr uint64_t kHeartbeatBit = uint64_t{1} << 63;
 
 size_t BytesOf(const ReplicaMessage& message) {
   size_t bytes = 128;
@@ -77,9 +82,14 @@ void ReplicaTraffic::Peer::Disconnect() {
 void ReplicaTraffic::OnLinkUp(const std::string& node) {
   auto& peer = peers_[node];
   peer.Disconnect();
+  AskAgain(peer.copy);
+}
+
+// Makes all primaries send a heartbeat to `copy`, and repeat what it has not acknowledged.
+void ReplicaTraffic::AskAgain(CopyId copy) {
   for (const auto& shard_copy : copies_.all()) {
     if (!shard_copy) continue;
-    shard_copy->replica().OnPeerConnected(peer.copy);
+    shard_copy->replica().OnPeerConnected(copy);
     Touch(shard_copy->replica().shard());
   }
 }
@@ -95,11 +105,45 @@ absl::Duration ReplicaTraffic::TimeThatRan(absl::Time now) const {
   return now - absl::UnixEpoch() - self_.stalled;
 }
 
+bool ReplicaTraffic::disturbs_rest() const {
+  const ReplicaMutations* mutations = self_.options.replica.mutations;
+  return mutations == nullptr || !mutations->rest_undisturbed;
+}
+
+// The times are multiples of the interval, like those of the primaries' own heartbeats. So both
+// kinds share their frames when the primaries renew short leases.
+void ReplicaTraffic::SendHeartbeats(absl::Time now) {
+  if (now < next_heartbeats_ || copies_.backups().empty()) return;
+  next_heartbeats_ =
+      absl::UnixEpoch() + absl::Floor(now - absl::UnixEpoch(), kHeartbeatEvery) + kHeartbeatEvery;
+  for (auto& [node, peer] : peers_) {
+    if (!copies_.backups().contains(peer.copy)) continue;
+    peer.heartbeat_due = true;
+    if (!peer.unanswered && !peer.told_silent) peer.unanswered = TimeThatRan(now);
+  }
+  EndTurnSoon();
+}
+
+// Tells the primaries if the node has left a heartbeat unanswered for too long. Once is enough,
+// because each primary then sends its own heartbeats until it gets an answer.
+void ReplicaTraffic::TellOfSilence(absl::Time now, Peer& peer) {
+  if (!peer.unanswered) return;
+  const absl::Duration silence = TimeThatRan(now) - *peer.unanswered;
+  if (silence <= self_.options.replica.silence_min) return;
+  peer.unanswered.reset();
+  peer.told_silent = true;
+  if (!disturbs_rest()) return;
+  for (const auto& shard_copy : copies_.all()) {
+    if (shard_copy) shard_copy->OnPeerSilent(now, peer.copy, silence);
+  }
+}
+
 // Reports nodes that have been silent for too long. A living node that shares a shard with this
 // worker is never silent for long, because it sends heartbeats or answers them.
 void ReplicaTraffic::LookForSilence(absl::Time now) {
   const absl::Duration ran = TimeThatRan(now);
   for (auto& [node, peer] : peers_) {
+    TellOfSilence(now, peer);
     if (peer.silent || ran - peer.heard < kSilence) continue;
     if (ran - peer.heard < copies_.response_times().Limit(now, peer.copy, kSilence)) continue;
     peer.silent = true;
@@ -107,18 +151,25 @@ void ReplicaTraffic::LookForSilence(absl::Time now) {
   }
 }
 
-absl::Time ReplicaTraffic::NextSilence() const {
-  absl::Duration heard = absl::InfiniteDuration();
+absl::Time ReplicaTraffic::NextWork() const {
+  absl::Duration next = absl::InfiniteDuration();
   for (const auto& [node, peer] : peers_) {
-    if (!peer.silent) heard = std::min(heard, peer.heard);
+    if (!peer.silent) next = std::min(next, peer.heard + kSilence);
+    if (peer.unanswered)
+      next = std::min(next, *peer.unanswered + self_.options.replica.silence_min);
   }
-  return absl::UnixEpoch() + self_.stalled + heard + kSilence;
+  const absl::Time silence = absl::UnixEpoch() + self_.stalled + next;
+  return copies_.backups().empty() ? silence : std::min(silence, next_heartbeats_);
 }
 
 // ---- Messages that this node sends
 
 void ReplicaTraffic::Touch(ShardId shard) {
   touched_.insert(shard);
+  EndTurnSoon();
+}
+
+void ReplicaTraffic::EndTurnSoon() {
   if (turn_end_scheduled_) return;
   turn_end_scheduled_ = true;
   self_.tasks.add(kj::evalLast([this] { self_.loop_watch.RunOwn([this] { EndTurn(); }); }));
@@ -192,13 +243,19 @@ void ReplicaTraffic::SendSnapshots(absl::Time now, const std::string& node, Peer
 }
 
 void ReplicaTraffic::Flush(const std::string& node, Peer& peer) {
-  if (peer.queue.empty()) return;
+  const bool heartbeat = std::exchange(peer.heartbeat_due, false);
+  if (peer.queue.empty() && !heartbeat) return;
   auto queue = std::exchange(peer.queue, {});
   const bool has_batch = std::exchange(peer.queue_has_batch, false);
   auto* link = links_.Find(node);
   if (link == nullptr) return;  // The copies send these messages again on a new link.
-  if (has_batch) peer.in_flight = peer.next_number++;
-  SendFrame(*link, queue, has_batch ? peer.in_flight : 0, 0);
+  uint64_t number = 0;
+  if (has_batch) {
+    number = peer.in_flight = peer.next_number++;
+  } else if (heartbeat) {
+    number = kHeartbeatBit | static_cast<uint64_t>(absl::ToUnixNanos(self_.Now()));
+  }
+  SendFrame(*link, queue, number, 0);
 }
 
 void ReplicaTraffic::SendFrame(Link& link, std::vector<ReplicaMessage>& messages, uint64_t number,
@@ -220,6 +277,7 @@ void ReplicaTraffic::SendFrame(Link& link, std::vector<ReplicaMessage>& messages
     auto frame = message.initRoot<wire::ReplicaFrame>();
     frame.setNumber(last ? number : 0);
     frame.setAcknowledges(last ? acknowledges : 0);
+    frame.setNoRoom(copies_.no_room());
     auto list = frame.initMessages(static_cast<unsigned>(end - begin));
     Spend(self_.host.clock(), Work::kState, bytes);
     for (size_t i = begin; i < end; ++i) {
@@ -239,16 +297,33 @@ void ReplicaTraffic::OnFrame(Link& link, CopyId from, Frame& frame, bool answer)
   HandleMessages(frame, from, answer ? &replies : nullptr);
   for (auto& [node, peer] : peers_) {
     if (peer.copy != from) continue;
-    peer.heard = TimeThatRan(self_.Now());
+    const absl::Time now = self_.Now();
+    peer.heard = TimeThatRan(now);
     peer.silent = false;
-    if (answer || in.getAcknowledges() == 0) continue;
-    if (peer.snapshots_in_flight == in.getAcknowledges()) OnSnapshotsTaken(peer);
-    if (peer.in_flight != in.getAcknowledges()) continue;
-    peer.in_flight = 0;
-    if (!unsent_.empty()) Touch(*unsent_.begin());
+    if (!answer) OnAnswer(now, peer, frame);
   }
   const bool expected = !replies.empty() || in.getNumber() != 0;
   if (answer && expected) SendFrame(link, replies, 0, in.getNumber());
+}
+
+// Handles the header of a frame that has come on a link which this worker has opened.
+void ReplicaTraffic::OnAnswer(absl::Time now, Peer& peer, Frame& frame) {
+  auto in = frame.header<wire::ReplicaFrame>();
+  peer.unanswered.reset();
+  peer.told_silent = false;
+  const bool had_room = !std::exchange(peer.no_room, in.getNoRoom());
+  if (had_room && peer.no_room && disturbs_rest()) AskAgain(peer.copy);
+  const uint64_t number = in.getAcknowledges();
+  if (number == 0) return;
+  if ((number & kHeartbeatBit) != 0) {
+    const absl::Time sent = absl::FromUnixNanos(static_cast<int64_t>(number & ~kHeartbeatBit));
+    if (sent <= now) copies_.response_times().OnAnswer(now, peer.copy, now - sent);
+    return;
+  }
+  if (peer.snapshots_in_flight == number) OnSnapshotsTaken(peer);
+  if (peer.in_flight != number) return;
+  peer.in_flight = 0;
+  if (!unsent_.empty()) Touch(*unsent_.begin());
 }
 
 // Passes each message of the frame to this worker's copy of the message's shard. Collects the

@@ -4,9 +4,14 @@
 // Used on one event loop only. All messages to one node from the same turn of the event loop go
 // into one frame. A node gets new batches of changes only when it has acknowledged the previous
 // ones. So a slow node gets fewer and larger batches.
+//
+// Primaries that have nothing to do send no heartbeats. Instead, the worker sends one heartbeat for
+// all of them to each node that has a backup, and tells them if this node does not answer
+// (docs/protocol.md P3.24).
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -42,10 +47,13 @@ class ReplicaTraffic {
   void OnLinkUp(const std::string& node);
   Boot OnLinkDown(const std::string& node);  // Returns the node's boot number, or 0 if unknown.
 
-  // Reports the nodes that have been silent for too long, by WorkerControl::OnSilence().
+  // Sends the worker's heartbeats at the end of this turn of the event loop, if they are due.
+  void SendHeartbeats(absl::Time now);
+  // Reports the nodes that have been silent for too long, by WorkerControl::OnSilence() and to the
+  // primaries.
   void LookForSilence(absl::Time now);
-  // Returns the earliest time at which LookForSilence() may report a node.
-  absl::Time NextSilence() const;
+  // Returns the earliest time at which one of these two functions has something to do.
+  absl::Time NextWork() const;
 
  private:
   struct Peer {
@@ -59,12 +67,23 @@ class ReplicaTraffic {
     absl::Time snapshots_sent;
     // When the node last sent something, on a clock that stops while this event loop is blocked.
     absl::Duration heard;
-    bool silent = true;  // The node was reported as silent, or has sent nothing yet.
+    bool silent = true;          // The node was reported as silent, or has sent nothing yet.
+    bool heartbeat_due = false;  // The next frame is a heartbeat of the worker.
+    // When the oldest heartbeat was sent after which the node has answered nothing, on the same
+    // clock as `heard`. nullopt if there is none, or if the primaries were told of it.
+    std::optional<absl::Duration> unanswered;
+    bool told_silent = false;  // The primaries were told, and the node has not answered since.
+    bool no_room = false;      // The node's last answer said that its disk is full.
 
     void Disconnect();
   };
 
+  void EndTurnSoon();
   void EndTurn();
+  void AskAgain(CopyId copy);
+  void TellOfSilence(absl::Time now, Peer& peer);
+  void OnAnswer(absl::Time now, Peer& peer, Frame& frame);
+  bool disturbs_rest() const;
   void Flush(const std::string& node, Peer& peer);
   void SendSnapshots(absl::Time now, const std::string& node, Peer& peer);
   void SendFrame(Link& link, std::vector<ReplicaMessage>& messages, uint64_t number,
@@ -87,6 +106,7 @@ class ReplicaTraffic {
   // Shards that may have messages for a node which is not ready for more.
   std::set<ShardId> unsent_;
   bool turn_end_scheduled_ = false;
+  absl::Time next_heartbeats_ = absl::InfinitePast();
 };
 
 }  // namespace troupe

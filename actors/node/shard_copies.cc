@@ -18,6 +18,11 @@ constexpr absl::Duration kUnneededCopyStays = absl::Seconds(10);
 // How often a tick visits all copies, even those that are not due. So the copies notice changes of
 // the wall clock, and do the work that has no exact time.
 constexpr absl::Duration kAllDueEvery = absl::Seconds(1);
+// Short leases need 8 more heartbeats per second for each backup of a shard that is read. A worker
+// with more primaries than this asks for long leases, so that short ones never overload it (P4.7).
+constexpr size_t kShortLeasePrimariesMax = 512;
+// If this many primaries are read, their leases take about half of a worker's time.
+constexpr size_t kManyPrimaries = 2048;
 
 bool HasCopy(const ShardEntry& entry, CopyId copy) {
   return Contains(entry.isr, copy) || Contains(entry.elr, copy) || Contains(entry.learners, copy);
@@ -41,9 +46,31 @@ void ShardCopies::OnMap() {
   shards_.resize(std::max(shards_.size(), shards.size()));
   due_.resize(shards_.size(), absl::InfiniteFuture());
   Spend(self_.host.clock(), Work::kShard, shards.size() / count);
+  CountPrimaries();
   for (size_t shard = self_.options.index; shard < shards.size(); shard += count) {
     TakeShard(static_cast<ShardId>(shard));
   }
+}
+
+// Finds the primaries on this worker that have backups, and sets the pace of their heartbeats.
+void ShardCopies::CountPrimaries() {
+  const auto& shards = self_.map->shards;
+  const CopyId self = self_.introduction.boot;
+  size_t primaries = 0;
+  backups_.clear();
+  for (size_t shard = self_.options.index; shard < shards.size(); shard += self_.options.count) {
+    const ShardEntry& entry = shards[shard];
+    if (entry.primary != self || entry.isr.size() < 2) continue;
+    ++primaries;
+    backups_.insert(entry.isr.begin(), entry.isr.end());
+  }
+  backups_.erase(self);
+  pace_ = {.may_rest = true, .short_leases = primaries <= kShortLeasePrimariesMax};
+  if (primaries <= kManyPrimaries || std::exchange(said_many_, true)) return;
+  self_.host.log().Warning(
+      "a worker has very many primaries: if most of them are read, their leases may overload it; "
+      "use more nodes or workers, or a cluster with fewer --shards",
+      {{"worker", self_.options.index}, {"primaries", primaries}});
 }
 
 void ShardCopies::TakeShard(ShardId shard) {
@@ -80,6 +107,7 @@ void ShardCopies::TakeShard(ShardId shard) {
     unneeded_.try_emplace(shard, self_.Now());
   }
   if (!slot) return;
+  slot->replica().SetPace(pace_);
   slot->OnMap(map);
   worker_.Touch(shard);
 }

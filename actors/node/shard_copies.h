@@ -52,9 +52,13 @@ class ShardCopies {
   // reads of other shards that were requested earlier are done.
   kj::Promise<void> ReadInTurn(kj::Function<kj::Promise<void>()> read);
 
+  // Returns the other nodes that have in-sync copies of the shards whose primary is on this worker.
+  const std::set<CopyId>& backups() const { return backups_; }
+  bool no_room() const { return no_room_; }  // Whether the disk was full at the last tick.
   ResponseTimes& response_times() { return response_times_; }
 
  private:
+  void CountPrimaries();
   void TakeShard(ShardId shard);
   void TickSoon(ShardId shard);
   void LookAtDisk(absl::Time now);
@@ -71,7 +75,10 @@ class ShardCopies {
   // so that a tick does not read the memory of idle copies.
   std::vector<absl::Time> due_;
   absl::Time all_due_ = absl::InfinitePast();  // When a tick next visits all copies.
-  bool no_room_ = false;                       // The disk was full at the last tick.
+  bool no_room_ = false;
+  std::set<CopyId> backups_;
+  HeartbeatPace pace_;
+  bool said_many_ = false;  // The log has said that this worker has many primaries.
 
   // Copies on this worker that the cluster map does not list. For each such copy: since when the
   // map has not listed it, or when a primary last sent something to it, if that was later.

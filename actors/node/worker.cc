@@ -251,6 +251,7 @@ void Worker::Tick(absl::Time now, absl::Duration late) {
   inbound_.SendMaps(now);
   inbound_.observers().EndLate(now);
   if (check) pool_.Tick(now);
+  traffic_.SendHeartbeats(now);
   if (check) traffic_.LookForSilence(now);
   using Deadlines = ShardCopies::Deadlines;
   self_.loop_watch.RunOwn([&] { copies_.Tick(now, check ? Deadlines::kCheck : Deadlines::kSkip); });
@@ -259,8 +260,7 @@ void Worker::Tick(absl::Time now, absl::Duration late) {
 // Returns when Tick() has something to do that must not be late.
 absl::Time Worker::NextWork(absl::Time now) const {
   if (pool_.objects() > 0) return now;
-  return std::min(
-      {traffic_.NextSilence(), inbound_.observers().NextDeadline(), copies_.NextWork()});
+  return std::min({traffic_.NextWork(), inbound_.observers().NextDeadline(), copies_.NextWork()});
 }
 
 // ---- Status

@@ -230,8 +230,11 @@ void Backup::Acknowledge(absl::Time now, const ReplicaMessage& message, ReplicaE
   ack.echo = message.stamp;
   ack.map_version = copy_.view.map_version;
   ack.no_lease = message.no_lease;
-  if (!ack.no_lease)
-    copy_.grants.Note(now, message.primary, message.epoch, now + copy_.options.lease);
+  ack.short_lease = message.short_lease;
+  if (!ack.no_lease) {
+    const LeaseTimes& lease = ack.short_lease ? copy_.short_lease : copy_.long_lease;
+    copy_.grants.Note(now, message.primary, message.epoch, now + lease.granted);
+  }
   ReplicaMessage reply{.shard = copy_.shard,
                        .lineage = message.lineage,
                        .epoch = message.epoch,

@@ -31,6 +31,9 @@ struct CopyState {
   const CopyId self;
   const ReplicaOptions options;
   const ReplicaMutations mutations;
+  const LeaseTimes long_lease = LeaseTimes::Long(options.lease);
+  const LeaseTimes short_lease = LeaseTimes::Short(options.lease);
+  HeartbeatPace pace;
 
   ShardView view;  // The shard in the newest cluster map.
   // The highest lineage seen in maps and messages. The lineage of a shard rises when the shard has

@@ -86,6 +86,7 @@ bool InSyncCopies::EnoughWouldHaveRoom() const {
 
 bool InSyncCopies::IsSilent(absl::Time now, CopyId copy) const {
   const Peer& peer = peers_.at(copy);
+  if (!peer.unanswered.has_value() && !peer.owes.has_value()) return false;
   absl::Duration limit = copy_.Patience(now, copy, copy_.options.silence_min);
   // Callers get no answer before every in-sync copy has acknowledged the change, so a silent copy
   // delays all callers. If enough copies (min_isr) are in sync without the silent one, it is

@@ -18,8 +18,15 @@
 
 namespace troupe {
 
-// Returns how long the primary relies on a lease of length `lease`.
-inline absl::Duration CountedLease(absl::Duration lease) { return lease * 0.9; }
+// The times of one kind of lease. `lease` is ReplicaOptions::lease.
+struct LeaseTimes {
+  static LeaseTimes Long(absl::Duration lease) { return {lease, lease * 0.9, lease / 3}; }
+  static LeaseTimes Short(absl::Duration lease) { return {lease / 2, lease * 0.45, lease / 5}; }
+
+  absl::Duration granted;  // How long the granting copy keeps its promise.
+  absl::Duration counted;  // How long the primary relies on the lease.
+  absl::Duration renewal;  // The time between two heartbeats.
+};
 
 class GrantsGiven {
  public:

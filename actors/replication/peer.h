@@ -38,6 +38,8 @@ struct Peer {
   absl::Time progress = absl::InfinitePast();
   // When this primary last sent the copy a message whose answer can grant a lease.
   absl::Time asked = absl::InfinitePast();
+  bool asked_short = false;  // That message asked for a short lease (P4.7).
+  uint64_t mark = 0;         // The ReplicaMessage::mark of that message.
   absl::Time lease_until = absl::InfinitePast();
   // When the oldest unanswered message was sent to the copy, by the clock CopyState::RunTime()
   // (P3.10). nullopt if the copy has answered everything.

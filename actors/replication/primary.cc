@@ -328,9 +328,7 @@ absl::Time Primary::NextDeadline() const {
   absl::Time next =
       std::min({in_sync_.NextDeadline(), handover_.NextDeadline(), confirmations_.NextDeadline()});
   for (const auto& [id, peer] : peers_) {
-    if (peer.in_isr || copy_.view.IsAlive(id)) {
-      next = std::min(next, peer.NextHeartbeat(copy_.options.lease / 3));
-    }
+    next = std::min(next, NextHeartbeat(id, peer));
     // Tick() checks whether a learner can now become an in-sync copy or get its snapshot. So while
     // there is such a learner, call Tick() at least every kPlanEvery. The heartbeats are not enough
     // for this, because none is due while batches are being sent.

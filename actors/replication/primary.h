@@ -50,6 +50,7 @@ class Primary {
   void OnReadConfirmed(absl::Time now, uint64_t id, ReplicaEffects& out);
   void OnWritten(absl::Time now, ReplicaEffects& out) { Progress(now, out); }
   void OnPeerConnected(CopyId peer);
+  void OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence);
   void Tick(absl::Time now, ReplicaEffects& out);
   absl::Time NextDeadline() const;
   // Ends this epoch: all answers that still wait for acknowledgements of other copies fail. `next`
@@ -111,6 +112,9 @@ class Primary {
   void TrimLog();
   ReplicaMessage Make(absl::Time now, CopyId to, ReplicaBody body) const;
   void Send(absl::Time now, CopyId to, Peer& peer, ReplicaBody body, ReplicaEffects& out);
+  bool WantsShortLease(absl::Time now, CopyId from) const;
+  bool Rests(const Peer& peer) const;
+  absl::Time NextHeartbeat(CopyId id, const Peer& peer) const;
   void TickPeers(absl::Time now, ReplicaEffects& out);
   void TakeLease(absl::Time now, Peer& peer, const Ack& ack, ReplicaEffects& out);
 

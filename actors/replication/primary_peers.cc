@@ -97,8 +97,9 @@ void Primary::TakeLease(absl::Time now, Peer& peer, const Ack& ack, ReplicaEffec
   const bool newer = ack.map_version > copy_.view.map_version;
   if (granted && asked <= now && (!newer || mutations.lease_on_old_map)) {
     const absl::Time from_when = mutations.lease_from_receipt ? now : asked;
-    const absl::Duration length =
-        CountedLease(copy_.options.lease) * (mutations.lease_forever ? 10 : 1);
+    const bool is_short = ack.short_lease && !mutations.short_lease_counts_long;
+    absl::Duration length = (is_short ? copy_.short_lease : copy_.long_lease).counted;
+    if (mutations.lease_forever) length *= 10;
     peer.lease_until = std::max(peer.lease_until, from_when + length);
   }
   if (confirmations_.awaited() && (MayReadLocally(now) || mutations.first_answer_confirms)) {
@@ -158,6 +159,15 @@ void Primary::OnPeerConnected(CopyId copy) {
   peer.asked = absl::InfinitePast();
 }
 
+// Counts the silence of a node against its in-sync copy, as if this primary had sent the heartbeats
+// that the node has not answered. This ends the primary's rest (P3.24).
+void Primary::OnPeerSilent(absl::Time now, CopyId copy, absl::Duration silence) {
+  auto it = peers_.find(copy);
+  if (it == peers_.end() || !it->second.in_isr) return;
+  const absl::Duration since = copy_.RunTime(now) - silence;
+  it->second.unanswered = std::min(it->second.unanswered.value_or(since), since);
+}
+
 // Drops the batches that no copy needs any more. All batches that an in-sync copy lacks are kept. A
 // learner that is too far behind starts again with a new snapshot.
 void Primary::TrimLog() {
@@ -183,6 +193,7 @@ void Primary::TrimLog() {
 }
 
 ReplicaMessage Primary::Make(absl::Time now, CopyId to, ReplicaBody body) const {
+  const bool wants_lease = confirmations_.WantsLeases(now);
   return {.shard = copy_.shard,
           .lineage = copy_.lineage,
           .epoch = led_.epoch,
@@ -191,19 +202,53 @@ ReplicaMessage Primary::Make(absl::Time now, CopyId to, ReplicaBody body) const 
           .stamp = absl::ToUnixNanos(now),
           .mark = copy_.mutations.mark_ahead ? led_.log.newest() : led_.complete,
           .body = std::move(body),
-          .no_lease = !confirmations_.WantsLeases(now)};
+          .no_lease = !wants_lease,
+          .short_lease = wants_lease && WantsShortLease(now, to)};
+}
+
+// A short lease ends between two heartbeats if the copy needs more than a heartbeat's interval for
+// an answer. So ask for one only if the copy has been fast, and no read has lacked a lease (P4.7).
+bool Primary::WantsShortLease(absl::Time now, CopyId from) const {
+  if (!copy_.pace.short_leases || confirmations_.AskedVotersLately(now)) return false;
+  const ResponseTimes* times = copy_.options.response_times;
+  return times == nullptr || times->Slowest(from) <= copy_.short_lease.renewal;
 }
 
 void Primary::Send(absl::Time now, CopyId to, Peer& peer, ReplicaBody body, ReplicaEffects& out) {
   out.send.push_back({to, Make(now, to, std::move(body))});
   peer.asked = now;
+  peer.asked_short = out.send.back().message.short_lease;
+  peer.mark = led_.complete;
   if (!peer.unanswered.has_value()) peer.unanswered = copy_.RunTime(now);
+}
+
+// Returns true if `peer` needs no heartbeats: the copy has everything, the primary needs nothing
+// from it, and Tick() has nothing to decide (P3.24).
+bool Primary::Rests(const Peer& peer) const {
+  const bool answered = peer.asked != absl::InfinitePast() && !peer.unanswered.has_value();
+  if (!copy_.pace.may_rest || !answered || peer.lost || peer.no_room) return false;
+  // A read under a valid lease does not make the worker ask for NextDeadline() again. So the rest
+  // begins only when the last lease has ended.
+  if (confirmations_.WantsLeases(peer.asked) || peer.lease_until > peer.asked) return false;
+  const bool all_in_sync = peers_.size() + 1 == entry().isr.size() && in_sync_.Enough();
+  const bool changes_copies = in_sync_.pending() || handover_.under_way();
+  const bool replicated = peer.held() == led_.log.newest() && peer.mark == led_.log.newest();
+  return serving() && all_in_sync && !changes_copies && replicated && !copy_.no_room &&
+         !copy_.DiskIsBusy();
+}
+
+absl::Time Primary::NextHeartbeat(CopyId id, const Peer& peer) const {
+  const bool runs = peer.in_isr || copy_.view.IsAlive(id);
+  if (!runs || Rests(peer)) return absl::InfiniteFuture();
+  return peer.NextHeartbeat((peer.asked_short ? copy_.short_lease : copy_.long_lease).renewal);
 }
 
 void Primary::TickPeers(absl::Time now, ReplicaEffects& out) {
   BeginLearners();
   for (auto& [id, peer] : peers_) {
-    bool overdue = now >= peer.progress + copy_.Patience(now, id, copy_.options.resend_after);
+    const bool waits = peer.stage == Peer::Stage::kReporting || peer.awaited();
+    const bool overdue =
+        waits && now >= peer.progress + copy_.Patience(now, id, copy_.options.resend_after);
     if (peer.stage == Peer::Stage::kReporting && overdue) {
       auto scope =
           led_.collecting() ? ReportRequest::Scope::kAboveMark : ReportRequest::Scope::kAll;
@@ -217,10 +262,7 @@ void Primary::TickPeers(absl::Time now, ReplicaEffects& out) {
       if (peer.feed.has_value()) peer.feed->Rewind();
       peer.progress = now;
     }
-    bool runs = peer.in_isr || copy_.view.IsAlive(id);
-    if (runs && now >= peer.NextHeartbeat(copy_.options.lease / 3)) {
-      Send(now, id, peer, Heartbeat{}, out);
-    }
+    if (now >= NextHeartbeat(id, peer)) Send(now, id, peer, Heartbeat{}, out);
   }
 }
 

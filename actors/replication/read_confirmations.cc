@@ -36,6 +36,7 @@ void ReadConfirmations::OnLeased() {
 // Returns the number of the first request to the voters that is sent from now on.
 uint64_t ReadConfirmations::AskVoters(absl::Time now, ReplicaEffects& out) {
   ask_voters_at_ = absl::InfiniteFuture();
+  voters_asked_ = now;
   if (confirming_ != 0) {
     // The confirmation under way may have begun before this read arrived. So the read needs the
     // next confirmation.

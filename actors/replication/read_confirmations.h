@@ -26,6 +26,8 @@ class ReadConfirmations {
   bool WantsLeases(absl::Time now) const {
     return now - last_read_ <= copy_.options.leases_after_read;
   }
+  // Returns true if a read has had to wait for the voters within the last second.
+  bool AskedVotersLately(absl::Time now) const { return now < voters_asked_ + absl::Seconds(1); }
   // Called for a read without leases. Returns true if leases are missing only because the primary
   // has not asked for them. The primary must then ask at once, and the voters are asked later.
   bool AskCopiesFirst(absl::Time now);
@@ -62,6 +64,7 @@ class ReadConfirmations {
   // When the newest of the confirmed requests was sent.
   absl::Time confirmed_from_ = absl::InfinitePast();
   uint64_t awaited_ = 0;  // The highest number that ForNewRead() has returned.
+  absl::Time voters_asked_ = absl::InfinitePast();  // When a read last needed the voters.
   absl::Time last_read_ = absl::InfinitePast();
   // Until this time, missing leases are no sign of a silent copy, because the primary has only just
   // begun to want them.

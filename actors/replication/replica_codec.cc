@@ -57,6 +57,7 @@ struct BodyEncoder {
     ack.setMapVersion(from.map_version);
     ack.setNoRoom(from.no_room);
     ack.setNoLease(from.no_lease);
+    ack.setShortLease(from.short_lease);
     ack.setOwesMs(static_cast<uint32_t>(
         std::clamp<int64_t>(absl::ToInt64Milliseconds(from.disk_owes), 0, UINT32_MAX)));
   }
@@ -88,7 +89,8 @@ Ack DecodeAck(wire::Ack::Reader in) {
           in.getMapVersion(),
           in.getNoRoom(),
           absl::Milliseconds(in.getOwesMs()),
-          in.getNoLease()};
+          in.getNoLease(),
+          in.getShortLease()};
 }
 
 Report DecodeReport(wire::Report::Reader in) {
@@ -145,14 +147,15 @@ void Encode(const ReplicaMessage& from, absl::Time now, wire::ReplicaMessage::Bu
   out.setStamp(from.stamp);
   out.setMark(from.mark);
   out.setNoLease(from.no_lease);
+  out.setShortLease(from.short_lease);
   std::visit(BodyEncoder{now, out, patches}, from.body);
 }
 
 absl::StatusOr<ReplicaMessage> DecodeReplicaMessage(wire::ReplicaMessage::Reader in,
                                                     absl::Time now) {
-  ReplicaMessage out{in.getShard(),  in.getLineage(), in.getEpoch(), in.getPrimary(),
-                     in.getTarget(), in.getStamp(),   in.getMark(),  {},
-                     in.getNoLease()};
+  ReplicaMessage out{in.getShard(),   in.getLineage(),   in.getEpoch(), in.getPrimary(),
+                     in.getTarget(),  in.getStamp(),     in.getMark(),  {},
+                     in.getNoLease(), in.getShortLease()};
   try {
     out.body = DecodeBody(in, now);
   } catch (const Malformed& malformed) {

@@ -122,7 +122,8 @@ struct Ack {
   bool no_room = false;
   // How long this copy's oldest unfinished disk write has taken so far.
   absl::Duration disk_owes = absl::ZeroDuration();
-  bool no_lease = false;  // This Ack grants no read lease (P4.6).
+  bool no_lease = false;     // This Ack grants no read lease (P4.6).
+  bool short_lease = false;  // The lease that this Ack grants is short (P4.7).
 };
 
 struct Reject {
@@ -154,7 +155,8 @@ struct ReplicaMessage {
   // In messages from the primary: every in-sync copy has all batches of the epoch up to this one.
   uint64_t mark = 0;
   ReplicaBody body;
-  bool no_lease = false;  // In messages from the primary: it needs no read lease (P4.6).
+  bool no_lease = false;     // In messages from the primary: it needs no read lease (P4.6).
+  bool short_lease = false;  // In messages from the primary: it asks for a short lease (P4.7).
 };
 
 std::string Describe(const ReplicaMessage& message);

@@ -34,6 +34,12 @@ void ResponseTimes::OnAnswer(absl::Time now, CopyId from, absl::Duration took) {
 
 void ResponseTimes::OnGivenUp(CopyId copy) { times_[copy].given_up = true; }
 
+absl::Duration ResponseTimes::Slowest(CopyId copy) const {
+  const auto found = times_.find(copy);
+  if (found == times_.end()) return absl::ZeroDuration();
+  return std::max(found->second.slowest, found->second.slowest_before);
+}
+
 absl::Duration ResponseTimes::Limit(absl::Time now, CopyId copy, absl::Duration least) const {
   const auto found = times_.find(copy);
   if (found == times_.end()) return least;

@@ -26,6 +26,8 @@ class ResponseTimes {
   // Returns how long to wait for an answer of `copy`: `least`, or longer if the copy has been slow
   // lately.
   absl::Duration Limit(absl::Time now, CopyId copy, absl::Duration least) const;
+  // Returns how long the slowest answer of `copy` in the last 5 to 10 s has taken.
+  absl::Duration Slowest(CopyId copy) const;
 
  private:
   struct Times {

@@ -26,7 +26,6 @@ class ShardJournal {
   kj::Promise<void> Write(const DiskWrite& write);
   // Erases all records of the shard. Called when the copy no longer exists.
   kj::Promise<void> Erase();
-  const RecordStore* records() const { return &records_; }
   // Returns the change that erases the records of all shards.
   static EraseRecords AllShards();
 

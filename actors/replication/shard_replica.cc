@@ -192,6 +192,12 @@ void ShardReplica::OnPeerConnected(CopyId peer) {
   if (impl_->primary.has_value()) impl_->primary->OnPeerConnected(peer);
 }
 
+void ShardReplica::OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence) {
+  if (serving()) impl_->primary->OnPeerSilent(now, peer, silence);
+}
+
+void ShardReplica::SetPace(HeartbeatPace pace) { impl_->copy.pace = pace; }
+
 void ShardReplica::OnReadConfirmed(absl::Time now, uint64_t id, const ShardView& view,
                                    ReplicaEffects& out) {
   OnMap(now, view, out);

@@ -151,6 +151,15 @@ struct ReplicaEffects {
   void Clear() { *this = ReplicaEffects(); }
 };
 
+// What a worker allows its primaries. The choice does not matter for safety.
+struct HeartbeatPace {
+  // A primary that has nothing to do may stop its heartbeats (P3.24). The worker must then watch
+  // the other nodes itself, and call OnPeerSilent().
+  bool may_rest = false;
+  // A primary may ask for short leases, which need more heartbeats (P4.7).
+  bool short_leases = false;
+};
+
 class ShardReplica {
  public:
   // `self` is the boot number of this process. `source` must outlive the replica.
@@ -180,9 +189,13 @@ class ShardReplica {
   void OnStalled(absl::Duration stalled);
   void Tick(absl::Time now, absl::Duration stalled, ReplicaEffects& out);
   absl::Time NextDeadline() const;
-  // Called when there is a new link to `peer`. Sends all messages again that `peer` has not
-  // acknowledged.
+  void SetPace(HeartbeatPace pace);
+  // Called when there is a new link to `peer`, or when its disk has become full. Sends `peer` a
+  // heartbeat, and all messages again that it has not acknowledged.
   void OnPeerConnected(CopyId peer);
+  // Called when the node of `peer` has left the worker's heartbeats unanswered for `silence`. Time
+  // in which the event loop was blocked must not be included.
+  void OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence);
   // Called with the answer to the request `id` (ReplicaEffects::confirm_read). `view` shows the
   // shard in the cluster map that a majority of the voters has confirmed.
   void OnReadConfirmed(absl::Time now, uint64_t id, const ShardView& view, ReplicaEffects& out);

@@ -96,6 +96,10 @@ class ReplicaCluster {
     copy.replica = std::make_unique<ShardReplica>(0, id, options_, *copy.actors);
   }
 
+  void SetPace(HeartbeatPace pace) {
+    for (auto& [id, copy] : copies) copy.replica->SetPace(pace);
+  }
+
   const ShardEntry& entry() const { return state.shards[0]; }
   CopyId primary() const { return entry().primary; }
   Copy& Leader() { return copies.at(primary()); }
@@ -183,9 +187,10 @@ class ReplicaCluster {
     network.pop_front();
     if (cut_off.contains(from) || cut_off.contains(to) || !copies.contains(to)) return;
     if (older.contains(from) || older.contains(to)) {
-      message.no_lease = false;
-      if (auto* ack = std::get_if<Ack>(&message.body)) ack->no_lease = false;
+      message.no_lease = message.short_lease = false;
+      if (auto* ack = std::get_if<Ack>(&message.body)) ack->no_lease = ack->short_lease = false;
     }
+    ++delivered;
     capnp::MallocMessageBuilder builder;
     auto root = builder.initRoot<wire::ReplicaMessage>();
     Encode(message, now, root, Patches::kKnown);
@@ -259,7 +264,9 @@ class ReplicaCluster {
   std::deque<Sent> network;
   std::vector<Command> proposed;
   std::set<CopyId> cut_off;
-  std::set<CopyId> older;  // Copies whose program neither reads nor writes the fields `noLease`.
+  // Copies whose program neither reads nor writes the fields `noLease` and `shortLease`.
+  std::set<CopyId> older;
+  size_t delivered = 0;  // How many messages have arrived.
   bool register_down = false;
 
  private:

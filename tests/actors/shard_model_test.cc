@@ -378,6 +378,7 @@ INSTANTIATE_TEST_SUITE_P(
         Mutation{"answer_before_reconciled", &M::answer_before_reconciled, 8, 3'000'000},
         Mutation{"no_lease_wait", &M::no_lease_wait, 0, 3'000'000},
         Mutation{"ungranted_lease_counts", &M::ungranted_lease_counts, 0, 3'000'000},
+        Mutation{"short_lease_counts_long", &M::short_lease_counts_long, 0, 3'000'000},
         Mutation{"first_answer_confirms", &M::first_answer_confirms, 12, 3'000'000},
         Mutation{"move_while_serving", &M::move_while_serving, 3, 3'000'000},
         Mutation{"pending_not_electable", &M::pending_not_electable, 7, 3'000'000},

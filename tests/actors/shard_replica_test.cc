@@ -3,6 +3,7 @@
 #include "troupe/actors/replication/shard_replica.h"
 
 #include "replica_cluster.h"
+#include "troupe/actors/replication/response_times.h"
 #include "troupe/actors/state/begun_turn.h"
 
 namespace troupe {
@@ -479,6 +480,108 @@ TEST(ShardReplica, KeepsLeasesWithAnOlderProgram) {
     EXPECT_TRUE(cluster.Leader().replica->MayReadLocally(cluster.now));
     EXPECT_FALSE(FailsOverAtOnce(cluster));
   }
+}
+
+// Lets leases of any length be renewed, then cuts the primary off and fences it. Returns how long
+// the next primary waits. Expects that the old primary no longer reads alone by then.
+absl::Duration WaitForLeases(ReplicaCluster& cluster) {
+  constexpr absl::Duration kStep = absl::Milliseconds(5);
+  const ShardReplica& old = *cluster.Leader().replica;
+  cluster.Advance(absl::Milliseconds(500), kStep);
+  const absl::Time begun = cluster.now;
+  for (bool serves = FailsOverAtOnce(cluster); !serves && cluster.now < begun + absl::Seconds(1);
+       serves = Serves(cluster, cluster.primary())) {
+    cluster.Advance(kStep, kStep);
+  }
+  EXPECT_FALSE(old.MayReadLocally(cluster.now));
+  return cluster.now - begun;
+}
+
+TEST(ShardReplica, KeepsShortLeasesWithoutAGapAndWaitsOnlyForThem) {
+  ReplicaCluster cluster(3);
+  cluster.SetPace({.short_leases = true});
+  BeginToRead(cluster);
+  for (int i = 0; i < 100; ++i) {
+    cluster.Advance(absl::Milliseconds(10), absl::Milliseconds(10));
+    ASSERT_TRUE(cluster.Leader().replica->MayReadLocally(cluster.now + absl::Milliseconds(50)));
+  }
+  EXPECT_LE(WaitForLeases(cluster), absl::Milliseconds(125));
+}
+
+TEST(ShardReplica, HasLongLeasesWithAnOlderProgram) {
+  for (const bool primary_is_older : {true, false}) {
+    ReplicaCluster cluster(3);
+    cluster.SetPace({.may_rest = true, .short_leases = true});
+    cluster.older = primary_is_older ? std::set{cluster.primary()}
+                                     : std::set{cluster.Backup(0), cluster.Backup(1)};
+    BeginToRead(cluster);
+    EXPECT_GT(WaitForLeases(cluster), absl::Milliseconds(150));
+  }
+}
+
+TEST(ShardReplica, AsksSlowCopiesForLongLeases) {
+  ResponseTimes times;
+  ReplicaCluster cluster(3, 3, {.response_times = &times});
+  cluster.SetPace({.short_leases = true});
+  for (int i : {0, 1}) times.OnAnswer(cluster.now, cluster.Backup(i), absl::Milliseconds(60));
+  BeginToRead(cluster);
+  EXPECT_GT(WaitForLeases(cluster), absl::Milliseconds(150));
+}
+
+TEST(ShardReplica, AnswersAReadAfterItsShortLeasesHaveEndedAndThenAsksForLongOnes) {
+  ReplicaCluster cluster(3);
+  cluster.SetPace({.short_leases = true});
+  BeginToRead(cluster);
+  cluster.Advance(absl::Milliseconds(300));
+  cluster.now += absl::Milliseconds(120);  // The primary's worker is blocked.
+  cluster.register_down = true;
+  const HoldToken token = cluster.Read(cluster.primary(), "a");
+  EXPECT_FALSE(cluster.Released(cluster.primary(), token));
+  cluster.Advance(absl::Milliseconds(10), absl::Milliseconds(10));
+  EXPECT_TRUE(cluster.Released(cluster.primary(), token));
+  cluster.register_down = false;
+  EXPECT_GT(WaitForLeases(cluster), absl::Milliseconds(150));
+}
+
+// Returns how many messages the copies exchange in a second, after they have had a second to come
+// to rest.
+size_t MessagesPerSecond(ReplicaCluster& cluster) {
+  cluster.Advance(absl::Seconds(1));
+  const size_t before = cluster.delivered;
+  cluster.Advance(absl::Seconds(1));
+  return cluster.delivered - before;
+}
+
+TEST(ShardReplica, RestsOnceTheCopiesKnowThatAllHaveTheLastChange) {
+  ReplicaCluster cluster(3);
+  cluster.SetPace({.may_rest = true});
+  cluster.Write(cluster.primary(), "a", "x", 1);
+  cluster.Run();
+  EXPECT_EQ(MessagesPerSecond(cluster), 0u);
+  for (auto& [id, copy] : cluster.copies) {
+    EXPECT_EQ(copy.replica->store().mark(), cluster.Leader().replica->position());
+  }
+}
+
+TEST(ShardReplica, DoesNotRestWhileItNeedsLeases) {
+  ReplicaCluster cluster(3, 3, {.leases_after_read = absl::Seconds(3)});
+  cluster.SetPace({.may_rest = true});
+  EXPECT_EQ(MessagesPerSecond(cluster), 0u);
+  BeginToRead(cluster);
+  EXPECT_GT(MessagesPerSecond(cluster), 40u);
+  cluster.Advance(absl::Seconds(1));
+  EXPECT_EQ(MessagesPerSecond(cluster), 0u);
+}
+
+TEST(ShardReplica, AtRestRemovesACopyWhoseNodeIsSilent) {
+  ReplicaCluster cluster(3);
+  cluster.SetPace({.may_rest = true});
+  cluster.Advance(absl::Seconds(1));
+  const CopyId silent = cluster.Backup();
+  cluster.cut_off.insert(silent);
+  cluster.Leader().replica->OnPeerSilent(cluster.now, silent, absl::Milliseconds(300));
+  cluster.Advance(absl::Milliseconds(25));
+  EXPECT_FALSE(Contains(cluster.entry().isr, silent));
 }
 
 TEST(ShardReplica, ReadsUnderLeaseWithoutAskingAnyone) {

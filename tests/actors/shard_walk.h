@@ -194,6 +194,7 @@ class ShardWalk {
 
   ReplicaMutations mutations_;
   ReplicaOptions options_;
+  HeartbeatPace pace_;
   const bool durable_;
   std::map<int, Disk> disks_;  // The disk of each node. Only for durable shards.
   int count_ = 3;

@@ -25,6 +25,7 @@ inline ShardWalk::ShardWalk(uint32_t setup, const ReplicaMutations& mutations, b
   static constexpr int kAfterReadMs[] = {0, 100, 1000};
   options_.leases_after_read = setup >> 20 & 1 ? absl::Milliseconds(kAfterReadMs[(setup >> 21) % 3])
                                                : absl::InfiniteDuration();
+  pace_.short_leases = (setup >> 25 & 3) == 0;
   options_.mutations = &mutations_;
   options_.durable = durable_;
 
@@ -58,6 +59,7 @@ inline void ShardWalk::Boots(int node, Boot boot) {
   owner_[boot] = node;
   n.actors = std::make_unique<Actors>();
   n.replica = std::make_unique<ShardReplica>(0, boot, options_, *n.actors);
+  n.replica->SetPace(pace_);
   if (!durable_ || disks_[node].lineage == 0) return;
   ++restores;
   n.replica->Restore(Clock(node), disks_[node].Read(Clock(node)));

@@ -223,6 +223,19 @@ TEST_P(DiskTest, ThatIsFullIsDoneWithoutByShardsThatOweItNothing) {
   for (const auto& key : keys) EXPECT_NE(PrimaryOf(key), "a") << key;
 }
 
+// The shard is idle, so its primary sends no heartbeats whose answers could tell it of the disks.
+TEST_P(DiskTest, ThatFillAtTheBackupsOfAnIdleShardRefuseItsFirstChange) {
+  Start({"a", "b", "c"});
+  EXPECT_EQ(Deposit("x", 1), 1u);
+  cluster_->Run(absl::Seconds(2));
+  for (const auto& name : cluster_->names()) {
+    if (name != PrimaryOf("x")) cluster_->world().disk(name).Set(SimDiskFault::kFull);
+  }
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_THAT(ErrorOf(At("x").Deposit(1).AsPromise().ignoreResult()),
+              HasSubstr("kept on are full: nothing was done"));
+}
+
 // A primary whose disk is full cannot bring a new copy (a learner) up to date. So the shard's only
 // other copy must become the primary first.
 TEST_P(DiskTest, ThatFillsWithItsShardsPrimaryAndOneMoreCopyLeftHandsItOver) {

@@ -2,6 +2,7 @@
 #include "cluster_fixture.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/node/ticker.h"
+#include "troupe/actors/state/replica_mutations.h"
 
 namespace troupe {
 namespace {
@@ -20,6 +21,34 @@ class IdleTest : public ClusterFixture {
     ticks_.clear();
   }
   Host& host() { return cluster_->world().machine("client").control(); }
+
+  // Starts three nodes, and lets their shards come to rest.
+  void StartResting(const ReplicaMutations& mutations) {
+    sim::ClusterOptions options = Options();
+    options.node.replica.mutations = &mutations;
+    Start({"a", "b", "c"}, options);
+    cluster_->Run(absl::Seconds(3));
+  }
+  // Cuts the network between a and b, which gossip does not take for a death. Returns true if no
+  // primary on one of them counts the other as in sync after `limit`.
+  bool NoticesACutWithin(absl::Duration limit) {
+    const CopyId a = cluster_->NewestMap()->FindNode("a")->boot;
+    const CopyId b = cluster_->NewestMap()->FindNode("b")->boot;
+    cluster_->Cut("a", "b");
+    const auto waits = [&](const ShardEntry& shard) {
+      return (shard.primary == a && Contains(shard.isr, b)) ||
+             (shard.primary == b && Contains(shard.isr, a));
+    };
+    // Only the primaries on a node that still reaches the coordinator get their changes at once.
+    const CopyId late = cluster_->Coordinator() == "a" ? b : cluster_->Coordinator() == "b" ? a : 0;
+    const auto noticed = [&] {
+      const SharedMap map = cluster_->NewestMap();
+      return std::ranges::none_of(map->shards, [&](const ShardEntry& shard) {
+        return shard.primary != late && waits(shard);
+      });
+    };
+    return cluster_->RunUntil(noticed, limit);
+  }
 
   std::vector<absl::Time> ticks_;
   absl::Time work_ = absl::InfiniteFuture();
@@ -73,6 +102,18 @@ TEST_P(IdleTest, ActorsThatWerePackedSurviveFailovers) {
   for (int i = 0; i < 30; ++i) EXPECT_EQ(Add("k" + std::to_string(i)), i + 1u);
 }
 
+TEST_P(IdleTest, ASilentCopyOfAnIdleShardLeavesTheInSyncCopies) {
+  StartResting(kNoMutations);
+  EXPECT_TRUE(NoticesACutWithin(absl::Milliseconds(450))) << cluster_->Describe();
+}
+
+// Shows that the shards of the test above do rest.
+TEST_P(IdleTest, OnlyTheWorkersHeartbeatsFindASilentCopyOfAnIdleShard) {
+  static const ReplicaMutations mutations{.rest_undisturbed = true};
+  StartResting(mutations);
+  EXPECT_FALSE(NoticesACutWithin(absl::Seconds(1))) << cluster_->Describe();
+}
+
 TEST_P(IdleTest, OnlyShardsThatAreReadWaitForLeasesAfterAKill) {
   Start({"a", "b", "c"});
   const auto id_of = [](const std::string& key) { return ActorId{capnp::typeId<Counter>(), key}; };
@@ -90,9 +131,10 @@ TEST_P(IdleTest, OnlyShardsThatAreReadWaitForLeasesAfterAKill) {
   const absl::Time killed = cluster_->world().Now();
   cluster_->Kill(victim);
   EXPECT_EQ(Add(unread), 2u);
-  EXPECT_LT(cluster_->world().Now() - killed, absl::Milliseconds(120));
+  EXPECT_LT(cluster_->world().Now() - killed, absl::Milliseconds(60));
   EXPECT_EQ(Add("read"), 1u);
-  EXPECT_GT(cluster_->world().Now() - killed, absl::Milliseconds(140));
+  EXPECT_GT(cluster_->world().Now() - killed, absl::Milliseconds(65));
+  EXPECT_LT(cluster_->world().Now() - killed, absl::Milliseconds(150));
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, IdleTest, ::testing::Values(1, 2));
