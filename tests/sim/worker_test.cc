@@ -407,7 +407,9 @@ TEST_F(WorkerTest, AParticipantAsksForTheOutcomeWhenAnActorGivesUpItsTransaction
     EXPECT_EQ(released, "results");
     Deliver(KeyIn(0), kAdd, {9, 1, 1}, next, absl::Seconds(3));
     world_.RunFor(absl::Seconds(2));
-    return next == "results";
+    const bool ran = next == "results";
+    world_.RunFor(absl::Seconds(2));  // A call that still waits must end while `next` exists.
+    return ran;
   };
   EXPECT_TRUE(runs_after_release(CounterId(KeyIn(0, 1000))));
   EXPECT_FALSE(runs_after_release(CounterId(KeyIn(1)))) << "the first participant is out of reach";
