@@ -63,6 +63,7 @@ void LocalShard::Export(kj::Own<InboundCall> call) {
     case wire::ExportRequest::PAUSE:
       paused_until_ = now + kPause;
       open_checkpoints = SecureCheckpoints();
+      worker_.MarkDue(shard_);
       break;
     case wire::ExportRequest::RESUME:
       EndPause();

@@ -5,6 +5,7 @@
 
 #include "troupe/actors/replication/shard_journal.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/disk_room.h"
 #include "troupe/runtime/work.h"
 
 namespace troupe {
@@ -14,6 +15,14 @@ namespace {
 // than the leases that the copy has granted, and longer than any message to the copy can be under
 // way.
 constexpr absl::Duration kUnneededCopyStays = absl::Seconds(10);
+// How often a tick visits all copies, even those that are not due. So the copies notice changes of
+// the wall clock, and do the work that has no exact time.
+constexpr absl::Duration kAllDueEvery = absl::Seconds(1);
+// Short leases need 8 more heartbeats per second for each backup of a shard that is read. A worker
+// with more primaries than this asks for long leases, so that short ones never overload it (P4.7).
+constexpr size_t kShortLeasePrimariesMax = 512;
+// If this many primaries are read, their leases take about half of a worker's time.
+constexpr size_t kManyPrimaries = 2048;
 
 bool HasCopy(const ShardEntry& entry, CopyId copy) {
   return Contains(entry.isr, copy) || Contains(entry.elr, copy) || Contains(entry.learners, copy);
@@ -35,10 +44,33 @@ void ShardCopies::OnMap() {
   const auto& shards = self_.map->shards;
   const size_t count = self_.options.count;
   shards_.resize(std::max(shards_.size(), shards.size()));
+  due_.resize(shards_.size(), absl::InfiniteFuture());
   Spend(self_.host.clock(), Work::kShard, shards.size() / count);
+  CountPrimaries();
   for (size_t shard = self_.options.index; shard < shards.size(); shard += count) {
     TakeShard(static_cast<ShardId>(shard));
   }
+}
+
+// Finds the primaries on this worker that have backups, and sets the pace of their heartbeats.
+void ShardCopies::CountPrimaries() {
+  const auto& shards = self_.map->shards;
+  const CopyId self = self_.introduction.boot;
+  size_t primaries = 0;
+  backups_.clear();
+  for (size_t shard = self_.options.index; shard < shards.size(); shard += self_.options.count) {
+    const ShardEntry& entry = shards[shard];
+    if (entry.primary != self || entry.isr.size() < 2) continue;
+    ++primaries;
+    backups_.insert(entry.isr.begin(), entry.isr.end());
+  }
+  backups_.erase(self);
+  pace_ = {.may_rest = true, .short_leases = primaries <= kShortLeasePrimariesMax};
+  if (primaries <= kManyPrimaries || std::exchange(said_many_, true)) return;
+  self_.host.log().Warning(
+      "a worker has very many primaries: if most of them are read, their leases may overload it; "
+      "use more nodes or workers, or a cluster with fewer --shards",
+      {{"worker", self_.options.index}, {"primaries", primaries}});
 }
 
 void ShardCopies::TakeShard(ShardId shard) {
@@ -63,6 +95,8 @@ void ShardCopies::TakeShard(ShardId shard) {
     slot = std::make_unique<LocalShard>(self_.host, self_.registry, worker_, shard, self, options,
                                         std::move(journal));
     slot->replica().OnStalled(self_.stalled);
+    slot->SetNoRoom(self_.Now(), no_room_);
+    MarkDue(shard);
   }
   if (ours) {
     unneeded_.erase(shard);
@@ -73,8 +107,58 @@ void ShardCopies::TakeShard(ShardId shard) {
     unneeded_.try_emplace(shard, self_.Now());
   }
   if (!slot) return;
+  slot->replica().SetPace(pace_);
   slot->OnMap(map);
   worker_.Touch(shard);
+}
+
+// ---- Time
+
+void ShardCopies::Tick(absl::Time now, Deadlines deadlines) {
+  LookAtDisk(now);
+  const bool all = now >= all_due_;
+  if (all) all_due_ = now + kAllDueEvery;
+  for (size_t shard = self_.options.index; shard < due_.size(); shard += self_.options.count) {
+    if (!all && due_[shard] > now) continue;
+    LocalShard* const shard_copy = shards_[shard].get();
+    if (shard_copy == nullptr) {
+      due_[shard] = absl::InfiniteFuture();
+      continue;
+    }
+    Spend(self_.host.clock(), Work::kShard);
+    // An error in one shard must not prevent the ticks of the other shards.
+    auto failure = kj::runCatchingExceptions([&] {
+      shard_copy->Tick(now, self_.stalled);
+      if (deadlines == Deadlines::kCheck) shard_copy->CheckDeadlines(now);
+      due_[shard] = shard_copy->NextWork(now);
+    });
+    KJ_IF_MAYBE (e, failure) {
+      self_.host.log().Error("tick failed", {{"shard", shard}, {"error", Words(*e)}});
+    }
+  }
+}
+
+absl::Time ShardCopies::NextWork() const {
+  absl::Time next = absl::InfiniteFuture();
+  for (size_t shard = self_.options.index; shard < due_.size(); shard += self_.options.count) {
+    next = std::min(next, due_[shard]);
+  }
+  return next;
+}
+
+void ShardCopies::OnStalled() {
+  for (const auto& shard_copy : shards_) {
+    if (shard_copy) shard_copy->replica().OnStalled(self_.stalled);
+  }
+}
+
+// Tells the copies when the disk has become full, or has room again.
+void ShardCopies::LookAtDisk(absl::Time now) {
+  const bool no_room = IsFull(self_.options.records);
+  if (std::exchange(no_room_, no_room) == no_room) return;
+  for (const auto& shard_copy : shards_) {
+    if (shard_copy) shard_copy->SetNoRoom(now, no_room);
+  }
 }
 
 // Called when a shard that had to wait may begin to send data to its learner. Calls the shard's
