@@ -14,30 +14,31 @@ class RecordRoomTest : public NeighborFixture {
 
   Neighbor::Ref CallerAt(uint64_t i) { return At("{s}caller" + std::to_string(i)); }
 
-  void ExpectAllToldCallsToArrive(const std::string& hub) {
+  void ExpectAllToldCallsToArrive(const std::string& hub, uint64_t senders) {
     std::vector<kj::Promise<void>> open;
-    for (uint64_t i = 0; i < kCallers; ++i) {
+    for (uint64_t i = 0; i < senders; ++i) {
       open.push_back(Begin(CallerAt(i).TellMany(hub, kCallsOfEach)));
     }
     for (auto& call : open) cluster_->Await(kj::mv(call));
-    ASSERT_TRUE(cluster_->RunUntil([&] { return log_.taken == kCallers * kCallsOfEach; }))
+    ASSERT_TRUE(cluster_->RunUntil([&] { return log_.taken == senders * kCallsOfEach; }))
         << log_.taken;
-    EXPECT_EQ(cluster_->Await(At(hub).Add(0)), kCallers * kCallsOfEach);
+    EXPECT_EQ(cluster_->Await(At(hub).Add(0)), senders * kCallsOfEach);
   }
 };
 
 TEST_P(RecordRoomTest, ToldCallsOfManySendersAllArrive) {
   StartWith({"a", "b", "c"}, kNoMutations);
-  ExpectAllToldCallsToArrive("hub");
+  ExpectAllToldCallsToArrive("hub", kCallers);
 }
 
 TEST_P(RecordRoomTest, LocalToldCallsOfManySendersAllArrive) {
-  StartWith({"a"}, kNoMutations);
-  ExpectAllToldCallsToArrive("{s}hub");
+  StartWith({"a", "b", "c"}, kNoMutations);
+  // The first local senders finish before the last ones begin, so it takes more of them.
+  ExpectAllToldCallsToArrive("{s}hub", 2 * kCallers);
 }
 
 TEST_P(RecordRoomTest, TurnsThatFillTheTableTogetherAllFinish) {
-  StartWith({"a"}, kNoMutations);
+  StartWith({"a", "b", "c"}, kNoMutations);
   std::vector<kj::Promise<uint64_t>> open;
   for (uint64_t i = 0; i < kCallers; ++i) {
     open.push_back(Begin(CallerAt(i).AddMany("hub", kCallsOfEach)));
