@@ -235,7 +235,7 @@ bool Activation::HasWork() const {
   if (lock_.decided()) return true;
   if (lock_.locked()) return NextLetter().has_value();
   return resumer_.has_turns() || object_.restart_due || resumer_.due() ||
-         (!mailbox_.empty() && !Leaving());
+         (NextLetter().has_value() && !Leaving());
 }
 
 // Returns the index of the mailbox entry that may run next. While a transaction has locked the
@@ -244,8 +244,16 @@ std::optional<size_t> Activation::NextLetter() const {
   if (lock_.locked()) {
     return mailbox_.Find([this](const InboundCall& call) { return lock_.HeldBy(call); });
   }
-  return mailbox_.empty() ? std::nullopt : std::optional<size_t>(0);
+  if (mailbox_.empty()) return std::nullopt;
+  if (!HoldsBackForMove()) return 0;
+  // Run the calls of actors in their order, up to the last one that is needed. They overtake only
+  // clients' calls, so the calls of each caller stay in order (P6.9).
+  return self_.shard.TurnsNeed(mailbox_) ? mailbox_.Find(IsFromActor) : std::nullopt;
 }
+
+// Returns true if the mailbox is left to the shard's next primary, because the shard is closed for
+// a move (P3.14). A turn that a failover has cut short still runs, because it must be the first.
+bool Activation::HoldsBackForMove() const { return self_.shard.moving() && !kept_.begins_anew; }
 
 // Does the work that must be done between turns: runs the calls by which other actors begin or end
 // a watch, and looks for watched actors that have ended. While a transaction has locked the actor,

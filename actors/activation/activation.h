@@ -125,7 +125,7 @@ class Activation final : private ActorTurns,
   // Ends the activation, perhaps a little later, if the actor is idle and has no unfinished work.
   void RetireIfIdle(absl::Time now);
   // Called before the shard moves. If the actor's class has an OnDeactivate(), runs this function
-  // once the mailbox is empty, and then ends the activation. Otherwise does nothing.
+  // once no other turn has to run, and then ends the activation. Otherwise does nothing.
   void RetireForMove();
   void StayAfterAll();  // Cancels RetireForMove(): the shard does not move.
   bool leaving() const { return retirement_.why != Retirement::Why::kNone; }
@@ -142,7 +142,8 @@ class Activation final : private ActorTurns,
   std::string WhySuspended() const;
 
   bool idle() const;
-  bool busy() const;             // True while a move of the shard must wait for this actor.
+  bool busy() const;  // True while a move of the shard must wait for this actor.
+  bool running() const { return turn_ != nullptr || kept_.reads > 0; }
   std::string OpenTurn() const;  // Name of the running turn, for messages. Empty if none runs.
   // Returns when Look(), the regular check of deadlines, first saw the oldest running turn. Returns
   // InfiniteFuture if no turn is running, or if Look() has not been called since the turn began.
@@ -159,6 +160,7 @@ class Activation final : private ActorTurns,
   bool RunTurns();
   bool HasWork() const;
   std::optional<size_t> NextLetter() const;  // nullopt if no mailbox entry may run now.
+  bool HoldsBackForMove() const;
   void BetweenTurns();
   void RunLetter(size_t index);
   void RunCall(kj::Own<InboundCall> call);

@@ -28,6 +28,8 @@ bool Activation::Look(absl::Time now) {
   lock_.Look(now);
   calls_.room().Look(now);
   origins_.callees().Settle(now);
+  // A turn that has begun meanwhile may need a call that was held back.
+  if (!mailbox_.empty() && HoldsBackForMove()) RunReady();
   if (self_.stopped) return false;
   failures_.Look(now);
   if (self_.used || !idle()) retirement_.active_at = now;
@@ -103,10 +105,13 @@ bool Activation::idle() const {
 }
 
 // Returns true while a move of the shard must wait for this actor. The move does not wait for the
-// end of a transaction, because the next primary continues the transaction.
+// end of a transaction, because the next primary continues the transaction. Once the shard is
+// closed, the move does not wait for the mailbox either.
 bool Activation::busy() const {
   const bool only_locked = lock_.locked() && turn_ == nullptr;
-  return (!idle() && !only_locked) || retirement_.why == Retirement::Why::kForMove;
+  const bool only_queued =
+      HoldsBackForMove() && !running() && watching_.waiting() == 0 && lock_.waiting() == 0;
+  return (!idle() && !only_locked && !only_queued) || retirement_.why == Retirement::Why::kForMove;
 }
 
 void Activation::RetireIfIdle(absl::Time now) {
@@ -132,6 +137,11 @@ void Activation::StayAfterAll() {
   if (retirement_.why == Retirement::Why::kForMove && !retirement_.deactivated) {
     retirement_.why = Retirement::Why::kNone;
   }
+  if (mailbox_.empty()) return;
+  // Start the held-back turns later. Their calls must not overtake calls that wait in the shard.
+  tasks_.add(kj::evalLater([this] {
+    if (!self_.stopped) RunReady();
+  }));
 }
 
 // Returns true if this activation runs no more calls from its mailbox. These calls then wait for
@@ -153,7 +163,7 @@ void Activation::ProceedToRetire() {
     if (retirement_.why != Retirement::Why::kAsked) retirement_.why = Retirement::Why::kNone;
     return;
   }
-  if (!Leaving() && !mailbox_.empty()) return;
+  if (!Leaving() && NextLetter().has_value()) return;
   if (retirement_.awaiting_safe) return;
   object_.Checkpoint();
   const absl::Time now = self_.Now();

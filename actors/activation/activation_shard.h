@@ -17,6 +17,7 @@
 namespace troupe {
 
 class Activation;
+class Mailbox;
 struct CallHeader;
 
 class ActivationShard {
@@ -58,6 +59,9 @@ class ActivationShard {
   virtual bool paused() const { return false; }
 
   virtual bool moving() const = 0;  // True while the shard is being handed over to another primary.
+  // Returns true if a running turn of this shard may be unable to end before a call in `mailbox`
+  // has run.
+  virtual bool TurnsNeed(const Mailbox& mailbox) const = 0;
   // Returns the activation of `actor` if a read that starts at `now` may run there directly, as far
   // as the shard is concerned (calls/direct_read.h). Otherwise returns null.
   virtual Activation* FindForDirectRead(const ActorId& actor, absl::Time now) = 0;

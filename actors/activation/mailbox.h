@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <deque>
 #include <optional>
+#include <variant>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -16,6 +17,12 @@
 #include "troupe/actors/actor_timer.h"
 
 namespace troupe {
+
+// Returns true if an actor has made the call, and false if a client has.
+inline bool IsFromActor(const InboundCall& call) {
+  const CallHeader& header = call.header();
+  return std::holds_alternative<ActorCall>(header.id) || header.by_actor || !header.chain.empty();
+}
 
 class Mailbox {
  public:

@@ -119,6 +119,11 @@ bool Activations::AnyBusy() const {
                      [](const auto& entry) { return entry.second->busy(); });
 }
 
+bool Activations::AnyRunning() const {
+  return std::any_of(by_actor_.begin(), by_actor_.end(),
+                     [](const auto& entry) { return entry.second->running(); });
+}
+
 bool Activations::AnyTurnSince(absl::Time long_ago) const {
   return std::any_of(looked_after_.begin(), looked_after_.end(), [&](const Activation* activation) {
     return activation != nullptr && activation->TurnSeen() < long_ago;

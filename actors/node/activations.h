@@ -51,6 +51,7 @@ class Activations {
   const std::set<ActorId>& suspended() const { return suspended_; }
 
   bool AnyBusy() const;
+  bool AnyRunning() const;  // Returns true if an actor is running a turn.
   // Returns true if an actor has been running the same method since before `long_ago`.
   bool AnyTurnSince(absl::Time long_ago) const;
   // Calls `look` for each actor that has been running the same method since before `long_ago`.

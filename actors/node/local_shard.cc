@@ -22,7 +22,8 @@ constexpr size_t kRemindedAtOnce = 256;
 constexpr absl::Duration kSetBack = absl::Seconds(1);
 constexpr size_t kForgottenAtOnce = 1024;
 constexpr absl::Duration kYield = absl::Milliseconds(500);
-constexpr absl::Duration kDelaysMove = absl::Milliseconds(100);
+// A shard logs at most this often that its move was given up.
+constexpr absl::Duration kLogGiveUpEvery = absl::Seconds(10);
 // How often erased actors are removed from the copies.
 constexpr absl::Duration kForgetEvery = absl::Minutes(1);
 
@@ -217,10 +218,22 @@ void LocalShard::OnServing(const ServingChange& change) {
     case ServingChange::Kind::kAdmit: {
       admitting_ = true;
       answers_.went_on = host_.clock().Now();
+      LogMoveGivenUp();
       for (auto* activation : activations_.List()) activation->StayAfterAll();
       return Unpark();
     }
   }
+}
+
+void LocalShard::LogMoveGivenUp() {
+  const absl::Time now = host_.clock().Now();
+  if (now < gave_up_logged_ + kLogGiveUpEvery) return;
+  gave_up_logged_ = now;
+  std::vector<std::string> turns;
+  AddOpenTurns(turns, 1);
+  host_.log().Info(
+      "the move of a shard is given up for now",
+      {{"shard", shard_}, {"waited_for", turns.empty() ? "other nodes" : turns.front()}});
 }
 
 void LocalShard::StartServing() {
@@ -320,10 +333,6 @@ std::optional<ActorChange> LocalShard::Encode(const ActorId& actor) {
 
 bool LocalShard::Busy() const { return activations_.AnyBusy(); }
 
-bool LocalShard::HasLongTurn() const {
-  return activations_.AnyTurnSince(host_.clock().Now() - kDelaysMove);
-}
-
 void LocalShard::Retire(Activation& activation) {
   const ActorType& type = activation.type();
   const ActorId actor = activation.id();
@@ -332,10 +341,10 @@ void LocalShard::Retire(Activation& activation) {
   // If the shard must move to another primary, it may have waited only for the end of this
   // activation. Touch() lets it continue the move.
   worker_.Touch(shard_);
-  if (!waiting->empty()) {
+  if (std::ranges::any_of(*waiting, [](const auto& call) { return IsFromActor(*call); })) {
     parked_.yields_until = absl::InfinitePast();  // Later calls must not overtake the waiting ones.
-    if (parked_.calls.empty()) parked_.since = host_.clock().Now();
   }
+  if (!waiting->empty() && parked_.calls.empty()) parked_.since = host_.clock().Now();
   parked_.calls.insert(parked_.calls.begin(), std::make_move_iterator(waiting->begin()),
                        std::make_move_iterator(waiting->end()));
   Unpark();

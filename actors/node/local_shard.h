@@ -113,7 +113,7 @@ class LocalShard final : private ActorSource,
   // Implements ActorSource.
   std::optional<ActorChange> Encode(const ActorId& actor) override;
   bool Busy() const override;
-  bool HasLongTurn() const override;
+  bool HasTurnSince(absl::Time time) const override { return activations_.AnyTurnSince(time); }
   // Implements Activation::Shard.
   ActivationWorker& worker() override { return worker_; }
   ShardId shard_id() const override { return shard_; }
@@ -128,6 +128,7 @@ class LocalShard final : private ActorSource,
     replica_.Expose(actor, turn, bytes);
   }
   bool moving() const override { return !admitting_; }
+  bool TurnsNeed(const Mailbox& mailbox) const override;
   Activation* FindForDirectRead(const ActorId& actor, absl::Time now) override;
   bool Has(const ActorId& actor) const override;
   bool IsReadOnly(const CallHeader& header) const override;
@@ -155,6 +156,7 @@ class LocalShard final : private ActorSource,
   void Perform(ReplicaEffects& effects);
   bool InOrder(const CallLane& lane);
   void OnServing(const ServingChange& change);
+  void LogMoveGivenUp();
   void StartServing();
   void StopServing();
   void Unpark();
@@ -211,6 +213,7 @@ class LocalShard final : private ActorSource,
     // new calls of clients already wait.
     absl::Time yields_until = absl::InfinitePast();
   } parked_;
+  absl::Time gave_up_logged_ = absl::InfinitePast();  // When LogMoveGivenUp() last wrote a line.
 
   // The reminders of all actors of the shard, active or not.
   struct {

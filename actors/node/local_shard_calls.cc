@@ -191,6 +191,14 @@ bool LocalShard::Awaited(const InboundCall& call) const {
   return false;
 }
 
+bool LocalShard::TurnsNeed(const Mailbox& mailbox) const {
+  // A call with `by_actor` need not say who waits for it, so it may be a turn of this shard.
+  const auto awaited = [this](const InboundCall& call) {
+    return call.header().by_actor || Awaited(call);
+  };
+  return mailbox.Find(awaited).has_value() && activations_.AnyRunning();
+}
+
 void LocalShard::Give(kj::Own<InboundCall> call, const ActorType& type) {
   if (tracer_.follows(call->header().actor)) {
     const auto* by = std::get_if<ActorCall>(&call->header().id);

@@ -11,13 +11,20 @@ namespace {
 // Before a shard moves to another primary, its present primary waits for a moment in which no actor
 // of the shard runs a method. It waits up to kMoveWait, or usually up to kMoveWaitOfDrain if its
 // node is leaving the cluster. Meanwhile, new calls still run. Then the primary closes the shard
-// for new calls until all in-sync copies have all changes. If this takes longer than kMoveClosed
+// for new calls until all in-sync copies have all changes. If methods still run after kMoveClosed
 // and the move only evens out the load, the primary gives up the move and opens the shard again,
 // because calls are more important.
 constexpr absl::Duration kMoveWait = absl::Milliseconds(500);
 constexpr absl::Duration kMoveWaitOfDrain = absl::Milliseconds(50);
 constexpr absl::Duration kMoveClosed = absl::Milliseconds(100);
 constexpr Backoff kDrainClosed{absl::Milliseconds(300), absl::Seconds(1)};
+// Replaces kDrainClosed if the shard's methods are slow, but do end. A longer wait then helps.
+constexpr Backoff kDrainClosedOfSlow{kDrainClosed.min, absl::Seconds(5)};
+// If no method runs any more, the shard stays closed for up to this time, so that busy copies can
+// confirm the last changes.
+constexpr absl::Duration kMoveFlush = absl::Seconds(1);
+// A draining node does not close a shard at once if a method has already run for this time.
+constexpr absl::Duration kDelaysMove = absl::Milliseconds(100);
 constexpr Backoff kMovePause{absl::Seconds(5), absl::Minutes(10)};
 constexpr absl::Duration kMoveLook = absl::Milliseconds(20);
 
@@ -68,14 +75,17 @@ void Handover::Proceed(absl::Time now, ReplicaEffects& out) {
   if (move_->stage == Move::Stage::kWaiting) {
     const absl::Duration wait = leisurely ? kMoveWait : kMoveWaitOfDrain;
     if (source_.Busy() && now < move_->since + wait) return;
-    if (!leisurely && source_.HasLongTurn() && now < move_->since + copy_.options.move_limit)
-      return;
+    // Do not wait for methods that have begun later. A busy shard may always have a long one.
+    move_->endless_turn =
+        !leisurely && source_.HasTurnSince(std::min(move_->since, now - kDelaysMove));
+    if (move_->endless_turn && now < move_->since + copy_.options.move_limit) return;
     move_->stage = Move::Stage::kDraining;
     move_->since = now;
     out.serving.push_back({ServingChange::Kind::kStopAdmit, led_.epoch, to});
   }
   const absl::Duration limit = leisurely ? kMoveClosed : drain_closed_;
   if (now < move_->since + limit) return;
+  if (now < move_->since + kMoveFlush && !source_.Busy()) return;
   if (leisurely) {
     next_move_ = now + move_pause_;
     move_pause_ = kMovePause.Next(move_pause_);
@@ -83,7 +93,7 @@ void Handover::Proceed(absl::Time now, ReplicaEffects& out) {
     // The shard now takes calls for as long as it was closed. Then the next attempt to move it may
     // begin.
     next_drain_ = now + drain_closed_;
-    drain_closed_ = kDrainClosed.Next(drain_closed_);
+    drain_closed_ = (move_->endless_turn ? kDrainClosed : kDrainClosedOfSlow).Next(drain_closed_);
   }
   GiveUp(out);
 }

@@ -57,6 +57,7 @@ class Handover {
     MovePrimary command;
     absl::Time since;
     absl::Time sent;
+    bool endless_turn = false;  // A method that ran before the move began has not ended in time.
   };
 
   const ShardEntry& entry() const { return copy_.view.entry; }

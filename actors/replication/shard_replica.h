@@ -65,12 +65,11 @@ class ActorSource {
   // the actor runs a method that may change it. The replica then calls Encode() again for the next
   // batch.
   virtual std::optional<ActorChange> Encode(const ActorId& actor) = 0;
-  // Returns true if an actor of the shard runs a method or has a call in its queue. A move of the
-  // shard to another primary waits until this is false.
+  // Returns true if an actor of the shard runs a method or, unless the shard is closed for a move,
+  // has a call in its queue. A move of the shard to another primary waits until this is false.
   virtual bool Busy() const = 0;
-  // Returns true if an actor has been running a method for so long that a move of the shard would
-  // probably wait in vain for the end of this method.
-  virtual bool HasLongTurn() const { return false; }
+  // Returns true if an actor has been running the same method since before the given time.
+  virtual bool HasTurnSince(absl::Time) const { return false; }
 };
 
 // Identifies an answer that waits until the other copies have the changes. The actor layer chooses

@@ -1,6 +1,7 @@
 // Busy shards that are all on one node spread over the cluster, and then stay where they are. No
 // call may fail.
 #include <algorithm>
+#include <array>
 #include <set>
 
 #include "../seeds.h"
@@ -71,6 +72,24 @@ TEST_P(BusyShardsTest, SpreadOutAndThenStay) {
   EXPECT_EQ(LoggedMoves(), 2u);
   for (const char* name : {"a", "b", "c"}) EXPECT_EQ(cluster_->node(name).primaries(), 16u);
   ExpectNoMovesFor(absl::Seconds(140));  // Longer than the time for which a shard has to stay.
+  StopAndCheck(traffic_);
+}
+
+// A move keeps a shard closed for 100 ms if methods are running. Here the queued calls take longer
+// than that, or the turns of other shards delay the replication of the last changes.
+TEST_P(BusyShardsTest, SpreadOutAlthoughCallsQueueUp) {
+  const auto [turn_ms, callers] =
+      std::array{std::pair(60, 1), std::pair(10, 12), std::pair(2, 50)}[GetParam() % 3];
+  auto options = SlowTurns();
+  options.world.work.turn = absl::Milliseconds(turn_ms);
+  Start({"a", "b", "c"}, options);
+  LoadNodeA(4);
+  for (const auto& key : busy_) {
+    for (int i = 1; i < callers; ++i) Drive(traffic_, key);
+  }
+  EXPECT_TRUE(cluster_->RunUntil([&] { return MostOnOneNode() == 2; }, absl::Seconds(25)))
+      << cluster_->Describe();
+  EXPECT_EQ(LoggedMoves(), 2u);
   StopAndCheck(traffic_);
 }
 

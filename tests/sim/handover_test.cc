@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "../seeds.h"
+#include "clerk.h"
 #include "cluster_fixture.h"
 #include "relay.h"
 
@@ -20,6 +21,39 @@ class HandoverTest : public ClusterFixture {
   HandoverTest() {
     registry_.Host<RelayActor>();
     registry_.Host<HandActor>();
+    registry_.Host<ClerkActor>([this] { return kj::heap<ClerkActor>(office_); });
+  }
+
+  // The actors use office_, so they must end first.
+  void TearDown() override {
+    tasks_.set.reset();
+    cluster_.reset();
+  }
+
+  sim::ClusterOptions TurnsThatTake(absl::Duration time) {
+    auto options = Options();
+    options.config.shards = 48;
+    options.world.work = SimWork::Typical();
+    options.world.work.turn = time;
+    return options;
+  }
+  // Returns how long node b takes to leave the cluster.
+  absl::Duration LeaveB() {
+    const absl::Time began = Now();
+    cluster_->Leave("b");
+    EXPECT_TRUE(cluster_->RunUntil([&] { return !cluster_->has("b"); })) << cluster_->Describe();
+    return Now() - began;
+  }
+  // Calls `add` again after each answer. The answer is the number of calls that the actor has run,
+  // which shows that the calls run once each, and in the order in which they were made.
+  void KeepAdding(const std::string& key, std::function<Task<uint64_t>()> add) {
+    if (stop_) return;
+    ++open_;
+    tasks_.add(add().AsPromise().then([this, key, add, number = ++made_[key]](uint64_t value) {
+      EXPECT_EQ(value, number) << key;
+      --open_;
+      KeepAdding(key, add);
+    }));
   }
 
   void StartPassing() {
@@ -49,6 +83,8 @@ class HandoverTest : public ClusterFixture {
   }
   absl::Time Now() { return cluster_->world().machine("client").control().clock().Now(); }
 
+  ClerkOffice office_;
+  std::map<std::string, uint64_t> made_;
   int passed_ = 0;
   int open_ = 0;
   bool stop_ = false;
@@ -85,6 +121,67 @@ TEST_P(HandoverTest, OfANodeWithLongTurnsIsHardlyFelt) {
   StopPassing();
   EXPECT_LT(longest_, absl::Milliseconds(700));
   EXPECT_EQ(late, 8);
+}
+
+// Each node has calls for more than a second in the mailboxes of its actors. A Clerk has an
+// OnDeactivate(), and a Relay has none.
+TEST_P(HandoverTest, DoesNotWaitForQueuedCalls) {
+  Start({"a", "b", "c"}, TurnsThatTake(absl::Milliseconds(4)));
+  for (int i = 0; i < 900; ++i) {
+    const std::string key = "k" + std::to_string(i % 90);
+    KeepAdding(key, [this, key, i] {
+      return i % 2 == 0 ? client_->Get<Relay>(key).Add(1) : client_->Get<Clerk>(key).Add(1);
+    });
+  }
+  cluster_->Run(absl::Seconds(2));
+  EXPECT_LT(LeaveB(), absl::Seconds(2));
+  StopPassing();
+}
+
+// In each group, a method waits for a call that is queued behind 10 s of a client's calls.
+TEST_P(HandoverTest, RunsAQueuedCallForWhichAMethodWaits) {
+  Start({"a", "b", "c"});
+  const auto group = [](int i) { return "{g" + std::to_string(i) + "}"; };
+  for (int i = 0; i < 12 * 50; ++i) {
+    auto added = client_->Get<Relay>(group(i % 12) + "to").AddLater(200).AsPromise();
+    tasks_.add(added.then([this, key = group(i % 12)](uint64_t value) {
+      EXPECT_GT(value, std::exchange(made_[key], value)) << key;
+    }));
+  }
+  cluster_->Run(absl::Milliseconds(100));
+  for (int i = 0; i < 12; ++i) {
+    tasks_.add(client_->Get<Relay>(group(i) + "from").Pass(group(i) + "to").AsPromise());
+  }
+  // The node may first wait for 5 s, if it takes the calling methods for long ones.
+  EXPECT_LT(LeaveB(), absl::Seconds(7));
+  cluster_->Run(absl::Seconds(7));
+  for (int i = 0; i < 12; ++i) {
+    EXPECT_EQ(cluster_->Await(client_->Get<Relay>(group(i) + "to").Value()), 51u);
+  }
+}
+
+// The nodes are so busy that every method waits for a long time for the actor that it has called.
+TEST_P(HandoverTest, OfAnOverloadedNodeWhoseActorsCallEachOtherEndsInTime) {
+  Start({"a", "b", "c"}, TurnsThatTake(absl::Milliseconds(20)));
+  StartPassing();
+  cluster_->Run(absl::Seconds(2));
+  EXPECT_LT(LeaveB(), absl::Seconds(15));
+  StopPassing();
+}
+
+// At any time, each shard has a method that has been running for a long time.
+TEST_P(HandoverTest, OfANodeWithOneLongTurnAfterAnotherEndsInTime) {
+  Start({"a", "b", "c"});
+  for (int i = 0; i < 200; ++i) {
+    const std::string key = "slow" + std::to_string(i % 100);
+    KeepAdding(key, [this, key] { return client_->Get<Relay>(key).AddLater(1500); });
+    cluster_->Run(absl::Milliseconds(15));
+  }
+  EXPECT_LT(LeaveB(), absl::Seconds(20));
+  StopPassing();
+  EXPECT_THAT(
+      cluster_->world().log().lines(),
+      ::testing::Contains(::testing::ContainsRegex("move of a shard is given up.*addLater")));
 }
 
 TEST_P(HandoverTest, ToNodesThatJoinIsHardlyFelt) {
