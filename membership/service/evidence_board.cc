@@ -182,6 +182,8 @@ std::vector<Command> EvidenceBoard::TakeCut(absl::Time now, const ClusterState& 
     const Verdict verdict = Judge(now, map, name, last_sign);
     if (verdict == Verdict::kNothing) {
       subject.shown = absl::InfiniteFuture();
+      const absl::Time stranded_for_long = subject.stranded + options_.stranded;
+      if (stranded_for_long > now) wake_ = std::min(wake_, stranded_for_long);
       continue;
     }
     subject.shown = std::min(subject.shown, now);

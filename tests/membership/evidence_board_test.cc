@@ -55,6 +55,16 @@ TEST_F(EvidenceBoardTest, OneObserverShowsNothing) {
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
 }
 
+TEST_F(EvidenceBoardTest, AnEarlierCutDoesNotForgetAStrandedNode) {
+  Say("a", "e", Sighting::kStranded);
+  Say("a", "d", Sighting::kLost);
+  now_ = board_.wake();
+  EXPECT_TRUE(Cut().empty());
+  ASSERT_EQ(board_.wake(), kFirstReport + EvidenceOptions().stranded);
+  now_ = board_.wake();
+  EXPECT_EQ(Cut().size(), 1u);
+}
+
 TEST_F(EvidenceBoardTest, TwoObserversAndARefusalShow) {
   Say("a", "e", Sighting::kLost);
   Say("b", "e", Sighting::kLost);

@@ -247,6 +247,27 @@ TEST_P(ClusterTest, APrimaryThatReachesNoMajorityIsReplacedThoughAnotherReachesI
   EXPECT_EQ(Add(key), 2u);
 }
 
+// On a busy computer, a node may get no answer from the voters for a second or two.
+TEST_P(ClusterTest, ASlowerProfileGivesANodeThatReachesNoMajorityMoreTime) {
+  auto options = Options();
+  options.node.membership.swim = LanProfile();
+  Start({"a", "b", "c", "d", "e", "f", "g"}, options);
+  auto others = cluster_->names();  // The nodes that are not voters.
+  for (const VoterId& voter : cluster_->NewestMap()->voters) std::erase(others, voter.node);
+  ASSERT_EQ(others.size(), 2u);
+  Traffic traffic;
+  DriveMany(traffic, 40);
+  for (const auto& name : cluster_->names()) {
+    if (name != others[0] && name != others[1]) cluster_->world().Cut(others[0], name);
+  }
+  const auto fenced = [&] {
+    return cluster_->NewestMap()->FindNode(others[0])->state == NodeState::kFenced;
+  };
+  EXPECT_FALSE(cluster_->RunUntil(fenced, absl::Seconds(4)));
+  EXPECT_TRUE(cluster_->RunUntil(fenced, absl::Seconds(3))) << cluster_->Describe();
+  StopAndCheck(traffic);
+}
+
 TEST_P(ClusterTest, AMethodThatThrowsChangesNothing) {
   Start({"a", "b", "c"});
   EXPECT_EQ(Add("x"), 1u);
