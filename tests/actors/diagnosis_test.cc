@@ -11,7 +11,7 @@ using testing::HasSubstr;
 const absl::Time kHere = absl::FromUnixSeconds(1'800'000'000);
 
 // Returns a status report of three healthy nodes.
-StatusReport Report() {
+StatusReport HealthyReport() {
   StatusReport report;
   report.config.replicas = report.copies_possible = 3;
   report.nodes_up = 3;
@@ -48,51 +48,53 @@ std::string Wrong(const StatusReport& report, Grade grade) {
   return out;
 }
 
-TEST(Diagnose, FindsNothingWrongWithGoodNodes) { EXPECT_EQ(Wrong(Report(), Grade::kGood), "none"); }
+TEST(Diagnose, FindsNothingWrongWithGoodNodes) {
+  EXPECT_EQ(Wrong(HealthyReport(), Grade::kGood), "none");
+}
 
 TEST(Diagnose, NamesTheNodeWhoseClockIsWrong) {
-  auto report = Report();
+  auto report = HealthyReport();
   report.nodes[1].answer.clock = kHere - absl::Seconds(90);
   EXPECT_THAT(Wrong(report, Grade::kBad),
               HasSubstr("the clock of n2 is 90.0 s behind the clocks of other nodes"));
 }
 
 TEST(Diagnose, KnowsWhenItsOwnClockIsWrong) {
-  auto report = Report();
+  auto report = HealthyReport();
   for (auto& node : report.nodes) node.answer.clock = kHere - absl::Seconds(90);
   EXPECT_THAT(Wrong(report, Grade::kWarning),
               HasSubstr("the clock of this computer is 90.0 s ahead of the clocks of the nodes"));
 }
 
 TEST(Diagnose, NamesLowLimitsAndFullDisks) {
-  auto report = Report();
+  auto report = HealthyReport();
   report.nodes[0].answer.figures.files_max = 1024;
   EXPECT_THAT(Wrong(report, Grade::kWarning), HasSubstr("n1 may open only 1024 files"));
-  report = Report();
+  report = HealthyReport();
   report.nodes[0].answer.figures.open_files = 65000;
   EXPECT_THAT(Wrong(report, Grade::kBad), HasSubstr("n1 has opened 65000 of 65536 files"));
-  report = Report();
+  report = HealthyReport();
   report.nodes[2].answer.figures.disk_free = 5;
   EXPECT_THAT(Wrong(report, Grade::kBad), HasSubstr("the disk of n3 has only"));
-  report = Report();
+  report = HealthyReport();
   report.nodes[2].answer.figures.resident_bytes = 1 << 30;
   EXPECT_THAT(Wrong(report, Grade::kBad), HasSubstr("n3 uses 1.1 GB of 1.1 GB of memory"));
 }
 
 TEST(Diagnose, NamesCertificatesThatExpireSoon) {
-  auto report = Report();
+  auto report = HealthyReport();
   report.nodes[0].answer.figures.certificates_end = kHere + absl::Hours(49);
   EXPECT_THAT(Wrong(report, Grade::kWarning), HasSubstr("a certificate of n1 expires in 2 days"));
 }
 
 TEST(Diagnose, NamesNodesOfAnotherVersion) {
-  auto report = Report();
+  auto report = HealthyReport();
   report.nodes[2].answer.version = "1.1";
   EXPECT_THAT(Wrong(report, Grade::kWarning), HasSubstr("1.0 on n1, n2; 1.1 on n3"));
 }
 
 TEST(Diagnose, NamesANodeWhoseGossipDoesNotReachTheOthers) {
-  auto report = Report();
+  auto report = HealthyReport();
   report.nodes[1].seen = "suspect";
   EXPECT_THAT(Wrong(report, Grade::kBad), HasSubstr("can reach 10.0.0.1:7100 by TCP and by UDP"));
 }

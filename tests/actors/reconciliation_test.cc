@@ -4,9 +4,8 @@
 
 #include <gtest/gtest.h>
 
-#include "troupe/actors/replication/backup.h"
-
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/replication/backup.h"
 
 namespace troupe {
 namespace {
@@ -98,7 +97,7 @@ TEST(ReportAssembly, IsWholeWithAllChunksInOrderAndWithNothingElse) {
 }
 
 // The first batch of a new primary has the whole state of each actor in which the copies differ.
-TEST(Reconciliation, ACopyTakesABatchWithAnyNumberOfChunksOnlyAsAWhole) {
+TEST_F(Reconciliation, ACopyTakesABatchWithAnyNumberOfChunksOnlyAsAWhole) {
   CopyState copy(0, 2, {});
   Backup backup(copy);
   const auto send = [&](ReplicaBody body) {
