@@ -79,9 +79,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     store.push_back(
         std::make_shared<std::string>(reinterpret_cast<const char*>(page.data()), page.size()));
   }
-  ActorPages pages("Fuzzed/key", [&store](uint64_t number) {
-    return number < store.size() ? store[number] : nullptr;
-  });
+  ActorPages pages(
+      "Fuzzed/key",
+      [&store](uint64_t number) { return number < store.size() ? store[number] : nullptr; },
+      [] { return size_t{0}; });
   if (!store.empty() && !MapPage::IsWellFormed(store[kHeadPage])) {
     fuzz::Require(!CanOpenMap(pages), "a map with a damaged head page does not seem empty");
   }
