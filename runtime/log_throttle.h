@@ -1,4 +1,4 @@
-// LogThrottle: lets one kind of log message through at most once in a given time, and counts the
+// LogThrottle: lets only a few log messages of one kind through in each period, and counts the
 // messages that it has held back.
 //
 // Reads no clock. Not thread-safe.
@@ -14,22 +14,28 @@ namespace troupe {
 
 class LogThrottle {
  public:
-  explicit LogThrottle(absl::Duration pause) : pause_(pause) {}
+  LogThrottle(uint32_t messages, absl::Duration period) : messages_(messages), period_(period) {}
 
   // If a message may be logged at `now`, returns how many were held back since the last one.
   // Otherwise counts this message as held back, and returns nothing.
   std::optional<uint64_t> Admit(absl::Time now) {
-    if (now < next_) {
+    if (now >= period_end_) {
+      period_end_ = now + period_;
+      admitted_ = 0;
+    }
+    if (admitted_ == messages_) {
       ++held_back_;
       return std::nullopt;
     }
-    next_ = now + pause_;
+    ++admitted_;
     return std::exchange(held_back_, 0);
   }
 
  private:
-  const absl::Duration pause_;
-  absl::Time next_ = absl::InfinitePast();
+  const uint32_t messages_;
+  const absl::Duration period_;
+  absl::Time period_end_ = absl::InfinitePast();
+  uint32_t admitted_ = 0;  // In this period.
   uint64_t held_back_ = 0;
 };
 

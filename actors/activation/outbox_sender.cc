@@ -288,7 +288,7 @@ bool OutboxSender::Queues::EndsWith(const Told& told, const kj::Exception& error
 
 // Lets the queue send its calls again after a pause, which grows with each failure. Logs the first
 // failure, and the failure with which the pause reaches its maximum, unless this worker has just
-// logged such a failure.
+// logged many such failures.
 void OutboxSender::Queues::Pause(ToldQueue& queue, const Told& told, const kj::Exception& error) {
   const auto before = std::exchange(queue.pause, kTellAgain.Next(queue.pause));
   const bool notable =

@@ -24,7 +24,7 @@ class RefusalLog {
 
  private:
   Host& host_;
-  LogThrottle throttle_{absl::Seconds(10)};
+  LogThrottle throttle_{1, absl::Seconds(10)};
 };
 
 }  // namespace troupe

@@ -33,7 +33,7 @@ struct WorkerSelf {
   SharedMap map = nullptr;  // Null before the first map.
   // Total time for which the event loop was blocked.
   absl::Duration stalled = absl::ZeroDuration();
-  LogThrottle retry_warnings{absl::Seconds(1)};
+  LogThrottle retry_warnings{10, absl::Seconds(10)};
 
   absl::Time Now() const { return host.clock().Now(); }
   uint64_t map_version() const { return map ? map->version : 0; }

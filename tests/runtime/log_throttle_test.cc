@@ -5,9 +5,10 @@
 namespace troupe {
 namespace {
 
-TEST(LogThrottle, LetsOneMessageThroughInEachPauseAndCountsTheOthers) {
-  LogThrottle throttle(absl::Seconds(1));
+TEST(LogThrottle, LetsAFewMessagesThroughInEachPeriodAndCountsTheOthers) {
+  LogThrottle throttle(2, absl::Seconds(1));
   const absl::Time start = absl::UnixEpoch();
+  EXPECT_EQ(throttle.Admit(start), 0u);
   EXPECT_EQ(throttle.Admit(start), 0u);
   EXPECT_EQ(throttle.Admit(start), std::nullopt);
   EXPECT_EQ(throttle.Admit(start + absl::Milliseconds(999)), std::nullopt);

@@ -179,9 +179,10 @@ TEST_P(HandoverTest, OfANodeWithOneLongTurnAfterAnotherEndsInTime) {
   }
   EXPECT_LT(LeaveB(), absl::Seconds(20));
   StopPassing();
-  EXPECT_THAT(
-      cluster_->world().log().lines(),
-      ::testing::Contains(::testing::ContainsRegex("move of a shard is given up.*addLater")));
+  EXPECT_THAT(cluster_->world().log().lines(),
+              ::testing::Contains(
+                  ::testing::AllOf(::testing::HasSubstr("the move of a shard is given up for now"),
+                                   ::testing::HasSubstr("addLater"))));
 }
 
 TEST_P(HandoverTest, ToNodesThatJoinIsHardlyFelt) {
