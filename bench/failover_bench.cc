@@ -30,6 +30,10 @@ std::vector<std::string> Words() {
   return out;
 }
 
+// Whether the actors are also read. A primary then has read leases, whose end the next primary must
+// wait for.
+enum class Reads : uint8_t { kNone, kBeforeEachKill };
+
 class FailoverBench {
  public:
   FailoverBench(const BenchSettings& settings, Report& report)
@@ -37,7 +41,7 @@ class FailoverBench {
 
   // The names of the results contain `where`. `p50_ms` is the target for the median wait.
   void Run(const std::string& where, std::vector<NodePlace> places,
-           std::vector<std::string> arguments, double p50_ms) {
+           std::vector<std::string> arguments, double p50_ms, Reads reads = Reads::kNone) {
     auto machine = troupe::UvMachine::Create({.node = "bench"});
     KJ_REQUIRE(machine.ok(), machine.status().ToString().c_str());
     auto& scope = (*machine)->wait_scope();
@@ -48,7 +52,7 @@ class FailoverBench {
     KillRun run((*machine)->control(), cluster, words_, kCallsInFlight, [](const std::string&) {});
     run.Found().Wait(scope);
     run.load().Start();
-    auto kills = KillAll(run, cluster).Wait(scope);
+    auto kills = KillAll(run, cluster, reads).Wait(scope);
     run.load().StopAfterPass();
     run.load().Done().wait(scope);
     std::map<std::string, uint64_t> expected;
@@ -58,11 +62,18 @@ class FailoverBench {
   }
 
  private:
-  troupe::Task<std::vector<KillReport>> KillAll(KillRun& run, ClusterProcesses& cluster) {
+  troupe::Task<std::vector<KillReport>> KillAll(KillRun& run, ClusterProcesses& cluster,
+                                                Reads reads) {
+    std::map<std::string, uint64_t> all_words;
+    for (const auto& word : words_) all_words[word] = 0;
     std::vector<KillReport> kills;
     const int count = settings_.length == Length::kQuick ? std::min(kQuickKills, settings_.kills)
                                                          : settings_.kills;
     for (int i = 0; i < count; ++i) {
+      if (reads == Reads::kBeforeEachKill) {
+        auto read = run.Compare(all_words);
+        [[maybe_unused]] const KillTally unfinished = co_await read;
+      }
       auto calm = run.Sleep(absl::Milliseconds(300 + static_cast<int64_t>(random_.Below(600))));
       co_await calm;
       auto killed = run.Kill(random_.Below(cluster.nodes().size()));
@@ -131,5 +142,7 @@ void RunFailoverBench(const BenchSettings& settings, Report& report) {
                       .network_namespace = (*lab)->descriptor(i)});
   }
   const InNamespace inside((*lab)->descriptor(kNodes));
-  bench.Run("namespaces", std::move(places), {"--insecure"}, 150);
+  bench.Run("namespaces", places, {"--insecure"}, 150);
+  report.Begin("failover, the same, but all actors are read before each kill");
+  bench.Run("namespaces_read", std::move(places), {"--insecure"}, 150, Reads::kBeforeEachKill);
 }
