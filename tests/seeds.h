@@ -15,10 +15,10 @@ inline uint64_t FromEnvironment(const char* name, uint64_t otherwise) {
 }
 
 // Returns the size of a test, such as its number of seeds: `short_size` in `./dev test`, and
-// `full_size` with TROUPE_TEST_SIZE=full, which `.ci/run` sets. Do not shorten a size that a test
+// `full_size` with TEST_SIZE=full, which `.ci/run` sets. Do not shorten a size that a test
 // needs in order to show a certain fault.
 inline uint64_t ShortOrFull(uint64_t short_size, uint64_t full_size) {
-  const char* size = std::getenv("TROUPE_TEST_SIZE");
+  const char* size = std::getenv("TEST_SIZE");
   return size != nullptr && std::string_view(size) == "full" ? full_size : short_size;
 }
 

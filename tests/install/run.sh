@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # run.sh BUILD CXX: installs the build into a temporary directory, and builds user projects with the
-# installed copy alone. The first project is made by `troupe new`. With TROUPE_TEST_SIZE=full, this
+# installed copy alone. The first project is made by `troupe new`. With TEST_SIZE=full, this
 # folder, samples/counter and samples/pi follow. Runs their tests and programs. Then builds two of
 # them again with pkg-config, without CMake.
 set -euo pipefail
@@ -28,7 +28,7 @@ build_project() {
 build_project my-shop
 ctest --test-dir "$work/my-shop/build" --output-on-failure --no-tests=error
 "$work/my-shop/build/my-shop" --help >/dev/null
-[[ ${TROUPE_TEST_SIZE:-} == full ]] || exit 0
+[[ ${TEST_SIZE:-} == full ]] || exit 0
 
 copy_project "$here"
 build_project install
