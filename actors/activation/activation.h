@@ -210,7 +210,6 @@ class Activation final : private ActorTurns,
 
   // ---- activation_end.cc: deadlines, and the end of the activation
   void CheckDeadlines(absl::Time now);
-  void EndLateLetters(absl::Time now);
   void EndWhatNeverEnds(absl::Time now);
   void EndOpenTurn(const kj::Exception& why);
   bool Leaving() const;

@@ -43,26 +43,16 @@ bool Activation::Look(absl::Time now) {
 // ---- Calls whose deadline has passed
 
 void Activation::CheckDeadlines(absl::Time now) {
-  if (now >= mailbox_.first_deadline()) EndLateLetters(now);
+  if (now >= mailbox_.first_deadline()) {
+    calls_.EndLateCalls(mailbox_, now, [this] {
+      return absl::StrCat(turn_ ? absl::StrCat(", running: ", Running()) : "", lock_.WhoHolds());
+    });
+  }
   if (turn_ && turn_->call.get() && turn_->call->deadline() <= now) {
     if (self_.mutations.cancel_ends_turn) return EndMutating(Failed("cancelled"));
     turn_->call->Finish(StillRunning(self_, *turn_->call));
   }
   if (turn_) turn_->nested.CheckDeadlines(now, [this] { return Running(); });
-}
-
-void Activation::EndLateLetters(absl::Time now) {
-  const size_t waiting = mailbox_.size();
-  auto late =
-      mailbox_.TakeLate(now, [this, now](kj::Own<InboundCall>& call) { calls_.PassOn(call, now); });
-  const std::string why_full = late.empty() ? "" : calls_.room().WhyFull();
-  for (auto& call : late) {
-    const auto why =
-        absl::StrCat(self_.Describe(*call), " did not get its turn before its deadline: ", waiting,
-                     " calls wait", turn_ ? absl::StrCat(", running: ", Running()) : "",
-                     lock_.WhoHolds(), why_full);
-    calls_.EndLate(kj::mv(call), why);
-  }
 }
 
 // ---- Turns that last too long

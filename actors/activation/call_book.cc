@@ -248,6 +248,18 @@ bool CallBook::PassOnOutdated(kj::Own<InboundCall>& place, absl::Time now) {
   return false;
 }
 
+void CallBook::EndLateCalls(Mailbox& mailbox, absl::Time now, kj::Function<std::string()> blocker) {
+  const size_t waiting = mailbox.size();
+  auto late = mailbox.TakeLate(now, [this, now](kj::Own<InboundCall>& call) { PassOn(call, now); });
+  const std::string why_full = late.empty() ? "" : room_.WhyFull();
+  for (auto& call : late) {
+    const auto why =
+        absl::StrCat(self_.Describe(*call), " did not get its turn before its deadline: ", waiting,
+                     " calls wait", blocker(), why_full);
+    EndLate(kj::mv(call), why);
+  }
+}
+
 void CallBook::EndLate(kj::Own<InboundCall> call, const std::string& why) {
   if (self_.mutations.place_of_first_arrival) {
     FinishRepeats(call->header().id, Moved{});

@@ -15,6 +15,7 @@
 #include "absl/time/time.h"
 #include "troupe/actors/activation/actor_self.h"
 #include "troupe/actors/activation/kept_state.h"
+#include "troupe/actors/activation/mailbox.h"
 #include "troupe/actors/activation/record_room.h"
 
 namespace troupe {
@@ -49,6 +50,9 @@ class CallBook {
   // If the deadline of a queued call has passed, gives its place in the mailbox to a repeat of the
   // call that has time left.
   void PassOn(kj::Own<InboundCall>& place, absl::Time now);
+  // Ends all calls in the mailbox whose deadline has passed. `blocker` returns the part of the
+  // error text that says what the calls have waited for.
+  void EndLateCalls(Mailbox& mailbox, absl::Time now, kj::Function<std::string()> blocker);
   void EndLate(kj::Own<InboundCall> call, const std::string& why);
   // Returns true if an earlier run of the call was cut short by a failover, after Persisted() had
   // saved some of its changes (P6.8).

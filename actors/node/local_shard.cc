@@ -21,8 +21,6 @@ constexpr size_t kRemindedAtOnce = 256;
 constexpr absl::Duration kSetBack = absl::Seconds(1);
 constexpr size_t kForgottenAtOnce = 1024;
 constexpr absl::Duration kYield = absl::Milliseconds(500);
-// A shard logs at most this often that its move was given up.
-constexpr absl::Duration kLogGiveUpEvery = absl::Seconds(10);
 // How often erased actors are removed from the copies.
 constexpr absl::Duration kForgetEvery = absl::Minutes(1);
 
@@ -38,30 +36,15 @@ LocalShard::LocalShard(Host& host, const Registry& registry, Worker& worker, Sha
       self_(self),
       mutations_(options.mutations == nullptr ? kNoMutations : *options.mutations),
       replica_(shard, self, options, *this),
-      journal_(std::move(journal)) {
-  if (journal_ != nullptr) Restore();
+      disk_(worker, std::move(journal)) {
+  if (!disk_.durable()) return;
+  disk_.Restore([this] { return worker_.map().shards[shard_].lineage; },
+                [this](RestoredCopy restored) { Begin(std::move(restored)); });
 }
 
 // ---- The disk
 
-void LocalShard::Restore() {
-  restoring_ = true;
-  auto read = [this] {
-    return journal_->Load().then([this](RestoredCopy&& restored) -> kj::Promise<void> {
-      if (restored.lineage == worker_.map().shards[shard_].lineage || restored.lineage == 0) {
-        Begin(std::move(restored));
-        return kj::READY_NOW;
-      }
-      // The shard has lost its state and was started again empty after these data were written to
-      // disk. Delete the data (P3.1).
-      return journal_->Erase().then([this] { Begin(RestoredCopy()); });
-    });
-  };
-  disk_tasks_.add(worker_.ReadInTurn(std::move(read)));
-}
-
 void LocalShard::Begin(RestoredCopy restored) {
-  restoring_ = false;
   replica_.Restore(host_.clock().Now(), std::move(restored));
   OnMap(worker_.map());
   worker_.Touch(shard_);
@@ -69,22 +52,20 @@ void LocalShard::Begin(RestoredCopy restored) {
 
 void LocalShard::ToDisk(const DiskWrite& write) {
   worker_.Wake();  // The next tick notices if the disk is full.
-  disk_tasks_.add(journal_->Write(write).then([this, number = write.number] {
+  disk_.Write(write, [this, number = write.number] {
     ReplicaEffects effects;
     replica_.OnWritten(host_.clock().Now(), number, effects);
     Perform(effects);
     worker_.Touch(shard_);
-  }));
+  });
 }
-
-void LocalShard::taskFailed(kj::Exception&& exception) { worker_.OnDiskFailure(Words(exception)); }
 
 // ---- Maps, messages and time
 
 void LocalShard::OnMap(const ClusterState& map) {
   const bool leads = map.shards[shard_].primary == self_;
   if (!std::exchange(answers_.leads, leads) && leads) answers_.went_on = host_.clock().Now();
-  if (restoring_) return;  // Begin() calls OnMap() again.
+  if (restoring()) return;  // Begin() calls OnMap() again.
   ReplicaEffects effects;
   replica_.OnMap(host_.clock().Now(), ViewOf(map, shard_, self_), effects);
   Perform(effects);
@@ -92,7 +73,7 @@ void LocalShard::OnMap(const ClusterState& map) {
 }
 
 void LocalShard::OnMessage(CopyId from, const ReplicaMessage& message) {
-  if (restoring_) return;  // The message will be sent again.
+  if (restoring()) return;  // The message will be sent again.
   ReplicaEffects effects;
   replica_.OnMessage(host_.clock().Now(), from, message, effects);
   Perform(effects);
@@ -111,7 +92,7 @@ void LocalShard::OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silenc
 }
 
 void LocalShard::SetNoRoom(absl::Time now, bool no_room) {
-  if (journal_ == nullptr) return;
+  if (!disk_.durable()) return;
   replica_.SetNoRoom(now, no_room);
   ForgetDeadline();
 }
@@ -124,7 +105,7 @@ void LocalShard::ForgetDeadline() {
 
 void LocalShard::Tick(absl::Time now, absl::Duration stalled) {
   if (reminders_.due.size() > 0) RemindDue();
-  if (paused() && now >= paused_until_) EndPause();
+  if (paused() && now >= export_.paused_until()) EndPause();
   if (tracer_.follows_any()) tracer_.ForgetUnasked();
   if (admitting_ && now >= forgotten_ + kForgetEvery) ForgetErased(now);
   if (deadline_ == absl::InfinitePast()) deadline_ = replica_.NextDeadline();
@@ -147,7 +128,7 @@ void LocalShard::CheckDeadlines(absl::Time now) {
 }
 
 absl::Time LocalShard::NextWork(absl::Time now) const {
-  const bool starts_or_moves = restoring_ || (replica_.epoch() != 0 && !admitting_);
+  const bool starts_or_moves = restoring() || (replica_.epoch() != 0 && !admitting_);
   if (starts_or_moves || !parked_.calls.empty() || paused()) return now;
   const absl::Time next =
       std::min(deadline_ == absl::InfinitePast() ? replica_.NextDeadline() : deadline_,
@@ -239,9 +220,7 @@ void LocalShard::OnServing(const ServingChange& change) {
 }
 
 void LocalShard::LogMoveGivenUp() {
-  const absl::Time now = host_.clock().Now();
-  if (now < gave_up_logged_ + kLogGiveUpEvery) return;
-  gave_up_logged_ = now;
+  if (!parked_.give_ups.Admit(host_.clock().Now())) return;
   std::vector<std::string> turns;
   AddOpenTurns(turns, 1);
   host_.log().Info(

@@ -19,6 +19,7 @@
 #include "troupe/actors/calls/lane_order.h"
 #include "troupe/actors/node/activations.h"
 #include "troupe/actors/node/call_tracer.h"
+#include "troupe/actors/node/shard_disk.h"
 #include "troupe/actors/registry.h"
 #include "troupe/actors/replication/shard_export.h"
 #include "troupe/actors/replication/shard_journal.h"
@@ -27,15 +28,14 @@
 #include "troupe/actors/state/replica_mutations.h"
 #include "troupe/actors/state/watch_index.h"
 #include "troupe/runtime/host.h"
+#include "troupe/runtime/log_throttle.h"
 
 namespace troupe {
 
-class LocalShard final : private ActorSource,
-                         private Activation::Shard,
-                         private kj::TaskSet::ErrorHandler {
+class LocalShard final : private ActorSource, private Activation::Shard {
  public:
   // What a copy can ask of its worker. The worker outlives the copy.
-  class Worker : public ActivationWorker {
+  class Worker : public ActivationWorker, public ShardDisk::Worker {
    public:
     virtual void SendTo(CopyId copy, ReplicaMessage message) = 0;
     // Sends a command that changes the cluster map to the coordinator. The ShardReplica repeats the
@@ -45,11 +45,6 @@ class LocalShard final : private ActorSource,
     // copy is still the primary (P4.2). Then calls OnConfirmed() of the shard with `id` and this
     // map.
     virtual void ConfirmRead(ShardId shard, uint64_t id) = 0;
-    // Calls `read`, which reads the data of one shard from the disk. Before that, waits until the
-    // reads of other shards that were requested earlier are done.
-    virtual kj::Promise<void> ReadInTurn(kj::Function<kj::Promise<void>()> read) = 0;
-    // Called if the disk has failed, or if its data cannot be used. This process must then end.
-    virtual void OnDiskFailure(std::string why) = 0;
     // Makes the worker call EndLoopTurn() at the end of this turn of the event loop.
     virtual void Touch(ShardId shard) = 0;
     // Makes an idle worker call Tick() and CheckDeadlines() at the full rate again.
@@ -99,7 +94,7 @@ class LocalShard final : private ActorSource,
   // these checkpoints are not on all in-sync copies yet. The caller repeats the call until it is 0.
   size_t SecureCheckpoints() { return activations_.SecureCheckpoints(); }
 
-  bool restoring() const { return restoring_; }
+  bool restoring() const { return disk_.restoring(); }
   ShardReplica& replica() { return replica_; }
   const ShardReplica& replica() const { return replica_; }
   void CollectFor(absl::Time now, CopyId peer);
@@ -149,7 +144,7 @@ class LocalShard final : private ActorSource,
   ReadTicket StartRead() override;
   const ReplicaMutations& mutations() const override { return mutations_; }
   std::string WhyNoRoom() const override { return replica_.WhyNoRoom(); }
-  bool paused() const override { return paused_until_ != absl::InfinitePast(); }
+  bool paused() const override { return export_.paused(); }
   void LookAfter(Activation& activation) override {
     activations_.LookAfter(activation);
     worker_.MarkDue(shard_);
@@ -167,7 +162,6 @@ class LocalShard final : private ActorSource,
     watches_.Set(actor, watches);
   }
 
-  void Restore();
   void Begin(RestoredCopy restored);
   void ToDisk(const DiskWrite& write);
   void Perform(ReplicaEffects& effects);
@@ -191,9 +185,6 @@ class LocalShard final : private ActorSource,
   void RemindDue();
   void CompareWatches();
   void ForgetErased(absl::Time now);
-  // Called when a disk operation has failed. The process must then end, because it is not known
-  // which data of this copy are on the disk.
-  void taskFailed(kj::Exception&& exception) override;
 
   Host& host_;
   const Registry& registry_;
@@ -202,8 +193,6 @@ class LocalShard final : private ActorSource,
   const CopyId self_;
   const ReplicaMutations mutations_;
   ShardReplica replica_;
-  const std::unique_ptr<ShardJournal> journal_;  // Null if the shard is not durable.
-  bool restoring_ = false;                       // The copy's data is still being read from disk.
   // When `replica_` next needs a Tick(). InfinitePast if this time is not known, and `replica_`
   // must be asked for it.
   absl::Time deadline_ = absl::InfinitePast();
@@ -230,8 +219,8 @@ class LocalShard final : private ActorSource,
     // Until this time, calls that actors make still run, although the shard is about to move and
     // new calls of clients already wait.
     absl::Time yields_until = absl::InfinitePast();
+    LogThrottle give_ups{1, absl::Seconds(10)};  // For the log line about a move that is given up.
   } parked_;
-  absl::Time gave_up_logged_ = absl::InfinitePast();  // When LogMoveGivenUp() last wrote a line.
 
   // The reminders of all actors of the shard, active or not.
   struct {
@@ -240,13 +229,9 @@ class LocalShard final : private ActorSource,
   } reminders_;
   CallTracer tracer_{host_.clock()};
   ShardExport export_{replica_};
-  // While `troupe backup` pauses the shard, new calls of clients, timers and reminders wait until
-  // this time. So the command finds a moment in which no actor runs a method. InfinitePast if there
-  // is no pause.
-  absl::Time paused_until_ = absl::InfinitePast();
   WatchIndex watches_;                           // Which actors and nodes the shard's actors watch.
   absl::Time forgotten_ = absl::InfinitePast();  // When erased actors were last removed.
-  kj::TaskSet disk_tasks_{*this};                // Must stay last: its tasks use the other members.
+  ShardDisk disk_;                               // Must stay last: its tasks use the other members.
 };
 
 }  // namespace troupe

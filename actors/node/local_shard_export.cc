@@ -61,7 +61,7 @@ void LocalShard::Export(kj::Own<InboundCall> call) {
   size_t open_checkpoints = 0;
   switch (request.which()) {
     case wire::ExportRequest::PAUSE:
-      paused_until_ = now + kPause;
+      export_.Pause(now + kPause);
       open_checkpoints = SecureCheckpoints();
       worker_.MarkDue(shard_);
       break;
@@ -86,7 +86,7 @@ void LocalShard::Export(kj::Own<InboundCall> call) {
 }
 
 void LocalShard::EndPause() {
-  paused_until_ = absl::InfinitePast();
+  export_.EndPause();
   Unpark();
 }
 

@@ -34,6 +34,13 @@ class ShardExport {
   // transaction is under way.
   bool IsQuiet() const;
 
+  // While `troupe backup` pauses the shard, new calls of clients, timers and reminders wait. So the
+  // command finds a moment in which no actor runs a method.
+  void Pause(absl::Time until) { paused_until_ = until; }
+  void EndPause() { paused_until_ = absl::InfinitePast(); }
+  bool paused() const { return paused_until_ != absl::InfinitePast(); }
+  absl::Time paused_until() const { return paused_until_; }
+
  private:
   struct Export {
     uint64_t number = 0;
@@ -44,6 +51,7 @@ class ShardExport {
 
   const ShardReplica& replica_;
   uint64_t begun_ = 0;
+  absl::Time paused_until_ = absl::InfinitePast();
   std::vector<Export> exports_;
 };
 
