@@ -131,7 +131,8 @@ void Activation::StayAfterAll() {
     retirement_.why = Retirement::Why::kNone;
   }
   if (mailbox_.empty()) return;
-  // Start the held-back turns later. Their calls must not overtake calls that wait in the shard.
+  // Run the held-back turns only after the shard has delivered its parked calls. Otherwise the
+  // calls that these turns make could overtake the parked ones.
   tasks_.add(kj::evalLater([this] {
     if (!self_.stopped) RunReady();
   }));

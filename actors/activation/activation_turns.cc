@@ -75,7 +75,8 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
   call->NoteBegin();
   turn_->call = kj::mv(call);
   // After a failed checkpoint, this call fails instead of running, so that a caller learns of it.
-  const auto lost = object_.TakeCheckpointError();
+  // A Tell() call runs, because nobody would see its error.
+  const auto lost = ToldCall(header.id) == nullptr ? object_.TakeCheckpointError() : nullptr;
   auto running = lost != nullptr ? kj::Promise<void>(kj::mv(*lost))
                                  : object_.Dispatch(*turn_->call, *turn_->context);
   if (IsReadyNow(running) && turn_->nested.empty()) return AnswerTurn(nullptr);

@@ -60,7 +60,7 @@ bool ActorObject::SaveLater() {
   // Changes of a StateMap are always saved at once. The rest of the state is then saved, too, so
   // that both show the same moment.
   const bool paged = self_.pages != nullptr && self_.pages->has_unsaved();
-  // In these cases, the last checkpoint may have been taken already.
+  // Save at once if the object may soon be removed or backed up: no checkpoint may follow.
   const bool last = self_.shard.moving() || self_.shard.paused() || self_.worker.draining() ||
                     kept_.turn->deactivates;
   if (paged || last) return false;
@@ -125,6 +125,8 @@ kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before) {
     }
     kept_.state = std::make_shared<const std::string>(std::move(bytes));
     kept_.moved.state = true;
+    // If the object whose checkpoint has failed is saved after all, no step is lost.
+    if (steps_.of_object > 0) checkpoint_error_ = nullptr;
     if (paged) self_.pages->Save();
   });
   KJ_IF_MAYBE (e, failure) {
@@ -134,8 +136,6 @@ kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before) {
         " loses its $Troupe.checkpointed calls since the last checkpoint: ", Words(*e)));
   }
   unsaved_ = false;
-  // If the object whose checkpoint has failed is saved after all, no step is lost.
-  if (steps_.of_object > 0) checkpoint_error_ = nullptr;
   return nullptr;
 }
 

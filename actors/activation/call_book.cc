@@ -119,10 +119,12 @@ bool CallBook::AnswerIfKnown(kj::Own<InboundCall>& call, uint64_t argument_hash)
       return true;
     case RecordLookup::Kind::kKnown:
       if (RunsFrom(*call, found)) return false;
-      // Adopt() makes calls from before the caller's failover stale. The call of a turn that must
-      // run again (P6.21) may be one of them. The copies get the change with the next batch.
+      // Adopt() notes the caller's new epoch, so calls of older epochs are refused from then on.
+      // Skip it while a turn for such a call may have to run again (P6.21).
       if (const auto* by = std::get_if<ActorCall>(&id); by != nullptr && !kept_.begins_anew) {
-        kept_.records.Adopt(self_.Now(), *by);
+        const auto other = open_.lower_bound({by->caller, Id128(), 0});
+        const bool has_open_call = other != open_.end() && std::get<0>(other->first) == by->caller;
+        if (!kept_.open() || !has_open_call) kept_.records.Adopt(self_.Now(), *by);
       }
       AnswerRecorded(kj::mv(call), *found.record);
       return true;

@@ -75,7 +75,8 @@ void Callees::SendMarksToListed() {
     it->second.sending_mark = true;
     auto tell = [this, callee, mark]() -> kj::Promise<void> {
       if (self_.stopped || self_.caller.IsIdle(callee)) return Tell(callee, mark);
-      // The message would make calls stale that the turn has made without waiting for them.
+      // Calls to the callee are still unanswered. If it got the mark now, it could refuse them as
+      // Stale. SendMarks() tells it later.
       called_.at(callee).sending_mark = false;
       return kj::READY_NOW;
     };

@@ -83,7 +83,8 @@ bool RecordRoom::IsFilledByCallerOf(const InboundCall& call) const {
   const auto* by = std::get_if<ActorCall>(&call.header().id);
   if (by == nullptr || by->told) return false;
   const size_t of_turn = kept_.records.CountOfTurn(*by);
-  // The caller's other records are from before a failover, and stay for minutes.
+  // Waiting is also useless if the caller fills the table with records from before its failover,
+  // because those stay for minutes.
   return of_turn >= kMost ||
          (of_turn > 0 && kept_.records.CountOf(by->caller) >= kMost && !HasRoomFor(call));
 }

@@ -126,8 +126,9 @@ bool Activations::AnyBusy() const {
 }
 
 bool Activations::AnyRunning() const {
-  return std::any_of(by_actor_.begin(), by_actor_.end(),
-                     [](const auto& entry) { return entry.second->running(); });
+  return std::ranges::any_of(looked_after_, [](const Activation* activation) {
+    return activation != nullptr && activation->running();
+  });
 }
 
 bool Activations::AnyTurnSince(absl::Time long_ago) const {

@@ -192,7 +192,7 @@ bool LocalShard::Awaited(const InboundCall& call) const {
 }
 
 bool LocalShard::TurnsNeed(const Mailbox& mailbox) const {
-  // A call with `by_actor` need not say who waits for it, so it may be a turn of this shard.
+  // A call with `by_actor` may not name the turns that wait for it. So assume that one waits.
   const auto awaited = [this](const InboundCall& call) {
     return call.header().by_actor || Awaited(call);
   };

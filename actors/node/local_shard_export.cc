@@ -70,6 +70,7 @@ void LocalShard::Export(kj::Own<InboundCall> call) {
       break;
     case wire::ExportRequest::COPY:
       out.setExport(export_.Copy(now));
+      ForgetDeadline();  // The actors that Copy() has unpacked must be packed again.
       break;
     case wire::ExportRequest::PAGE:
       done =

@@ -110,8 +110,8 @@ bool ReplicaTraffic::disturbs_rest() const {
   return mutations == nullptr || !mutations->rest_undisturbed;
 }
 
-// The times are multiples of the interval, like those of the primaries' own heartbeats. So both
-// kinds share their frames when the primaries renew short leases.
+// Sends at multiples of 100 ms. Primaries renew short leases at multiples of 50 ms, so their
+// heartbeats go into the same frame.
 void ReplicaTraffic::SendHeartbeats(absl::Time now) {
   if (now < next_heartbeats_ || copies_.backups().empty()) return;
   next_heartbeats_ =

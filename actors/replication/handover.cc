@@ -75,10 +75,12 @@ void Handover::Proceed(absl::Time now, ReplicaEffects& out) {
   if (move_->stage == Move::Stage::kWaiting) {
     const absl::Duration wait = leisurely ? kMoveWait : kMoveWaitOfDrain;
     if (source_.Busy() && now < move_->since + wait) return;
-    // Do not wait for methods that have begun later. A busy shard may always have a long one.
+    // Wait only for methods that began before this move. On a busy shard, some later method may
+    // always be running for long.
     move_->endless_turn =
         !leisurely && source_.HasTurnSince(std::min(move_->since, now - kDelaysMove));
     if (move_->endless_turn && now < move_->since + copy_.options.move_limit) return;
+    if (move_->endless_turn) drain_closed_ = std::min(drain_closed_, kDrainClosed.max);
     move_->stage = Move::Stage::kDraining;
     move_->since = now;
     out.serving.push_back({ServingChange::Kind::kStopAdmit, led_.epoch, to});

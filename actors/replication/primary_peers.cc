@@ -206,8 +206,9 @@ ReplicaMessage Primary::Make(absl::Time now, CopyId to, ReplicaBody body) const 
           .short_lease = wants_lease && WantsShortLease(now, to)};
 }
 
-// A short lease ends between two heartbeats if the copy needs more than a heartbeat's interval for
-// an answer. So ask for one only if the copy has been fast, and no read has lacked a lease (P4.7).
+// If the copy needs longer than the heartbeat interval to answer, a short lease ends before it is
+// renewed. So ask for one only if the copy has been fast, and no read has had to ask the voters
+// lately (P4.7).
 bool Primary::WantsShortLease(absl::Time now, CopyId from) const {
   if (!copy_.pace.short_leases || confirmations_.AskedVotersLately(now)) return false;
   const ResponseTimes* times = copy_.options.response_times;
@@ -227,8 +228,8 @@ void Primary::Send(absl::Time now, CopyId to, Peer& peer, ReplicaBody body, Repl
 bool Primary::Rests(const Peer& peer) const {
   const bool answered = peer.asked != absl::InfinitePast() && !peer.unanswered.has_value();
   if (!copy_.pace.may_rest || !answered || peer.lost || peer.no_room) return false;
-  // A read under a valid lease does not make the worker ask for NextDeadline() again. So the rest
-  // begins only when the last lease has ended.
+  // Rest only after the last lease has ended. A read under a valid lease does not wake this
+  // primary, so it would not begin to renew the lease.
   if (confirmations_.WantsLeases(peer.asked) || peer.lease_until > peer.asked) return false;
   const bool all_in_sync = peers_.size() + 1 == entry().isr.size() && in_sync_.Enough();
   const bool changes_copies = in_sync_.pending() || handover_.under_way();
