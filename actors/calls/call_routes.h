@@ -52,7 +52,7 @@ class CallRoutes {
   const RouterSurroundings& surroundings_;
   const Boot self_;
   SharedMap map_;
-  // Cache of HostsOf(): for each type, the nodes in map_ that host it.
+  // Cache of NodesHosting(): for each type, the nodes in map_ that host it.
   std::map<uint64_t, std::vector<const NodeEntry*>> hosting_nodes_;
 };
 
