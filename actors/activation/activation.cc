@@ -20,11 +20,11 @@ namespace {
 // depth of such nested calls. A deeper call waits for the event loop.
 constexpr size_t kLocalDepthMax = 64;
 
-// Returns how many calls may wait at an actor before the call `id` is refused.
-size_t MailboxLimitFor(const CallId& id) {
-  const auto* call = std::get_if<ActorCall>(&id);
-  if (call == nullptr) return kMailboxMax;
-  return call->predecessor.IsZero() ? kMailboxOfActorsMax : kMailboxOfFollowersMax;
+// Returns how many calls may wait at an actor before `call` is refused.
+size_t MailboxLimitFor(const InboundCall& call) {
+  if (!IsFromActor(call)) return kMailboxMax;
+  const auto* id = std::get_if<ActorCall>(&call.header().id);
+  return id == nullptr || id->predecessor.IsZero() ? kMailboxOfActorsMax : kMailboxOfFollowersMax;
 }
 
 // Runs the interceptors for a call. Returns false if an interceptor has refused the call. Skips the
@@ -145,11 +145,10 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
     hash = calls_.HashArguments(call->header(), call->params());
     if (calls_.AnswerIfKnown(call, hash)) return true;
   }
-  const bool of_client = std::holds_alternative<ClientCall>(call->header().id);
-  const size_t waiting = nested       ? turn_->nested.waiting()
-                         : watch_call ? watching_.waiting()
-                         : of_client  ? mailbox_.calls_of_clients()
-                                      : mailbox_.size();
+  const size_t waiting = nested               ? turn_->nested.waiting()
+                         : watch_call         ? watching_.waiting()
+                         : IsFromActor(*call) ? mailbox_.size()
+                                              : mailbox_.calls_of_clients();
   if (!read_only && calls_.room().full()) calls_.room().HearOf(call->header().id);
   const bool by_facet = !call->header().metadata.Find(kFacet).empty();
   if (by_facet && !PassFacet(self_, kept_.facets, *call)) return true;
@@ -166,8 +165,7 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
     call->Finish(Overloaded(absl::StrCat(self_.Describe(*call), ": ", full)));
     return true;
   }
-  if (waiting >= (nested ? kMailboxMax : MailboxLimitFor(call->header().id)) &&
-      !lock_.HeldBy(*call)) {
+  if (waiting >= (nested ? kMailboxMax : MailboxLimitFor(*call)) && !lock_.HeldBy(*call)) {
     call->Finish(Overloaded(absl::StrCat("the mailbox of ", self_.Name(), " is full (", waiting,
                                          " calls wait; running: ", Running(), lock_.WhoHolds(),
                                          "); call again later")));

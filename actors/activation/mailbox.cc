@@ -5,13 +5,6 @@
 #include <utility>
 
 namespace troupe {
-namespace {
-
-bool IsOfClient(const InboundCall& call) {
-  return std::holds_alternative<ClientCall>(call.header().id);
-}
-
-}  // namespace
 
 const InboundCall* Mailbox::FirstCall() const {
   return letters_.empty() ? nullptr : letters_.front().call.get();
@@ -20,7 +13,7 @@ const InboundCall* Mailbox::FirstCall() const {
 void Mailbox::Put(kj::Own<InboundCall> call) {
   first_deadline_ = std::min(first_deadline_, call->deadline());
   has_returned_ |= self_.OwnLink(*call) != nullptr;
-  calls_of_clients_ += IsOfClient(*call);
+  calls_of_clients_ += !IsFromActor(*call);
   letters_.push_back({kj::mv(call), {}});
 }
 
@@ -39,7 +32,7 @@ bool Mailbox::PutNotice() {
 Mailbox::Letter Mailbox::Take(size_t index) {
   auto letter = kj::mv(letters_[index]);
   letters_.erase(letters_.begin() + static_cast<ptrdiff_t>(index));
-  if (letter.call.get() != nullptr) calls_of_clients_ -= IsOfClient(*letter.call);
+  if (letter.call.get() != nullptr) calls_of_clients_ -= !IsFromActor(*letter.call);
   if (letter.notice) notice_waits_ = false;
   if (letter.reminder()) reminder_waits_ = false;
   if (index < skipped()) {
@@ -73,7 +66,7 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeCalls(Matches matches) {
   std::vector<kj::Own<InboundCall>> out;
   std::erase_if(letters_, [&](Letter& letter) {
     if (letter.call.get() == nullptr || !matches(*letter.call)) return false;
-    calls_of_clients_ -= IsOfClient(*letter.call);
+    calls_of_clients_ -= !IsFromActor(*letter.call);
     out.push_back(kj::mv(letter.call));
     return true;
   });
@@ -95,7 +88,10 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeReturned(
 std::vector<kj::Own<InboundCall>> Mailbox::TakeLate(
     absl::Time now, kj::Function<void(kj::Own<InboundCall>&)> pass_on) {
   for (auto& letter : letters_) {
-    if (letter.call.get() != nullptr) pass_on(letter.call);
+    if (letter.call.get() == nullptr) continue;
+    calls_of_clients_ -= !IsFromActor(*letter.call);
+    pass_on(letter.call);
+    calls_of_clients_ += !IsFromActor(*letter.call);
   }
   auto late = TakeCalls([now](const InboundCall& call) { return call.deadline() <= now; });
   first_deadline_ = absl::InfiniteFuture();

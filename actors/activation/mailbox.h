@@ -20,7 +20,8 @@
 
 namespace troupe {
 
-// Returns true if an actor has made the call, and false if a client has.
+// Returns true if an actor has made the call, and false if a client has. The id alone does not tell
+// this: the calls of $readOnly methods, pools and children have ids like those of clients.
 inline bool IsFromActor(const InboundCall& call) {
   const CallHeader& header = call.header();
   return std::holds_alternative<ActorCall>(header.id) || header.by_actor || !header.chain.empty();

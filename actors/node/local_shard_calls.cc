@@ -45,9 +45,9 @@ std::string WhyCannotDecide(const ActorId& first, const ClusterState& map) {
 
 // Returns true for a client's call that begins new work. Returns false if the call is part of a
 // running method or of a transaction.
-bool BeginsWork(const CallHeader& header) {
-  return std::holds_alternative<ClientCall>(header.id) && !header.by_actor &&
-         header.chain.empty() && header.transaction == nullptr &&
+bool BeginsWork(const InboundCall& call) {
+  const CallHeader& header = call.header();
+  return !IsFromActor(call) && header.transaction == nullptr &&
          header.interface_id != kActivationInterface;
 }
 
@@ -114,7 +114,7 @@ void LocalShard::Deliver(kj::Own<InboundCall> call) {
   // still runs, because the move cannot continue before that method has ended. While `troupe
   // backup` pauses the shard, only new calls of clients wait.
   const bool waits = (!admitting_ || parked_.emptying) && !Awaited(*call);
-  if (replica_.serving() && (waits || (paused() && BeginsWork(header)))) {
+  if (replica_.serving() && (waits || (paused() && BeginsWork(*call)))) {
     if (parked_.calls.empty()) parked_.since = host_.clock().Now();
     if (parked_.calls.size() < kParkedMax) return parked_.calls.push_back(kj::mv(call));
     lanes_.Refuse(header.lane);

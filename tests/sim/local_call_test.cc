@@ -263,6 +263,21 @@ TEST_P(ManyToldCallsTest, DoNotTakeThePlacesOfClientsInTheMailbox) {
   EXPECT_EQ(cluster_->Await(At("hub").Look("")), 1500u);
 }
 
+using ManyReadersTest = NeighborFixture;
+
+TEST_P(ManyReadersTest, TheirCallsHaveTheMailboxLimitOfActorsAndLeaveRoomForClients) {
+  StartWith({"a"}, kNoMutations);
+  log_.take_lasts = absl::Seconds(2);
+  auto busy = Begin(At("hub").Take(1));
+  std::vector<kj::Promise<uint64_t>> peeks;
+  for (int i = 0; i < 1500; ++i) peeks.push_back(Begin(At(std::to_string(i)).Peek("hub", "", "")));
+  cluster_->Run(absl::Seconds(1));
+  ASSERT_EQ(log_.taken, 0u);
+  EXPECT_EQ(cluster_->Await(At("hub").Add(1)), 2u);
+  for (auto& peek : peeks) EXPECT_EQ(cluster_->Await(kj::mv(peek)), 1u);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, ManyReadersTest, ::testing::ValuesIn(SeedsOr(1, 1)));
 INSTANTIATE_TEST_SUITE_P(Seeds, ManyToldCallsTest, ::testing::ValuesIn(SeedsOr(1, 1)));
 INSTANTIATE_TEST_SUITE_P(Seeds, LocalCallTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 
