@@ -20,6 +20,7 @@ enum class Work : uint8_t {
   kMessage,  // Messages encoded for a socket or read from one.
   kTurn,     // Methods, timers and reminders that actors begin to run.
   kShard,    // Shards examined because of a timer, replicated changes or a new cluster map.
+  kLook,     // Active actors whose deadlines are checked.
   kState,    // Bytes of state that are encoded, decoded or compared.
 };
 

@@ -173,6 +173,7 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
   }
   if (!read_only) calls_.Open(call->header().id, hash);
   if (nested) {
+    KeepLooking();
     turn_->nested.Add(kj::mv(call));
     turn_->nested.Run();
     return true;
@@ -225,7 +226,7 @@ bool Activation::Waits(const ChainLink& link) const {
 
 void Activation::KeepLooking() {
   // After Stop(), the shard destroys this activation, and must not get a pointer to it again.
-  if (!looked_after && !self_.stopped) self_.shard.LookAfter(*this);
+  if (looked_after.state != ListEntry::kDue && !self_.stopped) self_.shard.LookAfter(*this);
 }
 
 // ---- What runs next
@@ -267,6 +268,7 @@ void Activation::BetweenTurns() {
 }
 
 void Activation::RunReady() {
+  if (looked_after.state == ListEntry::kPaused) KeepLooking();  // The next turn has new deadlines.
   if (self_.mutations.reads_inside_turns) ReadInsideTurn();
   if (pace_ == Pace::kBusy) return;
   if (RunTurns()) ProceedToRetire();

@@ -112,15 +112,22 @@ class Activation final : private ActorTurns,
   std::optional<ActorChange> Encode();
 
   // Called regularly by the shard. Answers calls whose deadline has passed, and ends turns that
-  // last too long. Returns false if the actor is idle, and the shard need not call Look() any more.
-  // idle_since() then says when the actor became idle.
-  bool Look(absl::Time now);
+  // last too long. Returns when the shard must call Look() again at the latest. Returns
+  // InfiniteFuture if the actor is idle. idle_since() then says when the actor became idle.
+  absl::Time Look(absl::Time now);
   absl::Time idle_since() const { return retirement_.active_at; }
   // Returns true if the shard has stored no state of the actor.
   bool stateless() const { return kept_.state->empty(); }
-  // The index of this activation in the list of activations whose deadlines the shard checks
-  // regularly, by calling Look(). Empty if the activation is not in that list.
-  std::optional<uint32_t> looked_after;
+  // The entry of this activation in the shard's list of activations whose Look() it calls.
+  struct ListEntry {
+    uint32_t index = 0;
+    enum State : uint8_t {
+      kUnlisted,
+      kDue,     // The shard calls Look() at its next check of deadlines.
+      kPaused,  // The shard calls Look() at the time that Look() has returned.
+    } state = kUnlisted;
+    bool listed() const { return state != kUnlisted; }
+  } looked_after;
 
   // Ends the activation, perhaps a little later, if the actor is idle and has no unfinished work.
   void RetireIfIdle(absl::Time now);
@@ -209,6 +216,7 @@ class Activation final : private ActorTurns,
   void OnRolledBack() override;
 
   // ---- activation_end.cc: deadlines, and the end of the activation
+  absl::Time NextLook(absl::Time now) const;
   void CheckDeadlines(absl::Time now);
   void EndWhatNeverEnds(absl::Time now);
   void EndOpenTurn(const kj::Exception& why);

@@ -7,6 +7,7 @@
 #include "troupe/actors/activation/turn.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/work.h"
 
 namespace troupe {
 namespace {
@@ -17,10 +18,13 @@ namespace {
 // actor is idle.
 constexpr absl::Duration kSendMarksLimit = absl::Seconds(1);
 constexpr absl::Duration kSendMarksOfIdleLimit = absl::Minutes(1);
+// How long the shard may go without a look at an actor that only waits.
+constexpr absl::Duration kLookPauseMax = absl::Seconds(1);
 
 }  // namespace
 
-bool Activation::Look(absl::Time now) {
+absl::Time Activation::Look(absl::Time now) {
+  Spend(self_.host.clock(), Work::kLook);
   if (!idle()) {
     CheckDeadlines(now);
     EndWhatNeverEnds(now);
@@ -30,14 +34,32 @@ bool Activation::Look(absl::Time now) {
   origins_.callees().SendMarks(now);
   // A turn that has begun meanwhile may need a call that was held back.
   if (!mailbox_.empty() && HoldsBackForMove()) RunReady();
-  if (self_.stopped) return false;
+  if (self_.stopped) return absl::InfiniteFuture();
   failures_.Look(now);
   if (self_.used || !idle()) retirement_.active_at = now;
-  self_.used = false;
+  self_.used = !idle();  // The work may end long after this look.
   if (leaving()) ProceedToRetire();
-  const bool all_marks_sent =
-      origins_.callees().all_marks_sent() || now >= retirement_.active_at + kSendMarksOfIdleLimit;
-  return !idle() || !all_marks_sent || lock_.locked() || leaving();
+  return NextLook(now);
+}
+
+// Thousands of actors may wait for one busy actor. If the shard looked at each of them at every
+// check, the work would grow with the square of their number. So an actor that only waits for
+// answers gets its next look at its next deadline, or when something happens (KeepLooking()).
+absl::Time Activation::NextLook(absl::Time now) const {
+  if (lock_.locked() || leaving()) return now;
+  const Callees& callees = origins_.callees();
+  const absl::Time next = std::min(now + kLookPauseMax, callees.NextMarks());
+  if (idle()) {
+    const bool gives_up = now >= retirement_.active_at + kSendMarksOfIdleLimit;
+    return callees.all_marks_sent() || gives_up ? absl::InfiniteFuture() : next;
+  }
+  const absl::Time seen = TurnSeen();
+  const bool has_nested = turn_ != nullptr && (!turn_->nested.empty() || turn_->nested.waiting());
+  if (seen == absl::InfiniteFuture() || has_nested || calls_.room().full()) return now;
+  const InboundCall* call = turn_ != nullptr ? turn_->call.get() : nullptr;
+  const absl::Time deadline = call != nullptr && call->deadline() > now ? call->deadline() : next;
+  return std::min(
+      {next, deadline, mailbox_.first_deadline(), seen + self_.type.options.turn_limit});
 }
 
 // ---- Calls whose deadline has passed

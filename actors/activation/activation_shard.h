@@ -67,8 +67,8 @@ class ActivationShard {
   // Returns the activation of `actor` if a read that starts at `now` may run there directly, as far
   // as the shard is concerned (calls/direct_read.h). Otherwise returns null.
   virtual Activation* FindForDirectRead(const ActorId& actor, absl::Time now) = 0;
-  // Makes the shard call activation.Look(), which checks deadlines, regularly until it returns
-  // false.
+  // Makes the shard call activation.Look() at its next check of deadlines, and then whenever the
+  // time has come that Look() has returned.
   virtual void LookAfter(Activation& activation) = 0;
   // Removes an activation that has ended in an orderly way. The calls that are left in its mailbox
   // go to a new activation of the actor.

@@ -25,8 +25,7 @@ class ActorTurns {
  public:
   // Starts the turns that may start now.
   virtual void RunReady() = 0;
-  // Makes the shard call Activation::Look(), which checks deadlines, regularly until it returns
-  // false.
+  // Makes the shard call Activation::Look(), which checks deadlines, within 30 ms.
   virtual void KeepLooking() = 0;
   // Tells the copies of the shard which turn is running (P6.21). Called before the turn makes its
   // first call.

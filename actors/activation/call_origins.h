@@ -25,6 +25,7 @@ class CallOrigins {
   KJ_DISALLOW_COPY(CallOrigins);
 
   Callees& callees() { return callees_; }
+  const Callees& callees() const { return callees_; }
 
   // Returns the CallOrigin for the refs that the methods of the actor use. Each call belongs to the
   // turn that is running when the call is made.

@@ -52,8 +52,12 @@ bool Callees::ResumeIsRequested() const {
   return kept_.resume || (kept_.open() && kept_.turn->before.resume);
 }
 
+absl::Time Callees::NextMarks() const {
+  return called_.empty() || ResumeIsRequested() ? absl::InfiniteFuture() : next_look_;
+}
+
 void Callees::SendMarks(absl::Time now) {
-  if (called_.empty() || now < next_look_ || self_.stopped || ResumeIsRequested()) return;
+  if (now < NextMarks() || self_.stopped) return;
   next_look_ = now + kSendMarkAfter;
   for (auto& [callee, called] : called_) {
     if (called.sending_mark || now < called.at + kSendMarkAfter) continue;
@@ -102,6 +106,7 @@ kj::Promise<void> Callees::Tell(const ActorId& callee, uint64_t mark) {
     it->second.sending_mark = false;
     if (told && it->second.turn < mark) {
       called_.erase(it);
+      if (called_.empty()) self_.turns.KeepLooking();  // The actor may count as idle now.
     } else if (!told) {
       it->second.at = self_.Now() + kSendMarkAgain;
     }

@@ -29,6 +29,7 @@ class Callees {
   // Once the actor has not called a callee for a second, tells this callee to drop its records of
   // the actor's calls.
   void SendMarks(absl::Time now);
+  absl::Time NextMarks() const;  // Returns when SendMarks() may have something to do.
   // Called between turns. If a turn has made many calls to one callee and will not repeat them,
   // tells this callee at once to drop their records. Other callers may be waiting for the room, and
   // after a failover the records would stay for minutes.

@@ -43,37 +43,66 @@ std::vector<Activation*> Activations::List() const {
 }
 
 void Activations::LookAfter(Activation& activation) {
-  activation.looked_after = static_cast<uint32_t>(looked_after_.size());
-  looked_after_.push_back(&activation);
+  Activation::ListEntry& entry = activation.looked_after;
+  if (!entry.listed()) {
+    entry.index = static_cast<uint32_t>(looked_after_.size());
+    looked_after_.emplace_back();
+  }
+  entry.state = Activation::ListEntry::kDue;
+  looked_after_[entry.index] = {&activation};
 }
 
 void Activations::Look(absl::Time now) {
   for (size_t i = 0; i < looked_after_.size(); ++i) {  // The loop may append entries.
-    Activation* const activation = looked_after_[i];
-    if (activation == nullptr || activation->Look(now) || looked_after_[i] == nullptr) continue;
-    looked_after_[i] = nullptr;
-    activation->looked_after.reset();
-    auto timeout = activation->type().idle_timeout;
-    const bool unknown = activation->type().state && activation->stateless();
-    if (unknown && by_actor_.size() > kManyActivations) {
-      timeout = std::min(timeout, kStatelessTimeout);
-    }
-    if (timeout > absl::ZeroDuration()) {
-      idle_.Set(activation->id(), activation->idle_since() + timeout);
-    }
+    if (looked_after_[i].activation != nullptr && looked_after_[i].due <= now) LookAt(i, now);
   }
-  std::erase(looked_after_, nullptr);
-  for (uint32_t i = 0; i < looked_after_.size(); ++i) looked_after_[i]->looked_after = i;
+  DropRemovedEntries();
+  RetireIdle(now);
+}
+
+void Activations::LookAt(size_t index, absl::Time now) {
+  using Entry = Activation::ListEntry;
+  Activation& activation = *looked_after_[index].activation;
+  const absl::Time next = activation.Look(now);
+  if (looked_after_[index].activation == nullptr) return;
+  if (next != absl::InfiniteFuture()) {
+    looked_after_[index].due = next;
+    activation.looked_after.state = next <= now ? Entry::kDue : Entry::kPaused;
+    return;
+  }
+  looked_after_[index] = {};
+  activation.looked_after.state = Entry::kUnlisted;
+  auto timeout = activation.type().idle_timeout;
+  const bool unknown = activation.type().state && activation.stateless();
+  if (unknown && by_actor_.size() > kManyActivations) {
+    timeout = std::min(timeout, kStatelessTimeout);
+  }
+  if (timeout > absl::ZeroDuration()) idle_.Set(activation.id(), activation.idle_since() + timeout);
+}
+
+// Fills each gap with the last entry, so that the other activations keep their indices.
+void Activations::DropRemovedEntries() {
+  for (size_t i = looked_after_.size(); i-- > 0;) {
+    if (looked_after_[i].activation != nullptr) continue;
+    looked_after_[i] = looked_after_.back();
+    if (Activation* moved = looked_after_[i].activation) {
+      moved->looked_after.index = static_cast<uint32_t>(i);
+    }
+    looked_after_.pop_back();
+  }
+}
+
+void Activations::RetireIdle(absl::Time now) {
   for (const ActorId& actor : idle_.TakeDue(now, kRetiredAtOnce)) {
     Activation* activation = Find(actor);
-    if (activation == nullptr || activation->looked_after) continue;
+    if (activation == nullptr || activation->looked_after.listed()) continue;
     activation->RetireIfIdle(now);
     activation = Find(actor);
     if (activation == nullptr) continue;  // The activation has ended.
-    if (!activation->leaving()) {
-      idle_.Set(actor, now + activation->type().idle_timeout);
-    } else if (!activation->looked_after) {
+    if (activation->leaving()) {
       LookAfter(*activation);
+    } else {
+      idle_.Set(actor, now + activation->type().idle_timeout);
     }
   }
 }
@@ -84,7 +113,7 @@ std::optional<std::vector<kj::Own<InboundCall>>> Activations::Remove(Activation&
   auto waiting = activation.TakeWaiting();
   auto removed = kj::mv(it->second);
   by_actor_.erase(it);
-  if (activation.looked_after) looked_after_[*activation.looked_after] = nullptr;
+  if (activation.looked_after.listed()) looked_after_[activation.looked_after.index] = {};
   idle_.Erase(removed->id());
   suspended_.erase(removed->id());
   removed->Stop();
@@ -95,7 +124,7 @@ std::optional<std::vector<kj::Own<InboundCall>>> Activations::Remove(Activation&
 
 void Activations::StopAll() {
   // Keep the size of the list, because Look() may be iterating over the list now.
-  std::fill(looked_after_.begin(), looked_after_.end(), nullptr);
+  std::fill(looked_after_.begin(), looked_after_.end(), Looked());
   idle_.Clear();
   suspended_.clear();
   auto stopped = std::exchange(by_actor_, {});
@@ -126,20 +155,20 @@ bool Activations::AnyBusy() const {
 }
 
 bool Activations::AnyRunning() const {
-  return std::ranges::any_of(looked_after_, [](const Activation* activation) {
-    return activation != nullptr && activation->running();
+  return std::ranges::any_of(looked_after_, [](const Looked& entry) {
+    return entry.activation != nullptr && entry.activation->running();
   });
 }
 
 bool Activations::AnyTurnSince(absl::Time long_ago) const {
-  return std::any_of(looked_after_.begin(), looked_after_.end(), [&](const Activation* activation) {
-    return activation != nullptr && activation->TurnSeen() < long_ago;
+  return std::ranges::any_of(looked_after_, [long_ago](const Looked& entry) {
+    return entry.activation != nullptr && entry.activation->TurnSeen() < long_ago;
   });
 }
 
 void Activations::ForEachTurnSince(absl::Time long_ago,
                                    const std::function<void(const Activation&)>& look) const {
-  for (const Activation* activation : looked_after_) {
+  for (const auto& [activation, due] : looked_after_) {
     if (activation != nullptr && activation->TurnSeen() < long_ago) look(*activation);
   }
 }

@@ -61,10 +61,18 @@ class Activations {
                         const std::function<void(const Activation&)>& look) const;
 
  private:
+  struct Looked {
+    Activation* activation = nullptr;  // Null if it was removed. Look() drops such an entry.
+    // When the activation needs its next look. The time is kept here, so that Look() does not read
+    // the memory of activations that are not due.
+    absl::Time due = absl::InfinitePast();
+  };
+  void LookAt(size_t index, absl::Time now);
+  void DropRemovedEntries();
+  void RetireIdle(absl::Time now);
+
   std::map<ActorId, kj::Own<Activation>> by_actor_;
-  // The activations that may have unfinished calls or other work. An entry is null if its
-  // activation was removed. The next call of Look() drops such an entry.
-  std::vector<Activation*> looked_after_;
+  std::vector<Looked> looked_after_;  // The activations that may have unfinished work.
   // When each idle activation reaches its idle timeout.
   DueHeap idle_;
   std::set<ActorId> suspended_;

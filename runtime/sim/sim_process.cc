@@ -122,6 +122,8 @@ void SimLoop::Spend(Work work, size_t amount) {
       return Spend(count * costs.turn);
     case Work::kShard:
       return Spend(count * costs.shard);
+    case Work::kLook:
+      return Spend(count * costs.look);
     case Work::kState:
       return Spend((amount > SimWork::kBulk ? costs.bulk_kilobyte : costs.state_kilobyte) * count /
                    1024);

@@ -20,6 +20,7 @@ struct SimWork {
   absl::Duration message = {};          // For each message. For the times below, see work.h.
   absl::Duration turn = {};
   absl::Duration shard = {};
+  absl::Duration look = {};
   absl::Duration state_kilobyte = {};
   // Replaces state_kilobyte when more than kBulk bytes are handled at once. Each kilobyte then
   // takes longer, because such a large block of memory is newly allocated, and not in the
@@ -39,6 +40,7 @@ struct SimWork {
             .message = absl::Microseconds(1) * slowness,
             .turn = absl::Microseconds(3) * slowness,
             .shard = absl::Nanoseconds(500) * slowness,
+            .look = absl::Nanoseconds(300) * slowness,
             .state_kilobyte = absl::Microseconds(1) * slowness,
             .bulk_kilobyte = absl::Microseconds(6) * slowness};
   }
