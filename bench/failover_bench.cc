@@ -64,16 +64,11 @@ class FailoverBench {
  private:
   troupe::Task<std::vector<KillReport>> KillAll(KillRun& run, ClusterProcesses& cluster,
                                                 Reads reads) {
-    std::map<std::string, uint64_t> all_words;
-    for (const auto& word : words_) all_words[word] = 0;
     std::vector<KillReport> kills;
     const int count = settings_.length == Length::kQuick ? std::min(kQuickKills, settings_.kills)
                                                          : settings_.kills;
     for (int i = 0; i < count; ++i) {
-      if (reads == Reads::kBeforeEachKill) {
-        auto read = run.Compare(all_words);
-        [[maybe_unused]] const KillTally unfinished = co_await read;
-      }
+      if (reads == Reads::kBeforeEachKill) co_await run.ReadAll();
       auto calm = run.Sleep(absl::Milliseconds(300 + static_cast<int64_t>(random_.Below(600))));
       co_await calm;
       auto killed = run.Kill(random_.Below(cluster.nodes().size()));

@@ -84,24 +84,29 @@ Task<void> Until(const Step& step, std::function<Task<uint64_t>()> read, uint64_
 
 Task<void> ReadsInTurn(const Step& step) { return step.pair.Looks(step.count); }
 Task<void> ChangesInTurn(const Step& step) { return step.pair.Adds(step.count); }
+Task<void> ChangesAtOnce(const Step& step) { return step.pair.Adds(step.count, step.count); }
 Task<void> ToldInTurn(const Step& step) { return step.pair.Tells(step.count); }
 Task<void> ChildrenOfOne(const Step& step) { return step.pair.driver().Raise(step.count); }
 
-// The driver actor makes one Tell() call in each turn. The target actor is blocked until the last
-// turn, so the calls pile up.
-Task<void> ToldWithBacklog(const Step& step) {
+// Runs `work` for each item while the target is blocked, so the calls to the target pile up.
+Task<void> WhileTargetIsBlocked(const Step& step, const ItemWork& work) {
   auto gate = step.client.Observe<BellObserver>();
   auto release = kj::newPromiseAndFulfiller<void>();
   gate->AnswerAfter(kj::mv(release.promise));
   auto holds = gate->Next();
   auto held = step.pair.target().Hold(gate.ref());
   co_await holds;
+  co_await ForEachItem(step, work);
+  release.fulfiller->fulfill();
+  co_await held;
+}
+
+// The driver actor makes one Tell() call in each turn.
+Task<void> ToldWithBacklog(const Step& step) {
   const ItemWork tell = [&step](uint64_t) {
     return step.pair.driver().Tells(step.pair.target(), 1, {});
   };
-  co_await ForEachItem(step, tell);
-  release.fulfiller->fulfill();
-  co_await held;
+  co_await WhileTargetIsBlocked(step, tell);
   co_await step.pair.Tells(0);
 }
 
@@ -150,6 +155,28 @@ Task<void> CallersOfOne(const Step& step) {
   co_await ForEachItem(step, call);
 }
 
+// Like CallersOfOne(), but the calls of all items are open at the same time.
+Task<void> CallersAtOnce(const Step& step) {
+  std::vector<Task<void>> calls;
+  for (uint64_t i = 0; i < step.count; ++i) {
+    calls.push_back(step.Item<Driver>(i).Adds(step.pair.target(), 1, 1));
+  }
+  while (!calls.empty()) {  // Begins with the last call, which is refused at once if any is.
+    co_await calls.back();
+    calls.pop_back();
+  }
+}
+
+// Each item is a new actor that tells the target once. The calls of all items wait together.
+Task<void> TellersOfOne(const Step& step) {
+  auto& target = step.pair.target();
+  const ItemWork tell = [&](uint64_t i) { return step.Item<Driver>(i).Tells(target, 1, {}); };
+  co_await WhileTargetIsBlocked(step, tell);
+  auto arrived = Until(
+      step, [&target] { return target.Look(); }, step.count);
+  co_await arrived;
+}
+
 struct Slope {
   const char* name;
   Task<void> (*run)(const Step&);
@@ -161,10 +188,12 @@ struct Slope {
 
 constexpr char kOutboxBound[] = "told calls have no answer yet";
 constexpr char kRecordsBound[] = "no room for more call records";
+constexpr char kCallsBound[] = "calls are unanswered";
 constexpr Slope kSlopes[] = {
     {"reads_in_turn", ReadsInTurn},
     {"changes_in_turn", ChangesInTurn, Distance::kSameShard, kRecordsBound},
     {"changes_other_shard", ChangesInTurn, Distance::kOtherShard, kRecordsBound},
+    {"changes_at_once", ChangesAtOnce, Distance::kOtherShard, kRecordsBound},
     {"told_in_turn", ToldInTurn, Distance::kSameShard, kOutboxBound},
     {"told_other_shard", ToldInTurn, Distance::kOtherShard, kOutboxBound},
     {"told_with_backlog", ToldWithBacklog, Distance::kOtherShard, kOutboxBound},
@@ -172,7 +201,9 @@ constexpr Slope kSlopes[] = {
     {"subscribers", SubscribersOfOne, Distance::kSameShard, "and no more can"},
     {"children", ChildrenOfOne, Distance::kSameShard, "would be one too many"},
     {"actors", NewActors},
-    {"callers_of_one", CallersOfOne}};
+    {"callers_of_one", CallersOfOne},
+    {"callers_at_once", CallersAtOnce, Distance::kSameShard, kCallsBound},
+    {"tellers_of_one", TellersOfOne}};
 
 // Returns the processor time of the nodes and the client. Unlike the time on the clock, it does not
 // grow when other programs keep the machine busy, and round trips do not hide work in it.
@@ -210,6 +241,8 @@ StepCost MeasureStep(BenchCluster& cluster, const Slope& slope, uint64_t count,
 // Measures how the cost per item grows with the number of items. Starts a new cluster, because a
 // failed run of an earlier measurement may keep its cluster busy.
 void MeasureSlope(const BenchSettings& settings, const Slope& slope, int nodes, Report& report) {
+  const auto name = absl::StrCat("growth/", nodes, nodes == 1 ? "_node/" : "_nodes/", slope.name);
+  if (name.find(settings.only) == std::string::npos) return;
   BenchCluster cluster(settings, PinnedPlaces(nodes));
   const Pinned pinned(ClientCpu());
   std::vector<double> costs;
@@ -235,7 +268,6 @@ void MeasureSlope(const BenchSettings& settings, const Slope& slope, int nodes, 
       break;
     }
   }
-  const auto name = absl::StrCat("growth/", nodes, nodes == 1 ? "_node/" : "_nodes/", slope.name);
   if (!costs.empty()) report.Add({name, costs.back() / Least(costs), "x", kSlopeMax, steps});
   if (!failure.empty()) report.Add({name + "/failed", 1, "step", 0.0, failure});
 }
@@ -301,6 +333,7 @@ ClusterCost MeasureCluster(const BenchSettings& settings, ClusterSize size) {
 void MeasureClusters(const BenchSettings& settings, const std::string& name,
                      std::vector<ClusterSize> sizes, int ClusterSize::*grows,
                      const std::string& end, Report& report) {
+  if (name.find(settings.only) == std::string::npos) return;
   if (settings.length == Length::kQuick) sizes.resize(2);
   std::vector<double> call, idle;
   std::string call_steps, idle_steps;

@@ -27,7 +27,9 @@ class TargetActor final : public Target::Actor {
     context().Tell(bell).Ring();
     co_return;
   }
-  Task<void> Hold(Bell::Ref bell) override { co_await bell.Ring(); }
+  Task<void> Hold(Bell::Ref bell) override {
+    co_await bell.WithDeadline(troupe::kDeadlineMax).Ring();
+  }
   Task<void> Erase() override {
     context().Erase();
     co_return;

@@ -80,6 +80,8 @@ std::optional<int> ReadCommand(int argc, char** argv, Command& out) {
   flags.Switch("rewrite", out.settings.rewrite,
                "Makes the benchmark instructions write its counts to bench/instructions.txt.");
   flags.Number("kills", out.settings.kills, {1}, "How many nodes the failover benchmark kills.");
+  flags.Text("only", "TEXT", out.settings.only,
+             "Makes the benchmark growth measure only the results with this text in their name.");
   flags.Number("seed", out.settings.seed, {0},
                "Chooses whom to kill, and when. If it is not given, the clock is the seed.");
   flags.Words("there is no benchmark", [&out](const std::string& word) {

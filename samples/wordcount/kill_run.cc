@@ -76,6 +76,11 @@ troupe::Task<KillReport> KillRun::Kill(size_t victim) {
   co_return report;
 }
 
+troupe::Task<void> KillRun::ReadAll() {
+  auto read = Compare({});
+  [[maybe_unused]] const KillTally ignored = co_await read;
+}
+
 troupe::Task<KillTally> KillRun::Compare(std::map<std::string, uint64_t> expected) {
   // Also checks the words that are not in `expected`: their count must be 0.
   for (const auto& word : words_) expected.try_emplace(word, 0);
