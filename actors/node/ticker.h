@@ -20,7 +20,8 @@ class Ticker {
   // The longest time between two ticks. Work that is due later than this needs no Wake().
   static constexpr absl::Duration kRestMax = absl::Milliseconds(100);
   // After Wake(), this many ticks come at the full rate. Work that is due within this time, which
-  // is one second, need not be known to `next_work`.
+  // is one second, need not be known to `next_work`. But a tick visits a copy of a shard only when
+  // the copy says that it is due.
   static constexpr int kTicksAwake = 100;
 
   // `tick` does the regular work. `late` says how much later than planned the tick comes.

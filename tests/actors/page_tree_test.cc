@@ -207,7 +207,7 @@ TEST_F(PageTreeTest, RefusesWhatIsBeyondItsLimits) {
               HasSubstr("its entries were saved with other types"));
 }
 
-// The store packs small pages that are idle, and then returns a copy of them.
+// The store packs small pages that are idle. It then returns the same bytes under another pointer.
 TEST_F(PageTreeTest, PagesThatTheStoreHasCopiedDoNotCountAsWaiting) {
   const std::string value(kStateMapValueBytesMax, 'v');
   for (size_t bytes = 0; bytes < kWaitingPagesBytesMax; bytes += value.size()) {

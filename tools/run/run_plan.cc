@@ -100,7 +100,7 @@ std::vector<std::string> NodeCommand(const RunOptions& options, const RunPlan& p
   std::vector<std::string> command = {options.program,    absl::StrCat("--name=n", node + 1),
                                       "--cluster=troupe", absl::StrCat("--shards=", shards),
                                       "--workers=1",      "--log-level=" + options.log_level};
-  // With a zone for each computer, the copies of a state go to different computers.
+  // With a zone for each computer, the copies of a shard go to different computers.
   if (plan.computers.size() > 1)
     command.push_back(absl::StrCat("--zone=host", plan.computer_of_node[node] + 1));
   if (options.insecure) command.push_back("--insecure");
