@@ -77,6 +77,7 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
   // After a failed checkpoint, this call fails instead of running, so that a caller learns of it.
   // A Tell() call runs, because nobody would see its error.
   const auto lost = ToldCall(header.id) == nullptr ? object_.TakeCheckpointError() : nullptr;
+  turn_->checkpoint_failed = lost != nullptr;
   auto running = lost != nullptr ? kj::Promise<void>(kj::mv(*lost))
                                  : object_.Dispatch(*turn_->call, *turn_->context);
   if (IsReadyNow(running) && turn_->nested.empty()) return AnswerTurn(nullptr);
@@ -238,7 +239,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   if (failure == nullptr && !keeps) {
     KJ_IF_MAYBE (e, turn_->nested.spoiled()) failure = kj::cp(*e);
   }
-  bool undo = failure != nullptr && !keeps;
+  bool undo = failure != nullptr && (!keeps || turn_->checkpoint_failed);
   if (!undo) {
     kj::Maybe<kj::Exception> unsaved;
     if (kept_.turn->erases) {
@@ -326,8 +327,10 @@ kj::Maybe<kj::Exception> Activation::Persist() {
     if (!kept_.KeepsFailures()) return kj::cp(*e);
   }
   KJ_IF_MAYBE (e, object_.Save(turn_->state_before ? *turn_->state_before : *kept_.state)) {
+    turn_->checkpoint_failed = turn_->checkpointed;
     return kj::mv(*e);
   }
+  turn_->checkpoint_failed = false;
   turn_->state_before = std::nullopt;
   const InboundCall* call = turn_->call.get();
   if (call != nullptr) {

@@ -47,6 +47,8 @@ TEST_P(IdempotentTest, DoesNotRunAgainWhenTheTurnOfItsCallerDoes) {
 
 class CheckpointedTest : public NeighborFixture {
  protected:
+  using NeighborFixture::NeighborFixture;
+
   void Steps(int count, const std::string& how = "") {
     for (int i = 0; i < count; ++i) cluster_->Await(At("x").Step(how));
   }
@@ -54,6 +56,16 @@ class CheckpointedTest : public NeighborFixture {
     return ErrorOf(At("x").Step(how).AsPromise().ignoreResult());
   }
   void KillPrimary() { cluster_->Kill(cluster_->PrimaryOf(IdOf("x"))); }
+  // The checkpoint before the removal of the idle actor fails. Later checkpoints work again.
+  void FailOneCheckpoint() {
+    log_.save_fails = true;
+    cluster_->Run(absl::Seconds(15));
+    log_.save_fails = false;
+  }
+  void TellTake() {
+    cluster_->Await(At("teller").TellMany("x", 1));
+    cluster_->Run(absl::Seconds(1));
+  }
 };
 
 TEST_P(CheckpointedTest, SavesNothingAndGoesBackToTheCheckpointAfterAKill) {
@@ -115,6 +127,34 @@ TEST_P(CheckpointedTest, TellsTheNextCallerIfTheCheckpointOfAnIdleActorHasFailed
   EXPECT_EQ(cluster_->Await(At("x").Step("")), 3u);
 }
 
+// The actor has no stored state yet, so a timer's turn that changes nothing stores nothing.
+TEST_P(CheckpointedTest, KeepsTheErrorOfACheckpointThroughATurnThatStoresNothing) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  Steps(2);
+  Steps(10, "grow");
+  Steps(1, "timer");
+  cluster_->Run(absl::Seconds(15));
+  EXPECT_THAT(ErrorOfStep(""), HasSubstr("a checkpoint has failed"));
+}
+
+TEST_P(CheckpointedTest, ForgetsTheErrorOfACheckpointIfTheStateIsStoredAfterAll) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  Steps(3);
+  FailOneCheckpoint();
+  TellTake();
+  EXPECT_EQ(cluster_->Await(At("x").Step("")), 5u);
+}
+
+TEST_P(CheckpointedTest, DoesNotGiveTheErrorOfACheckpointToAToldCall) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  Steps(2);
+  Steps(10, "grow");
+  TellTake();
+  EXPECT_EQ(log_.taken, 1u);
+  EXPECT_THAT(ErrorOfStep(""), HasSubstr("a checkpoint has failed"));
+  EXPECT_EQ(ValueOf("x"), 0u);
+}
+
 TEST_P(CheckpointedTest, IsInABackup) {
   StartWith({"a", "b", "c"}, kNoMutations);
   Steps(3);
@@ -127,6 +167,44 @@ TEST_P(CheckpointedTest, IsInABackup) {
   StartWith({"a"}, kNoMutations);
   actors.PutInto(*cluster_, *client_);
   EXPECT_EQ(ValueOf("x"), 3u);
+}
+
+// With the directive kResume, a method that fails keeps its changes. The actor has made 3 steps
+// since its last checkpoint, at which its value was 10.
+class CheckpointedResumeTest : public CheckpointedTest {
+ protected:
+  CheckpointedResumeTest() : CheckpointedTest({.directive = Supervision::Directive::kResume}) {}
+
+  void SetUp() override {
+    StartWith({"a", "b", "c"}, kNoMutations);
+    cluster_->Await(At("x").Add(10));
+    Steps(3);
+  }
+};
+
+TEST_P(CheckpointedResumeTest, KeepsItsStepsIfAStepFails) {
+  EXPECT_EQ(ErrorOfStep("fail"), "told to fail");
+  EXPECT_EQ(ValueOf("x"), 14u);
+}
+
+TEST_P(CheckpointedResumeTest, GoesBackIfAStepGetsTheErrorOfACheckpoint) {
+  FailOneCheckpoint();
+  EXPECT_THAT(ErrorOfStep(""), HasSubstr("a checkpoint has failed"));
+  EXPECT_EQ(ValueOf("x"), 10u);
+}
+
+TEST_P(CheckpointedResumeTest, GoesBackIfAnotherMethodGetsTheErrorOfACheckpoint) {
+  FailOneCheckpoint();
+  EXPECT_THAT(ErrorOf(At("x").Add(1).AsPromise().ignoreResult()),
+              HasSubstr("a checkpoint has failed"));
+  EXPECT_EQ(ValueOf("x"), 10u);
+}
+
+TEST_P(CheckpointedResumeTest, GoesBackIfPersistedFailsInAStep) {
+  Steps(1);  // No trial follows the fifth step.
+  log_.save_fails = true;
+  EXPECT_THAT(ErrorOfStep("persist"), HasSubstr("a checkpoint has failed"));
+  EXPECT_EQ(ValueOf("x"), 10u);
 }
 
 // All nodes are told to end at the same time, so no node can hand over its shards.
@@ -164,6 +242,7 @@ TEST_P(CheckpointedStopTest, OfAllNodesLosesNothingThoughAStepIsRunning) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, CheckpointedStopTest, ::testing::ValuesIn(SeedsOr(1, 3)));
+INSTANTIATE_TEST_SUITE_P(Seeds, CheckpointedResumeTest, ::testing::ValuesIn(SeedsOr(1, 1)));
 INSTANTIATE_TEST_SUITE_P(Seeds, IdempotentTest, ::testing::ValuesIn(SeedsOr(1, 3)));
 INSTANTIATE_TEST_SUITE_P(Seeds, CheckpointedTest, ::testing::ValuesIn(SeedsOr(1, 3)));
 

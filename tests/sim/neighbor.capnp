@@ -25,7 +25,8 @@ interface Neighbor $Troupe.actor(state = "NeighborState") {
   set @11 (value :UInt64, bytes :UInt64) -> (filler :Data) $Troupe.idempotent;
   step @12 (how :Text) -> (value :UInt64) $Troupe.checkpointed;
   # step() adds 1. If `how` is "fail", step() then fails. If `how` is "grow", step() makes the
-  # state 1 MiB larger.
+  # state 1 MiB larger. If `how` is "persist", step() calls Persisted(). If `how` is "timer", step()
+  # starts a timer that changes nothing.
   setAndAdd @13 (to :Text) -> ();
   # setAndAdd() sets `to` to 0, adds 5 to it, and then waits for a second.
   fillMany @14 (count :UInt64, bytes :UInt64) -> ();
@@ -33,6 +34,10 @@ interface Neighbor $Troupe.actor(state = "NeighborState") {
   fill @15 (bytes :UInt64) -> ();
   tellEach @16 (prefix :Text, count :UInt64) -> ();
   # tellEach() tells take(1) to `count` actors, whose keys begin with `prefix`.
+  reportSlowly @17 (to :Text) -> ();
+  # reportSlowly() adds the actor's value to `to`. It waits for a second before and after this call.
+  addAndReport @18 (to :Text, report :Text) -> ();
+  # addAndReport() adds 1 to `to`, waits for 3 s, and then calls reportSlowly(report) of `to`.
 }
 
 struct NeighborState {

@@ -21,6 +21,8 @@ struct NeighborLog {
   absl::Duration take_lasts;         // How long take() waits.
   bool take_persists = false;        // take() begins with Persisted().
   absl::Duration add_many_waits;     // How long addMany() waits after its calls.
+  uint64_t add_many_tells = 0;       // How often addMany() tells take() after its calls.
+  bool save_fails = false;           // Save() throws.
   uint64_t filled = 0;
   uint64_t bounces = 0;
   uint64_t saves = 0;
@@ -47,6 +49,7 @@ class NeighborActor final : public Neighbor::Actor {
     const auto other = At(to);
     uint64_t value = 0;
     for (uint64_t i = 0; i < times; ++i) value = co_await other.Add(1);
+    for (uint64_t i = 0; i < log_.add_many_tells; ++i) context().Tell<Neighbor>(to).Take(i);
     if (log_.add_many_waits > absl::ZeroDuration()) co_await context().Sleep(log_.add_many_waits);
     value_ += times;
     co_return value;
@@ -105,6 +108,11 @@ class NeighborActor final : public Neighbor::Actor {
   Task<uint64_t> Step(std::string how) override {
     ++value_;
     if (how == "grow") filler_bytes_ += 1 << 20;
+    if (how == "persist") co_await context().Persisted();
+    if (how == "timer") {
+      timer_ = context().StartTimer({.after = absl::Milliseconds(1)},
+                                    [] { return kj::Promise<void>(kj::READY_NOW); });
+    }
     if (how == "fail") co_await Fail("told to fail");
     co_return value_;
   }
@@ -124,9 +132,20 @@ class NeighborActor final : public Neighbor::Actor {
     ++log_.filled;
     co_return;
   }
+  Task<void> ReportSlowly(std::string to) override {
+    co_await context().Sleep(absl::Seconds(1));
+    co_await At(to).Add(value_);
+    co_await context().Sleep(absl::Seconds(1));
+  }
+  Task<void> AddAndReport(std::string to, std::string report) override {
+    co_await At(to).Add(1);
+    co_await context().Sleep(absl::Seconds(3));
+    co_await At(to).ReportSlowly(report);
+  }
 
   void Save(NeighborState::Builder out) const override {
     ++log_.saves;
+    if (log_.save_fails) kj::throwFatalException(Failed("told not to save"));
     out.setValue(value_);
     out.initFiller(filler_bytes_);
   }
@@ -135,13 +154,14 @@ class NeighborActor final : public Neighbor::Actor {
   NeighborLog& log_;
   uint64_t value_ = 0;
   unsigned filler_bytes_ = 0;
+  ActorTimer timer_;
 };
 
 class NeighborFixture : public ClusterFixture {
  protected:
-  NeighborFixture() {
+  explicit NeighborFixture(Supervision supervision = {}) {
     registry_.Host<NeighborActor>([this] { return kj::heap<NeighborActor>(log_); },
-                                  {.idle_timeout = absl::Seconds(10)});
+                                  {.idle_timeout = absl::Seconds(10), .supervision = supervision});
   }
 
   void StartWith(std::vector<std::string> nodes, const ReplicaMutations& mutations) {
