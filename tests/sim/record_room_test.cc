@@ -47,6 +47,60 @@ TEST_P(RecordRoomTest, TurnsThatFillTheTableTogetherAllFinish) {
   EXPECT_EQ(ValueOf("hub"), kCallers * kCallsOfEach);
 }
 
+// The records of a turn stay until its told calls have run, so these calls must not wait for room.
+TEST_P(RecordRoomTest, ToldCallsOfTheLargestCallerArriveThoughTheReserveIsUsedUp) {
+  constexpr uint64_t kHeld = kRecordsMax + kRecordsReserve - kOverHalf - kCallsOfEach / 2;
+  StartWith({"a", "b", "c"}, kNoMutations);
+  log_.add_many_waits = absl::Minutes(5);
+  auto holding = Begin(CallerAt(0).AddMany("{s}hub", kHeld));
+  cluster_->Run(absl::Seconds(1));
+  ASSERT_EQ(log_.added["{s}hub"], kHeld);
+  log_.add_many_waits = absl::ZeroDuration();
+  log_.add_many_tells = kCallsOfEach;
+  cluster_->Await(CallerAt(1).AddMany("{s}hub", kOverHalf));
+  EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == kCallsOfEach; })) << log_.taken;
+}
+
+// A limit that docs/semantics.md states: records from before a failover stay for ten minutes.
+TEST_P(RecordRoomTest, ToldCallsArriveOnceButLateIfTheirSendersFailOverWhileTheTableIsFull) {
+  StartWith({"a", "b", "c", "d"}, kNoMutations);
+  const std::string hub = FarFrom("{s}caller0");
+  std::vector<kj::Promise<void>> open;
+  for (uint64_t i = 0; i < kCallers; ++i) {
+    open.push_back(Begin(CallerAt(i).TellMany(hub, kCallsOfEach)));
+  }
+  ASSERT_TRUE(cluster_->RunUntil([&] { return log_.taken >= kRecordsMax; }));
+  cluster_->Kill(cluster_->PrimaryOf(IdOf("{s}caller0")));
+  cluster_->Run(absl::Seconds(5));
+  EXPECT_THAT(ErrorOf(At(hub).WithDeadline(absl::Seconds(1)).Add(0).AsPromise().ignoreResult()),
+              ::testing::HasSubstr("records are from before a failover of their callers"));
+  // The told calls of a further sender wait, too.
+  cluster_->Await(CallerAt(kCallers).TellMany(hub, 1));
+  cluster_->Run(absl::Seconds(5));
+  EXPECT_LE(log_.taken, kCallers * kCallsOfEach);
+  if (ShortOrFull(0, 1) == 0) return;  // Ten minutes with a full table take long to simulate.
+  ASSERT_TRUE(cluster_->RunUntil([&] { return log_.taken > kCallers * kCallsOfEach; }, kRecordAge));
+  EXPECT_EQ(cluster_->Await(At(hub).Add(0)), kCallers * kCallsOfEach + 1);
+}
+
+// If the callee adopted the record of add(), it would note the caller's new epoch. Its next primary
+// would then refuse to run the interrupted reportSlowly() first (P6.21). This method would run
+// after another call has changed the value, and get RetryMismatch.
+TEST_P(RecordRoomTest, NoRecordIsAdoptedWhileACallOfTheSameCallerRuns) {
+  StartWith({"a", "b", "c", "d", "e"}, kNoMutations);
+  const std::string callee = FarFrom("caller");
+  auto done = Begin(At("caller").AddAndReport(callee, "report"));
+  cluster_->Run(absl::Milliseconds(3100));
+  // The caller's turn runs again, and repeats add() while reportSlowly() waits.
+  cluster_->Kill(cluster_->PrimaryOf(IdOf("caller")));
+  ASSERT_TRUE(cluster_->RunUntil([&] { return log_.added.contains("report"); }));
+  cluster_->Run(absl::Milliseconds(500));
+  cluster_->Kill(cluster_->PrimaryOf(IdOf(callee)));
+  EXPECT_EQ(cluster_->Await(At(callee).Add(10)), 11u);
+  EXPECT_EQ(ErrorOf(kj::mv(done)), "no error");
+  EXPECT_EQ(ValueOf("report"), 1u);
+}
+
 TEST_P(RecordRoomTest, ATurnThatRanAgainLeavesNoRecordsBehind) {
   StartWith({"a", "b", "c"}, kNoMutations);
   log_.add_many_waits = absl::Seconds(2);
