@@ -60,6 +60,23 @@ bool IsForActivation(const CallHeader& header) {
          header.method_id == kImportMethod || header.method_id == kTraceMethod;
 }
 
+// Returns true if a method on a draining node waits for the call. The shard of this method may be
+// closed for a move, too, and cannot move before the method has ended (P3.14).
+bool DelaysDrain(const CallHeader& header, const ClusterState& map) {
+  return std::ranges::any_of(header.chain, [&map](const ChainLink& link) {
+    const NodeEntry* node = map.FindBoot(map.shards[ShardOf(link.actor, map)].primary);
+    return node != nullptr && node->state == NodeState::kDraining;
+  });
+}
+
+// Returns true if `parked` has a call that must run before the call with `header` (P6.9).
+bool IsBehindParked(const CallHeader& header, const std::deque<kj::Own<InboundCall>>& parked) {
+  return std::ranges::any_of(parked, [&lane = header.lane](const auto& call) {
+    const CallLane& other = call->header().lane;
+    return other.origin == lane.origin && other.number == lane.number;
+  });
+}
+
 }  // namespace
 
 bool LocalShard::IsReadOnly(const CallHeader& header) const {
@@ -111,9 +128,10 @@ void LocalShard::Deliver(kj::Own<InboundCall> call) {
     return call->Finish(Moved{worker_.map_version(), kBehindARefusedOne});
   }
   // While the shard moves, new calls wait in parked_. Only a call for which a running method waits
-  // still runs, because the move cannot continue before that method has ended. While `troupe
-  // backup` pauses the shard, only new calls of clients wait.
-  const bool waits = (!admitting_ || parked_.emptying) && !Awaited(*call);
+  // still runs, because this move or another one cannot continue before that method has ended.
+  // While `troupe backup` pauses the shard, only new calls of clients wait.
+  const bool waits = (!admitting_ || parked_.emptying) && !Awaited(*call) &&
+                     (!DelaysDrain(header, worker_.map()) || IsBehindParked(header, parked_.calls));
   if (replica_.serving() && (waits || (paused() && BeginsWork(*call)))) {
     if (parked_.calls.empty()) parked_.since = host_.clock().Now();
     if (parked_.calls.size() < kParkedMax) return parked_.calls.push_back(kj::mv(call));
@@ -151,9 +169,10 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
     call->method = &type.methods.at({header.interface_id, header.method_id});
   }
   const bool read_only = to_actor && header.transaction == nullptr && call->method->read_only;
-  const auto kind = !admitting_ && Awaited(*call) ? CallKind::kAwaited
-                    : read_only                   ? CallKind::kReadOnly
-                                                  : CallKind::kMutating;
+  const bool awaited = !admitting_ && (Awaited(*call) || DelaysDrain(header, worker_.map()));
+  const auto kind = awaited     ? CallKind::kAwaited
+                    : read_only ? CallKind::kReadOnly
+                                : CallKind::kMutating;
   if (auto admitted = replica_.Admit(kind); !admitted.ok()) {
     lanes_.Refuse(header.lane);
     return call->Finish(Moved{worker_.map_version(), std::string(admitted.message())});
@@ -194,7 +213,7 @@ bool LocalShard::Awaited(const InboundCall& call) const {
 bool LocalShard::TurnsNeed(const Mailbox& mailbox) const {
   // A call with `by_actor` may not name the turns that wait for it. So assume that one waits.
   const auto awaited = [this](const InboundCall& call) {
-    return call.header().by_actor || Awaited(call);
+    return call.header().by_actor || Awaited(call) || DelaysDrain(call.header(), worker_.map());
   };
   return mailbox.Find(awaited).has_value() && activations_.AnyRunning();
 }

@@ -72,6 +72,18 @@ class HandoverTest : public ClusterFixture {
       Pass(from);
     }));
   }
+  // Like Pass(), but the calling method first waits for a second.
+  void PassSlowly(int from) {
+    if (stop_) return;
+    ++open_;
+    const std::string to = "slow" + std::to_string(from);
+    ++made_[to];
+    auto passed = client_->Get<Relay>("from" + std::to_string(from)).PassLater(to).AsPromise();
+    tasks_.add(passed.then([this, from] {
+      --open_;
+      PassSlowly(from);
+    }));
+  }
   void StopPassing() {
     stop_ = true;
     ASSERT_TRUE(cluster_->RunUntil([&] { return open_ == 0; }));
@@ -183,6 +195,23 @@ TEST_P(HandoverTest, OfANodeWithOneLongTurnAfterAnotherEndsInTime) {
               ::testing::Contains(
                   ::testing::AllOf(::testing::HasSubstr("the move of a shard is given up for now"),
                                    ::testing::HasSubstr("addLater"))));
+}
+
+// Each method makes its call after a second, when the shard that it calls may be closed for a move.
+TEST_P(HandoverTest, OfShardsWhoseSlowMethodsCallEachOtherEndsInTime) {
+  constexpr int kSlowActors = 200;
+  auto options = Options();
+  options.config.shards = 12;
+  Start({"a", "b", "c"}, options);
+  for (int i = 0; i < kSlowActors; ++i) {
+    PassSlowly(i);
+    cluster_->Run(absl::Seconds(1) / kSlowActors);
+  }
+  EXPECT_LT(LeaveB(), absl::Seconds(8));
+  StopPassing();
+  for (const auto& [key, made] : made_) {
+    EXPECT_EQ(cluster_->Await(client_->Get<Relay>(key).Value()), made) << key;
+  }
 }
 
 TEST_P(HandoverTest, ToNodesThatJoinIsHardlyFelt) {

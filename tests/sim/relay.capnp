@@ -21,6 +21,8 @@ interface Relay $Troupe.actor(state = "RelayState") {
   value @8 () -> (value :UInt64) $Troupe.readOnly;
   addLater @9 (ms :UInt64) -> (value :UInt64);
   passWith @10 (to :Text, key :Text, value :Text) -> ();
+  passLater @11 (to :Text) -> ();
+  # passLater() waits for a second, and then calls add() of the relay `to`.
 }
 
 struct RelayState {

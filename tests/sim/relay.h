@@ -57,6 +57,12 @@ class RelayActor final : public Relay::Actor {
     auto added = context().Get<Relay>(to).WithMetadata(key, value).Add(1);
     co_await added;
   }
+  Task<void> PassLater(std::string to) override {
+    auto slept = context().Sleep(absl::Seconds(1));
+    co_await slept;
+    auto added = context().Get<Relay>(to).Add(1);
+    co_await added;
+  }
   void Save(RelayState::Builder out) const override { out.setValue(value_); }
   void Load(RelayState::Reader in) override { value_ = in.getValue(); }
 
