@@ -34,6 +34,7 @@ bool ActorObject::IsNewer(uint32_t state_version) const {
 void ActorObject::Drop() {
   ready = unsaved_ = false;
   steps_.of_object = 0;
+  steps_lost_ = checkpoint_error_ != nullptr;
   DestroyLater(self_.tasks, kj::mv(actor_));
 }
 
@@ -126,7 +127,7 @@ kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before) {
     kept_.state = std::make_shared<const std::string>(std::move(bytes));
     kept_.moved.state = true;
     // If the object whose checkpoint has failed is saved after all, no step is lost.
-    if (steps_.of_object > 0) checkpoint_error_ = nullptr;
+    if (!steps_lost_) checkpoint_error_ = nullptr;
     if (paged) self_.pages->Save();
   });
   KJ_IF_MAYBE (e, failure) {

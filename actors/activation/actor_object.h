@@ -49,7 +49,10 @@ class ActorObject {
   // If the state cannot be saved, keeps the error for the next caller.
   void Checkpoint();
   bool has_checkpoint_error() const { return checkpoint_error_ != nullptr; }
-  std::unique_ptr<kj::Exception> TakeCheckpointError() { return std::move(checkpoint_error_); }
+  std::unique_ptr<kj::Exception> TakeCheckpointError() {
+    steps_lost_ = false;
+    return std::move(checkpoint_error_);
+  }
   // Takes a checkpoint, unless a turn is running. Returns true if all in-sync copies have the
   // changes that SaveLater() has postponed. The caller repeats the call until it returns true.
   bool SecureCheckpoint();
@@ -69,6 +72,8 @@ class ActorObject {
     uint32_t secured = 0;    // All in-sync copies have this many steps.
   } steps_;
   bool unsaved_ = false;
+  // True if an object whose checkpoint had failed was destroyed, and no caller has got the error.
+  bool steps_lost_ = false;
 };
 
 }  // namespace troupe

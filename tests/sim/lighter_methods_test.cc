@@ -155,6 +155,18 @@ TEST_P(CheckpointedTest, DoesNotGiveTheErrorOfACheckpointToAToldCall) {
   EXPECT_EQ(ValueOf("x"), 0u);
 }
 
+TEST_P(CheckpointedTest, KeepsTheErrorOfLostStepsThoughALaterCheckpointWorks) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  Steps(2);
+  Steps(10, "grow");
+  TellTake();  // Fails, so the actor loses its steps.
+  log_.tells_steps = true;
+  cluster_->Await(At("teller").TellMany("x", 1));
+  cluster_->Run(absl::Seconds(15));
+  EXPECT_THAT(ErrorOfStep(""), HasSubstr("a checkpoint has failed"));
+  EXPECT_EQ(ValueOf("x"), 1u);
+}
+
 TEST_P(CheckpointedTest, IsInABackup) {
   StartWith({"a", "b", "c"}, kNoMutations);
   Steps(3);

@@ -22,6 +22,7 @@ struct NeighborLog {
   bool take_persists = false;        // take() begins with Persisted().
   absl::Duration add_many_waits;     // How long addMany() waits after its calls.
   uint64_t add_many_tells = 0;       // How often addMany() tells take() after its calls.
+  bool tells_steps = false;          // tellMany() tells step() instead of take().
   bool save_fails = false;           // Save() throws.
   uint64_t filled = 0;
   uint64_t bounces = 0;
@@ -80,7 +81,13 @@ class NeighborActor final : public Neighbor::Actor {
     co_return 1 + co_await next.Descend(depth - 1);
   }
   Task<void> TellMany(std::string to, uint64_t times) override {
-    for (uint64_t i = 0; i < times; ++i) context().Tell<Neighbor>(to).Take(++value_);
+    for (uint64_t i = 0; i < times; ++i) {
+      if (log_.tells_steps) {
+        context().Tell<Neighbor>(to).Step("");
+      } else {
+        context().Tell<Neighbor>(to).Take(++value_);
+      }
+    }
     co_return;
   }
   Task<void> TellEach(std::string prefix, uint64_t count) override {
