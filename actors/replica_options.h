@@ -16,9 +16,9 @@ struct ReplicaMutations;
 
 struct ReplicaOptions {
   absl::Duration lease = absl::Milliseconds(250);  // Length of a read lease (P4).
-  // A primary asks for leases for this long after a read (P4.6). The first read after that waits
-  // for one round trip to the other copies. With InfiniteDuration, a primary always asks for
-  // leases.
+  // After a read, a primary keeps asking the other copies for read leases for this long (P4.6). A
+  // read that arrives later finds no leases, and waits for one round trip to these copies. With
+  // InfiniteDuration, a primary always asks for leases.
   absl::Duration leases_after_read = absl::Minutes(1);
   absl::Duration silence_min = absl::Milliseconds(300);
   // If a copy has not acknowledged data after this time, the primary sends the data again.

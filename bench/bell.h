@@ -1,5 +1,5 @@
-// BellObserver: lets the client wait until an actor rings. A client learns in this way that told
-// calls have run.
+// BellObserver: an object in the client that lets the client wait until an actor calls Ring(). So
+// the client learns when one-way calls (Tell()) have run.
 #pragma once
 
 #include <deque>

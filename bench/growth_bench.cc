@@ -205,8 +205,8 @@ constexpr Slope kSlopes[] = {
     {"callers_at_once", CallersAtOnce, Distance::kSameShard, kCallsBound},
     {"tellers_of_one", TellersOfOne}};
 
-// Returns the processor time of the nodes and the client. Unlike the time on the clock, it does not
-// grow when other programs keep the machine busy, and round trips do not hide work in it.
+// Returns the CPU time that the nodes and the client have used so far. CPU time measures the cost
+// better than elapsed time, which also includes waits for other programs and for round trips.
 double UsedSeconds(BenchCluster& cluster) {
   // The kernel updates a thread's processor time when the thread sleeps, so let all threads sleep.
   cluster.client().timer().afterDelay(2 * kj::MILLISECONDS).wait(cluster.scope());
@@ -283,7 +283,8 @@ struct ClusterSize {
 constexpr uint64_t kSpreadActors = 10000;
 constexpr uint64_t kSpreadCalls = 20000;  // In each round.
 constexpr int kSpreadRounds = 5;
-// For a second after its last call, a worker ticks as often as while it is busy (Ticker).
+// The pause between two rounds of calls, in which the idle cost is measured. It must be under a
+// second: after a second without calls, a worker runs its periodic work less often (Ticker).
 constexpr kj::Duration kBetweenRounds = 400 * kj::MILLISECONDS;
 
 // Makes calls that change their actors. Each node has kOpenCalls calls to work on, so the nodes of
@@ -328,8 +329,9 @@ ClusterCost MeasureCluster(const BenchSettings& settings, ClusterSize size) {
   return {1e6 * Median(call), 1e6 * Median(idle)};
 }
 
-// Measures clusters that differ in one number, `grows`. Reports the cost of a call, and the idle
-// cost for each shard or node. `end` is the text after the last step.
+// Measures clusters that differ only in the member `grows`: the number of shards or of nodes.
+// Reports the cost of a call, and the idle cost for each shard or node. `end` is appended to the
+// list of measurements in the report.
 void MeasureClusters(const BenchSettings& settings, const std::string& name,
                      std::vector<ClusterSize> sizes, int ClusterSize::*grows,
                      const std::string& end, Report& report) {
@@ -348,8 +350,8 @@ void MeasureClusters(const BenchSettings& settings, const std::string& name,
   report.Add({name + "/idle", idle.back() / Least(idle), "x", kSlopeMax, idle_steps + end});
 }
 
-// Starts a node with one shard too many, and returns the text of this step. Throws unless the node
-// ends with an error that names the bound.
+// Checks that a node refuses to start with one shard more than the limit. Throws unless the node
+// ends with an error that names the limit. Returns a text for the report.
 std::string TryTooManyShards(const BenchSettings& settings) {
   const std::string shards = absl::StrCat(troupe::kShardsMax + 1);
   ClusterProcesses node({.binary = settings.programs + "/troupe-bench-node",
@@ -375,8 +377,8 @@ void MeasureGrowingClusters(const BenchSettings& settings, Report& report) {
   MeasureClusters(settings, "growth/1_node/shards",
                   {{1, 16}, {1, 256}, {1, 4096}, {1, 16384}, {1, troupe::kShardsMax}},
                   &ClusterSize::shards, TryTooManyShards(settings), report);
-  // With more shards, heartbeats and calls compete for two processors. Heartbeats are then late,
-  // and subtracting the idle cost would make the calls seem cheaper than they are.
+  // Stop at 1024 shards. With more, heartbeats and calls compete for two processors. Heartbeats are
+  // then late, and subtracting the idle cost would make the calls seem cheaper than they are.
   MeasureClusters(settings, "growth/3_nodes/shards",
                   {{kNodes, 16}, {kNodes, 64}, {kNodes, 256}, {kNodes, 1024}}, &ClusterSize::shards,
                   "", report);

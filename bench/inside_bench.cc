@@ -20,8 +20,8 @@
 
 namespace {
 
-// The client keeps this many turns open, so that the driver does not wait for the client between
-// two turns. The outbox of an actor has room for the told calls of four turns.
+// The client keeps this many calls to the driver actor open, so that the driver never waits for the
+// client. More than four could overflow the driver's outbox with the Tell() calls that they make.
 constexpr size_t kOpenTurns = 3;
 constexpr double kToldAwayUs = 1e6 / 300000;
 constexpr uint64_t kHeavyBytes = 1000000;
@@ -42,7 +42,7 @@ struct Rival {
 
 class InsideBench {
  public:
-  // Without `peers`, the only rival is raw TCP.
+  // troupe is compared with raw TCP and, unless `peers` is null, with the programs in `peers`.
   InsideBench(const BenchSettings& settings, Report& report, const PeerPrograms* peers)
       : settings_(settings),
         report_(report),
@@ -176,8 +176,9 @@ class InsideBench {
     };
   }
 
-  // Returns a workload whose operations are the calls that the driver makes in each `turn`. Turns
-  // are long and overlap, so the time includes all turns that have begun.
+  // Returns a workload that measures the time per call between actors. Each `turn` makes the driver
+  // actor send kCallsPerTurn calls. Turns are long and overlap, so the measurement lasts until all
+  // turns that have begun are finished, and counts them all.
   static Workload Turns(BenchCluster& cluster, std::function<troupe::Task<void>()> turn) {
     return [&cluster, turn](double seconds) {
       uint64_t turns = 0;

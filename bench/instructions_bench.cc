@@ -62,7 +62,8 @@ struct Counted {
 // A cluster whose first node runs under callgrind.
 class CountedCluster {
  public:
-  // With few shards and the slow profile, the timers of the node have little work.
+  // The nodes get few shards and the long time limits of the profile "wan", so that their timers
+  // add few instructions to the counts.
   CountedCluster(const BenchSettings& settings, int nodes)
       : counts_(absl::StrCat(settings.directory, "/callgrind-", nodes)),
         cluster_(settings, PinnedPlaces(nodes),
@@ -73,7 +74,8 @@ class CountedCluster {
   Counted Count(uint64_t operations, troupe::Task<void> (*round)(ActorPair&)) {
     Counted counted;
     for (int i = 0; i < kCountedRounds; ++i) {
-      // On an old connection, the node's slow clock would make the client drop calls as too late.
+      // Connect anew for each round. The node's clock is slowed down (slow_clock.cc), so it falls
+      // behind the client's. On an old connection, calls would then seem too late and be dropped.
       cluster_.Connect();
       ActorPair pair(cluster_, Distance::kSameShard);
       round(pair).Wait(cluster_.scope());  // Warms up.
@@ -171,8 +173,8 @@ void RunInstructionsBench(const BenchSettings& settings, Report& report) {
         one.Count(kCallsPerTurn, [](auto& pair) { return pair.Tells(kCallsPerTurn); }));
     add("remote_read", one.Count(kBursts * kBurstCalls, ReadBursts));
   }
-  // The primary has one backup. With two, it would need a tenth fewer instructions whenever their
-  // answers happen to arrive together.
+  // Use only one backup, so that the count is stable. With two backups, the primary would run a
+  // tenth fewer instructions whenever their answers happen to arrive together.
   CountedCluster two(settings, 2);
   add("replicated_change", two.Count(kSingleCalls, AddOneByOne));
   if (!settings.rewrite) return;

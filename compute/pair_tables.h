@@ -20,7 +20,8 @@ namespace troupe::internal {
 // Throws FAILED if a task would hold more bytes of pairs than MapReduceOptions::task_bytes_max.
 void CheckTaskBytes(uint64_t bytes, uint64_t task_bytes_max);
 
-// A key in three numbers. Two keys of up to kExactBytes are equal if their digests are equal.
+// A key of any length, condensed to three numbers for fast comparison. For keys of up to
+// kExactBytes, equal digests mean equal keys.
 struct KeyDigest {
   static constexpr size_t kExactBytes = 16;
 
@@ -60,7 +61,8 @@ struct KeyDigest {
 // Numbers the keys from 0 up, in the order in which it first sees them. Allocates only to grow.
 class KeyTable {
  public:
-  // Each key counts as its bytes, its share of the table, and `value_bytes`.
+  // `bytes_max` limits the memory. Each key is charged with its own bytes, its share of the hash
+  // table, and `value_bytes`.
   KeyTable(size_t value_bytes, uint64_t bytes_max);
 
   // Returns the number of the key. Adds the key if it is new.
@@ -129,7 +131,7 @@ class PartWriter {
 // Sorts pairs by key, without moving their bytes. Pairs with equal keys keep their order.
 class SortedPairs {
  public:
-  // Each pair counts as its bytes and 32 more.
+  // `bytes_max` limits the memory. Each pair is charged with its own bytes plus 32.
   explicit SortedPairs(uint64_t bytes_max) : bytes_max_(bytes_max) {}
 
   void Add(SharedBytes pairs);
@@ -138,7 +140,7 @@ class SortedPairs {
   size_t size() const { return entries_.size(); }
   uint64_t bytes() const { return bytes_; }
   RawPair operator[](size_t index) const {
-    // Callers go through the pairs in order, and the pairs lie all over the memory.
+    // Prefetch a later pair: callers read the pairs in sorted order, which is scattered in memory.
     if (index + kLookAhead < size()) {
       const char* soon = Rest(entries_[index + kLookAhead]).data();
       __builtin_prefetch(soon);

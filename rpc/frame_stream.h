@@ -90,9 +90,9 @@ class FrameSink {
   ~FrameSink() = default;
 };
 
-// When a stream reads from its peer. With kPeerReads, it reads only while the peer reads what this
-// side sends. If both sides used kPeerReads, they could wait for each other forever. So the side
-// that dialed uses kAlways.
+// Says when a stream reads from its peer. With kPeerReads, the stream stops reading while too many
+// bytes wait to be sent to the peer (backpressure). If both sides did that, they could deadlock. So
+// the side that dialed uses kAlways.
 enum class ReadWhen : uint8_t { kAlways, kPeerReads };
 
 class FrameStream {
@@ -161,8 +161,8 @@ class FrameStream {
   absl::Duration TransitOf(uint32_t sent_ms);
 
   absl::Time first_received_ = absl::InfinitePast();
-  // The receive time of the fastest frame minus its send time. Both times are in milliseconds since
-  // the first frame.
+  // The smallest difference so far between a frame's receive time and its send time. Both times are
+  // in milliseconds since the first frame.
   uint32_t least_lag_ms_ = 0;
   absl::Time judged_ = absl::InfinitePast();
 };

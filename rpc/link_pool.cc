@@ -28,8 +28,8 @@ void LinkPool::Want(const std::string& node, const std::string& address, Boot bo
   if (peer && peer->address == address && (boot == 0 || peer->boot == boot)) return;
   const bool learned_boot = peer && peer->address == address && peer->boot == 0;
   if (!peer) peer = std::make_unique<Peer>();
-  // The node has not restarted. Its process has only got its boot number since the last call, so
-  // the link to this process remains valid.
+  // An earlier Want() passed 0 (unknown) as `boot`, the number that identifies a run of the node.
+  // This call only supplies the number. That does not count as a restart, so keep the link.
   if (learned_boot) {
     peer->boot = boot;
     return;

@@ -81,7 +81,8 @@ class LinkPool final : private Link::Receiver {
   void OnFrame(Link& link, kj::Own<Frame> frame) override;
   void OnEnd(Link& link, LinkEnd end, std::string detail) override;
   void DialAfter(const std::string& node, absl::Duration wait);
-  // Returns the peer, or null if `dial` is no longer its current dial.
+  // `dial` is the number of one attempt to connect to `node`. Returns the node's Peer, or null if
+  // that attempt is no longer the current one.
   Peer* Dialing(const std::string& node, uint64_t dial);
   void Dialed(const std::string& node, DialedLink&& dialed);
   void Lost(const std::string& node, LinkLoss loss);

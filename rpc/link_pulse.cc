@@ -20,9 +20,9 @@ LinkPulse::Verdict LinkPulse::Look(const Seen& seen) {
     return Verdict::kWell;
   }
   if (seen.delivery.repeats >= kRepeatsMax) return Verdict::kBroken;
-  // If the peer's computer has acknowledged more bytes since the last check, the link still works,
-  // and the silence is counted from zero again. The peer may not have received the request for a
-  // sign of life yet, because a large frame is sent before the request.
+  // If the peer's TCP has acknowledged more bytes since the last check, the link still works, so
+  // restart the timeout. Our request for a sign of life may still be queued behind a large frame,
+  // so that the peer could not answer it yet.
   const uint64_t before = std::exchange(acknowledged_, seen.delivery.acknowledged);
   if (!asked_ || acknowledged_ != before) silence_ = absl::ZeroDuration();
   if (!std::exchange(asked_, true)) return Verdict::kAsk;

@@ -52,8 +52,8 @@ class SmallMessage final : public capnp::MessageBuilder {
 template <typename Append>
 void WriteFramed(capnp::MessageBuilder& message, Append append) {
   const auto segments = message.getSegmentsForOutput();
-  // The framing has pairs of numbers: the number of the last segment, the size of each segment, and
-  // perhaps a zero to complete the last pair.
+  // Writes Cap'n Proto's segment table, two 32-bit numbers at a time. The table has the segment
+  // count minus one, then the size of each segment, then a zero as padding if needed.
   const auto size_of = [&](size_t i) {
     return static_cast<uint32_t>(i < segments.size() ? segments[i].size() : 0);
   };

@@ -19,9 +19,8 @@ namespace troupe {
 inline constexpr size_t kFailureTextBytesMax = 4 << 10;
 
 // Returns true if the called method ran and failed with this error. Returns false if troupe itself
-// made the error. Then only the error message tells whether the method has run (docs/errors.md). If
-// the method itself made a call, got an error of troupe, and only passes this error on, it still
-// counts as an error of troupe.
+// made the error; then only the error message tells whether the method ran (docs/errors.md). Also
+// returns false if the method got an error of troupe from a call of its own, and only passed it on.
 bool IsFromCallee(const kj::Exception& error);
 
 absl::Status ToStatus(const kj::Exception& exception);

@@ -30,7 +30,8 @@ struct FileBytes {
 // A file of fixed size. All offsets and sizes must lie within it.
 class BlobFile {
  public:
-  // What the destructor does with the file. A new file has kRemove, and a listed file has kKeep.
+  // Whether the destructor removes the file from the disk. A file from Create() starts with
+  // kRemove, and a file from List() with kKeep.
   enum class Fate : uint8_t { kRemove, kKeep };
 
   virtual ~BlobFile() = default;
@@ -38,8 +39,8 @@ class BlobFile {
   virtual absl::Status Write(uint64_t offset, std::span<const std::byte> bytes) = 0;
   // Returns when the written bytes survive a power failure. Does nothing in a temporary file.
   virtual absl::Status Sync() = 0;
-  // Maps a large range into memory, and copies a small one. The bytes at offset 0 are aligned
-  // to 64.
+  // Returns `size` bytes from `offset`. A large range is mapped into memory, and a small one is
+  // copied. If `offset` is 0, the returned bytes are aligned to 64 bytes.
   virtual absl::StatusOr<FileBytes> Read(uint64_t offset, uint64_t size) = 0;
   void SetFate(Fate fate) { fate_ = fate; }  // Does not block.
 
@@ -53,7 +54,7 @@ class BlobFiles {
   // Makes a file, and reserves its room on the disk. `name` must be new.
   virtual absl::StatusOr<std::shared_ptr<BlobFile>> Create(const std::string& name,
                                                            uint64_t size) = 0;
-  // Returns the files of earlier processes, including those that they did not write to the end.
+  // Returns the files that earlier processes of this node left behind, including incomplete ones.
   virtual absl::StatusOr<std::vector<std::shared_ptr<BlobFile>>> List() = 0;
 };
 

@@ -51,9 +51,9 @@ class BlockingThread {
   virtual Host& host() = 0;
   virtual std::shared_ptr<ThreadInbox> inbox() = 0;
 
-  // Runs the event loop until an event calls Unpark(). Polls without sleeping for the time `poll`,
-  // which saves the time that a thread needs to wake up. Throws ThreadStopped. Do not call it in a
-  // catch block, in a destructor, or in an event of the loop.
+  // Blocks the thread and runs its event loop, until an event calls Unpark(). Busy-polls for the
+  // time `poll` before it sleeps, to avoid the latency of a wake-up. Throws ThreadStopped if the
+  // thread is told to stop. Do not call it in a catch block, a destructor, or an event of the loop.
   virtual void Park(absl::Duration poll = absl::ZeroDuration()) = 0;
   virtual void Unpark() = 0;  // Does nothing if the thread is not parked.
   // Returns true once the ThreadHandle was destroyed. A long computation can then end early.

@@ -1,4 +1,4 @@
-// HostInbox: the ThreadInbox of an event loop that is no BlockingThread, such as a worker's.
+// HostInbox: a ThreadInbox that posts work to an ordinary event loop (a Host), such as a worker's.
 #pragma once
 
 #include "troupe/runtime/blocking_thread.h"

@@ -67,8 +67,8 @@ class Inbox {
   // mutex_ guards queue_ and the members below it, up to the blank line.
   std::vector<kj::Function<void()>> queue_;
   size_t queue_bounded_ = 0;  // Entries in queue_ that came through Post().
-  // How many entries of batch_, the work that the consumer now runs, came through Post(). All of
-  // them count against the size limit of the inbox until the whole batch has run.
+  // How many entries of batch_ (the work that the consumer is running now) were added by Post().
+  // They count against the inbox's size limit until the whole batch has run.
   size_t batch_bounded_ = 0;
   bool sleeping_ = false;
   bool closed_ = false;

@@ -159,8 +159,8 @@ std::string WithoutDnsPrefix(std::string name) {
   constexpr std::string_view kPrefix = "dns:";
   if (!name.starts_with(kPrefix)) return name;
   name.erase(0, kPrefix.size());
-  // In "dns:7100", "dns" is the name of a computer and 7100 is the port. So this "dns:" is no
-  // prefix, and stays.
+  // If only digits follow "dns:", as in "dns:7100", then "dns" is a host name and the digits are
+  // its port. So "dns:" is not removed in this case.
   if (std::all_of(name.begin(), name.end(), [](unsigned char c) { return std::isdigit(c) != 0; })) {
     return absl::StrCat(std::string(kPrefix), name);
   }

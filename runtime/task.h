@@ -63,8 +63,8 @@ class [[nodiscard]] Task {
   // kj::Promise::wait(). Consumes the task.
   T Wait(kj::WaitScope& scope) { return kj::mv(*this).AsPromise().wait(scope); }
 
-  // Returns the result if the task is a coroutine that has already returned it. Otherwise returns
-  // null. Saves the way through the event loop.
+  // Returns the task's result if its coroutine has already finished with a value, and null
+  // otherwise. With this, a caller can get the result without waiting for the event loop.
   kj::_::FixVoid<T>* Returned() {
     return frame_ != nullptr && node_.get() != nullptr ? frame_->Returned() : nullptr;
   }

@@ -20,7 +20,8 @@ namespace troupe {
 // One end of the connection between the parent and the child.
 class TwinChannel {
  public:
-  // While a function waits, it calls its GiveUp ten times a second.
+  // A callback that Send() and Receive() call ten times a second while they wait. If it returns
+  // true, they stop waiting and fail.
   using GiveUp = std::function<bool()>;
 
   // In a child, returns the connection to the parent. Returns null in any other process. Call it
@@ -52,7 +53,8 @@ class TwinProcess {
   ~TwinProcess() { End(); }
 
   TwinChannel& channel() { return channel_; }
-  // Returns true if the child has ended. Its channel may stay open if it has children of its own.
+  // Returns true if the child process has ended. Its channel may still be open then, because
+  // processes that the child has started can inherit the socket.
   bool ended() const;
   // Kills the child if it still runs. Returns how it has ended, such as "got SIGSEGV".
   std::string End();

@@ -45,9 +45,8 @@ SharedMap Arena::Map() {
   return seen;
 }
 
-// Returns true if the cluster map already lists the node's current process, and not an earlier
-// process of this node. If the node is a voter in this map, the voter is then the current process,
-// too.
+// Returns true if the cluster map lists the node's running process, and not a process from before
+// the node's last restart.
 bool Arena::Registered(const std::string& name, const ClusterState& map) const {
   const auto* entry = map.FindNode(name);
   return entry != nullptr && cluster.has(name) &&
@@ -70,10 +69,10 @@ bool Arena::MayLose(const std::string& name, SimDiskAfter disk) {
     return runs(voter.node) || std::find(cluster.names().begin(), cluster.names().end(),
                                          voter.node) != cluster.names().end();
   };
-  // `erased` has the nodes that have lost their votes. Their number must stay below half the number
-  // of voters, even if some of them are not voters in `map`: some nodes may already have accepted a
-  // new set of voters, which no map shows yet. A change of the cluster map then also needs a
-  // majority of the new voters (P2.4). But one node may always lose its votes.
+  // Limits how many nodes lose their stored votes (`erased`): fewer than half the number of voters,
+  // but one is always allowed. Nodes that are not voters in `map` count too: they may belong to a
+  // new set of voters that no map shows yet, and a change of the map needs a majority of that set
+  // as well (P2.4).
   auto without = erased;
   without.insert(name);
   const size_t bears = std::max<size_t>(1, (map->voters.size() - 1) / 2);
@@ -124,8 +123,8 @@ void Arena::NoteLoss(const std::string& name, SimDiskAfter disk) {
   if (cluster.has(name)) last_voters[name] = cluster.node(name).membership().voter();
   if (!map || KeepsDisk(name, disk)) return;
   erased.insert(name);
-  // A node may become a voter after its death, because its registration may still be under way. No
-  // map shows that voter yet, so its id comes from `last_voters`.
+  // A dead node can still become a voter if its request to register is under way. No map shows that
+  // voter yet, so take its id from `last_voters`, and note it as gone.
   if (auto voter = last_voters.find(name); voter != last_voters.end()) gone.insert(voter->second);
   if (const auto* entry = map->FindNode(name)) {
     gone.insert({name, entry->storage.IsZero() ? entry->nonce : entry->storage});

@@ -128,8 +128,9 @@ void CopyInvariants::CheckTwins() {
   for (const auto& [node, primary] : present_) {
     if (!primary->serving()) continue;
     for (const auto& [other, copy] : present_) {
-      // A replaced primary may still believe that it serves. It must not make us forget how far the
-      // copies of the new primary were compared, or we would compare all actors at every step.
+      // Skips copies of other shards and other epochs. Otherwise an old primary that has not
+      // noticed its replacement would erase the progress stored in `twins_` for the new primary,
+      // and every step would compare all actors again.
       if (copy->shard() != primary->shard() || copy->promised() != primary->epoch()) continue;
       const bool twin = copy != primary && Contains(primary->view().entry.isr, copy->self()) &&
                         copy->position().epoch == primary->epoch();

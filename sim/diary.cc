@@ -210,8 +210,8 @@ void Diaries::Finish(const Until& until) {
     told_.clear();
     for (const auto& key : keys_) Ask(key);
     until(idle, absl::Seconds(60));
-    // Asks the actor "tower" last. By then, the tower has got the calls for all reminders that the
-    // diaries have reported above.
+    // For each reminder, a diary calls the actor "tower". Ask the tower last, so that it has
+    // already received the calls for all reminders that the diaries have just reported.
     Ask(kTower);
     if (!until(idle, absl::Seconds(60))) return problem_("healing", "calls of diaries are open");
     if (Judge(i == kDiaryLooksMax)) return;

@@ -52,8 +52,8 @@ class LedgerActor final : public Actor<Ledger, LedgerState> {
     const std::string to = call.getParams().getTo().cStr();
     Tell(context().key(), to, length, hash);
     if (entry % 2 == 0) {
-      // Calls a third actor. If that actor is in another shard, the state that `reply` shows must
-      // be replicated before the call is sent (P6.24). The test checks this.
+      // Calls a third actor, to test this rule: if that actor is in another shard, the call is sent
+      // only after the state seen in `reply` has been replicated (P6.24).
       const std::string bystander = absl::StrCat("bystander", entry / 2 % 4);
       auto looked = context().Get<Ledger>(bystander).readRequest().send();
       auto look = co_await looked;

@@ -45,9 +45,9 @@ struct LedgerOptions {
   int ledgers = 4;
   size_t entries_max = 120;  // Maximum length of a ledger, because calls to long ledgers are slow.
   std::vector<std::string> clients = {"client1", "client2", "client3"};
-  // The name of a client that only reads. Only this client can notice stale reads at a primary that
-  // is cut off from its backups. The reads of any other client would wait there behind writes of
-  // the same client.
+  // The name of a client that only reads. It detects stale reads at a primary that is cut off from
+  // its backups. Other clients cannot: their writes hang at such a primary, and their reads wait
+  // behind their writes.
   std::string reader = "reader";
   // Average pause between two calls of one client loop.
   absl::Duration pause = absl::Milliseconds(16);
@@ -63,10 +63,11 @@ class Ledgers {
   // Adds the clients named in `options` to the cluster.
   Ledgers(Cluster& cluster, Random random, LedgerOptions options, Problem problem);
   ~Ledgers() noexcept(false);
-  // A function of the test. When a method of a ledger (a test actor) has called another actor, the
-  // ledger calls this function as soon as the answer arrives. `length` and `hash` describe a state
-  // of the ledger `key` that the caller knew when it called the ledger `callee`. If these two
-  // ledgers are in different shards, all in-sync copies must have this state by now (P6.6, P6.24).
+  // A callback with which the test checks that state is replicated before a call reveals it. A
+  // ledger (a test actor) invokes it when its call to the ledger `callee` has been answered.
+  // `length` and `hash` describe a state of the ledger `key` that the caller knew before that call.
+  // If `key` and `callee` are in different shards, all in-sync copies must have this state by now
+  // (P6.6, P6.24).
   using Witness = std::function<void(const std::string& key, const std::string& callee,
                                      uint64_t length, uint64_t hash)>;
   static void Register(Registry& registry, std::shared_ptr<Witness> witness);

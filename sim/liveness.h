@@ -45,7 +45,8 @@ class Liveness {
   // Begins no more calls, and reports the outages that still last.
   void Stop();
   bool idle() const { return open_ == 0; }
-  // Returns the longest time for which a shard was silent although it had to answer.
+  // Returns the longest time for which a shard answered no calls, although a majority of the nodes
+  // could have answered them.
   absl::Duration longest() const { return longest_; }
 
  private:

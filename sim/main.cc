@@ -98,7 +98,8 @@ Flags::Parse OneOf(Choice& chosen, std::map<std::string, Choice> words) {
 
 Flags FlagsFor(Arguments& to) {
   Flags flags;
-  // Adds a flag that is also needed to repeat the run of a single seed.
+  // Adds a flag that affects how a seed runs. Its value is also appended to `to.replay`, the
+  // arguments that are printed for repeating a failed seed.
   auto add = [&flags, &to](Flags::Flag flag, const Flags::Parse& parse) {
     flags.Add(flag, [&to, parse, name = flag.name](const std::string& value) {
       absl::StrAppend(&to.replay, " --", name, " ", value);

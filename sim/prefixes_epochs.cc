@@ -6,9 +6,10 @@
 namespace troupe::sim {
 namespace {
 
-// The node `second` is the new primary. It has granted leases to the old primary `first`, and waits
-// until these leases end. Meanwhile a third node gets an in-sync copy, but does not know of the
-// leases. Then `second` is killed, and the third node becomes primary.
+// Tests that a new primary respects read leases that it did not grant itself. `second` has replaced
+// `first` as primary, and waits until the leases that it granted to `first` expire. Meanwhile a
+// third node gets an in-sync copy, without knowing of these leases. Then `second` is killed, and
+// the third node becomes primary.
 void LearnInLeaseWait(Stage& s, const std::string& first, const std::string& second) {
   std::string third;
   for (const auto& name : s.Others(second)) {

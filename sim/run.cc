@@ -37,7 +37,8 @@ constexpr LinearizabilityLimits kJudgeLimits{2'000'000, 500'000};
 // How long a node distrusts a wall clock that has jumped. With the default of 30 s, the checks at
 // the end of a run would have to wait that long.
 constexpr absl::Duration kWallPatience = absl::Seconds(2);
-// If a shard answers no call for this long, the run fails, whatever SilenceChoice is set.
+// If a shard answers no call for this long, the run fails, even if the option `silence` says that
+// such outages are only reported.
 constexpr absl::Duration kOutage = absl::Seconds(8);
 
 ClusterOptions DrawCluster(const RunOptions& options, Random& random) {
@@ -70,8 +71,9 @@ ClusterOptions DrawCluster(const RunOptions& options, Random& random) {
   cluster.node.replica.mutations = &options.replica;
   cluster.node.membership.mutations = &options.membership;
   cluster.node.replica.wall_patience = kWallPatience;
-  // With the short times, primaries often stop and begin to ask for leases (P4.6). With the
-  // infinite time, every failover has to wait for leases.
+  // Chooses how long a primary keeps renewing its read leases after a read (P4.6). Short times test
+  // that renewal stops and starts again. With the infinite time, every failover has to wait for
+  // leases to expire.
   const absl::Duration after_read[] = {absl::Milliseconds(50), absl::Milliseconds(600),
                                        ReplicaOptions().leases_after_read,
                                        absl::InfiniteDuration()};

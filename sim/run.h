@@ -38,9 +38,9 @@ struct RunOptions {
   std::vector<const Nemesis*> nemeses = {};
   enum class Choice : uint8_t { kBySeed, kThese } choice = Choice::kBySeed;
   BudgetChoice budget = BudgetChoice::kBySeed;
-  // Name of the script with which the run begins (prefixes.h). A run with a script is a trial. With
-  // "none", the run is no trial. If empty, the seed decides whether the run is a trial. But it is
-  // no trial if nodes, duration, nemeses, budget, adjust or watch are given.
+  // Name of the fault script with which the run begins (prefixes.h). A run with a script is called
+  // a trial. "none" means no script. If empty, the seed decides, but there is no script if any of
+  // nodes, duration, nemeses, budget, adjust or watch is set.
   std::string prefix = {};
   // Whether the run has diaries and traders (test actors). It has none if faults may destroy shards
   // (FaultBudget::kBeyond).

@@ -166,8 +166,8 @@ void Stage::Kill(const std::string& name, SimDiskAfter disk) {
   if (forgets && static_cast<size_t>(lost) >= std::max<size_t>(1, (map->voters.size() - 1) / 2)) {
     return;
   }
-  // Notes whether the disk of the killed node still has the node's votes. Even a kept disk does not
-  // have them if they were lost before.
+  // `kept` lists the dead nodes whose votes are still on their disks. A node does not belong there
+  // if it had already lost its votes earlier, even if it keeps its disk now.
   const NodeEntry* entry = map->FindNode(name);
   if (!forgets && entry != nullptr && Remembers(*map, VoterOf(*entry))) {
     kept.insert(name);

@@ -73,8 +73,8 @@ void PutLocalFile(Connection& connection, const FilesCommand& command) {
   Files(connection.client).PutFrom(name, next_part, command.options).Wait(connection.wait_scope());
 }
 
-// A regular file gets its name only when it is complete. Others, such as pipes, are written
-// directly.
+// Downloads a file from the cluster. Writes to a temporary file, and renames it when it is
+// complete. If the target is not a regular file, such as a pipe, writes to the target directly.
 void GetLocalFile(Connection& connection, const FilesCommand& command) {
   namespace fs = std::filesystem;
   const std::string& name = command.words[0];

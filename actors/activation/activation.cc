@@ -246,13 +246,15 @@ std::optional<size_t> Activation::NextLetter() const {
   }
   if (mailbox_.empty()) return std::nullopt;
   if (!HoldsBackForMove()) return 0;
-  // Run the calls of actors in their order, up to the last one that is needed. They overtake only
-  // clients' calls, so the calls of each caller stay in order (P6.9).
+  // The shard is moving, so a call runs only if a running turn may be waiting for it. If there is
+  // such a call, run the first call that an actor has made. That call overtakes only calls of
+  // clients, so the calls of each caller stay in order (P6.9).
   return self_.shard.TurnsNeed(mailbox_) ? mailbox_.Find(IsFromActor) : std::nullopt;
 }
 
-// Returns true if the mailbox is left to the shard's next primary, because the shard is closed for
-// a move (P3.14). A turn that a failover has cut short still runs, because it must be the first.
+// Returns true if the calls in the mailbox must not run on this node, because the shard is moving
+// to another primary (P3.14). A turn that a failover has interrupted still runs here, because it
+// must run before all other turns of the actor.
 bool Activation::HoldsBackForMove() const { return self_.shard.moving() && !kept_.begins_anew; }
 
 // Does the work that must be done between turns: runs the calls by which other actors begin or end
@@ -307,7 +309,9 @@ bool Activation::RunTurns() {
       const InboundCall* call = mailbox_.at(*next).call.get();
       const bool read_only = call != nullptr && self_.IsRead(*call);
       if (read_only ? kept_.reads >= kReadersMax : kept_.reads > 0) return false;
-      // A turn that a failover has cut short has had room before, and no call may pass it.
+      // A call waits if the actor has no room to record its answer, and a later call may then run
+      // first. This does not apply to a call that runs again after a failover (`anew`): it had room
+      // the first time, and must run before all other calls.
       if (!read_only && call != nullptr && calls_.room().MustWait(*call) && !anew) {
         next = lock_.locked() ? std::nullopt : calls_.room().FindPassingCall(mailbox_);
         if (!next) return false;

@@ -18,7 +18,7 @@ namespace {
 // actor is idle.
 constexpr absl::Duration kSendMarksLimit = absl::Seconds(1);
 constexpr absl::Duration kSendMarksOfIdleLimit = absl::Minutes(1);
-// How long the shard may go without a look at an actor that only waits.
+// The longest time between two deadline checks (Look()) of an actor that only waits for answers.
 constexpr absl::Duration kLookPauseMax = absl::Seconds(1);
 
 }  // namespace
@@ -32,7 +32,8 @@ absl::Time Activation::Look(absl::Time now) {
   lock_.Look(now);
   calls_.room().Look(now);
   origins_.callees().SendMarks(now);
-  // A turn that has begun meanwhile may need a call that was held back.
+  // While the shard moves, queued calls run only if a running turn may be waiting for them. Such a
+  // turn may have begun since the last check, so check the mailbox again.
   if (!mailbox_.empty() && HoldsBackForMove()) RunReady();
   if (self_.stopped) return absl::InfiniteFuture();
   failures_.Look(now);
@@ -42,9 +43,10 @@ absl::Time Activation::Look(absl::Time now) {
   return NextLook(now);
 }
 
-// Thousands of actors may wait for one busy actor. If the shard looked at each of them at every
-// check, the work would grow with the square of their number. So an actor that only waits for
-// answers gets its next look at its next deadline, or when something happens (KeepLooking()).
+// Returns when the shard must next check this actor's deadlines (Look()). Thousands of actors may
+// wait for one busy actor. If the shard checked each of them every time, the work would grow with
+// the square of their number. So an actor that only waits for answers is checked at its next
+// deadline, or when something happens (KeepLooking()).
 absl::Time Activation::NextLook(absl::Time now) const {
   if (lock_.locked() || leaving()) return now;
   const Callees& callees = origins_.callees();
@@ -118,8 +120,8 @@ bool Activation::idle() const {
 }
 
 // Returns true while a move of the shard must wait for this actor. The move does not wait for the
-// end of a transaction, because the next primary continues the transaction. Once the shard is
-// closed, the move does not wait for the mailbox either.
+// end of a transaction, because the next primary continues the transaction. Once the shard has
+// stopped admitting calls for the move, the move does not wait for queued calls either.
 bool Activation::busy() const {
   const bool only_locked = lock_.locked() && turn_ == nullptr;
   const bool only_queued =
@@ -153,8 +155,9 @@ void Activation::StayAfterAll() {
     retirement_.why = Retirement::Why::kNone;
   }
   if (mailbox_.empty()) return;
-  // Run the held-back turns only after the shard has delivered its parked calls. Otherwise the
-  // calls that these turns make could overtake the parked ones.
+  // Calls have waited for the cancelled move, both in this mailbox and in a queue of the shard. Run
+  // the mailbox later, after the shard has delivered its queue. Otherwise the calls that this actor
+  // makes could overtake calls in that queue.
   tasks_.add(kj::evalLater([this] {
     if (!self_.stopped) RunReady();
   }));

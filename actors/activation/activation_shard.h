@@ -30,7 +30,8 @@ class ActivationShard {
   virtual Epoch epoch() const = 0;
   // The shard's actors and the contents of their StateMaps, as of the last replication batch.
   virtual const ActorStore& store() const = 0;
-  // Returns the size of the actor's StateMap pages that are staged, but not in a batch yet.
+  // Returns the size of the actor's StateMap pages that are queued for replication, but are not in
+  // a batch yet.
   virtual size_t StagedPageBytes(const ActorId& actor) const = 0;
 
   virtual void Dirty(const ActorId& actor) = 0;
@@ -61,8 +62,8 @@ class ActivationShard {
   virtual bool paused() const { return false; }
 
   virtual bool moving() const = 0;  // True while the shard is being handed over to another primary.
-  // Returns true if a running turn of this shard may be unable to end before a call in `mailbox`
-  // has run.
+  // Returns true if a running method of an actor in this shard may be waiting for one of the calls
+  // in `mailbox`.
   virtual bool TurnsNeed(const Mailbox& mailbox) const = 0;
   // Returns the activation of `actor` if a read that starts at `now` may run there directly, as far
   // as the shard is concerned (calls/direct_read.h). Otherwise returns null.

@@ -150,10 +150,10 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   resumer_.Schedule();
 }
 
-// Called when a turn has begun. Removes from the mailbox the calls for whose answers this turn
-// waits, and runs them within the turn. There are such calls if a failover has cut the turn short,
-// and the calls have arrived before the turn has begun again. If they stayed in the mailbox, the
-// turn and the calls would wait for each other.
+// Called when a turn has begun. The turn may be the repetition of a turn that a failover has
+// interrupted. An actor that the first run had called may have called back meanwhile, and its call
+// is then in the mailbox. Takes such calls out of the mailbox, and runs them within the turn.
+// Otherwise the turn and these calls would wait for each other.
 void Activation::TakeReturned() {
   auto returned = mailbox_.TakeReturned([this](const ChainLink& link) { return Waits(link); });
   for (auto& call : returned) turn_->nested.Add(kj::mv(call));
@@ -271,8 +271,9 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   }
   if (undo) resumer_.BeginAnew();
   if (undo) origins_.callees().ForgetBusy();
-  // If begins_anew is set, this turn was only OnActivate(). The turn in kept_.begun, which a
-  // failover has cut short, still has to run.
+  // Delete the replicated note that says which turn is running. But keep the note if the turn that
+  // it names must still run again after a failover (`begins_anew`). In that case, the turn that
+  // ends here was only OnActivate().
   if (!kept_.begins_anew) ForgetBegunTurn(kept_);
   resumer_.OnTurnOver();
   if (!undo && (closed->deactivates || closed->erases) &&
@@ -296,8 +297,8 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   return all;
 }
 
-// Marks the duties that the turn has changed, such as reminders, so that the next batch to the
-// copies of the shard contains them. Returns true if the turn has changed any duty. If the
+// Flags the duties (reminders, outbox, watches and the like) that the turn has changed, so that the
+// next replication batch contains them. Returns true if the turn has changed any duty. If the
 // reminders have changed, also tells the shard when the next reminder is due. After the turn of a
 // reminder, EndOwn() tells the shard instead.
 bool Activation::NoteMoved(TurnKind kind, const KeptState::Snapshot& before) {

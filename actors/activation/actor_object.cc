@@ -61,12 +61,14 @@ bool ActorObject::SaveLater() {
   // Changes of a StateMap are always saved at once. The rest of the state is then saved, too, so
   // that both show the same moment.
   const bool paged = self_.pages != nullptr && self_.pages->has_unsaved();
-  // Save at once if the object may soon be removed or backed up: no checkpoint may follow.
+  // Do not postpone the saving if the actor is about to leave memory, or if a backup has paused the
+  // shard. A later checkpoint could come too late. Returning false makes the caller save now.
   const bool last = self_.shard.moving() || self_.shard.paused() || self_.worker.draining() ||
                     kept_.turn->deactivates;
   if (paged || last) return false;
-  // Try after the steps 1, 2, 4, 8 and so on whether a checkpoint would work. If not, Save() fails
-  // this turn, and its caller learns of the problem before many steps are lost.
+  // After the 1st, 2nd, 4th, 8th (and so on) turn whose saving is postponed, test whether the state
+  // can be saved at all. If it cannot, return false, so that Save() runs now and fails this turn.
+  // The client then gets the error before the changes of many turns are lost.
   if (std::has_single_bit(++steps_.of_object) && !CanBeSaved()) return false;
   ++steps_.all;
   unsaved_ = true;
@@ -126,7 +128,8 @@ kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before) {
     }
     kept_.state = std::make_shared<const std::string>(std::move(bytes));
     kept_.moved.state = true;
-    // If the object whose checkpoint has failed is saved after all, no step is lost.
+    // Forget the error of an earlier checkpoint if this is still the object whose changes that
+    // checkpoint could not save. These changes are saved now, so nothing was lost.
     if (!steps_lost_) checkpoint_error_ = nullptr;
     if (paged) self_.pages->Save();
   });

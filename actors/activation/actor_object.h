@@ -42,8 +42,9 @@ class ActorObject {
   // the changes of the actor's StateMaps. Returns an error, and saves nothing, if the state is too
   // large or the actor's Save() throws.
   kj::Maybe<kj::Exception> Save(const std::string& before);
-  // Called at the end of a $Troupe.checkpointed method. Notes that the object has changes that are
-  // not saved (P6.28). Returns false if they must be saved now after all.
+  // Called at the end of a $Troupe.checkpointed method, whose changes need not be saved at once
+  // (P6.28). Returns true if the saving is postponed until the next Checkpoint(). Returns false if
+  // the caller must save the state now.
   bool SaveLater();
   // Saves the object's state if SaveLater() has postponed that. Must be called between turns.
   // If the state cannot be saved, keeps the error for the next caller.

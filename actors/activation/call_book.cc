@@ -49,7 +49,8 @@ CallBook::CallKey CallBook::KeyOf(const CallId& id) {
 // ---- Calls that arrive
 
 uint64_t CallBook::HashArguments(const CallHeader& header, const Payload& params) const {
-  // The same call within another transaction counts as a call with other arguments.
+  // Mix the transaction's id into the hash. So if a call id comes again in another transaction, the
+  // call is treated as if its arguments differed.
   const uint64_t salt = header.transaction != nullptr ? header.transaction->id.lo : 0;
   const auto hash_with = [&](HashFunction function) {
     return ArgumentHash(function, header.interface_id, header.method_id, params) ^ salt;
@@ -76,8 +77,9 @@ bool CallBook::RunsFrom(const InboundCall& call, const RecordLookup& found) cons
          self_.InfoOf(call).resumable;
 }
 
-// Returns true for a call of an idempotent method that has no record. Such a call may run even
-// after a later call of the same client, because its first run need not have left a record (P6.27).
+// Returns true for a call of an idempotent method if the actor has no record of this call. Such a
+// call is allowed to run even after a later call of the same client. It may be the retry of a call
+// that ran in order, because idempotent calls do not always leave a record (P6.27).
 bool CallBook::MayRunAgain(const InboundCall& call, const RecordLookup& found) const {
   using Kind = RecordLookup::Kind;
   return (found.kind == Kind::kOvertaken || found.kind == Kind::kUnknown) &&
@@ -119,8 +121,9 @@ bool CallBook::AnswerIfKnown(kj::Own<InboundCall>& call, uint64_t argument_hash)
       return true;
     case RecordLookup::Kind::kKnown:
       if (RunsFrom(*call, found)) return false;
-      // Adopt() notes the caller's new epoch, so calls of older epochs are refused from then on.
-      // Skip it while a turn for such a call may have to run again (P6.21).
+      // The caller may be repeating this call after its own failover, with a newer epoch. Adopt()
+      // notes that epoch, and the caller's calls from older epochs are refused from then on. So
+      // skip Adopt() while this actor may still have to run such an older call again (P6.21).
       if (const auto* by = std::get_if<ActorCall>(&id); by != nullptr && !kept_.begins_anew) {
         const auto other = open_.lower_bound({by->caller, Id128(), 0});
         const bool has_open_call = other != open_.end() && std::get<0>(other->first) == by->caller;

@@ -15,10 +15,11 @@ constexpr absl::Duration kSendMarkAfter = absl::Seconds(1);
 // If a callee does not answer when an actor tells it to drop the records of the actor's calls, the
 // actor tells it again after this time.
 constexpr absl::Duration kSendMarkAgain = absl::Seconds(10);
-// After a turn with this many calls to one callee, one more call to drop their records costs
-// little.
+// If one turn makes this many calls to one callee, the actor tells the callee to drop its records
+// of these calls right after the turn. One more message costs little after so many calls.
 constexpr uint32_t kManyCalls = 256;
-// How many such callees an actor remembers. It checks each of them after every turn.
+// The most callees that an actor lists as having got kManyCalls calls from one turn. The list is
+// short, because the actor goes through it after every turn.
 constexpr size_t kBusyCalleesMax = 16;
 
 }  // namespace
@@ -79,8 +80,8 @@ void Callees::SendMarksToListed() {
     it->second.sending_mark = true;
     auto tell = [this, callee, mark]() -> kj::Promise<void> {
       if (self_.stopped || self_.caller.IsIdle(callee)) return Tell(callee, mark);
-      // Calls to the callee are still unanswered. If it got the mark now, it could refuse them as
-      // Stale. SendMarks() tells it later.
+      // Some calls to the callee are still unanswered. If the callee were told now to drop its call
+      // records, it could refuse these calls as Stale. SendMarks() tells the callee later.
       called_.at(callee).sending_mark = false;
       return kj::READY_NOW;
     };

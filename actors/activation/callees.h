@@ -31,12 +31,14 @@ class Callees {
   void SendMarks(absl::Time now);
   absl::Time NextMarks() const;  // Returns when SendMarks() may have something to do.
   // Called between turns. If a turn has made many calls to one callee and will not repeat them,
-  // tells this callee at once to drop their records. Other callers may be waiting for the room, and
-  // after a failover the records would stay for minutes.
+  // tells this callee at once to drop its records of these calls. The callee's table of records is
+  // limited, and other callers may be waiting for space in it. Also, if this actor failed over
+  // first, the records would stay for minutes.
   void SendMarksToBusy() {
     if (!busy_.empty()) SendMarksToListed();
   }
-  // Called when a turn has failed. Its callees are told only after the usual second.
+  // Called when a turn has failed. Cancels the early messages of SendMarksToBusy(). SendMarks()
+  // still tells the callees to drop their call records, after its usual delay of one second.
   void ForgetBusy() { busy_.clear(); }
   // Tells all callees at once to drop their records of the actor's calls, because the activation
   // ends. `since` is the time at which the activation began to end.

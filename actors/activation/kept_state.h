@@ -75,9 +75,9 @@ class KeptState : public DutyTables {
   void GoBack(const Snapshot& before);
   // Deletes the state, the StateMaps and the reminders, and cancels Resume(). Call records stay.
   void Erase();
-  // Marks the duties that differ from `before`, so that the next change for the copies contains
-  // them. Returns true if any duty differs, or if saved changes of a StateMap must go to the
-  // copies.
+  // Flags the duties (reminders, outbox, watches and the like) that differ from `before`, so that
+  // they are replicated with the actor's next change. Returns true if any duty differs, or if saved
+  // changes of a StateMap must be replicated.
   bool NoteMoved(const Snapshot& before);
 
   // A running turn that may change the actor. An actor has at most one such turn.

@@ -67,10 +67,10 @@ class Mailbox {
   // another actor, which now calls this actor back. `is_open` says whether a turn is still running.
   std::vector<kj::Own<InboundCall>> TakeReturned(kj::Function<bool(const ChainLink&)> is_open);
 
-  // While the first call waits for room for its record, calls of other actors may run (P6.5). The
-  // mailbox remembers how many entries the search for such a call has skipped, so that each new
-  // call does not cause another search of the whole mailbox. Removing several entries at once
-  // restarts the search.
+  // If the actor has no room to record the answer of the first call, that call waits, and later
+  // calls from other actors may run first (P6.5). skipped() returns how many entries the search for
+  // such a later call has already rejected. The next search continues there, instead of reading the
+  // whole mailbox again. Removing several entries at once restarts the search.
   size_t skipped() const { return skipped_ == nullptr ? 0 : skipped_->count; }
   void Skip();  // Skips the entry with the index skipped().
   bool HasSkippedCallOf(const ActorId& caller) const;

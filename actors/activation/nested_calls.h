@@ -36,9 +36,9 @@ class NestedCalls {
   KJ_DISALLOW_COPY(NestedCalls);
 
   // Each call carries a list of the turns and nested calls that wait for its answer. `link` is an
-  // entry of such a list. Returns true if `link` names this turn or a call within this turn.
-  // Otherwise a failover has cut short the waiting turn, and the call must run as a turn of its
-  // own.
+  // entry of such a list. Returns true if `link` names this turn or a call within this turn. If it
+  // returns false, `link` names a turn that a failover has interrupted, and the call that carries
+  // `link` must run as a separate turn.
   bool Contains(const ChainLink& link) const;
 
   // Queues a call that a method of this turn waits for. Run() starts the call as soon as no other

@@ -211,8 +211,9 @@ void OutboxSender::Queues::WaitForRoom() {
   }));
 }
 
-// Returns the oldest turn whose calls to `to` may be repeated, according to the changes that all
-// in-sync copies have (P6.6).
+// Returns the number of the oldest turn whose calls to `to` may be sent again, even after a
+// failover. So an answered call still counts until its removal from the outbox has reached all
+// in-sync copies (P6.6).
 uint64_t OutboxSender::Queues::OldestRepeatable(const ActorId& to) const {
   uint64_t oldest = std::min(oldest_open_, kept_.outbox.OldestTurnFor(to));
   for (const Removals* removals : {&awaited_removals_, &later_removals_}) {

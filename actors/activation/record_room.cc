@@ -21,8 +21,9 @@ constexpr size_t kAskFrom = 1024;
 constexpr absl::Duration kAskEvery = absl::Seconds(5);
 constexpr absl::Duration kSilentFor = absl::Seconds(10);
 constexpr size_t kAskedAtOnce = 1000;
-// If one message drops this many records, all waiting calls are checked again at once. After fewer
-// records, only the first call is, and the others after kMakeRoomEvery.
+// While the table of call records is full, calls wait in the mailbox. If a caller frees at least
+// this many records at once, all waiting calls are checked for room immediately. If it frees fewer,
+// only the first call is checked, and the others are checked after kMakeRoomEvery.
 constexpr size_t kSearchAgainFrom = 64;
 
 static_assert(kRecordsToldReserve >= kOutboxMax, "All told calls of one turn must find room");
@@ -41,9 +42,11 @@ bool RecordRoom::MustWait(const InboundCall& call) {
 
 bool RecordRoom::HasRoomFor(const InboundCall& call) const {
   if (kept_.records.Admits(call.header().id)) return true;
-  // Admits() can come to refuse all callers: if turns make more calls than the reserve holds, or if
-  // records were added that wait for no room, such as those of watches. Ordinary calls then end at
-  // their deadlines, but Tell() calls are repeated for ever. So one caller may always send those.
+  // The table of call records can get so full that Admits() refuses every caller. This happens if
+  // turns make more than kRecordsReserve calls, or through records that are added without a check
+  // for room, such as those of watches. Ordinary calls then fail at their deadlines, but Tell()
+  // calls would be retried for ever. So the caller with the most records gets an extra reserve for
+  // its Tell() calls.
   const ActorCall* told = ToldCall(call.header().id);
   return told != nullptr && IsLargestCaller(told->caller) &&
          kept_.records.Excess() <= kRecordsReserve + kRecordsToldReserve;
@@ -62,7 +65,9 @@ std::optional<size_t> RecordRoom::FindPassingCall(Mailbox& mailbox) {
     const Mailbox::Letter& letter = mailbox.at(mailbox.skipped());
     const ActorCall* by = letter.by_actor();
     if (by == nullptr) continue;
-    // A call without room is taken only so that RefuseFollower() refuses it.
+    // If there is room for the call's record, the call may run, unless an earlier call of the same
+    // caller still waits. If there is no room, pick the call only if RefuseFollower() will refuse
+    // it.
     const bool passes = HasRoomFor(*letter.call) ? !mailbox.HasSkippedCallOf(by->caller)
                                                  : NamesPredecessor(*letter.call);
     if (passes) return mailbox.skipped();
@@ -83,8 +88,10 @@ bool RecordRoom::IsFilledByCallerOf(const InboundCall& call) const {
   const auto* by = std::get_if<ActorCall>(&call.header().id);
   if (by == nullptr || by->told) return false;
   const size_t of_turn = kept_.records.CountOfTurn(*by);
-  // Waiting is also useless if the caller fills the table with records from before its failover,
-  // because those stay for minutes.
+  // Return true if the call would wait in vain for room in the table of call records. That is so if
+  // most records come from the caller's current turn, which may be waiting for this call. It is
+  // also so if most records come from the caller's current and older turns together: records from
+  // before a failover of the caller stay for minutes.
   return of_turn >= kMost ||
          (of_turn > 0 && kept_.records.CountOf(by->caller) >= kMost && !HasRoomFor(call));
 }

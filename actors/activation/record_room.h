@@ -30,8 +30,9 @@ class RecordRoom {
   // Called when the first call in the mailbox must wait. Returns the index of a later call that
   // need not wait, and that overtakes no call of the same caller.
   std::optional<size_t> FindPassingCall(Mailbox& mailbox);
-  // Refuses a Tell() call that names a predecessor (P6.25), and returns true, if there is no room
-  // for its record. If such calls waited, the mailbox would refuse those of callers that have room.
+  // Applies to a Tell() call that was sent before the caller's previous one was answered (P6.25).
+  // If there is no room for the call's record, refuses the call and returns true. If such calls
+  // waited instead, they would fill the mailbox and lock out callers whose records still fit.
   bool RefuseFollower(kj::Own<InboundCall>& call);
   // Answers the call with an error, and returns true, if there is no room for its record and most
   // records are of calls by the caller's present turn. Waiting could deadlock: these records stay

@@ -25,8 +25,8 @@ class Supervisor {
   void OnFailure(absl::Time now, Random& random, const std::string& error);
   // Suspends the actor at once, even after few failures.
   void Suspend(absl::Time now, const std::string& error);
-  // Called when the actor's object has become ready. Until then, one failure after a suspension
-  // suspends the actor again.
+  // Called when the actor's object has been activated successfully. Between the end of a suspension
+  // and this call, a single failure suspends the actor again.
   void OnActivated() { on_trial_ = false; }
   // Ends the suspension, as an operator asked. The actor starts with a clean record.
   void Release();

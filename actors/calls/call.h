@@ -30,9 +30,9 @@ class FrameStream;
 struct MethodInfo;
 struct TransactionStamp;
 
-// The place of a call in its lane. A lane consists of the calls of one caller to one actor, in
-// order (P6.9). If a call is refused, later calls of the same attempt are refused, too. The caller
-// then sends all of these calls again, in order, as the next attempt.
+// Identifies the lane of a call. A lane consists of the calls of one caller to one actor, in order
+// (P6.9). If the receiver refuses a call, it also refuses the lane's later calls that have the same
+// `attempt`. The caller then raises `attempt`, and sends all of these calls again, in order.
 struct CallLane {
   uint64_t origin = 0;  // Random number of the caller's router.
   uint64_t number = 0;

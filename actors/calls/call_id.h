@@ -18,7 +18,7 @@ struct ClientCall {
   Id128 client;
   uint64_t sequence = 0;
   uint64_t first_incomplete = 0;  // All calls with a lower sequence number are answered.
-  // Set by the receiver of the call, on its own clock.
+  // The call's deadline. The receiver of the call sets it, on its own clock.
   absl::Time deadline = absl::InfiniteFuture();
 };
 struct ActorCall {

@@ -17,8 +17,8 @@ namespace troupe {
 
 class CallRoutes {
  public:
-  // `self` is the boot number of this process, or 0 for a client. All objects passed by reference
-  // must outlive the CallRoutes.
+  // `self` is the boot number of this process (a node gets a new one at each start), or 0 for a
+  // client. All objects passed by reference must outlive the CallRoutes.
   CallRoutes(LinkPool& links, const RouterSurroundings& surroundings, Boot self)
       : links_(links), surroundings_(surroundings), self_(self) {}
 

@@ -48,8 +48,8 @@ class LaneOrder {
  private:
   struct LaneState {
     uint32_t attempt;
-    // The value of served_, which counts how often this copy has begun to serve calls, when the
-    // first call of the caller's latest attempt arrived. 0 if a call of that attempt was refused.
+    // Identifies the period of service in which the first call of `attempt` arrived: the value of
+    // served_ at that time. 0 if a call of this attempt was refused.
     uint64_t served;
   };
   absl::flat_hash_map<std::pair<uint64_t, uint64_t>, LaneState> lanes_;  // Key: origin and number.

@@ -200,7 +200,8 @@ kj::Promise<Payload> Router::Open(Outgoing& call) {
   return kj::mv(paf.promise);
 }
 
-// Gives a call the numbers for its next attempt.
+// Prepares a call for being sent, or sent again: gives it a new number, counts the attempt, and
+// updates its header.
 void Router::Number(Outgoing& call) {
   call.number = next_number_++;
   ++call.attempts;

@@ -51,8 +51,8 @@ class Router {
  public:
   using Surroundings = RouterSurroundings;
 
-  // `self` is the boot number of this process, or 0 for a client. All objects passed by reference
-  // must outlive the Router.
+  // `self` is the boot number of this process (a node gets a new one at each start), or 0 for a
+  // client. All objects passed by reference must outlive the Router.
   Router(Host& host, LinkPool& links, Surroundings& surroundings, Boot self);
   ~Router() noexcept(false);
   KJ_DISALLOW_COPY(Router);

@@ -300,7 +300,8 @@ Task<void> HttpGateway::StreamTopic(const HttpRequest& request, const Identify& 
     news.events = absl::StrCat("id: ", news.place.log, "-", news.place.next - 1, "\n\n");
   }
   for (;;) {
-    // A comment shows proxies that the connection is alive.
+    // If there are no events, send an empty comment line (":") of server-sent events, so that
+    // proxies see that the connection is alive.
     const TopicPlace place = news.place;
     auto written = traffic_.Write(*stream, news.events.empty() ? ":\n\n" : std::move(news.events));
     co_await written;

@@ -55,7 +55,9 @@ bool MoveGains(WorkerShare from, WorkerShare to, WorkerShare shard) {
   return shard >= LoadBalance::kWorthMoving && to + shard + LoadBalance::kGainMin <= from;
 }
 
-// Returns true if the move of a shard cannot cause another move because of load.
+// Returns true if a shard with the load `shard` can move from a worker with the load `from` to one
+// with the load `to` without overloading the latter. An overloaded worker would soon move a shard
+// away again.
 bool MoveIsHarmless(WorkerShare from, WorkerShare to, WorkerShare shard) {
   return to + shard <= std::max(from, LoadBalance::kRelaxed);
 }
@@ -156,7 +158,8 @@ LoadMessage LoadBalance::ReplyTo(absl::Time now, const ClusterState& map, CopyId
   if (message.kind == kQuestion || message.shard >= map.shards.size()) return reply;
   const ShardEntry& entry = map.shards[message.shard];
   if (entry.primary != from || entry.epoch != message.epoch) return reply;
-  // If the offer is repeated, this worker has already counted the load of the shard.
+  // Leave the offered shard out of this worker's load. If this worker has accepted the same offer
+  // before, the shard would otherwise count twice.
   const WorkerShare here = loads_.TotalWithout(now, map, message.shard) + loads_.rise();
   const bool for_load = message.kind == kOfferForLoad;
   const bool accepts = for_load ? MoveGains(message.load, here, message.shard_load) && IsCalm(map)
@@ -211,8 +214,9 @@ LoadEffects LoadBalance::OnPlannedMoves(absl::Time now, const ClusterState& map,
   return out;
 }
 
-// Returns the least busy shard that can make the planned `move`, which may be move.shard itself. A
-// shard that has recently moved because of its load is chosen only if there is no other.
+// Returns the least busy shard whose primary can move to `move.to` in place of `move.shard`. The
+// result may be `move.shard` itself. A shard that has recently moved because of its load is chosen
+// only if there is no other.
 ShardId LoadBalance::LeastBusy(absl::Time now, const ClusterState& map, const WantedMove& move,
                                const std::set<ShardId>& taken) const {
   const Copies copies(map);

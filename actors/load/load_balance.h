@@ -72,8 +72,9 @@ class LoadBalance {
   static constexpr WorkerShare kGainMin = 200;
   // After a move because of its load, a shard stays on its new node for this time.
   static constexpr absl::Duration kStay = absl::Minutes(2);
-  // Moves that even out the numbers of primaries ignore loads up to kLight for a shard, and up to
-  // kRelaxed for a worker. Both limits are below those that make a shard move because of its load.
+  // Limits for the moves that even out the numbers of primaries. A shard with a load up to kLight
+  // moves without regard to loads. A worker always accepts a shard if its own load stays within
+  // kRelaxed. Both limits are below those that make a shard move because of its load.
   static constexpr WorkerShare kLight = 20;
   static constexpr WorkerShare kRelaxed = 400;
 
@@ -82,7 +83,7 @@ class LoadBalance {
       : self_(self), worker_(worker), workers_(workers), loads_(self) {}
 
   LoadEffects OnMeasured(absl::Time now, const ClusterState& map, const LoadMeasurement& measured);
-  // The fields of `message` may have any values.
+  // Handles a message from a worker on the node `from`. The caller need not validate `message`.
   LoadEffects OnMessage(absl::Time now, const ClusterState& map, CopyId from,
                         const LoadMessage& message);
   // Takes the moves that MovePlanner has planned for this node. Lets light shards move as planned.

@@ -70,7 +70,8 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   void OnMap(const ClusterState& map);
   void OnMessage(CopyId from, const ReplicaMessage& message);
   void OnConfirmed(uint64_t id, const ClusterState& map);
-  // Like ShardReplica::OnPeerSilent(). The next tick acts on it.
+  // Tells the replica that `peer` has not answered for the time `silence`. The replica reacts at
+  // the next tick: see ShardReplica::OnPeerSilent().
   void OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence);
   // `no_room` is true if the disk of this node is full.
   void SetNoRoom(absl::Time now, bool no_room);
@@ -79,9 +80,10 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   void TickNow(absl::Time now, absl::Duration stalled);
   void EndLoopTurn(absl::Time now);
   void CheckDeadlines(absl::Time now);
-  // Returns when Tick() or CheckDeadlines() has something to do. The worker leaves the copy alone
-  // until then, but at most for a second. For new work that is due sooner, the copy calls
-  // MarkDue(). If the work cannot wait for Ticker::kRestMax, the copy also calls Wake().
+  // Returns when Tick() or CheckDeadlines() next has something to do. The worker does not call them
+  // before that time, except once per second. If new work is due sooner, this object calls the
+  // worker's MarkDue(). If the work is due within Ticker::kRestMax, which is how long an idle
+  // worker sleeps, this object also calls Wake().
   absl::Time NextWork(absl::Time now) const;
 
   // Takes a call to an actor of this shard. The call is answered now or later.

@@ -164,7 +164,8 @@ void LocalShard::Unpark() {
 void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
   const auto& header = call->header();
   const bool to_actor = header.interface_id != kActivationInterface;
-  // A call that an activation has handed back need not have come through Deliver().
+  // Look up the method if Deliver() has not done so. A call that comes from the mailbox of an ended
+  // activation may never have passed through Deliver().
   if (to_actor && call->method == nullptr) {
     call->method = &type.methods.at({header.interface_id, header.method_id});
   }
@@ -211,7 +212,8 @@ bool LocalShard::Awaited(const InboundCall& call) const {
 }
 
 bool LocalShard::TurnsNeed(const Mailbox& mailbox) const {
-  // A call with `by_actor` may not name the turns that wait for it. So assume that one waits.
+  // Calls from $readOnly methods, pools and children (`by_actor`) do not always list the methods
+  // that wait for their answer. So assume that a running method waits for such a call.
   const auto awaited = [this](const InboundCall& call) {
     return call.header().by_actor || Awaited(call) || DelaysDrain(call.header(), worker_.map());
   };

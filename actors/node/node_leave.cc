@@ -75,8 +75,9 @@ kj::Promise<void> Node::Impl::Drain(absl::Duration limit) {
   host.log().Info("draining", {{"shards", primaries()}});
   draining_ = true;
   const absl::Time deadline = host.clock().Now() + limit;
-  // The checkpoints come before the command Drain. If all nodes are told to end, the other nodes
-  // stay only as long as the map shows this node as UP, and the checkpoints need their copies.
+  // Replicate the actors' unsaved changes (checkpoints) before submitting the command Drain. If all
+  // nodes are shutting down, the other nodes stay only while the map shows this node as UP, and the
+  // checkpoints must still reach these nodes.
   auto late = host.timer().afterDelay(ToKj(limit / 2)).then([&host] {
     host.log().Warning("draining before all checkpoints are saved");
   });

@@ -25,8 +25,8 @@ constexpr int kPauses = 2;
 // A node counts as silent after this time, which is as long as three heartbeats.
 constexpr absl::Duration kSilence = absl::Milliseconds(300);
 constexpr absl::Duration kHeartbeatEvery = absl::Milliseconds(100);
-// The number of a worker's heartbeat has this bit, and the time of sending in nanoseconds. The
-// answer repeats the number.
+// This bit in a frame's number marks the frame as a worker's heartbeat. The other bits hold the
+// time of sending, in nanoseconds. The answer to the heartbeat carries the same number.
 constexpr uint64_t kHeartbeatBit = uint64_t{1} << 63;
 
 size_t BytesOf(const ReplicaMessage& message) {
@@ -110,8 +110,8 @@ bool ReplicaTraffic::disturbs_rest() const {
   return mutations == nullptr || !mutations->rest_undisturbed;
 }
 
-// Sends at multiples of 100 ms. Primaries renew short leases at multiples of 50 ms, so their
-// heartbeats go into the same frame.
+// Sends this worker's heartbeats when the clock reaches a multiple of 100 ms. Primaries renew short
+// leases at multiples of 50 ms, so a heartbeat and the renewals can share one frame.
 void ReplicaTraffic::SendHeartbeats(absl::Time now) {
   if (now < next_heartbeats_ || copies_.backups().empty()) return;
   next_heartbeats_ =

@@ -52,7 +52,7 @@ class ReplicaTraffic {
   // Reports the nodes that have been silent for too long, by WorkerControl::OnSilence() and to the
   // primaries.
   void LookForSilence(absl::Time now);
-  // Returns the earliest time at which one of these two functions has something to do.
+  // Returns the earliest time at which SendHeartbeats() or LookForSilence() has something to do.
   absl::Time NextWork() const;
 
  private:
@@ -69,8 +69,9 @@ class ReplicaTraffic {
     absl::Duration heard;
     bool silent = true;          // The node was reported as silent, or has sent nothing yet.
     bool heartbeat_due = false;  // The next frame is a heartbeat of the worker.
-    // When the oldest heartbeat was sent after which the node has answered nothing, on the same
-    // clock as `heard`. nullopt if there is none, or if the primaries were told of it.
+    // When the oldest unanswered heartbeat was sent to the node, on a clock that stops while this
+    // event loop is blocked. nullopt if the node has answered since the last heartbeat, or if this
+    // worker's primaries were already told that the node is silent.
     std::optional<absl::Duration> unanswered;
     bool told_silent = false;  // The primaries were told, and the node has not answered since.
     bool no_room = false;      // The node's last answer said that its disk is full.

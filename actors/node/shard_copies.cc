@@ -18,10 +18,12 @@ constexpr absl::Duration kUnneededCopyStays = absl::Seconds(10);
 // How often a tick visits all copies, even those that are not due. So the copies notice changes of
 // the wall clock, and do the work that has no exact time.
 constexpr absl::Duration kAllDueEvery = absl::Seconds(1);
-// Short leases need 8 more heartbeats per second for each backup of a shard that is read. A worker
-// with more primaries than this asks for long leases, so that short ones never overload it (P4.7).
+// A primary that serves reads under short leases sends 8 more heartbeats per second to each backup.
+// A worker with more primaries than this uses long leases instead, so that these heartbeats cannot
+// overload it (P4.7).
 constexpr size_t kShortLeasePrimariesMax = 512;
-// If this many primaries are read, their leases take about half of a worker's time.
+// A worker with more primaries than this logs a warning. If this many primaries serve reads,
+// renewing their leases takes about half of the worker's time.
 constexpr size_t kManyPrimaries = 2048;
 
 bool HasCopy(const ShardEntry& entry, CopyId copy) {
@@ -203,8 +205,8 @@ void ShardCopies::Look(absl::Time now) {
 
 void ShardCopies::Drop(ShardId shard) {
   unneeded_.erase(shard);
-  // A confirmation that this copy has asked for must not confirm reads of a later copy of the same
-  // shard.
+  // Forget this copy's open requests to confirm that it is the primary (ConfirmRead()). Their
+  // answers must not count for a new copy of the same shard that this worker creates later.
   confirmations_.erase(shard);
   dropped_while_confirming_.insert(shard);
   shards_[shard] = nullptr;

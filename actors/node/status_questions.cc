@@ -27,7 +27,8 @@ kj::Promise<Payload> StatusQuestions::Ask(std::string node, absl::Duration limit
                   .afterDelay(ToKj(limit))
                   .then([this, node, number, limit]() -> kj::Promise<Payload> {
                     auto question = questions_.extract(number);
-                    // The answer has arrived just before this time limit.
+                    // If the question is no longer open, its answer came just before the time
+                    // limit: do not fail.
                     if (question.empty()) return kj::NEVER_DONE;
                     std::string text =
                         absl::StrCat("node ", node, " did not tell its status within ",

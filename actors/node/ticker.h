@@ -19,9 +19,9 @@ class Ticker {
   static constexpr absl::Duration kTick = absl::Milliseconds(10);
   // The longest time between two ticks. Work that is due later than this needs no Wake().
   static constexpr absl::Duration kRestMax = absl::Milliseconds(100);
-  // After Wake(), this many ticks come at the full rate. Work that is due within this time, which
-  // is one second, need not be known to `next_work`. But a tick visits a copy of a shard only when
-  // the copy says that it is due.
+  // After Wake(), this many ticks come every kTick, which lasts one second in all. So `next_work`
+  // need not report work that is due within that second. (A copy of a shard must still report such
+  // work, because a tick skips copies that are not due.)
   static constexpr int kTicksAwake = 100;
 
   // `tick` does the regular work. `late` says how much later than planned the tick comes.

@@ -94,8 +94,9 @@ class Worker final : public WorkerBody,
     load_.MovePrimaries(moves);
   }
 
-  // Called when this node has been told to end. From then on, $checkpointed methods are saved like
-  // all others. Returns the sum of LocalShard::SecureCheckpoints() for all shards.
+  // Called when this node has been told to shut down. From then on, the changes of $checkpointed
+  // methods are saved at once, instead of at the next checkpoint. Returns how many actors still
+  // have such changes that are not on all in-sync copies (LocalShard::SecureCheckpoints()).
   size_t SecureCheckpoints();
 
   WorkerStatus status() const;

@@ -59,7 +59,8 @@ absl::Status CheckKeys(const toml::table& table, const std::string& path,
   return absl::OkStatus();
 }
 
-// The value of a key must be of the type that `out` has.
+// Reads the value of `key` into `out`, if `table` has this key. Returns an error if the value is
+// not of type T.
 template <typename T>
 absl::Status Read(const toml::table& table, const std::string& path, const char* key,
                   std::optional<T>& out) {

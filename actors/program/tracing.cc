@@ -44,7 +44,8 @@ uint64_t NewSpan(Random& random) {
 std::string TraceId(const Id128& id) { return absl::StrFormat("%016x%016x", id.hi, id.lo); }
 std::string SpanId(uint64_t id) { return absl::StrFormat("%016x", id); }
 
-// In OTLP's JSON, numbers of 64 bits are strings.
+// These two functions make a span attribute in OTLP's JSON, which writes 64-bit integers as
+// strings.
 Json Attribute(const char* key, const std::string& value) {
   return Json::Object({{"key", key}, {"value", Json::Object({{"stringValue", value}})}});
 }

@@ -47,11 +47,12 @@ class ActorTable {
   // Returns a copy of a packed actor.
   StoredActor Unpack(const PackedActor& packed) const;
 
-  // Drops the call records that are too old. Packed actors lose such records when they are
-  // unpacked, or in the next round.
+  // Drops the call records (stored answers of earlier calls) that are too old. Actors in compact
+  // form (packed) lose such records later: when they are unpacked, or when Pack() next checks them.
   void AgeRecords(absl::Time now);
 
-  // Packs a few idle actors, if a pass over the table is under way or due.
+  // Saves memory: checks the next few actors, and converts those that were not used lately to a
+  // compact form (PackedActor). Does nothing before the time NextPacking().
   void Pack(absl::Time now);
   // Returns when Pack() has work to do.
   absl::Time NextPacking() const;

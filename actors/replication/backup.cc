@@ -165,10 +165,11 @@ void Backup::OnSnapshot(const ReplicaMessage& message, const Snapshot& snapshot)
   const auto take = [&](const SharedUpdate& update) {
     if (copy_.store.Apply(*update) == ActorStore::Outcome::kApplied) taken.push_back(update);
   };
-  // This copy is catching up, but may be elected primary before the snapshot is complete. It must
-  // not then have one unacknowledged change without another that caused it (P6.24). So it applies
-  // all unacknowledged changes together, with the last chunk. A copy that has never had a batch
-  // cannot be elected, and applies each chunk at once.
+  // This copy is catching up, but may be elected primary before the snapshot is complete. If it
+  // then has a change, it must also have the changes that caused this one (P6.24). So it holds back
+  // the changes that the in-sync copies have not acknowledged yet, and applies them together with
+  // the last chunk. A copy that has never had a batch cannot be elected, so it applies each chunk
+  // at once.
   const bool defers = copy_.position != Version() && !copy_.mutations.snapshot_in_parts;
   for (const SharedUpdate& update : snapshot.updates) {
     if (update->kind == ActorUpdate::Kind::kDelta) continue;

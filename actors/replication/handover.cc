@@ -18,12 +18,14 @@ constexpr absl::Duration kMoveWait = absl::Milliseconds(500);
 constexpr absl::Duration kMoveWaitOfDrain = absl::Milliseconds(50);
 constexpr absl::Duration kMoveClosed = absl::Milliseconds(100);
 constexpr Backoff kDrainClosed{absl::Milliseconds(300), absl::Seconds(1)};
-// Replaces kDrainClosed if the shard's methods are slow, but do end. A longer wait then helps.
+// How long a node that is leaving the cluster may keep a shard closed for new calls, while it waits
+// for running methods. Used instead of kDrainClosed if the methods are slow, but do end.
 constexpr Backoff kDrainClosedOfSlow{kDrainClosed.min, absl::Seconds(5)};
 // If no method runs any more, the shard stays closed for up to this time, so that busy copies can
 // confirm the last changes.
 constexpr absl::Duration kMoveFlush = absl::Seconds(1);
-// A draining node does not close a shard at once if a method has already run for this time.
+// If a method has already run for this long, a node that is leaving the cluster first waits for the
+// method (up to move_limit), and only then closes the shard for new calls.
 constexpr absl::Duration kDelaysMove = absl::Milliseconds(100);
 constexpr Backoff kMovePause{absl::Seconds(5), absl::Minutes(10)};
 constexpr absl::Duration kMoveLook = absl::Milliseconds(20);
@@ -75,8 +77,9 @@ void Handover::Proceed(absl::Time now, ReplicaEffects& out) {
   if (move_->stage == Move::Stage::kWaiting) {
     const absl::Duration wait = leisurely ? kMoveWait : kMoveWaitOfDrain;
     if (source_.Busy() && now < move_->since + wait) return;
-    // Wait only for methods that began before this move. On a busy shard, some later method may
-    // always be running for long.
+    // If this node is leaving the cluster, wait for long-running methods before the shard is
+    // closed. Only methods that began before this move count, because a busy shard may never be
+    // without a long-running method.
     move_->endless_turn =
         !leisurely && source_.HasTurnSince(std::min(move_->since, now - kDelaysMove));
     if (move_->endless_turn && now < move_->since + copy_.options.move_limit) return;
@@ -92,8 +95,8 @@ void Handover::Proceed(absl::Time now, ReplicaEffects& out) {
     next_move_ = now + move_pause_;
     move_pause_ = kMovePause.Next(move_pause_);
   } else {
-    // The shard now takes calls for as long as it was closed. Then the next attempt to move it may
-    // begin.
+    // The move has timed out, and the shard opens for calls again. Before the next attempt, leave
+    // it open for as long as it was closed.
     next_drain_ = now + drain_closed_;
     drain_closed_ = (move_->endless_turn ? kDrainClosed : kDrainClosedOfSlow).Next(drain_closed_);
   }

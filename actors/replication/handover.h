@@ -36,7 +36,8 @@ class Handover {
   void OnMap(ReplicaEffects& out);
   absl::Time NextDeadline() const;
 
-  // Returns OK, or Unavailable if the move has closed the shard for calls of this kind.
+  // Returns Unavailable if the shard refuses calls of this kind because it is moving to another
+  // primary. Otherwise returns OK.
   absl::Status Admit(CallKind kind) const;
   bool under_way() const { return move_.has_value(); }
   // Returns true if the shard is closed for new calls, but the move is not proposed yet.

@@ -49,8 +49,8 @@ bool HeldAnswers::Expose(const ActorId& actor, TurnState turn, size_t live_bytes
   if (!dirty()) return false;
   auto it = dirty_.find(actor);
   if (it == dirty_.end()) return false;
-  // Only changes of finished turns count here. While a turn runs, those are in `staged`. If
-  // `staged` is empty, they have already gone into a batch.
+  // Only the changes of finished methods matter here. While the actor runs a method, such changes
+  // are either in `staged` or already in a batch. So without `staged`, there is nothing to add.
   if (turn == TurnState::kOpen && !it->second.staged.has_value()) return false;
   size_t bytes = kUpdateBytes + live_bytes;
   if (const auto& staged = it->second.staged) {

@@ -31,22 +31,22 @@ class HeldAnswers {
   void Stage(const ActorId& actor, ActorChange change);
   size_t StagedPageBytes(const ActorId& actor) const;
 
-  // Makes sure that the next batch contains the changes of the finished turns of `actor`, even if
-  // the batch is full (P6.24). Returns false if earlier batches already contain all these changes.
-  // `live_bytes` is the size of the changes that are not staged.
+  // Makes sure that the next batch contains the changes of all methods that `actor` has finished,
+  // even if the batch is full (P6.24). Returns false if earlier batches already contain all these
+  // changes. `live_bytes` is the size of the changes that were not passed to Stage() yet.
   bool Expose(const ActorId& actor, TurnState turn, size_t live_bytes);
   size_t exposed_bytes() const { return exposed_bytes_; }  // Of the changes for the next batch.
 
-  // Holds an answer of `actor`. If all changes of the actor are already in batches, the answer
-  // waits for `seq`, the batch that last changed the actor. Otherwise it waits for the batch that
-  // will contain the newer changes. (With kOutgoing, `held` is not an answer, but something that a
-  // running method of the actor sends. It does not wait for the changes of this method.)
+  // Keeps an answer of `actor` back until the other copies have the actor's changes. `seq` is the
+  // batch that last changed the actor. The answer waits for this batch or, if the actor has newer
+  // changes, for the batch that will contain them. With kOutgoing, `held` is a message that a
+  // running method sends. Such a message waits only for the changes of earlier methods.
   void Hold(Held held, const ActorId& actor, HoldKind kind, uint64_t seq);
 
   // Returns the changes for batch `seq`, about `bytes_max` bytes at most, in the order in which the
   // actors changed. The answers that wait for these changes now wait for batch `seq`. The changes
-  // of a method that is still running wait for a later batch. Exposed changes go into this batch
-  // even if the batch is then larger than `bytes_max`.
+  // of a method that is still running wait for a later batch. Changes for which Expose() was called
+  // go into this batch even if the batch is then larger than `bytes_max`.
   std::vector<std::pair<ActorId, ActorChange>> Cut(ActorSource& source, uint64_t seq,
                                                    size_t bytes_max);
 

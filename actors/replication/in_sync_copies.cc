@@ -148,10 +148,10 @@ CopySet InSyncCopies::ReadyToJoin(absl::Time now) const {
   return ready;
 }
 
-// Helps one learner to become an in-sync copy (P3.8). Under load a learner always lacks the batches
-// that are on their way to it, however fast it is. So for a short time batches count as complete
-// only once this learner has them, too. After that, the learner has every batch that counts as
-// complete.
+// Helps one learner (a copy that is catching up) to become an in-sync copy (P3.8). To join, it
+// needs every batch on which an answer depends. Under load it never gets there, because the newest
+// batches are always still on their way to it. So for a short time, the primary makes its answers
+// wait for this learner, too.
 void InSyncCopies::PlanAdmission(absl::Time now) {
   auto follows = [&](CopyId copy) {
     return Contains(entry().learners, copy) && copy_.view.IsUp(copy) && Follows(copy);

@@ -173,9 +173,10 @@ uint64_t Primary::LastBatchOf(const ActorId& actor) const {
   return version.epoch == led_.epoch ? version.seq : 1;
 }
 
-// Returns the batch that all in-sync copies must have before `actor` may answer. With
-// HoldScope::kExposed, this covers the unreplicated changes that actors of the shard have shown to
-// each other. Ignores other changes that are not in a batch yet.
+// Returns the batch that all in-sync copies must have before `actor` may answer. This is the last
+// batch that changed the actor; changes that are in no batch yet are ignored. With
+// HoldScope::kExposed, the result is at least the batch with the newest change that one actor of
+// the shard has seen of another before it was replicated.
 uint64_t Primary::AwaitedBatch(const ActorId& actor, HoldScope scope) const {
   const bool exposed = scope == HoldScope::kExposed && !copy_.mutations.exposed_not_awaited;
   return std::max(LastBatchOf(actor), exposed ? exposed_ : 0);

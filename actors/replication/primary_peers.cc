@@ -159,8 +159,9 @@ void Primary::OnPeerConnected(CopyId copy) {
   peer.asked = absl::InfinitePast();
 }
 
-// Counts the silence of a node against its in-sync copy, as if this primary had sent the heartbeats
-// that the node has not answered. This ends the primary's rest (P3.24).
+// Called when the node of `copy` has not answered the worker's heartbeats for `silence`. Treats
+// this as if the copy had not answered this primary for so long. If the primary was idle and had
+// stopped its own heartbeats, it sends them again (P3.24).
 void Primary::OnPeerSilent(absl::Time now, CopyId copy, absl::Duration silence) {
   auto it = peers_.find(copy);
   if (it == peers_.end() || !it->second.in_isr) return;
@@ -206,9 +207,9 @@ ReplicaMessage Primary::Make(absl::Time now, CopyId to, ReplicaBody body) const 
           .short_lease = wants_lease && WantsShortLease(now, to)};
 }
 
-// If the copy needs longer than the heartbeat interval to answer, a short lease ends before it is
-// renewed. So ask for one only if the copy has been fast, and no read has had to ask the voters
-// lately (P4.7).
+// Returns true if the primary should ask the copy `from` for a short read lease instead of a long
+// one (P4.7). With a slow copy, a short lease would end before it is renewed. So the copy must have
+// answered fast lately, and no recent read may have needed the voters for lack of a lease.
 bool Primary::WantsShortLease(absl::Time now, CopyId from) const {
   if (!copy_.pace.short_leases || confirmations_.AskedVotersLately(now)) return false;
   const ResponseTimes* times = copy_.options.response_times;
@@ -228,8 +229,8 @@ void Primary::Send(absl::Time now, CopyId to, Peer& peer, ReplicaBody body, Repl
 bool Primary::Rests(const Peer& peer) const {
   const bool answered = peer.asked != absl::InfinitePast() && !peer.unanswered.has_value();
   if (!copy_.pace.may_rest || !answered || peer.lost || peer.no_room) return false;
-  // Rest only after the last lease has ended. A read under a valid lease does not wake this
-  // primary, so it would not begin to renew the lease.
+  // Stop the heartbeats only after the last read lease has ended. Otherwise the lease would run out
+  // while reads still use it, because such reads do not restart the heartbeats that renew it.
   if (confirmations_.WantsLeases(peer.asked) || peer.lease_until > peer.asked) return false;
   const bool all_in_sync = peers_.size() + 1 == entry().isr.size() && in_sync_.Enough();
   const bool changes_copies = in_sync_.pending() || handover_.under_way();

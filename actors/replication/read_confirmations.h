@@ -28,8 +28,9 @@ class ReadConfirmations {
   }
   // Returns true if a read has had to wait for the voters within the last second.
   bool AskedVotersLately(absl::Time now) const { return now < voters_asked_ + absl::Seconds(1); }
-  // Called for a read without leases. Returns true if leases are missing only because the primary
-  // has not asked for them. The primary must then ask at once, and the voters are asked later.
+  // Called for a read that lacks read leases. Returns true if they are missing only because the
+  // primary has not asked the other copies for them. The primary must then ask the copies at once.
+  // The voters are asked to confirm the read only if the leases do not arrive soon.
   bool AskCopiesFirst(absl::Time now);
   // Returns the number of the confirmation that a read must wait for if it arrives now.
   uint64_t ForNewRead(absl::Time now, ReplicaEffects& out);
@@ -66,8 +67,8 @@ class ReadConfirmations {
   uint64_t awaited_ = 0;  // The highest number that ForNewRead() has returned.
   absl::Time voters_asked_ = absl::InfinitePast();  // When a read last needed the voters.
   absl::Time last_read_ = absl::InfinitePast();
-  // Until this time, missing leases are no sign of a silent copy, because the primary has only just
-  // begun to want them.
+  // A primary asks for read leases only while there are reads. After the first read, leases are
+  // expected to be missing until this time, so their lack does not suggest that a copy has failed.
   absl::Time copies_first_until_ = absl::InfinitePast();
   // When the primary stops waiting for leases alone, and asks the voters to confirm that it is
   // still the primary. Infinite if no read waits for leases.

@@ -132,8 +132,8 @@ void ShardReplica::Impl::FromPrimary(absl::Time now, CopyId from, const ReplicaM
                                      ReplicaEffects& out) {
   if (copy.view.map_version < copy.self && !copy.mutations.early_for_own_map)
     // This copy's cluster map is so old that it does not show this process yet. So ignore the
-    // message (P4.4). (A boot number is the version of the map in which the process was
-    // registered.)
+    // message (P4.4). (`copy.self`, the id of this process, is the version of the map in which the
+    // process was registered.)
     return;
   if (message.epoch < copy.promised && !copy.mutations.accept_old_epochs) {
     ReplicaMessage reply{.shard = copy.shard,

@@ -95,7 +95,7 @@ enum class HoldScope : uint8_t {
   kExposed,  // Also all changes that were passed to ShardReplica::Expose() so far.
 };
 
-// Says whether an actor is running a turn that may change the actor.
+// kOpen: the actor is running a method that may change its state. kClosed: it is not.
 enum class TurnState : uint8_t { kClosed, kOpen };
 
 // kAwaited: a running method of an actor in this shard waits for this call. Such a call is admitted
@@ -150,7 +150,8 @@ struct ReplicaEffects {
   void Clear() { *this = ReplicaEffects(); }
 };
 
-// What a worker allows its primaries. The choice does not matter for safety.
+// Options by which a worker controls how often its primaries send heartbeats. Replication is
+// correct with any values.
 struct HeartbeatPace {
   // A primary that has nothing to do may stop its heartbeats (P3.24). The worker must then watch
   // the other nodes itself, and call OnPeerSilent().
@@ -215,18 +216,18 @@ class ShardReplica {
   void Stage(const ActorId& actor, ActorChange change);
   // Returns the size of the actor's StateMap pages that are staged, but not in a batch yet.
   size_t StagedPageBytes(const ActorId& actor) const;
-  // Called before another actor of this shard sees the changes of the finished turns of `actor`,
-  // although they are not acknowledged yet (P6.24). Puts these changes into the next batch at the
-  // latest, so that no copy gets their effects without them. `bytes` is the size of the changes
-  // that were not passed to Stage().
+  // Called before another actor of this shard sees changes of `actor` that are not replicated yet
+  // (P6.24). Puts the changes of all finished methods of `actor` into the next batch at the latest.
+  // So no copy gets the other actor's reaction without the changes that caused it. `bytes` is the
+  // size of the changes that were not passed to Stage().
   void Expose(const ActorId& actor, TurnState turn, size_t bytes = 0);
   // Holds back the answer with the number `token`. Once the answer may be sent, `token` is in
   // ReplicaEffects::released. If this copy is no longer the primary, `token` is in
   // ReplicaEffects::failed instead. Either can happen at once or later.
   void Hold(absl::Time now, HoldToken token, const ActorId& actor, HoldKind kind, ReadTicket ticket,
             ReplicaEffects& out, HoldScope scope = HoldScope::kActor);
-  // Returns true if the answer to a read need not be held, because Hold() would release it at once.
-  // May return false in that case, too.
+  // Returns true if the answer to a read may be sent at once, without a call of Hold(). The check
+  // is conservative: after false, Hold() may still release the answer at once.
   bool MayAnswerRead(const ActorId& actor, HoldScope scope, ReadTicket ticket) const;
   // Begins to hand the shard over to the in-sync copy `to`. The shard stops admitting calls
   // (kStopAdmit), all changes go to the copies, the command MovePrimary is proposed, and this copy

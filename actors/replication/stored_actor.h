@@ -33,8 +33,10 @@ inline constexpr size_t kPackedBytesMax = 1024;
 
 class PackedActor {
  public:
-  // Returns null if the actor is too large, or if a shard must be able to find it by a search: the
-  // actor has other duties than reminders, must be resumed, or has no state and may be deleted.
+  // Returns the actor in compact form, or null if it is too large. Also returns null for actors
+  // that the shard finds by scanning its store, because these scans skip packed actors: actors with
+  // pending work other than reminders, actors that must be resumed, and empty actors that may be
+  // deleted.
   static std::unique_ptr<PackedActor> Pack(const StoredActor& actor);
   StoredActor Unpack() const;
 

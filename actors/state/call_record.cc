@@ -191,7 +191,8 @@ void RecordTable::DropBelow(Client& client, uint64_t floor) {
   client.records.erase(client.records.begin(), end);
 }
 
-// Returns true if it has dropped a record that Adopt() had changed.
+// Drops the records of the calls that `caller` made in turns (runs of methods) with numbers below
+// `mark`. Returns true if Adopt() had assigned one of the dropped records to another turn.
 bool RecordTable::DropBelow(Caller& caller, uint64_t mark) {
   bool adopted = false;
   caller.mark = std::max(caller.mark, mark);
@@ -222,7 +223,8 @@ void RecordTable::AdvanceFloor(absl::Time now, const CallId& call,
   Caller& caller = Touch(now, a);
   NoteFailover(now, a, caller);
   if (a.oldest_repeatable > caller.mark && DropBelow(caller, a.oldest_repeatable)) {
-    // The copies may still have an adopted record with its old turn, and would not drop it.
+    // Adopt() had changed the turn number in one of the dropped records. The other copies may still
+    // have the old number, and would keep the record. So send them all records of this caller anew.
     Moves().replaced.insert(a.caller);
   }
 }

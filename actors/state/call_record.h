@@ -35,11 +35,13 @@ inline constexpr absl::Duration kRecordAge = absl::Minutes(10);
 // How many records an actor can have. When the limit is reached, new calls wait in the mailbox
 // until callers no longer need earlier records. The limits in bytes are in calls/limits.h.
 inline constexpr size_t kRecordsMax = 65536;
-// How many records a full table still takes from actors that have records in it. The records of a
-// turn stay until its last call has run, so without this reserve, half-finished turns could fill
-// the table and wait for each other (P6.5). A turn with at most this many calls can always finish.
+// How many records a full table still accepts from calling actors that already have records in it.
+// The records of a caller's turn (run of a method) can be dropped only after that turn has ended.
+// Without this reserve, half-finished turns could fill the table and deadlock (P6.5). A turn with
+// at most this many calls can always finish.
 inline constexpr size_t kRecordsReserve = 8192;
-// How many records beyond kRecordsReserve are kept for the Tell() calls of one turn.
+// Room for further records in a full table, beyond kRecordsReserve. Only for one-way calls
+// (Tell()), and enough for all such calls that one run of a method can make.
 inline constexpr size_t kRecordsToldReserve = 4096;
 // For this long after its deadline, a call can still arrive and be accepted. Each call says how
 // much time is left until its deadline, and the receiver subtracts the time that the call was on
@@ -150,10 +152,10 @@ class RecordTable {
   // Returns the calling actor with the most records, or null. Slow, because it checks all callers.
   const ActorId* FindLargestCaller() const;
 
-  // Called when `call` is answered from its record. If the record is from before a failover of the
-  // caller, it now counts as a record of the turn that repeats the call. So it is dropped with the
-  // other records of this turn, and not after kRecordAge (P6.5). Does nothing for Tell() calls,
-  // because HasPredecessorOf() needs the turn that has first made such a call.
+  // Called when a repeated `call` is answered from its record. A record from before a failover of
+  // the caller would normally stay for kRecordAge. Adopt() assigns it to the caller's present turn
+  // (run of a method), so that it is dropped sooner, with the other records of this turn (P6.5).
+  // Does nothing for Tell() calls, because HasPredecessorOf() needs their original turn number.
   void Adopt(absl::Time now, const ActorCall& call);
 
   // Drops records that nobody needs any more. Each call says which earlier calls its caller will
@@ -175,10 +177,11 @@ class RecordTable {
   absl::Status CheckRoom(size_t open) const;
   // Returns how many records must be dropped before there is room for one more. 0 if there is room.
   size_t Excess() const;
-  // Returns true if `call` may run as far as the room for its record is concerned: the table has
-  // room, or would have room without the records of the calling actor and the reserve is not used
-  // up. So the caller that was admitted last can always go on, and when its turn has finished, the
-  // table has room again. Source: the banker's algorithm (Dijkstra, EWD 108).
+  // Returns true if the table can take the record of `call`. A full table still takes it from a
+  // calling actor if the table would have room without that actor's records, and is at most
+  // kRecordsReserve over its limit. So the actor that was admitted last can always finish its
+  // method, and its records can then be dropped. Source: the banker's algorithm (Dijkstra, EWD
+  // 108).
   bool Admits(const CallId& call) const;
   // Returns a part of an error message about the records that are marked kPerhapsUndone: how many
   // there are, and how long they stay. Empty if there are none. Slow.

@@ -15,7 +15,8 @@ bool IsSame(const Part& a, const Part& b) {
   return a == b || (a != nullptr && b != nullptr && *a == *b);
 }
 
-// In a change, an empty value says that no duty of this kind is left, and null says nothing.
+// Returns `list`, or an empty list if `list` is null. In a change that is sent to the copies, null
+// would mean "unchanged", while an empty list means "no entries are left".
 template <typename List>
 std::shared_ptr<const List> OrEmpty(std::shared_ptr<const List> list) {
   static const auto kEmpty = std::make_shared<const List>();

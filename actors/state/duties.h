@@ -82,7 +82,8 @@ struct DutyTables {
   void EraseDuties();  // Deletes the duties that end with the actor's state.
   // Sets the flags in `unsent` for the duties that differ from `before`. Returns true if any does.
   bool NoteChangedDuties(const DutySnapshot& before);
-  // Returns the duties that `unsent` names, as a change, and clears `unsent`.
+  // Returns the kinds of pending work (reminders, outbox and so on) that are flagged in `unsent` as
+  // changed, so that they can be replicated. Clears these flags.
   Duties TakeUnsentDuties(const ReplicaMutations& mutations);
 
   ReminderTable reminders;

@@ -23,8 +23,8 @@ class FinishedCallers {
   struct Entry {
     uint64_t key = 0;
     uint64_t lineage = 0;  // Rises when the caller's shard has lost its state.
-    // In the entry of a caller: the number of its oldest turn that may run again. In the entry of a
-    // shard: its newest epoch.
+    // If this entry is about a calling actor: the number of its oldest turn (run of a method) that
+    // may run again. If the entry is about a shard of callers: the newest epoch of this shard.
     uint64_t number = 0;
     absl::Time until;  // Old calls can arrive until this time. Then the entry is removed.
   };

@@ -9,7 +9,8 @@ namespace {
 constexpr size_t kPageHeaderBytes = 3;
 constexpr size_t kPageSlotBytes = 6;
 
-// Returns the offset of the key size and the end of an entry.
+// Returns the offset in a page of the slot for entry `index`. The slot has two numbers: the size of
+// the entry's key, and the offset at which its value ends.
 constexpr size_t PageSlotOf(size_t index) { return kPageHeaderBytes + index * kPageSlotBytes; }
 
 // Returns the first index from `begin` to `end` for which `is_before` is false, or `end`.

@@ -80,7 +80,8 @@ ToldNumber OutboxList::LastBefore(ToldNumber end) const {
 
 std::vector<ToldNumber> OutboxList::ListMissingIn(const OutboxList& later) const {
   std::vector<ToldNumber> out;
-  // The place in `later` of the first call that is not below the calls that were checked so far.
+  // Both lists are sorted, so walk through them side by side. These two indexes are the position in
+  // `later`: a page, and an entry in this page.
   size_t at_page = 0, at = 0;
   const auto pass = [&] {
     if (++at == later.pages_[at_page]->size()) ++at_page, at = 0;

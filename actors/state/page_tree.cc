@@ -154,7 +154,8 @@ MapPosition PageTree::SeekIn(const MapPage& page, std::optional<std::string_view
   }
   if (key.has_value()) index = page.IndexOfChildFor(*key);
   if (MapPosition found = SeekIn(ReadChild(page, index), key, search)) return found;
-  // All entries of the neighbouring child are beyond the key, so the nearest one is the result.
+  // The child for `key` has no match, so go on to the next child in the direction of the search.
+  // All entries of that child lie beyond the key, so its nearest entry is the result.
   index = ascends ? index + 1 : index - 1;
   return index < page.size() ? SeekIn(ReadChild(page, index), std::nullopt, search) : MapPosition{};
 }

@@ -103,7 +103,8 @@ RecordChanges RecordTable::TakeChanges() {
     }
   }
   for (const ActorId& id : Moves().replaced) {
-    // First let the copies drop the entry. The next loop then sends the entry with all its records.
+    // The other copies must replace all records of this caller. So first tell them to drop the
+    // caller. The next loop then sends the caller again, with all its records.
     const auto known = callers_.find(id);
     if (known == callers_.end()) continue;
     out.callers.push_back({.caller = id, .dropped = true, .records = {}});

@@ -33,9 +33,10 @@ bool WasAhead(const Reminder& reminder, absl::Time now) {
 // have the same table.
 absl::Time ToNanos(absl::Time time) { return absl::FromUnixNanos(absl::ToUnixNanos(time)); }
 
-// Corrects a due time that was calculated while the clock was ahead. The reminder is now due after
-// the same wait as before, but counted from `now`. If it has a period that is not shorter than this
-// wait, it is due at the first time after `now` that is whole periods away from the old due time.
+// Corrects a due time that was calculated while the clock was ahead. The reminder waits as long as
+// was planned, but counted from `now`. Exception: a periodic reminder whose planned wait was at
+// most one period keeps its rhythm. Its due time moves by whole periods to the first such time
+// after `now`.
 void ReckonAnew(Reminder& reminder, absl::Time now) {
   const absl::Duration wait = reminder.due - reminder.reckoned;
   if (reminder.every != absl::ZeroDuration() && wait <= reminder.every) {

@@ -92,8 +92,8 @@ struct ReplicaMutations {
   // If true, the primary relies on a short lease for as long as on a long one. This breaks rule
   // P4.7.
   bool short_lease_counts_long = false;
-  // If true, a worker does not tell its resting primaries that another node is silent or has a full
-  // disk. This breaks rule P3.24.
+  // If true, a worker does not tell idle primaries, which send no heartbeats, that another node is
+  // silent or has a full disk. This breaks rule P3.24.
   bool rest_undisturbed = false;
   // If true, a read that waits for leases is answered as soon as any copy answers. This breaks rule
   // P4.6.

@@ -225,8 +225,8 @@ void ChildSet::OnEnded(Run& run) {
   OnActivated();
 }
 
-// Ends all children and makes a timer of the parent fail with the error `why`. The rules for
-// failures of the parent then decide what follows.
+// Passes a failure on to the parent: ends all children, and starts a timer of the parent that fails
+// at once with the error `why`. The parent then handles this like any other failed timer.
 void ChildSet::Escalate(const std::string& why) {
   place_ = {};
   over_ = why;

@@ -112,7 +112,8 @@ void FindGone(const ClusterState& map, StatusReport& report) {
     const bool silent = !row.answer.trouble.empty() && row.answer.trouble != kNotAsked;
     // A node that answers this program is alive, whatever other nodes say.
     if (row.answer.trouble.empty() || (row.seen != "dead" && !silent)) continue;
-    // Also a node that the cluster has excluded is a voter until another node replaces it.
+    // Count this node even if the cluster has excluded it, because an excluded node stays a voter
+    // until another node replaces it.
     voters_gone += std::count(report.voters.begin(), report.voters.end(), row.name);
     if (!counts) continue;
     report.gone.push_back(row.name);

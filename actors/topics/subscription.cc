@@ -59,10 +59,11 @@ class Subscription::Reading final : public kj::Refcounted {
   Task<void> Deliver(DeliverCall call) {
     auto params = call.getParams();
     const bool other = log_ != params.getLog();
-    // If the log id has changed, the topic has lost its state and numbers its messages from 1
-    // again. So continue with the first message of this delivery. If `log_` is 0, this is the first
-    // delivery of all, and `next_` is the message with which the user wants to begin. Begin with
-    // the first message of the delivery only if the user has named none (0), or a later one.
+    // `next_` is the number of the message that is expected next. Restart it at this delivery's
+    // first message if the log id has changed: the topic has then lost its state and counts from 1
+    // again. In the very first delivery (`log_` is 0), `next_` is the start that the user has asked
+    // for. Keep that start, unless it is 0 (none given) or lies after this delivery's first
+    // message.
     if (other && (log_ != 0 || next_ == 0 || params.getFirst() < next_)) next_ = params.getFirst();
     log_ = params.getLog();
     if (params.getFirst() > next_) {

@@ -161,8 +161,8 @@ kj::Promise<CommitReply> TransactionOrigin::Commit() {
 
 kj::Promise<void> TransactionOrigin::Release() {
   if (scope_->host() == nullptr || !first_) return kj::READY_NOW;
-  // All other calls of a run are sent only after its first call has been answered. After Lose(),
-  // calls that still wait for this are not sent any more.
+  // Further calls of this run may still be queued, because they are sent only once the first call
+  // has been answered. Lose() makes sure that they are never sent.
   Lose("it was given up");
   auto first = ReleaseAt(*first_);
   const bool by_actor = scope_->self().type != 0;

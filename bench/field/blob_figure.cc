@@ -55,9 +55,9 @@ class FreshMemory {
   void* const start_;
 };
 
-// A virtual machine may give free pages back to its host, and such a page is 30 times slower at its
-// first write. Without this function, raw TCP would get the quick pages that Get() has just freed.
-// So before each of the two, the kernel gets free pages that were in use a moment ago.
+// Writes to a lot of memory and frees it. Called before measuring Get() and before measuring raw
+// TCP, so that both get pages that were in use a moment ago. Other free pages can be 30 times
+// slower at their first write, because a virtual machine may have given them back to its host.
 void UseAndFreeMemory() {
   const FreshMemory parts[2];
   for (const FreshMemory& part : parts) std::memset(part.start(), 1, kBlobBytes);

@@ -1,4 +1,5 @@
-// troupe-bench-field: measures teams, blobs, bags and MapReduce. It is also its own nodes.
+// troupe-bench-field: measures teams, blobs, bags and MapReduce. The nodes of the measured clusters
+// are further processes of this same program.
 #include <algorithm>
 #include <csignal>
 #include <cstdio>

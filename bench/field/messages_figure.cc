@@ -1,4 +1,4 @@
-// The round trip and the all-reduce, beside Open MPI.
+// Measures a round trip and an all-reduce between two ranks, with troupe and with Open MPI.
 #include <filesystem>
 #include <stdexcept>
 

@@ -22,7 +22,8 @@ double ClockSeconds() {
   return std::chrono::duration<double>(std::chrono::steady_clock::now().time_since_epoch()).count();
 }
 
-// Makes steps until a node dies. Then makes one more step, and returns the time as its result.
+// Runs in each rank (process of a parallel job). Loops until a node dies and the ranks restart.
+// After the restart, waits for the other ranks, and sets the present time as the rank's result.
 void MakeSteps(troupe::Rank& me) {
   std::vector<uint64_t> state(kStateBytes / sizeof(uint64_t));
   for (uint64_t step = me.Restore(state).value_or(0);; ++step) {

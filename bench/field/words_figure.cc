@@ -58,7 +58,8 @@ double PlainSeconds(const std::string& path, WordCounts& counts) {
   return watch.seconds();
 }
 
-// All three nodes and the client share the cores. The time ends when the client has the counts.
+// Returns how long MapReduce takes to count the words, until the client has the counts. All three
+// nodes and the client together run on `cores` cores.
 double ClusterSeconds(const std::string& path, size_t cores, const WordCounts& expected) {
   std::vector<int> processors = Processors();
   processors.resize(cores);
@@ -80,7 +81,8 @@ double ClusterSeconds(const std::string& path, size_t cores, const WordCounts& e
   return seconds;
 }
 
-// `speeds` has an entry for 1 core, for 2 cores, and so on.
+// Reports how many cores the cluster needs to be faster than the plain loop on one thread. `speeds`
+// has the cluster's speeds on 1 core, on 2 cores, and so on.
 void ReportCost(const Rounds& plain, const std::vector<Rounds>& speeds, Report& report) {
   for (size_t i = 0; i < speeds.size(); ++i) {
     if (Median(Ratios(speeds[i], plain)) <= 1) continue;

@@ -16,7 +16,8 @@ namespace {
 using BagRef = compute::TaskBag::Ref;
 using EndsCall = Task<capnp::Response<compute::BagEnds>>;
 
-// The bag calls a driver that waits. A failover may lose that call, so the driver also asks again.
+// How often a client that waits for results polls the bag. The bag also notifies the client, but a
+// failover may lose this notification.
 constexpr absl::Duration kDriverAsksEvery = absl::Milliseconds(500);
 
 class BagWatcherObject final : public compute::BagWatcher::Actor {
@@ -66,7 +67,7 @@ Task<void> AddToBag(BagRef bag, uint64_t first, std::vector<std::string> inputs)
   }
 }
 
-// Repeats the call `ask` until the answer does not say that the caller has to wait.
+// Calls `ask` until the bag no longer answers "wait", and returns the ended tasks from its answer.
 Task<std::vector<TaskEnd>> AwaitEnds(Client& client, BagRef bag,
                                      std::function<EndsCall(const compute::BagWatcher::Ref&)> ask) {
   const auto watcher = client.Observe<BagWatcherObject>(client.timer());

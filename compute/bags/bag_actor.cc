@@ -136,8 +136,9 @@ class TaskBagActor final : public compute::TaskBag::Actor {
   void Save(compute::TaskBagState::Builder out) const override { ToWire(head_, out); }
   void Load(compute::TaskBagState::Reader in) override { head_ = FromWire(in); }
 
-  // `kind` says whether the worker is a volunteer. It depends on which method was called, because
-  // the report cannot be trusted.
+  // Handles a worker's report, and returns what the worker should do next. `kind` says whether the
+  // worker is a volunteer (an untrusted client) or a node. The report could lie about that, so
+  // `kind` is derived from the method that the worker has called.
   WorkerOrders OnReport(compute::BagReport::Reader in, const WorkerId& kind) {
     WorkerReport report;
     WorkerOrders orders;

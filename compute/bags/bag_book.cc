@@ -178,7 +178,8 @@ void BagBook::TakeOutcome(absl::Time now, Worker& worker, WorkerReport::Finished
       has_run ? leases_.Revoke(finished.ticket) : leases_.GiveUp(finished.ticket);
   if (has_run) leases_.ForgetGiveUps(held.number);
   TaskRecord record = OpenTask(held.number);
-  // The record lists kUnable outcomes only for nodes, because volunteers come and go.
+  // If a worker was unable to start the task, note this in the task's record only if the worker is
+  // a node. Volunteers (clients that run tasks) come and go.
   const bool unable_node = outcome.kind == Kind::kUnable && !worker.id.volunteer;
   if (!has_run && !unable_node) return Store(held.number, record);
   if (outcome.bytes.size() > kTaskBytesMax) outcome = {Kind::kThrew, "the result is too large"};
@@ -212,8 +213,9 @@ void BagBook::EndTask(uint64_t number, const TaskRecord& record, TaskEnd end) {
   tables_.tasks.Put(number, {.end = std::move(end)});
 }
 
-// The last run of the record has the accepted result. Nodes are never set aside, because liars who
-// agree with each other could otherwise drive all nodes out.
+// Gives strikes to the volunteers whose outcome differs from the accepted result, which is in the
+// last run of `record`. A volunteer with too many strikes gets no more tasks. Nodes get no strikes,
+// because volunteers that agree on a wrong result could otherwise get all nodes banned.
 void BagBook::StrikeLosers(const TaskRecord& record) {
   for (const PastRun& run : record.runs) {
     if (!run.worker.volunteer || run.digest == record.runs.back().digest) continue;
@@ -224,7 +226,9 @@ void BagBook::StrikeLosers(const TaskRecord& record) {
   }
 }
 
-// A node that is in the map counts as a worker even before its first report.
+// Returns whether all present workers have tried the task, and if so, whether all were unable to
+// start it. A node in the cluster map counts as a worker even if it has not reported to the bag
+// yet.
 TriedBy BagBook::WhoHasTried(const TaskRecord& record) const {
   std::set<std::pair<bool, std::string_view>> tried;
   size_t unable = 0;
@@ -242,8 +246,8 @@ bool BagBook::IsSetAside(const WorkerId& id) const {
   return id.volunteer && tables_.strikes.Get(id.name).value_or(0) >= kStrikesMax;
 }
 
-// Returns the record of the task `number`, which must not have ended. If a volunteer is set aside,
-// its votes are left out of the record.
+// Returns the record of the task `number`, which must not have ended. Leaves out the runs of
+// volunteers that were banned for wrong results.
 TaskRecord BagBook::OpenTask(uint64_t number) const {
   TaskRecord record = tables_.tasks.Get(number).value();
   std::erase_if(record.runs, [this](const PastRun& run) { return IsSetAside(run.worker); });

@@ -37,7 +37,7 @@ std::string WhyWrongInput(uint64_t number, std::string_view input);
 
 class BagBook {
  public:
-  // What the actor must do after a turn.
+  // What the bag's actor must do after BagBook has changed the tables.
   struct Effects {
     bool call_nodes = false;               // There is news for nodes that may be idle.
     std::vector<std::string> watch_nodes;  // Call OnNodeGone() when their present processes end.
@@ -89,7 +89,8 @@ class BagBook {
   void GiveCopies(Handout& out);
   void Give(Handout& out, uint64_t number, const TaskRecord& record, bool isolate);
   bool MayRun(const Handout& out, uint64_t number, const TaskRecord& record) const;
-  // Returns the age from which the worker may run a copy of the task. May be infinite.
+  // Returns how old a running task must be before this worker may start a duplicate run of it. The
+  // result is infinite if the worker must not start one.
   absl::Duration CopyAge(const WorkerId& id, uint64_t number, const TaskRecord& record) const;
   absl::Duration OtherWorkersAwaited() const;
   bool IsolatesAll(const WorkerId& id) const;
@@ -104,10 +105,12 @@ class BagBook {
   size_t nodes_ = 0;        // How many nodes can run tasks, according to the last report.
   bool idle_nodes_ = true;  // A node may wait for tasks.
   bool new_work_ = false;   // This turn has added or queued a task.
-  // Rises when the workers must look at the whole queue BagTables::again once more.
+  // A counter that rises whenever the workers must search the retry queue (BagTables::again) from
+  // its start again.
   uint64_t scan_ = 1;
-  // The tasks in BagTables::again with keys up to `overdue_` have waited too long for other
-  // workers. The keys up to `marked_` existed at the time `marked_at_`.
+  // Keys in the retry queue (BagTables::again) rise over time. Tasks with keys up to `overdue_`
+  // have waited too long for a worker that has not tried them. `marked_` is the highest possible
+  // key at the time `marked_at_`, and becomes the next `overdue_`.
   uint64_t overdue_ = 0;
   uint64_t marked_ = 0;
   absl::Time marked_at_ = absl::InfinitePast();

@@ -16,11 +16,13 @@ constexpr absl::Duration kReportAgainMin = absl::Milliseconds(50);
 // least kStragglerAgeMin. Shorter delays are normal on a busy computer.
 constexpr int kStragglerFactor = 3;
 constexpr absl::Duration kStragglerAgeMin = absl::Seconds(1);
-// Before the first result, the typical time is unknown. A volunteer's task then gets a copy at this
-// age, or one volunteer could keep all tasks for ever.
+// Until the first result arrives, the typical duration of a task is unknown. In that time, a task
+// that a volunteer holds gets a duplicate run at this age. Without this limit, one volunteer could
+// keep all tasks for ever.
 constexpr absl::Duration kFirstStragglerAge = absl::Minutes(1);
-// A volunteer's task gets a copy at this age at the latest. Otherwise a volunteer could make the
-// typical time as long as it likes, by returning each result a little later than the one before.
+// A task that a volunteer holds gets a duplicate run at this age at the latest. Normally that age
+// follows the typical duration of tasks. But a volunteer could raise this duration without limit,
+// by taking a little longer for each result.
 constexpr absl::Duration kVolunteerStragglerAgeMax = absl::Hours(1);
 // After a failed run, a task waits for a worker that has not tried it. The wait lasts one to two
 // times this long, or longer if the tasks of the bag are slow. It has a limit because all threads
@@ -28,11 +30,12 @@ constexpr absl::Duration kVolunteerStragglerAgeMax = absl::Hours(1);
 constexpr absl::Duration kOtherWorkersAwaited = absl::Minutes(10);
 // A worker that gives tasks back gets none for this long, so that other workers can take them.
 constexpr absl::Duration kPauseAfterReturn = absl::Milliseconds(250);
-// One turn skips at most this many tasks that it cannot give to the worker, and at most this many
-// bytes of their inputs.
+// While it looks for tasks for one worker, the bag skips those that it cannot give to this worker.
+// To keep the call short, it stops after this many skipped tasks or bytes of their inputs.
 constexpr size_t kSkippedTasksMax = 2048;
 constexpr size_t kSkippedBytesMax = 8 << 20;
-// One turn ends at most this many queued tasks, because each end changes several pages.
+// One search of the retry queue ends at most this many tasks as failed, because ending a task
+// changes several pages of the actor's state.
 constexpr size_t kEndedTasksMax = 64;
 
 // These two return the age at which a task gets its second copy, depending on who holds the task.
@@ -68,7 +71,8 @@ struct BagBook::Handout {
   void AskAgainIn(absl::Duration time) {
     orders.ask_again = std::min(orders.ask_again, std::max(time, kReportAgainMin));
   }
-  // Returns false if the turn has done enough work.
+  // Counts a task that the worker cannot get. Returns false if so many tasks or bytes were skipped
+  // that the search should stop for now.
   bool Skip(const TaskRecord& record) {
     skipped_bytes += record.input.size();
     return ++skipped < kSkippedTasksMax && skipped_bytes < kSkippedBytesMax;
@@ -133,8 +137,9 @@ void BagBook::GiveAgain(Handout& out) {
     const auto [key, number] = *entry;
     from = key + 1;
     TaskRecord record = OpenTask(number);
-    // The last worker that has not tried the task may be gone by now. Workers that were unable to
-    // start it may be able by now, so they get another try.
+    // Check again whether the task can still succeed: the only worker that had not tried it may
+    // have left. If all workers were merely unable to start the task, that alone does not fail it
+    // here, because they may be able to start it by now.
     const TriedBy tried = WhoHasTried(record);
     if (auto end =
             EndIfHopeless(record, options_, tried == TriedBy::kAllUnable ? TriedBy::kAll : tried)) {
@@ -167,7 +172,8 @@ void BagBook::GiveFresh(Handout& out) {
   }
 }
 
-// A copy always runs in a child process, because the first run may be about to crash its node.
+// Gives the worker duplicate runs of tasks that take long at other workers. A node runs such a
+// duplicate in a child process, so that a task that crashes cannot kill a second node.
 void BagBook::GiveCopies(Handout& out) {
   const absl::Duration age_min =
       has_volunteers() ? StragglerAgeAtVolunteer(head_.typical) : StragglerAgeAtNode(head_.typical);
@@ -196,9 +202,9 @@ absl::Duration BagBook::CopyAge(const WorkerId& id, uint64_t number,
   for (size_t copy = RunsNeeded(record, options_); copy < leases; ++copy) age *= 2;
   const OwnRun own = OwnRunOf(id, record, options_);
   if (own == OwnRun::kNone) return age;
-  // If the task has failed on this worker before, it may fail there again, and reach its limit of
-  // tries. So that worker gets no copy while a node runs the task, because the bag trusts nodes. If
-  // only volunteers run the task, the worker gets a copy after a long wait.
+  // This worker has run the task before. If it has voted on the result, it gets no duplicate run.
+  // If its run failed, a duplicate may fail too and use up the task's tries. So it gets none while
+  // a node (which is trusted) runs the task, and gets one late if only volunteers run the task.
   if (own == OwnRun::kVoted || volunteers < leases) return absl::InfiniteDuration();
   return std::max(age, OtherWorkersAwaited());
 }
@@ -214,15 +220,17 @@ bool BagBook::MayRun(const Handout& out, uint64_t number, const TaskRecord& reco
   if (leases_.Holds(out.worker.id, number)) return false;
   const OwnRun own = OwnRunOf(out.worker.id, record, options_);
   if (own != OwnRun::kMayRepeat) return own == OwnRun::kNone;
-  // A task gets a new queue key each time a volunteer gives it up. So the key may hide how long the
-  // task has waited, and its age is checked too.
+  // This worker has failed at the task before. It may retry once the task has waited very long, or
+  // once all workers have tried it. The queue key (`queued`) may understate the wait, because it is
+  // renewed whenever a volunteer gives the task up. So check the task's age too.
   return record.queued <= overdue_ || leases_.AgeOf(out.now, number) >= OtherWorkersAwaited() ||
          WhoHasTried(record) != TriedBy::kNotAll;
 }
 
-// Nodes isolate all tasks if the bag has votes, because several nodes then run the same task at
-// once. They also do so while there are suspects, because further tasks may crash. Neither rule
-// applies to volunteers, because the cluster can lose any number of them.
+// Returns true if the worker must run all tasks in child processes. A node must do so if results
+// are voted on, because several nodes then run the same task at once. It must also do so while any
+// task is suspected of having killed a worker. These two rules do not apply to volunteers, because
+// their deaths do not harm the cluster.
 bool BagBook::IsolatesAll(const WorkerId& id) const {
   if (options_.isolate || head_.crashed) return true;
   return !id.volunteer && (options_.votes > 1 || head_.suspects > 0);

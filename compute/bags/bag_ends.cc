@@ -13,7 +13,8 @@ class EndCollector {
     for (const std::string& worker : end.workers) bytes_ += worker.size();
     ends_.push_back(std::move(end));
   }
-  // `expected` says whether the caller can expect further ends.
+  // Returns the collected tasks. `expected` is true if further tasks are still going to end. An
+  // empty batch then tells the reader to wait.
   EndBatch Take(bool expected) {
     const bool wait = expected && ends_.empty();
     return {"", std::move(ends_), wait};

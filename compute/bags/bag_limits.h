@@ -13,14 +13,17 @@ namespace troupe {
 
 // A worker gets no further task while the inputs of its tasks have this size.
 inline constexpr size_t kLeasedBytesMax = 4 << 20;
-// A turn dismisses no further silent volunteer once it has changed this many bytes of pages.
+// The bag takes the tasks back from silent volunteers, one volunteer after another. Once one run of
+// the actor (a turn) has changed this many bytes of state, the rest waits for a later turn.
 inline constexpr size_t kDismissBytesPerTurn = 4 << 20;
-// A changed task changes about two pages of 4 KiB, in addition to the pages of its input.
+// Changing one task dirties about two 4 KiB pages of the actor's state, plus the pages that hold
+// the task's input.
 inline constexpr size_t kBytesPerChangedTask = 8 << 10;
 // The most bytes that a task needs in a call, in addition to its input or result.
 inline constexpr size_t kBytesPerSentTask = 256;
 
-// Returns the bytes of pages that change when the bag takes all tasks from a worker.
+// Returns how many bytes of the actor's state pages change when the bag takes all tasks back from a
+// worker.
 constexpr size_t PageBytesOfDismissal(size_t input_bytes, size_t leases) {
   return input_bytes + (1 + leases) * kBytesPerChangedTask;
 }

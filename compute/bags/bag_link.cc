@@ -85,7 +85,8 @@ size_t BagLink::Target() const {
   return size_.For(owner_.ThreadsFor(*this), volunteer_ ? kVolunteerLeasesMax : kNodeLeasesMax);
 }
 
-// Short tasks are reported and replaced when half of the batch is done.
+// Returns when the worker should next report to the bag. If tasks are short, it reports and asks
+// for more as soon as it holds at most half as many tasks as it should.
 absl::Time BagLink::NextReport() const {
   if (poked_) return absl::InfinitePast();
   const size_t target = Target();

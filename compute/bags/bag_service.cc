@@ -14,8 +14,8 @@ class BagService final : public NodeService {
   }
   ~BagService() noexcept override {}
 
-  // The bags have taken the tasks from a node that is fenced. So the node stops these tasks, and
-  // asks for new ones only when it is a member again.
+  // If the cluster has excluded (fenced) this node, the bags have taken their tasks back from it.
+  // So the node stops these tasks, and asks for new ones only when it is a member again.
   void OnMap() override {
     worker_.SetNodes(ComputeNodes(*loop_.map).size());
     const NodeEntry* self = loop_.map->FindBoot(loop_.boot);

@@ -65,8 +65,9 @@ struct BagTables {
   BagTable<uint64_t, uint64_t>& fresh;
   // The numbers of the tasks that wait for a further run, oldest first. They go before fresh tasks.
   BagTable<uint64_t, uint64_t>& again;
-  // The numbers of the ended tasks, in the order of their ends. An entry has the ends of one turn.
-  // Its key is the index of its last end.
+  // The numbers of the ended tasks, in the order in which they ended. One entry lists the tasks
+  // that ended in the same run (turn) of the actor. Its key is the position of its last task in the
+  // overall order.
   BagTable<uint64_t, std::vector<uint64_t>>& ends;
   BagTable<uint64_t, uint64_t>& failed;  // The keys are the numbers of the failed tasks.
   BagTable<uint64_t, WorkerRecord>& workers;

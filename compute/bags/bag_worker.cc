@@ -29,7 +29,8 @@ void BagWorker::OnJobs(const std::vector<Job>& jobs) {
     if (bag.link == nullptr) {
       bag.link = std::make_unique<BagLink>(static_cast<Owner&>(*this), client_, threads_, name);
     }
-    // Volunteers do not report at each change, because there may be thousands of them.
+    // If the bag's version has changed, a node calls the bag at once. Volunteers do not, because
+    // there may be thousands of them.
     if (std::exchange(bag.version, version) != version && !self_.worker.volunteer) bag.link->Poke();
     bag.link->Wake();
   }
@@ -54,7 +55,8 @@ size_t BagWorker::ThreadsFor(const BagLink& link) const {
   return free;
 }
 
-// The links get their chance in turn, beginning after `by`. So no bag keeps a thread for ever.
+// Offers the free threads to all bags in round-robin order. The bag that has freed them (`by`)
+// comes last, so that no bag keeps a thread for ever.
 void BagWorker::OnThreadsFreed(const BagLink& by) {
   const auto own = std::ranges::find(bags_, &by, [](auto& bag) { return bag.second.link.get(); });
   auto next = own;

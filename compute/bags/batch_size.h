@@ -18,7 +18,8 @@ class BatchSize {
   static constexpr absl::Duration kWorkAhead = absl::Milliseconds(20);
 
   void OnRun(absl::Duration took) { mean_ += (took - mean_) / 4; }
-  // A task has waited long for a thread. So the tasks take longer than the finished ones did.
+  // Call this when a task has waited long for a thread. The running tasks are then slower than the
+  // estimate, so treat tasks as long again.
   void OnJam() { mean_ = std::max(mean_, kAtFirst); }
 
   bool long_tasks() const { return mean_ >= kWorkAhead; }
@@ -30,7 +31,8 @@ class BatchSize {
   }
 
  private:
-  // Tasks count as long until some have been short. Then the batches grow quickly.
+  // The first estimate of a task's duration. It counts as long, so a worker starts with one task
+  // per thread, and takes more only after it has measured short tasks.
   static constexpr absl::Duration kAtFirst = absl::Milliseconds(40);
   absl::Duration mean_ = kAtFirst;
 };

@@ -11,7 +11,8 @@ namespace {
 
 using RunKind = RunOutcome::Kind;
 
-// One crash may have another cause than the task, such as a lack of memory.
+// A task must crash at least this often before it fails, because a single crash may have another
+// cause, such as a lack of memory.
 constexpr int kTaskCrashesMax = 2;
 // A task may run this often in addition to the number of its votes. If too few of these runs agree,
 // the task fails: its function most likely returns other bytes in each run.
@@ -47,7 +48,8 @@ TaskEnd FailedEnd(const TaskRecord& record, std::string error) {
   return end;
 }
 
-// With votes, each worker runs a task only once. So a bag without volunteers can run out of voters.
+// Returns true if the task can get no further votes (runs whose results are compared). Each worker
+// votes only once, so a bag that uses only nodes can run out of workers.
 bool VotesAreUsedUp(const TaskRecord& record, const BagOptions& options, TriedBy tried) {
   if (options.votes == 1) return false;
   const auto cast = std::ssize(record.runs) - CountRuns(record, RunKind::kUnable);
@@ -73,7 +75,8 @@ std::optional<TaskEnd> AddRun(TaskRecord& record, const WorkerId& worker, RunOut
   } else {
     record.error = outcome.bytes.substr(0, kTaskErrorBytesMax);
   }
-  // An error needs as many votes as a result, or one liar could make all tasks fail.
+  // Fail the task if it has thrown or crashed often enough. The limit is never below `votes`, the
+  // number of workers that must agree on a result. Otherwise one lying worker could fail all tasks.
   if (CountRuns(record, RunKind::kThrew) >= std::max(options.tries, options.votes) ||
       CountRuns(record, RunKind::kCrashed) >= std::max(kTaskCrashesMax, options.votes)) {
     return FailedEnd(record, record.error);

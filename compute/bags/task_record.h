@@ -14,7 +14,8 @@
 
 namespace troupe {
 
-// A run that has ended without ending its task. A record has at most one kUnable for each node.
+// A finished run of a task that did not decide the task's outcome. A TaskRecord keeps at most one
+// run of kind kUnable (could not start) for each node.
 struct PastRun {
   WorkerId worker;
   RunOutcome::Kind kind;

@@ -15,7 +15,8 @@ constexpr absl::Duration kTaskThreadRests = absl::Seconds(5);
 // A lack of memory or processes may pass. So a worker at first just gives its tasks back. Only
 // after this time does it tell the bags that it is unable to run them.
 constexpr absl::Duration kWorkerUnableAfter = absl::Seconds(30);
-// An idle child only takes memory. But it may need a long time to start again.
+// A child process that has had no task for this long is ended, to free its memory. The limit is not
+// shorter because a new child may take long to start.
 constexpr absl::Duration kTaskProcessIdleMax = absl::Minutes(1);
 
 }  // namespace
@@ -115,7 +116,8 @@ class TaskThreads::Runner final : public TaskContext {
   }
 
   void ReturnTaskAndRest() {
-    // The start did not fail: it was abandoned because the task was stopped.
+    // If the task was stopped, the start of its child process was only abandoned. That is no
+    // failure, so the thread need not pause.
     if (task_->stopped) return;
     Host& host = thread_.host();
     const std::string why = "no child process for the task: " + task_->outcome.bytes;

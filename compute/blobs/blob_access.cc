@@ -59,9 +59,9 @@ kj::Promise<void> BlobPatience::Pause() {
   return host_.timer().afterDelay(std::min(rounds_, 20) * 10 * kj::MILLISECONDS);
 }
 
-// Tells all nodes, because any node may have a copy or may be fetching one. A node with a newer map
-// may have offered the blob to a node that has just joined. So Erase() waits until it has that map
-// too.
+// Tells all nodes to erase the blob, because any node may have a copy or may be fetching one. If a
+// node answers with a newer cluster map version, waits for that map and tells its new nodes too:
+// they may have been offered the blob already.
 Task<void> BlobAccess::Erase(Blob blob) {
   if (!blob || blob.size == 0) co_return;
   BlobPatience patience(host, blob);

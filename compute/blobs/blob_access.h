@@ -35,8 +35,8 @@ struct BlobAccess {
   // The other members are set only in a node, which reaches its own store without a connection.
   BlobStore* store = nullptr;
   Boot boot = 0;
-  // Called when the store has got a copy from a writer. `layout` is BlobLayoutOf() the writer's
-  // map.
+  // Called when a Put() has stored a copy on this node. `layout` is the result of BlobLayoutOf()
+  // for the cluster map by which the writer chose the nodes.
   std::function<void(const BlobInfo&, uint64_t layout)> on_put;
 };
 

@@ -34,7 +34,8 @@ BlobAnswer BlobFetcher::Consider(const BlobOffer& offer) {
   if (copy != nullptr && copy->info != offer.info) return BlobAnswer::kRefused;
   if (copy != nullptr && !copy->damaged) {
     copy->read_at = std::max(copy->read_at, read_at);
-    // The holder may drop its copy after a kYes, so a check that is planned must end first.
+    // After kYes, the offering node may delete its own copy. So answer kLater while our copy still
+    // waits for a check for damage (`checked_at` is then the infinite future).
     return copy->checked_at == absl::InfiniteFuture() ? BlobAnswer::kLater : BlobAnswer::kYes;
   }
   if (fetching_.contains(blob.id)) return BlobAnswer::kLater;

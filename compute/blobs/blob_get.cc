@@ -119,7 +119,8 @@ class BlobDownload {
     co_return true;
   }
 
-  // For a copy on this node that is partly damaged, or has arrived since Run() began.
+  // Reads the next bytes from this node's own copy of the blob. Needed if that copy is partly
+  // damaged, or has arrived only after Run() began.
   Task<BlobVerdict> CopyFromStore() {
     while (true) {
       auto reading = access_.store->Read(blob_, next_, std::min(kBlobGetPieceBytes, end_ - next_),
@@ -173,7 +174,8 @@ Task<SharedBytes> BlobAccess::Get(Blob blob, uint64_t offset, uint64_t size) {
   const SharedBytes chunks = co_await running;
   const SharedBytes wanted = chunks.Slice(offset - begin, size);
   if (size >= chunks.size() / 2) co_return wanted;
-  // A few bytes should not keep whole chunks in memory.
+  // The caller wants less than half of what was read. Copy that part, so that the large buffer can
+  // be freed.
   co_return SharedBytes(std::vector(wanted.bytes().begin(), wanted.bytes().end()));
 }
 

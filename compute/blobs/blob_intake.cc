@@ -8,8 +8,9 @@ namespace troupe {
 namespace {
 
 constexpr size_t kBlobConnectionsMax = 4096;  // Further dialers are closed, and try again.
-// While others wait, a sender must send this many bytes in each period. A network of 100 Mbit/s is
-// fast enough for all senders together. The period is shorter than the 5 s that a dialer waits.
+// While other senders wait for memory, a sender is cut off unless it sends this many bytes in each
+// period. Even on a 100 Mbit/s network, all senders can do that at once. The period is shorter than
+// the 5 s after which a waiting sender gives up.
 constexpr uint64_t kBlobSenderBytesMin = 64 << 10;
 constexpr auto kBlobSenderPeriod = 2 * kj::SECONDS;
 
@@ -38,8 +39,8 @@ BlobIntake::Seat::~Seat() {
 
 std::unique_ptr<BlobIntake::Seat> BlobIntake::Admit(const std::string& peer) {
   if (connections_ == kBlobConnectionsMax) return nullptr;
-  // All addresses of an IPv6 network count as one. That network may have all nodes of the cluster,
-  // so its share is larger.
+  // One peer address may use a quarter of the connections and the memory. A whole IPv6 network
+  // counts as one address. It gets three quarters, because all nodes of the cluster may be in it.
   const size_t quarters = peer.starts_with('[') ? 3 : 1;
   const auto share = shares_.try_emplace(CountedPart(peer), quarters).first;
   if (share->second.connections == share->second.connections_max) return nullptr;

@@ -60,7 +60,8 @@ class BlobIntake {
   kj::Timer& timer_;
   size_t connections_ = 0;
   Shares shares_;
-  // Nodes do not wait behind programs with the certificate of a client.
+  // Nodes and clients have separate limits, so that pieces from nodes never wait behind pieces from
+  // clients.
   Turnstile pieces_of_nodes_{kPiecesMax};
   Turnstile pieces_of_clients_{kPiecesMax};
 };

@@ -84,13 +84,14 @@ Task<BlobVerdict> BlobLinks::Watch(Boot boot, BlobWire& wire) {
     auto sleep = host_.timer().afterDelay(ToKj(kBlobWatchEvery));
     co_await sleep;
     if (!ServesBlobs(*map_, boot)) co_await Fail(Disconnected(kBlobNodeGone));
-    // A firewall may have forgotten an idle connection. A new one costs less than more waiting.
+    // The connection was reused, no answer has come, and TCP is retransmitting. A firewall may have
+    // dropped the connection while it was idle. Dialing again is faster than waiting.
     if (read_before > 0 && wire.read_bytes() == read_before && wire.Repeats()) {
       co_await Fail(Disconnected("an idle connection no longer works"));
     }
     if (wire.IsStalled()) co_await Fail(Overloaded("the node's computer acknowledges no bytes"));
-    // While dialing, the limit is a little shorter than the limit of DialBulk(). So a dial without
-    // an answer counts as a silent node.
+    // While the connection is still being dialed, use a shorter limit, which expires before the
+    // timeout of DialBulk(). So an unanswered dial is reported as a silent node.
     if (wire.Silence(kBlobWatchEvery) >= kBlobSilenceLimit * (wire.is_open() ? 1 : 0.7)) {
       co_await Fail(Overloaded("the node is silent"));
     }

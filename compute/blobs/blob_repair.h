@@ -24,8 +24,9 @@ class BlobRepair {
 
   Task<void> RunForEver();
   void Offer(Id128 id);  // Plans to offer a copy.
-  // Plans to offer a new copy, unless the writer's map has the same layout as this node's, and the
-  // copy belongs on this node.
+  // Call this when a writer has stored a new copy here. Plans to offer the blob to the nodes on
+  // which it belongs. That is skipped if the copy belongs on this node, and the writer's cluster
+  // map (`layout`) places blobs as this node's map does.
   void OnPut(const BlobInfo& info, uint64_t layout);
   void OnMap();
   // Resolves when the other nodes that are up have all blobs of this node. Goes on trying while

@@ -172,8 +172,8 @@ Task<BlobStore::Reading> BlobServer::ReadPiece(const Blob& blob, uint64_t at, ui
   return access_.store->Read(blob, at, std::min(kBlobGetPieceBytes, end - at), BlobCheck::kNo);
 }
 
-// The store plans a check of the whole copy if this chunk is damaged. The dialer's word is not
-// enough, because a check costs much more than a request.
+// A reader has reported a damaged chunk. Reads that chunk, and only if it is really damaged does
+// the store plan a check of the whole copy. Otherwise a cheap request could cause much work.
 Task<void> BlobServer::Check(BlobWire& wire, const BlobRequest& request) {
   auto reading =
       access_.store->Read(request.info.blob, request.offset, request.size, BlobCheck::kYes);

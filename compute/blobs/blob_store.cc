@@ -71,8 +71,9 @@ FoundBlobs FindBlobs(BlobFiles& files) {
   return found;
 }
 
-// A reader uses only one copy. The node with that copy reports reads to the other holders at most
-// once in this time. So each copy stays this much longer than BlobInfo::keep_unread().
+// Returns how much longer than BlobInfo::keep_unread() a node keeps an unread copy. The extra time
+// is needed because a read touches only one copy, and the node with that copy tells the other
+// holders about reads at most once in this time.
 absl::Duration UnannouncedReadTime(const BlobInfo& info) {
   return info.copies > 1 ? info.keep_unread() / 4 : absl::ZeroDuration();
 }

@@ -15,7 +15,8 @@ namespace {
 
 constexpr absl::Duration kFilesConnectLimit = absl::Seconds(10);
 
-// Returns the actor with the names. Checks `name` first, if there is one.
+// Returns the actor that maps file names to their blobs. If `name` is given, first checks that it
+// is a valid file name.
 Task<compute::StoredFiles::Ref> ReachStoredFiles(Client& client, std::optional<std::string> name) {
   if (const auto valid = name ? CheckFileName(*name) : absl::OkStatus(); !valid.ok()) {
     co_await Fail(Failed(std::string(valid.message())));
@@ -33,7 +34,8 @@ FileInfo ReadFileInfo(compute::StoredFile::Reader in) {
   return {in.getName(), in.getSize(), absl::FromUnixMillis(in.getStoredAt())};
 }
 
-// Stores the bytes of `source` as the parts of a content, and returns their number.
+// Stores the bytes of `source` as blobs, and adds them as parts to the new file version with the id
+// `content`. Returns the number of parts.
 Task<uint32_t> AddFileParts(const compute::StoredFiles::Ref& names, const Blobs& blobs,
                             uint64_t content, const Files::Source& source, FileOptions options) {
   uint32_t count = 0;

@@ -14,7 +14,8 @@ namespace {
 constexpr absl::Duration kUnnamedContentLife = absl::Hours(24);
 constexpr size_t kFilesListedMax = 1000;     // In one answer.
 constexpr size_t kFilePartsErasedMax = 256;  // Between two turns.
-// The content of all empty files. It takes no parts, so nobody can add parts to a stored file.
+// The content id that all empty files share. The actor accepts no parts (blobs) for this id, so
+// nobody can add data to an empty file after it is stored.
 constexpr uint64_t kNoFileContent = 0;
 constexpr char kFilesReminder[] = "erase unnamed contents";
 
@@ -112,8 +113,9 @@ class StoredFilesActor final : public compute::StoredFiles::Actor {
       });
       co_await turn;
       if (batch.empty()) co_return;
-      // A failover could still undo the turn that has removed or replaced the file. This call is
-      // sent only when all earlier turns are replicated. It is readOnly, so its id does not matter.
+      // Erase the blobs only after the file's removal is replicated, because a failover could still
+      // undo it. To wait for that, the actor calls itself: a call is sent only when all earlier
+      // changes are replicated. The call is readOnly, so its id does not matter.
       auto replicated = work.Get<compute::StoredFiles>(context().key(), Id128{1, 1}).Find("any");
       if (auto outcome = co_await Settled(replicated); !outcome.ok()) co_return;
       std::vector<Task<void>> erasing;

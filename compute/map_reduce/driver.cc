@@ -130,8 +130,9 @@ class JobDriver {
     }
     to_map_ = Missing(outputs_);
   }
-  // After a loss, the next round runs no map task yet. The index task of that round first finds all
-  // map outputs that the dead node had, so that their map tasks run again in parallel.
+  // Records the result of a reduce task. If the task found a map output lost, only forgets that
+  // output, and does not yet plan its map task again. The next round's index task first finds all
+  // lost outputs, so that their map tasks can then run again in parallel.
   void NoteReduced(uint32_t part) {
     const Report report = ReportOf(Step::kReduce, part);
     result_.parts[part] = report.made;

@@ -75,7 +75,8 @@ void JobBag::Note(TaskEnd end) {
   results_[end.number] = std::move(end.result);
 }
 
-// A task that has crashed cannot say what it has read, so the driver looks into the plan.
+// Adds the input of the failed map task to the error message. A task that has crashed cannot name
+// its input itself, so this function looks it up in the job's plan.
 Task<void> JobBag::AddInputToFailure(Blob plan) {
   if (!failed_map_) co_return;
   using Ends = std::array<SectionOffset, 2>;

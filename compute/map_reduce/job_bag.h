@@ -30,7 +30,8 @@ class JobBag {
   // Returns null if ReadMore() has not read a result of this task.
   const std::string* ResultOf(TaskName name) const;
   const std::string& failure() const { return failure_; }  // Empty if no task has failed.
-  // If failure() is that of a map task, adds the task's input to it. `plan` is the job's plan.
+  // If a map task has failed, appends a description of its input to the text of failure(). `plan`
+  // is the blob that lists the inputs of all map tasks.
   Task<void> AddInputToFailure(Blob plan);
 
   Task<void> EraseScratch();  // Erases all known blobs of the job but its output.

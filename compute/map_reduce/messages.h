@@ -30,7 +30,8 @@ namespace troupe::map_reduce {
 // A task's result must have room for one bit for each map task.
 inline constexpr uint32_t kMapsMax = 1 << 16;
 inline constexpr uint64_t kIndexEntriesMax = 1 << 25;  // Maps times parts. The index has 256 MiB.
-// The plan, the index and the lists of blobs are as safe as the state of the bag.
+// How many nodes store each blob that steers the job: the plan, the index and the lists of blobs.
+// Three copies make them as safe as the replicated state of the job's bag of tasks.
 inline constexpr int kControlCopies = 3;
 
 inline std::string BagNameOf(const std::string& job) { return "map-reduce/" + job; }

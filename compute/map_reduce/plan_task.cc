@@ -9,7 +9,8 @@
 namespace troupe::map_reduce {
 namespace {
 
-// The input for one reduce task. Folding makes the data smaller, and grouping does not.
+// By default, a job gets at least one reduce task per this many input bytes. The amount is larger
+// for a FoldingJob, because its map tasks combine values and so send less data.
 constexpr uint64_t kGroupedPartBytes = 32 << 20;
 constexpr uint64_t kFoldedPartBytes = 64 << 20;
 
@@ -47,11 +48,13 @@ std::vector<Piece> ListInputs(const JobTask& task) {
   return inputs;
 }
 
-// Returns the bounds of the parts as the keys of pairs.
+// For a sorted job, samples the input to find the keys at which one part of the output ends and the
+// next begins. Returns these keys, encoded as pairs with empty values.
 std::string SampleBounds(const JobTask& task, const std::vector<Piece>& inputs, uint32_t parts) {
   if (!task.settings.sorted || parts == 1) return "";
-  // The writer has the true number of parts, because the job's PartOf() gets that number. It has no
-  // bounds, so each key that PartOf() does not place goes to the first part.
+  // Run Map() on the sample. The writer needs the real number of parts, because it is passed to the
+  // job's PartOf(). With an empty list of bounds, all keys for which PartOf() chooses no part land
+  // in the first part. Only those keys are used to find the bounds.
   internal::PartWriter out(parts, std::vector<std::string>(), task.settings.task_bytes_max);
   task.MapPieces(SamplePieces(inputs, parts, task.settings.record_bytes), out);
   internal::SortedPairs sample(UINT32_MAX);
@@ -74,7 +77,8 @@ std::string RunPlanTask(const JobTask& task) {
           ? settings.parts
           : DefaultParts(size, settings.shape.folds ? kFoldedPartBytes : kGroupedPartBytes);
   const uint64_t maps_max = std::min<uint64_t>(kMapsMax, kIndexEntriesMax / parts);
-  // A split may be up to one record smaller than asked for.
+  // The smallest split size that gives at most `maps_max` map tasks. Almost one record is added,
+  // because splits are rounded down to whole records.
   const uint64_t split_bytes_min =
       (size.input_bytes + maps_max - 1) / maps_max + std::max(settings.record_bytes, 1u) - 1;
   const uint64_t split_bytes = std::max(

@@ -72,7 +72,8 @@ std::string RunIndexTask(const JobTask& task) {
   const uint32_t parts = task.order.parts;
   std::vector<BlobRange> tables;
   for (const Blob& output : outputs) {
-    // The driver has left out each output that a reduce task has reported as lost.
+    // Read the table of offsets at the start of each map output. `output` is empty if a reduce task
+    // has already reported it as lost. Then there is nothing to read.
     tables.push_back({output, 0, output ? (parts + 1) * sizeof(SectionOffset) : 0});
   }
   ReadAhead reads = task.StartReads(std::move(tables));

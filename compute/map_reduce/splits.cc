@@ -10,8 +10,9 @@
 namespace troupe::map_reduce {
 namespace {
 
-// Each map task costs about a millisecond, and a folding task sends most frequent keys again. So
-// splits should be large. But each node should get several, so that all nodes end at the same time.
+// Limits for the input of one map task (a split). Splits should be large: each task costs about a
+// millisecond, and each task of a FoldingJob sends the common keys once more. But each node should
+// get several splits, so that all nodes finish at the same time.
 constexpr uint64_t kSplitBytesMin = 1 << 20;
 constexpr uint64_t kSplitBytesMax = 32 << 20;
 constexpr uint64_t kSplitsPerNode = 8;

@@ -33,7 +33,7 @@ class JobsActor final : public compute::Jobs::Actor {
     co_return;
   }
   Task<void> Watch(std::string node, compute::JobWatcher::Ref watcher) override {
-    // In a larger cluster, the other nodes only poll.
+    // Only kWatchedMax nodes get notifications. Any further nodes poll the list of jobs.
     if (watchers_.size() >= kWatchedMax && !watchers_.contains(node)) co_return;
     context().WatchNode(node);
     watchers_[node] = std::move(watcher);
@@ -164,7 +164,7 @@ Task<void> WatchJobs(Client& client, std::string node,
           compute::JobWatcher::Ref(list.value().getWatcher()) != watcher.ref()) {
         auto watching = jobs.Watch(node, watcher.ref());
         co_await Settled(watching);
-        // The list may have changed before Jobs knew the watcher.
+        // Read the list again. A change just before Watch() took effect caused no notification.
         auto again = ListJobs(client);
         if (auto newer = co_await Settled(again); newer.ok()) on_list(newer.value());
       }

@@ -19,7 +19,8 @@ constexpr int kTaskChildStartsMax = 3;
 // so the struct travels as it is.
 struct ChildHead {
   enum class Kind : uint8_t {
-    // From the parent. The first four set a text for the following tasks.
+    // From the parent. The first four send a setting, such as the function's name, which the child
+    // keeps for all later tasks.
     kWorker,
     kBag,
     kFunction,

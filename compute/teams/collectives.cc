@@ -31,8 +31,8 @@ void CopyBytes(Collectives::ConstBytes from, Collectives::Bytes to) {
 
 }  // namespace
 
-// Of the first 2 * pairs ranks, only the odd ones are in the cube. Each of them stands in for
-// itself and the rank before it.
+// AllReduce() works on a hypercube, whose number of ranks must be a power of two. To get there, the
+// first 2 * `pairs` ranks form pairs. The odd rank of each pair represents both in the hypercube.
 struct Collectives::Cube {
   Cube(int rank, int ranks)
       : size(static_cast<int>(std::bit_floor(static_cast<unsigned>(ranks)))),

@@ -15,18 +15,21 @@ namespace {
 // The node polls the team's actor this often, in case a notification was lost.
 constexpr absl::Duration kAskTeamEvery = absl::Seconds(2);
 constexpr absl::Duration kAskTeamAgain = absl::Milliseconds(100);  // After a call that failed.
-// A connection usually breaks because a node has died. The node waits this long for the map that
-// says so, since the ranks would otherwise start again on the dead node, and then once more. On a
-// busy computer, the map can take some hundred milliseconds. The map ends the wait at once.
+// How long a node waits after a broken connection before it asks for a restart of the team. The
+// usual cause is a dead node. Until the cluster map shows that death, a restart would put ranks on
+// the dead node again. The map can take some hundred milliseconds, and ends the wait at once.
 constexpr Backoff kWaitForMap{absl::Milliseconds(500), absl::Seconds(2)};
-// After a node has reported its parts of a step, it polls with these pauses until the step is
-// saved. A notification through Jobs would make all nodes read the list of all jobs.
+// After a node has reported the checkpoint data of its ranks, it polls the team's actor with these
+// pauses until the checkpoint is complete. Polling is cheaper than a notification through the Jobs
+// actor, which would make all nodes read the list of all jobs.
 constexpr Backoff kAskIfSaved{absl::Milliseconds(1), absl::Milliseconds(100)};
-// Waking a thread costs about 30 us, so after 1 ms of polling it no longer matters.
+// How long a waiting rank busy-polls before it sleeps. Waking a thread costs about 30 us, which is
+// negligible after a wait of 1 ms.
 constexpr absl::Duration kRankPoll = absl::Milliseconds(1);
 // With more ranks, the node's own threads may get too little time to answer heartbeats.
 constexpr size_t kRanksPerCoreAdvised = 32;
-// Saved data whose node dies before the step is complete is erased after this time.
+// Checkpoint blobs expire if nobody reads them for this long. That cleans up blobs whose node has
+// died before it could erase them.
 constexpr absl::Duration kKeepParts = absl::Hours(7 * 24);
 
 std::string_view ComputerOf(std::string_view address) {
@@ -48,8 +51,9 @@ class LocalTeam::Epoch final : public RankEvents {
     if (++finished_ == ranks.size()) team_.AskActor();
   }
   void OnBroken(std::string why) override { team_.Interrupt(std::move(why), Delay()); }
-  // Stopping this node's ranks breaks their connections, and the other nodes report that after
-  // Delay(). This node waits only half as long, so the team's actor learns the first error.
+  // A rank here has had an error, so this node stops its ranks. Other nodes then see broken
+  // connections, and report them after Delay(). Report after half that time, so that the team's
+  // actor hears of the real cause first.
   void OnInterrupted(std::string why) override { team_.Interrupt(std::move(why), Delay() / 2); }
   void OnFailed(std::string why) override { team_.Fail(std::move(why)); }
 
@@ -181,8 +185,8 @@ absl::Duration LocalTeam::PollTime() const {
 }
 
 void LocalTeam::OnMap() {
-  // Only a map that is newer than the actor's shows that a node is gone. An older map may lack a
-  // node that has just joined.
+  // Look for dead nodes only if this node's cluster map is newer than the map by which the team's
+  // actor placed the ranks. An older map may lack a node merely because it has just joined.
   if (!team_->running() || loop_.map->version <= team_->candidates.map_version) return;
   for (const TeamNode& node : team_->nodes) {
     if (loop_.map->IsUp(node.boot)) continue;
@@ -248,7 +252,7 @@ void LocalTeam::EraseOldParts() {
       const bool may_be_saved = own.epoch == team_->epoch && own.step > team_->saved_step();
       if (is_saved || may_be_saved) return false;
     }
-    // A copy that cannot be erased now expires later.
+    // Ignore errors: if the blob cannot be erased now, it expires later.
     erasures_.add(loop_.access.blob_backend->Erase(blob).catch_([](kj::Exception&&) {}));
     return true;
   });

@@ -33,8 +33,9 @@ Transfer::~Transfer() {
   if (done()) return;
   messenger->SetError(
       "a Request was destroyed before its transfer was complete: call Wait() first");
-  // Closing may break a connection that is being opened, and the team would then start again.
-  // During an exception, that exception is the error to report.
+  // Report the mistake before Close(). Close() may break a connection, which alone would only
+  // restart the team. But report nothing while an exception unwinds: that exception is the real
+  // error.
   if (std::uncaught_exceptions() == 0) messenger->options_.on_mistake(messenger->error_);
   messenger->Close();
 }

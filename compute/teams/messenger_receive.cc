@@ -139,10 +139,12 @@ bool Messenger::Fits(int from, const Transfer& receive, const MessageHeader& hea
 bool Messenger::MayStore(int from, const MessageHeader& header, uint64_t held_since_tick) {
   if (header.size > kEarlyBytesMax || early_bytes_ + header.size > kEarlyBytesMax) return false;
   if (header.size <= kSmallMessageBytes) return true;
-  // The rank needs a later message of the same sender.
+  // Buffer the message if this rank waits for a later one from the same sender, which is stuck
+  // behind it in the socket.
   if (!PeerAt(from).receives.empty()) return true;
   if (awaited_ && awaited_->peer == from && !awaited_->sends) return awaited_->tag != header.tag;
-  // Ranks that all send before they receive would wait for each other for ever.
+  // Also buffer the message if this rank is blocked in a send, or if the message has waited long.
+  // Otherwise ranks that all send before they receive would deadlock.
   return (awaited_ && awaited_->sends && awaited_->tag >= 0) || ticks_ > held_since_tick + 1;
 }
 

@@ -15,7 +15,8 @@ template <typename... Words>
   kj::throwFatalException(Failed(absl::StrCat(function, "() ", words...)));
 }
 
-// Returns false for the neighbours beyond the edge.
+// Throws if `rank` or `tag` is invalid. Returns false for the ranks -1 and size(), which are
+// allowed but do not exist: a transfer with them does nothing.
 bool CheckPeer(const char* function, const Rank& me, int rank, int tag) {
   if (rank < -1 || rank > me.size()) {
     RefuseArgument(function, "got rank ", rank, ", but the team has the ranks 0 to ",

@@ -12,8 +12,9 @@ namespace {
 // A connection may arrive before this node knows of its team or epoch. It then waits this long.
 constexpr absl::Duration kEarlyArrivalLimit = absl::Seconds(10);
 
-// The peers of waiting connections have not shown a certificate yet, so they get only a part of the
-// node's file descriptors. A simulated machine reports no limit.
+// Returns how many connections may wait for a team that this node does not know yet. Their peers
+// are not authenticated yet, so they get at most a quarter of the node's file descriptors.
+// `files_max` is 0 on a simulated machine.
 size_t EarlyArrivalsMax(const Machine& machine) {
   const uint64_t files = machine.figures().files_max;
   return files == 0 ? 1024 : std::min<uint64_t>(files / 4, 16384);

@@ -90,7 +90,7 @@ ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> fou
   std::sort(state.nodes.begin(), state.nodes.end(),
             [](const NodeEntry& a, const NodeEntry& b) { return a.name < b.name; });
   state.voters = WantedVoters(state);
-  // Sorted: the default role comes first.
+  // The set is sorted. The first field is false for the default role, so that role comes first.
   std::set<std::tuple<bool, std::string, bool>> shard_sets;
   for (const HostedType& type : state.types) {
     shard_sets.emplace(type.role != kDefaultRole, type.role, type.durable);

@@ -51,9 +51,9 @@ void RegisterProposer::SendPrepares(absl::Time now, Effects& out) {
   phase_ = Phase::kPreparing;
   timer_.Restart(now);
   kept_.reset();
-  // While this prepare is on its way, another proposer may use a higher round, and the voters then
-  // refuse the prepare. So the more often this proposer has lost, the further it goes above the
-  // highest round that it knows.
+  // Skip some rounds after each loss. Another proposer may raise its round while this prepare is on
+  // its way, and the voters would then refuse it. The more often this proposer has lost, the more
+  // rounds it skips.
   round_ += 2 * std::min(timer_.losses(), kLeapsMax);
   ballot_ = NextBallot();
   contested_ = false;
@@ -236,7 +236,8 @@ void RegisterProposer::Finish(absl::StatusOr<ValuePtr> outcome, Effects& out) {
 void RegisterProposer::Learn(const ValuePtr& chosen) {
   if (chosen == nullptr || chosen->version <= known_->version) return;
   known_ = chosen;
-  // The kept ballot is of no use any more: another proposer has won, or the voters have changed.
+  // Forget the ballot that the voters had promised in advance for the next proposal. It is useless
+  // now, because another proposer has won or the voters have changed.
   kept_.reset();
 }
 

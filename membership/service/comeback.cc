@@ -61,10 +61,9 @@ void Comeback::OnNewMap() {
   alarm_.Set(now + kComebackTick);
 }
 
-// Returns true if a shard cannot answer calls, because it has too few copies in sync. Then every
-// node that could hold a copy is needed. So this fenced node asks at once to be let back in, even
-// if it may soon be fenced again. Links to half of the UP nodes are enough then, because a node
-// that it cannot reach may be the cause of the problem.
+// Returns true if some shard has too few copies in sync to answer calls. The cluster then urgently
+// needs this excluded (fenced) node. So the node asks to rejoin without the usual delay, and needs
+// links to only half of the UP nodes: a node that it cannot reach may be the faulty one.
 bool Comeback::IsMissed() const {
   const ClusterState& map = *maps_.map();
   for (ShardId shard = 0; shard < map.shards.size(); ++shard) {

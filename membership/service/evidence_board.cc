@@ -135,9 +135,9 @@ EvidenceBoard::Verdict EvidenceBoard::Judge(absl::Time now, const ClusterState& 
   return options_.trust_refused ? Verdict::kProven : Verdict::kShown;
 }
 
-// Returns the kind of evidence against a node. This kind decides how long the fencing of the node
-// waits for other nodes that may have failed at the same time. Broken links of those nodes are
-// noticed within the time that a dial takes, and silence within the time that a suspicion lasts.
+// Returns the kind of evidence against a node: proof of death, silence in gossip, or broken links.
+// The kind decides how long the coordinator waits before it excludes (fences) the node. The wait
+// gives it time to detect other nodes that have failed in the same way at the same moment.
 EvidenceBoard::Grounds EvidenceBoard::GroundsOf(Verdict verdict, const Subject& subject) {
   if (verdict == Verdict::kProven) return Grounds::kProof;
   return subject.dead ? Grounds::kSilence : Grounds::kLinks;

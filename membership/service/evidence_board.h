@@ -91,9 +91,9 @@ class EvidenceBoard {
   void Refute(const std::string& node);
   // Call this when `node` says that a majority of the voters answers it again.
   void Rescue(const std::string& node);
-  // Call this when this node finds that no majority of the voters answers it any more (`stranded`
-  // is true), or that a majority answers again. Nodes that say the same about themselves then get
-  // their full time again before they are fenced, because this node could not judge them meanwhile.
+  // Call this when this node loses contact with the majority of the voters (`stranded` is true), or
+  // regains it. Other nodes that have reported such a loss are fenced (excluded) after a grace
+  // period. That period starts again, because this node cannot judge others while it is cut off.
   void SetStranded(absl::Time now, bool stranded);
 
  private:

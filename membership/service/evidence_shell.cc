@@ -77,8 +77,9 @@ EvidenceOptions OptionsOf(const Self& self) {
   options.trust_refused = self.options.trust_refused;
   options.wait_links = kDialLimit;
   options.wait_silent = self.options.swim.suspicion_mult * self.options.swim.probe_interval;
-  // On a busy computer, the voters answer late. So a slower profile must also give a stranded node
-  // more time: about as much as a suspected node has.
+  // A node that no majority of the voters answers is excluded after the time `stranded`. Let this
+  // time grow with the gossip timeouts, because slow timeouts are chosen for busy computers, on
+  // which the voters answer late.
   options.stranded = std::max(options.stranded, options.wait_silent - options.stranded);
   return options;
 }

@@ -21,7 +21,8 @@ namespace troupe {
 struct SeedPlace {
   std::string address;  // The address, or the name in --join if that name has no address now.
   std::string node;     // The node that answered at this address. Empty if none has.
-  // True if the name in --join has several addresses. Such a name may stand for other nodes later.
+  // True if the host name in --join resolves to several addresses. Such a name may later resolve to
+  // other nodes.
   bool shared = false;
 };
 
@@ -39,7 +40,7 @@ class FounderChoice {
   // Returns the addresses in --join at which no node is ready to create a cluster. Even if there is
   // no such address, there may be too few nodes to create a cluster.
   const std::vector<std::string>& silent() const { return silent_; }
-  // Returns false if the names in --join may later stand for other nodes than now.
+  // Returns false if the host names in --join may later resolve to other nodes than they do now.
   bool IsCertain() const { return certain_; }
   // Returns true if this node may create a cluster together with `founders`.
   bool Allows(const std::vector<std::string>& founders) const;

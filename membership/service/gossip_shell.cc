@@ -11,9 +11,8 @@ namespace {
 
 namespace control = wire::control;
 
-// Trouble() names a node whose datagrams get lost until no loss was noticed for this long. In a
-// small cluster, this node pings every member within this time, so it notices if datagrams still
-// get lost.
+// Trouble() keeps reporting a node for this long after the last lost datagram to it. In a small
+// cluster, every member is pinged within this time, so a lasting problem stays in the report.
 constexpr absl::Duration kNoDatagramsTold = absl::Seconds(30);
 constexpr absl::Duration kNoDatagramsLong = absl::Seconds(5);
 constexpr absl::Duration kDropTold = absl::Seconds(10);

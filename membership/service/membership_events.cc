@@ -159,10 +159,10 @@ void Membership::Impl::OnNotice(const SwimNotice& notice) {
       return leaving.OnGossipLeft();
     case Kind::kConflict:
     case Kind::kNameHeld:
-      // Two processes use the same node name. In a cluster, the voters decide which of them has the
-      // name, and the refused process logs the problem. Also, a restarted node looks like two
-      // processes until gossip knows of the restart. So only a node that is in no cluster yet logs
-      // a warning here.
+      // Two processes seem to use the same node name. Only a node that is in no cluster yet logs a
+      // warning here. Inside a cluster, the voters decide which process keeps the name, and the
+      // refused process logs the problem. There it may also be a false alarm: a restarted node
+      // looks like two processes until gossip learns of the restart.
       if (maps.map() == nullptr && self.cluster.IsZero()) {
         strangers.Warn("two nodes have the same name, so they cannot start a cluster", notice);
       }

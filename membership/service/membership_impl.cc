@@ -113,8 +113,8 @@ void Membership::Impl::OnFounded(const ValuePtr& value) {
   spread.TellAll();
 }
 
-// Takes over a map that was chosen just now, and sends it to the other nodes, which do not have it
-// yet.
+// Adopts a cluster map on which the voters have just agreed, and sends it to the other nodes, which
+// do not have it yet.
 void Membership::Impl::TakeChosen(const ValuePtr& value) {
   const SharedMap before = maps.map();
   auto adopted = maps.Adopt(value);
@@ -134,8 +134,8 @@ void Membership::Impl::TakeNews(uint64_t base, std::span<const std::byte> bytes)
   }
 }
 
-// Does everything that follows from a newer map. The parts of membership get the map first, then
-// the watcher.
+// Call this after this node has adopted a newer cluster map. Tells the parts of membership about
+// the map first, and then the watcher. `before` is the previous map.
 void Membership::Impl::Taken(const SharedMap& before) {
   const SharedMap map = maps.map();
   self.cluster = map->cluster;

@@ -19,8 +19,9 @@ constexpr absl::Duration kAnswerFirst = absl::Milliseconds(20);
 constexpr absl::Duration kQuorumLimit = absl::Seconds(3);
 constexpr absl::Duration kCommandLimit = absl::Seconds(5);
 constexpr absl::Duration kSurveyLimit = absl::Seconds(2);
-// A node that takes part in another node's attempt to recover the register refuses to take part in
-// further nodes' attempts for this long.
+// If the voters have lost their quorum, a node may try to recover the register (the consensus state
+// that holds the cluster map). A node that has joined one such attempt refuses the attempts of
+// other nodes for this long.
 constexpr absl::Duration kTakesPart = absl::Seconds(30);
 // How long to wait before shards are declared lost. A primary that is the only in-sync copy may
 // answer calls for up to 2 s after a quorum of the voters last answered it (P3.13). The rest of the
@@ -174,8 +175,8 @@ kj::Promise<OperatorReply> OperatorDesk::DeclareShardsLost(std::vector<ShardId> 
     commands.push_back(DeclareLost{id, shard.lineage, shard.epoch});
   }
   self_.log().Warning("an operator declares shards lost", {{"shards", shards.size()}});
-  // If a copy of a shard comes back during this wait, the shard's epoch rises. The commands name
-  // the old epoch, so the shard is then not declared lost.
+  // Waits before it declares the shards lost. If a replica of a shard comes back meanwhile, the
+  // shard's epoch rises. The command for that shard names the old epoch, and so has no effect.
   return self_.host.timer()
       .afterDelay(KjWait(kLoneAnswers))
       .then([this, commands = std::move(commands), shards = std::move(shards)]() mutable {

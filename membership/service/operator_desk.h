@@ -41,8 +41,9 @@ class OperatorDesk {
   void OnRequest(LinkNumber from, const Introduction& peer, Frame& frame);
   void OnSurvey(LinkNumber from, const Introduction& peer, Frame& frame);
 
-  // Recovers the register without an operator if all nodes run on copies of their data directories,
-  // because none of these nodes can vote (P2.12). Call this about once a second.
+  // A node that runs on a copied data directory cannot vote. If all nodes do, there is no quorum.
+  // This function then recovers the register (the consensus state that holds the cluster map)
+  // without an operator (P2.12). Call it about once a second.
   void LookAfterCopies();
   // If this node runs on a copied data directory and is not registered yet, says what the node
   // waits for. Else empty.
@@ -64,8 +65,8 @@ class OperatorDesk {
                                    uint64_t generation);
   kj::Promise<absl::Status> CheckCopies(const ClusterState& newest,
                                         const std::vector<Remains>& survivors);
-  // Resolves to true if a process of the same name, but with another nonce than `known`, answers at
-  // the address in `node`.
+  // Dials the address in `node`. Resolves to true if a process with that node's name answers, and
+  // its nonce (the random id of a process) is not `known`.
   kj::Promise<bool> AnotherRuns(const NodeEntry& node, const Id128& known);
   void SayWhatCopiesWaitFor(const std::string& what);
   OperatorReply Done(std::vector<ShardId> shards) const;
@@ -74,10 +75,10 @@ class OperatorDesk {
   // `generation`. Returns true if this node takes part in the attempt, and false if it already
   // takes part in an attempt of another node.
   bool TakePart(const std::string& founder, uint64_t generation);
-  // Each recovery of the register begins a generation with a new, higher number. Returns the
-  // highest number that any node is known to have tried. No other recovery may use this number,
-  // even if the attempt seems to have failed: the node may have succeeded, and died before it told
-  // other nodes.
+  // Returns the highest generation number that any node is known to have tried. Each recovery of
+  // the register (the consensus state that holds the cluster map) needs a higher number. Even the
+  // number of an attempt that seems to have failed must not be reused: that node may have
+  // succeeded, and died before it told the others.
   uint64_t Tried() const;
 
   Self& self_;

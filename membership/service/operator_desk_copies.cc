@@ -1,8 +1,8 @@
 // OperatorDesk, part two: handles clusters whose data directories were all copied or moved.
 //
-// A node on a copied data directory does not vote in place of the original node, so the register
-// has no quorum. The cluster can go on once every member is there with its copied data, and no
-// original node answers. Then the copies have all data that exists.
+// A node on a copied data directory must not vote in place of the original node, so the voters have
+// no quorum. The cluster can continue once every member runs on its copied directory, and no
+// original node answers. Then the copied directories hold all data that exists.
 #include <algorithm>
 #include <utility>
 
@@ -101,7 +101,8 @@ kj::Promise<bool> OperatorDesk::AnotherRuns(const NodeEntry& node, const Id128& 
   if (node.addresses.empty() || node.addresses.front() == self_.address) return false;
   return links_.ProbeAddress(node.addresses.front(), kRemainsAskLimit)
       .then([this, name = node.name, known](ControlLinks::Visit&& visit) {
-        // A node refuses peers that have its own name, so this refusal is a sign of life.
+        // A node refuses a peer that has the same name as itself. So if we dialed a node with our
+        // own name and were refused, another process with that name is running.
         const bool refuses = visit.dialed.refused == wire::Refusal::Reason::STALE;
         if (name == self_.name() && refuses) return true;
         return visit.peer.node == name && visit.peer.nonce != known;

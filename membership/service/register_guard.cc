@@ -55,14 +55,15 @@ const NodeEntry* RegisterGuard::OldOf(const Register& command) const {
   return node == nullptr || node->nonce == command.nonce ? nullptr : node;
 }
 
-// Dials the new process. If nobody can dial a member, its copies of shards never get a change, and
-// its vote never counts (P1.10).
+// Checks that the process that wants to join can be dialed. A member that nobody can dial would
+// never receive changes for its shard replicas, and its vote would never count (P1.10).
 kj::Promise<RegisterGuard::Refusal> RegisterGuard::DialBack(const Register& command) {
   if (self_.mutations.undialed_registers) return Refusal();
   if (command.nonce == self_.nonce) {
     const auto& voters = maps_.map()->voters;
     const bool others = voters.size() > 1 || (!voters.empty() && voters.front() != self_.voter());
-    // This node cannot dial itself, so another voter must do it.
+    // The joining process is this node itself, which cannot test its own address. If there are
+    // other voters, the empty refusal leaves the check to one of them.
     return others ? Refusal("") : Refusal();
   }
   if (command.addresses.empty()) return Refusal("it names no address");

@@ -42,9 +42,9 @@ RegisterShell::RegisterShell(Self& self, ControlLinks& links, MapStore& maps, Ow
 
 // ---- The voter.
 
-// Each recovery of the register begins a new generation. Returns true if this voter may answer
-// requests of `generation`. Also checks the map, because after a start, the map from the disk may
-// be of a newer generation than the voter's state.
+// Returns true if this voter may answer requests of `generation`, a number that rises each time the
+// cluster is recovered from a lost quorum. Checks the cluster map as well as the voter's state:
+// after a restart, the map on disk may have the newer generation of the two.
 bool RegisterShell::VotesIn(uint64_t generation) const {
   return (maps_.map() == nullptr || maps_.map()->generation <= generation) &&
          voter_.VotesIn(generation);
@@ -220,7 +220,8 @@ void RegisterShell::TakeRegister(Coordinator::AskerId asker, CommandItem item) {
 void RegisterShell::Propose(std::vector<Command> commands) {
   if (!coordinator_ || commands.empty()) return;
   if (!coordinator_->reaches_quorum()) {
-    // Another voter may reach a quorum. Execute() asks this node first, and then the other voters.
+    // This node has lately reached no quorum, but another voter may. So use Execute(), which tries
+    // this node first, and then the other voters.
     for (Command& command : commands) {
       tasks_.add(Execute(std::move(command), kPassOnLimit).ignoreResult());
     }
@@ -312,7 +313,8 @@ void RegisterShell::OnDone(const std::vector<CommandAnswer>& done, const std::st
   if (newest > maps_.version()) owner_.NeedMap(node, newest);
 }
 
-// Resolves the commands whose results the map shows now, and those whose time is up.
+// Wakes each caller that waits for a command, if this node's cluster map now shows the command's
+// result, or if the caller's deadline has passed.
 void RegisterShell::ResolveWaiters() {
   const absl::Time now = self_.Now();
   std::vector<Waiter> ready;

@@ -71,8 +71,8 @@ class RegisterShell {
   // node has lately reached no quorum itself. Nobody waits for the results.
   void Propose(std::vector<Command> commands);
   void StopProposing();
-  // Returns since when this node's commands have got no answer from a quorum. Empty if all commands
-  // were answered.
+  // Returns the time since which this node's commands have waited in vain for an answer from a
+  // quorum. Empty if all commands were answered.
   std::optional<absl::Time> unanswered_since() const { return dispatcher_.unanswered_since(); }
 
   void OnNewMap();  // Call when the MapStore has a new map.

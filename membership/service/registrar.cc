@@ -15,9 +15,9 @@ namespace {
 namespace control = wire::control;
 
 constexpr char kIdentityRecord[] = "identity";
-// How many nonces (random ids) of this node's earlier processes the identity record keeps. If the
-// map names an even earlier process, this node concludes that somebody has copied the data
-// directory.
+// Each process of this node stores its nonce (a random id) in the data directory. This many of the
+// newest nonces are kept. If the cluster map names an older process, this node concludes that
+// somebody has copied the data directory.
 constexpr size_t kNoncesMax = 1024;
 // Time limit of one try to register. The next try uses the node's new address, if the address has
 // changed.

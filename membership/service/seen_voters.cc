@@ -22,8 +22,8 @@ VoterView SeenVoters::ViewOf(const VoterId& voter) const {
   }
   auto member = gossip_.swim().Find(voter.node);
   const NodeEntry* entry = maps_.map()->FindNode(voter.node);
-  // A voter without a disk ends with its process. A voter with a disk goes on in the next process
-  // of its node.
+  // A voter without a disk loses its votes when its process ends, so a restarted node is a
+  // different voter. A voter with a disk stays the same voter after a restart.
   const bool in_memory = entry == nullptr || entry->storage != voter.id;
   const bool replaced = in_memory && entry != nullptr && entry->nonce != voter.id;
   const bool here = member && member->IsHere() && (!in_memory || member->id.nonce == voter.id);

@@ -26,8 +26,8 @@ struct Self {
   std::string address;  // The address that others dial.
   Id128 nonce;          // Random id of this process.
   Id128 storage;        // Id of the data directory. Zero if there is none.
-  // If the data directory is a copy: the id of the original, until this process is registered. Else
-  // zero.
+  // If the data directory was copied from another one: the storage id of the original directory.
+  // Zero if it was not copied, and once this process has registered as a member.
   Id128 copy_of;
   // Nonces of the processes that may have registered with the data directory, the oldest first. The
   // nonce of this process is the last.
@@ -45,8 +45,8 @@ struct Self {
   // state.
   VoterId voter() const { return {options.node, storage.IsZero() ? nonce : storage}; }
 
-  // Returns this process as an entry of the map. The boot number is not set, because a process gets
-  // it only when it registers.
+  // Returns this process as a node entry for the cluster map. Does not set the boot number, which
+  // identifies this run of the node: the cluster assigns it when the process registers.
   NodeEntry Entry() const {
     NodeEntry node;
     node.name = name();

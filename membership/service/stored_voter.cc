@@ -16,9 +16,9 @@ constexpr char kAcceptorRecord[] = "acceptor";
 constexpr size_t kRepliesMax = 1024;
 constexpr absl::Duration kWriteAgain = absl::Seconds(1);  // How often to retry a failed write.
 
-// Looks at the cluster maps in a stored voter state, and returns the newest generation of the
-// register that they name. Needed if an older program has stored the state, because such a state
-// has no field for the generation.
+// Returns the highest generation among the cluster maps in a stored voter state. (The generation
+// rises each time the cluster is recovered from a lost quorum.) Needed for states that an older
+// program has stored, because they have no field for the generation.
 uint64_t NewestGenerationIn(const AcceptorState& acceptor) {
   uint64_t newest = 0;
   for (const ValuePtr& value : {acceptor.value, acceptor.chosen}) {
@@ -45,8 +45,9 @@ absl::Status StoredVoter::Load() {
     return absl::DataLossError(absl::StrCat("record \"acceptor\" of the data directory: ",
                                             std::string(stored.status().message())));
   }
-  // On a copied data directory, the voter has an id of its own, but starts with the value that the
-  // original had accepted. Perhaps no other node is left that knows this value.
+  // If the data directory is a copy, this voter gets a new id. But it keeps the value that the
+  // voter on the original directory had accepted, because it may be the last node that knows this
+  // value.
   const VoterId original{self_.name(), self_.copy_of};
   if (stored->voter == self_.voter() || stored->voter == original) {
     acceptor_ = MakeAcceptor(std::move(stored->state));
@@ -145,8 +146,8 @@ void StoredVoter::BecomeNew() {
 }
 
 kj::Promise<bool> StoredVoter::ForgetFounding() {
-  // Forget the promised ballot, too, because this founding created no register. The ballot of the
-  // next founding may be lower.
+  // This attempt to create a cluster has failed. Forget the promised ballot as well as the value,
+  // because the next attempt may use a lower ballot.
   acceptor_ = MakeAcceptor({});
   if (self_.machine.data_directory() == nullptr) return true;
   auto paf = kj::newPromiseAndFulfiller<bool>();

@@ -22,9 +22,9 @@ class StoredVoter {
   explicit StoredVoter(Self& self);
   KJ_DISALLOW_COPY(StoredVoter);
 
-  // Loads the state from the data directory. The stored state may belong to a voter with another
-  // id. Such a state is ignored, unless this directory is a copy and the state is that of the voter
-  // on the original directory.
+  // Loads the voter's state from the data directory. Ignores a state that was stored under another
+  // voter id, with one exception: if the directory was copied, the state of the voter on the
+  // original directory is loaded.
   absl::Status Load();
   void BecomeNew();  // Forgets all but the generation, because the storage id has changed.
   void Forget();     // Forgets the state and the generation.

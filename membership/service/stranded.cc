@@ -10,8 +10,8 @@ namespace {
 
 constexpr char kStranded[] = "stranded";
 constexpr absl::Duration kStrandedTick = absl::Milliseconds(100);
-// If no quorum has answered for this long, this node says that it is stranded. This time is enough
-// to try every voter.
+// If no quorum has answered for this long, this node announces through gossip that it is stranded
+// (cut off from a majority of the voters). This time is enough to try every voter.
 constexpr absl::Duration kStrandedAfter = absl::Milliseconds(500);
 constexpr absl::Duration kVoterAskLimit = absl::Milliseconds(500);
 

@@ -15,10 +15,11 @@
 namespace troupe {
 namespace {
 
-// Fewer bytes are copied. That is faster, and a process may have only 65,530 mappings.
+// Reads of at least this size use mmap(). Smaller reads copy the bytes, because that is faster, and
+// because Linux allows a process only 65,530 mappings.
 constexpr uint64_t kMappedBytesMin = 256 << 10;
 constexpr size_t kHugePageBytes = 2 << 20;
-// Blobs leave this much of the disk free, or a twentieth of a small disk.
+// Blob files must leave this many bytes of the disk free, or 1/20 of the disk if that is less.
 constexpr uint64_t kDiskSpareBytes = 256 << 20;
 constexpr int kPopulateRead = 22;  // MADV_POPULATE_READ, which Linux has since 5.14.
 
@@ -87,8 +88,8 @@ absl::Status WriteFileRange(int fd, const std::string& path, uint64_t offset,
 }
 
 absl::Status ReserveFileRange(int fd, const std::string& path, uint64_t offset, uint64_t size) {
-  // Without the lock, two threads could both count on the same free room. Small files hardly change
-  // the free room, so they do not wait for large ones.
+  // The lock keeps two threads from both claiming the same free disk space. Small files skip the
+  // lock: they use hardly any space, and should not wait while a large file is reserved.
   const bool small = size < kMappedBytesMin;
   std::unique_lock<std::mutex> lock;
   if (!small) lock = std::unique_lock(ReservationMutexOf(fd));
@@ -101,7 +102,8 @@ absl::Status ReserveFileRange(int fd, const std::string& path, uint64_t offset, 
                                                        " must stay free"));
     }
   }
-  // A small file is written at once. Without a reservation, the write reports a full disk.
+  // A small file needs no fallocate(): it is written right after this, and that write fails if the
+  // disk is full.
   if (small) return absl::OkStatus();
   const int result = Retrying(
       [&] { return ::fallocate(fd, 0, static_cast<off_t>(offset), static_cast<off_t>(size)); });

@@ -11,7 +11,8 @@
 namespace troupe {
 
 absl::Status FileError(const char* doing, const std::string& path, int error);
-// A mapping holds `keep` until it ends.
+// Reads `size` bytes at `offset`. If the bytes are mapped into memory instead of copied, `keep`
+// stays alive until they are unmapped.
 absl::StatusOr<FileBytes> ReadFileRange(int fd, const std::string& path, uint64_t offset,
                                         uint64_t size, std::shared_ptr<const void> keep = nullptr);
 absl::Status WriteFileRange(int fd, const std::string& path, uint64_t offset,

@@ -12,13 +12,13 @@
 namespace troupe {
 namespace {
 
-// Blobs leave room for this many files, or a twentieth of all that the file system can have.
+// Blob files must leave this many inodes free, or 1/20 of all inodes if that is less.
 constexpr uint64_t kSpareInodes = 16384;
 
 absl::Status CheckSpareInodes(int fd, const std::string& path) {
   struct statvfs disk = {};
   if (::fstatvfs(fd, &disk) != 0) return absl::OkStatus();
-  // A file system without a limit reports 0 for both numbers.
+  // A file system without an inode limit reports 0 for f_files and f_favail, so the check passes.
   const uint64_t spare = std::min<uint64_t>(kSpareInodes, disk.f_files / 20);
   if (disk.f_favail >= spare) return absl::OkStatus();
   return absl::ResourceExhaustedError(

@@ -17,7 +17,8 @@ namespace {
 constexpr uint64_t kOwnFileBytesMin = 256 << 10;
 constexpr int kOwnFilesMax = 128;
 constexpr uint64_t kSharedBlockBytes = 4096;  // Ranges of the shared file begin at its multiples.
-// The shared file gives room back to the disk in portions of this size, because each call is slow.
+// Small blobs share one file. Their freed ranges are collected until they add up to this size, and
+// only then returned to the file system, because punching holes into a file is slow.
 constexpr uint64_t kUnusedBytesMax = 16 << 20;
 
 std::string TemporaryBlobDirectory() {
@@ -50,7 +51,8 @@ class UnnamedBlobFiles final : public BlobFiles,
  private:
   class File final : public BlobFile, public std::enable_shared_from_this<File> {
    public:
-    // Without `own`, the blob lies at `start` in the shared file.
+    // `own` is the blob's own file. If it is not set, the blob is stored at offset `start` in the
+    // file that several blobs share.
     File(std::shared_ptr<UnnamedBlobFiles> files, OwnFd own, uint64_t start, uint64_t size)
         : files_(std::move(files)), own_(std::move(own)), start_(start), size_(size) {}
     ~File() override {
@@ -68,7 +70,8 @@ class UnnamedBlobFiles final : public BlobFiles,
     }
     absl::Status Sync() override { return absl::OkStatus(); }
     absl::StatusOr<FileBytes> Read(uint64_t offset, uint64_t size) override {
-      // A range of the shared file must not be used again while it is mapped.
+      // A mapping of the shared file keeps this object alive, so that no other blob gets this range
+      // of the file while it is mapped.
       return ReadFileRange(fd(), files_->directory_, start_ + offset, size,
                            own_ ? nullptr : shared_from_this());
     }
@@ -111,7 +114,8 @@ class UnnamedBlobFiles final : public BlobFiles,
     for (size_t i = 0; i < ranges.size();) {
       auto [from, length] = ranges[i];
       while (++i < ranges.size() && ranges[i].first == from + length) length += ranges[i].second;
-      // If the file system cannot do this, the room stays with the file, and is used again.
+      // Returns the range's disk space to the file system. A failure does no harm: the space stays
+      // in the file, and later blobs reuse it.
       ::fallocate(shared_.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
                   static_cast<off_t>(from), static_cast<off_t>(length));
       const std::lock_guard again(mutex_);

@@ -21,7 +21,8 @@ namespace {
 // This environment variable marks a child. Its value is the descriptor of the channel.
 constexpr char kTwinVariable[] = "TROUPE_TWIN_CHANNEL";
 constexpr timeval kTwinWaitLimit{0, 100'000};
-// A message grows by this much at a time, so that a wrong length cannot use up the memory.
+// The buffer for a received message grows by at most this much at a time. So a corrupt length field
+// cannot make this process allocate all its memory at once.
 constexpr size_t kTwinChunkBytes = 64 << 20;
 
 // Returns true if a system call that has failed should be repeated.
@@ -133,7 +134,7 @@ absl::StatusOr<std::unique_ptr<TwinProcess>> TwinProcess::Start() {
 
   posix_spawn_file_actions_t actions;
   ::posix_spawn_file_actions_init(&actions);
-  // With equal descriptors, this only keeps the descriptor open in the child.
+  // Duplicating a descriptor onto itself only clears its close-on-exec flag, so the child keeps it.
   ::posix_spawn_file_actions_adddup2(&actions, theirs.get(), theirs.get());
   pid_t pid = 0;
   const int error = ::posix_spawn(&pid, "/proc/self/exe", &actions, nullptr,

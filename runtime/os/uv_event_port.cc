@@ -102,7 +102,8 @@ UvEventPort::UvEventPort(Inbox& inbox) : inbox_(inbox), timer_(Now()), handles_(
   Handles& h = *handles_;
   h.inbox = &inbox;
   if (const int error = uv_loop_init(&h.loop); error != 0) {
-    // libuv 1.44 leaves this descriptor open if it gets none for the rest of the loop.
+    // If uv_loop_init() runs out of file descriptors halfway, libuv 1.44 leaks the epoll
+    // descriptor. So close it here.
     if (uv_backend_fd(&h.loop) > 0) ::close(uv_backend_fd(&h.loop));
     delete handles_;
     Check(error, "uv_loop_init");

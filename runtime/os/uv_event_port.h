@@ -38,8 +38,9 @@ class UvEventPort final : public kj::EventPort {
   // not begun.
   kj::Promise<void> Offload(kj::Function<void()> work);
 
-  // Delays usually start at the time when the loop last looked at its sockets. After this call they
-  // start at the present time, which suits a thread that leaves its loop for a long time.
+  // By default, a timer's delay counts from the moment when the loop last polled its sockets. After
+  // this call, it counts from the current time. Use this on a thread that computes for a long time
+  // between polls.
   void UseExactTimer() { uses_exact_timer_ = true; }
   // For the next `duration`, wait() polls the sockets instead of sleeping.
   void PollFor(kj::Duration duration);

@@ -69,9 +69,9 @@ kj::Own<kj::AsyncIoStream> UvNetwork::Attach(kj::Own<DetachedStream> stream) {
   return kj::heap<UvStream>(port_, std::move(ours->fd));
 }
 
-// In the result, `repeats` also counts unanswered zero-window probes, with which the kernel asks
-// whether a slow reader has room again. A live peer answers these probes even while it reads
-// nothing.
+// Returns what the kernel knows about the delivery of the stream's bytes. `repeats` counts
+// retransmissions, and also unanswered TCP zero-window probes. A slow reader does not raise that
+// count, because a live peer answers the probes even while it reads nothing.
 Delivery UvNetwork::DeliveryOf(kj::AsyncIoStream& stream) {
   int fd = -1;
   KJ_IF_MAYBE (known, stream.getFd()) fd = *known;

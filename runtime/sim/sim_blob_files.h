@@ -17,11 +17,13 @@ class SimBlobFiles final : public BlobFiles, public std::enable_shared_from_this
   absl::StatusOr<std::shared_ptr<BlobFile>> Create(const std::string& name, uint64_t size) override;
   absl::StatusOr<std::vector<std::shared_ptr<BlobFile>>> List() override;
 
-  // For tests. The name of a blob's file begins with the blob's id.
+  // For tests: returns the number of files whose names begin with `name_prefix`. The name of a
+  // blob's file begins with the blob's id.
   size_t Count(std::string_view name_prefix = "") const;
-  // Flips a bit in each of these files. Bytes that were read before stay as they are.
+  // Flips a bit at `offset` in each file whose name begins with `name_prefix`. Bytes that Read()
+  // has already returned do not change.
   void Damage(std::string_view name_prefix, uint64_t offset);
-  // Larger reads fail with Unavailable, as when the process has no memory left.
+  // Makes reads of more than `bytes` fail with Unavailable, as if the process were out of memory.
   void SetReadLimit(uint64_t bytes) { read_bytes_max_ = bytes; }
   void SetCapacity(uint64_t bytes) { capacity_bytes_ = bytes; }
 

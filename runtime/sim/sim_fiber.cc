@@ -12,7 +12,8 @@ class SimFiber final : public BlockingThread, public ThreadHandle {
  public:
   SimFiber(SimHost& host, ThreadBody body)
       : host_(host), inbox_(std::make_shared<HostInbox>(host)), body_(kj::mv(body)) {
-    // The fiber starts in an event of its process, so that it does not start while that is paused.
+    // Starts the fiber through a post, so that it does not start while the simulated process is
+    // paused.
     host_.PostControl([this] {
       fiber_ = kj::startFiber(kFiberStackBytes, [this](kj::WaitScope& scope) {
                  Run(scope);

@@ -85,8 +85,8 @@ class SimLoop final : public SimThread, public Clock, public kj::Timer {
   SimComputer& computer() { return process_.computer(); }
   bool dead() const { return process_.dead(); }
 
-  // Now() advances while the loop does work. now(), the time of the kj::Timer, does not advance
-  // meanwhile. It is the time at which the loop last looked at its sockets.
+  // Returns the process's current time, which advances while the loop does work. In contrast, the
+  // kj::Timer's now() stays at the time when the loop last polled its sockets.
   absl::Time Now() const override;
   // Returns virtual time plus the offset of this computer's wall clock. This clock does not drift,
   // because real wall clocks are synchronized from outside.

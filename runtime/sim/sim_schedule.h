@@ -79,8 +79,8 @@ class SimSchedule {
   // Returns true if the next entry is due by `limit` and comes from a socket, a timer or another
   // loop.
   bool NextIsInput(int64_t limit) const;
-  // Called when an entry and everything that it has caused are done. Until the next entry, no
-  // thread counts as running.
+  // Call this when a scheduled event, and all code that it has triggered, has finished. Until the
+  // next event, no simulated thread counts as running.
   void EndTurn() { running_ = nullptr; }
   bool empty() const { return queue_.empty(); }
   void Clear();

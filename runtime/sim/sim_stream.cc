@@ -55,7 +55,8 @@ class SimRead {
  private:
   bool Ready() const {
     auto& end = connection_->ends_[end_];
-    // A read that needs more than the window takes the bytes in parts, so that the sender goes on.
+    // A large read takes its bytes in parts of half the flow-control window. If it waited for more
+    // bytes than the window holds, the sender would block and the read would never finish.
     const size_t enough = std::min(min_, connection_->fabric_.stream_window() / 2);
     return end.unread() >= enough || end.ended || end.reset;
   }

@@ -91,8 +91,8 @@ class SimWorld {
   // Sets a function that runs after every event of RunFor() and RunUntil(), when the loop is idle;
   // null removes it. The function must not make time pass.
   void OnStep(kj::Maybe<kj::Function<void()>> step);
-  // Returns the argument for promise.wait(). That wait() fails if no event is left that could
-  // resolve the promise.
+  // Returns the WaitScope to pass to promise.wait(). Such a wait() fails if the simulation has no
+  // event left that could resolve the promise.
   kj::WaitScope& scope();
   // Calls `step`, a part of the test, after `delay`.
   void After(absl::Duration delay, kj::Function<void()> step);

@@ -40,8 +40,8 @@ void ShowPlate(Rank& me, Sample& sample, Strip& plate) {
   if (me.index() != 0) return;
   sample.Draw(HeatMap{"A plate with one hot edge", "degrees", kPlateSide, all});
 
-  // Four such plates, each with another hot edge, add up to 100 degrees everywhere and at all
-  // times.
+  // Checks the mean. By symmetry, four such plates, each with a different hot edge, add up to 100
+  // degrees in every cell. So the mean of one plate is always 25 degrees.
   double sum = 0;
   for (double cell : all) sum += cell;
   sample.Verify("mean", sum / all.size(), 25, 1e-12);

@@ -65,7 +65,8 @@ std::vector<int> SortKeys(Rank& me, std::vector<int> keys, const std::vector<Buc
   return sorted;
 }
 
-// Returns how many of the tests this rank has passed. The rank that got a key makes its test.
+// Checks the positions of the test keys in the sorted order. Each key is checked by the rank that
+// holds it after the sort. Returns how many of this rank's checks have passed.
 int TestKeys(Rank& me, int iteration, const std::vector<int>& keys,
              const std::vector<int>& sorted) {
   int before = sorted.size();

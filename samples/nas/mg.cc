@@ -70,7 +70,8 @@ Slab Restrict(Rank& me, Slab& fine) {
   return coarse;
 }
 
-// An odd coordinate lies on a coarse cell, and an even one halfway between two coarse cells.
+// Interpolates the coarse grid and adds the result to the fine grid. A fine cell with an odd
+// coordinate lies on a coarse cell, and one with an even coordinate halfway between two.
 void AddInterpolated(Rank& me, Slab& coarse, Slab& fine) {
   coarse.ExchangePlanes(me);
   fine.ForEachCell([&](int z, int y, int x) {

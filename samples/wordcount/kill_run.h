@@ -46,7 +46,8 @@ class KillRun {
   // Kills a node with SIGKILL, and waits until every shard has all its copies. Then starts the node
   // again, and waits until its copies are in sync. Call load().Start() before.
   troupe::Task<KillReport> Kill(size_t victim);
-  // Reads the count of every word. So each primary asks for read leases.
+  // Reads the count of every word. The purpose is to make each primary ask for read leases, which
+  // it does only for a while after a read.
   troupe::Task<void> ReadAll();
   // Reads the count of every word and compares it with `expected`.
   troupe::Task<KillTally> Compare(std::map<std::string, uint64_t> expected);

@@ -117,8 +117,9 @@ class Watches final : public Trade {
       }
     }
     for (const auto& [name, watch] : nodes_) {
-      // A node that was fenced may be back with the same boot number. Then it is unknown whether
-      // the watch began before or after the node was fenced, so a missing notice is no error.
+      // A fenced (excluded) node may have come back with the same boot number, the id of its
+      // process. Then it is unknown whether the watch began before or after the node was fenced. So
+      // a missing notice is no error while the watched process is a live member.
       const Run run = RunOf(watch.node);
       if (run.lives && run.boot == watch.boot) continue;
       if (IsOver(books.at(name.first), NodeName(watch.node), name.second)) continue;

@@ -95,7 +95,8 @@ TEST(ActorStore, AnImageHasAllThatIsHeld) {
 
 // ---- Packing
 
-// Returns an update for an actor that can be packed, with every kind of call record.
+// Returns an update with every kind of call record, for an actor that the store can pack (keep in a
+// compact form while the actor is idle).
 ActorUpdate Packable() {
   ActorUpdate update = Full();
   update.resume = false;
@@ -113,7 +114,8 @@ ActorUpdate Packable() {
   return update;
 }
 
-// Calls Pack() as a worker does, for as long as two rounds take. Returns the time after that.
+// Calls Pack() every 10 ms, long enough for two passes over the table. The passes convert idle
+// actors to a compact form. Returns the time at the end.
 template <typename Table>
 absl::Time LetRest(Table& table, absl::Time now) {
   for (const absl::Time end = now + 2.5 * kPackingPause; now < end; now += absl::Milliseconds(10)) {

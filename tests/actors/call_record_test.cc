@@ -365,7 +365,8 @@ TEST(RecordTable, LetsHalfFinishedTurnsFinishWhenItIsFull) {
 }
 
 TEST(RecordTable, DropsTheRecordsThatATurnHasAdoptedWithThisTurn) {
-  // The copy gets the changes after all steps whose bit is set in `sent`, and at the end.
+  // Tries all ways to group the changes of `table` into batches for `copy`. If bit i of `sent` is
+  // set, `copy` gets the pending changes after step i. It always gets them after the last step.
   for (unsigned sent = 0; sent < 16; ++sent) {
     RecordTable table, copy;
     RecordChanges unsent;

@@ -1,4 +1,5 @@
-// Tests of DueHeap: it always gives the entry that is due next, however often due times change.
+// Tests of DueHeap: it always returns the entry that is due next, even after many changes of the
+// due times.
 #include "troupe/actors/state/due_heap.h"
 
 #include <gmock/gmock.h>

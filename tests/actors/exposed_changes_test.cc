@@ -10,8 +10,9 @@
 namespace troupe {
 namespace {
 
-// The actor "effect" changes after it has seen a change of the actor "cause". A large write fills
-// the batch in between. Returns true if the batch has the change of "effect" but not of "cause".
+// Changes the actor "cause", and then the actor "effect" as a consequence. Earlier writes have
+// queued "effect" and a large actor for replication, so the next batch is full before it gets to
+// "cause". Returns true if that batch has the change of "effect" but not that of "cause".
 bool BatchLacksTheCause(const ReplicaMutations& mutations) {
   ReplicaCluster cluster(3, 3, {.mutations = &mutations});
   const CopyId primary = cluster.primary();

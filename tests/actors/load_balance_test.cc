@@ -1,4 +1,5 @@
-// Tests of the moves of busy shards: the load spreads, the moves end, and no shard swings back.
+// Tests of LoadBalance, which moves busy shards to other nodes. The load must spread, the moves
+// must end, and no shard may move back and forth.
 #include "troupe/actors/load/load_balance.h"
 
 #include <algorithm>
@@ -259,10 +260,10 @@ TEST(LoadBalance, IgnoresMessagesThatMakeNoSense) {
   }
 }
 
-// Some shards are busy, most of them on one node, and the other shards have a little load. Loads
-// can be more than a worker can do. With odd seeds, each measurement is off by up to a tenth, which
-// can cause a late move whose gain is near the limit. In rare cases, a shard returns to its first
-// node because a busier shard has come to its second node. But it must not leave again.
+// Under random loads, the balancer must stop moving shards. Most busy shards begin on one node,
+// which may be overloaded. With odd seeds, load measurements are off by up to 10 %, so late moves
+// are allowed. A shard may return to a node that it has left, to make room for a busier shard. But
+// a busy shard must never leave the same node twice.
 TEST(LoadBalance, RandomLoadsComeToRest) {
   for (uint64_t seed : SeedsOr(1, 100)) {
     SCOPED_TRACE(absl::StrCat("seed ", seed));

@@ -108,7 +108,8 @@ TEST(Outbox, AndItsCopyFollowRandomChangesOfALongList) {
     for (uint64_t n = random.Below(80); n > 0; --n) {
       ASSERT_TRUE(box.Add(ToldCall(turns.emplace_back(++turn))).ok());
     }
-    // Removes runs of calls, so that some pages become small or empty.
+    // Removes many neighbouring calls from the outbox, so that some of the pages in which it stores
+    // its calls become small or empty.
     size_t at = random.Below(turns.size() + 1);
     for (uint64_t n = random.Below(turns.size() > 1000 ? 200 : 70); n > 0 && at < turns.size();
          --n) {

@@ -30,7 +30,8 @@ class PageTreeTest : public ::testing::Test {
     };
     pages_ = std::make_unique<ActorPages>("Depot/north", stored, [this] { return staged_bytes_; });
   }
-  // Ends a turn, and puts its pages into the store. Returns their size.
+  // Saves the changed pages, as at the end of an actor's method, and puts them into the store.
+  // Returns their size in bytes.
   size_t Replicate() {
     pages_->Save();
     const PageChanges changes = pages_->TakeChanges();
@@ -207,7 +208,8 @@ TEST_F(PageTreeTest, RefusesWhatIsBeyondItsLimits) {
               HasSubstr("its entries were saved with other types"));
 }
 
-// The store packs small pages that are idle. It then returns the same bytes under another pointer.
+// The store may copy idle pages into a compact form, and then returns the same bytes under another
+// pointer. Such pages must not count as pages that still wait to be stored.
 TEST_F(PageTreeTest, PagesThatTheStoreHasCopiedDoNotCountAsWaiting) {
   const std::string value(kStateMapValueBytesMax, 'v');
   for (size_t bytes = 0; bytes < kWaitingPagesBytesMax; bytes += value.size()) {
@@ -275,7 +277,8 @@ TEST_F(PageTreeTest, ClearDoesNotFollowPagesOfAWrongLevel) {
 
 TEST_F(PageTreeTest, ASearchEndsSoonThoughPagesHaveTheSameChildren) {
   PlantChain(64, [](uint64_t below) { return static_cast<int>(below); });
-  // Must not try all 2^64 paths.
+  // Both children of each of the 64 inner pages are the same page, so the tree has 2^64 paths. The
+  // search must report the damage without trying them all.
   EXPECT_THAT(ErrorOf([&] { Tree().Seek("m", MapSearch::kAtOrAbove); }), HasSubstr("damaged"));
 }
 

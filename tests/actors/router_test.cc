@@ -1,4 +1,4 @@
-// Tests of Router: calls that had to wait are sent, however the calls before them ended.
+// Tests of Router: a queued call is sent in the end, no matter how the calls before it ended.
 #include "troupe/actors/calls/router.h"
 
 #include <vector>

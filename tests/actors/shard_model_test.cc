@@ -94,8 +94,8 @@ std::vector<Step> Prefix(Random& random, int which) {
       for (uint32_t i = 0; i < 5; ++i) add(Act::kAddLearner, i, 1);
       work(true), work(false), work(false);
       break;
-    // The shard is being handed over. Perhaps there is a new primary already, and the old one does
-    // not know.
+    // The primary begins to hand the shard over to another copy. In some walks, that copy has
+    // already become the primary, and the old primary does not know it.
     case 3:
       add(Act::kMove, 0, Draw(random));
       work(false);

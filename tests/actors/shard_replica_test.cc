@@ -109,9 +109,9 @@ TEST(ShardReplica, BringsAllCopiesToTheNewPrimarysState) {
   EXPECT_EQ(cluster.Words(a, "both"), "x");
 }
 
-// Fences the primary. Before the old primary learns that, it writes to `key`. Only one backup gets
-// this write: number `which` of the backups that did not become the new primary. Returns this
-// backup.
+// Makes one backup differ from the new primary, and returns this backup. The old primary is fenced
+// (excluded) but does not know it yet, and writes to `key`. Only this backup gets the write.
+// `which` selects the backup, counted from 0.
 CopyId WritesToOneBackup(ReplicaCluster& cluster, const std::string& key, int which) {
   const CopyId old = cluster.primary();
   cluster.FenceCopy(old);
@@ -482,8 +482,9 @@ TEST(ShardReplica, KeepsLeasesWithAnOlderProgram) {
   }
 }
 
-// Lets leases of any length be renewed, then cuts the primary off and fences it. Returns how long
-// the next primary waits. Expects that the old primary no longer reads alone by then.
+// Runs long enough for the read leases to be renewed, then cuts the primary off and fences it.
+// Returns how long the next primary waits before it serves. Checks that by then the old primary may
+// no longer answer reads without asking the other copies.
 absl::Duration WaitForLeases(ReplicaCluster& cluster) {
   constexpr absl::Duration kStep = absl::Milliseconds(5);
   const ShardReplica& old = *cluster.Leader().replica;
@@ -877,7 +878,8 @@ TEST(ShardReplica, ReplacesWhatALearnerHoldsBeyondByTheSnapshotAlone) {
   EXPECT_TRUE(Contains(cluster.entry().isr, old));
 }
 
-// When a move begins, actors may still save a checkpoint, or run OnDeactivate().
+// When a shard begins to move to another node, its actors may still change their state, for example
+// in OnDeactivate(). The new primary must get these last changes.
 TEST(ShardReplica, ProposesAMoveOnlyWithTheChangesThatItsBeginningCauses) {
   ReplicaCluster cluster(3);
   const CopyId old = cluster.primary(), next = cluster.Backup();

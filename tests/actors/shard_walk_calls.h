@@ -9,7 +9,7 @@
 
 namespace troupe {
 
-// The live actors of a copy that serves calls.
+// The actors that a copy of the shard has in memory while it is the primary.
 class ShardWalk::Actors final : public ActorSource {
  public:
   enum class Turn : uint8_t { kNone, kReading, kWriting };

@@ -148,8 +148,8 @@ Task<void> ChaosRun::Listen() {
     const absl::Time before = host_.clock().Now();
     co_await pause;
     const absl::Time now = host_.clock().Now();
-    // If this process stood still, its clients could not receive answers. That does not count as
-    // silence of the cluster.
+    // If the sleep took far too long, this test process was stalled, and its clients could not
+    // receive answers. That is not the cluster's fault, so the time without answers starts anew.
     if (now - before > 4 * kListen) answered = now;
     if (std::exchange(answers, workload_.answered()) != workload_.answered()) {
       answered = now;

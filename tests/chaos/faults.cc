@@ -194,7 +194,8 @@ Fault FaultDeck::FullDisk(size_t node) {
           },
           [this, node] {
             cluster_.ground().FreeDisk(node);
-            // The node may still end now, so an end that the full disk has caused is no trouble.
+            // The full disk may have made the node exit. Reads the node's log now, while such an
+            // exit is still allowed, so that the exit is not reported as an error later.
             cluster_.LookForTroubles();
             cluster_.AllowEnd(node, false);
             if (!cluster_.running(node)) cluster_.Start(node);

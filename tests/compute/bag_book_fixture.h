@@ -54,7 +54,8 @@ class BagBookTest : public ::testing::Test {
     report.nodes = nodes_;
     return report;
   }
-  // Returns the numbers of the tasks that the worker gets.
+  // Passes a worker's report to the BagBook. Returns the numbers of the tasks that the worker gets
+  // in reply.
   std::vector<uint64_t> Send(WorkerReport report) {
     auto& held = held_[report.worker.name];
     orders_ = book_->OnReport(now_, report);

@@ -1,4 +1,5 @@
-// BagBook: who gets which task, and when a task ends. BatchSize: how many tasks a worker holds.
+// Tests of BagBook, which decides which worker gets which task and when a task has ended, and of
+// BatchSize, which decides how many tasks a worker holds at a time.
 #include "troupe/compute/bags/bag_book.h"
 
 #include "bag_book_fixture.h"

@@ -1,4 +1,5 @@
-// BagBook: copies of old tasks. Neither tasks that hang nor volunteers can stop a bag.
+// Tests of how BagBook gives a long-running task to further workers. Neither tasks that hang nor
+// misbehaving volunteers (workers outside the cluster) may keep a bag of tasks from finishing.
 #include <random>
 
 #include "../seeds.h"
@@ -83,12 +84,14 @@ TEST_F(BagBookTest, GivesACopyAfterAnHourHoweverSlowAVolunteerWasBefore) {
   EXPECT_THAT(Ask("ann", 1), ElementsAre(1));
 }
 
-// Volunteers that take tasks whenever they can, and never run one.
+// A fixture with hoarders: volunteers (workers outside the cluster) that take tasks whenever they
+// can, and never run one.
 class BagHoarders : public BagBookTest {
  protected:
   enum class Trick { kKeeps, kLeaves, kReturns, kTakesLate, kCount };
 
-  // One second passes. The hoarders act before the honest workers, except with kTakesLate.
+  // Simulates one second. The hoarders, workers that take tasks but never run them, ask for tasks
+  // before and after `honest` runs the honest workers. With kTakesLate, they ask only afterwards.
   void Step(const std::vector<Trick>& tricks, const std::function<void()>& honest) {
     now_ += absl::Seconds(1);
     const auto name = [](size_t i) { return "hoarder" + std::to_string(i); };
@@ -111,7 +114,8 @@ class BagHoarders : public BagBookTest {
   void Work(const std::string& name, Kind kind) {
     for (const uint64_t number : Ask(name, 9)) Finish(name, number, "r", kind);
   }
-  // Returns the seconds until all tasks have ended, or `most`.
+  // Calls Step() until all tasks have ended, but for at most `most` seconds. Returns how many
+  // seconds that took.
   int Run(const std::vector<Trick>& tricks, const std::function<void()>& honest, int most) {
     Step(tricks, [] {});
     int seconds = 0;

@@ -47,14 +47,15 @@ class Grid {
   }
   ~Grid() { volunteers.clear(); }
 
-  // The tasks run without `isolate`, so that a task can crash its node.
+  // Opens the bag and adds one task for each element of `work`. The tasks run in the node's own
+  // process (`isolate` is off), so that a task can crash its node.
   void Fill(BagOptions options, const std::vector<Work>& work) {
     options.isolate = false;
     cluster->Await(bag->Open(options));
     cluster->Await(bag->Add(0, work));
   }
-  // Reads all ends, and checks that each task has one, and that each result is right. Returns the
-  // numbers of the failed tasks.
+  // Reads the outcomes of all tasks. Checks that each task has ended exactly once, and that each
+  // result is right. Returns the numbers of the failed tasks.
   std::set<uint64_t> Collect(size_t tasks) {
     std::set<uint64_t> seen, failed;
     for (std::vector<TaskEnd> ends; !(ends = Next(seen.size())).empty();) {
@@ -102,7 +103,8 @@ class Grid {
 
   Program program;
   std::map<uint64_t, std::vector<Start>> starts;  // By the number of the task.
-  // Rises when a fault begins or ends that may cost the node its membership. Odd during the fault.
+  // For each node, counts the starts and ends of faults that may get the node excluded from the
+  // cluster. So the count is odd during such a fault.
   std::map<std::string, uint64_t> disturbances;
   std::set<uint64_t> started_in_vain;  // Tasks that started again although their worker was well.
   std::vector<std::string> crashed;    // The nodes that tasks have killed.
@@ -165,7 +167,7 @@ inline void Disturb(Grid& grid, std::mt19937_64& random) {
   const std::string node = cluster.names()[random() % 3];
   const std::string other = node == "a" ? "b" : "a";
   const auto kind = random() % 7;
-  // After the last two kinds of faults, the node stays a member.
+  // Faults 5 and 6 only break connections, so the node stays a member of the cluster.
   const bool member = kind >= 5;
   grid.disturbances[node] += !member;
   if (kind == 0) cluster.Kill(node, SimDiskAfter::kKeep);

@@ -1,4 +1,5 @@
-// Bag: each task gets one right result in a simulated cluster, whatever dies or crashes.
+// Tests of Bag, a set of tasks that workers run, in a simulated cluster. Each task must get exactly
+// one correct result, even if nodes die or tasks crash.
 #include "troupe/compute/bag.h"
 
 #include "../seeds.h"
@@ -95,7 +96,7 @@ TEST(BagSim, TasksThatCrashKillOneNodeAndFailAlone) {
   for (const uint64_t seed : SeedsOr(1, 6)) {
     SCOPED_TRACE(seed);
     Grid grid(seed);
-    // With odd seeds, the tasks come in batches.
+    // Odd seeds use many short tasks, so that workers get the tasks in batches.
     std::vector<Work> work(seed % 2 == 1 ? 3000 : 60, {seed % 2 == 1 ? 4u : 300u});
     const uint64_t first = 10 + seed % 20, last = work.size() - 1;
     work[first].kind = work[last].kind = Work::kCrashes;
@@ -153,8 +154,8 @@ TEST(BagSim, EndsIdleChildProcesses) {
   }
 }
 
-// Erase() and Add() both tell the list of jobs. If the first call overtook the second one, the
-// nodes would never hear of the new bag.
+// Erase() takes the bag off the list of jobs, from which nodes learn about work, and Add() puts it
+// on the list again. If the removal arrived last, the nodes would never hear of the new bag.
 TEST(BagSim, RunsABagThatIsOpenedAgainAtOnceAlsoIfANodeDies) {
   for (const uint64_t seed : SeedsOr(1, 3)) {
     SCOPED_TRACE(seed);

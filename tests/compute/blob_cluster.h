@@ -76,7 +76,8 @@ std::string ErrorOf(sim::Cluster& cluster, Task<T> task) {
 
 enum class WithFiles { kNo, kYes };  // With Program::Files(), all nodes need a data directory.
 
-// Must outlive the cluster, so BlobCluster has it as its first base.
+// The programs and blob files of the nodes. They must outlive the cluster, so this struct is the
+// first base class of BlobCluster.
 struct NodePrograms {
   sim::ClusterOptions Prepare(sim::ClusterOptions options, WithFiles with_files) {
     for (const std::string name : {"a", "b", "c", "d", "e", "f"}) {

@@ -1,4 +1,5 @@
-// A program that speaks the blob protocol by hand can harm neither a node nor its other clients.
+// Tests that a client which sends hand-made messages of the blob protocol can harm neither a node
+// nor the node's other clients.
 #include "blob_cluster.h"
 #include "troupe/compute/blobs/blob_intake.h"
 #include "troupe/compute/blobs/blob_sums.h"

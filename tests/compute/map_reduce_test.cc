@@ -1,5 +1,5 @@
-// MapReduce in a simulated cluster: the output equals the plain result, and a death repeats only
-// what is missing.
+// Tests of MapReduce in a simulated cluster. The output must equal the result computed without
+// MapReduce. After a node has died, only tasks whose output is missing may run again.
 #include "troupe/compute/map_reduce.h"
 
 #include <algorithm>
@@ -117,7 +117,8 @@ class World {
             .split_bytes = 1500};
   }
 
-  // Starts the job "job", or a new driver for it. `progress` follows the driver.
+  // Starts the job named "job", or continues it if it exists already. The driver, the client that
+  // runs the job, reports its progress to the member `progress`.
   template <typename Job>
   void Start(MapReduceOptions options) {
     options.on_progress = [this](const MapReduceProgress& now) { progress = now; };
@@ -297,7 +298,8 @@ TEST(MapReduceJob, ErrorsSayWhatIsWrongAndFreeTheName) {
   EXPECT_THAT(world.ErrorOf<CountLines>(options), HasSubstr("other options"));
 }
 
-// The driver adds this text, so a task that crashes gets it, too.
+// The error of a failed map task says which input the task had. The driver (the client that runs
+// the job) adds this text, so the text is there even if the task has crashed.
 TEST(MapReduceJob, TheErrorOfAMapTaskNamesItsInput) {
   World world(5);
   const Blob good = world.Put(std::string("a\n")),
@@ -373,7 +375,8 @@ void Disturb(World& world) {
   if (!cluster.has(node)) cluster.Restart(node);
 }
 
-// Strikes once in each phase. The driver dies, too, and a new driver continues the job.
+// Runs a job with one fault in the map phase and one in the reduce phase. With half of the faults,
+// the driver (the client that runs the job) dies too, and a new driver continues the job.
 template <typename Job>
 MapReduceResult RunWithFaults(World& world, const MapReduceOptions& options) {
   world.Start<Job>(options);

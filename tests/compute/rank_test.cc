@@ -56,7 +56,8 @@ void CheckReductions(Rank& me, size_t count) {
   EXPECT_TRUE(std::equal(data.begin(), data.end(), all.begin() + me.index() * counts[0]));
 }
 
-// Rank r has r * scale elements.
+// Checks Scatter(), AllGather(), Gather(), Broadcast() and AllToAll() with parts of unequal size:
+// the part of rank r has r * scale elements.
 void CheckMoves(Rank& me, size_t scale) {
   const int root = me.size() / 2;
   std::vector<size_t> counts;

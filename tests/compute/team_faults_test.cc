@@ -1,5 +1,5 @@
-// Teams under faults: the ranks start again from the saved step, and end with the same bits as
-// without a fault.
+// Tests of teams (groups of parallel ranks, as in MPI) under faults. The ranks must restart from
+// their last checkpoint, and their results must be bit for bit the same as without a fault.
 #include <gmock/gmock.h>
 
 #include <cmath>
@@ -16,14 +16,15 @@ namespace troupe::team_faults_test {
 
 using ::testing::HasSubstr;
 
-// What the ranks of all runs have done. The checks of a run are in Simulate() itself.
+// Records what the ranks have done. A run lasts from one start or restart of the team to the next.
+// Simulate() fills in the records and checks them.
 struct Witness {
   std::map<int, int> working;                  // For each run, the ranks that have made a step.
   std::map<int, uint64_t> restored;            // For each run, the step at which it began.
   std::map<uint64_t, std::set<int>> saved_by;  // For each step, the ranks that have saved it.
 };
 
-// A computation whose bits depend on every message and on the order of all additions.
+// A computation whose exact result depends on every message and on the order of all additions.
 void Simulate(Rank& me, uint64_t steps, Witness& witness) {
   struct Halo {
     int64_t run;
@@ -115,7 +116,8 @@ TEST(TeamFaults, WithThreeCopiesATeamSurvivesTwoDeathsAtOnce) {
   }
 }
 
-// With 30 ranks on five nodes, any two nodes have both copies of some rank's part.
+// Each rank's checkpoint is stored on two nodes. With 30 ranks on five nodes, killing any two nodes
+// destroys both copies of some rank's checkpoint.
 TEST(TeamFaults, ATeamWhoseSavedStepIsLostFailsAndSaysSo) {
   Simulation run(60, {.nodes = {"a", "b", "c", "d", "e"}});
   run.world.Start({.ranks = 30});
@@ -260,8 +262,8 @@ TEST(TeamFaults, NewsOfAnEarlierEpochChangeNothing) {
   EXPECT_EQ(team.saved_step(), std::nullopt);
 }
 
-// Causes one fault, ends it, and waits until the cluster has made new copies. Two copies of a saved
-// step survive only one loss at a time.
+// Causes one fault, ends it, and waits until the cluster has replaced lost copies. The wait is
+// needed because a checkpoint has only two copies, and so survives only one loss at a time.
 void Strike(sim::Cluster& cluster, Random& random) {
   const auto names = cluster.names();
   const std::string node = names[random.Below(names.size())];
@@ -284,7 +286,8 @@ void Strike(sim::Cluster& cluster, Random& random) {
   cluster.Run(absl::Milliseconds(300) + absl::Seconds(1) * random.Unit());
 }
 
-// Returns the hash of the run.
+// Runs a team through six random faults, and checks that the results equal those without faults.
+// Adds the team's restarts to `restarts`. Returns a hash of the simulation's events.
 uint64_t Storm(uint64_t seed, int& restarts) {
   constexpr uint64_t kSteps = 300;
   Random random(seed);

@@ -1,4 +1,5 @@
-// What docs/guide/launch.md says about restarts: of a team on a busy computer, and of all nodes.
+// Tests what docs/guide/launch.md says about two cases: a team restarts on a busy computer, and all
+// nodes restart.
 #include <gmock/gmock.h>
 
 #include "team_world.h"
@@ -13,8 +14,9 @@ void Meet(Rank& me) {
   }
 }
 
-// The coordinator writes the map that excludes the dead node, so its pause delays that map. With
-// seven nodes, the team's actor often needs neither of the two nodes, and answers meanwhile.
+// Kills a node and pauses the coordinator, which delays the cluster map that excludes the dead
+// node. The actor that manages the team often has no copy on these two of the seven nodes, so it
+// keeps working with the old map. The team must still restart only once.
 TEST(TeamRestart, OneKillCausesOneRestartEvenIfTheMapIsLate) {
   for (const std::string victim : {"b", "c", "d", "e", "f", "g"}) {
     TeamWorld world(Meet, {.nodes = {"a", "b", "c", "d", "e", "f", "g"}});

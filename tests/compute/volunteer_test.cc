@@ -87,7 +87,8 @@ TEST(VolunteerSim, AWorkerGoesOnAfterItCouldNotStartThreads) {
   EXPECT_THAT(machine.failed_starts, testing::AllOf(testing::Gt(1), testing::Lt(20)));
 }
 
-// The permissions are those of docs/security.md. bags_test.sh tries them with certificates.
+// The volunteer (a worker outside the cluster) has only the permissions that docs/security.md gives
+// to volunteers. bags_test.sh tests the same permissions with certificates.
 TEST(VolunteerSim, AVolunteerWithFewPermissionsHandsItsTaskToAnIdleNodeAtOnce) {
   Grid grid(1, {"a", "b", "c"}, R"(
       anonymous = ["Jobs", "RankTeam", "TaskBag"]

@@ -49,7 +49,8 @@ class FixedStream final : public kj::AsyncIoStream {
 class BusyWorker {
  public:
   BusyWorker() {
-    // The first measurement does not count, because the other nodes are new to the worker.
+    // Measures the load once more than kBusyPeriods. The first measurement does not count, because
+    // the worker sees the other nodes for the first time.
     for (int i = 0; i <= LoadBalance::kBusyPeriods; ++i) Measure();
   }
 

@@ -158,8 +158,8 @@ void WriteStreams(Corpus& corpus) {
   corpus.Write("frame", "answer", Text(1, '\0') + fuzz::FrameOf(wire::KIND_ANSWER, Of(answer)));
 }
 
-// Writes a talk in which the worker of frame_fuzz.cc hands a shard over, and one in which the
-// worker gets offers.
+// Writes two sequences of load-balancing messages for frame_fuzz.cc. The first makes its busy
+// worker hand a shard over to another node. In the second, other nodes offer shards to the worker.
 void WriteLoads(Corpus& corpus) {
   using enum LoadMessage::Kind;
   const auto map = fuzz::ThreeNodes(fuzz::kLoadShards);

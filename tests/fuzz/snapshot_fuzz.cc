@@ -41,7 +41,8 @@ void EncodeAgain(const ReplicaMessage& message, absl::Time now) {
       "a message survives encoding");
 }
 
-// Applies a received patch, whatever the versions say. Then makes the patch for the same change.
+// Applies a received patch to `before`, even if the patch was made for another version. Then checks
+// that MakePatch() for the same change gives a patch with the same result.
 void TryPatch(const std::string& before, const StatePatch& patch) {
   const auto after = ApplyPatch(before, patch);
   if (!after) return;

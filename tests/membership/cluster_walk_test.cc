@@ -107,8 +107,8 @@ class CommandWalk {
     }
   }
 
-  // Returns a state that fencing a node must not give to the shard `old`. Fencing must not turn a
-  // shard into a LOST one, nor a LOST shard into an ACTIVE one.
+  // Returns the state that shard `old` must not have after a node was fenced (excluded): ACTIVE if
+  // the shard was LOST, and LOST otherwise.
   static ShardState Lost(const ShardEntry& old) {
     return old.state == ShardState::kLost ? ShardState::kActive : ShardState::kLost;
   }

@@ -1,5 +1,6 @@
-// Tests of EvidenceBoard: reports of two observers and a refused connection are enough evidence
-// that a node is dead. Less evidence is not enough, but some single observations are proof.
+// Tests of EvidenceBoard, which decides whether a node is dead. Reports from two other nodes plus a
+// refused connection are enough, and less is not. The exception is proof of death, such as seeing
+// the process exit: one such report is enough.
 #include "troupe/membership/service/evidence_board.h"
 
 #include <algorithm>

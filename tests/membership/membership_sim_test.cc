@@ -153,8 +153,8 @@ TEST_P(MembershipSim, NobodyServesBeforeAllThreeAreThere) {
   EXPECT_EQ(world["a"].map(), nullptr);
   EXPECT_EQ(world["b"].map(), nullptr);
   world.Start("c", world.OptionsOf("c", names, 3));
-  // By now nodes a and b dial the other nodes only every few seconds, but node c dials a and b at
-  // once.
+  // Nodes a and b have failed to reach c for so long that they retry only every few seconds. The
+  // cluster must still form quickly, because c dials a and b as soon as it starts.
   EXPECT_TRUE(world.Until([&] { return world.Formed(names); }, absl::Seconds(5))) << world.Log();
 }
 
@@ -211,7 +211,8 @@ TEST_P(MembershipSim, ThreeWhoseSeedsNameOneAnotherFoundTogether) {
   const Names names = {"a", "b", "c"};
   world.AddMachines({"a", "b", "c", "0"});
   world.Start("a", world.OptionsOf("a", names));
-  // Node 0 is nobody's seed, so it joins the cluster instead of creating one.
+  // The node named "0" is in nobody's --join list. So it takes no part in creating the cluster, and
+  // joins afterwards.
   world.Start("0", world.OptionsOf("0", names));
   world.Start("b", world.OptionsOf("b", names));
   world.world().RunFor(absl::Seconds(5));

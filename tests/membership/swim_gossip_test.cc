@@ -388,7 +388,8 @@ TEST_F(SwimPushPull, GarbageIsRefusedWithAReason) {
   EXPECT_EQ(swim.counters().malformed, 1u);
 }
 
-// With more than 32 members, two nodes compare their views by digests.
+// A fixture with 60 members. With more than 32 members, two nodes compare their member lists by
+// exchanging hashes (digests) of them.
 class SwimDigest : public SwimFixture {
  protected:
   SwimDigest() {

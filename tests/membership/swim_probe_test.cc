@@ -368,7 +368,7 @@ TEST_F(SwimProbe, RefusalIsPassedUpAndProbed) {
   EXPECT_EQ(actions.notices[0].detail, "tcp");
   EXPECT_EQ(actions.notices[1].member.id.name, "b");
   EXPECT_EQ(actions.notices[1].detail, "udp");
-  // Refused connections alone do not change the state.
+  // A refused connection alone does not make Swim suspect the member.
   EXPECT_EQ(StateOf("a"), MemberState::kAlive);
 }
 

@@ -82,9 +82,9 @@ class VoterWorld {
     ValuePtr known = First();
     for (const auto& [id, voter] : voters_) {
       const AcceptorState& state = voter.state();
-      // A proposer proposes a newer value only after it has told the voters that begun_ was chosen.
-      // Links keep messages in order. So a voter that has accepted a newer value knows that begun_
-      // was chosen.
+      // `begun_` is the value that starts the change of voters. A proposer tells the voters that
+      // `begun_` was chosen before it proposes a newer value, and links keep messages in order. So
+      // a voter that has accepted a newer value knows that `begun_` was chosen.
       const bool adopts = state.value != nullptr && state.value->version > begun_->version;
       for (const ValuePtr& told : {state.chosen, adopts ? begun_ : nullptr}) {
         if (told != nullptr && told->version > known->version) known = told;

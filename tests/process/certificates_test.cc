@@ -187,7 +187,8 @@ TEST_F(CertificatesTest, RenewedCertificatesAreTakenUpWithoutARestart) {
   }
   nodes.Kill(0, SIGHUP);
   ASSERT_TRUE(Logs(nodes.nodes()[0], "the new certificates cannot be used"));
-  // `troupe run` deletes the directory on purpose, so that is no reason for a warning.
+  // The node must keep its certificates if their directory disappears. This is normal: `troupe run`
+  // deletes the directory after the node has started, to protect the keys.
   std::filesystem::rename(certs() + "/node", certs() + "/away");
   nodes.Kill(0, SIGHUP);
   ASSERT_TRUE(Logs(nodes.nodes()[0], "the directory of the certificates is gone"));

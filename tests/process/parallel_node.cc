@@ -1,5 +1,5 @@
-// The node of parallel_test.cc. Its ranks and tasks use all that crosses between threads: messages,
-// saved steps, blobs and a client.
+// The node program of parallel_test.cc. Its ranks and tasks use every feature that passes data
+// between threads: messages, checkpoints, blobs and a client.
 #include <algorithm>
 #include <string>
 #include <vector>

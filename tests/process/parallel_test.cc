@@ -1,5 +1,5 @@
-// Teams, bags and blobs on real threads, in real processes that are killed and drained. The
-// simulator runs them as fibers, so only this test shows their threads to the sanitizers.
+// Tests teams, bags and blobs in real processes that are killed and drained. The simulator replaces
+// their threads by fibers, so only this test lets the sanitizers check the real threads.
 #include <gmock/gmock.h>
 #include <signal.h>
 #include <stdlib.h>

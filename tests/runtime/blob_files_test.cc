@@ -51,7 +51,8 @@ TEST(DiskBlobFiles, LeaveSomeInodesFree) {
   });
 }
 
-// Two files fit on the disk, but then less than a twentieth of it would be free.
+// Two threads each create a file at the same time. Both files would fit on the disk, but a
+// twentieth of the disk must stay free. So exactly one thread must succeed.
 TEST(DiskBlobFiles, TwoThreadsDoNotTakeTheSpareRoomTogether) {
   ExpectOnSmallDisk([](const std::string& directory) {
     constexpr uint64_t kSize = 39 << 19;

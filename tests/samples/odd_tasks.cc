@@ -53,7 +53,7 @@ void RunTasksThatAllCrash(Rank& me) {
   me.SetResult(absl::StrCat(me.Wait(bag.Failed()).size(), " failed"));
 }
 
-// Replaces a blob by one with its bytes and the common bytes.
+// Erases the blob, and returns a new one with the old bytes, task.common() and the name of the bag.
 Blob Append(TaskContext& task, Blob blob) {
   const std::string text(task.Wait(task.blobs().Get(blob)).text());
   task.Wait(task.blobs().Erase(blob));
@@ -97,7 +97,8 @@ void StopBusyTask(Rank& me) {
   me.SetResult(within_seconds([pid] { return ::kill(pid, 0) != 0; }) ? "stopped" : "runs on");
 }
 
-// Runs until the file of the first argument exists, so that the test can try forbidden calls.
+// Runs a bag of tasks on volunteer workers. Then waits until the file named by the first argument
+// exists. Meanwhile the test script can try calls that must be refused.
 void RunOnVolunteers(Rank& me) {
   const Bag bag(me.client(), "empty");
   me.Wait(bag.Open({.workers = BagOptions::Workers::kVolunteers}));

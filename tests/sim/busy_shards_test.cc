@@ -15,8 +15,8 @@ constexpr char kBusyShardMoves[] = "moving a busy shard to a less busy node";
 
 class BusyShardsTest : public ClusterFixture {
  protected:
-  // Each caller pauses for 10 ms between its calls. With 10 ms for a turn, one caller keeps a
-  // worker busy for about a third of its time.
+  // Returns options with which each actor method takes 10 ms. A caller pauses for 10 ms between its
+  // calls, so one caller keeps a worker busy for about a third of the time.
   sim::ClusterOptions SlowTurns() {
     auto options = Options();
     options.config.shards = 24;
@@ -75,8 +75,9 @@ TEST_P(BusyShardsTest, SpreadOutAndThenStay) {
   StopAndCheck(traffic_);
 }
 
-// A move keeps a shard closed for 100 ms if methods are running. Here the queued calls take longer
-// than that, or the turns of other shards delay the replication of the last changes.
+// A shard that is about to move stops taking calls, and waits at most 100 ms for its running
+// methods. Shards must still move if their queued calls take longer than that, or if the methods of
+// other shards delay the replication of the last changes.
 TEST_P(BusyShardsTest, SpreadOutAlthoughCallsQueueUp) {
   const auto [turn_ms, callers] =
       std::array{std::pair(60, 1), std::pair(10, 12), std::pair(2, 50)}[GetParam() % 3];

@@ -96,7 +96,8 @@ TEST_P(ClusterTest, ARunThatIsFencedBeforeItKnowsItsBootComesBack) {
   const Boot before = cluster_->NewestMap()->FindNode("b")->boot;
   const auto entry = [&] { return cluster_->NewestMap()->FindNode("b"); };
   cluster_->Kill("b");
-  // Makes the links of node b slow, so that node b is the last to learn its new boot number.
+  // Makes the links of node b slow, so that the cluster map lists b's new process before b itself
+  // learns that it has registered.
   for (const char* other : {"a", "c"}) {
     cluster_->world().SetLink("b", other, {absl::Milliseconds(50), absl::Milliseconds(60)});
   }

@@ -12,7 +12,7 @@
 namespace troupe {
 namespace {
 
-// Copies the disk's contents to a new data directory, which the next process uses.
+// Makes the disk look as if an operator had replaced the data directory by a copy of it.
 void CopyInPlace(SimDisk& disk) { disk.CopyFrom(disk); }
 
 class DurableRecoveryTest : public RecoveryFixture {

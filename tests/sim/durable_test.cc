@@ -223,7 +223,8 @@ TEST_P(DiskTest, ThatIsFullIsDoneWithoutByShardsThatOweItNothing) {
   for (const auto& key : keys) EXPECT_NE(PrimaryOf(key), "a") << key;
 }
 
-// The shard is idle, so its primary sends no heartbeats whose answers could tell it of the disks.
+// The disks of the backups become full while the shard is idle. An idle shard has no heartbeats of
+// its own that could report this. Its primary must still refuse the very first change.
 TEST_P(DiskTest, ThatFillAtTheBackupsOfAnIdleShardRefuseItsFirstChange) {
   Start({"a", "b", "c"});
   EXPECT_EQ(Deposit("x", 1), 1u);

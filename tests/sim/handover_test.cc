@@ -135,8 +135,8 @@ TEST_P(HandoverTest, OfANodeWithLongTurnsIsHardlyFelt) {
   EXPECT_EQ(late, 8);
 }
 
-// Each node has calls for more than a second in the mailboxes of its actors. A Clerk has an
-// OnDeactivate(), and a Relay has none.
+// Each node has more than a second of work queued in its actors' mailboxes when node b leaves. The
+// test uses two actor types: Clerk, which has an OnDeactivate(), and Relay, which has none.
 TEST_P(HandoverTest, DoesNotWaitForQueuedCalls) {
   Start({"a", "b", "c"}, TurnsThatTake(absl::Milliseconds(4)));
   for (int i = 0; i < 900; ++i) {
@@ -150,7 +150,8 @@ TEST_P(HandoverTest, DoesNotWaitForQueuedCalls) {
   StopPassing();
 }
 
-// In each group, a method waits for a call that is queued behind 10 s of a client's calls.
+// In each of 12 pairs of actors, the actor "from" waits for its call to the actor "to". This call
+// is queued behind 10 s of a client's calls. Node b must be able to leave sooner than that.
 TEST_P(HandoverTest, RunsAQueuedCallForWhichAMethodWaits) {
   Start({"a", "b", "c"});
   const auto group = [](int i) { return "{g" + std::to_string(i) + "}"; };
@@ -164,7 +165,8 @@ TEST_P(HandoverTest, RunsAQueuedCallForWhichAMethodWaits) {
   for (int i = 0; i < 12; ++i) {
     tasks_.add(client_->Get<Relay>(group(i) + "from").Pass(group(i) + "to").AsPromise());
   }
-  // The node may first wait for 5 s, if it takes the calling methods for long ones.
+  // The limit includes 5 s in which node b may wait for the Pass() methods to end, before it begins
+  // to hand over their shards.
   EXPECT_LT(LeaveB(), absl::Seconds(7));
   cluster_->Run(absl::Seconds(7));
   for (int i = 0; i < 12; ++i) {

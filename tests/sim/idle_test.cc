@@ -9,7 +9,7 @@ namespace {
 
 class IdleTest : public ClusterFixture {
  protected:
-  // Starts a Ticker on the client's event loop, and lets it come to rest.
+  // Starts a Ticker on the client's event loop, and waits until it ticks at its slow, idle rate.
   void StartTicker() {
     Start({"a"});
     timers_ = std::make_unique<kj::TaskSet>(errors_);
@@ -22,15 +22,16 @@ class IdleTest : public ClusterFixture {
   }
   Host& host() { return cluster_->world().machine("client").control(); }
 
-  // Starts three nodes, and lets their shards come to rest.
+  // Starts three nodes, and waits until their shards are idle.
   void StartResting(const ReplicaMutations& mutations) {
     sim::ClusterOptions options = Options();
     options.node.replica.mutations = &mutations;
     Start({"a", "b", "c"}, options);
     cluster_->Run(absl::Seconds(3));
   }
-  // Cuts the network between a and b, which gossip does not take for a death. Returns true if no
-  // primary on one of them counts the other as in sync after `limit`.
+  // Cuts the network between a and b. Gossip still shows both nodes as alive. Returns true if,
+  // within `limit`, the primaries on each of the two remove the other node from their in-sync
+  // copies.
   bool NoticesACutWithin(absl::Duration limit) {
     const CopyId a = cluster_->NewestMap()->FindNode("a")->boot;
     const CopyId b = cluster_->NewestMap()->FindNode("b")->boot;
@@ -39,7 +40,8 @@ class IdleTest : public ClusterFixture {
       return (shard.primary == a && Contains(shard.isr, b)) ||
              (shard.primary == b && Contains(shard.isr, a));
     };
-    // Only the primaries on a node that still reaches the coordinator get their changes at once.
+    // If a or b is the coordinator, the other one is cut off from it, and cannot get the cluster
+    // map changed at once. So the check below skips the primaries on that node, `late`.
     const CopyId late = cluster_->Coordinator() == "a" ? b : cluster_->Coordinator() == "b" ? a : 0;
     const auto noticed = [&] {
       const SharedMap map = cluster_->NewestMap();
@@ -107,7 +109,8 @@ TEST_P(IdleTest, ASilentCopyOfAnIdleShardLeavesTheInSyncCopies) {
   EXPECT_TRUE(NoticesACutWithin(absl::Milliseconds(450))) << cluster_->Describe();
 }
 
-// Shows that the shards of the test above do rest.
+// Here workers do not tell their idle primaries that a node is silent, and the cut goes unnoticed.
+// This shows that idle shards send no heartbeats of their own.
 TEST_P(IdleTest, OnlyTheWorkersHeartbeatsFindASilentCopyOfAnIdleShard) {
   static const ReplicaMutations mutations{.rest_undisturbed = true};
   StartResting(mutations);

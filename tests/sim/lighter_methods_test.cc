@@ -24,8 +24,8 @@ TEST_P(IdempotentTest, RunsAgainIfItsAnswerWasLost) {
   StartWith({"a", "b", "c"}, kNoMutations);
   ValueOf("x");
   const std::string primary = cluster_->PrimaryOf(IdOf("x"));
-  // The result of Set() is too large to be recorded for retries. The later Add() is recorded.
-  // Neither fact may keep the retry of Set() from running again.
+  // The client loses the answer of Set() and retries it. Set() must then run again, although its
+  // result was too large to be recorded, and although the later call Add() has already run.
   auto set = Begin(At("x").Set(5, 100'000));
   auto added = Begin(At("x").Add(0));
   ASSERT_TRUE(cluster_->RunUntil([&] { return log_.added.contains("x"); }));

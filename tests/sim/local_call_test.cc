@@ -22,8 +22,9 @@ class LocalCallTest : public NeighborFixture {
     return far;
   }
 
-  // Lets a read of "{s}a" pass on a change of "{s}b" that is not acknowledged. Returns how much of
-  // this change has left the shard.
+  // Changes "{s}b" while the backups cannot acknowledge the change. A read-only method of "{s}a"
+  // then reads the new value and adds it to an actor in another shard. Returns the amount that this
+  // actor gets while the backups are still cut off.
   uint64_t LeakedByARead(const ReplicaMutations& mutations) {
     const std::string far = StartCutOff(mutations);
     auto added = Begin(At("{s}b").Add(7));
@@ -36,8 +37,8 @@ class LocalCallTest : public NeighborFixture {
     return leaked;
   }
 
-  // Tells 100 numbers to an actor that refuses two of them for a while. Returns how many numbers
-  // arrived out of order.
+  // Sends 100 numbers by one-way calls to an actor that refuses two of them for a while. Returns
+  // how many numbers arrived out of order.
   uint64_t DisorderAfterRefusals(const std::string& to, const ReplicaMutations& mutations) {
     StartWith({"a", "b", "c"}, mutations);
     log_.refusals = {{3, 2}, {60, 1}};
@@ -233,13 +234,14 @@ TEST_P(LocalCallTest, AToldCallThatIsRefusedAfterPersistedDoesNotBlockTheNextOne
   log_.take_persists = true;
   log_.refusals = {{2, 1}};
   cluster_->Await(At("{s}a").TellMany("elsewhere", 300));
-  // The second call ends with "has failed, and some of its changes stay".
+  // The second of the 300 calls fails after Persisted(), with the error "has failed, and some of
+  // its changes stay". The other 299 calls must succeed.
   EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == 299; }));
 }
 
 using ManyToldCallsTest = NeighborFixture;
 
-// A worker has room for 65,536 unanswered calls, and the actors here tell 68,000.
+// A worker has room for 65,536 unanswered calls. The actors here make 68,000 one-way calls.
 TEST_P(ManyToldCallsTest, LeaveRoomForOtherCallsAndAllArrive) {
   StartWith({"a"}, kNoMutations);
   log_.take_lasts = absl::Milliseconds(300);

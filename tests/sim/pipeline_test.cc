@@ -72,7 +72,8 @@ TEST_P(PipelineTest, RefsInResultsCarryTheCredentialsOfTheirClient) {
   EXPECT_THAT(seen, testing::ElementsAre("x as ann", "x+ as ann"));
 }
 
-// Makes early calls with troupe's own client, through the classes that Cap'n Proto generates.
+// Tests calls to refs that have not arrived yet (promise pipelining). Uses troupe's own client,
+// through the classes that Cap'n Proto generates.
 class EarlyCallTest : public PipelineTest {
  protected:
   EarlyCallTest() { registry_.Host<KioskActor>(); }

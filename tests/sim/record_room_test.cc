@@ -7,7 +7,7 @@ namespace {
 
 class RecordRoomTest : public NeighborFixture {
  protected:
-  // Together, these callers make more calls than a table holds.
+  // Together, these callers make more calls than one actor's table of call records can hold.
   static constexpr uint64_t kCallers = 20;
   static constexpr uint64_t kCallsOfEach = 4000;
   static constexpr uint64_t kOverHalf = 40'000;  // More than half of a table with its reserve.
@@ -33,7 +33,8 @@ TEST_P(RecordRoomTest, ToldCallsOfManySendersAllArrive) {
 
 TEST_P(RecordRoomTest, LocalToldCallsOfManySendersAllArrive) {
   StartWith({"a", "b", "c"}, kNoMutations);
-  // The first local senders finish before the last ones begin, so it takes more of them.
+  // Senders in the hub's own shard are fast: the first ones finish before the last ones begin. So
+  // twice as many senders are needed to fill the hub's table of call records.
   ExpectAllToldCallsToArrive("{s}hub", 2 * kCallers);
 }
 
@@ -121,7 +122,8 @@ TEST_P(RecordRoomTest, ATurnThatEndedJustBeforeAFailoverLeavesNoRecordsBehind) {
 
 TEST_P(RecordRoomTest, TheErrorSaysHowLongRecordsFromBeforeAFailoverStay) {
   StartWith({"a", "b", "c"}, kNoMutations);
-  // The node dies during a turn that does not run again, because its deadline has passed.
+  // The node dies while AddMany() runs. The next primary does not run the method again, because the
+  // call's deadline has passed.
   log_.add_many_waits = absl::Seconds(2);
   auto first = Begin(At("{s}a").WithDeadline(absl::Seconds(1)).AddMany("{s}b", kOverHalf));
   cluster_->Run(absl::Milliseconds(1500));

@@ -45,8 +45,8 @@ TEST_P(RegressionTest, FindsNothing) {
   sim::RunOptions options;
   options.seed = GetParam().seed;
   options.prefix = GetParam().prefix;
-  // These seeds once failed in runs without the test actors Diary and Trader, in which work takes
-  // no simulated time.
+  // Uses the settings with which these seeds once failed: there are no Diary and Trader test
+  // actors, and work takes no simulated time.
   options.diaries = sim::DiaryChoice::kNever;
   options.traders = sim::TraderChoice::kNever;
   options.work = sim::WorkChoice::kTakesNoTime;

@@ -87,9 +87,9 @@ TEST_P(ResumeTest, TheTurnThatAskedForItStaysRepeatableThroughAFailover) {
   ASSERT_TRUE(cluster.AwaitStable()) << cluster.Describe();
   cluster.Await(At(teller, 0).Deposit(13));
   const ActorId payer{capnp::typeId<Courier>(), Name(0)};
-  // Returns, for each copy of the shard, the number of the payer's oldest repeatable turn. Skips
-  // copies in which the payer has not changed in `epoch`. The first batch of an epoch does not
-  // count as a change, because with it a new primary only repeats older changes.
+  // Returns, for each copy of the shard, the number of the payer's oldest turn (run of a method)
+  // that could still be repeated. Skips copies in which the payer has not changed in `epoch`. The
+  // first batch of an epoch does not count, because in it a new primary only resends older changes.
   auto resuming = [&](Epoch epoch) {
     std::vector<uint64_t> repeatable;
     for (const auto& name : cluster.names()) {

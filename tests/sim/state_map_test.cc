@@ -63,7 +63,8 @@ class StateMapFixture : public ClusterFixture {
   }
   const ActorId depot_id_{capnp::typeId<Depot>(), "north"};
 
-  // Returns the number by which the depot's methods run `work`. AsyncStep() is for coroutines.
+  // Stores `work`, and returns a number. A test passes this number to a method of the depot, which
+  // then runs `work`. Use AsyncStep() for a coroutine, and Step() for a plain function.
   uint32_t AsyncStep(DepotActor::Step work) {
     steps_.push_back(std::move(work));
     return static_cast<uint32_t>(steps_.size() - 1);
@@ -401,7 +402,7 @@ TEST_P(StateMapTest, CannotBeChangedByReadOnlyMethodsOrInTransactions) {
               HasSubstr("cannot change a StateMap while it takes part in a transaction"));
   EXPECT_EQ(cluster_->Await(in_transaction(Step([](DepotActor&) {}))), DigestOfDepot(model_));
 
-  // A told call runs after the commit, so it may change the map.
+  // A one-way call that is made in a transaction runs after the commit, so it may change the map.
   cluster_->Await(in_transaction(
       Step([put](DepotActor& depot) { depot.context().Tell(depot.Self()).Change(put); })));
   cluster_->Run(absl::Seconds(1));

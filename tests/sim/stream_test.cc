@@ -307,7 +307,8 @@ TEST_P(StreamTest, AnObserverThatGoesEndsIt) {
 }
 
 // A primary hashes large parameters with SipHash while it has no link to one of its copies, and
-// with XXH3 otherwise (P6.3). Here the link ends between the two arrivals of each call, or returns.
+// with XXH3 otherwise (P6.3). Here each call arrives twice. In between, the link to a backup breaks
+// or comes back, so the hash function changes. The primary must still recognize the repeated call.
 TEST_P(StreamTest, ALargeCallIsRecognizedThoughTheHashFunctionHasChanged) {
   Begin();
   const std::string primary = cluster_->PrimaryOf({capnp::typeId<Upload>(), "file"});

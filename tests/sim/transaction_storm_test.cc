@@ -261,8 +261,8 @@ TEST_P(TransactionWithoutTest, AConflictThatIsNotRecordedIsFoundOut) {
     mutations.conflict_unrecorded = without;
     uint64_t wrong = 0;
     for (int64_t step = 0; step < 400 && wrong == 0; ++step) {
-      // Both transactions are equally old, so their ids decide which one yields. Each step uses
-      // another seed, and thus other ids.
+      // Both transactions are equally old, so their ids decide which one must give way in the
+      // conflict. Each step uses another seed, and thus other ids.
       Begin(mutations, 1000 * GetParam() + static_cast<uint64_t>(step));
       auto other = client_
                        ->Transact([&](Transaction& tx) -> Task<void> {

@@ -1,5 +1,5 @@
-// Tests of actors whose methods wait for a long time. Their shard looks at them rarely, but must
-// not miss their deadlines.
+// Tests of actors whose methods wait for a long time. The shard checks the deadlines of such actors
+// only rarely, but must still notice each deadline in time.
 #include "../seeds.h"
 #include "neighbor_fixture.h"
 #include "troupe/runtime/work.h"
@@ -47,7 +47,8 @@ TEST_P(WaitingActorsTest, AreLookedAtOncePerSecond) {
   EXPECT_LE(looks, 11u * 301);
 }
 
-// The node's error says more than the client's. It must come before the client gives up.
+// When a call reaches its deadline, the node sends an error with more detail than the client's own
+// timeout error. So the node's error must arrive before the client gives up.
 TEST_P(WaitingActorsTest, TheNodeAnswersARunningCallAtItsDeadline) {
   EXPECT_THAT(ErrorOfTake(absl::Milliseconds(2500)), HasSubstr("is still running at its deadline"));
 }

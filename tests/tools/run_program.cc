@@ -11,9 +11,9 @@
 
 namespace {
 
-// Sums the numbers of all steps and ranks. Ends after the first step in which it finds the file
-// arguments()[0], or has started again arguments()[1] times. Every rank checks its sum.
-// Saves no steps while the file "no-saves" exists.
+// In each step, adds the step's number once per rank to a sum, which every rank checks at the end.
+// Ends when the file named by arguments()[0] exists, or when the team has restarted arguments()[1]
+// times. Saves a checkpoint every fifth step, unless the file "no-saves" exists.
 void Count(troupe::Rank& me) {
   const auto ranks = static_cast<uint64_t>(me.size());
   uint64_t sum = 0;

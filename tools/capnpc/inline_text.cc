@@ -143,8 +143,9 @@ std::string CallingText(const Method& method, const std::string& begin, const st
          "}\n\n";
 }
 
-// Returns C++ statements that try to run a $readOnly method directly (calls/direct_read.h). Returns
-// nothing if a parameter or result of the method can contain a ref, or needs a message.
+// Returns C++ statements that try to run a $readOnly method as a plain function call, without a
+// message (calls/direct_read.h). Returns "" unless all parameters and results of the method are
+// scalars, text or data.
 std::string ReadingDirectly(const Interface& interface, const Method& method) {
   const auto plain = [](const Field& field) {
     return field.kind == Kind::kScalar || field.kind == Kind::kBytes;

@@ -31,8 +31,8 @@ constexpr const char* kNewKeywords = R"(
 char8_t co_await co_return co_yield concept consteval constinit requires typeof
 )";
 
-// Parameters of those functions in the code of capnpc-c++ that call the methods of an interface. A
-// method with one of these names would be hidden by the parameter.
+// The dispatch functions that capnpc-c++ generates have parameters with these names. In such a
+// function, the parameter would hide an interface method of the same name.
 constexpr const char* kParameters = R"(
 context methodId
 )";

@@ -15,8 +15,9 @@ namespace {
 
 constexpr auto kStartLookPause = 2 * kj::MILLISECONDS;
 constexpr size_t kRunFoundersMax = 16;  // Further nodes join the cluster of the first ones.
-// The launcher gives up if nodes are killed in this many starts. The cause is then probably a lack
-// of memory, and not a person or a test.
+// If a node is killed while the cluster starts, the launcher starts all nodes again. It gives up
+// after this many attempts: the kills then probably come from a lack of memory, not from a person
+// or a test.
 constexpr int kRunStartsMax = 10;
 
 std::vector<std::string> NamesIn(const RunPlan& plan) {
@@ -25,7 +26,7 @@ std::vector<std::string> NamesIn(const RunPlan& plan) {
   return names;
 }
 
-// Returns a text such as "ranks 4-7". The ranks of a node are neighbours.
+// Returns a text such as "ranks 4-7". The ranks of one node have consecutive numbers.
 std::string RanksOn(const std::string& node, const std::vector<std::string>& nodes_of_ranks) {
   const auto first = std::ranges::find(nodes_of_ranks, node) - nodes_of_ranks.begin();
   const auto count = std::ranges::count(nodes_of_ranks, node);
@@ -53,8 +54,9 @@ RunCluster::~RunCluster() noexcept(false) {
 }
 
 Task<std::vector<std::string>> RunCluster::Start() {
-  // A half-founded cluster may wait for a dead founder for ever (docs/protocol.md P2.11). It has no
-  // state yet, so the launcher ends all nodes and founds a new cluster.
+  // If one of the first nodes dies while they create the cluster, the others may wait for it for
+  // ever (docs/protocol.md P2.11). The cluster has no state yet, so the launcher then ends all
+  // nodes and tries again.
   for (int starts = 1;; ++starts) {
     auto forming = FormCluster();
     auto formed = co_await Settled(forming);
@@ -116,7 +118,8 @@ Task<void> RunCluster::FormCluster() {
   co_await whole;
 }
 
-// Kills the nodes of a failed start, and forgets their cluster. The keepers keep their ports.
+// Kills the nodes of a failed start, and forgets their cluster. The nodes' parent processes (the
+// keepers) go on running, and keep the nodes' ports reserved.
 Task<void> RunCluster::EndNodes() {
   client_.reset();
   for (Node& node : nodes_) {
@@ -216,7 +219,8 @@ void RunCluster::StartNode(size_t index) {
   if (!node.ready) return;
   KeeperMessage order{KeeperMessage::kStart, plan_.nodes[index].command};
   order.fields.push_back("--join=" + absl::StrJoin(Founders(), ","));
-  // A node that starts again expects more founders than there are, so it never founds a cluster.
+  // A restarted node must join the existing cluster, and never create a new one. So --expect tells
+  // it to wait for one more node than --join lists.
   order.fields.push_back(absl::StrCat("--expect=", Founders().size() + (formed_ ? 1 : 0)));
   node.link->Send(order);
   node.started = true;
@@ -247,7 +251,8 @@ void RunCluster::OnMessage(size_t index, const KeeperMessage& message) {
 void RunCluster::OnNodeEnded(size_t index, const std::string& how) {
   const Node& node = nodes_[index];
   std::string what = absl::StrCat("(pid ", node.pid, ") died with ", how);
-  // A node that listens has a handler for SIGTERM and SIGINT, and then exits with code 0.
+  // Once a node listens, it handles SIGTERM and SIGINT by exiting with code 0. So this exit code
+  // also counts as a kill.
   const bool killed = WasKilled(how) || (node.listens && how == "exit code 0");
   if (!formed_) what += " while it started";
   if (!formed_ && !killed) {
@@ -268,7 +273,8 @@ void RunCluster::OnClosed(size_t index, const std::string& why) {
     return OnDeath(index, "cannot be reached: the command ended with " + why,
                    WasKilled(why) ? Cause::kKilled : Cause::kOwnFault);
   }
-  // If the node died before its keeper did, the node's restart is planned already.
+  // The node's parent process (its keeper) has ended. If the node had died before that, its restart
+  // is already scheduled.
   if (node.resting) return;
   OnDeath(index, "is lost: the connection to it ended with " + why, Cause::kKilled);
 }

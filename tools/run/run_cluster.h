@@ -45,7 +45,8 @@ class RunCluster {
   // member, or if a node that was killed before has not died yet.
   bool Kill(const std::string& name);
   size_t deaths() const { return deaths_; }  // Since Start() has resolved.
-  // Returns the end of an error message that names the last death, or "" if no node has died.
+  // Returns a text about the latest death of a node, to be appended to an error message. Returns ""
+  // if no node has died.
   std::string LastDeath() const;
 
  private:
@@ -93,7 +94,8 @@ class RunCluster {
   // Before the cluster has formed, these two describe the first death, which ends the attempt.
   std::string last_death_;
   Cause last_cause_ = Cause::kOwnFault;
-  // Expires with this object, so that posted events of the links are then dropped.
+  // The links' threads post events to the event loop. This pointer expires with this object, and
+  // events that are still queued are then dropped.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
   std::optional<Client> client_;
   Tasks restarts_;

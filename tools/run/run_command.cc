@@ -77,7 +77,8 @@ std::vector<std::string> Launch(const RunOptions& options, RunPlan plan, Console
   SetStandardErrorLogLevel(LogLevel::kError);
   auto machine = ValueOrThrow(
       UvMachine::Create({.node = "troupe", .certificates = AddCertificates(options, plan)}));
-  // SIGHUP keeps its action, so that nohup works. If it ends the launcher, the keepers clean up.
+  // SIGHUP is not handled, so that nohup works. If SIGHUP ends this process, the nodes' parent
+  // processes (the keepers) notice that and kill the nodes.
   auto interrupted = machine->OnSignal({SIGINT, SIGTERM}).then([&signal](int number) {
     signal = number;
     return TeamStatus();
@@ -99,7 +100,8 @@ int RunLaunchCommand(const std::vector<std::string>& arguments) {
   }
   auto plan = PlanRun(*options, SurroundingsHere());
   if (!plan.ok()) return RefuseArguments(plan.status());
-  // No pipe may get the number of a standard stream that the caller has closed.
+  // If standard input, output or error is closed, opens /dev/null in its place. Otherwise a pipe
+  // that is created later could get file descriptor 0, 1 or 2.
   for (int fd = 0; fd < 3; ++fd) {
     if (::fcntl(fd, F_GETFD) < 0 && ::open("/dev/null", O_RDWR) != fd) return 1;
   }

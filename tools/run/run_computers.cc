@@ -28,7 +28,7 @@ std::optional<int> NumberWithin(const std::string& text, int least, int most) {
   return std::stoi(text);
 }
 
-// ssh would take a name that begins with '-' for an option.
+// Rejects a name that begins with '-', because ssh would read it as an option.
 bool IsPlainName(const std::string& name) { return IsName(name) && name.front() != '-'; }
 
 // Reads "name" or "user@name". The name may be an IPv6 address, with or without brackets.

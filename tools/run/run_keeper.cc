@@ -250,8 +250,8 @@ class Keeper {
   kj::AutoCloseFd port_;
   std::string address_;
   std::map<std::string, std::string> certificates_;
-  // Has the certificates only while the node starts, so that a keeper that is killed later leaves
-  // no files.
+  // Holds the node's certificate files. They are removed as soon as the node has joined the
+  // cluster, so that no files stay behind if this process is killed later.
   SecretDirectory directory_;
   pid_t node_ = 0;  // 0 while no node runs.
   LineReader output_;

@@ -13,7 +13,8 @@ namespace troupe {
 namespace {
 
 constexpr int kLookPauseMs = 250;
-// After Close(), a keeper may be silent for so many pauses. A node with much memory ends slowly.
+// After Close(), the link kills a keeper process that stays silent for more than this many times
+// kLookPauseMs. The limit is generous, because a node with much memory takes long to exit.
 constexpr int kSilentPausesMax = 20;
 constexpr absl::Duration kExitLimit =
     absl::Seconds(2);  // For a process that has closed its output.
@@ -61,7 +62,8 @@ void KeeperLink::ReadUntilEnd() {
     if (files[0].revents != 0) messages.Read(on_line);
     if (files[1].revents != 0) noise.Read(on_noise);
     silent_pauses = silent && closing_ ? silent_pauses + 1 : 0;
-    // A process that ssh leaves behind may keep the pipe open.
+    // Stops reading without waiting for the end of the pipe, because a process that ssh has left
+    // behind may keep the pipe open.
     if (given_up() || (silent && HasEnded(process_.pid))) messages.Finish(on_line);
     Print();
   }

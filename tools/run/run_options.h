@@ -15,7 +15,7 @@
 
 namespace troupe {
 
-// When the launcher kills a node on purpose. Both conditions must hold.
+// Says when `troupe run` kills a node on purpose: as soon as both conditions below hold.
 struct PlannedKill {
   absl::Duration after = absl::ZeroDuration();  // Counted from the start of the team.
   std::optional<uint64_t> saved_step = {};  // The team must have saved this step or a later one.

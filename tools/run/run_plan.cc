@@ -112,7 +112,8 @@ std::vector<std::string> NodeCommand(const RunOptions& options, const RunPlan& p
 
 absl::StatusOr<RunPlan> PlanRun(const RunOptions& options, const RunSurroundings& here) {
   const Starter starter = ChooseStarter(options, here);
-  // Each further copy lets the run survive one more death, if a majority of the nodes is left.
+  // A run with N copies should survive N - 1 deaths. A majority of the nodes must be left after
+  // these deaths, so each copy beyond two needs two more nodes.
   const size_t nodes_min = options.nodes_here != 0
                                ? static_cast<size_t>(options.nodes_here)
                                : kRunNodesMin + 2 * static_cast<size_t>(options.team.copies - 2);

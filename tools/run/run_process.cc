@@ -19,7 +19,8 @@ namespace troupe {
 namespace {
 
 constexpr size_t kPipeReadBytes = 65536;
-// A pipe holds at most 1 MiB. Further bytes come from a process that the child has left behind.
+// LineReader::Finish() reads at most this many times, which is enough to empty a full pipe (1 MiB).
+// Any further bytes come from a process that the child has left behind.
 constexpr int kLastReadsMax = 16;
 
 struct Pipe {
@@ -103,7 +104,8 @@ absl::StatusOr<ChildProcess> StartProcess(const std::vector<std::string>& comman
     WriteAll(failure.write, {reinterpret_cast<const char*>(&error), sizeof error});
     ::_exit(127);
   }
-  // A successful exec closes the child's end of the pipe.
+  // Waits until the child has called exec. If exec fails, the child writes its errno to this pipe.
+  // If exec succeeds, the pipe closes, and the read returns no bytes.
   failure.write = nullptr;
   while (::read(failure.read, &error, sizeof error) < 0 && errno == EINTR) {
   }

@@ -20,7 +20,8 @@ Roster::Roster(const std::vector<std::string>& names) {
 
 void Roster::OnMap(SharedMap map) {
   map_ = std::move(map);
-  // A process may have joined and died before its boot number became known.
+  // A process may join and die before any map here shows it. So if a node is not running, the
+  // process that the new map lists for it (identified by `boot`) is recorded as dead.
   for (Node& node : nodes_) {
     const NodeEntry* const entry = map_->FindNode(node.name);
     if (!node.runs && entry != nullptr) node.dead_boot = entry->boot;

@@ -21,8 +21,8 @@ class Roster {
   // How long the launcher waits for the team to answer once at least half of the voters have died.
   // The map may be out of date, so the deaths alone do not prove that the cluster is lost.
   static constexpr absl::Duration kSilenceAfterDeathsMax = absl::Seconds(3);
-  // How long the launcher waits for the team to answer in all other cases. The slowest profile
-  // finds a dead node in 35 s.
+  // How long the launcher waits for the team to answer while most voters are alive. With the
+  // slowest settings for failure detection, the cluster needs 35 s to notice a dead node.
   static constexpr absl::Duration kSilenceMax = absl::Seconds(60);
 
   explicit Roster(const std::vector<std::string>& names);

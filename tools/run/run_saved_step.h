@@ -31,13 +31,16 @@ class SavedStepWatch {
     restored_ = status.saved_step == status.restored_step;
   }
 
-  // `deaths` is the number of nodes that have died so far. Also true if no step is saved.
+  // Returns true if the team's newest checkpoint (its saved step) surely has all its copies, or if
+  // there is no checkpoint. `deaths` is the number of nodes that have died so far.
   bool HasAllCopies(size_t deaths) const {
     if (deaths != deaths_) return false;
     if (!step_) return true;
     if (restored_) return false;
-    // The death of a node without ranks causes no restart. The ranks may have begun to store the
-    // next step before that death, but not the step after it.
+    // A step has all its copies if the ranks began to store it after the last death. That is sure
+    // if the team has restarted since then. But the death of a node without ranks causes no
+    // restart. Then only the second step saved since is sure: the first may have begun before the
+    // death.
     return deaths == 0 || restarts_ > restarts_at_death_ || steps_since_death_ >= 2;
   }
 

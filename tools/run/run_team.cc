@@ -30,7 +30,7 @@ class TeamWatch {
     co_await starting;
     started_ = answered_ = host_.clock().Now();
     while (true) {
-      // If the call fails, FailWhenLost() decides whether there is still hope.
+      // A failed Status() call is simply repeated. FailWhenLost() decides when to give up.
       const size_t deaths = cluster_.deaths();
       auto asking = team_.Status();
       auto answer = co_await Settled(asking);
@@ -46,7 +46,8 @@ class TeamWatch {
     while (true) {
       const absl::Time before = host_.clock().Now();
       co_await host_.timer().afterDelay(ToKj(kStatusPauseMax));
-      // If the launcher itself was stopped, as by Ctrl-Z, the silence is not the cluster's fault.
+      // If the sleep took far too long, this process was suspended, as by Ctrl-Z. That time must
+      // not count as time in which the cluster did not answer.
       const absl::Time now = host_.clock().Now();
       if (now - before > 10 * kStatusPauseMax) answered_ = now;
       if (const auto why = cluster_.roster().WhyLost(now - answered_)) {
@@ -116,7 +117,8 @@ class TeamWatch {
                                  restarts_ == 1 ? "" : "s"));
   }
 
-  // A kill waits until the cluster has recovered from earlier deaths.
+  // Carries out the next kill of a node that the user has asked for, if it is due and the cluster
+  // has recovered from earlier deaths.
   void KillIfDue(const TeamStatus& status) {
     if (kills_ == options_.kills.size() || status.nodes.empty()) return;
     const PlannedKill& kill = options_.kills[kills_];
@@ -133,7 +135,8 @@ class TeamWatch {
   absl::Time answered_ = started_;
   int restarts_ = 0;
   SavedStepWatch saved_step_;
-  // The values of RunCluster::deaths() at the newest restart, and at the two reports on copies.
+  // The value of RunCluster::deaths() when the team last restarted, when "the run has recovered"
+  // was last printed, and when "may still lack a copy" was last printed.
   size_t deaths_at_restart_ = 0;
   size_t deaths_recovered_ = 0;
   size_t deaths_warned_ = 0;
