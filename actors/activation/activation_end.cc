@@ -45,19 +45,22 @@ absl::Time Activation::Look(absl::Time now) {
 
 // Returns when the shard must next check this actor's deadlines (Look()). Thousands of actors may
 // wait for one busy actor. If the shard checked each of them every time, the work would grow with
-// the square of their number. So an actor that only waits for answers is checked at its next
-// deadline, or when something happens (KeepLooking()).
+// the square of their number. So an actor that only waits, for an answer, a slice or the end of a
+// transaction, is checked at its next deadline, or when something happens (KeepLooking()).
 absl::Time Activation::NextLook(absl::Time now) const {
-  if (lock_.locked() || leaving()) return now;
+  if (leaving()) return now;
   const Callees& callees = origins_.callees();
-  const absl::Time next = std::min(now + kLookPauseMax, callees.NextMarks());
+  const absl::Time next = std::min({now + kLookPauseMax, callees.NextMarks(), lock_.NextLook()});
   if (idle()) {
     const bool gives_up = now >= retirement_.active_at + kSendMarksOfIdleLimit;
-    return callees.all_marks_sent() || gives_up ? absl::InfiniteFuture() : next;
+    const bool done = !lock_.locked() && (callees.all_marks_sent() || gives_up);
+    return done ? absl::InfiniteFuture() : next;
   }
   const absl::Time seen = TurnSeen();
+  const bool only_waits =
+      running() ? seen != absl::InfiniteFuture() : pace_ == Pace::kPausing || lock_.locked();
   const bool has_nested = turn_ != nullptr && (!turn_->nested.empty() || turn_->nested.waiting());
-  if (seen == absl::InfiniteFuture() || has_nested || calls_.room().full()) return now;
+  if (!only_waits || has_nested || calls_.room().full()) return now;
   const InboundCall* call = turn_ != nullptr ? turn_->call.get() : nullptr;
   const absl::Time deadline = call != nullptr && call->deadline() > now ? call->deadline() : next;
   return std::min(

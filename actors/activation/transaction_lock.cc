@@ -287,6 +287,7 @@ void TransactionLock::AskFirst() {
     if (self_.stopped || kept_.lock != lock) return;
     asking_ = false;
     until_ = self_.Now() + std::min(kAskAgain, lock->limit);
+    self_.turns.KeepLooking();
     if (decision == Decision::kUndecided) return;
     decided_ = decision;
     self_.turns.RunReady();

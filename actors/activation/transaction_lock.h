@@ -69,6 +69,8 @@ class TransactionLock {
   // Called regularly. If the lock has reached its time limit, the first participant of the
   // transaction ends the lock. Other participants ask the first one for the outcome.
   void Look(absl::Time now);
+  // Returns when Look() may have something to do.
+  absl::Time NextLook() const { return locked() ? until_ : absl::InfiniteFuture(); }
 
  private:
   Payload Perform(const InboundCall& call);

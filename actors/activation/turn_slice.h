@@ -6,13 +6,15 @@
 // TurnSlice, on the worker's event loop.
 #pragma once
 
+#include <deque>
 #include <utility>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "kj/timer.h"
 #include "troupe/runtime/host.h"
-#include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/tasks.h"
 
 namespace troupe {
 
@@ -27,7 +29,8 @@ inline constexpr size_t kTurnsInNoTimeMax = 4096;
 
 class TurnSlice {
  public:
-  explicit TurnSlice(Host& host) : host_(host), look_(host.timer().now()) {}
+  explicit TurnSlice(Host& host)
+      : host_(host), look_(host.timer().now()), tasks_(host.log(), "actors could not be woken") {}
 
   // Returns true if turns have run for longer than kTurnSlice since the sockets were read. The next
   // turn must then wait for NextLook().
@@ -44,23 +47,31 @@ class TurnSlice {
   // Costs less than reading the clock.
   absl::Time asked() const { return asked_; }
 
-  // Returns a promise that resolves after the event loop has read its sockets. Actors that have
-  // just run turns continue after those that have not. Otherwise an actor with a full mailbox would
-  // use up every slice.
+  // Returns a promise that resolves in a later slice, after the event loop has read its sockets.
+  // The actors continue in the order in which they began to wait. But those that have just run
+  // turns continue after those that have not. Otherwise an actor with a full mailbox would use up
+  // every slice.
   enum class Actor : uint8_t { kHasWaited, kHasRun };
-  kj::Promise<void> NextLook(Actor actor) {
-    const bool clock_stands = turns_in_no_time_ > kTurnsInNoTimeMax;
-    const kj::Duration pause = clock_stands ? ToKj(kTurnSlice) : 0 * kj::SECONDS;
-    return host_.timer().afterDelay(pause + (actor == Actor::kHasRun ? 1 : 0) * kj::NANOSECONDS);
-  }
+  kj::Promise<void> NextLook(Actor actor);
 
  private:
+  using Waiter = kj::Own<kj::PromiseFulfiller<void>>;
+
+  void WakeInNextSlice();
+  void WakeNext();
+
   Host& host_;
   // The time of the loop's timer, which changes only when the loop reads its sockets.
   kj::TimePoint look_;
   absl::Time ends_ = absl::InfiniteFuture();
   absl::Time asked_ = absl::InfinitePast();
   size_t turns_in_no_time_ = 0;
+  // The actors that wait for a slice. Each actor is in at most one of these lists.
+  std::deque<Waiter> due_;        // Have waited since before the present slice began.
+  std::vector<Waiter> arrived_;   // Began to wait in the present slice, without having run a turn.
+  std::vector<Waiter> have_run_;  // Began to wait in the present slice, after a turn.
+  bool waking_ = false;           // A task wakes the actors, now or in the next slice.
+  Tasks tasks_;
 };
 
 }  // namespace troupe
