@@ -242,6 +242,7 @@ bool Activation::HasWork() const {
 // actor, only calls of that transaction may run.
 std::optional<size_t> Activation::NextLetter() const {
   if (lock_.locked()) {
+    if (!mailbox_.HasCallOfTransaction(kept_.lock->id)) return std::nullopt;
     return mailbox_.Find([this](const InboundCall& call) { return lock_.HeldBy(call); });
   }
   if (mailbox_.empty()) return std::nullopt;

@@ -10,10 +10,27 @@ const InboundCall* Mailbox::FirstCall() const {
   return letters_.empty() ? nullptr : letters_.front().call.get();
 }
 
+void Mailbox::CountIn(const InboundCall& call) {
+  calls_of_clients_ += !IsFromActor(call);
+  if (call.header().transaction == nullptr) return;
+  if (by_transaction_ == nullptr) {
+    by_transaction_ = std::make_unique<absl::flat_hash_map<Id128, size_t>>();
+  }
+  ++(*by_transaction_)[call.header().transaction->id];
+}
+
+void Mailbox::CountOut(const InboundCall& call) {
+  calls_of_clients_ -= !IsFromActor(call);
+  if (call.header().transaction == nullptr) return;
+  const auto count = by_transaction_->find(call.header().transaction->id);
+  if (--count->second == 0) by_transaction_->erase(count);
+  if (by_transaction_->empty()) by_transaction_ = nullptr;
+}
+
 void Mailbox::Put(kj::Own<InboundCall> call) {
   first_deadline_ = std::min(first_deadline_, call->deadline());
   has_returned_ |= self_.OwnLink(*call) != nullptr;
-  calls_of_clients_ += !IsFromActor(*call);
+  CountIn(*call);
   letters_.push_back({kj::mv(call), {}});
 }
 
@@ -32,7 +49,8 @@ bool Mailbox::PutNotice() {
 Mailbox::Letter Mailbox::Take(size_t index) {
   auto letter = kj::mv(letters_[index]);
   letters_.erase(letters_.begin() + static_cast<ptrdiff_t>(index));
-  if (letter.call.get() != nullptr) calls_of_clients_ -= !IsFromActor(*letter.call);
+  if (letter.call.get() != nullptr) CountOut(*letter.call);
+  if (index < last_match_) --last_match_;
   if (letter.notice) notice_waits_ = false;
   if (letter.reminder()) reminder_waits_ = false;
   if (index < skipped()) {
@@ -62,11 +80,19 @@ std::optional<size_t> Mailbox::Find(Matches matches) const {
   return std::nullopt;
 }
 
+bool Mailbox::Contains(Matches matches) const {
+  const InboundCall* last = last_match_ < size() ? letters_[last_match_].call.get() : nullptr;
+  if (last != nullptr && matches(*last)) return true;
+  const std::optional<size_t> found = Find(kj::mv(matches));
+  last_match_ = found.value_or(0);
+  return found.has_value();
+}
+
 std::vector<kj::Own<InboundCall>> Mailbox::TakeCalls(Matches matches) {
   std::vector<kj::Own<InboundCall>> out;
   std::erase_if(letters_, [&](Letter& letter) {
     if (letter.call.get() == nullptr || !matches(*letter.call)) return false;
-    calls_of_clients_ -= !IsFromActor(*letter.call);
+    CountOut(*letter.call);
     out.push_back(kj::mv(letter.call));
     return true;
   });
@@ -87,25 +113,31 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeReturned(
 
 std::vector<kj::Own<InboundCall>> Mailbox::TakeLate(
     absl::Time now, kj::Function<void(kj::Own<InboundCall>&)> pass_on) {
-  for (auto& letter : letters_) {
-    if (letter.call.get() == nullptr) continue;
-    calls_of_clients_ -= !IsFromActor(*letter.call);
-    pass_on(letter.call);
-    calls_of_clients_ += !IsFromActor(*letter.call);
-  }
-  auto late = TakeCalls([now](const InboundCall& call) { return call.deadline() <= now; });
+  std::vector<kj::Own<InboundCall>> late;
   first_deadline_ = absl::InfiniteFuture();
-  for (const auto& letter : letters_) {
-    if (letter.call.get() != nullptr) {
-      first_deadline_ = std::min(first_deadline_, letter.call->deadline());
+  std::erase_if(letters_, [&](Letter& letter) {
+    auto& call = letter.call;
+    if (call.get() == nullptr) return false;
+    if (call->deadline() <= now) {
+      CountOut(*call);
+      pass_on(call);
+      if (call->deadline() <= now) {
+        late.push_back(kj::mv(call));
+        return true;
+      }
+      CountIn(*call);
     }
-  }
+    first_deadline_ = std::min(first_deadline_, call->deadline());
+    return false;
+  });
+  if (!late.empty()) RestartSearch();
   return late;
 }
 
 std::deque<Mailbox::Letter> Mailbox::TakeAll() {
   reminder_waits_ = notice_waits_ = false;
   calls_of_clients_ = 0;
+  by_transaction_ = nullptr;
   RestartSearch();
   return std::exchange(letters_, {});
 }

@@ -13,6 +13,7 @@
 #include <variant>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/time/time.h"
 #include "kj/function.h"
 #include "troupe/actors/activation/actor_self.h"
@@ -61,6 +62,14 @@ class Mailbox {
   using Matches = kj::Function<bool(const InboundCall& call)>;
   // Returns the index of the first call that matches.
   std::optional<size_t> Find(Matches matches) const;
+  // Returns true if a call matches. Tries the call that has matched last time first, so asking the
+  // same question before each turn costs little.
+  bool Contains(Matches matches) const;
+  // These two functions say without a search whether calls of transactions wait here.
+  bool HasCallOfTransaction() const { return by_transaction_ != nullptr; }
+  bool HasCallOfTransaction(const Id128& id) const {
+    return by_transaction_ != nullptr && by_transaction_->contains(id);
+  }
   // Removes and returns all calls that match, in order.
   std::vector<kj::Own<InboundCall>> TakeCalls(Matches matches);
   // Removes and returns the calls for which a running turn of this actor waits: the turn has called
@@ -78,7 +87,7 @@ class Mailbox {
 
   // No waiting call has a deadline before this time.
   absl::Time first_deadline() const { return first_deadline_; }
-  // Removes and returns the calls whose deadline has passed. Before that, passes each call to
+  // Removes and returns the calls whose deadline has passed. Before that, passes each of them to
   // `pass_on`, which may replace it by a repeat of the same call with a later deadline.
   std::vector<kj::Own<InboundCall>> TakeLate(absl::Time now,
                                              kj::Function<void(kj::Own<InboundCall>&)> pass_on);
@@ -91,8 +100,15 @@ class Mailbox {
     std::map<ActorId, size_t> by_caller;  // How many of the entries are calls by each actor.
   };
 
+  // Update the counts below when a call enters or leaves the mailbox.
+  void CountIn(const InboundCall& call);
+  void CountOut(const InboundCall& call);
+
   const ActorSelf& self_;
   std::deque<Letter> letters_;
+  // The number of waiting calls of each transaction. Null if there are none.
+  std::unique_ptr<absl::flat_hash_map<Id128, size_t>> by_transaction_;
+  mutable size_t last_match_ = 0;  // The index at which Contains() has found a call last time.
   size_t calls_of_clients_ = 0;
   std::unique_ptr<Skipped> skipped_;  // Null if no entry is skipped.
   absl::Time first_deadline_ = absl::InfiniteFuture();

@@ -81,6 +81,7 @@ void TransactionLock::Take(const TransactionStamp& stamp) {
   until_ = since_ + stamp.limit;
   asking_ = false;
   decided_ = std::nullopt;
+  if (!mailbox_.HasCallOfTransaction()) return;
   // Refuse the calls of younger transactions that wait here. The present transaction may later have
   // to wait for one of the younger ones at another actor, and then both would wait for each other.
   auto waiting = mailbox_.TakeCalls([this](const InboundCall& call) {
@@ -209,6 +210,7 @@ void TransactionLock::Release(const InboundCall& call, const LockName& name) {
       AskFirst();
     }
   }
+  if (!mailbox_.HasCallOfTransaction(name.id)) return;
   auto waiting = mailbox_.TakeCalls([&name](const InboundCall& call) {
     return call.header().transaction != nullptr && call.header().transaction->id == name.id;
   });

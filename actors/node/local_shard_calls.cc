@@ -217,7 +217,7 @@ bool LocalShard::TurnsNeed(const Mailbox& mailbox) const {
   const auto awaited = [this](const InboundCall& call) {
     return call.header().by_actor || Awaited(call) || DelaysDrain(call.header(), worker_.map());
   };
-  return mailbox.Find(awaited).has_value() && activations_.AnyRunning();
+  return mailbox.Contains(awaited) && activations_.AnyRunning();
 }
 
 void LocalShard::Give(kj::Own<InboundCall> call, const ActorType& type) {
