@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "troupe/actors/activation/turn.h"
-#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 namespace {
@@ -13,9 +12,6 @@ namespace {
 // as the turn of a notice.
 constexpr uint16_t kReminderTurn = 1;
 constexpr uint16_t kNoticeTurn = 2;
-// While a shard is paused, for example for a backup, the timers of its actors wait. This is how
-// often a waiting timer checks whether the pause has ended.
-constexpr absl::Duration kLookForEndOfPause = absl::Milliseconds(20);
 
 }  // namespace
 
@@ -24,9 +20,8 @@ constexpr absl::Duration kLookForEndOfPause = absl::Milliseconds(20);
 void Activation::OnTimer(kj::Own<ActorTimer::Entry> entry) {
   if (self_.stopped) return;
   if (self_.shard.paused()) {
-    tasks_.add(self_.host.timer()
-                   .afterDelay(ToKj(kLookForEndOfPause))
-                   .then([this, entry = kj::mv(entry)]() mutable { OnTimer(kj::mv(entry)); }));
+    tasks_.add(self_.shard.PauseEnded().then(
+        [this, entry = kj::mv(entry)]() mutable { OnTimer(kj::mv(entry)); }));
     return;
   }
   // The mailbox needs no limit here, because an actor has at most kTimersMax timers.

@@ -59,7 +59,8 @@ class ActivationShard {
   virtual std::string WhyNoRoom() const = 0;
 
   // Returns true while no new work may begin, for example because a backup is being made.
-  virtual bool paused() const { return false; }
+  virtual bool paused() const = 0;
+  virtual kj::Promise<void> PauseEnded() = 0;  // Must be called only while paused() is true.
 
   virtual bool moving() const = 0;  // True while the shard is being handed over to another primary.
   // Returns true if a running method of an actor in this shard may be waiting for one of the calls

@@ -106,9 +106,19 @@ bool RecordRoom::RefuseIfFilled(kj::Own<InboundCall>& call) {
       " has already made ", of_turn,
       " calls that change this actor, and the actor has no room for more call records: divide the "
       "calls among several turns, or pass a list in one call",
-      has_older ? kept_.records.DescribeUndone(self_.Now()) : "");
+      has_older ? DescribeUndone() : "");
   calls_.EndLate(kj::mv(call), why);
   return true;
+}
+
+// Describes the records from before failovers of their callers. That needs a look at all records,
+// so thousands of calls that are refused together get the same text.
+const std::string& RecordRoom::DescribeUndone() {
+  const absl::Time now = self_.Now();
+  if (undone_ == nullptr || now >= undone_->made + kMakeRoomEvery) {
+    undone_ = std::make_unique<Description>(Description{now, kept_.records.DescribeUndone(now)});
+  }
+  return undone_->text;
 }
 
 std::string RecordRoom::WhyFull() const {

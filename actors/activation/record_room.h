@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -56,9 +57,15 @@ class RecordRoom {
   void Look(absl::Time now);
 
  private:
+  struct Description {
+    absl::Time made;
+    std::string text;
+  };
+
   bool HasRoomFor(const InboundCall& call) const;
   bool IsLargestCaller(const ActorId& caller) const;
   bool IsFilledByCallerOf(const InboundCall& call) const;
+  const std::string& DescribeUndone();
   void NoteDropped(size_t count_before);
   void AskSilentCallers(absl::Time now);
   void AskMark(const ActorId& caller);
@@ -75,6 +82,7 @@ class RecordRoom {
   uint64_t largest_ = 0;
   absl::Time made_room_ = absl::InfinitePast();
   absl::Time asked_ = absl::InfinitePast();
+  std::unique_ptr<Description> undone_;  // The last result of DescribeUndone(), or null.
 };
 
 }  // namespace troupe

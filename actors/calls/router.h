@@ -137,7 +137,7 @@ class Router {
   void Complete(kj::Own<Outgoing> call, CallOutcome&& outcome);
   void End(Outgoing& call, kj::Exception&& error);
   void PumpStalled();
-  void RetryLater();
+  void RetryLater(size_t lanes = 0);
   void WatchDeadlines();
   void Expire();
   std::string Explain(const Outgoing& call) const;

@@ -13,6 +13,8 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kRetryPause = absl::Milliseconds(5);
+// With many stalled lanes, the pause is longer, so that the attempts leave time for other work.
+constexpr absl::Duration kRetryPausePerLane = absl::Microseconds(5);
 constexpr absl::Duration kBeginsAnew = absl::Seconds(1);
 
 // Returns false if the call must run only after another call (P6.25), but the node at the other end
@@ -127,14 +129,18 @@ void Router::PumpStalled() {
   }
 }
 
-void Router::RetryLater() {
-  if (retrying_) return;
-  retrying_ = true;
-  tasks_.add(host_.timer().afterDelay(ToKj(kRetryPause)).then([this] {
-    retrying_ = false;
-    if (!stalled_.empty() && map()) surroundings_.NeedNewerMap(map()->version);
-    PumpStalled();
-    if (!stalled_.empty()) RetryLater();
+// `lanes` is the number of lanes that the previous attempt has tried.
+void Router::RetryLater(size_t lanes) {
+  if (std::exchange(retrying_, true)) return;
+  const absl::Duration pause = std::max(kRetryPause, lanes * kRetryPausePerLane);
+  tasks_.add(host_.timer().afterDelay(ToKj(pause)).then([this] {
+    const size_t tried = stalled_.size();
+    {
+      KJ_DEFER(retrying_ = false);
+      if (tried > 0 && map()) surroundings_.NeedNewerMap(map()->version);
+      PumpStalled();
+    }
+    if (tried > 0) RetryLater(tried);
   }));
 }
 

@@ -49,6 +49,11 @@ class Activations {
   // Calls SecureCheckpoint() of each activation. Returns how many of these calls returned false.
   size_t SecureCheckpoints();
 
+  // While `troupe backup` pauses the shard, the timers that are due wait for the promise of
+  // PauseEnded(). OnPauseEnded() resolves these promises.
+  kj::Promise<void> PauseEnded();
+  void OnPauseEnded();
+
   void SetSuspended(const ActorId& actor, bool suspended);
   const std::set<ActorId>& suspended() const { return suspended_; }
 
@@ -76,6 +81,7 @@ class Activations {
   // When each idle activation reaches its idle timeout.
   DueHeap idle_;
   std::set<ActorId> suspended_;
+  std::vector<kj::Own<kj::PromiseFulfiller<void>>> wait_for_pause_;  // One for each due timer.
   // Removed activations, which are destroyed a little later, because their code may be running now.
   std::vector<kj::Own<Activation>> removed_;
   Sweep sweep_{[this] {

@@ -147,6 +147,7 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   const ReplicaMutations& mutations() const override { return mutations_; }
   std::string WhyNoRoom() const override { return replica_.WhyNoRoom(); }
   bool paused() const override { return export_.paused(); }
+  kj::Promise<void> PauseEnded() override { return activations_.PauseEnded(); }
   void LookAfter(Activation& activation) override {
     activations_.LookAfter(activation);
     worker_.MarkDue(shard_);

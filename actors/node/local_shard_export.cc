@@ -88,6 +88,7 @@ void LocalShard::Export(kj::Own<InboundCall> call) {
 
 void LocalShard::EndPause() {
   export_.EndPause();
+  activations_.OnPauseEnded();
   Unpark();
 }
 

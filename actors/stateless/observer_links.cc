@@ -33,9 +33,9 @@ void ObserverLinks::Claim(uint64_t session, Link& link, const Id128& secret) {
   auto& claimed = links_[session];
   claimed.link = &link;
   claimed.client = client;
-  auto [at, fresh] = session_of_.try_emplace(client, session);
-  const uint64_t other = std::exchange(at->second, session);
-  if (!fresh) EndCalls(other);
+  auto& sessions = sessions_of_[client];
+  sessions.push_back(session);
+  if (sessions.size() > 1) EndCalls(sessions[sessions.size() - 2]);
 }
 
 // Forgets a link. If its client has another link, calls to the client's observers go by that one
@@ -43,13 +43,9 @@ void ObserverLinks::Claim(uint64_t session, Link& link, const Id128& secret) {
 void ObserverLinks::Close(uint64_t session) {
   auto it = links_.find(session);
   if (it == links_.end()) return;
-  const Id128 client = it->second.client;
-  if (session_of_.at(client) == session) {
-    session_of_.erase(client);
-    for (const auto& [other, link] : links_) {
-      if (other != session && link.client == client) session_of_[client] = other;
-    }
-  }
+  const auto sessions = sessions_of_.find(it->second.client);
+  std::erase(sessions->second, session);
+  if (sessions->second.empty()) sessions_of_.erase(sessions);
   EndCalls(session);
   links_.erase(session);
 }
@@ -90,14 +86,14 @@ std::optional<std::string> ObserverLinks::NoRoomFor(const ClientLink& link, size
 }
 
 std::optional<uint64_t> ObserverLinks::Call(kj::Own<InboundCall> call, const ObserverKey& key) {
-  auto known = session_of_.find(key.client);
-  if (known == session_of_.end()) {
+  auto known = sessions_of_.find(key.client);
+  if (known == sessions_of_.end()) {
     call->Finish(
         Disconnected(absl::StrCat("the client of observer ", call->header().actor.ToString(),
                                   " is not connected to node ", node_)));
     return std::nullopt;
   }
-  const uint64_t session = known->second;
+  const uint64_t session = known->second.back();
   auto& link = links_.at(session);
   const size_t bytes = call->params().size_bytes() + kUnansweredCallBytes;
   if (auto full = NoRoomFor(link, bytes)) {

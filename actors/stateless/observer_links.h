@@ -24,6 +24,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/time/time.h"
@@ -109,7 +110,8 @@ class ObserverLinks {
   const std::string node_;
   const ObserverLimits limits_;
   std::map<uint64_t, ClientLink> links_;  // Links by session.
-  absl::flat_hash_map<Id128, uint64_t> session_of_;
+  // The sessions of each client. Calls to its observers go to the last one.
+  absl::flat_hash_map<Id128, std::vector<uint64_t>> sessions_of_;
   absl::flat_hash_map<uint64_t, Sent> calls_;  // Unanswered calls by number.
   std::set<std::pair<absl::Time, uint64_t>> due_;
   uint64_t next_number_ = 1;  // Number of the next call, unique among all links.
