@@ -53,8 +53,11 @@ struct Step {
   // Returns a new actor for each item. The actors are spread over all shards.
   template <typename Interface>
   typename Interface::Ref Item(uint64_t i) const {
+    return client.Get<Interface>(absl::StrCat(ItemPrefix(), i));
+  }
+  std::string ItemPrefix() const {
     const std::string& key = pair.driver().id().key;
-    return client.Get<Interface>(absl::StrCat(key.substr(1, key.size() - 2), "/", i));
+    return key.substr(1, key.size() - 2) + "/";
   }
 };
 
@@ -86,6 +89,9 @@ Task<void> ReadsInTurn(const Step& step) { return step.pair.Looks(step.count); }
 Task<void> ChangesInTurn(const Step& step) { return step.pair.Adds(step.count); }
 Task<void> ChangesAtOnce(const Step& step) { return step.pair.Adds(step.count, step.count); }
 Task<void> ToldInTurn(const Step& step) { return step.pair.Tells(step.count); }
+Task<void> CalleesOfOne(const Step& step) {
+  return step.pair.driver().Spreads(step.ItemPrefix(), step.count);
+}
 Task<void> ChildrenOfOne(const Step& step) { return step.pair.driver().Raise(step.count); }
 
 // Runs `work` for each item while the target is blocked, so the calls to the target pile up.
@@ -177,6 +183,22 @@ Task<void> TellersOfOne(const Step& step) {
   co_await arrived;
 }
 
+// Like TellersOfOne(), but the calls wait because a transaction has locked the target.
+Task<void> TellersOfLocked(const Step& step) {
+  auto& target = step.pair.target();
+  const ItemWork tell = [&](uint64_t i) { return step.Item<Driver>(i).Tells(target, 1, {}); };
+  auto body = [&](troupe::Transaction& transaction) -> Task<void> {
+    co_await transaction.Get<Target>(target.id().key).Add(0);
+    co_await ForEachItem(step, tell);
+  };
+  auto ended =
+      step.client.Transact(body, {.limit = absl::Minutes(1), .deadline = troupe::kDeadlineMax});
+  co_await ended;
+  auto arrived = Until(
+      step, [&target] { return target.Look(); }, step.count);
+  co_await arrived;
+}
+
 struct Slope {
   const char* name;
   Task<void> (*run)(const Step&);
@@ -203,7 +225,9 @@ constexpr Slope kSlopes[] = {
     {"actors", NewActors},
     {"callers_of_one", CallersOfOne},
     {"callers_at_once", CallersAtOnce, Distance::kSameShard, kCallsBound},
-    {"tellers_of_one", TellersOfOne}};
+    {"tellers_of_one", TellersOfOne},
+    {"tellers_of_locked", TellersOfLocked},
+    {"callees_of_one", CalleesOfOne, Distance::kSameShard, kCallsBound}};
 
 // Returns the CPU time that the nodes and the client have used so far. CPU time measures the cost
 // better than elapsed time, which also includes waits for other programs and for round trips.

@@ -35,6 +35,9 @@ interface Driver $Troupe.actor(state = "DriverState") {
   # watch() watches the target, and then adds 1 to it, so the client sees that the watch has begun.
 
   notices @5 () -> (count :UInt64) $Troupe.readOnly;  # Fails if a watch was refused.
+
+  spreads @6 (prefix :Text, count :UInt64) -> ();
+  # spreads() adds 1 to `count` targets at the same time. Their keys begin with `prefix`.
 }
 struct DriverState {
   notices @0 :UInt64;

@@ -62,6 +62,13 @@ class DriverActor final : public Driver::Actor {
       co_await target.Add(1);
     }
   }
+  Task<void> Spreads(std::string prefix, uint64_t count) override {
+    std::vector<Task<uint64_t>> calls;
+    for (uint64_t i = 0; i < count; ++i) {
+      calls.push_back(context().Get<Target>(prefix + std::to_string(i)).Add(1));
+    }
+    for (auto& call : calls) co_await call;
+  }
   Task<void> Tells(Target::Ref target, uint64_t count, Bell::Ref bell) override {
     for (uint64_t i = 0; i < count; ++i) context().Tell(target).Take(1);
     if (bell) context().Tell(target).Ring(bell);

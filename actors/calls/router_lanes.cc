@@ -1,5 +1,6 @@
 // Router, part three: sends the calls of each lane, that is, of one caller to one actor, in the
 // order in which the caller made them. Sends calls again that did not run.
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"

@@ -171,5 +171,20 @@ TEST_F(RouterTest, SendsAnyNumberOfCallsThatAreRefusedAtOnce) {
   EXPECT_EQ(router_.outstanding(), 0u);
 }
 
+TEST_F(RouterTest, TriesManyStalledLanesLessOftenButAtOnceWithANewMap) {
+  MoveTo(kElsewhere);
+  std::vector<kj::Promise<Payload>> calls;
+  for (int i = 0; i < 10'000; ++i) {
+    CallHeader header{.actor = {kType, std::to_string(i)}, .interface_id = 1};
+    calls.push_back(caller_.Call(std::move(header), EmptyResults(),
+                                 host_.clock().Now() + absl::Minutes(1), &sequence_));
+  }
+  world_.RunFor(absl::Milliseconds(500));
+  EXPECT_GE(map_pulls_, 5);  // The router asks for a newer map once per attempt.
+  EXPECT_LE(map_pulls_, 15);
+  MoveTo(kThisNode);
+  EXPECT_EQ(arrived_.size(), 10'000u);
+}
+
 }  // namespace
 }  // namespace troupe
