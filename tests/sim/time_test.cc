@@ -101,6 +101,18 @@ TEST_P(TimeTest, ATimerRunsItsTurnsInItsRhythm) {
   EXPECT_EQ(Look("x").ticked, ticked);
 }
 
+TEST_P(TimeTest, ATimerThatWasDueDuringABackupGoesOnAfterIt) {
+  HostClerks();
+  Start({"a", "b", "c"});
+  Tick("x", absl::Milliseconds(1));
+  ExportedActors backup;
+  ClusterExport exported(*client_, backup);
+  Finish(exported.Run());
+  const uint64_t ticked = Look("x").ticked;
+  cluster_->Run(absl::Milliseconds(100));
+  EXPECT_GT(Look("x").ticked, ticked + 10);
+}
+
 TEST_P(TimeTest, TurnsOfATimerThatTakeLongNeverOverlap) {
   HostClerks();
   Start({"a", "b", "c"});
