@@ -18,6 +18,9 @@ void TurnSlice::WakeInNextSlice() {
     for (auto* waiters : {&arrived_, &have_run_}) {
       for (Waiter& waiter : std::exchange(*waiters, {})) due_.push_back(kj::mv(waiter));
     }
+    // Begin a new slice, because calls from the sockets may have used up the present one.
+    look_ = host_.timer().now();
+    ends_ = host_.clock().Now() + kTurnSlice;
     WakeNext();
   }));
 }
@@ -26,9 +29,13 @@ void TurnSlice::WakeInNextSlice() {
 // slice, the work would grow with the square of their number.
 void TurnSlice::WakeNext() {
   if (!due_.empty() && !over()) {
+    // KJ runs the continuations of these two promises in this order, and before the events that are
+    // already queued. With evalLater(), new calls would get most of the slice.
+    auto woken = kj::newPromiseAndFulfiller<void>();
+    tasks_.add(woken.promise.then([this] { WakeNext(); }));
     due_.front()->fulfill();
     due_.pop_front();
-    return tasks_.add(kj::evalLater([this] { WakeNext(); }));  // Runs after the woken actor.
+    return woken.fulfiller->fulfill();
   }
   waking_ = !due_.empty() || !arrived_.empty() || !have_run_.empty();
   if (waking_) WakeInNextSlice();

@@ -75,5 +75,39 @@ TEST_F(TurnSliceTest, AnActorWithManyTurnsLetsTheOthersRunAfterOneSlice) {
   EXPECT_LT(std::ranges::find(ran_, 2) - ran_.begin(), 25);
 }
 
+TEST_F(TurnSliceTest, WaitingActorsRunThoughNewCallsUseUpEachSlice) {
+  world_.RunFor(absl::Milliseconds(1));
+  Start(std::vector<int>(100, 1));
+  // Like a connection that always has another call, which runs if the slice is not over.
+  auto connection = [this]() -> Task<void> {
+    for (int round = 0; round < 10; ++round) {
+      while (!slice_.over()) Spend(host_.clock(), Work::kTurn);
+      auto next_round =
+          host_.timer().afterDelay(-1 * kj::NANOSECONDS);  // Before the slice's timer.
+      co_await next_round;
+    }
+    EXPECT_EQ(ran_.size(), 100u);
+  };
+  ASSERT_TRUE(host_.PostControl([&] { actors_.push_back(connection()); }));
+  world_.RunFor(absl::Seconds(1));
+}
+
+TEST_F(TurnSliceTest, WaitingActorsRunBeforeTheQueuedEventsOfNewCalls) {
+  world_.RunFor(absl::Milliseconds(1));
+  Start(std::vector<int>(35, 1));
+  auto connection = [this]() -> Task<void> {
+    auto next_round = host_.timer().afterDelay(0 * kj::SECONDS);
+    co_await next_round;
+    for (int call = 0; call < 100; ++call) {
+      auto queued = kj::evalLater([] {});
+      co_await queued;
+      if (!slice_.over()) Spend(host_.clock(), Work::kTurn, 16);
+    }
+    EXPECT_EQ(ran_.size(), 35u);
+  };
+  ASSERT_TRUE(host_.PostControl([&] { actors_.push_back(connection()); }));
+  world_.RunFor(absl::Seconds(1));
+}
+
 }  // namespace
 }  // namespace troupe
