@@ -50,7 +50,8 @@ void Activation::BeginOwnTurn(TurnKind kind, Id128 id, const std::vector<ChainLi
 void Activation::StartMutating(kj::Own<InboundCall> call) {
   const auto& header = call->header();
   const bool checkpointed = self_.InfoOf(*call).checkpointed && header.transaction == nullptr;
-  if (!checkpointed) object_.Checkpoint();
+  // The error of an earlier checkpoint fails this turn, which must not undo newer steps.
+  if (!checkpointed || object_.has_checkpoint_error()) object_.Checkpoint();
   const bool unstaged = kept_.StageUnlessSimple();
   BeginTurn(TurnKind::kCall, call->deadline());
   turn_->checkpointed = checkpointed;
@@ -250,7 +251,8 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
       unsaved = object_.Save(turn_->state_before ? *turn_->state_before : *kept_.state);
     }
     undo = unsaved != nullptr;  // A state that cannot be saved is a failure of the turn.
-    if (failure == nullptr) failure = kj::mv(unsaved);
+    // If steps are lost, the caller must learn that, even if the method has failed, too.
+    if (failure == nullptr || (undo && turn_->checkpointed)) failure = kj::mv(unsaved);
   }
   for (auto& waiting : turn_->nested.Close()) mailbox_.Put(kj::mv(waiting));
   auto retired = std::move(turn_);

@@ -162,9 +162,9 @@ TEST_P(CheckpointedTest, KeepsTheErrorOfLostStepsThoughALaterCheckpointWorks) {
   TellTake();  // Fails, so the actor loses its steps.
   log_.tells_steps = true;
   cluster_->Await(At("teller").TellMany("x", 1));
-  cluster_->Run(absl::Seconds(15));
+  cluster_->Run(absl::Seconds(1));
   EXPECT_THAT(ErrorOfStep(""), HasSubstr("a checkpoint has failed"));
-  EXPECT_EQ(ValueOf("x"), 1u);
+  EXPECT_EQ(ValueOf("x"), 1u);  // The told step has got a checkpoint, and stays.
 }
 
 TEST_P(CheckpointedTest, IsInABackup) {
@@ -209,6 +209,12 @@ TEST_P(CheckpointedResumeTest, GoesBackIfAnotherMethodGetsTheErrorOfACheckpoint)
   FailOneCheckpoint();
   EXPECT_THAT(ErrorOf(At("x").Add(1).AsPromise().ignoreResult()),
               HasSubstr("a checkpoint has failed"));
+  EXPECT_EQ(ValueOf("x"), 10u);
+}
+
+TEST_P(CheckpointedResumeTest, SaysThatItGoesBackIfAStepAndItsTrialBothFail) {
+  log_.save_fails = true;
+  EXPECT_THAT(ErrorOfStep("fail"), HasSubstr("a checkpoint has failed"));
   EXPECT_EQ(ValueOf("x"), 10u);
 }
 
