@@ -18,7 +18,6 @@ void TurnSlice::WakeInNextSlice() {
     for (auto* waiters : {&arrived_, &have_run_}) {
       for (Waiter& waiter : std::exchange(*waiters, {})) due_.push_back(kj::mv(waiter));
     }
-    // Begin a new slice, because calls from the sockets may have used up the present one.
     look_ = host_.timer().now();
     ends_ = host_.clock().Now() + kTurnSlice;
     WakeNext();

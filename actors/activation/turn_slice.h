@@ -36,7 +36,8 @@ class TurnSlice {
   // turn must then wait for NextLook().
   bool over() {
     const absl::Time before = std::exchange(asked_, host_.clock().Now());
-    if (const auto look = host_.timer().now(); look != look_) {
+    // While actors wait for a slice, only they begin one. So new calls do not overtake them.
+    if (const auto look = host_.timer().now(); look != look_ && !waking_) {
       look_ = look;
       ends_ = asked_ + kTurnSlice;
     }

@@ -75,21 +75,16 @@ TEST_F(TurnSliceTest, AnActorWithManyTurnsLetsTheOthersRunAfterOneSlice) {
   EXPECT_LT(std::ranges::find(ran_, 2) - ran_.begin(), 25);
 }
 
-TEST_F(TurnSliceTest, WaitingActorsRunThoughNewCallsUseUpEachSlice) {
+TEST_F(TurnSliceTest, ActorsThatGetACallLaterDoNotOvertakeThoseThatWait) {
   world_.RunFor(absl::Milliseconds(1));
   Start(std::vector<int>(100, 1));
-  // Like a connection that always has another call, which runs if the slice is not over.
-  auto connection = [this]() -> Task<void> {
-    for (int round = 0; round < 10; ++round) {
-      while (!slice_.over()) Spend(host_.clock(), Work::kTurn);
-      auto next_round =
-          host_.timer().afterDelay(-1 * kj::NANOSECONDS);  // Before the slice's timer.
-      co_await next_round;
-    }
-    EXPECT_EQ(ran_.size(), 100u);
-  };
-  ASSERT_TRUE(host_.PostControl([&] { actors_.push_back(connection()); }));
+  for (int name = 100; name < 110; ++name) {
+    world_.RunFor(absl::Milliseconds(1));
+    ASSERT_TRUE(host_.PostControl([this, name] { actors_.push_back(RunActor(name, 1)); }));
+  }
   world_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(ran_.size(), 110u);
+  EXPECT_TRUE(std::ranges::is_sorted(ran_));
 }
 
 TEST_F(TurnSliceTest, WaitingActorsRunBeforeTheQueuedEventsOfNewCalls) {
