@@ -37,8 +37,11 @@ absl::Time Activation::Look(absl::Time now) {
   if (!mailbox_.empty() && HoldsBackForMove()) RunReady();
   if (self_.stopped) return absl::InfiniteFuture();
   failures_.Look(now);
-  if (self_.used || !idle()) retirement_.active_at = now;
-  self_.used = !idle();  // The work may end long after this look.
+  // The turns of a timer do not restart the idle timeout.
+  const bool runs_timer = kept_.open() && kept_.turn->kind == TurnKind::kTimer;
+  const bool has_work = runs_timer ? !mailbox_.empty() : !idle();
+  if (self_.used || has_work) retirement_.active_at = now;
+  self_.used = has_work;  // The work may end long after this look.
   if (leaving()) ProceedToRetire();
   return NextLook(now);
 }

@@ -141,6 +141,14 @@ TEST_P(LifeTest, ATimerKeepsItActiveOnlyIfItSaysSo) {
   EXPECT_GE(Look("x").ticked, 29u);
 }
 
+TEST_P(LifeTest, ATimerWhoseTurnsTakeTimeDoesNotKeepItActive) {
+  HostClerks({.idle_timeout = absl::Seconds(61)});
+  Start({"a", "b", "c"});
+  Tick("x", absl::Seconds(10), false, 200);  // The timer's function makes 200 calls.
+  cluster_->Run(absl::Seconds(65));
+  EXPECT_EQ(office_.deactivated["x"], 1u);
+}
+
 TEST_P(LifeTest, WhoDeactivatesItselfIsMetAnewAndLosesNoCall) {
   HostClerks();
   Start({"a", "b", "c"});

@@ -234,9 +234,10 @@ TEST_P(LocalCallTest, AToldCallThatIsRefusedAfterPersistedDoesNotBlockTheNextOne
   log_.take_persists = true;
   log_.refusals = {{2, 1}};
   cluster_->Await(At("{s}a").TellMany("elsewhere", 300));
-  // The second of the 300 calls fails after Persisted(), with the error "has failed, and some of
-  // its changes stay". The other 299 calls must succeed.
+  // The second of the 300 calls fails after Persisted(). The other 299 calls must succeed.
   EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == 299; }));
+  EXPECT_THAT(cluster_->world().log().lines(),
+              ::testing::Contains(HasSubstr("has failed, and some of its changes stay")));
 }
 
 using ManyToldCallsTest = NeighborFixture;
