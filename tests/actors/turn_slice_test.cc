@@ -88,11 +88,9 @@ TEST_F(TurnSliceTest, ActorsThatGetACallLaterDoNotOvertakeThoseThatWait) {
 }
 
 TEST_F(TurnSliceTest, WaitingActorsRunBeforeTheQueuedEventsOfNewCalls) {
-  world_.RunFor(absl::Milliseconds(1));
-  Start(std::vector<int>(35, 1));
+  // Like a connection whose calls are queued in the event loop when the next slice begins.
   auto connection = [this]() -> Task<void> {
-    auto next_round = host_.timer().afterDelay(0 * kj::SECONDS);
-    co_await next_round;
+    co_await slice_.NextLook(TurnSlice::Actor::kHasWaited);
     for (int call = 0; call < 100; ++call) {
       auto queued = kj::evalLater([] {});
       co_await queued;
@@ -100,7 +98,12 @@ TEST_F(TurnSliceTest, WaitingActorsRunBeforeTheQueuedEventsOfNewCalls) {
     }
     EXPECT_EQ(ran_.size(), 35u);
   };
-  ASSERT_TRUE(host_.PostControl([&] { actors_.push_back(connection()); }));
+  world_.RunFor(absl::Milliseconds(1));
+  ASSERT_TRUE(host_.PostControl([&] {
+    ASSERT_FALSE(slice_.over());
+    actors_.push_back(connection());
+    for (int name = 0; name < 35; ++name) actors_.push_back(RunActor(name, 1));
+  }));
   world_.RunFor(absl::Seconds(1));
 }
 
