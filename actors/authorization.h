@@ -29,9 +29,10 @@
 namespace troupe {
 
 inline constexpr char kAuthorization[] = "authorization";  // The token's key in the metadata.
-// Metadata whose keys begin with this text is reserved for troupe. A node removes such entries from
-// the calls of clients, except the secret of a ref (kFacet in names/facet_key.h). Then the node
-// itself adds kCertificate or kAnonymous, if the client has a certificate or is unknown.
+// Metadata keys with this prefix are reserved for troupe. A node strips such entries from the calls
+// of clients, except kFacet (the secret of a restricted ref, see names/facet_key.h). The node then
+// adds kCertificate if the client has a certificate. If the client has neither certificate nor
+// token, the node adds kAnonymous, provided that an interceptor asks for it.
 inline constexpr char kReservedMetadata[] = "troupe-";
 // The key of the entry with the common name in the client's certificate.
 inline constexpr char kCertificate[] = "troupe-certificate";

@@ -58,8 +58,9 @@ class CallOrigin : public kj::Refcounted {
 
   // ---- Promise pipelining: calls to refs in results that have not arrived yet
 
-  // Returns the number of the call that was made last, for the argument `after` of CallEarly().
-  // Returns 0 if refs in the results of this call cannot be called before the results have arrived.
+  // Returns the number of the most recent call, to be passed as `after` to CallEarly(). Returns 0
+  // if that call does not support promise pipelining, that is, calling a ref in its results before
+  // they arrive.
   virtual uint64_t LastCall() const { return 0; }
   // Calls a ref in the results of the call `after`, before these results have arrived. `path` says
   // where the ref is in the results: each entry is the number of a pointer field. Sets

@@ -63,10 +63,10 @@ class Interceptor {
   virtual void Before(CallInfo&) {}
   // Called when the call is answered, once for each Before() that did not throw.
   virtual void After(const CallInfo&, const CallResult&) {}
-  // True if this interceptor must distinguish two kinds of calls: those that an actor makes for a
-  // client without a token and a certificate, and those that the actor makes by itself. Nodes then
-  // mark the calls of such clients (kAnonymous in authorization.h), which costs some bytes for each
-  // call.
+  // Return true if this interceptor must tell calls made on behalf of an anonymous client (no
+  // token, no certificate) from calls that actors make on their own initiative. Nodes then add the
+  // metadata entry kAnonymous (authorization.h) to the calls of such clients, which costs a few
+  // bytes per call.
   virtual bool JudgesCallers() const { return false; }
 };
 

@@ -33,8 +33,9 @@ class NodeExtension {
   // Called for each newer cluster map while the node's workers run, before any actor sees the map.
   // `self` describes this node.
   virtual void OnMap(const std::shared_ptr<const ClusterState>& map, const Introduction& self) = 0;
-  // Takes over a bulk connection (LinkKind::kBulk) whose preamble the node has read. The node
-  // closes the connection if the promise rejects, and logs the error.
+  // Takes over an incoming connection for bulk data (LinkKind::kBulk). The node has already read
+  // the connection's preamble. If the promise rejects, the node logs the error and closes the
+  // connection.
   virtual kj::Promise<void> OnBulkStream(kj::Own<kj::AsyncIoStream> stream, std::string peer) = 0;
   // Called when the node drains. The node stays until the promise resolves, but not longer than its
   // drain limit.

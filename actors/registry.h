@@ -45,8 +45,8 @@ struct ActorType {
   absl::Duration idle_timeout = kIdleTimeoutDefault;  // From `options`, the schema or the default.
   bool has_state = true;                              // True if the class has a Save().
   bool durable = false;                               // True if marked $Troupe.durable.
-  // Whether the class overrides OnActivate(), and whether it overrides OnDeactivate(). A function
-  // that is not overridden does nothing, so it is never called.
+  // True if the actor class overrides OnActivate() or OnDeactivate(), respectively. If false, the
+  // framework skips the call, because the inherited function is empty.
   bool activates = true;
   bool deactivates = true;
   std::shared_ptr<const Interceptors> interceptors;  // The program's interceptors. Never null.

@@ -42,10 +42,10 @@ struct Reminder {
   // Number of the turn (run of a method) that set this reminder. Changes if the reminder is set
   // again.
   uint64_t set_by = 0;
-  // A time that the wall clock had already reached when `due` was calculated. If a wall clock later
-  // shows a much earlier time than this, the clock was ahead back then, and `due` is calculated
-  // again. 1970 means that `due` was not calculated, but set as a fixed time. It is then never
-  // corrected.
+  // The wall-clock time at which `due` was calculated, or an earlier time. If the clock later shows
+  // a much earlier time than this, the clock must have been ahead during the calculation, and `due`
+  // is recalculated. The value UnixEpoch() means that `due` is a fixed time, which is never
+  // recalculated.
   absl::Time reckoned = absl::UnixEpoch();
 
   friend bool operator==(const Reminder&, const Reminder&) = default;

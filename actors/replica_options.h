@@ -16,9 +16,9 @@ struct ReplicaMutations;
 
 struct ReplicaOptions {
   absl::Duration lease = absl::Milliseconds(250);  // Length of a read lease (P4).
-  // After a read, a primary keeps asking the other copies for read leases for this long (P4.6). A
-  // read that arrives later finds no leases, and waits for one round trip to these copies. With
-  // InfiniteDuration, a primary always asks for leases.
+  // A primary keeps renewing its read leases from the other copies for this long after the last
+  // read (P4.6). The first read after a longer pause must wait one round trip for new leases. With
+  // InfiniteDuration, the primary renews its leases all the time.
   absl::Duration leases_after_read = absl::Minutes(1);
   absl::Duration silence_min = absl::Milliseconds(300);
   // If a copy has not acknowledged data after this time, the primary sends the data again.
@@ -35,10 +35,10 @@ struct ReplicaOptions {
   // A primary that has had too few copies in sync for this long gives up its role, if another copy
   // can become the primary (P3.10).
   absl::Duration resign_after = absl::Seconds(1);
-  // When a primary has proposed to hand over its role to another copy, and the outcome is still
-  // unknown after this time, the primary withdraws the proposal (P3.14). If the node of the primary
-  // is leaving the cluster, the handover also waits up to this time for an actor's method that runs
-  // for long.
+  // Time limit for handing the role of primary over to another copy (P3.14). If the outcome of the
+  // proposed handover is still unknown after this time, the primary withdraws the proposal. A
+  // primary whose node is leaving the cluster also waits up to this time for long-running actor
+  // methods before it hands over.
   absl::Duration move_limit = absl::Seconds(5);
   bool durable = false;  // Copies are kept on disk (P3.19).
   // If the disk of a copy takes longer than this for a write, the shard continues without that
@@ -54,9 +54,9 @@ struct ReplicaOptions {
   // If a learner (a copy that is still catching up) is further behind than this, it starts again
   // from the beginning.
   size_t learner_lag_batches_max = 16384;
-  // The shards of a worker share these two objects, which outlive the shards. Without
-  // `response_times`, the limits above are not adapted to the speed of each copy. Without
-  // `learner_slots`, primaries send data to any number of learners at once.
+  // Two optional helpers, shared by all shards of a worker. They must outlive the shards.
+  // `response_times` extends the time limits above for slow copies. `learner_slots` limits how many
+  // learners (copies that are catching up) are sent data at once.
   ResponseTimes* response_times = nullptr;
   LearnerSlots* learner_slots = nullptr;
   const ReplicaMutations* mutations = nullptr;  // Null except in tests.

@@ -68,11 +68,12 @@ class Saga {
       : work_(work), number_(number), progress_(progress) {}
   KJ_DISALLOW_COPY(Saga);
 
-  // Adds a step. `make` and `undo` are functions that take an id, make one call with this id, and
-  // return the Task of the call. Add the same steps in the same order each time that Resume() runs.
-  // troupe does not keep answers over 64 KiB. So if Resume() runs again and repeats a call that had
-  // such an answer, the step counts as failed. This step is then undone together with the steps
-  // before it.
+  // Adds a step. `make` performs the step, and `undo` reverts it. Each of them takes a call id,
+  // makes one call with this id, and returns the Task of the call. Add the same steps in the same
+  // order each time that Resume() runs.
+  // Keep the answers under 64 KiB, because troupe does not store larger ones. If Resume() runs
+  // again and needs such an answer, the step counts as failed, and is undone with all steps before
+  // it.
   template <typename Do, typename Undo>
   void Step(Do make, Undo undo) {
     steps_.push_back({Wrap(std::move(make)), Wrap(std::move(undo))});

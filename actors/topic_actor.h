@@ -26,10 +26,10 @@ namespace troupe {
 
 // These options must be the same on every node that hosts topics.
 struct TopicOptions {
-  // The size of the topic's log. The log keeps the last messages for subscribers that are slow or
-  // come back, and is written as a whole with each change of the topic. With the default, and some
-  // hundred messages per second of some hundred bytes each, the log keeps the messages of about one
-  // second. This is as long as the failover of a subscriber's node takes.
+  // Limits for the topic's log, which keeps the latest messages for subscribers that are slow or
+  // reconnect. The whole log is written with each change of the topic. At a few hundred messages
+  // per second of a few hundred bytes each, the default holds about one second of messages, which
+  // covers the failover of a subscriber's node.
   size_t messages_max = 1024;
   size_t bytes_max = 256 << 10;
   size_t subscribers_max = 1024;

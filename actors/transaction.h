@@ -75,7 +75,7 @@ class Transaction {
   RefOf<Interface> Get(std::string_view key, CallOptions options = {}) {
     return Refer<Interface>(Share(origin_), key, options);
   }
-  // Returns another ref to the actor of `ref`. Calls by the returned ref are part of the
+  // Returns a new ref to the same actor as `ref`. Calls through the new ref are part of the
   // transaction.
   template <std::derived_from<AnyRef> Ref>
   Ref Get(const Ref& ref) {

@@ -22,12 +22,13 @@ namespace troupe {
 class ActorBase;
 class ActorPages;
 
-// Limit for an encoded key. Keys are repeated in the pages through which entries are found.
+// Size limit for an encoded key. It is low, because keys are also stored in the inner pages of the
+// map's B+-tree.
 inline constexpr size_t kStateMapKeyBytesMax = 1024;
 // Limit for an encoded value. Each change of an entry replicates its whole value.
 inline constexpr size_t kStateMapValueBytesMax = 1 << 20;
-// Limits for the name of a map, and for the number of an actor's maps that have entries. Each new
-// entry replicates the list of the actor's maps.
+// Limits for the length of a map's name, and for the number of non-empty maps of an actor. They are
+// low, because adding an entry to any map replicates the list of all the actor's maps.
 inline constexpr size_t kStateMapNameBytesMax = 64;
 inline constexpr size_t kStateMapsMax = 64;
 

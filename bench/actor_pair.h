@@ -24,7 +24,7 @@ class ActorPair {
   // The client itself calls the target.
   troupe::Task<void> AddFromClient();
 
-  // Throws unless the value of the target is the sum of all calls above.
+  // Throws unless the target actor's counter equals the total that the functions above have added.
   void Check();
 
   Driver::Ref& driver() { return driver_; }

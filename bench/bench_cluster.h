@@ -29,9 +29,9 @@ class BenchCluster {
   BenchCluster(const BenchSettings& settings, std::vector<NodePlace> places,
                std::vector<std::string> arguments = {}, std::string binary = {});
 
-  // Returns a text in braces that no earlier call has returned. Actors whose keys contain this text
-  // are in one shard, which is led by the node with the index `node`. If the node has two workers,
-  // `worker` says which of them has the shard.
+  // Returns a new tag in braces, for use in actor keys. All actors whose keys contain the tag are
+  // in the same shard, and the primary of this shard is on the node with the index `node`. If that
+  // node has two worker threads, `worker` selects the one that owns the shard.
   std::string NewAffinity(size_t node = 0, size_t worker = 0);
 
   troupe::Client& client() { return *client_; }

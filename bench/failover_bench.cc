@@ -30,8 +30,8 @@ std::vector<std::string> Words() {
   return out;
 }
 
-// Whether the actors are also read. A primary then has read leases, whose end the next primary must
-// wait for.
+// Whether the benchmark also reads the actors. Reads make a primary acquire read leases, which
+// slows down a failover: the next primary must wait until they expire.
 enum class Reads : uint8_t { kNone, kBeforeEachKill };
 
 class FailoverBench {

@@ -116,7 +116,8 @@ Task<void> ToldWithBacklog(const Step& step) {
   co_await step.pair.Tells(0);
 }
 
-// Each item watches the target, and gets a notice when the target is erased.
+// Creates `step.count` actors that watch one target actor. Each gets a notice when the target is
+// erased.
 Task<void> WatchersOfOne(const Step& step) {
   auto& target = step.pair.target();
   const ItemWork watch = [&](uint64_t i) { return step.Item<Driver>(i).Watch(target); };
@@ -132,7 +133,7 @@ Task<void> WatchersOfOne(const Step& step) {
   co_await ForEachItem(step, noticed);
 }
 
-// Each item subscribes to a topic, and gets one message.
+// Subscribes `step.count` actors to one topic. Each gets one message.
 Task<void> SubscribersOfOne(const Step& step) {
   auto topic = step.client.Topic<Target>(step.pair.driver().id().key);
   const ItemWork subscribe = [&](uint64_t i) -> Task<void> {
@@ -173,7 +174,8 @@ Task<void> CallersAtOnce(const Step& step) {
   }
 }
 
-// Each item is a new actor that tells the target once. The calls of all items wait together.
+// Each of `step.count` new actors makes one one-way call (Tell()) to the same target actor. All
+// these calls pile up before the target runs them.
 Task<void> TellersOfOne(const Step& step) {
   auto& target = step.pair.target();
   const ItemWork tell = [&](uint64_t i) { return step.Item<Driver>(i).Tells(target, 1, {}); };
@@ -353,9 +355,9 @@ ClusterCost MeasureCluster(const BenchSettings& settings, ClusterSize size) {
   return {1e6 * Median(call), 1e6 * Median(idle)};
 }
 
-// Measures clusters that differ only in the member `grows`: the number of shards or of nodes.
-// Reports the cost of a call, and the idle cost for each shard or node. `end` is appended to the
-// list of measurements in the report.
+// Measures one cluster for each entry of `sizes`. `grows` selects the field that varies: the number
+// of shards or of nodes. Reports how the cost of a call, and the idle cost per shard or node, grow
+// with the size. `end` is extra text for the report's detail column.
 void MeasureClusters(const BenchSettings& settings, const std::string& name,
                      std::vector<ClusterSize> sizes, int ClusterSize::*grows,
                      const std::string& end, Report& report) {

@@ -21,12 +21,13 @@
 namespace {
 
 // The client keeps this many calls to the driver actor open, so that the driver never waits for the
-// client. More than four could overflow the driver's outbox with the Tell() calls that they make.
+// client. Each of them can queue kCallsPerTurn one-way calls in the driver's outbox, so more than
+// four could overflow it.
 constexpr size_t kOpenTurns = 3;
 constexpr double kToldAwayUs = 1e6 / 300000;
 constexpr uint64_t kHeavyBytes = 1000000;
 constexpr double kHeavyUs = 300;
-// The largest call has 8 MiB, and a part of that is not data.
+// A call may have at most 8 MiB including its headers, so the payload must be a little smaller.
 constexpr size_t kLargeCallBytes = (8 << 20) - kSinkPieceBytes;
 constexpr size_t kWindowPieces = 16;
 constexpr double kBulkOverRaw = 1 / 0.7;

@@ -22,8 +22,8 @@ constexpr char kCountsHeading[] =
     "# Instructions per operation, on Debian 12 for x86-64. `./dev bench instructions` fails if a\n"
     "# count has grown by more than 5 %. `./dev bench instructions --rewrite` writes this file.\n";
 constexpr double kCountsTolerance = 1.05;
-// Timers add instructions to some rounds, although their clock is slow (slow_clock.cc). So the
-// round with the fewest instructions counts.
+// Each measurement is repeated this often, and the lowest instruction count is used. Some rounds
+// count extra instructions because a timer fires, even with the slowed clock (slow_clock.cc).
 constexpr int kCountedRounds = 3;
 // Keeps memset() and memcpy() from using `rep stosb` and `rep movsb`, for which callgrind counts
 // one instruction for each byte.
@@ -107,8 +107,8 @@ class CountedCluster {
     return path;
   }
 
-  // Returns the file in which callgrind has counted what the worker's thread has run since the last
-  // Mark().
+  // Makes callgrind dump its instruction counts. Returns the path of the dump, which covers what
+  // the worker thread has run since the previous Mark().
   std::string Mark(ActorPair& pair) {
     pair.target().Mark().Wait(cluster_.scope());
     const std::string name = absl::StrCat("out.", ++marks_, "-");  // The thread's number follows.

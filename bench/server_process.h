@@ -40,7 +40,7 @@ class ServerProcess {
   const int port_;
 };
 
-// Returns how long all threads of a process have run on a processor; 0 means this process.
+// Returns the CPU time that all threads of the process `pid` have used. `pid` 0 is this process.
 double ProcessorSeconds(pid_t pid);
 
 // Pins the calling thread to one processor, and with it all threads and processes that it starts

@@ -44,12 +44,13 @@ struct BagOptions {
   // Each try goes to a worker that has not tried the task, as long as there is one.
   int tries = 1;
   // If true, workers run the tasks in child processes, so that no task can crash a node. False
-  // saves some microseconds for each task, and a copy of each blob, but tasks that crash at the
-  // same moment can then kill several nodes. Even with false, nodes use child processes after a
-  // worker or a child process has died, for the extra runs of `second_copies`, and if `votes` is
-  // above 1.
+  // saves a few microseconds per task and one copy of each blob, but crashing tasks can then kill
+  // several nodes at once. Even with false, nodes use child processes in three cases: after a
+  // worker or a child process has died, for the duplicate runs of slow tasks (`second_copies`), and
+  // if `votes` is above 1.
   bool isolate = true;
-  // If true, idle workers also run a task that takes much longer than the others.
+  // If true, an idle worker starts a duplicate run of a task that takes much longer than the
+  // others.
   bool second_copies = true;
   // A volunteer loses its tasks if the bag hears nothing from it for this long: 1 s to 1 hour.
   absl::Duration volunteer_silence = absl::Seconds(30);

@@ -40,8 +40,8 @@ struct Blob {
   friend auto operator<=>(const Blob&, const Blob&) = default;
 };
 
-// Bytes that nobody changes, together with a share in their owner. The bytes stay valid as long as
-// any copy of the SharedBytes exists.
+// An immutable range of bytes, with a shared pointer to the object that owns them. The bytes stay
+// valid as long as any copy of the SharedBytes exists.
 class SharedBytes {
  public:
   SharedBytes() = default;

@@ -50,7 +50,8 @@ class Blobs {
  public:
   // `client` must outlive this object and its tasks.
   explicit Blobs(Client& client);
-  // Throws FAILED if the actor's node runs no troupe::Program, or if the actor is a child.
+  // Throws FAILED if the actor's node runs no troupe::Program, or if the actor is a child of
+  // another actor.
   explicit Blobs(ActorContext& context);
   explicit Blobs(std::shared_ptr<BlobBackend> backend) : backend_(std::move(backend)) {}
 

@@ -166,8 +166,8 @@ class Membership {
   // Returns true if no other node is left that could take over from this one. Call only when there
   // is a map.
   bool IsAlone() const;
-  // Call this as long as this node may not end although it was told to. Shows the reason `why` in
-  // notice(), and logs it now and then.
+  // Call this repeatedly while this node has been told to shut down but cannot yet. Shows the
+  // reason `why` in notice(), and logs it now and then.
   void SayStays(const std::string& why);
 
   // Returns what the operator should know, for `troupe status`. Empty if there is nothing.

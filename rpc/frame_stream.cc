@@ -109,8 +109,8 @@ void FrameStream::ScheduleFlush() {
                     writing_.Clear();
                   })
                   .fork();
-  // KJ runs a forked promise even if nobody waits for it. Each flush starts after the flush before
-  // it, so it is enough to keep the promise of the newest flush.
+  // Nobody has to wait for `flushing_`, because KJ runs a forked promise by itself. Replacing the
+  // previous `flushing_` above does not cancel its flush, because the new promise waits for it.
 }
 
 kj::Promise<void> FrameStream::Flush() {
@@ -143,8 +143,8 @@ void FrameStream::EnsureRoom(size_t frame_words) {
   const size_t wanted = std::max(frame_words * kWord, kPrefixBytes);
   const size_t capacity = chunk_->words().size() * kWord;
   if (capacity - parsed_bytes_ >= wanted && capacity > filled_bytes_) return;
-  // Starts a new chunk that begins with this frame. Frames that were returned earlier keep the old
-  // chunk alive.
+  // The next frame does not fit into the current read buffer, so moves the unparsed bytes to a new
+  // buffer. Frames that were returned earlier keep the old buffer alive.
   auto fresh =
       kj::atomicRefcounted<ReadChunk>(std::max(kChunkBytes, wanted + kPrefixBytes) / kWord);
   std::memcpy(fresh->words().begin(),
@@ -154,10 +154,10 @@ void FrameStream::EnsureRoom(size_t frame_words) {
   filled_bytes_ = tail;
 }
 
-// Returns how much longer this frame took than the fastest one so far. The sender's milliseconds
-// wrap around after 49 days, so differences are taken modulo 2^32. If the sender's clock is slower
-// than ours, each frame seems to take longer than the frame before. To compensate, least_lag_ms_
-// rises steadily, at the rate kClockDrift.
+// Returns how much longer this frame was in transit than the fastest frame so far, whose lag is in
+// least_lag_ms_. `sent_ms` is the send time by the sender's clock. It wraps around after 49 days,
+// so differences are taken modulo 2^32. If the sender's clock runs slower than ours, frames seem to
+// take longer and longer. To compensate, least_lag_ms_ rises steadily, at the rate kClockDrift.
 absl::Duration FrameStream::TransitOf(uint32_t sent_ms) {
   const absl::Time now = clock_.Now();
   if (first_received_ == absl::InfinitePast()) {

@@ -26,8 +26,8 @@ namespace troupe {
 // If more bytes than this wait to be sent to a peer, the stream stops reading from that peer (see
 // ReadWhen).
 inline constexpr size_t kBacklogPause = 8 << 20;
-// Class Link itself handles frames of the kinds below this number, such as the hello. It passes all
-// other frames to its receiver.
+// Each frame has a number that says its kind. Kinds below kFirstNews, such as the hello, are
+// handled by class Link itself. Link passes frames of all other kinds to its receiver.
 inline constexpr uint16_t kFirstNews = 16;
 
 // A buffer of received bytes, into which frames point. It is freed when no frame and no stream uses
@@ -45,8 +45,8 @@ class ReadChunk : public kj::AtomicRefcounted {
 // it.
 class Frame {
  public:
-  // Limits how much may be read from a header, in multiples of the header's size. This stops a
-  // short header that claims to have very long lists.
+  // Cap'n Proto's traversal limit for a frame's header, as a multiple of the header's size. It
+  // protects against a short header that claims to contain very long lists.
   static constexpr size_t kReadingsMax = 8;
 
   Frame(uint16_t kind, absl::Duration transit, kj::Own<ReadChunk> chunk,
@@ -121,8 +121,8 @@ class FrameStream {
 
   // Resolves when everything sent so far has been handed to the operating system.
   kj::Promise<void> Flushed();
-  // Resolves when the next frame is sent. Frames that class Link handles itself, such as signs of
-  // life, do not count (see kFirstNews). Only one caller at a time.
+  // Resolves the next time that a frame is sent. Link's internal frames, such as keep-alives, do
+  // not count (see kFirstNews). Only one caller may wait at a time.
   kj::Promise<void> NextSend();
 
   uint64_t bytes_read() const { return bytes_read_; }

@@ -58,9 +58,9 @@ struct RefusalReason {
   wire::Refusal::Reason reason;
   std::string detail;
 };
-// Returns why the peer that introduced itself as `theirs` may not connect to this node (`ours`), or
-// nullopt if it may connect. The peer supports the protocol versions from `version_min` to
-// `version_max`.
+// Checks whether a peer may connect to this node. Returns the reason to refuse it, or nullopt.
+// `ours` is this node's hello, and `theirs` is the peer's. The peer supports the protocol versions
+// from `version_min` to `version_max`.
 std::optional<RefusalReason> Judge(const Introduction& ours, const Introduction& theirs,
                                    uint16_t version_min, uint16_t version_max);
 
@@ -70,8 +70,8 @@ enum class LinkEnd : uint8_t {
   kClosed,
   kReset,
   kMalformed,
-  // This side ended the link, because its bytes no longer arrived or the peer had stopped answering
-  // (P1.8).
+  // This side ended the link, because the bytes that it sent no longer reached the peer, or because
+  // the peer had stopped answering (P1.8).
   kSilent,
 };
 

@@ -28,8 +28,8 @@ void LinkPool::Want(const std::string& node, const std::string& address, Boot bo
   if (peer && peer->address == address && (boot == 0 || peer->boot == boot)) return;
   const bool learned_boot = peer && peer->address == address && peer->boot == 0;
   if (!peer) peer = std::make_unique<Peer>();
-  // An earlier Want() passed 0 (unknown) as `boot`, the number that identifies a run of the node.
-  // This call only supplies the number. That does not count as a restart, so keep the link.
+  // `boot` identifies one run of the node, so a new `boot` normally means a restart. But here the
+  // earlier Want() had passed 0 (unknown). So only store the number, and keep the link.
   if (learned_boot) {
     peer->boot = boot;
     return;

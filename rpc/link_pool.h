@@ -51,10 +51,10 @@ class LinkPool final : private Link::Receiver {
   ~LinkPool() noexcept(false);
   KJ_DISALLOW_COPY(LinkPool);
 
-  // Keeps up a link to `node` at `address` from now on. Replaces the current link if the address
-  // has changed or the node has restarted. `boot` is the number of the node's current run, or 0 if
-  // it is unknown. If you know only an address, pass the address as `node`, too. Then any node may
-  // answer at that address.
+  // From now on, keeps a link open to the node named `node` at `address`. Replaces the current link
+  // if the address has changed or the node has restarted. `boot` is the number of the node's
+  // current run, or 0 if it is unknown. If you do not know the node's name, pass the address as
+  // `node`, too. The pool then accepts whichever node answers at that address.
   void Want(const std::string& node, const std::string& address, Boot boot);
   void Forget(const std::string& node);
   // Dials now instead of waiting for the back-off to end. Does nothing if a dial is already under

@@ -48,8 +48,8 @@ class LinkPulse {
 
   bool IsNew(uint64_t read) const { return read != read_; }
   Verdict Look(const Seen& seen);
-  // Call this after sending a frame that is not a sign of life. The next check whether the link
-  // still works then comes soon.
+  // Call this after sending any frame other than a keep-alive (a sign of life). It shortens the
+  // pause until the next check of whether the link still works.
   void OnSent() { pause_ = kPulseLook; }
   // Returns the time until the next check. Sending a frame before then makes the check come sooner.
   absl::Duration wait() const { return asked_ ? kPulseLook : pause_; }

@@ -36,8 +36,8 @@ class Payload {
   // memory that the frame was read into.
   static Payload Of(kj::Own<Frame> frame);
 
-  // Copies the bytes. Use Copy() for a payload that is kept for long. Without a copy, the payload
-  // would keep the whole buffer in memory into which its frame was read.
+  // Copies the bytes. Use this for a received payload that is kept for long. A payload made with
+  // Of() would keep the frame's whole read buffer in memory.
   static Payload Copy(kj::ArrayPtr<const capnp::word> from) { return Own(CopyWords(from)); }
 
   bool empty() const { return words_.size() == 0; }

@@ -35,7 +35,8 @@ Payload SmallMessage::Finish() {
   const size_t words = capnp::computeSerializedSizeInWords(*this);
   const size_t head = words - last.size();
   uint64_t* const segment = on_heap_.back().get() + kHeadWords;
-  // A payload may be kept for long, so it must not hold a segment that is largely unused.
+  // Share the last segment with the payload only if at least 7/8 of it is used, and otherwise copy
+  // the message. A payload may be kept for long, and would keep the unused memory allocated.
   const bool full = last.size() >= last_words_ - last_words_ / 8;
   if (static_cast<const void*>(last.begin()) != segment || head > kHeadWords || !full) {
     return Payload::Of(*this);

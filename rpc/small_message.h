@@ -32,8 +32,9 @@ class SmallMessage final : public capnp::MessageBuilder {
   Payload Finish();
 
  private:
-  // Each segment on the heap has this many free words before it. Finish() writes the framing and
-  // the earlier segments there, if they fit.
+  // Each segment on the heap is allocated with this many spare words in front of it. Finish()
+  // copies the segment table and all earlier segments into the spare words of the last segment, if
+  // they fit. The message is then contiguous, although its last segment was not copied.
   static constexpr unsigned kHeadWords = kInlineWords + 8;
 
   struct Free {

@@ -9,8 +9,8 @@ namespace {
 
 using Type = kj::Exception::Type;
 
-// One of these texts takes the place of the file name in a kj::Exception. The text tells whether
-// troupe itself or the called method made the error.
+// troupe puts one of these texts into the file name field of a kj::Exception, to record where the
+// error comes from: from troupe itself, or from the called method (the callee).
 constexpr char kTroupe[] = "troupe";
 constexpr char kCallee[] = "callee";
 

@@ -18,9 +18,9 @@ namespace troupe {
 // The longest error message that is sent or stored.
 inline constexpr size_t kFailureTextBytesMax = 4 << 10;
 
-// Returns true if the called method ran and failed with this error. Returns false if troupe itself
-// made the error; then only the error message tells whether the method ran (docs/errors.md). Also
-// returns false if the method got an error of troupe from a call of its own, and only passed it on.
+// Returns true if the called method ran and failed with an error of its own. Returns false if
+// troupe itself made the error, even if the method got it from a nested call and only passed it on.
+// After false, only the error message tells whether the method ran (docs/errors.md).
 bool IsFromCallee(const kj::Exception& error);
 
 absl::Status ToStatus(const kj::Exception& exception);

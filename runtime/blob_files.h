@@ -37,7 +37,7 @@ class BlobFile {
   virtual ~BlobFile() = default;
   virtual uint64_t size() const = 0;
   virtual absl::Status Write(uint64_t offset, std::span<const std::byte> bytes) = 0;
-  // Returns when the written bytes survive a power failure. Does nothing in a temporary file.
+  // Blocks until the written bytes would survive a power failure. Does nothing in a temporary file.
   virtual absl::Status Sync() = 0;
   // Returns `size` bytes from `offset`. A large range is mapped into memory, and a small one is
   // copied. If `offset` is 0, the returned bytes are aligned to 64 bytes.
@@ -62,7 +62,7 @@ class BlobFiles {
 // use huge pages, which halves the time to fill them. Does not block.
 std::shared_ptr<std::byte> NewByteBuffer(size_t size);
 
-// Does the work of MapFile() (compute/map_file.h).
+// Returns a range of the file `path` as bytes in memory. Implements MapFile() (compute/map_file.h).
 absl::StatusOr<FileBytes> MapFileBytes(const std::string& path, uint64_t offset, uint64_t size);
 
 }  // namespace troupe

@@ -37,12 +37,14 @@ struct ThreadOptions {
 // it again. It is not a std::exception.
 using ThreadStopped = kj::CanceledException;
 
-// Takes work for the event loop of a thread. Thread-safe, and may outlive the thread.
+// A queue through which other threads hand work to one thread's event loop. Thread-safe, and may
+// outlive that thread.
 class ThreadInbox {
  public:
   virtual ~ThreadInbox() = default;
   // Runs `work` on the thread when the thread next waits. Returns false, and drops `work`, if the
-  // thread has ended. `work` must not throw. The sender limits how much work it posts.
+  // thread has ended. `work` must not throw. The queue has no size limit, so the caller must limit
+  // how much work it posts.
   virtual bool Post(kj::Function<void()> work) = 0;
 };
 

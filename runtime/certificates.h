@@ -35,7 +35,7 @@ absl::StatusOr<Certificates> ReadCertificates(const std::string& directory);
 // node.
 absl::StatusOr<Certificates> ReadNodeCertificates(const std::string& directory);
 
-// Returns when the first of the certificates expires.
+// Returns the earliest expiry time of the certificates.
 absl::Time EndOf(const Certificates& certificates);
 
 // The certificates that all threads of a process use. Thread-safe. New certificates are used for

@@ -72,9 +72,9 @@ class Host {
   // only if the loop has stopped.
   virtual bool PostControl(kj::Function<void()> work) = 0;
 
-  // Returns how long ago the loop last looked at its sockets and timers, to within 10 ms. A call
-  // takes a few nanoseconds. In simulation the result is zero, unless simulated work takes time
-  // (SimOptions::work).
+  // Returns the time since the event loop last polled its sockets and timers, to within 10 ms. A
+  // call takes a few nanoseconds. In simulation the result is zero, unless the simulation is set up
+  // so that computing takes virtual time (SimOptions::work).
   virtual absl::Duration SinceLook() const = 0;
 
   // Returns how this loop's thread has spent its time. All times are zero in simulation, and if
@@ -141,8 +141,8 @@ class Machine {
   virtual std::shared_ptr<BlobFiles> OpenBlobFiles() = 0;
 
   virtual ProcessIdentity process() const = 0;
-  // Returns what this process uses of its computer. All numbers are 0 in simulation. Takes up to a
-  // millisecond.
+  // Returns this process's use of resources, such as processor time, memory and open files. All
+  // numbers are 0 in simulation. A call takes up to a millisecond.
   virtual MachineFigures figures() const { return {}; }
   // Returns a promise that resolves when `process` has ended, which proves that the process is
   // dead. Returns nullopt if the process has already ended, or cannot be watched because it runs on

@@ -126,7 +126,8 @@ class StandardError final : public LogSink {
     return line;
   }
 
-  // Shortens long values, so that the line stays valid JSON.
+  // Formats a log line as JSON. If the line would be longer than kLineMax, shortens its values,
+  // because cutting off the end of the line would leave invalid JSON.
   static std::string JsonLine(LogLevel level, std::string_view node, std::string_view event,
                               std::span<const LogField> fields) {
     Json line = Json::Object(
@@ -136,7 +137,8 @@ class StandardError final : public LogSink {
          {"event", std::string(event)}});
     for (const LogField& field : fields) {
       const size_t room = kLineMax - std::min(kLineMax, line.text().size() + field.key.size() + 16);
-      // In JSON, a character takes up to six bytes.
+      // A value that does not fit is cut to room / 6 bytes below, because JSON escaping can turn
+      // one byte into six.
       const std::string quoted = QuotedJson(field.value);
       if (quoted.size() > room && room < 64) break;
       line.Add({{std::string(field.key),

@@ -16,8 +16,9 @@ class LogThrottle {
  public:
   LogThrottle(uint32_t messages, absl::Duration period) : messages_(messages), period_(period) {}
 
-  // If a message may be logged at `now`, returns how many were held back since the last one.
-  // Otherwise counts this message as held back, and returns nothing.
+  // Decides whether a message may be logged at `now`. If so, returns the number of messages that
+  // were suppressed since the last logged one. If not, counts this message as suppressed, and
+  // returns nullopt.
   std::optional<uint64_t> Admit(absl::Time now) {
     if (now >= period_end_) {
       period_end_ = now + period_;

@@ -17,7 +17,7 @@ struct MachineFigures {
   uint64_t files_max = 0;
   uint64_t disk_free = 0;  // Free bytes on the disk of the data directory.
   uint64_t disk_size = 0;
-  // When the first of the node's certificates expires.
+  // The earliest expiry time of the node's certificates.
   absl::Time certificates_end = absl::InfiniteFuture();
 };
 

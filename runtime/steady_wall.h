@@ -43,8 +43,8 @@ class SteadyWall {
 
   const absl::Duration patience_;
   std::optional<absl::Duration> offset_;  // Read() adds this to Clock::Now().
-  // Set after a large jump of the computer's clock: the new value for offset_, which counts only if
-  // the clock keeps the new time.
+  // Set after a large jump of the computer's wall clock: its new offset from Clock::Now(). This
+  // value replaces offset_ only if the wall clock keeps the new offset for `patience_`.
   std::optional<absl::Duration> jumped_to_;
   absl::Time jumped_at_;
 };

@@ -130,8 +130,8 @@ void WorkPool::Serve(const std::shared_ptr<State>& state) {
     ++state->free;
     job->error = kj::mv(error);
     if (job->host == nullptr) continue;
-    // Posts while holding the lock, so that the Host still exists: the caller's Waiter is destroyed
-    // before the Host, and its destructor needs the same lock.
+    // Post while holding the lock, because the lock keeps the Host alive: the Host is destroyed
+    // only after the job's Waiter, and the Waiter's destructor has to take this lock.
     job->host->PostControl([job] {
       if (job->waiter != nullptr) job->waiter->Done();
     });

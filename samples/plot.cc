@@ -150,8 +150,8 @@ std::string ColourOfShade(int shade) {
   return colour;
 }
 
-// Returns one path for each shade. Neighbours of the same shade become one line, so that the file
-// stays small.
+// Returns one SVG path for each colour of the heat map. Adjacent cells of a row that have the same
+// colour are drawn as one line, so that the file stays small.
 std::array<std::string, kShades> PathsOfShades(const HeatMap& map, double least, double most) {
   const auto shade_of = [&](size_t cell) {
     if (!std::isfinite(map.values[cell])) return -1;

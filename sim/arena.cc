@@ -69,10 +69,10 @@ bool Arena::MayLose(const std::string& name, SimDiskAfter disk) {
     return runs(voter.node) || std::find(cluster.names().begin(), cluster.names().end(),
                                          voter.node) != cluster.names().end();
   };
-  // Limits how many nodes lose their stored votes (`erased`): fewer than half the number of voters,
-  // but one is always allowed. Nodes that are not voters in `map` count too: they may belong to a
-  // new set of voters that no map shows yet, and a change of the map needs a majority of that set
-  // as well (P2.4).
+  // Limits how many nodes may lose their stored votes. The limit is just under half the number of
+  // voters, but at least one. All nodes that lost their disk (`erased`) count, not only the voters
+  // in `map`. Any of them may belong to a new set of voters that no map shows yet, and a change of
+  // the map needs a majority of that set as well (P2.4).
   auto without = erased;
   without.insert(name);
   const size_t bears = std::max<size_t>(1, (map->voters.size() - 1) / 2);
@@ -95,8 +95,8 @@ bool Arena::MayLose(const std::string& name, SimDiskAfter disk) {
     // The next map may turn a learner (a copy that is still catching up) into an in-sync copy, and
     // drop earlier copies. So a lost learner counts as a lost copy.
     for (CopyId copy : shard.learners) lost += kept(copy) ? 0 : 1;
-    // The next map may remove healthy copies from the ISR (the in-sync copies) until only min_isr
-    // copies remain. So fewer than min_isr copies may be lost.
+    // The next map may shrink the ISR (the in-sync copies) to any min_isr of its copies. At least
+    // one of those must survive, so the number of lost copies must stay below min_isr.
     return shard.state == ShardState::kLost ||
            (left > 0 && lost < map->min_isr(static_cast<ShardId>(&shard - map->shards.data())));
   });
@@ -123,8 +123,9 @@ void Arena::NoteLoss(const std::string& name, SimDiskAfter disk) {
   if (cluster.has(name)) last_voters[name] = cluster.node(name).membership().voter();
   if (!map || KeepsDisk(name, disk)) return;
   erased.insert(name);
-  // A dead node can still become a voter if its request to register is under way. No map shows that
-  // voter yet, so take its id from `last_voters`, and note it as gone.
+  // Records in `gone` that this node's votes are lost. The node may be in no map yet, and still
+  // become a voter after its death, if its request to register is under way. So its voter id is
+  // taken from `last_voters` as well as from the map.
   if (auto voter = last_voters.find(name); voter != last_voters.end()) gone.insert(voter->second);
   if (const auto* entry = map->FindNode(name)) {
     gone.insert({name, entry->storage.IsZero() ? entry->nonce : entry->storage});

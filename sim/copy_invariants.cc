@@ -128,9 +128,9 @@ void CopyInvariants::CheckTwins() {
   for (const auto& [node, primary] : present_) {
     if (!primary->serving()) continue;
     for (const auto& [other, copy] : present_) {
-      // Skips copies of other shards and other epochs. Otherwise an old primary that has not
-      // noticed its replacement would erase the progress stored in `twins_` for the new primary,
-      // and every step would compare all actors again.
+      // Compares a primary only with copies of its own shard and epoch. Without the check of the
+      // epoch, a deposed primary would reach the erase() below, and delete the record of what has
+      // already been compared for the new primary. Every step would then compare all actors again.
       if (copy->shard() != primary->shard() || copy->promised() != primary->epoch()) continue;
       const bool twin = copy != primary && Contains(primary->view().entry.isr, copy->self()) &&
                         copy->position().epoch == primary->epoch();

@@ -75,14 +75,14 @@ class CopyInvariants {
   // For each shard, the newest batch of changes that a primary has counted as stored by all in-sync
   // copies. Answers to callers may depend on these changes.
   std::map<ShardId, Mark> marks_;
-  // For each copy: the newest batch of changes that the primary had, and the newest one that the
-  // copy had, when the two were last compared.
+  // For each backup copy: how far its last comparison with the primary got. The pair has the
+  // version of the primary and the version of the backup at that time.
   std::map<std::pair<ShardId, CopyId>, std::pair<Version, Version>> twins_;
   // The number of answered calls to ledgers (test actors, ledger.h) when copies and answers were
   // last compared.
   uint64_t answered_ = 0;
-  // For each ledger, the greatest length that any answer had shown when copies and answers were
-  // last compared.
+  // For each ledger (a test actor with a list of entries): the longest list that clients had seen
+  // when the ledger's copies were last checked against the clients' answers.
   std::map<std::string, uint64_t> compared_;
 };
 

@@ -61,8 +61,8 @@ class Crowd {
   uint64_t failed() const { return failed_; }
   const std::string& last_error() const { return last_error_; }
 
-  // Returns the longest time after `since` during which every period of length kBucket had fewer
-  // than `least` answers.
+  // Measures the longest outage after `since`. Answers are counted in periods of length kBucket.
+  // Returns the length of the longest run of periods that each had fewer than `least` answers.
   absl::Duration LongestBelow(uint64_t least, absl::Time since) const;
   // Returns the average number of answers per period of length kBucket, between `from` and `to`.
   double Rate(absl::Time from, absl::Time to) const;

@@ -35,8 +35,8 @@ enum class DiaryChoice : uint8_t { kBySeed, kNever, kAlways };
 // this object.
 struct DiaryHabits {
   explicit DiaryHabits(Random random);
-  // Chooses the habits for this seed. Returns null if the run has no diaries. Uses a separate
-  // random generator, so that this function does not affect the other random choices of the seed.
+  // Chooses the behavior of the diaries (test actors) for this seed. Returns null if the run has no
+  // diaries. Uses its own random generator, so that the run's other random choices stay the same.
   static std::shared_ptr<DiaryHabits> Draw(uint64_t seed, DiaryChoice choice);
 
   bool Fails() { return random.Chance(failures); }

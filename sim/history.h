@@ -51,8 +51,9 @@ class History {
  public:
   using Number = size_t;  // Identifies an operation of this history.
 
-  // Invoke(), Return() and Refuse() record calls. In virtual time, several events may have the same
-  // time. So these functions change the recorded times a little, to keep the order of the events.
+  // Invoke() records the start of a call, Return() its answer, and Refuse() that it had no effect.
+  // In virtual time, several events may have the same time. So these functions record each event at
+  // least 1 ns after the one before, to keep the order of the events.
   Number Invoke(absl::Time now, std::string client, std::string object, std::string call,
                 std::vector<std::string> arguments);
   void Return(absl::Time now, Number number, std::string result);

@@ -124,9 +124,9 @@ bool SameStorage(const NodeEntry& node, const ClusterState& newer) {
          next->storage == node.storage;
 }
 
-// Returns the shard's entry in the map `older`, changed so that it can be compared with the map
-// `newer`. Maps name each copy by the boot number of its node. If a node has restarted and kept its
-// durable copy, the returned entry has the node's new boot number (P3.18).
+// Returns shard `id` as the map `older` has it, but with its copies named as in the map `newer`, so
+// that the two can be compared. A map names each copy by its node's boot number, which changes at
+// each restart. So a durable copy that survived a restart has a new name in `newer` (P3.18).
 ShardEntry AsNamed(ShardId id, const ClusterState& older, const ClusterState& newer) {
   ShardEntry shard = older.shards[id];
   if (!older.IsDurable(id)) return shard;
@@ -175,9 +175,9 @@ void Invariants::CompareSets(ShardId id, const ClusterState& older, const Cluste
   }
   for (CopyId copy : after.isr) {
     const NodeEntry* node = newer.FindBoot(copy);
-    // Checks only copies that were in neither the ISR nor the ELR before. A copy that was in one of
-    // these sets may become primary even on a fenced (excluded) node, if the shard has no other
-    // copy (P3.11).
+    // A copy must not join the ISR (the in-sync copies) while its node is fenced (excluded). Copies
+    // that were already in the ISR or the ELR (further copies that can become primary) are exempt:
+    // they may become primary even on a fenced node, if the shard has no other copy (P3.11).
     if (Contains(before.isr, copy) || Contains(before.elr, copy)) continue;
     if (node != nullptr && node->state != NodeState::kFenced) continue;
     wrong("a copy that joined the isr is on a node that is not up");

@@ -121,8 +121,9 @@ void Ledgers::Register(Registry& registry, std::shared_ptr<Witness> witness) {
 
 void Ledgers::OnWitness(const std::string& key, const std::string& callee, uint64_t length,
                         uint64_t hash) {
-  // A call within one shard is sent without waiting for replication (P6.24). So it does not prove
-  // that the state described by `length` and `hash` is replicated.
+  // Skips the check if the ledgers `key` and `callee` are in the same shard. A call to `callee`
+  // does not wait for that shard's own state to be replicated (P6.24). So the call's answer does
+  // not prove that the state of `key` is replicated.
   const auto map = cluster_.NewestMap();
   if (ShardOf(IdOf(key), *map) == ShardOf(IdOf(callee), *map)) return;
   ++answered_;
@@ -232,8 +233,8 @@ Ledgers::Call Ledgers::Begin(const std::string& client, const std::string& key, 
     call.order = next_order_++;
   }
   std::vector<std::string> arguments;
-  // The history records a ledger as a counter of its entries, because the linearizability checker
-  // has a model for counters.
+  // For the linearizability checker, a ledger is a counter of its entries. A read is recorded as
+  // get(), and an append as add(1), or as add(0) if the append is meant to fail.
   if (entry != 0) arguments.push_back(books_[key].failing.contains(entry) ? "0" : "1");
   call.number = history_.Invoke(cluster_.world().Now(), client, key, entry == 0 ? "get" : "add",
                                 std::move(arguments));

@@ -63,11 +63,12 @@ class Ledgers {
   // Adds the clients named in `options` to the cluster.
   Ledgers(Cluster& cluster, Random random, LedgerOptions options, Problem problem);
   ~Ledgers() noexcept(false);
-  // A callback with which the test checks that state is replicated before a call reveals it. A
-  // ledger (a test actor) invokes it when its call to the ledger `callee` has been answered.
-  // `length` and `hash` describe a state of the ledger `key` that the caller knew before that call.
-  // If `key` and `callee` are in different shards, all in-sync copies must have this state by now
-  // (P6.6, P6.24).
+  // A callback for checking this rule: an actor's call is sent only after all state that the actor
+  // has seen is replicated, except for state in the callee's own shard (P6.6, P6.24). A ledger (a
+  // test actor with a list of entries) invokes the callback after one of its calls was answered.
+  // `callee`: the ledger that was called.
+  // `key`: the ledger whose state the caller had seen before the call. It may be the caller itself.
+  // `length`, `hash`: the number of entries in that state, and their hash.
   using Witness = std::function<void(const std::string& key, const std::string& callee,
                                      uint64_t length, uint64_t hash)>;
   static void Register(Registry& registry, std::shared_ptr<Witness> witness);
@@ -118,8 +119,8 @@ class Ledgers {
   void Fact(const std::string& what, const std::string& key, uint64_t length, uint64_t hash);
   void Ended(const Call& call, const kj::Exception& exception);
   void Watch(const Call& call, kj::Promise<void> promise);
-  // Returns the key of the ledger that has this number now. When a ledger is full, a new ledger
-  // takes over its number.
+  // Clients use a fixed number of ledgers (test actors), each in a numbered slot. A full ledger is
+  // replaced by a new one. Returns the actor key of the ledger that is now in the slot `ledger`.
   std::string KeyOf(int ledger);
   std::string AnyKey();
 
@@ -129,10 +130,11 @@ class Ledgers {
   Problem problem_;
   History history_;
   std::map<std::string, Book> books_;
-  // For each ledger number, how often a new ledger has replaced the full ledger of that number.
+  // For each slot (see KeyOf()): how often its ledger became full and was replaced by a new one.
   std::map<int, int> successors_;
-  // For each client and ledger: the number (Call::order) of the client's newest append() that was
-  // answered, and the length of the ledger in that answer.
+  // Used to check that a client's appends to a ledger run in the order in which they were sent. The
+  // key is (client, ledger). The value describes the newest append() that was answered: its
+  // sequence number (Call::order), and the ledger's length in the answer.
   std::map<std::pair<std::string, std::string>, std::pair<uint64_t, uint64_t>> in_order_;
   uint64_t next_entry_ = 1;
   uint64_t next_order_ = 1;

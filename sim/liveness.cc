@@ -230,8 +230,8 @@ std::string Liveness::DescribeShard(const ShardEntry& shard, const ClusterState&
                       names(shard.learners));
 }
 
-// Returns the last time at which a fault (a cut link, a stopped node or a bad disk) struck a node
-// that the shard may need.
+// Returns the last time at which a fault (a cut link, a stopped node or a bad disk) struck a voter,
+// or a node whose copy of the shard could be primary.
 absl::Time Liveness::LastStruck(const ShardEntry& shard, const ClusterState& map) const {
   absl::Time last = absl::InfinitePast();
   const auto look = [&](const std::string& node) {

@@ -55,7 +55,8 @@ class Liveness {
     absl::Time answered;
     absl::Time hopeless;  // Last time when no majority of nodes could answer the shard's calls.
     std::string last_error;
-    // Since when the shard answers no calls, although a majority of the nodes could answer them.
+    // The time since which the shard has answered no calls, although a majority of the nodes could
+    // have answered them.
     absl::Time silent_since{};
     std::string outage{};              // During an outage: a text with the nodes that could answer.
     std::vector<std::string> story{};  // The last changes of the shard, for the report.

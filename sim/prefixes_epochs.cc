@@ -6,10 +6,10 @@
 namespace troupe::sim {
 namespace {
 
-// Tests that a new primary respects read leases that it did not grant itself. `second` has replaced
-// `first` as primary, and waits until the leases that it granted to `first` expire. Meanwhile a
-// third node gets an in-sync copy, without knowing of these leases. Then `second` is killed, and
-// the third node becomes primary.
+// Tests that a new primary waits for read leases that it never saw. `first` is the old primary,
+// which is cut off but still holds read leases. `second` has replaced it, and waits for these
+// leases to expire. Meanwhile a third node restarts empty and gets an in-sync copy. Then `second`
+// is killed. The third node becomes primary, and must wait for the leases of `first`, too.
 void LearnInLeaseWait(Stage& s, const std::string& first, const std::string& second) {
   std::string third;
   for (const auto& name : s.Others(second)) {

@@ -121,8 +121,8 @@ void Founding(Stage& s) {
     if (s.random.Chance(0.7)) s.Part({nodes.begin(), middle}, {middle, nodes.end()});
     s.Run(absl::Milliseconds(s.random.Chance(0.5) ? 100 : 3000));
     const std::string victim = s.Anyone();
-    // Kills the node only if there is no cluster map yet. Later, its loss could be more than the
-    // cluster can survive.
+    // Kills the node only while the cluster has not been created yet. Once it exists, this
+    // unchecked kill could destroy more votes or copies than the cluster can survive.
     if (cluster.has(victim) && cluster.NewestMap() == nullptr) {
       cluster.Kill(victim, s.AnyDisk());
     }

@@ -71,9 +71,9 @@ ClusterOptions DrawCluster(const RunOptions& options, Random& random) {
   cluster.node.replica.mutations = &options.replica;
   cluster.node.membership.mutations = &options.membership;
   cluster.node.replica.wall_patience = kWallPatience;
-  // Chooses how long a primary keeps renewing its read leases after a read (P4.6). Short times test
-  // that renewal stops and starts again. With the infinite time, every failover has to wait for
-  // leases to expire.
+  // Chooses how long a primary keeps renewing its read leases after a read (P4.6). With a short
+  // time, the run tests that renewal stops and starts again. With InfiniteDuration(), the primary
+  // never stops renewing, so every failover has to wait for leases to expire.
   const absl::Duration after_read[] = {absl::Milliseconds(50), absl::Milliseconds(600),
                                        ReplicaOptions().leases_after_read,
                                        absl::InfiniteDuration()};

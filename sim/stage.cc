@@ -154,10 +154,10 @@ void Stage::Kill(const std::string& name, SimDiskAfter disk) {
     });
     if (2 * static_cast<size_t>(left) <= voters->size()) return;
   }
-  // Some nodes may already have accepted a new set of voters that no map shows yet. Any node may be
-  // in this set, and a change of the cluster map also needs a majority of the set (P2.4). So the
-  // nodes that have lost their votes must be fewer than half the number of voters. One such node is
-  // always allowed, even if there are only one or two voters.
+  // Kills the node only if the nodes that have lost their votes stay fewer than half the number of
+  // voters. (One such node is always allowed.) Non-voters count, too: they may belong to a new set
+  // of voters that no map shows yet, and a change of the cluster map also needs a majority of that
+  // set (P2.4).
   const auto lost =
       std::count_if(cluster.names().begin(), cluster.names().end(), [&](const std::string& other) {
         const NodeEntry* node = map->FindNode(other);

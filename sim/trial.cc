@@ -38,8 +38,8 @@ ClusterOptions Draw(Random& random, uint64_t seed, const TrialOptions& trial) {
     link.duplicate = 0.05;
     link.reorder = 0.05;
   }
-  // With long leases, an old primary may still have valid leases when the cluster considers this
-  // primary dead and has elected a new one.
+  // Often makes read leases long. This tests the case in which an old primary still holds valid
+  // leases after the cluster has declared it dead and elected a new primary.
   if (random.Chance(0.6)) out.node.replica.lease = absl::Seconds(2 + random.Below(7));
   if (random.Chance(0.3)) out.node.replica.resend_after *= 0.2 + 2 * random.Unit();
   if (random.Chance(0.3)) out.node.replica.silence_min *= 0.5 + 3 * random.Unit();

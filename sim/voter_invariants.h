@@ -30,8 +30,8 @@ class VoterInvariants {
 
   // Checks the voters on all running nodes.
   void Step();
-  // Checks that enough voters store `chosen`, the newest version of the map that any node knows as
-  // chosen.
+  // `chosen` is the newest cluster map that any node knows to be agreed. Checks that a majority of
+  // the voters stores this map or a newer one.
   void CheckHeld(const ClusterState& chosen);
 
  private:

@@ -51,8 +51,8 @@ class Workload {
   // when idle() is true.
   void Check();
   // Tells the workload that these shards have lost their state and started again, empty. Earlier
-  // answers of actors in these shards no longer count, and the history gives these actors new
-  // names. Call this when idle() is true.
+  // answers of actors in these shards are no longer checked. The history of calls records these
+  // actors under new names from now on, as if they were new actors. Call this when idle() is true.
   void Forget(const std::set<ShardId>& shards);
 
   static const std::vector<std::string>& client_names();

@@ -29,7 +29,7 @@ absl::StatusOr<CertsCommand> ReadCertsCommand(const std::vector<std::string>& ar
 // that says what was made. Errors name the file.
 absl::StatusOr<std::string> MakeCertificates(const CertsCommand& command);
 
-// The files of a directory for --certs: their texts by their names.
+// The files of a directory for --certs, as a map from file name to contents.
 using CertificateFiles = std::map<std::string, std::string>;
 struct RunCertificates {
   CertificateFiles node;

@@ -16,8 +16,9 @@
 namespace troupe {
 namespace {
 
-// Time limit for the node's reply. The node may have to wait for a quorum of the voters, for
-// reports of other nodes, and until a primary that is cut off can no longer answer calls.
+// Time limit for the node's reply. It is long because the node may have to wait for three things: a
+// quorum of the voters, reports of other nodes, and the moment at which a primary that is cut off
+// can no longer answer calls.
 constexpr absl::Duration kLimit = absl::Seconds(20);
 constexpr size_t kShownMax = 32;
 

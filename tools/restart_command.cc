@@ -83,7 +83,8 @@ class RollingRestart {
     return 0;
   }
 
-  // Looks at the cluster until `done` returns true. Returns nothing if that takes too long.
+  // Polls the cluster's status until `done` returns true for it, and returns this status. Returns
+  // nullopt if that takes longer than patience_.
   std::optional<StatusReport> Await(const std::function<bool(const StatusReport&)>& done) {
     const absl::Time late = absl::Now() + patience_;
     while (absl::Now() < late) {

@@ -36,10 +36,10 @@ bool Intercepted(const ActorSelf& self, InboundCall& call, bool by_facet) {
                    by_facet);
 }
 
-// Checks a call that was made by a ref through which only some methods can be called. The metadata
-// of such a call contains the secret of the ref. If the ref does not allow the call, answers the
-// call with an error and returns false. Otherwise removes the secret from the metadata, because the
-// actor sends the metadata on with its own calls.
+// Checks a call made through a restricted ref (a "facet"), which allows only some methods. The
+// call's metadata contains the secret of that ref. If the ref does not allow the method, answers
+// the call with an error and returns false. Otherwise removes the secret from the metadata. The
+// actor copies the metadata into its own calls, and must not leak the secret.
 bool PassFacet(const ActorSelf& self, const FacetSnapshot& facets, InboundCall& call) {
   const auto& header = call.header();
   const Facet* facet = FindFacet(facets, header.metadata.Find(kFacet));
@@ -247,9 +247,9 @@ std::optional<size_t> Activation::NextLetter() const {
   }
   if (mailbox_.empty()) return std::nullopt;
   if (!HoldsBackForMove()) return 0;
-  // The shard is moving, so a call runs only if a running turn may be waiting for it. If there is
-  // such a call, run the first call that an actor has made. That call overtakes only calls of
-  // clients, so the calls of each caller stay in order (P6.9).
+  // The shard is moving to another node, so queued calls normally wait. But if a running method may
+  // be waiting for one of them, run the first queued call that comes from an actor. It overtakes
+  // only calls from clients, so each caller's calls stay in order (P6.9).
   return self_.shard.TurnsNeed(mailbox_) ? mailbox_.Find(IsFromActor) : std::nullopt;
 }
 
@@ -280,7 +280,8 @@ void Activation::RunReady() {
 // Starts turns until one of them waits, or no work is left. Returns false if there is work that may
 // not run now.
 bool Activation::RunTurns() {
-  // An answer can make its caller send the next call at once. That call must only be queued.
+  // A caller that gets its answer may send its next call at once, while this function is still on
+  // the stack. kBusy makes that call wait in the mailbox, instead of re-entering this function.
   const Pace before = std::exchange(pace_, Pace::kBusy);
   KJ_DEFER(if (pace_ == Pace::kBusy) pace_ = before);
   auto past = TurnSlice::Actor::kHasWaited;

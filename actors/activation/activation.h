@@ -53,8 +53,9 @@ inline constexpr size_t kMailboxMax = 1024;
 // answer, and an error would leave its work half done.
 inline constexpr size_t kMailboxOfActorsMax = 1 << 16;
 
-// A lower mailbox limit for Tell() calls that were sent before the caller's previous Tell() call to
-// this actor was answered (P6.25). So clients do not wait behind a flood of Tell() calls.
+// A lower mailbox limit for pipelined Tell() calls: those that an actor sends while its previous
+// Tell() call to this actor is still unanswered (P6.25). The limit keeps a flood of such calls from
+// delaying the calls of clients.
 inline constexpr size_t kMailboxOfFollowersMax = kMailboxMax / 2;
 // How many $readOnly methods of one actor may run at the same time. Further $readOnly calls wait.
 inline constexpr size_t kReadersMax = 1024;
@@ -92,10 +93,9 @@ class Activation final : private ActorTurns,
   // list, and names a turn of this actor. Returns true if that turn is still running.
   bool Waits(const ChainLink& link) const;
   // An actor keeps a record of each call that it has answered, so that a repeated call does not run
-  // twice (P6.5). DeliverMark() handles a message in which a caller says that it will not repeat
-  // its earlier calls, and drops the records of these calls. DeliverAskMark() is called when an
-  // actor B, which this actor has called, asks which records of these calls it can drop. It sends
-  // the answer to B.
+  // twice (P6.5). A "mark" is a message in which a caller says which of its calls it will never
+  // repeat. DeliverMark() receives a mark, and drops the records of these calls. DeliverAskMark()
+  // receives a request for this actor's own mark, from an actor that it has called, and replies.
   void DeliverMark(kj::Own<InboundCall> call) { calls_.room().DeliverMark(kj::mv(call)); }
   void DeliverAskMark(kj::Own<InboundCall> call) { calls_.room().DeliverAskMark(kj::mv(call)); }
   // Answers a call that asks for the actor's state. The answer is the state that was saved last,
@@ -112,13 +112,14 @@ class Activation final : private ActorTurns,
   std::optional<ActorChange> Encode();
 
   // Called regularly by the shard. Answers calls whose deadline has passed, and ends turns that
-  // last too long. Returns when the shard must call Look() again at the latest. Returns
-  // InfiniteFuture if the actor is idle. idle_since() then says when the actor became idle.
+  // last too long. Returns the latest time at which the shard must call Look() again. Returns
+  // InfiniteFuture if the actor is idle. idle_since() then gives the time at which it became idle.
   absl::Time Look(absl::Time now);
   absl::Time idle_since() const { return retirement_.active_at; }
   // Returns true if the shard has stored no state of the actor.
   bool stateless() const { return kept_.state->empty(); }
-  // The entry of this activation in the shard's list of activations whose Look() it calls.
+  // The shard has a list of the activations whose deadlines it checks regularly, by calling Look().
+  // This struct is this activation's position and state in that list.
   struct ListEntry {
     uint32_t index = 0;
     enum State : uint8_t {
@@ -153,8 +154,9 @@ class Activation final : private ActorTurns,
   bool busy() const;  // True while a move of the shard must wait for this actor.
   bool running() const { return turn_ != nullptr || kept_.reads > 0; }
   std::string OpenTurn() const;  // Name of the running turn, for messages. Empty if none runs.
-  // Returns when Look(), the regular check of deadlines, first saw the oldest running turn. Returns
-  // InfiniteFuture if no turn is running, or if Look() has not been called since the turn began.
+  // Returns the approximate start time of the oldest running turn: the time at which Look(), the
+  // regular check of deadlines, first saw it. Returns InfiniteFuture if no turn is running, or if
+  // Look() has not been called since the turn began.
   absl::Time TurnSeen() const;
   const ActorType& type() const { return self_.type; }
   const ActorId& id() const { return self_.id; }

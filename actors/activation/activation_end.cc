@@ -12,10 +12,9 @@
 namespace troupe {
 namespace {
 
-// Other actors keep records of the calls that this actor has made to them. Before the activation
-// ends, it tells these other actors to drop the records (P6.5). If they do not answer, the
-// activation ends without their answers: one second after Deactivate(), or after one minute if the
-// actor is idle.
+// Before an activation ends, it tells the actors that it has called to drop their records of its
+// calls (P6.5). These constants limit how long it waits for their answers. The first applies after
+// Deactivate(), the second if the activation ends because the actor is idle.
 constexpr absl::Duration kSendMarksLimit = absl::Seconds(1);
 constexpr absl::Duration kSendMarksOfIdleLimit = absl::Minutes(1);
 // The longest time between two deadline checks (Look()) of an actor that only waits for answers.
@@ -46,10 +45,10 @@ absl::Time Activation::Look(absl::Time now) {
   return NextLook(now);
 }
 
-// Returns when the shard must next check this actor's deadlines (Look()). Thousands of actors may
-// wait for one busy actor. If the shard checked each of them every time, the work would grow with
-// the square of their number. So an actor that only waits, for an answer, a slice or the end of a
-// transaction, is checked at its next deadline, or when something happens (KeepLooking()).
+// Returns the time at which the shard must next check this actor's deadlines (Look()). An actor
+// that is only waiting (for an answer, for processor time, or for a transaction to end) is not
+// checked on every tick, but at its next deadline or when it calls KeepLooking(). This saves work
+// when thousands of actors wait for one busy actor.
 absl::Time Activation::NextLook(absl::Time now) const {
   if (leaving()) return now;
   const Callees& callees = origins_.callees();
@@ -161,9 +160,9 @@ void Activation::StayAfterAll() {
     retirement_.why = Retirement::Why::kNone;
   }
   if (mailbox_.empty()) return;
-  // Calls have waited for the cancelled move, both in this mailbox and in a queue of the shard. Run
-  // the mailbox later, after the shard has delivered its queue. Otherwise the calls that this actor
-  // makes could overtake calls in that queue.
+  // The shard's move to another node was cancelled. Calls have piled up meanwhile, both in this
+  // mailbox and in a queue of the shard. Let the shard deliver its queue first, and run the mailbox
+  // afterwards. Otherwise new calls that this actor makes could overtake calls in that queue.
   tasks_.add(kj::evalLater([this] {
     if (!self_.stopped) RunReady();
   }));

@@ -76,10 +76,10 @@ void Activation::StartReminderTurn() {
     reminders.Advance(*firing);
     changed();
   }
-  // The id of the turn depends on the due time that OnReminder() gets. If the turn runs again on
-  // another node, the due time is the same, so the turn and its calls get the same ids. If the turn
-  // fails and is tried again later, OnReminder() may get a later due time, and make its calls with
-  // other arguments. The turn and its calls then get other ids.
+  // Derive the turn's id from the due time that OnReminder() gets. After a failover, the repeated
+  // turn has the same due time and thus the same id, so callees recognize its calls as repeats. A
+  // retry after a failure may have a later due time, and may make calls with other arguments. Such
+  // a retry gets a new id, so its calls count as new.
   const std::string& name = firing->told.name;
   const auto told = static_cast<uint64_t>(absl::ToUnixNanos(firing->told.due));
   const Id128 since{SipHash24(firing->set_by, told,

@@ -36,11 +36,10 @@ class ActivationShard {
 
   virtual void Dirty(const ActorId& actor) = 0;
   virtual void Stage(const ActorId& actor, ActorChange change) = 0;
-  // Delays an answer or a call of the actor until all in-sync copies have the changes on which the
-  // answer or call depends. `kind` says which changes these are. For an answer to a $readOnly call,
-  // `ticket` is what StartRead() has returned at the start of the call. Then runs `done` with ok =
-  // true, possibly at once. Runs `done` with ok = false if this copy of the shard has stopped
-  // serving calls.
+  // Holds back an answer or an outgoing call of the actor until all in-sync copies have the changes
+  // on which it depends. `kind` selects these changes. Then runs done(true), possibly at once. Runs
+  // done(false) instead if this copy of the shard has stopped serving calls. For the answer to a
+  // $readOnly call, pass as `ticket` what StartRead() returned when the call began.
   using Done = kj::Function<void(bool ok)>;
   virtual void Hold(const ActorId& actor, HoldKind kind, HoldScope scope, ReadTicket ticket,
                     Done done) = 0;
@@ -69,8 +68,8 @@ class ActivationShard {
   // Returns the activation of `actor` if a read that starts at `now` may run there directly, as far
   // as the shard is concerned (calls/direct_read.h). Otherwise returns null.
   virtual Activation* FindForDirectRead(const ActorId& actor, absl::Time now) = 0;
-  // Makes the shard call activation.Look() at its next check of deadlines, and then whenever the
-  // time has come that Look() has returned.
+  // Registers the activation for deadline checks. The shard calls activation.Look() at its next
+  // check. Each Look() returns the time at which the shard must call it again.
   virtual void LookAfter(Activation& activation) = 0;
   // Removes an activation that has ended in an orderly way. The calls that are left in its mailbox
   // go to a new activation of the actor.

@@ -60,9 +60,9 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
   kept_.records.AdvanceFloor(self_.worker.slice().asked(), header.id, self_.mutations);
   turn_->argument_hash = calls_.HashOf(header.id);
   if (header.transaction != nullptr) {
-    // If the shard is about to move, the move no longer waits for this actor's OnDeactivate().
-    // OnDeactivate() could run only after the transaction, and the transaction continues at the
-    // next primary.
+    // A transaction is about to lock this actor. If the actor was to be deactivated because its
+    // shard is moving, cancel that. OnDeactivate() could not run before the transaction ends, and
+    // the move need not wait that long, because the next primary continues the transaction.
     if (!lock_.locked() && retirement_.why == Retirement::Why::kForMove) {
       retirement_.why = Retirement::Why::kNone;
     }
@@ -75,8 +75,9 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
   kept_.turn->frame.metadata = header.metadata;
   call->NoteBegin();
   turn_->call = kj::mv(call);
-  // After a failed checkpoint, this call fails instead of running, so that a caller learns of it.
-  // A Tell() call runs, because nobody would see its error.
+  // If an earlier attempt to save the actor's state (a checkpoint) has failed, fail this call with
+  // that error instead of running it, so that some caller learns of the failure. One-way Tell()
+  // calls are exempt, because nobody would see their error.
   const auto lost = ToldCall(header.id) == nullptr ? object_.TakeCheckpointError() : nullptr;
   turn_->checkpoint_failed = lost != nullptr;
   auto running = lost != nullptr ? kj::Promise<void>(kj::mv(*lost))
@@ -151,10 +152,10 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   resumer_.Schedule();
 }
 
-// Called when a turn has begun. The turn may be the repetition of a turn that a failover has
-// interrupted. An actor that the first run had called may have called back meanwhile, and its call
-// is then in the mailbox. Takes such calls out of the mailbox, and runs them within the turn.
-// Otherwise the turn and these calls would wait for each other.
+// Called when a turn has begun. Moves the calls that this turn is waiting for out of the mailbox,
+// and runs them within the turn. Such calls exist if the turn is repeated after a failover: its
+// first run called another actor, and that actor has called back since. If the callback stayed in
+// the mailbox, it and the turn would wait for each other.
 void Activation::TakeReturned() {
   auto returned = mailbox_.TakeReturned([this](const ChainLink& link) { return Waits(link); });
   for (auto& call : returned) turn_->nested.Add(kj::mv(call));
@@ -273,9 +274,9 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   }
   if (undo) resumer_.BeginAnew();
   if (undo) origins_.callees().ForgetBusy();
-  // Delete the replicated note that says which turn is running. But keep the note if the turn that
-  // it names must still run again after a failover (`begins_anew`). In that case, the turn that
-  // ends here was only OnActivate().
+  // Delete the replicated note that tells the next primary which turn to repeat after a failover.
+  // Keep the note if `begins_anew` is set: then only OnActivate() has just ended, and the turn that
+  // the note names has yet to be repeated.
   if (!kept_.begins_anew) ForgetBegunTurn(kept_);
   resumer_.OnTurnOver();
   if (!undo && (closed->deactivates || closed->erases) &&
@@ -351,8 +352,9 @@ kj::Maybe<kj::Exception> Activation::Persist() {
   return nullptr;
 }
 
-// If a method has saved a part of its changes by Persisted(), it is repeated after a failover only
-// if it is marked $resumable.
+// Tells the shard's copies which turn is running, so that the next primary can repeat it after a
+// failover. Leaves out the turn's call if it must not be repeated: that is, if the method has
+// already saved some changes by Persisted() and is not marked $resumable.
 void Activation::NoteBegun() {
   const InboundCall* call = turn_->call.get();
   const bool runs_once = call != nullptr && turn_->persisted && !self_.InfoOf(*call).resumable;

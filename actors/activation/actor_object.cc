@@ -128,8 +128,9 @@ kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before) {
     }
     kept_.state = std::make_shared<const std::string>(std::move(bytes));
     kept_.moved.state = true;
-    // Forget the error of an earlier checkpoint if this is still the object whose changes that
-    // checkpoint could not save. These changes are saved now, so nothing was lost.
+    // This save has succeeded, so forget the error of an earlier failed save (checkpoint). But keep
+    // the error if the object with the unsaved changes was destroyed in between (`steps_lost_`),
+    // because those changes are really lost.
     if (!steps_lost_) checkpoint_error_ = nullptr;
     if (paged) self_.pages->Save();
   });

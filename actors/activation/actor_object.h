@@ -65,7 +65,8 @@ class ActorObject {
   KeptState& kept_;
   kj::Own<ActorBase> actor_;
   std::unique_ptr<kj::Exception> checkpoint_error_;
-  // A *step* is a turn after which SaveLater() has postponed the saving.
+  // Counts "steps": turns whose changes were not saved at once, but left for the next checkpoint
+  // (see SaveLater()).
   struct {
     uint32_t of_object = 0;  // The steps of the present object.
     uint32_t all = 0;        // The steps of all objects of this activation.
@@ -73,7 +74,8 @@ class ActorObject {
     uint32_t secured = 0;    // All in-sync copies have this many steps.
   } steps_;
   bool unsaved_ = false;
-  // True if an object whose checkpoint had failed was destroyed, and no caller has got the error.
+  // True if changes were lost and no caller has been told yet: saving the actor's object (a
+  // checkpoint) failed, and the object was then destroyed.
   bool steps_lost_ = false;
 };
 

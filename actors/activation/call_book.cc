@@ -60,7 +60,7 @@ uint64_t CallBook::HashArguments(const CallHeader& header, const Payload& params
       self_.worker.router().routes().CopiesHave(self_.shard.shard_id(), wire::FEATURE_XXH3);
   const uint64_t hash = hash_with(xxh3 ? HashFunction::kXxh3 : HashFunction::kSipHash);
   if (!HasOtherHash(header.id, hash)) return hash;
-  // The first arrival of this call may have been hashed with the other function.
+  // Try the other of the two hash functions. It may have been used when this call first arrived.
   return hash_with(xxh3 ? HashFunction::kSipHash : HashFunction::kXxh3);
 }
 
@@ -77,9 +77,9 @@ bool CallBook::RunsFrom(const InboundCall& call, const RecordLookup& found) cons
          self_.InfoOf(call).resumable;
 }
 
-// Returns true for a call of an idempotent method if the actor has no record of this call. Such a
-// call is allowed to run even after a later call of the same client. It may be the retry of a call
-// that ran in order, because idempotent calls do not always leave a record (P6.27).
+// Returns true if the method is idempotent and the actor has no record of this call. Such a call
+// may run even if a later call of the same client has already run. Idempotent calls do not always
+// leave a record, so this one may just be a harmless retry of a call that ran in order (P6.27).
 bool CallBook::MayRunAgain(const InboundCall& call, const RecordLookup& found) const {
   using Kind = RecordLookup::Kind;
   return (found.kind == Kind::kOvertaken || found.kind == Kind::kUnknown) &&
@@ -239,10 +239,9 @@ void CallBook::PassOn(kj::Own<InboundCall>& place, absl::Time now) {
   }
 }
 
-// Called when a call in the mailbox must not run any more, for example because the shard of the
-// calling actor has got a new primary. If the new primary has sent the same call again, puts the
-// new arrival in the place of the old one, and returns true. The old arrival is answered when the
-// call has run.
+// `place` is a mailbox entry whose call is outdated, for example because its caller has failed over
+// to a new primary. If the caller has since sent a valid duplicate of the call, puts the duplicate
+// into `place` and returns true. The outdated call is answered once the duplicate has run.
 bool CallBook::PassOnOutdated(kj::Own<InboundCall>& place, absl::Time now) {
   for (auto& repeat : open_.at(KeyOf(place->header().id)).repeats) {
     if (repeat->deadline() <= now || IsOutdated(*repeat)) continue;

@@ -70,9 +70,9 @@ class CallBook {
   void AnswerAtOnce(kj::Own<InboundCall> call, uint64_t hash, CallOutcome outcome);
   void Record(const CallId& id, uint64_t argument_hash, const CallOutcome& outcome);
   void AnswerRepeats(const CallId& id, uint64_t argument_hash);
-  // Answers the repeated arrivals of a call with `outcome`. The call gets no record, so it can run
-  // if its caller makes it once more. If `outcome` is Moved (the actor is perhaps on another node
-  // now), troupe sends the call again for the caller.
+  // Answers the waiting duplicates of the call `id` with `outcome`. Stores no record of the call,
+  // so it can still run if it is sent once more. The outcome Moved makes the caller's side resend
+  // the call automatically.
   void FinishRepeats(const CallId& id, const CallOutcome& outcome);
   // Sends the answer once all in-sync copies have the changes on which the answer depends. `kind`
   // says which changes these are.

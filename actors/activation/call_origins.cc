@@ -110,8 +110,9 @@ class CallOrigins::ResumeOrigin final : public CallOrigin {
     auto& self = turns_->calls()->self_;
     auto& kept = turns_->calls()->kept_;
     CallHeader header{.actor = target, .interface_id = interface_id, .method_id = method_id};
-    // This call counts as made by the turn that requested Resume(). So the callee keeps its record
-    // of the call until Resume() is done, and does not run the call twice if Resume() repeats it.
+    // Attribute this call to the turn that requested Resume(). The callee then keeps its record of
+    // the call until Resume() is done. So if Resume() restarts and repeats the call, the callee
+    // does not run it twice.
     const uint64_t oldest = std::min(kept.resume_since, kept.outbox.OldestTurnFor(target));
     header.id = self.CallOf(kept.resume_since, oldest, options.id.value_or(Id128()));
     std::get<ActorCall>(header.id).repeats = true;
@@ -198,9 +199,9 @@ kj::Promise<void> CallOrigins::SafeToCall() {
 }
 
 // Returns true if the call may be *local*: delivered within the shard, without waiting for
-// replication (P6.24). A call back to an actor that is waiting for this actor is never local.
-// Otherwise a $reentrant method of that actor could begin in the middle of the statement by which
-// that actor makes its own call.
+// replication (P6.24). A local call can run at once, on the caller's stack. So if A has called B,
+// B's call back to A is never local. Otherwise a $reentrant method of A could start while A is
+// still in the middle of the statement that calls B.
 bool CallOrigins::MayBeLocal(const CallHeader& header) const {
   if (header.interface_id == kActivationInterface || !self_.shard.Has(header.actor)) return false;
   return std::ranges::none_of(header.chain,

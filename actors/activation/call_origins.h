@@ -41,9 +41,9 @@ class CallOrigins {
   // Begins a transaction for the running turn.
   kj::Own<TransactionScope> BeginTransaction();
 
-  // Makes a call to another actor. The caller is a $readOnly method or a child (children.h), which
-  // has no turn that may change the actor. The call has an id like a client's call, so the callee
-  // does not learn which actor made the call.
+  // Makes a call to another actor on behalf of a $readOnly method or of one of this actor's helper
+  // objects (children.h). These callers run outside the turns that may change the actor. The call
+  // gets an id like that of a client's call, so the callee does not learn which actor made it.
   kj::Promise<Payload> CallWithoutTurn(CallHeader header, Payload params, absl::Time deadline);
 
   void Detach();

@@ -18,8 +18,8 @@ constexpr absl::Duration kSendMarkAgain = absl::Seconds(10);
 // If one turn makes this many calls to one callee, the actor tells the callee to drop its records
 // of these calls right after the turn. One more message costs little after so many calls.
 constexpr uint32_t kManyCalls = 256;
-// The most callees that an actor lists as having got kManyCalls calls from one turn. The list is
-// short, because the actor goes through it after every turn.
+// The maximum length of the list of "busy" callees: those that one turn has called kManyCalls
+// times. The list is kept short, because the actor scans it after every turn.
 constexpr size_t kBusyCalleesMax = 16;
 
 }  // namespace
@@ -41,9 +41,9 @@ void Callees::Note(const ActorId& callee, uint64_t turn, absl::Time now) {
   }
   it->second.turn = std::max(it->second.turn, turn);
   it->second.at = now;
-  // Look() later tells the callee to drop its records, so make sure that the shard calls Look().
-  // The shard may have stopped doing so, because a call from the outbox is sent after its turn has
-  // ended.
+  // Make sure that the shard keeps running this actor's periodic check (Look()), which later tells
+  // the callee to drop its call records. The checks may have stopped already, because a Tell() call
+  // is sent only after its turn has ended.
   if (!self_.stopped) self_.turns.KeepLooking();
 }
 

@@ -29,11 +29,11 @@ class Callees {
   // Once the actor has not called a callee for a second, tells this callee to drop its records of
   // the actor's calls.
   void SendMarks(absl::Time now);
-  absl::Time NextMarks() const;  // Returns when SendMarks() may have something to do.
+  absl::Time NextMarks() const;  // The time at which SendMarks() may next have work.
   // Called between turns. If a turn has made many calls to one callee and will not repeat them,
-  // tells this callee at once to drop its records of these calls. The callee's table of records is
-  // limited, and other callers may be waiting for space in it. Also, if this actor failed over
-  // first, the records would stay for minutes.
+  // tells that callee to drop its records of these calls now, not after the usual delay. The callee
+  // has limited space for records, and other callers may be waiting for it. And if this actor
+  // failed over during the delay, the callee would keep the records for minutes.
   void SendMarksToBusy() {
     if (!busy_.empty()) SendMarksToListed();
   }

@@ -123,8 +123,8 @@ void KeptState::Tell(Told told) {
   }
   told.id = Frame().TakeId(told.target, told.interface_id, told.method_id);
   told.number = {turn->number, turn->told++};
-  // Calls of the framework itself carry no metadata, because the outbox reserves only as much room
-  // as they need without metadata.
+  // Add the turn's metadata, except to troupe's internal calls. The outbox reserves space for those
+  // calls in advance, and that space does not include metadata.
   if (told.interface_id != kActivationInterface) {
     told.metadata = turn->frame.metadata.And(told.metadata);
   }
@@ -172,9 +172,9 @@ void KeptState::Stage() {
 
 bool KeptState::StageUnlessSimple() {
   if (!dirty) return false;
-  // Staging can be postponed if only the encoded state and the call records have changed. The next
-  // turn modifies all other data in place, so a later TakeChange() would include unfinished
-  // changes.
+  // Queuing the changes for replication can wait if only the encoded state and the call records
+  // have changed. Any other changed data must be queued now. The next turn modifies such data in
+  // place, so queuing it later would also replicate that turn's unfinished changes.
   if (unsent == Unsent()) return true;
   Stage();
   return false;

@@ -85,8 +85,9 @@ class KeptState : public DutyTables {
     TurnKind kind = TurnKind::kCall;
     uint64_t number = 0;
     Snapshot before;
-    // Use KeptState::Frame() to read `frame.inbound` or `frame.chain`. They are not set as long as
-    // `unread_call` is not null.
+    // `frame.inbound` and `frame.chain` are computed on first use, so read them only through
+    // KeptState::Frame(). Until then, `unread_call` points to the call from which they are
+    // computed.
     TurnFrame frame;
     const CallHeader* unread_call = nullptr;
     // True if the changes of earlier turns are not yet queued for replication: see StageEarlier().
@@ -100,7 +101,8 @@ class KeptState : public DutyTables {
     // How many $reentrant calls run within the turn.
     size_t nested = 0;
     bool noted = false;  // ActorTurns::NoteBegun() was called since the turn began or was saved.
-    // True while a $readOnly method that runs within the turn has not yet waited for anything.
+    // True while a nested $readOnly method (a callback that runs within this turn) is executing, up
+    // to its first wait. Changes to StateMaps are refused meanwhile.
     bool starts_read = false;
   };
   std::unique_ptr<OpenTurn> turn;
@@ -174,8 +176,8 @@ class KeptState : public DutyTables {
   // The state as the actor's Save() wrote it. The pointer is never null. The string is empty if the
   // actor has no state yet.
   std::shared_ptr<const std::string> state;
-  // True until the turn in `begun` runs again, after a failover has cut it short. It must run
-  // before all other turns.
+  // True if a failover has interrupted a turn, and that turn (described by `begun`) has not been
+  // restarted yet. It must run before all other turns.
   bool begins_anew = false;
   bool resume = false;  // RequestResume() was called, and CancelResume() was not.
   // Number of the turn that called RequestResume(). The called actors keep their records of this
@@ -185,8 +187,9 @@ class KeptState : public DutyTables {
   // True if the actor has called other actors, which may still have records of these calls.
   bool has_called = false;
 
-  // What has changed since the last message to the copies, besides the duties (DutyTables::unsent).
-  // The next message must contain it.
+  // Flags for the parts of the actor that have changed since they were last replicated, and that
+  // must go into the next message to the copies. Reminders, the outbox and the like have their own
+  // flags, in DutyTables::unsent.
   struct Moved {
     bool state = false;
     bool all_records = true;  // All call records, not only changed ones.

@@ -132,11 +132,11 @@ void NestedCalls::End(NestedRun& run) {
   parts_.calls.FinishWhenSafe(HoldKind::kOutgoing, kj::mv(call), std::move(outcome));
 }
 
-// If a nested call has changed something, saves everything that the turn has changed so far, as
-// Persisted() does. Otherwise the change could be lost: if the turn ran again after a failover, the
-// nested call would not come again, because its caller already has the answer. If a nested call has
-// changed something and then failed, the whole turn must be undone, because the changes of one
-// nested call cannot be undone alone.
+// Called when a nested call (a callback that runs within a waiting turn) ends. If it has changed
+// the actor, saves all changes of the turn so far, as Persisted() does. Otherwise a failover would
+// lose the change: the turn would run again, but the nested call, already answered, would not. If
+// the nested call has changed the actor and then failed, makes the whole turn fail, because the
+// changes of one nested call cannot be undone alone.
 void NestedCalls::Keep(NestedRun& run, kj::Maybe<kj::Exception>& failure, CallOutcome& outcome,
                        const CallId& id) {
   const auto& self = parts_.self;

@@ -19,9 +19,9 @@ namespace {
 
 constexpr Backoff kTellAgain{absl::Milliseconds(20), absl::Seconds(2)};
 constexpr absl::Duration kFinishPause = absl::Milliseconds(100);
-// If a worker has this many unanswered calls, its actors send only one Tell() call at a time to
-// each receiver. If the Router is nearly full, they send none. So Tell() calls do not use up the
-// Router's room for ordinary calls.
+// Once a worker has this many unanswered calls, each of its actors keeps only one Tell() call in
+// flight per receiver. (Once the worker's Router is nearly at its limit of unanswered calls, they
+// send none.) This leaves room for ordinary calls.
 constexpr size_t kCrowdedFrom = 1 << 14;
 
 // Returns true for a call that tells a participant of a transaction that the transaction is
@@ -79,7 +79,8 @@ class OutboxSender::Queues {
   Removals awaited_removals_, later_removals_;
   std::vector<ActorId> due_;  // The receivers that may have a call to send.
   bool sends_later_ = false;  // SendLater() has scheduled its work.
-  // The receivers whose calls wait, because the Router was nearly full.
+  // The receivers to which sending is postponed, because this worker's Router was nearly at its
+  // limit of unanswered calls.
   struct {
     std::set<ActorId> receivers;
     absl::Duration pause = absl::ZeroDuration();
@@ -211,9 +212,9 @@ void OutboxSender::Queues::WaitForRoom() {
   }));
 }
 
-// Returns the number of the oldest turn whose calls to `to` may be sent again, even after a
-// failover. So an answered call still counts until its removal from the outbox has reached all
-// in-sync copies (P6.6).
+// Returns the number of the oldest turn whose calls to `to` might be sent again. This includes
+// answered calls whose removal from the outbox has not reached all in-sync copies yet, because a
+// failover would bring them back (P6.6).
 uint64_t OutboxSender::Queues::OldestRepeatable(const ActorId& to) const {
   uint64_t oldest = std::min(oldest_open_, kept_.outbox.OldestTurnFor(to));
   for (const Removals* removals : {&awaited_removals_, &later_removals_}) {
@@ -229,10 +230,11 @@ void OutboxSender::Queues::MakeCall(const ToldQueue::Next& next) {
   CallHeader header{
       .actor = told->target, .interface_id = told->interface_id, .method_id = told->method_id};
   const uint64_t turn = told->number.turn;
-  // `oldest` lets the receiver drop its records of this actor's calls from older turns. That is
-  // safe only if a failover cannot bring these calls back into the outbox. A receiver in another
-  // shard must therefore wait until their removal is replicated. A receiver in this shard need not,
-  // because its own changes are replicated no earlier than the removal.
+  // `oldest` tells the receiver to drop its records of this actor's calls from turns before
+  // `oldest`. That is safe only if a failover cannot bring these calls back into the outbox. So for
+  // a receiver in another shard, `oldest` advances only once their removal from the outbox is
+  // replicated. For a receiver in this shard it advances at once, because the receiver's changes
+  // are never replicated before that removal.
   const uint64_t oldest = self_.mutations.told_record_dropped ? kept_.next_turn
                           : next.local                        ? kept_.OldestRepeatable(told->target)
                                                               : OldestRepeatable(told->target);

@@ -94,8 +94,8 @@ void ReadTurns::End(Read& read, kj::Maybe<kj::Exception> failure) {
     failure = read.context->TakeResults([&] { return self_.Describe(*read.call); }, outcome);
   }
   KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::mv(*e));
-  // Answer a caller in the same shard at once, unless the read must wait for a confirmation that
-  // this copy is still the primary. It must if the primary lacks read leases.
+  // Answer a caller in the same shard at once. The exception is a read that began without a read
+  // lease: it must first wait for a confirmation that this copy is still the primary.
   if (read.call->header().local_epoch != 0 && read.ticket.confirmation == 0) {
     auto call = kj::mv(read.call);
     return calls_.FinishLocally(*call, std::move(outcome));

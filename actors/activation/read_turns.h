@@ -36,9 +36,9 @@ class ReadTurns {
   void Abandon();
 
   std::string Oldest() const;  // Name of the method that began first. Empty if none runs.
-  // Returns when EndOverdue() first saw the method that has been running longest. Returns
-  // InfiniteFuture if no method runs, or if EndOverdue() has not been called since that method
-  // began.
+  // Returns the approximate start time of the longest-running method: the time at which the
+  // periodic EndOverdue() first saw it. Returns InfiniteFuture if no method runs, or if
+  // EndOverdue() has not been called since that method began.
   absl::Time OldestSeen() const;
 
  private:

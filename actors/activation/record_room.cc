@@ -42,18 +42,17 @@ bool RecordRoom::MustWait(const InboundCall& call) {
 
 bool RecordRoom::HasRoomFor(const InboundCall& call) const {
   if (kept_.records.Admits(call.header().id)) return true;
-  // The table of call records can get so full that Admits() refuses every caller. This happens if
-  // turns make more than kRecordsReserve calls, or through records that are added without a check
-  // for room, such as those of watches. Ordinary calls then fail at their deadlines, but Tell()
-  // calls would be retried for ever. So the caller with the most records gets an extra reserve for
-  // its Tell() calls.
+  // The table of call records can get so full that Admits() refuses every caller, for example if
+  // turns make more than kRecordsReserve calls. Ordinary calls then fail at their deadlines, but
+  // one-way Tell() calls would be retried for ever. To avoid that, let the Tell() calls of one
+  // caller exceed the limit by kRecordsToldReserve: the caller with the most records.
   const ActorCall* told = ToldCall(call.header().id);
   return told != nullptr && IsLargestCaller(told->caller) &&
          kept_.records.Excess() <= kRecordsReserve + kRecordsToldReserve;
 }
 
-// Returns true if Look() has found that `caller` has the most records, and the caller still has as
-// many.
+// Returns true if `caller` had the most call records at the last periodic check (Look()), and its
+// number of records has not dropped since.
 bool RecordRoom::IsLargestCaller(const ActorId& caller) const {
   return largest_count_ > 0 && kept_.records.CountOf(caller) >= largest_count_ &&
          ActorKeyHash(caller) == largest_;
@@ -65,9 +64,9 @@ std::optional<size_t> RecordRoom::FindPassingCall(Mailbox& mailbox) {
     const Mailbox::Letter& letter = mailbox.at(mailbox.skipped());
     const ActorCall* by = letter.by_actor();
     if (by == nullptr) continue;
-    // If there is room for the call's record, the call may run, unless an earlier call of the same
-    // caller still waits. If there is no room, pick the call only if RefuseFollower() will refuse
-    // it.
+    // If there is room for the call's record, the call may go ahead, unless an earlier call of the
+    // same caller still waits. If there is no room, pick it only if it is a pipelined Tell() call.
+    // RefuseFollower() then rejects that call, which frees its place in the mailbox.
     const bool passes = HasRoomFor(*letter.call) ? !mailbox.HasSkippedCallOf(by->caller)
                                                  : NamesPredecessor(*letter.call);
     if (passes) return mailbox.skipped();
@@ -88,10 +87,10 @@ bool RecordRoom::IsFilledByCallerOf(const InboundCall& call) const {
   const auto* by = std::get_if<ActorCall>(&call.header().id);
   if (by == nullptr || by->told) return false;
   const size_t of_turn = kept_.records.CountOfTurn(*by);
-  // Return true if the call would wait in vain for room in the table of call records. That is so if
-  // most records come from the caller's current turn, which may be waiting for this call. It is
-  // also so if most records come from the caller's current and older turns together: records from
-  // before a failover of the caller stay for minutes.
+  // Return true if waiting for room in the table of call records is pointless. Case 1: the caller's
+  // current turn has filled most of the table. Those records stay until that turn ends, and it may
+  // be waiting for this call. Case 2: the caller's current and older turns together have filled
+  // most of it. Records from before a failover of the caller stay for minutes.
   return of_turn >= kMost ||
          (of_turn > 0 && kept_.records.CountOf(by->caller) >= kMost && !HasRoomFor(call));
 }
@@ -111,8 +110,9 @@ bool RecordRoom::RefuseIfFilled(kj::Own<InboundCall>& call) {
   return true;
 }
 
-// Describes the records from before failovers of their callers. That needs a look at all records,
-// so thousands of calls that are refused together get the same text.
+// Returns text for an error message, about the call records that are left over from before their
+// callers failed over. The text is cached, because building it scans all records, and thousands of
+// calls may be refused at once.
 const std::string& RecordRoom::DescribeUndone() {
   const absl::Time now = self_.Now();
   if (undone_ == nullptr || now >= undone_->made + kMakeRoomEvery) {
@@ -128,7 +128,8 @@ std::string RecordRoom::WhyFull() const {
 }
 
 void RecordRoom::HearOf(const CallId& id) {
-  // An unknown caller has no records to drop, and its new entry would take more room.
+  // Ignore a caller that has no records here. There is nothing to drop, and AdvanceFloor() would
+  // add an entry for this caller to a table that is already full.
   const auto* by = std::get_if<ActorCall>(&id);
   if (by != nullptr && kept_.records.CountOf(by->caller) == 0) return;
   if (by == nullptr && !kept_.records.HasClient(std::get<ClientCall>(id).client)) return;
@@ -187,8 +188,8 @@ void RecordRoom::AskSilentCallers(absl::Time now) {
   if (kept_.records.record_count() < kAskFrom || now < asked_ + kAskEvery || self_.stopped) return;
   asked_ = now;
   for (const ActorId& caller : kept_.records.ListSilent(now - kSilentFor, kAskedAtOnce)) {
-    // If the key contains a newline, the caller is not an actor but one sequence of numbered calls,
-    // such as the messages of a topic to one subscriber (P6.19). There is nobody to ask then.
+    // Skip keys with a newline. Such a "caller" is not a real actor that could answer. It is only
+    // the name of a stream of calls, such as the messages of a topic to one subscriber (P6.19).
     if (caller.key.find('\n') == std::string::npos) AskMark(caller);
   }
 }

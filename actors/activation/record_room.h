@@ -48,8 +48,8 @@ class RecordRoom {
   // Handles a message in which a calling actor says which of its calls it will not repeat. Drops
   // the records of these calls.
   void DeliverMark(kj::Own<InboundCall> call);
-  // Called when an actor B, which this actor has called, asks which records of these calls it can
-  // drop. Sends the answer to B.
+  // Handles a question from an actor that this actor has called earlier: "Which of your calls will
+  // you never repeat?" That actor uses the reply to drop its records of these calls.
   void DeliverAskMark(kj::Own<InboundCall> call);
 
   // Must be called regularly. If there is no room for another record, drops old records. Also asks

@@ -34,8 +34,10 @@ std::optional<ToldQueue::Next> ToldQueue::TakeNext(ToldNumber safe) {
   entry.follows = next_ > 0 && receiver_ != Receiver::kObserver;
   if (entry.follows) {
     const Entry& before = entries_[next_ - 1];
-    // The receiver checks only that `before` has run. If `before` was answered while older calls
-    // are still open, that check proves nothing about the older calls, so this call has to wait.
+    // A call names its predecessor (`before`), and the receiver runs it only if the predecessor has
+    // run. That keeps the order only while the chain of unanswered calls has no gap. So wait if
+    // `before` is already answered although older calls are not, or if either call bypasses the
+    // receiver's mailbox (GoesAlone()).
     if (before.answered || GoesAlone(*before.told) || GoesAlone(*entry.told)) return std::nullopt;
     next.predecessor = before.told;
   }

@@ -43,8 +43,9 @@ class ToldQueue {
     bool local = false;
     SharedTold predecessor = nullptr;  // The call that must run before this one, or null.
   };
-  // Returns the call that may be sent now, if there is one. The call then counts as under way.
-  // `safe` is the newest call that all in-sync copies of the caller have in its outbox.
+  // Returns the next call that may be sent now, if any, and counts it as in flight. The caller's
+  // outbox is replicated up to the call number `safe`. Later calls must wait, unless IsLocal() is
+  // true for them.
   std::optional<Next> TakeNext(ToldNumber safe);
 
   // Called when a call that was under way has got its final answer.

@@ -82,8 +82,9 @@ void TransactionLock::Take(const TransactionStamp& stamp) {
   asking_ = false;
   decided_ = std::nullopt;
   if (!mailbox_.HasCallOfTransaction()) return;
-  // Refuse the calls of younger transactions that wait here. The present transaction may later have
-  // to wait for one of the younger ones at another actor, and then both would wait for each other.
+  // This transaction now holds the lock. To prevent deadlock, refuse the queued calls of younger
+  // transactions instead of letting them wait. One of them may hold the lock of another actor that
+  // this transaction needs later.
   auto waiting = mailbox_.TakeCalls([this](const InboundCall& call) {
     return call.header().transaction != nullptr &&
            Judge(kept_.lock.get(), *call.header().transaction) == LockVerdict::kConflict;
@@ -196,11 +197,11 @@ CommitReply TransactionLock::Commit(const InboundCall& call) {
   return {true, ""};
 }
 
-// Called when the client or actor that has begun a transaction gives the transaction up. Ends the
-// lock at once if a client has begun the transaction, or if this actor is the first participant,
-// which decides the outcome. Otherwise asks the first participant for the outcome, because the
-// transaction may still be committed: after a failover, the method that began it may run a second
-// time, on another node, and only one of the two runs may have given the transaction up.
+// Called when the client or actor that began a transaction abandons it. Rolls back at once if that
+// was a client, or if this actor is the first participant, which decides the outcome. Otherwise
+// asks the first participant for the outcome, because the transaction may still commit. After a
+// failover, the method that began it can run twice, and one run may abandon it while the other
+// commits it.
 void TransactionLock::Release(const InboundCall& call, const LockName& name) {
   if (locked() && kept_.lock->id == name.id) {
     const bool by_actor = std::holds_alternative<ActorCall>(call.header().id);

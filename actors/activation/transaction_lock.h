@@ -69,7 +69,7 @@ class TransactionLock {
   // Called regularly. If the lock has reached its time limit, the first participant of the
   // transaction ends the lock. Other participants ask the first one for the outcome.
   void Look(absl::Time now);
-  // Returns when Look() may have something to do.
+  // Returns the time at which Look() must next be called: when the lock reaches its time limit.
   absl::Time NextLook() const { return locked() ? until_ : absl::InfiniteFuture(); }
 
  private:

@@ -25,8 +25,9 @@ struct Activation::Turn {
 
   bool checkpointed = false;  // The method is marked $Troupe.checkpointed.
   bool persisted = false;     // Persist() has saved changes, which stay if the turn fails.
-  // True if the turn has got the error of a checkpoint. If the turn then fails, the actor goes back
-  // to its last checkpoint, even with the directive kResume (P6.28).
+  // True if this turn has been given the error of a failed attempt to save the actor (a
+  // checkpoint). If the turn then fails, the actor returns to its last saved state, even if its
+  // type normally keeps the changes of failed turns (kResume, P6.28).
   bool checkpoint_failed = false;
   // The encoded state before the turn. If it is not set, KeptState::state is that state.
   std::optional<std::string> state_before;

@@ -22,9 +22,9 @@ namespace troupe {
 // short enough to renew leases in time.
 inline constexpr absl::Duration kTurnSlice = absl::Milliseconds(2);
 
-// A slice is the time for which turns may run before the event loop reads its sockets again. In a
-// simulation, the clock stands still while code runs, so a slice ends after this many turns.
-// Otherwise actors that call each other without end would stop the simulated clock.
+// The most turns that may run in a row while the clock does not advance. After that, the event loop
+// gets to read its sockets. This matters in simulations, where the clock stands still while code
+// runs: actors that call each other without end would otherwise stop simulated time for ever.
 inline constexpr size_t kTurnsInNoTimeMax = 4096;
 
 class TurnSlice {

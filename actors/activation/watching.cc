@@ -49,8 +49,8 @@ void Watching::Watch(const AnyRef& who) {
                      ": only actors can be watched; a call to an observer that has ended fails "
                      "with DISCONNECTED")));
   }
-  // In the turn that handles the notice of a watch, that watch has ended already. So Watch() begins
-  // a new watch.
+  // Do nothing if the target is already watched. The exception is a call from the OnNotice() of
+  // that very watch: the old watch is still listed but about to be removed, so start a new one.
   const auto* present = kept_.watches.Find(target);
   if (present != nullptr && present->id != kept_.turn->watch) return;
   Watched watch;
@@ -192,8 +192,8 @@ void Watching::TellWatchers(Notice::Why why, const std::string& text) {
   const uint64_t turn = kept_.open() ? kept_.turn->number : kept_.next_turn++;
   uint32_t index = kept_.open() ? kept_.turn->told : 0;
   for (const auto& watcher : watchers) {
-    // A watch ends only once and gets only one notice. So the id of the watch is enough to give the
-    // notice an id of its own.
+    // Derive the id of the notice from the id of the watch. That is unique, because each watch gets
+    // only one notice.
     const Id128 id = DerivedId(watcher.id, watcher.actor, kActivationInterface, kNoticeMethod, 0);
     auto told = kept_.outbox.Add({{turn, index++},
                                   watcher.actor,
@@ -249,8 +249,8 @@ void Watching::OnForgotten() {
   for (auto& answer : std::exchange(answers_, {})) answer();
 }
 
-// Returns true for a call that begins a watch if the shard of the watched actor is lost. The
-// watcher then gets a notice at once, instead of waiting until an operator recovers the shard.
+// Returns true if retrying `told` is pointless: it asks to watch an actor whose shard is lost. The
+// watcher then gets its notice at once, instead of waiting until an operator recovers the shard.
 bool Watching::IsInVain(const Told& told) const {
   if (told.interface_id != kActivationInterface || told.method_id != kWatchMethod) return false;
   const ClusterState& map = self_.worker.map();

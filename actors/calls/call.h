@@ -57,8 +57,9 @@ struct CallHeader {
   // The transaction to which the call belongs, or null.
   std::shared_ptr<const TransactionStamp> transaction = nullptr;
   CallMetadata metadata = {};
-  // True if an actor's object makes the call, although `id` is a ClientCall. This is the case for
-  // calls that are made by a `$readOnly` method, by an object of a pool, or by a child.
+  // True if the call comes from actor code, although `id` has the form of a client's call. This is
+  // the case for calls from `$readOnly` methods, from stateless pool objects, and from an actor's
+  // helper objects (children.h).
   bool by_actor = false;
   // Not 0 for a local call: a call between two actors of one shard that does not wait for
   // replication (P6.24). The value is the shard's epoch. The call may depend on changes that only

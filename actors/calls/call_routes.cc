@@ -12,9 +12,9 @@
 namespace troupe {
 namespace {
 
-// Maps the number of a call to one of `count` nodes. Does not use `number % count`, because the
-// node then chooses one of its event loops by a modulo of the same number (Worker::OwnerOf), and
-// some loops would get no calls.
+// Maps the number of a call to one of `count` nodes, by hashing it. `number % count` would not do:
+// the node picks one of its event loops by taking the same number modulo its number of loops
+// (Worker::OwnerOf). The two remainders could be correlated, so some loops would get no calls.
 size_t Spread(uint64_t number, size_t count) {
   constexpr uint64_t kGoldenRatio = 0x9E3779B97F4A7C15;
   return static_cast<size_t>(((number * kGoldenRatio) >> 32) * count >> 32);

@@ -48,8 +48,9 @@ class LaneOrder {
  private:
   struct LaneState {
     uint32_t attempt;
-    // Identifies the period of service in which the first call of `attempt` arrived: the value of
-    // served_ at that time. 0 if a call of this attempt was refused.
+    // The value of served_ when the first call of `attempt` arrived, or 0 if a call of this attempt
+    // was refused. served_ rises each time this copy of the shard starts serving calls, so an older
+    // value shows that service was interrupted since.
     uint64_t served;
   };
   absl::flat_hash_map<std::pair<uint64_t, uint64_t>, LaneState> lanes_;  // Key: origin and number.

@@ -40,9 +40,9 @@ inline constexpr size_t kRecordTableBytesMax = 6 << 20;
 inline constexpr size_t kRecordFixedBytesMax = 5 << 20;
 // Limit for the calls made by Tell() that are not answered yet.
 inline constexpr size_t kOutboxBytesMax = 768 << 10;
-// Limit for the header and parameters of the call that an actor is running. If the call is larger,
-// the copies do not learn which turn is running. After a failover, other turns may then run before
-// this turn is repeated.
+// Size limit for the running call (header and parameters) that is replicated so that the next
+// primary can repeat it first after a failover. A larger call is not replicated in this way, so
+// after a failover other calls may run before it is repeated.
 inline constexpr size_t kBegunBytesMax = 768 << 10;
 // Limit for an actor's watches: the list of actors and nodes that it watches, and the list of
 // actors that watch it. Each change of a watch replicates both lists as a whole.
@@ -66,7 +66,8 @@ static_assert(
 static_assert(kStateBytesMax + kRecordTableBytesMax + kFrameRestBytes < kFrameBytesMax,
               "The state and the call records of one actor do not fit into a frame: lower one of "
               "these limits, or raise kFrameBytesMax in rpc/limits.h");
-// The room that is left for an actor's duties, such as its outbox. state/duties.h checks it.
+// The space in a frame that is left for an actor's "duties": its outbox, watches and the like.
+// state/duties.h checks that they fit.
 inline constexpr size_t kDutiesBytesMax =
     kFrameBytesMax - kStateBytesMax - kRecordTableBytesMax - kFrameRestBytes;
 static_assert(

@@ -21,8 +21,9 @@ struct NumberedCall {
   uint16_t method_id = 0;
   Payload params;
 
-  // These values stay the same when the call is repeated. Numbers rise within a sequence. While the
-  // caller keeps its state, the number of an answered call is never used again.
+  // `sequence` identifies a sequence of calls, and `number` is this call's position in it. Both
+  // stay the same when the call is repeated. Numbers rise within a sequence. As long as the caller
+  // keeps its state, it never reuses the number of an answered call.
   uint64_t sequence = 0;
   uint64_t number = 0;
   uint64_t part = 0;  // 0 or 1. Distinguishes two calls that have the same number.

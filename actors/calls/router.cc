@@ -109,9 +109,9 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, abs
   return answer;
 }
 
-// Delivers a call within one shard at once. The caller has no earlier call to the same actor to
-// wait for. Most such calls are answered before the delivery returns. Only the others get a promise
-// and an entry in this Router's lists of open calls.
+// Fast path for a call within one shard, used if the caller has no unanswered call to the same
+// actor. Delivers the call synchronously. Most such calls are answered before the delivery returns.
+// Only those that are not get an entry in this Router's lists of open calls.
 kj::Promise<Payload> Router::CallAtOnce(Outgoing&& call) {
   Lane& lane = *call.lane;
   lane.place = Place::kHere;

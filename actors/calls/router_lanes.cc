@@ -42,8 +42,8 @@ void Router::Pump(Lane& lane) {
   if (lane.stalled && lane.idle()) Stall(lane);
 }
 
-// Returns true if a call to a lost shard should wait. The shard soon starts again by itself if none
-// of its actor types has state (P3.21). A call waits for at most a second, and then fails.
+// Returns true if a call to a lost shard should wait instead of failing. It waits for up to a
+// second, because a lost shard restarts automatically if none of its actor types has state (P3.21).
 bool Router::MayBeginAnew(const Outgoing& call, Place place) const {
   if (place != Place::kLost || IsPoolKey(call.header.actor.key)) return false;
   return host_.clock().Now() - call.started < kBeginsAnew;
@@ -130,7 +130,8 @@ void Router::PumpStalled() {
   }
 }
 
-// `lanes` is the number of lanes that the previous attempt has tried.
+// Schedules another attempt to send the calls of all stalled lanes. (A lane is one caller's calls
+// to one actor.) The pause grows with `lanes`, the number of lanes in the previous attempt.
 void Router::RetryLater(size_t lanes) {
   if (std::exchange(retrying_, true)) return;
   const absl::Duration pause = std::max(kRetryPause, lanes * kRetryPausePerLane);

@@ -84,9 +84,9 @@ kj::Promise<Payload> ClusterExport::Ask(const Shard& shard, const Question& ques
   return origin_->Call(shard.name, kActivationInterface, kExportMethod, Payload::Of(message), {});
 }
 
-// Sends `question` to all shards. Resolves to true if no method, Tell() call or transaction is
-// under way in any shard, and no shard has changed since its actors were copied. `copies` must be
-// true if `question` tells the shards to copy their actors.
+// Sends the request `question` to all shards. Resolves to true if all shards are quiet (no method,
+// Tell() call or transaction is under way), and none has changed since it took its snapshot for the
+// backup. Pass `copies` = true if `question` is the request to take that snapshot.
 kj::Promise<bool> ClusterExport::AskAll(const Question& question, bool copies) {
   auto answers = kj::heapArrayBuilder<kj::Promise<bool>>(shards_.size());
   for (Shard& shard : shards_) {

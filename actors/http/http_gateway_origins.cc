@@ -22,12 +22,11 @@ bool HttpGateway::Allows(const HttpRequest& request) {
   return of_dashboard && dashboard_.IsNode(request.origin);
 }
 
-// Browsers do not always name the web site that sends a request in the header Origin. For requests
-// without this header, returns an error reply if a page of another site may have sent the request.
-// The dashboard's own page may send such requests. But if the connection is not encrypted, a page
-// of another site can pretend to come from this node, because the owner of the site can let its
-// host name point to the node's address (DNS rebinding). So without encryption, the header Host
-// must have an IP address, a name without a dot, or a name that the setting http-origins allows.
+// Guards against cross-site browser requests that lack the header Origin. Returns an error reply if
+// a page of another site may have sent the request. This node's own dashboard page is allowed.
+// Without encryption, another site can pose as that page by pointing its host name at this node
+// (DNS rebinding). So on unencrypted connections, the header Host must be an IP address, a name
+// without a dot, or a name that the setting http-origins allows.
 std::optional<HttpReply> HttpGateway::WhyNotFromPage(kj::StringPtr url,
                                                      const kj::HttpHeaders& headers) const {
   const auto page = HttpRequest::PageOf(headers, names_);

@@ -94,8 +94,8 @@ std::optional<HttpReply> HttpRequest::WhyNotSafe(const kj::HttpHeaders& headers)
   return out;
 }
 
-// Returns true if the header User-Agent or Accept-Language is like that of a browser. One of them
-// is enough, because a script in a web page can replace the other.
+// Returns true if the header User-Agent or Accept-Language looks like that of a browser. Either one
+// is enough, so that a web page cannot hide the browser by overriding just one of the two.
 bool IsBrowser(const kj::HttpHeaders& headers) {
   bool out = false;
   headers.forEach([&out](kj::StringPtr name, kj::StringPtr value) {
@@ -109,9 +109,9 @@ bool IsBrowser(const kj::HttpHeaders& headers) {
 HttpRequest::Page HttpRequest::PageOf(const kj::HttpHeaders& headers, const HttpNames& names) {
   const std::string site = HeaderText(headers.get(names.fetch_site));
   if (headers.get(names.origin) != nullptr) return Page::kNone;
-  // Browsers leave out the header Sec-Fetch-Site if the connection is not encrypted. Then return
-  // kOwn for every browser, although the page may come from a site that pretends to be this node.
-  // HttpGateway::WhyNotFromPage() checks for such sites.
+  // Browsers omit the header Sec-Fetch-Site on unencrypted connections. Without it, assume that any
+  // browser request comes from this node's own page (kOwn). Another site could be posing as this
+  // node, but HttpGateway::WhyNotFromPage() checks that separately.
   if (site.empty()) return IsBrowser(headers) ? Page::kOwn : Page::kNone;
   if (site == "none") return Page::kNone;
   return site == "same-origin" ? Page::kOwn : Page::kOther;

@@ -42,7 +42,8 @@ class HttpTopics {
   Host& host_;
   JsonCalls& calls_;
   size_t active_feeds_ = 0;  // Feeds that ask their topics for news.
-  // The keys are the topic and the credentials of the clients.
+  // The open feeds, by topic and client credentials. Clients with the same credentials share a
+  // feed.
   std::map<std::pair<ActorId, std::string>, kj::Own<TopicFeed>> feeds_;
 };
 

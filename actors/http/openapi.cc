@@ -32,7 +32,8 @@ const char* NameOfField(capnp::StructSchema::Field field) {
   return field.getProto().getName().cStr();
 }
 
-// Returns a schema for each pair of members of a union. It matches objects that have both members.
+// Returns one JSON schema for each pair of members of the Cap'n Proto union. Each schema matches
+// the objects that set both members, which a union does not allow.
 JsonList PairsOfUnion(capnp::StructSchema schema) {
   const auto members = schema.getUnionFields();
   JsonList pairs;

@@ -80,8 +80,9 @@ kj::Promise<TopicNews> TopicFeed::Read(TopicPlace from) {
 kj::Promise<TopicNews> TopicFeed::Await(TopicPlace from) {
   if (place_.next == 0) place_ = from;  // This is the first client of the feed.
   if (from.log != place_.log) {
-    // The topic has begun a new log (TopicState in topic.capnp). Either the client or this feed
-    // still has a place in the old log. So read for this client separately, after a pause.
+    // The client and this feed are reading different logs: the topic has started a new message log
+    // (TopicState in topic.capnp), and one of the two is still in the old one. The feed's cached
+    // messages do not help then, so ask the topic for this client alone, after a pause.
     return host_.timer().afterDelay(ToKj(kAskAgain)).then([this, from] { return Read(from); });
   }
   if (from.next < place_.next) {

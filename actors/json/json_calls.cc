@@ -18,8 +18,8 @@ namespace {
 
 constexpr absl::Duration kSchemaLimit = absl::Seconds(10);
 
-// Returns a hash that changes when other processes host the type. It is calculated from the boot
-// numbers of the nodes that host the type. A node gets a new boot number at each start.
+// Returns a hash of the set of processes that host the type. It changes when such a node is added,
+// removed or restarted, because it covers their boot numbers, which are new at each start.
 uint64_t HashOfHostingNodes(uint64_t type, const ClusterState& map) {
   std::vector<Boot> boots;
   for (const NodeEntry& node : map.nodes) {

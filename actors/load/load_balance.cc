@@ -9,8 +9,9 @@ namespace {
 // After a move, a worker waits for this many measurements before it offers the next shard, so that
 // both nodes have measured the effect of the move.
 constexpr int kPeriodsBetweenMoves = 2;
-// A hand-over is given up if the shard cannot finish its calls in time (P3.14). The worker then
-// offers its other shards for this time, before it offers the same shard again.
+// If the hand-over of a shard to another node is abandoned, because its running calls do not end in
+// time (P3.14), the worker waits this long before it offers that shard again. It may offer its
+// other shards meanwhile.
 constexpr absl::Duration kOfferAgain = absl::Seconds(20);
 // How long this worker waits for a node to answer its offers to hand over a shard. If that node has
 // never sent a LoadMessage by then, it is assumed to run an older program, or to have
@@ -119,9 +120,9 @@ LoadEffects LoadBalance::OnMessage(absl::Time now, const ClusterState& map, Copy
     out.send.emplace_back(from, ReplyTo(now, map, from, message));
   } else if (attempt_ && !attempt_->offered && Contains(others_, from)) {
     attempt_->reports[from] = message.load;
-    // Offer a shard only after all other nodes have reported their loads. A silent node may be
-    // failing. Or it may ignore loads, and move a busy shard back here to even out the numbers of
-    // primaries.
+    // Offer a shard only after all other nodes have reported their loads. If a node has not, moving
+    // is unwise. That node may be failing. Or it may not balance by load, and would then undo the
+    // move to even out the number of primaries per node.
     if (attempt_->reports.size() == others_.size()) OfferBest(now, map, out);
   }
   return out;

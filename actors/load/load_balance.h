@@ -66,19 +66,21 @@ class LoadBalance {
   static constexpr int kBusyPeriods = 5;
   // A shard with less load is not worth a move.
   static constexpr WorkerShare kWorthMoving = 50;
-  // A shard moves only if the new node's load, including the shard, is this much below the old
-  // node's present load. A move back needs the same margin, so the loads of other shards must first
-  // change by twice this amount.
+  // The minimum gain of a move: the new node's load, including the shard, must be at least this
+  // much below the old node's present load. This keeps a shard from bouncing back and forth,
+  // because a move back must meet the same condition.
   static constexpr WorkerShare kGainMin = 200;
   // After a move because of its load, a shard stays on its new node for this time.
   static constexpr absl::Duration kStay = absl::Minutes(2);
-  // Limits for the moves that even out the numbers of primaries. A shard with a load up to kLight
-  // moves without regard to loads. A worker always accepts a shard if its own load stays within
-  // kRelaxed. Both limits are below those that make a shard move because of its load.
+  // Load limits for moves that only even out the number of primaries per node. A shard whose load
+  // is at most kLight moves without any check of loads. A heavier shard is always accepted if the
+  // receiving worker's load stays within kRelaxed. The limits are below kWorthMoving and kBusy, so
+  // that such a move does not trigger a move for load.
   static constexpr WorkerShare kLight = 20;
   static constexpr WorkerShare kRelaxed = 400;
 
-  // The worker has the number `worker` of `workers`, on the node with the boot number `self`.
+  // This object belongs to worker number `worker`, out of the node's `workers` workers. `self`
+  // identifies the node's process (its boot number, which is new at each start).
   LoadBalance(CopyId self, size_t worker, size_t workers)
       : self_(self), worker_(worker), workers_(workers), loads_(self) {}
 
@@ -86,9 +88,10 @@ class LoadBalance {
   // Handles a message from a worker on the node `from`. The caller need not validate `message`.
   LoadEffects OnMessage(absl::Time now, const ClusterState& map, CopyId from,
                         const LoadMessage& message);
-  // Takes the moves that MovePlanner has planned for this node. Lets light shards move as planned.
-  // For any other shard, chooses the least busy shard that can move to the same node. The caller
-  // repeats the planned moves until the map shows that they are no longer needed.
+  // Takes the moves of primaries that MovePlanner has planned for this node, without regard to
+  // load. Lets nearly idle shards move as planned. In place of a busier shard, picks the least busy
+  // one that can move to the same node. The caller keeps passing the planned moves until the
+  // cluster map shows that they are no longer needed.
   LoadEffects OnPlannedMoves(absl::Time now, const ClusterState& map,
                              std::span<const WantedMove> planned);
 
@@ -123,8 +126,9 @@ class LoadBalance {
   std::map<CopyId, Peer> peers_;
   std::map<ShardId, absl::Time> stays_until_;
 
-  // The attempt to give a shard away. It begins with a measurement, and ends with the next one at
-  // the latest.
+  // The state of one attempt to move a shard to a less busy node: the loads that other nodes have
+  // reported, and the move offered, if any. An attempt lasts at most from one load measurement to
+  // the next.
   struct Attempt {
     std::map<CopyId, WorkerShare> reports;
     std::optional<WantedMove> offered;

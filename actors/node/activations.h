@@ -37,7 +37,7 @@ class Activations {
   // Must be called regularly. Answers the calls whose deadlines have passed. Ends activations that
   // have been idle for as long as their idle timeout.
   void Look(absl::Time now);
-  // Returns when Look() has something to do.
+  // Returns the time at which Look() must next be called.
   absl::Time NextLook() const {
     return looked_after_.empty() ? idle_.next() : absl::InfinitePast();
   }
@@ -68,8 +68,8 @@ class Activations {
  private:
   struct Looked {
     Activation* activation = nullptr;  // Null if it was removed. Look() drops such an entry.
-    // When the activation needs its next look. The time is kept here, so that Look() does not read
-    // the memory of activations that are not due.
+    // The time at which the activation's deadlines must next be checked. It is stored here, not in
+    // the activation, so that Look() need not touch the memory of activations that are not due.
     absl::Time due = absl::InfinitePast();
   };
   void LookAt(size_t index, absl::Time now);

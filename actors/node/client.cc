@@ -78,10 +78,9 @@ class Client::Impl::ClientOrigin final : public CallOrigin {
   uint64_t last_ = 0;
 };
 
-// Makes the calls of one transaction at a time. For actors, each TransactionCaller is a separate
-// caller. The calls of one caller run in order. So if the client itself were the caller, a call of
-// the transaction could wait for an earlier call of the client, which waits for the end of the
-// transaction.
+// Sends the calls of one transaction at a time, under a caller identity separate from the client's.
+// This avoids a deadlock. Calls of one caller run in order, so a transaction's call could otherwise
+// be stuck behind an ordinary call of the client that is waiting for the transaction to end.
 class Client::Impl::TransactionCaller final : public kj::Refcounted {
  public:
   class Scope;

@@ -26,9 +26,9 @@ void ClientObservers::OnLinkUp(const std::string& node, Link& link, const Shared
   Announce(node, link, map);
 }
 
-// Tells a node that it may call the client's observers on this link. Skips links that the client
-// opened by address before it had the cluster map, because the client later opens a second link to
-// the same node by the node's name.
+// Tells a node that it may use this link to call the client's observers (callback objects). Skips
+// the initial links to seed addresses. Once the client has the cluster map, it opens a link to each
+// node by name, and announces the observers there.
 void ClientObservers::Announce(const std::string& node, Link& link, const SharedMap& map) {
   if (!observers_ || !map || map->FindNode(node) == nullptr) return;
   capnp::MallocMessageBuilder message;

@@ -219,8 +219,9 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
   }
   using Agreement = SchemaLinks::Verdict::Kind;
   const auto& schema = schemas_.Judge(id, header.actor.type);
-  // Refuse only a client's call. If the schemas of two nodes conflict, one of these nodes ends, and
-  // its callers try again elsewhere.
+  // On a schema conflict, fail the call only if it comes from a client. If it comes from another
+  // node, one of the two nodes will shut down because of the conflict, and the call can be retried
+  // elsewhere.
   if (schema.kind == Agreement::kConflict && of_client && owner_.warmed_up()) {
     return Answer(id, number,
                   Failed(absl::StrCat("the caller was built from another schema than node ",

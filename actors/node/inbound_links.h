@@ -36,10 +36,10 @@ class InboundLinks final : private Link::Receiver {
     virtual void SendBack(InboundCall& call, std::string why) = 0;
     virtual void OnReplicaFrame(Link& link, Frame& frame) = 0;
     virtual void OnLoadFrame(Link& link, Frame& frame) = 0;
-    // Returns false in the first second after the start of the node. During this second, the node
-    // may find out that its schemas are wrong and that it must end. Until then, the node sends back
-    // calls that do not fit its schemas, so that another node can run them, instead of refusing
-    // them.
+    // Returns false during the first second after the node starts. In that second, a schema
+    // conflict may mean that this node has the wrong schemas and is about to shut down. So the node
+    // does not fail conflicting calls yet, but returns them to the caller for a retry on another
+    // node.
     virtual bool warmed_up() const = 0;
     // Returns an object that sends calls from this node for its clients (early_calls.h).
     virtual kj::Own<CallOrigin> origin() = 0;

@@ -97,7 +97,8 @@ void LocalShard::SetNoRoom(absl::Time now, bool no_room) {
   ForgetDeadline();
 }
 
-// Called when the next deadline of `replica_` may have changed. The next tick asks for it again.
+// Invalidates the cached time at which `replica_` next needs a tick, because that time may have
+// changed. The next tick asks `replica_` for it again.
 void LocalShard::ForgetDeadline() {
   deadline_ = absl::InfinitePast();
   worker_.MarkDue(shard_);

@@ -41,9 +41,9 @@ class LocalShard final : private ActorSource, private Activation::Shard {
     // Sends a command that changes the cluster map to the coordinator. The ShardReplica repeats the
     // command until the cluster map shows the result.
     virtual void Propose(Command command) = 0;
-    // Asks a majority of the voters to confirm the newest cluster map, which shows whether this
-    // copy is still the primary (P4.2). Then calls OnConfirmed() of the shard with `id` and this
-    // map.
+    // Checks that this copy is still the primary, by having a majority of the voters confirm the
+    // newest cluster map (P4.2). The worker reports the result by calling the shard's OnConfirmed()
+    // with `id` and the confirmed map.
     virtual void ConfirmRead(ShardId shard, uint64_t id) = 0;
     // Makes the worker call EndLoopTurn() at the end of this turn of the event loop.
     virtual void Touch(ShardId shard) = 0;
@@ -80,10 +80,10 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   void TickNow(absl::Time now, absl::Duration stalled);
   void EndLoopTurn(absl::Time now);
   void CheckDeadlines(absl::Time now);
-  // Returns when Tick() or CheckDeadlines() next has something to do. The worker does not call them
-  // before that time, except once per second. If new work is due sooner, this object calls the
-  // worker's MarkDue(). If the work is due within Ticker::kRestMax, which is how long an idle
-  // worker sleeps, this object also calls Wake().
+  // Returns the time at which Tick() or CheckDeadlines() next has work. Until then, the worker
+  // calls them only once per second. If earlier work comes up, this object tells the worker by
+  // MarkDue(). It also calls Wake() if that work is due before an idle worker would wake up by
+  // itself (Ticker::kRestMax).
   absl::Time NextWork(absl::Time now) const;
 
   // Takes a call to an actor of this shard. The call is answered now or later.
@@ -219,8 +219,8 @@ class LocalShard final : private ActorSource, private Activation::Shard {
     std::deque<kj::Own<InboundCall>> calls;
     absl::Time since = absl::InfiniteFuture();
     bool emptying = false;
-    // Until this time, calls that actors make still run, although the shard is about to move and
-    // new calls of clients already wait.
+    // The end of a grace period at the start of a move to another node. Until then, calls from
+    // actors still run, while new calls from clients already wait.
     absl::Time yields_until = absl::InfinitePast();
     LogThrottle give_ups{1, absl::Seconds(10)};  // For the log line about a move that is given up.
   } parked_;

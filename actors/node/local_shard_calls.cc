@@ -60,8 +60,9 @@ bool IsForActivation(const CallHeader& header) {
          header.method_id == kImportMethod || header.method_id == kTraceMethod;
 }
 
-// Returns true if a method on a draining node waits for the call. The shard of this method may be
-// closed for a move, too, and cannot move before the method has ended (P3.14).
+// Returns true if a method on a node that is shutting down (draining) is waiting for this call.
+// Delaying the call would delay the shutdown, because that method's shard cannot move to another
+// node until the method ends (P3.14).
 bool DelaysDrain(const CallHeader& header, const ClusterState& map) {
   return std::ranges::any_of(header.chain, [&map](const ChainLink& link) {
     const NodeEntry* node = map.FindBoot(map.shards[ShardOf(link.actor, map)].primary);
@@ -127,9 +128,9 @@ void LocalShard::Deliver(kj::Own<InboundCall> call) {
   if (!InOrder(header.lane)) {
     return call->Finish(Moved{worker_.map_version(), kBehindARefusedOne});
   }
-  // While the shard moves, new calls wait in parked_. Only a call for which a running method waits
-  // still runs, because this move or another one cannot continue before that method has ended.
-  // While `troupe backup` pauses the shard, only new calls of clients wait.
+  // While the shard moves to another node, new calls wait in parked_. The exception is a call that
+  // a running method is waiting for: no shard can move until its methods have ended. While `troupe
+  // backup` pauses the shard, only new calls from clients wait.
   const bool waits = (!admitting_ || parked_.emptying) && !Awaited(*call) &&
                      (!DelaysDrain(header, worker_.map()) || IsBehindParked(header, parked_.calls));
   if (replica_.serving() && (waits || (paused() && BeginsWork(*call)))) {

@@ -33,8 +33,8 @@ ActorChange ChangeOfImport(const ActorImport& imported, const StoredActor* store
   ActorChange change;
   change.pages = imported.pages;
   if (imported.actor == nullptr) {
-    // This request has only StateMap data, and the actor's state comes in a later request. Until
-    // then, `called` keeps the shard from removing the actor as empty.
+    // This request has only StateMap data, and the actor's state comes in a later request. Set the
+    // flag `called` only so that the shard does not delete the actor as empty in the meantime.
     change.turn = change.oldest_repeatable = stored == nullptr ? 0 : stored->turn;
     change.called = true;
     return change;

@@ -57,8 +57,9 @@ std::vector<WantedMove> MovePlanner::MovesOfBalance(const ClusterState& map, Boo
   return moves;
 }
 
-// Returns how many moves have been waiting for longer than `after`, probably because actors of the
-// shard are always running methods. The same number of other moves may begin in addition.
+// Returns how many planned moves are stuck, that is, still pending after the time `after`. The
+// usual cause is a shard whose actors are never all idle. The caller starts that many extra moves,
+// so that stuck moves do not hold up the others.
 size_t MovePlanner::StuckMoves(absl::Time now, absl::Duration after) const {
   const auto stuck = std::count_if(planned_.begin(), planned_.end(), [&](const auto& planned) {
     return now > planned.second + after;

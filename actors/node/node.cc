@@ -140,8 +140,9 @@ void Node::Impl::PublishMap() {
   if (membership_->coordinator() == options_.membership.node) {
     for (const Recover& command : StatelessShards(*map, registry_)) requests_->Propose(command);
   }
-  // Ready() also waits until no voter is missing. An operator who restarts nodes one by one can
-  // then stop the next node, even if that node is a voter and has its vote only in memory.
+  // Ready() also waits until the cluster has its full set of voters (the nodes that store the
+  // cluster map). So in a rolling restart, it is safe to stop the next node once this one is ready,
+  // even if that node is a voter that keeps its data only in memory.
   if (map->IsUp(boot_) && VotersAreWhole(*map)) saw_whole_voters_ = true;
   if (ready()) outcome_.SetReady();
 }

@@ -75,9 +75,9 @@ kj::Promise<void> Node::Impl::Drain(absl::Duration limit) {
   host.log().Info("draining", {{"shards", primaries()}});
   draining_ = true;
   const absl::Time deadline = host.clock().Now() + limit;
-  // Replicate the actors' unsaved changes (checkpoints) before submitting the command Drain. If all
-  // nodes are shutting down, the other nodes stay only while the map shows this node as UP, and the
-  // checkpoints must still reach these nodes.
+  // Replicate the actors' unsaved changes (checkpoints) first, and only then submit the command
+  // Drain, which marks this node as leaving. The order matters if the whole cluster is shutting
+  // down: the other nodes, which must receive the checkpoints, stay only while this node is UP.
   auto late = host.timer().afterDelay(ToKj(limit / 2)).then([&host] {
     host.log().Warning("draining before all checkpoints are saved");
   });

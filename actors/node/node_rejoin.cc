@@ -27,8 +27,8 @@ kj::Promise<void> LeaveRecords(Machine& machine, const Registry& registry,
 
 }  // namespace
 
-// membership_ calls this function, and JoinAnew() destroys membership_. So JoinAnew() runs later,
-// in a promise.
+// Called by membership_ when this node must leave its cluster and join anew. JoinAnew() destroys
+// membership_, so it must not run within this call, and is deferred to a promise.
 void Node::Impl::OnOutcast(const Outcast& outcast) {
   if (draining_ || joining_anew_) return;
   // If the workers do not run yet, do nothing. membership_ calls this function again later.

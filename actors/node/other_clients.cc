@@ -75,8 +75,8 @@ void OtherClients::Serve(Encrypted connection, char first, const std::string& pe
   const std::string address = CountedPart(peer_address);
   const bool full = open_ >= limits.gateway_connections ||
                     open_of_.Of(address) >= MostOfOneAddress(limits.gateway_connections);
-  // Too many connections are already being refused with an error message. So close this one without
-  // a message.
+  // Connections over the limit are normally refused with an error message. If too many such
+  // refusals are already in progress, just close this connection.
   if (open_ >= limits.gateway_connections + limits.hellos) return;
   const ClientIdentity identity(connection.peer, self_.registry);
   auto served =

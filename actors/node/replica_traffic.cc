@@ -85,7 +85,8 @@ void ReplicaTraffic::OnLinkUp(const std::string& node) {
   AskAgain(peer.copy);
 }
 
-// Makes all primaries send a heartbeat to `copy`, and repeat what it has not acknowledged.
+// Makes all shard primaries on this worker send a heartbeat to the node `copy`, and resend whatever
+// that node has not acknowledged.
 void ReplicaTraffic::AskAgain(CopyId copy) {
   for (const auto& shard_copy : copies_.all()) {
     if (!shard_copy) continue;
@@ -124,8 +125,9 @@ void ReplicaTraffic::SendHeartbeats(absl::Time now) {
   EndTurnSoon();
 }
 
-// Tells the primaries if the node has left a heartbeat unanswered for too long. Once is enough,
-// because each primary then sends its own heartbeats until it gets an answer.
+// If `peer` has left this worker's heartbeat unanswered for too long, tells the shard primaries on
+// this worker. They are told only once, because each of them then sends its own heartbeats to
+// `peer` until it gets an answer.
 void ReplicaTraffic::TellOfSilence(absl::Time now, Peer& peer) {
   if (!peer.unanswered) return;
   const absl::Duration silence = TimeThatRan(now) - *peer.unanswered;

@@ -103,8 +103,9 @@ void ShardCopies::TakeShard(ShardId shard) {
   if (ours) {
     unneeded_.erase(shard);
   } else if (map.version < self) {
-    // Do nothing: this map is older than this process, and may list the copy under the boot number
-    // of the previous process of this node.
+    // Do nothing. This map was made before this process registered, so it may still list our copy
+    // under the id (boot number) of this node's previous process. The copy may thus still be
+    // needed.
   } else if (slot || (durable && hosts_durable_ && !off_disk_.contains(shard))) {
     unneeded_.try_emplace(shard, self_.Now());
   }
@@ -163,10 +164,10 @@ void ShardCopies::LookAtDisk(absl::Time now) {
   }
 }
 
-// Called when a shard that had to wait may begin to send data to its learner. Calls the shard's
-// Tick() at once. A node that comes back has hundreds of learners, and this worker sends data to
-// only a few of them at a time. If each of them had to wait for the next regular tick, these waits
-// would add up.
+// Calls the shard's Tick() right away, instead of at the next regular tick. Used when the shard
+// gets its turn to send data to a learner (a new copy that is catching up). This worker feeds only
+// a few learners at a time, and a returning node has hundreds, so waiting for a regular tick each
+// time would add up.
 void ShardCopies::TickSoon(ShardId shard) {
   self_.tasks.add(kj::evalLater([this, shard] {
     self_.loop_watch.RunOwn([this, shard] {
@@ -182,9 +183,9 @@ void ShardCopies::HearFromPrimary(ShardId shard) {
   if (unneeded != unneeded_.end()) unneeded->second = self_.Now();
 }
 
-// Drops copies that have not been needed for some time. This node's map may be old, and a primary
-// with a newer map may have brought the copy in sync again. So Look() first asks the voters for the
-// newest map, and keeps a copy if a primary has sent something to that copy meanwhile (P3.15).
+// Drops the shard copies that the cluster map has not listed for some time. This node's map may be
+// outdated, so first confirms with the voters that the newest map does not list them either. Also
+// keeps a copy if a primary has sent it anything in the meantime (P3.15).
 void ShardCopies::Look(absl::Time now) {
   if (unneeded_.empty()) return;
   std::map<ShardId, absl::Time> due;

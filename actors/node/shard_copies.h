@@ -35,13 +35,13 @@ class ShardCopies {
   // their calls.
   enum class Deadlines : uint8_t { kSkip, kCheck };
   void Tick(absl::Time now, Deadlines deadlines);
-  absl::Time NextWork() const;  // Returns when the next copy has something to do.
+  absl::Time NextWork() const;  // The earliest time at which a copy needs a tick.
   void MarkDue(ShardId shard) { due_[shard] = absl::InfinitePast(); }
   void OnStalled();  // Called when WorkerSelf::stalled has grown.
   // Drops copies that have not been needed for some time.
   void Look(absl::Time now);
-  // Called when a primary of the shard has sent something to the copy on this worker. So the
-  // primary's map lists the copy, and the copy must not be dropped yet.
+  // Called when this worker's copy of the shard gets a message from a primary. Postpones dropping
+  // the copy, because the message shows that the primary's cluster map still lists it.
   void HearFromPrimary(ShardId shard);
   void Clear() { shards_.clear(); }
 

@@ -7,7 +7,8 @@
 namespace troupe {
 namespace {
 
-// Timers may end a little early, and a tick that comes before its work is due would be wasted.
+// Added to the time for which an idle worker sleeps. A timer may fire slightly early, and the tick
+// would then find its work not due yet.
 constexpr absl::Duration kTimerSlack = absl::Milliseconds(1);
 
 }  // namespace

@@ -19,9 +19,9 @@ class Ticker {
   static constexpr absl::Duration kTick = absl::Milliseconds(10);
   // The longest time between two ticks. Work that is due later than this needs no Wake().
   static constexpr absl::Duration kRestMax = absl::Milliseconds(100);
-  // After Wake(), this many ticks come every kTick, which lasts one second in all. So `next_work`
-  // need not report work that is due within that second. (A copy of a shard must still report such
-  // work, because a tick skips copies that are not due.)
+  // After Wake(), the ticker runs at its full rate (every kTick) for this many ticks, that is, for
+  // one second. It does not consult `next_work` during that time. (A shard copy must still report
+  // when its work is due, because each tick skips the copies that are not due.)
   static constexpr int kTicksAwake = 100;
 
   // `tick` does the regular work. `late` says how much later than planned the tick comes.

@@ -17,8 +17,8 @@ namespace {
 
 // If a tick is late by more than this, the event loop was blocked.
 constexpr absl::Duration kStall = absl::Milliseconds(50);
-// Deadlines are checked every 3 ticks, that is, every 30 ms. This is often enough, because a node
-// ends a call up to 100 ms before the caller's deadline.
+// Deadlines are checked every 3 ticks, that is, every 30 ms. That is precise enough, because a node
+// sets its own deadline for a call up to 100 ms earlier than the caller's.
 constexpr uint64_t kTicksPerDeadlineCheck = 3;
 constexpr uint64_t kTicksUntilWarm = 100;  // One second.
 // How many running methods the log names when the event loop was blocked.
@@ -266,7 +266,7 @@ void Worker::Tick(absl::Time now, absl::Duration late) {
   self_.loop_watch.RunOwn([&] { copies_.Tick(now, check ? Deadlines::kCheck : Deadlines::kSkip); });
 }
 
-// Returns when Tick() has something to do that must not be late.
+// Returns the time by which Tick() must next run. Only time-critical work counts.
 absl::Time Worker::NextWork(absl::Time now) const {
   if (pool_.objects() > 0) return now;
   return std::min({traffic_.NextWork(), inbound_.observers().NextDeadline(), copies_.NextWork()});

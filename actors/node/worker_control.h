@@ -20,7 +20,7 @@ class WorkerControl {
  public:
   virtual void Propose(Command command) = 0;
   // Asks a majority of the voters to confirm the newest cluster map (P4.2). Passes the confirmed
-  // map to `done`, or null if this has failed.
+  // map to `done`, or null if no confirmation could be obtained.
   virtual void Confirm(size_t worker, kj::Function<void(SharedMap)> done) = 0;
   virtual void OnLinkLoss(std::string node, Boot boot, LinkLoss loss) = 0;
   // Called when a node has sent nothing for too long, although the link to the node still exists.
@@ -29,8 +29,8 @@ class WorkerControl {
   virtual void OnTraffic(std::string node, Boot boot) = 0;
   // Called when the disk has failed. This node must then end.
   virtual void OnDiskFailure(std::string why) = 0;
-  // Called when this node was built from schemas that do not fit those of a node which registered
-  // earlier. This node must then end.
+  // Called when this node's Cap'n Proto schemas are incompatible with those of a node that joined
+  // the cluster earlier. This node must then shut down.
   virtual void OnMisfit(std::string why) = 0;
   // Passes a call from worker `from` to worker `to`, which owns the shard of the call. The call is
   // answered on the event loop of `from`. Returns false if the inbox of `to` is full. The call then
@@ -38,12 +38,13 @@ class WorkerControl {
   [[nodiscard]] virtual bool Forward(size_t from, size_t to, kj::Own<InboundCall> call) = 0;
   // Passes the encoded StatusFrame of the whole node to `done`.
   virtual void Status(size_t worker, uint64_t number, kj::Function<void(Payload)> done) = 0;
-  // Passes the figures of the whole node to `done`, as text (http/metrics_text.h).
+  // Passes the metrics of the whole node to `done`, as text (http/metrics_text.h).
   virtual void Metrics(size_t worker, kj::Function<void(std::string)> done) = 0;
   // Passes a text to `done`: the reason why this node should get no requests now, or an empty text
   // if it can serve requests.
   virtual void WhyNotReady(size_t worker, kj::Function<void(std::string)> done) = 0;
-  // Looks for actors that match `query` and of which this node has a copy. Passes them to `done`.
+  // Searches the shard replicas on this node for actors that match `query`, and passes these actors
+  // to `done`.
   virtual void Find(size_t worker, ActorQuery query, kj::Function<void(FoundActors)> done) = 0;
 
  protected:

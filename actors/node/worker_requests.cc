@@ -8,8 +8,8 @@
 namespace troupe {
 namespace {
 
-// How many commands of this node's shards may be under way to the coordinator. Further commands are
-// dropped, and the shards repeat them later.
+// How many commands this node may have in flight to the cluster's coordinator on behalf of its
+// shards. Further commands are dropped, and the shards send them again later.
 constexpr size_t kProposalsMax = 4096;
 constexpr absl::Duration kProposalLimit = absl::Seconds(2);
 
@@ -90,8 +90,8 @@ void WorkerRequests::OnTraffic(std::string name, Boot boot) {
   });
 }
 
-// Ends this process. The copies of its shards on other nodes continue without it. The next process
-// of this node reads the data from the disk.
+// Ends this process. The shards that it hosts continue on their replicas on other nodes. When this
+// node is restarted, it reads its data from the disk again.
 void WorkerRequests::OnDiskFailure(std::string why) {
   ToControl([why = std::move(why)](WorkerRequests& self) {
     self.owner_.Fail(absl::StrCat("the state of durable types cannot be saved: ", why));

@@ -29,7 +29,7 @@ class WorkerRequests final : public WorkerControl {
     // Returns the encoded StatusFrame of the whole node. `number` is the number of the client's
     // question, which the answer repeats.
     virtual kj::Promise<Payload> CollectStatus(uint64_t number) = 0;
-    // Returns the figures of the whole node, as text (http/metrics_text.h).
+    // Returns the metrics of the whole node, as text (http/metrics_text.h).
     virtual kj::Promise<std::string> CollectMetrics() = 0;
     // Returns why this node should get no requests now, or an empty text.
     virtual std::string WhyNotReady() const = 0;

@@ -175,8 +175,8 @@ Permissions::Digest Permissions::DigestOf(std::string_view token) {
   return out;
 }
 
-// Reads a digest that Credentials() has written. Returns a digest that no token has if the text is
-// malformed.
+// Parses a token's digest from the hex text that Credentials() has written. If the text is
+// malformed, returns a digest that matches no token.
 Permissions::Digest Permissions::DigestIn(std::string_view hex) {
   Digest out = {};
   const std::string bytes = absl::HexStringToBytes(std::string(hex));

@@ -237,8 +237,8 @@ int Main::RunOn(UvMachine& machine, const NodeSettings& settings, CertificateRen
                        : FindAdvertised(machine.control(), advertise, membership.listen);
     membership.advertise = finding.wait(machine.wait_scope());
   }
-  // Listen for signals before the node starts. So a node that gets a signal while it still joins
-  // also ends in an orderly way.
+  // Install the signal handlers before the node starts, so that the node also shuts down cleanly if
+  // a signal arrives while it is still joining the cluster.
   auto asked = kj::newPromiseAndFulfiller<int>();
   membership.end = [&asked] { asked.fulfiller->fulfill(SIGTERM); };
   auto signalled = machine.OnSignal({SIGTERM, SIGINT}).exclusiveJoin(kj::mv(asked.promise));

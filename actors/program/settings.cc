@@ -72,9 +72,9 @@ std::string AsToml(const Setting& setting) {
   return absl::StrCat("[", out, "]");
 }
 
-// Returns the flags of the program: one for each setting, and --print-config, which sets `print` to
-// true. When the returned Flags read a flag of a setting, they call `take` with the setting's name
-// and value.
+// Builds the command-line parser. It has one flag for each setting, and calls `take` with the
+// setting's name and value when it reads such a flag. It also has --print-config, which sets
+// `print` to true.
 Flags FlagsOf(const std::vector<Setting>& settings,
               const std::function<absl::Status(const std::string&, const std::string&)>& take,
               bool& print) {
@@ -182,8 +182,8 @@ absl::Status Settings::TakeFile(const std::string& text, const std::string& path
                                                      Nearest(entry.key), "\""));
     }
     if (entry.key == "config") {
-      // Ignore the key "config". Files that were written by --print-config contain it. In these
-      // files, its value is the file from which the settings came at that time.
+      // Ignore the key "config" in a settings file. It appears in files written by --print-config,
+      // where it only names the settings file of that earlier run.
       continue;
     }
     auto set = Set(*setting, std::move(entry.value), SettingOrigin::kFile, where);

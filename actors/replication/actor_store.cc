@@ -144,8 +144,9 @@ std::vector<std::pair<ActorId, absl::Time>> ActorStore::ListReminders(absl::Time
   return out;
 }
 
-// HasUnfinished(), ListWatches(), ListEmpty() and ListToResume() skip packed actors (idle actors in
-// a compact form), because PackedActor::Pack() refuses the actors that they look for.
+// HasUnfinished(), ListWatches(), ListEmpty() and ListToResume() can safely skip packed actors
+// (idle actors in a compact form): an actor that one of these functions looks for is never packed
+// (see PackedActor::Pack()).
 bool ActorStore::HasUnfinished() const {
   return std::ranges::any_of(actors_.entries(), [](const auto& entry) {
     if (entry.second.packed) return false;

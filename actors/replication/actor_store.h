@@ -34,8 +34,9 @@ class ActorStore {
   const StoredActor* Find(const ActorId& actor) const;
   // Returns true if Find() would find the actor. Does not unpack the actor.
   bool Has(const ActorId& actor) const;
-  // Returns true if the actor has a notice that is due, or a Tell() call that is not answered. Does
-  // not unpack the actor.
+  // Returns true if the actor has a message to handle or send: a notice that something it watches
+  // has ended, or an unanswered one-way call (Tell()). Leaves an actor that is stored in compact
+  // form as it is.
   bool HasMessages(const ActorId& actor) const;
   // Returns (0, 0) if the store knows nothing of the actor. A tombstone has a version, too.
   Version VersionOf(const ActorId& actor) const;
@@ -58,9 +59,9 @@ class ActorStore {
   std::vector<Report::Entry> ListAboveMark() const;
   std::vector<Report::Entry> ListAll() const;
 
-  // Notes that all in-sync copies have every change up to the version `mark`. Ignores lower values.
-  // Then deletes the tombstones up to this version, because no in-sync copy has their actors any
-  // more.
+  // Notes that all in-sync copies have every change up to the version `mark`. Does nothing if the
+  // stored mark is already higher. Also drops the tombstones (deletion markers) up to this version,
+  // because all in-sync copies have applied these deletions.
   void RaiseMark(Version mark);
   Version mark() const { return mark_; }
 
@@ -87,10 +88,10 @@ class ActorStore {
   bool HasUnfinished() const;
   // Returns the actors that watch other actors or nodes. Not sorted.
   std::vector<std::pair<ActorId, WatchSnapshot>> ListWatches() const;
-  // Returns the actors that can be deleted, because they have no state, call records or anything
-  // else left. Sorted. Leaves out actors that have called other actors: if such an actor is created
-  // again, it must not number its turns (runs of a method) from 1 again, because the other actors
-  // may remember the old numbers.
+  // Returns, sorted, the actors that can be deleted because they have no state, call records or
+  // anything else left. Actors that have called other actors are never listed. Their callees may
+  // remember their turn numbers (which count an actor's method runs), and after a deletion these
+  // numbers would start from 1 again.
   std::vector<ActorId> ListEmpty() const;
 
  private:

@@ -54,7 +54,7 @@ class ActorTable {
   // Saves memory: checks the next few actors, and converts those that were not used lately to a
   // compact form (PackedActor). Does nothing before the time NextPacking().
   void Pack(absl::Time now);
-  // Returns when Pack() has work to do.
+  // Returns the time at which Pack() should be called next.
   absl::Time NextPacking() const;
 
  private:

@@ -159,17 +159,17 @@ void Backup::OnSnapshot(const ReplicaMessage& message, const Snapshot& snapshot)
     return;
   }
   if (copy_.DiskIsFull()) return;
-  // A learner may be the last copy that can be elected. So its old data is not deleted when a
-  // snapshot begins. Each actor is only replaced by a newer version.
+  // Do not delete this copy's old data when a snapshot begins: if all other copies fail while this
+  // one is catching up, it may be elected primary and then needs that data. Instead, replace each
+  // actor only when a newer version of it arrives.
   std::vector<SharedUpdate> taken;
   const auto take = [&](const SharedUpdate& update) {
     if (copy_.store.Apply(*update) == ActorStore::Outcome::kApplied) taken.push_back(update);
   };
-  // This copy is catching up, but may be elected primary before the snapshot is complete. If it
-  // then has a change, it must also have the changes that caused this one (P6.24). So it holds back
-  // the changes that the in-sync copies have not acknowledged yet, and applies them together with
-  // the last chunk. A copy that has never had a batch cannot be elected, so it applies each chunk
-  // at once.
+  // This copy may be elected primary when it has only a part of the snapshot. It must then not have
+  // one actor's change without another actor's change that caused it (P6.24). So changes that the
+  // in-sync copies have not acknowledged yet are held back, and applied all at once with the last
+  // chunk. A copy that has never received a batch cannot be elected, so it holds nothing back.
   const bool defers = copy_.position != Version() && !copy_.mutations.snapshot_in_parts;
   for (const SharedUpdate& update : snapshot.updates) {
     if (update->kind == ActorUpdate::Kind::kDelta) continue;

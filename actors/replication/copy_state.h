@@ -52,14 +52,15 @@ struct CopyState {
   bool no_room = false;          // The disk is full, and writes wait for room.
   // When the disk became full, by the clock RunTime(). Valid only while no_room is true.
   absl::Duration no_room_since;
-  // This copy must not serve as primary before this time. By then the leases have ended that the
-  // copy granted before its process restarted (P4.4).
+  // This copy must not serve as primary before this time. Before its process restarted, it may have
+  // granted read leases to another primary, and by this time they have all expired (P4.4).
   absl::Time not_before = absl::InfinitePast();
   absl::Duration stalled;  // Total time for which the event loop was blocked.
 
   // Notes that `epoch` exists. From now on, this copy rejects messages of lower epochs. If
-  // `its_lineage` is new, the shard has lost its state and starts again empty. Then also deletes
-  // all actors of this copy, because they may lack changes of answered calls (P3.1).
+  // `its_lineage` is higher than `lineage`, the shard has lost its state and has started again
+  // empty. This copy then deletes all its actors, because they may lack acknowledged changes
+  // (P3.1).
   void Promise(uint64_t its_lineage, Epoch epoch) {
     if (epoch > promised) promised = epoch;
     if (its_lineage <= lineage) return;

@@ -25,8 +25,8 @@ class DiskBook {
   // Notes that the disk has `update` as record number `index` of its actor. Number 0 is a full
   // image or a tombstone.
   void Know(const ActorUpdate& update, uint32_t index);
-  // Returns the actors to erase from the disk. The store has already dropped their tombstones,
-  // because no copy has these actors any more.
+  // Returns the deleted actors whose records can now be erased from the disk. These are the actors
+  // whose tombstones `store` has dropped, because all in-sync copies have applied the deletion.
   std::vector<DiskWrite::Erase> Forget(const ActorStore& store);
 
  private:

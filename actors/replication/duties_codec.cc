@@ -1,5 +1,5 @@
-// Encodes and decodes the duties of an actor, such as reminders and watches, for messages between
-// copies (replication.capnp).
+// Encodes and decodes an actor's pending work (Duties), such as reminders and watches, for messages
+// between the replicas of a shard (replication.capnp).
 #include <algorithm>
 #include <utility>
 

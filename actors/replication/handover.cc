@@ -8,18 +8,18 @@
 namespace troupe {
 namespace {
 
-// Before a shard moves to another primary, its present primary waits for a moment in which no actor
-// of the shard runs a method. It waits up to kMoveWait, or usually up to kMoveWaitOfDrain if its
-// node is leaving the cluster. Meanwhile, new calls still run. Then the primary closes the shard
-// for new calls until all in-sync copies have all changes. If methods still run after kMoveClosed
-// and the move only evens out the load, the primary gives up the move and opens the shard again,
-// because calls are more important.
+// Time limits for moving a shard to another primary. In step 1, the present primary still accepts
+// calls, and waits for a moment in which no actor of the shard runs a method. It waits up to
+// kMoveWait, or usually up to kMoveWaitOfDrain if its node is leaving the cluster. In step 2, it
+// refuses new calls until all in-sync copies have all changes. A move that only balances the load
+// is given up if methods still run after kMoveClosed in step 2.
 constexpr absl::Duration kMoveWait = absl::Milliseconds(500);
 constexpr absl::Duration kMoveWaitOfDrain = absl::Milliseconds(50);
 constexpr absl::Duration kMoveClosed = absl::Milliseconds(100);
 constexpr Backoff kDrainClosed{absl::Milliseconds(300), absl::Seconds(1)};
-// How long a node that is leaving the cluster may keep a shard closed for new calls, while it waits
-// for running methods. Used instead of kDrainClosed if the methods are slow, but do end.
+// A node that leaves the cluster blocks new calls to a shard while it waits for running methods,
+// and blocks longer with each attempt. This is the range of that time if the methods are merely
+// slow. If one method seems never to end, the shorter range kDrainClosed applies.
 constexpr Backoff kDrainClosedOfSlow{kDrainClosed.min, absl::Seconds(5)};
 // If no method runs any more, the shard stays closed for up to this time, so that busy copies can
 // confirm the last changes.
@@ -59,11 +59,10 @@ void Handover::Proceed(absl::Time now, ReplicaEffects& out) {
   if (!under_way()) return;
   if (proposed()) {
     if (now >= move_->sent + copy_.options.repeat_after) SendProposal(now, out);
-    // The outcome of the proposed move is still unknown, perhaps because the proposal was lost. So
-    // also propose a change that only raises isr_version. The move can only happen while
-    // isr_version is the same as when the move was proposed. So once the cluster map shows a new
-    // isr_version, the move has either happened or never will. Until then, this copy admits no
-    // calls.
+    // The outcome of the proposed move is still unknown, perhaps because the proposal was lost. To
+    // force a decision, also propose a change that only raises isr_version. This invalidates the
+    // move if it has not happened yet, because the move names the old isr_version. This copy admits
+    // no calls until the cluster map shows which of the two has won.
     if (now >= move_->since + copy_.options.move_limit && now == move_->sent) {
       out.propose.push_back(Withdrawal(copy_, led_.epoch));
     }

@@ -18,8 +18,8 @@ HeldAnswers::Dirty& HeldAnswers::Slot(const ActorId& actor) {
 void HeldAnswers::Stage(const ActorId& actor, ActorChange change) {
   Dirty& dirty = Slot(actor);
   if (dirty.staged.has_value()) {
-    // The actor was encoded twice since the last batch. Keep only the newer state, but the changes
-    // of the call records from both times.
+    // An earlier change of this actor is still waiting for the next batch. Merge the two changes:
+    // the newer state replaces the older one, and the changes of the call records are concatenated.
     ActorChange& older = *dirty.staged;
     if (change.state == nullptr) change.state = older.state;
     change.duties.Merge(older.duties);
@@ -49,8 +49,9 @@ bool HeldAnswers::Expose(const ActorId& actor, TurnState turn, size_t live_bytes
   if (!dirty()) return false;
   auto it = dirty_.find(actor);
   if (it == dirty_.end()) return false;
-  // Only the changes of finished methods matter here. While the actor runs a method, such changes
-  // are either in `staged` or already in a batch. So without `staged`, there is nothing to add.
+  // Only the changes of finished methods must go into the next batch. If the actor is in the middle
+  // of a method (kOpen), the changes of its earlier methods are either in `staged` or already in a
+  // batch. So if `staged` is empty, there is nothing to add.
   if (turn == TurnState::kOpen && !it->second.staged.has_value()) return false;
   size_t bytes = kUpdateBytes + live_bytes;
   if (const auto& staged = it->second.staged) {

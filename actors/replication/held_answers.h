@@ -37,10 +37,10 @@ class HeldAnswers {
   bool Expose(const ActorId& actor, TurnState turn, size_t live_bytes);
   size_t exposed_bytes() const { return exposed_bytes_; }  // Of the changes for the next batch.
 
-  // Keeps an answer of `actor` back until the other copies have the actor's changes. `seq` is the
-  // batch that last changed the actor. The answer waits for this batch or, if the actor has newer
-  // changes, for the batch that will contain them. With kOutgoing, `held` is a message that a
-  // running method sends. Such a message waits only for the changes of earlier methods.
+  // Holds back an answer of `actor` until the other copies have the actor's changes. If some
+  // changes are in no batch yet, the answer waits for the batch that will contain them. Otherwise
+  // it waits for batch `seq`, the last one that changed the actor. If `kind` is kOutgoing, `held`
+  // is a message sent by a running method, and waits only for the changes of earlier methods.
   void Hold(Held held, const ActorId& actor, HoldKind kind, uint64_t seq);
 
   // Returns the changes for batch `seq`, about `bytes_max` bytes at most, in the order in which the
@@ -50,8 +50,9 @@ class HeldAnswers {
   std::vector<std::pair<ActorId, ActorChange>> Cut(ActorSource& source, uint64_t seq,
                                                    size_t bytes_max);
 
-  // Moves the answers that may be sent now to `out`. These are the answers that wait for a batch up
-  // to `complete`, and for a confirmation up to `confirmed`.
+  // Moves the answers that may be sent now to `out`. `complete` is the last batch that is fully
+  // replicated. `confirmed` is the number of the latest confirmation that this copy is still the
+  // primary, which some reads wait for.
   void Release(uint64_t complete, uint64_t confirmed, std::vector<HoldToken>& out);
   // Removes and returns all held answers.
   std::vector<HoldToken> TakeAll();

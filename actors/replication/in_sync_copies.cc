@@ -6,22 +6,23 @@
 namespace troupe {
 namespace {
 
-// How many batches a learner may lack when the primary proposes it as an in-sync copy. From then on
-// every answer waits for the learner.
+// A learner (a copy that is catching up) may be at most this many batches behind when the primary
+// proposes to make it an in-sync copy. The limit is low, because from that proposal on, every
+// answer to a caller waits for this copy.
 constexpr uint64_t kJoinLag = 2;
 
-// Under load, PlanAdmission() helps a learner to become an in-sync copy if the learner lacks at
-// most kAdmissionLag batches, and if the log of batches that some copy may still need has at most
-// kAdmissionBytes. The learner must catch up within kAdmissionLimit; otherwise the next attempt
-// begins after kAdmissionPause.
+// Limits for PlanAdmission(), which briefly delays answers so that a learner (a copy that is
+// catching up) can get in sync under load. An attempt begins only if the learner is at most
+// kAdmissionLag batches behind and the batch log has at most kAdmissionBytes. The attempt ends
+// after kAdmissionLimit, and the next one begins after kAdmissionPause.
 constexpr uint64_t kAdmissionLag = 4096;
 constexpr size_t kAdmissionBytes = 4 << 20;
 constexpr absl::Duration kAdmissionLimit = absl::Milliseconds(500);
 constexpr absl::Duration kAdmissionPause = absl::Seconds(5);
 
-// A copy whose disk is full can be removed from the in-sync copies, or give up the role of primary,
-// only after this time. By then, the other copies have tried the same write and reported whether
-// their disks are full, too.
+// Grace period for a copy whose disk is full. Only after this time is the copy removed from the
+// in-sync copies or, if it is the primary, replaced. By then, the other copies have tried the same
+// write and reported whether their disks are full, too.
 constexpr absl::Duration kFullIsSaid = absl::Milliseconds(500);
 
 // If enough other copies are in sync, a primary waits at most this long for a silent copy, even if
@@ -93,12 +94,12 @@ bool InSyncCopies::IsSilent(absl::Time now, CopyId copy) const {
   // removed sooner.
   if (entry().isr.size() > copy_.view.min_isr) limit = std::min(limit, kSilenceMax);
   if (peer.unanswered.has_value() && copy_.RunTime(now) - *peer.unanswered > limit) return true;
-  // The copy answers, but its disk may be slow or full (P3.19). If the disks of too many in-sync
-  // copies are full, these copies stay in sync, because too few would be left without them. They
-  // catch up once their disks have room. There is one exception: a new primary that does not serve
-  // yet, and whose own disk has room, removes copies with full disks in any case. Otherwise
-  // learners with room could not join, because they must wait until all in-sync copies have the
-  // first batch of the new primary.
+  // The copy responds, but its disk may be slow or full (P3.19). A copy with a full disk is not
+  // removed from the in-sync set if too few copies with free space would remain. It catches up once
+  // it has space again.
+  // Exception: a new primary that has free space and does not serve yet always removes such a copy.
+  // The copy cannot store that primary's first batch, and no replacement may join the set until all
+  // in-sync copies have this batch.
   if (peer.no_room && !EnoughHaveRoom() && (led_.serving() || copy_.no_room)) return false;
   const absl::Duration patience = peer.no_room ? kFullIsSaid : copy_.options.disk_limit;
   return copy_.disk.has_value() && peer.owes.has_value() &&
@@ -120,16 +121,17 @@ bool InSyncCopies::Follows(CopyId copy) const {
          !peer->second.lost;
 }
 
-// Returns true if more copies may become in-sync copies (P3.9). Before that, the present in-sync
-// copies must have the first batch of this primary, and the leases of earlier primaries must have
-// ended. Otherwise a new in-sync copy could become primary without waiting for leases that only
-// other copies have granted.
+// Returns true if copies may be added to the in-sync set now (P3.9). All present in-sync copies
+// must have this primary's first batch, and the read leases of earlier primaries must have expired.
+// A newly added copy does not know of these leases, so if it were elected primary, it would not
+// wait for them to expire.
 bool InSyncCopies::MayGrow(absl::Time now) const {
   const bool ready = !led_.collecting() && led_.acked_by_all >= 1 && now >= led_.wait_until;
   return ready || copy_.mutations.grow_in_lease_wait;
 }
 
-// Returns true if the learner has every change on which an answer may already depend (P3.8).
+// Returns true if the learner (a copy that is catching up) has every change that may already have
+// been confirmed to a caller (P3.8).
 bool InSyncCopies::HasAllThatCounts(const Peer& peer) const {
   return peer.stage == Peer::Stage::kStreaming &&
          peer.acked >= std::max<uint64_t>(led_.complete, 1);
@@ -193,10 +195,10 @@ std::optional<AlterIsr> InSyncCopies::Plan(absl::Time now) {
   return alter_->command;
 }
 
-// Proposes the pending change of the in-sync copies again and again, until the map shows its
-// outcome (P3.6). If the change would add a copy that is gone, proposes a withdrawal instead. Once
-// the withdrawal is applied, the old change can never take effect. Until then, the copies that the
-// old change names still count as in sync.
+// Resends the pending proposal to change the in-sync set, until the cluster map shows its outcome
+// (P3.6). If a copy that the proposal would add has become unavailable, sends a withdrawal instead,
+// which invalidates the proposal. Until the map shows the outcome, the proposed copies still count
+// as in sync.
 void InSyncCopies::Repeat(absl::Time now, ReplicaEffects& out) {
   if (!alter_.has_value() || now < alter_->sent + copy_.options.repeat_after) return;
   if (copy_.mutations.pending_times_out && now > alter_->since + 2 * copy_.options.repeat_after) {
@@ -220,9 +222,9 @@ absl::Time InSyncCopies::NextDeadline() const {
 // for a while (P3.10), or the disk of this copy cannot write while another disk might (P3.19). In
 // the first case, this copy stays the primary if a learner may soon be in sync.
 std::optional<CopyId> InSyncCopies::Successor(absl::Time now) const {
-  // A primary gives up its role if its disk has been full for longer than kFullIsSaid and if other
-  // disks have room. If its disk is not full, the age of the oldest unfinished write decides.
-  // (While the disk is full, there may be no such write, because calls are refused.)
+  // Decide whether this primary should step down because of its disk. If the disk is full: yes,
+  // once that has lasted for kFullIsSaid and enough other copies have free space. If it is not
+  // full: yes, if a write has been pending for longer than disk_limit.
   const bool unwritten = copy_.no_room ? copy_.RunTime(now) - copy_.no_room_since > kFullIsSaid &&
                                              (EnoughHaveRoom() || EnoughWouldHaveRoom())
                                        : copy_.DiskOwes(now) > copy_.options.disk_limit;

@@ -58,8 +58,8 @@ class InSyncCopies {
     absl::Time sent;
     absl::Time since;
   };
-  // A learner that lacks only the batches that are on their way to it, and that is about to become
-  // an in-sync copy. Answers already wait for this learner, too.
+  // A learner (a copy that is catching up) that has nearly caught up. The primary already makes its
+  // answers wait for this learner, so that the learner can close the gap and join the in-sync set.
   struct Admission {
     CopyId copy = 0;
     absl::Time since;
@@ -82,8 +82,8 @@ class InSyncCopies {
   std::optional<PendingAlter> alter_;
   std::optional<Admission> admission_;
   absl::Time next_admission_ = absl::InfinitePast();
-  // When the number of in-sync copies fell below min_isr, by the clock CopyState::RunTime().
-  // nullopt if there are enough.
+  // The time at which the number of in-sync copies fell below min_isr, by the clock
+  // CopyState::RunTime(). nullopt if there are enough.
   std::optional<absl::Duration> below_since_;
 };
 

@@ -16,9 +16,9 @@ namespace troupe {
 
 class LearnerFeed {
  public:
-  // `actors` are the actors to send. `request` is the number of the ReportRequest, by which the
-  // primary has asked the learner for its versions of the actors. `seq` is the last batch that
-  // `store` has applied.
+  // `actors` are the actors that the snapshot must contain. `seq` is the last batch that `store`
+  // has applied. `request` identifies the snapshot: it is the number of the ReportRequest with
+  // which the primary asked the learner what data it already has.
   LearnerFeed(const ActorStore& store, uint64_t request, uint64_t seq, std::vector<ActorId> actors);
 
   // Saves the present version of `actor` for the snapshot. Must be called before the store applies

@@ -36,9 +36,10 @@ class GrantsGiven {
     kept = {std::max(kept.until, until), std::max(kept.epoch, epoch)};
   }
 
-  // Forgets the leases that were granted to the copy `boot` in epochs before `epoch`. These leases
-  // are void, because `epoch` began after the copy `boot` was proven dead or had handed over the
-  // shard (P4.3). Later leases stay, because the copy `boot` may have become primary again.
+  // Forgets the read leases that this copy granted to the former primary `boot` (a process id) in
+  // epochs before `epoch`. That primary had died or handed over the shard before `epoch` began, so
+  // it no longer uses them (P4.3). Leases of later epochs stay, because the same process may have
+  // become primary again.
   void Void(CopyId boot, Epoch epoch, const ReplicaMutations& mutations = kNoMutations) {
     if (mutations.wait_voided_by_any) return grants_.clear();
     const auto grant = grants_.find(boot);

@@ -16,15 +16,16 @@ struct LedEpoch {
   enum class Phase : uint8_t { kCollecting, kReconciling, kServing };
 
   const Epoch epoch;
-  // When the leases end that this copy has granted to earlier primaries (P4.3, P4.4).
+  // The time by which all read leases that this copy granted to earlier primaries have expired
+  // (P4.3, P4.4).
   const absl::Time wait_until;
   Phase phase = Phase::kCollecting;
   BatchLog log = {};
   // The last batch that all in-sync copies have acknowledged. Copies that this primary has proposed
   // as in-sync copies (AlterIsr) count, too.
   uint64_t acked_by_all = 0;
-  // The last batch on whose changes answers may depend. Rises together with acked_by_all, but only
-  // while at least min_isr copies are in sync.
+  // The last committed batch: callers may get answers that depend on the changes up to this batch.
+  // Rises together with acked_by_all, but only while at least min_isr copies are in sync.
   uint64_t complete = 0;
 
   bool collecting() const { return phase == Phase::kCollecting; }

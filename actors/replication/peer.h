@@ -33,8 +33,8 @@ struct Peer {
   // The last batch that the copy has in memory. May be above `acked`, because its disk may lag
   // behind (P3.19).
   uint64_t taken = 0;
-  // When the copy last acknowledged or reported something, or when the primary began to wait for
-  // this. If nothing arrives for some time after that, the primary sends its messages again.
+  // The time of the last acknowledgement or report from the copy, or the time at which the primary
+  // began to wait for one. The timeout for resending messages counts from here.
   absl::Time progress = absl::InfinitePast();
   // When this primary last sent the copy a message whose answer can grant a lease.
   absl::Time asked = absl::InfinitePast();
@@ -66,9 +66,9 @@ struct Peer {
     sent = acked = taken = 0;
     owes.reset();
   }
-  // Returns when the copy must get its next heartbeat. This is always a multiple of `interval`, so
-  // that the heartbeats of all shards of a worker are sent together. It is a quarter of an interval
-  // after the last message at the earliest, so that a busy shard needs no heartbeats.
+  // Returns the time at which the next heartbeat to the copy is due. The time is a multiple of
+  // `interval`, so that all shards of a worker send their heartbeats together. It lies at least a
+  // quarter of an interval after the last message, so steady traffic keeps postponing it.
   absl::Time NextHeartbeat(absl::Duration interval) const {
     if (asked == absl::InfinitePast()) return asked;
     const int64_t step = std::max<int64_t>(absl::ToInt64Nanoseconds(interval), 1);

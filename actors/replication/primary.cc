@@ -39,9 +39,9 @@ void Primary::OnMap(absl::Time now, ReplicaEffects& out) {
   Progress(now, out);
 }
 
-// Once every in-sync copy has reported its versions of the actors, makes the reconciliation. This
-// is a batch that brings all copies to the state of this copy (P3.9). Its data come from the store,
-// which never has the changes of a method that is still running.
+// Once every in-sync copy has reported its version of each actor, makes the new primary's first
+// batch, which brings all copies to the state of this copy (P3.9). The batch is built from the
+// store, so it never contains changes of a method that is still running.
 void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
   if (!led_.collecting()) return;
   std::vector<CopyReport> reports;
@@ -152,7 +152,8 @@ std::string Primary::WhyNoRoom() const {
 
 bool Primary::MayReadLocally(absl::Time now) const {
   if (copy_.mutations.reads_without_lease) return true;
-  // A proposed move may already have happened, and the leases of this copy are then void (P3.14).
+  // If this primary has proposed to move the shard, another copy may already be the primary. Its
+  // read leases would then be void, so it must not rely on them (P3.14).
   return Leased(now) && !handover_.proposed();
 }
 
@@ -173,10 +174,10 @@ uint64_t Primary::LastBatchOf(const ActorId& actor) const {
   return version.epoch == led_.epoch ? version.seq : 1;
 }
 
-// Returns the batch that all in-sync copies must have before `actor` may answer. This is the last
-// batch that changed the actor; changes that are in no batch yet are ignored. With
-// HoldScope::kExposed, the result is at least the batch with the newest change that one actor of
-// the shard has seen of another before it was replicated.
+// Returns the batch that all in-sync copies must have before `actor` may answer: the last batch
+// that changed the actor. Changes that are in no batch yet are ignored. With HoldScope::kExposed,
+// the actor may have seen unreplicated changes of other actors in this shard. The result is then at
+// least `exposed_`, the newest batch with such changes.
 uint64_t Primary::AwaitedBatch(const ActorId& actor, HoldScope scope) const {
   const bool exposed = scope == HoldScope::kExposed && !copy_.mutations.exposed_not_awaited;
   return std::max(LastBatchOf(actor), exposed ? exposed_ : 0);

@@ -34,8 +34,9 @@ void Primary::SyncPeers() {
   BeginLearners();
 }
 
-// Asks idle learners for their versions of the actors. A learner has to wait while this worker
-// already updates too many other learners on the same node.
+// Begins the catch-up of each learner (a copy that is not in sync yet) that has not started: asks
+// it which version of each actor it has. Skips a learner if this worker is already sending data to
+// too many learners on the same node.
 void Primary::BeginLearners() {
   if (led_.collecting()) return;
   for (CopyId copy : entry().learners) {
@@ -87,9 +88,10 @@ void Primary::StartLearner(absl::Time now, Peer& peer) {
   peer.progress = now;
 }
 
-// Takes the read lease that `ack` grants. The lease counts from the time at which this primary sent
-// the acknowledged message, and only if this primary's cluster map is at least as new as that of
-// the other copy (P4.1). Once the primary has all leases, waiting reads may be answered (P4.6).
+// Records the read lease that another copy grants by `ack`. The lease runs from the time at which
+// this primary sent the acknowledged message. It is ignored if the other copy has a newer cluster
+// map than this primary (P4.1). Once the primary has all leases, waiting reads may be answered
+// (P4.6).
 void Primary::TakeLease(absl::Time now, Peer& peer, const Ack& ack, ReplicaEffects& out) {
   const ReplicaMutations& mutations = copy_.mutations;
   const absl::Time asked = absl::FromUnixNanos(ack.echo);
@@ -229,8 +231,8 @@ void Primary::Send(absl::Time now, CopyId to, Peer& peer, ReplicaBody body, Repl
 bool Primary::Rests(const Peer& peer) const {
   const bool answered = peer.asked != absl::InfinitePast() && !peer.unanswered.has_value();
   if (!copy_.pace.may_rest || !answered || peer.lost || peer.no_room) return false;
-  // Stop the heartbeats only after the last read lease has ended. Otherwise the lease would run out
-  // while reads still use it, because such reads do not restart the heartbeats that renew it.
+  // Keep sending heartbeats until the last read lease has expired. A read that finds a valid lease
+  // does not restart the heartbeats, so the lease would not be renewed although reads have resumed.
   if (confirmations_.WantsLeases(peer.asked) || peer.lease_until > peer.asked) return false;
   const bool all_in_sync = peers_.size() + 1 == entry().isr.size() && in_sync_.Enough();
   const bool changes_copies = in_sync_.pending() || handover_.under_way();

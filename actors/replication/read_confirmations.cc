@@ -33,7 +33,8 @@ void ReadConfirmations::OnLeased() {
   ask_voters_at_ = absl::InfiniteFuture();
 }
 
-// Returns the number of the first request to the voters that is sent from now on.
+// Asks the voters to confirm that this copy is still the primary. If such a request is already in
+// flight, schedules another one. Returns the number of the request that a new read must wait for.
 uint64_t ReadConfirmations::AskVoters(absl::Time now, ReplicaEffects& out) {
   ask_voters_at_ = absl::InfiniteFuture();
   voters_asked_ = now;

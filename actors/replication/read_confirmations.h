@@ -34,9 +34,10 @@ class ReadConfirmations {
   bool AskCopiesFirst(absl::Time now);
   // Returns the number of the confirmation that a read must wait for if it arrives now.
   uint64_t ForNewRead(absl::Time now, ReplicaEffects& out);
-  // Returns true if a read has begun for which there is no confirmation yet.
+  // Returns true if some read is still waiting for the confirmation that this copy is the primary.
   bool awaited() const { return awaited_ > confirmed_; }
-  // Called when the primary has all leases. Confirms all reads that have begun.
+  // Called when the primary has read leases from all copies that could replace it. That proves that
+  // it is still the primary, so all waiting reads count as confirmed.
   void OnLeased();
   // Called when a majority of the voters has confirmed the request with the number `id`. Returns
   // false if this copy has never made this request.
@@ -67,8 +68,8 @@ class ReadConfirmations {
   uint64_t awaited_ = 0;  // The highest number that ForNewRead() has returned.
   absl::Time voters_asked_ = absl::InfinitePast();  // When a read last needed the voters.
   absl::Time last_read_ = absl::InfinitePast();
-  // A primary asks for read leases only while there are reads. After the first read, leases are
-  // expected to be missing until this time, so their lack does not suggest that a copy has failed.
+  // An idle primary holds no read leases, so the first read after a pause finds none. If a read
+  // finds no leases before this time, that is expected and does not suggest that a copy has failed.
   absl::Time copies_first_until_ = absl::InfinitePast();
   // When the primary stops waiting for leases alone, and asks the voters to confirm that it is
   // still the primary. Infinite if no read waits for leases.

@@ -55,9 +55,9 @@ std::vector<ActorId> DifferingActors(const ActorStore& own, const std::vector<Co
 struct LearnerDifference {
   // Actors of which the primary has a newer version. The snapshot contains them.
   std::vector<ActorId> send;
-  // Actors of which the learner has a newer version, or which only the learner has. No answer has
-  // ever depended on these versions. In the next batch, the primary's version goes to all copies,
-  // with a new version number.
+  // Actors of which the learner has a newer version than the primary, or which only the learner
+  // has. These changes were never confirmed to a caller, so they can be overwritten: the next batch
+  // sends the primary's data to all copies under a still higher version number.
   std::vector<ActorId> restamp;
 };
 LearnerDifference CompareLearner(const ActorStore& own, const std::vector<Report::Entry>& theirs);

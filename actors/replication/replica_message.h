@@ -60,8 +60,8 @@ struct ActorUpdate {
   // failover. Such a turn repeats its calls to other actors (P6.5).
   uint64_t oldest_repeatable = 0;
   bool resume = false;  // A new primary activates the actor without waiting for a call.
-  // True if this actor has called other actors. These actors have stored the numbers of the turns
-  // that called them, so this actor must never use these numbers again (P6.5).
+  // True if this actor has ever called another actor. Callees remember the caller's turn number
+  // (which counts its method runs), so this actor must never reuse a turn number (P6.5).
   bool called = false;
   // Work that the actor still has to do, such as reminders. In a kImage, a null member means
   // that the actor has no work of this kind. In a kDelta, a null member means that this kind of
@@ -93,7 +93,8 @@ struct ReportRequest {
   uint64_t request = 0;  // A request with a higher number replaces earlier requests.
 };
 
-// Sends a learner the actors of which the primary has a newer version (P3.8).
+// One chunk of the data that a primary sends to a learner (a copy that is catching up): the actors
+// that the learner lacks or has in an older version (P3.8).
 struct Snapshot {
   uint64_t request = 0;  // Number of the ReportRequest that began this snapshot.
   uint64_t seq = 0;      // The snapshot shows the state after this batch of the message's epoch.

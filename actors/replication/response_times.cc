@@ -9,8 +9,8 @@ constexpr absl::Duration kWindow = absl::Seconds(5);
 constexpr int kTimesSlowest = 4;  // Limit() is this many times the slowest recent answer.
 constexpr int kFalseAlarmsMax = 4;
 constexpr absl::Duration kAlarmsForgotten = absl::Minutes(1);
-// After this time, gossip has found out if the copy's node is dead, so it is useless to wait
-// longer.
+// The longest time that a primary waits for an answer of another copy. Waiting longer is useless:
+// if the copy's node is dead, gossip has detected that by then.
 constexpr absl::Duration kLimitMax = absl::Seconds(3);
 
 }  // namespace

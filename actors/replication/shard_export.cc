@@ -16,9 +16,10 @@ namespace {
 constexpr absl::Duration kExportKept = absl::Minutes(1);
 constexpr size_t kExportsMax = 4;
 
-// Makes the exported copy of an actor. Leaves out the call records, because the cluster that
-// imports the actor gets none of the recorded calls. Leaves out Tell() calls and transactions,
-// because `troupe backup` uses an exported copy only if none were under way.
+// Returns the data of an actor that goes into a backup. Call records, which detect repeated calls,
+// are left out, because nobody will repeat these calls in the restored cluster. Pending Tell()
+// calls and transaction locks are left out, because `troupe backup` keeps an export only if there
+// were none.
 SharedUpdate Exported(const ActorId& id, const StoredActor& stored) {
   auto out = std::make_shared<ActorUpdate>();
   out->actor = id;

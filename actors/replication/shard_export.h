@@ -34,8 +34,8 @@ class ShardExport {
   // transaction is under way.
   bool IsQuiet() const;
 
-  // While `troupe backup` pauses the shard, new calls of clients, timers and reminders wait. So the
-  // command finds a moment in which no actor runs a method.
+  // Pauses the shard: new client calls, timers and reminders wait until the pause ends. `troupe
+  // backup` uses this to get a moment in which no actor runs a method.
   void Pause(absl::Time until) { paused_until_ = until; }
   void EndPause() { paused_until_ = absl::InfinitePast(); }
   bool paused() const { return paused_until_ != absl::InfinitePast(); }

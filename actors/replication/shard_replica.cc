@@ -49,7 +49,8 @@ ShardReplica::~ShardReplica() = default;
 
 void ShardReplica::Restore(absl::Time now, RestoredCopy restored) {
   CopyState& copy = impl_->copy;
-  // After this time, all leases have ended that this copy granted before the restart (P4.4).
+  // This copy may have granted read leases before the restart. It must not serve as primary until
+  // they have all expired (P4.4).
   if (!copy.mutations.leads_at_once) copy.not_before = now + copy.options.lease;
   copy.lineage = restored.lineage;
   copy.promised = restored.position.epoch;
@@ -131,9 +132,9 @@ void ShardReplica::OnMessage(absl::Time now, CopyId from, const ReplicaMessage& 
 void ShardReplica::Impl::FromPrimary(absl::Time now, CopyId from, const ReplicaMessage& message,
                                      ReplicaEffects& out) {
   if (copy.view.map_version < copy.self && !copy.mutations.early_for_own_map)
-    // This copy's cluster map is so old that it does not show this process yet. So ignore the
-    // message (P4.4). (`copy.self`, the id of this process, is the version of the map in which the
-    // process was registered.)
+    // This copy's cluster map is older than the registration of this process, so ignore the message
+    // (P4.4). The two can be compared because the id of a process (`copy.self`) is the version of
+    // the map that registered it.
     return;
   if (message.epoch < copy.promised && !copy.mutations.accept_old_epochs) {
     ReplicaMessage reply{.shard = copy.shard,

@@ -162,7 +162,8 @@ struct HeartbeatPace {
 
 class ShardReplica {
  public:
-  // `self` is the boot number of this process. `source` must outlive the replica.
+  // `self` is the boot number of this process: its id in the cluster, which changes with each
+  // restart. `source` must outlive the replica.
   ShardReplica(ShardId shard, CopyId self, ReplicaOptions options, ActorSource& source);
   ~ShardReplica();
   ShardReplica(const ShardReplica&) = delete;
@@ -214,7 +215,8 @@ class ShardReplica {
   // next method, because the batch must not contain changes of a method that is still running
   // (P6.8).
   void Stage(const ActorId& actor, ActorChange change);
-  // Returns the size of the actor's StateMap pages that are staged, but not in a batch yet.
+  // Returns the size of the actor's changed StateMap pages that were passed to Stage(), but are not
+  // in a batch yet.
   size_t StagedPageBytes(const ActorId& actor) const;
   // Called before another actor of this shard sees changes of `actor` that are not replicated yet
   // (P6.24). Puts the changes of all finished methods of `actor` into the next batch at the latest.
@@ -258,9 +260,9 @@ class ShardReplica {
   const ShardView& view() const;
   const ActorStore& store() const;  // The actors as they were after the last batch.
   Version position() const;
-  // For the primary. complete() returns the last batch on which answers may depend.
-  // MayReadLocally() returns true if a read that starts now can be answered without asking the
-  // voters whether this copy is still the primary.
+  // Only for the primary. complete() returns the last committed batch: callers may get answers that
+  // depend on the changes up to this batch. MayReadLocally() returns true if a read that starts now
+  // can be answered without asking the voters whether this copy is still the primary.
   Version complete() const;
   bool MayReadLocally(absl::Time now) const;
 

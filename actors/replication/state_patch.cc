@@ -53,7 +53,8 @@ std::optional<StatePatch> MakePatch(std::string_view before, std::string_view af
 }
 
 std::optional<std::string> ApplyPatch(std::string_view before, const StatePatch& patch) {
-  // The state may grow only by the bytes of the patch, so a small patch cannot use up the memory.
+  // Reject a patch that would grow the state by more bytes than the patch itself contains.
+  // Otherwise a small malicious patch could cause a huge allocation.
   size_t known = before.size();
   for (const auto& run : patch.runs) known += run.bytes.size();
   if (patch.back > before.size() || patch.front > known - patch.back) return std::nullopt;

@@ -15,9 +15,9 @@
 namespace troupe {
 
 struct StatePatch {
-  // The new state consists of the first `front` bytes and the last `back` bytes of the old state.
-  // If the old state is shorter than `front`, it is filled up with zeros. Then each run replaces a
-  // part of the first `front` bytes.
+  // How to build the new state: take the first `front` bytes of the old state, padded with zeros if
+  // it is shorter. Overwrite parts of them with the runs below. Then append the last `back` bytes
+  // of the old state.
   size_t front = 0;
   size_t back = 0;
   struct Run {
@@ -30,7 +30,8 @@ struct StatePatch {
 // Says whether the receiver of a message knows patches. If it does not, it gets whole states.
 enum class Patches : bool { kUnknown, kKnown };
 
-// Returns nothing if the state is small, or if the patch would have more than half of its size.
+// Returns the patch that turns `before` into `after`. Returns nullopt if a patch is not worthwhile:
+// the state is small, or the patch would be more than half as large as the state.
 std::optional<StatePatch> MakePatch(std::string_view before, std::string_view after);
 
 // Returns nothing if the patch does not fit `before`.

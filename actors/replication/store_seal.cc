@@ -38,8 +38,9 @@ absl::StatusOr<Token> Within(Machine& machine) {
 absl::Status CheckSeal(Machine& machine) {
   const auto beside = Beside(machine);
   if (!beside.ok()) return beside.status();
-  // A node writes the seal file before it acknowledges the first change in its record store. If
-  // there is no such file yet, no acknowledged change can be missing.
+  // A node writes its seal file, which ties the data directory to the record store, before it
+  // acknowledges its first change. So if the file does not exist, the store cannot have lost
+  // acknowledged data, and there is nothing to check.
   if (beside->empty()) return absl::OkStatus();
   const auto within = Within(machine);
   if (!within.ok()) return within.status();

@@ -42,7 +42,8 @@ class PackedActor {
 
   Version version() const { return version_; }
   const ReminderTable::Snapshot& reminders() const { return reminders_; }
-  // Returns the time from which RecordTable::Age() may drop something.
+  // Returns the earliest time at which one of the actor's call records may expire
+  // (RecordTable::Age()).
   absl::Time next_aging() const { return next_aging_; }
 
  private:

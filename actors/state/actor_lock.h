@@ -22,9 +22,9 @@ namespace troupe {
 
 inline constexpr absl::Duration kLockLimitMax = absl::Seconds(60);
 
-// Identifies one transaction lock of an actor. No other lock of this actor ever has the same two
-// numbers: the turn numbers of an actor only rise. They start again only if the shard has lost its
-// state, and then the lineage is higher.
+// Identifies one acquisition of an actor's transaction lock. The pair is unique for the actor:
+// `turn` counts the actor's method runs and only rises. It restarts only if the shard loses its
+// state, and then `lineage`, which rises with each such loss, is higher.
 struct Grant {
   uint64_t lineage = 0;
   uint64_t turn = 0;  // The turn that took the lock. 0: no lock.
@@ -43,8 +43,8 @@ struct TransactionStamp {
 };
 
 struct ActorLock {
-  // Id of the transaction's run. Zero: no lock. In a change that is sent to the copies, zero means
-  // that the lock has ended.
+  // Id of the transaction attempt that holds the lock, or zero if there is no lock. In an update
+  // sent to the other replicas, zero means that the lock was released.
   Id128 id;
   int64_t age = 0;
   absl::Duration limit;

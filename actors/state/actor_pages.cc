@@ -29,8 +29,9 @@ bool ActorPages::IsDamaged(uint64_t number) const {
 }
 
 void ActorPages::Write(uint64_t number, std::string bytes) {
-  // The new bytes are not compared with the store, because the store may still have an older page
-  // with this number, whose deletion waits for the next batch.
+  // Skip the write if the page is unchanged, but compare only with pages that this object already
+  // knows. The shard's store may be out of date: it may still have a page with this number that the
+  // next batch will delete.
   const SharedPage* present = Find(number);
   if (present != nullptr && *present != nullptr && **present == bytes) return;
   unsaved_.Set(number, std::make_shared<const std::string>(std::move(bytes)));

@@ -59,7 +59,7 @@ class ActorPages {
   bool has_unsaved() const { return !unsaved_.empty(); }
   bool has_changes() const { return !saved_.empty(); }     // TakeChanges() would return pages.
   size_t changed_bytes() const { return saved_.bytes(); }  // The size of those pages.
-  // Rises whenever Read() begins to return something else for a page.
+  // A change counter. Rises whenever a page is written or deleted, or such changes are undone.
   uint64_t writes() const { return writes_; }
   const std::string& owner() const { return owner_; }
 
@@ -71,8 +71,9 @@ class ActorPages {
   const StagedBytes staged_bytes_;
   PageChanges unsaved_;
   PageChanges saved_;
-  // The pages that were read or saved. They share their bytes with the store, until the store packs
-  // a small page. Only the head page can be null.
+  // A cache of the pages that were read or saved. The bytes are shared with the shard's store,
+  // unless the store has since converted the page to its compact form. Only the entry of the head
+  // page, which lists the actor's maps, can be null.
   absl::flat_hash_map<uint64_t, SharedPage> known_;
   uint64_t writes_ = 0;
 };

@@ -54,9 +54,9 @@ RecordLookup RecordTable::Lookup(const CallId& call, uint64_t argument_hash,
   const Caller& seen = caller->second;
   const bool lower = a.epoch < seen.epoch || a.lineage < seen.lineage;
   if (lower && !mutations.lower_caller_epoch) return {Kind::kRefused, nullptr};
-  // The caller has said that its turns (runs of methods) with numbers below `mark` will never run
-  // again. But if the caller's shard has lost its state, it has a new lineage, and the caller may
-  // number its turns from the start again. Then `mark` says nothing about the new turns.
+  // Refuse a late call from a turn (run of a method) that the caller has declared finished, that
+  // is, one with a number below `mark`. This applies only within the same lineage: a new lineage
+  // means that the caller's shard has lost its state, and its turn numbers may have restarted.
   if (a.lineage == seen.lineage && a.turn < seen.mark) return {Kind::kStale, nullptr};
   auto record = seen.records.find(a.id);
   return Judge(record != seen.records.end() ? &record->second : nullptr, argument_hash);
@@ -192,7 +192,7 @@ void RecordTable::DropBelow(Client& client, uint64_t floor) {
 }
 
 // Drops the records of the calls that `caller` made in turns (runs of methods) with numbers below
-// `mark`. Returns true if Adopt() had assigned one of the dropped records to another turn.
+// `mark`. Returns true if any dropped record had its turn number changed by Adopt().
 bool RecordTable::DropBelow(Caller& caller, uint64_t mark) {
   bool adopted = false;
   caller.mark = std::max(caller.mark, mark);
@@ -248,10 +248,10 @@ void RecordTable::Adopt(absl::Time now, const ActorCall& call) {
 // got a new primary, or has lost its state.
 void RecordTable::NoteFailover(absl::Time now, const ActorCall& a, Caller& caller) {
   if (a.lineage > caller.lineage) {
-    // The caller's shard has lost its state, so the caller may number its turns (runs of methods)
-    // from the start again. The calls that it made before have taken effect here, so keep their
-    // records. The caller's present turn may repeat these calls, so they now count as calls of this
-    // turn.
+    // The caller's shard has lost its state, so the caller's turn numbers (which count its method
+    // runs) may have restarted. Keep the records of its earlier calls, because these calls have
+    // taken effect here and the caller may repeat them. Relabel them with the caller's present turn
+    // number.
     caller.lineage = a.lineage;
     caller.mark = 0;
     for (auto& [id, record] : caller.records) {
@@ -311,8 +311,9 @@ void RecordTable::Add(absl::Time now, const CallId& call, uint64_t argument_hash
   if (!callers_.contains(a.caller) && JudgeFinished(a) == RecordLookup::Kind::kStale) return;
   Caller& caller = Touch(now, a);
   if (a.epoch < caller.epoch || a.lineage < caller.lineage) {
-    // While this call ran, the caller's shard got a new primary. AdvanceFloor() has then marked the
-    // caller's earlier records with kPerhapsUndone. Mark this record, too.
+    // While this call ran, the caller's shard got a new primary, which may have undone the method
+    // run that made the call. Flag this record with kPerhapsUndone, as AdvanceFloor() has already
+    // done for the caller's earlier records.
     const uint64_t turn = a.lineage == caller.lineage ? a.turn : std::max(a.turn, caller.mark);
     record.turn = turn | kPerhapsUndone;
   } else {

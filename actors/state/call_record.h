@@ -43,16 +43,16 @@ inline constexpr size_t kRecordsReserve = 8192;
 // Room for further records in a full table, beyond kRecordsReserve. Only for one-way calls
 // (Tell()), and enough for all such calls that one run of a method can make.
 inline constexpr size_t kRecordsToldReserve = 4096;
-// For this long after its deadline, a call can still arrive and be accepted. Each call says how
-// much time is left until its deadline, and the receiver subtracts the time that the call was on
-// its way. But a link can only measure how much slower a frame was than the fastest frame. So the
-// receiver subtracts too little, and accepts the call for too long.
+// Safety margin: how long after its deadline a call may still arrive and be accepted. A call
+// carries its remaining time, from which the receiver subtracts the transit time. But the receiver
+// can only measure the delay relative to the link's fastest frame. So it underestimates the transit
+// time, and may accept a call that has in fact expired.
 inline constexpr absl::Duration kTransitUnseenMax = absl::Seconds(10);
 
-// A flag in CallRecord::turn. It marks calls that another actor made before its shard got a new
-// primary. This failover may have undone the turn that made the call, and another turn may have the
-// same number now. So the record is kept for at least kRecordAge, even if the caller has said that
-// the turn with this number will not repeat its calls (P6.5).
+// A flag in CallRecord::turn, the number of the caller's method run that made the call. It is set
+// if the caller's shard has failed over since the call. The failover may have undone that run, and
+// its number may have been reused. So the number no longer tells whether the call can be repeated,
+// and the record is kept for at least kRecordAge (P6.5).
 inline constexpr uint64_t kPerhapsUndone = uint64_t{1} << 63;
 
 enum class RecordStatus : uint8_t {
@@ -108,9 +108,9 @@ struct RecordChanges {
     Epoch epoch = 0;
     uint64_t mark = 0;
     absl::Time moved = absl::InfinitePast();  // When this entry last changed.
-    // True if the table has removed all records of this caller's calls. The table may still keep
-    // `mark`, the number of the caller's oldest turn (run of a method) that may run again. It keeps
-    // `mark` until the time `until`, or not at all if `mark` is 0.
+    // True if the table has removed all records of this caller. To refuse late calls, the table may
+    // still remember `mark`, the number of the caller's oldest turn (run of a method) that may run
+    // again. If `mark` is not 0, it is remembered until the time `until`.
     bool dropped = false;
     std::vector<std::pair<Id128, CallRecord>> records;
     absl::Time until = absl::InfinitePast();
@@ -144,8 +144,8 @@ class RecordTable {
   // before `call` (P6.25).
   bool HasPredecessorOf(const ActorCall& call) const;
 
-  // Returns how many records there are of calls by the turn that makes `call`. Returns 0 if the
-  // table also has records of earlier turns of the caller.
+  // Returns how many records belong to the same turn (run of a method) of the caller as `call`.
+  // Returns 0 if the table also has records of earlier turns of this caller.
   size_t CountOfTurn(const ActorCall& call) const;
   size_t CountOf(const ActorId& caller) const;  // Returns how many records the caller has here.
   bool HasClient(const Id128& client) const { return clients_.contains(client); }
@@ -177,14 +177,13 @@ class RecordTable {
   absl::Status CheckRoom(size_t open) const;
   // Returns how many records must be dropped before there is room for one more. 0 if there is room.
   size_t Excess() const;
-  // Returns true if the table can take the record of `call`. A full table still takes it from a
-  // calling actor if the table would have room without that actor's records, and is at most
-  // kRecordsReserve over its limit. So the actor that was admitted last can always finish its
-  // method, and its records can then be dropped. Source: the banker's algorithm (Dijkstra, EWD
-  // 108).
+  // Returns true if there is room for the record of `call`. A calling actor may exceed the limit of
+  // a full table by the number of records that it already has here, but by at most kRecordsReserve.
+  // This prevents deadlock: the caller that was admitted last can always finish its method, which
+  // frees its records. Source: the banker's algorithm (Dijkstra, EWD 108).
   bool Admits(const CallId& call) const;
-  // Returns a part of an error message about the records that are marked kPerhapsUndone: how many
-  // there are, and how long they stay. Empty if there are none. Slow.
+  // Returns text for an error message: how many records are kept only because their caller had a
+  // failover (kPerhapsUndone), and how long they stay. Empty if there are none. Slow.
   std::string DescribeUndone(absl::Time now) const;
 
   // Adds a record of a call that was answered or has begun. Replaces a kBegun record with the same
@@ -193,13 +192,14 @@ class RecordTable {
   void Add(absl::Time now, const CallId& call, uint64_t argument_hash, RecordStatus status,
            std::string result);
 
-  // Drops the records of clients' calls after kRecordAge, and then also the entries of callers
-  // without records. The records of actors' calls are usually dropped by AdvanceFloor(), once the
-  // caller has said that it will not repeat the call. Only records marked kPerhapsUndone stay
-  // longer, and are dropped here after kRecordAge. By then, the deadlines of all these calls have
-  // passed (P6.4). Once the record of a client's call was dropped, neither this call nor an earlier
-  // call of the client can run any more. Returns true if records of actors' calls were dropped
-  // here. TakeChanges() does not report such a change, only TakeWhole() does.
+  // Drops what is older than kRecordAge, and so past every deadline (P6.4):
+  // - Records of clients' calls. After that, neither such a call nor an earlier call of the same
+  //   client can run.
+  // - Records of actors' calls that are flagged kPerhapsUndone, if the caller has said that it will
+  //   not repeat them. (AdvanceFloor() drops the records without this flag.)
+  // - The entries of callers that have no records left.
+  // Returns true if records of actors' calls were dropped. Only TakeWhole() reports such a change;
+  // TakeChanges() does not.
   bool Age(absl::Time now);
 
   // Returns at most `most` calling actors that have records here, but have sent nothing since
@@ -233,7 +233,7 @@ class RecordTable {
   // copies. Callers that will not repeat any calls are left out, because the copies do not all
   // forget such a caller at the same time.
   uint64_t Fingerprint() const;
-  // Returns the time at which Age() must be called next. A record is then older than kRecordAge.
+  // Returns the time at which Age() must be called next, because a record reaches kRecordAge.
   absl::Time NextAging() const;
 
  private:

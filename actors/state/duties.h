@@ -65,7 +65,8 @@ struct DutyChanges {
 DutyChanges Difference(const Duties& before, const Duties& change);
 void Apply(const DutyChanges& changes, Duties& to);
 
-// The duties that are restored if a turn fails.
+// A snapshot of an actor's pending work (reminders, outbox and so on). If a method fails, the
+// pending work is restored from this snapshot.
 struct DutySnapshot {
   ReminderTable::Snapshot reminders;
   OutboxSnapshot outbox;
@@ -74,13 +75,15 @@ struct DutySnapshot {
   friend bool operator==(const DutySnapshot&, const DutySnapshot&) = default;
 };
 
-// The duties of an active actor.
+// The pending work (reminders, outbox and so on) of an actor that is in memory, in the form that
+// its methods change.
 struct DutyTables {
   void LoadDuties(const Duties& stored);
   DutySnapshot SnapshotOfDuties() const;
   void RestoreDuties(const DutySnapshot& before);
   void EraseDuties();  // Deletes the duties that end with the actor's state.
-  // Sets the flags in `unsent` for the duties that differ from `before`. Returns true if any does.
+  // Compares each kind of pending work (reminders, outbox and so on) with `before`, and flags the
+  // changed kinds in `unsent`, so that they get replicated. Returns true if anything has changed.
   bool NoteChangedDuties(const DutySnapshot& before);
   // Returns the kinds of pending work (reminders, outbox and so on) that are flagged in `unsent` as
   // changed, so that they can be replicated. Clears these flags.

@@ -30,9 +30,9 @@ class FinishedCallers {
   };
 
   static uint64_t KeyOf(const ActorId& caller) { return ActorKeyHash(caller); }
-  // Returns the key of a shard's entry: the hash of an actor id in which the shard's number takes
-  // the place of the actor type. No actor has such an id, because the numbers of actor types are
-  // much higher.
+  // Returns the key of the entry for a whole shard. It is the hash of a made-up actor id whose type
+  // is the shard's number. This id cannot belong to a real actor, because real type ids are much
+  // larger numbers.
   static uint64_t KeyOfShard(uint32_t shard) { return ActorKeyHash({shard, ""}); }
 
   const Entry* Find(uint64_t key) const {

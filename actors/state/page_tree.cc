@@ -129,7 +129,8 @@ MapPosition PageTree::Find(std::string_view key) {
 MapPosition PageTree::Seek(std::optional<std::string_view> key, MapSearch search) {
   if (size_ == 0) return {};
   MapPosition found = SeekIn(Read(root_), key, search);
-  // If the leaves were in a wrong order, a loop over the map might never end.
+  // Check that the entry lies on the requested side of `key`. In a damaged tree it may not, and a
+  // loop over the map might then never end.
   if (found && key.has_value() &&
       !IsBeyond(MapPage(found.page).at(found.index).key, *key, search)) {
     throw DamagedPage(root_);
@@ -221,7 +222,7 @@ std::vector<PageTree::Sibling> PageTree::PutInto(uint64_t number, const MapPage&
 }
 
 // Writes the entries to the page `number`. Entries that do not fit go to new pages, which are
-// returned. `added` says where the newest entry is.
+// returned. `added` is kLast if the newly added entry is the last one on its level of the tree.
 std::vector<PageTree::Sibling> PageTree::WriteOrSplit(uint64_t number, int level,
                                                       std::span<const Entry> entries, Place added) {
   size_t middle = MiddleOfFullPage(entries);

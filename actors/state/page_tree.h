@@ -28,8 +28,8 @@
 
 namespace troupe {
 
-// A page is split when its entries take more bytes than this. Each change replicates a whole page,
-// which speaks for small pages. But the store needs a few hundred further bytes for each page.
+// A page is split when its entries take more bytes than this. The size is a trade-off: each change
+// replicates a whole page, but each page costs a few hundred bytes of overhead in the store.
 inline constexpr size_t kPageBytes = 4096;
 
 class PageTree {
@@ -44,8 +44,8 @@ class PageTree {
 
   size_t size() const { return size_; }
   MapPosition Find(std::string_view key);
-  // Returns the first entry that `search` finds from `key` on. Without a key, returns the first
-  // entry in the direction of the search.
+  // Returns the entry nearest to `key` in the direction that `search` gives. Without a key, returns
+  // the lowest entry for an upward search, and the highest entry for a downward search.
   MapPosition Seek(std::optional<std::string_view> key, MapSearch search);
 
   void Put(std::string_view key, std::string_view value);

@@ -43,11 +43,11 @@ class ReminderTable {
   // Returns the next due time. Returns `now` if TurnBack() must first correct some due times.
   absl::Time NextDue(absl::Time now) const;
 
-  // A reminder that is due. Due() returns nothing if no reminder is due.
+  // A reminder that is due, as returned by Due().
   struct Firing {
     DueReminder told;
-    // The due time that the table has for this reminder. If OnReminder() skips missed due times, it
-    // runs for a later due time, which is in `told`.
+    // The due time that is stored in the table. It is earlier than `told.due`, the due time passed
+    // to OnReminder(), if missed due times are skipped.
     absl::Time since;
     uint64_t set_by = 0;
     absl::Time at;  // The argument `now` of Due().

@@ -36,8 +36,8 @@ void WatchIndex::Clear() {
 
 Watched WatchIndex::AsWatch(const Subject& subject) {
   Watched watch;
-  // EndShown() decides by the actor type whether a node is watched: type 0 means a node. For a
-  // shard, any other type will do, because EndShown() then looks only at the shard and its lineage.
+  // Build a stand-in target for EndShown(), which treats actor type 0 as a node. For a shard, the
+  // dummy type 1 is enough, because EndShown() then reads only `shard` and `since`.
   watch.target = subject.node.empty() ? ActorId{1, ""} : ActorId{0, subject.node};
   watch.shard = subject.shard;
   watch.since = subject.since;

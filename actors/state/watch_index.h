@@ -28,8 +28,8 @@ class WatchIndex {
   std::set<ActorId> EndedBy(const ClusterState& map) const;
 
  private:
-  // Something whose end the cluster map shows: either a process of a watched node, or the shard of
-  // watched actors. If that shard loses its state, these actors have ended.
+  // A node's process or a shard that must be checked in each new cluster map. A shard stands for
+  // all watched actors in it: they count as ended if the shard loses its state.
   struct Subject {
     std::string node;
     ShardId shard = 0;

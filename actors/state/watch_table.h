@@ -31,9 +31,9 @@ struct Watched {
   Id128 id;  // Unique among the watches between the two actors.
   // The shard of the watched actor. Set when the watched actor has confirmed the watch.
   ShardId shard = 0;
-  // If an actor is watched: the lineage of its shard, which rises when the shard loses its state,
-  // or 0 if the actor has not confirmed the watch yet. If a node is watched: its boot number, which
-  // changes when the node restarts.
+  // Identifies the watched incarnation. For an actor, it is the lineage of its shard (a number that
+  // rises when the shard loses its state), or 0 until the actor has confirmed the watch. For a
+  // node, it is the boot number, which changes when the node restarts.
   uint64_t since = 0;
   std::optional<Notice::Why> ended;  // Set once the target has ended.
   std::string text;

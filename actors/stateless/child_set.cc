@@ -92,7 +92,7 @@ void ChildSet::Add(std::string_view name, uint64_t type, Make make, ChildOptions
   }
   if (!over_.empty()) refuse(absl::StrCat(" cannot be started any more: ", over_));
   if (Has(name)) refuse(" exists already: call Stop() first, or choose another name");
-  // Remove a child that has ended and had the same name.
+  // If an earlier child had the same name and has ended, remove its slot.
   std::erase_if(slots_, [&](const auto& slot) { return slot->name == name; });
   if (slots_.size() >= kChildrenMax) {
     std::erase_if(slots_, [](const auto& slot) { return slot->run.get() == nullptr; });

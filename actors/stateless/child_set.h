@@ -68,8 +68,8 @@ class ChildSet final : public kj::Refcounted {
   const Supervision rules_;
   Supervisor supervisor_;
   const std::string parent_name_;
-  // Keeps one of the parent's kTimersMax timers free for Escalate(), which makes the parent fail by
-  // a timer.
+  // A placeholder timer. An actor may have only kTimersMax timers, and this reserves one for
+  // Escalate(), which passes a child's failure to the parent by starting a timer that throws.
   ActorTimer place_;
   std::vector<std::unique_ptr<Slot>> slots_;  // In the order in which they were started.
   absl::Time wake_at_ = absl::InfiniteFuture();

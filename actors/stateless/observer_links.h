@@ -94,9 +94,9 @@ class ObserverLinks {
     kj::Own<InboundCall> call;
     uint64_t session = 0;
     size_t bytes = 0;
-    // The time until which the client can answer. After that, ObserverLinks answers the call
-    // itself. This is the call's deadline, or earlier, after kToldPatience, if the call was made
-    // with Tell().
+    // The time at which ObserverLinks stops waiting for the client and answers the call itself.
+    // This is the call's deadline. For a one-way call (Tell()), it is at most kToldPatience after
+    // sending.
     absl::Time due;
     bool told = false;
   };

@@ -30,8 +30,9 @@ void ObserverMailbox::Deliver(kj::Own<InboundCall> call) {
   if (ended()) return call->Finish(NoSuchObserver(name_));
   const ActorCall* const told = ToldCall(call->header().id);
   if (told == nullptr) return mailbox_->Deliver(kj::mv(call));
-  // A call made with Tell() is answered as soon as it has arrived, because its caller does not wait
-  // for the result.
+  // A one-way call (Tell()) is answered on arrival, before it runs, because its caller needs no
+  // result. But if the mailbox is full, pass the call on unanswered, so that the mailbox refuses
+  // it.
   if (mailbox_->full(call->params().size_bytes())) return mailbox_->Deliver(kj::mv(call));
   call->Finish(EmptyResults());
   if (told_seen_.Take(*told)) mailbox_->Deliver(kj::mv(call));

@@ -50,8 +50,8 @@ class ObserverMailbox final : public ObserverPlace,
 
 class Observers {
  public:
-  // `worker` says to which of its threads (workers) a node assigns the client's links: to the
-  // thread number `worker` modulo the number of threads.
+  // `worker` selects the thread that serves this client's connections on each node: a node uses its
+  // thread number `worker` modulo its number of threads.
   Observers(Host& host, uint16_t worker);
   ~Observers() noexcept(false);
   KJ_DISALLOW_COPY(Observers);

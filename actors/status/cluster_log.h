@@ -22,8 +22,8 @@ struct ClusterEvent {
   Grade grade = Grade::kGood;
   std::string subject;  // The name of a node, "shards" or "moves".
   std::string text;
-  // For moves of shards: where they go to, and how many have gone there. Such events are counted
-  // together if they follow each other closely.
+  // Only for events about moved shards: the node to which the shards have moved, and their number.
+  // Moves that follow each other closely are merged into one event.
   std::string to = {};
   size_t count = 0;
 };

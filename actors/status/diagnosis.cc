@@ -48,8 +48,8 @@ void CheckNodes(const StatusReport& report, Results& out) {
                    absl::StrCat(node.name, " does not answer at ", node.address, " (TCP): ",
                                 node.answer.trouble, ". ", Advice(node.answer.trouble))});
   }
-  // If a node answers this program, but seems dead to other nodes, the messages of gossip may not
-  // get through to it.
+  // A node that answers this program is alive. If other nodes still take it for dead, its gossip
+  // traffic is probably blocked.
   for (const NodeRow* node : Answering(report)) {
     if (node->state != "up" || node->seen == "alive" || node->seen == "unknown") continue;
     out.push_back({Grade::kBad, "ports",

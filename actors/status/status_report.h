@@ -95,9 +95,9 @@ struct StatusReport {
   uint64_t nodes_up = 0;
   uint64_t hosting_nodes_up = 0;  // Nodes that are up and host types. Only these nodes have copies.
   std::vector<RoleEntry> roles;
-  // The number of copies that every shard can have with the nodes that are up; at most
-  // `config.replicas`. Some shards could have more copies, because more nodes host their actor
-  // types.
+  // The number of replicas that the nodes that are up can give to every shard; at most
+  // `config.replicas`. This is the minimum over all shards, because a shard can only use nodes that
+  // host its actor types.
   uint64_t copies_possible = 0;
   uint64_t shards = 0;
   uint64_t no_primary = 0;

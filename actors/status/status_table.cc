@@ -110,8 +110,8 @@ std::string ShardLine(const StatusReport& report, Paint paint) {
                     absl::StrJoin(report.gone, " "));
   }
   if (report.stands_still) {
-    // If no node has a message for the operator, the operator need only wait until the voters are
-    // back.
+    // Say "until they are back" only if waiting for the voters is enough. That is assumed unless
+    // some node reports a notice for the operator.
     const bool passes = std::none_of(report.nodes.begin(), report.nodes.end(),
                                      [](const auto& node) { return !node.answer.notice.empty(); });
     absl::StrAppend(&troubles, "; without a majority of the voters nothing is decided",

@@ -59,11 +59,11 @@ class Subscription::Reading final : public kj::Refcounted {
   Task<void> Deliver(DeliverCall call) {
     auto params = call.getParams();
     const bool other = log_ != params.getLog();
-    // `next_` is the number of the message that is expected next. Restart it at this delivery's
-    // first message if the log id has changed: the topic has then lost its state and counts from 1
-    // again. In the very first delivery (`log_` is 0), `next_` is the start that the user has asked
-    // for. Keep that start, unless it is 0 (none given) or lies after this delivery's first
-    // message.
+    // `next_` is the number of the next expected message. Reset it to this delivery's first message
+    // in two cases:
+    // - The log id has changed, so the topic has lost its state and counts from 1 again.
+    // - This is the first delivery (`log_` is 0), and the user has asked for no start (`next_` is
+    //   0) or for a start after this delivery's first message.
     if (other && (log_ != 0 || next_ == 0 || params.getFirst() < next_)) next_ = params.getFirst();
     log_ = params.getLog();
     if (params.getFirst() > next_) {

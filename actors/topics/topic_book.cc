@@ -70,9 +70,8 @@ absl::StatusOr<uint64_t> TopicBook::Subscribe(const ActorId& id, std::optional<u
     auto& subscriber = subscribers_.at(known->second);
     if (!from) return subscriber.delivered + 1;
     if (!subscriber.is_reader()) {
-      // The subscriber may get some message numbers a second time. So give the subscription a new
-      // serial number. Otherwise, the subscriber would take these messages for repeats, and ignore
-      // them.
+      // Restarting at `from` may deliver messages that the subscriber has had before, and it would
+      // drop them as duplicates. To prevent that, subscribe it anew, under a new serial number.
       Unsubscribe(id);
       return Subscribe(id, from);
     }
@@ -158,7 +157,7 @@ std::string WhyNotPublished(const TopicMessage& message) {
 
 TopicMessage ReadMessage(schema::TopicMessage::Reader in) {
   const auto bytes = in.getParams();
-  // Cap'n Proto data fields begin at a word boundary.
+  // The cast is safe, because Cap'n Proto aligns data fields to a word boundary.
   const auto words = kj::arrayPtr(reinterpret_cast<const capnp::word*>(bytes.begin()),
                                   bytes.size() / sizeof(capnp::word));
   CheckMessage(words);

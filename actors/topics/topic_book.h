@@ -28,13 +28,14 @@ struct TopicSubscriber {
   uint64_t serial = 0;
   uint64_t delivered = 0;  // Messages up to this number are delivered or missed.
   uint64_t missed = 0;     // How many missed messages are still to be reported to the subscriber.
-  // A notice tells the subscriber how many messages it has missed. While a notice is being sent,
-  // this is the number in it; else 0.
+  // While the topic is telling the subscriber that it has missed messages: the number of missed
+  // messages that is being reported. Otherwise 0.
   uint64_t notice = 0;
   uint64_t notice_next = 0;  // Number of the first message after the missed ones.
   bool is_reader() const;    // True for a TopicReader. It needs no notices of missed messages.
   bool is_observer() const;  // True for an observer of a client. Every TopicReader is one.
-  // Returns the lowest number that a further call to the subscriber can have.
+  // Calls to a subscriber are numbered like the messages that they deliver. Returns the lowest call
+  // number that the topic may still send or resend to this subscriber.
   uint64_t oldest() const { return notice > 0 ? notice_next : delivered + 1; }
 };
 

@@ -88,8 +88,8 @@ NumberedCall TopicDelivery::Batch(const TopicSubscriber& to, uint64_t from) cons
   for (unsigned i = 0; i < messages.size(); ++i) WriteMessage(book_.At(from + i), messages[i]);
   NumberedCall call{
       to.id, capnp::typeId<schema::TopicReader>(), kDeliverMethod, message.Take(), to.serial, from};
-  // The answer must come when the subscriber has handled the messages. If `told` were true, the
-  // client would answer as soon as it has received them.
+  // Do not send this as a one-way call (`told`), which the client would answer on receipt. The
+  // topic needs the answer only after the subscriber has handled the messages.
   call.told = false;
   return call;
 }
@@ -210,8 +210,8 @@ void TopicDelivery::SendMarks() {
 
 void TopicDelivery::SendLastMark(const TopicSubscriber& left) {
   if (left.is_observer()) return;
-  // Tells the subscriber to refuse all calls with numbers below the given one. All calls that may
-  // still be under way have lower numbers, so none of them runs any more.
+  // Tell the former subscriber to refuse all calls below a certain number. Choose this number above
+  // that of any call that may still be in flight, so that no late delivery runs.
   SendMark(left.id, left.serial, std::max(book_.next(), left.oldest()) + 1);
 }
 

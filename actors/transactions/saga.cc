@@ -8,7 +8,8 @@
 namespace troupe {
 namespace {
 
-// A part of the ids of all calls of sagas, so that these ids differ from ids that users choose.
+// A constant that is mixed into the id of every call that a saga makes, so that these ids do not
+// collide with ids that users choose.
 constexpr uint64_t kSagaIds = 0x74726f75706520ull;
 
 kj::StringPtr AsStringPtr(const std::string& from) { return {from.c_str(), from.size()}; }

@@ -63,10 +63,9 @@ class TransactionRun {
   std::unique_ptr<Transaction> transaction_;
 };
 
-// Begins one run of the transaction. If two transactions need the same actor, the younger one has
-// to give way. Ages are compared by the time that has passed since each transaction began. If the
-// times of day at which they began were compared, a program whose clock is ahead would always have
-// the youngest transactions, and lose every conflict.
+// Begins one attempt of the transaction. In a conflict, the younger transaction gives way. `age_`
+// is the negated time since the transaction began, so lower means older. A wall-clock start time is
+// not used, because a program whose clock is ahead would then lose every conflict.
 void TransactionRun::Begin(uint64_t run) {
   age_ = -absl::ToInt64Nanoseconds(host().clock().Now() - began_);
   const Id128 id =

@@ -72,8 +72,8 @@ kj::Promise<Payload> TransactionOrigin::Call(const ActorId& target, uint64_t int
   members_.try_emplace(target);
   const bool first = !first_.has_value();
   if (first) first_ = target;
-  // The id of the call is the same if another node repeats this run, and different in every other
-  // run.
+  // Derive the call's id deterministically. If another node replays this attempt of the transaction
+  // after a failover, the call gets the same id. In any other attempt, it gets a different one.
   const uint64_t ordinal = ordinals_[{target, interface_id, method_id}]++;
   const Id128 id = DerivedId(id_, target, interface_id, method_id, ordinal);
   TransactedCall call{{id_, age_, limit_, *first_, {}}, interface_id, method_id, std::move(params)};

@@ -1,4 +1,4 @@
-// The speed of Blobs::Get() from another node, beside raw TCP.
+// Measures how fast Blobs::Get() fetches a blob from another node, compared with raw TCP.
 #include <netinet/in.h>
 #include <sys/mman.h>
 #include <sys/socket.h>

@@ -45,7 +45,7 @@ double RecoverySeconds(size_t victim, int round) {
     if (watch.seconds() > kSaveSecondsMax) throw std::runtime_error("the team saves no step");
     cluster.Sleep(absl::Milliseconds(10));
   }
-  // Each round kills at another moment between two saves.
+  // Vary the delay, so that each round kills the node at a different point between two checkpoints.
   cluster.Sleep(absl::Milliseconds(200 + 7 * round));
   const double killed = ClockSeconds();
   cluster.Kill(victim);

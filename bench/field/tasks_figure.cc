@@ -1,4 +1,4 @@
-// How many empty tasks a bag completes per second.
+// Measures how many empty tasks per second a Bag (a distributed task queue) completes.
 #include <numeric>
 #include <stdexcept>
 

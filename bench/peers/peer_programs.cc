@@ -94,7 +94,8 @@ std::vector<std::string> PeerPrograms::Erlang(const std::vector<std::string>& ar
   return command;
 }
 
-// The nodes need no port mapper (epmd), because both know the server's port.
+// Returns the command line for an Erlang node. No port mapper (epmd) is needed, because both the
+// client and the server are told the server's port.
 std::vector<std::string> PeerPrograms::ErlangNode(const std::string& name, int port,
                                                   const std::vector<std::string>& arguments) const {
   auto command = Erlang(arguments);

@@ -13,8 +13,8 @@
 namespace troupe {
 namespace {
 
-// A bag whose tasks have all ended stays on the list of jobs for this long. So the workers are
-// ready if the driver adds tasks in rounds.
+// A bag whose tasks have all ended stays on the cluster's list of active jobs for this long. So the
+// workers are still ready if the client soon adds another round of tasks.
 constexpr absl::Duration kBagStaysListed = absl::Seconds(5);
 constexpr size_t kBagWatchersMax = 64;  // Further drivers only poll.
 constexpr uint64_t kFailuresLogged = 10;
@@ -180,8 +180,9 @@ class TaskBagActor final : public compute::TaskBag::Actor {
     SetTimers();
   }
 
-  // Notifies the nodes from a timer, whose calls need no permissions. A call made within the turn
-  // would have the permissions of the volunteer, which is not allowed to call Jobs.touch.
+  // Tells the nodes that the bag has news for them (Jobs.touch). A direct call would inherit the
+  // permissions of the present caller, which may be a volunteer (an untrusted client) that must not
+  // call Jobs.touch. So the call is made from a timer, whose calls need no permissions.
   void CallNodesSoon() {
     if (call_nodes_.running()) return;
     call_nodes_ = context().StartTimer({.after = absl::Milliseconds(1)}, [this] {

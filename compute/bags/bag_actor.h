@@ -1,4 +1,5 @@
-// The actor of a bag (bag.capnp). It keeps the tables, and does what BagBook decides.
+// The actor that implements a bag of tasks (bag.capnp). It stores the bag's replicated state, and
+// carries out the scheduling decisions that BagBook makes.
 #pragma once
 
 #include "troupe/actors/registry.h"

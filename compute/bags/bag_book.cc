@@ -11,12 +11,13 @@ namespace {
 constexpr uint64_t kTaskNumberMax = uint64_t{1} << 63;
 constexpr size_t kBagNodesMax = 1000;  // Close to the most nodes that an actor can watch.
 constexpr size_t kBagVolunteersMax = 10'000;
-// Each start of a volunteer is a session, which stays until it has been silent for some time. The
-// limit keeps one volunteer from using up the bag's limit of volunteers, and from taking all tasks.
+// Limit for the sessions of one volunteer (a client that runs tasks). Each start of the volunteer
+// opens a session, which lasts until it has been silent for some time. Without this limit, one
+// volunteer could use up kBagVolunteersMax and take all tasks.
 constexpr size_t kVolunteerSessionsMax = 16;
-// A volunteer with this many strikes is set aside: it gets no more tasks. One wrong result is
-// enough to reach the limit. If a task throws at the volunteer but succeeds elsewhere, that counts
-// as one strike, because it may have been bad luck.
+// A volunteer (a client that runs tasks) gets no more tasks once it has this many strikes. A wrong
+// result gives it all strikes at once. An exception in a task that succeeds elsewhere gives it only
+// one, because that may have been bad luck.
 constexpr uint64_t kStrikesMax = 3;
 constexpr size_t kSetAsideListedMax = 10'000;
 
@@ -254,8 +255,9 @@ TaskRecord BagBook::OpenTask(uint64_t number) const {
   return record;
 }
 
-// Writes the record, and puts the task at the end of the queue if it needs further workers. No
-// worker's cursor has passed the end of the queue, so every worker will see the task.
+// Saves the task's record, and appends the task to the queue `again` if it needs more runs. Each
+// worker reads this queue from its own position, so only at the end is the task sure to be seen by
+// every worker.
 void BagBook::Store(uint64_t number, TaskRecord& record) {
   if (record.queued != 0) tables_.again.Erase(std::exchange(record.queued, 0));
   if (RunsNeeded(record, options_) > leases_.TicketsOf(number).size()) {

@@ -45,16 +45,18 @@ class BagBook {
     std::vector<TaskEnd> failed;           // For the log.
   };
 
-  // `tables` must outlive the book, and the options must be right.
+  // `tables` must outlive the book. `options` must be valid: WhyWrong() must accept them.
   BagBook(BagTables& tables, BagOptions options, absl::Time now)
       : tables_(tables), head_(tables.head), options_(std::move(options)), leases_(tables, now) {}
 
-  // Returns what is wrong with the arguments, or an empty text.
+  // Adds one task for each input, numbered from `first` on. Returns an error message if the
+  // arguments are invalid, else an empty text.
   std::string Add(uint64_t first, std::span<const std::string_view> inputs);
   WorkerOrders OnReport(absl::Time now, WorkerReport report);
   void OnNodeGone(const std::string& node);
-  // Takes the tasks from the volunteers that have been silent for too long. Returns false if it has
-  // left some of these volunteers for another turn.
+  // Takes the tasks back from volunteers that have been silent for too long. One call does a
+  // limited amount of work. Returns false if such volunteers remain, so that another call is
+  // needed.
   bool DismissSilent(absl::Time now);
   Effects TakeEffects() { return std::exchange(effects_, {}); }
 
@@ -108,9 +110,10 @@ class BagBook {
   // A counter that rises whenever the workers must search the retry queue (BagTables::again) from
   // its start again.
   uint64_t scan_ = 1;
-  // Keys in the retry queue (BagTables::again) rise over time. Tasks with keys up to `overdue_`
-  // have waited too long for a worker that has not tried them. `marked_` is the highest possible
-  // key at the time `marked_at_`, and becomes the next `overdue_`.
+  // These find the tasks that have waited too long in the retry queue (BagTables::again), without a
+  // timestamp per task. Queue keys come from a rising counter. Once per waiting period, the book
+  // copies `marked_` to `overdue_`, and then notes the counter in `marked_` and the time in
+  // `marked_at_`. So a task with a key up to `overdue_` has waited for at least one period.
   uint64_t overdue_ = 0;
   uint64_t marked_ = 0;
   absl::Time marked_at_ = absl::InfinitePast();

@@ -38,7 +38,8 @@ constexpr size_t kSkippedBytesMax = 8 << 20;
 // changes several pages of the actor's state.
 constexpr size_t kEndedTasksMax = 64;
 
-// These two return the age at which a task gets its second copy, depending on who holds the task.
+// These two return how long a task may run before the bag starts a duplicate run on another worker.
+// One is for tasks that a node holds, the other for tasks that a volunteer holds.
 absl::Duration StragglerAgeAtNode(absl::Duration typical) {
   if (typical == absl::ZeroDuration()) return absl::InfiniteDuration();
   return std::max(typical * kStragglerFactor, kStragglerAgeMin);
@@ -147,7 +148,8 @@ void BagBook::GiveAgain(Handout& out) {
       if (!out.End(record)) return out.AskAgainIn(absl::ZeroDuration());
     } else if (MayRun(out, number, record)) {
       Give(out, number, record, record.suspect);
-      // A task that needs further workers keeps its place in the queue.
+      // Store() updates the task's entry in the retry queue. Skip that while the task needs more
+      // runs than are under way, so that it keeps its place in the queue.
       if (RunsNeeded(record, options_) <= leases_.TicketsOf(number).size()) Store(number, record);
     } else if (!out.Skip(record)) {
       leases_.MoveCursor(out.worker, from);
@@ -202,9 +204,9 @@ absl::Duration BagBook::CopyAge(const WorkerId& id, uint64_t number,
   for (size_t copy = RunsNeeded(record, options_); copy < leases; ++copy) age *= 2;
   const OwnRun own = OwnRunOf(id, record, options_);
   if (own == OwnRun::kNone) return age;
-  // This worker has run the task before. If it has voted on the result, it gets no duplicate run.
-  // If its run failed, a duplicate may fail too and use up the task's tries. So it gets none while
-  // a node (which is trusted) runs the task, and gets one late if only volunteers run the task.
+  // This worker has run the task before. If it delivered a result (a vote), it gets no duplicate
+  // run. Otherwise its run failed, and another failure could use up the task's tries. So it gets no
+  // duplicate while a node runs the task. If only untrusted volunteers do, it gets one late.
   if (own == OwnRun::kVoted || volunteers < leases) return absl::InfiniteDuration();
   return std::max(age, OtherWorkersAwaited());
 }

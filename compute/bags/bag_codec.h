@@ -12,7 +12,7 @@
 
 namespace troupe {
 
-// The refusal of a bag that was never opened, or was erased.
+// The error text with which a bag refuses a request if it was never opened, or was erased.
 inline constexpr char kBagNotOpen[] = "the bag is not open: call Open() first";
 
 inline std::string_view ViewOfData(capnp::Data::Reader data) {

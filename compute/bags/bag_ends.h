@@ -18,9 +18,11 @@ struct EndBatch {
   bool wait = false;  // True if `ends` is empty only because tasks have not ended yet.
 };
 
-// Returns the ends from the index `cursor` on, in the order in which the tasks have ended.
+// Returns the outcomes of ended tasks, in the order in which the tasks ended. Skips the first
+// `cursor` of them.
 EndBatch EndsInOrder(const BagTables& tables, uint64_t cursor);
-// Returns the ends of up to `count` tasks from `first` on. Stops at a task that has not ended.
+// Returns the outcomes of up to `count` tasks, from task number `first` on. Stops at the first task
+// that has not ended.
 EndBatch EndsByNumber(const BagTables& tables, uint64_t first, uint64_t count);
 // Returns the failed tasks whose numbers are not lower than `first`.
 EndBatch FailedEnds(const BagTables& tables, uint64_t first);

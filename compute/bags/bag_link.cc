@@ -85,8 +85,8 @@ size_t BagLink::Target() const {
   return size_.For(owner_.ThreadsFor(*this), volunteer_ ? kVolunteerLeasesMax : kNodeLeasesMax);
 }
 
-// Returns when the worker should next report to the bag. If tasks are short, it reports and asks
-// for more as soon as it holds at most half as many tasks as it should.
+// Returns the time of the worker's next report to the bag. With short tasks, the worker reports and
+// asks for more as soon as it holds no more than half of its target number of tasks.
 absl::Time BagLink::NextReport() const {
   if (poked_) return absl::InfinitePast();
   const size_t target = Target();

@@ -23,11 +23,12 @@ class BagLink {
   // The worker, which has one link for each bag.
   class Owner {
    public:
-    // Returns how many threads are left for `link` after the long tasks of the other links.
+    // Returns how many of the worker's threads `link` may use: those that the other links do not
+    // need for their long-running tasks.
     virtual size_t ThreadsFor(const BagLink& link) const = 0;
     virtual void OnThreadsFreed(const BagLink& by) = 0;
     virtual bool CanRun(const std::string& function) const = 0;
-    // Returns a report that says only who the worker is, and whether it leaves.
+    // Returns a report without tasks. It has only the fields that are the same for all bags.
     virtual WorkerReport Introduce() const = 0;
 
    protected:

@@ -22,7 +22,7 @@ inline constexpr size_t kNodeLeasesMax = 1024;
 inline constexpr size_t kVolunteerLeasesMax = 256;
 // A call takes no further inputs or results once it carries this many bytes.
 inline constexpr size_t kBagBatchBytes = 1 << 20;
-// How many tasks one call may add or read. So no turn of the bag blocks its thread for long.
+// The most tasks that one call may add or read. The limit keeps each call to the bag's actor short.
 inline constexpr size_t kBagBatchTasks = 2048;
 inline constexpr size_t kTaskErrorBytesMax = 1024;  // Longer texts are cut.
 
@@ -58,8 +58,8 @@ struct WorkerOrders {
     bool isolate;  // The task must run in a TaskProcess.
   };
   std::string refusal;  // If not empty, the worker must drop all tasks of this bag.
-  // If this id differs from the id in the report, the bag has ignored the report, and tells the
-  // worker only its function and its common bytes.
+  // The id of the bag. If the worker's report had another id, the bag has ignored the report. It
+  // then sends no tasks, only `function` and `common` (the data that all its tasks share).
   uint64_t bag = 0;
   std::string function;
   std::string common;

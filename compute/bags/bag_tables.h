@@ -23,7 +23,8 @@ struct BagHead {
   uint64_t ended = 0;
   uint64_t suspects = 0;  // Suspect tasks that have not ended.
   uint64_t counter = 0;   // The newest ticket or key of a table.
-  // A moving average of the time from a lease to its result. Zero before the first result.
+  // A moving average of the time from handing a task to a worker until its result arrives. Zero
+  // before the first result.
   absl::Duration typical;
   bool crashed = false;  // A task of this bag has crashed a process.
   bool listed = false;   // The bag is on the list of jobs (jobs.h).
@@ -38,8 +39,8 @@ struct TaskLease {
 struct WorkerRecord {
   WorkerId id;
   uint64_t session = 0;
-  // The worker's position in BagTables::again. The worker skips all tasks with lower keys until
-  // BagBook begins a new scan.
+  // How far this worker has searched the retry queue (BagTables::again). The next search starts at
+  // this key, unless BagBook has reset the cursor to 0.
   uint64_t cursor = 0;
   std::map<uint64_t, TaskLease> leases = {};  // By ticket.
 };
@@ -61,13 +62,15 @@ class BagTable {
 struct BagTables {
   BagHead& head;
   BagTable<uint64_t, TaskRecord>& tasks;  // By number.
-  // The ranges of tasks that no worker has had yet: from the first number to the last one.
+  // The tasks that no worker has had yet, as ranges of task numbers. The key is the first number of
+  // a range, and the value is the last.
   BagTable<uint64_t, uint64_t>& fresh;
-  // The numbers of the tasks that wait for a further run, oldest first. They go before fresh tasks.
+  // The retry queue: the numbers of the tasks that need another run, oldest first. Workers get
+  // these before the tasks in `fresh`.
   BagTable<uint64_t, uint64_t>& again;
-  // The numbers of the ended tasks, in the order in which they ended. One entry lists the tasks
-  // that ended in the same run (turn) of the actor. Its key is the position of its last task in the
-  // overall order.
+  // The log of ended tasks, in the order in which they ended. Each value is a batch: the numbers of
+  // the tasks that ended during one call of the bag's actor. The key is the position of the batch's
+  // last task in the whole log.
   BagTable<uint64_t, std::vector<uint64_t>>& ends;
   BagTable<uint64_t, uint64_t>& failed;  // The keys are the numbers of the failed tasks.
   BagTable<uint64_t, WorkerRecord>& workers;

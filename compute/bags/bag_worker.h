@@ -17,14 +17,15 @@ namespace troupe {
 
 class BagWorker final : private BagLink::Owner {
  public:
-  // `session`: see WorkerReport. `machine` and `client` must outlive the worker.
+  // `session` tells this run of the worker from earlier ones: it is a node's boot number, or a
+  // random number for a volunteer. `machine` and `client` must outlive the worker.
   BagWorker(Machine& machine, Client& client, WorkerId id, uint64_t session,
             TaskThreadsOptions options);
 
   void OnJobs(const std::vector<Job>& jobs);
   void SetNodes(size_t nodes) { self_.nodes = nodes; }
-  // Reports what is finished, gives the other tasks back, and takes no more. Never rejects, and
-  // resolves after a few seconds even if a bag does not answer.
+  // Reports the finished tasks to their bags, gives the other tasks back, and takes no more. Never
+  // rejects, and resolves after a few seconds even if a bag does not answer.
   kj::Promise<void> Leave();
 
  private:

@@ -5,7 +5,8 @@
 namespace troupe {
 namespace {
 
-// Honest volunteers give tasks up, too, but rarely the same task this often.
+// Once volunteers have given a task back unfinished this often, handing it to a volunteer no longer
+// resets its age (lease_list.h). Honest volunteers rarely give the same task back this often.
 constexpr size_t kTaskGiveUpsMax = 3;
 
 LeaseList::Name NameInLeaseList(const WorkerId& id, uint64_t session) {

@@ -33,7 +33,8 @@ class LeaseList {
     uint64_t number;
     absl::Time since;
   };
-  // A node has one entry for all its boots. A volunteer has one entry for each session.
+  // The key of a worker: (is a volunteer, name, session). The session is 0 for a node, so a node
+  // keeps its entry across restarts. A volunteer gets a new entry for each session.
   using Name = std::tuple<bool, std::string, uint64_t>;
 
   LeaseList(BagTables& tables, absl::Time now);
@@ -47,13 +48,16 @@ class LeaseList {
   uint64_t Grant(absl::Time now, Worker& worker, TaskLease lease);  // Returns the ticket.
   Held Revoke(uint64_t ticket);
   Held GiveUp(uint64_t ticket);  // Like Revoke(), for a lease that ends without an outcome.
-  // Call it when a run of the task has had an outcome, and when the task ends.
+  // Resets the count of how often volunteers have given this task back unfinished. Call it when a
+  // run of the task has had an outcome, and when the task ends.
   void ForgetGiveUps(uint64_t number);
-  // Returns the tickets of the task's leases, oldest first.
+  // Returns the ids (tickets) of the task's leases, oldest first. There is one for each worker that
+  // holds the task.
   std::vector<uint64_t> TicketsOf(uint64_t number) const;
   bool Holds(const WorkerId& id, uint64_t number) const;
   size_t VolunteersHolding(uint64_t number) const;
-  // Zero if no worker holds the task, and no volunteer has given it up.
+  // Returns the age of the task, normally the time since a worker last got it. Returns zero if no
+  // worker holds the task and no volunteer has given it back unfinished.
   absl::Duration AgeOf(absl::Time now, uint64_t number) const;
 
   // Writes the workers that have changed to the table. Call it at the end of each turn.
@@ -69,7 +73,9 @@ class LeaseList {
   size_t tasks_held() const { return by_age_.size(); }
 
  private:
-  // Exists while the task has tickets or give-ups.
+  // The lease state of one task: the ids (`tickets`) of its current leases, and how often
+  // volunteers have given it back unfinished (`give_ups`). The entry is removed when it has
+  // neither.
   struct Holding {
     std::set<uint64_t> tickets;
     absl::Time since;  // The start of the task's age.

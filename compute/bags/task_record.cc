@@ -14,8 +14,8 @@ using RunKind = RunOutcome::Kind;
 // A task must crash at least this often before it fails, because a single crash may have another
 // cause, such as a lack of memory.
 constexpr int kTaskCrashesMax = 2;
-// A task may run this often in addition to the number of its votes. If too few of these runs agree,
-// the task fails: its function most likely returns other bytes in each run.
+// With voting, a task needs `votes` runs with equal results. It gets at most this many extra runs
+// to reach that. Then it fails, because its function most likely returns different bytes each time.
 constexpr int kSpareVotes = 12;
 
 std::string DigestOfResult(const std::string& result) {

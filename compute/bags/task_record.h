@@ -19,7 +19,8 @@ namespace troupe {
 struct PastRun {
   WorkerId worker;
   RunOutcome::Kind kind;
-  // The SHA-256 of the result, if the bag has votes. A liar cannot find other bytes that fit it.
+  // The SHA-256 of the run's result, if the bag compares the results of several workers (voting).
+  // The hash is cryptographic, so a cheating worker cannot make a wrong result match it.
   std::string digest;
 };
 
@@ -29,11 +30,12 @@ struct TaskRecord {
   std::string error = "";  // Of the last run that threw or crashed.
   bool suspect = false;    // A worker has died while it held this task.
   uint64_t queued = 0;     // The task's key in BagTables::again, or 0.
-  // Once this is set, all other fields are empty.
+  // The final outcome of the task. Once it is set, all other fields are empty.
   std::optional<TaskEnd> end = std::nullopt;
 };
 
-// Adds a run to the record. Returns the end of the task if this run decides it.
+// Adds a finished run to the record. If this run settles the task, returns the task's final
+// outcome: a result or a failure.
 std::optional<TaskEnd> AddRun(TaskRecord& record, const WorkerId& worker, RunOutcome outcome,
                               const BagOptions& options);
 

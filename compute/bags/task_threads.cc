@@ -12,8 +12,9 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kTaskThreadRests = absl::Seconds(5);
-// A lack of memory or processes may pass. So a worker at first just gives its tasks back. Only
-// after this time does it tell the bags that it is unable to run them.
+// Starting a thread or child process may fail only briefly, for example for lack of memory. So at
+// first the worker just gives such tasks back. Only when starts have failed for this long does it
+// report that it is unable to run them.
 constexpr absl::Duration kWorkerUnableAfter = absl::Seconds(30);
 // A child process that has had no task for this long is ended, to free its memory. The limit is not
 // shorter because a new child may take long to start.
@@ -29,7 +30,8 @@ struct TaskThreads::Shared {
     bool resting = false;
   };
 
-  // Returns the outcome of a task that has found no process or no thread. Needs the mutex.
+  // Call this, with the mutex held, when no thread or child process could be started for a task.
+  // Returns the outcome to report: kReturned at first, kUnable if the worker has failed for long.
   RunOutcome OnFailedStart(absl::Time now, std::string why) {
     failing_since = std::min(failing_since, now);
     const auto works = [](const Slot& slot) { return slot.running != nullptr && !slot.failed; };
@@ -207,8 +209,8 @@ void TaskThreads::Add(const HeldTasks& tasks) {
   while (wanted > 0 && threads_.size() < threads_max_ && StartThread()) --wanted;
 }
 
-// Needs the mutex. If no thread starts, the tasks stay in the queue until their link takes them
-// back.
+// The caller must hold the mutex. If the thread cannot be started, the tasks stay in the queue
+// until their BagLink takes them back.
 bool TaskThreads::StartThread() {
   const size_t slot = threads_.size();
   const auto error = kj::runCatchingExceptions([&] {

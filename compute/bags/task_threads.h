@@ -61,9 +61,11 @@ class TaskThreads {
   void Add(const HeldTasks& tasks);
   // Takes the tasks for which `which` returns true out of the queue, and returns them.
   HeldTasks TakeBack(const std::function<bool(const HeldTask&)>& which);
-  // Returns the outcome of a task that has waited in vain for a thread.
+  // Returns the outcome to report for a task that waited too long for a thread: normally kReturned
+  // (give it back to the bag), but kUnable if for a long time no thread could be started at all.
   RunOutcome OutcomeOfWaiting();
-  // Returns the number of threads, without those that rest or still run a stopped task.
+  // Returns how many threads can take tasks. Leaves out threads that pause after failing to start a
+  // child process, and threads that still run a cancelled task.
   size_t usable() const;
 
  private:

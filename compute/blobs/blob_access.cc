@@ -26,7 +26,8 @@ void BlobPatience::Note(const NodeEntry& node, const BlobVerdict& verdict) {
   if (verdict.text.empty()) {
     reasons_.erase(node.name);
   } else {
-    // The text may have the path of the blob's file.
+    // The text may contain the path of the blob's file, and so the whole blob id. Shorten the id,
+    // because anybody who reads the whole id in an error could erase the blob.
     reasons_[node.name] =
         absl::StrReplaceAll(verdict.text, {{blob_.id.ToString(), ShownBlobId(blob_.id)}});
   }

@@ -22,7 +22,8 @@ inline constexpr char kBlobLostWords[] = " is erased, or all its copies are lost
 inline std::string ShownBlobId(Id128 id) { return id.ToString().substr(0, 16); }
 
 struct BlobAccess {
-  // `newest` is the variable that has the newest map. It must not be null during an operation.
+  // `newest` refers to the owner's variable that always holds the newest cluster map. That variable
+  // must not be null during an operation.
   BlobAccess(Host& loop, const SharedMap& newest) : host(loop), map(newest), links(loop, newest) {}
 
   Task<Blob> Put(SharedBytes bytes, PutOptions options);

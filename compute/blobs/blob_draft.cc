@@ -15,7 +15,7 @@ struct BlobLabel {
   }
 };
 
-// Returns the place in the file for the sum of the chunk at `offset`.
+// Returns the file offset of the checksum of the chunk that begins at `offset` in the blob.
 uint64_t BlobSumPlace(const Blob& blob, uint64_t offset) {
   return blob.size + BlobChunksIn(offset) * sizeof(uint64_t);
 }
@@ -60,8 +60,8 @@ absl::StatusOr<BlobInfo> ReadBlobLabel(BlobFile& file) {
   BlobLabel label;
   if (file.size() < sizeof label) return absl::DataLossError("the file is too short");
   const auto read = file.Read(file.size() - sizeof label, sizeof label);
-  // A read error may be temporary, so it is reported as Unavailable. The node deletes a file for
-  // which this function returns DataLoss.
+  // Report a read error as Unavailable, not as DataLoss. The error may be temporary, and DataLoss
+  // would make the node delete the file.
   if (!read.ok()) return absl::UnavailableError(read.status().message());
   std::ranges::copy(read->bytes, BlobMessageBytes(label).begin());
   if (label.hash != label.Hash()) return absl::DataLossError("the file has no label");

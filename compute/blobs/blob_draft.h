@@ -28,7 +28,7 @@ struct BlobDraft {
 };
 
 absl::StatusOr<BlobInfo> ReadBlobLabel(BlobFile& file);
-// Returns whole chunks with their stored sums, and does not check them.
+// Reads whole chunks of the blob and their stored checksums from `file`. Does not verify them.
 absl::StatusOr<BlobPiece> ReadBlobPiece(BlobFile& file, const Blob& blob, uint64_t offset,
                                         uint64_t size);
 

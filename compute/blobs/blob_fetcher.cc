@@ -8,7 +8,8 @@ namespace {
 
 constexpr size_t kBlobFetchesMax = 4096;  // The holders of further blobs offer them again.
 constexpr int kBlobFetchWorkers = 4;
-// Leaves most of a disk and of a fast network to the users.
+// Limits the rate at which a node fetches missing copies of blobs in the background, so that most
+// of the disk and network bandwidth stays free for the application.
 constexpr double kBlobFetchBytesPerSecond = 256 << 20;
 constexpr absl::Duration kBlobFullFor = absl::Seconds(5);
 // The pause before a damaged copy is checked again. Without it, two nodes with damaged copies would

@@ -17,7 +17,8 @@ class BlobFetcher {
   BlobFetcher(BlobAccess& access, std::function<void(Id128)> on_fetched);
   ~BlobFetcher() noexcept {}
 
-  // Answers the offer of another node, and plans to fetch the copy if it is missing.
+  // Answers another node that offers its copy of a blob. If this node lacks the blob, schedules a
+  // download.
   BlobAnswer Consider(const BlobOffer& offer);
   // Plans to read this node's copy, and to replace it if it is damaged.
   void Check(Id128 id);

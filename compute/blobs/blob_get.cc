@@ -32,8 +32,9 @@ class BlobDownload {
       auto local = co_await reading;
       if (local.verdict.answer == BlobAnswer::kYes) co_return std::move(local.piece.bytes);
     }
-    // A repair may move the blob to a node that has just said that it has no copy. So the blob
-    // counts as lost only if all nodes say so in two rounds that use the same map.
+    // Each round asks all nodes. One round in which no node has the blob proves nothing: a repair
+    // may have moved the blob to a node that was asked earlier. So the blob counts as lost only
+    // after two such rounds with the same cluster map. `denied` is the map of the first one.
     for (SharedMap denied;;) {
       const SharedMap map = access_.map;
       const uint64_t before = next_;
@@ -55,7 +56,8 @@ class BlobDownload {
   }
 
  private:
-  // Returns true if no node has the next chunk, and no node knows a newer map.
+  // Asks one node after the other for the missing bytes. Returns true if the blob seems lost: no
+  // node has the next chunk, and no node knows a newer cluster map than `map`.
   Task<bool> AskAll(const ClusterState& map) {
     auto nodes = BlobSources(map, blob_);
     access_.links.PreferAnswering(nodes);
@@ -134,7 +136,8 @@ class BlobDownload {
     }
   }
 
-  // A download takes its memory only when bytes arrive, because thousands of downloads may wait.
+  // Allocates the buffer. This is delayed until the first bytes arrive, because thousands of
+  // downloads may be waiting at once.
   bool Allocate() {
     if (buffer_ == nullptr) buffer_ = NewByteBuffer(end_ - begin_);
     no_memory_ = buffer_ == nullptr;

@@ -68,7 +68,7 @@ Task<BlobIntake::Arrived> BlobIntake::Receive(Seat& seat, BlobWire& wire, uint64
   co_return std::move(arrived);
 }
 
-// Never resolves. Rejects when the sender should make room for others.
+// Never resolves. Rejects if this sender is too slow while other senders wait for its memory.
 Task<void> BlobIntake::WatchSender(BlobWire& wire, Turnstile& of_address, Turnstile& of_all) {
   while (true) {
     const uint64_t before = wire.read_bytes();

@@ -40,7 +40,8 @@ class BlobIntake {
     BlobIntake& intake_;
     const Shares::iterator share_;
   };
-  // Keep `passes` until the piece is written.
+  // A received piece of a blob. `passes` reserve its share of the memory limits, so keep them until
+  // the piece is written.
   struct Arrived {
     BlobPiece piece;
     std::pair<Turnstile::Pass, Turnstile::Pass> passes;

@@ -11,10 +11,11 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kBlobWatchEvery = absl::Milliseconds(20);
-// The map usually shows a dead node sooner. This limit is for a node that only we cannot reach.
+// A request fails if its node is silent for this long. The cluster map usually shows a dead node
+// sooner, so this limit matters for a node that is alive but unreachable from here.
 constexpr absl::Duration kBlobSilenceLimit = absl::Seconds(5);
 constexpr absl::Duration kBlobAvoidFor = absl::Seconds(10);
-// A node closes idle connections after 30 s.
+// An idle connection is reused for at most this long, because the node closes it after 30 s.
 constexpr absl::Duration kBlobIdleLimit = absl::Seconds(20);
 constexpr size_t kBlobIdleMax = 256;
 constexpr char kBlobNodeGone[] = "the node is no longer in the cluster";
@@ -77,7 +78,8 @@ Task<BlobVerdict> BlobLinks::DialAndTalk(const NodeEntry& node, BlobWire& wire, 
   co_return verdict;
 }
 
-// Rejects when the request should be given up: with OVERLOADED if the node is silent.
+// Watches a running request. Rejects when the request should be abandoned. The error is OVERLOADED
+// if the reason is that the node is silent.
 Task<BlobVerdict> BlobLinks::Watch(Boot boot, BlobWire& wire) {
   const uint64_t read_before = wire.read_bytes();  // Not 0 if the connection was idle.
   while (true) {

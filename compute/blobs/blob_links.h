@@ -20,7 +20,8 @@ class BlobLinks {
   // Sends one request, and reads its answer. May be called again if a connection breaks.
   using Talk = std::function<Task<BlobVerdict>(BlobWire&)>;
 
-  // `map` is the variable that has the newest map. It must not be null when Ask() is called.
+  // `map` refers to the owner's variable that always holds the newest cluster map. That variable
+  // must not be null when Ask() is called.
   BlobLinks(Host& host, const SharedMap& map) : host_(host), map_(map) {}
 
   // Waits until a connection is free, and calls `talk` with it. If the node does not answer, the
@@ -35,7 +36,8 @@ class BlobLinks {
 
  private:
   struct Peer {
-    // More connections to one node are no faster. With fewer, small blobs wait behind large ones.
+    // At most 8 connections to one node are in use at a time. More would be no faster. With fewer,
+    // small blobs would wait behind large ones.
     Turnstile connections{8};
     absl::Time failed_at = absl::InfinitePast();
     uint64_t silences = 0;  // How many requests have found the node silent.

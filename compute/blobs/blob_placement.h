@@ -21,14 +21,15 @@ inline bool CanStoreBlob(const NodeEntry& node, const Blob& blob) {
   return !IsDurableBlob(blob) || !node.storage.IsZero();
 }
 
-// Returns all nodes that can take the blob. A blob with n copies belongs on the first n of them.
-// The blob's home comes first, and then one node of each other zone.
+// Returns all nodes that can store the blob, best first. A blob with n copies belongs on the first
+// n. The node `blob.home` comes first, then one node from each other zone, then the rest.
 std::vector<const NodeEntry*> BlobPlaces(const ClusterState& map, const Blob& blob);
 // Returns all nodes that may have the blob: BlobPlaces(), and then the nodes that drain.
 std::vector<const NodeEntry*> BlobSources(const ClusterState& map, const Blob& blob);
 // Returns true if the node with this boot number is UP or drains.
 bool ServesBlobs(const ClusterState& map, Boot boot);
-// Returns a number that is equal for two maps if they place all blobs on the same nodes.
+// Returns a hash of what decides the placement of blobs in `map`. Two maps with the same hash place
+// all blobs on the same nodes.
 uint64_t BlobLayoutOf(const ClusterState& map);
 
 }  // namespace troupe

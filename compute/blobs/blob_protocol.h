@@ -78,7 +78,8 @@ struct BlobReply {
 struct BlobOffer {
   BlobInfo info;
   uint64_t unread_ms = 0;  // The time since the dialer's copy was last read.
-  // If not 0, the blob does not belong on the node. The dialer only asks whether it is erased.
+  // If not 0, this is no real offer, because the receiver is not meant to store the blob. The
+  // sender only asks whether the receiver knows that the blob was erased.
   uint64_t only_asks = 0;
 };
 

@@ -9,7 +9,8 @@
 namespace troupe {
 namespace {
 
-// Summing this many bytes takes less time than handing them to another thread.
+// Up to this size, the checksums are computed on the calling thread. That is faster than handing
+// the bytes to another thread.
 constexpr size_t kBlobSumInlineBytesMax = 256 << 10;
 // The slowest speed at which a node is expected to sync a durable blob before it answers.
 constexpr uint64_t kBlobSyncBytesPerSecond = 5 << 20;
@@ -24,7 +25,7 @@ Task<std::vector<uint64_t>> SumBlob(Host& host, Id128 id, SharedBytes bytes) {
 
 }  // namespace
 
-// Gives one blob its copies.
+// Uploads one blob to as many nodes as it needs copies.
 class BlobUpload {
  public:
   BlobUpload(BlobAccess& access, BlobInfo info, BlobPiece all)

@@ -15,8 +15,9 @@ constexpr absl::Duration kBlobDrainWarnAfter = absl::Seconds(5);
 // The node offers all its copies this often even if the map does not change, because a full disk
 // may have room again.
 constexpr absl::Duration kBlobOfferAllEvery = absl::Minutes(10);
-// The repair asks this many further nodes whether a blob is erased. The nodes on which the blob
-// belongs may all have missed the erasure, because they were down or have joined later.
+// The repair asks this many extra nodes, which are not meant to store the blob, whether the blob
+// was erased. The nodes that are meant to store it may all have missed the erasure, because they
+// were down or joined later.
 constexpr size_t kBlobWitnesses = 2;
 
 Task<BlobVerdict> OfferBlobs(BlobWire& wire, const std::vector<BlobOffer>& offers,
@@ -92,7 +93,8 @@ Task<void> BlobRepair::RunForEver() {
   }
 }
 
-// Offers the copies at the front of the queue. Returns true if none of them needs another round.
+// Takes a batch of this node's blobs from the queue, and offers each to the nodes that should store
+// it. Returns true if no blob of the batch has to be offered again.
 Task<bool> BlobRepair::Round() {
   const SharedMap map = access_.map;
   const bool was_closed = access_.store->closed();

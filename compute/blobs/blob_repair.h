@@ -24,18 +24,19 @@ class BlobRepair {
 
   Task<void> RunForEver();
   void Offer(Id128 id);  // Plans to offer a copy.
-  // Call this when a writer has stored a new copy here. Plans to offer the blob to the nodes on
-  // which it belongs. That is skipped if the copy belongs on this node, and the writer's cluster
-  // map (`layout`) places blobs as this node's map does.
+  // Call this when a writer has stored a new blob on this node. Queues the blob, to offer it to the
+  // other nodes that should store it. Does nothing if the writer has evidently chosen the right
+  // nodes: the blob belongs here, and `layout` (BlobLayoutOf() of the writer's cluster map) equals
+  // that of this node's map.
   void OnPut(const BlobInfo& info, uint64_t layout);
   void OnMap();
-  // Resolves when the other nodes that are up have all blobs of this node. Goes on trying while
-  // they refuse a blob, or while this node is fenced. The node keeps its files, because it may come
-  // back.
+  // Hands this node's blobs over before it shuts down. Resolves when other UP nodes have all of
+  // them. Keeps trying while those nodes refuse a blob, or while this node is excluded from the
+  // cluster (fenced). The node keeps its files, because it may come back.
   Task<void> Drain();
 
  private:
-  // The offers of one copy in one round.
+  // Tracks one blob during one repair round: the offer that goes to other nodes, and their answers.
   struct Case {
     BlobOffer offer;
     absl::Time announced_at;  // Its value in the store when the round began.

@@ -7,11 +7,12 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kBlobServerWatchEvery = absl::Seconds(5);
-// The node closes a connection that, within the time below, neither completes a request nor moves
-// the bytes below. So a peer that sends only a byte now and then loses its reserved room.
+// The node closes a connection that for kBlobServerSilenceLimit neither completes a request nor
+// transfers kBlobServerBytesMin bytes. So a peer cannot hold on to reserved storage space by
+// sending only a byte now and then.
 constexpr absl::Duration kBlobServerSilenceLimit = absl::Seconds(30);
 constexpr uint64_t kBlobServerBytesMin = 16 << 10;
-// Until the TLS handshake has ended, the peer may be a program without a certificate.
+// The time limit for the TLS handshake. It is short, because the peer is not yet authenticated.
 constexpr kj::Duration kBlobHandshakeLimit = 5 * kj::SECONDS;
 
 bool IsRangeOfChunks(const BlobRequest& request) {

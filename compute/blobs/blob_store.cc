@@ -71,9 +71,9 @@ FoundBlobs FindBlobs(BlobFiles& files) {
   return found;
 }
 
-// Returns how much longer than BlobInfo::keep_unread() a node keeps an unread copy. The extra time
-// is needed because a read touches only one copy, and the node with that copy tells the other
-// holders about reads at most once in this time.
+// Returns how much longer than BlobInfo::keep_unread() a node keeps a copy that nobody reads. The
+// blob may have been read on another node without this node knowing: nodes tell each other about
+// reads of a blob at most once in the returned time.
 absl::Duration UnannouncedReadTime(const BlobInfo& info) {
   return info.copies > 1 ? info.keep_unread() / 4 : absl::ZeroDuration();
 }

@@ -18,7 +18,7 @@
 
 namespace troupe {
 
-// Whether a function compares chunks with their sums.
+// Says whether a function verifies the checksums of the chunks that it reads or writes.
 enum class BlobCheck : uint8_t { kNo, kYes };
 
 class BlobStore {
@@ -29,7 +29,8 @@ class BlobStore {
     absl::Time read_at;       // The last read of any copy, as far as this node knows.
     absl::Time announced_at;  // The last read that the other holders were told about.
     absl::Time expires_at;    // The key in `expiries_`. Later reads do not change it.
-    // When a check has found damage. The infinite future while a check is planned.
+    // The time at which a check last found this copy damaged. InfiniteFuture() while a check is
+    // pending, and InfinitePast() if no damage is known.
     absl::Time checked_at = absl::InfinitePast();
     bool damaged = false;
   };

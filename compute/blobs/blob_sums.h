@@ -34,7 +34,8 @@ std::vector<uint64_t> SumBlobChunks(Id128 id, uint64_t offset, std::span<const s
 // Returns the number of bytes before the first chunk that does not match its sum.
 uint64_t IntactBlobBytes(Id128 id, uint64_t offset, std::span<const std::byte> bytes,
                          std::span<const uint64_t> sums);
-// Returns what these sums add to Blob::checksum.
+// Returns the contribution of these chunk checksums to Blob::checksum. The contributions of all
+// chunks of the blob add up to Blob::checksum.
 uint64_t BlobChecksumOf(Id128 id, std::span<const uint64_t> sums);
 
 }  // namespace troupe

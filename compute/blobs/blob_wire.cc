@@ -6,7 +6,8 @@
 namespace troupe {
 namespace {
 
-// A fast sender keeps the socket full. After this many bytes, the loop serves its other sockets.
+// After reading this many bytes, a reader yields to the event loop. Otherwise a fast sender, whose
+// socket always has data, would starve the other sockets.
 constexpr uint64_t kBlobYieldBytes = 4 << 20;
 constexpr uint64_t kBlobReadCostMin = 16 << 10;  // A small read counts as this many bytes.
 

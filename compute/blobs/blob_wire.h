@@ -40,14 +40,15 @@ class BlobWire {
   Task<BlobVerdict> ReadVerdict();
   Task<void> WriteVerdict(BlobVerdict verdict, Bytes first = {}, Bytes second = {});
 
-  // Call this function each `period`. Returns the time in which fewer than `bytes_min` bytes have
-  // moved. It adds up the periods and reads no clock, so a pause of this process does not count.
+  // Call this once per `period`. Returns for how long the connection has been silent, that is, has
+  // transferred fewer than `bytes_min` bytes. It adds up the periods instead of reading a clock, so
+  // a pause of this process does not count as silence.
   absl::Duration Silence(absl::Duration period, uint64_t bytes_min = 1);
   void EndSilence() { silence_ = absl::ZeroDuration(); }
   // Makes Silence() subtract this much time, to allow for a slow disk.
   void Excuse(absl::Duration time) { excused_ = time; }
   bool IsStalled() { return is_open() && troupe::IsStalled(host_, *connection_.socket); }
-  // Returns true if the kernel has had to send bytes again, which takes 0.2 s or more.
+  // Returns true if TCP has had to retransmit bytes. That happens only after 0.2 s or more.
   bool Repeats() { return host_.network().DeliveryOf(*connection_.socket).repeats > 0; }
 
  private:

@@ -105,7 +105,8 @@ Task<FileInfo> OpenStoredFile(Client& client, std::string name) {
   co_return std::move(*file);
 }
 
-// Reads one part at a time, because `sink` may block the event loop.
+// Passes the file's parts to `sink`, in order. Does not read ahead: `sink` may block the event
+// loop, and a download that was already running would stall for that time.
 Task<void> ReadFileParts(Client& client, const Blobs& blobs, const FileInfo& file,
                          Files::Sink sink) {
   for (const Blob& blob : file.parts) {

@@ -14,8 +14,8 @@ namespace {
 constexpr absl::Duration kUnnamedContentLife = absl::Hours(24);
 constexpr size_t kFilesListedMax = 1000;     // In one answer.
 constexpr size_t kFilePartsErasedMax = 256;  // Between two turns.
-// The content id that all empty files share. The actor accepts no parts (blobs) for this id, so
-// nobody can add data to an empty file after it is stored.
+// A content id names one version of a file's data. All empty files share this id. The actor refuses
+// to add parts (blobs) to it, so nobody can add data to an empty file after it is stored.
 constexpr uint64_t kNoFileContent = 0;
 constexpr char kFilesReminder[] = "erase unnamed contents";
 
@@ -144,7 +144,8 @@ class StoredFilesActor final : public compute::StoredFiles::Actor {
     doomed_.Put(content, 0);
     context().RequestResume();
   }
-  // Returns true if the content is still being written, and has at least `count` parts.
+  // Returns true if the file version with the id `content` is still being uploaded, and has at
+  // least `count` parts.
   bool IsOpenAfter(uint64_t content, uint32_t count) const {
     return unnamed_.Contains(content) && parts_.Contains({content, count - 1});
   }
@@ -165,7 +166,8 @@ class StoredFilesActor final : public compute::StoredFiles::Actor {
 
   StateMap<std::string, compute::StoredFile::Value> files_{*this, "files"};  // Without `name`.
   StateMap<PartKey, Blob> parts_{*this, "parts"};
-  // Contents that are being written, and when they are given up, in milliseconds since 1970.
+  // File versions that are still being uploaded, by content id. The value is the time at which the
+  // actor abandons the upload, in milliseconds since 1970.
   StateMap<uint64_t, int64_t> unnamed_{*this, "unnamed"};
   StateMap<uint64_t, int64_t> doomed_{*this, "doomed"};  // Contents to erase. The values are 0.
 };

@@ -24,7 +24,8 @@ struct BulkAddress {
   enum class Service : uint32_t { kBlobs = 1, kRank = 2 };
   Id128 cluster;  // A node of another cluster closes the connection.
   Service service = Service::kBlobs;
-  // The other members are only for kRank: the run of a team, and the ranks at both ends.
+  // The remaining fields are used only for kRank. `team` and `epoch` identify one run of a team.
+  // `from` and `to` are the dialing rank and the dialed rank.
   uint32_t epoch = 0;
   Id128 team = {};
   uint32_t from = 0;

@@ -130,9 +130,9 @@ class JobDriver {
     }
     to_map_ = Missing(outputs_);
   }
-  // Records the result of a reduce task. If the task found a map output lost, only forgets that
-  // output, and does not yet plan its map task again. The next round's index task first finds all
-  // lost outputs, so that their map tasks can then run again in parallel.
+  // Records the result of the reduce task for `part`. If the task reports that a map output is
+  // lost, marks that output as missing, but does not rerun the map task yet. The next round first
+  // looks for all lost outputs (its index task), so that their map tasks can rerun in parallel.
   void NoteReduced(uint32_t part) {
     const Report report = ReportOf(Step::kReduce, part);
     result_.parts[part] = report.made;

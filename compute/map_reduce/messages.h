@@ -27,7 +27,8 @@
 
 namespace troupe::map_reduce {
 
-// A task's result must have room for one bit for each map task.
+// The most map tasks in a job. A task that reports lost map outputs uses one bit per map task, and
+// these bits must fit into a task's result.
 inline constexpr uint32_t kMapsMax = 1 << 16;
 inline constexpr uint64_t kIndexEntriesMax = 1 << 25;  // Maps times parts. The index has 256 MiB.
 // How many nodes store each blob that steers the job: the plan, the index and the lists of blobs.

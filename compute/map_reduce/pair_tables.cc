@@ -11,14 +11,15 @@ namespace troupe::internal {
 namespace {
 
 constexpr size_t kKeySlotsAtFirst = 1024;
-// A table that has grown has at most this many slots for each key, and at least half as many. In a
-// fuller table, more keys miss their first slot.
+// After it has grown, the hash table has between half this many and this many slots per key. A
+// fuller table would have more collisions.
 constexpr size_t kSlotsPerKeyMax = 4;
 constexpr size_t kPrefixBytes = 7;
 constexpr size_t kPairsForBucketsMin = 2048;  // Fewer pairs sort faster by comparisons alone.
 
-// Returns the first kPrefixBytes of the key, filled up with zeros, and in the lowest byte the size
-// of the key, or kPrefixBytes + 1 if the key is longer. Prefixes sort as their keys do.
+// Packs the start of a key into a number that sorts as the key does. The upper 7 bytes are the
+// key's first kPrefixBytes, padded with zeros. The lowest byte is the key's length, capped at
+// kPrefixBytes + 1.
 uint64_t PrefixOf(std::string_view key) {
   static_assert(std::endian::native == std::endian::little);
   uint64_t bytes = 0;

@@ -52,9 +52,9 @@ std::vector<Piece> ListInputs(const JobTask& task) {
 // next begins. Returns these keys, encoded as pairs with empty values.
 std::string SampleBounds(const JobTask& task, const std::vector<Piece>& inputs, uint32_t parts) {
   if (!task.settings.sorted || parts == 1) return "";
-  // Run Map() on the sample. The writer needs the real number of parts, because it is passed to the
-  // job's PartOf(). With an empty list of bounds, all keys for which PartOf() chooses no part land
-  // in the first part. Only those keys are used to find the bounds.
+  // Run Map() on a sample of the input to get sample keys. Keys that the job's own PartOf() assigns
+  // must not affect the bounds. PartOf() needs the real number of parts, so pass that, but no
+  // bounds. All other keys then land in part 0, and only that part is used below.
   internal::PartWriter out(parts, std::vector<std::string>(), task.settings.task_bytes_max);
   task.MapPieces(SamplePieces(inputs, parts, task.settings.record_bytes), out);
   internal::SortedPairs sample(UINT32_MAX);

@@ -19,7 +19,8 @@ std::vector<Blob> ReadMapOutputs(const JobTask& task) {
   return FromBytes<std::vector<Blob>>(task.Get(task.order.list).text());
 }
 
-// The sections of one part, in the order of the map tasks.
+// The input of one reduce task: its section of each map task's output, in the order of the map
+// tasks.
 class ShuffledPieces final : public internal::PieceSource {
  public:
   struct Lost {

@@ -18,7 +18,8 @@ constexpr uint64_t kSplitBytesMax = 32 << 20;
 constexpr uint64_t kSplitsPerNode = 8;
 constexpr uint64_t kPartsPerNode = 2;
 
-// With this many samples for each part, the parts of a sorted input differ by about 6 %.
+// A sorted job takes this many input samples per reduce task to choose the key ranges. The sizes of
+// the resulting ranges then differ by about 6 %.
 constexpr uint64_t kSamplesPerPart = 16;
 constexpr uint64_t kSampleBytes = 8 << 10;
 constexpr uint64_t kAllSamplesBytesMax = 64 << 20;
@@ -44,7 +45,8 @@ Piece PieceOf(const Piece& input, uint64_t begin, uint64_t bytes_max) {
           begin + std::min(bytes_max, input.input_bytes - begin)};
 }
 
-// Map() may cast the records to their type, so they must be aligned for each type of their size.
+// Returns `records`, copied if they are not aligned in memory. Map() may cast the bytes to a
+// struct, so the alignment must suit any type of size `record_bytes`.
 SharedBytes AlignedRecords(SharedBytes records, uint32_t record_bytes) {
   const size_t alignment = std::gcd<size_t>(record_bytes, alignof(std::max_align_t));
   if (reinterpret_cast<uintptr_t>(records.bytes().data()) % alignment == 0) return records;
@@ -155,7 +157,8 @@ SharedBytes ReadPiece(const Piece& piece, uint32_t record_bytes, const ReadRange
   const uint64_t bytes = piece.end - piece.begin;
   if (bytes == 0) return {};
   if (record_bytes > 0) return AlignedRecords(read(piece.begin, bytes), record_bytes);
-  // The byte before the piece tells whether a line begins at its first byte.
+  // Also read the byte before the piece. Only if that byte is a newline does a line begin at the
+  // piece's first byte.
   const uint64_t from = piece.begin - (piece.begin > 0);
   const uint64_t last = piece.end - 1 - from;
   for (uint64_t beyond = bytes / 64 + 1024;; beyond *= 16) {

@@ -14,7 +14,8 @@
 
 namespace troupe::map_reduce {
 
-// The lines or records of one file or blob that begin at the offsets from `begin` to `end` - 1.
+// A byte range of one input file or blob, from `begin` to `end` - 1. The piece consists of the
+// lines or records that start in this range.
 struct Piece {
   std::string name;  // The path of the file, or a text like "blob 3".
   Blob blob = {};    // Names no blob if the input is a file.
@@ -35,7 +36,8 @@ struct JobSize {
   uint64_t nodes;
 };
 uint64_t DefaultSplitBytes(JobSize size);
-// `part_input_bytes` is the amount of input whose pairs one reduce task can handle well.
+// Returns the default number of reduce tasks. `part_input_bytes` is how many bytes of the job's
+// input one reduce task should be responsible for.
 uint32_t DefaultParts(JobSize size, uint64_t part_input_bytes);
 
 // Cuts the inputs, in their order, into splits of `split_bytes`. Small inputs share a split.

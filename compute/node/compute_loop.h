@@ -50,7 +50,8 @@ class NodeService {
   virtual void OnJobs(const std::vector<Job>&) {}
   // Takes over a bulk connection that is addressed to this service.
   virtual void OnArrival(BulkArrival) {}
-  // The node drains. Resolves when the service has handed over all that would be lost.
+  // Called when the node drains before it shuts down. Resolves when the service has handed over to
+  // other nodes everything that the shutdown would lose.
   virtual kj::Promise<void> Drain() { return kj::READY_NOW; }
 };
 

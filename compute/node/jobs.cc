@@ -12,7 +12,8 @@ namespace troupe {
 namespace {
 
 constexpr char kJobsKey[] = "all";
-// A node reads the list this often without a notification. Idle nodes should cost next to nothing.
+// A node polls the list of jobs this often if it gets no notification. The interval is long, so
+// that idle nodes cause almost no load.
 constexpr absl::Duration kListEvery = absl::Seconds(2);
 constexpr absl::Duration kListAgain = absl::Milliseconds(100);  // After a call that failed.
 // Jobs notifies the nodes at most once in this time, however many jobs change. The time grows with

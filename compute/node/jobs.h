@@ -26,8 +26,8 @@ bool RunsProgram(const NodeEntry& node);  // True if the node runs a troupe::Pro
 // blobs and run ranks and tasks. The pointers are valid as long as the map.
 std::vector<const NodeEntry*> ComputeNodes(const ClusterState& map);
 
-// For the actors of teams and bags, within a turn. TouchJob() puts the job on the list or raises
-// its version, and CloseJob() takes it off the list.
+// The actors of teams and bags call these two while they handle a call. TouchJob() adds the job to
+// the list of jobs, or raises its version if it is listed. CloseJob() removes it from the list.
 void TouchJob(ActorContext& context, Job::Kind kind, std::string name);
 void CloseJob(ActorContext& context, Job::Kind kind, std::string name);
 

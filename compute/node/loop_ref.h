@@ -18,8 +18,8 @@ namespace troupe {
 
 class LoopRef {
  public:
-  // `tasks` owns the calls that run on the thread of `inbox`. The set must exist whenever that
-  // thread waits.
+  // `inbox` belongs to the target thread. `tasks` keeps the calls alive that run on that thread. It
+  // must be non-null whenever that thread runs its event loop.
   LoopRef(std::shared_ptr<ThreadInbox> inbox, const std::unique_ptr<Tasks>& tasks)
       : inbox_(std::move(inbox)), tasks_(&tasks) {}
 
@@ -36,7 +36,8 @@ class LoopRef {
   }
 
  private:
-  // Brings the outcome back to the caller, or an error if it is destroyed without an outcome.
+  // Sends the result of a Call() back to the calling thread. A Reply that is destroyed before it
+  // has sent a result rejects the caller's promise with DISCONNECTED.
   template <typename T>
   class Reply {
    public:

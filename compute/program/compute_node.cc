@@ -115,8 +115,9 @@ kj::Promise<void> ComputeNode::OnBulkStream(kj::Own<kj::AsyncIoStream> stream, s
       .then([this](BulkArrival&& arrival) -> kj::Promise<void> {
         if (services_ == nullptr) return Failed("this node is no member of a cluster yet");
         if (arrival.to.cluster != cluster_) return Failed("the peer belongs to another cluster");
-        // The node limits the number of new connections. This connection counts as new until the
-        // compute thread has taken it over.
+        // The node limits how many accepted connections may wait for a handler. This one counts
+        // against the limit until the returned promise resolves, that is, until the compute thread
+        // has it.
         return services_->ref(*thread_).Call(
             std::make_shared<HostInbox>(machine_.control()),
             [services = services_, arrival = std::make_unique<BulkArrival>(kj::mv(arrival))] {

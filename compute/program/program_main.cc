@@ -29,8 +29,8 @@ void PrintLaunchHint(std::ostream& out, const char* program) {
 }  // namespace
 
 int Program::Run(int argc, char** argv) {
-  // Under `troupe run`, the output is a pipe and the node ends by SIGKILL. So each line must leave
-  // the process at once, and an unfinished line when its rank ends.
+  // Under `troupe run`, stdout is a pipe and the node is ended with SIGKILL, so buffered output
+  // would be lost. Flush after each line, and also when a rank's function ends.
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
   for (auto& team : functions_->teams) {
     team.second = [function = std::move(team.second)](Rank& me) {

@@ -15,8 +15,8 @@ namespace {
 constexpr absl::Duration kTaskChildStartLimit = absl::Minutes(5);
 constexpr int kTaskChildStartsMax = 3;
 
-// Begins each message. A second message with bytes follows. Both processes run the same program,
-// so the struct travels as it is.
+// The header of each message between parent and child. The payload follows as a second message.
+// Both processes run the same program, so the struct is sent as raw bytes.
 struct ChildHead {
   enum class Kind : uint8_t {
     // From the parent. The first four send a setting, such as the function's name, which the child
@@ -110,7 +110,7 @@ class TaskChildProcess final : public TaskProcess {
     return "";
   }
 
-  // Sends the text unless the child has it already.
+  // Sends the setting `kind` with the value `text` to the child, unless the child has this value.
   bool Set(const ChildPipe& pipe, ChildKind kind, const std::string& text) {
     if (texts_[kind] == text) return true;
     texts_[kind] = text;
@@ -144,7 +144,8 @@ class TaskChildProcess final : public TaskProcess {
 
 // ---- In the child
 
-// Each function blocks until the parent has answered.
+// Blob access for a child process: forwards each request to the parent process, and blocks until
+// the parent has answered.
 class ParentsBlobs final : public BlobBackend {
  public:
   explicit ParentsBlobs(const ChildPipe& pipe) : pipe_(pipe) {}

@@ -171,8 +171,8 @@ void Collectives::AllReduce(Bytes data, const Reduction& reduction) {
   if (paired) Send(me_ - 1, data, kTag);
 }
 
-// Two partners each take one half of the data and combine it. They go on with their halves and
-// other partners, and in the end exchange the results for their halves.
+// Recursive halving. This rank and its partner each reduce one half of the data. Each then recurses
+// on its half with a new partner. Finally the two exchange their finished halves.
 void Collectives::AllReduceByHalving(Bytes data, const Reduction& reduction, const Cube& cube,
                                      int distance) {
   constexpr auto kTag = Collective::kAllReduce;
@@ -183,8 +183,9 @@ void Collectives::AllReduceByHalving(Bytes data, const Reduction& reduction, con
   const Bytes mine = me_ < partner ? low : high, theirs = me_ < partner ? high : low;
   const bool is_last = 2 * distance == cube.size;
   const size_t piece = std::max<size_t>(kReducePieceBytes / element, 1) * element;
-  // The loop always ends with a piece that is not full, and may be empty. If the data of the two
-  // ranks differs in size, one of them therefore gets a piece of the wrong size, and fails.
+  // `<=` makes the last piece always shorter than a full one, possibly empty. This detects ranks
+  // that passed data of different sizes: one of them receives a piece of an unexpected size, and
+  // fails.
   for (size_t offset = 0; offset <= high.size(); offset += piece) {
     const Bytes my_piece = PieceOf(mine, offset, piece),
                 their_piece = PieceOf(theirs, offset, piece);
@@ -210,7 +211,8 @@ void Collectives::ReduceScatter(ConstBytes all, const Offsets& offsets, Bytes mi
   }
 }
 
-// After each round, a rank has the result for twice as many ranks before it.
+// A prefix scan by doubling. After k rounds, a rank's data combines that of up to 2^k ranks: itself
+// and those directly before it.
 void Collectives::Scan(Bytes data, const Reduction& reduction) {
   const Bytes theirs = Scratch(data.size());
   for (int distance = 1; distance < ranks_; distance *= 2) {

@@ -43,7 +43,8 @@ class Collectives {
   void Scan(Bytes data, const Reduction& reduction);
 
  private:
-  // The ranks that remain in AllReduce() when their number is cut to a power of two.
+  // The hypercube on which AllReduce() runs. Its size is the number of ranks, rounded down to a
+  // power of two.
   struct Cube;
   struct alignas(64) Line {
     std::byte bytes[64];

@@ -38,7 +38,8 @@ std::string_view ComputerOf(std::string_view address) {
 
 }  // namespace
 
-// The ranks of one epoch. Events of the ranks are dropped once this object is gone.
+// This node's ranks in one epoch, that is, one run of the team between restarts. Events of the
+// ranks are dropped once this object is gone.
 class LocalTeam::Epoch final : public RankEvents {
  public:
   explicit Epoch(LocalTeam& team) : team_(team) {}
@@ -174,7 +175,8 @@ void LocalTeam::StartRanks() {
   }
 }
 
-// Ranks poll only if each of them can have a core of its own.
+// Returns how long a waiting rank busy-polls before it sleeps. The time is zero unless each rank on
+// this computer can have a core of its own.
 absl::Duration LocalTeam::PollTime() const {
   const auto here =
       ComputerOf(std::ranges::find(team_->nodes, loop_.boot, &TeamNode::boot)->address);

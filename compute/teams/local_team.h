@@ -32,8 +32,9 @@ class LocalTeam {
   Task<void> Run();
   void AskActor();  // Makes Run() ask the actor soon.
   void OnMap();
-  // Gives the connection to its rank, or closes it if its epoch is over. Returns false, and leaves
-  // `arrival` as it is, if it belongs to another team or to a later epoch.
+  // Passes an incoming connection to the rank that it is for. Closes it if it is for an earlier run
+  // (epoch) of this team. Returns false, and leaves `arrival` untouched, if it is for another team
+  // or for a later run.
   bool Take(BulkArrival& arrival);
 
  private:

@@ -153,9 +153,9 @@ void Messenger::Check() {
   kj::throwFatalException(Failed(error_));
 }
 
-// Runs the event loop until `done` returns true and this rank has opened all its new connections.
-// If the rank went back to computing earlier, a new connection would not get its first bytes in
-// time, and the other node would close it.
+// Runs the event loop until `done` returns true. Also waits until the connections that this rank is
+// dialing are open. They make no progress while the rank computes, so the other node would time out
+// waiting for their first bytes, and close them.
 template <typename Done>
 void Messenger::Block(Awaited awaited, Done done, const std::function<std::string()>& what) {
   Check();

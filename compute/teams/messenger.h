@@ -111,7 +111,7 @@ class Messenger {
  private:
   friend struct Transfer;
   class Reader;
-  // A message that has arrived before its receive.
+  // A message that has arrived before this rank has asked to receive it. It is buffered until then.
   struct Early {
     MessageHeader header;
     std::unique_ptr<std::byte[]> bytes;
@@ -126,7 +126,7 @@ class Messenger {
     // The keys are tags, and -1 for all collectives. Entries with equal keys are in order.
     std::multimap<int32_t, Transfer*> receives;
     std::multimap<int32_t, Early> early;
-    // Set while a message waits in the socket.
+    // The header of a message whose payload is still unread in the socket, if there is one.
     std::optional<MessageHeader> held;
     kj::Own<kj::PromiseFulfiller<void>> look_again;
   };
@@ -155,7 +155,8 @@ class Messenger {
   void Write(int rank);
 
   Task<void> ReadMessages(int from, kj::AsyncIoStream& stream);  // Never resolves.
-  // Returns the oldest receive for the message, if it has one and the two fit together.
+  // Removes and returns the oldest pending receive for this message's sender and tag. Returns null
+  // if there is none, or if it expects another size or another collective.
   Transfer* TakeReceive(int from, const MessageHeader& header);
   bool Fits(int from, const Transfer& receive, const MessageHeader& header);
   bool MayStore(int from, const MessageHeader& header, uint64_t held_since_tick);

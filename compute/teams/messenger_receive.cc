@@ -8,9 +8,11 @@
 namespace troupe {
 namespace {
 
-// The messenger stores early messages up to this size at once, so that their senders go on.
+// A message up to this size is buffered at once if the rank has not asked for it yet, so that its
+// sender need not wait.
 constexpr size_t kSmallMessageBytes = 64 << 10;
-// A rank stores at most this many bytes of early messages. Further senders wait.
+// A rank buffers at most this many bytes of messages that it has not asked for yet. Beyond that,
+// senders wait.
 constexpr size_t kEarlyBytesMax = 256 << 20;
 
 }  // namespace
@@ -148,7 +150,8 @@ bool Messenger::MayStore(int from, const MessageHeader& header, uint64_t held_si
   return (awaited_ && awaited_->sends && awaited_->tag >= 0) || ticks_ > held_since_tick + 1;
 }
 
-// Gives a stored message to its receive, or keeps the message until it has one.
+// Copies a buffered message into the pending receive that matches it. If there is none yet, keeps
+// the message for a later receive.
 void Messenger::Deliver(int from, Early message) {
   if (Transfer* receive = TakeReceive(from, message.header)) {
     std::copy_n(message.bytes.get(), message.header.size, receive->data);

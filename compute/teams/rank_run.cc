@@ -8,8 +8,8 @@
 namespace troupe {
 namespace {
 
-// If no node has its saved data, a rank waits this long. A node with a copy may come back: it may
-// just have been unreachable, or it may start again with its files.
+// How long a restarted rank waits for its checkpoint if no node has it. A node with a copy may come
+// back: it may just have been unreachable, or it may restart with its files.
 constexpr absl::Duration kWaitForLostPart = absl::Seconds(20);
 constexpr absl::Duration kLookForLostPartEvery = absl::Milliseconds(250);
 

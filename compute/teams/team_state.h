@@ -35,12 +35,13 @@ struct TeamCandidates {
 struct RankPart {
   uint64_t step = 0;
   Blob blob;
-  // The hashes of the messages that the rank had sent, minus those of the messages that it had
-  // received. If no message was on its way, the balances of all ranks add up to zero.
+  // Detects messages that were in flight at the checkpoint. It is the sum of the hashes of all
+  // messages that the rank had sent, minus the sum for those it had received. If no message was in
+  // flight, the balances of all ranks add up to zero.
   uint64_t balance = 0;
 };
 
-// What a node knows about one epoch of a team.
+// What a node reports to the team's actor about one run (epoch) of the team.
 struct NodeNews {
   Id128 team;
   uint32_t epoch = 0;
@@ -74,7 +75,8 @@ struct TeamState {
   TeamCandidates candidates;
   std::vector<TeamNode> nodes;
   std::vector<uint16_t> node_of_rank;  // Indexes into `nodes`.
-  // In these three maps, the key is a rank. `saved` is empty, or has the parts of all ranks.
+  // All three maps are keyed by rank. `saved` is the last complete checkpoint: it has the data of
+  // all ranks, or is empty. `saving` collects the next checkpoint.
   std::map<uint32_t, RankPart> saved;
   std::map<uint32_t, RankPart> saving;
   std::map<uint32_t, std::string> results;

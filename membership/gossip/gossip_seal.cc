@@ -34,8 +34,8 @@ const uint8_t* Raw(std::span<const std::byte> bytes) {
   return reinterpret_cast<const uint8_t*>(bytes.data());
 }
 
-// Makes the nonce from the counter alone. The counter is enough, because each derived key is used
-// with only one salt.
+// Makes the nonce from the message counter alone. It need not include the salt: the key is derived
+// from the salt, so processes with different salts never share a key.
 Nonce NonceOf(const uint8_t* head) {
   Nonce nonce = {};
   std::memcpy(nonce.data() + 4, head + kMark.size() + kSaltBytes, 8);

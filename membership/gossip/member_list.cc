@@ -157,9 +157,9 @@ Merged MemberList::MergeAlive(MemberRecord& record, const Member& rumour) {
 
 Merged MemberList::MergeSuspect(absl::Time now, MemberRecord& record, const Member& rumour) {
   if (RankOf(rumour) < record.rank()) return {Change::kNothing, &record, {}, 0};
-  // Take over the accusation's rank (boot number and incarnation) in any case. The accuser has seen
-  // the member alive at this rank, and suspected it later. So a rumour that the member is alive at
-  // this rank is out of date from now on.
+  // Adopt the accusation's rank (boot number and incarnation), even if the state stays the same.
+  // The accuser saw the member alive at this rank before it suspected it. So from now on, a rumour
+  // that the member is alive at this rank must count as stale.
   Raise(record, RankOf(rumour));
   if (!record.IsHere()) return {Change::kNothing, &record, {}, 0};
   if (record.state == MemberState::kSuspect) {

@@ -89,7 +89,8 @@ class MemberList {
   size_t cluster_size() const { return here_ + 1; }  // here() plus this node itself.
   const GossipDigest& digest() const { return digest_; }
 
-  // Expired() returns the names of the suspects that have not refuted the suspicion in time.
+  // NextSuspicionDeadline() returns the earliest time at which a suspicion expires. Expired()
+  // returns the names of the suspects that have not refuted the suspicion in time.
   absl::Time NextSuspicionDeadline() const;
   std::vector<std::string> Expired(absl::Time now) const;
   void PostponeSuspicions(absl::Duration by);

@@ -17,8 +17,8 @@
 
 namespace troupe {
 
-// How many pings for other nodes may run at once. Each takes at most one probe timeout. A node that
-// asks for help beyond this limit gets a Nack at once.
+// How many pings this node may have under way on behalf of other nodes (indirect probes). Each
+// takes at most one probe timeout. A node that asks beyond this limit gets a Nack at once.
 inline constexpr size_t kRelaysMax = 1024;
 
 // One probe of a member by this node: first a direct ping, then pings by other members and a
@@ -57,17 +57,18 @@ class ProbeTable {
   void EndProbe(uint64_t sequence);
   void EndProbesOf(std::string_view name);
 
-  // Adds a ping for another node. Returns false if there are kRelaysMax such pings already.
+  // Records a ping that this node sends on behalf of another node (an indirect probe). Returns
+  // false if kRelaysMax such pings are under way already.
   bool AddRelay(Relay relay);
   std::optional<Relay> TakeRelay(uint64_t sequence);
 
-  // Returns the sequence numbers of the probes for which helpers must be asked now, the oldest
-  // first.
+  // Returns the sequence numbers of the probes whose direct ping has timed out, the oldest first.
+  // The caller must now ask other members to ping their targets.
   std::vector<uint64_t> DueForHelp(absl::Time now) const;
   // Removes and returns the oldest probe that has failed.
   std::optional<Probe> TakeFailed(absl::Time now);
-  // Removes and returns the pings for other nodes that were not answered in time, the oldest first.
-  // The nodes that asked for these pings must get a Nack.
+  // Removes and returns the timed-out pings that this node sent on behalf of other nodes, the
+  // oldest first. The caller must send a Nack to each node that asked for one of them.
   std::vector<Relay> TakeDueRelays(absl::Time now);
 
   absl::Time NextDeadline() const;

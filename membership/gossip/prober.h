@@ -31,8 +31,8 @@ class Prober {
   // ---- Time. At the time that NextDeadline() returns, call all four functions below it, in this
   // order.
   absl::Time NextDeadline() const;
-  // Sends a Nack to each node that asked for help with a member, if that member has not answered in
-  // time.
+  // Sends a Nack to each node that asked this node to ping a member on its behalf, if that member
+  // has not answered in time.
   void SendNacks(SwimTurn& turn);
   // Returns the next member that should be suspected because its probe has failed, and ends this
   // probe. Call the function until it returns null.
@@ -59,7 +59,8 @@ class Prober {
                  const PingReq& request);
   void OnNack(const GossipHeader& header, const Nack& nack);
 
-  // End probes without a result. EndAll() also forgets the pings for other nodes.
+  // These two cancel probes without judging their targets. EndAll() also forgets the pings that
+  // this node sent on behalf of other nodes.
   void EndProbesOf(std::string_view name) { probes_.EndProbesOf(name); }
   void EndAll() { probes_ = ProbeTable(); }
 

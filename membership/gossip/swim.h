@@ -115,8 +115,8 @@ class Swim {
   // If this node believes that the process is dead, it asks the process for its list of members at
   // once: the network may work again, or the process was never dead.
   void OnTraffic(absl::Time now, std::string_view name, const Id128& nonce, SwimActions& actions);
-  // Returns when this node last received anything from the process with this name and nonce. A
-  // refused connection is evidence that the process is dead only if it was refused after this time.
+  // Returns the time at which this node last received anything from the process with this name and
+  // nonce. A refused connection is evidence that the process is dead only if it was refused later.
   absl::Time LastSignOf(std::string_view name, const Id128& nonce) const;
 
   // ---- This node itself.

@@ -125,8 +125,9 @@ void Swim::TakeInAboutName(SwimTurn& turn, const Member& rumour) {
   if (turn.now < announce_again_) return;
   announce_again_ =
       turn.now + (rumour.IsHere() ? options_.push_pull_interval : options_.probe_interval);
-  // The sender believes that another process has this node's name. Announce this process, because
-  // the sender may not have heard of it, or may accept it now that the other process has ended.
+  // The rumour gives this node's name to another process. Answer by gossiping that this process is
+  // alive. The sender may never have heard of this process, or may have ignored it while the other
+  // process was still running.
   gossip_.Announce();
 }
 

@@ -31,10 +31,9 @@ absl::Status CheckSizes(const Register& c) {
   return CheckStorage(c.node, c.types, c.storage);
 }
 
-// Checks that a new process of a node may replace the node's old process, which `node` describes.
-// If the old process is UP or DRAINING, the new process must hold the lock of the node's data
-// directory. The new process also needs this lock to take over the storage of a FENCED (excluded)
-// process.
+// Checks that a new process may register in place of the old process that `node` describes. The new
+// process must hold the lock of the node's data directory in two cases: if the old process is still
+// UP or DRAINING, and if it is FENCED (excluded) and the new one claims its storage.
 absl::Status CheckReplaces(const Register& c, const NodeEntry& node, bool keeps_storage) {
   if (c.holds_data_lock) return absl::OkStatus();
   if (node.state == NodeState::kUp || node.state == NodeState::kDraining) {

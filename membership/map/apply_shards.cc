@@ -40,9 +40,9 @@ Result Change::operator()(const AlterIsr& c) {
     return Refused("shard ", c.shard, " is at isr_version ", shard.isr_version, ", expected ",
                    c.isr_version);
   }
-  // An AlterIsr that asks for the present in-sync set only raises isr_version. With such a command,
-  // a primary makes sure that its earlier AlterIsr never takes effect: the earlier one expects the
-  // old isr_version, and fails.
+  // If the command asks for the in-sync set that the shard has already, only raise isr_version. A
+  // primary sends such a command to cancel an earlier AlterIsr that may still be in flight. That
+  // one expects the old isr_version, so it will fail.
   if (shard.isr == c.isr) shard.isr_version = c.isr_version + 1;
   if (!Contains(c.isr, c.primary)) {
     return Invalid("the isr wanted for shard ", c.shard, " lacks its primary ", c.primary);

@@ -133,8 +133,9 @@ class ShardSetBalance {
       best = copy;
       best_rank = rank;
     }
-    // If each shard should have only one copy, the copy on the fuller node is removed. If that copy
-    // is the primary, wait until it has handed over the shard to the other copy.
+    // With one copy per shard, the copy to remove is the one on the fuller node. That may be the
+    // primary, which must not be removed. In that case remove nothing yet, and wait until the other
+    // copy has become the primary.
     const bool waits = wanted_ == 1 && best != 0 && Find(shard.primary) != nullptr &&
                        Find(best)->copies < Find(shard.primary)->copies;
     return waits ? 0 : best;

@@ -97,9 +97,9 @@ struct ClusterConfig {
   friend bool operator==(const ClusterConfig&, const ClusterConfig&) = default;
 };
 
-// A shard set: consecutive shards with their own placement. Each role has one set for its durable
-// actor types and one for its in-memory actor types. Only nodes that host actor types of the set
-// have copies of its shards (P3.17).
+// Describes a shard set: a range of consecutive shards that is placed independently of the others.
+// Actor types are grouped by a name, their role. Each role has one set for its durable types and
+// one for its in-memory types. Only nodes that host types of a set store its shards (P3.17).
 struct RoleEntry {
   std::string name;
   uint32_t shards = 0;   // Number of shards. Their ids follow those of the previous shard set.

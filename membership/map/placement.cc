@@ -205,11 +205,10 @@ VoterId VoterOf(const NodeEntry& node) { return VoterOf(node.name, node.nonce, n
 
 namespace {
 
-// Returns the next set of voters on the way from the present voters to the single voter `last`. The
-// direct change to `last` is safe if there is only one voter now, or if `last` is one of at most
-// three voters. From any other set, the loss of one disk during the direct change could stop the
-// register for good (P2.4). So the function then returns a smaller set of the present voters, as a
-// step in between.
+// The cluster is shrinking to the single voter `last`. Returns the voter set to change to next.
+// That is {last} if there is only one voter now, or if `last` is one of at most three voters. From
+// any other set, losing one disk during a direct change could block all map changes for good
+// (P2.4). So the function then returns a subset of the present voters as an intermediate step.
 std::vector<VoterId> OnTheWayTo(const VoterId& last, const ClusterState& state) {
   const std::vector<VoterId>& now = state.voters;
   const bool votes = std::binary_search(now.begin(), now.end(), last);
@@ -251,8 +250,8 @@ std::vector<VoterId> WantedVoters(const ClusterState& state) {
       fenced.push_back(voter);
     }
   }
-  // Choose five voters only if at least four nodes are UP. If two of five voters are gone, the loss
-  // of one more stops the register. Three voters that are all alive can lose one.
+  // Choose five voters only if at least four nodes are UP. With only three UP, five voters would
+  // survive no further failure, whereas three live voters survive one.
   const size_t up = kept.size() + fresh.size();
   size_t size = members >= 5 && up >= 4 ? 5 : members >= 3 ? 3 : 1;
   std::vector<VoterId> wanted;

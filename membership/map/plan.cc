@@ -8,10 +8,9 @@
 namespace troupe {
 namespace {
 
-// If a shard has too few in-sync copies, it gets this many learners (new copies that still catch
-// up) more than it needs. Until enough copies are in sync, the shard refuses calls that would
-// change an actor. The additional learners help if the primary cannot reach some of the others.
-// PlanBalance() later removes the surplus copies.
+// A shard with too few in-sync copies gets this many spare learners (new copies that still catch
+// up), on top of those it needs. Such a shard refuses writes, so the repair is urgent, and the
+// spares help if the primary cannot reach some learners. PlanBalance() later removes the surplus.
 constexpr size_t kSpareLearners = 2;
 
 // Counts the copies that will last: copies on UP nodes that are in sync or still catching up.

@@ -22,9 +22,10 @@ CopySet Alive(const CopySet& set, const Copies& copies) {
   return alive;
 }
 
-// Leaves the shard without a primary until the node of one of its copies comes back. The copies in
-// `isr` are in sync. If `isr` is empty, the copies in `elr` move to `isr`: they have left `isr`,
-// but they, too, have the changes of all answered calls. If both sets are empty, the shard is LOST.
+// Leaves the shard without a primary until a node with one of its copies comes back. The shard
+// waits for the copies in the in-sync set `isr`. If that set is empty, it is refilled from `elr`:
+// former in-sync copies that still have all acknowledged changes. If both are empty, the shard is
+// LOST.
 void Wait(ShardEntry& shard) {
   shard.primary = 0;
   shard.no_wait = 0;
@@ -54,10 +55,10 @@ void UpdatePrimary(ShardId id, ShardEntry& shard, const Copies& copies, Boot no_
   Elect(shard, heir, no_wait);
 }
 
-// Lets copies in `elr` catch up again, as learners, if their nodes are UP. These copies were in
-// sync until lately, so they lack the fewest changes. A copy becomes a learner only when it enters
-// `elr`, when its node comes UP, or when a new epoch begins. If this happened after every command,
-// a learner that the coordinator has removed would come back at once.
+// Turns former in-sync copies (`elr`) on UP nodes into learners, which catch up with the primary.
+// They are the best candidates, because they lack the fewest changes. This happens only when the
+// copy enters `elr`, its node comes UP, or a new epoch begins. If it happened after every command,
+// the coordinator could never remove such a learner.
 void LearnAgain(ShardId id, const ShardEntry& before, const Copies& copies_before,
                 ShardEntry& shard, const Copies& copies) {
   for (CopyId copy : shard.elr) {

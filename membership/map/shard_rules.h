@@ -11,9 +11,10 @@
 
 namespace troupe {
 
-// Makes `copy` the primary in a new epoch of the shard. The new primary need not wait until the
-// read leases (P4) of the process with boot number `no_wait` end, because that process is proven
-// dead or hands the shard over itself. If `no_wait` is 0, the new primary waits for all leases.
+// Makes `copy` the shard's primary, in a new epoch. A new primary normally waits until the read
+// leases (P4) of earlier primaries have expired. `no_wait` is the boot number of a process whose
+// leases it need not wait for, because that process is proven dead or hands the shard over itself.
+// Pass 0 if there is no such process.
 void Elect(ShardEntry& shard, CopyId copy, Boot no_wait);
 
 // Corrects the shards in `after`, which a command has just changed, so that the rules below hold.

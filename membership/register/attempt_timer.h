@@ -31,7 +31,8 @@ class AttemptTimer {
   // Gives the other voters less time to answer. Call this when a voter has rejected the ballot, but
   // the ballot can still win.
   void OnRejection(absl::Time now);
-  // Call this when another proposer has won. ends() then returns when this proposer may try again.
+  // Call this when another proposer has won. Afterwards, ends() returns the time at which this
+  // proposer may try again.
   void OnLoss(absl::Time now);
 
   absl::Time ends() const { return ends_; }

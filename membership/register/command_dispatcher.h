@@ -52,8 +52,8 @@ class CommandDispatcher {
   absl::Time wake() const;
 
   size_t outstanding() const { return waiting_.size(); }
-  // Returns since when this node's commands have got no answer from a quorum. Empty if all commands
-  // were answered.
+  // Returns the time since which this node's commands have had no answer from a quorum. Returns
+  // nothing if all commands were answered.
   std::optional<absl::Time> unanswered_since() const { return unanswered_since_; }
 
  private:

@@ -42,8 +42,8 @@ RegisterAcceptor::Effects RegisterAcceptor::On(const PrepareRequest& prepare) {
 }
 
 RegisterAcceptor::Effects RegisterAcceptor::On(const AcceptRequest& accept) {
-  // CanBeTrue() compares a ballot's round with those that this voter has seen. A new voter has seen
-  // none yet, so the round of the first value that it is asked to accept is not checked.
+  // CanBeTrue() refuses a ballot whose round is implausibly far above the rounds that this voter
+  // has seen. A new voter has seen none, so it skips this check.
   const bool is_new = state_.promised.round == 0;
   const uint64_t version = state_.chosen == nullptr ? 0 : state_.chosen->version;
   if (accept.value->version > version && accept.value->version - version > kVersionLeapMax) {

@@ -51,9 +51,9 @@ void RegisterProposer::SendPrepares(absl::Time now, Effects& out) {
   phase_ = Phase::kPreparing;
   timer_.Restart(now);
   kept_.reset();
-  // Skip some rounds after each loss. Another proposer may raise its round while this prepare is on
-  // its way, and the voters would then refuse it. The more often this proposer has lost, the more
-  // rounds it skips.
+  // Raise the ballot's round by more than one after losing to another proposer. That proposer may
+  // raise its own round while this prepare is in flight, and would then win again. The jump grows
+  // with the number of losses.
   round_ += 2 * std::min(timer_.losses(), kLeapsMax);
   ballot_ = NextBallot();
   contested_ = false;

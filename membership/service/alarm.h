@@ -13,7 +13,7 @@
 namespace troupe {
 
 inline kj::Duration KjWait(absl::Duration duration) {
-  // Rounded up, because a timer that fires early is useless.
+  // Round up, so that the timer never fires before the wanted time.
   return (absl::ToInt64Microseconds(duration) + 1) * kj::MICROSECONDS;
 }
 

@@ -5,8 +5,8 @@
 namespace troupe {
 namespace {
 
-// Other nodes refuse a process that does not know of a recovery of the cluster. If the process has
-// not got the new map within this time, it joins the cluster anew.
+// After a recovery of the cluster, other nodes refuse a process that still has a cluster map from
+// before the recovery. If the process has not got the new map within this time, it joins anew.
 constexpr absl::Duration kOutdatedPatience = absl::Seconds(5);
 
 }  // namespace

@@ -52,8 +52,8 @@ class Announcer {
   SharedMap told_;  // The newest map that the watcher knows.
   bool cast_out_ = false;
   bool unfit_ = false;
-  // Since when other nodes refuse this process, because it does not know of a recovery of the
-  // cluster.
+  // The time at which other nodes began to refuse this process, because its cluster map is from
+  // before a recovery of the cluster. InfiniteFuture() if they do not refuse it.
   absl::Time outdated_since_ = absl::InfiniteFuture();
 };
 

@@ -151,8 +151,8 @@ void ControlLinks::Forget(const std::string& node) {
   Replaced(node);
 }
 
-// If this node has just closed its own link to `node`, ends the calls that wait for answers on this
-// link. Does not report the peer as lost.
+// Call this after this node has itself closed the link that it dialed to `node`. Fails the calls
+// that wait for answers on that link. Does not report the peer as lost.
 void ControlLinks::Replaced(const std::string& node) {
   if (dialed_.erase(node) != 0) EndCallsTo(node);
 }

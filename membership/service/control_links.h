@@ -97,10 +97,10 @@ class ControlLinks final : private LinkPool::Watcher, private Link::Receiver {
   // Asks the process at an address for a sign of life, with a LinkProbe.
   kj::Promise<Visit> ProbeAddress(const std::string& address, absl::Duration limit);
 
-  // Ends the links that replaced processes have dialed to this node, and drops their unread
-  // messages (P1.6). A process is replaced once `map` shows a newer process of the same node. The
-  // boot number in a process's hello shows which process is older. If a process had no boot number
-  // yet when it said hello, it is found by its nonce in `before`, the previous map.
+  // Closes the accepted links of processes whose node has since restarted according to `map`, and
+  // drops their unread messages (P1.6). Such a process is recognized by the old boot number in its
+  // hello (the first message of a link). If it had no boot number yet at that time, its nonce is
+  // looked up in `before`, the previous cluster map.
   void VoidReplaced(const ClusterState& before, const ClusterState& map);
   void Close();  // Ends all links.
 

@@ -59,7 +59,7 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
       wake_ = std::min(wake_, subject.stranded + options_.stranded);
       return;
   }
-  // If the first report is older than `gather`, act at once.
+  // Decide once the time `gather` has passed since the first report, or at once if it has already.
   wake_ = std::min(wake_, std::max(now, subject.first + options_.gather));
 }
 

@@ -78,7 +78,7 @@ class EvidenceBoard {
   // not wait for other nodes. If the map does not show a Fence after a while, returns the same
   // Fence again.
   std::vector<Command> TakeCut(absl::Time now, const ClusterState& map, const LastSign& last_sign);
-  // Returns when TakeCut() must be called next. Until then, it returns no commands.
+  // Returns the time at which TakeCut() must be called next. Before that, it returns no commands.
   absl::Time wake() const { return wake_; }
   // Makes wake() return `at` or an earlier time. Call this if a command that TakeCut() has returned
   // was not proposed yet.
@@ -92,8 +92,8 @@ class EvidenceBoard {
   // Call this when `node` says that a majority of the voters answers it again.
   void Rescue(const std::string& node);
   // Call this when this node loses contact with the majority of the voters (`stranded` is true), or
-  // regains it. Other nodes that have reported such a loss are fenced (excluded) after a grace
-  // period. That period starts again, because this node cannot judge others while it is cut off.
+  // regains it. Any other node that reports such a loss is fenced (excluded) after a grace period.
+  // This call restarts those grace periods, because a node that is cut off cannot judge others.
   void SetStranded(absl::Time now, bool stranded);
 
  private:
@@ -106,9 +106,9 @@ class EvidenceBoard {
     std::map<std::string, absl::Time> refused;
     // When the last report came.
     absl::Time last = absl::InfinitePast();
-    // Since when there is enough evidence to fence the node.
+    // The time since which there has been enough evidence to fence (exclude) the node.
     absl::Time shown = absl::InfiniteFuture();
-    // Since when the node says that no majority of the voters answers it.
+    // The time since which the node has been reporting that no majority of the voters answers it.
     absl::Time stranded = absl::InfiniteFuture();
     bool exited = false;
     bool dead = false;

@@ -77,9 +77,9 @@ EvidenceOptions OptionsOf(const Self& self) {
   options.trust_refused = self.options.trust_refused;
   options.wait_links = kDialLimit;
   options.wait_silent = self.options.swim.suspicion_mult * self.options.swim.probe_interval;
-  // A node that no majority of the voters answers is excluded after the time `stranded`. Let this
-  // time grow with the gossip timeouts, because slow timeouts are chosen for busy computers, on
-  // which the voters answer late.
+  // `stranded` is how long a node may be out of contact with a majority of the voters before it is
+  // excluded. Let this time grow with the gossip timeouts: long timeouts are chosen for busy
+  // computers, on which the voters answer late.
   options.stranded = std::max(options.stranded, options.wait_silent - options.stranded);
   return options;
 }

@@ -61,9 +61,10 @@ class EvidenceShell {
   void OnNewMap();
   void OnNewOrder() { alarm_.SetNoLaterThan(board_.wake()); }
   bool IsGone(const std::string& node) const;
-  // Resolves to true if the process that `node` describes still answers at its address. A running
-  // process keeps its data directory locked. So if it answers, a new process that says that it has
-  // locked the same directory has only locked a copy of it (P1.5).
+  // Resolves to true if the process that `node` describes still answers at its address. This
+  // exposes a new process that claims to hold the lock of that process's data directory. A running
+  // process never releases the lock, so the new one can only have locked a copy of the directory
+  // (P1.5).
   kj::Promise<bool> Answers(const NodeEntry& node);
   // Resolves to the command that fences `node` if that node is dead. Resolves to nothing if the
   // node is alive or cannot be judged. Probes the node if the present evidence is not enough

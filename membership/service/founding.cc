@@ -15,9 +15,9 @@ namespace {
 namespace control = wire::control;
 
 constexpr absl::Duration kFoundingAskLimit = absl::Milliseconds(500);
-// How long a node that has accepted the proposed first map of a cluster waits before it asks the
-// other nodes what became of this proposal. It must not ask too early: a node that is asked before
-// it has received the proposal has to refuse the proposal for good.
+// A node that has accepted the proposed first map of a cluster waits this long, and then asks the
+// other nodes what became of the proposal. Asking too early would make the proposal fail: a node
+// that is asked before the proposal has reached it must refuse the proposal for good.
 constexpr absl::Duration kFoundingPatience = absl::Seconds(1);
 // How long to look for an existing cluster before creating one. If there is a cluster that this
 // node should join, the node hears of it within this time.
@@ -59,9 +59,10 @@ uint32_t Founding::ExpectOf(const Member& member) {
   return absl::SimpleAtoi(number, &expect) ? expect : 0;
 }
 
-// The data directory may contain a founding value (a proposal for the first cluster map) that this
-// node has accepted. If this node was the founder, the founding value became the first cluster map:
-// the founder accepts its own value last, after all other nodes have accepted it.
+// Resumes a cluster creation that a restart has interrupted. The data directory may hold a proposed
+// first cluster map that this node has accepted. If this node proposed the map itself, the cluster
+// exists, because the proposer accepts last. Otherwise this node must ask the others what became of
+// it.
 void Founding::Start() {
   started_ = self_.Now();
   const AcceptorState& kept = shell_.voter().state();

@@ -26,7 +26,8 @@ std::string WouldHostNothing(const std::vector<Founder>& founders) {
 
 }  // namespace
 
-// The cluster id serves as the ballot's nonce, so each proposed first map has a ballot of its own.
+// Returns the ballot under which `founder` proposes the first map of `cluster`. The ballot contains
+// the cluster id as its nonce, so no two proposed first maps share a ballot.
 Ballot Founding::BallotOf(const std::string& founder, const Id128& cluster) {
   return {1, founder, cluster};
 }

@@ -45,8 +45,8 @@ std::string Joiner::Trouble() const {
   return registrar_.trouble().empty() ? "registering" : registrar_.trouble();
 }
 
-// A node that has agreed to create a new cluster refuses the maps of other clusters here. The node
-// gets the map of the new cluster when it asks the other founders.
+// A node that has agreed to help create a new cluster accepts only a first map of that cluster. If
+// it misses that map, it gets it later by asking the other creating nodes.
 bool Joiner::MayTake(std::span<const std::byte> first_map) const {
   if (!founding_.bound()) return true;
   auto state = DecodeClusterState(first_map);

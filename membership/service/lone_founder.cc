@@ -38,7 +38,8 @@ void LoneFounder::OnHello(const Introduction& theirs) {
   not_before_ = self_.Now() + kLoneAskAgain;
   auto message = kj::heap<capnp::MallocMessageBuilder>();
   message->initRoot<control::MapPull>().setNumber(links_.NextNumber());
-  // Ask like a node that is in no cluster, because nodes refuse members of other clusters.
+  // Introduce this node as a member of no cluster. The other node belongs to a different cluster,
+  // and would otherwise refuse the connection.
   Introduction stranger = self_.Introduce();
   stranger.cluster = {};
   stranger.generation = 0;

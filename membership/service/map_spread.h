@@ -24,8 +24,8 @@ class MapSpread {
  public:
   class Owner {
    public:
-    // Puts a received map or difference into the MapStore, and acts on the new map. `base` is the
-    // map version that the difference starts from, or 0 for a whole map.
+    // Stores a cluster map that another node has sent, and acts on the new map. If `base` is 0,
+    // `bytes` is a whole map. Otherwise `bytes` has only the changes since map version `base`.
     virtual void TakeNews(uint64_t base, std::span<const std::byte> bytes) = 0;
 
    protected:
@@ -55,7 +55,7 @@ class MapSpread {
   ControlLinks& links_;
   MapStore& maps_;
   Owner& owner_;
-  // Map versions that are newer than this node's, by the node that is said to have them.
+  // For each node that is said to have a newer cluster map than this node: the version of that map.
   std::map<std::string, uint64_t> newer_;
   bool pulling_ = false;
   Alarm alarm_;

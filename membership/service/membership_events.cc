@@ -159,10 +159,10 @@ void Membership::Impl::OnNotice(const SwimNotice& notice) {
       return leaving.OnGossipLeft();
     case Kind::kConflict:
     case Kind::kNameHeld:
-      // Two processes seem to use the same node name. Only a node that is in no cluster yet logs a
-      // warning here. Inside a cluster, the voters decide which process keeps the name, and the
-      // refused process logs the problem. There it may also be a false alarm: a restarted node
-      // looks like two processes until gossip learns of the restart.
+      // Two processes seem to use the same node name. Warn only if this node is in no cluster yet.
+      // Inside a cluster, the voters decide which process keeps the name, and the refused process
+      // logs the problem. A warning could also be wrong there, because a restarted node looks like
+      // two processes until gossip learns of the restart.
       if (maps.map() == nullptr && self.cluster.IsZero()) {
         strangers.Warn("two nodes have the same name, so they cannot start a cluster", notice);
       }

@@ -134,8 +134,9 @@ void Membership::Impl::TakeNews(uint64_t base, std::span<const std::byte> bytes)
   }
 }
 
-// Call this after this node has adopted a newer cluster map. Tells the parts of membership about
-// the map first, and then the watcher. `before` is the previous map.
+// Call this after this node has adopted a newer cluster map. Passes the map first to the components
+// of Membership, and then to the watcher (the code that uses Membership). `before` is the previous
+// map.
 void Membership::Impl::Taken(const SharedMap& before) {
   const SharedMap map = maps.map();
   self.cluster = map->cluster;

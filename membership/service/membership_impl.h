@@ -48,8 +48,8 @@ struct Membership::Impl final : private ControlLinks::Watcher,
   void OnEvidence(const std::string& node, Boot boot, Evidence seen);
   void OnTraffic(const std::string& node, Boot boot);
 
-  // These fields are destroyed in reverse order. So each part is destroyed before the parts above
-  // it, which it uses.
+  // The order of these fields matters. Each component uses components that are declared above it.
+  // C++ destroys fields from the bottom up, so no component outlives one that it uses.
   Self self;
   MapStore maps;
   MapRecord record;

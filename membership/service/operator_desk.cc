@@ -23,9 +23,10 @@ constexpr absl::Duration kSurveyLimit = absl::Seconds(2);
 // that holds the cluster map). A node that has joined one such attempt refuses the attempts of
 // other nodes for this long.
 constexpr absl::Duration kTakesPart = absl::Seconds(30);
-// How long to wait before shards are declared lost. A primary that is the only in-sync copy may
-// answer calls for up to 2 s after a quorum of the voters last answered it (P3.13). The rest of the
-// time allows for clock drift.
+// How long to wait before shards are declared lost, so that an old primary has stopped answering
+// calls by then. A cut-off primary that is its shard's only in-sync copy may go on answering for up
+// to 2 s after it last heard from a quorum of the voters (P3.13). The other 0.5 s allow for clock
+// drift.
 constexpr absl::Duration kLoneAnswers = absl::Milliseconds(2500);
 
 OperatorReply Refusal(const std::string& why) {
@@ -175,8 +176,9 @@ kj::Promise<OperatorReply> OperatorDesk::DeclareShardsLost(std::vector<ShardId> 
     commands.push_back(DeclareLost{id, shard.lineage, shard.epoch});
   }
   self_.log().Warning("an operator declares shards lost", {{"shards", shards.size()}});
-  // Waits before it declares the shards lost. If a replica of a shard comes back meanwhile, the
-  // shard's epoch rises. The command for that shard names the old epoch, and so has no effect.
+  // Waits until any cut-off primary has stopped answering calls, and then declares the shards lost.
+  // If a replica of a shard comes back during the wait, the shard gets a new epoch. The DeclareLost
+  // command names the old epoch, so it then has no effect on that shard.
   return self_.host.timer()
       .afterDelay(KjWait(kLoneAnswers))
       .then([this, commands = std::move(commands), shards = std::move(shards)]() mutable {
@@ -206,7 +208,7 @@ kj::Promise<OperatorReply> OperatorDesk::FoundGeneration(Asker asker) {
   founding_ = true;
   return shell_.Execute(std::nullopt, kQuorumLimit)
       .then([this, asker](absl::Status&& read) -> kj::Promise<OperatorReply> {
-        // A quorum of the voters answers, so the register needs no recovery.
+        // A quorum of the voters has answered, so there is no lost quorum to recover from.
         if (read.ok() && asker == Asker::kCopies) return Done({});
         if (read.ok()) {
           return Refusal(absl::StrCat("a quorum of the voters answers, with map version ",

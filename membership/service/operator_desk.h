@@ -1,9 +1,11 @@
 // OperatorDesk: carries out what an operator asks of this node (docs/protocol.md P2.12, P3.1,
 // P3.13).
 //
-// Threads: use it only on the control loop. Every request is done or refused within seconds. This
-// class recovers the register, which begins a new generation of it, only if no quorum of the voters
-// answers, and if every node that seems alive has reported what it knows about the cluster.
+// One such request is to recover from a lost quorum, by starting the register (the consensus state
+// that holds the cluster map) anew. This class does that only if no quorum of the voters answers,
+// and every node that seems alive has reported what it knows about the cluster.
+//
+// Threads: use it only on the control loop. Every request is done or refused within seconds.
 #pragma once
 
 #include <memory>
@@ -26,8 +28,8 @@ class OperatorDesk {
  public:
   class Owner {
    public:
-    // Called when this node has recovered the register. `value` is the first cluster map after the
-    // recovery.
+    // Called when this node has recovered the cluster from a lost quorum of the voters. `value` is
+    // the first cluster map after the recovery.
     virtual void OnRecovered(const ValuePtr& value) = 0;
 
    protected:
@@ -41,9 +43,9 @@ class OperatorDesk {
   void OnRequest(LinkNumber from, const Introduction& peer, Frame& frame);
   void OnSurvey(LinkNumber from, const Introduction& peer, Frame& frame);
 
-  // A node that runs on a copied data directory cannot vote. If all nodes do, there is no quorum.
-  // This function then recovers the register (the consensus state that holds the cluster map)
-  // without an operator (P2.12). Call it about once a second.
+  // Recovers the cluster without an operator if the data directories of all nodes were copied or
+  // moved (P2.12). Such a cluster has no quorum, because a node on a copied directory may not vote
+  // in place of the original node. Call this about once a second.
   void LookAfterCopies();
   // If this node runs on a copied data directory and is not registered yet, says what the node
   // waits for. Else empty.
@@ -71,13 +73,13 @@ class OperatorDesk {
   void SayWhatCopiesWaitFor(const std::string& what);
   OperatorReply Done(std::vector<ShardId> shards) const;
   Remains OwnRemains() const;
-  // Call this when node `founder` tries to recover the register, as the new generation
-  // `generation`. Returns true if this node takes part in the attempt, and false if it already
-  // takes part in an attempt of another node.
+  // Call this when node `founder` tries to recover the cluster from a lost quorum. `generation` is
+  // the number of this recovery. Returns true if this node joins the attempt, and false if it
+  // already takes part in an attempt of another node.
   bool TakePart(const std::string& founder, uint64_t generation);
-  // Returns the highest generation number that any node is known to have tried. Each recovery of
-  // the register (the consensus state that holds the cluster map) needs a higher number. Even the
-  // number of an attempt that seems to have failed must not be reused: that node may have
+  // Returns the highest generation number that any node is known to have tried. Each attempt to
+  // recover the cluster from a lost quorum needs a higher number than all attempts before it. That
+  // includes attempts that seem to have failed, because the node that made such an attempt may have
   // succeeded, and died before it told the others.
   uint64_t Tried() const;
 

@@ -14,13 +14,13 @@
 namespace troupe {
 namespace {
 
-// How long a node on a copied data directory waits before it first tries to recover the register.
-// Within this time, the node with the original directory may start, or a quorum may form without
-// this node.
+// A node on a copied data directory waits this long before it first tries to recover the cluster
+// from a lost quorum. The recovery may turn out to be needless: meanwhile the node with the
+// original directory may start, or the other voters may form a quorum.
 constexpr absl::Duration kFirstLook = absl::Seconds(2);
-// The members try to recover the register one after the other, in the order of their names, with
-// this time between them. Two members that try at the same time would refuse each other for a
-// while.
+// Members try to recover the cluster from a lost quorum one after the other, in the order of their
+// names. This is the time between their attempts. If two members tried at once, each would refuse
+// the other's attempt for a while.
 constexpr absl::Duration kApart = absl::Seconds(1);
 constexpr absl::Duration kLookAgain = absl::Seconds(5);
 constexpr absl::Duration kRemainsAskLimit = absl::Seconds(1);

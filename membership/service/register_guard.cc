@@ -14,8 +14,9 @@ constexpr absl::Duration kDialBackLimit = absl::Seconds(1);
 }  // namespace
 
 kj::Promise<RegisterShell::Judgement> RegisterGuard::Judge(Register command) {
-  // The new process says that it holds the lock of its data directory. This proves that the old
-  // process is dead only if the old process used the same data directory.
+  // A new process wants to take over a node name. `holds_data_lock` is its claim that it has locked
+  // its data directory. That proves the old process of this name dead only if both used the same
+  // directory. So drop the claim in all other cases.
   const NodeEntry* old = maps_.map()->FindNode(command.node);
   if (old == nullptr || old->storage.IsZero() || old->storage != command.storage) {
     command.holds_data_lock = false;
@@ -62,8 +63,9 @@ kj::Promise<RegisterGuard::Refusal> RegisterGuard::DialBack(const Register& comm
   if (command.nonce == self_.nonce) {
     const auto& voters = maps_.map()->voters;
     const bool others = voters.size() > 1 || (!voters.empty() && voters.front() != self_.voter());
-    // The joining process is this node itself, which cannot test its own address. If there are
-    // other voters, the empty refusal leaves the check to one of them.
+    // The process that wants to join is this very process, which cannot test whether others can
+    // dial it. If there are other voters, return a refusal with an empty text, which means "another
+    // voter must decide". If there are none, accept.
     return others ? Refusal("") : Refusal();
   }
   if (command.addresses.empty()) return Refusal("it names no address");

@@ -14,11 +14,12 @@ namespace {
 namespace control = wire::control;
 
 constexpr size_t kJudgingMax = 256;  // How many Register commands may be checked at once.
-// How long to ask other voters for a change that this node could not make itself.
+// If this node cannot get a command accepted by a quorum itself, it passes the command on to other
+// voters. This is the time limit for that.
 constexpr absl::Duration kPassOnLimit = absl::Seconds(1);
 
-// The AskerId of this node itself. This is the highest possible number. Links are numbered from 1
-// upwards, so no link ever gets it.
+// An AskerId says who has sent a command, and is normally the number of the sender's link. This id
+// is for commands of this node itself. Links are numbered from 1 upwards, so none ever gets it.
 constexpr Coordinator::AskerId kOurselves = ~Coordinator::AskerId{0};
 
 void SetBytes(const Bytes& bytes, control::Carried::Builder out) {
@@ -42,9 +43,9 @@ RegisterShell::RegisterShell(Self& self, ControlLinks& links, MapStore& maps, Ow
 
 // ---- The voter.
 
-// Returns true if this voter may answer requests of `generation`, a number that rises each time the
-// cluster is recovered from a lost quorum. Checks the cluster map as well as the voter's state:
-// after a restart, the map on disk may have the newer generation of the two.
+// Returns true if this voter may answer requests of `generation`. (The generation rises each time
+// the cluster is recovered from a lost quorum.) Both the cluster map and the voter's state record a
+// generation. Both are checked, because after a restart the map may have the higher one.
 bool RegisterShell::VotesIn(uint64_t generation) const {
   return (maps_.map() == nullptr || maps_.map()->generation <= generation) &&
          voter_.VotesIn(generation);
@@ -220,8 +221,8 @@ void RegisterShell::TakeRegister(Coordinator::AskerId asker, CommandItem item) {
 void RegisterShell::Propose(std::vector<Command> commands) {
   if (!coordinator_ || commands.empty()) return;
   if (!coordinator_->reaches_quorum()) {
-    // This node has lately reached no quorum, but another voter may. So use Execute(), which tries
-    // this node first, and then the other voters.
+    // This node's recent proposals have reached no quorum, but another voter may be able to reach
+    // one. So use Execute(), which tries this node first, and then the other voters.
     for (Command& command : commands) {
       tasks_.add(Execute(std::move(command), kPassOnLimit).ignoreResult());
     }
@@ -297,8 +298,8 @@ void RegisterShell::Do(CommandDispatcher::Effects effects) {
   for (const CommandAnswer& done : effects.done) {
     auto it = waiters_.find(done.id);
     if (it == waiters_.end()) continue;
-    // If the command has failed, `done.version` may be 0, and `done.status` is the error. Store 1
-    // instead, because 0 in a waiter means that there is no answer yet.
+    // Store a version of at least 1, because a waiter's version 0 means "no answer yet". A failed
+    // command may have `done.version` 0. Its error is in `done.status`.
     it->second.version = std::max<uint64_t>(done.version, 1);
     it->second.status = done.status;
   }
@@ -313,8 +314,8 @@ void RegisterShell::OnDone(const std::vector<CommandAnswer>& done, const std::st
   if (newest > maps_.version()) owner_.NeedMap(node, newest);
 }
 
-// Wakes each caller that waits for a command, if this node's cluster map now shows the command's
-// result, or if the caller's deadline has passed.
+// Wakes the callers whose commands have been answered. If a command has succeeded, its caller first
+// waits until this node's cluster map contains the change, but at most until its deadline.
 void RegisterShell::ResolveWaiters() {
   const absl::Time now = self_.Now();
   std::vector<Waiter> ready;

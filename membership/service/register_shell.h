@@ -1,8 +1,8 @@
-// RegisterShell: runs this node's voter and proposer, and sends this node's commands to the
-// coordinator.
+// RegisterShell: runs this node's voter and proposer, which take part in the consensus on the
+// cluster map. Also sends this node's commands (requests to change the map) to the coordinator.
 //
-// StoredVoter, Coordinator and CommandDispatcher decide. This class sends their messages over
-// control links, and runs their timers.
+// The protocol logic is in StoredVoter, Coordinator and CommandDispatcher. This class sends their
+// messages over control links, and runs their timers.
 //
 // Threads: use it only on the control loop. Every command ends by its deadline. Rules:
 // docs/protocol.md P2.
@@ -44,8 +44,8 @@ class RegisterShell {
   };
   class Owner {
    public:
-    // Called when a newer map than the one in the MapStore was chosen. The owner puts the new map
-    // into the MapStore.
+    // Called when the voters have agreed on a cluster map that is newer than the one in the
+    // MapStore. The owner must put the new map into the MapStore.
     virtual void OnChosen(const ClusterState& chosen) = 0;
     // Decides whether the Register command of a new process may be proposed, and which other
     // commands must be proposed before it.
@@ -63,16 +63,17 @@ class RegisterShell {
   StoredVoter& voter() { return voter_; }
   const StoredVoter& voter() const { return voter_; }
 
-  // Sends a command to the coordinator. If `command` is empty, only asks a quorum to confirm the
-  // map. Resolves to OK once this node's map shows the result that a quorum has confirmed. Errors:
-  // as Apply(), or DeadlineExceeded.
+  // Sends a command (a request to change the cluster map) to the coordinator. Without a command,
+  // only asks a quorum of the voters to confirm the current map. Resolves to OK once a quorum has
+  // confirmed the result and this node has the resulting map. Errors: those of Apply(), or
+  // DeadlineExceeded after `limit`.
   kj::Promise<absl::Status> Execute(std::optional<Command> command, absl::Duration limit);
   // Proposes commands through this node's own Coordinator. Also sends them to other voters if this
   // node has lately reached no quorum itself. Nobody waits for the results.
   void Propose(std::vector<Command> commands);
   void StopProposing();
-  // Returns the time since which this node's commands have waited in vain for an answer from a
-  // quorum. Empty if all commands were answered.
+  // If this node's commands get no answer from a quorum of the voters, returns the time at which
+  // this wait began. Returns nullopt if all commands were answered.
   std::optional<absl::Time> unanswered_since() const { return dispatcher_.unanswered_since(); }
 
   void OnNewMap();  // Call when the MapStore has a new map.

@@ -15,9 +15,9 @@ namespace {
 namespace control = wire::control;
 
 constexpr char kIdentityRecord[] = "identity";
-// Each process of this node stores its nonce (a random id) in the data directory. This many of the
-// newest nonces are kept. If the cluster map names an older process, this node concludes that
-// somebody has copied the data directory.
+// Each process of this node adds its nonce (a random id) to a list in the data directory. The list
+// keeps only this many of the newest nonces. If the cluster map names a process that is no longer
+// in the list, this node treats its data directory as a copy.
 constexpr size_t kNoncesMax = 1024;
 // Time limit of one try to register. The next try uses the node's new address, if the address has
 // changed.
@@ -117,9 +117,10 @@ kj::Promise<void> Registrar::WriteUntilDone() {
   });
 }
 
-// Returns false if the data directory is an old copy. The directory lists the processes that have
-// used it. The cluster map names the last process that has registered with the directory's storage
-// id. If the directory does not list that process, it was copied before that process started.
+// Returns false if this node's data directory is an outdated copy, such as a restored backup. The
+// directory lists all processes that have used it. The cluster map names the last process that
+// registered with this directory's id. If that process is missing from the list, the directory was
+// copied before that process started.
 bool Registrar::StorageIsOurs() const {
   if (self_.storage.IsZero()) return true;
   for (const NodeEntry& node : maps_.map()->nodes) {

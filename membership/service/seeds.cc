@@ -45,7 +45,7 @@ kj::Promise<void> Seeds::Resolve(std::string seed, absl::Duration waited) {
     if (addresses_.size() != before || !addresses.empty()) {
       changed_({addresses_.begin(), addresses_.end()});
     }
-    // Resolve the name again later, because it may then stand for other nodes.
+    // Resolve the name again later, because its DNS addresses may change.
     const absl::Duration wait = kResolveAgain.Next(waited);
     return self_.host.timer().afterDelay(KjWait(wait)).then([this, seed, wait] {
       return Resolve(seed, wait);
@@ -85,7 +85,8 @@ void Seeds::OnProblem(const std::string& address, const ControlLinks::Visit& vis
     self_.log().Info("a seed is this node itself", {{"seed", address}});
     return changed_({addresses_.begin(), addresses_.end()});
   }
-  // After this node has joined, log only refusals: gossip reports members that do not answer.
+  // After this node has joined, log a seed's problem only if the seed has refused the connection. A
+  // seed that does not answer needs no log line here, because gossip reports silent members.
   if (stopped_ && !refused) return;
   Say(address, visit.problem);
 }

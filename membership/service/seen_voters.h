@@ -29,8 +29,9 @@ class SeenVoters {
   bool IsMajority() const;
 
   void Look();  // Remembers since when no majority is seen. Call about once a second.
-  // Returns a text for the operator if this node has seen no majority of the voters for long, or if
-  // most voters have lost their state. Else returns an empty text.
+  // Returns a warning for the operator in two cases: this node has not seen a majority of the
+  // voters alive for a long time, or most voters have lost their state. Otherwise returns an empty
+  // text.
   std::string Trouble() const;
 
  private:

@@ -26,8 +26,8 @@ struct Self {
   std::string address;  // The address that others dial.
   Id128 nonce;          // Random id of this process.
   Id128 storage;        // Id of the data directory. Zero if there is none.
-  // If the data directory was copied from another one: the storage id of the original directory.
-  // Zero if it was not copied, and once this process has registered as a member.
+  // If this node's data directory is a copy, this is the id of the original directory. Otherwise it
+  // is zero. It is also reset to zero when this process has registered as a member.
   Id128 copy_of;
   // Nonces of the processes that may have registered with the data directory, the oldest first. The
   // nonce of this process is the last.

@@ -45,9 +45,8 @@ absl::Status StoredVoter::Load() {
     return absl::DataLossError(absl::StrCat("record \"acceptor\" of the data directory: ",
                                             std::string(stored.status().message())));
   }
-  // If the data directory is a copy, this voter gets a new id. But it keeps the value that the
-  // voter on the original directory had accepted, because it may be the last node that knows this
-  // value.
+  // If the data directory is a copy, this voter has a new id. Load the state of the original
+  // directory's voter anyway, because no other node may know the cluster map that it had accepted.
   const VoterId original{self_.name(), self_.copy_of};
   if (stored->voter == self_.voter() || stored->voter == original) {
     acceptor_ = MakeAcceptor(std::move(stored->state));

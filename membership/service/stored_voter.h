@@ -38,10 +38,11 @@ class StoredVoter {
   void Enter(uint64_t generation) { acceptor_.Enter(generation); }
   bool VotesIn(uint64_t generation) const { return acceptor_.VotesIn(generation); }
 
-  // Accepts a founding value, the first map of a new register, which does not come from a proposer.
+  // Makes this voter accept `value` directly, without a request from a proposer. `value` is the
+  // first cluster map of a new cluster, or the first map after a recovery from a lost quorum.
   // Resolves to false if this voter has promised a higher ballot. Rejects if the disk fails.
   kj::Promise<bool> AcceptFounding(const Ballot& ballot, ValuePtr value);
-  // Forgets a founding value (the proposed first map of a cluster) that will never become a map.
+  // Undoes AcceptFounding(). Call this when the attempt to create a cluster has failed.
   kj::Promise<bool> ForgetFounding();
 
  private:

@@ -59,8 +59,8 @@ void Stranded::Say(bool stranded) {
   });
 }
 
-// Asks the voters to confirm the cluster map. So this node learns when the voters answer again,
-// even if it has no command for them.
+// Sends the voters a request that changes nothing. Its answer tells this node that it can reach a
+// majority of the voters again, even if it has no real command to send.
 void Stranded::Ask() {
   if (std::exchange(asking_, true)) return;
   auto asked = shell_.Execute(std::nullopt, kVoterAskLimit).ignoreResult();

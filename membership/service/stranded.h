@@ -1,11 +1,11 @@
 // Stranded: makes sure that this node is fenced (excluded from the cluster) if it is alive but
 // reaches no majority of the voters.
 //
-// Such a node may still reach some other nodes, so gossip takes it for alive. But if a copy of a
-// shard no longer answers, only the voters can remove it from the in-sync set. Until then, a
-// primary on this node cannot answer calls. So the node says through gossip that it is stranded,
-// and other nodes pass this on. The coordinator then treats the node like a dead one
-// (docs/protocol.md P5).
+// Such a node may still reach some other nodes, so gossip takes it for alive. But its primaries can
+// get stuck: when a backup stops answering, the primary cannot answer calls until the voters remove
+// that backup from the in-sync set, and this node cannot ask them to. So the node says through
+// gossip that it is stranded, and other nodes pass this on. The coordinator then treats the node
+// like a dead one (docs/protocol.md P5).
 //
 // Threads: use it only on the control loop.
 // Source: Alfatafta et al., "Toward a Generic Fault Tolerance Technique for Partial Network
@@ -49,8 +49,8 @@ class Stranded final {
   EvidenceShell& evidence_;
   absl::Time ticked_ = absl::InfiniteFuture();
   std::optional<absl::Time> unanswered_since_;
-  // How long no quorum has answered this node. Counts only time in which the node's event loop was
-  // running.
+  // How long this node has been waiting for an answer from a quorum of the voters. Time in which
+  // the node's event loop was stalled does not count.
   absl::Duration unanswered_;
   bool said_ = false;
   bool asking_ = false;

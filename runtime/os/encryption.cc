@@ -54,9 +54,9 @@ kj::TlsContext& Encryption::Context() {
   options.trustedCertificates = {&authority, 1};
   options.verifyClients = true;
   options.defaultKeypair = own;
-  // Forbids all versions of TLS before 1.3. KJ 0.9 has no option for that, but this list of ciphers
-  // has the same effect: it applies only to the older versions, and allows them only ciphers with
-  // pre-shared keys, which this process does not have.
+  // Forbids all versions of TLS before 1.3. KJ 0.9 has no option for that, so this uses a trick.
+  // The cipher list applies only to the older versions. "PSK" limits them to ciphers that need a
+  // pre-shared key. This process has no such key, so their handshakes always fail.
   options.cipherList = "PSK";
   context_ = kj::heap<kj::TlsContext>(kj::mv(options));
   used_ = std::move(newest);

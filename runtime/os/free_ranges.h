@@ -1,4 +1,5 @@
-// FreeRanges: knows which ranges of an endless file are unused, and hands out the best fit.
+// FreeRanges: allocates byte ranges within a file of unlimited size. It tracks the unused ranges,
+// and takes each new range from the smallest unused one that is large enough.
 //
 // Does no I/O. Not thread-safe. Each function takes logarithmic time.
 #pragma once

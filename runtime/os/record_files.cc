@@ -48,8 +48,8 @@ class NoLog final : public rocksdb::Logger {
 
 rocksdb::Options MakeOptions() {
   rocksdb::Options options;
-  // A loss of power may damage the last write in the newest log, but only if that write was not
-  // acknowledged. This mode drops such a write, and reports any other damage. The default,
+  // A loss of power can damage only the last write in RocksDB's write-ahead log, and that write was
+  // never acknowledged. This mode drops such a write, and reports any other damage. The default,
   // kPointInTimeRecovery, would drop everything after any damage, and so silently lose acknowledged
   // writes.
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;

@@ -37,8 +37,8 @@ class RocksRecordStore final : public RecordStore, public DiskRoom {
   explicit RocksRecordStore(
       std::string path, std::function<void()> on_full = [] {});
   ~RocksRecordStore() noexcept(false) override;
-  // Finishes the waiting writes, and makes running scans stop early. After that, Write() and Scan()
-  // fail. Background work that has not ended yet may still call them.
+  // Finishes the waiting writes, and makes running scans stop early. It is safe to call Write() and
+  // Scan() afterwards, as unfinished background work may do, but these calls fail.
   void Close();
 
   kj::Promise<void> Write(Host& host, std::vector<RecordChange> changes) override;
@@ -71,7 +71,7 @@ class RocksRecordStore final : public RecordStore, public DiskRoom {
   bool ended_ = false;
   std::atomic<bool> full_ = false;
   const std::function<void()> on_full_;
-  // When the current write began; zero if no write is under way.
+  // The time at which the current write began; zero if no write is under way.
   std::atomic<std::chrono::steady_clock::time_point> writes_since_{};
   // This thread does all writes. The first Write() starts it.
   std::thread writer_;

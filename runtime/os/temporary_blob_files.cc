@@ -1,5 +1,6 @@
-// A few large blobs get a file each, because closing a file is the cheapest way to free its room.
-// All other blobs share one file, so the number of file descriptors is bounded.
+// Stores blobs in temporary files. A limited number of large blobs get a file each, because closing
+// a file is the cheapest way to free its disk space. All other blobs share one file, so that the
+// number of file descriptors stays bounded.
 #include <fcntl.h>
 
 #include <algorithm>

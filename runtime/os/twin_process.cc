@@ -18,7 +18,8 @@
 namespace troupe {
 namespace {
 
-// This environment variable marks a child. Its value is the descriptor of the channel.
+// This environment variable is set only in the child process. Its value is the file descriptor of
+// the child's connection to the parent.
 constexpr char kTwinVariable[] = "TROUPE_TWIN_CHANNEL";
 constexpr timeval kTwinWaitLimit{0, 100'000};
 // The buffer for a received message grows by at most this much at a time. So a corrupt length field

@@ -71,8 +71,8 @@ UvDatagramSocket::~UvDatagramSocket() noexcept(false) {
   }
 }
 
-// Returns true if `error` may be about an earlier datagram. The kernel can report the error of one
-// datagram when the next datagram is sent, and then does not send the next datagram.
+// Returns true if `error` from a send may really be about an earlier datagram. When a datagram
+// cannot be delivered, the kernel may report that by failing the next send on the socket.
 bool IsOfEarlierDatagram(int error) {
   return error == ECONNREFUSED || error == EHOSTUNREACH || error == ENETUNREACH ||
          error == EPROTO || error == EHOSTDOWN;

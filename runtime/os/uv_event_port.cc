@@ -86,9 +86,9 @@ struct UvEventPort::Handles {
 
   static void OnTimer(uv_timer_t* timer) {
     static_cast<Handles*>(timer->data)->armed = nullptr;
-    // libuv may run this timer just before it waits for the sockets. The KJ event loop then has
-    // work to do, but no timer is left to end the wait. uv_stop() makes libuv return without
-    // waiting.
+    // libuv may run this callback just before it blocks to wait for the sockets. It could then
+    // block forever, although a KJ timer is due, because this timer has already fired. uv_stop()
+    // makes libuv return without blocking.
     uv_stop(timer->loop);
   }
 };
@@ -176,8 +176,8 @@ bool UvEventPort::Turn(Sleep sleep) {
   const bool may_sleep = sleep == Sleep::kAllowed && inbox_.TrySleep();
   uv_run(&handles_->loop, may_sleep ? UV_RUN_ONCE : UV_RUN_NOWAIT);
   inbox_.RunSome();
-  // Advances the KJ clock every turn, even if no timer is set. New delays start at the time of the
-  // KJ clock, so they would be too short if that clock were late.
+  // Advances the KJ clock in every turn of the loop, even if no timer is set. KJ counts each new
+  // delay from this clock's time. If the clock lagged behind, new timers would fire too early.
   timer_.advanceTo(Now());
   return inbox_.TakeWake();
 }

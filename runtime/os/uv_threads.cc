@@ -51,7 +51,8 @@ class UvThreads::Thread final : public BlockingThread,
         host_(shared_->log, shared_->node, shared_->pool, *shared_->certificates) {}
   ~Thread() noexcept override {}
 
-  // Sets `entered` to the reason why the thread has no event loop, or to null if it has one.
+  // The thread's main function. Starts the event loop, and reports the result through `entered`:
+  // null on success, or else the exception. On success, then runs the thread's body.
   void Run(const ThreadOptions& options, std::promise<kj::Maybe<kj::Exception>> entered) {
     SetThreadName(options.name);
     auto error = kj::runCatchingExceptions([this] {

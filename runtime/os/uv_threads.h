@@ -16,8 +16,8 @@ class UvThreads {
  public:
   UvThreads(LogSink& log, std::string node, std::shared_ptr<const CertificateStore> certificates);
 
-  // Returns when the thread has its event loop. Throws if the system has no thread or no file
-  // descriptor left, and after Close().
+  // Starts a thread, and blocks until the thread has created its event loop. Throws if the system
+  // has no thread or no file descriptor left, or if Close() was called.
   kj::Own<ThreadHandle> Start(ThreadOptions options, ThreadBody body);
   // Waits up to two seconds for the threads that still run, and then leaves them running.
   void Close();

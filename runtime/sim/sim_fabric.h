@@ -97,8 +97,8 @@ class SimFabric {
   std::set<std::pair<uint32_t, uint32_t>> cuts_;
   std::set<std::pair<uint32_t, uint32_t>> refused_;
   std::map<std::pair<uint32_t, uint32_t>, SimLink> links_;
-  // For each sending and receiving computer, when the last datagram between them arrives. The next
-  // datagram must not arrive earlier, so that datagrams stay in order.
+  // For each pair of sending and receiving computer: the arrival time of the last datagram sent.
+  // The next datagram must not arrive earlier, so that datagrams stay in order.
   std::map<std::pair<uint32_t, uint32_t>, int64_t> last_datagram_;
   std::map<uint64_t, SimConnection*> connections_;
   uint64_t last_connection_ = 0;

@@ -54,9 +54,9 @@ void SimSchedule::Cancel(Id id) {
   if (place == places_.end()) return;
   auto [queue, key] = place->second;
   places_.erase(place);
-  // Removes the entry from the queue, but destroys it only when this function returns. The entry's
-  // function may own objects whose destructors call this SimSchedule, so `places_` and the queue
-  // must agree by then.
+  // Takes the entry out of the queue first, and destroys it afterwards, when this function returns.
+  // Destroying an entry can run destructors that call back into this SimSchedule. They must find
+  // the entry gone from both `places_` and the queue.
   auto entry = queue->extract(key);
 }
 

@@ -52,8 +52,8 @@ class SimSchedule {
   int64_t now() const { return now_; }
   absl::Time Now() const { return absl::FromUnixNanos(now_); }
 
-  // Returns when a packet that the running thread sends now will leave its computer. The packet
-  // waits until the thread has finished its current work.
+  // Returns the virtual time at which a packet that is sent now leaves its computer. That is the
+  // time at which the running thread finishes its current work.
   int64_t leaves() const;
 
   Id At(int64_t when, SimEvent kind, SimGate* gate, kj::Function<void()> run);
@@ -67,7 +67,8 @@ class SimSchedule {
     return At(leaves() + Wait(delay), kind, thread, kj::mv(run));
   }
   // Runs `run` as soon as the thread is neither busy nor paused, or never if its process is dead.
-  // Returns the id of the entry that will run `run`, or 0 if there is none.
+  // If `run` has to be scheduled, returns an id for Cancel(). Returns 0 if `run` has already run
+  // within this call, or will never run.
   Id Wake(SimThread& thread, kj::Function<void()> run);
   // Like Wake() above, but runs `run` on the control thread of the simulated process `gate`.
   Id Wake(SimGate& gate, kj::Function<void()> run);

@@ -98,7 +98,7 @@ class SimConnection final : public kj::Refcounted {
     bool forgotten = false;  // A middlebox drops all that this end sends.
     size_t unconfirmed = 0;  // Bytes that arrived but will never be acknowledged.
     uint64_t acknowledged = 0;
-    // When the peer's acknowledgements stopped arriving; nullopt while they arrive.
+    // The time at which the peer's acknowledgements stopped arriving; nullopt while they arrive.
     std::optional<int64_t> repeating_since;
 
     size_t unread() const { return received.size() - read_position; }

@@ -22,9 +22,9 @@ struct SimWork {
   absl::Duration shard = {};
   absl::Duration look = {};
   absl::Duration state_kilobyte = {};
-  // Replaces state_kilobyte when more than kBulk bytes are handled at once. Each kilobyte then
-  // takes longer, because such a large block of memory is newly allocated, and not in the
-  // processor's caches.
+  // The time per kilobyte of actor state when more than kBulk bytes are handled at once. It is used
+  // instead of state_kilobyte. It is higher, because such a large block of memory is newly
+  // allocated, and not in the processor's caches.
   absl::Duration bulk_kilobyte = {};
 
   static constexpr size_t kBulk = 256 << 10;  // Bytes. See bulk_kilobyte.

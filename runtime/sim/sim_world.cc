@@ -167,8 +167,8 @@ class SimWorld::Impl {
   uint64_t last_process_ = 0;
   kj::Maybe<kj::Function<void()>> on_step_;
   std::map<std::string, Place, std::less<>> places_;
-  // When a firewall last forgot connections between two machines. The key has the two names in
-  // alphabetical order.
+  // For each pair of machines: the time of the last ForgetConnections(), which simulates a firewall
+  // that silently drops their connections. The key has the two names in alphabetical order.
   std::map<std::pair<std::string, std::string>, absl::Time> forgotten_;
 };
 

@@ -58,9 +58,9 @@ struct SimOptions {
   LogLevel log_level = LogLevel::kInfo;
   size_t log_lines_max = 1000;
   SimWork work = {};  // By default, work takes no virtual time.
-  // Messages and timers that come within this time of each other reach their loops at the same
-  // moment, because a real loop may also find several sockets ready at once. Ignored if `work` has
-  // times that are not zero.
+  // Messages and timers that are due within this time of each other are delivered as one batch,
+  // before any event loop reacts to them. This imitates a real loop, which may find several sockets
+  // ready in one poll. Ignored if computing takes virtual time (see `work`).
   absl::Duration together = absl::ZeroDuration();
 };
 
@@ -110,7 +110,8 @@ class SimWorld {
   // Sets the speed of the machine's processor, which is 1 by default. At 0.1 all work takes ten
   // times as long (SimWork).
   void SetSpeed(std::string_view name, double speed);
-  // Simulates another program that uses this share of the processor, below 1, until the next call.
+  // Simulates another program that takes `share` of the machine's processor time. `share` must be
+  // below 1, and applies until the next call.
   void SetTenant(std::string_view name, double share);
   // Sets the computer's wall clock to `offset` ahead of the true time. Before the first call, each
   // wall clock is up to 50 ms off.
@@ -128,13 +129,14 @@ class SimWorld {
   void SetDefaultLink(SimLink link);
   // Resets all current connections between the two machines, as a firewall may do.
   void ResetConnections(std::string_view a, std::string_view b);
-  // A firewall between two machines forgets `share` of their current connections, and silently
-  // drops the packets of these connections. New connections and datagrams pass. With SimWays::kOne
-  // acknowledgements from `from` are lost too, so the other direction soon stops as well.
+  // Simulates a firewall that loses track of the fraction `share` of the current connections
+  // between two machines, and silently drops their packets. New connections and datagrams still
+  // pass. With SimWays::kOne, only packets from `from` to `to` are dropped. But these include TCP
+  // acknowledgements, so the other direction soon stalls as well.
   void ForgetConnections(std::string_view from, std::string_view to, SimWays ways = SimWays::kBoth,
                          double share = 1);
-  // Returns when a firewall between two machines last forgot connections; absl::InfinitePast() if
-  // none ever did.
+  // Returns the time of the last ForgetConnections() between the two machines, or
+  // absl::InfinitePast() if there was none.
   absl::Time LastForgotten(std::string_view a, std::string_view b);
   // Returns the current properties of the link from one machine to the other. Returns nullopt if
   // the link is cut, or if a firewall refuses dials.

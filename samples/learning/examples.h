@@ -47,7 +47,8 @@ std::vector<Example<kFeatures>> ReadExamples(const Rank& me, const std::string& 
   return examples;
 }
 
-// Divides the examples `wanted` of rank 0's `all` among the ranks, and returns this rank's part.
+// Splits a range of examples among the ranks, and returns this rank's part. `all` has the examples,
+// and is read only at rank 0. `wanted` is the range of indices in `all` to split.
 template <typename T>
 std::vector<T> ScatterExamples(Rank& me, const std::vector<T>& all, Block wanted) {
   const Blocks blocks(me, wanted.size());

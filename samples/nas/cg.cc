@@ -69,7 +69,7 @@ Vector Multiply(Rank& me, const std::vector<SparseRow>& rows, const Vector& mine
   return product;
 }
 
-// Returns z with `rows` z = x.
+// Solves A z = x with conjugate gradients, and returns z. `rows` are this rank's rows of A.
 Vector Solve(Rank& me, const std::vector<SparseRow>& rows, const Vector& x) {
   Vector z(x.size()), residual = x, direction = x;
   double square = DotOfAllRanks(me, residual, residual);

@@ -17,7 +17,8 @@ constexpr int kIsBucketWidth = 8;
 constexpr int kIsBuckets = kIsKeyEnd / kIsBucketWidth;
 constexpr int kIsIterations = 10;
 
-// In iteration i, the key at `index` must have `smaller + i * drift` smaller keys.
+// An expected result of the sort. In iteration i, exactly `smaller + i * drift` keys must be
+// smaller than the key at position `index` of the unsorted input.
 struct KeyTest {
   int index, smaller, drift;
 };
@@ -85,7 +86,8 @@ int TestKeys(Rank& me, int iteration, const std::vector<int>& keys,
   return passed;
 }
 
-// Returns how many keys of all ranks are at least as large as each key before them.
+// Checks the order of the keys across all ranks. Returns the number of keys that are not smaller
+// than any key before them. If the sort is correct, that is all keys.
 int CountKeysInOrder(Rank& me, const std::vector<int>& sorted) {
   int largest = sorted.empty() ? 0 : sorted.back(), previous = 0, in_order = 0;
   me.Scan(largest, kMax);
@@ -122,7 +124,8 @@ void NasIs(Rank& me) {
     buckets = PlanBuckets(me, keys);
     sorted = SortKeys(me, keys, buckets);
     passed += TestKeys(me, i, keys, sorted);
-    // A restart repeats the last iteration, so `buckets` and `sorted` need not be saved.
+    // Saves a checkpoint after each iteration but the last. So a restarted run always does at least
+    // one iteration, which computes `buckets` and `sorted` again. They need not be saved.
     if (i < kIsIterations) me.Save(i + 1, keys, passed);
     sample.Pause();
   }

@@ -35,7 +35,8 @@ class Slab {
     }
   }
 
-  // Brings the two copies up to date. All ranks must call it.
+  // Updates this slab's copies of the plane before it and the plane after it, by fetching them from
+  // the ranks that own them. All ranks must call it.
   void ExchangePlanes(Rank& me) {
     std::vector<Request> requests;
     for (int other = 0; other < me.size(); ++other) {

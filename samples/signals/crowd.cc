@@ -17,7 +17,8 @@
 namespace troupe::samples {
 namespace {
 
-// All volunteers share one computer. The pause makes each of them a slow computer of its own.
+// Each volunteer pauses this long in each task. So the volunteers behave like many slow computers,
+// although they all run on one computer.
 constexpr absl::Duration kSlowComputer = absl::Milliseconds(100);
 
 Peak SearchSlowly(TaskContext& task, uint32_t chunk) {
@@ -25,7 +26,8 @@ Peak SearchSlowly(TaskContext& task, uint32_t chunk) {
   return SearchChunk(chunk);
 }
 
-// Each liar tells another lie. Liars who agree with each other can win a vote.
+// Returns the task function of a volunteer that reports a false result. Each such liar reports a
+// different result, because liars with equal results could outvote the honest volunteers.
 TaskFunction Lie(uint32_t liar) {
   return AsTaskFunction([liar](TaskContext& task, uint32_t) {
     task.Sleep(kSlowComputer);

@@ -12,8 +12,8 @@ namespace troupe::samples {
 inline constexpr uint32_t kChunks = 1500;
 inline constexpr uint32_t kChunkSamples = 8192;
 
-// The strongest frequency of a chunk. Votes compare results byte by byte. So this struct has no
-// padding, and the power is rounded.
+// The strongest frequency in a chunk of data. The results of different volunteers are compared byte
+// by byte. So this struct has no padding, and the power is rounded.
 struct Peak {
   // Noise alone reaches a power of 30 about once in a million searches of all chunks.
   bool is_signal() const { return power_tenths >= 300; }

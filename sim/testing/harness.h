@@ -59,7 +59,8 @@ struct HarnessOptions {
   sim::ClusterOptions cluster = {.config = {.shards = 4}};
 };
 
-// Identifies an actor by a reference to it, by the FakeActor that replaces it, or by its id.
+// A parameter type that names an actor. Pass a reference to the actor, the actor's FakeActor, or
+// its ActorId.
 struct Whom {
   Whom(const AnyRef& ref) : id(ref.id()) {}
   Whom(const FakeActor& fake) : id(fake.id()) {}
@@ -148,16 +149,16 @@ class Harness : public Awaiting<Harness> {
   // Deactivates the actor when its current method has ended. This also calls OnDeactivate(). The
   // next call gets a new object that is loaded from what Save() wrote.
   void Restart(const Whom& actor);
-  // Kills (kill -9) the node that runs the actor. Returns when another node has taken over, and the
-  // killed node has been restarted and has copies of shards again. Needs 3 nodes.
+  // Kills (kill -9) the node that runs the actor, and restarts that node. Waits until another node
+  // has taken over and the restarted node holds replicas again. Needs 3 nodes.
   void Failover(const Whom& actor);
 
   // ---- Watches and notices
   // Returns the sorted names of the actors and nodes that `watcher` still watches, such as
   // "Worker/w1" and "node n3". A watch ends when `watcher` has handled the notice.
   std::vector<std::string> Watched(const Whom& watcher);
-  // Tells `watcher` that the actor `who`, which it watches, has ended, although `who` still exists.
-  // Returns when OnNotice() of `watcher` has succeeded, or has failed and will be tried again.
+  // Sends `watcher` a made-up notice that the actor `who` has ended; `who` itself keeps running.
+  // Waits until OnNotice() of `watcher` has succeeded, or has failed and will be tried again.
   // Throws if `watcher` does not watch `who`.
   void Notify(const Whom& watcher, const Whom& who, Notice::Why why, std::string text = "");
   void NotifyNode(const Whom& watcher, std::string_view node, std::string text = "");
@@ -176,9 +177,9 @@ class Harness : public Awaiting<Harness> {
     // then sends the call again under the same id, and gets the stored answer. If the caller is an
     // actor on the same node, the answer is not lost.
     void LosesItsAnswer();
-    // The actor's node is killed when `after` has passed since the method began, or a little later
-    // if another node is still down. The call is not answered before the kill. The node is
-    // restarted a second later. Needs 3 nodes.
+    // Lets the method run for the duration `after`, then kills the actor's node, and restarts the
+    // node a second later. If another node is still down, the kill comes a little later. The call
+    // is not answered before the kill. Needs 3 nodes.
     void KillsItsNode(absl::Duration after = absl::ZeroDuration());
 
    private:

@@ -51,7 +51,8 @@ struct Watch {
     // Creates an actor object. Empty if the test itself provides all objects of this type.
     std::function<kj::Own<ActorBase>()> make;
   };
-  // Replaces one actor by either an object of the test or a fake.
+  // What answers an actor's calls in place of the real actor: either an object that the test owns,
+  // or a FakeActor.
   struct StandIn {
     ActorBase* object = nullptr;
     std::unique_ptr<FakeActor> fake;
@@ -69,9 +70,9 @@ struct Watch {
   std::map<uint64_t, Type> types;
   std::map<ActorId, StandIn> stand_ins;
   std::set<WatchedActor*> objects;  // The objects that exist now.
-  // Actors in which a timer, a reminder or another function without a caller has failed. The
-  // harness does not replace the objects of these actors, because a new object would know nothing
-  // of the failure.
+  // Actors in which a timer, a reminder or another function without a caller has failed. Normally
+  // the harness replaces an actor's object after each call, to test Save() and Load(). It skips
+  // these actors, because a new object would know nothing of the failure.
   std::set<ActorId> failed;
   std::set<ActorId> reported;  // Actors whose Load() was reported as incomplete.
   TurnLog log;

@@ -222,8 +222,8 @@ void WatchedActor::MakeRoomForANewOne() {
   for (const auto& weak : timers_) {
     if (auto timer = weak.lock(); timer != nullptr && !timer->over) return;
   }
-  // Deactivate() throws during a transaction, because the changes of the transaction may still be
-  // undone. In this case, the actor keeps its object.
+  // Deactivates the actor, so that the next call gets a new object. During a transaction,
+  // Deactivate() throws. We ignore that error, and the actor keeps its object.
   (void)kj::runCatchingExceptions([this] { context().Deactivate(); });
 }
 

@@ -72,7 +72,8 @@ class WatchedActor final : public ActorBase, private capnp::Capability::Server {
   mutable bool met_ = false;  // True once object() has chosen the object or the fake.
   mutable ActorBase* object_ = nullptr;
   mutable FakeActor* fake_ = nullptr;
-  // The log entry of the call or timer whose changes the next call of Save() writes.
+  // The log entry of the last call or timer that may have changed the state, until that state is
+  // saved. The next Save() adds the saved state to this entry.
   mutable std::optional<TurnLog::Number> unsaved_;
   mutable std::string last_saved_;
   std::vector<std::weak_ptr<Timer>> timers_;

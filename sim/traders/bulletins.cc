@@ -131,8 +131,9 @@ class Bulletins final : public Trade {
       place = at->second;
     }
   }
-  // Describes an item that this reader lacks, although another reader has the item or the item was
-  // certainly published. Returns an empty string if the reader lacks no item.
+  // Describes an item of the topic that is missing from one subscriber's `items`: an item that the
+  // subscriber with the most items (`longest`) has, or one that was certainly published. Returns an
+  // empty string if nothing is missing.
   std::string Missing(const Items& items, const Items& longest, const TraderBooks& books) {
     if (items.size() < longest.size()) {
       const auto& next = longest[items.size()];

@@ -202,8 +202,9 @@ class Deals final : public Trade {
             CompareNote(number, deal, has(deal.parties[0]), books.at(deal.note), look) && arrived;
       }
     }
-    // The accounts are read one after another. Meanwhile, a deal may still happen although its
-    // client no longer waits for the deal. So only errors in the last check count.
+    // We read the accounts one after another. A deal (a transfer of money) whose client has given
+    // up may still commit between two of these reads, and then seems half done. So a mismatch is
+    // reported only in the last check.
     const auto wrong = Wrong(accounts);
     if (!wrong.empty() && look == Look::kLast) {
       floor_.Problem("transactions", "at the end there is " + wrong);

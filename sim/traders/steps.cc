@@ -22,8 +22,9 @@ class Steps final : public Trade {
   using Trade::Trade;
 
  private:
-  // Begins a step or a tour (trader.capnp). In both, a trader waits only for actors that do not
-  // wait for others, so that two actors never wait for each other.
+  // Calls Step() or Tour() on a random trader (a test actor, see trader.capnp). Both methods then
+  // call another actor and wait for it. That actor comes from a separate group, the "mortals",
+  // which never run Step() or Tour() themselves. This avoids deadlocks between two such calls.
   void Next(const std::string& client) override {
     auto& random = floor_.random();
     const std::string from = floor_.AnyTrader(), to = floor_.AnyTrader();

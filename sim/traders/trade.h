@@ -40,8 +40,8 @@ class TradeFloor {
   void Problem(const std::string& checker, const std::string& what) { problem_(checker, what); }
 
   static const std::vector<std::string>& clients();
-  // Keys of the actors. Traders do most of the work, mortals are erased now and then, and brokers
-  // begin deals (transactions).
+  // Return the keys of the three groups of test actors. "Traders" do most of the work, "mortals"
+  // are actors that get erased now and then, and "brokers" begin transactions.
   static const std::vector<std::string>& traders();
   static const std::vector<std::string>& mortals();
   static const std::vector<std::string>& brokers();
@@ -116,8 +116,9 @@ class Trade {
 
   virtual void Start() {}
   virtual void Next(const std::string& client) = 0;  // Begins one or more calls.
-  // Checks the state of all actors at a time when no call is open. Returns true if all messages
-  // have arrived. Reports errors. With Look::kLast, also reports messages that have not arrived.
+  // Judge() checks the final states of all actors (`books`), and reports any errors. Call it when
+  // no call is open. Returns true if all messages between the actors have arrived. A missing
+  // message counts as an error only in the last check (Look::kLast).
   enum class Look : uint8_t { kOneOfMany, kLast };
   virtual bool Judge(const TraderBooks& books, Look look) = 0;
 

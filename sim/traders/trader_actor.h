@@ -11,7 +11,7 @@
 
 namespace troupe::sim {
 
-// Returns the name of a node in the lists of watches, which contain both actors and nodes.
+// Returns "node <name>". Lists of watches use this form to tell watched nodes from watched actors.
 inline std::string NodeName(std::string_view node) { return "node " + std::string(node); }
 
 class TraderActor final : public Trader::Actor {

@@ -117,9 +117,9 @@ class Watches final : public Trade {
       }
     }
     for (const auto& [name, watch] : nodes_) {
-      // A fenced (excluded) node may have come back with the same boot number, the id of its
-      // process. Then it is unknown whether the watch began before or after the node was fenced. So
-      // a missing notice is no error while the watched process is a live member.
+      // Expects no notice if the watched process (identified by its boot number) is a live member
+      // now. The process may have been excluded from the cluster and readmitted, but we cannot tell
+      // whether that happened before or after the watch began.
       const Run run = RunOf(watch.node);
       if (run.lives && run.boot == watch.boot) continue;
       if (IsOver(books.at(name.first), NodeName(watch.node), name.second)) continue;

@@ -25,8 +25,8 @@ TEST(ActorLock, IsTakenByTheFirstCallThatKnowsOfNone) {
 TEST(ActorLock, RunsTheCallsOfItsTransactionUnderItsGrant) {
   const ActorLock lock = HeldBy(5, 1);
   EXPECT_EQ(Judge(&lock, Call(5, 1)), LockVerdict::kRuns);
-  // The transaction has been restarted, which has changed its age. Its calls must still run under
-  // the lock that it holds.
+  // The same transaction (id 1) calls again after a restart, which changed its age from 5 to 9. It
+  // still holds the lock, so the call runs.
   EXPECT_EQ(Judge(&lock, Call(9, 1)), LockVerdict::kRuns);
   EXPECT_EQ(Judge(&lock, Call(5, 1, {3, 8})), LockVerdict::kRuns);
   EXPECT_EQ(Judge(&lock, Call(5, 1, {3, 7})), LockVerdict::kGone);

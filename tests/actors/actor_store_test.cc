@@ -114,8 +114,8 @@ ActorUpdate Packable() {
   return update;
 }
 
-// Calls Pack() every 10 ms, long enough for two passes over the table. The passes convert idle
-// actors to a compact form. Returns the time at the end.
+// Advances the time and calls Pack() every 10 ms, until Pack() has gone over the whole table twice.
+// Pack() converts idle actors to a compact form. Returns the new time.
 template <typename Table>
 absl::Time LetRest(Table& table, absl::Time now) {
   for (const absl::Time end = now + 2.5 * kPackingPause; now < end; now += absl::Milliseconds(10)) {

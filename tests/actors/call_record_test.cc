@@ -290,9 +290,10 @@ TEST(RecordTable, KeepsWhatStillRanWhenAFailoverUndidItsTurn) {
   RecordTable table;
   const ActorCall running = Caller(7, 1, 7);
   table.AdvanceFloor(kStart, running);
-  // A turn is one run of a method by the caller. A failover has undone turn 7 of epoch 3, but a
-  // call that this turn made still runs. Epoch 4 has its own turn 7, which has ended. Still, the
-  // table must keep the record of the running call.
+  // The caller numbers its method runs ("turns"). Its turn 7 made the call `running` in epoch 3,
+  // and then a failover undid that turn. The next line tells the table that the caller has reached
+  // turn 8 in epoch 4. The table must still record the result of `running`, because the caller will
+  // run the undone method again and repeat the call.
   ASSERT_TRUE(table.TakeMark(kStart, Caller(8, 0, 8, 4)));
   table.Add(kStart, running, kHash, RecordStatus::kOk, "r");
   EXPECT_EQ(Meets(table, Caller(9, 1, 9, 4)), Kind::kKnown)
@@ -329,8 +330,8 @@ TEST(RecordTable, KeepsWhatStillRanWhenItsCallersShardWasLost) {
 TEST(RecordTable, KeepsWhatIsRepeatableThroughAFailoverHoweverOld) {
   RecordTable table;
   Answer(table, Caller(5, 1, 5, 3));
-  // After the caller's failover, its turn 5 (one run of a method) may run again and repeat its
-  // calls. So the records of these calls must stay, however old they are.
+  // The caller says that its method run number 5 may still be repeated after a failover. That would
+  // repeat the run's calls too. So their records must stay, however old they are.
   table.AdvanceFloor(kStart, Caller(6, 2, 5, 4));
   table.Age(kStart + 10 * kRecordAge);
   EXPECT_EQ(Meets(table, Caller(6, 1, 5, 4)), Kind::kKnown);

@@ -25,14 +25,15 @@ TEST(InboundId, OfTwoCallersWhoUseOneNumberDiffers) {
 }
 
 TEST(InboundId, IsTheSameWhenTheCallComesAgain) {
-  // When an actor repeats a call after a failover, the call has another epoch and other numbers of
-  // method runs, but still the same id.
+  // A call that an actor repeats after a failover carries a new epoch and new turn numbers (a turn
+  // is one run of a method). InboundId() must ignore these fields.
   EXPECT_EQ(InboundId(ActorCall{kAlice, 1, 2, 9, 4, Id128{0, 7}}), InboundId(Numbered(kAlice, 7)));
   EXPECT_EQ(InboundId(ClientCall{{1, 1}, 7, 1}), InboundId(ClientCall{{1, 1}, 7, 5}));
 }
 
-// The id of a call depends on the call that the caller runs, on the callee, on the method, and on
-// the ordinal: how often the caller has called this method of this callee before.
+// When an actor makes a call, the id is derived from four things: the incoming call that the actor
+// is handling, the callee, the method, and the ordinal (how often the actor has called this method
+// of this callee before).
 TEST(DerivedId, DiffersByInboundCallCalleeMethodAndOrdinal) {
   const Id128 by_alice = InboundId(Numbered(kAlice, 7));
   const Id128 by_bob = InboundId(Numbered(kBob, 7));

@@ -131,7 +131,8 @@ TEST(CallRates, CompareTheAnswersOfTwoSeconds) {
   EXPECT_EQ(rates.ByType().at(7).unanswered, 6u);
   EXPECT_LT(rates.OfAll().median, absl::Milliseconds(0.1));
   EXPECT_GT(rates.OfAll().p99, absl::Milliseconds(50));
-  // A node that was started again counts from 0.
+  // Node a has restarted, so its call counter has started again from 0. The drop in the counter
+  // must give a rate of 0.
   rates.OnAnswer(kNoon + absl::Seconds(3), AnswerWith("a", 4, 5, 0));
   EXPECT_EQ(rates.OfAll().calls, 0);
 }

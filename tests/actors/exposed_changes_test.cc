@@ -10,9 +10,10 @@
 namespace troupe {
 namespace {
 
-// Changes the actor "cause", and then the actor "effect" as a consequence. Earlier writes have
-// queued "effect" and a large actor for replication, so the next batch is full before it gets to
-// "cause". Returns true if that batch has the change of "effect" but not that of "cause".
+// Tests whether replication can send an effect before its cause. Changes the actor "cause", and
+// then the actor "effect". "effect" and a large actor are already queued from earlier writes, so
+// they fill the next batch first. Returns true if that batch has the change of "effect" but lacks
+// the change of "cause".
 bool BatchLacksTheCause(const ReplicaMutations& mutations) {
   ReplicaCluster cluster(3, 3, {.mutations = &mutations});
   const CopyId primary = cluster.primary();

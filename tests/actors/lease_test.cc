@@ -26,8 +26,8 @@ TEST(GrantsGiven, ToWhoIsDeadOrHandedOverAreVoid) {
   EXPECT_EQ(grants.WaitUntil(kSelf), absl::InfinitePast());
 }
 
-// Copy 1 was the primary until epoch 6, and became the primary again in epoch 8. The cluster map of
-// epoch 6 arrives late. This map must not cancel the lease that copy 1 got in epoch 8.
+// Copy 1 was the primary until epoch 6, and got a new lease as the primary of epoch 8. A late
+// Void() cancels its leases up to epoch 6. The lease of epoch 8 must stay valid.
 TEST(GrantsGiven, ToWhomLedAgainSinceCount) {
   GrantsGiven grants;
   grants.Note(kStart, 1, 8, kLater);

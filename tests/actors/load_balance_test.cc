@@ -69,7 +69,7 @@ class LoadedCluster {
   }
 
   ClusterState map;
-  // The load that each shard would cause on a worker that has enough time.
+  // The load that each shard would cause if its worker thread were not overloaded.
   std::map<ShardId, WorkerShare> demand;
   double noise = 0;      // Each measurement of a shard is off by up to this fraction.
   std::set<CopyId> old;  // Nodes that know nothing of loads.

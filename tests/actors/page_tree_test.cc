@@ -51,9 +51,9 @@ class PageTreeTest : public ::testing::Test {
     return "no error";
   }
 
-  // Creates a map with one entry, and replaces its pages by a chain of `count` inner pages above a
-  // leaf. Both children of each inner page are the next page. `level_of` gets the number of pages
-  // below a page.
+  // Builds a damaged tree: a chain of `count` inner pages above one leaf. Both child pointers of
+  // each inner page point to the next page in the chain. `level_of(n)` returns the level to write
+  // into the inner page that has n pages below it.
   void PlantChain(uint64_t count, const std::function<int(uint64_t)>& level_of) {
     Tree().Put("a", "value");
     Replicate();
@@ -208,8 +208,8 @@ TEST_F(PageTreeTest, RefusesWhatIsBeyondItsLimits) {
               HasSubstr("its entries were saved with other types"));
 }
 
-// The store may copy idle pages into a compact form, and then returns the same bytes under another
-// pointer. Such pages must not count as pages that still wait to be stored.
+// The store may move an idle page in memory, and then returns the same bytes at another address.
+// Such a page must still count as stored, and not against the limit for unstored pages.
 TEST_F(PageTreeTest, PagesThatTheStoreHasCopiedDoNotCountAsWaiting) {
   const std::string value(kStateMapValueBytesMax, 'v');
   for (size_t bytes = 0; bytes < kWaitingPagesBytesMax; bytes += value.size()) {

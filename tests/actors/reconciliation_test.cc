@@ -60,7 +60,8 @@ TEST_F(Reconciliation, FindsWhatOnlyAnotherCopyHas) {
   EXPECT_EQ(Differing(own_, other_), (std::vector{Named("a"), Named("old")}));
 }
 
-// Each epoch numbers its batches anew, so equal numbers do not mean equal batches.
+// Batch numbers start again in each epoch. So the versions {epoch 1, batch 6} and {epoch 2, batch
+// 6} are different.
 TEST_F(Reconciliation, FindsWhatWasChangedByBatchesOfOneNumberInTwoEpochs) {
   Put(own_, "a", {1, 6});
   Put(other_, "a", {2, 6});
@@ -96,7 +97,8 @@ TEST(ReportAssembly, IsWholeWithAllChunksInOrderAndWithNothingElse) {
   EXPECT_EQ(assembly.report().entries.size(), entries.size());
 }
 
-// The first batch of a new primary has the whole state of each actor in which the copies differ.
+// A new primary's first batch can be huge, because it has the whole state of each actor on which
+// the replicas differ. A backup must apply nothing until all chunks of the batch have arrived.
 TEST_F(Reconciliation, ACopyTakesABatchWithAnyNumberOfChunksOnlyAsAWhole) {
   CopyState copy(0, 2, {});
   Backup backup(copy);

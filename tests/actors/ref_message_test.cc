@@ -31,7 +31,8 @@ class RefMessage : public ::testing::Test {
   capnp::Capability::Client RefOf(ActorId actor) {
     return ReferTo(kj::addRef(*origin_), std::move(actor), CallOptions());
   }
-  // Returns the words of `message`, followed by those of `table`, which lists the message's refs.
+  // Serializes `message` and then `table` into one array. `table` lists the actor references that
+  // the message contains.
   kj::Array<capnp::word> With(capnp::MessageBuilder& message, capnp::MessageBuilder& table) {
     auto first = capnp::messageToFlatArray(message);
     auto second = capnp::messageToFlatArray(table);

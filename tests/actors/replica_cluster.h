@@ -202,7 +202,8 @@ class ReplicaCluster {
   }
 
   // ---- Calls at one copy. Write() and Read() return a token of the call. With this token,
-  // Released() tells whether the call was answered.
+  // Starts a call that appends `word` to the actor `key` on the replica `at`. Pass the returned
+  // token to Released() to find out whether the call has been answered.
   HoldToken Write(CopyId at, const std::string& key, const std::string& word, uint64_t sequence) {
     Copy& copy = copies.at(at);
     EXPECT_TRUE(copy.replica->Admit(CallKind::kMutating).ok());
@@ -264,7 +265,8 @@ class ReplicaCluster {
   std::deque<Sent> network;
   std::vector<Command> proposed;
   std::set<CopyId> cut_off;
-  // Copies whose program neither reads nor writes the fields `noLease` and `shortLease`.
+  // Replicas that act like an older version of troupe, which does not know the message fields
+  // `noLease` and `shortLease`.
   std::set<CopyId> older;
   size_t delivered = 0;  // How many messages have arrived.
   bool register_down = false;

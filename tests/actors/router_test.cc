@@ -123,8 +123,9 @@ TEST_F(RouterTest, IsAtRestWhenAllThatWaitedHasEnded) {
   EXPECT_EQ(arrived_.size(), 1u);
 }
 
-// If the types of a lost shard have no state, the shard is started again at once (P3.21). So a call
-// to a lost shard must not fail immediately.
+// A shard is lost when all its replicas are gone. If its actor types keep no state, the cluster
+// recreates the shard at once (P3.21). So a call to a lost shard must wait a little before it
+// fails.
 TEST_F(RouterTest, WaitsForALostShardThatBeginsAnew) {
   SetShards(ShardState::kLost, 0);
   Call(absl::Seconds(30));
@@ -135,8 +136,9 @@ TEST_F(RouterTest, WaitsForALostShardThatBeginsAnew) {
   EXPECT_EQ(arrived_.size(), 1u);
 }
 
-// The actor type has no stored state, so any node that hosts the type can run the call. This node
-// runs the call, because it has no link to the only other node.
+// A pool call goes to a stateless actor, so any node may run it. Here the local node runs it,
+// because the other node is unreachable. A new cluster map must not make the router send the
+// running call a second time.
 TEST_F(RouterTest, SendsAPoolCallThatRunsHereOnlyOnce) {
   for (int i = 0; i < 4; ++i) {
     Call(absl::Seconds(30), PoolKey(0));

@@ -31,8 +31,8 @@ struct Totals {
 
 uint32_t Draw(Random& random) { return static_cast<uint32_t>(random.Next() >> 16); }
 
-// How often each kind of step is drawn: kWander is for purely random walks, kFocus for walks that
-// begin with a prepared situation.
+// The relative weight of each kind of step (Act) when a random step is picked. kWander is for
+// purely random test runs, and kFocus for runs that begin with a scripted situation.
 constexpr int kWander[kActs] = {40, 1, 10, 14, 5, 24, 3,  10, 5, 3, 1, 8, 8, 3, 2,
                                 4,  2, 4,  3,  4, 14, 24, 2,  3, 8, 8, 3, 2, 14};
 constexpr int kFocus[kActs] = {12, 0, 12, 24, 2, 12, 1,  6, 6, 5,  1, 5, 4, 2, 2,
@@ -136,8 +136,8 @@ std::vector<Step> Prefix(Random& random, int which) {
       if (random.Below(2)) add(Act::kIsolate, 0, 1, 1), add(Act::kPartition, node, 0, ~0u);
       break;
     }
-    // The preferred primary comes back, and grants a lease to the present primary. This lease ends
-    // before the preferred primary is elected.
+    // The node that should normally be the shard's primary rejoins as a backup, and grants a read
+    // lease to the current primary. The lease expires before the rejoined node is elected.
     case 7: {
       uint32_t node = rejoin();
       for (uint32_t i = 0; i < 5; ++i) add(Act::kTick, i);

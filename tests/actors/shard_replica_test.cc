@@ -109,9 +109,9 @@ TEST(ShardReplica, BringsAllCopiesToTheNewPrimarysState) {
   EXPECT_EQ(cluster.Words(a, "both"), "x");
 }
 
-// Makes one backup differ from the new primary, and returns this backup. The old primary is fenced
-// (excluded) but does not know it yet, and writes to `key`. Only this backup gets the write.
-// `which` selects the backup, counted from 0.
+// Makes one backup differ from the new primary, and returns this backup. To do so, excludes the old
+// primary from the cluster without telling it, lets it write to `key`, and delivers the write only
+// to backup number `which` (counted from 0).
 CopyId WritesToOneBackup(ReplicaCluster& cluster, const std::string& key, int which) {
   const CopyId old = cluster.primary();
   cluster.FenceCopy(old);
@@ -172,9 +172,10 @@ TEST(ShardReplica, TakesAnActorOverWithAllThatIsKnownOfIt) {
   }
 }
 
-// A new primary collects reports from the other copies. One copy is fenced (excluded) after it has
-// sent its report, and comes back. In the next cluster map that the new primary gets, this copy is
-// a learner. So the primary must compare the copy's actors again.
+// A new primary asks the other replicas which actor versions they have. One replica answers, is
+// excluded from the cluster, and returns as a learner (a replica that must catch up). The primary
+// sees only the final cluster map. It must not trust the old answer, and must compare the replica's
+// actors again.
 TEST(ShardReplica, ComparesACopyAnewThatLeftWhileItCollected) {
   ReplicaCluster cluster(4, 4);
   const CopyId left = WritesToOneBackup(cluster, "a", 0);
@@ -404,15 +405,16 @@ TEST(ShardReplica, SendsHeartbeatsAtTheSameMomentsWheneverItsLastBatchWas) {
 
 // ---- Reads and leases
 
-// Reads at the primary, which asks for leases from then on.
+// Makes one read at the primary. A primary asks its backups for read leases only after it has had a
+// read.
 void BeginToRead(ReplicaCluster& cluster) {
   const HoldToken token = cluster.Read(cluster.primary(), "a");
   cluster.Run();
   ASSERT_TRUE(cluster.Released(cluster.primary(), token));
 }
 
-// Cuts the primary off, and fences it without proof of its death. Returns true if the next primary
-// serves at once.
+// Cuts the primary off and excludes it from the cluster, without proof that its process is dead.
+// Returns true if the next primary serves at once, without waiting for old leases to expire.
 bool FailsOverAtOnce(ReplicaCluster& cluster) {
   cluster.cut_off.insert(cluster.primary());
   cluster.FenceCopy(cluster.primary());
@@ -482,9 +484,9 @@ TEST(ShardReplica, KeepsLeasesWithAnOlderProgram) {
   }
 }
 
-// Runs long enough for the read leases to be renewed, then cuts the primary off and fences it.
-// Returns how long the next primary waits before it serves. Checks that by then the old primary may
-// no longer answer reads without asking the other copies.
+// Lets the primary renew its read leases, then cuts it off and excludes it from the cluster.
+// Returns how long the next primary waits before it serves. Checks that the old primary's leases
+// have expired by then.
 absl::Duration WaitForLeases(ReplicaCluster& cluster) {
   constexpr absl::Duration kStep = absl::Milliseconds(5);
   const ShardReplica& old = *cluster.Leader().replica;
@@ -594,8 +596,8 @@ TEST(ShardReplica, ReadsUnderLeaseWithoutAskingAnyone) {
   EXPECT_FALSE(out.confirm_read.has_value());
 }
 
-// Expects that the primary sends the answer with this token only after it can reach the register
-// (the replicated value that holds the cluster map) again.
+// `token` stands for an answer that the primary holds back. Expects that the primary releases the
+// answer only after it can reach the register (the store of the cluster map) again.
 void ExpectHeldUntilTheRegisterAnswers(ReplicaCluster& cluster, HoldToken token) {
   const CopyId primary = cluster.primary();
   cluster.Run();
@@ -720,8 +722,8 @@ TEST(ShardReplica, AConfirmationOfAnEarlierEpochDoesNotCount) {
 
 // ---- Learners, which are copies that still catch up
 
-// A learner (a copy that catches up) may have had the shard before. If an acknowledgement from that
-// time arrives late, it must not make the learner an in-sync copy.
+// A learner (a replica that is catching up) may have been a replica of this shard once before. A
+// delayed ack from that earlier time must not make the primary think that it has caught up.
 TEST(ShardReplica, AnAckOfAnEarlierRequestDoesNotBringALearnerIn) {
   ReplicaCluster cluster(4);
   const CopyId primary = cluster.primary(), learner = NotInSync(cluster);
@@ -840,8 +842,9 @@ TEST(ShardReplica, ReplacesWhatALearnerHoldsBeyondThePrimary) {
   EXPECT_EQ(cluster.Words(old, "only"), "-");
 }
 
-// The learner (a copy that catches up) has a write that was never answered. The snapshot must
-// remove that write, because the learner may become an in-sync copy before it gets another batch.
+// A former primary returns as a learner (a replica that must catch up), with a write that was never
+// committed. The new primary's snapshot alone must remove that write, because the learner may count
+// as in sync before it gets any later changes.
 TEST(ShardReplica, ReplacesWhatALearnerHoldsBeyondByTheSnapshotAlone) {
   ReplicaCluster cluster(3);
   const CopyId old = cluster.primary();

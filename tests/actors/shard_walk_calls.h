@@ -239,8 +239,8 @@ inline void ShardWalk::CheckStore(int node) {
   }
 }
 
-// If a copy reports that it has all batches up to the primary's newest one, both must have the same
-// versions of all actors.
+// `message` is an ack from the replica on `node`. If it acknowledges the primary's newest batch of
+// changes, checks that the replica and the primary have the same version of every actor.
 inline void ShardWalk::CheckSynced(int node, const ReplicaMessage& message) {
   const Ack& ack = std::get<Ack>(message.body);
   int leader = NodeOf(message.primary);

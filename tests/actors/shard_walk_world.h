@@ -465,8 +465,8 @@ inline void ShardWalk::Do(const Step& step) {
         command.replaces = entry.boot;
         command.types = register_->types;
         if (durable_) command.storage = {static_cast<uint64_t>(node) + 1, disks_[node].id};
-        // Sets the flag if the map still lists an earlier process of this node. The new process
-        // holds the lock on the data directory, which proves that the earlier process is dead.
+        // Says that this process holds the lock on the node's data directory, if the map still
+        // lists an earlier process of this node. The lock proves that the earlier process is dead.
         command.holds_data_lock = entry.nonce != command.nonce;
         commands_.push_back(command);
       } else if (entry.boot == n.boot && entry.state == NodeState::kFenced) {

@@ -93,8 +93,8 @@ TEST(TopicBook, SubscribesFromANumber) {
   EXPECT_EQ(*book.Subscribe(kAnn, std::nullopt), 15u);
   EXPECT_EQ(book.Find(kAnn)->serial, before);
   EXPECT_EQ(*book.Subscribe(kAnn, 4), 11u);
-  // The subscriber has asked for older messages again. So the subscription gets a new serial
-  // number. Otherwise the subscriber would ignore these messages as repeats.
+  // Ann has subscribed again from an earlier position. Her subscription must get a new serial
+  // number, or she would drop the re-sent messages as duplicates.
   EXPECT_GT(book.Find(kAnn)->serial, before);
   EXPECT_EQ(book.Find(kAnn)->missed, 7u);
   EXPECT_EQ(*book.Subscribe(kReader, 1000), 21u);

@@ -60,8 +60,8 @@ TEST(WatchTable, OfANewWatchTheRemovalOfTheOldOneTakesNothing) {
   WatchTable table;
   ASSERT_TRUE(table.Watch(Of(kX, 1)).ok());
   EXPECT_TRUE(table.End({0, 1}, Why::kErased, ""));
-  // The actor gets the notice in OnNotice(), and watches x again there. So the end of the first
-  // watch must not remove the second watch.
+  // The first watch of x has ended, and the actor watches x again while it handles that notice.
+  // Removing the first watch afterwards must leave the second one in place.
   ASSERT_TRUE(table.Watch(Of(kX, 2)).ok());
   table.Remove({0, 1});
   ASSERT_NE(table.Find(kX), nullptr);
@@ -141,7 +141,8 @@ TEST(WatchTable, IsBounded) {
   }
   EXPECT_FALSE(table.Watch(Of(kX, 1)).ok());
   EXPECT_LE(table.snapshot()->bytes(), kWatchesBytesMax);
-  // The tables are full. Still, the end of each watch can be recorded, though with a shorter text.
+  // Even in a full table, End() must succeed for every watch. It may shorten the 1000-byte text
+  // that explains why the watched actor ended.
   for (size_t i = 0; i < kWatchedMax; ++i) {
     EXPECT_TRUE(table.End({0, i}, Why::kErased, std::string(1000, 't')));
   }

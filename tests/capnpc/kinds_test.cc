@@ -224,8 +224,8 @@ TEST_F(GeneratedCode, AStreamIsOneForCapnProtoToo) {
   auto write = local.writeRequest();
   write.setAt(7);
   EXPECT_THAT(ErrorOf(troupe::AsTask(write.send())), ::testing::HasSubstr("a gap before byte 7"));
-  // A streaming caller does not wait for each answer. So after a failed call, all later calls are
-  // refused.
+  // Once a streaming call has failed, all later calls fail with the same error. That is how the
+  // caller learns of the error, since it does not wait for each streaming call's answer.
   EXPECT_THAT(ErrorOf(troupe::AsTask(local.nothingRequest().send().ignoreResult())),
               ::testing::HasSubstr("a gap before byte 7"));
 }

@@ -181,8 +181,8 @@ void ChaosRun::LookForTroubles() {
   if (options_.soak) spared_memory_.push_back(cluster_.MemoryOf(0));
 }
 
-// Checks the memory of the node that was never killed. After a third of the run, the node is warmed
-// up. From then on, its memory must not grow, except for what allocators and large calls need.
+// Checks for memory leaks in the node that was never killed. The first third of the run is warm-up.
+// After that, the node's memory may grow only by a margin for the allocator and for large calls.
 void ChaosRun::JudgeGrowth() {
   constexpr size_t kSlack = 48u << 20;
   auto median = [this](size_t begin, size_t end) {

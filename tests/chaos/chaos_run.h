@@ -93,8 +93,8 @@ class ChaosRun {
   FaultDeck deck_;
   Random random_;
   ChaosFindings findings_;
-  // Since this time the clients have reached a majority of the nodes without a break. Infinite
-  // future if they do not reach a majority now.
+  // The time since which the clients have been able to reach a majority of the nodes. It is
+  // InfiniteFuture() while they cannot.
   absl::Time served_since_ = absl::InfiniteFuture();
   // The memory of the node that is never killed, measured every second.
   std::vector<size_t> spared_memory_;

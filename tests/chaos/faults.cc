@@ -153,8 +153,8 @@ Fault FaultDeck::Make(const std::string& kind, size_t node) {
   if (kind == "cut-clients") out = ClientsCutOff();
   if (kind == "delay" || kind == "loss" || kind == "reorder") out = Weather(kind, 1);
   out.kind = kind;
-  // Partition() sets leaves_majority itself, because only Partition() knows on which side the
-  // clients are.
+  // Assumes that a fault which is not confined to one node may cut the clients off from a majority
+  // of the nodes. Partitions are the exception: Partition() has already set the flag exactly.
   if (Find(kind)->harm != Harm::kNode && kind != "partition") out.leaves_majority = false;
   return out;
 }

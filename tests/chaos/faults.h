@@ -74,8 +74,8 @@ class FaultDeck {
   absl::Duration Between(double least_seconds, double most_seconds);
   Nodes ShuffledNodes();
   std::string Names(const Nodes& computers) const;
-  // Returns the number of the computer on which the clients run. It follows the numbers of the
-  // nodes.
+  // Returns the index of the computer on which the clients run. The nodes have the indexes 0 to
+  // size() - 1, and the clients have the next one.
   size_t clients() const { return cluster_.size(); }
   bool Has(const char* kind) const;
 

@@ -35,9 +35,9 @@ void Put(const char* path, const std::string& text) {
 std::string BecomePrivate() {
   const uid_t user = geteuid();
   const gid_t group = getegid();
-  // Later, this process visits other network namespaces and returns to its own. Without root, it
-  // can return only if its own network namespace belongs to its user namespace. So it also gets a
-  // new network namespace.
+  // Without root, also creates a network namespace. The process later enters other network
+  // namespaces and must switch back. The kernel allows that only if the process's user namespace
+  // owns the namespace that it switches back to.
   if (unshare(CLONE_NEWNS | (user == 0 ? 0 : CLONE_NEWUSER | CLONE_NEWNET)) != 0) {
     return absl::StrCat("cannot make a mount namespace: ", std::strerror(errno));
   }

@@ -152,9 +152,9 @@ absl::Duration LoopbackProxy::Pause() {
   if (!datagrams_.empty()) out = std::min(out, datagrams_.top().due - now);
   for (const auto& connection : connections_) {
     for (const Direction* way : {&connection.there, &connection.back}) {
-      // Data that is already due does not shorten the pause. Such data is held back because its
-      // receiver does not read, or because a rule stops the link. Run() tries again after the
-      // pause.
+      // Sleeps until the next chunk is due, but ignores overdue chunks, to avoid a busy loop. An
+      // overdue chunk is stuck because its receiver does not read or its link is cut. Run() tries
+      // it again after the sleep.
       if (!way->chunks.empty() && way->chunks.front().due > now) {
         out = std::min(out, way->chunks.front().due - now);
       }
@@ -258,7 +258,8 @@ void LoopbackProxy::TakeDatagrams(size_t node) {
     socklen_t length = sizeof source;
     const ssize_t size = recvfrom(sockets_[node], bytes, sizeof bytes, 0,
                                   reinterpret_cast<sockaddr*>(&source), &length);
-    // This error concerns an earlier datagram, whose receiver has ended.
+    // ECONNREFUSED only means that a datagram sent earlier from this socket found no receiver. So
+    // we keep reading.
     if (size < 0 && errno == ECONNREFUSED) continue;
     if (size < 0) return;
     const size_t from = ComputerOf(source);

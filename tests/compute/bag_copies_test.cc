@@ -90,8 +90,9 @@ class BagHoarders : public BagBookTest {
  protected:
   enum class Trick { kKeeps, kLeaves, kReturns, kTakesLate, kCount };
 
-  // Simulates one second. The hoarders, workers that take tasks but never run them, ask for tasks
-  // before and after `honest` runs the honest workers. With kTakesLate, they ask only afterwards.
+  // Simulates one second. Hoarder i is a worker that takes tasks but never runs them, in the way
+  // that tricks[i] says. The callback `honest` runs the well-behaved workers. Hoarders ask for
+  // tasks before and after this callback; with kTakesLate, only after it.
   void Step(const std::vector<Trick>& tricks, const std::function<void()>& honest) {
     now_ += absl::Seconds(1);
     const auto name = [](size_t i) { return "hoarder" + std::to_string(i); };

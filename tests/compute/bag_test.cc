@@ -154,8 +154,9 @@ TEST(BagSim, EndsIdleChildProcesses) {
   }
 }
 
-// Erase() takes the bag off the list of jobs, from which nodes learn about work, and Add() puts it
-// on the list again. If the removal arrived last, the nodes would never hear of the new bag.
+// Nodes find bags of tasks through a list of jobs. Erasing a bag removes it from the list, and
+// refilling the bag adds it again. These two updates must apply in order, even if a node dies.
+// Otherwise the new bag would be missing from the list, and never run.
 TEST(BagSim, RunsABagThatIsOpenedAgainAtOnceAlsoIfANodeDies) {
   for (const uint64_t seed : SeedsOr(1, 3)) {
     SCOPED_TRACE(seed);

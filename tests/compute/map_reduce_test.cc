@@ -349,7 +349,8 @@ TEST(MapReduceFaults, ADeathInTheShuffleRepeatsOnlyTheMapsOfTheDeadNode) {
       EXPECT_FALSE(reduced.contains(name.index)) << "a finished reduce task ran again";
       if (report.made) reduced.insert(name.index);
     }
-    // Nothing runs again if the reduce tasks had already read all that they needed.
+    // Either all map tasks of the dead node ran again, or none did. None does if the reduce tasks
+    // had read all map output before the node died.
     if (!repeated.empty()) {
       EXPECT_EQ(repeated, of_dead_node);
     }

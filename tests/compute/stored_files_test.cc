@@ -35,7 +35,8 @@ TEST(StoredFilesSim, NobodyCanAddAPartToAnEmptyFile) {
   EXPECT_EQ(cluster.Await(files.Get("empty")).size(), 0u);
 }
 
-// Says that each file has 4 bytes. The file "long" has 3 + 3 bytes, and "huge" has 2^64 + 4.
+// A fake that reports inconsistent sizes. It says that every file has 4 bytes, but the file's parts
+// add up to 3 + 3 bytes for "long", and to 2^64 + 4 bytes for any other name.
 class LyingFilesActor final : public StoredFiles::Actor {
   Task<void> Find(std::string name, StoredFiles::FindResults::Builder out) override {
     out.initFile().setSize(4);

@@ -14,9 +14,10 @@ void Meet(Rank& me) {
   }
 }
 
-// Kills a node and pauses the coordinator, which delays the cluster map that excludes the dead
-// node. The actor that manages the team often has no copy on these two of the seven nodes, so it
-// keeps working with the old map. The team must still restart only once.
+// One dead node must restart the team of parallel ranks only once, even if the cluster map still
+// lists the node for a while. The test pauses the coordinator to delay the new map. With seven
+// nodes, the actor that manages the team often has no replica on the dead or the paused node, so it
+// keeps running with the outdated map.
 TEST(TeamRestart, OneKillCausesOneRestartEvenIfTheMapIsLate) {
   for (const std::string victim : {"b", "c", "d", "e", "f", "g"}) {
     TeamWorld world(Meet, {.nodes = {"a", "b", "c", "d", "e", "f", "g"}});

@@ -1,6 +1,7 @@
-// Fuzzes the records that a node finds on its disk for one shard. The input has two pieces for each
-// record: the end of the key, and the value. The node must either refuse the records with an error
-// that says why, or load them and then work with them.
+// Fuzzes the records that a node finds on its disk for one shard. For each record, the input has
+// two length-prefixed strings: the key (without the prefix that the node scans for) and the value.
+// The node must either refuse the records with an error that says why, or load them and then work
+// with them.
 #include "fuzz.h"
 #include "troupe/actors/replication/shard_journal.h"
 #include "troupe/actors/replication/shard_replica.h"

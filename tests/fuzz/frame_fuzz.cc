@@ -49,8 +49,8 @@ class FixedStream final : public kj::AsyncIoStream {
 class BusyWorker {
  public:
   BusyWorker() {
-    // Measures the load once more than kBusyPeriods. The first measurement does not count, because
-    // the worker sees the other nodes for the first time.
+    // A worker asks other nodes for their loads after kBusyPeriods busy measurements. We need one
+    // more, because the balancer uses the first measurement only to discover the other nodes.
     for (int i = 0; i <= LoadBalance::kBusyPeriods; ++i) Measure();
   }
 

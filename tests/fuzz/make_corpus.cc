@@ -313,7 +313,8 @@ void WriteDisk(Corpus& corpus) {
 
 // ---- Whole nodes.
 
-// Returns a frame in the format of node_fuzz.cc.
+// Returns a frame as node_fuzz.cc reads it: one byte for the kind, then the header and the payload,
+// each preceded by its length.
 Text Short(uint16_t kind, const Text& header, const Text& payload = "") {
   return Text(1, static_cast<char>(kind)) + Piece(header) + Piece(payload);
 }

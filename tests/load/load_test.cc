@@ -217,8 +217,8 @@ TEST_F(LoadTest, IdleAndBusyConnectionsFit) {
   if (connections < wanted) {
     fprintf(stderr, "only %zu connections: %zu descriptors\n", connections, files_);
   }
-  // A client object opens two connections: one to the address that it was given, and one to the
-  // node in the map.
+  // Half as many clients as connections, because each Client opens two: one to the address that it
+  // was given, and one to the node that it then finds in the cluster map.
   const size_t idle = connections / 2;
   const size_t busy = connections / 10;
   const size_t memory_before = MostMemory();

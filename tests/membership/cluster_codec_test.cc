@@ -102,7 +102,8 @@ TEST(ClusterCodec, RefusesWhatNoStateIs) {
   };
   auto invalid = absl::StatusCode::kInvalidArgument;
   EXPECT_EQ(code([](Builder b) { b.setVersion(0); }), invalid);
-  // A node's boot number is never higher than the map version, and node c has the boot number 3.
+  // A map whose version is lower than a node's boot number (the id of its process) is invalid. Node
+  // c has the boot number 3, so the decoder must reject version 2.
   EXPECT_EQ(code([](Builder b) { b.setVersion(2); }), invalid);
   EXPECT_EQ(code([](Builder b) { b.initVoters(0); }), invalid);
   EXPECT_EQ(code([](Builder b) { b.initVoters(kVotersMax + 1); }), invalid);

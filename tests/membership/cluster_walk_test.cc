@@ -107,15 +107,15 @@ class CommandWalk {
     }
   }
 
-  // Returns the state that shard `old` must not have after a node was fenced (excluded): ACTIVE if
-  // the shard was LOST, and LOST otherwise.
+  // Excluding (fencing) a node must not change whether a shard is LOST. So this function returns
+  // the forbidden new state: ACTIVE if the shard was LOST before (`old`), and LOST otherwise.
   static ShardState Lost(const ShardEntry& old) {
     return old.state == ShardState::kLost ? ShardState::kActive : ShardState::kLost;
   }
 
-  // Checks that no answered call is forgotten. If fewer than min_isr copies are in sync now, every
-  // copy that was in the ISR (in-sync copies) or in the ELR (other copies that may become the
-  // primary) must still be in one of the two sets. Copies on nodes that have left are exempt.
+  // Checks that the map keeps track of the replicas that have all answered writes. These are the
+  // ISR (in-sync replicas) and the ELR (other replicas that may become the primary). While the ISR
+  // is smaller than min_isr, no replica may drop out of both sets, unless its node has left.
   void CheckNothingForgotten(ShardId id, const ShardEntry& old, const ShardEntry& now,
                              const Command& command) {
     if (std::holds_alternative<DeclareLost>(command)) return;

@@ -93,8 +93,8 @@ TEST(Coordinator, GathersWhatComesWhileAProposalIsUnderWay) {
   }
   bench.Run(std::move(first));
   EXPECT_THAT(bench.answers, SizeIs(20));
-  // The first proposal needs the messages prepare, accept and tell. The second proposal needs only
-  // accept and tell. Each message goes to three voters.
+  // Five broadcasts to three voters each. The first proposal needs prepare, accept and the
+  // announcement of the chosen value. The second proposal skips prepare.
   EXPECT_LE(bench.requests, 4 * 3 + 3);
 }
 

@@ -385,8 +385,8 @@ TEST(NextGeneration, KeepsDurableCopiesOnTheDiskOfAFounderThatWasRestarted) {
   }
 }
 
-// Each node starts with a copy of its data directory. The copy was made after the last start of the
-// original node, so the durable shards in the copy are valid.
+// Each node starts from a duplicate of its data directory. The duplicate was made after the
+// original node's last start, so the shard replicas in it are still valid and must be kept.
 TEST(CopiedDisks, GoOnWithTheDurableCopiesThatWereOnTheOriginals) {
   const ClusterState before = DurableCluster(3, 4);
   std::vector<Remains> survivors;

@@ -132,8 +132,8 @@ TEST(GossipCodec, MoreThanADatagramIsNotLookedAt) {
   EXPECT_FALSE(DecodeDatagram(Encode(datagram)).ok());
 }
 
-// Empty structs take no bytes, so a limit on the message size does not stop this list. The decoder
-// must also limit the number of structs.
+// A list of millions of empty structs takes no bytes, so it passes any limit on the message size.
+// The decoder must therefore also limit the number of structs.
 TEST(GossipCodec, AnEmptyListOfMillionsIsRejected) {
   std::vector<std::byte> bytes = Encode(GossipDatagram{SomeHeader(), GossipOnly{}, {}});
   // Finds the word that holds the length of the updates list, and replaces the length 0 by half a

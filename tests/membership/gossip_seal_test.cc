@@ -128,8 +128,8 @@ TEST(GossipSeal, WithAKeyRefusesThePlainAndWithoutOneTheSealed) {
   EXPECT_TRUE(Opens(without, Plain()));
 }
 
-// An operator changes the setting on one node after the other. So nodes whose settings are one step
-// apart must understand each other.
+// An operator turns encryption on in steps (off, kAccept, kSend, required), one node at a time. So
+// nodes at neighbouring steps must be able to read each other's messages.
 TEST(GossipSeal, AClusterGoesOverToEncryptionStepByStep) {
   auto none = SealOf({}, 1);
   auto accept = SealOf({1}, 2, GossipSecrecy::kAccept);

@@ -380,7 +380,8 @@ TEST_P(Death, SoonAfterAReturnIsSeenAsFast) {
   FoundThree(world);
   world.Kill("b");
   world.world().RunFor(
-      // Depending on the seed, the restart comes between two dials or during a dial.
+      // Depending on the random seed, b restarts while the other nodes are trying to reconnect to
+      // it, or between two of their attempts.
       absl::Milliseconds(100 + 13 * seed() % 600));
   world.Restart("b");
   ASSERT_TRUE(world.Until(
@@ -885,8 +886,9 @@ void StartCopyOfB(MembershipWorld& world) {
   world.Start("copy", options);
 }
 
-// The copy has the name, the storage id and the nonce of the running node b, but not the lock on
-// b's data directory. So the copy must not replace b.
+// A second process starts from a duplicate of the data directory of node b, while b still runs. It
+// has b's name and ids, but not the file lock on b's own directory, which would prove that b is
+// dead. So it must not replace b.
 TEST_P(MembershipSim, ACopiedDirectoryStartedBesideTheOriginalReplacesNobody) {
   MembershipWorld world(seed(), {}, Disks::kKept);
   FoundThree(world);

@@ -26,8 +26,8 @@ class Duel {
     }
   }
 
-  // Voters b and c confirm the current value again and again. After 1 s, voter a, the coordinator,
-  // confirms the value once. Returns how long that takes voter a.
+  // Returns how long the coordinator, voter a, needs for one proposal under contention. Voters b
+  // and c propose the current value again and again, and voter a starts its proposal after 1 s.
   absl::Duration TimeOfCoordinator() {
     const absl::Time begins = now_ + absl::Seconds(1);
     const absl::Time ends = begins + absl::Seconds(5);

@@ -98,8 +98,8 @@ TEST(RegisterProposer, NeedsOneRoundTripWithTheKeptBallot) {
   auto first = cluster.Do(proposer, Rejoin("d", 40, 0));
   ASSERT_TRUE(first.ok()) << first.status();
   EXPECT_EQ((*first)->version, 4u);
-  // Two exchanges: prepare and accept. The proposer does not write the old value back in between,
-  // because the voters already know that this value was chosen.
+  // Two round trips: prepare and accept. The proposer need not first have the old value accepted
+  // again, because the voters' replies say that this value is already chosen.
   EXPECT_EQ(cluster.rounds, 2);
   auto second = cluster.Do(proposer, Rejoin("e", 41, 0));
   ASSERT_TRUE(second.ok());
@@ -261,7 +261,8 @@ TEST(RegisterAcceptor, ForgetsInANewerGenerationAndKeepsWhatItPromisedThere) {
   EXPECT_TRUE(acceptor.VotesIn(2));
   const Ballot ballot{3, "q", {2, 2}};
   acceptor.Step(PrepareRequest{ballot, 0});
-  // The process dies before its disk has the map of generation 2.
+  // Simulates a crash and restart. The disk has the voter's promise for generation 2, but still the
+  // cluster map of generation 1. The promise must survive.
   auto stored = DecodeStoredAcceptor(Encode(StoredAcceptor{{"v", {1, 1}}, acceptor.state()}));
   ASSERT_TRUE(stored.ok()) << stored.status();
   RegisterAcceptor again(stored->state);

@@ -55,8 +55,8 @@ TEST(RegisterSim, AllThatIsChosenIsOneChainAndGoesOnAfterHealing) {
   EXPECT_GT(result.kept, result.steps / 1000);
 }
 
-// Checks that the simulation detects a voter or proposer that breaks a rule (`mutation`). Steps
-// that this took with the seeds 1 to 6:
+// Injects a bug (`mutation`) into the voters or proposers, and checks that the simulation finds it.
+// Returns the number of steps needed. Measured with the seeds 1 to 6:
 //   kPromiseNotKept  3,000 to 53,000
 //   kAmnesia         5,000 to 284,000
 //   kBuildOnUnchosen 13,000 to 185,000

@@ -367,8 +367,8 @@ inline void RegisterWorld::Step() {
   }
 }
 
-// Returns true if each set of voters in any value still has a live majority. Without such a
-// majority nobody can know which value was chosen, so the register cannot make progress.
+// Returns true if, for every value so far, a majority of each set of voters in that value is still
+// alive. Otherwise nobody can find out which value was chosen, and no progress is possible.
 inline bool RegisterWorld::EveryQuorumLives() const {
   auto lives = [&](const std::vector<VoterId>& set) {
     auto up = std::count_if(set.begin(), set.end(),

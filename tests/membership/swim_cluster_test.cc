@@ -115,7 +115,8 @@ class Net {
     }
     return true;
   }
-  // Returns "observer>subject" for each notice of kind `kind`.
+  // Returns one string for each event of kind `kind` that a node has logged. "a>b" means that node
+  // a logged the event about member b.
   std::vector<std::string> Said(Kind kind) const {
     std::vector<std::string> said;
     for (const auto& [name, node] : nodes_) {

@@ -27,8 +27,8 @@ class SwimProbe : public SwimFixture {
     for (const auto& [to, request] : SentBodies<PingReq>()) helpers.push_back(to);
     return helpers;
   }
-  // Raises the health score by `points`. To do so, reports local send failures, far enough apart
-  // that each of them counts.
+  // Raises the node's local health score (higher is worse) by `points`. It reports one failed send
+  // per point, one probe interval apart so that each failure counts.
   void Raise(int points) {
     for (int i = 0; i < points; ++i) {
       now += kInterval;

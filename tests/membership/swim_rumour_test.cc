@@ -206,9 +206,9 @@ TEST_F(SwimRumour, AliveReplayedAfterDeathDoesNotResurrect) {
   EXPECT_THAT(Noticed(Kind::kJoined), ElementsAre("a", "a"));
 }
 
-// An accusation can name a higher incarnation of a member than Swim knows. Then Swim must store
-// this incarnation, so that a later rumour that the member is alive in the same incarnation does
-// not clear the member.
+// If an accusation names a higher incarnation number than Swim has stored for the member, Swim must
+// store the higher number. Otherwise an "alive" rumour with that same number would wrongly count as
+// a refutation.
 TEST_F(SwimRumour, AccusationOfAHigherIncarnationRaisesWhatIsStored) {
   Hear({Alive("a", 1), Alive("b", 1)});
   Hear({Suspect("a", 1, "x")});

@@ -26,8 +26,8 @@ absl::Duration LeastSuspicion(int n) {
   SwimOptions options;
   return options.probe_interval * options.suspicion_mult * std::max(1.0, std::log10(n));
 }
-// A rumour must reach all members within this time: three times the average number of rounds with a
-// fanout of 3.
+// Returns the time within which a rumour must reach all n members. It allows three times as many
+// gossip rounds as are needed on average when each node tells 3 others per round.
 absl::Duration SpreadBound(int n) { return Round() * (6 + 3 * std::log2(n)); }
 // All members must know of a death within this time. It includes the time for the probe, for a
 // suspicion that nobody else confirms, and for spreading the news.

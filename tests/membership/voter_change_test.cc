@@ -221,8 +221,8 @@ TEST(VoterChange, ThatBindsThePresentVotersFirstIsFoundOut) {
   EXPECT_GT(CountStuck({"a", "b"}, Order::kAtOnce), 0);
 }
 
-// Shows why a change to a single voter must go through an intermediate set that includes this new
-// voter (OnTheWayTo in placement.cc).
+// Changing the voters directly from {a, b, c} to {d} can get stuck if one disk is lost. That is why
+// the cluster makes such a change in several steps (OnTheWayTo in placement.cc).
 TEST(VoterChange, ToOneVoterNeedsASetOfWhichItIsOne) {
   EXPECT_GT(CountStuck({"abc", "d"}, Order::kNewSetFirst), 0);
 }

@@ -31,7 +31,7 @@ using ::testing::StartsWith;
 
 constexpr char kHttpToken[] = "0123456789abcdef-reader";
 
-// A TCP connection whose reads end after ten seconds.
+// A TCP connection with a read timeout of ten seconds.
 class Socket {
  public:
   explicit Socket(const std::string& address) : fd_(::socket(AF_INET, SOCK_STREAM, 0)) {

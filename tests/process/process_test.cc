@@ -195,8 +195,8 @@ TEST_F(ProcessTest, AHangupEndsNobody) {
   StopAndCheck();
 }
 
-// Two of the three nodes are killed. The third node may have the only copies that are left, and
-// cannot hand them over without a majority of the voters. So it ends only at the second SIGTERM.
+// Two of the three nodes are killed, and the third gets SIGTERM. It may hold the last replicas, and
+// without a quorum it cannot move them elsewhere. So it must keep running until a second SIGTERM.
 TEST_F(ProcessTest, ToldToEndWithoutAQuorumItGoesOnUntilItIsToldAgain) {
   ASSERT_TRUE(RunUntil([&] { return IsStable(); }));
   cluster_->Kill(IndexOf("n1"), SIGKILL);

@@ -174,8 +174,8 @@ TEST_F(SimRecordCrashTest, WhatIsResolvedIsKept) {
 TEST_F(SimRecordCrashTest, AFailingDiskLeavesAPrefixAndRejectsForGood) {
   std::array<int, kWrites + 1> kept{};
   for (int round = 0; round < 200; ++round) {
-    // While the disk does this first write, the writes of WriteFrom() wait. The disk then does all
-    // of them together.
+    // This first write keeps the disk busy, so the writes of WriteFrom() queue up behind it. The
+    // disk then writes them as one batch.
     Pending<void> first(Put("x", ""));
     WriteFrom(host("a"), "c");
     ASSERT_TRUE(world_.RunUntil([&]() { return first.done(); }, kSoon));

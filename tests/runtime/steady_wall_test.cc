@@ -1,5 +1,5 @@
-// Tests of SteadyWall: it follows when the computer's clock is set to a new time, but not when that
-// clock is wrong for a moment.
+// Tests of SteadyWall, a filtered wall clock: it follows a lasting change of the computer's clock,
+// but ignores a brief jump.
 #include "troupe/runtime/steady_wall.h"
 
 #include <gtest/gtest.h>

@@ -328,7 +328,8 @@ TEST(UvMachine, AThreadWithoutFileDescriptorsThrowsAtItsStart) {
   rlimit before;
   ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
   KJ_DEFER(::setrlimit(RLIMIT_NOFILE, &before));
-  // Tries each number of free descriptors, until the thread has enough.
+  // Raises the limit of open files by one at a time, until StartThread() succeeds. With too few
+  // file descriptors, StartThread() must throw, not crash.
   const int first_free = ::dup(0);
   ::close(first_free);
   for (rlim_t spare = 0;; ++spare) {

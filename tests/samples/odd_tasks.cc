@@ -53,7 +53,8 @@ void RunTasksThatAllCrash(Rank& me) {
   me.SetResult(absl::StrCat(me.Wait(bag.Failed()).size(), " failed"));
 }
 
-// Erases the blob, and returns a new one with the old bytes, task.common() and the name of the bag.
+// Erases the blob. Returns a new blob that contains the old blob's bytes, followed by task.common()
+// and the name of the task's bag.
 Blob Append(TaskContext& task, Blob blob) {
   const std::string text(task.Wait(task.blobs().Get(blob)).text());
   task.Wait(task.blobs().Erase(blob));

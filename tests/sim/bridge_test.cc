@@ -59,8 +59,9 @@ TEST_P(BridgeTest, AShardGetsLearnersThatItsPrimaryReaches) {
   EXPECT_EQ(value, 2u);
 }
 
-// The coordinator reaches only one of the other voters, but this one voter reaches all nodes.
-// Through it, gossip still shows the coordinator and the other voters to each other as alive.
+// The coordinator reaches only one of the other voters, and that voter reaches all nodes. Gossip
+// passes through that voter, so no node is declared dead although the coordinator is cut off from
+// most voters.
 TEST_P(BridgeTest, ANodeThatDiesIsReplacedThoughTheCoordinatorReachesNoMajorityOfTheVoters) {
   Start({"a", "b", "c", "d", "e", "f"});
   const ClusterState map = *cluster_->NewestMap();

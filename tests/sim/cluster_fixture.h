@@ -42,7 +42,7 @@ class ClusterFixture : public ::testing::TestWithParam<uint64_t> {
     return text;
   }
 
-  // Returns the call records that the primary keeps of calls to `actor`.
+  // Returns the table in which the primary records the calls to `actor`, to detect repeated calls.
   const RecordTable& RecordsOf(const ActorId& actor) {
     const RecordTable* records = nullptr;
     cluster_->node(cluster_->PrimaryOf(actor)).ForEachReplica([&](const ShardReplica& replica) {

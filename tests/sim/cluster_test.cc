@@ -50,8 +50,9 @@ TEST_P(ClusterTest, KillOfTheCoordinatorLosesAndDoublesNothing) {
   StopAndCheck(traffic);
 }
 
-// In this test, voters keep their votes only in memory, so each restart loses the vote of one node.
-// A majority of the votes remains if each node is restarted only after the previous one is ready.
+// In this test, voters keep their votes (their replicas of the cluster map) only in memory, so a
+// restart erases that node's vote. The test restarts a node only after the previous one is ready
+// again. So a majority of the votes always remains, and the cluster map must survive.
 TEST_P(ClusterTest, RestartsOneByOneThatWaitForReadyNeverLoseTheRegister) {
   Start({"a", "b", "c"});
   for (int round = 0; round < 6; ++round) {
@@ -222,8 +223,8 @@ TEST_P(ClusterTest, AnOldPrimaryOnTheMinoritySideAnswersNothing) {
   StopAndCheck(traffic);
 }
 
-// The primary reaches only one other node, which is not a voter. Through this node, gossip still
-// shows the primary as alive, but the voters must replace it.
+// The primary reaches only one other node, which is not a voter. Gossip passes through that node,
+// so the primary still looks alive. The voters must nevertheless choose a new primary.
 TEST_P(ClusterTest, APrimaryThatReachesNoMajorityIsReplacedThoughAnotherReachesIt) {
   Start({"a", "b", "c", "d", "e", "f", "g"});
   const auto map = cluster_->NewestMap();
@@ -249,7 +250,8 @@ TEST_P(ClusterTest, APrimaryThatReachesNoMajorityIsReplacedThoughAnotherReachesI
   EXPECT_EQ(Add(key), 2u);
 }
 
-// On a busy computer, a node may get no answer from the voters for a second or two.
+// On a busy computer, a node may get no answer from the voters for a second or two. With slower
+// failure detection (LanProfile()), the node must tolerate such a gap.
 TEST_P(ClusterTest, ASlowerProfileGivesANodeThatReachesNoMajorityMoreTime) {
   auto options = Options();
   options.node.membership.swim = LanProfile();
@@ -436,7 +438,8 @@ TEST_P(ClusterTest, AStateThatIsTooLargeUndoesItsTurnAndSaysSo) {
 
 TEST_P(ClusterTest, AnActorWithManyLargeResultsStillReachesANewCopy) {
   Start({"a", "b", "c"});
-  // As long as this call is open, actors keep the records of all later calls of this client.
+  // This call never ends. Actors drop a client's call records only up to its oldest open call, so
+  // they must keep the records, and the large results, of all the calls below.
   auto never = client_->Get<Counter>("y").neverRequest().send();
   for (int i = 0; i < 300; ++i) {
     auto request = client_->Get<Counter>("x").bigRequest();

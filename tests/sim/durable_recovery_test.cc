@@ -1,5 +1,5 @@
-// Tests of durable types after an operator has given up a cluster or the state of a shard. The old
-// records on disk must be deleted, and must not block any node.
+// Tests of durable actor types after an operator has declared a cluster or a shard's state lost.
+// Nodes must delete the old records on their disks, and these records must not block any node.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -114,8 +114,8 @@ TEST_P(DiskTest, TypesInMemoryAreLostWithAllNodesAndDurableOnesBesideThemAreNot)
   EXPECT_THAT(error, HasSubstr("StateLost"));
 }
 
-// Only two of the three nodes restart. Since their restart, they have not heard from the third
-// node, so gossip cannot notice that the third node is silent.
+// All three nodes lose power, and only b and c restart. Their new processes have never heard from
+// node a, so gossip cannot detect that a went silent. They must still serve calls within 2 s.
 TEST_P(DiskTest, OfAllNodesButOneAreEnoughAfterALossOfPower) {
   Start({"a", "b", "c"});
   std::vector<std::string> keys;
@@ -223,8 +223,9 @@ TEST_P(DiskTest, ThatIsFullIsDoneWithoutByShardsThatOweItNothing) {
   for (const auto& key : keys) EXPECT_NE(PrimaryOf(key), "a") << key;
 }
 
-// The disks of the backups become full while the shard is idle. An idle shard has no heartbeats of
-// its own that could report this. Its primary must still refuse the very first change.
+// The disks of the backups become full while the shard is idle. An idle shard sends no heartbeats,
+// so the primary cannot learn of the full disks that way. It must still refuse the very first write
+// to the shard.
 TEST_P(DiskTest, ThatFillAtTheBackupsOfAnIdleShardRefuseItsFirstChange) {
   Start({"a", "b", "c"});
   EXPECT_EQ(Deposit("x", 1), 1u);

@@ -12,8 +12,8 @@ namespace troupe {
 namespace {
 
 constexpr int kActors = 60;  // The number of calling actors, and of called actors.
-// There are four callers for each calling actor, so that calls wait at the actors, and methods
-// begin while shards move.
+// Four callers share each of the kActors calling actors. So calls queue up at these actors, and
+// queued methods start while their shards are being moved.
 constexpr int kCallers = 240;
 
 class HandoverTest : public ClusterFixture {
@@ -44,8 +44,8 @@ class HandoverTest : public ClusterFixture {
     EXPECT_TRUE(cluster_->RunUntil([&] { return !cluster_->has("b"); })) << cluster_->Describe();
     return Now() - began;
   }
-  // Calls `add` again after each answer. The answer is the number of calls that the actor has run,
-  // which shows that the calls run once each, and in the order in which they were made.
+  // Calls `add` in a loop until stop_ is set. `add` must increment the counter `key` and return its
+  // new value. Expects that the n-th call returns n, which shows that calls run once and in order.
   void KeepAdding(const std::string& key, std::function<Task<uint64_t>()> add) {
     if (stop_) return;
     ++open_;
@@ -199,7 +199,8 @@ TEST_P(HandoverTest, OfANodeWithOneLongTurnAfterAnotherEndsInTime) {
                                    ::testing::HasSubstr("addLater"))));
 }
 
-// Each method makes its call after a second, when the shard that it calls may be closed for a move.
+// Each method waits for a second and then calls another actor. By then, that actor's shard may have
+// stopped accepting calls because it is being moved.
 TEST_P(HandoverTest, OfShardsWhoseSlowMethodsCallEachOtherEndsInTime) {
   constexpr int kSlowActors = 200;
   auto options = Options();

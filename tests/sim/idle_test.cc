@@ -109,8 +109,8 @@ TEST_P(IdleTest, ASilentCopyOfAnIdleShardLeavesTheInSyncCopies) {
   EXPECT_TRUE(NoticesACutWithin(absl::Milliseconds(450))) << cluster_->Describe();
 }
 
-// Here workers do not tell their idle primaries that a node is silent, and the cut goes unnoticed.
-// This shows that idle shards send no heartbeats of their own.
+// An idle shard sends no heartbeats. It relies on its worker (event loop) to report silent nodes.
+// This test switches these reports off, and expects that a network cut then goes unnoticed.
 TEST_P(IdleTest, OnlyTheWorkersHeartbeatsFindASilentCopyOfAnIdleShard) {
   static const ReplicaMutations mutations{.rest_undisturbed = true};
   StartResting(mutations);

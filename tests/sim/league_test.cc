@@ -150,8 +150,8 @@ TEST_P(LeagueTest, OneActorIsCalledByManyMoreThanItRemembers) {
       << "only the entries for the callers' shards may be left";
 }
 
-// The one-way call to the lost shard is not refused. It waits until an operator decides what
-// happens to the shard.
+// A player makes a one-way call to an actor whose shard has lost all its copies. This call must not
+// be refused. It waits until an operator decides what happens to the shard.
 TEST_P(LeagueTest, WhatIsToldALostShardWaitsAndKeepsNoRecordsElsewhere) {
   auto options = Options();
   options.config = {.replicas = 1, .min_isr_setting = 1, .shards = 16};

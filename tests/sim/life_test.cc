@@ -185,8 +185,8 @@ TEST_P(LifeTest, OnDeactivateThatNeverEndsIsCutShortAndChangesNothing) {
 
 TEST_P(LifeTest, OnDeactivateIsCutShortThoughAMarkArrivesMeanwhile) {
   office_.never_deactivates.insert("x");
-  // When z is activated, it calls x. One second later, z sends x its mark, which says that z will
-  // never repeat the call.
+  // When z is activated, it calls x. One second later, z tells x that it will never repeat this
+  // call (such a message is a "mark"). It arrives while x hangs in OnDeactivate().
   office_.activates_with = {{"z", "x"}};
   HostClerks({.idle_timeout = absl::Milliseconds(500)});
   Start({"a", "b", "c"});

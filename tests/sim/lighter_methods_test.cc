@@ -1,5 +1,5 @@
-// Tests of the annotations $Troupe.idempotent and $Troupe.checkpointed, by which a method gives up
-// some promises to be faster (docs/protocol.md P6.27, P6.28).
+// Tests of the annotations $Troupe.idempotent and $Troupe.checkpointed. They make a method faster,
+// but weaken its guarantees (docs/protocol.md P6.27, P6.28).
 #include "../seeds.h"
 #include "exported_actors.h"
 #include "neighbor_fixture.h"
@@ -56,7 +56,8 @@ class CheckpointedTest : public NeighborFixture {
     return ErrorOf(At("x").Step(how).AsPromise().ignoreResult());
   }
   void KillPrimary() { cluster_->Kill(cluster_->PrimaryOf(IdOf("x"))); }
-  // The checkpoint before the removal of the idle actor fails. Later checkpoints work again.
+  // Lets the actor become idle while Save() fails. So the checkpoint that is taken before an idle
+  // actor is deactivated fails. Later checkpoints work again.
   void FailOneCheckpoint() {
     log_.save_fails = true;
     cluster_->Run(absl::Seconds(15));
@@ -127,7 +128,8 @@ TEST_P(CheckpointedTest, TellsTheNextCallerIfTheCheckpointOfAnIdleActorHasFailed
   EXPECT_EQ(cluster_->Await(At("x").Step("")), 3u);
 }
 
-// The actor has no stored state yet, so a timer's turn that changes nothing stores nothing.
+// The actor's state grows too large to be checkpointed. Then a timer fires that changes nothing,
+// and so stores nothing. The next call must still report that a checkpoint has failed.
 TEST_P(CheckpointedTest, KeepsTheErrorOfACheckpointThroughATurnThatStoresNothing) {
   StartWith({"a", "b", "c"}, kNoMutations);
   Steps(2);
@@ -181,8 +183,9 @@ TEST_P(CheckpointedTest, IsInABackup) {
   EXPECT_EQ(ValueOf("x"), 3u);
 }
 
-// With the directive kResume, a method that fails keeps its changes. The actor has made 3 steps
-// since its last checkpoint, at which its value was 10.
+// A fixture with the supervision directive kResume: an actor keeps its changes if a method fails.
+// SetUp() stores the value 10, and then calls Step() three times. Each Step() adds 1, and these
+// additions are not checkpointed yet.
 class CheckpointedResumeTest : public CheckpointedTest {
  protected:
   CheckpointedResumeTest() : CheckpointedTest({.directive = Supervision::Directive::kResume}) {}

@@ -1,5 +1,5 @@
-// Tests of calls between actors of one shard, which wait for no copy (docs/protocol.md P6.24), and
-// of Tell() calls that are under way at the same time (P6.25).
+// Tests of calls between actors of one shard, which do not wait for replication to the backups
+// (docs/protocol.md P6.24). Also tests several one-way calls (Tell()) in flight at once (P6.25).
 #include "../seeds.h"
 #include "neighbor_fixture.h"
 
@@ -22,9 +22,10 @@ class LocalCallTest : public NeighborFixture {
     return far;
   }
 
-  // Changes "{s}b" while the backups cannot acknowledge the change. A read-only method of "{s}a"
-  // then reads the new value and adds it to an actor in another shard. Returns the amount that this
-  // actor gets while the backups are still cut off.
+  // Tests whether an unreplicated change can leak out of its shard. Adds 7 to "{s}b" while the
+  // backups are cut off. A read-only method of "{s}a" then reads this value and adds it to an actor
+  // in another shard. Returns the amount that has reached that actor while the backups are still
+  // cut off.
   uint64_t LeakedByARead(const ReplicaMutations& mutations) {
     const std::string far = StartCutOff(mutations);
     auto added = Begin(At("{s}b").Add(7));
@@ -242,7 +243,8 @@ TEST_P(LocalCallTest, AToldCallThatIsRefusedAfterPersistedDoesNotBlockTheNextOne
 
 using ManyToldCallsTest = NeighborFixture;
 
-// A worker has room for 65,536 unanswered calls. The actors here make 68,000 one-way calls.
+// A worker can have at most 65,536 unanswered calls. The actors here make 68,000 one-way calls. All
+// must arrive, and other calls must still get through meanwhile.
 TEST_P(ManyToldCallsTest, LeaveRoomForOtherCallsAndAllArrive) {
   StartWith({"a"}, kNoMutations);
   log_.take_lasts = absl::Milliseconds(300);

@@ -189,7 +189,8 @@ class NeighborFixture : public ClusterFixture {
     const auto map = cluster_->NewestMap();
     return map->shards[ShardOf(IdOf(key), *map)];
   }
-  // Returns the key of an actor whose primary has no copy of the shard of `key`.
+  // Returns the key of another actor, whose primary is on a node that holds no copy of the shard of
+  // the actor `key`.
   std::string FarFrom(const std::string& key) {
     const auto copies = ShardFor(key).isr;
     for (int i = 0;; ++i) {

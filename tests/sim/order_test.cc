@@ -114,9 +114,9 @@ class OrderTest : public ClusterFixture {
   absl::Time begun_;
 };
 
-// After the link breaks, the client sends the second of three calls again, so the node gets this
-// call twice. The node has a deadline for each arrival, and the earlier deadline passes 50 ms
-// before the later one. In between, the third call must not run before the second call.
+// The link breaks, and the client resends the second of three calls. The node now has two requests
+// for this call, and the original expires 50 ms before the resent one. In these 50 ms the call must
+// keep its place in the queue: the third call must not overtake it.
 TEST_P(OrderTest, ACallThatWasSentAgainKeepsItsPlaceWhenTheTimeOfItsFirstArrivalIsUp) {
   CallThree();
   RunUntilLeft(absl::Seconds(1));

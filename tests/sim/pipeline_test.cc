@@ -13,8 +13,9 @@ class PipelineTest : public ClusterFixture {
   absl::Time Now() { return cluster_->world().machine("client").control().clock().Now(); }
 };
 
-// A program that uses standard Cap'n Proto RPC asks for an actor, calls it, and calls the ref that
-// this call returns. No call waits for an answer to come back.
+// A standard Cap'n Proto RPC client asks for an actor, calls it, and calls the ref that this call
+// returns. It sends all three requests without waiting for an answer, so they must take only one
+// round trip.
 TEST_P(PipelineTest, AChainOfCallsCostsOneRoundTrip) {
   registry_.Host<KioskActor>();
   Start({"a", "b", "c"});

@@ -1,4 +1,5 @@
-// Tests of actors whose table of call records is full (docs/protocol.md P6.5).
+// Tests of actors whose table of call records is full (docs/protocol.md P6.5). An actor keeps a
+// record of each call that it gets, so that a repeated call does not run twice.
 #include "../seeds.h"
 #include "neighbor_fixture.h"
 
@@ -48,7 +49,9 @@ TEST_P(RecordRoomTest, TurnsThatFillTheTableTogetherAllFinish) {
   EXPECT_EQ(ValueOf("hub"), kCallers * kCallsOfEach);
 }
 
-// The records of a turn stay until its told calls have run, so these calls must not wait for room.
+// One method fills the hub's table of call records, and then makes one-way calls to the hub. The
+// hub can drop this method's records only after these one-way calls have run. So the hub must
+// accept them although its table is full, or they would deadlock.
 TEST_P(RecordRoomTest, ToldCallsOfTheLargestCallerArriveThoughTheReserveIsUsedUp) {
   constexpr uint64_t kHeld = kRecordsMax + kRecordsReserve - kOverHalf - kCallsOfEach / 2;
   StartWith({"a", "b", "c"}, kNoMutations);
@@ -62,7 +65,9 @@ TEST_P(RecordRoomTest, ToldCallsOfTheLargestCallerArriveThoughTheReserveIsUsedUp
   EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == kCallsOfEach; })) << log_.taken;
 }
 
-// A limit that docs/semantics.md states: records from before a failover stay for ten minutes.
+// The senders fail over while the hub's table of call records is full. The hub keeps their old
+// records for ten minutes, so new calls to the hub must wait that long. docs/semantics.md states
+// this limit.
 TEST_P(RecordRoomTest, ToldCallsArriveOnceButLateIfTheirSendersFailOverWhileTheTableIsFull) {
   StartWith({"a", "b", "c", "d"}, kNoMutations);
   const std::string hub = FarFrom("{s}caller0");
@@ -75,7 +80,7 @@ TEST_P(RecordRoomTest, ToldCallsArriveOnceButLateIfTheirSendersFailOverWhileTheT
   cluster_->Run(absl::Seconds(5));
   EXPECT_THAT(ErrorOf(At(hub).WithDeadline(absl::Seconds(1)).Add(0).AsPromise().ignoreResult()),
               ::testing::HasSubstr("records are from before a failover of their callers"));
-  // The told calls of a further sender wait, too.
+  // A one-way call from a new sender must also wait, because the hub's table is still full.
   cluster_->Await(CallerAt(kCallers).TellMany(hub, 1));
   cluster_->Run(absl::Seconds(5));
   EXPECT_LE(log_.taken, kCallers * kCallsOfEach);
@@ -84,15 +89,18 @@ TEST_P(RecordRoomTest, ToldCallsArriveOnceButLateIfTheirSendersFailOverWhileTheT
   EXPECT_EQ(cluster_->Await(At(hub).Add(0)), kCallers * kCallsOfEach + 1);
 }
 
-// If the callee adopted the record of add(), it would note the caller's new epoch. Its next primary
-// would then refuse to run the interrupted reportSlowly() first (P6.21). This method would run
-// after another call has changed the value, and get RetryMismatch.
+// The caller fails over and repeats add(), while its earlier call reportSlowly() still runs at the
+// callee. The callee must not adopt its record of add(), that is, reassign it to the caller's new
+// epoch. Otherwise, if the callee fails over too, it would treat reportSlowly() as outdated and not
+// rerun it before other calls (P6.21). The late rerun would see a changed value and fail with
+// RetryMismatch.
 TEST_P(RecordRoomTest, NoRecordIsAdoptedWhileACallOfTheSameCallerRuns) {
   StartWith({"a", "b", "c", "d", "e"}, kNoMutations);
   const std::string callee = FarFrom("caller");
   auto done = Begin(At("caller").AddAndReport(callee, "report"));
   cluster_->Run(absl::Milliseconds(3100));
-  // The caller's turn runs again, and repeats add() while reportSlowly() waits.
+  // After this kill, the caller's method runs again on another node. It repeats its call of add()
+  // while its earlier call of reportSlowly() is still running at the callee.
   cluster_->Kill(cluster_->PrimaryOf(IdOf("caller")));
   ASSERT_TRUE(cluster_->RunUntil([&] { return log_.added.contains("report"); }));
   cluster_->Run(absl::Milliseconds(500));

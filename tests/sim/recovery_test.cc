@@ -126,8 +126,9 @@ TEST_P(RecoveryTest, TriedByOneThatDiedIsNotTakenForTheNextOne) {
   Fill();
   for (const std::string name : {"a", "b", "e"}) cluster_->Kill(name);
   cluster_->Run(absl::Seconds(8));
-  // Node c creates generation 2 of the register, which holds the cluster map. Node d answered when
-  // c asked for votes, but d has not heard from c since.
+  // Node c creates generation 2 of the register (the replicated value that holds the cluster map),
+  // and is cut off at once. So node d has answered c's request for votes, but does not learn that
+  // generation 2 was created.
   BeginToRecover("c");
   ASSERT_TRUE(
       cluster_->world().RunUntil([&] { return Map("c")->generation == 2; }, absl::Seconds(20)));

@@ -183,8 +183,8 @@ TEST_P(ReentrantTest, ATurnThatIsOverWaitsForWhatRunsWithinIt) {
   office_.leaves_early = false;
   open = true;
   cluster_->Await(kj::mv(tour));
-  // mark() ran while tour() was still running, or after tour() if tour() had ended before the call
-  // of mark() arrived.
+  // Either order is possible: mark() runs during tour(), or tour() ends before the call of mark()
+  // arrives. In both cases, each must run exactly once.
   EXPECT_TRUE(cluster_->RunUntil([&] { return Look("x").marks == 1; }));
   EXPECT_EQ(Look("x").tours, 1u);
 }
@@ -224,8 +224,9 @@ TEST_P(ReentrantTest, IsCutShortWithItsNodeAndTakesEffectOnce) {
   EXPECT_EQ(reply.marks, 1u);
 }
 
-// Actor x waits for a call that leads back to x, and the node of x dies. The call back to x reaches
-// the next node before the waiting method has begun again there.
+// A method of actor x calls y, and y calls back to x. The node of x dies in between. The callback
+// reaches x's new primary before the interrupted method has restarted there. The callback must
+// still run as a reentrant call within that method.
 TEST_P(ReentrantTest, OneThatComesBeforeItsTurnBeginsAnewRunsWithinIt) {
   Start({"a", "b", "c"});
   bool open = false;
@@ -335,8 +336,8 @@ TEST_P(ReentrantTest, AMoveDoesNotHoldItUp) {
   bool open = false;
   office_.gate = Gate(open);
   office_.then = "mark";
-  // Keys with the same prefix in braces are in the same shard. So this desk is in the shard of the
-  // desk "{p}x", which moves.
+  // Keys with the same prefix in braces are in the same shard. So the actor "{p}again" moves to
+  // another node together with the actor "{p}x".
   office_.again = "{p}again";
   bool over = false;
   auto tour = Quietly("{p}x", {"y"}, "late").then([&] { over = true; }).eagerlyEvaluate(nullptr);

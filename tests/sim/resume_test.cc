@@ -77,19 +77,20 @@ TEST_P(ResumeTest, PayersWhoUseTheSameNumberAreAllHeard) {
   EXPECT_EQ(sums.balance, (kAccounts - 1) * 13u);
 }
 
-// After a failover, the payer may repeat the calls that it made in Resume(). So the called actors
-// must keep their records of these calls, or a repeated call would take effect twice. They keep the
-// records as long as the method that asked for Resume() counts as repeatable. The next primary must
-// still count this method as repeatable.
+// After a failover, the payer may repeat the calls that it made in Resume(). The payees recognize
+// such repeats by their call records. They keep these records as long as the payer reports that the
+// method that requested Resume() may still be repeated. So the payer's next primary must go on
+// reporting this.
 TEST_P(ResumeTest, TheTurnThatAskedForItStaysRepeatableThroughAFailover) {
   sim::Cluster cluster({.seed = GetParam()}, registry_);
   auto& teller = cluster.AddClient("teller");
   ASSERT_TRUE(cluster.AwaitStable()) << cluster.Describe();
   cluster.Await(At(teller, 0).Deposit(13));
   const ActorId payer{capnp::typeId<Courier>(), Name(0)};
-  // Returns, for each copy of the shard, the number of the payer's oldest turn (run of a method)
-  // that could still be repeated. Skips copies in which the payer has not changed in `epoch`. The
-  // first batch of an epoch does not count, because in it a new primary only resends older changes.
+  // Returns the payer's `oldest_repeatable` from each replica of its shard. This is the number of
+  // the payer's oldest method run whose calls may still be repeated. Includes only replicas on
+  // which the payer has a Resume() pending and was last changed in `epoch`. The first batch of an
+  // epoch (seq 1) is no such change: in it, a new primary only resends older changes.
   auto resuming = [&](Epoch epoch) {
     std::vector<uint64_t> repeatable;
     for (const auto& name : cluster.names()) {

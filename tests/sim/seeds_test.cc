@@ -28,7 +28,8 @@ TEST_P(SeedsTest, NothingAnsweredIsLostAndTheClusterServesAgain) {
   const auto result = RunSeed(Seed(GetParam()));
   EXPECT_TRUE(result.problems.empty())
       << absl::StrJoin(result.problems, "\n") << "\n./dev sim --seeds " << GetParam() << " --trace";
-  // Even seeds run trials. Some trials end after a few seconds, so fewer calls are answered.
+  // An even seed runs a trial, a kind of random cluster test that may end after a few seconds. So
+  // the test expects fewer answered calls for even seeds.
   const bool trial = GetParam() % 2 == 0;
   EXPECT_GT(result.answered, trial ? 30u : 100u);
 }

@@ -14,8 +14,9 @@ class SilenceTest : public ClusterFixture {
  protected:
   using Pairs = std::vector<std::pair<std::string, std::string>>;
 
-  // Makes calls while a firewall between the machines of each pair forgets the fraction `share` of
-  // their connections, again and again. Returns the longest time without any answer, in seconds.
+  // Makes calls while a firewall repeatedly and silently drops connections between the machines of
+  // each pair. `share` is the fraction of connections that it drops each time. Returns the longest
+  // time without any answer, in seconds.
   double LongestGap(const Pairs& pairs, SimWays ways, double share = 1) {
     Start({"a", "b", "c"});
     Traffic traffic;
@@ -46,8 +47,9 @@ class SilenceTest : public ClusterFixture {
   static Pairs All() {
     return {{"a", "b"}, {"a", "c"}, {"b", "c"}, {"client", "a"}, {"client", "b"}, {"client", "c"}};
   }
-  // Makes calls in a cluster in which messages from and to node c take `one_way`, and pauses c for
-  // longer than ReplicaOptions::silence_min. Returns how often the in-sync copies changed then.
+  // Makes calls while node c is paused for longer than ReplicaOptions::silence_min. `one_way` is
+  // the latency of all messages from and to c. Returns how often the pause made a shard's set of
+  // in-sync copies change.
   uint64_t IsrChangesByAPause(absl::Duration one_way) {
     Start({"a", "b", "c"});
     Traffic traffic;

@@ -106,7 +106,8 @@ class StateMapFixture : public ClusterFixture {
     cluster_->Restart(primary);
     ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
   }
-  // Returns the version and size of each page that the node has.
+  // Returns the version and size of each page on the node. A page is a part of a StateMap's
+  // entries, and is stored like an actor of its own.
   std::map<ActorId, std::pair<Version, size_t>> PagesOn(const std::string& node) {
     std::map<ActorId, std::pair<Version, size_t>> out;
     cluster_->node(node).ForEachReplica([&](const ShardReplica& replica) {
@@ -118,8 +119,9 @@ class StateMapFixture : public ClusterFixture {
     return out;
   }
 
-  // Sends random calls without waiting for their answers, which must fit the model. The calls of
-  // one client run in order, so the model can be changed at once.
+  // Sends `count` random calls without waiting, and checks each answer against model_, a local copy
+  // of the expected state. The calls of one client run in order, so model_ is updated when a call
+  // is sent.
   void SendRandomCalls(Random& random, int count) {
     for (; count > 0; --count) {
       const uint64_t seed = random.Below(1 << 30), kind = random.Below(20);
@@ -288,7 +290,8 @@ TEST_P(StateMapTest, RefusesChangesOnlyWhileTooManyPagesWaitForABatch) {
 
 TEST_P(StateMapTest, LargerThanAFrameReachesNewCopies) {
   for (int64_t key = 0; key < 2000; key += 500) Fill(key, key + 500, 10'000);
-  // Each node in turn loses its copy, so in the end all entries have passed through a snapshot.
+  // Restarts each node in turn. The node loses its replica and gets a snapshot from another node.
+  // So in the end, every replica has been rebuilt from a snapshot.
   Random random(GetParam());
   for (const std::string& node : cluster_->names()) {
     cluster_->Kill(node);
@@ -332,8 +335,8 @@ TEST_P(StateMapTest, IsInABackupAndIsRestoredIntoOtherShards) {
   KillPrimary();
   EXPECT_EQ(Digest(), DigestOfDepot(model_));
 
-  // Change only a StateMap, and not the state that Save() writes. The restore must still be
-  // refused.
+  // After this change, the actor differs from the backup only in a StateMap, not in the state that
+  // Save() writes. The restore must notice the difference and refuse.
   Fill(7, 8, 1);
   const auto refusal = kj::runCatchingExceptions([&] { backup.PutInto(*cluster_, *client_); });
   EXPECT_THAT(Words(KJ_ASSERT_NONNULL(refusal)), HasSubstr("has another state"));
@@ -424,7 +427,8 @@ TEST_P(StateMapTest, LimitsWhatOneTurnChanges) {
   });
   EXPECT_EQ(cluster_->Await(Ref().Change(in_two_parts)), 20u);
 
-  // The change below never waits, so none of its pages is replicated before it has ended.
+  // This method never awaits Persisted(), so none of its changes is replicated while it runs. They
+  // pile up until they exceed the limit, and the method fails.
   const auto error = ErrorOfChange([=](DepotActor& depot) {
     for (int64_t key = 100; key < 200; key += 8) {
       put_megabytes(depot, key, key + 8);

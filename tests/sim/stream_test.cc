@@ -288,7 +288,8 @@ TEST_P(StreamTest, ASlowObserverHoldsTheActorBack) {
   cluster_->Run(absl::Seconds(2));
   EXPECT_EQ(reader->numbers.size(), 0u);
   ASSERT_NE(reader->held.get(), nullptr);
-  // The observer has room for 1024 waiting calls, but the window allows only 8.
+  // Lets the observer answer its calls one by one, until all 40 lines have arrived. The stream's
+  // window allows only 8 open calls, although the observer could queue 1024.
   ASSERT_TRUE(cluster_->RunUntil([&] {
     if (reader->held.get() != nullptr) reader->held->fulfill();
     return reader->numbers.size() == 40;

@@ -33,7 +33,8 @@ class TimeTest : public ClerkFixture {
   // exactly once, and copies that differ.
   uint64_t WrongThroughKills(const ReplicaMutations& mutations, uint64_t asks = 60) {
     constexpr int kClerks = 24;
-    // Makes each OnReminder() take so long that some are running at each kill.
+    // Each OnReminder() makes `asks` calls to a counter. This takes long enough that each kill
+    // interrupts some OnReminder().
     office_.reminder_asks = asks;
     HostClerks({.idle_timeout = absl::Milliseconds(200)});
     auto options = Options();
@@ -67,8 +68,8 @@ class TimeTest : public ClerkFixture {
     return wrong + CopiesThatDiffer();
   }
 
-  // Compares the reminders that the nodes store for each actor. Returns how many differ although
-  // the nodes have the same version of the actor.
+  // Compares the reminders of each actor across the nodes that store the same version of this
+  // actor. Returns the number of mismatches.
   uint64_t CopiesThatDiffer() {
     std::map<std::pair<ActorId, Version>, ReminderTable::List> first;
     uint64_t differ = 0, looked = 0;

@@ -305,7 +305,8 @@ TEST_P(TopicTest, WhatIsMissedAgainAndAgainIsCountedOnceThroughKills) {
 
 TEST_P(TopicTest, WhoDoesNotWantToKnowWhatItMissedGetsTheRest) {
   Begin({.messages_max = 10});
-  // Editor does not extend Listener, so the topic does not report missed items to an editor.
+  // A topic reports missed items only to subscribers whose interface extends Listener. Editor does
+  // not, so an editor just gets the items that the topic still has.
   auto orders = client_->Topic<Editor>("orders");
   for (int i = 0; i < 30; ++i) {
     cluster_->Await(orders.Publish([](auto& all) { all.Print("nowhere", 1, false); }));

@@ -102,8 +102,9 @@ class TransactionStormTest : public PurseFixture {
     for (int i = 0; i < 5; ++i) Trouble(random);
     return End();
   }
-  // Switches off the protocol rules in `mutations`. Returns true if one of the first 400 seeds
-  // finds the resulting fault. Transactions may lock their actors for only 10 or 100 ms.
+  // Runs transactions with up to 400 seeds, with the protocol rules in `mutations` switched off.
+  // Returns true if any run goes wrong. The runs limit each transaction to 10 or 100 ms, so that
+  // locks expire.
   bool IsFoundOut(const ReplicaMutations& mutations) {
     for (uint64_t seed = 1; seed <= 400; ++seed) {
       const auto limit = absl::Milliseconds(seed % 2 == 1 ? 10 : 100);
@@ -199,10 +200,10 @@ TEST_P(TransactionWithoutTest, AGrantThatIsNotComparedIsFoundOut) {
   }
 }
 
-// The actor "first" decides the outcome of the transaction. At the time limit, "first" releases its
-// lock, but its node dies before the backups know of the release. So the next primary still has the
-// lock, and commits the transaction. Until all copies know of a release, "first" must not tell it
-// to the actor `other`, or `other` would undo its part.
+// The actor "first" decides the outcome of the transaction. At the time limit it aborts, but its
+// node dies before the abort is replicated. Its next primary knows of no abort, and commits. So
+// "first" must not report an abort to the actor `other` until all copies have stored it. Otherwise
+// `other` would roll back its part of a committed transaction.
 TEST_P(TransactionWithoutTest, AnAnswerThatIsNotSafeIsFoundOut) {
   for (const bool without : {false, true}) {
     ReplicaMutations mutations;
@@ -252,9 +253,10 @@ TEST_P(TransactionWithoutTest, AnAnswerThatIsNotSafeIsFoundOut) {
   }
 }
 
-// An actor's transaction meets a conflict, runs again and is committed. Then the actor's node dies
-// before the actor's method has ended, and the method runs again on another node. There the first
-// run of the transaction must meet the same conflict, although the lock is free by now.
+// An actor's method runs a transaction. Attempt 1 fails with a lock conflict, and attempt 2
+// commits. The node dies before the method ends, so the method is replayed on another node. In the
+// replay, attempt 1 must fail with the same conflict although the lock is now free. Otherwise the
+// transaction would commit twice.
 TEST_P(TransactionWithoutTest, AConflictThatIsNotRecordedIsFoundOut) {
   for (const bool without : {false, true}) {
     ReplicaMutations mutations;

@@ -133,8 +133,8 @@ TEST_P(TransactionTest, WhatItsCallsTellLeavesWithTheCommit) {
   EXPECT_EQ(Balance("p0"), kMoney - 10);
 }
 
-// A transaction may make a one-way call to one of its participants. The participant stays locked
-// until it hears of the commit.
+// A transaction makes a one-way call to p1, which it also locks. The call is sent after the commit,
+// but p1 stays locked until it learns of the commit. The call must still run.
 TEST_P(TransactionTest, MayTellOneOfItsParticipants) {
   Start({"a", "b", "c"});
   Fund();
@@ -297,9 +297,9 @@ TEST_P(TransactionTest, WhoDoesNotGetWhatAnotherHoldsIsToldByWhom) {
                     .AsPromise()
                     .eagerlyEvaluate(nullptr);
   cluster_->Run(absl::Milliseconds(500));
-  // Both transactions are in their first run, so they count as equally old. Their random ids decide
-  // what happens to the second one: it is restarted again and again, or waits in its first run
-  // until its deadline.
+  // In a lock conflict, the age of the transactions decides which one gives way. Both are in their
+  // first attempt and count as equally old, so their random ids decide. The second transaction is
+  // either restarted again and again, or waits until its deadline. The test accepts both errors.
   EXPECT_THAT(
       ErrorOfTransact(Moving("p0", "p1", 1), {.deadline = absl::Seconds(2)}),
       AllOf(

@@ -60,7 +60,8 @@ class WatchTest : public ClusterFixture {
     });
     return out;
   }
-  // Waits until the watcher knows that `who` has registered the watch. Returns false after 20 s.
+  // Waits until the actor `watcher` has the confirmation that the watched actor `who` has
+  // registered the watch. Returns false if this takes more than 20 s.
   bool Registered(const std::string& watcher, const std::string& who) {
     return cluster_->RunUntil(
         [&] {

@@ -324,8 +324,8 @@ TEST_F(WorkerTest, AnswersWhoAsksAgainForACallThatAMarkPassesWhileItRuns) {
   EXPECT_EQ(first, "results");
   EXPECT_EQ(mark_answer, "results");
   EXPECT_THAT(again, ::testing::HasSubstr("Stale: the caller of"));
-  // A failover has undone the method that made the call. In the next epoch, the caller makes the
-  // same call again.
+  // Suppose that a failover of the caller has rolled back the method that made the call. The
+  // caller's new primary (a later epoch) now makes the same call again.
   DeliverAddTo({caller, 1, 2, 9, 9, {1, 1}}, later);
   EXPECT_EQ(later, "results");
   EXPECT_THAT(control_.forwarded, ElementsAre(5)) << "the call must run only once";
@@ -387,9 +387,9 @@ TEST_F(WorkerTest, ACallOfATransactionThatIsGivenUpWhileItWaitsIsGoneForGood) {
   EXPECT_EQ(again, "gone") << "the refusal must be recorded";
 }
 
-// An actor gives up a transaction. But the actor's method may have run on another node before, and
-// may have asked for the commit there. So each participant must ask the first participant for the
-// outcome before it undoes its part.
+// An actor aborts a transaction that it runs. But before a failover, an earlier run of the same
+// method may already have asked for the commit. So a participant must not simply roll back. It must
+// first ask the transaction's first participant, which decides the outcome.
 TEST_F(WorkerTest, AParticipantAsksForTheOutcomeWhenAnActorGivesUpItsTransaction) {
   GiveMap();
   world_.RunFor(absl::Seconds(1));
@@ -561,8 +561,9 @@ TEST_F(WorkerLimitsTest, ObserversAreCalledOnlyOnALinkThatHasShownTheirSecret) {
   auto stranger = DialAsClient();
   stranger.link->Start(receiver());
   EXPECT_THAT(CallObserverOf(secret)->outcome, ::testing::HasSubstr("is not connected to node"));
-  // Observers are called only on a link that has shown the client's secret. The client's id is no
-  // secret, because all refs to the client's observers contain it.
+  // A node calls a client's observers only over a link on which the client's secret was sent.
+  // Sending the client's id instead must not work: the id is public, because all refs to the
+  // client's observers contain it.
   ShowSecret(*stranger.link, ObserverClient(secret));
   ShowSecret(*stranger.link, {6, 5});
   EXPECT_THAT(CallObserverOf(secret)->outcome, ::testing::HasSubstr("is not connected to node"));

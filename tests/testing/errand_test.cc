@@ -1,4 +1,5 @@
-// Tests that a saga does not mistake an error of troupe for an error of the called method.
+// Tests that a saga tells two kinds of errors apart: those that the called method throws, and those
+// that the framework reports, for example when the called actor cannot be activated.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

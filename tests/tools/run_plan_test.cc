@@ -1,4 +1,5 @@
-// The pure parts of `troupe run`: its command line, its computers, its messages and its roster.
+// Tests of the parts of `troupe run` that do no I/O: its command line, its lists of computers, its
+// messages, and Roster, which tracks its nodes.
 #include "run/run_plan.h"
 
 #include <gmock/gmock.h>

@@ -48,8 +48,8 @@ std::vector<Node> Analysis::InFile(bool (Node::*is)() const) const {
 }
 
 void Analysis::NoteHiddenNames() {
-  // Also looks at the interfaces in other files, because an actor in this file may extend them and
-  // inherit their methods.
+  // Collects the names in generated code that could hide a type. Includes the method names of
+  // interfaces in other files, because an actor in this file may inherit these methods.
   for (const auto& [id, node] : schema_.nodes()) {
     if (node.getScopeId() != requested_.getId() &&
         schema_.FileOf(node).getId() == requested_.getId()) {
@@ -65,8 +65,9 @@ void Analysis::NoteHiddenNames() {
   }
 }
 
-// Notes which of kUsedNamespaces may mean another namespace in this file. For example, within the
-// namespace mrp::shape, `std` means mrp::std if an included file declares a namespace mrp::std.
+// Finds the namespaces in kUsedNamespaces (std, kj, ...) that a namespace of the user may shadow in
+// this file. For example, within the namespace mrp::shape, `std` means mrp::std if an included file
+// declares a namespace mrp::std.
 void Analysis::NoteHiddenNamespaces() {
   const auto& ours = out_.namespaces;
   for (const char* name : kUsedNamespaces) {

@@ -86,8 +86,10 @@ std::optional<Method> Analysis::MethodOf(Node of, const Bindings& within, Node a
   return out;
 }
 
-// Returns the fields of a method's parameters or results. `holder` is the struct that Cap'n Proto
-// makes for these fields, and `name` is the C++ name of the struct.
+// Returns the fields of `holder`, the struct that Cap'n Proto makes for a method's parameters or
+// results. `name` is the C++ name of this struct. If a field cannot be sent, reports an error about
+// the method `member` of the interface `of`, and returns nullopt. `what` is the error's word for
+// the field, such as "parameter".
 std::optional<std::vector<Field>> Analysis::FieldsOf(Node of, const std::string& member,
                                                      const char* what, Node holder,
                                                      const std::string& name,

@@ -11,8 +11,8 @@ std::string MethodOrRenamed(capnp::schema::Method::Reader method) {
 
 std::string MethodName(capnp::schema::Method::Reader method) {
   auto name = MethodOrRenamed(method);
-  // Removes an underscore that was added only for capnpc-c++ (renames.h). The name returned here
-  // begins with a capital, so it needs no underscore.
+  // Rename() (renames.h) appends an underscore to a method name that C++ does not allow, such as
+  // `assert`. Remove it here: the next line capitalizes the name, and `Assert` is allowed.
   if (name.ends_with('_') && IsTakenOfMethod(name.substr(0, name.size() - 1))) name.pop_back();
   name = Pascal(name);
   const bool stream = method.getResultStructType() == kStreamResult;

@@ -127,10 +127,12 @@ std::string SettingParams(const Method& method, const std::string& call) {
   return out;
 }
 
-// Returns the definition of a method that calls an actor, and of its variant such as DepositWith()
-// if there is one. `begin` is the text up to the method's name, and `end` is the text after the
-// parameters. The method's body has three parts: `made` creates the call, further statements write
-// the parameters into `call` (see SettingParams()), and `sending` sends the call.
+// Returns the C++ definition of a method that calls an actor, and of its variant such as
+// DepositWith() if there is one. The string arguments are pieces of C++ text:
+// - `begin` and `end`: the signature before and after the parameter list.
+// - `made`: the statements that create the call.
+// - `call`: how the body accesses the call, "call_." or "call_->".
+// - `sending`: the statements that send the call.
 std::string CallingText(const Method& method, const std::string& begin, const std::string& end,
                         const std::string& call, const std::string& made,
                         const std::string& sending) {

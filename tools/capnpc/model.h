@@ -64,8 +64,8 @@ struct Method {
   bool stream = false;        // True if the schema says `-> stream`.
   uint32_t deadline_ms = 0;   // 0 if the method has no deadline of its own.
   std::string params_struct;  // Such as "Account::DepositParams".
-  // True if the schema names a struct instead of listing parameters. `params` then has only that
-  // struct.
+  // True if the schema gives a struct type in place of the method's parameter list, as in `deposit
+  // @0 Request -> ()`. `params` then has one element, which is this struct.
   bool params_whole = false;
   // True if some parameter is a Cap'n Proto reader. Then the method also has a variant such as
   // DepositWith(), to which the caller passes a function that writes the parameters.
@@ -104,7 +104,8 @@ inline constexpr const char* kUsedNamespaces[] = {"absl", "capnp", "kj", "std", 
 struct File {
   std::string schema;                   // "bank.capnp", as passed to the compiler.
   std::vector<std::string> namespaces;  // The namespaces of the file, outermost first.
-  // The names in kUsedNamespaces that may mean another namespace in this file.
+  // The namespaces in kUsedNamespaces (std, kj, ...) that a namespace of the user may shadow in
+  // this file. Generated code must write them with a leading "::".
   std::set<std::string> hidden;
   // Headers with the generated code of other schema files, in quotes or angle brackets.
   std::vector<std::string> includes;

@@ -1,5 +1,5 @@
-// Schema: the request by which the Cap'n Proto compiler asks for generated code. Finds the
-// declarations in the request by their ids, and collects the errors in them.
+// Schema: wraps the CodeGeneratorRequest that the Cap'n Proto compiler sends to its plugins. Looks
+// up the request's declarations by id, and collects the errors that are found in them.
 //
 // Schema collects all errors, each with its file and line, so that one run of the compiler shows
 // them all.

@@ -94,8 +94,8 @@ constexpr const char* kReservedInWriter = R"(
 Done NewStreamCall SendStreamCall Stream Writer
 )";
 
-// Members that the generated classes inherit and that are not in the lists above, and names that
-// capnpc-c++ declares.
+// Further names that exist within the generated classes: inherited members that the lists above do
+// not contain, and names that capnpc-c++ declares.
 constexpr const char* kMembers = R"(
 Builder Client DispatchCallResult Ended Errors HasRoom Launch Misused Of Pipeline Proceed Reader
 Server Value With Write

@@ -35,13 +35,13 @@ std::string RefResult(const Method& method);
 // Turns "Task<uint64_t> Deposit" into "NamedTask<uint64_t> DepositWith".
 std::string NamedWith(std::string begin);
 
-// Returns `begin(a, b)end`, in lines of at most 100 columns where that is possible. Further lines
-// are indented four columns more than `begin`. There is no line end after the last line.
+// Returns `begin`, the comma-separated `items` in parentheses, and `end`. Wraps at 100 columns
+// where possible, and indents further lines four columns more than `begin`. Adds no final newline.
 std::string Listed(const std::string& begin, const std::vector<std::string>& items,
                    const std::string& end);
 
-// Removes the leading "::" before the names in kUsedNamespaces, such as "::std::string", except if
-// another namespace hides the name in this file.
+// Returns `text` with "::std::string" shortened to "std::string", and likewise for all namespaces
+// in kUsedNamespaces. Keeps the "::" if a namespace of the user may shadow the name in this file.
 std::string Unqualified(const File& file, const std::string& text);
 
 }  // namespace troupe::capnpc

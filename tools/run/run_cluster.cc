@@ -46,7 +46,8 @@ RunCluster::RunCluster(Host& host, const RunOptions& options, RunPlan plan, Cons
       nodes_(plan_.nodes.size()),
       restarts_(host.log(), "a node was not started again") {}
 
-// All nodes end at once, so that none has the time to complain about the end of another.
+// Tells all nodes to end at the same time, so that no node has time to log errors about the death
+// of another.
 RunCluster::~RunCluster() noexcept(false) {
   for (Node& node : nodes_) {
     if (node.link != nullptr) node.link->Close();
@@ -219,8 +220,9 @@ void RunCluster::StartNode(size_t index) {
   if (!node.ready) return;
   KeeperMessage order{KeeperMessage::kStart, plan_.nodes[index].command};
   order.fields.push_back("--join=" + absl::StrJoin(Founders(), ","));
-  // A restarted node must join the existing cluster, and never create a new one. So --expect tells
-  // it to wait for one more node than --join lists.
+  // A node creates a new cluster only when it has found --expect nodes. A restarted node must join
+  // the existing cluster instead. So once the cluster has formed, --expect is one higher than the
+  // number of nodes in --join.
   order.fields.push_back(absl::StrCat("--expect=", Founders().size() + (formed_ ? 1 : 0)));
   node.link->Send(order);
   node.started = true;
@@ -273,8 +275,8 @@ void RunCluster::OnClosed(size_t index, const std::string& why) {
     return OnDeath(index, "cannot be reached: the command ended with " + why,
                    WasKilled(why) ? Cause::kKilled : Cause::kOwnFault);
   }
-  // The node's parent process (its keeper) has ended. If the node had died before that, its restart
-  // is already scheduled.
+  // The node's parent process (its keeper) has ended. If `resting` is set, the node had died before
+  // and its restart is already scheduled, so there is no new death to report.
   if (node.resting) return;
   OnDeath(index, "is lost: the connection to it ended with " + why, Cause::kKilled);
 }

@@ -33,9 +33,9 @@ class RunCluster {
   // Kills all nodes, and waits until their last output is printed.
   ~RunCluster() noexcept(false);
 
-  // Resolves when all nodes are members. Returns the name of the node of each rank. If somebody
-  // kills a node meanwhile, all nodes start again. Rejects with FAILED if a computer or node fails
-  // by itself or is too slow.
+  // Starts the nodes, and resolves when all have joined the cluster. The result has, for each rank,
+  // the name of its node. If somebody kills a node meanwhile, all nodes start again. Rejects with
+  // FAILED if a computer or node fails by itself or is too slow.
   Task<std::vector<std::string>> Start();
 
   // Call the remaining functions only after Start() has resolved.
@@ -91,7 +91,8 @@ class RunCluster {
   std::vector<Node> nodes_;
   bool formed_ = false;
   size_t deaths_ = 0;
-  // Before the cluster has formed, these two describe the first death, which ends the attempt.
+  // The description and the cause of the latest death of a node. While the cluster is still
+  // forming, they keep the first death, because that death makes the start fail.
   std::string last_death_;
   Cause last_cause_ = Cause::kOwnFault;
   // The links' threads post events to the event loop. This pointer expires with this object, and

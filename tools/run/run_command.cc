@@ -71,7 +71,8 @@ std::optional<Certificates> AddCertificates(const RunOptions& options, RunPlan& 
   return all.client;
 }
 
-// Returns when all nodes have ended. After a signal, sets `signal` and returns no results.
+// Runs the program on a new cluster, waits until all nodes have ended, and returns the ranks'
+// results. If SIGINT or SIGTERM interrupts the run, sets `signal` and returns an empty list.
 std::vector<std::string> Launch(const RunOptions& options, RunPlan plan, Console& console,
                                 int& signal) {
   SetStandardErrorLogLevel(LogLevel::kError);

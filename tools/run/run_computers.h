@@ -38,14 +38,14 @@ absl::StatusOr<RunComputers> ParseSlurmComputers(std::string_view node_list,
 // Returns true for "localhost" and for loopback addresses.
 bool IsLoopbackComputer(const RunComputer& computer);
 
-// Returns the index of the computer of each node. Each computer gets one node, and the first
-// computers get further nodes until there are `nodes_min`. The nodes of one computer are neighbours
-// in the result.
+// Assigns nodes to computers: element i of the result is the index of the computer of node i. Each
+// computer gets one node, and the first computers get further nodes until there are `nodes_min`.
+// The nodes of one computer have consecutive indices.
 std::vector<size_t> PlaceNodes(size_t computers, size_t nodes_min);
-// Returns the index of the node of each rank. Fills the slots of one computer after the other, and
-// spreads further ranks evenly over the computers. The nodes of a computer share its ranks evenly.
-// If `ranks` is 0, each slot gets a rank. No computer may have 0 slots. `nodes` is from
-// PlaceNodes().
+// Assigns ranks to nodes: element i of the result is the index of the node of rank i. `nodes` is
+// the result of PlaceNodes(). Ranks fill the slots of one computer after the other, and any further
+// ranks are spread evenly over the computers. The nodes of a computer share its ranks evenly. If
+// `ranks` is 0, each slot gets a rank. Every computer must have at least one slot.
 absl::StatusOr<std::vector<size_t>> PlaceRanks(const RunComputers& computers,
                                                const std::vector<size_t>& nodes, int ranks);
 

@@ -117,7 +117,7 @@ class SecretDirectory {
   ~SecretDirectory() { Remove(); }
   const std::string& path() const { return path_; }  // Empty while there is no directory.
 
-  // Creates a new directory with these files: their texts by their names.
+  // Creates a new directory and writes `files` into it. `files` maps file names to contents.
   absl::Status Write(const std::map<std::string, std::string>& files) {
     Remove();
     const char* const temporary = std::getenv("TMPDIR");

@@ -13,8 +13,9 @@ namespace troupe {
 namespace {
 
 constexpr int kLookPauseMs = 250;
-// After Close(), the link kills a keeper process that stays silent for more than this many times
-// kLookPauseMs. The limit is generous, because a node with much memory takes long to exit.
+// After Close(), the link kills a keeper process that has sent nothing for more than
+// kSilentPausesMax * kLookPauseMs milliseconds. The limit is generous, because a node with much
+// memory takes long to exit.
 constexpr int kSilentPausesMax = 20;
 constexpr absl::Duration kExitLimit =
     absl::Seconds(2);  // For a process that has closed its output.

@@ -18,9 +18,10 @@ inline constexpr size_t kKeeperMessageBytesMax = 8 * kOutputLineBytesMax;
 inline constexpr char kKeeperVersion[] = "1";
 
 struct KeeperMessage {
-  // From the launcher to the keeper:
-  // HOST, DIRECTORY, FIRST PORT, LAST PORT: change to the directory, and reserve a port. An empty
-  // HOST means the loopback address, and port 0 means any port. The keeper answers with kReady.
+  // The kinds of messages from the launcher to the keeper. Words in capitals name the fields.
+  // kPrepare has HOST, DIRECTORY, FIRST PORT, LAST PORT. The keeper changes to the directory,
+  // reserves a port in this range, and answers with kReady. An empty HOST means the loopback
+  // address, and port 0 means any port.
   static constexpr char kPrepare[] = "prepare";
   static constexpr char kVariable[] = "variable";        // NAME, VALUE: for the environment.
   static constexpr char kCertificate[] = "certificate";  // NAME, TEXT: a file for --certs.

@@ -9,7 +9,8 @@
 namespace troupe {
 namespace {
 
-// A team needs few actors. With few shards, the cluster starts and recovers sooner.
+// These set the number of shards for `troupe run`. A parallel program needs few actors, and with
+// few shards the cluster starts and recovers sooner.
 constexpr size_t kRunShardsMin = 16;
 constexpr size_t kRunShardsPerNode = 4;
 
@@ -112,8 +113,9 @@ std::vector<std::string> NodeCommand(const RunOptions& options, const RunPlan& p
 
 absl::StatusOr<RunPlan> PlanRun(const RunOptions& options, const RunSurroundings& here) {
   const Starter starter = ChooseStarter(options, here);
-  // A run with N copies should survive N - 1 deaths. A majority of the nodes must be left after
-  // these deaths, so each copy beyond two needs two more nodes.
+  // A run that keeps N copies of its data should survive the death of N - 1 nodes. A majority of
+  // the nodes must remain, so it needs 2N - 1 nodes: three for two copies, and two more for each
+  // further copy.
   const size_t nodes_min = options.nodes_here != 0
                                ? static_cast<size_t>(options.nodes_here)
                                : kRunNodesMin + 2 * static_cast<size_t>(options.team.copies - 2);

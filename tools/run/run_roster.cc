@@ -20,8 +20,9 @@ Roster::Roster(const std::vector<std::string>& names) {
 
 void Roster::OnMap(SharedMap map) {
   map_ = std::move(map);
-  // A process may join and die before any map here shows it. So if a node is not running, the
-  // process that the new map lists for it (identified by `boot`) is recorded as dead.
+  // A node's process may join the cluster and die before the launcher sees a map that lists it. So
+  // if a node is not running now, any process that the new map lists for it must be dead. `boot`
+  // identifies that process.
   for (Node& node : nodes_) {
     const NodeEntry* const entry = map_->FindNode(node.name);
     if (!node.runs && entry != nullptr) node.dead_boot = entry->boot;

@@ -1,4 +1,5 @@
-// SavedStepWatch: tells `troupe run` whether the team's saved step surely has all its copies.
+// SavedStepWatch: tells `troupe run` whether the newest checkpoint (saved step) of the program's
+// ranks is certain to be fully replicated.
 //
 // The nodes replace lost copies in the background, and the launcher cannot see when they are done.
 // But a step that the ranks began to store after the last death has never lost a copy.
@@ -37,10 +38,10 @@ class SavedStepWatch {
     if (deaths != deaths_) return false;
     if (!step_) return true;
     if (restored_) return false;
-    // A step has all its copies if the ranks began to store it after the last death. That is sure
-    // if the team has restarted since then. But the death of a node without ranks causes no
-    // restart. Then only the second step saved since is sure: the first may have begun before the
-    // death.
+    // A checkpoint is fully replicated if the ranks began to save it after the last death of a
+    // node. If the team has restarted since that death, this holds for every new checkpoint. But
+    // the death of a node without ranks causes no restart. In that case, wait for two new
+    // checkpoints, because the first one may have been begun before the death.
     return deaths == 0 || restarts_ > restarts_at_death_ || steps_since_death_ >= 2;
   }
 

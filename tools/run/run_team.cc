@@ -135,8 +135,10 @@ class TeamWatch {
   absl::Time answered_ = started_;
   int restarts_ = 0;
   SavedStepWatch saved_step_;
-  // The value of RunCluster::deaths() when the team last restarted, when "the run has recovered"
-  // was last printed, and when "may still lack a copy" was last printed.
+  // Each of these three is the value of RunCluster::deaths() at the latest time that:
+  // - the team restarted (deaths_at_restart_),
+  // - "the run has recovered" was printed (deaths_recovered_),
+  // - "may still lack a copy" was printed (deaths_warned_).
   size_t deaths_at_restart_ = 0;
   size_t deaths_recovered_ = 0;
   size_t deaths_warned_ = 0;
