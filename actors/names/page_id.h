@@ -1,10 +1,10 @@
 // PageId: names one page of an actor's StateMaps (state_map.h). A shard stores each page like an
 // actor of its own (docs/protocol.md P6.26), so a PageId can be written as an ActorId.
 //
-// Plain values; pure. The type of this ActorId is kPageType. The key consists of the owner's type,
-// the page's number and the owner's key. The numbers have 8 bytes each, and are big-endian. Nobody
-// can call a page, because no node hosts kPageType. A page is in the shard of its owner, whatever
-// ShardOf() returns for the page.
+// This ActorId has the type kPageType. Its key has three parts: the id of the type of the actor
+// that owns the page (8 bytes, big-endian), the number of the page (likewise), and the key of that
+// actor. Nobody can call a page, because no node hosts kPageType. A page is in the shard of its
+// owner, whatever ShardOf() returns for the page.
 #pragma once
 
 #include <cstddef>

@@ -26,7 +26,7 @@ class Ticker {
 
   // `tick` does the regular work. `late` says how much later than planned the tick comes.
   using Tick = std::function<void(absl::Time now, absl::Duration late)>;
-  // `next_work` returns when the next tick has something to do.
+  // `next_work` returns the time at which the next tick has something to do.
   using NextWork = std::function<absl::Time(absl::Time now)>;
 
   // `host` outlives the ticker. `tasks` gets the timers, and must be destroyed before the ticker.

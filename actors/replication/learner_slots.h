@@ -40,7 +40,7 @@ class LearnerSlots {
 
   // Takes a slot for a learner of `shard` on `node`. Returns null if all slots of the node are
   // taken. When a slot is free again, `on_free`, the callback of the constructor, is called for one
-  // of the waiting shards. If this shard no longer needs the slot, no other shard is told. So the
+  // of the waiting shards. If that waiting shard has lost interest, no other one is told. So the
   // waiting shards should also call Take() again from time to time.
   Slot Take(CopyId node, ShardId shard, Need need) {
     Node& at = state_->nodes[node];

@@ -58,7 +58,7 @@ struct EvidenceOptions {
 
 class EvidenceBoard {
  public:
-  // Returns when this node last received anything from `node`.
+  // Returns the time at which this node last received anything from `node`.
   using LastSign = std::function<absl::Time(const std::string& node)>;
 
   explicit EvidenceBoard(EvidenceOptions options = {}) : options_(options) {}
