@@ -259,9 +259,9 @@ class ActorContext {
   // Destroys the actor object once the changes of the current turn are replicated. The actor keeps
   // its state. Waiting and later calls run in a new object. May only be called within a turn.
   virtual void Deactivate() = 0;
-  // Like Deactivate(), but also deletes the actor's state, StateMaps and reminders. The next call
-  // starts with empty state. Records of answered calls are kept as long as usual, so that retries
-  // still get their answers.
+  // Like Deactivate(), but also deletes the actor's state, StateMaps and reminders, and revokes the
+  // refs of Narrow(). The next call starts with empty state. Records of answered calls are kept as
+  // long as usual, so that retries still get their answers.
   virtual void Erase() = 0;
 
   // Returns the wall-clock time, which decides when reminders are due: this node's clock, or

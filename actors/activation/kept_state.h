@@ -73,7 +73,8 @@ class KeptState : public DutyTables {
   };
   Snapshot TakeSnapshot() const;
   void GoBack(const Snapshot& before);
-  // Deletes the state, the StateMaps and the reminders, and cancels Resume(). Call records stay.
+  // Deletes the state, the StateMaps, reminders and facets, and cancels Resume(). Call records
+  // stay.
   void Erase();
   // Flags the duties (reminders, outbox, watches and the like) that differ from `before`, so that
   // they are replicated with the actor's next change. Returns true if any duty differs, or if saved

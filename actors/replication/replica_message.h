@@ -114,7 +114,8 @@ struct Ack {
   // The copy has the batches up to this one in memory, though perhaps not on disk. The primary must
   // not send them again.
   uint64_t taken = 0;
-  // Number of the snapshot that the copy is receiving, and of the chunk that it needs next.
+  // Number of the last ReportRequest that the copy got, and of the snapshot chunk that it needs
+  // next.
   uint64_t request = 0;
   uint32_t next_chunk = 0;
   int64_t echo = 0;          // ReplicaMessage::stamp of the message that this Ack answers.

@@ -19,7 +19,7 @@ constexpr size_t kExportsMax = 4;
 // Returns the data of an actor that goes into a backup. Call records, which detect repeated calls,
 // are left out, because nobody will repeat these calls in the restored cluster. Pending Tell()
 // calls and transaction locks are left out, because `troupe backup` keeps an export only if there
-// were none.
+// were none. Watches and the permissions of Narrow() are left out, too (docs/guide/deployment.md).
 SharedUpdate Exported(const ActorId& id, const StoredActor& stored) {
   auto out = std::make_shared<ActorUpdate>();
   out->actor = id;

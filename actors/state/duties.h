@@ -2,9 +2,11 @@
 // calls that are not answered yet. The copies of the actor's shard store the duties beside the
 // actor's state.
 //
-// The duties have three forms: Duties are what a copy stores, DutyChanges what the primary sends,
-// and DutyTables what the turns of an active actor change. To add a kind of duty, write its type,
-// and change this file, duties.cc, replication/duties_codec.cc and replication.capnp.
+// Duties are what a copy stores, DutyChanges what the primary sends, DutyTables what the turns of
+// an active actor change, and a DutySnapshot what a failed turn goes back to. To add a kind of
+// duty, write its type, and change this file, duties.cc, replication/duties_codec.cc and
+// replication.capnp. Backups and the rollback of a transaction ignore the new kind, unless you add
+// it to them: see how they treat reminders.
 #pragma once
 
 #include <cstddef>
