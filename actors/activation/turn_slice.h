@@ -6,15 +6,13 @@
 // TurnSlice, on the worker's event loop.
 #pragma once
 
-#include <deque>
 #include <utility>
-#include <vector>
 
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "kj/timer.h"
 #include "troupe/runtime/host.h"
-#include "troupe/runtime/tasks.h"
+#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 
@@ -22,22 +20,20 @@ namespace troupe {
 // short enough to renew leases in time.
 inline constexpr absl::Duration kTurnSlice = absl::Milliseconds(2);
 
-// The most turns that may run in a row while the clock does not advance. After that, the event loop
-// gets to read its sockets. This matters in simulations, where the clock stands still while code
-// runs: actors that call each other without end would otherwise stop simulated time for ever.
+// A slice is the time for which turns may run before the event loop reads its sockets again. In a
+// simulation, the clock stands still while code runs, so a slice ends after this many turns.
+// Otherwise actors that call each other without end would stop the simulated clock.
 inline constexpr size_t kTurnsInNoTimeMax = 4096;
 
 class TurnSlice {
  public:
-  explicit TurnSlice(Host& host)
-      : host_(host), look_(host.timer().now()), tasks_(host.log(), "actors could not be woken") {}
+  explicit TurnSlice(Host& host) : host_(host), look_(host.timer().now()) {}
 
   // Returns true if turns have run for longer than kTurnSlice since the sockets were read. The next
   // turn must then wait for NextLook().
   bool over() {
     const absl::Time before = std::exchange(asked_, host_.clock().Now());
-    // While actors wait for a slice, only they begin one. So new calls do not overtake them.
-    if (const auto look = host_.timer().now(); look != look_ && !waking_) {
+    if (const auto look = host_.timer().now(); look != look_) {
       look_ = look;
       ends_ = asked_ + kTurnSlice;
     }
@@ -48,31 +44,23 @@ class TurnSlice {
   // Costs less than reading the clock.
   absl::Time asked() const { return asked_; }
 
-  // Returns a promise that resolves in a later slice, after the event loop has read its sockets.
-  // The actors continue in the order in which they began to wait. But those that have just run
-  // turns continue after those that have not. Otherwise an actor with a full mailbox would use up
-  // every slice.
+  // Returns a promise that resolves after the event loop has read its sockets. Actors that have
+  // just run turns continue after those that have not. Otherwise an actor with a full mailbox would
+  // use up every slice.
   enum class Actor : uint8_t { kHasWaited, kHasRun };
-  kj::Promise<void> NextLook(Actor actor);
+  kj::Promise<void> NextLook(Actor actor) {
+    const bool clock_stands = turns_in_no_time_ > kTurnsInNoTimeMax;
+    const kj::Duration pause = clock_stands ? ToKj(kTurnSlice) : 0 * kj::SECONDS;
+    return host_.timer().afterDelay(pause + (actor == Actor::kHasRun ? 1 : 0) * kj::NANOSECONDS);
+  }
 
  private:
-  using Waiter = kj::Own<kj::PromiseFulfiller<void>>;
-
-  void WakeInNextSlice();
-  void WakeNext();
-
   Host& host_;
   // The time of the loop's timer, which changes only when the loop reads its sockets.
   kj::TimePoint look_;
   absl::Time ends_ = absl::InfiniteFuture();
   absl::Time asked_ = absl::InfinitePast();
   size_t turns_in_no_time_ = 0;
-  // The actors that wait for a slice. Each actor is in at most one of these lists.
-  std::deque<Waiter> due_;        // Have waited since before the present slice began.
-  std::vector<Waiter> arrived_;   // Began to wait in the present slice, without having run a turn.
-  std::vector<Waiter> have_run_;  // Began to wait in the present slice, after a turn.
-  bool waking_ = false;           // A task wakes the actors, now or in the next slice.
-  Tasks tasks_;
 };
 
 }  // namespace troupe
