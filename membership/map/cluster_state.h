@@ -160,17 +160,20 @@ struct Register {
   std::vector<std::string> roles;
   Id128 storage;
   std::vector<HostedType> types;  // Sorted by id.
+  friend bool operator==(const Register&, const Register&) = default;
 };
 struct Fence {
   std::string node;
   Boot boot = 0;
   uint64_t generation = 0;
   enum class Grounds : uint8_t { kEvidence, kProofOfDeath } grounds = Grounds::kEvidence;
+  friend bool operator==(const Fence&, const Fence&) = default;
 };
 struct Unfence {
   std::string node;
   Boot boot = 0;
   uint64_t generation = 0;
+  friend bool operator==(const Unfence&, const Unfence&) = default;
 };
 struct AlterIsr {
   ShardId shard = 0;
@@ -178,16 +181,19 @@ struct AlterIsr {
   Epoch epoch = 0;
   uint64_t isr_version = 0;
   std::vector<CopyId> isr;  // The wanted in-sync copies, sorted.
+  friend bool operator==(const AlterIsr&, const AlterIsr&) = default;
 };
 struct AddLearner {
   ShardId shard = 0;
   Epoch epoch = 0;
   CopyId copy = 0;
+  friend bool operator==(const AddLearner&, const AddLearner&) = default;
 };
 struct RemoveLearner {
   ShardId shard = 0;
   Epoch epoch = 0;
   CopyId copy = 0;
+  friend bool operator==(const RemoveLearner&, const RemoveLearner&) = default;
 };
 struct MovePrimary {
   ShardId shard = 0;
@@ -195,41 +201,49 @@ struct MovePrimary {
   uint64_t isr_version = 0;
   CopyId from = 0;
   CopyId to = 0;  // 0 means any electable copy but `from`. A primary that resigns sends 0 (P3.10).
+  friend bool operator==(const MovePrimary&, const MovePrimary&) = default;
 };
 struct Drain {
   std::string node;
   Boot boot = 0;
+  friend bool operator==(const Drain&, const Drain&) = default;
 };
 struct Leave {
   std::string node;
   Boot boot = 0;
+  friend bool operator==(const Leave&, const Leave&) = default;
 };
 // Starts a shard again, without state, after all its copies were lost. Raises the shard's lineage,
 // which counts these new starts.
 struct Recover {
   ShardId shard = 0;
   uint64_t lineage = 0;
+  friend bool operator==(const Recover&, const Recover&) = default;
 };
 // Gives up all copies of a shard that has no primary. Sent when an operator asks for that.
 struct DeclareLost {
   ShardId shard = 0;
   uint64_t lineage = 0;
   Epoch epoch = 0;
+  friend bool operator==(const DeclareLost&, const DeclareLost&) = default;
 };
 // Begins a change of the voters. Until the change ends, each decision needs a majority of the old
 // voters and a majority of the new ones (P2.4).
 struct SetPendingVoters {
   std::vector<VoterId> from;
   std::vector<VoterId> to;
+  friend bool operator==(const SetPendingVoters&, const SetPendingVoters&) = default;
 };
 // Ends a change of the voters: the voters in `pending` become the voters of the register.
 struct AdoptPendingVoters {
   std::vector<VoterId> pending;
+  friend bool operator==(const AdoptPendingVoters&, const AdoptPendingVoters&) = default;
 };
 // Changes settings of the whole cluster.
 struct SetConfig {
   uint32_t replicas = 0;         // 0 keeps the present value.
   uint32_t min_isr_setting = 0;  // 0 keeps the present value.
+  friend bool operator==(const SetConfig&, const SetConfig&) = default;
 };
 
 using Command =

@@ -2,8 +2,12 @@
 // with a new ballot.
 //
 // No I/O; not thread-safe. The waits are random, so that two competing proposers do not make each
-// other fail for ever.
+// other fail for ever. They grow when the voters answer slowly, because a new ballot makes the
+// answers to the old one useless (docs/protocol.md P2.7).
 #pragma once
+
+#include <cstdint>
+#include <map>
 
 #include "absl/time/time.h"
 #include "troupe/runtime/backoff.h"
@@ -12,9 +16,11 @@
 namespace troupe {
 
 struct ProposerTimings {
-  // How long the voters have to answer: more than 2 round trips. After this time, the proposer
+  // How long fast voters have to answer: more than 2 round trips. After this time, the proposer
   // tries a new ballot.
   absl::Duration attempt = absl::Milliseconds(100);
+  // Slow voters get twice the time that they have needed lately, up to this limit.
+  absl::Duration attempt_max = absl::Seconds(2);
   // How long to wait after another proposer has won: a random time up to this limit, which doubles
   // each time that another proposer wins again.
   Backoff backoff{absl::Milliseconds(5), absl::Milliseconds(200)};
@@ -24,10 +30,22 @@ class AttemptTimer {
  public:
   AttemptTimer(ProposerTimings timings, Random random) : timings_(timings), random_(random) {}
 
+  // Returns how long the voters have to answer a request.
+  absl::Duration Attempt(absl::Time now) const;
+  // Call this when the voters have needed the time `took` to answer a request of any proposer.
+  void OnMeasured(absl::Time now, absl::Duration took);
+
   // Forgets how often other proposers have won. Call this when a proposal starts.
   void ForgetLosses() { losses_ = 0; }
-  // Call this when the proposer asks the voters. They have the time `attempt` to answer.
-  void Restart(absl::Time now) { ends_ = now + timings_.attempt; }
+  // Call this when the proposer asks the voters. They have the time Attempt() to answer.
+  void Restart(absl::Time now);
+  // Call this when a quorum has agreed to the last request.
+  void OnQuorum(absl::Time now) { OnMeasured(now, now - asked_); }
+  // Call this when the proposer gives up its ballot of this round because the voters are silent.
+  void OnSilence(uint64_t round);
+  // Call this when a voter answers a request with an earlier ballot of this proposer. If the
+  // proposer has given up that ballot too early, the voters get more time from now on.
+  void OnLateReply(absl::Time now, uint64_t round);
   // Gives the other voters less time to answer. Call this when a voter has rejected the ballot, but
   // the ballot can still win.
   void OnRejection(absl::Time now);
@@ -41,11 +59,19 @@ class AttemptTimer {
 
   // `first` says whether this node is the coordinator, as far as the node knows.
   void SetFirst(bool first) { first_ = first; }
+  bool first() const { return first_; }
 
  private:
   const ProposerTimings timings_;
   Random random_;
+  absl::Time asked_;  // When the proposer sent its last request.
   absl::Time ends_;
+  absl::Duration needed_;                       // How long the voters have needed lately to answer.
+  absl::Time measured_ = absl::InfinitePast();  // When needed_ was last set.
+  // For the last ballots that were given up because of silence: when the voters were asked, by the
+  // ballot's round.
+  std::map<uint64_t, absl::Time> unanswered_;
+  bool contested_ = false;  // True if another proposer has interfered since the last request.
   int losses_ = 0;
   bool first_ = true;  // True if this node is the coordinator, as far as it knows.
 };

@@ -15,45 +15,48 @@ std::shared_ptr<const ClusterState> DecodeMap(const ValuePtr& value) {
   return std::make_shared<const ClusterState>(*std::move(state));
 }
 
+// A proposal may need four exchanges with the voters: two prepares, a write-back and a write.
+constexpr int kExchangesMax = 4;
+
+absl::Status Drains() { return absl::UnavailableError("this node drains: ask another voter"); }
+absl::Status Yields() { return absl::UnavailableError("another voter is changing the map"); }
+
 }  // namespace
 
 Coordinator::Coordinator(RegisterProposer proposer, CoordinatorOptions options)
     : options_(options), proposer_(std::move(proposer)), map_(DecodeMap(proposer_.known())) {}
 
-bool Coordinator::IsWaiting(AskerId asker, uint64_t id) const {
-  auto same = [&](const Waiting& w) { return w.asker == asker && w.item.id == id; };
-  return std::any_of(queue_.begin(), queue_.end(), same) ||
-         std::any_of(batch_.begin(), batch_.end(), same);
+bool Coordinator::IsRepeated(const Waiting& waiting) const {
+  return queue_.Has(waiting) ||
+         std::ranges::any_of(batch_, [&](const Waiting& w) { return w.IsRepeatedBy(waiting); });
 }
 
-// Adds a command to the queue. Fence, Register and Unfence, which exclude nodes or let them in, go
-// first: after a failure, they must not wait behind hundreds of commands about new copies of
-// shards.
-void Coordinator::Enqueue(Waiting waiting) {
-  auto urgent = [](const Waiting& w) {
-    return w.item.command && (std::holds_alternative<Fence>(*w.item.command) ||
-                              std::holds_alternative<Register>(*w.item.command) ||
-                              std::holds_alternative<Unfence>(*w.item.command));
-  };
-  auto at = urgent(waiting) ? std::find_if_not(queue_.begin(), queue_.end(), urgent) : queue_.end();
-  queue_.insert(at, std::move(waiting));
+// Returns OK if this voter can take one more command now, and otherwise the reason why not.
+absl::Status Coordinator::Admit(absl::Time now) const {
+  if (stopped_) return Drains();
+  if (proposer_.ShouldYield(now)) return Yields();
+  if (queue_.size() < options_.queue_max) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      absl::StrCat(options_.queue_max, " commands are waiting already"));
+}
+
+void Coordinator::Refuse(const std::vector<Waiting>& refused, const absl::Status& why,
+                         Effects& out) {
+  for (const Waiting& waiting : refused) {
+    if (waiting.asker != kNobody) out.answers.push_back({waiting.asker, {waiting.item.id, 0, why}});
+  }
 }
 
 Coordinator::Effects Coordinator::OnCommands(absl::Time now, AskerId asker,
                                              std::vector<CommandItem> items) {
   Effects out;
   for (CommandItem& item : items) {
-    if (IsWaiting(asker, item.id)) continue;  // The request is repeated: one answer is enough.
-    if (stopped_) {
-      out.answers.push_back(
-          {asker, {item.id, 0, absl::UnavailableError("this node drains: ask another voter")}});
-    } else if (queue_.size() >= options_.queue_max) {
-      out.answers.push_back({asker,
-                             {item.id, 0,
-                              absl::ResourceExhaustedError(absl::StrCat(
-                                  options_.queue_max, " commands are waiting already"))}});
+    Waiting waiting{asker, std::move(item)};
+    if (IsRepeated(waiting)) continue;  // One answer is enough.
+    if (const absl::Status admitted = Admit(now); admitted.ok()) {
+      queue_.Add(std::move(waiting));
     } else {
-      Enqueue({asker, std::move(item)});
+      Refuse({std::move(waiting)}, admitted, out);
     }
   }
   if (!queue_.empty() && !proposer_.busy() && gather_until_ == absl::InfiniteFuture()) {
@@ -66,20 +69,18 @@ Coordinator::Effects Coordinator::OnCommands(absl::Time now, AskerId asker,
 void Coordinator::StartBatch(absl::Time now, Effects& out) {
   gather_until_ = absl::InfiniteFuture();
   if (proposer_.busy() || queue_.empty()) return;
-  size_t count = std::min(queue_.size(), options_.batch_max);
-  batch_.assign(std::make_move_iterator(queue_.begin()),
-                std::make_move_iterator(queue_.begin() + static_cast<ptrdiff_t>(count)));
-  queue_.erase(queue_.begin(), queue_.begin() + static_cast<ptrdiff_t>(count));
+  batch_ = queue_.Take(options_.batch_max);
   verdicts_.clear();
   auto reads = [](const Waiting& waiting) { return !waiting.item.command; };
   if (options_.mutations->read_without_quorum && std::all_of(batch_.begin(), batch_.end(), reads)) {
     verdicts_.assign(batch_.size(), absl::OkStatus());
     return EndBatch(proposer_.known(), out);
   }
-  Perform(now,
-          proposer_.Start(now, now + options_.patience,
-                          [this](const ValuePtr& base) { return Judge(base); }),
-          out);
+  const auto patience = std::max(options_.patience, kExchangesMax * proposer_.Attempt(now));
+  Perform(
+      now,
+      proposer_.Start(now, now + patience, [this](const ValuePtr& base) { return Judge(base); }),
+      out);
 }
 
 std::shared_ptr<const ClusterState> Coordinator::StateOfBase(const ValuePtr& base) {
@@ -124,6 +125,18 @@ Coordinator::Effects Coordinator::OnReply(absl::Time now, const VoterId& from,
   return out;
 }
 
+// A voter that yields keeps no commands. Their senders also ask the other proposer, so the commands
+// would be done by the time that this voter could propose them.
+Coordinator::Effects Coordinator::Overhear(absl::Time now, const VoterRequest& request) {
+  Effects out;
+  proposer_.Overhear(now, request);
+  if (!proposer_.ShouldYield(now)) return out;
+  proposer_.Cancel();
+  Refuse(std::exchange(batch_, {}), Yields(), out);
+  Refuse(queue_.Take(queue_.size()), Yields(), out);
+  return out;
+}
+
 Coordinator::Effects Coordinator::Tick(absl::Time now) {
   Effects out;
   if (proposer_.busy() && now >= proposer_.wake()) Perform(now, proposer_.Tick(now), out);
@@ -152,23 +165,20 @@ void Coordinator::NoticeMap(Effects& out) {
 
 void Coordinator::EndBatch(const absl::StatusOr<ValuePtr>& outcome, Effects& out) {
   reaches_quorum_ = !absl::IsDeadlineExceeded(outcome.status());
-  size_t judged = outcome.ok() ? verdicts_.size() : batch_.size();
-  for (size_t i = 0; i < judged; ++i) {
-    const Waiting& waiting = batch_[i];
-    if (outcome.ok()) {
-      out.answers.push_back(
-          {waiting.asker, {waiting.item.id, (*outcome)->version, std::move(verdicts_[i])}});
-    } else {
-      absl::Status unknown = absl::UnavailableError(outcome.status().message());
-      out.answers.push_back({waiting.asker, {waiting.item.id, 0, std::move(unknown)}});
-    }
+  std::vector<Waiting> batch = std::exchange(batch_, {});
+  if (!outcome.ok()) {
+    // Refuse the queue, too. Otherwise it would fill up with commands for which nobody waits any
+    // more. Senders repeat the commands that they still need.
+    const absl::Status unknown = absl::UnavailableError(outcome.status().message());
+    Refuse(batch, unknown, out);
+    return Refuse(queue_.Take(queue_.size()), unknown, out);
   }
-  queue_.insert(queue_.begin(),
-                std::make_move_iterator(batch_.begin() + static_cast<ptrdiff_t>(judged)),
-                std::make_move_iterator(batch_.end()));
-  batch_.clear();
-  verdicts_.clear();
-  std::erase_if(out.answers, [](const Answer& answer) { return answer.asker == kNobody; });
+  for (; batch.size() > verdicts_.size(); batch.pop_back()) queue_.PutBack(std::move(batch.back()));
+  for (size_t i = 0; i < batch.size(); ++i) {
+    if (batch[i].asker == kNobody) continue;
+    out.answers.push_back(
+        {batch[i].asker, {batch[i].item.id, (*outcome)->version, std::move(verdicts_[i])}});
+  }
 }
 
 void Coordinator::OnMap(const ClusterState& map) {
@@ -180,7 +190,7 @@ void Coordinator::OnMap(const ClusterState& map) {
 }
 
 void Coordinator::Forget(AskerId asker) {
-  std::erase_if(queue_, [&](const Waiting& waiting) { return waiting.asker == asker; });
+  queue_.Forget(asker);
   for (Waiting& waiting : batch_) {
     if (waiting.asker == asker) waiting.asker = kNobody;
   }
@@ -190,11 +200,7 @@ Coordinator::Effects Coordinator::StopProposing(absl::Time) {
   Effects out;
   stopped_ = true;
   gather_until_ = absl::InfiniteFuture();
-  for (Waiting& waiting : std::exchange(queue_, {})) {
-    out.answers.push_back(
-        {waiting.asker,
-         {waiting.item.id, 0, absl::UnavailableError("this node drains: ask another voter")}});
-  }
+  Refuse(queue_.Take(queue_.size()), Drains(), out);
   return out;
 }
 

@@ -4,18 +4,19 @@
 // No I/O; not thread-safe. Its methods return the messages to send and the answers to give. Every
 // voter has a Coordinator and proposes the commands that it gets. Normally all nodes send their
 // commands to the same voter (CoordinatorOrder, CommandDispatcher). This makes proposals fast, but
-// is not needed for correctness (docs/protocol.md P2.5, P2.7).
+// is not needed for correctness (docs/protocol.md P2.5, P2.7). Any other voter refuses commands
+// while it hears that another proposer is at work.
 //
 // Commands that arrive during a proposal form the next batch. An idle coordinator starts a proposal
 // as soon as a command arrives, or waits for the time `gather` to collect more commands.
 #pragma once
 
-#include <deque>
 #include <memory>
 #include <optional>
 #include <span>
 #include <vector>
 
+#include "troupe/membership/register/command_queue.h"
 #include "troupe/membership/register/register_proposer.h"
 
 namespace troupe {
@@ -23,19 +24,13 @@ namespace troupe {
 struct CoordinatorOptions {
   // How long the first command of a batch waits for further commands; at most 10 ms.
   absl::Duration gather = absl::ZeroDuration();
-  // Time limit of a proposal. After this time, the senders of the commands get an error.
+  // Time limit of a proposal, unless the voters are slow. After this time, the senders of all
+  // waiting commands get an error.
   absl::Duration patience = absl::Seconds(2);
   size_t batch_max = 64;  // How many commands one proposal may contain.
   // Rules of the protocol that are switched off. Only tests switch rules off.
   const MembershipMutations* mutations = &kNoMembershipMutations;
   size_t queue_max = 4096;  // How many commands may wait. Further ones get ResourceExhausted.
-};
-
-// One request of a node. A request without a command only asks a quorum to confirm the map (a
-// read).
-struct CommandItem {
-  uint64_t id = 0;  // Chosen by the sender. The answer carries the same id.
-  std::optional<Command> command;
 };
 
 // The answer to one CommandItem. `version` is the version of the chosen map that shows the result,
@@ -50,10 +45,8 @@ struct CommandAnswer {
 
 class Coordinator {
  public:
-  // Identifies the sender of a command: the number of the link on which the command came, or a
-  // special number for this node itself.
-  using AskerId = uint64_t;
-  static constexpr AskerId kNobody = 0;
+  using AskerId = CommandQueue::AskerId;
+  static constexpr AskerId kNobody = CommandQueue::kNobody;
 
   explicit Coordinator(RegisterProposer proposer, CoordinatorOptions options = {});
   Coordinator(const Coordinator&) = delete;  // Not copyable: callbacks point to this object.
@@ -71,6 +64,8 @@ class Coordinator {
 
   Effects OnCommands(absl::Time now, AskerId asker, std::vector<CommandItem> items);
   Effects OnReply(absl::Time now, const VoterId& from, const VoterReply& reply);
+  // Call this with each request that another node's proposer sends to this node's voter.
+  Effects Overhear(absl::Time now, const VoterRequest& request);
   Effects Tick(absl::Time now);  // Acts on time limits. Call at or after wake().
   absl::Time wake() const;
   // Takes over a chosen map that this node got from another node.
@@ -91,13 +86,11 @@ class Coordinator {
   const std::shared_ptr<const ClusterState>& map() const { return map_; }
 
  private:
-  struct Waiting {
-    AskerId asker;
-    CommandItem item;
-  };
+  using Waiting = CommandQueue::Waiting;
 
-  bool IsWaiting(AskerId asker, uint64_t id) const;
-  void Enqueue(Waiting waiting);
+  bool IsRepeated(const Waiting& waiting) const;
+  absl::Status Admit(absl::Time now) const;
+  void Refuse(const std::vector<Waiting>& refused, const absl::Status& why, Effects& out);
   void StartBatch(absl::Time now, Effects& out);
   ValuePtr Judge(const ValuePtr& base);
   void Perform(absl::Time now, RegisterProposer::Effects effects, Effects& out);
@@ -107,7 +100,7 @@ class Coordinator {
 
   const CoordinatorOptions options_;
   RegisterProposer proposer_;
-  std::deque<Waiting> queue_;
+  CommandQueue queue_;
   std::vector<Waiting> batch_;  // The commands that are being proposed.
   // The results of the commands in batch_, in the same order. If there are fewer results, the last
   // commands wait for the next batch.

@@ -96,6 +96,7 @@ void RegisterProposer::On(absl::Time now, const VoterId& from, const PromisedRep
 }
 
 void RegisterProposer::OnPrepared(absl::Time now, Effects& out) {
+  timer_.OnQuorum(now);
   const ValuePtr found = found_.value;
   if (found->format > kClusterFormat) {
     return Finish(
@@ -142,6 +143,7 @@ void RegisterProposer::On(absl::Time now, const VoterId& from, const AcceptedRep
 }
 
 void RegisterProposer::OnWritten(absl::Time now, Effects& out) {
+  timer_.OnQuorum(now);
   const ValuePtr written = write_.value();
   Learn(written);
   extra_.clear();
@@ -199,7 +201,8 @@ RegisterProposer::Effects RegisterProposer::OnReply(absl::Time now, const VoterI
   Effects out;
   std::visit(
       [&](const auto& r) {
-        if (r.ballot == ballot_ && replies_.asked().contains(from)) On(now, from, r, out);
+        if (r.ballot != ballot_) return timer_.OnLateReply(now, r.ballot.round);
+        if (replies_.asked().contains(from)) On(now, from, r, out);
       },
       reply);
   return out;
@@ -213,10 +216,25 @@ RegisterProposer::Effects RegisterProposer::Tick(absl::Time now) {
                "no quorum of voters answered in time; the change may still come to be"),
            out);
   } else if (now >= timer_.ends()) {
-    if (phase_ != Phase::kBackingOff && contested_) BackOff(now);
+    if (phase_ != Phase::kBackingOff) contested_ ? BackOff(now) : timer_.OnSilence(ballot_.round);
     if (now >= timer_.ends()) SendPrepares(now, out);
   }
   return out;
+}
+
+// Prepares do not count. A proposer that reaches no quorum sends them for ever, and must not keep
+// the other proposers from working.
+void RegisterProposer::Overhear(absl::Time now, const VoterRequest& request) {
+  if (const auto* accept = std::get_if<AcceptRequest>(&request)) {
+    overheard_ = accept->ballot;
+    overheard_at_ = now;
+  } else if (const auto* chosen = std::get_if<ChosenNotice>(&request)) {
+    if (chosen->ballot == overheard_) timer_.OnMeasured(now, now - overheard_at_);
+  }
+}
+
+bool RegisterProposer::ShouldYield(absl::Time now) const {
+  return !timer_.first() && now - overheard_at_ < timer_.Attempt(now);
 }
 
 absl::Time RegisterProposer::wake() const {

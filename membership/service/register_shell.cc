@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/control.capnp.h"
+#include "troupe/membership/map/limits.h"
 #include "troupe/membership/register/register_codec.h"
 #include "troupe/rpc/status.h"
 
@@ -66,6 +67,7 @@ void RegisterShell::OnVoterRequest(LinkNumber from, Frame& frame) {
     SetBytes(Encode(AddressedReply{ours, std::move(reply)}), out.initRoot<control::Carried>());
     links_.Answer(from, control::KIND_VOTER_REPLY, out);
   });
+  if (coordinator_) Do(coordinator_->Overhear(self_.Now(), message->request));
 }
 
 void RegisterShell::OnVoterReply(const std::string& node, Frame& frame) {
@@ -151,21 +153,37 @@ void RegisterShell::Do(Coordinator::Effects effects) {
   for (const auto& send : effects.send) {
     if (send.to != self_.voter()) Send(send);
   }
-  for (const auto& answer : effects.answers) Answer(answer);
+  AnswerAll(std::move(effects.answers));
   for (const auto& send : effects.send) {
     if (send.to == self_.voter()) Send(send);
   }
   SetAlarm();
 }
 
-void RegisterShell::Answer(const Coordinator::Answer& answer) {
-  if (answer.asker == kOurselves) {
-    Later([this, done = answer.answer] { OnDone({done}, self_.name()); });
+// Sends each node its answers in as few messages as possible, because a node looks at all its
+// unanswered commands after each message.
+void RegisterShell::AnswerAll(std::vector<Coordinator::Answer> answers) {
+  std::map<Coordinator::AskerId, std::vector<CommandAnswer>> by_asker;
+  for (auto& [asker, answer] : answers) {
+    auto& gathered = by_asker[asker];
+    if (gathered.size() == kCommandsMax) Answer(asker, std::exchange(gathered, {}));
+    gathered.push_back(std::move(answer));
+  }
+  for (auto& [asker, gathered] : by_asker) Answer(asker, std::move(gathered));
+}
+
+void RegisterShell::Answer(Coordinator::AskerId asker, std::vector<CommandAnswer> answers) {
+  if (asker == kOurselves) {
+    Later([this, done = std::move(answers)] { OnDone(done, self_.name()); });
     return;
   }
   capnp::MallocMessageBuilder out;
-  SetBytes(Encode(std::vector<CommandAnswer>{answer.answer}), out.initRoot<control::Carried>());
-  links_.Answer(answer.asker, control::KIND_COMMAND_REPLIES, out);
+  SetBytes(Encode(answers), out.initRoot<control::Carried>());
+  links_.Answer(asker, control::KIND_COMMAND_REPLIES, out);
+}
+
+void RegisterShell::Refuse(Coordinator::AskerId asker, uint64_t id, const std::string& why) {
+  Answer(asker, {{id, 0, absl::UnavailableError(why)}});
 }
 
 void RegisterShell::OnCommands(LinkNumber from, const Introduction&, Frame& frame) {
@@ -174,15 +192,13 @@ void RegisterShell::OnCommands(LinkNumber from, const Introduction&, Frame& fram
     self_.log().Warning("commands not understood", {{"reason", batch.status().ToString()}});
     return;
   }
-  for (CommandAnswer& refusal : batch->refusals) Answer({from, std::move(refusal)});
+  if (!batch->refusals.empty()) Answer(from, std::move(batch->refusals));
   TakeCommands(from, std::move(batch->items));
 }
 
 void RegisterShell::TakeCommands(Coordinator::AskerId asker, std::vector<CommandItem> items) {
   if (!coordinator_) {
-    for (const auto& item : items) {
-      Answer({asker, {item.id, 0, absl::UnavailableError("this node has no map yet")}});
-    }
+    for (const auto& item : items) Refuse(asker, item.id, "this node has no map yet");
     return;
   }
   std::vector<CommandItem> ready;
@@ -202,14 +218,12 @@ void RegisterShell::TakeCommands(Coordinator::AskerId asker, std::vector<Command
 void RegisterShell::TakeRegister(Coordinator::AskerId asker, CommandItem item) {
   const auto& command = std::get<Register>(*item.command);
   if (judging_.size() >= kJudgingMax) {
-    return Answer({asker, {item.id, 0, absl::UnavailableError("too many nodes register at once")}});
+    return Refuse(asker, item.id, "too many nodes register at once");
   }
   const Id128 nonce = command.nonce;
   if (!judging_.insert(nonce).second) return;
   auto judged = owner_.JudgeRegister(command).then([this, asker, id = item.id](auto&& judgement) {
-    if (judgement.refusal) {
-      return Answer({asker, {id, 0, absl::UnavailableError(*judgement.refusal)}});
-    }
+    if (judgement.refusal) return Refuse(asker, id, *judgement.refusal);
     Propose(std::move(judgement.first));
     std::vector<CommandItem> items;
     items.push_back({id, std::move(judgement.command)});
@@ -229,7 +243,7 @@ void RegisterShell::Propose(std::vector<Command> commands) {
     return;
   }
   std::vector<CommandItem> items;
-  for (Command& command : commands) items.push_back({++last_own_item_, std::move(command)});
+  for (Command& command : commands) items.push_back({0, std::move(command)});
   Do(coordinator_->OnCommands(self_.Now(), Coordinator::kNobody, std::move(items)));
 }
 

@@ -101,7 +101,9 @@ class RegisterShell {
   void ForgetIfRemoved();
   bool VotesIn(uint64_t generation) const;
   void Send(const RegisterProposer::Send& send);
-  void Answer(const Coordinator::Answer& answer);
+  void AnswerAll(std::vector<Coordinator::Answer> answers);
+  void Answer(Coordinator::AskerId asker, std::vector<CommandAnswer> answers);
+  void Refuse(Coordinator::AskerId asker, uint64_t id, const std::string& why);
   void TakeCommands(Coordinator::AskerId asker, std::vector<CommandItem> items);
   void TakeRegister(Coordinator::AskerId asker, CommandItem item);
   void Later(kj::Function<void()> work);
@@ -122,7 +124,6 @@ class RegisterShell {
   std::vector<VoterId> order_;
   std::map<std::string, absl::Duration> round_trips_;  // To each node, by name.
   std::map<uint64_t, Waiter> waiters_;
-  uint64_t last_own_item_ = 0;
   std::set<Id128> judging_;  // Nonces of processes whose Register command is being checked.
   // Messages from this node to itself that wait until the handling of the previous one is over.
   std::deque<kj::Function<void()>> later_;

@@ -174,6 +174,83 @@ TEST(Coordinator, TellsItsAskersWhenNoQuorumAnswers) {
   EXPECT_EQ(bench.answers[0].answer.status.code(), absl::StatusCode::kUnavailable);
 }
 
+// Requests that only ask a quorum to confirm the map, with the ids 1 to `count`.
+std::vector<CommandItem> Reads(uint64_t count) {
+  std::vector<CommandItem> items;
+  for (uint64_t id = 1; id <= count; ++id) items.push_back({id, std::nullopt});
+  return items;
+}
+
+TEST(Coordinator, AnswersANodeWithOneCommandBeforeAnotherNodesHundreds) {
+  Bench bench;
+  auto first = bench->OnCommands(kNow, 5, Reads(500));
+  bench.Take(bench->OnCommands(kNow, 6, Reads(1)));
+  bench.Run(std::move(first));
+  ASSERT_THAT(bench.answers, SizeIs(501));
+  const auto answer = std::ranges::find(bench.answers, 6u, &Coordinator::Answer::asker);
+  EXPECT_LT(answer - bench.answers.begin(), 64 + 2) << "it leads the second batch";
+}
+
+TEST(Coordinator, QueuesACommandOfItsOwnOnceHoweverOftenItIsPlanned) {
+  CoordinatorOptions options;
+  options.queue_max = 2;
+  Bench bench(options);
+  auto first = bench->OnCommands(kNow, 5, Reads(1));
+  for (uint64_t id = 1; id <= 3; ++id) {
+    bench.Take(bench->OnCommands(kNow, Coordinator::kNobody, {Item(id, Drain{"c", 3})}));
+  }
+  bench.Take(bench->OnCommands(kNow, 6, Reads(1)));
+  EXPECT_THAT(bench.answers, IsEmpty()) << "the queue had room for the last command";
+  bench.Run(std::move(first));
+  EXPECT_EQ(bench.map->FindNode("c")->state, NodeState::kDraining);
+}
+
+TEST(Coordinator, KeepsNoCommandsAfterAProposalThatNoQuorumAnswered) {
+  Bench bench;
+  bench.Take(bench->OnCommands(kNow, 5, Reads(500)));
+  while (bench.answers.empty()) bench.Take(bench->Tick(bench->wake()));
+  EXPECT_THAT(bench.answers, SizeIs(500));
+  EXPECT_FALSE(bench->busy());
+}
+
+const Ballot kOfB{7, "b", {1, 2}};
+
+TEST(Coordinator, OfAnotherVoterRefusesCommandsWhileItHearsAProposerWrite) {
+  Bench bench;
+  bench->SetFirst(false);
+  bench.Take(bench->OnCommands(kNow, 5, Reads(100)));
+  bench.Take(bench->Overhear(kNow, AcceptRequest{kOfB, {}, ValueOf(MakeCluster(3)), 3}));
+  EXPECT_THAT(bench.Take(bench->OnCommands(kNow + absl::Milliseconds(99), 6, Reads(1))), IsEmpty());
+  ASSERT_THAT(bench.answers, SizeIs(101));
+  for (const auto& answer : bench.answers) EXPECT_TRUE(absl::IsUnavailable(answer.answer.status));
+  bench.Run(bench->OnCommands(kNow + absl::Milliseconds(100), 6, Reads(1)));
+  EXPECT_TRUE(bench.answers.back().answer.status.ok()) << "the other proposer has fallen silent";
+}
+
+TEST(Coordinator, OfAnotherVoterWaitsLongerForAProposerWhoseWritesTakeLong) {
+  Bench bench;
+  bench->SetFirst(false);
+  const absl::Time chosen = kNow + absl::Milliseconds(300);
+  const AcceptRequest accept{kOfB, {}, ValueOf(MakeCluster(3)), 3};
+  bench.Take(bench->Overhear(kNow, accept));
+  bench.Take(bench->Overhear(chosen, ChosenNotice{kOfB, nullptr}));
+  bench.Take(bench->Overhear(chosen, accept));
+  EXPECT_THAT(bench->OnCommands(chosen + absl::Milliseconds(400), 5, Reads(1)).send, IsEmpty());
+}
+
+TEST(Coordinator, DoesNotYieldIfItIsTheFirstOrTheOtherProposerOnlyPrepares) {
+  for (const bool first : {true, false}) {
+    Bench bench;
+    bench->SetFirst(first);
+    VoterRequest request = PrepareRequest{kOfB, 3};
+    if (first) request = AcceptRequest{kOfB, {}, ValueOf(MakeCluster(3)), 3};
+    bench.Take(bench->Overhear(kNow, request));
+    bench.Run(bench->OnCommands(kNow, 5, Reads(1)));
+    ASSERT_THAT(bench.answers, SizeIs(1));
+    EXPECT_TRUE(bench.answers[0].answer.status.ok());
+  }
+}
+
 TEST(CoordinatorOrder, PrefersTheLowestAliveVoterOfTheNewestMap) {
   ClusterState map = MakeCluster(3);
   std::vector<VoterId> v = map.voters;
@@ -275,6 +352,7 @@ class Cluster {
       node.acceptor.Step(AcceptRequest{{1, "f", {9, 9}}, {}, ValueOf(state_), 0});
       node.coordinator = std::make_unique<Coordinator>(
           RegisterProposer(node.voter.node, Id128{2, i}, ValueOf(state_), Random(random_.Next())));
+      node.coordinator->SetFirst(i == 0);
       Handle(i, node.dispatcher.OnOrder(now_, state_.voters));
     }
   }
@@ -342,6 +420,7 @@ class Cluster {
       size_t to = IndexOf(send.to);
       Send(to, [this, i, to, request = send.request] {
         auto voted = nodes_[to].acceptor.Step(request);
+        if (to != i) Handle(to, nodes_[to].coordinator->Overhear(now_, request));
         if (!voted.reply) return;
         Send(i, [this, i, to, reply = *voted.reply] {
           Handle(i, nodes_[i].coordinator->OnReply(now_, nodes_[to].voter, reply));

@@ -1,0 +1,63 @@
+// CommandQueue: the commands that wait for a voter to propose them, and the order in which they do.
+//
+// No I/O; not thread-safe. Fence, Register and Unfence, which exclude nodes or let them in, go
+// first: after a failure, they must not wait behind hundreds of commands about copies of shards.
+// For all other commands, the senders take turns. So every node gets answers while the voter works
+// through a long queue, and no node concludes that it is cut off (docs/protocol.md P2.7, P5).
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "troupe/membership/map/cluster_state.h"
+
+namespace troupe {
+
+// One request of a node. A request without a command only asks a quorum to confirm the map (a
+// read).
+struct CommandItem {
+  uint64_t id = 0;  // Chosen by the sender. The answer carries the same id.
+  std::optional<Command> command;
+};
+
+class CommandQueue {
+ public:
+  // Identifies the sender of a command: the number of the link on which the command came, or a
+  // special number for this node itself.
+  using AskerId = uint64_t;
+  // The sender of this node's own commands for whose answers nobody waits.
+  static constexpr AskerId kNobody = 0;
+
+  struct Waiting {
+    AskerId asker;
+    CommandItem item;
+    // Returns true if `other` only repeats this request.
+    bool IsRepeatedBy(const Waiting& other) const;
+  };
+
+  void Add(Waiting waiting);
+  // Returns true if `waiting` only repeats a request in the queue.
+  bool Has(const Waiting& waiting) const;
+  // Removes and returns the next `count` requests, or all if there are fewer.
+  std::vector<Waiting> Take(size_t count);
+  // Puts a request that Take() has returned back, before the other requests of its sender.
+  void PutBack(Waiting waiting);
+  void Forget(AskerId asker);  // Drops all requests of this sender.
+
+  size_t size() const { return size_; }
+  bool empty() const { return size_ == 0; }
+
+ private:
+  Waiting TakeNext();
+  std::deque<Waiting>& LineOf(const Waiting& waiting);
+
+  std::deque<Waiting> urgent_;
+  std::map<AskerId, std::deque<Waiting>> others_;  // Has no empty lines.
+  AskerId last_turn_ = kNobody;                    // The sender that had the last turn.
+  size_t size_ = 0;
+};
+
+}  // namespace troupe
