@@ -85,6 +85,12 @@ Task<void> Until(const Step& step, std::function<Task<uint64_t>()> read, uint64_
   }
 }
 
+// Waits until the target has counted all items.
+Task<void> UntilTargetHasAll(const Step& step) {
+  const auto count = [&step] { return step.pair.target().Look(); };
+  return Until(step, count, step.count);
+}
+
 Task<void> ReadsInTurn(const Step& step) { return step.pair.Looks(step.count); }
 Task<void> ChangesInTurn(const Step& step) { return step.pair.Adds(step.count); }
 Task<void> ChangesAtOnce(const Step& step) { return step.pair.Adds(step.count, step.count); }
@@ -126,9 +132,7 @@ Task<void> WatchersOfOne(const Step& step) {
         step, [watcher = step.Item<Driver>(i)]() mutable { return watcher.Notices(); }, 1);
   };
   co_await ForEachItem(step, watch);
-  auto watched = Until(
-      step, [&target] { return target.Look(); }, step.count);
-  co_await watched;
+  co_await UntilTargetHasAll(step);
   co_await target.Erase();
   co_await ForEachItem(step, noticed);
 }
@@ -180,9 +184,7 @@ Task<void> TellersOfOne(const Step& step) {
   auto& target = step.pair.target();
   const ItemWork tell = [&](uint64_t i) { return step.Item<Driver>(i).Tells(target, 1, {}); };
   co_await WhileTargetIsBlocked(step, tell);
-  auto arrived = Until(
-      step, [&target] { return target.Look(); }, step.count);
-  co_await arrived;
+  co_await UntilTargetHasAll(step);
 }
 
 // Like TellersOfOne(), but the calls wait because a transaction has locked the target.
@@ -196,9 +198,7 @@ Task<void> TellersOfLocked(const Step& step) {
   auto ended =
       step.client.Transact(body, {.limit = absl::Minutes(1), .deadline = troupe::kDeadlineMax});
   co_await ended;
-  auto arrived = Until(
-      step, [&target] { return target.Look(); }, step.count);
-  co_await arrived;
+  co_await UntilTargetHasAll(step);
 }
 
 struct Slope {

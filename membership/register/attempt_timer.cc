@@ -8,18 +8,19 @@ namespace {
 // After this time without a new measurement, the voters count as fast again.
 constexpr absl::Duration kMeasurementLasts = absl::Seconds(5);
 // Enough for all ballots that are given up in ProposerTimings::attempt_max.
-constexpr size_t kUnansweredMax = 32;
+constexpr size_t kGivenUpMax = 32;
 
 }  // namespace
 
-absl::Duration AttemptTimer::Attempt(absl::Time now) const {
-  if (now - measured_ > kMeasurementLasts) return timings_.attempt;
-  return std::max(timings_.attempt, std::min(2 * needed_, timings_.attempt_max));
+absl::Duration AttemptTimer::Allowance(absl::Time now) const {
+  if (now - measured_ > kMeasurementLasts) return absl::ZeroDuration();
+  return std::min(2 * needed_, timings_.attempt_max);
 }
 
-// The estimate rises at once but falls in steps, because the times of a slow disk or network vary.
+// The estimate rises at once but falls by half at most, because the times of a slow disk or network
+// vary.
 void AttemptTimer::OnMeasured(absl::Time now, absl::Duration took) {
-  needed_ = std::max(took, Attempt(now) / 4);
+  needed_ = std::max(took, Allowance(now) / 4);
   measured_ = now;
 }
 
@@ -29,18 +30,25 @@ void AttemptTimer::Restart(absl::Time now) {
   ends_ = now + Attempt(now);
 }
 
-void AttemptTimer::OnSilence(uint64_t round) {
-  if (unanswered_.size() >= kUnansweredMax) unanswered_.erase(unanswered_.begin());
-  unanswered_[round] = asked_;
+// Silence alone does not make the waits longer, because the network may be cut. The proposer then
+// keeps asking at short intervals, and so succeeds soon after the cut has ended.
+void AttemptTimer::OnSilence(uint64_t round, size_t missing) {
+  if (given_up_.size() >= kGivenUpMax) given_up_.erase(given_up_.begin());
+  given_up_[round] = {asked_, missing};
 }
 
-// Silence alone does not make the waits longer. So after a cut of the network, the proposer asks
-// again as soon as ever.
 void AttemptTimer::OnLateReply(absl::Time now, uint64_t round) {
-  const auto asked = unanswered_.find(round);
-  if (asked == unanswered_.end()) return;
-  OnMeasured(now, now - asked->second);
-  if (!contested_) ends_ = std::max(ends_, asked_ + Attempt(now));
+  const auto ballot = given_up_.find(round);
+  if (ballot == given_up_.end() || --ballot->second.missing > 0) return;
+  OnMeasured(now, now - ballot->second.asked);
+  given_up_.erase(ballot);
+  if (!contested_) ends_ = asked_ + Attempt(now);
+}
+
+// A node that becomes the coordinator stops waiting for other proposers, which may be dead.
+void AttemptTimer::SetFirst(bool first) {
+  if (first && !first_ && contested_) ends_ = asked_;
+  first_ = first;
 }
 
 // Called when a voter has rejected the ballot. This ballot will probably fail, so the proposer

@@ -6,6 +6,7 @@
 // answers to the old one useless (docs/protocol.md P2.7).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 
@@ -30,8 +31,13 @@ class AttemptTimer {
  public:
   AttemptTimer(ProposerTimings timings, Random random) : timings_(timings), random_(random) {}
 
+  // Returns twice the time that a quorum has needed lately to answer a request, but at most
+  // `attempt_max`. Returns zero if there is no recent measurement.
+  absl::Duration Allowance(absl::Time now) const;
   // Returns how long the voters have to answer a request.
-  absl::Duration Attempt(absl::Time now) const;
+  absl::Duration Attempt(absl::Time now) const {
+    return std::max(timings_.attempt, Allowance(now));
+  }
   // Call this when the voters have needed the time `took` to answer a request of any proposer.
   void OnMeasured(absl::Time now, absl::Duration took);
 
@@ -41,10 +47,11 @@ class AttemptTimer {
   void Restart(absl::Time now);
   // Call this when a quorum has agreed to the last request.
   void OnQuorum(absl::Time now) { OnMeasured(now, now - asked_); }
-  // Call this when the proposer gives up its ballot of this round because the voters are silent.
-  void OnSilence(uint64_t round);
+  // Call this when the proposer gives up its ballot of this round, because `missing` answers have
+  // not come that a majority needs.
+  void OnSilence(uint64_t round, size_t missing);
   // Call this when a voter answers a request with an earlier ballot of this proposer. If the
-  // proposer has given up that ballot too early, the voters get more time from now on.
+  // answer completes a majority, the ballot was given up too early, and the voters get more time.
   void OnLateReply(absl::Time now, uint64_t round);
   // Gives the other voters less time to answer. Call this when a voter has rejected the ballot, but
   // the ballot can still win.
@@ -58,19 +65,22 @@ class AttemptTimer {
   int losses() const { return losses_; }
 
   // `first` says whether this node is the coordinator, as far as the node knows.
-  void SetFirst(bool first) { first_ = first; }
+  void SetFirst(bool first);
   bool first() const { return first_; }
 
  private:
+  struct GivenUp {
+    absl::Time asked;
+    size_t missing = 0;  // How many more answers make a majority.
+  };
+
   const ProposerTimings timings_;
   Random random_;
   absl::Time asked_;  // When the proposer sent its last request.
   absl::Time ends_;
   absl::Duration needed_;                       // How long the voters have needed lately to answer.
   absl::Time measured_ = absl::InfinitePast();  // When needed_ was last set.
-  // For the last ballots that were given up because of silence: when the voters were asked, by the
-  // ballot's round.
-  std::map<uint64_t, absl::Time> unanswered_;
+  std::map<uint64_t, GivenUp> given_up_;  // The last ballots that were given up, by their rounds.
   bool contested_ = false;  // True if another proposer has interfered since the last request.
   int losses_ = 0;
   bool first_ = true;  // True if this node is the coordinator, as far as it knows.

@@ -16,6 +16,11 @@ std::string WhyUnanswered(const std::string& refusal) {
 
 }  // namespace
 
+// Returns false if the voter that was asked last is the last one of the order.
+bool CommandDispatcher::HasNext(const Waiting& waiting) const {
+  return !order_.empty() && waiting.asked % order_.size() != 0;
+}
+
 // Adds the command to the message for the next voter in turn.
 void CommandDispatcher::Ask(absl::Time now, uint64_t id, Waiting& waiting, Effects& out) {
   waiting.retry_at = now + Retry();
@@ -50,18 +55,20 @@ CommandDispatcher::Effects CommandDispatcher::OnAnswers(absl::Time now,
   Effects out;
   for (const CommandAnswer& answer : answers) {
     auto at = waiting_.find(answer.id);
-    if (at == waiting_.end()) continue;  // Answered already, by another voter.
+    // Nobody waits if another voter has answered already, or if the command's time is up.
+    const bool waits = at != waiting_.end();
     if (answer.version != 0) {
-      out.done.push_back(answer);
-      waiting_.erase(at);
+      if (waits) out.done.push_back(answer);
+      waiting_.erase(answer.id);
       unanswered_since_ = waiting_.empty() ? std::nullopt : std::optional(now);
       continue;
     }
-    // This voter could not carry out the command. Ask the next voter at once. If all voters were
-    // asked already, the command waits for its next retry.
+    if (!waits) continue;
+    // This voter could not carry out the command. Ask the next voter at once. After the last voter,
+    // the command waits for its next retry.
     const std::string refusal(answer.status.message());
     if (!refusal.empty()) at->second.refusal = refusal;
-    if (at->second.asked < order_.size()) Ask(now, answer.id, at->second, out);
+    if (HasNext(at->second)) Ask(now, answer.id, at->second, out);
   }
   return out;
 }
@@ -81,7 +88,7 @@ CommandDispatcher::Effects CommandDispatcher::OnOrder(absl::Time now, std::vecto
 CommandDispatcher::Effects CommandDispatcher::OnVoterLost(absl::Time now, const VoterId& voter) {
   Effects out;
   for (auto& [id, waiting] : waiting_) {
-    if (waiting.last == voter && waiting.asked < order_.size()) Ask(now, id, waiting, out);
+    if (waiting.last == voter && HasNext(waiting)) Ask(now, id, waiting, out);
   }
   return out;
 }

@@ -67,6 +67,7 @@ class CommandDispatcher {
   };
 
   absl::Duration Retry() const { return std::max(options_.retry_min, 2 * round_trip_); }
+  bool HasNext(const Waiting& waiting) const;
   void Ask(absl::Time now, uint64_t id, Waiting& waiting, Effects& out);
 
   const DispatcherOptions options_;

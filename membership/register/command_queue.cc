@@ -42,6 +42,10 @@ bool CommandQueue::Has(const Waiting& waiting) const {
   return line != others_.end() && std::ranges::any_of(line->second, same);
 }
 
+size_t CommandQueue::CountLike(const CommandItem& item) const {
+  return IsUrgent(item) ? urgent_.size() : size_ - urgent_.size();
+}
+
 std::vector<CommandQueue::Waiting> CommandQueue::Take(size_t count) {
   std::vector<Waiting> taken;
   for (; taken.size() < count && size_ > 0; --size_) taken.push_back(TakeNext());

@@ -2,8 +2,8 @@
 //
 // No I/O; not thread-safe. Fence, Register and Unfence, which exclude nodes or let them in, go
 // first: after a failure, they must not wait behind hundreds of commands about copies of shards.
-// For all other commands, the senders take turns. So every node gets answers while the voter works
-// through a long queue, and no node concludes that it is cut off (docs/protocol.md P2.7, P5).
+// For all other commands, the senders take turns. So a node with few commands does not wait behind
+// another node's long queue, and does not conclude that it is cut off (docs/protocol.md P2.7, P5).
 #pragma once
 
 #include <cstdint>
@@ -47,6 +47,8 @@ class CommandQueue {
   void PutBack(Waiting waiting);
   void Forget(AskerId asker);  // Drops all requests of this sender.
 
+  // Returns how many requests wait that are as urgent as `item`.
+  size_t CountLike(const CommandItem& item) const;
   size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
 

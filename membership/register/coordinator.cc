@@ -17,6 +17,8 @@ std::shared_ptr<const ClusterState> DecodeMap(const ValuePtr& value) {
 
 // A proposal may need four exchanges with the voters: two prepares, a write-back and a write.
 constexpr int kExchangesMax = 4;
+// After a write, a busy proposer begins its next one within two round trips and this time.
+constexpr absl::Duration kNextWriteMargin = absl::Milliseconds(10);
 
 absl::Status Drains() { return absl::UnavailableError("this node drains: ask another voter"); }
 absl::Status Yields() { return absl::UnavailableError("another voter is changing the map"); }
@@ -31,11 +33,15 @@ bool Coordinator::IsRepeated(const Waiting& waiting) const {
          std::ranges::any_of(batch_, [&](const Waiting& w) { return w.IsRepeatedBy(waiting); });
 }
 
+bool Coordinator::MustYield(absl::Time now) const {
+  return !proposer_.timer().first() && now < rival_.yield_until;
+}
+
 // Returns OK if this voter can take one more command now, and otherwise the reason why not.
-absl::Status Coordinator::Admit(absl::Time now) const {
+absl::Status Coordinator::Admit(absl::Time now, const CommandItem& item) const {
   if (stopped_) return Drains();
-  if (proposer_.ShouldYield(now)) return Yields();
-  if (queue_.size() < options_.queue_max) return absl::OkStatus();
+  if (MustYield(now)) return Yields();
+  if (queue_.CountLike(item) < options_.queue_max) return absl::OkStatus();
   return absl::ResourceExhaustedError(
       absl::StrCat(options_.queue_max, " commands are waiting already"));
 }
@@ -53,7 +59,7 @@ Coordinator::Effects Coordinator::OnCommands(absl::Time now, AskerId asker,
   for (CommandItem& item : items) {
     Waiting waiting{asker, std::move(item)};
     if (IsRepeated(waiting)) continue;  // One answer is enough.
-    if (const absl::Status admitted = Admit(now); admitted.ok()) {
+    if (const absl::Status admitted = Admit(now, waiting.item); admitted.ok()) {
       queue_.Add(std::move(waiting));
     } else {
       Refuse({std::move(waiting)}, admitted, out);
@@ -66,6 +72,10 @@ Coordinator::Effects Coordinator::OnCommands(absl::Time now, AskerId asker,
   return out;
 }
 
+absl::Duration Coordinator::ProposalTime(absl::Time now) const {
+  return kExchangesMax * proposer_.timer().Allowance(now);
+}
+
 void Coordinator::StartBatch(absl::Time now, Effects& out) {
   gather_until_ = absl::InfiniteFuture();
   if (proposer_.busy() || queue_.empty()) return;
@@ -76,7 +86,7 @@ void Coordinator::StartBatch(absl::Time now, Effects& out) {
     verdicts_.assign(batch_.size(), absl::OkStatus());
     return EndBatch(proposer_.known(), out);
   }
-  const auto patience = std::max(options_.patience, kExchangesMax * proposer_.Attempt(now));
+  const auto patience = std::max(options_.patience, ProposalTime(now));
   Perform(
       now,
       proposer_.Start(now, now + patience, [this](const ValuePtr& base) { return Judge(base); }),
@@ -125,12 +135,24 @@ Coordinator::Effects Coordinator::OnReply(absl::Time now, const VoterId& from,
   return out;
 }
 
-// A voter that yields keeps no commands. Their senders also ask the other proposer, so the commands
-// would be done by the time that this voter could propose them.
+// Prepares do not count. A proposer that reaches no quorum sends them for ever, and must not keep
+// the other proposers from working.
 Coordinator::Effects Coordinator::Overhear(absl::Time now, const VoterRequest& request) {
   Effects out;
-  proposer_.Overhear(now, request);
-  if (!proposer_.ShouldYield(now)) return out;
+  const auto* chosen = std::get_if<ChosenNotice>(&request);
+  if (chosen != nullptr && chosen->ballot == rival_.ballot) {
+    proposer_.OnMeasured(now, now - rival_.began);
+    const absl::Duration round_trips = 2 * (now - rival_.began);
+    rival_.yield_until =
+        now + std::min(round_trips + kNextWriteMargin, proposer_.timer().Attempt(now));
+  }
+  const auto* accept = std::get_if<AcceptRequest>(&request);
+  if (accept == nullptr || proposer_.WritesAbove(accept->ballot)) return out;
+  proposer_.NoteBallot(accept->next);
+  rival_ = {accept->ballot, now, now + proposer_.timer().Attempt(now)};
+  if (!MustYield(now)) return out;
+  // Keep no commands. Their senders also ask the other proposer, so the commands would be done by
+  // the time that this voter could propose them.
   proposer_.Cancel();
   Refuse(std::exchange(batch_, {}), Yields(), out);
   Refuse(queue_.Take(queue_.size()), Yields(), out);

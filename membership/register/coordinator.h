@@ -30,7 +30,8 @@ struct CoordinatorOptions {
   size_t batch_max = 64;  // How many commands one proposal may contain.
   // Rules of the protocol that are switched off. Only tests switch rules off.
   const MembershipMutations* mutations = &kNoMembershipMutations;
-  size_t queue_max = 4096;  // How many commands may wait. Further ones get ResourceExhausted.
+  // How many urgent commands may wait, and how many others. Further ones get ResourceExhausted.
+  size_t queue_max = 4096;
 };
 
 // The answer to one CommandItem. `version` is the version of the chosen map that shows the result,
@@ -79,6 +80,9 @@ class Coordinator {
   // that their senders ask another voter.
   Effects StopProposing(absl::Time now);
 
+  // Returns how long a proposal may take if the voters stay as slow as they have been lately.
+  // Returns zero if there is no recent measurement.
+  absl::Duration ProposalTime(absl::Time now) const;
   bool busy() const { return proposer_.busy(); }
   // Returns false if the last proposal of this node has failed, because no quorum of the voters
   // answered it in time.
@@ -87,9 +91,16 @@ class Coordinator {
 
  private:
   using Waiting = CommandQueue::Waiting;
+  // The last write of another proposer that this node's voter has heard of.
+  struct RivalWrite {
+    Ballot ballot;
+    absl::Time began;
+    absl::Time yield_until = absl::InfinitePast();
+  };
 
   bool IsRepeated(const Waiting& waiting) const;
-  absl::Status Admit(absl::Time now) const;
+  absl::Status Admit(absl::Time now, const CommandItem& item) const;
+  bool MustYield(absl::Time now) const;
   void Refuse(const std::vector<Waiting>& refused, const absl::Status& why, Effects& out);
   void StartBatch(absl::Time now, Effects& out);
   ValuePtr Judge(const ValuePtr& base);
@@ -100,6 +111,7 @@ class Coordinator {
 
   const CoordinatorOptions options_;
   RegisterProposer proposer_;
+  RivalWrite rival_;
   CommandQueue queue_;
   std::vector<Waiting> batch_;  // The commands that are being proposed.
   // The results of the commands in batch_, in the same order. If there are fewer results, the last

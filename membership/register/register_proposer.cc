@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/map/limits.h"
+#include "troupe/membership/register/register_acceptor.h"
 
 namespace troupe {
 namespace {
@@ -23,6 +24,11 @@ RegisterProposer::RegisterProposer(std::string node, Id128 nonce, ValuePtr known
       write_(mutations) {}
 
 Ballot RegisterProposer::NextBallot() { return {++round_, node_, nonce_}; }
+
+// Ignores a round that is too high to be true, as the voters do.
+void RegisterProposer::NoteBallot(const Ballot& ballot) {
+  if (ballot.round > round_ && ballot.round - round_ <= kRoundLeapMax) round_ = ballot.round;
+}
 
 // Returns true if the ballot can still win: the voters that have not refused are enough for a
 // quorum.
@@ -216,25 +222,21 @@ RegisterProposer::Effects RegisterProposer::Tick(absl::Time now) {
                "no quorum of voters answered in time; the change may still come to be"),
            out);
   } else if (now >= timer_.ends()) {
-    if (phase_ != Phase::kBackingOff) contested_ ? BackOff(now) : timer_.OnSilence(ballot_.round);
+    if (phase_ != Phase::kBackingOff) OnSilence(now);
     if (now >= timer_.ends()) SendPrepares(now, out);
   }
   return out;
 }
 
-// Prepares do not count. A proposer that reaches no quorum sends them for ever, and must not keep
-// the other proposers from working.
-void RegisterProposer::Overhear(absl::Time now, const VoterRequest& request) {
-  if (const auto* accept = std::get_if<AcceptRequest>(&request)) {
-    overheard_ = accept->ballot;
-    overheard_at_ = now;
-  } else if (const auto* chosen = std::get_if<ChosenNotice>(&request)) {
-    if (chosen->ballot == overheard_) timer_.OnMeasured(now, now - overheard_at_);
-  }
+// Called when the voters' time to answer is over.
+void RegisterProposer::OnSilence(absl::Time now) {
+  if (contested_) return BackOff(now);
+  const size_t majority = replies_.asked().size() / 2 + 1;
+  timer_.OnSilence(ballot_.round, majority - std::min(replies_.agreed().size(), majority - 1));
 }
 
-bool RegisterProposer::ShouldYield(absl::Time now) const {
-  return !timer_.first() && now - overheard_at_ < timer_.Attempt(now);
+bool RegisterProposer::WritesAbove(const Ballot& other) const {
+  return (phase_ == Phase::kWritingBack || phase_ == Phase::kProposing) && ballot_ > other;
 }
 
 absl::Time RegisterProposer::wake() const {

@@ -66,14 +66,14 @@ class RegisterProposer {
   // waits for the shortest time, so that the proposers of other nodes do not delay it.
   void SetFirst(bool first) { timer_.SetFirst(first); }
 
-  // Call this with each request that another node's proposer sends to this node's voter.
-  void Overhear(absl::Time now, const VoterRequest& request);
-  // Returns true if this node is not the coordinator, and another proposer has asked the voters to
-  // accept a value a moment ago. A proposal of this node would then only delay the other proposer.
-  bool ShouldYield(absl::Time now) const;
-  // Returns how long the voters have to answer one request.
-  absl::Duration Attempt(absl::Time now) const { return timer_.Attempt(now); }
+  // Call this when the voters have needed the time `took` to answer another proposer.
+  void OnMeasured(absl::Time now, absl::Duration took) { timer_.OnMeasured(now, took); }
+  // Makes this proposer's next ballot higher than `ballot`, which belongs to another proposer.
+  void NoteBallot(const Ballot& ballot);
+  const AttemptTimer& timer() const { return timer_; }
 
+  // Returns true if this proposer is writing a value under a ballot that beats `other`.
+  bool WritesAbove(const Ballot& other) const;
   bool busy() const { return phase_ != Phase::kIdle; }
   const ValuePtr& known() const { return known_; }
   bool keeps_ballot() const { return kept_.has_value(); }
@@ -88,6 +88,7 @@ class RegisterProposer {
   void OnPrepared(absl::Time now, Effects& out);
   void OnWritten(absl::Time now, Effects& out);
   void TellChosen(Effects& out) const;
+  void OnSilence(absl::Time now);
   void BackOff(absl::Time now);
   void Finish(absl::StatusOr<ValuePtr> outcome, Effects& out);
 
@@ -107,10 +108,6 @@ class RegisterProposer {
   ValuePtr known_;              // The newest value known to be chosen.
   uint64_t round_ = 0;          // The highest round of any ballot that was used or seen.
   std::optional<Ballot> kept_;  // A ballot that a quorum has promised, for the next proposal.
-
-  // The last request of another proposer to accept a value: its ballot, and when it came.
-  Ballot overheard_;
-  absl::Time overheard_at_ = absl::InfinitePast();
 
   Phase phase_ = Phase::kIdle;
   Change change_;

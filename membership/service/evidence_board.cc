@@ -56,7 +56,7 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
       return;  // A suspicion is not enough to fence a node.
     case Sighting::kStranded:
       subject.stranded = std::min(subject.stranded, now);
-      wake_ = std::min(wake_, subject.stranded + options_.stranded);
+      wake_ = std::min(wake_, subject.stranded + GraceOfStranded());
       return;
   }
   // Decide once the time `gather` has passed since the first report, or at once if it has already.
@@ -125,7 +125,7 @@ EvidenceBoard::Verdict EvidenceBoard::Judge(absl::Time now, const ClusterState& 
   if (FindLiving(map, node, subject.boot) == nullptr) return Verdict::kNothing;
   if (subject.exited) return Verdict::kProven;
   if (subject.dead) return Verdict::kShown;
-  if (now >= subject.stranded + options_.stranded && !MostAreStranded(map)) return Verdict::kShown;
+  if (now >= subject.stranded + GraceOfStranded() && !MostAreStranded(map)) return Verdict::kShown;
   const absl::Time sign = last_sign(node);
   bool refused = std::any_of(subject.refused.begin(), subject.refused.end(), [&](const auto& seen) {
     return seen.second >= sign && now - seen.second <= options_.window;
@@ -182,7 +182,7 @@ std::vector<Command> EvidenceBoard::TakeCut(absl::Time now, const ClusterState& 
     const Verdict verdict = Judge(now, map, name, last_sign);
     if (verdict == Verdict::kNothing) {
       subject.shown = absl::InfiniteFuture();
-      const absl::Time stranded_for_long = subject.stranded + options_.stranded;
+      const absl::Time stranded_for_long = subject.stranded + GraceOfStranded();
       if (stranded_for_long > now) wake_ = std::min(wake_, stranded_for_long);
       continue;
     }
@@ -226,7 +226,7 @@ void EvidenceBoard::SetStranded(absl::Time now, bool stranded) {
   for (auto& [name, subject] : subjects_) {
     if (subject.stranded == absl::InfiniteFuture()) continue;
     subject.stranded = now;
-    wake_ = std::min(wake_, now + options_.stranded);
+    wake_ = std::min(wake_, now + GraceOfStranded());
   }
 }
 

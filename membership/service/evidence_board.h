@@ -9,6 +9,7 @@
 // Rapid", 2018. Rapid's low and high watermarks are 1 and 2 here.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <string>
@@ -95,6 +96,9 @@ class EvidenceBoard {
   // regains it. Any other node that reports such a loss is fenced (excluded) after a grace period.
   // This call restarts those grace periods, because a node that is cut off cannot judge others.
   void SetStranded(absl::Time now, bool stranded);
+  // Sets how long the voters may need at present to change the map. The grace period of a node that
+  // reports no answers from the voters is at least that long, because they may only be slow.
+  void SetProposalTime(absl::Duration time) { proposal_time_ = time; }
 
  private:
   struct Subject {
@@ -118,6 +122,7 @@ class EvidenceBoard {
   // other suspected nodes.
   enum class Grounds : uint8_t { kProof, kLinks, kSilence };
   static Grounds GroundsOf(Verdict verdict, const Subject& subject);
+  absl::Duration GraceOfStranded() const { return std::max(options_.stranded, proposal_time_); }
   absl::Duration WaitFor(Grounds grounds) const;
   bool MustWait(absl::Time now, const ClusterState& map, Grounds grounds,
                 const LastSign& last_sign) const;
@@ -132,6 +137,7 @@ class EvidenceBoard {
   std::map<std::string, Subject> subjects_;
   absl::Time wake_ = absl::InfiniteFuture();
   bool stranded_ = false;
+  absl::Duration proposal_time_;
 };
 
 }  // namespace troupe

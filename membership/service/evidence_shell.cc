@@ -244,6 +244,7 @@ void EvidenceShell::OnStranded(const std::string& node, const Id128& nonce, bool
   const NodeEntry* entry = maps_.FindProcess(node, nonce);
   if (entry == nullptr) return;
   if (!stranded) return board_.Rescue(node);
+  board_.SetProposalTime(shell_.ProposalTime());
   board_.Add(self_.Now(), *maps_.map(), {self_.name(), node, entry->boot, Sighting::kStranded});
   alarm_.SetNoLaterThan(board_.wake());
 }
@@ -315,6 +316,7 @@ void EvidenceShell::OnNewMap() {
 
 void EvidenceShell::Cut() {
   if (maps_.map() == nullptr) return;
+  board_.SetProposalTime(shell_.ProposalTime());
   auto cut = board_.TakeCut(self_.Now(), *maps_.map(), Signs());
   alarm_.SetNoLaterThan(board_.wake());
   if (cut.empty() || !owner_.Coordinates()) return;

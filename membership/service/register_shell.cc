@@ -237,14 +237,25 @@ void RegisterShell::Propose(std::vector<Command> commands) {
   if (!coordinator_->reaches_quorum()) {
     // This node's recent proposals have reached no quorum, but another voter may be able to reach
     // one. So use Execute(), which tries this node first, and then the other voters.
-    for (Command& command : commands) {
-      tasks_.add(Execute(std::move(command), kPassOnLimit).ignoreResult());
-    }
+    for (Command& command : commands) PassOn(std::move(command));
     return;
   }
   std::vector<CommandItem> items;
   for (Command& command : commands) items.push_back({0, std::move(command)});
   Do(coordinator_->OnCommands(self_.Now(), Coordinator::kNobody, std::move(items)));
+}
+
+// The coordinator plans the same command again until the map shows it. Only one copy is under way.
+void RegisterShell::PassOn(Command command) {
+  if (std::ranges::find(passed_on_, command) != passed_on_.end()) return;
+  const auto entry = passed_on_.insert(passed_on_.end(), command);
+  tasks_.add(Execute(std::move(command), kPassOnLimit).then([this, entry](absl::Status&&) {
+    passed_on_.erase(entry);
+  }));
+}
+
+absl::Duration RegisterShell::ProposalTime() const {
+  return coordinator_ ? coordinator_->ProposalTime(self_.Now()) : absl::ZeroDuration();
 }
 
 void RegisterShell::StopProposing() {

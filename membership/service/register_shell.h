@@ -9,6 +9,7 @@
 #pragma once
 
 #include <deque>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -72,6 +73,7 @@ class RegisterShell {
   // node has lately reached no quorum itself. Nobody waits for the results.
   void Propose(std::vector<Command> commands);
   void StopProposing();
+  absl::Duration ProposalTime() const;  // See Coordinator::ProposalTime().
   // If this node's commands get no answer from a quorum of the voters, returns the time at which
   // this wait began. Returns nullopt if all commands were answered.
   std::optional<absl::Time> unanswered_since() const { return dispatcher_.unanswered_since(); }
@@ -106,6 +108,7 @@ class RegisterShell {
   void Refuse(Coordinator::AskerId asker, uint64_t id, const std::string& why);
   void TakeCommands(Coordinator::AskerId asker, std::vector<CommandItem> items);
   void TakeRegister(Coordinator::AskerId asker, CommandItem item);
+  void PassOn(Command command);
   void Later(kj::Function<void()> work);
   void Do(Coordinator::Effects effects);
   void Do(CommandDispatcher::Effects effects);
@@ -124,7 +127,8 @@ class RegisterShell {
   std::vector<VoterId> order_;
   std::map<std::string, absl::Duration> round_trips_;  // To each node, by name.
   std::map<uint64_t, Waiter> waiters_;
-  std::set<Id128> judging_;  // Nonces of processes whose Register command is being checked.
+  std::list<Command> passed_on_;  // Commands of Propose() that wait for other voters' answers.
+  std::set<Id128> judging_;       // Nonces of processes whose Register command is being checked.
   // Messages from this node to itself that wait until the handling of the previous one is over.
   std::deque<kj::Function<void()>> later_;
   bool draining_later_ = false;

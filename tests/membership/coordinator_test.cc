@@ -238,6 +238,35 @@ TEST(Coordinator, OfAnotherVoterWaitsLongerForAProposerWhoseWritesTakeLong) {
   EXPECT_THAT(bench->OnCommands(chosen + absl::Milliseconds(400), 5, Reads(1)).send, IsEmpty());
 }
 
+TEST(Coordinator, OfAnotherVoterProposesAgainSoonAfterAWriteHasEnded) {
+  Bench bench;
+  bench->SetFirst(false);
+  bench.Take(bench->Overhear(kNow, AcceptRequest{kOfB, {}, ValueOf(MakeCluster(3)), 3}));
+  bench.Take(bench->Overhear(kNow + absl::Milliseconds(1), ChosenNotice{kOfB, nullptr}));
+  EXPECT_THAT(bench->OnCommands(kNow + absl::Milliseconds(20), 5, Reads(1)).send, SizeIs(3));
+}
+
+TEST(Coordinator, OfAnotherVoterFinishesAWriteThatBeatsTheOneItHears) {
+  Bench bench;
+  bench->SetFirst(false);
+  bench.Run(bench->OnCommands(kNow, 5, Reads(1)));
+  auto writing = bench->OnCommands(kNow, 5, Reads(1));
+  bench.Take(bench->Overhear(kNow, AcceptRequest{{1, "b", {}}, {}, ValueOf(MakeCluster(3)), 3}));
+  bench.Run(std::move(writing));
+  ASSERT_THAT(bench.answers, SizeIs(2));
+  EXPECT_TRUE(bench.answers[1].answer.status.ok());
+}
+
+TEST(Coordinator, TakesAFenceThoughOtherCommandsHaveFilledItsQueue) {
+  CoordinatorOptions options;
+  options.queue_max = 10;
+  Bench bench(options);
+  bench.Take(bench->OnCommands(kNow, 5, Reads(1)));
+  bench.Take(bench->OnCommands(kNow, 6, Reads(10)));
+  bench.Take(bench->OnCommands(kNow, 7, {Item(1, FenceOf(MakeCluster(3), "c"))}));
+  EXPECT_THAT(bench.answers, IsEmpty());
+}
+
 TEST(Coordinator, DoesNotYieldIfItIsTheFirstOrTheOtherProposerOnlyPrepares) {
   for (const bool first : {true, false}) {
     Bench bench;
@@ -328,6 +357,17 @@ TEST(CommandDispatcher, TellsAtTheDeadlineWhyTheLastVoterCouldNot) {
   auto late = dispatcher.Tick(kNow + absl::Seconds(1));
   ASSERT_THAT(late.done, SizeIs(1));
   EXPECT_THAT(late.done[0].status.message(), testing::HasSubstr("it drains"));
+}
+
+TEST(CommandDispatcher, CountsAnAnswerAfterTheDeadlineAsASignOfTheVoters) {
+  CommandDispatcher dispatcher;
+  uint64_t id = 0;
+  dispatcher.Submit(kNow, kNow + absl::Seconds(1), std::nullopt, id);
+  dispatcher.Tick(kNow + absl::Seconds(1));
+  ASSERT_TRUE(dispatcher.unanswered_since());
+  CommandAnswer late{id, 7, absl::OkStatus()};
+  EXPECT_THAT(dispatcher.OnAnswers(kNow + absl::Seconds(2), {&late, 1}).done, IsEmpty());
+  EXPECT_FALSE(dispatcher.unanswered_since());
 }
 
 TEST(CommandDispatcher, GivesUpAtTheDeadline) {

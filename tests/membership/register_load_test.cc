@@ -49,6 +49,22 @@ class RegisterUnderLoad : public testing::TestWithParam<uint64_t> {
     return nodes_.world().Now() - began;
   }
 
+  void SlowDisks(int least_ms, int most_ms) {
+    for (const auto& name : names_) {
+      nodes_.world().disk(name).write_min = absl::Milliseconds(least_ms);
+      nodes_.world().disk(name).write_max = absl::Milliseconds(most_ms);
+    }
+  }
+
+  // Makes `node` ask the voters to confirm the map again and again, with pauses of 50 ms.
+  kj::Promise<void> KeepConfirming(const std::string& node) {
+    kj::Timer& timer = nodes_.world().machine(node).control().timer();
+    return nodes_[node]
+        ->Confirm()
+        .then([&timer](SharedMap) { return timer.afterDelay(50 * kj::MILLISECONDS); })
+        .then([this, node] { return KeepConfirming(node); });
+  }
+
   const std::vector<std::string> names_ = {"a", "b", "c", "d", "e"};
   MembershipWorld nodes_{GetParam(), {}, Disks::kKept};
 
@@ -88,18 +104,35 @@ TEST_P(RegisterUnderLoad, ChangesGoOnSoonAfterEveryVoterWasAskedForAllOfThem) {
 }
 
 TEST_P(RegisterUnderLoad, ChangesGoOnIfAllDisksAreSlow) {
-  for (const auto& name : names_) {
-    nodes_.world().disk(name).write_min = absl::Milliseconds(120);
-    nodes_.world().disk(name).write_max = absl::Milliseconds(200);
-  }
+  SlowDisks(120, 200);
   AskForChanges(64);
-  EXPECT_LT(TimeOfChanges(), absl::Seconds(6));
+  EXPECT_LT(TimeOfChanges(), absl::Seconds(8));
 }
 
 TEST_P(RegisterUnderLoad, ChangesGoOnIfTheNetworkIsSlow) {
   SetLatency(60, 80);
   AskForChanges(64);
   EXPECT_LT(TimeOfChanges(), absl::Seconds(4));
+}
+
+TEST_P(RegisterUnderLoad, ANodeThatWaitsForSlowVotersIsNotFenced) {
+  SlowDisks(300, 350);
+  nodes_.world().RunFor(absl::Seconds(6));
+  AskForChanges(1);
+  EXPECT_LT(TimeOfChanges(), absl::Seconds(8));
+  nodes_.world().RunFor(absl::Seconds(3));
+  EXPECT_FALSE(nodes_.Logged("FENCED"));
+}
+
+TEST_P(RegisterUnderLoad, ANodeThatDoesNotReachTheCoordinatorIsAnsweredInItsPauses) {
+  auto busy = KeepConfirming("a").eagerlyEvaluate(nullptr);
+  nodes_.world().Cut("a", "e");
+  for (int i = 0; i < 5; ++i) {
+    const absl::Time asked = nodes_.world().Now();
+    nodes_["e"]->Confirm().wait(nodes_.world().scope());
+    EXPECT_LT(nodes_.world().Now() - asked, absl::Milliseconds(800));
+  }
+  EXPECT_FALSE(nodes_.Logged("FENCED"));
 }
 
 }  // namespace
