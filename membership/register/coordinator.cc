@@ -159,6 +159,10 @@ Coordinator::Effects Coordinator::Overhear(absl::Time now, const VoterRequest& r
   return out;
 }
 
+void Coordinator::OnVoterLost(const std::string& node) {
+  if (rival_.ballot.node == node) rival_ = {};
+}
+
 Coordinator::Effects Coordinator::Tick(absl::Time now) {
   Effects out;
   if (proposer_.busy() && now >= proposer_.wake()) Perform(now, proposer_.Tick(now), out);

@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "troupe/membership/register/command_queue.h"
@@ -67,6 +68,8 @@ class Coordinator {
   Effects OnReply(absl::Time now, const VoterId& from, const VoterReply& reply);
   // Call this with each request that another node's proposer sends to this node's voter.
   Effects Overhear(absl::Time now, const VoterRequest& request);
+  // Call this when the link to `node` broke. This voter stops yielding to that node's proposer.
+  void OnVoterLost(const std::string& node);
   Effects Tick(absl::Time now);  // Acts on time limits. Call at or after wake().
   absl::Time wake() const;
   // Takes over a chosen map that this node got from another node.

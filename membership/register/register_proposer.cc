@@ -27,7 +27,9 @@ Ballot RegisterProposer::NextBallot() { return {++round_, node_, nonce_}; }
 
 // Ignores a round that is too high to be true, as the voters do.
 void RegisterProposer::NoteBallot(const Ballot& ballot) {
-  if (ballot.round > round_ && ballot.round - round_ <= kRoundLeapMax) round_ = ballot.round;
+  if (ballot.round > round_ && ballot.round - round_ > kRoundLeapMax) return;
+  round_ = std::max(round_, ballot.round);
+  if (kept_ && ballot > *kept_) kept_.reset();
 }
 
 // Returns true if the ballot can still win: the voters that have not refused are enough for a

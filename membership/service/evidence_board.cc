@@ -56,7 +56,7 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
       return;  // A suspicion is not enough to fence a node.
     case Sighting::kStranded:
       subject.stranded = std::min(subject.stranded, now);
-      wake_ = std::min(wake_, subject.stranded + GraceOfStranded());
+      wake_ = std::min(wake_, subject.stranded + options_.stranded);
       return;
   }
   // Decide once the time `gather` has passed since the first report, or at once if it has already.
@@ -183,7 +183,9 @@ std::vector<Command> EvidenceBoard::TakeCut(absl::Time now, const ClusterState& 
     if (verdict == Verdict::kNothing) {
       subject.shown = absl::InfiniteFuture();
       const absl::Time stranded_for_long = subject.stranded + GraceOfStranded();
-      if (stranded_for_long > now) wake_ = std::min(wake_, stranded_for_long);
+      if (stranded_for_long <= now || stranded_for_long == absl::InfiniteFuture()) continue;
+      // A grace period that slow voters have made longer may soon become shorter again.
+      wake_ = std::min({wake_, stranded_for_long, now + options_.stranded});
       continue;
     }
     subject.shown = std::min(subject.shown, now);
@@ -226,7 +228,7 @@ void EvidenceBoard::SetStranded(absl::Time now, bool stranded) {
   for (auto& [name, subject] : subjects_) {
     if (subject.stranded == absl::InfiniteFuture()) continue;
     subject.stranded = now;
-    wake_ = std::min(wake_, now + GraceOfStranded());
+    wake_ = std::min(wake_, now + options_.stranded);
   }
 }
 

@@ -297,6 +297,7 @@ void RegisterShell::SetRoundTrip(const std::string& node, absl::Duration round_t
 }
 
 void RegisterShell::OnVoterLost(const std::string& node) {
+  if (coordinator_) coordinator_->OnVoterLost(node);
   for (const VoterId& voter : order_) {
     if (voter.node == node) Do(dispatcher_.OnVoterLost(self_.Now(), voter));
   }

@@ -257,6 +257,19 @@ TEST(Coordinator, OfAnotherVoterFinishesAWriteThatBeatsTheOneItHears) {
   EXPECT_TRUE(bench.answers[1].answer.status.ok());
 }
 
+TEST(Coordinator, OfAnotherVoterOutbidsAProposerAtOnceWhenTheLinkToItBreaks) {
+  Bench bench;
+  bench->SetFirst(false);
+  bench.Run(bench->OnCommands(kNow, 5, Reads(1)));
+  const Ballot next{kOfB.round + 1, "b", kOfB.nonce};
+  bench.Take(bench->Overhear(kNow, AcceptRequest{kOfB, next, ValueOf(MakeCluster(3)), 3}));
+  bench->OnVoterLost("b");
+  const auto sent = bench->OnCommands(kNow, 5, Reads(1)).send;
+  ASSERT_THAT(sent, SizeIs(3));
+  ASSERT_TRUE(std::holds_alternative<PrepareRequest>(sent[0].request));
+  EXPECT_GT(std::get<PrepareRequest>(sent[0].request).ballot, next);
+}
+
 TEST(Coordinator, TakesAFenceThoughOtherCommandsHaveFilledItsQueue) {
   CoordinatorOptions options;
   options.queue_max = 10;
