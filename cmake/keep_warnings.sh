@@ -9,6 +9,9 @@ for argument; do
   [ "$previous" != -o ] || object=$argument
   previous=$argument
 done
+# If an old precompiled header is still there, ccache looks at it and not at the changed headers.
+# It may then return a precompiled header of other sources.
+case $object in *.gch) rm -f "$object" ;; esac
 "$@" 2>"$object.warnings"
 status=$?
 [ ! -s "$object.warnings" ] || cat "$object.warnings" >&2

@@ -19,6 +19,10 @@ troupe_layer_tests(actors capnpc)
 # Tests `./dev new`, which makes a new project. The test install_test builds such a project.
 add_test(NAME tools_dev_new_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tools/dev_new_test.sh)
 set_tests_properties(tools_dev_new_test PROPERTIES LABELS fast)
+add_test(NAME tools_precompiled_header_test
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tools/precompiled_header_test.sh
+          ${CMAKE_CXX_COMPILER_LAUNCHER} ${CMAKE_CXX_COMPILER})
+set_tests_properties(tools_precompiled_header_test PROPERTIES LABELS fast)
 
 # The actors of the tests in sim/. Other tests use these actors, too.
 add_library(troupe_test_actors STATIC)
