@@ -123,8 +123,11 @@ void Liveness::LookAtPairs(absl::Time now) {
     for (const auto& b : names) {
       if (a > b) continue;
       auto& since = together_.try_emplace(Pair(a, b), absl::InfiniteFuture()).first->second;
+      const bool went_there = ways_[{a, b}].carries, went_back = ways_[{b, a}].carries;
       const bool there = Reach(a, b);
       const bool back = Reach(b, a);
+      // A cut is a new fault even for a node with a bad disk, which may have served until now.
+      if ((went_there && !there) || (went_back && !back)) struck_[a] = struck_[b] = now;
       if (!Sound(a) || !Sound(b) || !there || !back) {
         if (since != absl::InfiniteFuture()) struck_[a] = struck_[b] = now;
         since = absl::InfiniteFuture();
