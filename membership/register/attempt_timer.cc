@@ -5,9 +5,9 @@
 namespace troupe {
 namespace {
 
-// After this time without a new measurement, the voters count as fast again.
+// A measured response time of the voters is forgotten after this time.
 constexpr absl::Duration kMeasurementLasts = absl::Seconds(5);
-// Enough for all ballots that are given up in ProposerTimings::attempt_max.
+// How many timed-out ballots are remembered: more than can time out within `attempt_max`.
 constexpr size_t kGivenUpMax = 32;
 
 }  // namespace

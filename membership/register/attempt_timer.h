@@ -47,8 +47,8 @@ class AttemptTimer {
   void Restart(absl::Time now);
   // Call this when a quorum has agreed to the last request.
   void OnQuorum(absl::Time now) { OnMeasured(now, now - asked_); }
-  // Call this when the proposer gives up its ballot of this round, because `missing` answers have
-  // not come that a majority needs.
+  // Call this when the proposer gives up the ballot of round `round` after a timeout. `missing` is
+  // how many more answers it needed for a majority.
   void OnSilence(uint64_t round, size_t missing);
   // Call this when a voter answers a request with an earlier ballot of this proposer. If the
   // answer completes a majority, the ballot was given up too early, and the voters get more time.

@@ -1,4 +1,4 @@
-// CommandQueue: the commands that wait for a voter to propose them, and the order in which they do.
+// CommandQueue: the commands that wait for a voter to propose them. Decides which come first.
 //
 // No I/O; not thread-safe. Fence, Register and Unfence, which exclude nodes or let them in, go
 // first: after a failure, they must not wait behind hundreds of commands about copies of shards.
@@ -28,7 +28,8 @@ class CommandQueue {
   // Identifies the sender of a command: the number of the link on which the command came, or a
   // special number for this node itself.
   using AskerId = uint64_t;
-  // The sender of this node's own commands for whose answers nobody waits.
+  // Stands for the sender of a command that needs no answer, such as a repair of the cluster map
+  // that this node has planned itself.
   static constexpr AskerId kNobody = 0;
 
   struct Waiting {
@@ -47,7 +48,8 @@ class CommandQueue {
   void PutBack(Waiting waiting);
   void Forget(AskerId asker);  // Drops all requests of this sender.
 
-  // Returns how many requests wait that are as urgent as `item`.
+  // If `item` is urgent (Fence, Register or Unfence), returns how many urgent requests wait.
+  // Otherwise returns how many other requests wait.
   size_t CountLike(const CommandItem& item) const;
   size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
@@ -57,8 +59,8 @@ class CommandQueue {
   std::deque<Waiting>& LineOf(const Waiting& waiting);
 
   std::deque<Waiting> urgent_;
-  std::map<AskerId, std::deque<Waiting>> others_;  // Has no empty lines.
-  AskerId last_turn_ = kNobody;                    // The sender that had the last turn.
+  std::map<AskerId, std::deque<Waiting>> others_;  // No deque in this map is empty.
+  AskerId last_turn_ = kNobody;                    // The sender that was served last.
   size_t size_ = 0;
 };
 

@@ -135,8 +135,8 @@ Coordinator::Effects Coordinator::OnReply(absl::Time now, const VoterId& from,
   return out;
 }
 
-// Prepares do not count. A proposer that reaches no quorum sends them for ever, and must not keep
-// the other proposers from working.
+// This voter yields to another proposer's accept requests, but not to its prepare requests. A
+// proposer that reaches no quorum repeats its prepares for ever, and must not block the others.
 Coordinator::Effects Coordinator::Overhear(absl::Time now, const VoterRequest& request) {
   Effects out;
   const auto* chosen = std::get_if<ChosenNotice>(&request);

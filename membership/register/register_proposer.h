@@ -66,7 +66,8 @@ class RegisterProposer {
   // waits for the shortest time, so that the proposers of other nodes do not delay it.
   void SetFirst(bool first) { timer_.SetFirst(first); }
 
-  // Call this when the voters have needed the time `took` to answer another proposer.
+  // Reports how long a write of another node's proposer has taken. This proposer adapts its own
+  // timeouts to that time.
   void OnMeasured(absl::Time now, absl::Duration took) { timer_.OnMeasured(now, took); }
   // Makes this proposer's next ballot higher than `ballot`, which belongs to another proposer.
   void NoteBallot(const Ballot& ballot);

@@ -184,7 +184,7 @@ std::vector<Command> EvidenceBoard::TakeCut(absl::Time now, const ClusterState& 
       subject.shown = absl::InfiniteFuture();
       const absl::Time stranded_for_long = subject.stranded + GraceOfStranded();
       if (stranded_for_long <= now || stranded_for_long == absl::InfiniteFuture()) continue;
-      // A grace period that slow voters have made longer may soon become shorter again.
+      // Check again soon, because the grace period shrinks when the voters become fast again.
       wake_ = std::min({wake_, stranded_for_long, now + options_.stranded});
       continue;
     }

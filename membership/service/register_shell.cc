@@ -245,7 +245,8 @@ void RegisterShell::Propose(std::vector<Command> commands) {
   Do(coordinator_->OnCommands(self_.Now(), Coordinator::kNobody, std::move(items)));
 }
 
-// The coordinator plans the same command again until the map shows it. Only one copy is under way.
+// Sends `command` to the voters, unless an equal command still waits for their answer. The
+// coordinator repeats its commands until the cluster map shows their effect.
 void RegisterShell::PassOn(Command command) {
   if (std::ranges::find(passed_on_, command) != passed_on_.end()) return;
   const auto entry = passed_on_.insert(passed_on_.end(), command);
