@@ -17,10 +17,14 @@ start() {  # BIN NODE
   pids[$2]=$!
 }
 whole() { "$new/troupe" status --nodes "$seeds" --json 2>/dev/null | grep -q '"healthy":true,"nodes_up":3,'; }
-until_whole() { for _ in {1..300}; do ! whole || return 0; sleep 0.1; done; return 1; }
+until_whole() {  # AFTER_WHAT
+  for _ in {1..300}; do ! whole || return 0; sleep 0.1; done
+  echo "the cluster was not healthy 30 s after $1" >&2
+  return 1
+}
 
 for node in n1 n2 n3; do start "$old" "$node"; done
-until_whole
+until_whole "its start"
 touch "$work/count"
 {
   while [[ -e $work/count ]]; do
@@ -34,7 +38,7 @@ for version in "$new" "$old"; do
     kill -TERM "${pids[$node]}"
     wait "${pids[$node]}"
     start "$version" "$node"
-    until_whole
+    until_whole "$node was replaced by $version/troupe-counter"
     sleep 0.3  # Some calls while both versions run.
   done
 done
