@@ -26,7 +26,7 @@ void AttemptTimer::OnMeasured(absl::Time now, absl::Duration took) {
 
 void AttemptTimer::Restart(absl::Time now) {
   asked_ = now;
-  contested_ = false;
+  waits_for_rival_ = false;
   ends_ = now + Attempt(now);
 }
 
@@ -42,12 +42,12 @@ void AttemptTimer::OnLateReply(absl::Time now, uint64_t round) {
   if (ballot == given_up_.end() || --ballot->second.missing > 0) return;
   OnMeasured(now, now - ballot->second.asked);
   given_up_.erase(ballot);
-  if (!contested_) ends_ = asked_ + Attempt(now);
+  if (!waits_for_rival_) ends_ = asked_ + Attempt(now);
 }
 
 // A node that becomes the coordinator stops waiting for other proposers, which may be dead.
 void AttemptTimer::SetFirst(bool first) {
-  if (first && !first_ && contested_) ends_ = asked_;
+  if (first && !first_ && waits_for_rival_) ends_ = asked_;
   first_ = first;
 }
 
@@ -55,7 +55,7 @@ void AttemptTimer::SetFirst(bool first) {
 // waits for the remaining voters only for a short, random time. If two competing proposers always
 // waited for the full time, they could keep the same rhythm, and one of them would lose every time.
 void AttemptTimer::OnRejection(absl::Time now) {
-  contested_ = true;
+  waits_for_rival_ = true;
   ends_ = std::min(ends_, now + Attempt(now) * (0.1 + 0.1 * random_.Unit()));
 }
 
@@ -65,7 +65,7 @@ void AttemptTimer::OnLoss(absl::Time now) {
   absl::Duration wait = timings_.backoff.Doubled(losses_) * random_.Unit();
   if (!first_) wait += Attempt(now) * (0.5 + 0.5 * random_.Unit());
   ends_ = losses_ == 0 && first_ ? now : now + wait;
-  contested_ = true;
+  waits_for_rival_ = true;
   ++losses_;
 }
 

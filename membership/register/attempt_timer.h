@@ -81,7 +81,8 @@ class AttemptTimer {
   absl::Duration needed_;                       // How long the voters have needed lately to answer.
   absl::Time measured_ = absl::InfinitePast();  // When needed_ was last set.
   std::map<uint64_t, GivenUp> given_up_;  // The last ballots that were given up, by their rounds.
-  bool contested_ = false;  // True if another proposer has interfered since the last request.
+  // True if ends_ was set because another proposer has interfered, and not by the voters' speed.
+  bool waits_for_rival_ = false;
   int losses_ = 0;
   bool first_ = true;  // True if this node is the coordinator, as far as it knows.
 };

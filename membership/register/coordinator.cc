@@ -53,6 +53,10 @@ void Coordinator::Refuse(const std::vector<Waiting>& refused, const absl::Status
   }
 }
 
+void Coordinator::RefuseQueue(const absl::Status& why, Effects& out) {
+  Refuse(queue_.Take(queue_.size()), why, out);
+}
+
 Coordinator::Effects Coordinator::OnCommands(absl::Time now, AskerId asker,
                                              std::vector<CommandItem> items) {
   Effects out;
@@ -155,7 +159,7 @@ Coordinator::Effects Coordinator::Overhear(absl::Time now, const VoterRequest& r
   // the time that this voter could propose them.
   proposer_.Cancel();
   Refuse(std::exchange(batch_, {}), Yields(), out);
-  Refuse(queue_.Take(queue_.size()), Yields(), out);
+  RefuseQueue(Yields(), out);
   return out;
 }
 
@@ -197,7 +201,7 @@ void Coordinator::EndBatch(const absl::StatusOr<ValuePtr>& outcome, Effects& out
     // more. Senders repeat the commands that they still need.
     const absl::Status unknown = absl::UnavailableError(outcome.status().message());
     Refuse(batch, unknown, out);
-    return Refuse(queue_.Take(queue_.size()), unknown, out);
+    return RefuseQueue(unknown, out);
   }
   for (; batch.size() > verdicts_.size(); batch.pop_back()) queue_.PutBack(std::move(batch.back()));
   for (size_t i = 0; i < batch.size(); ++i) {
@@ -226,7 +230,7 @@ Coordinator::Effects Coordinator::StopProposing(absl::Time) {
   Effects out;
   stopped_ = true;
   gather_until_ = absl::InfiniteFuture();
-  Refuse(queue_.Take(queue_.size()), Drains(), out);
+  RefuseQueue(Drains(), out);
   return out;
 }
 

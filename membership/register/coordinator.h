@@ -105,6 +105,7 @@ class Coordinator {
   absl::Status Admit(absl::Time now, const CommandItem& item) const;
   bool MustYield(absl::Time now) const;
   void Refuse(const std::vector<Waiting>& refused, const absl::Status& why, Effects& out);
+  void RefuseQueue(const absl::Status& why, Effects& out);
   void StartBatch(absl::Time now, Effects& out);
   ValuePtr Judge(const ValuePtr& base);
   void Perform(absl::Time now, RegisterProposer::Effects effects, Effects& out);
