@@ -13,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -61,8 +62,13 @@ class EvidenceBoard {
  public:
   // Returns the time at which this node last received anything from `node`.
   using LastSign = std::function<absl::Time(const std::string& node)>;
+  // Returns how long the voters may need at present to change the map. The grace period of a node
+  // that reports no answers from the voters is at least that long, because they may only be slow.
+  using ProposalTime = std::function<absl::Duration()>;
 
-  explicit EvidenceBoard(EvidenceOptions options = {}) : options_(options) {}
+  explicit EvidenceBoard(EvidenceOptions options = {},
+                         ProposalTime proposal_time = absl::ZeroDuration)
+      : options_(options), proposal_time_(std::move(proposal_time)) {}
 
   // Adds a report. Ignores the report unless its `boot` is the subject's current boot number, and
   // the subject is UP or DRAINING.
@@ -96,9 +102,6 @@ class EvidenceBoard {
   // regains it. Any other node that reports such a loss is fenced (excluded) after a grace period.
   // This call restarts those grace periods, because a node that is cut off cannot judge others.
   void SetStranded(absl::Time now, bool stranded);
-  // Sets how long the voters may need at present to change the map. The grace period of a node that
-  // reports no answers from the voters is at least that long, because they may only be slow.
-  void SetProposalTime(absl::Duration time) { proposal_time_ = time; }
 
  private:
   struct Subject {
@@ -122,7 +125,7 @@ class EvidenceBoard {
   // other suspected nodes.
   enum class Grounds : uint8_t { kProof, kLinks, kSilence };
   static Grounds GroundsOf(Verdict verdict, const Subject& subject);
-  absl::Duration GraceOfStranded() const { return std::max(options_.stranded, proposal_time_); }
+  absl::Duration GraceOfStranded() const { return std::max(options_.stranded, proposal_time_()); }
   absl::Duration WaitFor(Grounds grounds) const;
   bool MustWait(absl::Time now, const ClusterState& map, Grounds grounds,
                 const LastSign& last_sign) const;
@@ -133,11 +136,11 @@ class EvidenceBoard {
   bool MostAreStranded(const ClusterState& map) const;
 
   const EvidenceOptions options_;
+  const ProposalTime proposal_time_;
   // What was reported about each node, by the node's name. Only nodes of the map have an entry.
   std::map<std::string, Subject> subjects_;
   absl::Time wake_ = absl::InfiniteFuture();
   bool stranded_ = false;
-  absl::Duration proposal_time_;
 };
 
 }  // namespace troupe

@@ -94,7 +94,7 @@ EvidenceShell::EvidenceShell(Self& self, ControlLinks& links, GossipShell& gossi
       maps_(maps),
       shell_(shell),
       owner_(owner),
-      board_(OptionsOf(self)),
+      board_(OptionsOf(self), [this] { return shell_.ProposalTime(); }),
       alarm_(self.host, [this] { Cut(); }),
       absence_alarm_(self.host, [this] { LookForAbsent(); }),
       tasks_(self.log(), "evidence task failed") {}
@@ -244,7 +244,6 @@ void EvidenceShell::OnStranded(const std::string& node, const Id128& nonce, bool
   const NodeEntry* entry = maps_.FindProcess(node, nonce);
   if (entry == nullptr) return;
   if (!stranded) return board_.Rescue(node);
-  board_.SetProposalTime(shell_.ProposalTime());
   board_.Add(self_.Now(), *maps_.map(), {self_.name(), node, entry->boot, Sighting::kStranded});
   alarm_.SetNoLaterThan(board_.wake());
 }
@@ -316,7 +315,6 @@ void EvidenceShell::OnNewMap() {
 
 void EvidenceShell::Cut() {
   if (maps_.map() == nullptr) return;
-  board_.SetProposalTime(shell_.ProposalTime());
   auto cut = board_.TakeCut(self_.Now(), *maps_.map(), Signs());
   alarm_.SetNoLaterThan(board_.wake());
   if (cut.empty() || !owner_.Coordinates()) return;

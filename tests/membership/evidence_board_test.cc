@@ -56,6 +56,17 @@ TEST_F(EvidenceBoardTest, OneObserverShowsNothing) {
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
 }
 
+TEST_F(EvidenceBoardTest, AStrandedNodeGetsAsMuchTimeAsTheVotersNeedAtPresent) {
+  absl::Duration proposal_time = absl::ZeroDuration();
+  EvidenceBoard board({}, [&] { return proposal_time; });
+  board.Add(now_, map_, {"a", "e", map_.FindNode("e")->boot, Sighting::kStranded});
+  now_ += absl::Seconds(1);
+  proposal_time = absl::Seconds(2);
+  EXPECT_EQ(board.Judge(now_, map_, "e", Sign()), Verdict::kNothing);
+  proposal_time = absl::ZeroDuration();
+  EXPECT_EQ(board.Judge(now_, map_, "e", Sign()), Verdict::kShown);
+}
+
 TEST_F(EvidenceBoardTest, AnEarlierCutDoesNotForgetAStrandedNode) {
   Say("a", "e", Sighting::kStranded);
   Say("a", "d", Sighting::kLost);
