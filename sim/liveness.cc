@@ -126,14 +126,12 @@ void Liveness::LookAtPairs(absl::Time now) {
       const bool went_there = ways_[{a, b}].carries, went_back = ways_[{b, a}].carries;
       const bool there = Reach(a, b);
       const bool back = Reach(b, a);
+      const bool together = Sound(a) && Sound(b) && there && back;
       // A cut is a new fault even for a node with a bad disk, which may have served until now.
-      if ((went_there && !there) || (went_back && !back)) struck_[a] = struck_[b] = now;
-      if (!Sound(a) || !Sound(b) || !there || !back) {
-        if (since != absl::InfiniteFuture()) struck_[a] = struck_[b] = now;
-        since = absl::InfiniteFuture();
-      } else {
-        since = std::min(since, now);
-      }
+      const bool cut = (went_there && !there) || (went_back && !back);
+      const bool parted = since != absl::InfiniteFuture() && !together;
+      if (cut || parted) struck_[a] = struck_[b] = now;
+      since = together ? std::min(since, now) : absl::InfiniteFuture();
     }
   }
 }
