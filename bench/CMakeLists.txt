@@ -11,7 +11,8 @@ troupe_program(troupe-bench
           rpc_bench.cc replicated_bench.cc failover_bench.cc busy_failover.cc scale_out_bench.cc
           memory_bench.cc
           peers/troupe_echo.cc peers/capnp_echo.cc peers/libuv_echo.cc
-          bench_cluster.cc actor_pair.cc inside_bench.cc idle_node.cc growth_bench.cc
+          bench_cluster.cc actor_pair.cc inside_bench.cc idle_node.cc
+          growth_bench.cc growth_of_clusters.cc
           instructions_bench.cc peers/libuv_sink.cc peers/peer_programs.cc
   SCHEMAS bench.capnp
   DEPENDS troupe_lab CapnProto::capnp-rpc PkgConfig::UV)
