@@ -178,6 +178,7 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   std::string WhyParked(const InboundCall& call, absl::Time now) const;
   void Take(kj::Own<InboundCall> call, const ActorType& type);
   bool Awaited(const InboundCall& call) const;
+  bool HoldsUpAMove(const InboundCall& call) const;
   Activation& Activate(const ActorId& id, const ActorType& type);
   void Give(kj::Own<InboundCall> call, const ActorType& type);
   void Unsuspend(kj::Own<InboundCall> call);

@@ -171,7 +171,7 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
     call->method = &type.methods.at({header.interface_id, header.method_id});
   }
   const bool read_only = to_actor && header.transaction == nullptr && call->method->read_only;
-  const bool awaited = !admitting_ && (Awaited(*call) || DelaysDrain(header, worker_.map()));
+  const bool awaited = !admitting_ && HoldsUpAMove(*call);
   const auto kind = awaited     ? CallKind::kAwaited
                     : read_only ? CallKind::kReadOnly
                                 : CallKind::kMutating;
@@ -212,11 +212,16 @@ bool LocalShard::Awaited(const InboundCall& call) const {
   return false;
 }
 
+// Returns true if this shard, or a shard of a draining node, cannot move until `call` is answered.
+bool LocalShard::HoldsUpAMove(const InboundCall& call) const {
+  return Awaited(call) || DelaysDrain(call.header(), worker_.map());
+}
+
 bool LocalShard::TurnsNeed(const Mailbox& mailbox) const {
   // Calls from $readOnly methods, pools and children (`by_actor`) do not always list the methods
   // that wait for their answer. So assume that a running method waits for such a call.
   const auto awaited = [this](const InboundCall& call) {
-    return call.header().by_actor || Awaited(call) || DelaysDrain(call.header(), worker_.map());
+    return call.header().by_actor || HoldsUpAMove(call);
   };
   return mailbox.Contains(awaited) && activations_.AnyRunning();
 }
