@@ -35,11 +35,13 @@ void ResumeRunner::Begin() {
 }
 
 void ResumeRunner::Start() {
-  if (self_.stopped || !kept_.resume || kept_.lock != nullptr) {
+  if (self_.stopped || !kept_.resume) {
     scheduled_ = false;
     return;
   }
-  ActorBase* object = owner_.ReadyObject();
+  // If a transaction has locked the actor, start as soon as it ends. A later attempt might find the
+  // lock of the next transaction, again and again.
+  ActorBase* object = kept_.lock == nullptr ? owner_.ReadyObject() : nullptr;
   if (object == nullptr) {
     due_ = true;
     return self_.turns.RunReady();

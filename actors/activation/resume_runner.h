@@ -40,8 +40,8 @@ class ResumeRunner final : private ResumeContext {
   }
 
   // ---- Called by RunReady(), between turns
-  // True if Resume() waits for the actor's object. Once the object is ready, StartDue() starts
-  // Resume().
+  // True if Resume() waits for the actor's object, or for the end of a transaction's lock. After
+  // that, StartDue() starts Resume().
   bool due() const { return due_; }
   void StartDue();
   // Work that Resume() wants to run as a turn (see ResumeContext::InTurn()).
