@@ -209,8 +209,7 @@ bool Activation::MayReadDirectly(const DirectRead& read) const {
   if (!free || !object_.ready || self_.stopped || leaving() || self_.supervisor != nullptr)
     return false;
   return !resumer_.has_turns() && kept_.reads < kReadersMax && self_.type.interceptors->empty() &&
-         self_.worker.loop_watch().depth() < kLocalDepthMax &&
-         object_.get()->generated_interface() == read.generated_interface;
+         !TooDeep() && object_.get()->generated_interface() == read.generated_interface;
 }
 
 void Activation::ReadDirectly(DirectRead& read, absl::Time latest) {
@@ -289,12 +288,13 @@ bool Activation::RunTurns() {
     watching_.sender().ForgetAnswered();
     BetweenTurns();
     if (self_.stopped || !HasWork()) break;
-    if (before == Pace::kPausing || PauseAtEndOfSlice(past)) return false;
-    self_.worker.load_meter().OnTurn(self_.shard.shard_id(), self_.worker.slice().asked());
-    if (lock_.decided()) {
+    // The outcome of a transaction does not wait for a slice: it runs no method, and frees a lock.
+    if (lock_.decided() && !TooDeep()) {
       lock_.RunOutcome();
       continue;
     }
+    if (before == Pace::kPausing || PauseAtEndOfSlice(past)) return false;
+    self_.worker.load_meter().OnTurn(self_.shard.shard_id(), self_.worker.slice().asked());
     if (kept_.reads > 0 && (!object_.ready || resumer_.has_turns())) return false;
     if (!object_.ready) {
       if (!Ready()) return false;
@@ -356,9 +356,11 @@ void Activation::ReadInsideTurn() {
   }
 }
 
+// Returns true if so many actors have called each other directly that the stack must unwind first.
+bool Activation::TooDeep() const { return self_.worker.loop_watch().depth() >= kLocalDepthMax; }
+
 bool Activation::PauseAtEndOfSlice(TurnSlice::Actor past) {
-  const bool too_deep = self_.worker.loop_watch().depth() >= kLocalDepthMax;
-  if (!self_.worker.slice().over() && !too_deep) return false;
+  if (!self_.worker.slice().over() && !TooDeep()) return false;
   pace_ = Pace::kPausing;
   tasks_.add(self_.worker.slice().NextLook(past).then([this] {
     pace_ = Pace::kFree;

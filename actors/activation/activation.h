@@ -175,6 +175,7 @@ class Activation final : private ActorTurns,
   void RunLetter(size_t index);
   void RunCall(kj::Own<InboundCall> call);
   void ReadInsideTurn();
+  bool TooDeep() const;
   bool PauseAtEndOfSlice(TurnSlice::Actor past);
   std::string Running() const;
 
@@ -259,7 +260,7 @@ class Activation final : private ActorTurns,
   enum class Pace : uint8_t {
     kFree,
     kBusy,     // A function of this object will start the next turn before it returns.
-    kPausing,  // No turn begins until the event loop has read its sockets.
+    kPausing,  // No turn begins until the TurnSlice wakes this actor.
   } pace_ = Pace::kFree;
   Router::Caller caller_;
   kj::TaskSet tasks_;

@@ -11,6 +11,7 @@
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "kj/function.h"
+#include "troupe/actors/activation/turn_slice.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/runtime/host.h"
 
@@ -19,6 +20,7 @@ namespace troupe {
 class ParentSide {
  public:
   virtual Host& host() = 0;
+  virtual TurnSlice& slice() = 0;
   virtual std::string ParentName() const = 0;  // For example "Desk/main".
 
   // Data of the parent's turn that calls a child now: the actors that wait for the turn, its

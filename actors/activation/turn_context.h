@@ -64,6 +64,7 @@ class TurnContext final : public ActorContext, private ParentSide {
 
   // Implements ParentSide.
   Host& host() override { return self_.host; }
+  TurnSlice& slice() override { return self_.worker.slice(); }
   std::string ParentName() const override { return self_.Name(); }
   Within CallsWithin() const override;
   void RunLater(kj::Function<void()> work) override;

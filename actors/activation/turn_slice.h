@@ -2,17 +2,22 @@
 //
 // Without this limit, the worker would first run all calls of a full mailbox. Meanwhile it would
 // send no answer, and read no acknowledgements from the copies of its shards. So all calls could
-// miss their deadlines, although most of them had run. All activations of a worker share one
-// TurnSlice, on the worker's event loop.
+// miss their deadlines, although most of them had run. All actors of a worker, also its pools and
+// children, share one TurnSlice, on the worker's event loop.
+//
+// Actors that get no turn in a slice wait in a queue, and new calls do not overtake them. Otherwise
+// a few callers that always call again at once would use up every slice, and starve all others.
 #pragma once
 
+#include <deque>
 #include <utility>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "kj/timer.h"
 #include "troupe/runtime/host.h"
-#include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/tasks.h"
 
 namespace troupe {
 
@@ -20,47 +25,61 @@ namespace troupe {
 // short enough to renew leases in time.
 inline constexpr absl::Duration kTurnSlice = absl::Milliseconds(2);
 
-// A slice is the time for which turns may run before the event loop reads its sockets again. In a
-// simulation, the clock stands still while code runs, so a slice ends after this many turns.
-// Otherwise actors that call each other without end would stop the simulated clock.
+// The most turns that may run in a row while the clock does not advance. After that, the event loop
+// gets to read its sockets. This matters in simulations, where the clock stands still while code
+// runs: actors that call each other without end would otherwise stop simulated time for ever.
 inline constexpr size_t kTurnsInNoTimeMax = 4096;
 
 class TurnSlice {
  public:
-  explicit TurnSlice(Host& host) : host_(host), look_(host.timer().now()) {}
+  explicit TurnSlice(Host& host)
+      : host_(host), look_(host.timer().now()), tasks_(host.log(), "actors could not be woken") {}
 
   // Returns true if turns have run for longer than kTurnSlice since the sockets were read. The next
   // turn must then wait for NextLook().
   bool over() {
     const absl::Time before = std::exchange(asked_, host_.clock().Now());
-    if (const auto look = host_.timer().now(); look != look_) {
+    // While actors wait, only WakeInNextSlice() begins a new slice.
+    if (const auto look = host_.timer().now(); look != look_ && !waking_) {
       look_ = look;
       ends_ = asked_ + kTurnSlice;
     }
     turns_in_no_time_ = asked_ == before ? turns_in_no_time_ + 1 : 0;
+    if (std::exchange(turn_promised_, false)) return false;
     return asked_ > ends_ || turns_in_no_time_ > kTurnsInNoTimeMax;
   }
   // Returns the time at which over() was last called, that is, at which the latest turn began.
   // Costs less than reading the clock.
   absl::Time asked() const { return asked_; }
 
-  // Returns a promise that resolves after the event loop has read its sockets. Actors that have
-  // just run turns continue after those that have not. Otherwise an actor with a full mailbox would
-  // use up every slice.
+  // Returns a promise that resolves in a later slice, after the event loop has read its sockets.
+  // The actors continue in the order in which they began to wait. But those that have just run
+  // turns continue after those that have not. Otherwise an actor with a full mailbox would use up
+  // every slice.
   enum class Actor : uint8_t { kHasWaited, kHasRun };
-  kj::Promise<void> NextLook(Actor actor) {
-    const bool clock_stands = turns_in_no_time_ > kTurnsInNoTimeMax;
-    const kj::Duration pause = clock_stands ? ToKj(kTurnSlice) : 0 * kj::SECONDS;
-    return host_.timer().afterDelay(pause + (actor == Actor::kHasRun ? 1 : 0) * kj::NANOSECONDS);
-  }
+  kj::Promise<void> NextLook(Actor actor);
 
  private:
+  using Waiter = kj::Own<kj::PromiseFulfiller<void>>;
+
+  void WakeInNextSlice();
+  void WakeNext();
+
   Host& host_;
   // The time of the loop's timer, which changes only when the loop reads its sockets.
   kj::TimePoint look_;
   absl::Time ends_ = absl::InfiniteFuture();
   absl::Time asked_ = absl::InfinitePast();
   size_t turns_in_no_time_ = 0;
+  // The actors that wait for a slice. Each actor is in at most one of these lists.
+  std::deque<Waiter> due_;        // Have waited since before the present slice began.
+  std::vector<Waiter> arrived_;   // Began to wait in the present slice, without having run a turn.
+  std::vector<Waiter> have_run_;  // Began to wait in the present slice, after a turn.
+  bool waking_ = false;           // A task wakes the actors, now or in the next slice.
+  // The actor that was just woken gets a turn, even if the slice ends at this moment. Otherwise it
+  // would lose its place in the queue.
+  bool turn_promised_ = false;
+  Tasks tasks_;
 };
 
 }  // namespace troupe

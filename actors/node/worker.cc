@@ -65,7 +65,7 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
       traffic_(self_, links_, copies_),
       load_(self_, links_, copies_),
       inbound_(self_, *this),
-      pool_(host, registry, router_, self_.introduction.node),
+      pool_(host, registry, router_, slice_, self_.introduction.node),
       ticker_(
           host, tasks_, [this](absl::Time now, absl::Duration late) { Tick(now, late); },
           [this](absl::Time now) { return NextWork(now); }),

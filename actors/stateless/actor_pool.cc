@@ -39,7 +39,7 @@ class ActorPool::Object final : private StatelessContext {
 
   void EndIfLate(absl::Time now) {
     if (call_.get() == nullptr || call_->deadline() > now) return;
-    call_->Finish(Overloaded(absl::StrCat(Describe(), " is still running at its deadline")));
+    call_->Finish(Late());
   }
 
   // Returns true if the call has run for longer than the turn_limit of the type. The object must
@@ -91,6 +91,13 @@ class ActorPool::Object final : private StatelessContext {
                         " of the pool ", type_.name);
   }
 
+  kj::Exception Late() const {
+    const char* what = waits_for_slice_
+                           ? " did not begin before its deadline, because its worker was too busy"
+                           : " is still running at its deadline";
+    return Overloaded(absl::StrCat(Describe(), what));
+  }
+
   Task<void> Run() {
     // Continue in a later iteration of the event loop, not inside Deliver().
     auto later = kj::evalLater([] {});
@@ -100,6 +107,15 @@ class ActorPool::Object final : private StatelessContext {
       actor_->Attach(*this);
       auto activated = actor_->OnActivate();
       co_await activated;
+    }
+    // Nothing may wait between this check and the method. Otherwise all objects could pass the
+    // check before the first of them uses up the slice.
+    if (pool_.slice_.over()) {
+      waits_for_slice_ = true;
+      auto woken = pool_.slice_.NextLook(TurnSlice::Actor::kHasWaited);
+      co_await woken;
+      KJ_DEFER(waits_for_slice_ = false);
+      if (call_->deadline() <= pool_.host_.clock().Now()) co_return Finish(Late());
     }
     const auto& header = call_->header();
     auto context = kj::refcounted<MethodContext>(call_->params(), Origin());
@@ -157,14 +173,17 @@ class ActorPool::Object final : private StatelessContext {
   kj::Own<ActorBase> actor_;
   kj::Own<InboundCall> call_;
   bool running_ = false;
+  bool waits_for_slice_ = false;
   bool spent_ = false;
   absl::Time begun_at_, idle_since_;
   kj::Promise<void> work_ = nullptr;
 };
 
-ActorPool::ActorPool(Host& host, const Registry& registry, Router& router, std::string node)
+ActorPool::ActorPool(Host& host, const Registry& registry, Router& router, TurnSlice& slice,
+                     std::string node)
     : host_(host),
       registry_(registry),
+      slice_(slice),
       node_(std::move(node)),
       sequence_(host.RandomId()),
       caller_(router),

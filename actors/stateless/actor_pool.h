@@ -17,6 +17,7 @@
 
 #include "absl/time/time.h"
 #include "kj/async.h"
+#include "troupe/actors/activation/turn_slice.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/router.h"
 #include "troupe/actors/registry.h"
@@ -30,9 +31,10 @@ inline constexpr size_t kPoolWaitingMax = 1024;
 
 class ActorPool {
  public:
-  // `host`, `registry` and `router` must outlive the pool. `router` sends the calls that the pooled
-  // objects make.
-  ActorPool(Host& host, const Registry& registry, Router& router, std::string node);
+  // `host`, `registry`, `router` and `slice` must outlive the pool. `router` sends the calls that
+  // the pooled objects make.
+  ActorPool(Host& host, const Registry& registry, Router& router, TurnSlice& slice,
+            std::string node);
   ~ActorPool() noexcept(false);
   KJ_DISALLOW_COPY(ActorPool);
 
@@ -62,6 +64,7 @@ class ActorPool {
 
   Host& host_;
   const Registry& registry_;
+  TurnSlice& slice_;
   const std::string node_;
   ClientSequence sequence_;
   Router::Caller caller_;

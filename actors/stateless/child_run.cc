@@ -50,7 +50,8 @@ ChildSet::Run::Run(ChildSet& child_set, ParentSide& parent, std::string name, Ac
       origin_(kj::refcounted<OwnOrigin>(*this)),
       timers_(host_.timer(), *this),
       mailbox_(kj::refcounted<ObjectMailbox>(host_, name_, kj::addRef(*origin_),
-                                             static_cast<ObjectMailbox::Owner&>(*this))) {}
+                                             static_cast<ObjectMailbox::Owner&>(*this),
+                                             &parent.slice())) {}
 
 ChildSet::Run::~Run() noexcept(false) { kj::downcast<OwnOrigin>(*origin_).Detach(); }
 

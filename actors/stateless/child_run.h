@@ -38,6 +38,7 @@ class ChildSet::Run final : private StatelessContext,
   void Discard(kj::Promise<void> wait) override;
   // Implements ParentSide, for the children of this child.
   Host& host() override { return host_; }
+  TurnSlice& slice() override { return parent_.slice(); }
   std::string ParentName() const override { return name_; }
   Within CallsWithin() const override;
   void RunLater(kj::Function<void()> work) override { parent_.RunLater(kj::mv(work)); }

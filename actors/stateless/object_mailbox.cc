@@ -8,8 +8,9 @@
 
 namespace troupe {
 
-ObjectMailbox::ObjectMailbox(Host& host, std::string name, kj::Own<CallOrigin> origin, Owner& owner)
-    : host_(host), name_(std::move(name)), origin_(kj::mv(origin)), owner_(owner) {}
+ObjectMailbox::ObjectMailbox(Host& host, std::string name, kj::Own<CallOrigin> origin, Owner& owner,
+                             TurnSlice* slice)
+    : host_(host), name_(std::move(name)), origin_(kj::mv(origin)), owner_(owner), slice_(slice) {}
 
 void ObjectMailbox::Open(kj::Own<ActorBase> object) {
   object_ = kj::mv(object);
@@ -56,7 +57,14 @@ Task<void> ObjectMailbox::RunAll() {
   // Continue in a later iteration of the event loop, not inside Deliver().
   auto later = kj::evalLater([] {});
   co_await later;
+  auto past = TurnSlice::Actor::kHasWaited;
   while (!waiting_.empty()) {
+    if (slice_ != nullptr && slice_->over()) {
+      auto woken = slice_->NextLook(past);
+      co_await woken;
+      continue;
+    }
+    past = TurnSlice::Actor::kHasRun;
     auto item = std::move(waiting_.front());
     waiting_.pop_front();
     if (item.call.get() == nullptr) {

@@ -13,6 +13,7 @@
 #include "kj/async.h"
 #include "kj/function.h"
 #include "kj/refcount.h"
+#include "troupe/actors/activation/turn_slice.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/runtime/host.h"
@@ -39,8 +40,10 @@ class ObjectMailbox final : public kj::Refcounted {
 
   // `host`, `owner`, and everything that `origin` refers to, must live until End() is called.
   // `name` is for error messages, such as "observer 7". If the object gets a ref to an actor as a
-  // parameter, `origin` sends the calls that are made through this ref.
-  ObjectMailbox(Host& host, std::string name, kj::Own<CallOrigin> origin, Owner& owner);
+  // parameter, `origin` sends the calls that are made through this ref. On a worker, the object
+  // takes turns with the actors by `slice`. In a client program, `slice` is null.
+  ObjectMailbox(Host& host, std::string name, kj::Own<CallOrigin> origin, Owner& owner,
+                TurnSlice* slice = nullptr);
 
   void Open(kj::Own<ActorBase> object);
   ActorBase& object() { return *object_; }
@@ -83,6 +86,7 @@ class ObjectMailbox final : public kj::Refcounted {
   const std::string name_;
   kj::Own<CallOrigin> origin_;
   Owner& owner_;
+  TurnSlice* const slice_;
   kj::Own<ActorBase> object_;  // Null before Open() and after Drop().
   std::deque<Item> waiting_;
   size_t waiting_bytes_ = 0;

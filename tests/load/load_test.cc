@@ -154,6 +154,27 @@ struct Ignore final : kj::TaskSet::ErrorHandler {
   void taskFailed(kj::Exception&& e) override { ADD_FAILURE() << Words(e); }
 };
 
+// Each caller has an actor of its own, and calls it again as soon as it has the answer.
+TEST_F(LoadTest, CallersOfSlowMethodsTakeTurns) {
+  Start(1, {"--workers", "1"});
+  std::vector<size_t> answers(32);
+  size_t calls_left = 20 * answers.size();
+  const auto call_again_and_again = [&](size_t caller) -> Task<void> {
+    auto ref = watcher_->Get<Tally>("slow" + std::to_string(caller), {.deadline = kLimit});
+    for (; calls_left > 0; ++answers[caller]) {
+      --calls_left;
+      auto request = ref.workRequest();
+      request.setMicroseconds(3'000);  // Longer than a slice (kTurnSlice).
+      auto answered = request.send().ignoreResult();
+      co_await answered;
+    }
+  };
+  std::vector<Task<void>> callers;
+  for (size_t i = 0; i < answers.size(); ++i) callers.push_back(call_again_and_again(i));
+  for (auto& caller : callers) caller.Wait(scope());
+  EXPECT_THAT(answers, ::testing::Each(::testing::Ge(10u)));
+}
+
 TEST_F(LoadTest, TenTimesWhatCanBeServedIsRefusedAndLosesNobody) {
   Start(3);
   constexpr auto kWork = 4'000;  // Microseconds of processor time for each call.

@@ -2,6 +2,7 @@
 // their callers get.
 #include "cluster_fixture.h"
 #include "nursery.h"
+#include "troupe/actors/activation/turn_slice.h"
 
 namespace troupe {
 namespace {
@@ -55,6 +56,14 @@ TEST_P(ChildrenTest, OneForOneMakesAnewTheOneThatFailed) {
   EXPECT_THAT(office_.made, ElementsAre("a"));
   EXPECT_THAT(office_.gone, ElementsAre("a"));
   EXPECT_EQ(office_.objects, 1u);
+}
+
+// The simulated clock advances only when the event loop gets to read its sockets.
+TEST_P(ChildrenTest, ThatAreCalledWithoutPauseLetTheWorkerReadItsSockets) {
+  Begin();
+  const absl::Time start = cluster_->world().Now();
+  cluster_->Await(nursery_.AddOften("a", 10 * kTurnsInNoTimeMax));
+  EXPECT_GE(cluster_->world().Now() - start, 8 * kTurnSlice);
 }
 
 TEST_P(ChildrenTest, AnErrorThatLeavesTheParentsMethodTakesThemAllAsItsObjectGoes) {

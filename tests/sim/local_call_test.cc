@@ -191,6 +191,22 @@ TEST_P(LocalCallTest, AnActorWithAFullMailboxLetsOthersRun) {
   EXPECT_GT(log_.added["{s}c"], 100u);
 }
 
+TEST_P(LocalCallTest, CallersThatCallAgainAtOnceDoNotStarveTheOthers) {
+  auto options = Options();
+  options.world.work = SimWork::Typical();
+  options.world.work.turn = absl::Milliseconds(3);
+  Start({"a"}, options);
+  const auto call_for_ever = [this](std::string key) -> Task<void> {
+    for (;;) co_await At(key).Add(1);
+  };
+  std::vector<kj::Promise<void>> callers;
+  for (int i = 0; i < 32; ++i) callers.push_back(Begin(call_for_ever(absl::StrCat("{s}", i))));
+  ASSERT_TRUE(cluster_->RunUntil([&] {
+    return std::ranges::any_of(log_.added, [](const auto& actor) { return actor.second >= 20; });
+  }));
+  for (int i = 0; i < 32; ++i) EXPECT_GE(log_.added[absl::StrCat("{s}", i)], 15u) << i;
+}
+
 // ---- Tell() calls that are under way at the same time
 
 TEST_P(LocalCallTest, ToldCallsToAnotherShardShareTheirRoundTrips) {

@@ -42,6 +42,7 @@ interface Nursery $Troupe.actor(state = "NurseryState") {
   startMany @16 (count :UInt32) -> ();
   misuse @17 (child :Text, what :Text) -> ();
   callAsOther @18 (child :Text) -> ();
+  addOften @19 (child :Text, times :UInt32) -> ();
 }
 
 struct NurseryState {

@@ -133,6 +133,9 @@ class NurseryActor final : public Nursery::Actor {
   Part::Ref At(const std::string& child) { return children_->Ref<Part>(child); }
 
   Task<uint64_t> Add(std::string child, uint64_t by) override { return At(child).Add(by); }
+  Task<void> AddOften(std::string child, uint32_t times) override {
+    for (uint32_t i = 0; i < times; ++i) co_await At(child).Add(1);
+  }
   Task<void> Fail(std::string child, std::string text) override { return At(child).Fail(text); }
   Task<void> FailAs(std::string child, uint16_t type) override { return At(child).FailAs(type); }
   Task<void> Hang(std::string child, uint64_t ms) override {

@@ -6,6 +6,7 @@
 #include "../seeds.h"
 #include "cluster_fixture.h"
 #include "mill.h"
+#include "troupe/runtime/work.h"
 
 namespace troupe {
 namespace {
@@ -35,6 +36,19 @@ class PoolTest : public ClusterFixture {
     cluster_->Await(Grind(1));
     cluster_->Run(absl::Milliseconds(100));
   }
+  // Starts one node with one worker, which is busy for 5 ms with each call of Grind().
+  void StartWithSlowMills(size_t pool_size) {
+    Host(pool_size);
+    auto options = Options();
+    options.workers = 1;
+    options.world.work = SimWork::Typical();
+    options.world.work.turn = absl::Milliseconds(5);
+    Start({"a"}, options);
+    yard_.pause = [this](uint32_t) -> kj::Promise<void> {
+      Spend(cluster_->world().machine("a").worker(0).clock(), Work::kTurn);
+      return kj::READY_NOW;
+    };
+  }
   absl::Time Now() { return cluster_->world().Now(); }
 
   MillYard yard_;
@@ -53,6 +67,34 @@ TEST_P(PoolTest, RunsAsManyAtATimeAsItMay) {
   EXPECT_GE(Now() - start, absl::Milliseconds(900 / loops));
   EXPECT_EQ(yard_.built, yard_.most);
   EXPECT_EQ(cluster_->Await(mills().Grind(21, 1)), 42u);
+}
+
+TEST_P(PoolTest, WithManySlowCallsLetsOtherActorsRun) {
+  StartWithSlowMills(2);
+  kj::Vector<kj::Promise<void>> ground;
+  for (int i = 0; i < 200; ++i) ground.add(Grind(0));
+  cluster_->Run(absl::Milliseconds(50));
+  const auto start = Now();
+  cluster_->Await(client_->Get<Miller>("m").Work(0));
+  EXPECT_LT(Now() - start, absl::Milliseconds(100));
+  cluster_->Await(kj::joinPromises(ground.releaseAsArray()));
+  EXPECT_EQ(yard_.begun, 200u);
+}
+
+TEST_P(PoolTest, DoesNotBeginACallAfterItsDeadline) {
+  StartWithSlowMills(1000);
+  cluster_->Await(Grind(0));
+  yard_.begun = 0;
+  kj::Vector<kj::Promise<void>> ground;
+  for (int i = 0; i < 240; ++i) ground.add(Grind(0));
+  auto late = mills().WithDeadline(absl::Seconds(1)).Grind(1, 0);
+  EXPECT_THAT(
+      ErrorOf(kj::mv(late).AsPromise().ignoreResult()),
+      HasSubstr("Mill.grind of the pool Mill did not begin before its deadline, because its "
+                "worker was too busy"));
+  cluster_->Await(kj::joinPromises(ground.releaseAsArray()));
+  cluster_->Run(absl::Milliseconds(50));
+  EXPECT_EQ(yard_.begun, 240u);
 }
 
 TEST_P(PoolTest, SpreadsOverTheNodesThatHostIt) {

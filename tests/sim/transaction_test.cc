@@ -356,6 +356,43 @@ TEST_P(TransactionTest, ItsOwnCallsFindRoomInAFullMailbox) {
   EXPECT_EQ(Balance("p0"), kMoney + 2);
 }
 
+TEST_P(TransactionTest, ResumeRunsThoughOneTransactionFollowsTheOther) {
+  Start({"a", "b", "c"});
+  Fund();
+  constexpr int kRequesting = 20;  // This transaction requests Resume(). Many others wait by then.
+  int begun = 0, before_resume = 0;
+  const auto body = [&](Transaction& tx) -> Task<void> {
+    const auto seen = co_await tx.Get<Purse>("p0").Look();
+    before_resume += seen.resumed == 0;
+    if (++begun == kRequesting) co_await tx.Get<Purse>("p0").Try("resume");
+    auto pause = After(absl::Milliseconds(20));
+    co_await pause;
+  };
+  std::vector<Task<void>> callers;
+  for (int i = 0; i < 64; ++i) callers.push_back(client_->Transact(std::ref(body)));
+  for (auto& caller : callers) Wait(kj::mv(caller));
+  EXPECT_LE(before_resume, kRequesting + 2);
+}
+
+TEST_P(TransactionTest, ItsCommitDoesNotWaitForTheTurnsOfOtherActors) {
+  auto options = Options();
+  options.workers = 1;
+  options.world.work = SimWork::Typical();
+  options.world.work.turn = absl::Milliseconds(3);
+  Start({"a"}, options);
+  std::vector<Task<Purse::LookReply>> others;
+  absl::Time body_ended;
+  Wait(client_->Transact([&](Transaction& tx) -> Task<void> {
+    co_await tx.Get<Purse>("p0").Deposit(1);
+    for (uint64_t i = 1; i <= 200; ++i) others.push_back(At(Name(i)).Look());
+    auto pause = After(absl::Milliseconds(20));
+    co_await pause;
+    body_ended = cluster_->world().Now();
+  }));
+  EXPECT_LT(cluster_->world().Now() - body_ended, absl::Milliseconds(100));
+  for (auto& other : others) Wait(kj::mv(other));
+}
+
 TEST_P(TransactionTest, AHeldActorMovesWithItsHold) {
   Start({"a", "b", "c"});
   Fund();
