@@ -187,6 +187,10 @@ class TaskFrameAwaits : public TaskFrameBase {
   SettledAwaiter<U> await_transform(SettledPromise<U>&& settled) {
     return {*this, kj::mv(settled.node)};
   }
+  template <typename U>
+  SettledAwaiter<U> await_transform(SettledPromise<U>& settled) {
+    return await_transform(kj::mv(settled));
+  }
   FailureAwaiter await_transform(TaskFailure&& failure) {
     return {*this, kj::mv(failure.exception)};
   }

@@ -189,7 +189,8 @@ TEST_F(TaskTest, SettledYieldsValueOrErrorWithoutThrowing) {
     auto good = kj::evalLater([]() { return 5; });
     Outcome<int> value = co_await Settled(good);
     kj::Promise<int> bad = KJ_EXCEPTION(DISCONNECTED, "gone");
-    auto error = co_await Settled(bad);
+    auto stored = Settled(bad);
+    auto error = co_await stored;
     auto done = co_await Settled(Nothing());
     EXPECT_TRUE(value.ok());
     EXPECT_FALSE(error.ok());
