@@ -48,6 +48,14 @@ void LoopWatch::Tell(absl::Duration blocked, const std::string& by) {
       {{"ms", absl::ToInt64Milliseconds(blocked)}, {"by", by}, {"advice", AdviceFor(blocked)}});
 }
 
+void LoopWatch::TellSeveral(absl::Duration blocked) {
+  told_ = true;
+  if (ToldBusy(blocked)) return;
+  host_.log().Warning(
+      "an event loop was blocked, perhaps by several methods that continued after a wait",
+      {{"ms", absl::ToInt64Milliseconds(blocked)}, {"advice", AdviceFor(blocked)}});
+}
+
 void LoopWatch::TellOwn(absl::Duration late) {
   if (ToldBusy(late)) return;
   host_.log().Info("an event loop was blocked by work of the node itself, not of an actor",

@@ -48,6 +48,7 @@ class LoopWatch {
     --depth_;
     const absl::Duration end = host_.SinceLook();
     method_.store(outer, std::memory_order_relaxed);
+    last_mark_ = end;
     if (end == start) return running;  // The usual case, because this clock is coarse.
     const absl::Duration blocked = end - start - (in_turns_ - of_turns);
     in_turns_ += blocked;
@@ -70,11 +71,16 @@ class LoopWatch {
   }
 
   // Called at the end of a turn. If the event loop has not read its sockets for kBlockedLong or
-  // more, logs that this turn has blocked the loop.
+  // more, logs that. Names this turn as the cause only if no other turn has ended or begun to wait
+  // during most of that time.
   template <typename Name>
   void Ended(Name&& name) {
-    const absl::Duration blocked = host_.SinceLook() - own_;
-    if (blocked >= kBlockedLong && !told_) Tell(blocked, name());
+    const absl::Duration now = host_.SinceLook(), before = std::exchange(last_mark_, now);
+    const absl::Duration blocked = now - own_;
+    if (blocked < kBlockedLong || told_) return;
+    const bool alone = before > now || now - before >= blocked / 2;
+    if (alone) return Tell(blocked, name());
+    TellSeveral(blocked);
   }
 
   // Called regularly by the event loop. `late` says how much later than planned this call comes.
@@ -88,6 +94,7 @@ class LoopWatch {
       TellLate(late, open());
     }
     told_ = false;
+    last_mark_ = absl::ZeroDuration();
     own_ = absl::ZeroDuration();
     at_beat_ = host_.thread_time();
   }
@@ -104,6 +111,7 @@ class LoopWatch {
  private:
   void Beat(absl::Time now) { beat_.store(absl::ToUnixNanos(now), std::memory_order_relaxed); }
   void Tell(absl::Duration blocked, const std::string& by);
+  void TellSeveral(absl::Duration blocked);
   void TellLate(absl::Duration late, const std::vector<std::string>& open);
   void TellOwn(absl::Duration late);
   const char* AdviceFor(absl::Duration blocked) const;
@@ -123,6 +131,8 @@ class LoopWatch {
   // Time that the framework's own work has taken since Beat() was last called.
   absl::Duration own_ = absl::ZeroDuration();
   absl::Duration in_turns_ = absl::ZeroDuration();  // Time that turns took up to their first wait.
+  // The value of Host::SinceLook() when a turn last ended or first waited.
+  absl::Duration last_mark_ = absl::ZeroDuration();
   size_t depth_ = 0;
   std::atomic<bool> in_own_ = false;
 };

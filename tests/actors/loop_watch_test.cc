@@ -93,6 +93,16 @@ TEST(LoopWatch, NamesTheTurnThatRanWithinSuchWork) {
   EXPECT_THAT(said, AllOf(HasSubstr("Account.audit on Account/bob"), HasSubstr("Offload")));
 }
 
+TEST(LoopWatch, DoesNotBlameAShortTurnThatFollowsTheWorkOfOthers) {
+  const auto said = Said([](LoopWatch& watch) {
+    Work(std::chrono::milliseconds(400));
+    const auto turn = []() -> kj::Promise<void> { return kj::READY_NOW; };
+    (void)watch.Run(nullptr, turn, [] { return "Account.deposit on Account/alice"; });
+  });
+  EXPECT_THAT(said, AllOf(HasSubstr("perhaps by several methods that continued after a wait"),
+                          Not(HasSubstr("alice"))));
+}
+
 TEST(LoopWatch, NamesNobodyWhereTheLoopGotNoProcessor) {
   const ThreadTime spent{absl::Milliseconds(10), absl::Milliseconds(140)};
   const auto said = Said([](LoopWatch&) { Work(std::chrono::milliseconds(150)); }, spent);
