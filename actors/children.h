@@ -2,7 +2,7 @@
 // restarted when they fail.
 //
 //   Task<void> OnActivate() override {
-//     children_.emplace(context(), {.strategy = Strategy::kOneForOne});
+//     children_.emplace(context(), ChildrenOptions{.strategy = Strategy::kOneForOne});
 //     feed_ = children_->Start<FeedReader>("feed", url);
 //     co_return;
 //   }
