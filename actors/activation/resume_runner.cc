@@ -35,7 +35,10 @@ void ResumeRunner::Begin() {
 }
 
 void ResumeRunner::Start() {
-  if (self_.stopped || !kept_.resume) {
+  // A request that a transaction has made counts only when the commit is replicated. Begin() waits
+  // for that, after the commit.
+  const bool tentative = kept_.lock != nullptr && !kept_.lock->resume;
+  if (self_.stopped || !kept_.resume || tentative) {
     scheduled_ = false;
     return;
   }

@@ -7,7 +7,17 @@
 
 namespace troupe {
 
+// Lets a test see and disturb the Resume() of all purses.
+struct PurseResumes {
+  bool fail = false;
+  uint64_t begun = 0;
+};
+
 class PurseActor final : public Purse::Actor {
+ public:
+  PurseActor() = default;
+  explicit PurseActor(PurseResumes& resumes) : resumes_(&resumes) {}
+
  private:
   Task<int64_t> Deposit(int64_t amount) override {
     ++deposits_;
@@ -44,6 +54,7 @@ class PurseActor final : public Purse::Actor {
     }
     if (what == "fail") co_await Fail("told to fail");
     if (what == "resume") context().RequestResume();
+    if (what == "cancel") context().CancelResume();
     if (what == "ring") context().SetReminder("bell", {.after = absl::Milliseconds(100)});
     if (what == "silence") context().CancelReminder("bell");
   }
@@ -57,6 +68,10 @@ class PurseActor final : public Purse::Actor {
     co_return;
   }
   Task<void> Resume(ResumeContext& work) override {
+    if (resumes_ != nullptr) {
+      ++resumes_->begun;
+      if (resumes_->fail) co_await Fail("told to fail");
+    }
     auto turn = work.InTurn([this] {
       ++resumed_;
       context().CancelResume();
@@ -82,6 +97,7 @@ class PurseActor final : public Purse::Actor {
     filling_.assign(in.getFilling().size(), 'x');
   }
 
+  PurseResumes* resumes_ = nullptr;
   int64_t balance_ = 0;
   uint64_t deposits_ = 0;
   uint64_t moves_ = 0;

@@ -374,6 +374,33 @@ TEST_P(TransactionTest, ResumeRunsThoughOneTransactionFollowsTheOther) {
   EXPECT_LE(before_resume, kRequesting + 2);
 }
 
+TEST_P(TransactionTest, TheResumeThatItRequestsWaitsUntilTheCommitIsReplicated) {
+  Start({"a", "b", "c"});
+  // An earlier request is cancelled, but the pause before its next attempt goes on.
+  resumes_.fail = true;
+  Wait(At("p0").Try("resume"));
+  ASSERT_TRUE(cluster_->RunUntil([&] { return resumes_.begun == 5; }));
+  Wait(At("p0").Try("cancel"));
+  resumes_ = {};
+  bool body_ended = false;
+  auto transaction = client_->Transact([&](Transaction& tx) -> Task<void> {
+    co_await tx.Get<Purse>("p0").Try("resume");
+    auto pause = After(absl::Seconds(1));
+    co_await pause;
+    const std::string primary = PrimaryOf("p0");
+    for (const char* node : {"a", "b", "c"}) {
+      if (node != primary) cluster_->Cut(primary, node);
+    }
+    body_ended = true;
+  });
+  ASSERT_TRUE(cluster_->RunUntil([&] { return body_ended; }));
+  cluster_->Run(absl::Milliseconds(50));
+  EXPECT_EQ(resumes_.begun, 0u);
+  cluster_->Heal();
+  Wait(kj::mv(transaction));
+  EXPECT_TRUE(cluster_->RunUntil([&] { return resumes_.begun > 0; }));
+}
+
 TEST_P(TransactionTest, ItsCommitDoesNotWaitForTheTurnsOfOtherActors) {
   auto options = Options();
   options.workers = 1;
