@@ -46,7 +46,7 @@ class ActorPool::Object final : private StatelessContext {
   // then be destroyed: it probably waits for something that never comes. The caller gets an error.
   bool EndIfOverLimit(absl::Time now) {
     const auto limit = type_.options.turn_limit;
-    if (call_.get() == nullptr || now < begun_at_ + limit) return false;
+    if (call_.get() == nullptr || waits_for_slice_ || now < begun_at_ + limit) return false;
     call_->Finish(Failed(absl::StrCat(
         Describe(), " has not ended within ", absl::FormatDuration(limit),
         ", the turn_limit of its type: check what it waits for, or set a larger turn_limit")));
@@ -115,7 +115,8 @@ class ActorPool::Object final : private StatelessContext {
       auto woken = pool_.slice_.NextLook(TurnSlice::Actor::kHasWaited);
       co_await woken;
       KJ_DEFER(waits_for_slice_ = false);
-      if (call_->deadline() <= pool_.host_.clock().Now()) co_return Finish(Late());
+      begun_at_ = pool_.host_.clock().Now();
+      if (call_->deadline() <= begun_at_) co_return Finish(Late());
     }
     const auto& header = call_->header();
     auto context = kj::refcounted<MethodContext>(call_->params(), Origin());

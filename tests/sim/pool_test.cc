@@ -21,9 +21,10 @@ class PoolTest : public ClusterFixture {
       return timer.afterDelay(milliseconds * kj::MILLISECONDS);
     };
   }
-  void Host(size_t pool_size = 64) {
-    registry_.Host<MillActor>([this] { return kj::heap<MillActor>(yard_); },
-                              {.idle_timeout = absl::Seconds(5), .pool_size = pool_size});
+  void Host(size_t pool_size = 64, absl::Duration turn_limit = kTurnLimitDefault) {
+    registry_.Host<MillActor>(
+        [this] { return kj::heap<MillActor>(yard_); },
+        {.idle_timeout = absl::Seconds(5), .turn_limit = turn_limit, .pool_size = pool_size});
     registry_.Host<MillerActor>();
   }
   Mill::Ref mills() { return client_->Pool<Mill>(); }
@@ -37,8 +38,8 @@ class PoolTest : public ClusterFixture {
     cluster_->Run(absl::Milliseconds(100));
   }
   // Starts one node with one worker, which is busy for 5 ms with each call of Grind().
-  void StartWithSlowMills(size_t pool_size) {
-    Host(pool_size);
+  void StartWithSlowMills(size_t pool_size, absl::Duration turn_limit = kTurnLimitDefault) {
+    Host(pool_size, turn_limit);
     auto options = Options();
     options.workers = 1;
     options.world.work = SimWork::Typical();
@@ -95,6 +96,14 @@ TEST_P(PoolTest, DoesNotBeginACallAfterItsDeadline) {
   cluster_->Await(kj::joinPromises(ground.releaseAsArray()));
   cluster_->Run(absl::Milliseconds(50));
   EXPECT_EQ(yard_.begun, 240u);
+}
+
+TEST_P(PoolTest, TheWaitForABusyWorkerDoesNotCountForTheTurnLimit) {
+  StartWithSlowMills(1000, absl::Seconds(1));
+  kj::Vector<kj::Promise<void>> ground;
+  for (int i = 0; i < 500; ++i) ground.add(Grind(0));
+  cluster_->Await(kj::joinPromises(ground.releaseAsArray()));
+  EXPECT_EQ(yard_.begun, 500u);
 }
 
 TEST_P(PoolTest, SpreadsOverTheNodesThatHostIt) {
