@@ -1,5 +1,5 @@
-// The functions by which the driver of a bag reads the ended tasks. They return one batch at a
-// time.
+// Picks the next batch of finished tasks from a bag (a set of independent tasks), for the program
+// that has submitted these tasks.
 //
 // Pure functions.
 #pragma once

@@ -132,8 +132,8 @@ TEST_P(DiskTest, OfAllNodesButOneAreEnoughAfterALossOfPower) {
   EXPECT_LT(cluster_->world().Now() - began, absl::Seconds(2));
 }
 
-// Types without state lose nothing in a power failure, so no operator has to decide about their
-// shards (docs/protocol.md P3.21).
+// After a power failure, a shard that may have lost data waits until an administrator accepts the
+// loss. Actors without state have nothing to lose, so their shards go on (docs/protocol.md P3.21).
 TEST_P(DiskTest, TypesWithoutStateGoOnAfterALossOfPower) {
   MillYard yard;
   yard.pause = [](uint32_t) -> kj::Promise<void> { return kj::READY_NOW; };
