@@ -78,6 +78,22 @@ function(troupe_join_sources target)
   endif()
 endfunction()
 
+# Lets `target` join only sources of the same folder, so that a new file makes the compiler repeat
+# its own folder and not all that follow.
+function(troupe_join_by_folder target)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+  get_target_property(sources ${target} SOURCES)
+  list(FILTER sources INCLUDE REGEX "\\.(cc|c\\+\\+)$")
+  foreach(source ${sources})
+    cmake_path(GET source PARENT_PATH folder)
+    cmake_path(GET folder FILENAME folder)
+    string(MAKE_C_IDENTIFIER "${folder}" folder)
+    math(EXPR part "(${count_${folder}} + 0) / 12")
+    math(EXPR count_${folder} "${count_${folder}} + 1")
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${folder}_${part})
+  endforeach()
+endfunction()
+
 # troupe_layer(name SCHEMAS ... DEPENDS ... [SOURCES ...] [ROOMS ...] [FOLDER ...]): builds the
 # top-level folder `name`, or the folder FOLDER if given, as a library. The library has all sources
 # of the folder, or only those that SOURCES lists.
@@ -112,6 +128,7 @@ function(troupe_layer name)
   if(ARG_SCHEMAS)
     troupe_schema_sources(troupe_${name} ${root}/troupe/${name} troupe/${name} ${ARG_SCHEMAS})
   endif()
+  troupe_join_by_folder(troupe_${name})
   troupe_install_layer(${name} ${ARG_SCHEMAS})
   if(TROUPE_CHECK)
     troupe_check_headers(${name} ${root})
