@@ -63,6 +63,10 @@ struct ActorTypeOptions {
   // undone, and the actor continues with the waiting calls. With InfiniteDuration(), there is no
   // limit. The limit does not apply to Resume().
   absl::Duration turn_limit = kTurnLimitDefault;
+  // If code of an actor runs this long without waiting, and so blocks its worker, the node hands
+  // its shards to other nodes, and the call fails. After 30 times as long, the node ends. With
+  // InfiniteDuration(), there is no limit. See docs/guide/bugs.md.
+  absl::Duration block_limit = absl::Seconds(1);
   // For types without state, whose objects form a pool: how many objects run at once on each event
   // loop of a node. Further calls wait.
   size_t pool_size = 64;

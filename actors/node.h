@@ -58,7 +58,8 @@ class Node final {
   // another process has taken over this node's name.
   kj::Promise<void> Ready();
   // Rejects when the node has to end, because another process has taken over its name, its types do
-  // not fit those of the cluster, or its disk fails while it has copies of durable shards.
+  // not fit those of the cluster, its disk fails while it has copies of durable shards, or an actor
+  // keeps a worker blocked.
   kj::Promise<void> Failed();
 
   // Ends the node in an orderly way: hands its shards over to other nodes, then leaves the cluster.
@@ -73,6 +74,9 @@ class Node final {
   // Returns true if Ready() has resolved and the cluster's map still shows this node as UP. Stays
   // true even if the register loses a voter later.
   bool ready() const;
+  // Returns true while a worker is blocked. The destructor would wait for it, so end the process
+  // without destroying the node.
+  bool blocked() const;
   // Calls `look` for each shard copy of this node. For checks in simulations only (sim::Cluster),
   // because all event loops must run on one thread.
   void ForEachReplica(const std::function<void(const ShardReplica&)>& look) const;

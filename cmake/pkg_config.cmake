@@ -9,7 +9,7 @@ function(troupe_pkg_config name description requires libraries)
 endfunction()
 troupe_pkg_config(actors "Nodes of a troupe cluster, which run actors"
   "capnp-rpc kj-http kj-tls libuv rocksdb libcrypto absl_status absl_statusor absl_strings absl_time \
-absl_flat_hash_map absl_flat_hash_set absl_hash absl_synchronization"
+absl_flat_hash_map absl_flat_hash_set absl_hash absl_synchronization absl_symbolize"
   "-L\${libdir} -ltroupe_actors -ltroupe_membership -ltroupe_rpc -ltroupe_runtime -pthread")
 troupe_pkg_config(compute "Parallel programs on troupe: teams, bags, MapReduce and blobs"
   "troupe-actors" "-L\${libdir} -ltroupe_compute")

@@ -41,6 +41,27 @@ struct ClusterState {
   roles @10 :List(Role);        # The shard sets, in the order of their shards. Empty in maps that
                                 # older programs wrote: then one set, named "default", has all
                                 # shards.
+  bugs @11 :List(Bug);          # The oldest first.
+}
+
+struct Bug {
+  # An actor's code has crashed a process, or blocked one of its workers (P8). membership/map/bug.h
+  # explains the fields.
+  node @0 :Text;
+  boot @1 :UInt64;
+  number @2 :UInt32;
+  build @3 :UInt64;
+  cause @4 :Text;
+  type @5 :UInt64;
+  key @6 :Data;
+  place @7 :Text;
+  call @8 :UInt64;
+  caller @9 :Caller;
+  version @10 :UInt64;
+  repaired @11 :Bool;
+  forgiven @12 :Bool;
+
+  enum Caller { none @0; known @1; anonymous @2; }
 }
 
 struct Role {
@@ -137,6 +158,7 @@ struct ClusterDifference {
                                 # the old ids without a gap.
   types @11 :List(HostedType);  # All types of the new map. Absent if no type has changed.
   roles @12 :List(Role);        # All shard sets of the new map. Absent if none has changed.
+  bugs @13 :List(Bug);          # All bugs of the new map. Absent if none has changed.
 
   struct Change {
     id @0 :UInt32;
@@ -168,6 +190,7 @@ struct Command {
     # Registers a node that hosts durable types. Older coordinators do not know this kind of
     # command, and refuse it. If an older coordinator got a `register` instead, it would record the
     # durable types as in-memory types for good.
+    forgive @15 :BugRef;
   }
 
   struct Register {
@@ -194,6 +217,12 @@ struct Command {
     ref @0 :NodeRef;
     proofOfDeath @1 :Bool;      # True if the node's process is proven dead. Then its read leases
                                 # (P4) are void.
+    stuck @2 :Bool;             # True if the node says that a worker will stay blocked.
+    bug @3 :Bug;                # Absent unless an actor's code is the reason.
+  }
+  struct BugRef {
+    boot @0 :UInt64;
+    number @1 :UInt32;
   }
   struct AlterIsr {
     shard @0 :UInt32;

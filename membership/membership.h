@@ -42,6 +42,7 @@ struct MembershipOptions {
   // of shards.
   std::vector<HostedType> types;
   ClusterConfig config;  // Settings of the cluster, if this node creates it.
+  uint64_t build = 0;    // Tells one build of the program from another (runtime/program_build.h).
   SwimOptions swim;
   GossipKeys gossip_keys;  // If empty, gossip is neither encrypted nor authenticated.
   GossipSecrecy gossip_secrecy = GossipSecrecy::kRequired;  // Used only if there are keys.
@@ -142,6 +143,9 @@ class Membership {
   // is refused, or after `limit`.
   kj::Promise<void> Submit(Command command, absl::Duration limit = absl::Seconds(10));
 
+  // If an actor has crashed this node's last process, resolves once map() says so. Otherwise
+  // resolves at once. Call it after OnRegistered(), and run no actors until then.
+  kj::Promise<void> ReportLastCrash();
   // Asks a quorum of the voters to confirm the newest map, in a round that begins after this call
   // (P4.2). Resolves to the confirmed map. Calls that come during a running round share the next
   // round.

@@ -7,5 +7,5 @@ set_source_files_properties(os/machine_disk.cc os/record_files.cc os/rocks_recor
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 troupe_layer(runtime ROOMS . os sim
   DEPENDS CapnProto::kj-async CapnProto::kj absl::status absl::statusor absl::strings absl::time
-          absl::flat_hash_map absl::flat_hash_set absl::hash absl::synchronization
+          absl::flat_hash_map absl::flat_hash_set absl::hash absl::synchronization absl::symbolize
           PkgConfig::UV PkgConfig::ROCKSDB Threads::Threads CapnProto::kj-tls CapnProto::kj-http OpenSSL::Crypto)

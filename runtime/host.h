@@ -5,8 +5,8 @@
 // (sim_world.h). Code above runtime/ gets a Host& or a Machine& in its constructor and takes time,
 // randomness, sockets and threads only from there: no globals, no thread-locals, no wall clock.
 //
-// Threads: a Host belongs to one event loop and is used only there. Only Post() and PostControl()
-// may be called from other threads.
+// Threads: a Host belongs to one event loop and is used only there. Only Post(), PostControl() and
+// Sample() may be called from other threads.
 #pragma once
 
 #include <cstddef>
@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -22,6 +23,7 @@
 #include "kj/memory.h"
 #include "kj/timer.h"
 #include "troupe/runtime/clock.h"
+#include "troupe/runtime/crash_note.h"
 #include "troupe/runtime/data_directory.h"
 #include "troupe/runtime/ids.h"
 #include "troupe/runtime/log.h"
@@ -29,6 +31,7 @@
 #include "troupe/runtime/network.h"
 #include "troupe/runtime/random.h"
 #include "troupe/runtime/record_store.h"
+#include "troupe/runtime/user_code.h"
 
 namespace troupe {
 
@@ -44,6 +47,14 @@ struct ThreadTime {
   // Time in which the thread was ready to run but got no processor, because other threads used the
   // processors or because the container has a CPU limit.
   absl::Duration waited;
+};
+
+// What an event loop is doing at one moment.
+struct LoopSample {
+  // How often the loop has run out of work. The number stands still while the loop is blocked.
+  uint64_t pauses = 0;
+  UserCode code;          // Empty if no actor's code is running.
+  absl::Duration waited;  // See ThreadTime.
 };
 
 // The clock, timers, network and other services that one event loop uses.
@@ -72,14 +83,11 @@ class Host {
   // only if the loop has stopped.
   virtual bool PostControl(kj::Function<void()> work) = 0;
 
-  // Returns the time since the event loop last polled its sockets and timers, to within 10 ms. A
-  // call takes a few nanoseconds. In simulation the result is zero, unless the simulation is set up
-  // so that computing takes virtual time (SimOptions::work).
-  virtual absl::Duration SinceLook() const = 0;
-
   // Returns how this loop's thread has spent its time. All times are zero in simulation, and if
   // Linux does not report them. A call takes 2 us.
   virtual ThreadTime thread_time() const = 0;
+  // Lets another thread see what this loop is doing. The loop must be running.
+  virtual LoopSample Sample() const { return {}; }
 
   // Runs blocking or long work of the program on a thread of the WorkPool (work_pool.h), which is
   // separate from the threads used for files. Resolves on this loop. Rejects with the exception
@@ -144,6 +152,13 @@ class Machine {
   // Returns this process's use of resources, such as processor time, memory and open files. All
   // numbers are 0 in simulation. A call takes up to a millisecond.
   virtual MachineFigures figures() const { return {}; }
+  // Sets the note that this process leaves on its disk, and sends as a datagram to `addresses`, if
+  // an actor crashes it. Call this function and the next two on the control loop.
+  virtual void PrepareCrashNote(const CrashNote& /*note*/,
+                                const std::vector<std::string>& /*addresses*/) {}
+  // Returns the note that an earlier process has left on the disk, until ForgetLastCrash().
+  virtual std::optional<CrashNote> last_crash() const { return std::nullopt; }
+  virtual void ForgetLastCrash() {}
   // Returns a promise that resolves when `process` has ended, which proves that the process is
   // dead. Returns nullopt if the process has already ended, or cannot be watched because it runs on
   // another computer or in another pid namespace.

@@ -89,13 +89,13 @@ class StandardError final : public LogSink {
 
   void Write(LogLevel level, std::string_view node, std::string_view event,
              std::span<const LogField> fields) override {
-    std::string line = format_.load(std::memory_order_relaxed) == LogFormat::kJson
-                           ? JsonLine(level, node, event, fields)
-                           : TextLine(level, node, event, fields);
+    std::string line = format() == LogFormat::kJson ? JsonLine(level, node, event, fields)
+                                                    : TextLine(level, node, event, fields);
     line += '\n';
     Put(line);
   }
 
+  LogFormat format() const { return format_.load(std::memory_order_relaxed); }
   void SetFormat(LogFormat format) { format_.store(format, std::memory_order_relaxed); }
   void SetLeast(LogLevel least) { least_.store(least, std::memory_order_relaxed); }
 
@@ -190,5 +190,6 @@ LogSink& StandardErrorLog() { return Sink(); }
 
 void SetStandardErrorLogLevel(LogLevel least) { Sink().SetLeast(least); }
 void SetStandardErrorLogFormat(LogFormat format) { Sink().SetFormat(format); }
+LogFormat StandardErrorLogFormat() { return Sink().format(); }
 
 }  // namespace troupe

@@ -46,6 +46,7 @@ LogSink& StandardErrorLog();
 void SetStandardErrorLogLevel(LogLevel least);
 enum class LogFormat { kText, kJson };
 void SetStandardErrorLogFormat(LogFormat format);
+LogFormat StandardErrorLogFormat();
 
 class Log {
  public:

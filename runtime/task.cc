@@ -1,5 +1,6 @@
 #include "troupe/runtime/task.h"
 
+#include <array>
 #include <typeinfo>
 
 namespace troupe::internal {
@@ -49,6 +50,7 @@ void TaskFrameBase::destroy() {
     dropped_while_running_ = true;
     on_ready_.init(nullptr);  // The event that waits for this task may be gone.
   } else {
+    const UserCode::Scope scope(code_);
     handle_.destroy();
   }
 }
@@ -68,6 +70,7 @@ kj::Maybe<kj::Own<kj::_::Event>> TaskFrameBase::fire() {
   // TakeResult() runs the continuations of the awaited promise, and a continuation may drop this
   // task. Then the coroutine must not resume.
   running_ = true;
+  const UserCode::Scope scope(code_);
   std::exchange(awaited_, nullptr)->TakeResult();
   if (!dropped_while_running_) handle_.resume();
   running_ = false;
@@ -82,13 +85,31 @@ void TaskFrameBase::tracePromise(kj::_::TraceBuilder& builder, bool stop_at_next
   builder.add(*static_cast<void**>(handle_.address()));
 }
 
+namespace {
+// The code of the first task that a trace of this thread's events has passed.
+constinit thread_local const UserCode* first_traced = nullptr;
+}  // namespace
+
+UserCode CodeThatAwaitsThisEvent() {
+  std::array<void*, 256> trace;
+  first_traced = nullptr;
+  kj::getAsyncTrace({trace.data(), trace.size()});
+  return first_traced == nullptr ? UserCode() : *first_traced;
+}
+
 void TaskFrameBase::traceEvent(kj::_::TraceBuilder& builder) {
+  if (first_traced == nullptr && code_) first_traced = &code_;
   if (awaited_ != nullptr) awaited_->Trace(builder, true);
   builder.add(*static_cast<void**>(handle_.address()));
   on_ready_.traceEvent(builder);
 }
 
 }  // namespace troupe::internal
+
+troupe::Task<void> troupe::internal::AsCurrentCode(kj::Promise<void>& promise) {
+  auto outcome = co_await Settled(promise);
+  if (!outcome.ok()) co_await Fail(kj::mv(outcome.exception()));
+}
 
 bool troupe::IsReadyNow(kj::Promise<void>& promise) {
   const auto type_of = [](kj::Promise<void>& of) {

@@ -80,6 +80,24 @@ class [[nodiscard]] Task {
 // Returns true if `promise` was made from kj::READY_NOW.
 bool IsReadyNow(kj::Promise<void>& promise);
 
+namespace internal {
+// Takes `promise`, whose continuations then count as the UserCode that runs now.
+Task<void> AsCurrentCode(kj::Promise<void>& promise);
+// Returns the code of the nearest task that waits for the event which this thread's loop is
+// running. For the crash handler: a continuation that returns a promise runs outside of every task.
+UserCode CodeThatAwaitsThisEvent();
+}  // namespace internal
+
+// Runs `work`, which returns a promise, as `code`: at once, after each wait, and when it is
+// cancelled. What `work` throws becomes the error of the returned promise.
+template <typename Work>
+kj::Promise<void> RunAs(UserCode code, Work&& work) {
+  const UserCode::Scope scope(std::move(code));
+  kj::Promise<void> running = kj::evalNow([&]() -> kj::Promise<void> { return work(); });
+  if (IsReadyNow(running)) return running;
+  return internal::AsCurrentCode(running);
+}
+
 // The return type of functions that take a lambda. Store the NamedTask in a variable before you
 // await it:
 //

@@ -17,6 +17,7 @@
 #include "kj/exception.h"
 #include "kj/memory.h"
 #include "troupe/runtime/kj_version.h"
+#include "troupe/runtime/user_code.h"
 
 namespace troupe {
 
@@ -97,6 +98,7 @@ class TaskFrameBase : public FrameNode, public FrameEvent {
   kj::_::ExceptionOrValue& result_;
   AwaitedNode* awaited_ = nullptr;
   OnReadyEvent on_ready_;
+  const UserCode code_ = UserCode::Current();
   bool running_ = false;
   bool dropped_while_running_ = false;
 };

@@ -34,6 +34,9 @@ struct UvMachineOptions {
   LogSink* log = &StandardErrorLog();
   // If set, all connections are encrypted (certificates.h).
   std::optional<Certificates> certificates = std::nullopt;
+  // If true, installs handlers for fatal signals, which say whose code has crashed the process and
+  // then call the handlers that were there before. At most one machine of a process may ask for it.
+  bool reports_crashes = false;
 };
 
 class UvMachine final : public Machine {
@@ -58,6 +61,9 @@ class UvMachine final : public Machine {
   std::shared_ptr<BlobFiles> OpenBlobFiles() override;
   ProcessIdentity process() const override;
   MachineFigures figures() const override;
+  void PrepareCrashNote(const CrashNote& note, const std::vector<std::string>& addresses) override;
+  std::optional<CrashNote> last_crash() const override { return last_crash_; }
+  void ForgetLastCrash() override;
   std::optional<kj::Promise<void>> WatchExit(const ProcessIdentity& process) override;
   kj::Promise<void> Offload(kj::Function<void()> work) override;
 
@@ -79,6 +85,7 @@ class UvMachine final : public Machine {
   std::unique_ptr<RecordStore> record_store_;  // Outlives pool_, whose threads use the store.
   std::function<void()> close_records_;
   std::string disk_path_;  // Empty if the machine keeps nothing on disk.
+  std::optional<CrashNote> last_crash_;
   WorkPool pool_;
   const std::shared_ptr<CertificateStore> certificates_ = std::make_shared<CertificateStore>();
   std::unique_ptr<UvThreads> threads_;

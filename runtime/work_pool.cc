@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
 #include "troupe/runtime/host.h"
+#include "troupe/runtime/signal_stack.h"
 #include "troupe/runtime/thread_name.h"
 
 namespace troupe {
@@ -113,6 +114,7 @@ kj::Promise<void> WorkPool::Run(Host& host, kj::Function<void()> work) {
 
 void WorkPool::Serve(const std::shared_ptr<State>& state) {
   SetThreadName("offload");
+  ReserveSignalStack();
   std::unique_lock lock(state->mutex);
   while (true) {
     state->work_is_there.wait(lock, [&] { return state->ended || !state->waiting.empty(); });

@@ -48,6 +48,7 @@ absl::Status Cluster::StartNode(const std::string& name) {
   NodeOptions options = options_.node;
   options.workers = options_.workers;
   options.membership.node = name;
+  options.membership.build = builds_[name];
   options.membership.listen = AddressOf(name);
   if (misplaced_.contains(name)) options.membership.advertise = world_.Ip(name) + ":9";
   options.membership.seeds = seeds_;

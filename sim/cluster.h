@@ -143,6 +143,7 @@ class Cluster {
   // this for a node that you will add later.
   void SetProgram(const std::string& name, const Registry& registry) {
     registries_[name] = &registry;
+    ++builds_[name];
   }
   // Returns why the node's process last ended by itself. Empty if it never ended by itself.
   std::string WhyEnded(const std::string& name) const;
@@ -190,6 +191,7 @@ class Cluster {
   std::map<std::string, std::unique_ptr<Node>> nodes_;
   // The actor types of each node that runs a different program. All other nodes use `registry_`.
   std::map<std::string, const Registry*> registries_;
+  std::map<std::string, uint64_t> builds_;  // How often each node has got another program.
   std::map<std::string, std::string> why_ended_;
   std::map<std::string, uint64_t> runs_;  // How often each node was started.
   std::map<std::string, kj::Promise<void>> leaving_;

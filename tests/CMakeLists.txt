@@ -59,7 +59,7 @@ troupe_add_test(sim_day_full_test TIMEOUT 3600 LABELS long
   COMMAND ${PROJECT_SOURCE_DIR}/cmake/run_tests_of.sh $<TARGET_FILE:sim_tests>
           ${CMAKE_CURRENT_SOURCE_DIR}/sim/day_test.cc)
 set_property(TEST sim_day_full_test APPEND PROPERTY ENVIRONMENT LOAD_SIZE=full)
-# Runs the same seeds in two processes. Both runs must be identical. `.ci/run` compares more seeds,
+# Runs the same seeds in two processes. Both runs must be identical. `.ci/long` compares more seeds,
 # and two different builds.
 add_test(NAME sim_hashes COMMAND ${PROJECT_SOURCE_DIR}/dev sim --compare
   $<TARGET_FILE:troupe-sim> $<TARGET_FILE:troupe-sim> --nodes 3 --minutes 0.03 --seeds 1..5)
@@ -113,6 +113,14 @@ endforeach()
 foreach(test types schemas transaction durable intercept certificates http)
   set_tests_properties(process_${test}_test PROPERTIES ${real_nodes})
 endforeach()
+
+troupe_program(troupe-test-buggy SOURCES process/buggy_node.cc DEPENDS troupe_test_actors)
+target_compile_options(troupe-test-buggy PRIVATE ${TROUPE_TEST_OPTIONS})
+if(NOT TROUPE_SANITIZE)  # A sanitizer ends a crashing process in its own way.
+  add_test(NAME process_bugs_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/process/bugs_test.sh
+    $<TARGET_FILE:troupe> $<TARGET_FILE:troupe-test-buggy>)
+  set_tests_properties(process_bugs_test PROPERTIES LABELS fast TIMEOUT 300 ${real_nodes})
+endif()
 
 # One node in the test's own process, on real event loops.
 troupe_test(real_loop_test SOURCES process/real_loop_test.cc DEPENDS troupe_test_actors)

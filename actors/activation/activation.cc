@@ -32,8 +32,7 @@ size_t MailboxLimitFor(const InboundCall& call) {
 // already.
 bool Intercepted(const ActorSelf& self, InboundCall& call, bool by_facet) {
   if (self.type.interceptors->empty() || call.hooked()) return true;
-  return Intercept(call, self.type, self.InfoOf(call).name, self.host, self.worker.node(),
-                   by_facet);
+  return Intercept(call, self.type, self.CodeFor(call), self.worker.node(), by_facet);
 }
 
 // Checks a call made through a restricted ref (a "facet"), which allows only some methods. The
@@ -145,6 +144,16 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
     hash = calls_.HashArguments(call->header(), call->params());
     if (calls_.AnswerIfKnown(call, hash)) return true;
   }
+  // This comes before the interceptors, because one of them may be what has crashed.
+  if (!watch_call && self_.worker.quarantine().Concerns(self_.id)) {
+    if (auto refusal = Refusal(*call)) {
+      call->Finish(*std::move(refusal));
+      return true;
+    }
+    if (self_.worker.quarantine().Holds(self_.Now(), self_.id.type, self_.InfoOf(*call).name)) {
+      return false;
+    }
+  }
   const size_t waiting = nested               ? turn_->nested.waiting()
                          : watch_call         ? watching_.waiting()
                          : IsFromActor(*call) ? mailbox_.size()
@@ -209,7 +218,8 @@ bool Activation::MayReadDirectly(const DirectRead& read) const {
   if (!free || !object_.ready || self_.stopped || leaving() || self_.supervisor != nullptr)
     return false;
   return !resumer_.has_turns() && kept_.reads < kReadersMax && self_.type.interceptors->empty() &&
-         !TooDeep() && object_.get()->generated_interface() == read.generated_interface;
+         !TooDeep() && !self_.worker.quarantine().Concerns(self_.id) &&
+         object_.get()->generated_interface() == read.generated_interface;
 }
 
 void Activation::ReadDirectly(DirectRead& read, absl::Time latest) {
@@ -296,6 +306,7 @@ bool Activation::RunTurns() {
     if (before == Pace::kPausing || PauseAtEndOfSlice(past)) return false;
     self_.worker.load_meter().OnTurn(self_.shard.shard_id(), self_.worker.slice().asked());
     if (kept_.reads > 0 && (!object_.ready || resumer_.has_turns())) return false;
+    if (Quarantined()) return false;
     if (!object_.ready) {
       if (!Ready()) return false;
       continue;
@@ -334,6 +345,9 @@ void Activation::RunLetter(size_t index) {
 }
 
 void Activation::RunCall(kj::Own<InboundCall> call) {
+  // The call may have waited since before the bug was known, or be one that a failover has cut
+  // short.
+  if (auto refusal = Refusal(*call)) return Refuse(*call, *refusal);
   if (calls_.room().RefuseFollower(call)) return;
   if (calls_.WaitedInVain(call, self_.worker.slice().asked())) return;
   if (self_.IsRead(*call)) {
@@ -357,7 +371,9 @@ void Activation::ReadInsideTurn() {
 }
 
 // Returns true if so many actors have called each other directly that the stack must unwind first.
-bool Activation::TooDeep() const { return self_.worker.loop_watch().depth() >= kLocalDepthMax; }
+bool Activation::TooDeep() const {
+  return UserCode::Slot::OfThisThread().depth() >= kLocalDepthMax;
+}
 
 bool Activation::PauseAtEndOfSlice(TurnSlice::Actor past) {
   if (!self_.worker.slice().over() && !TooDeep()) return false;
@@ -395,6 +411,21 @@ std::string Activation::OpenTurn() const {
   if (turn_ == nullptr) return reads_.Oldest();
   const bool of_a_call = turn_->call.get() != nullptr;
   return of_a_call ? self_.Describe(*turn_->call) : absl::StrCat(Running(), " of ", self_.Name());
+}
+
+void Activation::NoteWait(absl::Time now, LongestWait& longest) const {
+  const InboundCall* first = mailbox_.FirstCall();
+  // Only calls that the worker has measured know their arrival.
+  if (first == nullptr || first->arrived() == absl::Time()) return;
+  if (now - first->arrived() <= longest.time) return;
+  const std::string open = OpenTurn();
+  const std::string why = !open.empty()             ? absl::StrCat(", which runs ", open)
+                          : lock_.locked()          ? lock_.WhoHolds()
+                          : pace_ == Pace::kPausing ? ", whose worker has more work than it can do"
+                          : self_.supervisor        ? ", which has failed and pauses"
+                                                    : ", for an unknown reason";
+  longest = {now - first->arrived(),
+             absl::StrCat("with ", mailbox_.size() - 1, " others at ", self_.Name(), why)};
 }
 
 }  // namespace troupe

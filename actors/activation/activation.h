@@ -35,6 +35,7 @@
 #include "troupe/actors/activation/call_origins.h"
 #include "troupe/actors/activation/failures.h"
 #include "troupe/actors/activation/kept_state.h"
+#include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/activation/mailbox.h"
 #include "troupe/actors/activation/read_turns.h"
 #include "troupe/actors/activation/resume_runner.h"
@@ -81,8 +82,8 @@ class Activation final : private ActorTurns,
   void Load(const StoredActor* stored);
 
   // Takes a call: runs, queues, answers or refuses it. Returns false, and leaves `call` as it is,
-  // if the activation has ended or has no room for a record of the call. The call must then be sent
-  // again later.
+  // if the activation has ended, has no room for a record of the call, or if the Quarantine holds
+  // the method. The call must then be sent again later.
   bool Deliver(kj::Own<InboundCall>& call);
   // A direct read is a $readOnly call from the same shard that skips the mailbox. MayReadDirectly()
   // returns true if the actor can run `read` now. ReadDirectly() runs it, and fails it if it has
@@ -149,6 +150,8 @@ class Activation final : private ActorTurns,
   // suspended.
   absl::Status Unsuspend();
   std::string WhySuspended() const;
+  // Called when the bugs of this actor in the cluster map have changed (P8.4).
+  void OnQuarantine();
 
   bool idle() const;
   bool busy() const;  // True while a move of the shard must wait for this actor.
@@ -158,6 +161,8 @@ class Activation final : private ActorTurns,
   // regular check of deadlines, first saw it. Returns InfiniteFuture if no turn is running, or if
   // Look() has not been called since the turn began.
   absl::Time TurnSeen() const;
+  // Replaces `longest` if the first call in the mailbox has waited longer.
+  void NoteWait(absl::Time now, LongestWait& longest) const;
   const ActorType& type() const { return self_.type; }
   const ActorId& id() const { return self_.id; }
 
@@ -180,7 +185,7 @@ class Activation final : private ActorTurns,
   std::string Running() const;
 
   // ---- activation_turns.cc: turns that may change the actor
-  void BeginTurn(TurnKind kind, absl::Time deadline);
+  void BeginTurn(TurnKind kind, UserCode code, absl::Time deadline);
   void BeginOwnTurn(TurnKind kind, Id128 id, const std::vector<ChainLink>& callers,
                     absl::Time deadline);
   void StartMutating(kj::Own<InboundCall> call);
@@ -207,13 +212,17 @@ class Activation final : private ActorTurns,
 
   // ---- activation_object.cc: the actor's object, and what happens after failures
   bool Ready();
+  bool Quarantined();
+  const char* NextPlace() const;
   void BeginObject();
   void DropObject();
   void OnNewerState(uint32_t version);
   void OnFailedCall(const kj::Exception& failure);
   void OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind);
   void RefuseWaiting(const kj::Exception& why);
-  ActorBase* ReadyObject() override { return object_.ready ? object_.get() : nullptr; }
+  void Refuse(InboundCall& call, const kj::Exception& why);
+  std::optional<kj::Exception> Refusal(const InboundCall& call) const;
+  ActorBase* ReadyObject() override;
   kj::Own<CallOrigin> ResumeOrigin() override { return origins_.OfResume(); }
   void OnCommitted() override;
   void OnRolledBack() override;

@@ -127,10 +127,14 @@ void Activation::RefuseWaiting(const kj::Exception& why) {
   // Take all entries out of the mailbox before answering any call. A caller on this worker may send
   // its next call as soon as it gets its answer, and this loop must not refuse that call, too.
   for (auto& letter : mailbox_.TakeAll()) {
-    if (letter.call.get() == nullptr) continue;
-    if (!self_.IsRead(*letter.call)) calls_.FinishRepeats(letter.call->header().id, kj::cp(why));
-    letter.call->Finish(kj::cp(why));
+    if (letter.call.get() != nullptr) Refuse(*letter.call, why);
   }
+}
+
+// Answers a call that was in the mailbox, and its repeats.
+void Activation::Refuse(InboundCall& call, const kj::Exception& why) {
+  if (!self_.IsRead(call)) calls_.FinishRepeats(call.header().id, kj::cp(why));
+  call.Finish(kj::cp(why));
 }
 
 absl::Status Activation::Unsuspend() {
@@ -142,6 +146,54 @@ absl::Status Activation::Unsuspend() {
 
 std::string Activation::WhySuspended() const {
   return absl::StrCat(self_.Name(), ": ", self_.supervisor ? self_.supervisor->last_error() : "");
+}
+
+// ---- Code that has crashed a node or blocked a worker (P8.4)
+
+std::optional<kj::Exception> Activation::Refusal(const InboundCall& call) const {
+  const Quarantine& quarantine = self_.worker.quarantine();
+  if (!quarantine.Concerns(self_.id)) return std::nullopt;
+  return quarantine.Refusal(self_.Now(), self_.CodeFor(call));
+}
+
+// Called between turns. Returns true if the actor is suspended, or its next turn has to wait.
+bool Activation::Quarantined() {
+  const Quarantine& quarantine = self_.worker.quarantine();
+  if (!quarantine.Concerns(self_.id)) return false;
+  if (const auto suspension = quarantine.Suspension(self_.id)) {
+    if (kept_.reads > 0) return true;
+    if (object_.ready) {
+      object_.Checkpoint();
+      object_.restart_due = self_.type.activates;
+      DropObject();  // Ends its timers and its Resume().
+    }
+    if (!lock_.locked()) watching_.TellWatchers(Notice::Why::kSuspended, Words(*suspension));
+    RefuseWaiting(*suspension);
+    return true;
+  }
+  if (!quarantine.Holds(self_.Now(), self_.id.type, NextPlace())) return false;
+  failures_.WakeAt(self_.Now() + absl::Milliseconds(50));
+  return true;
+}
+
+// Returns where the next turn runs, unless a call or a reminder starts it. These are held before
+// they get into the mailbox, so that they keep nothing else waiting.
+const char* Activation::NextPlace() const {
+  if (!object_.ready) return place::kLoad;
+  if (resumer_.due()) return place::kResume;
+  if (mailbox_.empty()) return "";
+  return mailbox_.at(0).notice ? place::kNotice : mailbox_.at(0).timer.get() ? place::kTimer : "";
+}
+
+ActorBase* Activation::ReadyObject() {
+  const bool held = self_.worker.quarantine().Holds(self_.Now(), self_.id.type, place::kResume);
+  return object_.ready && !held ? object_.get() : nullptr;
+}
+
+void Activation::OnQuarantine() {
+  AnnounceReminders();
+  if (turn_ == nullptr && pace_ != Pace::kBusy && Quarantined()) return;
+  RunReady();
 }
 
 }  // namespace troupe

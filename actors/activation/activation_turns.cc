@@ -23,14 +23,34 @@ bool IsMadeAgain(const CallId& id, const kj::Maybe<kj::Exception>& failure) {
   return false;
 }
 
+const char* PlaceOf(TurnKind kind) {
+  switch (kind) {
+    case TurnKind::kActivate:
+      return place::kLoad;
+    case TurnKind::kDeactivate:
+      return place::kEnd;
+    case TurnKind::kTimer:
+      return place::kTimer;
+    case TurnKind::kReminder:
+      return place::kReminder;
+    case TurnKind::kNotice:
+      return place::kNotice;
+    case TurnKind::kResume:
+    case TurnKind::kCall:
+      break;
+  }
+  return place::kResume;
+}
+
 }  // namespace
 
 // The caller must first queue the changes of earlier turns for replication (KeptState::Stage()), or
 // else set `earlier_unstaged` in the new turn.
-void Activation::BeginTurn(TurnKind kind, absl::Time deadline) {
+void Activation::BeginTurn(TurnKind kind, UserCode code, absl::Time deadline) {
   turn_ = std::make_unique<Turn>(NestedCalls::Parts{self_, kept_, calls_, origins_, object_});
   kept_.turn = std::make_unique<KeptState::OpenTurn>();
   kept_.turn->kind = kind;
+  kept_.turn->code = std::move(code);
   kept_.turn->number = kept_.next_turn++;
   kept_.turn->before = kept_.TakeSnapshot();
   kept_.turn->frame.deadline = deadline;
@@ -41,7 +61,7 @@ void Activation::BeginOwnTurn(TurnKind kind, Id128 id, const std::vector<ChainLi
   watching_.sender().ForgetAnswered();
   object_.Checkpoint();
   if (kept_.dirty) kept_.Stage();
-  BeginTurn(kind, deadline);
+  BeginTurn(kind, self_.CodeFor(PlaceOf(kind)), deadline);
   kept_.turn->frame.Identify(self_.id, id, callers);
 }
 
@@ -53,7 +73,7 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
   // The error of an earlier checkpoint fails this turn, which must not undo newer steps.
   if (!checkpointed || object_.has_checkpoint_error()) object_.Checkpoint();
   const bool unstaged = kept_.StageUnlessSimple();
-  BeginTurn(TurnKind::kCall, call->deadline());
+  BeginTurn(TurnKind::kCall, self_.CodeFor(*call), call->deadline());
   turn_->checkpointed = checkpointed;
   kept_.turn->unread_call = &header;
   kept_.turn->earlier_unstaged = unstaged;
@@ -116,7 +136,6 @@ bool Activation::NeedsRecord(const InboundCall& call) const {
 
 // Closes the turn of a call, and answers the call.
 void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
-  if (!self_.stopped) self_.worker.loop_watch().Ended([this] { return OpenTurn(); });
   auto call = kj::mv(turn_->call);
   if (self_.stopped) return;
   kept_.turn->tentative = false;
@@ -175,19 +194,16 @@ void Activation::StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise
   turn_->work = kj::mv(work);
   turn_->waits = true;
   turn_->running =
-      self_.worker.loop_watch()
-          .Run(
-              nullptr,
-              [this] {
-                // A new object may encode to a non-empty state although nothing has changed. Keep
-                // this encoding, and compare the state with it after the turn. So a turn that
-                // changes nothing saves nothing.
-                if (kept_.turn->kind == TurnKind::kActivate || kept_.state->empty()) {
-                  turn_->state_before = object_.Encode();
-                }
-                return turn_->work();
-              },
-              [this] { return OpenTurn(); })
+      RunAs(kept_.turn->code,
+            [this] {
+              // A new object may encode to a non-empty state although nothing has changed. Keep
+              // this encoding, and compare the state with it after the turn. So a turn that
+              // changes nothing saves nothing.
+              if (kept_.turn->kind == TurnKind::kActivate || kept_.state->empty()) {
+                turn_->state_before = object_.Encode();
+              }
+              return turn_->work();
+            })
           .then([this] { EndOwn(nullptr); }, [this](kj::Exception&& e) { EndOwn(kj::mv(e)); })
           .eagerlyEvaluate([this](kj::Exception&& e) { self_.OnBug(kj::mv(e)); });
   TakeReturned();
@@ -199,7 +215,6 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
     return turn_->nested.RunAtEnd(
         [this, failure = kj::mv(failure)]() mutable { EndOwn(kj::mv(failure)); });
   }
-  self_.worker.loop_watch().Ended([this] { return OpenTurn(); });
   const TurnKind kind = kept_.turn->kind;
   auto timer = kj::mv(turn_->timer);
   CloseTurn(failure);
@@ -220,7 +235,10 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
 void Activation::RunInternalTurn() {
   auto turn = resumer_.TakeTurn();
   BeginOwnTurn(TurnKind::kResume, kept_.OwnTurnId(), {}, self_.Now() + kDeadlineDefault);
-  kj::Maybe<kj::Exception> failure = kj::runCatchingExceptions([&turn] { turn.work(); });
+  kj::Maybe<kj::Exception> failure = kj::runCatchingExceptions([this, &turn] {
+    const UserCode::Scope scope(kept_.turn->code);
+    turn.work();
+  });
   CloseTurn(failure);
   kept_.MarkDirty();
   watching_.sender().Proceed();

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/time/time.h"
-#include "troupe/actors/activation/loop_watch.h"
+#include "troupe/actors/activation/quarantine.h"
 #include "troupe/actors/activation/turn_slice.h"
 #include "troupe/actors/calls/call_times.h"
 #include "troupe/actors/names/actor_id.h"
@@ -23,7 +23,7 @@ class ActivationWorker {
   virtual Router& router() = 0;
   virtual TurnSlice& slice() = 0;
   virtual LoadMeter& load_meter() = 0;
-  virtual LoopWatch& loop_watch() = 0;
+  virtual const Quarantine& quarantine() const = 0;
   virtual LogThrottle& retry_warnings() = 0;      // For the warnings about repeated Tell() calls.
   virtual CallTimes& TimesOf(uint64_t type) = 0;  // `type` must be hosted by this node.
   // Returns the wall-clock time, which decides when reminders are due.

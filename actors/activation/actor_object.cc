@@ -14,6 +14,7 @@ namespace troupe {
 
 kj::Maybe<kj::Exception> ActorObject::Make(ActorContext& context, kj::Own<CallOrigin> refs,
                                            uint32_t& state_version) {
+  const UserCode::Scope scope(self_.CodeFor(place::kLoad));
   return kj::runCatchingExceptions([&] {
     auto fresh = self_.type.make();
     fresh->Attach(context);
@@ -23,7 +24,7 @@ kj::Maybe<kj::Exception> ActorObject::Make(ActorContext& context, kj::Own<CallOr
       if (IsNewer(state_version)) return;
       fresh->LoadState(state.root());
     }
-    actor_ = kj::mv(fresh);
+    actor_ = self_.CodeFor(place::kEnd).Destroys(kj::mv(fresh));
   });
 }
 
@@ -39,19 +40,17 @@ void ActorObject::Drop() {
 }
 
 kj::Promise<void> ActorObject::Dispatch(const InboundCall& call, MethodContext& context) {
-  return self_.worker.loop_watch().Run(
-      &self_.InfoOf(call),
-      [&] {
-        const auto& header = call.header();
-        Spend(self_.host.clock(), troupe::Work::kTurn);
-        return actor_->server()
-            .dispatchCall(header.interface_id, header.method_id, AnyCall(context))
-            .promise;
-      },
-      [&] { return self_.Describe(call); });
+  return RunAs(self_.CodeFor(call), [&] {
+    const auto& header = call.header();
+    Spend(self_.host.clock(), troupe::Work::kTurn);
+    return actor_->server()
+        .dispatchCall(header.interface_id, header.method_id, AnyCall(context))
+        .promise;
+  });
 }
 
 std::string ActorObject::Encode() const {
+  const UserCode::Scope scope(kept_.open() ? kept_.turn->code : self_.CodeFor(place::kSave));
   OutgoingMessage message;
   actor_->SaveState(message.root());
   return message.ToBytes(self_.type.options.state_version);

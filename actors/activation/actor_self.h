@@ -49,6 +49,7 @@ struct ActorSelf {
   Router::Caller& caller;
   kj::TaskSet& tasks;  // Destroyed before the other parts of the activation, which its tasks use.
   ActivationWorker& worker = shard.worker();
+  const UserCode code = CodeOfActor(host, type, id.key);
   const ReplicaMutations& mutations = shard.mutations();  // Deliberate errors, only used in tests.
 
   // True if the activation has ended, or if this copy of the shard serves no more calls.
@@ -68,6 +69,10 @@ struct ActorSelf {
   std::string Name() const;  // "Counter/alice"
   const MethodInfo& InfoOf(const InboundCall& call) const;
   bool IsRead(const InboundCall& call) const;
+  UserCode CodeFor(const InboundCall& call) const {
+    return code.For(OccasionOf(call.header(), InfoOf(call)));
+  }
+  UserCode CodeFor(const char* place) const { return code.For({place}); }
   std::string Describe(const InboundCall& call) const;  // "Counter.add on Counter/alice"
 
   // Returns the turn of this actor that waits for `call`, or null if none does. If several turns

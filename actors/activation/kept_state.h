@@ -85,6 +85,7 @@ class KeptState : public DutyTables {
   struct OpenTurn {
     TurnKind kind = TurnKind::kCall;
     uint64_t number = 0;
+    UserCode code;  // Is also to blame for Save() at the end of the turn.
     Snapshot before;
     // `frame.inbound` and `frame.chain` are computed on first use, so read them only through
     // KeptState::Frame(). Until then, `unread_call` points to the call from which they are

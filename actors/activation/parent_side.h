@@ -22,6 +22,7 @@ class ParentSide {
   virtual Host& host() = 0;
   virtual TurnSlice& slice() = 0;
   virtual std::string ParentName() const = 0;  // For example "Desk/main".
+  virtual UserCode ChildCode() const = 0;      // Who is to blame for what a child does by itself.
 
   // Data of the parent's turn that calls a child now: the actors that wait for the turn, its
   // deadline and its metadata.

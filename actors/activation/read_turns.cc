@@ -27,13 +27,10 @@ void ReadTurns::StartDirect(DirectRead& read, absl::Time latest) {
   const MethodInfo& method = self_.type.methods.at({read.interface_id, read.method_id});
   CallTimes& times = self_.worker.TimesOf(self_.type.id);
   ++kept_.reads;
-  auto running = self_.worker.loop_watch().Run(
-      &method,
-      [&] {
-        Spend(self_.host.clock(), Work::kTurn);
-        return read.Run(*object_.get());
-      },
-      [&] { return absl::StrCat(method.name, " on ", self_.Name()); });
+  auto running = RunAs(self_.code.For({method.name.c_str(), 0, Caller::kAnonymous}), [&] {
+    Spend(self_.host.clock(), Work::kTurn);
+    return read.Run(*object_.get());
+  });
   if (IsReadyNow(running)) {
     --kept_.reads;
     kept_.Expose();
@@ -88,7 +85,6 @@ void ReadTurns::End(Read& read, kj::Maybe<kj::Exception> failure) {
   --kept_.reads;
   if (read.call.get() == nullptr) return;  // Abandon() has dropped the call.
   read.call->NoteEnd();
-  self_.worker.loop_watch().Ended([&] { return self_.Describe(*read.call); });
   CallOutcome outcome;
   if (failure == nullptr && read.context.get() != nullptr) {
     failure = read.context->TakeResults([&] { return self_.Describe(*read.call); }, outcome);

@@ -49,7 +49,7 @@ void ResumeRunner::Start() {
     due_ = true;
     return self_.turns.RunReady();
   }
-  running_ = kj::evalNow([this, object]() -> kj::Promise<void> { return object->Resume(*this); })
+  running_ = RunAs(self_.CodeFor(place::kResume), [this, object] { return object->Resume(*this); })
                  .then([this] { End(nullptr); }, [this](kj::Exception&& e) { End(kj::mv(e)); })
                  .eagerlyEvaluate([this](kj::Exception&& e) { self_.OnBug(kj::mv(e)); });
 }

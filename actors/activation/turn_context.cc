@@ -56,7 +56,7 @@ Task<void> TurnContext::Sleep(absl::Duration duration) {
 ActorContext::NodeParts TurnContext::node() { return {self_.host, self_.type.extension}; }
 
 kj::Promise<void> TurnContext::RunElsewhere(kj::Function<void()> work) {
-  return self_.host.Offload(kj::mv(work));
+  return self_.host.Offload(UserCode::Current().Carry(kj::mv(work)));
 }
 
 Task<WebAnswer> TurnContext::Fetch(WebRequest request) {

@@ -66,6 +66,7 @@ class TurnContext final : public ActorContext, private ParentSide {
   Host& host() override { return self_.host; }
   TurnSlice& slice() override { return self_.worker.slice(); }
   std::string ParentName() const override { return self_.Name(); }
+  UserCode ChildCode() const override { return self_.CodeFor(place::kChild); }
   Within CallsWithin() const override;
   void RunLater(kj::Function<void()> work) override;
   kj::Promise<Payload> CallOut(CallHeader header, Payload params, absl::Time deadline) override;

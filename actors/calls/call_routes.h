@@ -40,6 +40,7 @@ class CallRoutes {
   bool CopiesHave(ShardId shard, uint64_t feature) const;
 
   const SharedMap& map() const { return map_; }  // Null until SetMap().
+  Boot self() const { return self_; }
   void SetMap(SharedMap map);
 
  private:

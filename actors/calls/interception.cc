@@ -11,13 +11,15 @@ namespace {
 
 class Interception final : public CallHook {
  public:
-  Interception(CallInfo info, std::shared_ptr<const Interceptors> interceptors, Host& host)
+  Interception(CallInfo info, std::shared_ptr<const Interceptors> interceptors, UserCode code)
       : info_(std::move(info)),
         interceptors_(std::move(interceptors)),
-        host_(host),
-        arrived_(host.clock().Now()) {}
+        code_(std::move(code)),
+        host_(*code_.owner().host),
+        arrived_(host_.clock().Now()) {}
 
   kj::Maybe<kj::Exception> Before() {
+    const UserCode::Scope scope(code_);
     return kj::runCatchingExceptions([this] {
       for (; passed_ < interceptors_->size(); ++passed_) {
         (*interceptors_)[passed_]->Before(info_);
@@ -37,6 +39,7 @@ class Interception final : public CallHook {
     result.queued = begun - arrived_;
     result.ran = std::max(ended, begun) - begun;
     result.held = now - std::max(ended, begun);
+    const UserCode::Scope scope(code_);
     while (passed_ > 0) {
       auto failure =
           kj::runCatchingExceptions([&] { (*interceptors_)[--passed_]->After(info_, result); });
@@ -50,6 +53,7 @@ class Interception final : public CallHook {
  private:
   CallInfo info_;
   const std::shared_ptr<const Interceptors> interceptors_;
+  const UserCode code_;
   Host& host_;
   const absl::Time arrived_;
   absl::Time begun_ = absl::InfiniteFuture();
@@ -59,13 +63,14 @@ class Interception final : public CallHook {
 
 }  // namespace
 
-bool Intercept(InboundCall& call, const ActorType& type, const std::string& method, Host& host,
+bool Intercept(InboundCall& call, const ActorType& type, const UserCode& code,
                const std::string& node, bool by_narrow_ref) {
   const auto& header = call.header();
+  Host& host = *code.owner().host;
   CallInfo info;
   info.actor = header.actor;
   info.type = type.name;
-  info.method = method;
+  info.method = code.occasion().place;
   info.node = node;
   info.received = info.metadata = header.metadata;
   const auto* by = std::get_if<ActorCall>(&header.id);
@@ -75,7 +80,7 @@ bool Intercept(InboundCall& call, const ActorType& type, const std::string& meth
   info.time_left = call.deadline() - host.clock().Now();
   info.arrived = host.clock().WallNow();
   info.random = &host.random();
-  auto interception = std::make_unique<Interception>(std::move(info), type.interceptors, host);
+  auto interception = std::make_unique<Interception>(std::move(info), type.interceptors, code);
   auto refusal = interception->Before();
   call.SetMetadata(interception->metadata());
   call.SetHook(std::move(interception));

@@ -12,9 +12,9 @@
 namespace troupe {
 
 // Runs Before() of the interceptors. If one of them refuses the call, answers the call and returns
-// false. `by_narrow_ref` says whether the caller has used a ref through which only some methods can
-// be called (ActorContext::Narrow()).
-bool Intercept(InboundCall& call, const ActorType& type, const std::string& method, Host& host,
+// false. The interceptors run as `code`, that of the called method. `by_narrow_ref` says whether
+// the caller has used a ref through which only some methods can be called (ActorContext::Narrow()).
+bool Intercept(InboundCall& call, const ActorType& type, const UserCode& code,
                const std::string& node, bool by_narrow_ref = false);
 
 }  // namespace troupe

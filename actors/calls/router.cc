@@ -316,13 +316,16 @@ void Router::OnMap(SharedMap map) {
   // have not answered to other nodes.
   RetractWhere(
       [this](const Outgoing& call) {
-        if (call.node.empty()) return false;
         const ClusterState& newest = *routes_.map();
-        const auto* node = newest.FindNode(call.node);
         const auto& actor = call.header.actor;
+        // A call that has stayed on this node may wait for a worker that is blocked (P8.3).
+        const bool here = call.node.empty();
+        if (here && (call.header.local_epoch != 0 || call.lane->to_observer)) return false;
+        const auto* node = here ? newest.FindBoot(routes_.self()) : newest.FindNode(call.node);
         // The process to which the call was sent has ended: the node is not in the map any more, or
         // has a new process. Do not wait for the end of the link, which may not be reported (P1.6).
-        if (node == nullptr || node->boot != call.boot) return true;
+        if (node == nullptr) return !here;
+        if (!here && node->boot != call.boot) return true;
         const bool gone = node->state == NodeState::kFenced || node->state == NodeState::kLeft;
         return gone && (call.lane->to_observer || IsPoolKey(actor.key) ||
                         newest.shards[ShardOf(actor, newest)].primary != node->boot);

@@ -85,4 +85,10 @@ std::string WhyNotHosted(const ActorId& actor, std::string_view node, const Clus
                       " can host it. Such calls fail until all nodes run a program that hosts it");
 }
 
+std::string Describe(const Bug& bug, const ClusterState& map) {
+  const std::string code = absl::StrCat(bug.place, " on ", NameOf({bug.type, bug.key}, &map));
+  if (!bug.is_crash()) return absl::StrCat(code, " has blocked a worker of node ", bug.node);
+  return absl::StrCat(code, " has crashed node ", bug.node, " (", bug.cause, ")");
+}
+
 }  // namespace troupe

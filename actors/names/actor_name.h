@@ -32,4 +32,7 @@ absl::StatusOr<ActorId> ActorNamed(std::string_view name, const ClusterState& ma
 // does not host the actor's type. The message also names the nodes that host the type.
 std::string WhyNotHosted(const ActorId& actor, std::string_view node, const ClusterState& map);
 
+// Returns a text such as "Stock.share on Stock/bad has crashed node n2 (SIGFPE)".
+std::string Describe(const Bug& bug, const ClusterState& map);
+
 }  // namespace troupe

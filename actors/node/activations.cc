@@ -159,6 +159,12 @@ size_t Activations::SecureCheckpoints() {
   return open;
 }
 
+void Activations::NoteWaits(absl::Time now, LongestWait& longest) const {
+  for (const auto& [activation, due] : looked_after_) {
+    if (activation != nullptr) activation->NoteWait(now, longest);
+  }
+}
+
 bool Activations::AnyBusy() const {
   return std::any_of(by_actor_.begin(), by_actor_.end(),
                      [](const auto& entry) { return entry.second->busy(); });

@@ -57,6 +57,7 @@ class Activations {
   void SetSuspended(const ActorId& actor, bool suspended);
   const std::set<ActorId>& suspended() const { return suspended_; }
 
+  void NoteWaits(absl::Time now, LongestWait& longest) const;  // See Activation::NoteWait().
   bool AnyBusy() const;
   bool AnyRunning() const;  // Returns true if an actor is running a turn.
   // Returns true if an actor has been running the same method since before `long_ago`.

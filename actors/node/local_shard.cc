@@ -86,6 +86,11 @@ void LocalShard::OnConfirmed(uint64_t id, const ClusterState& map) {
   Perform(effects);
 }
 
+void LocalShard::OnQuarantine(const ActorId& actor) {
+  const ActorType* type = registry_.Find(actor.type);
+  if (type != nullptr) Activate(actor, *type).OnQuarantine();
+}
+
 void LocalShard::OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence) {
   replica_.OnPeerSilent(now, peer, silence);
   ForgetDeadline();
@@ -281,7 +286,9 @@ void LocalShard::RemindDue() {
   // If the shard's actors cannot be changed now, leave their reminders to a later tick.
   if (!replica_.Admit(CallKind::kMutating).ok() || !replica_.WhyNoRoom().empty()) return;
   for (const ActorId& actor : reminders_.due.TakeDue(now, kRemindedAtOnce)) {
-    if (const auto* type = registry_.Find(actor.type)) {
+    if (worker_.quarantine().Holds(host_.clock().Now(), actor.type, place::kReminder)) {
+      reminders_.due.Set(actor, now + absl::Milliseconds(100));
+    } else if (const auto* type = registry_.Find(actor.type)) {
       Activate(actor, *type).Remind();
     } else {
       host_.log().Error("a reminder is due, but the type of its actor is not hosted here",
@@ -380,6 +387,13 @@ void LocalShard::AddLongTurns(absl::Time now, std::vector<LongTurn>& out, size_t
   activations_.ForEachTurnSince(now - kLongTurn, [&](const Activation& activation) {
     if (out.size() < most) out.push_back({activation.OpenTurn(), now - activation.TurnSeen()});
   });
+}
+
+void LocalShard::NoteWaits(absl::Time now, LongestWait& longest) const {
+  activations_.NoteWaits(now, longest);
+  if (answers_.waiting.empty() || now - answers_.went_on <= longest.time) return;
+  longest = {now - answers_.went_on, absl::StrCat("for the copies of shard ", shard_,
+                                                  disk_.durable() ? " or their disks" : "")};
 }
 
 void LocalShard::Hold(const ActorId& actor, HoldKind kind, HoldScope scope, ReadTicket ticket,

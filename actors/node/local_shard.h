@@ -70,6 +70,8 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   void OnMap(const ClusterState& map);
   void OnMessage(CopyId from, const ReplicaMessage& message);
   void OnConfirmed(uint64_t id, const ClusterState& map);
+  // Called while this copy serves, when the bugs of one of its actors have changed (P8.4).
+  void OnQuarantine(const ActorId& actor);
   // Tells the replica that `peer` has not answered for the time `silence`. The replica reacts at
   // the next tick: see ShardReplica::OnPeerSilent().
   void OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence);
@@ -115,6 +117,8 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   // Adds the methods that have been running for at least kLongTurn to `out`, until `out` has `most`
   // entries.
   void AddLongTurns(absl::Time now, std::vector<LongTurn>& out, size_t most) const;
+  // Replaces `longest` if a call to this shard has waited longer.
+  void NoteWaits(absl::Time now, LongestWait& longest) const;
 
  private:
   // Implements ActorSource.

@@ -234,17 +234,27 @@ void LocalShard::Give(kj::Own<InboundCall> call, const ActorType& type) {
   const auto lane = call->header().lane;
   if (Activate(call->header().actor, type).Deliver(call)) return;
   lanes_.Refuse(lane);
+  const bool held = call->method != nullptr &&
+                    worker_.quarantine().Holds(host_.clock().Now(), type.id, call->method->name);
   call->Finish(Moved{worker_.map_version(),
-                     "the actor has no room for more call records; earlier calls of this caller "
-                     "must be answered first"});
+                     held ? kHeldForRepair
+                          : "the actor has no room for more call records; earlier calls of this "
+                            "caller must be answered first"});
 }
 
 void LocalShard::Unsuspend(kj::Own<InboundCall> call) {
+  // The caller sends the call again until the map shows that the actor's bugs are forgiven.
+  const auto commands = worker_.quarantine().Resume(call->header().actor);
+  if (commands && !commands->empty()) {
+    for (const Forgive& command : *commands) worker_.Propose(command);
+    lanes_.Refuse(call->header().lane);
+    return call->Finish(Moved{worker_.map_version(), "the voters have not agreed yet"});
+  }
   auto* activation = activations_.Find(call->header().actor);
   const auto done = activation != nullptr
                         ? activation->Unsuspend()
                         : absl::FailedPreconditionError("the actor is not suspended");
-  if (!done.ok()) return call->Finish(Failed(std::string(done.message())));
+  if (!done.ok() && !commands) return call->Finish(Failed(std::string(done.message())));
   call->Finish(EmptyResults());
 }
 

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/node/node_impl.h"
 #include "troupe/actors/node/stateless_shards.h"
 #include "troupe/actors/replication/store_seal.h"
@@ -105,17 +106,26 @@ void Node::Impl::OnRegistered(Boot boot) {
       return kj::NEVER_DONE;
     });
   }
-  auto started = sealed.then([this, introduction = membership_->Introduce()] {
+  auto reported = sealed.then([this] { return membership_->ReportLastCrash(); });
+  auto started = reported.then([this, introduction = membership_->Introduce()] {
     return workers_.Start(*requests_, introduction);
   });
   tasks_->add(started.then([this] {
     PublishMap();
     tasks_->add(troubles_.Watch());
+    watchdog_ =
+        std::make_unique<Watchdog>(machine_, workers_, *membership_, options_.membership.build,
+                                   [this](std::string why) { outcome_.Fail(why); });
   }));
 }
 
 void Node::Impl::OnMap(const SharedMap& map) {
   log_.OnMap(map, machine_.control().clock().Now());
+  for (const Bug& bug : map->bugs) {
+    if (bug.version <= bugs_logged_ || bug.version < boot_ || boot_ == 0) continue;
+    machine_.control().log().Error("an actor has a bug", {{"what", Describe(bug, *map)}});
+  }
+  bugs_logged_ = map->version;
   if (boot_ != 0) {
     const auto* self = map->FindNode(options_.membership.node);
     if (self != nullptr && self->boot > boot_) {
@@ -160,6 +170,7 @@ kj::Promise<void> Node::Drain(absl::Duration limit) { return impl_->Drain(limit)
 const std::string& Node::address() const { return impl_->address(); }
 Membership& Node::membership() { return impl_->membership(); }
 bool Node::ready() const { return impl_->ready(); }
+bool Node::blocked() const { return impl_->blocked(); }
 void Node::ForEachReplica(const std::function<void(const ShardReplica&)>& look) const {
   impl_->ForEachReplica(look);
 }

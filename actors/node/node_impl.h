@@ -6,7 +6,8 @@
 //   NodeWorkers     starts and stops the workers, and runs functions on their event loops
 //   WorkerRequests  does what the workers ask of the rest of the node
 //   PrimaryMover    moves primaries to other nodes
-//   NodeTroubles    notices a full disk, blocked workers and the like
+//   NodeTroubles    notices a full disk and the like
+//   Watchdog        deals with workers that an actor blocks
 #pragma once
 
 #include <functional>
@@ -23,6 +24,7 @@
 #include "troupe/actors/node/node_troubles.h"
 #include "troupe/actors/node/node_workers.h"
 #include "troupe/actors/node/primary_mover.h"
+#include "troupe/actors/node/watchdog.h"
 #include "troupe/actors/node/worker_requests.h"
 #include "troupe/actors/status/cluster_log.h"
 #include "troupe/membership/membership.h"
@@ -45,6 +47,7 @@ class Node::Impl final : private Membership::Watcher, private WorkerRequests::Ow
   const std::string& address() const { return listener_.address(); }
   Membership& membership() { return *membership_; }
   bool ready() const;
+  bool blocked() const { return workers_.AnyBlocked(); }
   void ForEachReplica(const std::function<void(const ShardReplica&)>& look) const {
     workers_.ForEachReplica(look);
   }
@@ -88,6 +91,8 @@ class Node::Impl final : private Membership::Watcher, private WorkerRequests::Ow
   bool draining_ = false;
   PrimaryMover mover_;
   NodeOutcome outcome_;
+  std::unique_ptr<Watchdog> watchdog_;  // Null unless the workers run.
+  uint64_t bugs_logged_ = 0;            // The version of the map up to which its bugs are logged.
   kj::Own<Tasks> tasks_;
   bool joining_anew_ = false;
   kj::Promise<void> rejoin_ = nullptr;

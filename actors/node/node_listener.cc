@@ -1,5 +1,6 @@
 #include "troupe/actors/node/node_listener.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -10,32 +11,30 @@
 namespace troupe {
 namespace {
 
-// Tells a program that connects, such as `troupe status`, that this node is not a member of a
-// cluster yet, and what the node waits for.
-kj::Promise<void> TellNotReady(Host& host, kj::Own<kj::AsyncIoStream> stream,
-                               const Membership& membership) {
-  auto ours = membership.Introduce();
-  auto judge = [&membership, node = ours.node](const Introduction&) {
-    return RefusalReason{
-        wire::Refusal::Reason::BUSY,
-        absl::StrCat("node ", node, " is no member of a cluster yet: ", membership.notice())};
+// Tells a program that connects, such as `troupe status`, why this node cannot serve it now.
+kj::Promise<void> TellNotReady(Host& host, kj::Own<kj::AsyncIoStream> stream, Introduction ours,
+                               std::string why) {
+  auto judge = [why = std::move(why)](const Introduction&) {
+    return RefusalReason{wire::Refusal::Reason::BUSY, why};
   };
   return AcceptLink(host, kj::mv(stream), std::move(ours), kj::mv(judge)).ignoreResult();
 }
 
-// Answers an HTTP request while this node is no member of a cluster yet. The process is healthy, so
-// nobody should restart it, but it cannot serve requests.
-kj::Promise<void> AnswerHttpEarly(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream) {
+// Answers an HTTP request while no worker can. Nobody should restart the process: it may be
+// joining, and if a worker is blocked, the Watchdog knows best when the node can end without a
+// loss.
+kj::Promise<void> AnswerHttpEarly(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
+                                  const char* why) {
   static constexpr std::string_view kHealth = "GET /health ";
   auto begin = kj::heapArray<char>(kHealth.size());
   auto read = stream->read(begin.begin(), begin.size());
-  return read.then([&timer, begin = kj::mv(begin), stream = kj::mv(stream)]() mutable {
+  return read.then([&timer, why, begin = kj::mv(begin), stream = kj::mv(stream)]() mutable {
     const bool asks_health = std::string_view(begin.begin(), begin.size()) == kHealth;
     return SendAndClose(
         timer, kj::mv(stream),
         asks_health ? "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Type: application/json\r\n"
                       "Content-Length: 20\r\n\r\n{\"status\":\"running\"}"
-                    : BusyText("this node is no member of a cluster yet"));
+                    : BusyText(why));
   });
 }
 
@@ -115,17 +114,14 @@ kj::Promise<void> NodeListener::Greet(Accepted accepted, Membership& membership)
           if (extension_ == nullptr) return Failed("this node has no blobs and no ranks");
           return extension_->OnBulkStream(kj::mv(stream), peer);
         }
-        if (!workers_.running() && greeting.kind == Greeting::Kind::kTroupe) {
-          return TellNotReady(host_, kj::mv(stream), membership);
+        const auto& blocked = workers_.blocked();
+        size_t index = greeting.worker % workers_.size();
+        if (greeting.kind == Greeting::Kind::kOther && !blocked[index].empty()) {
+          index = (std::ranges::find(blocked, "") - blocked.begin()) % blocked.size();
         }
-        if (!workers_.running()) {
-          auto whole = PrefixedStream(std::move(greeting.first_bytes), kj::mv(stream));
-          if (!encrypts) return AnswerHttpEarly(host_.timer(), kj::mv(whole));
-          return EncryptAccepted(host_, kj::mv(whole)).then([this](Encrypted&& connection) {
-            return AnswerHttpEarly(host_.timer(), kj::mv(connection.stream));
-          });
+        if (!workers_.running() || !blocked[index].empty()) {
+          return TurnAway(kj::mv(stream), std::move(greeting), membership, blocked[index]);
         }
-        const size_t index = greeting.worker % workers_.size();
         auto detached = host_.network().Detach(kj::mv(stream));
         workers_.Post(index, [detached = kj::mv(detached), greeting = std::move(greeting), peer,
                               counted = Counted(handed_over_)](Worker& worker) mutable {
@@ -137,6 +133,27 @@ kj::Promise<void> NodeListener::Greet(Accepted accepted, Membership& membership)
         });
         return kj::READY_NOW;
       });
+}
+
+// Answers a connection for which no worker is there. `blocked` says what blocks the worker, and is
+// empty if the workers do not run yet.
+kj::Promise<void> NodeListener::TurnAway(kj::Own<kj::AsyncIoStream> stream, Greeting greeting,
+                                         const Membership& membership, const std::string& blocked) {
+  if (greeting.kind == Greeting::Kind::kTroupe) {
+    const Introduction ours = membership.Introduce();
+    const std::string why =
+        blocked.empty() ? absl::StrCat("node ", ours.node,
+                                       " is no member of a cluster yet: ", membership.notice())
+                        : absl::StrCat("on node ", ours.node, ", ", blocked);
+    return TellNotReady(host_, kj::mv(stream), ours, why);
+  }
+  const char* why = blocked.empty() ? "this node is no member of a cluster yet"
+                                    : "all workers of this node are blocked";
+  auto whole = PrefixedStream(std::move(greeting.first_bytes), kj::mv(stream));
+  if (!host_.network().encrypts()) return AnswerHttpEarly(host_.timer(), kj::mv(whole), why);
+  return EncryptAccepted(host_, kj::mv(whole)).then([this, why](Encrypted&& connection) {
+    return AnswerHttpEarly(host_.timer(), kj::mv(connection.stream), why);
+  });
 }
 
 }  // namespace troupe

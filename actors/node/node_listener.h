@@ -16,6 +16,7 @@
 #include "troupe/actors/node/refusal_log.h"
 #include "troupe/actors/node_extension.h"
 #include "troupe/membership/membership.h"
+#include "troupe/rpc/link.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {
@@ -49,6 +50,8 @@ class NodeListener {
  private:
   kj::Promise<void> AcceptLoop(Membership& membership, kj::TaskSet& tasks);
   kj::Promise<void> Greet(Accepted accepted, Membership& membership);
+  kj::Promise<void> TurnAway(kj::Own<kj::AsyncIoStream> stream, Greeting greeting,
+                             const Membership& membership, const std::string& blocked);
 
   Host& host_;
   NodeWorkers& workers_;

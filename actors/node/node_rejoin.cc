@@ -64,6 +64,7 @@ void Node::Impl::OnOutcast(const Outcast& outcast) {
 kj::Promise<void> Node::Impl::JoinAnew(const Outcast& outcast) {
   machine_.control().log().Warning("stops serving and joins anew",
                                    {{"by", absl::StrJoin(outcast.addresses, ",")}});
+  watchdog_ = nullptr;
   workers_.Stop();
   if (extension_ != nullptr) extension_->Stop();
   saw_whole_voters_ = false;

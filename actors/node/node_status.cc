@@ -32,6 +32,7 @@ kj::Promise<Payload> Node::Impl::CollectStatus(uint64_t number) {
     out.setMapVersion(membership_->map()->version);
     std::vector<std::string> notices{membership_->notice(), membership_->LinkTroubles()};
     for (std::string& trouble : troubles_.Notices()) notices.push_back(std::move(trouble));
+    for (std::string& trouble : sum.Notices()) notices.push_back(std::move(trouble));
     std::erase(notices, "");
     out.setNotice(absl::StrJoin(notices, ". ").c_str());
     out.setActors(sum.activations);
@@ -92,7 +93,10 @@ kj::Promise<Payload> Node::Impl::CollectStatus(uint64_t number) {
     auto list = out.initMembers(static_cast<unsigned>(members.size()));
     for (unsigned i = 0; i < list.size(); ++i) {
       list[i].setName(members[i].name.c_str());
-      list[i].setState(members[i].state.c_str());
+      // A new process that is not registered yet is alive, but does not stand in for the old one.
+      const NodeEntry* entry = membership_->map()->FindNode(members[i].name);
+      const bool replaced = entry != nullptr && members[i].boot == 0 && members[i].state == "alive";
+      list[i].setState(replaced ? "starting" : members[i].state.c_str());
       list[i].setAddress(members[i].address.c_str());
     }
     return Payload::Of(message);

@@ -10,7 +10,6 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kWatchInterval = absl::Milliseconds(250);
-constexpr absl::Duration kStandsStill = absl::Seconds(1);
 constexpr absl::Duration kSayFullAgain = absl::Minutes(1);
 constexpr absl::Duration kDiskStalls = absl::Seconds(1);
 constexpr char kDiskFull[] =
@@ -30,12 +29,9 @@ std::string Describe(absl::Duration stall) {
 }  // namespace
 
 kj::Promise<void> NodeTroubles::Watch() {
-  told_held_.assign(workers_.size(), absl::ZeroDuration());
   return WatchLoop(machine_.control().clock().Now(), machine_.control().thread_time());
 }
 
-// Looks for problems again and again. If this event loop itself was late, the whole computer is
-// probably slow, so blocked workers are not reported.
 kj::Promise<void> NodeTroubles::WatchLoop(absl::Time last, ThreadTime then) {
   auto& host = machine_.control();
   return host.timer().afterDelay(ToKj(kWatchInterval)).then([this, &host, last, then] {
@@ -43,9 +39,6 @@ kj::Promise<void> NodeTroubles::WatchLoop(absl::Time last, ThreadTime then) {
     const bool late = now - last > 2 * kWatchInterval;
     if (late) SayIfPaused(now - last - kWatchInterval, then);
     Look(now);
-    for (size_t i = 0; i < workers_.size() && workers_.running() && !late; ++i) {
-      LookAtWorker(i, now);
-    }
     return WatchLoop(now, host.thread_time());
   });
 }
@@ -82,30 +75,9 @@ void NodeTroubles::Look(absl::Time now) {
   }
 }
 
-// Logs that the event loop of a worker is blocked, and logs this again each time the delay has
-// doubled.
-void NodeTroubles::LookAtWorker(size_t index, absl::Time now) {
-  const Log& log = machine_.control().log();
-  absl::Duration& told = told_held_[index];
-  const auto blockage = workers_.WhatBlocks(index, now);
-  if (blockage.blocked < kStandsStill) told = absl::ZeroDuration();
-  if (blockage.blocked < std::max(kStandsStill, 2 * told)) return;
-  told = blockage.blocked;
-  if (blockage.own) {
-    log.Warning("a worker is blocked by work of the node itself, not of an actor",
-                {{"worker", index}, {"ms", absl::ToInt64Milliseconds(blockage.blocked)}});
-    return;
-  }
-  log.Warning(
-      "a worker is blocked: its actors, and the leases of its shards, wait",
-      {{"worker", index},
-       {"ms", absl::ToInt64Milliseconds(blockage.blocked)},
-       {"in", blockage.method.empty() ? "code that continued after a wait" : blockage.method},
-       {"advice", "run blocking or long work with Offload()"}});
-}
-
 std::vector<std::string> NodeTroubles::Notices() const {
-  std::vector<std::string> notices;
+  std::vector<std::string> notices = workers_.blocked();
+  std::erase(notices, "");
   if (IsFull(machine_.record_store())) notices.emplace_back(kDiskFull);
   const absl::Duration stall = UnfinishedWrite(machine_.record_store());
   if (stall >= kDiskStalls) notices.push_back(Describe(stall));

@@ -32,7 +32,6 @@ class NodeTroubles {
   kj::Promise<void> WatchLoop(absl::Time last, ThreadTime then);
   void SayIfPaused(absl::Duration late, ThreadTime then) const;
   void Look(absl::Time now);
-  void LookAtWorker(size_t index, absl::Time now);
 
   Machine& machine_;
   const NodeWorkers& workers_;
@@ -41,8 +40,6 @@ class NodeTroubles {
   absl::Time say_exhausted_again_ = absl::InfinitePast();
   // How long the disk had been blocked when this was last logged.
   absl::Duration told_stall_ = absl::ZeroDuration();
-  // How long each worker had been blocked when this was last logged.
-  std::vector<absl::Duration> told_held_;
 };
 
 }  // namespace troupe

@@ -1,5 +1,6 @@
 #include "troupe/actors/node/node_workers.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -25,6 +26,7 @@ kj::Promise<void> NodeWorkers::Start(WorkerControl& control, const Introduction&
     options.records = machine_.record_store();
     options.index = index;
     options.count = options_.workers;
+    options.build = options_.membership.build;
     options.replica = options_.replica;
     options.http = options_.http;
     options.move_busy_shards = options_.move_busy_shards;
@@ -40,6 +42,8 @@ void NodeWorkers::Stop() {
   machine_.StopWorkers();
   running_ = false;
 }
+
+bool NodeWorkers::AnyBlocked() const { return !std::ranges::all_of(blocked_, &std::string::empty); }
 
 void NodeWorkers::Post(size_t index, kj::Function<void(Worker&)> work) {
   machine_.worker(index).PostControl(
@@ -81,15 +85,17 @@ bool NodeWorkers::Forward(size_t from, size_t to, kj::Own<InboundCall> call) {
 
 // Calls `ask` on the event loop of each worker, and returns the sum of the results.
 template <typename Sum>
-kj::Promise<Sum> NodeWorkers::AddUp(std::function<Sum(Worker&)> ask) {
+kj::Promise<Sum> NodeWorkers::AddUp(std::function<Sum(Worker&)> ask, Blocked blocked) {
   struct Counted {
     Sum sum;
     size_t missing;
     kj::Own<kj::PromiseFulfiller<void>> all;
   };
   auto paf = kj::newPromiseAndFulfiller<void>();
-  auto counted = std::make_shared<Counted>(Counted{{}, workers_.size(), kj::mv(paf.fulfiller)});
+  auto counted = std::make_shared<Counted>(Counted{{}, 0, kj::mv(paf.fulfiller)});
   for (size_t i = 0; i < workers_.size(); ++i) {
+    if (blocked == Blocked::kSkip && !blocked_[i].empty()) continue;
+    ++counted->missing;
     Post(i, [&control = machine_.control(), counted, ask](Worker& worker) mutable {
       control.PostControl([counted = std::move(counted), part = ask(worker)] {
         counted->sum.Add(part);
@@ -97,14 +103,17 @@ kj::Promise<Sum> NodeWorkers::AddUp(std::function<Sum(Worker&)> ask) {
       });
     });
   }
+  if (counted->missing == 0) return Sum{};
   return paf.promise.then([counted] { return counted->sum; });
 }
 
 kj::Promise<WorkerStatus> NodeWorkers::SumOfStatus(std::optional<Worker::Admission> admission) {
-  return AddUp<WorkerStatus>([admission](Worker& worker) {
-    if (admission) worker.SetAdmission(*admission);
-    return worker.status();
-  });
+  return AddUp<WorkerStatus>(
+      [admission](Worker& worker) {
+        if (admission) worker.SetAdmission(*admission);
+        return worker.status();
+      },
+      admission ? Blocked::kAwait : Blocked::kSkip);
 }
 
 kj::Promise<size_t> NodeWorkers::SecureCheckpoints() {
@@ -117,7 +126,8 @@ kj::Promise<size_t> NodeWorkers::SecureCheckpoints() {
 }
 
 kj::Promise<FoundActors> NodeWorkers::FindActors(const ActorQuery& query) {
-  return AddUp<FoundActors>([query](Worker& worker) { return worker.FindActors(query); });
+  return AddUp<FoundActors>([query](Worker& worker) { return worker.FindActors(query); },
+                            Blocked::kSkip);
 }
 
 void NodeWorkers::ForEachReplica(const std::function<void(const ShardReplica&)>& look) const {

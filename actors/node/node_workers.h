@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <functional>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -22,7 +23,11 @@ class NodeWorkers {
  public:
   // All arguments outlive this object.
   NodeWorkers(Machine& machine, const Registry& registry, const NodeOptions& options)
-      : machine_(machine), registry_(registry), options_(options), workers_(options.workers) {}
+      : machine_(machine),
+        registry_(registry),
+        options_(options),
+        workers_(options.workers),
+        blocked_(options.workers) {}
   KJ_DISALLOW_COPY(NodeWorkers);
 
   // Resolves when all workers run. May be called again after Stop(). `control` outlives the
@@ -42,28 +47,30 @@ class NodeWorkers {
   bool Forward(size_t from, size_t to, kj::Own<InboundCall> call);
 
   // Returns the sum of the status of all workers. If `admission` is given, each worker first starts
-  // or stops taking calls, as `admission` says.
+  // or stops taking calls, as `admission` says. Otherwise, blocked workers are left out.
   kj::Promise<WorkerStatus> SumOfStatus(std::optional<Worker::Admission> admission = std::nullopt);
   // Returns the sum of Worker::SecureCheckpoints() for all workers.
   kj::Promise<size_t> SecureCheckpoints();
   // Looks for actors on all workers.
   kj::Promise<FoundActors> FindActors(const ActorQuery& query);
-  // Returns how long the event loop of a worker has been blocked, and by what.
-  LoopWatch::Blockage WhatBlocks(size_t index, absl::Time now) const {
-    return workers_[index]->WhatBlocks(now);
-  }
+  // What blocks each worker, according to the Watchdog. Empty for a worker that is not blocked.
+  const std::vector<std::string>& blocked() const { return blocked_; }
+  void SetBlocked(size_t index, std::string why) { blocked_[index] = std::move(why); }
+  bool AnyBlocked() const;
   // Calls `look` for each copy of a shard on this node. Only for checks in simulations.
   void ForEachReplica(const std::function<void(const ShardReplica&)>& look) const;
 
  private:
+  enum class Blocked : uint8_t { kAwait, kSkip };
   template <typename Sum>
-  kj::Promise<Sum> AddUp(std::function<Sum(Worker&)> ask);
+  kj::Promise<Sum> AddUp(std::function<Sum(Worker&)> ask, Blocked blocked = Blocked::kAwait);
 
   Machine& machine_;
   const Registry& registry_;
   const NodeOptions& options_;
   // Each worker's event loop sets its own pointer. The pointers are valid while running_ is true.
   std::vector<Worker*> workers_;
+  std::vector<std::string> blocked_;
   bool running_ = false;
 };
 

@@ -174,7 +174,7 @@ void ReplicaTraffic::Touch(ShardId shard) {
 void ReplicaTraffic::EndTurnSoon() {
   if (turn_end_scheduled_) return;
   turn_end_scheduled_ = true;
-  self_.tasks.add(kj::evalLast([this] { self_.loop_watch.RunOwn([this] { EndTurn(); }); }));
+  self_.tasks.add(kj::evalLast([this] { EndTurn(); }));
 }
 
 void ReplicaTraffic::SendTo(CopyId copy, ReplicaMessage message) {

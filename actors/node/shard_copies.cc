@@ -170,9 +170,7 @@ void ShardCopies::LookAtDisk(absl::Time now) {
 // time would add up.
 void ShardCopies::TickSoon(ShardId shard) {
   self_.tasks.add(kj::evalLater([this, shard] {
-    self_.loop_watch.RunOwn([this, shard] {
-      if (auto* shard_copy = Find(shard)) shard_copy->TickNow(self_.Now(), self_.stalled);
-    });
+    if (auto* shard_copy = Find(shard)) shard_copy->TickNow(self_.Now(), self_.stalled);
   }));
 }
 

@@ -21,8 +21,6 @@ constexpr absl::Duration kStall = absl::Milliseconds(50);
 // sets its own deadline for a call up to 100 ms earlier than the caller's.
 constexpr uint64_t kTicksPerDeadlineCheck = 3;
 constexpr uint64_t kTicksUntilWarm = 100;  // One second.
-// How many running methods the log names when the event loop was blocked.
-constexpr size_t kOpenTurnsTold = 8;
 
 }  // namespace
 
@@ -52,7 +50,7 @@ class Worker::OwnOrigin final : public CallOrigin {
 
 Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, WorkerOptions options,
                Introduction introduction)
-    : self_{host, registry, control, options, std::move(introduction), tasks_, LoopWatch(host)},
+    : self_{host, registry, control, options, std::move(introduction), tasks_},
       slice_(host),
       wall_(options.replica.wall_patience),
       links_(
@@ -65,7 +63,7 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
       traffic_(self_, links_, copies_),
       load_(self_, links_, copies_),
       inbound_(self_, *this),
-      pool_(host, registry, router_, slice_, self_.introduction.node),
+      pool_(host, registry, router_, slice_, self_.quarantine, self_.introduction.node),
       ticker_(
           host, tasks_, [this](absl::Time now, absl::Duration late) { Tick(now, late); },
           [this](absl::Time now) { return NextWork(now); }),
@@ -92,12 +90,21 @@ void Worker::OnMap(SharedMap map, Introduction introduction) {
   if (self_.map && map->version <= self_.map->version) return;
   const SharedMap before = std::exchange(self_.map, map);
   self_.introduction = std::move(introduction);
+  const auto blamed = self_.quarantine.OnMap(self_.Now(), map, self_.introduction.boot);
   Wake();
   traffic_.OnMap();
   inbound_.OnMap(before.get());
   copies_.OnMap();
   router_.OnMap(std::move(map));
+  for (const ActorId& actor : blamed) {
+    if (LocalShard* shard = ServingCopyOf(actor)) shard->OnQuarantine(actor);
+  }
   inbound_.SendMaps(self_.Now());
+}
+
+LocalShard* Worker::ServingCopyOf(const ActorId& actor) const {
+  LocalShard* shard = IsPoolKey(actor.key) ? nullptr : copies_.Find(ShardOf(actor, *self_.map));
+  return shard != nullptr && shard->replica().serving() ? shard : nullptr;
 }
 
 size_t Worker::SecureCheckpoints() {
@@ -124,7 +131,7 @@ void Worker::OnLinkFrame(const std::string& node, Link& link, kj::Own<Frame> fra
     case wire::KIND_ANSWER:
       return router_.OnAnswer(kj::mv(frame));
     case wire::KIND_REPLICA:
-      return self_.loop_watch.RunOwn([&] { traffic_.OnOwnFrame(node, link, *frame); });
+      return traffic_.OnOwnFrame(node, link, *frame);
     case wire::KIND_SCHEMAS_PULL:
       return AnswerSchemasPull(link, inbound_.schemas(), *frame);
     case wire::KIND_MISFIT:
@@ -146,8 +153,7 @@ void Worker::OnLinkDown(const std::string& node, const LinkLoss& loss) {
 }
 
 void Worker::OnReplicaFrame(Link& link, Frame& frame) {
-  self_.loop_watch.RunOwn(
-      [&] { traffic_.OnFrame(link, link.peer().boot, frame, /*answer=*/true); });
+  traffic_.OnFrame(link, link.peer().boot, frame, /*answer=*/true);
 }
 
 // ---- Calls
@@ -253,7 +259,7 @@ void Worker::Tick(absl::Time now, absl::Duration late) {
     self_.stalled += late;
     copies_.OnStalled();
   }
-  self_.loop_watch.Beat(now, late, [this] { return OpenTurns(); });
+  if (now >= refused_.next) refused_ = {refused_.newer, CountRefused(), now + absl::Seconds(1)};
   WallNow();  // Lets wall_ notice jumps of the computer's clock at once.
   const bool check = ++ticks_ % kTicksPerDeadlineCheck == 0 || ticker_.resting();
   copies_.Look(now);
@@ -263,7 +269,7 @@ void Worker::Tick(absl::Time now, absl::Duration late) {
   traffic_.SendHeartbeats(now);
   if (check) traffic_.LookForSilence(now);
   using Deadlines = ShardCopies::Deadlines;
-  self_.loop_watch.RunOwn([&] { copies_.Tick(now, check ? Deadlines::kCheck : Deadlines::kSkip); });
+  copies_.Tick(now, check ? Deadlines::kCheck : Deadlines::kSkip);
 }
 
 // Returns the time by which Tick() must next run. Only time-critical work counts.
@@ -280,15 +286,32 @@ void Worker::ForEachReplica(const std::function<void(const ShardReplica&)>& look
   }
 }
 
-std::vector<std::string> Worker::OpenTurns() const {
-  std::vector<std::string> out;
-  for (const auto& shard_copy : copies_.all()) {
-    if (shard_copy) shard_copy->AddOpenTurns(out, kOpenTurnsTold);
+uint64_t Worker::CountRefused() const {
+  uint64_t count = 0;
+  for (const auto& [type, times] : times_) count += times.totals().refused;
+  return count;
+}
+
+std::vector<std::string> WorkerStatus::Notices() const {
+  std::vector<std::string> notices;
+  if (longest_wait.time >= kLongWait) {
+    notices.push_back(absl::StrCat("a call has waited ",
+                                   absl::ToInt64Milliseconds(longest_wait.time), " ms ",
+                                   longest_wait.where));
   }
-  return out;
+  if (refused_lately > 0) {
+    notices.push_back(absl::StrCat(
+        "calls that were refused or missed their deadlines in the last 2 s: ", refused_lately));
+  }
+  if (restoring > 0) {
+    notices.push_back(absl::StrCat("it is still reading ", restoring, " shards from its disk"));
+  }
+  return notices;
 }
 
 void WorkerStatus::Add(const WorkerStatus& more) {
+  if (more.longest_wait.time > longest_wait.time) longest_wait = more.longest_wait;
+  refused_lately += more.refused_lately;
   activations += more.activations;
   stored_actors += more.stored_actors;
   restoring += more.restoring;
@@ -310,7 +333,12 @@ WorkerStatus Worker::status() const {
   out.answered = inbound_.answered();
   out.activations = pool_.objects();
   out.blocked = self_.stalled;
+  out.refused_lately = CountRefused() - refused_.older;
   for (const auto& [type, times] : times_) out.calls.emplace(type, times.totals());
+  for (const auto& [actor, why] : self_.quarantine.Suspended()) {
+    if (ServingCopyOf(actor) == nullptr || out.suspended++ >= kSuspendedShown) continue;
+    out.suspended_actors.push_back(absl::StrCat(NameOf(actor), ": ", why));
+  }
   const absl::Time now = self_.Now();
   for (const auto& shard_copy : copies_.all()) {
     if (!shard_copy) continue;
@@ -319,6 +347,7 @@ WorkerStatus Worker::status() const {
         since >= (serves ? kStalled : kStartsSlowly)) {
       out.stalled.push_back({shard_copy->replica().shard(), since});
     }
+    shard_copy->NoteWaits(now, out.longest_wait);
     shard_copy->AddLongTurns(now, out.long_turns, kLongTurnsShown);
     out.activations += shard_copy->activation_count();
     out.stored_actors += shard_copy->replica().store().size_without_pages();

@@ -51,8 +51,12 @@ struct WorkerStatus {
   absl::Duration blocked;                     // How long the event loop was blocked, in all.
   std::map<uint64_t, CallTotals> calls = {};  // The calls to actors of each type.
   std::vector<LongTurn> long_turns = {};      // At most kLongTurnsShown for each worker.
+  LongestWait longest_wait = {};
+  uint64_t refused_lately = 0;  // Calls that got an error which is not the actor's answer.
 
   void Add(const WorkerStatus& more);
+  // Returns what is wrong for callers, each as a sentence without a full stop.
+  std::vector<std::string> Notices() const;
 };
 inline constexpr absl::Duration kStalled = absl::Seconds(1);
 // A shard that has not begun to serve calls, for example after a restart, is reported as stalled
@@ -108,8 +112,6 @@ class Worker final : public WorkerBody,
   void SetAdmission(Admission admission) { admission_ = admission; }
   // Used by tests and checks: passes every copy on this worker to `look`.
   void ForEachReplica(const std::function<void(const ShardReplica&)>& look) const;
-  // Returns how long the event loop has been blocked, and by what. Thread-safe.
-  LoopWatch::Blockage WhatBlocks(absl::Time now) const { return self_.loop_watch.WhatBlocks(now); }
   // Returns an object that sends calls from this node for clients: calls by HTTP or standard Cap'n
   // Proto RPC, and early calls (early_calls.h).
   kj::Own<CallOrigin> origin() override;
@@ -144,7 +146,7 @@ class Worker final : public WorkerBody,
   TurnSlice& slice() override { return slice_; }
   CallTimes& TimesOf(uint64_t type) override { return times_.at(type); }
   LoadMeter& load_meter() override { return load_.meter(); }
-  LoopWatch& loop_watch() override { return self_.loop_watch; }
+  const Quarantine& quarantine() const override { return self_.quarantine; }
   LogThrottle& retry_warnings() override { return self_.retry_warnings; }
   absl::Time WallNow() const override { return wall_.Read(self_.host.clock()); }
   bool draining() const override { return draining_; }
@@ -161,13 +163,14 @@ class Worker final : public WorkerBody,
 
   std::optional<ShardId> ShardFor(const CallHeader& header) const;
   size_t OwnerOf(const ActorId& actor) const;
+  LocalShard* ServingCopyOf(const ActorId& actor) const;  // Null unless this worker serves it.
   void AnswerSchema(InboundCall& call) const;
   void CallPool(kj::Own<InboundCall> call);
   void Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard);
   void Measure(InboundCall& call, absl::Time now);
+  uint64_t CountRefused() const;
   void Tick(absl::Time now, absl::Duration late);
   absl::Time NextWork(absl::Time now) const;
-  std::vector<std::string> OpenTurns() const;
   void taskFailed(kj::Exception&& exception) override;
 
   WorkerSelf self_;
@@ -189,6 +192,11 @@ class Worker final : public WorkerBody,
   RefusedLanes refused_lanes_;
   Admission admission_ = Admission::kTakesCalls;
   bool draining_ = false;
+  // CountRefused() at the beginnings of the last two seconds.
+  struct {
+    uint64_t older = 0, newer = 0;
+    absl::Time next = absl::InfinitePast();
+  } refused_;
   Ticker ticker_;
   uint64_t ticks_ = 0;
   kj::TaskSet tasks_;

@@ -41,6 +41,7 @@ struct WorkerOptions {
   RecordStore* records = nullptr;
   size_t index = 0;
   size_t count = 1;
+  uint64_t build = 0;  // See MembershipOptions.
   ReplicaOptions replica;
   WorkerLimits limits = {};
   HttpOptions http = {};

@@ -9,7 +9,7 @@
 
 #include "absl/time/time.h"
 #include "kj/async.h"
-#include "troupe/actors/activation/loop_watch.h"
+#include "troupe/actors/activation/quarantine.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/node/worker_control.h"
 #include "troupe/actors/node/worker_options.h"
@@ -29,7 +29,7 @@ struct WorkerSelf {
   // This node's name, boot number and so on, which it sends on each new link.
   Introduction introduction;
   kj::TaskSet& tasks;  // Destroyed first, because its tasks use the other parts.
-  LoopWatch loop_watch;
+  Quarantine quarantine{options.build};
   SharedMap map = nullptr;  // Null before the first map.
   // Total time for which the event loop was blocked.
   absl::Duration stalled = absl::ZeroDuration();

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <cstdlib>
 #include <iostream>
 #include <random>
 #include <thread>
@@ -22,6 +23,7 @@
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/os/file_descriptors.h"
+#include "troupe/runtime/program_build.h"
 #include "troupe/runtime/read_file.h"
 #include "troupe/runtime/uv_machine.h"
 
@@ -215,6 +217,7 @@ int Main::RunNode(const NodeSettings& settings, const std::optional<Certificates
   options.node = settings.node.membership.node;
   if (settings.data_directory) options.disk = DiskAt(*settings.data_directory);
   options.certificates = certificates;
+  options.reports_crashes = true;
   auto machine = UvMachine::Create(std::move(options));
   if (!machine.ok()) {
     return Refuse(absl::StrCat(std::string(machine.status().message()),
@@ -230,6 +233,7 @@ int Main::RunOn(UvMachine& machine, const NodeSettings& settings, CertificateRen
   const Log& log = machine.control().log();
   NodeOptions options = settings.node;
   auto& membership = options.membership;
+  membership.build = ProgramBuild();
   const std::string advertise = membership.advertise;
   if (!advertise.empty() || ListensOnAllAddresses(membership.listen)) {
     auto finding = advertise.empty()
@@ -275,13 +279,15 @@ int Main::RunOn(UvMachine& machine, const NodeSettings& settings, CertificateRen
   auto renews = renewal != nullptr ? renewal->Run() : kj::Promise<void>(kj::NEVER_DONE);
   auto sends =
       spans_ != nullptr ? spans_->Run(machine.control()) : kj::Promise<void>(kj::NEVER_DONE);
-  return ended.exclusiveJoin(kj::mv(failed))
-      .exclusiveJoin(sends.then([] { return 1; }))
-      .exclusiveJoin(kj::mv(reloads))
-      .exclusiveJoin(renews.then([] { return 1; }))
-      .exclusiveJoin(kj::mv(ready))
-      .exclusiveJoin(follows.then([] { return 1; }))
-      .wait(machine.wait_scope());
+  const int code = ended.exclusiveJoin(kj::mv(failed))
+                       .exclusiveJoin(sends.then([] { return 1; }))
+                       .exclusiveJoin(kj::mv(reloads))
+                       .exclusiveJoin(renews.then([] { return 1; }))
+                       .exclusiveJoin(kj::mv(ready))
+                       .exclusiveJoin(follows.then([] { return 1; }))
+                       .wait(machine.wait_scope());
+  if (node.blocked()) std::_Exit(code);
+  return code;
 }
 
 }  // namespace troupe

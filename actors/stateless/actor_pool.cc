@@ -7,6 +7,7 @@
 #include "troupe/actors/calls/interception.h"
 #include "troupe/actors/calls/late_calls.h"
 #include "troupe/actors/calls/method_context.h"
+#include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/stateless/stateless_context.h"
 #include "troupe/rpc/status.h"
 
@@ -34,6 +35,7 @@ class ActorPool::Object final : private StatelessContext {
     call_->NoteBegin();
     begun_at_ = pool_.host_.clock().Now();
     running_ = true;
+    const UserCode::Scope scope(pool_.CodeFor(type_, *call_));
     work_ = Run().AsPromise().eagerlyEvaluate([this](kj::Exception&& e) { OnError(kj::mv(e)); });
   }
 
@@ -103,7 +105,7 @@ class ActorPool::Object final : private StatelessContext {
     auto later = kj::evalLater([] {});
     co_await later;
     if (actor_.get() == nullptr) {
-      actor_ = type_.make();
+      actor_ = UserCode::Current().For({place::kEnd}).Destroys(type_.make());
       actor_->Attach(*this);
       auto activated = actor_->OnActivate();
       co_await activated;
@@ -181,10 +183,11 @@ class ActorPool::Object final : private StatelessContext {
 };
 
 ActorPool::ActorPool(Host& host, const Registry& registry, Router& router, TurnSlice& slice,
-                     std::string node)
+                     const Quarantine& quarantine, std::string node)
     : host_(host),
       registry_(registry),
       slice_(slice),
+      quarantine_(quarantine),
       node_(std::move(node)),
       sequence_(host.RandomId()),
       caller_(router),
@@ -193,6 +196,14 @@ ActorPool::ActorPool(Host& host, const Registry& registry, Router& router, TurnS
 ActorPool::~ActorPool() noexcept(false) { Stop(); }
 
 void ActorPool::Stop() { types_.clear(); }
+
+// All objects of a pool count as one actor.
+UserCode ActorPool::CodeFor(const ActorType& type, const InboundCall& call) {
+  UserCode& code = types_[type.id].code;
+  if (!code) code = CodeOfActor(host_, type, PoolKey(0));
+  const CallHeader& header = call.header();
+  return code.For(OccasionOf(header, type.methods.at({header.interface_id, header.method_id})));
+}
 
 void ActorPool::Deliver(kj::Own<InboundCall> call) {
   const auto& header = call->header();
@@ -208,8 +219,15 @@ void ActorPool::Deliver(kj::Own<InboundCall> call) {
         absl::StrCat("actor type ", type.name, " has no interface ", absl::Hex(header.interface_id),
                      " with a method ", header.method_id, "; is its schema older here?")));
   }
-  const auto& method = type.methods.at({header.interface_id, header.method_id}).name;
-  if (!type.interceptors->empty() && !Intercept(*call, type, method, host_, node_)) return;
+  const UserCode code = CodeFor(type, *call);
+  if (!quarantine_.empty()) {
+    const absl::Time now = host_.clock().Now();
+    if (auto refusal = quarantine_.Refusal(now, code)) return call->Finish(*std::move(refusal));
+    if (quarantine_.Holds(now, type.id, code.occasion().place)) {
+      return call->Finish(Moved{0, kHeldForRepair});
+    }
+  }
+  if (!type.interceptors->empty() && !Intercept(*call, type, code, node_)) return;
   auto& of_type = types_[type.id];
   if (of_type.waiting.size() >= kPoolWaitingMax) {
     return call->Finish(

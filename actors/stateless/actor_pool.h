@@ -17,6 +17,7 @@
 
 #include "absl/time/time.h"
 #include "kj/async.h"
+#include "troupe/actors/activation/quarantine.h"
 #include "troupe/actors/activation/turn_slice.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/router.h"
@@ -31,10 +32,10 @@ inline constexpr size_t kPoolWaitingMax = 1024;
 
 class ActorPool {
  public:
-  // `host`, `registry`, `router` and `slice` must outlive the pool. `router` sends the calls that
+  // All references must outlive the pool. `router` sends the calls that
   // the pooled objects make.
   ActorPool(Host& host, const Registry& registry, Router& router, TurnSlice& slice,
-            std::string node);
+            const Quarantine& quarantine, std::string node);
   ~ActorPool() noexcept(false);
   KJ_DISALLOW_COPY(ActorPool);
 
@@ -55,16 +56,19 @@ class ActorPool {
  private:
   class Object;
   struct OfType {
+    UserCode code;
     std::vector<kj::Own<Object>> objects;
     std::deque<kj::Own<InboundCall>> waiting;
   };
 
+  UserCode CodeFor(const ActorType& type, const InboundCall& call);
   void Run(OfType& of_type);
   void OnDone(const ActorType& type);
 
   Host& host_;
   const Registry& registry_;
   TurnSlice& slice_;
+  const Quarantine& quarantine_;
   const std::string node_;
   ClientSequence sequence_;
   Router::Caller caller_;

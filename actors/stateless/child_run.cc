@@ -47,11 +47,12 @@ ChildSet::Run::Run(ChildSet& child_set, ParentSide& parent, std::string name, Ac
       number_(host_.RandomId().lo),
       name_(std::move(name)),
       id_(std::move(id)),
+      code_(parent.ChildCode()),
       origin_(kj::refcounted<OwnOrigin>(*this)),
       timers_(host_.timer(), *this),
       mailbox_(kj::refcounted<ObjectMailbox>(host_, name_, kj::addRef(*origin_),
                                              static_cast<ObjectMailbox::Owner&>(*this),
-                                             &parent.slice())) {}
+                                             &parent.slice(), code_)) {}
 
 ChildSet::Run::~Run() noexcept(false) { kj::downcast<OwnOrigin>(*origin_).Detach(); }
 
@@ -59,7 +60,8 @@ void ChildSet::Run::Open(const Make& make) {
   opened_ = true;
   kj::Own<ActorBase> object;
   auto failure = kj::runCatchingExceptions([&] {
-    object = make();
+    const UserCode::Scope scope(code_);
+    object = code_.Destroys(make());
     object->Attach(*this);
   });
   KJ_IF_MAYBE (e, failure) return child_set_->OnFailed(*this, *e);

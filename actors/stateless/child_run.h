@@ -40,6 +40,7 @@ class ChildSet::Run final : private StatelessContext,
   Host& host() override { return host_; }
   TurnSlice& slice() override { return parent_.slice(); }
   std::string ParentName() const override { return name_; }
+  UserCode ChildCode() const override { return code_; }
   Within CallsWithin() const override;
   void RunLater(kj::Function<void()> work) override { parent_.RunLater(kj::mv(work)); }
   kj::Promise<Payload> CallOut(CallHeader header, Payload params, absl::Time deadline) override;
@@ -59,6 +60,7 @@ class ChildSet::Run final : private StatelessContext,
   const uint64_t number_;  // Random, so that no other run has the same number.
   const std::string name_;
   const ActorId id_;
+  const UserCode code_;
   bool opened_ = false;
   bool activated_ = false;
   kj::Own<CallOrigin> origin_;

@@ -9,8 +9,13 @@
 namespace troupe {
 
 ObjectMailbox::ObjectMailbox(Host& host, std::string name, kj::Own<CallOrigin> origin, Owner& owner,
-                             TurnSlice* slice)
-    : host_(host), name_(std::move(name)), origin_(kj::mv(origin)), owner_(owner), slice_(slice) {}
+                             TurnSlice* slice, UserCode code)
+    : host_(host),
+      name_(std::move(name)),
+      origin_(kj::mv(origin)),
+      owner_(owner),
+      slice_(slice),
+      code_(std::move(code)) {}
 
 void ObjectMailbox::Open(kj::Own<ActorBase> object) {
   object_ = kj::mv(object);
@@ -31,7 +36,7 @@ void ObjectMailbox::Deliver(kj::Own<InboundCall> call) {
                                 ", or ", kObjectMailboxBytesMax, " bytes, can wait")));
   }
   waiting_bytes_ += bytes;
-  waiting_.push_back({kj::mv(call)});
+  waiting_.push_back({kj::mv(call), {}, UserCode::Current()});
   Proceed();
 }
 
@@ -48,6 +53,7 @@ void ObjectMailbox::RunFirst(Work work) {
 void ObjectMailbox::Proceed() {
   if (busy_ || object_.get() == nullptr || waiting_.empty()) return;
   busy_ = true;
+  const UserCode::Scope scope(code_);
   running_ = RunAll().AsPromise().eagerlyEvaluate([this](kj::Exception&& e) {
     host_.log().Error("an object's calls ended", {{"object", name_}, {"error", Words(e)}});
   });
@@ -80,15 +86,15 @@ Task<void> ObjectMailbox::RunAll() {
       continue;
     }
     open_ = kj::mv(item.call);
-    auto one = RunOne(*open_);
+    auto one = RunOne(*open_, code_ && item.caller ? item.caller : code_);
     co_await one;
   }
   busy_ = false;
 }
 
-Task<void> ObjectMailbox::RunOne(InboundCall& call) {
+Task<void> ObjectMailbox::RunOne(InboundCall& call, const UserCode& code) {
   auto context = kj::refcounted<MethodContext>(call.params(), kj::addRef(*origin_));
-  auto done = kj::evalNow([&] {
+  auto done = RunAs(code, [&] {
     const auto& header = call.header();
     return object_->server()
         .dispatchCall(header.interface_id, header.method_id, AnyCall(*context))

@@ -41,9 +41,10 @@ class ObjectMailbox final : public kj::Refcounted {
   // `host`, `owner`, and everything that `origin` refers to, must live until End() is called.
   // `name` is for error messages, such as "observer 7". If the object gets a ref to an actor as a
   // parameter, `origin` sends the calls that are made through this ref. On a worker, the object
-  // takes turns with the actors by `slice`. In a client program, `slice` is null.
+  // takes turns with the actors by `slice`. In a client program, `slice` is null. The object runs
+  // as `code`, but its calls run as the code that has made them, whose caller can give up.
   ObjectMailbox(Host& host, std::string name, kj::Own<CallOrigin> origin, Owner& owner,
-                TurnSlice* slice = nullptr);
+                TurnSlice* slice = nullptr, UserCode code = {});
 
   void Open(kj::Own<ActorBase> object);
   ActorBase& object() { return *object_; }
@@ -75,11 +76,12 @@ class ObjectMailbox final : public kj::Refcounted {
   struct Item {
     kj::Own<InboundCall> call;  // The call to run. Null if `work` must run instead.
     Work work = {};
+    UserCode caller = {};
   };
 
   void Proceed();
   Task<void> RunAll();
-  Task<void> RunOne(InboundCall& call);
+  Task<void> RunOne(InboundCall& call, const UserCode& code);
   void Finish(CallOutcome&& outcome);
 
   Host& host_;
@@ -87,6 +89,7 @@ class ObjectMailbox final : public kj::Refcounted {
   kj::Own<CallOrigin> origin_;
   Owner& owner_;
   TurnSlice* const slice_;
+  const UserCode code_;
   kj::Own<ActorBase> object_;  // Null before Open() and after Drop().
   std::deque<Item> waiting_;
   size_t waiting_bytes_ = 0;

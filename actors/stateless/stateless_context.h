@@ -32,7 +32,7 @@ class StatelessContext : public ActorContext {
     return host_.timer().afterDelay(ToKj(duration));
   }
   kj::Promise<void> RunElsewhere(kj::Function<void()> work) override {
-    return host_.Offload(kj::mv(work));
+    return host_.Offload(UserCode::Current().Carry(kj::mv(work)));
   }
   Task<WebAnswer> Fetch(WebRequest request) override {
     return host_.web().Send(std::move(request));

@@ -77,15 +77,23 @@ void FindCuts(const StatusReport& report, std::vector<Finding>& out) {
 void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
   std::vector<std::string> down, cut;
   for (const NodeRow& node : report.nodes) {
-    if (node.state == "fenced") (node.answer.trouble.empty() ? cut : down).push_back(node.name);
+    if (node.state != "fenced") continue;
+    if (!node.bug.empty()) {
+      out.push_back(
+          {Grade::kWarning,
+           absl::StrCat(node.bug, node.blocked ? ", which is set aside" : ", which is down"),
+           node.blocked ? "It comes back when that code ends, or else ends itself"
+                        : "Start it again; its log has the stack trace",
+           Since(report, node.name)});
+    }
+    if (!node.blocked) (node.answer.trouble.empty() ? cut : down).push_back(node.name);
   }
   if (!cut.empty()) {
-    out.push_back(
-        {Grade::kWarning,
-         absl::StrCat(JoinNames(cut), cut.size() == 1 ? " runs" : " run",
-                      ", but other nodes could not reach ", cut.size() == 1 ? "it" : "them",
-                      ", so the cluster has excluded ", cut.size() == 1 ? "it" : "them"),
-         "Look at the network between the nodes, and at their load", Since(report, cut.front())});
+    out.push_back({Grade::kWarning,
+                   absl::StrCat(JoinNames(cut), cut.size() == 1 ? " runs" : " run",
+                                ", but the cluster has excluded ", cut.size() == 1 ? "it" : "them"),
+                   "The cause is unknown here: see the logs of the nodes",
+                   Since(report, cut.front())});
   }
   if (report.stands_still) {
     down.insert(down.end(), report.gone.begin(), report.gone.end());
@@ -101,9 +109,8 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
          Since(report, down.front())});
     return;
   }
-  const char* const kAwait =
-      "If this lasts, look at the log of the node: perhaps a method blocks it, or the network is "
-      "cut";
+  // The table of `troupe status` has the reason why each node has not answered.
+  const char* const kAwait = "If this lasts, look at the log of the node";
   if (!report.unled.empty()) {
     out.push_back({Grade::kBad,
                    absl::StrCat(JoinNames(report.gone), Do(report.gone), " not answer. Calls to ",
@@ -165,7 +172,7 @@ void FindShards(const StatusReport& report, std::vector<Finding>& out) {
     out.push_back(
         {Grade::kBad,
          absl::StrCat("Calls to ", Count(report.stalled.size(), "shard"), " wait", reported),
-         reported.empty() ? "Look at the network between the nodes, and at their load" : ""});
+         reported.empty() ? "The cause is unknown here: see the logs of the nodes" : ""});
   }
   if (report.under_replicated > 0) {
     out.push_back({Grade::kWarning, absl::StrCat(Count(report.under_replicated, "shard"),
@@ -178,7 +185,7 @@ void FindActors(const StatusReport& report, std::vector<Finding>& out) {
     out.push_back(
         {Grade::kWarning,
          absl::StrCat(Count(report.suspended, "actor"), report.suspended == 1 ? " is" : " are",
-                      " suspended after repeated failures"),
+                      " suspended after crashes or repeated failures"),
          "Correct their errors, then run `troupe resume TYPE/KEY`"});
   }
   const LongTurn* longest = nullptr;

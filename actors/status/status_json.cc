@@ -133,6 +133,7 @@ Json JsonOf(const StatusReport& report) {
                        {"types", JsonOfRows(report.types)},
                        {"actors", actors},
                        {"suspended", report.suspended},
+                       {"bugs", report.bugs},
                        {"config", config},
                        {"shards", JsonOfShards(report)},
                        {"moves", JsonOfRows(report.moves)},

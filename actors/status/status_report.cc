@@ -4,6 +4,7 @@
 #include <set>
 
 #include "troupe/actors/call.capnp.h"
+#include "troupe/actors/names/actor_name.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/rpc/status.h"
 
@@ -11,6 +12,7 @@ namespace troupe {
 namespace {
 
 constexpr const char* kNotAsked = "not asked";
+constexpr size_t kBugsShown = 5;
 
 const char* Lower(NodeState state) {
   switch (state) {
@@ -27,7 +29,7 @@ const char* Lower(NodeState state) {
 }
 
 int Badness(const std::string& seen) {
-  if (seen == "dead") return 3;
+  if (seen == "dead" || seen == "starting") return 3;
   if (seen == "suspect") return 2;
   return seen == "alive" ? 1 : 0;
 }
@@ -75,6 +77,11 @@ NodeRow MakeRow(const NodeEntry& node, const ClusterState& map,
     row.learners += Contains(shard.learners, node.boot);
   }
   row.types = NamesOf(node.types, map);
+  for (const Bug& bug : map.bugs) {
+    if (bug.boot != node.boot || (bug.forgiven && !bug.is_crash())) continue;
+    row.bug = Describe(bug, map);
+    row.blocked = !bug.is_crash();
+  }
   row.answer.trouble = kNotAsked;
   for (const auto& answer : answers) {
     if (answer.node == node.name) row.answer = answer;
@@ -113,8 +120,9 @@ void FindGone(const ClusterState& map, StatusReport& report) {
     // A node that answers this program is alive, whatever other nodes say.
     if (row.answer.trouble.empty() || (row.seen != "dead" && !silent)) continue;
     // Count this node even if the cluster has excluded it, because an excluded node stays a voter
-    // until another node replaces it.
-    voters_gone += std::count(report.voters.begin(), report.voters.end(), row.name);
+    // until another node replaces it. A node that other nodes hear still votes, even if it is too
+    // busy to answer here, or this program cannot reach it.
+    if (row.seen != "alive") voters_gone += std::ranges::count(report.voters, row.name);
     if (!counts) continue;
     report.gone.push_back(row.name);
     Insert(boots, row.boot);
@@ -229,6 +237,10 @@ StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAns
   std::set<std::string> hosted;
   for (const auto& node : report.nodes) hosted.insert(node.types.begin(), node.types.end());
   report.hosted.assign(hosted.begin(), hosted.end());
+  for (const Bug& bug : map.bugs) {
+    if (!bug.forgiven) report.bugs.push_back(Describe(bug, map));
+    if (report.bugs.size() > kBugsShown) report.bugs.erase(report.bugs.begin());
+  }
   CountShards(map, report);
   FindMoves(map, report);
   FindGone(map, report);

@@ -61,7 +61,8 @@ struct NodeRow {
   std::string name;
   Boot boot = 0;
   std::string state;  // According to the map: up, draining or fenced.
-  std::string seen;   // The worst state that any node reports for this node: alive, suspect, dead.
+  std::string seen;   // The worst state that any node reports for this node: alive, suspect, dead;
+  // or starting, if a new process has not registered yet.
   std::string address;
   std::string zone;
   uint64_t primaries = 0;
@@ -69,6 +70,9 @@ struct NodeRow {
   uint64_t learners = 0;
   std::vector<std::string> types;  // The types that the node hosts, sorted.
   NodeAnswer answer;
+  // The bug of an actor that has crashed the node's process or blocks it. Empty if none is known.
+  std::string bug = {};
+  bool blocked = false;  // That bug is no crash.
 };
 
 // How many shards are moving to one node, and why.
@@ -123,6 +127,7 @@ struct StatusReport {
   // True if so many voters are in `gone` that the cluster cannot change its map.
   bool stands_still = false;
   uint64_t suspended = 0;         // Suspended actors on all nodes that answered.
+  std::vector<std::string> bugs;  // The last crashes and endless loops of actors, the oldest first.
   std::vector<PastEvent> events;  // From the node that remembers the oldest event.
 
   // Returns true if each shard has a primary that answers, each shard has as many copies as are

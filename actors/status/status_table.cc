@@ -249,6 +249,8 @@ std::string ToTable(const StatusReport& report, Paint paint) {
     absl::StrAppend(&out, Painted("notice", kRed, paint), " of ", node.name, ": ",
                     node.answer.notice, "\n");
   }
+  for (const auto& bug : report.bugs)
+    absl::StrAppend(&out, Painted("bug", kRed, paint), ": ", bug, "\n");
   if (report.suspended > 0) absl::StrAppend(&out, SuspendedLines(report, paint));
   for (const auto& node : report.nodes) {
     if (node.answer.trouble.empty()) continue;

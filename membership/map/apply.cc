@@ -71,6 +71,7 @@ absl::StatusOr<Applied> Apply(const ClusterState& state, const Command& command,
   if (*outcome == apply::Outcome::kAlreadySo) return applied;
   UpdateShards(state, applied.state, change.no_wait(), mutations);
   RaiseMinIsr(applied.state);
+  apply::NoteRepairs(applied.state);
   applied.state.version = state.version + 1;
   applied.changed = true;
   return applied;

@@ -46,6 +46,7 @@ class Change {
   Result operator()(const SetPendingVoters& c);
   Result operator()(const AdoptPendingVoters& c);
   Result operator()(const SetConfig& c);
+  Result operator()(const Forgive& c);
 
   Boot no_wait() const { return no_wait_; }
 
@@ -57,6 +58,8 @@ class Change {
   absl::StatusOr<ShardEntry*> FindActive(ShardId id, Epoch epoch);
   absl::StatusOr<ShardEntry*> FindShard(ShardId id);
   absl::Status CheckLosesNothing(const NodeEntry& node) const;
+  absl::Status CheckOthersTakeOver(const Fence& c) const;
+  Result FenceForBug(const Fence& c);
   void ForgetOldestLeft();
   void RenameDurable(CopyId old, CopyId next);
   void TakePlaces(CopyId old, CopyId next);
@@ -66,5 +69,8 @@ class Change {
   const MembershipMutations& mutations_;
   Boot no_wait_ = 0;
 };
+
+// Sets Bug::repaired if the cluster has all its copies and voters.
+void NoteRepairs(ClusterState& state);
 
 }  // namespace troupe::apply

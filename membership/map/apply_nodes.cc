@@ -156,6 +156,7 @@ void Change::TakePlaces(CopyId old, CopyId next) {
 }
 
 Result Change::operator()(const Fence& c) {
+  if (c.bug) return FenceForBug(c);
   absl::StatusOr<NodeEntry*> found = FindCurrent(c.node, c.boot);
   if (!found.ok()) return found.status();
   NodeEntry& node = **found;

@@ -57,6 +57,7 @@ void Write(const ClusterState& state, wire::ClusterState::Builder out) {
   for (unsigned i = 0; i < state.shards.size(); ++i) codec::WriteShard(state.shards[i], shards[i]);
   codec::WriteTypes(state.types, out.initTypes(state.types.size()));
   codec::WriteRoles(state.roles, out.initRoles(state.roles.size()));
+  codec::WriteBugs(state.bugs, out.initBugs(state.bugs.size()));
 }
 
 absl::StatusOr<ClusterState> Read(wire::ClusterState::Reader in) {
@@ -72,6 +73,7 @@ absl::StatusOr<ClusterState> Read(wire::ClusterState::Reader in) {
   for (auto shard : shards) TROUPE_TAKE(state.shards.emplace_back(), codec::ReadShard(shard));
   TROUPE_TAKE(state.types, codec::ReadTypes(in.getTypes()));
   TROUPE_TAKE(state.roles, codec::ReadRoles(in.getRoles()));
+  TROUPE_TAKE(state.bugs, codec::ReadBugs(in.getBugs()));
   if (state.roles.empty()) state.roles = codec::RolesOfBefore(in.getConfig(), shards.size());
   if (absl::Status s = Validate(state); !s.ok()) return s;
   return state;
@@ -133,6 +135,7 @@ Bytes Diff(const ClusterState& from, const ClusterState& to) {
   }
   if (to.types != from.types) codec::WriteTypes(to.types, out.initTypes(to.types.size()));
   if (to.roles != from.roles) codec::WriteRoles(to.roles, out.initRoles(to.roles.size()));
+  if (to.bugs != from.bugs) codec::WriteBugs(to.bugs, out.initBugs(to.bugs.size()));
   return ToBytes(message);
 }
 
@@ -194,6 +197,7 @@ absl::StatusOr<ClusterState> ReadDiff(const ClusterState& base,
     TROUPE_TAKE(state.shards[change.getId()], codec::ReadShard(change.getShard()));
   }
   if (in.hasTypes()) TROUPE_TAKE(state.types, codec::ReadTypes(in.getTypes()));
+  if (in.hasBugs()) TROUPE_TAKE(state.bugs, codec::ReadBugs(in.getBugs()));
   if (in.hasRoles()) TROUPE_TAKE(state.roles, codec::ReadRoles(in.getRoles()));
   if (absl::Status s = Validate(state); !s.ok()) return s;
   return state;

@@ -116,7 +116,10 @@ struct Describer {
   std::string operator()(const Fence& c) const {
     const char* grounds = c.grounds == Fence::Grounds::kProofOfDeath ? "proof" : "evidence";
     return absl::StrCat("Fence ", c.node, " boot ", c.boot, " generation ", c.generation, " by ",
-                        grounds);
+                        grounds, c.bug ? absl::StrCat(" for a bug in ", c.bug->place) : "");
+  }
+  std::string operator()(const Forgive& c) const {
+    return absl::StrCat("Forgive bug ", c.number, " of boot ", c.boot);
   }
   std::string operator()(const Unfence& c) const {
     return absl::StrCat("Unfence ", c.node, " boot ", c.boot, " generation ", c.generation);

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -16,6 +17,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "troupe/membership/map/bug.h"
 #include "troupe/membership/map/membership_mutations.h"
 #include "troupe/runtime/ids.h"
 
@@ -122,6 +124,7 @@ struct ClusterState {
   std::vector<HostedType> types;  // Every type that a node hosts or once hosted, sorted by id.
 
   std::vector<RoleEntry> roles;  // Shard sets in the order of their shards. None is ever removed.
+  std::vector<Bug> bugs;         // The oldest first.
 
   const HostedType* FindType(uint64_t id) const;
   // Return the index of a shard set in `roles`. RoleOf() finds the set of an existing shard.
@@ -166,7 +169,11 @@ struct Fence {
   std::string node;
   Boot boot = 0;
   uint64_t generation = 0;
-  enum class Grounds : uint8_t { kEvidence, kProofOfDeath } grounds = Grounds::kEvidence;
+  // With kStuck, the node itself says that a worker will stay blocked (P8.3).
+  enum class Grounds : uint8_t { kEvidence, kProofOfDeath, kStuck } grounds = Grounds::kEvidence;
+  // The actor's code that has crashed the process or blocks a worker. A crash is recorded even if
+  // the process is fenced or replaced already.
+  std::optional<Bug> bug = std::nullopt;
   friend bool operator==(const Fence&, const Fence&) = default;
 };
 struct Unfence {
@@ -246,9 +253,17 @@ struct SetConfig {
   friend bool operator==(const SetConfig&, const SetConfig&) = default;
 };
 
-using Command =
-    std::variant<Register, Fence, Unfence, AlterIsr, AddLearner, RemoveLearner, MovePrimary, Drain,
-                 Leave, Recover, DeclareLost, SetPendingVoters, AdoptPendingVoters, SetConfig>;
+// Sets Bug::forgiven.
+struct Forgive {
+  Boot boot = 0;
+  uint32_t number = 0;
+
+  friend bool operator==(const Forgive&, const Forgive&) = default;
+};
+
+using Command = std::variant<Register, Fence, Unfence, AlterIsr, AddLearner, RemoveLearner,
+                             MovePrimary, Drain, Leave, Recover, DeclareLost, SetPendingVoters,
+                             AdoptPendingVoters, SetConfig, Forgive>;
 
 // The result of a command that is not refused. If `changed` is true, `state` is the new map, one
 // version higher. Otherwise the old map already showed the command's effect, and `state` is the old

@@ -1,4 +1,5 @@
 #include "troupe/membership/map/codec_parts.h"
+#include "troupe/runtime/crash_note.h"
 
 namespace troupe::codec {
 
@@ -163,6 +164,54 @@ void WriteRoles(const std::vector<RoleEntry>& roles, capnp::List<wire::Role>::Bu
     out[i].setMinIsr(roles[i].min_isr);
     out[i].setDurable(roles[i].durable);
   }
+}
+
+absl::StatusOr<Bug> ReadBug(wire::Bug::Reader in) {
+  Bug bug;
+  TROUPE_TAKE(bug.node, ReadText(in.getNode()));
+  TROUPE_TAKE(bug.cause, ReadText(in.getCause()));
+  TROUPE_TAKE(bug.place, ReadText(in.getPlace()));
+  const auto key = in.getKey().asChars();
+  if (key.size() > sizeof CrashNote::key)
+    return TooMany("bytes", key.size(), sizeof CrashNote::key);
+  bug.key.assign(key.begin(), key.end());
+  bug.boot = in.getBoot();
+  bug.number = in.getNumber();
+  bug.build = in.getBuild();
+  bug.type = in.getType();
+  bug.call = in.getCall();
+  bug.caller = static_cast<Caller>(std::min(in.getCaller(), wire::Bug::Caller::ANONYMOUS));
+  bug.version = in.getVersion();
+  bug.repaired = in.getRepaired();
+  bug.forgiven = in.getForgiven();
+  return bug;
+}
+
+void WriteBug(const Bug& bug, wire::Bug::Builder out) {
+  out.setNode(AsText(bug.node));
+  out.setCause(AsText(bug.cause));
+  out.setPlace(AsText(bug.place));
+  out.setKey(AsText(bug.key).asBytes());
+  out.setBoot(bug.boot);
+  out.setNumber(bug.number);
+  out.setBuild(bug.build);
+  out.setType(bug.type);
+  out.setCall(bug.call);
+  out.setCaller(static_cast<wire::Bug::Caller>(bug.caller));
+  out.setVersion(bug.version);
+  out.setRepaired(bug.repaired);
+  out.setForgiven(bug.forgiven);
+}
+
+absl::StatusOr<std::vector<Bug>> ReadBugs(capnp::List<wire::Bug>::Reader in) {
+  if (in.size() > kBugsMax) return TooMany("bugs", in.size(), kBugsMax);
+  std::vector<Bug> bugs;
+  for (auto bug : in) TROUPE_TAKE(bugs.emplace_back(), ReadBug(bug));
+  return bugs;
+}
+
+void WriteBugs(const std::vector<Bug>& bugs, capnp::List<wire::Bug>::Builder out) {
+  for (unsigned i = 0; i < bugs.size(); ++i) WriteBug(bugs[i], out[i]);
 }
 
 ClusterConfig ReadConfig(wire::ClusterConfig::Reader in) {

@@ -64,6 +64,10 @@ void WriteShard(const ShardEntry& shard, wire::Shard::Builder out);
 std::vector<RoleEntry> RolesOfBefore(wire::ClusterConfig::Reader in, size_t shards);
 absl::StatusOr<std::vector<RoleEntry>> ReadRoles(capnp::List<wire::Role>::Reader in);
 void WriteRoles(const std::vector<RoleEntry>& roles, capnp::List<wire::Role>::Builder out);
+absl::StatusOr<Bug> ReadBug(wire::Bug::Reader in);
+void WriteBug(const Bug& bug, wire::Bug::Builder out);
+absl::StatusOr<std::vector<Bug>> ReadBugs(capnp::List<wire::Bug>::Reader in);
+void WriteBugs(const std::vector<Bug>& bugs, capnp::List<wire::Bug>::Builder out);
 ClusterConfig ReadConfig(wire::ClusterConfig::Reader in);
 void WriteConfig(const ClusterState& state, wire::ClusterConfig::Builder out);
 

@@ -55,6 +55,13 @@ struct Writer {
     auto o = out.initFence();
     WriteRef(c, o.initRef());
     o.setProofOfDeath(c.grounds == Fence::Grounds::kProofOfDeath);
+    o.setStuck(c.grounds == Fence::Grounds::kStuck);
+    if (c.bug) codec::WriteBug(*c.bug, o.initBug());
+  }
+  void operator()(const Forgive& c) {
+    auto o = out.initForgive();
+    o.setBoot(c.boot);
+    o.setNumber(c.number);
   }
   void operator()(const Unfence& c) { WriteRef(c, out.initUnfence()); }
   void operator()(const AlterIsr& c) {
@@ -120,6 +127,8 @@ absl::StatusOr<Command> ReadRegister(wire::Command::Register::Reader in) {
 absl::StatusOr<Command> ReadFence(wire::Command::Fence::Reader in) {
   Fence c;
   c.grounds = in.getProofOfDeath() ? Fence::Grounds::kProofOfDeath : Fence::Grounds::kEvidence;
+  if (in.getStuck()) c.grounds = Fence::Grounds::kStuck;
+  if (in.hasBug()) TROUPE_TAKE(c.bug, codec::ReadBug(in.getBug()));
   return ReadRef(in.getRef(), c);
 }
 
@@ -159,6 +168,8 @@ absl::StatusOr<Command> Read(wire::Command::Reader in) {
       return ReadRegister(in.getRegisterDurable());
     case W::FENCE:
       return ReadFence(in.getFence());
+    case W::FORGIVE:
+      return Forgive{in.getForgive().getBoot(), in.getForgive().getNumber()};
     case W::UNFENCE:
       return ReadRef<Unfence>(in.getUnfence());
     case W::ALTER_ISR:

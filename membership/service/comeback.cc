@@ -1,5 +1,6 @@
 #include "troupe/membership/service/comeback.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "troupe/membership/control.capnp.h"
@@ -76,7 +77,10 @@ bool Comeback::IsMissed() const {
 void Comeback::Tick() {
   if (Fenced() == nullptr) return;
   alarm_.Set(self_.Now() + kComebackTick);
-  if (!asking_ && (self_.Now() >= held_until_ || IsMissed())) Probe();
+  const bool blocked = std::ranges::any_of(maps_.map()->bugs, [this](const Bug& bug) {
+    return bug.boot == self_.boot && !bug.forgiven;
+  });
+  if (!asking_ && ((self_.Now() >= held_until_ && !blocked) || IsMissed())) Probe();
 }
 
 void Comeback::Probe() {

@@ -63,6 +63,14 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
   wake_ = std::min(wake_, std::max(now, subject.first + options_.gather));
 }
 
+void EvidenceBoard::AddCrash(absl::Time now, const ClusterState& map, const Bug& bug) {
+  if (FindLiving(map, bug.node, bug.boot) == nullptr) return;
+  Subject& subject = subjects_[bug.node];  // OnMap() has dropped the reports about earlier boots.
+  subject.boot = bug.boot;
+  subject.crash = bug;
+  wake_ = std::min(wake_, now + options_.gather);
+}
+
 // Returns true if at least two other nodes have lost their links to the node. One is enough if
 // there is only one other node. Nodes on the same computer count as one, unless all nodes are on
 // that computer.
@@ -124,7 +132,7 @@ EvidenceBoard::Verdict EvidenceBoard::Judge(absl::Time now, const ClusterState& 
   const Subject& subject = at->second;
   if (FindLiving(map, node, subject.boot) == nullptr) return Verdict::kNothing;
   if (subject.exited) return Verdict::kProven;
-  if (subject.dead) return Verdict::kShown;
+  if (subject.dead || subject.crash) return Verdict::kShown;
   if (now >= subject.stranded + GraceOfStranded() && !MostAreStranded(map)) return Verdict::kShown;
   const absl::Time sign = last_sign(node);
   bool refused = std::any_of(subject.refused.begin(), subject.refused.end(), [&](const auto& seen) {
@@ -199,7 +207,8 @@ std::vector<Command> EvidenceBoard::TakeCut(absl::Time now, const ClusterState& 
     }
     cut.push_back(Fence{
         name, subject.boot, map.FindNode(name)->generation,
-        grounds == Grounds::kProof ? Fence::Grounds::kProofOfDeath : Fence::Grounds::kEvidence});
+        grounds == Grounds::kProof ? Fence::Grounds::kProofOfDeath : Fence::Grounds::kEvidence,
+        subject.crash});
   }
   if (!cut.empty()) wake_ = std::min(wake_, now + options_.again);
   return cut;
@@ -207,7 +216,7 @@ std::vector<Command> EvidenceBoard::TakeCut(absl::Time now, const ClusterState& 
 
 void EvidenceBoard::Refute(const std::string& node) {
   auto at = subjects_.find(node);
-  if (at == subjects_.end() || at->second.exited) return;
+  if (at == subjects_.end() || at->second.exited || at->second.crash) return;
   if (at->second.stranded == absl::InfiniteFuture()) {
     subjects_.erase(at);
     return;

@@ -80,6 +80,10 @@ class EvidenceBoard {
   Verdict Judge(absl::Time now, const ClusterState& map, const std::string& node,
                 const LastSign& last_sign) const;
 
+  // Adds the note of a crashed process. It is enough to fence the process, but no proof of death,
+  // because the process still runs its handler.
+  void AddCrash(absl::Time now, const ClusterState& map, const Bug& bug);
+
   // Returns the Fence commands to propose now. Returns none while reports are being gathered, or
   // while the fencing of a node waits for other suspected nodes. A Fence with proof of death does
   // not wait for other nodes. If the map does not show a Fence after a while, returns the same
@@ -117,6 +121,7 @@ class EvidenceBoard {
     absl::Time shown = absl::InfiniteFuture();
     // The time since which the node has been reporting that no majority of the voters answers it.
     absl::Time stranded = absl::InfiniteFuture();
+    std::optional<Bug> crash;
     bool exited = false;
     bool dead = false;
     bool suspected = false;

@@ -295,6 +295,12 @@ void EvidenceShell::OnReport(const Introduction& peer, Frame& frame) {
   owner_.OnVerdict();
 }
 
+void EvidenceShell::OnCrash(const Bug& bug) {
+  board_.AddCrash(self_.Now(), *maps_.map(), bug);
+  alarm_.SetNoLaterThan(board_.wake());
+  owner_.OnVerdict();
+}
+
 bool EvidenceShell::IsGone(const std::string& node) const {
   if (maps_.map() == nullptr || node == self_.name()) return false;
   return board_.Judge(self_.Now(), *maps_.map(), node, Signs()) != EvidenceBoard::Verdict::kNothing;

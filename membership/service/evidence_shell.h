@@ -57,6 +57,7 @@ class EvidenceShell {
 
   // ---- Reports from other nodes.
   void OnReport(const Introduction& peer, Frame& frame);
+  void OnCrash(const Bug& bug);
 
   void OnNewMap();
   void OnNewOrder() { alarm_.SetNoLaterThan(board_.wake()); }

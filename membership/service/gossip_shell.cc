@@ -62,6 +62,10 @@ absl::Status GossipShell::Start(const std::string& bind, std::string metadata) {
 kj::Promise<void> GossipShell::Receive() {
   return socket_->Receive().then([this](DatagramEvent&& event) {
     const Datagram& datagram = event.datagram;
+    if (const auto note = CrashNote::Parse(datagram.bytes)) {
+      owner_.OnCrashNote(*note);
+      return Receive();
+    }
     Tell([&](Swim& swim, absl::Time now, SwimActions& actions) {
       if (event.kind == DatagramEvent::Kind::kRefused) {
         swim.OnDatagramRefused(now, datagram.from, actions);

@@ -36,6 +36,8 @@ class GossipShell {
   class Owner {
    public:
     virtual void OnNotice(const SwimNotice& notice) = 0;
+    // Crashing processes send their notes to the gossip socket. Anybody may have sent `note`.
+    virtual void OnCrashNote(const CrashNote& note) = 0;
     // Called when a node, usually a seed, has answered an exchange of member lists. `address` is
     // where this node has dialed it, and `node` is its name.
     virtual void OnSeedAnswer(const std::string& address, const std::string& node) = 0;

@@ -69,4 +69,13 @@ void LinkKeeper::OnProbe(LinkNumber from, const Introduction& peer, Frame& frame
   links_.Answer(from, control::KIND_LINK_PROBE_ANSWER, message);
 }
 
+void LinkKeeper::OnSilent(const std::string& node) {
+  // If one end is fenced, the map already says what is wrong.
+  for (const std::string& end : {node, self_.name()}) {
+    const NodeEntry* entry = maps_.map() == nullptr ? nullptr : maps_.map()->FindNode(end);
+    if (entry != nullptr && entry->state == NodeState::kFenced) return;
+  }
+  silent_.Add(self_.Now(), node);
+}
+
 }  // namespace troupe

@@ -33,7 +33,7 @@ class LinkKeeper {
 
   // Call this when a control link or a data link to `node` was closed, because nothing arrived on
   // it any more.
-  void OnSilent(const std::string& node) { silent_.Add(self_.Now(), node); }
+  void OnSilent(const std::string& node);
   // Names the nodes whose links have stopped working in the last minute. Empty if there are none.
   std::string Trouble() const { return silent_.Tell(self_.Now()); }
 

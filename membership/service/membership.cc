@@ -48,6 +48,8 @@ kj::Promise<void> Membership::Submit(Command command, absl::Duration limit) {
       });
 }
 
+kj::Promise<void> Membership::ReportLastCrash() { return impl_->crashes.ReportLastCrash(); }
+
 kj::Promise<SharedMap> Membership::Confirm() { return impl_->confirms.Confirm(); }
 
 void Membership::OnEvidence(const std::string& node, Boot boot, Evidence evidence) {

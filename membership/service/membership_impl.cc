@@ -48,6 +48,7 @@ Membership::Impl::Impl(Machine& machine, MembershipOptions options, Membership::
       shell(self, links, maps, static_cast<RegisterShell::Owner&>(*this)),
       spread(self, links, maps, static_cast<MapSpread::Owner&>(*this)),
       evidence(self, links, gossip, maps, shell, static_cast<EvidenceShell::Owner&>(*this)),
+      crashes(self, maps, shell, evidence),
       guard(self, links, maps, evidence),
       stranded(self, gossip, maps, shell, evidence),
       desk(self, links, gossip, maps, shell, static_cast<OperatorDesk::Owner&>(*this)),
@@ -58,7 +59,7 @@ Membership::Impl::Impl(Machine& machine, MembershipOptions options, Membership::
       link_keeper(self, links, gossip, maps, shell),
       strangers(self),
       every_second_(self.host, [this] { EverySecond(); }) {
-  self.nonce = self.host.RandomId();
+  self.nonce = crashes.nonce();
 }
 
 // ---- Start
@@ -158,6 +159,7 @@ void Membership::Impl::Taken(const SharedMap& before) {
   shell.OnNewMap();
   coordination.OnNewMap();
   joiner.OnNewMap();
+  crashes.OnNewMap();
   announcer.TellMap(map);
 }
 

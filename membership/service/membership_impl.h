@@ -16,6 +16,7 @@
 #include "troupe/membership/service/confirm_rounds.h"
 #include "troupe/membership/service/control_links.h"
 #include "troupe/membership/service/coordination.h"
+#include "troupe/membership/service/crash_reports.h"
 #include "troupe/membership/service/evidence_shell.h"
 #include "troupe/membership/service/gossip_shell.h"
 #include "troupe/membership/service/joiner.h"
@@ -59,6 +60,7 @@ struct Membership::Impl final : private ControlLinks::Watcher,
   RegisterShell shell;
   MapSpread spread;
   EvidenceShell evidence;
+  CrashReports crashes;
   RegisterGuard guard;
   Stranded stranded;
   OperatorDesk desk;
@@ -93,6 +95,7 @@ struct Membership::Impl final : private ControlLinks::Watcher,
   void OnDialFailed(const std::string& node, const LinkLoss& loss) override;
   // Overrides of GossipShell::Owner.
   void OnNotice(const SwimNotice& notice) override;
+  void OnCrashNote(const CrashNote& note) override { crashes.OnNote(note); }
   void OnSeedAnswer(const std::string& address, const std::string& node) override {
     joiner.OnSeedAnswer(address, node);
   }

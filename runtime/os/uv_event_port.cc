@@ -160,6 +160,7 @@ void UvEventPort::PollFor(kj::Duration duration) {
 }
 
 bool UvEventPort::wait() {
+  pauses_.store(pauses() + 1, std::memory_order_relaxed);
   if (timer_.now() < poll_until_) {
     ::sched_yield();  // The thread that this one waits for may need the same core.
     return Turn(Sleep::kForbidden);

@@ -10,6 +10,8 @@
 // Otherwise a busy loop never looks at its sockets.
 #pragma once
 
+#include <atomic>
+#include <cstdint>
 #include "kj/async.h"
 #include "kj/function.h"
 #include "kj/memory.h"
@@ -45,6 +47,9 @@ class UvEventPort final : public kj::EventPort {
   // For the next `duration`, wait() polls the sockets instead of sleeping.
   void PollFor(kj::Duration duration);
 
+  // How often the loop has run out of events. Thread-safe.
+  uint64_t pauses() const { return pauses_.load(std::memory_order_relaxed); }
+
   bool wait() override;
   bool poll() override;
   void wake() const override;
@@ -70,6 +75,7 @@ class UvEventPort final : public kj::EventPort {
   kj::TimerImpl timer_;
   ExactTimer exact_timer_{timer_};
   bool uses_exact_timer_ = false;
+  std::atomic<uint64_t> pauses_ = 0;
   kj::TimePoint poll_until_ = kj::origin<kj::TimePoint>();
   Handles* handles_;  // Deleted by the destructor, or leaked if work on the thread pool still runs.
 };

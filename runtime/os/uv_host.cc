@@ -11,6 +11,7 @@
 #include "kj/debug.h"
 #include "troupe/runtime/os/posix.h"
 #include "troupe/runtime/os/uv_host.h"
+#include "troupe/runtime/signal_stack.h"
 
 namespace troupe {
 
@@ -44,6 +45,7 @@ UvHost::UvHost(LogSink& sink, std::string node, WorkPool& pool,
       inbox_(kInboxBound) {}
 
 void UvHost::Enter() {
+  ReserveSignalStack();
   loop_ = std::make_unique<Loop>(inbox_, certificates_);
   schedstat_ = OwnFd(::open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC));
 }
@@ -53,11 +55,8 @@ void UvHost::Leave() {
   loop_ = nullptr;
 }
 
-// The event loop's timer tells when the loop last looked at its sockets. That time is from
-// CLOCK_MONOTONIC, too, so it can be subtracted from `now`.
-absl::Duration UvHost::SinceLook() const {
-  const auto look = loop_->port.timer().now() - kj::origin<kj::TimePoint>();
-  return absl::Nanoseconds(NanosOf(CLOCK_MONOTONIC_COARSE) - look / kj::NANOSECONDS);
+LoopSample UvHost::Sample() const {
+  return {loop_->port.pauses(), loop_->running.Peek(), thread_time().waited};
 }
 
 // The schedstat file has three numbers: how many nanoseconds the thread ran, how many nanoseconds

@@ -49,7 +49,7 @@ class UvHost final : public Host {
   Id128 RandomId() override;
   bool Post(kj::Function<void()> work) override { return inbox_.Post(kj::mv(work)); }
   bool PostControl(kj::Function<void()> work) override { return inbox_.PostControl(kj::mv(work)); }
-  absl::Duration SinceLook() const override;
+  LoopSample Sample() const override;
   ThreadTime thread_time() const override;
   kj::Promise<void> Offload(kj::Function<void()> work) override {
     return pool_.Run(*this, kj::mv(work));
@@ -61,6 +61,7 @@ class UvHost final : public Host {
         : port(inbox), loop(port), scope(loop), network(port, certificates) {
       scope.setBusyPollInterval(kBusyPollInterval);
     }
+    const UserCode::Slot& running = UserCode::Slot::OfThisThread();
     UvEventPort port;
     kj::EventLoop loop;
     kj::WaitScope scope;

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
+#include "troupe/runtime/os/crash_handler.h"
 #include "troupe/runtime/os/disk_blob_files.h"
 #include "troupe/runtime/os/process_watch.h"
 #include "troupe/runtime/os/signals.h"
@@ -50,6 +51,11 @@ absl::StatusOr<kj::Own<UvMachine>> UvMachine::Create(UvMachineOptions options) {
     machine->close_records_ = std::move(opened->close_records);
     machine->disk_path_ = std::move(opened->path);
   }
+  if (machine->options_.reports_crashes) {
+    const std::string& disk = machine->disk_path_;
+    machine->last_crash_ =
+        InstallCrashHandler(machine->options_.node, disk.empty() ? "" : disk + "/crash-note");
+  }
   return machine;
 }
 
@@ -82,6 +88,14 @@ MachineFigures UvMachine::figures() const {
   }
   if (const auto certificates = certificates_->Get()) out.certificates_end = EndOf(*certificates);
   return out;
+}
+
+void UvMachine::PrepareCrashNote(const CrashNote& note, const std::vector<std::string>& addresses) {
+  if (options_.reports_crashes) SetCrashNote(note, addresses);
+}
+
+void UvMachine::ForgetLastCrash() {
+  if (std::exchange(last_crash_, std::nullopt)) EraseCrashNoteFile();
 }
 
 Host& UvMachine::control() { return *control_; }

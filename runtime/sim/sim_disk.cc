@@ -100,6 +100,7 @@ void SimDisk::Clear(SimDiskFault fault) {
 }
 
 void SimDisk::Erase() {
+  crash_note.reset();
   records_.clear();
   record_store_->Erase();
 }

@@ -19,6 +19,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "kj/memory.h"
+#include "troupe/runtime/crash_note.h"
 #include "troupe/runtime/data_directory.h"
 #include "troupe/runtime/random.h"
 
@@ -76,6 +77,7 @@ class SimDisk {
   // released.
   void Crash(internal::SimProcess& process);
 
+  std::optional<CrashNote> crash_note;  // See Machine::last_crash().
   absl::Duration write_min = absl::Microseconds(100);
   absl::Duration write_max = absl::Milliseconds(5);
 

@@ -83,11 +83,13 @@ void SimHost::Enqueue(kj::Function<void()> work, size_t counts) {
 }
 
 SimMachine::SimMachine(SimProcess& process, SimFabric& fabric, SimExits& exits, LogSink& log,
-                       kj::Own<DataDirectory> directory, kj::Own<RecordStore> records)
+                       SimDisk& disk, kj::Own<DataDirectory> directory,
+                       kj::Own<RecordStore> records)
     : process_(process),
       fabric_(fabric),
       exits_(exits),
       log_(log),
+      disk_(disk),
       control_own_(MakeHost("control")),
       control_(*control_own_),
       directory_(kj::mv(directory)),
@@ -134,6 +136,20 @@ void SimMachine::StopWorkers() {
 kj::Own<ThreadHandle> SimMachine::StartThread(ThreadOptions options, ThreadBody body) {
   threads_.push_back(MakeHost(absl::StrCat(options.name, " ", threads_.size())));
   return StartFiber(*threads_.back(), kj::mv(body));
+}
+
+void SimMachine::LeaveCrashNote(const UserCode& code, std::string_view cause) {
+  control_.log().Error("an actor has crashed this node",
+                       {{"cause", cause},
+                        {"actor", absl::StrCat(code.owner().type_name, "/", code.owner().key)},
+                        {"in", code.occasion().place}});
+  if (!crash_note_) return;
+  crash_note_->Blame(code, cause);
+  if (directory_.get() != nullptr) disk_.crash_note = crash_note_;
+  auto socket = control_.network().Bind(absl::StrCat(process_.computer().ip, ":0")).value();
+  for (int copy = 0; copy < CrashNote::kCopies; ++copy) {
+    for (const std::string& address : crash_addresses_) socket->Send(address, crash_note_->bytes());
+  }
 }
 
 void SimMachine::Dispose() {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "troupe/runtime/host.h"
+#include "troupe/runtime/sim/sim_disk.h"
 #include "troupe/runtime/sim/sim_fabric.h"
 #include "troupe/runtime/sim/sim_process.h"
 #include "troupe/runtime/web_client.h"
@@ -36,7 +37,7 @@ class SimHost final : public Host {
   Id128 RandomId() override { return random_.NextId(); }
   bool Post(kj::Function<void()> work) override;
   bool PostControl(kj::Function<void()> work) override;
-  absl::Duration SinceLook() const override { return loop_.SinceLook(); }
+  LoopSample Sample() const override { return {loop_.pauses(), loop_.blocker(), {}}; }
   ThreadTime thread_time() const override { return {}; }
   kj::Promise<void> Offload(kj::Function<void()> work) override;
 
@@ -70,7 +71,7 @@ struct SimExits {
 
 class SimMachine final : public Machine {
  public:
-  SimMachine(SimProcess& process, SimFabric& fabric, SimExits& exits, LogSink& log,
+  SimMachine(SimProcess& process, SimFabric& fabric, SimExits& exits, LogSink& log, SimDisk& disk,
              kj::Own<DataDirectory> directory, kj::Own<RecordStore> records);
   ~SimMachine() noexcept(false);
 
@@ -89,6 +90,15 @@ class SimMachine final : public Machine {
   std::optional<kj::Promise<void>> WatchExit(const ProcessIdentity& process) override;
   kj::Promise<void> Offload(kj::Function<void()> work) override;
 
+  void PrepareCrashNote(const CrashNote& note, const std::vector<std::string>& addresses) override {
+    crash_note_ = note;
+    crash_addresses_ = addresses;
+  }
+  std::optional<CrashNote> last_crash() const override { return disk_.crash_note; }
+  void ForgetLastCrash() override { disk_.crash_note.reset(); }
+
+  // Does what the crash handler of a real process does.
+  void LeaveCrashNote(const UserCode& code, std::string_view cause);
   SimProcess& sim_process() { return process_; }
   // Stops the workers, and resolves the WatchExit() promises that wait for the end of this process.
   // Called after the process was killed and the test has destroyed its own objects on this machine.
@@ -101,6 +111,9 @@ class SimMachine final : public Machine {
   SimFabric& fabric_;
   SimExits& exits_;
   LogSink& log_;
+  SimDisk& disk_;
+  std::optional<CrashNote> crash_note_;
+  std::vector<std::string> crash_addresses_;
   kj::Own<SimHost> control_own_;
   SimHost& control_;
   kj::Own<DataDirectory> directory_;

@@ -92,8 +92,21 @@ absl::Time SimLoop::WallNow() const {
          process_.computer().wall_offset;
 }
 
-absl::Duration SimLoop::SinceLook() const {
-  return absl::Nanoseconds(DoneAt() - process_.schedule().now());
+// The loop begins to be busy in an event of its own. Otherwise the rest of the present event would
+// read a clock that is ahead, and yet send its messages at once.
+kj::Promise<void> SimLoop::Block(UserCode code, absl::Duration time) {
+  auto over = kj::newPromiseAndFulfiller<void>();
+  SimSchedule& schedule = process_.schedule();
+  const int64_t length = std::min(absl::ToInt64Nanoseconds(time), kNoEvent / 2);
+  auto begin = [this, &schedule, code, length, fulfiller = kj::mv(over.fulfiller)]() mutable {
+    blocker_ = code;
+    BeBusy(length, schedule.now());
+    // This entry is the first in the loop's line, so the code goes on before anything else runs.
+    schedule.At(schedule.now(), SimEvent::kFault, *this,
+                [fulfiller = kj::mv(fulfiller)]() mutable { fulfiller->fulfill(); });
+  };
+  schedule.At(schedule.now(), SimEvent::kFault, *this, kj::mv(begin));
+  return kj::mv(over.promise);
 }
 
 kj::TimePoint SimLoop::now() const {

@@ -7,9 +7,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "absl/time/time.h"
 #include "kj/async.h"
@@ -18,6 +20,7 @@
 #include "troupe/runtime/random.h"
 #include "troupe/runtime/sim/sim_schedule.h"
 #include "troupe/runtime/sim/sim_work.h"
+#include "troupe/runtime/user_code.h"
 #include "troupe/runtime/work.h"
 
 namespace troupe::internal {
@@ -62,6 +65,8 @@ class SimProcess final : public SimGate {
   void SetClockRate(double rate);
   int64_t LocalTimeOf(int64_t virtual_time) const;
 
+  std::function<void(const UserCode& code, std::string_view cause)> crash;  // See SimCrash().
+
  private:
   friend class SimTimerWait;
   int64_t VirtualTimeOf(int64_t local) const;
@@ -97,15 +102,26 @@ class SimLoop final : public SimThread, public Clock, public kj::Timer {
 
   void Spend(Work work, size_t amount);
   void SpendOnSocket(size_t bytes);
-  absl::Duration SinceLook() const;
+  // Keeps the loop busy with `code` for `time`, from the end of the present event on.
+  kj::Promise<void> Block(UserCode code, absl::Duration time);
+  // Returns the code for which Block() keeps the loop busy now, if any.
+  UserCode blocker() const { return busy() ? blocker_ : UserCode(); }
+  uint64_t pauses() const { return pauses_; }
 
  private:
-  bool TakesTime() const override { return process_.work().takes_time(); }
-  void OnWake() override { Spend(process_.work().wake); }
+  bool busy() const { return busy_until() > process_.schedule().now(); }
+  bool TakesTime() const override { return process_.work().takes_time() || busy(); }
+  void OnWake() override {
+    ++pauses_;
+    if (blocker_) blocker_ = {};
+    Spend(process_.work().wake);
+  }
   void Spend(absl::Duration time);
   int64_t DoneAt() const { return std::max(process_.schedule().now(), busy_until()); }
 
   SimProcess& process_;
+  UserCode blocker_;
+  uint64_t pauses_ = 0;
 };
 
 }  // namespace troupe::internal

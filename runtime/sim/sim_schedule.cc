@@ -142,8 +142,10 @@ void SimSchedule::Resume(SimGate& gate) {
   for (auto& [key, entry] : held) Insert(queue_, Key{now_, ++last_order_}, kj::mv(entry));
 }
 
+void SimSchedule::Silence(SimGate& gate) { gate.dead_ = true; }
+
 void SimSchedule::Kill(SimGate& gate) {
-  gate.dead_ = true;
+  Silence(gate);
   Queue doomed = std::exchange(gate.held_, {});
   for (SimThread* thread : gate.threads_) doomed.merge(thread->line_);
   for (auto it = queue_.begin(); it != queue_.end();) {

@@ -89,6 +89,8 @@ class SimSchedule {
   void Pause(SimGate& gate);
   void Resume(SimGate& gate);
   void Kill(SimGate& gate);
+  // The first half of Kill(), which the process's own code may call: it sends nothing any more.
+  void Silence(SimGate& gate);
 
   // Returns a hash of all events so far. Runs with equal seeds have equal hashes.
   uint64_t trace_hash() const { return hash_; }

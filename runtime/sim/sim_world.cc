@@ -105,8 +105,16 @@ class SimWorld::Impl {
     }
     place.computer->powered = true;
     place.computer->process = process.get();
-    auto machine =
-        kj::heap<SimMachine>(*process, fabric_, exits_, log_, kj::mv(directory), kj::mv(records));
+    auto machine = kj::heap<SimMachine>(*process, fabric_, exits_, log_, *place.disk,
+                                        kj::mv(directory), kj::mv(records));
+    process->crash = [this, &place, &crashed = *process](const UserCode& code,
+                                                         std::string_view cause) {
+      place.machines.back()->LeaveCrashNote(code, cause);
+      schedule_.Silence(crashed);
+      schedule_.At(schedule_.now(), SimEvent::kFault, nullptr, [this, &place, &crashed] {
+        if (place.computer->process == &crashed) End(place, SimDiskAfter::kKeep);
+      });
+    };
     place.processes.push_back(kj::mv(process));
     place.machines.push_back(kj::mv(machine));
     return *place.machines.back();

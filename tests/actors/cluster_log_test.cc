@@ -158,7 +158,9 @@ TEST(Findings, SayInOneSentenceWhatIsWrong) {
   const ClusterState down = WithoutC(ThreeNodes());
   EXPECT_EQ(WorstOf(down, {a, b, Silent("c")}),
             "c is down; all actors are served, but each shard has 2 of 3 copies");
-  EXPECT_EQ(WorstOf(down, {a, Silent("b"), Silent("c")}),
+  NodeAnswer alone = a;
+  alone.members["b"] = alone.members["c"] = "dead";
+  EXPECT_EQ(WorstOf(down, {alone, Silent("b"), Silent("c")}),
             "b and c do not answer. Too few of the voters a, b and c are left to decide who takes "
             "over: start them again");
   ClusterState lost = down;
@@ -184,7 +186,7 @@ TEST(Findings, NameActorsInTrouble) {
   const auto findings = FindingsOf(
       MakeStatusReport(ThreeNodes(), {a, AnswerWith("b", 2, 0, 0), AnswerWith("c", 3, 0, 0)}));
   ASSERT_EQ(findings.size(), 2u);
-  EXPECT_EQ(findings[0].text, "2 actors are suspended after repeated failures");
+  EXPECT_EQ(findings[0].text, "2 actors are suspended after crashes or repeated failures");
   EXPECT_EQ(findings[1].text, "add of Counter/y has been running for 9 s");
 }
 

@@ -40,7 +40,6 @@ class HostWithHandshakes final : public Host, Network {
   Id128 RandomId() override { return real_.RandomId(); }
   bool Post(kj::Function<void()> work) override { return real_.Post(kj::mv(work)); }
   bool PostControl(kj::Function<void()> work) override { return real_.PostControl(kj::mv(work)); }
-  absl::Duration SinceLook() const override { return {}; }
   ThreadTime thread_time() const override { return {}; }
   kj::Promise<void> Offload(kj::Function<void()> work) override {
     return real_.Offload(kj::mv(work));

@@ -93,20 +93,17 @@ TEST_F(SimWorkTest, WhatALoopSendsLeavesWhenTheWorkBeforeItIsDone) {
 }
 
 TEST_F(SimWorkTest, TheClockGoesOnWithTheWorkAndTheTimerDoesNot) {
-  absl::Duration clock, timer, since_look;
+  absl::Duration clock, timer;
   ASSERT_TRUE(host("a").Post([&] {
     const auto began = host("a").clock().Now();
     const auto look = host("a").timer().now();
     Spend(host("a").clock(), Work::kTurn);
     clock = host("a").clock().Now() - began;
     timer = absl::Nanoseconds((host("a").timer().now() - look) / kj::NANOSECONDS);
-    since_look = host("a").SinceLook();
   }));
   world_.RunFor(kSoon);
   EXPECT_EQ(clock, kLong);
   EXPECT_EQ(timer, absl::ZeroDuration());
-  EXPECT_GE(since_look, kLong);
-  EXPECT_EQ(host("a").SinceLook(), absl::ZeroDuration());
 }
 
 TEST_F(SimWorkTest, WorkTakesLongerOnASlowComputerAndBesideAnotherProgram) {

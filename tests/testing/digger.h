@@ -1,4 +1,4 @@
-// DiggerActor: a test actor that does long work on another thread, or, for the tests of LoopWatch,
+// DiggerActor: a test actor that does long work on another thread, or, for the tests of Watchdog,
 // on its event loop.
 #pragma once
 

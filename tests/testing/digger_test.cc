@@ -92,39 +92,38 @@ std::string Said(Method method) {
   ::testing::internal::CaptureStderr();
   auto caught = kj::runCatchingExceptions([&] {
     node.Await(method(mole));
-    node.Await(mole.Rest(30));  // Gives the node time to log that its loop was blocked.
+    node.Await(mole.Rest(250));  // Gives the node time to log that its loop was blocked.
   });
   std::string said = ::testing::internal::GetCapturedStderr();
   KJ_IF_MAYBE (e, caught) said += e->getDescription().cStr();
   return said;
 }
 
-TEST(LoopWatch, NamesTheMethodThatHeldUpItsLoop) {
+TEST(Watchdog, NamesTheMethodThatHeldUpItsLoop) {
   EXPECT_THAT(
       Said([](Digger::Ref& mole) { return mole.DigHere(300); }),
       AllOf(HasSubstr("an event loop was blocked "), HasSubstr("Digger.digHere on Digger/mole"),
             HasSubstr("run blocking or long work with Offload()")));
 }
 
-TEST(LoopWatch, NamesTheOneThatDidSoAfterAWait) {
+TEST(Watchdog, NamesTheOneThatDidSoAfterAWait) {
   EXPECT_THAT(
       Said([](Digger::Ref& mole) { return mole.DigLater(300, 0); }),
       AllOf(HasSubstr("an event loop was blocked "), HasSubstr("Digger.digLater on Digger/mole")));
 }
 
-TEST(LoopWatch, NamesWhoMayHaveBeenItBetweenTwoWaits) {
+TEST(Watchdog, NamesTheOneThatDidSoBetweenTwoWaits) {
   EXPECT_THAT(
       Said([](Digger::Ref& mole) { return mole.DigLater(300, 200); }),
-      AllOf(HasSubstr("an event loop was blocked, perhaps by a method that continued after a wait"),
-            HasSubstr("Digger.digLater on Digger/mole")));
+      AllOf(HasSubstr("an event loop was blocked "), HasSubstr("Digger.digLater on Digger/mole")));
 }
 
-TEST(LoopWatch, SpeaksWhileTheLoopStandsStill) {
+TEST(Watchdog, SpeaksWhileTheLoopStandsStill) {
   EXPECT_THAT(Said([](Digger::Ref& mole) { return mole.DigHere(1900); }),
-              AllOf(HasSubstr("a worker is blocked"), HasSubstr("in=Digger.digHere")));
+              AllOf(HasSubstr("a worker is blocked"), HasSubstr("Digger.digHere on Digger/mole")));
 }
 
-TEST(LoopWatch, SaysNothingOfWhatIsOffTheLoop) {
+TEST(Watchdog, SaysNothingOfWhatIsOffTheLoop) {
   std::string said = "untried";
   // On a busy computer, the log may have a line although no actor blocked the event loop. So one
   // run of three with an empty log is enough.

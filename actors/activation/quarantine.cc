@@ -1,0 +1,167 @@
+#include "troupe/actors/activation/quarantine.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/names/pool_key.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/crash_note.h"
+
+namespace troupe {
+
+namespace {
+
+// A repeated call without a lasting id cannot be told from a new one. So all calls of that method
+// to that actor fail for this time, within which callers repeat theirs after a failover.
+constexpr absl::Duration kAnonymousRepeats = absl::Seconds(5);
+
+std::string_view AsInBug(std::string_view place) {
+  return place.substr(0, CrashNote::kPlaceBytesMax);
+}
+
+kj::Exception GivenUp(const Bug& bug, const ClusterState& map) {
+  return Failed(absl::StrCat(
+      Describe(bug, map), ", so the call is given up: ",
+      bug.is_crash() ? "the log of that node has the stack trace"
+                     : "run long or blocking work with Offload(), or set a larger block_limit"));
+}
+
+}  // namespace
+
+UserCode CodeOfActor(Host& host, const ActorType& type, std::string key) {
+  return UserCode({&host, type.id, type.name.c_str(), std::move(key), type.options.block_limit});
+}
+
+UserCode::Occasion OccasionOf(const CallHeader& call, const MethodInfo& method) {
+  const auto* of_client = std::get_if<ClientCall>(&call.id);
+  const Id128 id = of_client != nullptr ? of_client->client : std::get<ActorCall>(call.id).id;
+  constexpr uint64_t kOdd = 0x9E3779B97F4A7C15;
+  const uint64_t hash = (id.hi * kOdd + id.lo) * kOdd + (of_client ? of_client->sequence : 0);
+  // A pool cannot be suspended, so its told calls fail like others.
+  const bool told = ToldCall(call.id) != nullptr && !IsPoolKey(call.actor.key);
+  const bool anonymous = method.read_only || (of_client != nullptr && call.by_actor);
+  return {method.name.c_str(), hash,
+          told        ? Caller::kNone
+          : anonymous ? Caller::kAnonymous
+                      : Caller::kKnown};
+}
+
+std::vector<ActorId> Quarantine::OnMap(absl::Time now, SharedMap map, Boot self) {
+  const SharedMap before = std::exchange(map_, std::move(map));
+  if (before != nullptr && before->bugs == map_->bugs) return {};
+  outbreaks_.clear();
+  const auto old = std::exchange(by_actor_, {});
+  for (const Bug& bug : map_->bugs) {
+    // A process that has started after the bug with another program is a new build.
+    if (bug.build != build_ && self > bug.version) continue;
+    const ActorId actor{bug.type, bug.key};
+    Known known{bug, bug.version < self ? absl::InfinitePast() : now};
+    if (const auto earlier = old.find(actor); earlier != old.end()) {
+      for (const Known& same : earlier->second) {
+        if (same.bug.version == bug.version) known.since = same.since;
+      }
+    }
+    by_actor_[actor].push_back(std::move(known));
+  }
+  std::vector<ActorId> changed;
+  for (const auto& [actor, bugs] : old) {
+    if (!by_actor_.contains(actor)) changed.push_back(actor);
+  }
+  for (const auto& [actor, bugs] : by_actor_) {
+    const auto earlier = old.find(actor);
+    if (earlier == old.end() ||
+        !std::ranges::equal(bugs, earlier->second, {}, &Known::bug, &Known::bug)) {
+      changed.push_back(actor);
+    }
+    for (const Known& known : bugs) {
+      if (known.bug.forgiven) continue;
+      Outbreak& outbreak = outbreaks_[{actor.type, known.bug.place}];
+      if (outbreak.bugs++ == 0 || known.bug.version > outbreak.newest->bug.version) {
+        outbreak.newest = &known;
+      }
+    }
+  }
+  std::erase_if(outbreaks_, [](const auto& entry) { return entry.second.newest->bug.repaired; });
+  return changed;
+}
+
+bool Quarantine::Concerns(const ActorId& actor) const {
+  return !empty() && (!outbreaks_.empty() || by_actor_.contains(actor));
+}
+
+const Quarantine::Outbreak* Quarantine::FindOutbreak(uint64_t type, std::string_view place) const {
+  const auto found = outbreaks_.find({type, AsInBug(place)});
+  return found == outbreaks_.end() ? nullptr : &found->second;
+}
+
+std::optional<kj::Exception> Quarantine::Refusal(absl::Time now, const UserCode& code) const {
+  const ActorId actor{code.owner().type, code.owner().key};
+  const UserCode::Occasion& call = code.occasion();
+  if (const auto bugs = by_actor_.find(actor); bugs != by_actor_.end()) {
+    for (const auto& [bug, since] : bugs->second) {
+      // A told call waits while its actor is suspended, so that a new build can run it. If it has
+      // only blocked, and then ended, it runs again with more patience (Watchdog).
+      if (bug.caller == Caller::kNone && !(bug.forgiven && bug.is_crash())) continue;
+      const bool alike = bug.caller == Caller::kAnonymous && bug.place == AsInBug(call.place) &&
+                         now < since + kAnonymousRepeats;
+      if (alike || (bug.call != 0 && bug.call == call.call)) return GivenUp(bug, *map_);
+    }
+  }
+  if (auto suspension = Suspension(actor)) return suspension;
+  const Outbreak* outbreak = FindOutbreak(actor.type, call.place);
+  if (outbreak == nullptr || outbreak->bugs < 2) return std::nullopt;
+  return Overloaded(absl::StrCat(
+      call.place,
+      " is refused until the cluster has all its nodes and copies again, because it has "
+      "cost ",
+      outbreak->bugs, " nodes; the last time, ", Describe(outbreak->newest->bug, *map_)));
+}
+
+bool Quarantine::Holds(absl::Time now, uint64_t type, std::string_view place) const {
+  const Outbreak* outbreak = FindOutbreak(type, place);
+  if (outbreak == nullptr) return false;
+  const auto& [bug, since] = *outbreak->newest;
+  return outbreak->bugs >= 2 || (bug.is_crash() && now < since + kWaitForRepair);
+}
+
+// Returns the bug for which the actor is suspended, or null.
+const Bug* Quarantine::Suspending(const ActorId& actor) const {
+  const auto bugs = by_actor_.find(actor);
+  if (bugs == by_actor_.end() || IsPoolKey(actor.key)) return nullptr;
+  bool second = false;
+  for (const auto& [bug, since] : bugs->second) {
+    if (bug.forgiven) continue;
+    if (bug.caller == Caller::kNone || std::exchange(second, true)) return &bug;
+  }
+  return nullptr;
+}
+
+std::optional<kj::Exception> Quarantine::Suspension(const ActorId& actor) const {
+  const Bug* bug = Suspending(actor);
+  if (bug == nullptr) return std::nullopt;
+  const std::string name = NameOf(actor, map_.get());
+  return Overloaded(absl::StrCat("actor ", name, " is suspended: ", Describe(*bug, *map_),
+                                 "; a new build of the program resumes it, or `troupe resume ",
+                                 name, "`"));
+}
+
+std::map<ActorId, std::string> Quarantine::Suspended() const {
+  std::map<ActorId, std::string> out;
+  for (const auto& [actor, bugs] : by_actor_) {
+    if (const Bug* bug = Suspending(actor)) out[actor] = Describe(*bug, *map_);
+  }
+  return out;
+}
+
+std::optional<std::vector<Forgive>> Quarantine::Resume(const ActorId& actor) const {
+  const auto bugs = by_actor_.find(actor);
+  if (bugs == by_actor_.end()) return std::nullopt;
+  std::vector<Forgive> commands;
+  for (const auto& [bug, since] : bugs->second) {
+    if (!bug.forgiven) commands.push_back({bug.boot, bug.number});
+  }
+  return commands;
+}
+
+}  // namespace troupe

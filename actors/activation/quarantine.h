@@ -1,0 +1,96 @@
+// Quarantine: decides which code must not run, because the cluster map says that it has crashed a
+// node or blocked a worker (docs/protocol.md P8.4).
+//
+//   code that ran for a call     that call fails, and never runs again
+//   code without a caller        the actor is suspended
+//   a second bug of one actor    the actor is suspended
+//   a crash                      the same method of other actors waits a moment for the repair
+//   two bugs of one method       the method is refused until the cluster is repaired
+//
+// Does no I/O and reads no clock. Not thread-safe; each worker has one.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "kj/exception.h"
+#include "troupe/actors/calls/call.h"
+#include "troupe/actors/names/actor_id.h"
+#include "troupe/actors/registry.h"
+#include "troupe/membership/map/cluster_state.h"
+#include "troupe/runtime/user_code.h"
+
+namespace troupe {
+
+// After a crash, the same method waits at most this long for the cluster to be repaired. That is
+// enough for a supervisor that restarts the node after a second.
+inline constexpr absl::Duration kWaitForRepair = absl::Milliseconds(1500);
+
+inline constexpr char kHeldForRepair[] =
+    "the method has just crashed a node, and waits until the cluster has repaired that";
+
+// The places of code that runs without a call.
+namespace place {
+inline constexpr char kLoad[] = "the constructor, Load or OnActivate";
+inline constexpr char kSave[] = "Save";
+inline constexpr char kEnd[] = "OnDeactivate or the destructor";
+inline constexpr char kTimer[] = "a timer";
+inline constexpr char kReminder[] = "OnReminder";
+inline constexpr char kNotice[] = "OnNotice";
+inline constexpr char kResume[] = "Resume";
+inline constexpr char kChild[] = "a child";
+}  // namespace place
+
+// Returns the code of the actor of `type` with this key, on no particular occasion.
+UserCode CodeOfActor(Host& host, const ActorType& type, std::string key);
+UserCode::Occasion OccasionOf(const CallHeader& call, const MethodInfo& method);
+
+class Quarantine {
+ public:
+  // `build` is that of this node's program.
+  explicit Quarantine(uint64_t build) : build_(build) {}
+
+  // Takes a newer map. `self` is this node's boot number. Returns the actors whose bugs have
+  // changed.
+  std::vector<ActorId> OnMap(absl::Time now, SharedMap map, Boot self);
+
+  // If true, nothing is refused, held or suspended. This is the usual case.
+  bool empty() const { return by_actor_.empty(); }
+  // Returns false if no code of the actor is refused or held.
+  bool Concerns(const ActorId& actor) const;
+
+  // Returns the error for a call that must not run.
+  std::optional<kj::Exception> Refusal(absl::Time now, const UserCode& code) const;
+  // Returns true if code of this type and place must wait.
+  bool Holds(absl::Time now, uint64_t type, std::string_view place) const;
+  // Returns the error for all calls to a suspended actor.
+  std::optional<kj::Exception> Suspension(const ActorId& actor) const;
+  // Returns each suspended actor with the reason.
+  std::map<ActorId, std::string> Suspended() const;
+  // Returns the commands that resume the actor. Empty if they are done, nullopt if it has no bugs.
+  std::optional<std::vector<Forgive>> Resume(const ActorId& actor) const;
+
+ private:
+  struct Known {
+    Bug bug;
+    absl::Time since;  // When this worker learned of the bug.
+  };
+  // The bugs of one method that are not forgiven, while at least one of them is not repaired.
+  struct Outbreak {
+    int bugs = 0;
+    const Known* newest = nullptr;
+  };
+
+  const Bug* Suspending(const ActorId& actor) const;
+  const Outbreak* FindOutbreak(uint64_t type, std::string_view place) const;
+
+  const uint64_t build_;
+  SharedMap map_;
+  std::map<ActorId, std::vector<Known>> by_actor_;  // Only the bugs that this build may have.
+  std::map<std::pair<uint64_t, std::string_view>, Outbreak> outbreaks_;  // Points into by_actor_.
+};
+
+}  // namespace troupe

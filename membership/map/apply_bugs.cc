@@ -1,0 +1,91 @@
+// The commands about bugs of actors: a Fence that carries a Bug, and Forgive (docs/protocol.md P8).
+#include <algorithm>
+
+#include "troupe/membership/map/apply_change.h"
+#include "troupe/membership/map/placement.h"
+
+namespace troupe::apply {
+
+namespace {
+
+Bug* FindBug(ClusterState& state, Boot boot, uint32_t number) {
+  const auto found = std::ranges::find_if(
+      state.bugs, [&](const Bug& bug) { return bug.boot == boot && bug.number == number; });
+  return found == state.bugs.end() ? nullptr : &*found;
+}
+
+// Returns true if each shard has the copies that it would have if no node were down.
+bool IsWhole(const ClusterState& state) {
+  const Copies copies(state);
+  for (size_t role = 0; role < state.roles.size(); ++role) {
+    const ShardId first = state.FirstShardOf(role);
+    const size_t hosts = std::ranges::count_if(state.nodes, [&](const NodeEntry& node) {
+      return node.state != NodeState::kLeft && copies.TypesAt(node.boot, first) > 0;
+    });
+    for (const ShardEntry& shard :
+         std::span(state.shards).subspan(first, state.roles[role].shards)) {
+      const bool lacks = shard.isr.size() < std::min<size_t>(hosts, state.config.replicas);
+      if (shard.state == ShardState::kNoPrimary || (shard.primary != 0 && lacks)) return false;
+    }
+  }
+  return VotersAreWhole(state);
+}
+
+}  // namespace
+
+// A node with a blocked worker still lives, and its other workers may serve. So it gives up its
+// shards only if they can go on without it. If it is stuck, it is enough that they lose nothing.
+absl::Status Change::CheckOthersTakeOver(const Fence& c) const {
+  for (ShardId id = 0; id < after_.shards.size(); ++id) {
+    const ShardEntry& shard = after_.shards[id];
+    if (!Contains(shard.isr, c.boot)) continue;
+    const size_t others = shard.isr.size() - 1;
+    const bool fine = c.grounds == Fence::Grounds::kStuck ? others > 0 || after_.IsDurable(id)
+                                                          : others >= after_.min_isr(id);
+    if (!fine) return Refused("shard ", id, " has too few other copies in sync");
+  }
+  return absl::OkStatus();
+}
+
+Result Change::FenceForBug(const Fence& c) {
+  const Bug& bug = *c.bug;
+  if (bug.node != c.node || bug.boot != c.boot) return Invalid("the bug is of another process");
+  NodeEntry* node = Find(c.node);
+  const bool current = node != nullptr && node->boot == c.boot;
+  const bool lives =
+      current && (node->state == NodeState::kUp || node->state == NodeState::kDraining);
+  // The report of a crash is true however late it comes. That of a blocked worker may be outdated.
+  if (!bug.is_crash()) {
+    if (!current || node->generation != c.generation) {
+      return Refused("node ", c.node, " has been restarted or let back in since");
+    }
+    if (absl::Status s = lives ? CheckOthersTakeOver(c) : absl::OkStatus(); !s.ok()) return s;
+  }
+  if (lives) node->state = NodeState::kFenced;
+  if (lives && c.grounds == Fence::Grounds::kProofOfDeath) no_wait_ = c.boot;
+  if (FindBug(after_, bug.boot, bug.number) != nullptr) {
+    return lives ? Outcome::kChanged : Outcome::kAlreadySo;
+  }
+  auto& bugs = after_.bugs;
+  if (bugs.size() >= kBugsMax) {
+    const auto forgiven = std::ranges::find_if(bugs, &Bug::forgiven);
+    bugs.erase(forgiven == bugs.end() ? bugs.begin() : forgiven);
+  }
+  Bug& added = bugs.emplace_back(bug);
+  added.version = before_.version + 1;
+  added.repaired = added.forgiven = false;
+  return Outcome::kChanged;
+}
+
+Result Change::operator()(const Forgive& c) {
+  Bug* bug = FindBug(after_, c.boot, c.number);
+  return bug == nullptr || std::exchange(bug->forgiven, true) ? Outcome::kAlreadySo
+                                                              : Outcome::kChanged;
+}
+
+void NoteRepairs(ClusterState& state) {
+  if (std::ranges::all_of(state.bugs, &Bug::repaired) || !IsWhole(state)) return;
+  for (Bug& bug : state.bugs) bug.repaired = true;
+}
+
+}  // namespace troupe::apply

@@ -1,0 +1,100 @@
+#include "troupe/membership/service/crash_reports.h"
+
+#include <openssl/sha.h>
+
+#include <algorithm>
+#include <cstring>
+
+#include "troupe/runtime/kj_time.h"
+
+namespace troupe {
+
+namespace {
+
+// Usually the coordinator puts a bug into the map, with the fence. If that has not happened after
+// this time, each voter that knows of the bug reports it.
+constexpr absl::Duration kReportCrashAfter = absl::Milliseconds(100);
+constexpr absl::Duration kReportCrashLimit = absl::Seconds(2);
+
+Id128 NonceOf(const Id128& secret) {
+  unsigned char hash[SHA256_DIGEST_LENGTH];
+  SHA256(reinterpret_cast<const unsigned char*>(&secret), sizeof secret, hash);
+  Id128 nonce;
+  std::memcpy(static_cast<void*>(&nonce), hash, sizeof nonce);
+  return nonce;
+}
+
+Bug BugOf(const std::string& node, const CrashNote& note) {
+  return {.node = node,
+          .boot = note.boot,
+          .build = note.build,
+          .cause = note.cause,
+          .type = note.type,
+          .key = std::string(note.key, note.key_bytes),
+          .place = note.place,
+          .call = note.call,
+          .caller = note.caller};
+}
+
+}  // namespace
+
+CrashReports::CrashReports(Self& self, MapStore& maps, RegisterShell& shell,
+                           EvidenceShell& evidence)
+    : self_(self),
+      maps_(maps),
+      shell_(shell),
+      evidence_(evidence),
+      secret_(self.host.RandomId()),
+      tasks_(self.log(), "reporting a crash failed") {}
+
+Id128 CrashReports::nonce() const { return NonceOf(secret_); }
+
+void CrashReports::OnNewMap() {
+  if (self_.boot == 0) return;
+  const ClusterState& map = *maps_.map();
+  std::vector<std::string> addresses;
+  for (const auto* voters : {&map.voters, &map.pending}) {
+    for (const VoterId& voter : *voters) {
+      const NodeEntry* node = map.FindNode(voter.node);
+      if (node == nullptr || node->boot == self_.boot || node->addresses.empty()) continue;
+      addresses.push_back(node->addresses.front());
+    }
+  }
+  self_.machine.PrepareCrashNote(
+      {.cluster = map.cluster, .secret = secret_, .boot = self_.boot, .build = self_.options.build},
+      addresses);
+}
+
+void CrashReports::OnNote(const CrashNote& note) {
+  const NodeEntry* node = maps_.map() == nullptr ? nullptr : maps_.map()->FindBoot(note.boot);
+  if (node == nullptr || node->nonce != NonceOf(note.secret)) return;
+  if (!reporting_.insert(note.boot).second) return;
+  const Bug bug = BugOf(node->name, note);
+  evidence_.OnCrash(bug);
+  tasks_.add(self_.host.timer()
+                 .afterDelay(ToKj(kReportCrashAfter))
+                 .then([this, bug] { return Report(bug); })
+                 .then([this, boot = note.boot] { reporting_.erase(boot); }));
+}
+
+kj::Promise<void> CrashReports::ReportLastCrash() {
+  const auto note = self_.machine.last_crash();
+  if (!note) return kj::READY_NOW;
+  auto reported = note->cluster == self_.cluster ? Report(BugOf(self_.name(), *note))
+                                                 : kj::Promise<void>(kj::READY_NOW);
+  return reported.then([this] { self_.machine.ForgetLastCrash(); });
+}
+
+// Resolves when this node's map has the bug.
+kj::Promise<void> CrashReports::Report(Bug bug) {
+  const auto same = [&bug](const Bug& known) { return known.boot == bug.boot && known.is_crash(); };
+  if (std::ranges::any_of(maps_.map()->bugs, same)) return kj::READY_NOW;
+  return shell_.Execute(Fence{.node = bug.node, .boot = bug.boot, .bug = bug}, kReportCrashLimit)
+      .then([this](absl::Status&& status) {
+        return self_.host.timer().afterDelay(status.ok() ? 0 * kj::SECONDS
+                                                         : ToKj(kReportCrashAfter));
+      })
+      .then([this, bug] { return Report(bug); });
+}
+
+}  // namespace troupe

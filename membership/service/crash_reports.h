@@ -1,0 +1,44 @@
+// CrashReports: brings the notes of crashed processes into the cluster map (docs/protocol.md P8.2).
+//
+// Prepares the note that this process sends to the voters if an actor crashes it. Checks the notes
+// of other processes. Reports the note that this node's last process has left on the disk.
+//
+// Threads: use it only on the control loop.
+#pragma once
+
+#include "kj/async.h"
+#include "troupe/membership/register/map_store.h"
+#include "troupe/membership/service/evidence_shell.h"
+#include "troupe/membership/service/register_shell.h"
+#include "troupe/membership/service/self.h"
+#include "troupe/runtime/crash_note.h"
+#include "troupe/runtime/tasks.h"
+
+namespace troupe {
+
+class CrashReports {
+ public:
+  CrashReports(Self& self, MapStore& maps, RegisterShell& shell, EvidenceShell& evidence);
+  KJ_DISALLOW_COPY(CrashReports);
+
+  // The nonce of this process: a hash of a secret that only its note reveals. So nobody else can
+  // write that note.
+  Id128 nonce() const;
+
+  void OnNewMap();
+  void OnNote(const CrashNote& note);
+  kj::Promise<void> ReportLastCrash();  // See Membership.
+
+ private:
+  kj::Promise<void> Report(Bug bug);
+
+  Self& self_;
+  MapStore& maps_;
+  RegisterShell& shell_;
+  EvidenceShell& evidence_;
+  const Id128 secret_;
+  std::set<Boot> reporting_;
+  Tasks tasks_;
+};
+
+}  // namespace troupe

@@ -1,0 +1,252 @@
+#include "troupe/runtime/os/crash_handler.h"
+
+#include <dirent.h>
+#include <execinfo.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <charconv>
+#include <cstdlib>
+#include <cstring>
+
+#include "absl/debugging/symbolize.h"
+#include "troupe/runtime/log.h"
+#include "troupe/runtime/socket_address.h"
+#include "troupe/runtime/task.h"
+
+namespace troupe {
+
+namespace {
+
+struct FatalSignal {
+  int number;
+  const char* name;
+};
+constexpr FatalSignal kFatalSignals[] = {
+    {SIGSEGV, "SIGSEGV"}, {SIGBUS, "SIGBUS"},   {SIGFPE, "SIGFPE"}, {SIGILL, "SIGILL"},
+    {SIGABRT, "SIGABRT"}, {SIGTRAP, "SIGTRAP"}, {SIGSYS, "SIGSYS"}};
+
+// The handler may hang on a disk, on a full pipe, or on a lock of a thread that it has stopped.
+constexpr unsigned kHandlerSecondsMax = 3;
+
+struct Mail {
+  CrashNote note;
+  std::array<SocketAddress, 32> to;
+  size_t count = 0;
+};
+
+// All that the handler needs. Is never destroyed, because a thread may crash while the process
+// ends.
+struct Prepared {
+  pid_t pid = ::getpid();
+  std::string node;
+  int file = -1;
+  int socket4 = ::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  int socket6 = ::socket(AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  int threads = ::open("/proc/self/task", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  std::array<struct sigaction, NSIG> earlier = {};
+  // The handler reads the one that `mail` points to. SetCrashNote() writes the other.
+  std::array<Mail, 2> mails;
+  std::atomic<Mail*> mail = nullptr;
+  std::atomic<int> ending_by = 0;  // The signal of the first thread that has crashed.
+};
+Prepared* prepared = nullptr;
+
+// ---- The rest of this namespace runs in the handler, and so takes no locks and allocates nothing.
+
+// Text for standard error. Is written in pieces that a pipe does not mix with those of others.
+class CrashLog {
+ public:
+  ~CrashLog() { Flush(); }
+  CrashLog& operator<<(std::string_view text) {
+    for (const char c : text) Put(c);
+    return *this;
+  }
+  // Adds text that may contain any bytes, without those that would break the line or JSON.
+  CrashLog& Clean(std::string_view text) {
+    for (const char c : text) Put(c < ' ' || c > '~' || c == '"' || c == '\\' ? '?' : c);
+    return *this;
+  }
+
+ private:
+  void Put(char c) {
+    if (size_ == buffer_.size()) Flush();
+    buffer_[size_++] = c;
+  }
+  void Flush() {
+    if (::write(STDERR_FILENO, buffer_.data(), std::exchange(size_, 0)) < 0) return;
+  }
+
+  std::array<char, 4096> buffer_;
+  size_t size_ = 0;
+};
+
+// Leaves out the frames of the handler, which end with the address that it returns to.
+void LogStack(CrashLog& log, std::string_view before_frame, void* handler_return) {
+  std::array<void*, 40> frames = {};
+  const int count = ::backtrace(frames.data(), frames.size());
+  const auto own = std::ranges::find(frames, handler_return) - frames.begin();
+  for (auto i = own < count ? own + 1 : 0; i < count; ++i) {
+    std::array<char, 512> name;
+    log << before_frame;
+    if (absl::Symbolize(frames[i], name.data(), name.size())) {
+      log.Clean(name.data());
+    } else {
+      const auto address = reinterpret_cast<uintptr_t>(frames[i]);
+      const char* end = std::to_chars(name.begin(), name.end(), address, 16).ptr;
+      log << "0x" << std::string_view(name.data(), end);
+    }
+  }
+}
+
+void LogCrash(const UserCode& code, std::string_view cause, void* handler_return) {
+  const bool json = StandardErrorLogFormat() == LogFormat::kJson;
+  const char* event = code ? "an actor has crashed this node" : "this node has crashed";
+  CrashLog log;
+  const auto field = [&](const char* key) -> CrashLog& {
+    return json ? log << "\",\"" << key << "\":\"" : log << " " << key << "=";
+  };
+  (log << (json ? R"({"level":"error","logger":")" : "     crash ERROR   ")).Clean(prepared->node);
+  (json ? field("event") : log << " ") << event;
+  field("cause") << cause;
+  if (code) {
+    (field("actor").Clean(code.owner().type_name) << "/").Clean(code.owner().key);
+    field("in").Clean(code.occasion().place);
+  }
+  if (json) field("stack");
+  LogStack(log, json ? "\\n" : "\n    at ", handler_return);
+  log << (json ? "\"}\n" : "\n");
+}
+
+void SendNote(const UserCode& code, std::string_view cause) {
+  Mail* mail = prepared->mail.load();
+  if (mail == nullptr) return;
+  mail->note.Blame(code, cause);
+  const auto bytes = mail->note.bytes();
+  for (size_t i = 0; i < CrashNote::kCopies * mail->count; ++i) {
+    const SocketAddress& to = mail->to[i % mail->count];
+    ::sendto(to.family() == AF_INET6 ? prepared->socket6 : prepared->socket4, bytes.data(),
+             bytes.size(), MSG_DONTWAIT, to.data(), to.size());
+  }
+  // The computer goes on, so the file needs no flush.
+  if (::ftruncate(prepared->file, 0) == 0)
+    (void)!::pwrite(prepared->file, bytes.data(), bytes.size(), 0);
+}
+
+// Sends `signal` to all other threads, which then wait in the handler for the end of the process.
+void StopOtherThreads(int signal) {
+  alignas(dirent64) std::array<char, 4096> entries;
+  for (ssize_t size;
+       (size = ::getdents64(prepared->threads, entries.data(), entries.size())) > 0;) {
+    for (ssize_t at = 0; at < size;) {
+      const auto* entry = reinterpret_cast<const dirent64*>(entries.data() + at);
+      at += entry->d_reclen;
+      pid_t thread = 0;
+      std::from_chars(entry->d_name, entry->d_name + std::strlen(entry->d_name), thread);
+      if (thread != 0 && thread != ::gettid()) ::tgkill(prepared->pid, thread, signal);
+    }
+  }
+}
+
+void Unblock(int signal) {
+  sigset_t set;
+  ::sigemptyset(&set);
+  ::sigaddset(&set, signal);
+  ::pthread_sigmask(SIG_UNBLOCK, &set, nullptr);
+}
+
+[[noreturn]] void EndBy(int signal) {
+  ::signal(signal, SIG_DFL);
+  Unblock(signal);
+  ::raise(signal);
+  ::_exit(128 + signal);  // The first process of a container ignores signals that it sends itself.
+}
+
+// Returns only on the first thread that calls it, which is then the only one that runs.
+void TakeOverProcess(int signal) {
+  int none = 0;
+  while (!prepared->ending_by.compare_exchange_strong(none, signal)) {
+    ::pause();
+    none = 0;
+  }
+  StopOtherThreads(signal);
+  ::signal(SIGALRM, [](int) { EndBy(prepared->ending_by); });
+  Unblock(SIGALRM);
+  ::alarm(kHandlerSecondsMax);
+}
+
+void Report(const UserCode& code, std::string_view cause, void* handler_return) {
+  if (code) SendNote(code, cause);
+  LogCrash(code, cause, handler_return);
+}
+
+void OnFatalSignal(int signal, siginfo_t* info, void* context) {
+  if (::getpid() == prepared->pid) {  // A child that fork() has made is not the node.
+    TakeOverProcess(signal);
+    const bool from_outside = info->si_code <= 0 && info->si_pid != prepared->pid;
+    UserCode code = from_outside ? UserCode() : UserCode::Current();
+    if (!code && !from_outside) code = internal::CodeThatAwaitsThisEvent();
+    for (const FatalSignal& fatal : kFatalSignals) {
+      if (fatal.number == signal) Report(code, fatal.name, __builtin_return_address(0));
+    }
+  }
+  const struct sigaction& earlier = prepared->earlier[signal];
+  if (earlier.sa_handler != SIG_DFL && earlier.sa_handler != SIG_IGN) {
+    ::alarm(0);  // A sanitizer or a crash reporter may take long.
+    earlier.sa_flags& SA_SIGINFO ? earlier.sa_sigaction(signal, info, context)
+                                 : earlier.sa_handler(signal);
+  }
+  EndBy(signal);
+}
+
+void OnExit(int status, void*) {
+  if (!UserCode::Current() || ::getpid() != prepared->pid) return;
+  TakeOverProcess(SIGABRT);
+  Report(UserCode::Current(), "exit()", __builtin_return_address(0));
+  ::_exit(status == 0 ? 1 : status);  // A supervisor must not take this for an orderly end.
+}
+
+}  // namespace
+
+std::optional<CrashNote> InstallCrashHandler(const std::string& node,
+                                             const std::string& note_path) {
+  if (prepared == nullptr) {
+    prepared = new Prepared;
+    void* frame = nullptr;
+    ::backtrace(&frame, 1);  // The first call loads a library, which the handler must not do.
+    struct sigaction action = {};
+    action.sa_sigaction = OnFatalSignal;
+    action.sa_flags = SA_SIGINFO | SA_ONSTACK;
+    ::sigfillset(&action.sa_mask);
+    for (const FatalSignal& fatal : kFatalSignals) {
+      ::sigaction(fatal.number, &action, &prepared->earlier[fatal.number]);
+    }
+    ::on_exit(OnExit, nullptr);
+  }
+  prepared->node = node;
+  if (prepared->file >= 0) ::close(prepared->file);
+  prepared->file = ::open(note_path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+  std::array<std::byte, sizeof(CrashNote)> bytes;
+  const ssize_t size = ::pread(prepared->file, bytes.data(), bytes.size(), 0);
+  return size > 0 ? CrashNote::Parse(std::span(bytes).first(size)) : std::nullopt;
+}
+
+void SetCrashNote(const CrashNote& note, const std::vector<std::string>& addresses) {
+  Mail& mail = prepared->mails[prepared->mail == &prepared->mails[0] ? 1 : 0];
+  mail.note = note;
+  mail.count = 0;
+  for (const std::string& text : addresses) {
+    const auto address = SocketAddress::Parse(text);
+    if (address.ok() && mail.count < mail.to.size()) mail.to[mail.count++] = *address;
+  }
+  prepared->mail = &mail;
+}
+
+void EraseCrashNoteFile() { (void)!::ftruncate(prepared->file, 0); }
+
+}  // namespace troupe

@@ -1,0 +1,55 @@
+// A node whose actors really crash and block (tests/sim/buggy.h).
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <stdexcept>
+
+#include "buggy.h"
+#include "troupe/actors/main.h"
+
+namespace {
+
+volatile int zero = 0;
+
+[[gnu::noinline]] int Recurse(int depth) {
+  volatile char frame[512];
+  frame[0] = static_cast<char>(depth);
+  return zero != 0 ? 0 : Recurse(depth + 1) + frame[0];
+}
+[[gnu::noinline]] void Throw() {
+  if (zero == 0) throw std::runtime_error("nobody may catch this");
+}
+troupe::Task<void> Nothing() { co_return; }
+troupe::Task<void> AwaitForEver() {
+  while (zero == 0) co_await Nothing();
+}
+
+[[gnu::noinline]] kj::Promise<void> CommitRealBug(const std::string& bug) {
+  if (bug == "null") *reinterpret_cast<volatile int*>(static_cast<uintptr_t>(zero)) = 1;
+  if (bug == "raise") std::raise(SIGFPE);  // Not every processor traps a division by zero.
+  if (bug == "abort") std::abort();
+  if (bug == "terminate") []() noexcept { Throw(); }();
+  if (bug == "overflow") zero = Recurse(0);
+  if (bug == "exit") std::exit(0);
+  if (bug == "bus") {
+    void* beyond_the_end = ::mmap(nullptr, 4096, PROT_READ, MAP_SHARED, fileno(std::tmpfile()), 0);
+    zero = *static_cast<volatile int*>(beyond_the_end);
+  }
+  if (bug == "sleep") ::sleep(3);
+  while (bug == "spin" && zero == 0) {
+  }
+  if (bug == "await") return AwaitForEver();
+  return kj::READY_NOW;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  troupe::Registry registry;
+  // The limit is low, so that the test need not wait 30 s for the end of a node that is stuck.
+  troupe::BuggyActor::Register(registry, CommitRealBug, {.block_limit = absl::Milliseconds(300)});
+  return troupe::Main(argc, argv, registry.OnDisk()).Run();
+}
