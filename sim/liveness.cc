@@ -95,7 +95,7 @@ void Liveness::Again(ShardId shard) {
 
 bool Liveness::Sound(const std::string& node) {
   return cluster_.has(node) && !cluster_.paused(node) && !cluster_.leaving(node) &&
-         cluster_.world().disk(node).sound();
+         cluster_.world().disk(node).sound() && !cluster_.node(node).blocked();
 }
 
 // Returns true if messages from one node surely reach the other now. Returns false for a while
@@ -206,6 +206,7 @@ std::string Liveness::DescribeNodes() {
   for (const auto& name : names) {
     const char* state = !cluster_.has(name)                    ? "down"
                         : cluster_.paused(name)                ? "paused"
+                        : cluster_.node(name).blocked()        ? "blocked"
                         : cluster_.leaving(name)               ? "leaving"
                         : !cluster_.world().disk(name).sound() ? "bad disk"
                                                                : nullptr;

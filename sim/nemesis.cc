@@ -4,6 +4,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/runtime/sim/sim_bugs.h"
+#include "troupe/sim/workload.h"
 
 namespace troupe::sim {
 namespace {
@@ -52,6 +54,52 @@ Nemesis::End FastRestart(Arena& arena) {
   arena.cluster.Run(arena.Within(kQuick));
   arena.Start(name);
   return {};
+}
+
+// Returns the node whose actor is running now.
+std::string NodeOfRunningCode(Arena& arena) {
+  for (const std::string& name : arena.Living()) {
+    Machine& machine = arena.cluster.world().machine(name);
+    for (size_t i = 0; i < machine.worker_count(); ++i) {
+      if (&machine.worker(i) == UserCode::Current().owner().host) return name;
+    }
+  }
+  return "";
+}
+
+// Calls a new actor that runs `bug`, if the call gets there soon. The bug strikes at most once.
+Nemesis::End CallBuggyActor(Arena& arena, const PlantedBug& bug) {
+  if (arena.planted == nullptr) return {};
+  bool struck = false;
+  *arena.planted = [&]() -> kj::Promise<void> {
+    return std::exchange(struck, true) ? kj::READY_NOW : bug();
+  };
+  Client& client = arena.cluster.client(Workload::client_names().front());
+  auto sent =
+      client.Get<Cell>(absl::StrCat("bug", arena.random.Below(1 << 30))).misbehaveRequest().send();
+  auto call = std::make_shared<kj::Promise<void>>(
+      sent.ignoreResult().eagerlyEvaluate([](kj::Exception&&) {}));
+  arena.cluster.RunUntil([&struck] { return struck; }, absl::Milliseconds(300));
+  *arena.planted = nullptr;
+  arena.cluster.Run(absl::Microseconds(1));
+  return [call] {};
+}
+
+Nemesis::End CrashInActor(Arena& arena) {
+  std::string crashed;
+  auto call = CallBuggyActor(arena, [&]() -> kj::Promise<void> {
+    const std::string name = NodeOfRunningCode(arena);
+    if (name.empty() || !arena.MayLose(name, SimDiskAfter::kKeep)) return kj::READY_NOW;
+    arena.NoteLoss(crashed = name, SimDiskAfter::kKeep);
+    SimCrash();
+    return kj::READY_NOW;
+  });
+  if (crashed.empty()) return call;
+  return [call, restart = Restarted(arena, crashed)] { restart(); };
+}
+
+Nemesis::End BlockInActor(Arena& arena) {
+  return CallBuggyActor(arena, [time = arena.Within(absl::Seconds(5))] { return SimBlock(time); });
 }
 
 // Kills up to three nodes at once, as far as the fault budget allows, as if they were in one rack
@@ -460,6 +508,8 @@ const std::vector<Nemesis>& AllNemeses() {
       {"disks-full", "all disks are full at once", AllDisksFull},
       {"rolling-restart", "all nodes leave and come back, one by one", RollingRestart},
       {"restart-all", "all nodes end and come back, where all state is on disk", RestartAll},
+      {"crash", "a call crashes its node, which comes back with its disk", CrashInActor},
+      {"block", "a call blocks its worker for up to 5 s", BlockInActor},
   };
   return all;
 }

@@ -27,6 +27,8 @@ namespace troupe::sim {
 
 enum class FaultBudget : uint8_t { kWithin, kBeyond };
 
+using PlantedBug = std::function<kj::Promise<void>()>;
+
 // The cluster that the faults strike, and the damage that they have done so far.
 struct Arena {
   Arena(Cluster& c, Random r, FaultBudget b = FaultBudget::kWithin)
@@ -45,6 +47,9 @@ struct Arena {
   // Nodes that lost memory and disk, and have not registered since.
   std::set<std::string> erased = {};
   int joined = 0;
+  // While a fault sets it, the code that Cell.misbehave runs. Null if the nodes do not host the
+  // type Cell of workload.h with this pointer; the faults of actors then do nothing.
+  std::shared_ptr<PlantedBug> planted = nullptr;
   SharedMap seen = nullptr;  // The newest map ever seen. The node that had it may be dead.
 
   // Returns the nodes whose process lives and is not leaving, in the order of cluster.names().
@@ -58,6 +63,7 @@ struct Arena {
   // Returns true if all nodes may end at once: every shard is durable, and every disk keeps its
   // data.
   bool MayLoseAll();
+  void NoteLoss(const std::string& name, SimDiskAfter disk);  // Call it before the node ends.
   void Kill(const std::string& name, SimDiskAfter disk);
   void Leave(const std::string& name);
   void PowerOff(const std::string& name, SimDiskAfter disk);
@@ -71,7 +77,6 @@ struct Arena {
  private:
   bool Registered(const std::string& name, const ClusterState& map) const;
   bool KeepsDisk(const std::string& name, SimDiskAfter disk) const;
-  void NoteLoss(const std::string& name, SimDiskAfter disk);
 };
 
 struct Nemesis {

@@ -107,7 +107,7 @@ class Runner {
     if (crowd_) Crowd::Register(registry_, *crowd_);
     if (mix_) Traders::Register(registry_, *mix_);
     if (habits_) Diaries::Register(registry_, habits_);
-    Workload::Register(registry_);
+    Workload::Register(registry_, planted_);
     Ledgers::Register(registry_, witness_);
     if (options.state == StateChoice::kOnDisk) registry_ = registry_.OnDisk();
   }
@@ -224,6 +224,7 @@ class Runner {
     Workload workload(cluster, random_.Fork("workload"), {},
                       [this](std::string text) { Problem("workload", std::move(text)); });
     Arena arena(cluster, random_.Fork("arena"), result_.budget);
+    arena.planted = planted_;
     Storm storm(arena, nemeses_);
     liveness_ = std::make_unique<Liveness>(
         cluster,
@@ -363,6 +364,7 @@ class Runner {
   std::vector<const Nemesis*> nemeses_;
   Registry registry_;
   const std::shared_ptr<Ledgers::Witness> witness_ = std::make_shared<Ledgers::Witness>();
+  const std::shared_ptr<PlantedBug> planted_ = std::make_shared<PlantedBug>();
   SharedMap seen_;
   std::string first_loss_;
   std::unique_ptr<Liveness> liveness_;   // Set only while Play() runs.

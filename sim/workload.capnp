@@ -11,6 +11,8 @@ interface Cell {
   write @2 (value :UInt64) -> ();
   addTo @3 (other :Text, by :UInt64) -> (value :UInt64);
   # addTo() adds `by` to this cell, and calls the cell `other` to add `by` there, too.
+  misbehave @4 () -> ();
+  # misbehave() runs the code that the storm has planted, if any (Arena::planted).
 }
 
 struct CellState { value @0 :UInt64; }

@@ -20,6 +20,13 @@ constexpr absl::Duration kShortDeadline = absl::Seconds(2);
 const std::string kFirst = "client1", kSecond = "client2", kHasty = "client3";
 
 class CellActor final : public Actor<Cell, CellState> {
+ public:
+  explicit CellActor(std::shared_ptr<PlantedBug> planted) : planted_(std::move(planted)) {}
+
+ private:
+  kj::Promise<void> misbehave(MisbehaveContext) override {
+    return planted_ != nullptr && *planted_ ? (*planted_)() : kj::READY_NOW;
+  }
   kj::Promise<void> add(AddContext call) override {
     call.getResults().setValue(value_ += call.getParams().getBy());
     return kj::READY_NOW;
@@ -44,6 +51,7 @@ class CellActor final : public Actor<Cell, CellState> {
   void Save(CellState::Builder out) const override { out.setValue(value_); }
   void Load(CellState::Reader in) override { value_ = in.getValue(); }
 
+  const std::shared_ptr<PlantedBug> planted_;
   uint64_t value_ = 0;
 };
 
@@ -60,7 +68,9 @@ std::string HistoryValue(const std::string& key, uint64_t value) {
 
 }  // namespace
 
-void Workload::Register(Registry& registry) { registry.Host<CellActor>(); }
+void Workload::Register(Registry& registry, std::shared_ptr<PlantedBug> planted) {
+  registry.Host<CellActor>([planted] { return kj::heap<CellActor>(planted); });
+}
 
 const std::vector<std::string>& Workload::client_names() {
   static const std::vector<std::string> names = {kFirst, kSecond, kHasty};

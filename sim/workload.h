@@ -23,6 +23,7 @@
 #include "troupe/runtime/random.h"
 #include "troupe/sim/cluster.h"
 #include "troupe/sim/history.h"
+#include "troupe/sim/nemesis.h"
 #include "troupe/sim/workload.capnp.h"
 
 namespace troupe::sim {
@@ -41,7 +42,7 @@ class Workload {
            std::function<void(std::string)> problem);
   ~Workload() noexcept(false);
 
-  static void Register(Registry& registry);
+  static void Register(Registry& registry, std::shared_ptr<PlantedBug> planted = nullptr);
 
   void Start();
   // Ends all loops: no more calls begin.

@@ -37,6 +37,7 @@ constexpr char kUsage[] =
 
 struct Options {
   int kills = 2;
+  KillRun::By by = KillRun::By::kKill;
   int nodes = 3;
   uint64_t seed = static_cast<uint64_t>(time(nullptr));
   bool json = false;
@@ -54,6 +55,12 @@ struct Options {
 std::optional<int> ReadOptions(int argc, char** argv, Options& options) {
   troupe::Flags flags;
   flags.Number("kills", options.kills, {0}, "Nodes to kill with SIGKILL, one after the other.");
+  flags.Add({"by", "WORD", "kill", "kill or crash",
+             "With crash, a call to an actor with a bug ends the nodes, and not SIGKILL."},
+            [&options](const std::string& word) {
+              options.by = word == "crash" ? KillRun::By::kCrash : KillRun::By::kKill;
+              return word == "crash" || word == "kill";
+            });
   flags.Number("nodes", options.nodes, {1}, "Processes of the cluster.");
   flags.Number("seed", options.seed, {0},
                "Chooses whom to kill, and when. If it is not given, the clock is the seed.");
@@ -183,7 +190,7 @@ class Demo {
     for (int i = 0; i < options_.kills; ++i) {
       auto calm = run_.Sleep(absl::Milliseconds(1500 + static_cast<int64_t>(random_.Below(1000))));
       co_await calm;
-      auto killed = run_.Kill(random_.Below(cluster_.nodes().size()));
+      auto killed = run_.Kill(random_.Below(cluster_.nodes().size()), options_.by);
       kills_.push_back(co_await killed);
     }
   }

@@ -9,6 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "capnp/serialize.h"
 #include "troupe/actors/call.capnp.h"
+#include "troupe/actors/names/shard_of.h"
 #include "troupe/rpc/status.h"
 
 namespace {
@@ -39,7 +40,7 @@ troupe::Task<void> KillRun::Found() {
   co_await complete;
 }
 
-troupe::Task<KillReport> KillRun::Kill(size_t victim) {
+troupe::Task<KillReport> KillRun::Kill(size_t victim, By by) {
   KillReport report;
   report.node = cluster_.nodes()[victim].name;
   auto coordinator = Coordinator();
@@ -49,9 +50,14 @@ troupe::Task<KillReport> KillRun::Kill(size_t victim) {
 
   const absl::Time at = host_.clock().Now();
   load_->MarkKill(at);
-  cluster_.Kill(victim, SIGKILL);
-  say_(absl::StrCat("kill -9 ", report.node,
-                    report.coordinator ? ", which was the coordinator" : ""));
+  if (by == By::kCrash) {
+    auto crashed = Crash(victim);
+    co_await crashed;
+  } else {
+    cluster_.Kill(victim, SIGKILL);
+    say_(absl::StrCat("kill -9 ", report.node,
+                      report.coordinator ? ", which was the coordinator" : ""));
+  }
   auto noticed =
       WaitFor(absl::StrCat("the loss of ", report.node, " to be noticed"), kRecoveryLimit,
               [this, boot](const Coverage&) { return !client_->map()->IsUp(boot); });
@@ -74,6 +80,24 @@ troupe::Task<KillReport> KillRun::Kill(size_t victim) {
   co_await back;
   say_(absl::StrCat(report.node, " is in sync again"));
   co_return report;
+}
+
+troupe::Task<void> KillRun::Crash(size_t victim) {
+  const troupe::SharedMap map = client_->map();
+  const troupe::Boot boot = map->FindNode(cluster_.nodes()[victim].name)->boot;
+  troupe::ActorId actor{capnp::typeId<Word>(), ""};
+  for (uint64_t i = 0; i < 1000; ++i) {  // Finds an actor on that node. No word has digits.
+    actor.key = absl::StrCat("bug", map->version, "-", i);
+    if (map->shards[troupe::ShardOf(actor, *map)].primary == boot) break;
+  }
+  say_(absl::StrCat("calling crash() of Word/", actor.key, ", which reads from a null pointer"));
+  auto call = client_->Get<Word>(actor.key).Crash();
+  auto answer = co_await troupe::Settled(call);
+  if (!answer.ok()) say_(absl::StrCat("the caller is told: ", troupe::Words(answer.exception())));
+  auto ended =
+      WaitFor("the end of the crashed node", kRecoveryLimit,
+              [this, victim](const Coverage&) { return cluster_.Ended(victim).has_value(); });
+  co_await ended;
 }
 
 troupe::Task<void> KillRun::ReadAll() {

@@ -45,7 +45,9 @@ class KillRun {
   troupe::Task<void> Found();
   // Kills a node with SIGKILL, and waits until every shard has all its copies. Then starts the node
   // again, and waits until its copies are in sync. Call load().Start() before.
-  troupe::Task<KillReport> Kill(size_t victim);
+  // With kCrash, a call to one of the node's actors crashes it instead.
+  enum class By { kKill, kCrash };
+  troupe::Task<KillReport> Kill(size_t victim, By by = By::kKill);
   // Reads the count of every word. The purpose is to make each primary ask for read leases, which
   // it does only for a while after a read.
   troupe::Task<void> ReadAll();
@@ -60,6 +62,7 @@ class KillRun {
  private:
   troupe::Task<void> WaitFor(std::string what, absl::Duration limit,
                              std::function<bool(const Coverage&)> done);
+  troupe::Task<void> Crash(size_t victim);
   troupe::Task<std::string> Coordinator();
   troupe::Task<uint64_t> CountOf(std::string word);
 

@@ -5,6 +5,11 @@
 class WordActor final : public Word::Actor {
   Task<uint64_t> Add(uint64_t occurrences) override { co_return count_ += occurrences; }
   Task<uint64_t> Count() override { co_return count_; }
+  Task<void> Crash() override {
+    uint64_t* volatile nowhere = nullptr;
+    count_ = *nowhere;
+    co_return;
+  }
   void Save(WordState::Builder out) const override { out.setCount(count_); }
   void Load(WordState::Reader in) override { count_ = in.getCount(); }
   uint64_t count_ = 0;

@@ -7,6 +7,7 @@ using Troupe = import "/troupe/actors/troupe.capnp";
 interface Word $Troupe.actor(state = "WordState") {
   add @0 (occurrences :UInt64 = 1) -> (count :UInt64);
   count @1 () -> (count :UInt64) $Troupe.readOnly;
+  crash @2 () -> ();  # Has a bug, for `./dev demo --by crash`.
 }
 
 struct WordState { count @0 :UInt64; }

@@ -22,6 +22,8 @@ interface Tally {
   # ballast() returns `bytes` bytes.
   work @4 (microseconds :UInt64) -> (value :Int64);
   # work() adds 1 to the value, and keeps the processor busy for `microseconds`.
+  misbehave @5 (node :Text, milliseconds :UInt64) -> ();
+  # On the named node, misbehave() computes for `milliseconds`, or crashes if that is 0.
 }
 
 struct TallyState { value @0 :Int64; data @1 :Data; }

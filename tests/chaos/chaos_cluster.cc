@@ -14,8 +14,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "capnp/serialize.h"
+#include "chaos.capnp.h"
 #include "node_ending.h"
 #include "troupe/actors/call.capnp.h"
+#include "troupe/actors/names/shard_of.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -62,7 +64,10 @@ ChaosCluster::ChaosCluster(Host& host, Ground& ground, std::string binary)
   watcher_ = std::make_unique<Client>(host, ClientOptions{.nodes = addresses(), .name = "watcher"});
 }
 
-ChaosCluster::~ChaosCluster() { watcher_ = nullptr; }
+ChaosCluster::~ChaosCluster() {
+  misbehaving_.clear();
+  watcher_ = nullptr;
+}
 
 void ChaosCluster::Start(size_t node) {
   std::error_code none_yet;
@@ -74,6 +79,19 @@ void ChaosCluster::Start(size_t node) {
 void ChaosCluster::Kill(size_t node) { processes_->Kill(node, SIGKILL); }
 
 void ChaosCluster::Signal(size_t node, int signal) { processes_->Kill(node, signal); }
+
+void ChaosCluster::Misbehave(size_t node, absl::Duration time) {
+  const SharedMap map = watcher_->map();
+  for (int i = 0; i < 1000; ++i) {
+    const ActorId actor{capnp::typeId<Tally>(), absl::StrCat("bug", map->version, "-", i)};
+    if (map->shards[ShardOf(actor, *map)].primary != map->FindNode(name(node))->boot) continue;
+    auto request = watcher_->Get<Tally>(actor.key).misbehaveRequest();
+    request.setNode(name(node).c_str());
+    request.setMilliseconds(static_cast<uint64_t>(absl::ToInt64Milliseconds(time)));
+    return misbehaving_.push_back(
+        request.send().ignoreResult().eagerlyEvaluate([](kj::Exception&&) {}));
+  }
+}
 
 void ChaosCluster::ExhaustFiles(size_t node) {
   if (!running(node)) return;

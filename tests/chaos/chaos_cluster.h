@@ -38,6 +38,8 @@ class ChaosCluster {
   void Start(size_t node);
   void Kill(size_t node);
   void Signal(size_t node, int signal);
+  // Calls an actor on the node that computes for `time`, or crashes if `time` is zero.
+  void Misbehave(size_t node, absl::Duration time);
   // Makes the node unable to open files or connections, until RestoreFiles() is called.
   void ExhaustFiles(size_t node);
   void RestoreFiles(size_t node);
@@ -73,6 +75,7 @@ class ChaosCluster {
   Ground& ground_;
   std::unique_ptr<ClusterProcesses> processes_;
   std::unique_ptr<Client> watcher_;
+  std::vector<kj::Promise<void>> misbehaving_;
   // For each node, the byte position in the log file at which the log of the node's present process
   // begins.
   std::vector<size_t> log_begin_;

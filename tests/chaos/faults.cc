@@ -66,6 +66,9 @@ const std::vector<FaultKind>& FaultKinds() {
       {"wipe", Harm::kNode, "the same, with an empty data directory"},
       {"stop-short", Harm::kNode, "SIGSTOP for 0.1 to 0.5 s, shorter than suspicion"},
       {"stop-long", Harm::kNode, "SIGSTOP for 3 to 6 s, longer than suspicion"},
+      {"crash", Harm::kNode, "a call crashes its node, which is started again 0.5 to 4 s later"},
+      {"block", Harm::kNode, "a call blocks its worker for 0.2 to 4 s"},
+      {"spin", Harm::kNode, "a call never ends, and its node is restarted after 3 to 6 s"},
       {"delay", Harm::kNetwork, "5 to 100 ms on every link, and jitter"},
       {"loss", Harm::kNetwork, "5 to 30 % of all frames"},
       {"reorder", Harm::kNetwork, "10 to 40 % of all frames come up to 30 ms late, some twice"},
@@ -144,6 +147,9 @@ Fault FaultDeck::Make(const std::string& kind, size_t node) {
   Fault out;
   if (kind == "kill" || kind == "wipe") out = KillOf(node, kind == "wipe");
   if (kind == "stop-short" || kind == "stop-long") out = StopOf(node, kind == "stop-long");
+  if (kind == "crash") out = BugOn(node, absl::ZeroDuration());
+  if (kind == "block") out = BugOn(node, Between(0.2, 4));
+  if (kind == "spin") out = BugOn(node, absl::Hours(1));
   if (kind == "disk-full") out = FullDisk(node);
   if (kind == "disk-slow") out = SlowDisk(node);
   if (kind == "fds") out = NoFiles(node);
@@ -176,6 +182,23 @@ Fault FaultDeck::StopOf(size_t node, bool beyond_suspicion) {
   return {"", cluster_.name(node), beyond_suspicion ? Between(3, 6) : Between(0.1, 0.5),
           [this, node] { cluster_.Signal(node, SIGSTOP); },
           [this, node] { cluster_.Signal(node, SIGCONT); }};
+}
+
+Fault FaultDeck::BugOn(size_t node, absl::Duration computes) {
+  const bool crashes = computes == absl::ZeroDuration(), spins = computes > absl::Minutes(1);
+  return {"", cluster_.name(node),
+          crashes ? Between(0.5, 4)
+          : spins ? Between(3, 6)
+                  : computes,
+          [this, node, computes, crashes] {
+            cluster_.AllowEnd(node, crashes);
+            cluster_.Misbehave(node, computes);
+          },
+          [this, node, restarts = crashes || spins] {
+            if (restarts) cluster_.Kill(node);
+            cluster_.AllowEnd(node, false);
+            if (restarts) cluster_.Start(node);
+          }};
 }
 
 // Fills the node's disk. In half of the cases, the node is also killed and started again. The node

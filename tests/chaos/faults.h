@@ -62,6 +62,7 @@ class FaultDeck {
   Fault Make(const std::string& kind, size_t node);
   Fault KillOf(size_t node, bool wipe);
   Fault StopOf(size_t node, bool beyond_suspicion);
+  Fault BugOn(size_t node, absl::Duration computes);
   Fault FullDisk(size_t node);
   Fault SlowDisk(size_t node);
   Fault NoFiles(size_t node);

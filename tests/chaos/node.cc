@@ -1,13 +1,23 @@
 // troupe-chaos-node: hosts the actors whose histories `./dev chaos` checks. disk_delay.cc can make
 // the node's disk slow.
 #include <chrono>
+#include <cstdlib>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "chaos.capnp.h"
 #include "troupe/actors/main.h"
 
 namespace {
+
+std::string own_name;
+
+void Compute(std::chrono::microseconds time) {
+  const auto until = std::chrono::steady_clock::now() + time;
+  while (std::chrono::steady_clock::now() < until) {
+  }
+}
 
 class CellActor final : public troupe::Actor<Cell, CellState> {
   kj::Promise<void> read(ReadContext call) override {
@@ -48,11 +58,14 @@ class TallyActor final : public troupe::Actor<Tally, TallyState> {
     return kj::READY_NOW;
   }
   kj::Promise<void> work(WorkContext call) override {
-    using Clock = std::chrono::steady_clock;
-    const auto until = Clock::now() + std::chrono::microseconds(call.getParams().getMicroseconds());
-    while (Clock::now() < until) {
-    }
+    Compute(std::chrono::microseconds(call.getParams().getMicroseconds()));
     call.getResults().setValue(++value_);
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> misbehave(MisbehaveContext call) override {
+    if (own_name != call.getParams().getNode().cStr()) return kj::READY_NOW;
+    if (call.getParams().getMilliseconds() == 0) std::abort();
+    Compute(std::chrono::milliseconds(call.getParams().getMilliseconds()));
     return kj::READY_NOW;
   }
   void Save(TallyState::Builder out) const override {
@@ -75,5 +88,8 @@ extern "C" const char* __asan_default_options();
 extern "C" const char* __asan_default_options() { return "quarantine_size_mb=8"; }
 
 int main(int argc, char** argv) {
+  for (int i = 1; i + 1 < argc; ++i) {
+    if (std::string_view(argv[i]) == "--name") own_name = argv[i + 1];
+  }
   return troupe::Main(argc, argv).Host<CellActor>().Host<TallyActor>().Run();
 }
