@@ -34,15 +34,22 @@ bool IsWhole(const ClusterState& state) {
 }  // namespace
 
 // A node with a blocked worker still lives, and its other workers may serve. So it gives up its
-// shards only if they can go on without it. If it is stuck, it is enough that they lose nothing.
+// shards only if they can go on without it: each has another copy in sync, and enough other nodes
+// are up for the copies that it needs. If the node is stuck, it is enough that they lose nothing.
 absl::Status Change::CheckOthersTakeOver(const Fence& c) const {
+  const Copies copies(after_);
   for (ShardId id = 0; id < after_.shards.size(); ++id) {
     const ShardEntry& shard = after_.shards[id];
     if (!Contains(shard.isr, c.boot)) continue;
     const size_t others = shard.isr.size() - 1;
-    const bool fine = c.grounds == Fence::Grounds::kStuck ? others > 0 || after_.IsDurable(id)
-                                                          : others >= after_.min_isr(id);
-    if (!fine) return Refused("shard ", id, " has too few other copies in sync");
+    const size_t hosts = std::ranges::count_if(after_.nodes, [&](const NodeEntry& node) {
+      return node.boot != c.boot && node.state == NodeState::kUp &&
+             copies.TypesAt(node.boot, id) > 0;
+    });
+    const bool fine = c.grounds == Fence::Grounds::kStuck
+                          ? others > 0 || after_.IsDurable(id)
+                          : others > 0 && std::max(others, hosts) >= after_.min_isr(id);
+    if (!fine) return Refused("shard ", id, " cannot go on without this node");
   }
   return absl::OkStatus();
 }

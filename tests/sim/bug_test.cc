@@ -6,6 +6,7 @@
 #include "../seeds.h"
 #include "absl/strings/numbers.h"
 #include "buggy.h"
+#include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/status/findings.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/sim/sim_bugs.h"
@@ -322,6 +323,20 @@ TEST_P(BugTest, ShardsStayIfTooFewOtherCopiesCouldTakeThem) {
   EXPECT_THAT(Status(), AllOf(HasSubstr("Buggy.hit on Buggy/slow has blocked a worker for"),
                               Not(HasSubstr("troupe recover"))));
   EXPECT_EQ(cluster_->Await(kj::mv(call)), "no error");
+}
+
+// The blocked primary cannot fill the copy that replaces the dead one. The third copy can.
+TEST_P(BugTest, ShardsLeaveIfOneOtherCopyAndASpareNodeCanTakeThem) {
+  Start(plain_, {"a", "b", "c", "d"});
+  const ActorId actor{capnp::typeId<Buggy>(), "slow"};
+  const SharedMap map = cluster_->NewestMap();
+  const ShardEntry& shard = map->shards[ShardOf(actor, *map)];
+  const Boot backup = shard.isr[shard.isr[0] == shard.primary ? 1 : 0];
+  const absl::Time begin = Now();
+  auto call = Hit("slow", "method", "20000");
+  cluster_->Run(absl::Milliseconds(50));
+  cluster_->Kill(map->FindBoot(backup)->name, SimDiskAfter::kKeep);
+  ExpectBystandersAnswerBy(begin + absl::Seconds(3));
 }
 
 // ---- What `troupe status` says meanwhile
