@@ -1,5 +1,5 @@
 // Switches off each rule of the protocol in turn, and checks that trials (random tests of whole
-// clusters) find the resulting fault.
+// clusters) find the resulting fault. If the rule is a margin, checks that they find none.
 //
 // For each rule, prints how many seeds were needed to find the fault, and which checker found it.
 // TROUPE_SEEDS=N: tries at most N seeds for each rule.
@@ -9,11 +9,14 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 
 namespace troupe::sim {
 namespace {
+
+constexpr uint64_t kSeedsForMargins = 40;
 
 uint64_t SeedsMax() {
   const char* given = std::getenv("TROUPE_SEEDS");
@@ -25,6 +28,10 @@ class MutationTest : public ::testing::TestWithParam<Mutation> {};
 TEST_P(MutationTest, IsFoundOut) {
   const Mutation mutation = GetParam();
   if (mutation.found_by != FoundBy::kTrial && std::getenv("TROUPE_MUTATIONS") == nullptr) {
+    if (RunResult harm; mutation.found_by == FoundBy::kMargin) {
+      ASSERT_EQ(SeedThatFinds(mutation, std::min(SeedsMax(), kSeedsForMargins), harm), 0u)
+          << mutation.name << " is no margin: " << harm.problems.front();
+    }
     std::printf("| %s | %s | - | | %s |\n", mutation.name.data(), mutation.rule.data(),
                 mutation.second.data());
     return;
