@@ -213,8 +213,8 @@ void Storm::Heal() {
   auto& world = cluster.world();
   cluster.Heal();
   for (const auto& name : std::vector(cluster.names())) {
-    for (auto fault :
-         {SimDiskFault::kFail, SimDiskFault::kFull, SimDiskFault::kStall, SimDiskFault::kTorn}) {
+    for (auto fault : {SimDiskFault::kFail, SimDiskFault::kFull, SimDiskFault::kStall,
+                       SimDiskFault::kTorn, SimDiskFault::kSlow}) {
       world.disk(name).Clear(fault);
     }
     if (cluster.paused(name)) cluster.Resume(name);

@@ -106,7 +106,7 @@ bool Liveness::Reach(const std::string& from, const std::string& to) {
   const auto route = cluster_.world().Route(from, to);
   const absl::Time now = cluster_.world().Now();
   Way& way = ways_[{from, to}];
-  if (!route || route->loss > kLossMax) {
+  if (!route || route->loss > kLossMax || route->packet_max != SIZE_MAX) {
     way.cut = std::min(way.cut, now);
     return way.carries = false;
   }

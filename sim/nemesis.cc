@@ -229,15 +229,25 @@ Nemesis::End CutPrimary(Arena& arena) {
 
 // ---- Bad links
 
-Nemesis::End Clog(Arena& arena) {
-  const SimLink slow{absl::Milliseconds(100), absl::Milliseconds(900)};
+// Gives all links between one node and the other nodes the properties `link`.
+Nemesis::End BadLinksOfOne(Arena& arena, SimLink link) {
   Pairs pairs;
   auto names = Shuffled(arena);
   for (size_t i = 1; i < names.size(); ++i) pairs.emplace_back(names[0], names[i]);
-  for (const auto& [a, b] : pairs) arena.cluster.world().SetLink(a, b, slow);
+  for (const auto& [a, b] : pairs) arena.cluster.world().SetLink(a, b, link);
   return [&arena, pairs] {
     for (const auto& [a, b] : pairs) arena.cluster.world().ClearLink(a, b);
   };
+}
+
+Nemesis::End Clog(Arena& arena) {
+  return BadLinksOfOne(arena, {absl::Milliseconds(100), absl::Milliseconds(900)});
+}
+
+Nemesis::End WrongMtu(Arena& arena) {
+  SimLink link = arena.link;
+  link.packet_max = 1400;
+  return BadLinksOfOne(arena, link);
 }
 
 // Makes links slow one by one, and then normal again one by one in another order.
@@ -363,6 +373,7 @@ Nemesis::End AllDisksFull(Arena& arena) {
   };
 }
 Nemesis::End DiskStall(Arena& arena) { return BadDisk(arena, SimDiskFault::kStall); }
+Nemesis::End DiskSlow(Arena& arena) { return BadDisk(arena, SimDiskFault::kSlow); }
 
 // Kills a node in the middle of its writes, which may leave a damaged record.
 Nemesis::End TornWrite(Arena& arena) {
@@ -510,6 +521,8 @@ const std::vector<Nemesis>& AllNemeses() {
       {"restart-all", "all nodes end and come back, where all state is on disk", RestartAll},
       {"crash", "a call crashes its node, which comes back with its disk", CrashInActor},
       {"block", "a call blocks its worker for up to 5 s", BlockInActor},
+      {"disk-slow", "each write to a disk takes 700 ms longer", DiskSlow},
+      {"mtu", "the links of a node drop large packets", WrongMtu},
   };
   return all;
 }

@@ -151,8 +151,9 @@ void SimDisk::Begin(const std::string& name) {
 
 absl::Duration SimDisk::WriteTime(Random& random) const {
   int64_t span = absl::ToInt64Nanoseconds(write_max - write_min);
-  return write_min + absl::Nanoseconds(static_cast<int64_t>(
-                         random.Below(static_cast<uint64_t>(std::max<int64_t>(span, 0)) + 1)));
+  const absl::Duration least = Has(SimDiskFault::kSlow) ? write_min + slow_by : write_min;
+  return least + absl::Nanoseconds(static_cast<int64_t>(
+                     random.Below(static_cast<uint64_t>(std::max<int64_t>(span, 0)) + 1)));
 }
 
 void SimDisk::Finish(const std::string& name) {

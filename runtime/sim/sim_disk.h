@@ -33,6 +33,7 @@ enum class SimDiskFault {
   kFull,   // Writes reject and leave the old contents. But a RecordStore waits for free space.
   kStall,  // Writes make no progress until the fault is cleared.
   kTorn,   // A crash during a write may leave a damaged record, but not in a RecordStore.
+  kSlow,   // Each write takes SimDisk::slow_by longer.
 };
 
 namespace internal {
@@ -80,6 +81,7 @@ class SimDisk {
   std::optional<CrashNote> crash_note;  // See Machine::last_crash().
   absl::Duration write_min = absl::Microseconds(100);
   absl::Duration write_max = absl::Milliseconds(5);
+  absl::Duration slow_by = absl::Milliseconds(700);
 
  private:
   friend class internal::SimDirectory;

@@ -118,6 +118,7 @@ void SimFabric::Retransmit() {
 void SimFabric::SendDatagram(SimComputer& from, uint16_t from_port, SimComputer& to,
                              uint16_t to_port, std::vector<std::byte> bytes) {
   const SimLink& link = LinkOf(from, to);
+  if (bytes.size() > link.packet_max) return;
   int copies = 1 + (random_.Chance(link.duplicate) ? 1 : 0);
   for (int copy = 0; copy < copies; ++copy) {
     if (random_.Chance(link.loss)) continue;

@@ -19,9 +19,16 @@ bool SimConnection::Passes(int from_end) const {
   return !from.forgotten && fabric_.Open(*from.computer, *ends_[1 - from_end].computer);
 }
 
+// Returns false if the next segment of `from_end` is too large for the link.
+bool SimConnection::Fits(int from_end) const {
+  const auto& from = ends_[from_end];
+  const SimLink& link = fabric_.LinkOf(*from.computer, *ends_[1 - from_end].computer);
+  return from.wire.empty() || from.wire.front().packet <= link.packet_max;
+}
+
 void SimConnection::NoteAcknowledgement(int from_end) {
   auto& since = ends_[from_end].repeating_since;
-  if (Passes(from_end) && Passes(1 - from_end)) {
+  if (Passes(from_end) && Passes(1 - from_end) && Fits(from_end)) {
     since.reset();
   } else if (!since) {
     since = fabric_.schedule().now();

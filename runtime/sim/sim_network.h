@@ -4,6 +4,9 @@
 // `loss`, `duplicate` and `reorder` are probabilities from 0 to 1.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
+
 #include "absl/time/time.h"
 
 namespace troupe {
@@ -14,6 +17,8 @@ struct SimLink {
   double loss = 0;
   double duplicate = 0;  // Datagrams only: the share that arrives twice.
   double reorder = 0;    // Datagrams only: the share that later datagrams may overtake.
+  // Larger datagrams are lost. A larger write stops its stream for as long as the limit holds.
+  size_t packet_max = SIZE_MAX;
 };
 
 // Whether a fault between two machines applies in both directions. kOne: only to what the first

@@ -272,7 +272,7 @@ size_t SimConnection::Accept(int end, const kj::byte* data, size_t size) {
     size_t most = fabric_.random().Below(8) == 0 ? kSmallSegmentMax : kSegmentMax;
     size_t count = std::min<size_t>(taken - sent, 1 + fabric_.random().Below(most));
     auto* begin = reinterpret_cast<const std::byte*>(data + sent);
-    Transmit(end, SimSegment{SimSegment::Kind::kData, {begin, begin + count}});
+    Transmit(end, SimSegment{SimSegment::Kind::kData, {begin, begin + count}, taken});
     sent += count;
   }
   self.in_flight += taken;
@@ -302,7 +302,7 @@ void SimConnection::Arrive(int from_end) {
   if (from.wire.empty()) return;  // A reset has dropped the segment meanwhile.
   NoteAcknowledgement(from_end);
   if (from.forgotten || from.unconfirmed > kUnconfirmedMax) return;  // The segment is lost.
-  if (!Passes(from_end)) {
+  if (!Passes(from_end) || !Fits(from_end)) {
     ++from.blocked_arrivals;
     return;
   }

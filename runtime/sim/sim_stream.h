@@ -26,6 +26,7 @@ struct SimSegment {
   enum class Kind { kData, kOpen, kEnd };
   Kind kind;
   std::vector<std::byte> bytes;
+  size_t packet = 0;  // The size of the write that the bytes belong to (SimLink::packet_max).
 };
 
 class SimConnection final : public kj::Refcounted {
@@ -109,6 +110,7 @@ class SimConnection final : public kj::Refcounted {
   void ScheduleArrival(int end, absl::Duration extra);
   void Arrive(int from_end);
   bool Passes(int from_end) const;
+  bool Fits(int from_end) const;
   void NoteAcknowledgement(int from_end);
   void Deliver(int to_end, SimSegment segment);
   void OpenAtServer();

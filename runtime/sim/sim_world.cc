@@ -314,11 +314,13 @@ void SimWorld::HealAll() {
 void SimWorld::SetLink(std::string_view a, std::string_view b, SimLink link) {
   impl_->fabric_.SetLink(impl_->Computer(a), impl_->Computer(b), link);
   impl_->fabric_.SetLink(impl_->Computer(b), impl_->Computer(a), link);
+  impl_->fabric_.Retransmit();
 }
 
 void SimWorld::ClearLink(std::string_view a, std::string_view b) {
   impl_->fabric_.ClearLink(impl_->Computer(a), impl_->Computer(b));
   impl_->fabric_.ClearLink(impl_->Computer(b), impl_->Computer(a));
+  impl_->fabric_.Retransmit();
 }
 
 void SimWorld::SetDefaultLink(SimLink link) { impl_->fabric_.SetDefaultLink(link); }

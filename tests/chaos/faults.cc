@@ -75,6 +75,7 @@ const std::vector<FaultKind>& FaultKinds() {
       {"partition", Harm::kNetwork, "a minority of the nodes on one side"},
       {"one-way", Harm::kNetwork, "nothing passes from some nodes to the others, or to them"},
       {"cut-clients", Harm::kNetwork, "the clients do not reach some nodes, or not hear them"},
+      {"mtu", Harm::kNetwork, "frames of more than 1,400 bytes from and to one node are lost"},
       {"disk-full", Harm::kNode, "not a byte fits into a node's data directory"},
       {"disk-slow", Harm::kNode, "each flush of a node's disk takes 0.1 to 2 s longer"},
       {"fds", Harm::kNode, "a node cannot open a file or a connection, and 200 are asked of it"},
@@ -156,6 +157,7 @@ Fault FaultDeck::Make(const std::string& kind, size_t node) {
   if (kind == "cpu") out = BusyProcessors();
   if (kind == "partition") out = Partition();
   if (kind == "one-way") out = OneWay();
+  if (kind == "mtu") out = WrongMtu(node);
   if (kind == "cut-clients") out = ClientsCutOff();
   if (kind == "delay" || kind == "loss" || kind == "reorder") out = Weather(kind, 1);
   out.kind = kind;
@@ -307,6 +309,20 @@ Fault FaultDeck::OneWay() {
   if (random_.Chance(0.5)) std::swap(from, to);
   return {"", absl::StrCat("nothing passes from ", Names(from), " to ", Names(to)), Between(1, 6),
           [this, from, to] { CutBetween(from, to); },
+          [this] { cluster_.ground().rules().SetAll({}); }};
+}
+
+Fault FaultDeck::WrongMtu(size_t node) {
+  return {"", cluster_.name(node), Between(2, 6),
+          [this, node] {
+            LinkRule rule;
+            rule.packet_max = 1400;
+            for (size_t other = 0; other <= clients(); ++other) {
+              if (other == node) continue;
+              cluster_.ground().rules().SetRule(node, other, rule);
+              cluster_.ground().rules().SetRule(other, node, rule);
+            }
+          },
           [this] { cluster_.ground().rules().SetAll({}); }};
 }
 

@@ -70,6 +70,7 @@ class FaultDeck {
   Fault Weather(const std::string& kind, double strength);
   Fault Partition();
   Fault OneWay();
+  Fault WrongMtu(size_t node);
   Fault ClientsCutOff();
   void CutBetween(const Nodes& from, const Nodes& to);
   absl::Duration Between(double least_seconds, double most_seconds);

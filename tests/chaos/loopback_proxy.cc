@@ -235,6 +235,7 @@ void LoopbackProxy::Give(Direction& way, bool& broken) {
   const absl::Time now = Now();
   while (!way.chunks.empty() && way.chunks.front().due <= now) {
     auto& bytes = way.chunks.front().bytes;
+    if (bytes.size() > RuleOf(way.from, way.to).packet_max) return;
     const ssize_t size = send(way.out, bytes.data(), bytes.size(), MSG_NOSIGNAL);
     if (size < 0) {
       if (errno != EAGAIN && errno != EINTR) broken = true;

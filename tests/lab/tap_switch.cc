@@ -84,7 +84,7 @@ void TapSwitch::Take(size_t from) {
 void TapSwitch::Carry(size_t from, size_t to, const uint8_t* frame, size_t size) {
   Pair& pair = PairOf(from, to);
   const LinkRule& rule = pair.rule;
-  if (rule.cut || Chance(rule.loss) || pair.held >= kHeldMax) return;
+  if (rule.cut || size > rule.packet_max || Chance(rule.loss) || pair.held >= kHeldMax) return;
   const absl::Time now = Now();
   if (rule == LinkRule() && pair.held == 0) {
     [[maybe_unused]] auto sent = write(taps_[to], frame, size);

@@ -27,7 +27,8 @@ struct LinkRule {
   // The share of frames that are delayed by `late`, so that other frames overtake them.
   double reorder = 0;
   absl::Duration late = absl::ZeroDuration();
-  double duplicate = 0;  // The share of frames that arrive twice.
+  double duplicate = 0;          // The share of frames that arrive twice.
+  size_t packet_max = SIZE_MAX;  // Larger frames are lost, as in a tunnel with a wrong MTU.
   friend bool operator==(const LinkRule&, const LinkRule&) = default;
 };
 
