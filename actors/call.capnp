@@ -303,5 +303,6 @@ struct StatusFrame {
     name @0 :Text;
     state @1 :Text;     # State of the node according to gossip: alive, suspect, dead, left.
     address @2 :Text;
+    trouble @3 :Text;   # Why the member gets no work although it runs, or empty. Follows its name.
   }
 }

@@ -7,11 +7,12 @@
 #include <cstddef>
 
 #include "absl/time/time.h"
+#include "troupe/membership/failure_times.h"
 
 namespace troupe {
 
 class LearnerSlots;
-class ResponseTimes;
+class PeerHealth;
 struct ReplicaMutations;
 
 struct ReplicaOptions {
@@ -20,7 +21,7 @@ struct ReplicaOptions {
   // read (P4.6). The first read after a longer pause must wait one round trip for new leases. With
   // InfiniteDuration, the primary renews its leases all the time.
   absl::Duration leases_after_read = absl::Minutes(1);
-  absl::Duration silence_min = absl::Milliseconds(300);
+  FailureTimes times = {};  // A Node replaces them by MembershipOptions::times.
   // If a copy has not acknowledged data after this time, the primary sends the data again.
   absl::Duration resend_after = absl::Milliseconds(500);
   // If the outcome of a command to the coordinator is unknown after this time, the primary sends
@@ -32,18 +33,12 @@ struct ReplicaOptions {
   // A primary that is the only copy in sync asks the voters again and again whether it is still the
   // primary. After each confirmation, this primary may answer calls for this long (P3.13).
   absl::Duration sole_copy_limit = absl::Seconds(2);
-  // A primary that has had too few copies in sync for this long gives up its role, if another copy
-  // can become the primary (P3.10).
-  absl::Duration resign_after = absl::Seconds(1);
   // Time limit for handing the role of primary over to another copy (P3.14). If the outcome of the
   // proposed handover is still unknown after this time, the primary withdraws the proposal. A
   // primary whose node is leaving the cluster also waits up to this time for long-running actor
   // methods before it hands over.
   absl::Duration move_limit = absl::Seconds(5);
   bool durable = false;  // Copies are kept on disk (P3.19).
-  // If the disk of a copy takes longer than this for a write, the shard continues without that
-  // copy.
-  absl::Duration disk_limit = absl::Seconds(1.5);
   // If the wall clock jumps, reminders follow the jump only after the clock has kept the new time
   // for this long.
   absl::Duration wall_patience = absl::Seconds(30);
@@ -55,9 +50,9 @@ struct ReplicaOptions {
   // from the beginning.
   size_t learner_lag_batches_max = 16384;
   // Two optional helpers, shared by all shards of a worker. They must outlive the shards.
-  // `response_times` extends the time limits above for slow copies. `learner_slots` limits how many
+  // `health` knows which nodes are busy or slow. `learner_slots` limits how many
   // learners (copies that are catching up) are sent data at once.
-  ResponseTimes* response_times = nullptr;
+  PeerHealth* health = nullptr;
   LearnerSlots* learner_slots = nullptr;
   const ReplicaMutations* mutations = nullptr;  // Null except in tests.
 };

@@ -32,6 +32,12 @@ struct ReplicaFrame {
   noRoom @3 :Bool;          # In an answer: the sender's disk is full. When this field becomes true,
                             # resting primaries ask their copies (P3.24). An older program sends
                             # false.
+
+  # The sender's health, and what it thinks of the receiver's (P3.25).
+  writeMicros @4 :UInt32;   # The sender's longest write to disk in its last round, or 0.
+  late @5 :Bool;            # The sender's event loop has been late.
+  yourDiskIsSlow @6 :Bool;
+  yourNetworkIsSlow @7 :Bool;
 }
 
 struct ReplicaMessage {

@@ -37,6 +37,8 @@ const kindSurveyAnswer :UInt16 = 33;     # Answer (struct SurveyAnswer)
 struct Carried {
   # Contains a complete message of another schema, in the standard framing of Cap'n Proto.
   bytes @0 :Data;
+  passOn @1 :Bool;  # With commands: the sender hears nothing from the coordinator. A voter that
+                    # yields to another proposer passes the commands on to it (P2.7).
 }
 
 struct Numbered {
@@ -61,6 +63,7 @@ struct ExchangeAnswer {
 struct LinkProbe {
   # Asks the process at the other end of the link for a sign of life. An open connection does not
   # prove that a process runs, because the kernel accepts connections even for a stopped process.
+  # A probe and its answer are filled up to more than one packet (rpc/full_packet.h).
   number @0 :UInt64;
 }
 
@@ -111,6 +114,7 @@ struct Evidence {
                   # nothing from that node since.
     exited @2;    # Proof of death: the sender is on the same computer and saw the process of the
                   # reported node exit.
+    vanished @3;  # The reported node's kernel has acknowledged nothing for two heartbeats.
   }
 }
 

@@ -16,6 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "kj/async.h"
+#include "troupe/membership/failure_times.h"
 #include "troupe/membership/gossip/gossip_seal.h"
 #include "troupe/membership/gossip/swim_options.h"
 #include "troupe/membership/map/cluster_state.h"
@@ -44,6 +45,7 @@ struct MembershipOptions {
   ClusterConfig config;  // Settings of the cluster, if this node creates it.
   uint64_t build = 0;    // Tells one build of the program from another (runtime/program_build.h).
   SwimOptions swim;
+  FailureTimes times;      // If you change `swim`, use FailureTimes::For(swim).
   GossipKeys gossip_keys;  // If empty, gossip is neither encrypted nor authenticated.
   GossipSecrecy gossip_secrecy = GossipSecrecy::kRequired;  // Used only if there are keys.
   // Rules of the protocol that are switched off. Only tests switch rules off.
@@ -66,6 +68,7 @@ struct MemberView {
   Boot boot = 0;
   std::string state;  // alive, suspect, dead or left.
   std::string address;
+  bool unlinked = false;  // The member answers gossip, but no link to it comes up.
 };
 
 class Membership {
@@ -153,7 +156,16 @@ class Membership {
 
   // Report what the worker threads see on their connections to another node. Membership uses these
   // reports to find out whether that node is dead (P5).
-  enum class Evidence : uint8_t { kClosed, kReset, kSilent, kRefused, kUnreachable, kUnheard };
+  // kUnheard: the node does not answer. kVanished: not even its kernel acknowledges what is sent.
+  enum class Evidence : uint8_t {
+    kClosed,
+    kReset,
+    kSilent,
+    kRefused,
+    kUnreachable,
+    kUnheard,
+    kVanished
+  };
   void OnEvidence(const std::string& node, Boot boot, Evidence evidence);
   void OnTraffic(const std::string& node, Boot boot);
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/rpc/full_packet.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/certificates.h"
 #include "troupe/runtime/kj_time.h"
@@ -107,9 +108,12 @@ std::optional<RefusalReason> Judge(const Introduction& ours, const Introduction&
 
 namespace {
 
-void SendHello(FrameStream& stream, uint16_t kind, const Introduction& ours) {
+// `dialer` is the role of the side that has dialed. The links of clients need not carry full
+// packets, so that `troupe status` can still ask a node behind a broken network.
+void SendHello(FrameStream& stream, uint16_t kind, const Introduction& ours, Role dialer) {
   capnp::MallocMessageBuilder message;
   Encode(ours, message.initRoot<wire::Hello>());
+  if (dialer == Role::kNode) FillPacket(message);
   stream.Send(kind, message);
 }
 
@@ -142,7 +146,7 @@ kj::Promise<DialedLink> SayHello(Host& host, kj::Own<kj::AsyncIoStream> raw,
                                  kj::ArrayPtr<const kj::byte> preamble, const Introduction& ours) {
   auto stream = std::make_unique<FrameStream>(kj::mv(raw), host.clock(), ReadWhen::kAlways);
   stream->SendPreamble(preamble);
-  SendHello(*stream, wire::KIND_HELLO, ours);
+  SendHello(*stream, wire::KIND_HELLO, ours, ours.role);
   auto answer = stream->ReadOne(kHelloBytesMax);
   return answer.then([&host, stream = std::move(stream)](kj::Own<Frame> frame) mutable {
     return FinishDial(host, std::move(stream), kj::mv(frame));
@@ -267,7 +271,7 @@ kj::Promise<kj::Own<Link>> AnswerHello(Host& host, Encrypted connection, Introdu
       if (!refusal) refusal = std::move(own_refusal);
     }
     if (!refusal) {
-      SendHello(*stream, wire::KIND_WELCOME, ours);
+      SendHello(*stream, wire::KIND_WELCOME, ours, theirs.role);
       return kj::heap<Link>(host, std::move(stream), std::move(theirs), Side::kAccepted);
     }
     capnp::MallocMessageBuilder message;

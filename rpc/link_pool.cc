@@ -9,17 +9,18 @@ namespace troupe {
 namespace {
 
 constexpr Backoff kDialAgain{absl::Milliseconds(10), absl::Seconds(1)};
-constexpr absl::Duration kDialLimit = absl::Seconds(1);
 
 }  // namespace
 
 LinkPool::LinkPool(Host& host, LinkKind link_kind, uint16_t worker,
-                   kj::Function<Introduction()> introduce, Watcher& watcher)
+                   kj::Function<Introduction()> introduce, Watcher& watcher,
+                   absl::Duration dial_limit)
     : host_(host),
       link_kind_(link_kind),
       worker_(worker),
       introduce_(kj::mv(introduce)),
-      watcher_(watcher) {}
+      watcher_(watcher),
+      dial_limit_(dial_limit) {}
 
 LinkPool::~LinkPool() noexcept(false) = default;
 
@@ -106,22 +107,22 @@ void LinkPool::DialAfter(const std::string& node, absl::Duration wait) {
                    : kj::evalLater([] {});
   retired_tasks_.add(kj::mv(peer.task));
   sweep_.Request();
-  peer.task =
-      begin
-          .then([this, node, dial]() -> kj::Promise<DialedLink> {
-            Peer* peer = Dialing(node, dial);
-            if (peer == nullptr) return kj::NEVER_DONE;
-            peer->waits = false;
-            auto ours = introduce_();
-            ours.target = peer->target;
-            return DialLink(host_, peer->address, link_kind_, worker_, std::move(ours), kDialLimit);
-          })
-          .then([this, node, dial](DialedLink&& dialed) {
-            if (Dialing(node, dial) != nullptr) Dialed(node, kj::mv(dialed));
-          })
-          .eagerlyEvaluate([this](kj::Exception&& e) {
-            host_.log().Error("dialing failed", {{"error", Words(e)}});
-          });
+  peer.task = begin
+                  .then([this, node, dial]() -> kj::Promise<DialedLink> {
+                    Peer* peer = Dialing(node, dial);
+                    if (peer == nullptr) return kj::NEVER_DONE;
+                    peer->waits = false;
+                    auto ours = introduce_();
+                    ours.target = peer->target;
+                    return DialLink(host_, peer->address, link_kind_, worker_, std::move(ours),
+                                    dial_limit_);
+                  })
+                  .then([this, node, dial](DialedLink&& dialed) {
+                    if (Dialing(node, dial) != nullptr) Dialed(node, kj::mv(dialed));
+                  })
+                  .eagerlyEvaluate([this](kj::Exception&& e) {
+                    host_.log().Error("dialing failed", {{"error", Words(e)}});
+                  });
 }
 
 void LinkPool::Dialed(const std::string& node, DialedLink&& dialed) {

@@ -45,9 +45,10 @@ class LinkPool final : private Link::Receiver {
   };
 
   // `introduce` returns what this node tells a peer about itself. The pool calls `introduce` before
-  // each dial, and adds the name of the dialed node to the result (Introduction::target).
+  // each dial, and adds the name of the dialed node to the result (Introduction::target). A
+  // dial fails if the link is not up after `dial_limit`.
   LinkPool(Host& host, LinkKind link_kind, uint16_t worker, kj::Function<Introduction()> introduce,
-           Watcher& watcher);
+           Watcher& watcher, absl::Duration dial_limit = absl::Seconds(1));
   ~LinkPool() noexcept(false);
   KJ_DISALLOW_COPY(LinkPool);
 
@@ -104,6 +105,7 @@ class LinkPool final : private Link::Receiver {
     retired_links_.clear();
     retired_tasks_.clear();
   }};
+  const absl::Duration dial_limit_;
 };
 
 }  // namespace troupe

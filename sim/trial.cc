@@ -42,7 +42,7 @@ ClusterOptions Draw(Random& random, uint64_t seed, const TrialOptions& trial) {
   // leases after the cluster has declared it dead and elected a new primary.
   if (random.Chance(0.6)) out.node.replica.lease = absl::Seconds(2 + random.Below(7));
   if (random.Chance(0.3)) out.node.replica.resend_after *= 0.2 + 2 * random.Unit();
-  if (random.Chance(0.3)) out.node.replica.silence_min *= 0.5 + 3 * random.Unit();
+  if (random.Chance(0.3)) out.node.membership.times.silence *= 0.5 + 3 * random.Unit();
   DrawPace(seed, trial.work, out.world);
   out.node.replica.mutations = &trial.replica;
   out.node.membership.mutations = &trial.membership;

@@ -19,7 +19,9 @@ constexpr absl::Duration kOfferAgain = absl::Seconds(20);
 constexpr absl::Duration kOfferPatience = absl::Seconds(1);
 
 // Returns true if no node is leaving, and every shard that can have copies has all of them in sync.
-bool IsCalm(const ClusterState& map) {
+// The copies of `giver` may be learners: a worker that is too busy loses them (P3.25), and must
+// still be able to give shards away.
+bool IsCalm(const ClusterState& map, CopyId giver) {
   const auto drains = [](const NodeEntry& node) { return node.state == NodeState::kDraining; };
   if (std::ranges::any_of(map.nodes, drains)) return false;
   const Copies copies(map);
@@ -27,7 +29,9 @@ bool IsCalm(const ClusterState& map) {
   for (ShardId id = 0; id < map.shards.size(); ++id) {
     const ShardEntry& shard = map.shards[id];
     if (shard.state != ShardState::kActive) continue;
-    if (!shard.learners.empty() || shard.isr.size() < wanted[map.RoleOf(id)]) return false;
+    const size_t own = Contains(shard.learners, giver);
+    if (shard.learners.size() > own || shard.isr.size() + own < wanted[map.RoleOf(id)])
+      return false;
     if (!std::ranges::all_of(shard.isr, [&](CopyId copy) { return copies.IsUp(copy); }))
       return false;
   }
@@ -92,7 +96,7 @@ LoadEffects LoadBalance::OnMeasured(absl::Time now, const ClusterState& map,
                                     const LoadMeasurement& measured) {
   const bool busy = loads_.Add(now, map, measured) >= kBusy;
   const CopySet before = std::exchange(others_, OtherHostingNodes(map, self_));
-  const bool counts = busy && others_ == before && map.IsUp(self_) && IsCalm(map);
+  const bool counts = busy && others_ == before && map.IsUp(self_) && IsCalm(map, self_);
   busy_periods_ = counts ? std::min(busy_periods_ + 1, kBusyPeriods) : 0;
   attempt_.reset();
   std::erase_if(peers_, [&](const auto& peer) { return map.FindBoot(peer.first) == nullptr; });
@@ -163,8 +167,9 @@ LoadMessage LoadBalance::ReplyTo(absl::Time now, const ClusterState& map, CopyId
   // before, the shard would otherwise count twice.
   const WorkerShare here = loads_.TotalWithout(now, map, message.shard) + loads_.rise();
   const bool for_load = message.kind == kOfferForLoad;
-  const bool accepts = for_load ? MoveGains(message.load, here, message.shard_load) && IsCalm(map)
-                                : MoveIsHarmless(message.load, here, message.shard_load);
+  const bool accepts = for_load
+                           ? MoveGains(message.load, here, message.shard_load) && IsCalm(map, from)
+                           : MoveIsHarmless(message.load, here, message.shard_load);
   if (!accepts) return reply;
   loads_.Expect(now, message.shard, message.shard_load);
   if (for_load) stays_until_[message.shard] = now + kStay;
@@ -182,7 +187,7 @@ void LoadBalance::OnAccepted(absl::Time now, const ClusterState& map, CopyId fro
   const std::optional<WantedMove> offered = attempt_ ? attempt_->offered : std::nullopt;
   if (!offered || offered->shard != shard || offered->to != from) return;
   attempt_.reset();
-  if (OtherHostingNodes(map, self_) != others_ || !IsCalm(map)) return;
+  if (OtherHostingNodes(map, self_) != others_ || !IsCalm(map, self_)) return;
   busy_periods_ = kBusyPeriods - kPeriodsBetweenMoves;
   stays_until_[shard] = now + kOfferAgain;
   out.move_for_load = {shard, from, message.shard_load, loads_.Total(now, map), message.load};

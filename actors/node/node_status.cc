@@ -9,6 +9,10 @@
 namespace troupe {
 namespace {
 
+constexpr char kUnlinked[] =
+    "answers small datagrams, but no connection to it carries a full packet, as with a wrong MTU "
+    "or a firewall";
+
 void WriteFigures(uint64_t type, const CallTotals& totals,
                   wire::StatusFrame::CallFigures::Builder out) {
   out.setType(type);
@@ -98,6 +102,7 @@ kj::Promise<Payload> Node::Impl::CollectStatus(uint64_t number) {
       const bool replaced = entry != nullptr && members[i].boot == 0 && members[i].state == "alive";
       list[i].setState(replaced ? "starting" : members[i].state.c_str());
       list[i].setAddress(members[i].address.c_str());
+      list[i].setTrouble(members[i].unlinked ? kUnlinked : sum.slow[members[i].name].c_str());
     }
     return Payload::Of(message);
   });

@@ -28,6 +28,7 @@ kj::Promise<void> NodeWorkers::Start(WorkerControl& control, const Introduction&
     options.count = options_.workers;
     options.build = options_.membership.build;
     options.replica = options_.replica;
+    options.replica.times = options_.membership.times;
     options.http = options_.http;
     options.move_busy_shards = options_.move_busy_shards;
     options.why_no_operator = options_.membership.why_no_operator;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/replica_codec.h"
 #include "troupe/actors/state/replica_mutations.h"
@@ -22,9 +23,6 @@ constexpr size_t kSnapshotFrameBytes = 256 << 10;
 // The pause after a frame with snapshots, as a multiple of the time from sending the frame until
 // its acknowledgement.
 constexpr int kPauses = 2;
-// A node counts as silent after this time, which is as long as three heartbeats.
-constexpr absl::Duration kSilence = absl::Milliseconds(300);
-constexpr absl::Duration kHeartbeatEvery = absl::Milliseconds(100);
 // This bit in a frame's number marks the frame as a worker's heartbeat. The other bits hold the
 // time of sending, in nanoseconds. The answer to the heartbeat carries the same number.
 constexpr uint64_t kHeartbeatBit = uint64_t{1} << 63;
@@ -44,19 +42,32 @@ size_t BytesOf(const ReplicaMessage& message) {
 
 bool IsBatch(const ReplicaMessage& message) { return std::holds_alternative<Batch>(message.body); }
 
+void Write(const HealthReport& report, wire::ReplicaFrame::Builder out) {
+  out.setWriteMicros(static_cast<uint32_t>(
+      std::clamp<int64_t>(absl::ToInt64Microseconds(report.write), 0, UINT32_MAX)));
+  out.setLate(report.late);
+  out.setYourDiskIsSlow(report.your_disk);
+  out.setYourNetworkIsSlow(report.your_network);
+}
+
+HealthReport HealthReportOf(wire::ReplicaFrame::Reader in) {
+  return {absl::Microseconds(in.getWriteMicros()), in.getLate(), in.getYourDiskIsSlow(),
+          in.getYourNetworkIsSlow()};
+}
+
 }  // namespace
 
 // ---- Nodes and links
 
 void ReplicaTraffic::OnMap() {
-  auto& response_times = copies_.response_times();
+  auto& health = copies_.health();
   std::set<std::string> present;
   for (const auto& node : self_.map->nodes) {
     if (node.boot == self_.introduction.boot || node.state == NodeState::kLeft) continue;
     present.insert(node.name);
     auto& peer = peers_[node.name];
     if (peer.copy != node.boot) {
-      response_times.Forget(peer.copy);
+      health.Forget(peer.copy);
       peer = Peer();
       peer.copy = node.boot;
     }
@@ -68,7 +79,7 @@ void ReplicaTraffic::OnMap() {
       continue;
     }
     links_.Forget(it->first);
-    response_times.Forget(it->second.copy);
+    health.Forget(it->second.copy);
     it = peers_.erase(it);
   }
 }
@@ -102,66 +113,67 @@ Boot ReplicaTraffic::OnLinkDown(const std::string& node) {
   return peer->second.copy;
 }
 
-absl::Duration ReplicaTraffic::TimeThatRan(absl::Time now) const {
-  return now - absl::UnixEpoch() - self_.stalled;
-}
-
 bool ReplicaTraffic::disturbs_rest() const {
   const ReplicaMutations* mutations = self_.options.replica.mutations;
   return mutations == nullptr || !mutations->rest_undisturbed;
 }
 
-// Sends this worker's heartbeats when the clock reaches a multiple of 100 ms. Primaries renew short
-// leases at multiples of 50 ms, so a heartbeat and the renewals can share one frame.
+// Sends this worker's heartbeats when the clock reaches a multiple of their interval. Primaries
+// renew short leases at multiples of 50 ms, so a heartbeat and the renewals can share one frame.
 void ReplicaTraffic::SendHeartbeats(absl::Time now) {
   if (now < next_heartbeats_ || copies_.backups().empty()) return;
-  next_heartbeats_ =
-      absl::UnixEpoch() + absl::Floor(now - absl::UnixEpoch(), kHeartbeatEvery) + kHeartbeatEvery;
+  const absl::Duration every = self_.options.replica.times.heartbeat;
+  next_heartbeats_ = absl::UnixEpoch() + absl::Floor(now - absl::UnixEpoch(), every) + every;
   for (auto& [node, peer] : peers_) {
     if (!copies_.backups().contains(peer.copy)) continue;
     peer.heartbeat_due = true;
-    if (!peer.unanswered && !peer.told_silent) peer.unanswered = TimeThatRan(now);
+    LookForSilence(now, node, peer.copy);
   }
   EndTurnSoon();
 }
 
-// If `peer` has left this worker's heartbeat unanswered for too long, tells the shard primaries on
-// this worker. They are told only once, because each of them then sends its own heartbeats to
-// `peer` until it gets an answer.
-void ReplicaTraffic::TellOfSilence(absl::Time now, Peer& peer) {
-  if (!peer.unanswered) return;
-  const absl::Duration silence = TimeThatRan(now) - *peer.unanswered;
-  if (silence <= self_.options.replica.silence_min) return;
-  peer.unanswered.reset();
-  peer.told_silent = true;
+// The primaries need to be told only once, because each of them then sends its own heartbeats to
+// the node until it gets an answer.
+void ReplicaTraffic::LookForSilence(absl::Time now, const std::string& node, CopyId copy) {
+  Link* link = links_.Find(node);
+  const Delivery delivery =
+      link == nullptr ? Delivery() : self_.host.network().DeliveryOf(link->stream().raw());
+  const absl::Duration ran = now - absl::UnixEpoch() - self_.stalled;
+  const auto silence = copies_.health().OnHeartbeat(now, ran, copy, delivery.acknowledged);
+  if (!silence) return;
+  silence->vanished ? self_.control.OnVanished(node, copy) : self_.control.OnSilence(node, copy);
   if (!disturbs_rest()) return;
   for (const auto& shard_copy : copies_.all()) {
-    if (shard_copy) shard_copy->OnPeerSilent(now, peer.copy, silence);
+    if (shard_copy) shard_copy->OnPeerSilent(now, copy, silence->length);
   }
 }
 
-// Reports nodes that have been silent for too long. A living node that shares a shard with this
-// worker is never silent for long, because it sends heartbeats or answers them.
-void ReplicaTraffic::LookForSilence(absl::Time now) {
-  const absl::Duration ran = TimeThatRan(now);
-  for (auto& [node, peer] : peers_) {
-    TellOfSilence(now, peer);
-    if (peer.silent || ran - peer.heard < kSilence) continue;
-    if (ran - peer.heard < copies_.response_times().Limit(now, peer.copy, kSilence)) continue;
-    peer.silent = true;
-    self_.control.OnSilence(node, peer.copy);
+void ReplicaTraffic::JudgePeers(absl::Time now, absl::Duration late) {
+  PeerHealth& health = copies_.health();
+  health.OnOwnTick(late);
+  for (CopyId copy : health.Judge(now)) {
+    AskAgain(copy);
+    const NodeEntry* node = self_.map->FindBoot(copy);
+    if (node == nullptr) continue;
+    if (const std::string why = health.WhySlow(copy); why.empty()) {
+      self_.host.log().Info("a slow node is prompt again", {{"name", node->name}});
+    } else {
+      self_.host.log().Warning("shards go on without a slow node, where they can",
+                               {{"reason", absl::StrCat(node->name, " ", why)}});
+    }
   }
+}
+
+std::map<std::string, std::string> ReplicaTraffic::SlowNodes() const {
+  std::map<std::string, std::string> slow;
+  for (const auto& [node, peer] : peers_) {
+    if (auto why = copies_.health().WhySlow(peer.copy); !why.empty()) slow[node] = std::move(why);
+  }
+  return slow;
 }
 
 absl::Time ReplicaTraffic::NextWork() const {
-  absl::Duration next = absl::InfiniteDuration();
-  for (const auto& [node, peer] : peers_) {
-    if (!peer.silent) next = std::min(next, peer.heard + kSilence);
-    if (peer.unanswered)
-      next = std::min(next, *peer.unanswered + self_.options.replica.silence_min);
-  }
-  const absl::Time silence = absl::UnixEpoch() + self_.stalled + next;
-  return copies_.backups().empty() ? silence : std::min(silence, next_heartbeats_);
+  return copies_.backups().empty() ? absl::InfiniteFuture() : next_heartbeats_;
 }
 
 // ---- Messages that this node sends
@@ -254,6 +266,7 @@ void ReplicaTraffic::Flush(const std::string& node, Peer& peer) {
   uint64_t number = 0;
   if (has_batch) {
     number = peer.in_flight = peer.next_number++;
+    peer.batches_sent = self_.Now();
   } else if (heartbeat) {
     number = kHeartbeatBit | static_cast<uint64_t>(absl::ToUnixNanos(self_.Now()));
   }
@@ -264,6 +277,7 @@ void ReplicaTraffic::SendFrame(Link& link, std::vector<ReplicaMessage>& messages
                                uint64_t acknowledges) {
   const absl::Time now = self_.Now();
   const Patches patches{(link.peer().features & wire::FEATURE_STATE_PATCH) != 0};
+  const HealthReport report = copies_.health().ReportFor(link.peer().boot);
   // If the messages need several frames, only the last frame has the `number` that the other node
   // acknowledges. This acknowledgement covers all these frames.
   for (size_t begin = 0; begin < messages.size() || begin == 0;) {
@@ -280,6 +294,7 @@ void ReplicaTraffic::SendFrame(Link& link, std::vector<ReplicaMessage>& messages
     frame.setNumber(last ? number : 0);
     frame.setAcknowledges(last ? acknowledges : 0);
     frame.setNoRoom(copies_.no_room());
+    Write(report, frame);
     auto list = frame.initMessages(static_cast<unsigned>(end - begin));
     Spend(self_.host.clock(), Work::kState, bytes);
     for (size_t i = begin; i < end; ++i) {
@@ -300,8 +315,7 @@ void ReplicaTraffic::OnFrame(Link& link, CopyId from, Frame& frame, bool answer)
   for (auto& [node, peer] : peers_) {
     if (peer.copy != from) continue;
     const absl::Time now = self_.Now();
-    peer.heard = TimeThatRan(now);
-    peer.silent = false;
+    if (copies_.health().OnReport(now, from, HealthReportOf(in))) AskAgain(from);
     if (!answer) OnAnswer(now, peer, frame);
   }
   const bool expected = !replies.empty() || in.getNumber() != 0;
@@ -311,20 +325,23 @@ void ReplicaTraffic::OnFrame(Link& link, CopyId from, Frame& frame, bool answer)
 // Handles the header of a frame that has come on a link which this worker has opened.
 void ReplicaTraffic::OnAnswer(absl::Time now, Peer& peer, Frame& frame) {
   auto in = frame.header<wire::ReplicaFrame>();
-  peer.unanswered.reset();
-  peer.told_silent = false;
+  PeerHealth& health = copies_.health();
+  health.OnFrameAnswered(peer.copy, std::nullopt);
   const bool had_room = !std::exchange(peer.no_room, in.getNoRoom());
   if (had_room && peer.no_room && disturbs_rest()) AskAgain(peer.copy);
   const uint64_t number = in.getAcknowledges();
   if (number == 0) return;
   if ((number & kHeartbeatBit) != 0) {
     const absl::Time sent = absl::FromUnixNanos(static_cast<int64_t>(number & ~kHeartbeatBit));
-    if (sent <= now) copies_.response_times().OnAnswer(now, peer.copy, now - sent);
+    if (sent > now) return;
+    health.OnAnswer(now, peer.copy, now - sent);
+    health.OnFrameAnswered(peer.copy, now - sent);
     return;
   }
   if (peer.snapshots_in_flight == number) OnSnapshotsTaken(peer);
   if (peer.in_flight != number) return;
   peer.in_flight = 0;
+  health.OnFrameAnswered(peer.copy, now - peer.batches_sent);
   if (!unsent_.empty()) Touch(*unsent_.begin());
 }
 

@@ -6,7 +6,7 @@
 // ones. So a slow node gets fewer and larger batches.
 //
 // Primaries that have nothing to do send no heartbeats. Instead, the worker sends one heartbeat for
-// all of them to each node that has a backup, and tells them if this node does not answer
+// all of them to each node that has a copy, and tells them if this node does not answer
 // (docs/protocol.md P3.24).
 #pragma once
 
@@ -48,11 +48,12 @@ class ReplicaTraffic {
   Boot OnLinkDown(const std::string& node);  // Returns the node's boot number, or 0 if unknown.
 
   // Sends the worker's heartbeats at the end of this turn of the event loop, if they are due.
+  // Reports the nodes that have not answered earlier ones, to WorkerControl and to the primaries.
   void SendHeartbeats(absl::Time now);
-  // Reports the nodes that have been silent for too long, by WorkerControl::OnSilence() and to the
-  // primaries.
-  void LookForSilence(absl::Time now);
-  // Returns the earliest time at which SendHeartbeats() or LookForSilence() has something to do.
+  // Tells the primaries which nodes have become slow or prompt. `late` is the delay of this tick.
+  void JudgePeers(absl::Time now, absl::Duration late);
+  std::map<std::string, std::string> SlowNodes() const;  // The reason for each name.
+  // Returns the time at which SendHeartbeats() has something to do.
   absl::Time NextWork() const;
 
  private:
@@ -65,16 +66,9 @@ class ReplicaTraffic {
     // Number of the unacknowledged frame with snapshots for learners, or 0.
     uint64_t snapshots_in_flight = 0;
     absl::Time snapshots_sent;
-    // When the node last sent something, on a clock that stops while this event loop is blocked.
-    absl::Duration heard;
-    bool silent = true;          // The node was reported as silent, or has sent nothing yet.
+    absl::Time batches_sent;
     bool heartbeat_due = false;  // The next frame is a heartbeat of the worker.
-    // When the oldest unanswered heartbeat was sent to the node, on a clock that stops while this
-    // event loop is blocked. nullopt if the node has answered since the last heartbeat, or if this
-    // worker's primaries were already told that the node is silent.
-    std::optional<absl::Duration> unanswered;
-    bool told_silent = false;  // The primaries were told, and the node has not answered since.
-    bool no_room = false;      // The node's last answer said that its disk is full.
+    bool no_room = false;        // The node's last answer said that its disk is full.
 
     void Disconnect();
   };
@@ -82,7 +76,7 @@ class ReplicaTraffic {
   void EndTurnSoon();
   void EndTurn();
   void AskAgain(CopyId copy);
-  void TellOfSilence(absl::Time now, Peer& peer);
+  void LookForSilence(absl::Time now, const std::string& node, CopyId copy);
   void OnAnswer(absl::Time now, Peer& peer, Frame& frame);
   bool disturbs_rest() const;
   void Flush(const std::string& node, Peer& peer);
@@ -91,7 +85,6 @@ class ReplicaTraffic {
                  uint64_t acknowledges);
   void HandleMessages(Frame& frame, CopyId from, std::vector<ReplicaMessage>* replies);
   void OnSnapshotsTaken(Peer& peer);
-  absl::Duration TimeThatRan(absl::Time now) const;
 
   WorkerSelf& self_;
   LinkPool& links_;

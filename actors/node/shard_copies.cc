@@ -35,6 +35,7 @@ bool HasCopy(const ShardEntry& entry, CopyId copy) {
 ShardCopies::ShardCopies(WorkerSelf& self, LocalShard::Worker& worker)
     : self_(self),
       worker_(worker),
+      health_(self.options.replica.times),
       learner_slots_([this](ShardId shard) { TickSoon(shard); }),
       hosts_durable_(self.registry.FindDurable() != nullptr) {}
 
@@ -62,8 +63,9 @@ void ShardCopies::CountPrimaries() {
   backups_.clear();
   for (size_t shard = self_.options.index; shard < shards.size(); shard += self_.options.count) {
     const ShardEntry& entry = shards[shard];
-    if (entry.primary != self || entry.isr.size() < 2) continue;
-    ++primaries;
+    if (entry.primary != self) continue;
+    primaries += entry.isr.size() > 1;
+    backups_.insert(entry.learners.begin(), entry.learners.end());
     backups_.insert(entry.isr.begin(), entry.isr.end());
   }
   backups_.erase(self);
@@ -87,7 +89,7 @@ void ShardCopies::TakeShard(ShardId shard) {
     if (erasing_.contains(shard)) return;
     auto options = self_.options.replica;
     options.durable = durable;
-    options.response_times = &response_times_;
+    options.health = &health_;
     options.learner_slots = &learner_slots_;
     std::unique_ptr<ShardJournal> journal;
     if (durable) {

@@ -16,7 +16,7 @@
 #include "troupe/actors/node/local_shard.h"
 #include "troupe/actors/node/worker_self.h"
 #include "troupe/actors/replication/learner_slots.h"
-#include "troupe/actors/replication/response_times.h"
+#include "troupe/actors/replication/peer_health.h"
 
 namespace troupe {
 
@@ -52,10 +52,10 @@ class ShardCopies {
   // reads of other shards that were requested earlier are done.
   kj::Promise<void> ReadInTurn(kj::Function<kj::Promise<void>()> read);
 
-  // Returns the other nodes that have in-sync copies of the shards whose primary is on this worker.
+  // Returns the other nodes that have copies of the shards whose primary is on this worker.
   const std::set<CopyId>& backups() const { return backups_; }
   bool no_room() const { return no_room_; }  // Whether the disk was full at the last tick.
-  ResponseTimes& response_times() { return response_times_; }
+  PeerHealth& health() { return health_; }
 
  private:
   void CountPrimaries();
@@ -68,7 +68,7 @@ class ShardCopies {
 
   WorkerSelf& self_;
   LocalShard::Worker& worker_;
-  ResponseTimes response_times_;
+  PeerHealth health_;
   LearnerSlots learner_slots_;
   std::vector<std::unique_ptr<LocalShard>> shards_;  // Indexed by shard.
   // When each copy needs its next tick. Indexed by shard. The times are not stored in the copies,

@@ -55,7 +55,7 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
       wall_(options.replica.wall_patience),
       links_(
           host, LinkKind::kData, static_cast<uint16_t>(options.index),
-          [this] { return self_.introduction; }, *this),
+          [this] { return self_.introduction; }, *this, options.replica.times.connect),
       router_(host, links_, *this, self_.introduction.boot),
       own_calls_(host.RandomId()),
       own_caller_(router_),
@@ -267,7 +267,7 @@ void Worker::Tick(absl::Time now, absl::Duration late) {
   inbound_.observers().EndLate(now);
   if (check) pool_.Tick(now);
   traffic_.SendHeartbeats(now);
-  if (check) traffic_.LookForSilence(now);
+  traffic_.JudgePeers(now, late);
   using Deadlines = ShardCopies::Deadlines;
   copies_.Tick(now, check ? Deadlines::kCheck : Deadlines::kSkip);
 }
@@ -322,6 +322,7 @@ void WorkerStatus::Add(const WorkerStatus& more) {
   }
   stalled.insert(stalled.end(), more.stalled.begin(), more.stalled.end());
   blocked += more.blocked;
+  slow.insert(more.slow.begin(), more.slow.end());
   for (const LongTurn& turn : more.long_turns) {
     if (long_turns.size() < kLongTurnsShown) long_turns.push_back(turn);
   }
@@ -334,6 +335,7 @@ WorkerStatus Worker::status() const {
   out.activations = pool_.objects();
   out.blocked = self_.stalled;
   out.refused_lately = CountRefused() - refused_.older;
+  out.slow = traffic_.SlowNodes();
   for (const auto& [type, times] : times_) out.calls.emplace(type, times.totals());
   for (const auto& [actor, why] : self_.quarantine.Suspended()) {
     if (ServingCopyOf(actor) == nullptr || out.suspended++ >= kSuspendedShown) continue;

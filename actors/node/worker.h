@@ -53,6 +53,7 @@ struct WorkerStatus {
   std::vector<LongTurn> long_turns = {};      // At most kLongTurnsShown for each worker.
   LongestWait longest_wait = {};
   uint64_t refused_lately = 0;  // Calls that got an error which is not the actor's answer.
+  std::map<std::string, std::string> slow = {};  // Why other nodes are slow, by their names.
 
   void Add(const WorkerStatus& more);
   // Returns what is wrong for callers, each as a sentence without a full stop.

@@ -23,9 +23,10 @@ class WorkerControl {
   // map to `done`, or null if no confirmation could be obtained.
   virtual void Confirm(size_t worker, kj::Function<void(SharedMap)> done) = 0;
   virtual void OnLinkLoss(std::string node, Boot boot, LinkLoss loss) = 0;
-  // Called when a node has sent nothing for too long, although the link to the node still exists.
-  // The node may be dead.
+  // Called when a node has not answered for too long. The node may be dead.
   virtual void OnSilence(std::string node, Boot boot) = 0;
+  // Called instead if not even the node's kernel acknowledges what is sent to it.
+  virtual void OnVanished(std::string node, Boot boot) = 0;
   virtual void OnTraffic(std::string node, Boot boot) = 0;
   // Called when the disk has failed. This node must then end.
   virtual void OnDiskFailure(std::string why) = 0;

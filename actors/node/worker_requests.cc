@@ -84,6 +84,12 @@ void WorkerRequests::OnSilence(std::string name, Boot boot) {
   });
 }
 
+void WorkerRequests::OnVanished(std::string name, Boot boot) {
+  ToControl([name = std::move(name), boot](WorkerRequests& self) {
+    self.membership_.OnEvidence(name, boot, Membership::Evidence::kVanished);
+  });
+}
+
 void WorkerRequests::OnTraffic(std::string name, Boot boot) {
   ToControl([name = std::move(name), boot](WorkerRequests& self) {
     self.membership_.OnTraffic(name, boot);

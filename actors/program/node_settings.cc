@@ -213,7 +213,8 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        "of the cluster moves because of its load.",
        IsSwitch},
       {"profile", kText, "NAME", "lan-fast", "lan-fast, lan, wan or ci",
-       "How fast the cluster detects a failed node: in about 1 s (lan-fast), 6 s (lan), 35 s (wan) "
+       "How fast the cluster detects a failed or slow node. A process that stands still is "
+       "excluded after about 1 s (lan-fast), 6 s (lan), 35 s (wan) "
        "or 5 s (ci, for slow machines). Set the same profile on all nodes.",
        [](const std::string& v) { return SwimProfile(v).ok(); }},
       {"scale", kNumber, "FACTOR", "1", "a number from 0.1 to 100",
@@ -293,6 +294,7 @@ absl::StatusOr<NodeSettings> ToNodeSettings(const Settings& settings) {
   if (auto valid = membership.swim.Validate(); !valid.ok()) {
     return BadSetting(settings.Find("scale"), std::string(valid.message()));
   }
+  membership.times = FailureTimes::For(membership.swim);
   membership.trust_refused = settings.On("trust-refused");
   membership.gossip_secrecy = *ToGossipSecrecy(settings.Text("gossip-secrecy"));
   if (!settings.Text("certs").empty()) {

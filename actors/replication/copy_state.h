@@ -10,8 +10,8 @@
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/copy_disk.h"
 #include "troupe/actors/replication/lease.h"
+#include "troupe/actors/replication/peer_health.h"
 #include "troupe/actors/replication/replica_message.h"
-#include "troupe/actors/replication/response_times.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/replication/shard_view.h"
 #include "troupe/actors/state/replica_mutations.h"
@@ -102,8 +102,19 @@ struct CopyState {
   // Returns how long to wait for an answer of `copy`: `least`, or longer if that copy has been
   // slow.
   absl::Duration Patience(absl::Time now, CopyId copy, absl::Duration least) const {
-    return options.response_times == nullptr ? least
-                                             : options.response_times->Limit(now, copy, least);
+    return options.health == nullptr ? least : options.health->Limit(now, copy, least);
+  }
+
+  // Returns how long a write to the disk of `copy`, which may be this one, can take.
+  absl::Duration DiskLimit(CopyId copy) const {
+    return options.health == nullptr ? options.times.disk_hangs : options.health->DiskLimit(copy);
+  }
+
+  PeerHealth::Kept kept() const {
+    return disk.has_value() ? PeerHealth::Kept::kOnDisk : PeerHealth::Kept::kInMemory;
+  }
+  bool IsSlow(CopyId copy) const {
+    return options.health != nullptr && options.health->IsSlow(copy, kept());
   }
 
   // Converts `now` to the time of a clock that stops while this worker's event loop is blocked.

@@ -20,15 +20,6 @@ constexpr size_t kAdmissionBytes = 4 << 20;
 constexpr absl::Duration kAdmissionLimit = absl::Milliseconds(500);
 constexpr absl::Duration kAdmissionPause = absl::Seconds(5);
 
-// Grace period for a copy whose disk is full. Only after this time is the copy removed from the
-// in-sync copies or, if it is the primary, replaced. By then, the other copies have tried the same
-// write and reported whether their disks are full, too.
-constexpr absl::Duration kFullIsSaid = absl::Milliseconds(500);
-
-// If enough other copies are in sync, a primary waits at most this long for a silent copy, even if
-// this copy has been slow lately. Meanwhile, the shard answers no calls that change an actor.
-constexpr absl::Duration kSilenceMax = absl::Seconds(1);
-
 }  // namespace
 
 void InSyncCopies::OnMap(absl::Time now) {
@@ -83,16 +74,42 @@ bool InSyncCopies::EnoughWouldHaveRoom() const {
   return static_cast<size_t>(count) >= copy_.view.min_isr;
 }
 
+// ---- Slow nodes (P3.25).
+
+// Returns true if min_isr in-sync copies, without `but`, are prompt and will stay.
+bool InSyncCopies::EnoughArePrompt(CopyId but) const {
+  const auto count = std::ranges::count_if(entry().isr, [&](CopyId copy) {
+    return copy != but && copy_.view.IsUp(copy) && HasRoom(copy) && !copy_.IsSlow(copy);
+  });
+  return static_cast<size_t>(count) >= copy_.view.min_isr;
+}
+
+// Returns true if all backups find this node slow, and the shard can do without it.
+bool InSyncCopies::IsSlowItself() const {
+  const PeerHealth* health = copy_.options.health;
+  const auto agrees = [&](CopyId copy) {
+    return copy == copy_.self || health->FindsUsSlow(copy, copy_.kept());
+  };
+  return health != nullptr && std::ranges::all_of(entry().isr, agrees) &&
+         EnoughArePrompt(copy_.self);
+}
+
+bool InSyncCopies::HasSlowOne() const {
+  const auto spare = [this](CopyId copy) { return DoesWithout(copy); };
+  return !pending() && (std::ranges::any_of(entry().isr, spare) || IsSlowItself());
+}
+
 // ---- Which copies leave and join.
 
 bool InSyncCopies::IsSilent(absl::Time now, CopyId copy) const {
   const Peer& peer = peers_.at(copy);
   if (!peer.unanswered.has_value() && !peer.owes.has_value()) return false;
-  absl::Duration limit = copy_.Patience(now, copy, copy_.options.silence_min);
+  const FailureTimes& times = copy_.options.times;
+  absl::Duration limit = copy_.Patience(now, copy, times.silence);
   // Callers get no answer before every in-sync copy has acknowledged the change, so a silent copy
   // delays all callers. If enough copies (min_isr) are in sync without the silent one, it is
   // removed sooner.
-  if (entry().isr.size() > copy_.view.min_isr) limit = std::min(limit, kSilenceMax);
+  if (entry().isr.size() > copy_.view.min_isr) limit = std::min(limit, times.silence_of_spare);
   if (peer.unanswered.has_value() && copy_.RunTime(now) - *peer.unanswered > limit) return true;
   // The copy responds, but its disk may be slow or full (P3.19). A copy with a full disk is not
   // removed from the in-sync set if too few copies with free space would remain. It catches up once
@@ -101,9 +118,10 @@ bool InSyncCopies::IsSilent(absl::Time now, CopyId copy) const {
   // The copy cannot store that primary's first batch, and no replacement may join the set until all
   // in-sync copies have this batch.
   if (peer.no_room && !EnoughHaveRoom() && (led_.serving() || copy_.no_room)) return false;
-  const absl::Duration patience = peer.no_room ? kFullIsSaid : copy_.options.disk_limit;
-  return copy_.disk.has_value() && peer.owes.has_value() &&
-         copy_.RunTime(now) - *peer.owes > patience;
+  if (!copy_.disk.has_value() || !peer.owes.has_value()) return false;
+  // After the time `answer`, the other copies have tried the same write, and have said whether
+  // their disks are full, too.
+  return copy_.RunTime(now) - *peer.owes > (peer.no_room ? times.answer : copy_.DiskLimit(copy));
 }
 
 CopySet InSyncCopies::Silent(absl::Time now) const {
@@ -141,7 +159,7 @@ CopySet InSyncCopies::ReadyToJoin(absl::Time now) const {
   CopySet ready;
   if (!MayGrow(now)) return ready;
   for (CopyId copy : entry().learners) {
-    if (copy == copy_.self || !copy_.view.IsUp(copy)) continue;
+    if (copy == copy_.self || !copy_.view.IsUp(copy) || DoesWithout(copy)) continue;
     const Peer& peer = peers_.at(copy);
     const bool let_in = admission_.has_value() && admission_->copy == copy;
     const bool near = let_in || peer.acked + kJoinLag >= led_.log.newest();
@@ -156,7 +174,8 @@ CopySet InSyncCopies::ReadyToJoin(absl::Time now) const {
 // wait for this learner, too.
 void InSyncCopies::PlanAdmission(absl::Time now) {
   auto follows = [&](CopyId copy) {
-    return Contains(entry().learners, copy) && copy_.view.IsUp(copy) && Follows(copy);
+    return Contains(entry().learners, copy) && copy_.view.IsUp(copy) && Follows(copy) &&
+           !DoesWithout(copy);
   };
   if (admission_.has_value()) {
     if (follows(admission_->copy) && now < admission_->since + kAdmissionLimit) return;
@@ -179,13 +198,14 @@ std::optional<AlterIsr> InSyncCopies::Plan(absl::Time now) {
   CopySet wanted = entry().isr;
   if (!silent.empty()) {
     for (CopyId copy : silent) {
-      if (copy_.options.response_times != nullptr && !peers_.at(copy).lost) {
-        copy_.options.response_times->OnGivenUp(copy);
+      if (copy_.options.health != nullptr && !peers_.at(copy).lost) {
+        copy_.options.health->OnGivenUp(copy);
       }
     }
     std::erase_if(wanted, [&](CopyId copy) { return Contains(silent, copy); });
   } else {
     PlanAdmission(now);
+    std::erase_if(wanted, [this](CopyId copy) { return DoesWithout(copy); });
     wanted = Union(wanted, ReadyToJoin(now));
   }
   if (wanted == entry().isr) return std::nullopt;
@@ -218,19 +238,22 @@ absl::Time InSyncCopies::NextDeadline() const {
   return alter_.has_value() ? alter_->sent + copy_.options.repeat_after : absl::InfiniteFuture();
 }
 
-// Another copy should become primary for one of two reasons: there have been too few in-sync copies
-// for a while (P3.10), or the disk of this copy cannot write while another disk might (P3.19). In
-// the first case, this copy stays the primary if a learner may soon be in sync.
+// Another copy should become primary for one of three reasons: there have been too few in-sync
+// copies for a while (P3.10), the disk of this copy cannot write while another disk might (P3.19),
+// or this node is slow (P3.25). In the first case, this copy stays the primary if a learner may
+// soon be in sync.
 std::optional<CopyId> InSyncCopies::Successor(absl::Time now) const {
+  if (!alter_.has_value() && IsSlowItself()) return 0;
   // Decide whether this primary should step down because of its disk. If the disk is full: yes,
-  // once that has lasted for kFullIsSaid and enough other copies have free space. If it is not
-  // full: yes, if a write has been pending for longer than disk_limit.
-  const bool unwritten = copy_.no_room ? copy_.RunTime(now) - copy_.no_room_since > kFullIsSaid &&
-                                             (EnoughHaveRoom() || EnoughWouldHaveRoom())
-                                       : copy_.DiskOwes(now) > copy_.options.disk_limit;
+  // once that has lasted for a moment and enough other copies have free space. If it is not
+  // full: yes, if a write has been pending for too long.
+  const bool unwritten =
+      copy_.no_room ? copy_.RunTime(now) - copy_.no_room_since > copy_.options.times.answer &&
+                          (EnoughHaveRoom() || EnoughWouldHaveRoom())
+                    : copy_.DiskIsBusy() && copy_.DiskOwes(now) > copy_.DiskLimit(copy_.self);
   if ((!below_since_.has_value() && !unwritten) || alter_.has_value()) return std::nullopt;
   if (!unwritten) {
-    if (copy_.RunTime(now) - *below_since_ < copy_.options.resign_after) return std::nullopt;
+    if (copy_.RunTime(now) - *below_since_ < copy_.options.times.resign) return std::nullopt;
     for (CopyId copy : entry().learners) {
       if (copy != copy_.self && copy_.view.IsUp(copy) && !IsSilent(now, copy)) return std::nullopt;
     }

@@ -1,8 +1,8 @@
 // InSyncCopies: decides which copies of a shard should be in sync (the ISR), and proposes changes
 // of this set to the coordinator (docs/protocol.md P3.5 to P3.10). Part of Primary.
 //
-// Does no I/O and reads no clock. Copies that are silent, or whose disks do not write, are removed.
-// Learners that have caught up are added.
+// Does no I/O and reads no clock. Copies that are silent or slow, or whose disks do not write, are
+// removed. Learners that have caught up are added.
 #pragma once
 
 #include <cstdint>
@@ -45,6 +45,10 @@ class InSyncCopies {
   // Returns true if there are enough in-sync copies with room on their disks. The shard can then
   // continue without the copies whose disks are full.
   bool EnoughHaveRoom() const;
+  // Returns true if `copy` is slow, and the shard can do without it (P3.25).
+  bool DoesWithout(CopyId copy) const { return copy_.IsSlow(copy) && EnoughArePrompt(copy); }
+  // Returns true if Plan() or Successor() would take work away from a slow node.
+  bool HasSlowOne() const;
   // Returns the copy that should become primary in place of this one, or 0 if the coordinator
   // should choose that copy. Returns nullopt if this copy should stay the primary.
   std::optional<CopyId> Successor(absl::Time now) const;
@@ -68,6 +72,8 @@ class InSyncCopies {
   const ShardEntry& entry() const { return copy_.view.entry; }
   bool HasRoom(CopyId copy) const;
   bool EnoughWouldHaveRoom() const;
+  bool EnoughArePrompt(CopyId but) const;
+  bool IsSlowItself() const;
   bool IsSilent(absl::Time now, CopyId copy) const;
   CopySet Silent(absl::Time now) const;
   bool Follows(CopyId copy) const;

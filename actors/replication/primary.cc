@@ -335,7 +335,8 @@ absl::Time Primary::NextDeadline() const {
     // there is such a learner, call Tick() at least every kPlanEvery. The heartbeats are not enough
     // for this, because none is due while batches are being sent.
     const bool learns = peer.stage == Peer::Stage::kStreaming || peer.stage == Peer::Stage::kIdle;
-    if (!peer.in_isr && learns && !in_sync_.pending() && Contains(entry().learners, id)) {
+    if (!peer.in_isr && learns && !in_sync_.pending() && Contains(entry().learners, id) &&
+        !in_sync_.DoesWithout(id)) {
       next = std::min(next, planned_ + kPlanEvery);
     }
     bool waits = peer.awaited() || peer.stage == Peer::Stage::kReporting;
@@ -344,6 +345,7 @@ absl::Time Primary::NextDeadline() const {
           std::min(next, peer.progress + copy_.Patience(planned_, id, copy_.options.resend_after));
     }
   }
+  if (in_sync_.HasSlowOne()) next = std::min(next, planned_ + kPlanEvery);
   if (led_.phase == LedEpoch::Phase::kReconciling && led_.complete >= 1) {
     next = std::min(next, led_.wait_until);
   }

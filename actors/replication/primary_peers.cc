@@ -117,8 +117,8 @@ void Primary::OnAck(absl::Time now, CopyId from, const Ack& ack, ReplicaEffects&
   peer.unanswered.reset();
   peer.no_room = ack.no_room;
   const absl::Time asked = absl::FromUnixNanos(ack.echo);
-  if (asked <= now && copy_.options.response_times != nullptr) {
-    copy_.options.response_times->OnAnswer(now, from, now - asked);
+  if (asked <= now && copy_.options.health != nullptr) {
+    copy_.options.health->OnAnswer(now, from, now - asked);
   }
   TakeLease(now, peer, ack, out);
   if (ack.request != peer.request || std::max(ack.seq, ack.taken) > led_.log.newest()) return;
@@ -214,7 +214,7 @@ ReplicaMessage Primary::Make(absl::Time now, CopyId to, ReplicaBody body) const 
 // answered fast lately, and no recent read may have needed the voters for lack of a lease.
 bool Primary::WantsShortLease(absl::Time now, CopyId from) const {
   if (!copy_.pace.short_leases || confirmations_.AskedVotersLately(now)) return false;
-  const ResponseTimes* times = copy_.options.response_times;
+  const PeerHealth* times = copy_.options.health;
   return times == nullptr || times->Slowest(from) <= copy_.short_lease.renewal;
 }
 

@@ -62,6 +62,7 @@ void ShardReplica::Restore(absl::Time now, RestoredCopy restored) {
 void ShardReplica::OnWritten(absl::Time now, uint64_t number, ReplicaEffects& out) {
   CopyState& copy = impl_->copy;
   if (!copy.disk.has_value()) return;
+  if (copy.options.health != nullptr) copy.options.health->OnOwnWrite(copy.DiskOwes(now));
   copy.disk->OnWritten(number);
   if (impl_->primary.has_value()) {
     impl_->primary->OnWritten(now, out);

@@ -39,7 +39,7 @@ namespace troupe {
 
 class ActorStore;
 class LearnerSlots;
-class ResponseTimes;
+class PeerHealth;
 struct RestoredCopy;      // Defined in restored_copy.h.
 struct ReplicaMutations;  // Defined in replica_mutations.h: switches rules off in tests.
 
@@ -191,7 +191,7 @@ class ShardReplica {
   void Tick(absl::Time now, absl::Duration stalled, ReplicaEffects& out);
   absl::Time NextDeadline() const;
   void SetPace(HeartbeatPace pace);
-  // Called when there is a new link to `peer`, or when its disk has become full. Sends `peer` a
+  // Called when there is a new link to `peer`, or when its health has changed. Sends `peer` a
   // heartbeat, and all messages again that it has not acknowledged.
   void OnPeerConnected(CopyId peer);
   // Called when the node of `peer` has left the worker's heartbeats unanswered for `silence`. Time

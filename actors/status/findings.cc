@@ -74,6 +74,26 @@ void FindCuts(const StatusReport& report, std::vector<Finding>& out) {
   }
 }
 
+// Finds nodes that run, but get no work because they are slow or cannot be linked to. Two nodes may
+// say this of each other. Then the one is named of which more nodes say it.
+void FindSlow(const StatusReport& report, std::vector<Finding>& out) {
+  const auto accusers = [&](const NodeRow& subject) {
+    return std::ranges::count_if(report.nodes, [&](const NodeRow& row) {
+      return row.answer.troubles.contains(subject.name);
+    });
+  };
+  for (const NodeRow& node : report.nodes) {
+    const auto by = std::ranges::find_if(report.nodes, [&](const NodeRow& row) {
+      return row.answer.troubles.contains(node.name) && accusers(row) <= accusers(node);
+    });
+    if (by == report.nodes.end()) continue;
+    out.push_back(
+        {Grade::kWarning, absl::StrCat(node.name, " ", by->answer.troubles.at(node.name)),
+         absl::StrCat("Shards go on without ", node.name,
+                      " where they can. It gets its work back by itself when it is well")});
+  }
+}
+
 void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
   std::vector<std::string> down, cut;
   for (const NodeRow& node : report.nodes) {
@@ -174,7 +194,8 @@ void FindShards(const StatusReport& report, std::vector<Finding>& out) {
          absl::StrCat("Calls to ", Count(report.stalled.size(), "shard"), " wait", reported),
          reported.empty() ? "The cause is unknown here: see the logs of the nodes" : ""});
   }
-  if (report.under_replicated > 0) {
+  const auto knows_cause = [](const NodeRow& node) { return !node.answer.troubles.empty(); };
+  if (report.under_replicated > 0 && std::ranges::none_of(report.nodes, knows_cause)) {
     out.push_back({Grade::kWarning, absl::StrCat(Count(report.under_replicated, "shard"),
                                                  " have too few copies; new ones are being made")});
   }
@@ -207,6 +228,7 @@ void FindActors(const StatusReport& report, std::vector<Finding>& out) {
 
 std::vector<Finding> FindingsOf(const StatusReport& report) {
   std::vector<Finding> out;
+  FindSlow(report, out);
   FindNodes(report, out);
   FindShards(report, out);
   FindActors(report, out);

@@ -154,6 +154,8 @@ NodeAnswer ReadAnswer(const Payload& payload) {
   for (auto actor : frame.getSuspendedActors()) answer.suspended_actors.push_back(actor.cStr());
   for (auto member : frame.getMembers()) {
     answer.members[member.getName().cStr()] = member.getState().cStr();
+    if (member.getTrouble().size() > 0)
+      answer.troubles[member.getName().cStr()] = member.getTrouble().cStr();
   }
   for (auto shard : frame.getStalled()) {
     answer.stalled.push_back({shard.getShard(), absl::Milliseconds(shard.getMilliseconds())});
@@ -251,6 +253,7 @@ StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAns
         (report.events.empty() || events.front().ago > report.events.front().ago)) {
       report.events = events;
     }
+    if (node.state == "fenced") continue;  // It may not know yet that others have its shards.
     const auto& stalled = node.answer.stalled;
     report.stalled.insert(report.stalled.end(), stalled.begin(), stalled.end());
   }

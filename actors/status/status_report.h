@@ -46,6 +46,8 @@ struct NodeAnswer {
   // The state of each node according to gossip: alive, suspect, dead or left. The key is the node's
   // name.
   std::map<std::string, std::string> members;
+  // Why other nodes get no work from this one although they run, by their names.
+  std::map<std::string, std::string> troubles = {};
   std::vector<StalledShard> stalled;
   std::vector<PastEvent> events;  // The oldest is first.
   std::string version;            // The version of troupe.

@@ -44,8 +44,6 @@ spec:
             - {name: TROUPE_EXPECT, value: "3"}
             - {name: TROUPE_DATA_DIR, value: /data}
             - {name: TROUPE_CERTS, value: /certs}
-            # For shared computers: a node that gets no processor time for a second is not dead.
-            - {name: TROUPE_PROFILE, value: lan}
           ports:
             - {name: troupe, containerPort: 7100, protocol: TCP}
             - {name: gossip, containerPort: 7100, protocol: UDP}

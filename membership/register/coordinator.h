@@ -86,6 +86,8 @@ class Coordinator {
   // Returns how long a proposal may take if the voters stay as slow as they have been lately.
   // Returns zero if there is no recent measurement.
   absl::Duration ProposalTime(absl::Time now) const;
+  // Returns the node to whose proposer this voter yields now, or an empty text.
+  std::string YieldsTo(absl::Time now) const { return MustYield(now) ? rival_.ballot.node : ""; }
   bool busy() const { return proposer_.busy(); }
   // Returns false if the last proposal of this node has failed, because no quorum of the voters
   // answered it in time.

@@ -14,7 +14,6 @@ namespace {
 namespace control = wire::control;
 
 constexpr absl::Duration kComebackTick = absl::Milliseconds(200);
-constexpr absl::Duration kProbeLimit = absl::Milliseconds(500);
 constexpr absl::Duration kComebackAskLimit = absl::Seconds(2);
 constexpr absl::Duration kRemembered = absl::Minutes(10);
 constexpr Backoff kHold{absl::Seconds(2), absl::Seconds(60)};
@@ -93,10 +92,7 @@ void Comeback::Probe() {
   round->asked = up.size();
   if (up.empty()) return Ask();  // No other node is UP.
   for (const auto& [name, nonce] : up) {
-    capnp::MallocMessageBuilder message;
-    const uint64_t number = links_.NextNumber();
-    message.initRoot<control::LinkProbe>().setNumber(number);
-    tasks_.add(links_.Call(name, control::KIND_LINK_PROBE, number, message, kProbeLimit)
+    tasks_.add(links_.Probe(name, self_.options.times.answer)
                    .then([nonce = nonce](kj::Own<Frame> frame) {
                      auto answer = frame->header<control::LinkProbeAnswer>();
                      return ReadId(answer.getNonce()) == nonce && answer.getReachesAsker();

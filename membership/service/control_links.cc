@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/control.capnp.h"
 #include "troupe/membership/service/alarm.h"
+#include "troupe/rpc/full_packet.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -35,7 +36,7 @@ ControlLinks::ControlLinks(Self& self, Watcher& watcher)
       watcher_(watcher),
       pool_(std::make_unique<LinkPool>(
           self.host, LinkKind::kControl, 0, [&self] { return self.Introduce(); },
-          static_cast<LinkPool::Watcher&>(*this))) {}
+          static_cast<LinkPool::Watcher&>(*this), self.options.times.connect)) {}
 
 ControlLinks::~ControlLinks() noexcept(false) = default;
 
@@ -219,6 +220,14 @@ void ControlLinks::EndCallsTo(const std::string& node) {
     calls_.erase(at);
     fulfiller->reject(Disconnected(absl::StrCat("the control link to ", node, " broke")));
   }
+}
+
+kj::Promise<kj::Own<Frame>> ControlLinks::Probe(const std::string& node, absl::Duration limit) {
+  capnp::MallocMessageBuilder message;
+  const uint64_t number = NextNumber();
+  message.initRoot<control::LinkProbe>().setNumber(number);
+  FillPacket(message);
+  return Call(node, control::KIND_LINK_PROBE, number, message, limit);
 }
 
 kj::Promise<kj::Own<Frame>> ControlLinks::Call(const std::string& node, uint16_t kind,

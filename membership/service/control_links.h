@@ -79,6 +79,8 @@ class ControlLinks final : private LinkPool::Watcher, private Link::Receiver {
   // same number.
   kj::Promise<kj::Own<Frame>> Call(const std::string& node, uint16_t kind, uint64_t number,
                                    capnp::MessageBuilder& header, absl::Duration limit);
+  // Calls `node` with a LinkProbe, which passes only a link that carries full packets.
+  kj::Promise<kj::Own<Frame>> Probe(const std::string& node, absl::Duration limit);
 
   // The result of CallAddress(). This node does not know in advance which process answers at an
   // address, so each call of CallAddress() opens a new link.

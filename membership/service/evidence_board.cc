@@ -45,6 +45,9 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
     case Sighting::kRefused:
       subject.refused[report.observer] = now;
       break;
+    case Sighting::kVanished:
+      subject.vanished[report.observer] = now;
+      break;
     case Sighting::kExited:
       subject.exited = true;
       break;
@@ -53,7 +56,8 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
       break;
     case Sighting::kSuspected:
       subject.suspected = true;
-      return;  // A suspicion is not enough to fence a node.
+      if (subject.vanished.empty()) return;  // A suspicion is not enough to fence a node.
+      break;
     case Sighting::kStranded:
       subject.stranded = std::min(subject.stranded, now);
       wake_ = std::min(wake_, subject.stranded + options_.stranded);
@@ -91,6 +95,19 @@ bool EvidenceBoard::AgreedByObservers(absl::Time now, const ClusterState& map,
   }
   const size_t counted = all_computers.size() == 1 ? observers : computers.size();
   return others > 0 && counted >= std::min<size_t>(2, others);
+}
+
+// Returns true if gossip suspects the node, and its kernel answers none of three other nodes, or of
+// a majority in a smaller cluster. The node then needs no time to refute the suspicion: a process
+// that is only stopped or throttled has a kernel that answers. Reports from before `sign`, the last
+// message of the node, do not count.
+bool EvidenceBoard::HasVanished(absl::Time now, const ClusterState& map, const Subject& subject,
+                                absl::Time sign) const {
+  if (!subject.suspected) return false;
+  const auto observers = std::ranges::count_if(subject.vanished, [&](const auto& seen) {
+    return seen.second >= sign && now - seen.second <= options_.window;
+  });
+  return observers >= std::min<ptrdiff_t>(3, std::ranges::count_if(map.nodes, Lives) / 2 + 1);
 }
 
 // Returns true if links to most nodes were lost. Then the network or this node is at fault, and not
@@ -135,6 +152,8 @@ EvidenceBoard::Verdict EvidenceBoard::Judge(absl::Time now, const ClusterState& 
   if (subject.dead || subject.crash) return Verdict::kShown;
   if (now >= subject.stranded + GraceOfStranded() && !MostAreStranded(map)) return Verdict::kShown;
   const absl::Time sign = last_sign(node);
+  if (now >= sign + options_.silence && HasVanished(now, map, subject, sign))
+    return Verdict::kShown;
   bool refused = std::any_of(subject.refused.begin(), subject.refused.end(), [&](const auto& seen) {
     return seen.second >= sign && now - seen.second <= options_.window;
   });
@@ -174,7 +193,8 @@ bool EvidenceBoard::MustWait(absl::Time now, const ClusterState& map, Grounds gr
     if (Judge(now, map, name, last_sign) != Verdict::kNothing) return false;
     if (FindLiving(map, name, subject.boot) == nullptr) return false;
     if (grounds == Grounds::kSilence && subject.suspected) return true;
-    const bool broken = !subject.lost.empty() && now - subject.last <= options_.window;
+    const bool reported = !subject.lost.empty() || !subject.vanished.empty();
+    const bool broken = reported && now - subject.last <= options_.window;
     return broken && now - subject.first < options_.wait_links && last_sign(name) < subject.last;
   });
 }
@@ -190,6 +210,9 @@ std::vector<Command> EvidenceBoard::TakeCut(absl::Time now, const ClusterState& 
     const Verdict verdict = Judge(now, map, name, last_sign);
     if (verdict == Verdict::kNothing) {
       subject.shown = absl::InfiniteFuture();
+      if (const absl::Time sign = last_sign(name); HasVanished(now, map, subject, sign)) {
+        wake_ = std::min(wake_, std::max(sign + options_.silence, now + options_.gather));
+      }
       const absl::Time stranded_for_long = subject.stranded + GraceOfStranded();
       if (stranded_for_long <= now || stranded_for_long == absl::InfiniteFuture()) continue;
       // Check again soon, because the grace period shrinks when the voters become fast again.

@@ -22,10 +22,11 @@
 namespace troupe {
 
 enum class Sighting : uint8_t {
-  kLost,     // The observer's link to the node has ended.
-  kRefused,  // The node's port refused a new connection of the observer.
-  kExited,   // Proof of death: the node's process was seen to exit.
-  kDead,     // Gossip declared the node dead.
+  kLost,      // The observer's link to the node has ended.
+  kRefused,   // The node's port refused a new connection of the observer.
+  kVanished,  // The node's kernel acknowledges nothing that the observer sends.
+  kExited,    // Proof of death: the node's process was seen to exit.
+  kDead,      // Gossip declared the node dead.
   // Gossip suspects the node. That alone is no evidence, but the fencing of other nodes may wait
   // until the suspicion is refuted or confirmed.
   kSuspected,
@@ -55,6 +56,8 @@ struct EvidenceOptions {
   // How long a node must say that it is stranded (no majority of the voters answers it) before it
   // is fenced. The network may work again before this time is over.
   absl::Duration stranded = absl::Milliseconds(300);
+  // How long this node itself must have heard nothing from a node that others report as vanished.
+  absl::Duration silence = absl::Milliseconds(300);
   bool trust_refused = false;
 };
 
@@ -115,6 +118,7 @@ class EvidenceBoard {
     absl::Time first = absl::InfinitePast();
     std::map<std::string, absl::Time> lost;  // When each observer lost its link to the node.
     std::map<std::string, absl::Time> refused;
+    std::map<std::string, absl::Time> vanished;
     // When the last report came.
     absl::Time last = absl::InfinitePast();
     // The time since which there has been enough evidence to fence (exclude) the node.
@@ -137,6 +141,8 @@ class EvidenceBoard {
 
   bool AgreedByObservers(absl::Time now, const ClusterState& map, const std::string& node,
                          const Subject& subject) const;
+  bool HasVanished(absl::Time now, const ClusterState& map, const Subject& subject,
+                   absl::Time sign) const;
   bool MostAreLost(absl::Time now, const ClusterState& map) const;
   bool MostAreStranded(const ClusterState& map) const;
 

@@ -11,9 +11,6 @@ namespace {
 
 namespace control = wire::control;
 
-constexpr absl::Duration kDialLimit = absl::Milliseconds(100);
-constexpr absl::Duration kProbeAskLimit = absl::Milliseconds(200);
-constexpr absl::Duration kTransitMax = absl::Milliseconds(500);
 constexpr absl::Duration kReportAgain = absl::Milliseconds(50);
 // If a node on this computer seems dead, the coordinator waits this long for proof that the node's
 // process has exited, before it proposes to fence (exclude) the node. With proof, no new primary
@@ -33,6 +30,8 @@ control::Evidence::Kind Encode(Sighting kind) {
       return control::Evidence::Kind::LOST;
     case Sighting::kRefused:
       return control::Evidence::Kind::REFUSED;
+    case Sighting::kVanished:
+      return control::Evidence::Kind::VANISHED;
     case Sighting::kExited:
     case Sighting::kDead:
     case Sighting::kSuspected:
@@ -48,6 +47,8 @@ std::optional<Sighting> DecodeKind(control::Evidence::Kind kind) {
       return Sighting::kLost;
     case control::Evidence::Kind::REFUSED:
       return Sighting::kRefused;
+    case control::Evidence::Kind::VANISHED:
+      return Sighting::kVanished;
     case control::Evidence::Kind::EXITED:
       return Sighting::kExited;
   }
@@ -60,6 +61,8 @@ const char* Name(Sighting kind) {
       return "link lost";
     case Sighting::kRefused:
       return "refused";
+    case Sighting::kVanished:
+      return "vanished";
     case Sighting::kExited:
       return "process ended";
     case Sighting::kDead:
@@ -75,7 +78,9 @@ const char* Name(Sighting kind) {
 EvidenceOptions OptionsOf(const Self& self) {
   EvidenceOptions options;
   options.trust_refused = self.options.trust_refused;
-  options.wait_links = kDialLimit;
+  options.window = self.options.times.evidence;
+  options.silence = self.options.times.silence;
+  options.wait_links = self.options.times.dial;
   options.wait_silent = self.options.swim.suspicion_mult * self.options.swim.probe_interval;
   // `stranded` is how long a node may be out of contact with a majority of the voters before it is
   // excluded. Let this time grow with the gossip timeouts: long timeouts are chosen for busy
@@ -158,12 +163,18 @@ void EvidenceShell::OnUnreachable(const std::string& node, Boot boot) {
   if (Current(node, boot) != 0) Probe(node, maps_.map()->FindNode(node)->nonce, LinkEnd::kReset);
 }
 
+void EvidenceShell::OnVanished(const std::string& node, Boot boot) {
+  OnUnreachable(node, boot);
+  if (Current(node, boot) == 0 || gossip_.swim().health() > kHealthMax) return;
+  Report(node, boot, Sighting::kVanished);
+}
+
 // Dials the node with a new socket, to see whether the node's port refuses connections. An error of
 // an old socket may be out of date.
 void EvidenceShell::DialAgain(const NodeEntry& node) {
   if (node.addresses.empty() || !dialing_.insert(node.name).second) return;
   const absl::Time begun = self_.Now();
-  auto dialed = self_.host.network().Dial(node.addresses.front(), kDialLimit);
+  auto dialed = self_.host.network().Dial(node.addresses.front(), self_.options.times.dial);
   tasks_.add(dialed.then(
       [this, name = node.name, boot = node.boot, nonce = node.nonce, begun](Dialed&& dialed) {
         dialing_.erase(name);
@@ -193,10 +204,7 @@ bool EvidenceShell::IsAbsent(const std::string& node, const Id128& nonce) const 
 void EvidenceShell::OnDied(const std::string& node, Boot boot) {
   if (Current(node, boot) == 0) return;
   const Id128 nonce = maps_.map()->FindNode(node)->nonce;
-  capnp::MallocMessageBuilder message;
-  const uint64_t number = links_.NextNumber();
-  message.initRoot<control::LinkProbe>().setNumber(number);
-  auto asked = links_.Call(node, control::KIND_LINK_PROBE, number, message, kProbeAskLimit);
+  auto asked = links_.Probe(node, self_.options.times.probe);
   tasks_.add(asked
                  .then([nonce](kj::Own<Frame> frame) {
                    auto answer = frame->header<control::LinkProbeAnswer>();
@@ -213,6 +221,7 @@ void EvidenceShell::OnSuspected(const std::string& node, const Id128& nonce) {
   const NodeEntry* entry = maps_.FindProcess(node, nonce);
   if (entry == nullptr) return;
   board_.Add(self_.Now(), *maps_.map(), {self_.name(), node, entry->boot, Sighting::kSuspected});
+  alarm_.SetNoLaterThan(board_.wake());
   LookAround(node);
 }
 
@@ -285,7 +294,7 @@ void EvidenceShell::OnReport(const Introduction& peer, Frame& frame) {
   auto in = frame.header<control::Evidence>();
   auto kind = DecodeKind(in.getKind());
   if (!kind) return;
-  if (frame.transit() > kTransitMax) return;  // The network delayed the report: it is out of date.
+  if (frame.transit() > self_.options.times.answer) return;  // The report is out of date.
   const NodeEntry* observer = maps_.FindProcess(peer.node, peer.nonce);
   if (observer == nullptr) return;
   const std::string subject(in.getSubject().cStr());
@@ -379,7 +388,7 @@ kj::Promise<bool> EvidenceShell::Answers(const NodeEntry& node) {
   // still run, if this process was started on a copy of the older process's data directory.
   const bool lives = node.state == NodeState::kUp || node.state == NodeState::kDraining;
   if (!lives || node.addresses.empty() || node.addresses.front() == self_.address) return false;
-  return links_.ProbeAddress(node.addresses.front(), kProbeAskLimit)
+  return links_.ProbeAddress(node.addresses.front(), self_.options.times.probe)
       .then([this, node](ControlLinks::Visit&& visit) {
         // A node refuses peers that have its own name, so this refusal is a sign of life.
         const bool refuses = visit.dialed.refused == wire::Refusal::Reason::STALE;
@@ -400,7 +409,7 @@ kj::Promise<std::vector<Command>> EvidenceShell::FenceIfDead(const NodeEntry& no
   const bool died = member && member->id.nonce == node.nonce && !member->IsHere();
   if (verdict != EvidenceBoard::Verdict::kNothing || died) return kj::mv(dead);
   if (node.addresses.empty()) return std::vector<Command>();
-  return links_.ProbeAddress(node.addresses.front(), kProbeAskLimit)
+  return links_.ProbeAddress(node.addresses.front(), self_.options.times.probe)
       .then([this, dead = std::move(dead), node](ControlLinks::Visit&& visit) mutable {
         const bool another = !visit.peer.nonce.IsZero() && visit.peer.nonce != node.nonce;
         if (another || visit.dialed.outcome == DialOutcome::kRefused) return std::move(dead);

@@ -1,7 +1,7 @@
 // EvidenceShell: reports signs that other nodes are dead. If this node is the coordinator, also
 // proposes to fence dead nodes, that is, to exclude them from the cluster.
 //
-// When a link ends, this node dials the other node again, for at most 100 ms, to see whether that
+// When a link ends, this node dials the other node again, to see whether that
 // node's port refuses connections. This node also notices when another node's process on the same
 // computer exits. This node reports such signs to every voter. The coordinator proposes a Fence for
 // each node that is dead according to the EvidenceBoard.
@@ -48,7 +48,8 @@ class EvidenceShell {
   void OnLost(const std::string& node, Boot boot, LinkEnd end);
   void OnRefused(const std::string& node, Boot boot);
   void OnUnreachable(const std::string& node, Boot boot);
-  void OnDied(const std::string& node, Boot boot);                // Gossip found the node dead.
+  void OnVanished(const std::string& node, Boot boot);  // Its kernel acknowledges nothing.
+  void OnDied(const std::string& node, Boot boot);      // Gossip found the node dead.
   void OnSuspected(const std::string& node, const Id128& nonce);  // Gossip suspects the node.
   void OnAlive(const std::string& node, const Id128& nonce);  // The node has refuted the suspicion.
   void SetStranded(bool stranded) { board_.SetStranded(self_.Now(), stranded); }

@@ -229,9 +229,6 @@ void GossipShell::OnPushPull(LinkNumber from, const Introduction& peer, Frame& f
 // ---- Pings over links
 
 void GossipShell::PingOverLink(const SwimActions::StartLinkPing& ping) {
-  capnp::MallocMessageBuilder message;
-  const uint64_t number = links_.NextNumber();
-  message.initRoot<control::LinkProbe>().setNumber(number);
   const uint64_t probe = ping.probe;
   const Id128 meant = ping.member.id.nonce;
   auto tell = [this, probe](Swim::LinkPing outcome) {
@@ -239,7 +236,7 @@ void GossipShell::PingOverLink(const SwimActions::StartLinkPing& ping) {
       swim.OnLinkPing(now, probe, outcome, actions);
     });
   };
-  tasks_.add(links_.Call(ping.member.id.name, control::KIND_LINK_PROBE, number, message, ping.limit)
+  tasks_.add(links_.Probe(ping.member.id.name, ping.limit)
                  .then([meant](kj::Own<Frame> answer) {
                    const Id128 nonce =
                        ReadId(answer->header<control::LinkProbeAnswer>().getNonce());

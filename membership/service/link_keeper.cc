@@ -4,6 +4,7 @@
 
 #include "troupe/membership/control.capnp.h"
 #include "troupe/membership/map/codec_parts.h"
+#include "troupe/rpc/full_packet.h"
 
 namespace troupe {
 namespace {
@@ -43,20 +44,32 @@ void LinkKeeper::Update() {
   for (const std::string& node : links_.wanted()) {
     if (!wanted.contains(node)) links_.Forget(node);
   }
+  std::erase_if(unlinked_, [&](const std::string& node) { return !wanted.contains(node); });
 }
 
 // Measures the round trip. If the node is a voter, the result decides how long to wait for its
 // answer before the next voter is asked (P2.7).
 void LinkKeeper::OnDialedUp(const std::string& node) {
-  capnp::MallocMessageBuilder message;
-  const uint64_t number = links_.NextNumber();
-  message.initRoot<control::LinkProbe>().setNumber(number);
+  unlinked_.erase(node);
   const absl::Time sent = self_.Now();
-  tasks_.add(links_.Call(node, control::KIND_LINK_PROBE, number, message, kRoundTripLimit)
+  tasks_.add(links_.Probe(node, kRoundTripLimit)
                  .then([this, node, sent](kj::Own<Frame>) {
                    shell_.SetRoundTrip(node, self_.Now() - sent);
                  })
                  .catch_([](kj::Exception&&) {}));
+}
+
+// Datagrams that arrived during the dial show that the node runs and that small packets pass.
+void LinkKeeper::OnDialFailed(const std::string& node, DialOutcome outcome) {
+  const auto member = gossip_.swim().Find(node);
+  const bool heard = member && gossip_.swim().LastSignOf(node, member->id.nonce) >
+                                   self_.Now() - self_.options.times.connect / 2;
+  if (!heard || outcome != DialOutcome::kTimedOut) {
+    if (!member || !member->IsHere() || outcome != DialOutcome::kTimedOut) unlinked_.erase(node);
+  } else if (unlinked_.insert(node).second) {
+    self_.log().Warning("a node answers gossip, but no link to it comes up",
+                        {{"name", node}, {"advice", "look for a wrong MTU or a firewall"}});
+  }
 }
 
 void LinkKeeper::OnProbe(LinkNumber from, const Introduction& peer, Frame& frame) {
@@ -66,6 +79,7 @@ void LinkKeeper::OnProbe(LinkNumber from, const Introduction& peer, Frame& frame
   WriteId(self_.nonce, out.initNonce());
   const Introduction* back = links_.PeerOf(peer.node);
   out.setReachesAsker(back != nullptr && back->nonce == peer.nonce);
+  FillPacket(message);
   links_.Answer(from, control::KIND_LINK_PROBE_ANSWER, message);
 }
 

@@ -4,6 +4,7 @@
 // `troupe status`. Threads: use it only on the control loop.
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "kj/async.h"
@@ -28,6 +29,9 @@ class LinkKeeper {
   void Update();
   // Call this when this node has dialed `node` and the link is established.
   void OnDialedUp(const std::string& node);
+  void OnDialFailed(const std::string& node, DialOutcome outcome);
+  // Returns true if `node` answers gossip, but dials to it time out.
+  bool IsUnlinked(const std::string& node) const { return unlinked_.contains(node); }
   // Answers the LinkProbe of another node.
   void OnProbe(LinkNumber from, const Introduction& peer, Frame& frame);
 
@@ -44,6 +48,7 @@ class LinkKeeper {
   MapStore& maps_;
   RegisterShell& shell_;
   SilentLinks silent_;
+  std::set<std::string> unlinked_;
   Tasks tasks_;
 };
 

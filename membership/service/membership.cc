@@ -34,8 +34,8 @@ const AcceptorState& Membership::acceptor() const { return impl_->shell.voter().
 std::vector<MemberView> Membership::members() const {
   std::vector<MemberView> out;
   for (const Member& member : impl_->gossip.swim().Members()) {
-    out.push_back(
-        {member.id.name, member.id.boot, std::string(ToString(member.state)), member.rpc_address});
+    out.push_back({member.id.name, member.id.boot, std::string(ToString(member.state)),
+                   member.rpc_address, impl_->link_keeper.IsUnlinked(member.id.name)});
   }
   return out;
 }

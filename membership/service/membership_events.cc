@@ -68,6 +68,7 @@ void Membership::Impl::OnPeer(const Introduction& peer) {
 }
 
 void Membership::Impl::OnTraffic(const Introduction& peer) {
+  shell.OnHeard(peer.node);
   gossip.Tell([&](Swim& swim, absl::Time now, SwimActions& actions) {
     swim.OnTraffic(now, peer.node, peer.nonce, actions);
   });
@@ -92,6 +93,7 @@ void Membership::Impl::OnDialFailed(const std::string& node, const LinkLoss& los
     strangers.OnRefusal(node, loss.detail);
     if (*loss.refused == wire::Refusal::Reason::GENERATION) announcer.OnOutdated(loss.detail);
   }
+  link_keeper.OnDialFailed(node, loss.dial);
   if (loss.dial != DialOutcome::kRefused) return;
   const auto member = gossip.swim().Find(node);
   const NodeEntry* entry = member ? maps.FindProcess(node, member->id.nonce) : nullptr;
@@ -114,6 +116,8 @@ void Membership::Impl::OnEvidence(const std::string& node, Boot boot, Evidence s
     case Evidence::kUnreachable:
     case Evidence::kUnheard:
       return evidence.OnUnreachable(node, boot);
+    case Evidence::kVanished:
+      return evidence.OnVanished(node, boot);
   }
 }
 

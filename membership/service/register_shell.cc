@@ -23,6 +23,12 @@ constexpr absl::Duration kPassOnLimit = absl::Seconds(1);
 // is for commands of this node itself. Links are numbered from 1 upwards, so none ever gets it.
 constexpr Coordinator::AskerId kOurselves = ~Coordinator::AskerId{0};
 
+// A relayed command gets an id that says where its answer must go, so the relay remembers nothing:
+// this bit, then the number of the sender's link, then the sender's own id in kRelayedIdBits bits.
+constexpr uint64_t kRelayed = uint64_t{1} << 63;
+constexpr int kRelayedIdBits = 39;
+constexpr uint64_t kRelayedIdMax = (uint64_t{1} << kRelayedIdBits) - 1;
+
 void SetBytes(const Bytes& bytes, control::Carried::Builder out) {
   out.setBytes({reinterpret_cast<const kj::byte*>(bytes.data()), bytes.size()});
 }
@@ -193,7 +199,22 @@ void RegisterShell::OnCommands(LinkNumber from, const Introduction&, Frame& fram
     return;
   }
   if (!batch->refusals.empty()) Answer(from, std::move(batch->refusals));
+  if (frame.header<control::Carried>().getPassOn() && Relay(from, batch->items)) return;
   TakeCommands(from, std::move(batch->items));
+}
+
+// Sends the commands of a node that does not reach the coordinator to the proposer to which this
+// voter yields (P2.7). Returns false if there is no such proposer. Commands are relayed only once.
+bool RegisterShell::Relay(LinkNumber from, std::vector<CommandItem>& items) {
+  const std::string proposer = coordinator_ ? coordinator_->YieldsTo(self_.Now()) : "";
+  const auto fits = [](const CommandItem& item) { return item.id <= kRelayedIdMax; };
+  if (links_.PeerOf(proposer) == nullptr || from >= kRelayed >> kRelayedIdBits) return false;
+  if (!std::ranges::all_of(items, fits)) return false;
+  for (CommandItem& item : items) item.id |= kRelayed | from << kRelayedIdBits;
+  capnp::MallocMessageBuilder out;
+  SetBytes(Encode(items), out.initRoot<control::Carried>());
+  (void)links_.Send(proposer, control::KIND_COMMANDS, out);
+  return true;
 }
 
 void RegisterShell::TakeCommands(Coordinator::AskerId asker, std::vector<CommandItem> items) {
@@ -306,7 +327,19 @@ void RegisterShell::OnVoterLost(const std::string& node) {
 
 void RegisterShell::OnCommandReplies(const std::string& node, Frame& frame) {
   auto answers = DecodeAnswers(BytesOf(frame));
-  if (answers.ok()) OnDone(*answers, node);
+  if (!answers.ok()) return;
+  std::vector<Coordinator::Answer> relayed;
+  for (CommandAnswer& answer : *answers) {
+    if ((answer.id & kRelayed) == 0) continue;
+    relayed.push_back({(answer.id & ~kRelayed) >> kRelayedIdBits,
+                       {answer.id & kRelayedIdMax, answer.version, answer.status}});
+  }
+  AnswerAll(std::move(relayed));
+  OnDone(*answers, node);  // Ignores the relayed answers, because no own command has their ids.
+}
+
+void RegisterShell::OnHeard(const std::string& node) {
+  if (!order_.empty() && order_.front().node == node) heard_first_ = self_.Now();
 }
 
 void RegisterShell::Do(CommandDispatcher::Effects effects) {
@@ -318,7 +351,9 @@ void RegisterShell::Do(CommandDispatcher::Effects effects) {
       continue;
     }
     capnp::MallocMessageBuilder out;
-    SetBytes(Encode(send.items), out.initRoot<control::Carried>());
+    auto carried = out.initRoot<control::Carried>();
+    SetBytes(Encode(send.items), carried);
+    carried.setPassOn(!IsFirst() && self_.Now() - heard_first_ >= DispatcherOptions().retry_min);
     // If sending fails, the dispatcher soon sends the commands to the next voter.
     (void)links_.Send(send.to.node, control::KIND_COMMANDS, out);
   }

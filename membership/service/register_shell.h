@@ -84,6 +84,7 @@ class RegisterShell {
   // Returns true if this node is the coordinator, as far as it knows.
   bool IsFirst() const { return !order_.empty() && order_.front() == self_.voter(); }
   void OnVoterLost(const std::string& node);
+  void OnHeard(const std::string& node);  // Call when a message of `node` has arrived.
   void OnLinkGone(LinkNumber link);
   void SetRoundTrip(const std::string& node, absl::Duration round_trip);
 
@@ -109,6 +110,7 @@ class RegisterShell {
   void TakeCommands(Coordinator::AskerId asker, std::vector<CommandItem> items);
   void TakeRegister(Coordinator::AskerId asker, CommandItem item);
   void PassOn(Command command);
+  bool Relay(LinkNumber from, std::vector<CommandItem>& items);
   void Later(kj::Function<void()> work);
   void Do(Coordinator::Effects effects);
   void Do(CommandDispatcher::Effects effects);
@@ -125,6 +127,7 @@ class RegisterShell {
   std::unique_ptr<Coordinator> coordinator_;  // Null before the first map.
   CommandDispatcher dispatcher_;
   std::vector<VoterId> order_;
+  absl::Time heard_first_ = absl::InfinitePast();      // The last message of the coordinator.
   std::map<std::string, absl::Duration> round_trips_;  // To each node, by name.
   std::map<uint64_t, Waiter> waiters_;
   std::list<Command> passed_on_;  // Commands of Propose() that wait for other voters' answers.

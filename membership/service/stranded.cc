@@ -10,10 +10,6 @@ namespace {
 
 constexpr char kStranded[] = "stranded";
 constexpr absl::Duration kStrandedTick = absl::Milliseconds(100);
-// If no quorum has answered for this long, this node announces through gossip that it is stranded
-// (cut off from a majority of the voters). This time is enough to try every voter.
-constexpr absl::Duration kStrandedAfter = absl::Milliseconds(500);
-constexpr absl::Duration kVoterAskLimit = absl::Milliseconds(500);
 
 }  // namespace
 
@@ -39,7 +35,7 @@ void Stranded::Tick() {
   unanswered_ = answered ? absl::ZeroDuration() : unanswered_ + ran;
   unanswered_since_ = since;
   const bool member = self_.boot != 0 && maps_.map() != nullptr && !self_.leaving;
-  Say(member && (unanswered_ >= kStrandedAfter || (said_ && !answered)));
+  Say(member && (unanswered_ >= self_.options.times.answer || (said_ && !answered)));
   if (said_) Ask();
 }
 
@@ -63,7 +59,7 @@ void Stranded::Say(bool stranded) {
 // majority of the voters again, even if it has no real command to send.
 void Stranded::Ask() {
   if (std::exchange(asking_, true)) return;
-  auto asked = shell_.Execute(std::nullopt, kVoterAskLimit).ignoreResult();
+  auto asked = shell_.Execute(std::nullopt, self_.options.times.answer).ignoreResult();
   tasks_.add(asked.attach(kj::defer([this] { asking_ = false; })));
 }
 

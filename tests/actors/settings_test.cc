@@ -260,6 +260,7 @@ TEST(NodeSettings, BecomeTheOptionsOfANode) {
   EXPECT_EQ(membership.expect, 3u);
   EXPECT_EQ(membership.config, (ClusterConfig{5, 3, 64}));
   EXPECT_EQ(membership.swim.probe_interval, absl::Seconds(2));
+  EXPECT_EQ(membership.times.silence, absl::Seconds(3));
   EXPECT_EQ(node->node.workers, 2u);
   EXPECT_EQ(node->log_level, LogLevel::kDebug);
   EXPECT_EQ(node->drain_limit, absl::Minutes(1));

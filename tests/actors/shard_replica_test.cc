@@ -3,7 +3,7 @@
 #include "troupe/actors/replication/shard_replica.h"
 
 #include "replica_cluster.h"
-#include "troupe/actors/replication/response_times.h"
+#include "troupe/actors/replication/peer_health.h"
 #include "troupe/actors/state/begun_turn.h"
 
 namespace troupe {
@@ -523,8 +523,8 @@ TEST(ShardReplica, HasLongLeasesWithAnOlderProgram) {
 }
 
 TEST(ShardReplica, AsksSlowCopiesForLongLeases) {
-  ResponseTimes times;
-  ReplicaCluster cluster(3, 3, {.response_times = &times});
+  PeerHealth times;
+  ReplicaCluster cluster(3, 3, {.health = &times});
   cluster.SetPace({.short_leases = true});
   for (int i : {0, 1}) times.OnAnswer(cluster.now, cluster.Backup(i), absl::Milliseconds(60));
   BeginToRead(cluster);

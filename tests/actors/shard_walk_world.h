@@ -16,10 +16,10 @@ inline ShardWalk::ShardWalk(uint32_t setup, const ReplicaMutations& mutations, b
   count_ = 3 + static_cast<int>(setup % 3);
   uint32_t min_isr = setup / 3 % 4 == 0 ? 1 : 2;
   static constexpr int kSilenceMs[] = {20, 60, 300};
-  options_.silence_min = absl::Milliseconds(kSilenceMs[setup / 12 % 3]);
+  options_.times.silence = absl::Milliseconds(kSilenceMs[setup / 12 % 3]);
   options_.resend_after = absl::Milliseconds(3);
   options_.repeat_after = absl::Milliseconds(10);
-  options_.resign_after = absl::Milliseconds(400);
+  options_.times.resign = absl::Milliseconds(400);
   // In half of the random runs, primaries ask for read leases all the time, because most lease bugs
   // show only then. In the other runs, they stop asking this long after the last read.
   static constexpr int kAfterReadMs[] = {0, 100, 1000};

@@ -47,7 +47,7 @@ class SilenceTest : public ClusterFixture {
   static Pairs All() {
     return {{"a", "b"}, {"a", "c"}, {"b", "c"}, {"client", "a"}, {"client", "b"}, {"client", "c"}};
   }
-  // Makes calls while node c is paused for longer than ReplicaOptions::silence_min. `one_way` is
+  // Makes calls while node c is paused for longer than FailureTimes::silence. `one_way` is
   // the latency of all messages from and to c. Returns how often the pause made a shard's set of
   // in-sync copies change.
   uint64_t IsrChangesByAPause(absl::Duration one_way) {

@@ -1,0 +1,135 @@
+// PeerHealth: all that one worker knows about the health of the other nodes: how long they take to
+// answer and to write to their disks, and whether they are silent or slow.
+//
+// Does no I/O and reads no clock. Not thread-safe. One per worker, shared by its shards, so that
+// all of them know what one shard learns. It describes the worker of the same number on each node.
+//
+// A node is *silent* if it does not answer at all. The time limit follows its recent answers,
+// because a busy node that lost its copies would have to get them again, and be even busier. A node
+// is *slow* if it does answer, but again and again much later than the other nodes. If all nodes
+// are late, none is slow. Rules: docs/protocol.md P3.10, P3.24 and P3.25.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "troupe/membership/failure_times.h"
+#include "troupe/membership/map/cluster_state.h"
+
+namespace troupe {
+
+// What a worker tells another node in each frame.
+struct HealthReport {
+  absl::Duration write;  // The sender's longest write to disk in its last round, or zero.
+  bool late = false;     // The sender's event loop has been late.
+  // The sender finds that the receiver's disk, or the network to the receiver, is slow.
+  bool your_disk = false;
+  bool your_network = false;
+};
+
+class PeerHealth {
+ public:
+  explicit PeerHealth(FailureTimes times = {}) : times_(times) {}
+
+  // Must be called when the copy no longer exists.
+  void Forget(CopyId copy) { peers_.erase(copy); }
+
+  // ---- Silence.
+  // Notes that a copy on the node `from` has answered a message, and how long that took.
+  void OnAnswer(absl::Time now, CopyId from, absl::Duration took);
+  // Notes that `copy` was treated as silent. If it answers after all, that was a false alarm, and
+  // the next limit is twice as long.
+  void OnGivenUp(CopyId copy) { peers_[copy].given_up = true; }
+  // Returns how long to wait for an answer of `copy`: `least`, or longer if it has been late.
+  absl::Duration Limit(absl::Time now, CopyId copy, absl::Duration least) const;
+  // Returns how long the slowest answer of `copy` in the last 5 to 10 s has taken.
+  absl::Duration Slowest(CopyId copy) const;
+
+  struct Silence {
+    absl::Duration length;
+    bool vanished = false;  // Not even the node's kernel acknowledges what is sent.
+  };
+  // Called before each heartbeat to `copy`. `ran` is a clock that stops while this worker is
+  // blocked. `acknowledged` is Delivery::acknowledged of the link, or 0. Returns a silence once
+  // when it is found, and once more if the node then vanishes.
+  std::optional<Silence> OnHeartbeat(absl::Time now, absl::Duration ran, CopyId copy,
+                                     uint64_t acknowledged);
+  // Called for each frame in which `from` answers. `took` is set if the frame was timed.
+  void OnFrameAnswered(CopyId from, std::optional<absl::Duration> took);
+
+  // ---- Slowness.
+  void OnOwnWrite(absl::Duration took) { own_disk_.Add(took); }
+  void OnOwnTick(absl::Duration late) { own_loop_.Add(late); }
+  HealthReport ReportFor(CopyId to) const;
+  // Returns true if the node has just begun to find this one slow.
+  bool OnReport(absl::Time now, CopyId from, const HealthReport& report);
+  // Call this at least once a heartbeat. Returns the nodes that have become slow, or prompt again.
+  std::vector<CopyId> Judge(absl::Time now);
+
+  // A slow disk matters only to the copies that are on it.
+  enum class Kept : uint8_t { kInMemory, kOnDisk };
+  bool IsSlow(CopyId copy, Kept kept) const;
+  // Returns true if `copy` finds this node slow, for a reason that would not move with a shard.
+  bool FindsUsSlow(CopyId copy, Kept kept) const;
+  // Says what is slow about `copy`, in words that follow its name. Empty if nothing is.
+  std::string WhySlow(CopyId copy) const;
+  // Returns how long a write to the disk of `copy`, which may be this node, can take before the
+  // disk counts as hanging. That is longer while the other disks are slow, too.
+  absl::Duration DiskLimit(CopyId copy) const;
+
+ private:
+  // Measures one kind of wait in rounds of two heartbeats. Only the longest wait of a round counts.
+  struct Gauge {
+    std::optional<absl::Duration> open;  // Of the present round.
+    std::optional<absl::Duration> last;  // Of the round that has just ended.
+    absl::Duration newest, before;       // Of the last two rounds that had a wait.
+    absl::Time measured = absl::InfinitePast();
+
+    void Add(absl::Duration wait) { open = std::max(open.value_or(wait), wait); }
+    void EndRound(absl::Time now);
+  };
+  struct Verdict {
+    int score = 0;  // Rises with bad rounds, and falls with good ones.
+    bool slow = false;
+    absl::Duration wait;                     // Of the last bad round.
+    absl::Time last = absl::InfinitePast();  // When the score was last at its limit.
+    int relapses = 0;
+  };
+  struct Peer {
+    absl::Time window_began = absl::InfinitePast();
+    absl::Duration slowest;         // The slowest answer since window_began.
+    absl::Duration slowest_before;  // The slowest answer in the previous window.
+    bool given_up = false;
+    int false_alarms = 0;
+    absl::Time last_alarm = absl::InfinitePast();
+
+    // By the clock `ran`: the oldest unanswered heartbeat, and when `acknowledged` last changed.
+    std::optional<absl::Duration> unanswered;
+    absl::Duration delivered;
+    uint64_t acknowledged = 0;
+    std::optional<Silence> told;
+
+    Gauge answers, disk;
+    Verdict of_answers, of_disk;
+    HealthReport report;
+    absl::Time said_late = absl::InfinitePast();
+    bool loop_is_cause = false;  // The node's event loop was late when its answers were.
+  };
+
+  // Returns nothing if the gauge has measured nothing lately.
+  std::optional<absl::Duration> Recent(const Gauge& gauge) const;
+  std::optional<absl::Duration> Usual(Gauge Peer::*gauge, CopyId but) const;
+  bool Weigh(CopyId copy, Gauge Peer::*gauge, const Gauge& own, Verdict& verdict);
+
+  const FailureTimes times_;
+  std::map<CopyId, Peer> peers_;
+  Gauge own_loop_, own_disk_;
+  absl::Time round_began_ = absl::InfinitePast();
+};
+
+}  // namespace troupe

@@ -1,0 +1,90 @@
+// Tests of PeerHealth: a late node is given more time to answer, and one that is much later than
+// the others again and again is slow.
+#include "troupe/actors/replication/peer_health.h"
+
+#include <gtest/gtest.h>
+
+#include "start_time.h"
+
+namespace troupe {
+namespace {
+
+constexpr absl::Duration kLeast = absl::Milliseconds(300);
+constexpr CopyId kCopy = 7;
+
+TEST(PeerHealth, WaitNoLessThanAskedForAQuickCopy) {
+  PeerHealth times;
+  EXPECT_EQ(times.Limit(kStart, kCopy, kLeast), kLeast);
+  times.OnAnswer(kStart, kCopy, absl::Milliseconds(1));
+  EXPECT_EQ(times.Limit(kStart, kCopy, kLeast), kLeast);
+}
+
+TEST(PeerHealth, WaitLongerForACopyThatWasSlowLatelyAndForgetIt) {
+  PeerHealth times;
+  times.OnAnswer(kStart, kCopy, absl::Milliseconds(200));
+  times.OnAnswer(kStart + absl::Seconds(1), kCopy, absl::Milliseconds(1));
+  EXPECT_EQ(times.Limit(kStart + absl::Seconds(1), kCopy, kLeast), absl::Milliseconds(800));
+  EXPECT_EQ(times.Limit(kStart, kCopy + 1, kLeast), kLeast)
+      << "only the slow node gets a longer limit";
+  for (int second = 6; second < 20; second += 6) {
+    times.OnAnswer(kStart + absl::Seconds(second), kCopy, absl::Milliseconds(1));
+  }
+  EXPECT_EQ(times.Limit(kStart + absl::Seconds(20), kCopy, kLeast), kLeast);
+}
+
+TEST(PeerHealth, DoubleTheLimitEachTimeACopyWasGivenUpAndAnsweredAfterAll) {
+  PeerHealth times;
+  times.OnGivenUp(kCopy);
+  // Two shards give up waiting for the same node. When the node answers after all, its time limit
+  // must be doubled once, not once for each shard.
+  times.OnGivenUp(kCopy);
+  EXPECT_EQ(times.Limit(kStart, kCopy, kLeast), kLeast)
+      << "the node may be dead, so its limit must not grow";
+  times.OnAnswer(kStart, kCopy, absl::Milliseconds(1));
+  EXPECT_EQ(times.Limit(kStart, kCopy, kLeast), 2 * kLeast);
+  times.OnGivenUp(kCopy);
+  times.OnAnswer(kStart, kCopy, absl::Milliseconds(1));
+  EXPECT_EQ(times.Limit(kStart, kCopy, kLeast), 4 * kLeast);
+  EXPECT_EQ(times.Limit(kStart + absl::Minutes(2), kCopy, kLeast), kLeast);
+}
+
+TEST(PeerHealth, NeverWaitForLongerThanGossipNeedsToFindADeath) {
+  PeerHealth times;
+  times.OnAnswer(kStart, kCopy, absl::Seconds(20));
+  EXPECT_EQ(times.Limit(kStart, kCopy, kLeast), absl::Seconds(3));
+  EXPECT_EQ(times.Limit(kStart, kCopy, absl::Seconds(5)), absl::Seconds(5));
+}
+
+// Plays rounds in which kCopy and a third node need these times for their answers. Returns whether
+// kCopy is slow afterwards.
+bool IsSlowAfter(PeerHealth& health, absl::Time& now, int rounds, int ms, int ms_of_third = 1) {
+  for (int i = 0; i < rounds; ++i) {
+    health.OnOwnTick(absl::ZeroDuration());
+    health.OnFrameAnswered(kCopy, absl::Milliseconds(ms));
+    health.OnFrameAnswered(kCopy + 1, absl::Milliseconds(ms_of_third));
+    health.Judge(now += absl::Milliseconds(200));
+  }
+  return health.IsSlow(kCopy, PeerHealth::Kept::kInMemory);
+}
+
+TEST(PeerHealth, FindsANodeSlowOnlyIfItIsMuchWorseThanTheOthersForAWhile) {
+  PeerHealth health;
+  absl::Time now = kStart;
+  EXPECT_FALSE(IsSlowAfter(health, now, 50, 90)) << "as with a CPU quota";
+  EXPECT_FALSE(IsSlowAfter(health, now, 2, 5000)) << "one long pause";
+  EXPECT_FALSE(IsSlowAfter(health, now, 50, 700, 200)) << "all are slow";
+  EXPECT_TRUE(IsSlowAfter(health, now, 6, 200));
+}
+
+TEST(PeerHealth, DoublesTheProbationWithEachRelapse) {
+  PeerHealth health;
+  absl::Time now = kStart;
+  for (int rounds : {10, 20, 40, 80, 160, 160}) {
+    EXPECT_TRUE(IsSlowAfter(health, now, 5, 200));
+    EXPECT_TRUE(IsSlowAfter(health, now, rounds - 1, 1));
+    EXPECT_FALSE(IsSlowAfter(health, now, 1, 1));
+  }
+}
+
+}  // namespace
+}  // namespace troupe
