@@ -7,6 +7,7 @@
 #include "troupe/membership/control.capnp.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/register/register_codec.h"
+#include "troupe/rpc/full_packet.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -353,6 +354,8 @@ void RegisterShell::Do(CommandDispatcher::Effects effects) {
     capnp::MallocMessageBuilder out;
     auto carried = out.initRoot<control::Carried>();
     SetBytes(Encode(send.items), carried);
+    // A request without a command shows that the voters can be reached, also with a full packet.
+    if (!send.items.front().command) FillPacket(out);
     carried.setPassOn(!IsFirst() && self_.Now() - heard_first_ >= DispatcherOptions().retry_min);
     // If sending fails, the dispatcher soon sends the commands to the next voter.
     (void)links_.Send(send.to.node, control::KIND_COMMANDS, out);

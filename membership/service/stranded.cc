@@ -36,7 +36,12 @@ void Stranded::Tick() {
   unanswered_since_ = since;
   const bool member = self_.boot != 0 && maps_.map() != nullptr && !self_.leaving;
   Say(member && (unanswered_ >= self_.options.times.answer || (said_ && !answered)));
-  if (said_) Ask();
+  // A node that misses a map may have no command of its own by which it would notice the cut.
+  const auto is_ahead = [this](const VoterId& voter) {
+    const auto other = gossip_.swim().Find(voter.node);
+    return other && other->IsHere() && other->map_version > maps_.version();
+  };
+  if (said_ || (member && std::ranges::any_of(maps_.map()->voters, is_ahead))) Ask();
 }
 
 void Stranded::Say(bool stranded) {

@@ -182,7 +182,10 @@ TEST_P(SlowNodeTest, ANodeWhoseLinksDropLargePacketsStaysOutUntilTheyPass) {
   StartCalls();
   SetLinksOfC({.packet_max = 1400});
   for (int i = 0; i < 6; ++i) {
-    auto request = client_->Get<Counter>(absl::StrCat("large", i)).growRequest();
+    // Node c itself has nothing large to send, and so no reason to ask the voters for anything.
+    const std::string key = absl::StrCat("large", i);
+    if (cluster_->PrimaryOf(CounterId(key)) == "c") continue;
+    auto request = client_->Get<Counter>(key).growRequest();
     request.setBytes(5000);
     tasks_.add(request.send().ignoreResult());
   }
@@ -190,6 +193,7 @@ TEST_P(SlowNodeTest, ANodeWhoseLinksDropLargePacketsStaysOutUntilTheyPass) {
   const uint64_t version = MapVersion();
   EXPECT_LT(CallsIn(Seconds(15)).back(), Milliseconds(30));
   EXPECT_EQ(MapVersion(), version) << "no flapping";
+  EXPECT_EQ(CopiesOn("c"), 0u) << cluster_->Describe();
   EXPECT_THAT(Status(), HasSubstr("answers small datagrams, but no connection"));
   SetLinksOfC({});
   EXPECT_TRUE(cluster_->AwaitStable(Seconds(5))) << cluster_->Describe();
