@@ -48,6 +48,9 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
     case Sighting::kVanished:
       subject.vanished[report.observer] = now;
       break;
+    case Sighting::kUnlinked:
+      subject.unlinked[report.observer] = now;
+      break;
     case Sighting::kExited:
       subject.exited = true;
       break;
@@ -97,17 +100,24 @@ bool EvidenceBoard::AgreedByObservers(absl::Time now, const ClusterState& map,
   return others > 0 && counted >= std::min<size_t>(2, others);
 }
 
-// Returns true if gossip suspects the node, and its kernel answers none of three other nodes, or of
-// a majority in a smaller cluster. The node then needs no time to refute the suspicion: a process
-// that is only stopped or throttled has a kernel that answers. Reports from before `sign`, the last
-// message of the node, do not count.
-bool EvidenceBoard::HasVanished(absl::Time now, const ClusterState& map, const Subject& subject,
-                                absl::Time sign) const {
-  if (!subject.suspected) return false;
-  const auto observers = std::ranges::count_if(subject.vanished, [&](const auto& seen) {
-    return seen.second >= sign && now - seen.second <= options_.window;
+// Returns true if three nodes, or a majority in a smaller cluster, have reported lately, and not
+// before `since`.
+bool EvidenceBoard::ManySay(absl::Time now, const ClusterState& map,
+                            const std::map<std::string, absl::Time>& reports,
+                            absl::Time since) const {
+  if (reports.empty()) return false;
+  const auto observers = std::ranges::count_if(reports, [&](const auto& seen) {
+    return seen.second >= since && now - seen.second <= options_.window;
   });
   return observers >= std::min<ptrdiff_t>(3, std::ranges::count_if(map.nodes, Lives) / 2 + 1);
+}
+
+// Returns true if gossip suspects the node, and its kernel has answered nobody since `sign`, its
+// last message. The node then needs no time to refute the suspicion: a process that is only stopped
+// or throttled has a kernel that answers.
+bool EvidenceBoard::HasVanished(absl::Time now, const ClusterState& map, const Subject& subject,
+                                absl::Time sign) const {
+  return subject.suspected && ManySay(now, map, subject.vanished, sign);
 }
 
 // Returns true if links to most nodes were lost. Then the network or this node is at fault, and not
@@ -151,6 +161,7 @@ EvidenceBoard::Verdict EvidenceBoard::Judge(absl::Time now, const ClusterState& 
   if (subject.exited) return Verdict::kProven;
   if (subject.dead || subject.crash) return Verdict::kShown;
   if (now >= subject.stranded + GraceOfStranded() && !MostAreStranded(map)) return Verdict::kShown;
+  if (ManySay(now, map, subject.unlinked, absl::InfinitePast())) return Verdict::kShown;
   const absl::Time sign = last_sign(node);
   if (now >= sign + options_.silence && HasVanished(now, map, subject, sign))
     return Verdict::kShown;

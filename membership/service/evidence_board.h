@@ -25,6 +25,7 @@ enum class Sighting : uint8_t {
   kLost,      // The observer's link to the node has ended.
   kRefused,   // The node's port refused a new connection of the observer.
   kVanished,  // The node's kernel acknowledges nothing that the observer sends.
+  kUnlinked,  // The node answers gossip, but the observer cannot open a link to it.
   kExited,    // Proof of death: the node's process was seen to exit.
   kDead,      // Gossip declared the node dead.
   // Gossip suspects the node. That alone is no evidence, but the fencing of other nodes may wait
@@ -119,6 +120,7 @@ class EvidenceBoard {
     std::map<std::string, absl::Time> lost;  // When each observer lost its link to the node.
     std::map<std::string, absl::Time> refused;
     std::map<std::string, absl::Time> vanished;
+    std::map<std::string, absl::Time> unlinked;
     // When the last report came.
     absl::Time last = absl::InfinitePast();
     // The time since which there has been enough evidence to fence (exclude) the node.
@@ -143,6 +145,8 @@ class EvidenceBoard {
                          const Subject& subject) const;
   bool HasVanished(absl::Time now, const ClusterState& map, const Subject& subject,
                    absl::Time sign) const;
+  bool ManySay(absl::Time now, const ClusterState& map,
+               const std::map<std::string, absl::Time>& reports, absl::Time since) const;
   bool MostAreLost(absl::Time now, const ClusterState& map) const;
   bool MostAreStranded(const ClusterState& map) const;
 

@@ -30,6 +30,8 @@ control::Evidence::Kind Encode(Sighting kind) {
       return control::Evidence::Kind::LOST;
     case Sighting::kRefused:
       return control::Evidence::Kind::REFUSED;
+    case Sighting::kUnlinked:
+      return control::Evidence::Kind::UNLINKED;
     case Sighting::kVanished:
       return control::Evidence::Kind::VANISHED;
     case Sighting::kExited:
@@ -47,6 +49,8 @@ std::optional<Sighting> DecodeKind(control::Evidence::Kind kind) {
       return Sighting::kLost;
     case control::Evidence::Kind::REFUSED:
       return Sighting::kRefused;
+    case control::Evidence::Kind::UNLINKED:
+      return Sighting::kUnlinked;
     case control::Evidence::Kind::VANISHED:
       return Sighting::kVanished;
     case control::Evidence::Kind::EXITED:
@@ -63,6 +67,8 @@ const char* Name(Sighting kind) {
       return "refused";
     case Sighting::kVanished:
       return "vanished";
+    case Sighting::kUnlinked:
+      return "no link";
     case Sighting::kExited:
       return "process ended";
     case Sighting::kDead:
@@ -167,6 +173,11 @@ void EvidenceShell::OnVanished(const std::string& node, Boot boot) {
   OnUnreachable(node, boot);
   if (Current(node, boot) == 0 || gossip_.swim().health() > kHealthMax) return;
   Report(node, boot, Sighting::kVanished);
+}
+
+void EvidenceShell::OnUnlinked(const std::string& node, Boot boot) {
+  if (Current(node, boot) == 0 || gossip_.swim().health() > kHealthMax) return;
+  Report(node, boot, Sighting::kUnlinked);
 }
 
 // Dials the node with a new socket, to see whether the node's port refuses connections. An error of

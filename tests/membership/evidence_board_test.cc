@@ -56,6 +56,15 @@ TEST_F(EvidenceBoardTest, OneObserverShowsNothing) {
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
 }
 
+TEST_F(EvidenceBoardTest, ANodeThatThreeCannotLinkToIsShownThoughItIsHeard) {
+  sign_ = now_;
+  Say("a", "e", Sighting::kUnlinked);
+  Say("b", "e", Sighting::kUnlinked);
+  EXPECT_EQ(Judge("e"), Verdict::kNothing);
+  Say("c", "e", Sighting::kUnlinked);
+  EXPECT_EQ(Judge("e"), Verdict::kShown);
+}
+
 TEST_F(EvidenceBoardTest, AStrandedNodeGetsAsMuchTimeAsTheVotersNeedAtPresent) {
   absl::Duration proposal_time = absl::ZeroDuration();
   EvidenceBoard board({}, [&] { return proposal_time; });
