@@ -188,7 +188,9 @@ std::string PeerHealth::WhySlow(CopyId copy) const {
 }
 
 absl::Duration PeerHealth::DiskLimit(CopyId copy) const {
-  const absl::Duration usual = Usual(&Peer::disk, copy).value_or(absl::ZeroDuration());
+  // The lower of the two, so that one disk that has just hung does not excuse the next one.
+  const absl::Duration usual =
+      std::min(Usual(&Peer::disk, copy), Recent(own_disk_)).value_or(absl::ZeroDuration());
   return std::max(times_.disk_hangs, kMuchLonger * usual);
 }
 
