@@ -15,8 +15,7 @@ struct HttpOptions {
   std::string cluster = "troupe";  // The cluster's name, for the dashboard and the API document.
   // Web sites whose scripts may send requests, such as "https://shop.example". "*" allows all.
   std::vector<std::string> origins = {};
-  size_t body_bytes = 8 << 20;      // Largest body of one request.
-  size_t bodies_bytes = 256 << 20;  // Largest size of all bodies that one worker holds.
+  size_t body_bytes = 8 << 20;  // Largest body of one request.
   // Returns the reason why a caller with this metadata may not see the state of actors of this
   // type, or an empty string if it may. Null if everybody may. Not called if the function
   // why_no_operator in MembershipOptions is set: then only operators may see states. Must be

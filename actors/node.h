@@ -31,6 +31,9 @@ class ShardReplica;
 struct NodeOptions {
   MembershipOptions membership;
   size_t workers = 1;  // At most 256.
+  // How much memory the node may use (docs/guide/deployment.md, "Memory"). If this is 0, or the
+  // process has a lower limit, that limit applies.
+  uint64_t memory_bytes = 0;
   ReplicaOptions replica;
   HttpOptions http;
   // If true, busy shards move to less busy nodes (docs/protocol.md P3.23). They move only if this

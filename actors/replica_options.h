@@ -13,6 +13,7 @@ namespace troupe {
 
 class LearnerSlots;
 class PeerHealth;
+class WorkerMemory;
 struct ReplicaMutations;
 
 struct ReplicaOptions {
@@ -54,6 +55,8 @@ struct ReplicaOptions {
   // learners (copies that are catching up) are sent data at once.
   PeerHealth* health = nullptr;
   LearnerSlots* learner_slots = nullptr;
+  // How full the memory of each node is (P3.26). Optional; must outlive the shards.
+  const WorkerMemory* memory = nullptr;
   const ReplicaMutations* mutations = nullptr;  // Null except in tests.
 };
 

@@ -38,6 +38,7 @@ struct ReplicaFrame {
   late @5 :Bool;            # The sender's event loop has been late.
   yourDiskIsSlow @6 :Bool;
   yourNetworkIsSlow @7 :Bool;
+  memory @8 :UInt8;         # How full the sender's memory is: a MemoryLevel (P3.26).
 }
 
 struct ReplicaMessage {

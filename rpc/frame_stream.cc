@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "troupe/rpc/small_message.h"
+#include "troupe/rpc/status.h"
 #include "troupe/runtime/work.h"
 
 namespace troupe {
@@ -94,6 +95,7 @@ void FrameStream::SendPreamble(kj::ArrayPtr<const kj::byte> preamble) {
 }
 
 void FrameStream::ScheduleFlush() {
+  if (counted_) counted_->out.Hold(backlog());
   if (++gathered_frames_ >= kFramesPerWrite && writing_.size() == 0) {
     early_write_ = kj::evalNow([this] { return WriteGathered(); }).eagerlyEvaluate(nullptr);
   }
@@ -127,7 +129,12 @@ kj::Promise<void> FrameStream::Flush() {
 kj::Promise<void> FrameStream::WriteGathered() {
   gathered_frames_ = 0;
   std::swap(writing_, gathering_);
-  return writing_.WriteTo(*stream_).then([this] { writing_.Clear(); });
+  return writing_.WriteTo(*stream_).then([this] {
+    if (!counted_) return writing_.Clear();
+    writing_.Clear(PeerBuffers::kUncountedBytes);
+    counted_->out.Hold(0);  // The peer reads, so the rest is a new transfer.
+    counted_->out.Hold(backlog());
+  });
 }
 
 kj::Promise<void> FrameStream::Flushed() { return flushing_.addBranch(); }
@@ -142,7 +149,9 @@ void FrameStream::EnsureRoom(size_t frame_words) {
   const size_t tail = filled_bytes_ - parsed_bytes_;
   const size_t wanted = std::max(frame_words * kWord, kPrefixBytes);
   const size_t capacity = chunk_->words().size() * kWord;
-  if (capacity - parsed_bytes_ >= wanted && capacity > filled_bytes_) return;
+  // A large buffer is counted only until its frame is whole, so it must not stay.
+  const bool oversized = counted_ && capacity > kChunkBytes && parsed_bytes_ > 0;
+  if (!oversized && capacity - parsed_bytes_ >= wanted && capacity > filled_bytes_) return;
   // The next frame does not fit into the current read buffer, so moves the unparsed bytes to a new
   // buffer. Frames that were returned earlier keep the old buffer alive.
   auto fresh =
@@ -192,8 +201,10 @@ kj::Own<Frame> FrameStream::NextFrame(size_t bytes_max) {
              prefix.header_words, prefix.payload_words, bytes_max);
   if (available < kPrefixBytes + words * kWord) {
     EnsureRoom(words + kPrefixBytes / kWord);
+    if (counted_) counted_->in.Hold(available);
     return {};
   }
+  if (counted_) counted_->in.Hold(0);
   auto* body = reinterpret_cast<const capnp::word*>(base + kPrefixBytes);
   Spend(clock_, Work::kMessage);
   const absl::Duration transit = TransitOf(prefix.sent_ms);
@@ -241,14 +252,17 @@ kj::Promise<void> FrameStream::ReadLoop(FrameSink& sink) {
 }
 
 kj::Promise<void> FrameStream::Run(FrameSink& sink) {
-  return kj::evalNow([this, &sink] { return ReadLoop(sink); })
-      .catch_([](kj::Exception&& e) -> kj::Promise<void> {
-        if (e.getType() == kj::Exception::Type::DISCONNECTED &&
-            e.getDescription() == "end of stream") {
-          return kj::READY_NOW;
-        }
-        return kj::mv(e);
-      });
+  auto read = kj::evalNow([this, &sink] { return ReadLoop(sink); });
+  if (counted_) {
+    read = read.exclusiveJoin(counted_->ended.catch_(
+        [](kj::Exception&& e) -> kj::Promise<void> { return Disconnected(Words(e)); }));
+  }
+  return read.catch_([](kj::Exception&& e) -> kj::Promise<void> {
+    if (e.getType() == kj::Exception::Type::DISCONNECTED && e.getDescription() == "end of stream") {
+      return kj::READY_NOW;
+    }
+    return kj::mv(e);
+  });
 }
 
 }  // namespace troupe

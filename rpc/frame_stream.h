@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "absl/time/time.h"
@@ -18,6 +19,7 @@
 #include "kj/refcount.h"
 #include "troupe/rpc/limits.h"
 #include "troupe/rpc/payload.h"
+#include "troupe/rpc/peer_buffers.h"
 #include "troupe/rpc/send_buffer.h"
 #include "troupe/runtime/clock.h"
 
@@ -112,6 +114,11 @@ class FrameStream {
 
   size_t backlog() const { return gathering_.size() + writing_.size(); }  // Bytes not yet written.
 
+  // For a peer that is not trusted with this node's memory: counts its unfinished frame, and the
+  // bytes that it has not read, in `buffers`. If `buffers` ends one of the two, Run() rejects with
+  // DISCONNECTED. Call it before Run(). `buffers` must outlive the stream.
+  void CountIn(PeerBuffers& buffers) { counted_ = std::make_unique<Counted>(buffers); }
+
   // Reads until the stream ends: resolves at a clean EOF, rejects with DISCONNECTED when the
   // connection breaks and with FAILED when something arrives that is not a frame. Only one call at
   // a time; `sink` must outlive the call.
@@ -143,6 +150,12 @@ class FrameStream {
   kj::Own<kj::AsyncIoStream> stream_;
   Clock& clock_;
   const ReadWhen reads_;
+  struct Counted {
+    explicit Counted(PeerBuffers& buffers) : in(buffers), out(buffers) {}
+    PeerBuffers::Transfer in, out;
+    kj::Promise<void> ended = in.Ended().exclusiveJoin(out.Ended());
+  };
+  std::unique_ptr<Counted> counted_;  // Null unless CountIn() was called.
 
   SendBuffer gathering_;
   SendBuffer writing_;

@@ -3,11 +3,6 @@
 #include "kj/vector.h"
 
 namespace troupe {
-namespace {
-
-constexpr size_t kSendBufferKeptMax = 8 << 20;
-
-}  // namespace
 
 void SendBuffer::Append(const Payload& payload) {
   const size_t bytes = payload.size_bytes();
@@ -33,8 +28,8 @@ kj::Promise<void> SendBuffer::WriteTo(kj::AsyncOutputStream& stream) {
   return written.attach(kj::mv(pieces));
 }
 
-void SendBuffer::Clear() {
-  if (copied_.capacity() > kSendBufferKeptMax) std::vector<kj::byte>().swap(copied_);
+void SendBuffer::Clear(size_t kept_bytes_max) {
+  if (copied_.capacity() > kept_bytes_max) std::vector<kj::byte>().swap(copied_);
   copied_.clear();
   shared_.clear();
   shared_bytes_ = 0;

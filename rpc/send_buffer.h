@@ -28,8 +28,9 @@ class SendBuffer {
   // Writes all bytes in the order in which they were appended. The buffer must not be changed or
   // destroyed before the promise has resolved or is dropped.
   kj::Promise<void> WriteTo(kj::AsyncOutputStream& stream);
-  // Empties the buffer. Keeps its memory for the next bytes, unless it is very large.
-  void Clear();
+  // Empties the buffer. Keeps its memory for the next bytes, unless that is more than
+  // `kept_bytes_max`.
+  void Clear(size_t kept_bytes_max = 8 << 20);
 
  private:
   struct Shared {

@@ -159,6 +159,17 @@ class Machine {
   // Returns the note that an earlier process has left on the disk, until ForgetLastCrash().
   virtual std::optional<CrashNote> last_crash() const { return std::nullopt; }
   virtual void ForgetLastCrash() {}
+  // Returns how many bytes of memory the process holds that the system cannot take back. May be
+  // called from any thread, and takes a few microseconds.
+  virtual uint64_t memory_in_use() const { return 0; }
+  // Resolves to how many bytes of memory the process may use now, which is 0 if it has no limit.
+  // Resolves to nullopt if the limit cannot be read. Call it on the control loop.
+  virtual kj::Promise<std::optional<uint64_t>> ReadMemoryLimit() {
+    return std::optional<uint64_t>();
+  }
+  // Returns free memory to the system. Resolves to how many bytes of memory_in_use() are free
+  // even so, and can be used again. Call it on the control loop.
+  virtual kj::Promise<uint64_t> TidyMemory() { return uint64_t{0}; }
   // Returns a promise that resolves when `process` has ended, which proves that the process is
   // dead. Returns nullopt if the process has already ended, or cannot be watched because it runs on
   // another computer or in another pid namespace.

@@ -64,7 +64,8 @@ class TwinProcess {
   TwinChannel channel_;
 };
 
-// Returns the number of cores on which this process may run.
+// Returns the number of cores on which this process may run, or the CPU quota of its control group,
+// rounded up, if that is less.
 size_t UsableCores();
 
 }  // namespace troupe

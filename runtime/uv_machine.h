@@ -24,6 +24,7 @@
 
 namespace troupe {
 
+class OwnFd;
 class UvHost;
 class UvThreads;
 
@@ -64,6 +65,9 @@ class UvMachine final : public Machine {
   void PrepareCrashNote(const CrashNote& note, const std::vector<std::string>& addresses) override;
   std::optional<CrashNote> last_crash() const override { return last_crash_; }
   void ForgetLastCrash() override;
+  uint64_t memory_in_use() const override;
+  kj::Promise<std::optional<uint64_t>> ReadMemoryLimit() override;
+  kj::Promise<uint64_t> TidyMemory() override;
   std::optional<kj::Promise<void>> WatchExit(const ProcessIdentity& process) override;
   kj::Promise<void> Offload(kj::Function<void()> work) override;
 
@@ -82,6 +86,7 @@ class UvMachine final : public Machine {
   void WorkerStarted(uint64_t start, const kj::Maybe<kj::Exception>& failure);
 
   const UvMachineOptions options_;
+  const std::shared_ptr<const OwnFd> statm_;   // Stays open, because descriptors may run out.
   std::unique_ptr<RecordStore> record_store_;  // Outlives pool_, whose threads use the store.
   std::function<void()> close_records_;
   std::string disk_path_;  // Empty if the machine keeps nothing on disk.

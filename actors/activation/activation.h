@@ -172,6 +172,7 @@ class Activation final : private ActorTurns,
   // ---- activation.cc: decides what runs next
   void RunReady() override;
   void KeepLooking() override;
+  std::string WhyNoRoom() const;
   bool RunTurns();
   bool HasWork() const;
   std::optional<size_t> NextLetter() const;  // nullopt if no mailbox entry may run now.
@@ -181,6 +182,7 @@ class Activation final : private ActorTurns,
   void RunCall(kj::Own<InboundCall> call);
   void ReadInsideTurn();
   bool TooDeep() const;
+  bool PauseForMemory();
   bool PauseAtEndOfSlice(TurnSlice::Actor past);
   std::string Running() const;
 
@@ -196,6 +198,7 @@ class Activation final : private ActorTurns,
   void EndOwn(kj::Maybe<kj::Exception> failure);
   void RunInternalTurn();
   void TakeReturned();
+  kj::Maybe<kj::Exception> SaveTurn();
   bool CloseTurn(kj::Maybe<kj::Exception>& failure);
   bool NoteMoved(TurnKind kind, const KeptState::Snapshot& before);
   kj::Maybe<kj::Exception> Persist() override;
@@ -271,6 +274,9 @@ class Activation final : private ActorTurns,
     kBusy,     // A function of this object will start the next turn before it returns.
     kPausing,  // No turn begins until the TurnSlice wakes this actor.
   } pace_ = Pace::kFree;
+  // True if the present or last turn was refused because memory is full. The actor is not to blame.
+  bool refused_for_memory_ = false;
+  bool loaded_in_pace_ = false;  // See PauseForMemory().
   Router::Caller caller_;
   kj::TaskSet tasks_;
 };

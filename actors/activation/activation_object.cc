@@ -90,6 +90,7 @@ void Activation::OnFailedCall(const kj::Exception& failure) {
   if (!object_.ready && self_.type.activates)
     object_.restart_due = true;  // The next object's OnActivate() starts the timers again.
   if (directive == Directive::kRestart || directive == Directive::kResume) return;
+  if (refused_for_memory_) return;
   if (directive == Directive::kEscalate) {
     RefuseWaiting(failures_.Note(failure, "a call"));
   } else {
@@ -107,6 +108,13 @@ void Activation::OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind) {
                            : kind == TurnKind::kTimer      ? "a timer"
                            : kind == TurnKind::kNotice     ? "a notice"
                                                            : "a reminder";
+  if (std::exchange(refused_for_memory_, false) && kind != TurnKind::kDeactivate) {
+    // The node's log says already that memory is full.
+    object_.restart_due = kind != TurnKind::kActivate && self_.type.activates;
+    failures_.Pause();
+    if (kind == TurnKind::kActivate) RefuseWaiting(failure);
+    return AnnounceReminders();
+  }
   self_.host.log().Warning("a turn without a caller failed",
                            {{"actor", self_.Name()}, {"turn", what}, {"error", Words(failure)}});
   if (kind == TurnKind::kDeactivate) return;

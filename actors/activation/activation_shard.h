@@ -56,6 +56,8 @@ class ActivationShard {
   virtual const ReplicaMutations& mutations() const = 0;
   // Returns why the disk cannot take changes now. Empty if it can.
   virtual std::string WhyNoRoom() const = 0;
+  // Returns a text that names an in-sync copy whose memory has reached `level`. Empty if none has.
+  virtual std::string WhyNoMemory(MemoryLevel level) const = 0;
 
   // Returns true while no new work may begin, for example because a backup is being made.
   virtual bool paused() const = 0;

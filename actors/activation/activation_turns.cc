@@ -48,6 +48,7 @@ const char* PlaceOf(TurnKind kind) {
 // else set `earlier_unstaged` in the new turn.
 void Activation::BeginTurn(TurnKind kind, UserCode code, absl::Time deadline) {
   turn_ = std::make_unique<Turn>(NestedCalls::Parts{self_, kept_, calls_, origins_, object_});
+  refused_for_memory_ = false;
   kept_.turn = std::make_unique<KeptState::OpenTurn>();
   kept_.turn->kind = kind;
   kept_.turn->code = std::move(code);
@@ -69,7 +70,9 @@ void Activation::BeginOwnTurn(TurnKind kind, Id128 id, const std::vector<ChainLi
 
 void Activation::StartMutating(kj::Own<InboundCall> call) {
   const auto& header = call->header();
-  const bool checkpointed = self_.InfoOf(*call).checkpointed && header.transaction == nullptr;
+  // While memory is full, each step is saved at once, so that a step that grows can be refused.
+  const bool checkpointed = self_.InfoOf(*call).checkpointed && header.transaction == nullptr &&
+                            !self_.worker.memory().AnyAt(MemoryLevel::kFull);
   // The error of an earlier checkpoint fails this turn, which must not undo newer steps.
   if (!checkpointed || object_.has_checkpoint_error()) object_.Checkpoint();
   const bool unstaged = kept_.StageUnlessSimple();
@@ -148,7 +151,9 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   }
   const bool needs_record = NeedsRecord(*call);
   const bool resumes = turn_->persisted && self_.InfoOf(*call).resumable && !kept_.KeepsFailures();
+  const bool traceless = !turn_->waits && call->header().transaction == nullptr;
   const bool undone = CloseTurn(failure);
+  const bool refused = undone && refused_for_memory_;
   const bool made_again = IsMadeAgain(call->header().id, failure);
   const bool again = made_again && (undone || resumes);
   if (made_again && !again && call->header().transaction == nullptr) {
@@ -162,7 +167,7 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::cp(*e));
   if (call->header().transaction != nullptr) outcome.emplace<Payload>(lock_.Prepared(outcome));
   using Recorded = CallBook::Recorded;
-  const Recorded recorded = again                                 ? Recorded::kNo
+  const Recorded recorded = again || (refused && traceless)       ? Recorded::kNo
                             : !needs_record && failure == nullptr ? Recorded::kNotNeeded
                                                                   : Recorded::kYes;
   calls_.Answer(kj::mv(call), hash, std::move(outcome), recorded);
@@ -251,6 +256,27 @@ void Activation::RunInternalTurn() {
 
 // ---- The end of a turn
 
+// Saves the actor's state for the running turn, unless that needs memory which a copy lacks
+// (P3.26). A call that has not waited is refused first, because undoing it leaves no trace. Other
+// turns may have had effects elsewhere, or have no caller who could give up.
+kj::Maybe<kj::Exception> Activation::SaveTurn() {
+  return object_.Save(
+      turn_->state_before ? *turn_->state_before : *kept_.state, [this](int64_t growth_bytes) {
+        const bool of_a_call = kept_.turn->kind == TurnKind::kCall;
+        if (growth_bytes < 0 || (growth_bytes == 0 && !of_a_call)) return;
+        const MemoryLevel level = growth_bytes == 0            ? MemoryLevel::kExhausted
+                                  : of_a_call && !turn_->waits ? MemoryLevel::kFull
+                                                               : MemoryLevel::kOverfull;
+        const std::string why = self_.shard.WhyNoMemory(level);
+        if (why.empty()) return;
+        refused_for_memory_ = true;
+        kj::throwFatalException(Overloaded(absl::StrCat(
+            "the turn of ", self_.Name(), " has been undone, because it needs ",
+            growth_bytes == 0 ? "a call record" : absl::StrCat(growth_bytes, " more bytes"), ": ",
+            why)));
+      });
+}
+
 // Saves what the turn changed. If the turn failed, undoes the changes instead, unless the options
 // of the actor's type say that a failed turn keeps its changes. Returns true if all changes of the
 // turn are undone.
@@ -267,7 +293,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
       kept_.Erase();
       DropObject();
     } else if (!turn_->checkpointed || !object_.SaveLater()) {
-      unsaved = object_.Save(turn_->state_before ? *turn_->state_before : *kept_.state);
+      unsaved = SaveTurn();
     }
     undo = unsaved != nullptr;  // A state that cannot be saved is a failure of the turn.
     // If steps are lost, the caller must learn that, even if the method has failed, too.
@@ -348,7 +374,7 @@ kj::Maybe<kj::Exception> Activation::Persist() {
   KJ_IF_MAYBE (e, turn_->nested.spoiled()) {
     if (!kept_.KeepsFailures()) return kj::cp(*e);
   }
-  KJ_IF_MAYBE (e, object_.Save(turn_->state_before ? *turn_->state_before : *kept_.state)) {
+  KJ_IF_MAYBE (e, SaveTurn()) {
     turn_->checkpoint_failed = turn_->checkpointed;
     return kj::mv(*e);
   }

@@ -10,6 +10,7 @@
 #include "troupe/actors/activation/turn_slice.h"
 #include "troupe/actors/calls/call_times.h"
 #include "troupe/actors/names/actor_id.h"
+#include "troupe/actors/state/memory_budget.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/runtime/log_throttle.h"
 
@@ -24,6 +25,7 @@ class ActivationWorker {
   virtual TurnSlice& slice() = 0;
   virtual LoadMeter& load_meter() = 0;
   virtual const Quarantine& quarantine() const = 0;
+  virtual WorkerMemory& memory() = 0;
   virtual LogThrottle& retry_warnings() = 0;      // For the warnings about repeated Tell() calls.
   virtual CallTimes& TimesOf(uint64_t type) = 0;  // `type` must be hosted by this node.
   // Returns the wall-clock time, which decides when reminders are due.

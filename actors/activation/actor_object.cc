@@ -19,6 +19,7 @@ kj::Maybe<kj::Exception> ActorObject::Make(ActorContext& context, kj::Own<CallOr
     auto fresh = self_.type.make();
     fresh->Attach(context);
     if (!kept_.state->empty()) {
+      self_.worker.memory().OnTaken(kept_.state->size());
       IncomingMessage state(Payload::Own(CopyWords(*kept_.state)), kj::mv(refs));
       state_version = state.state_version();
       if (IsNewer(state_version)) return;
@@ -102,14 +103,23 @@ bool ActorObject::SecureCheckpoint() {
   return false;
 }
 
-kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before) {
-  auto failure = kj::runCatchingExceptions([this, &before] {
+kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before, Admit admit) {
+  auto failure = kj::runCatchingExceptions([this, &before, admit] {
     auto bytes = Encode();
     // An actor with StateMap entries always gets a stored state, even if Save() writes nothing.
     // Otherwise the actor would count as empty, and the state_version with which the entries were
     // written would not be stored.
     const bool paged = self_.pages != nullptr && self_.pages->has_unsaved();
-    if (bytes == (paged ? *kept_.state : before)) {
+    const std::string& old = paged ? *kept_.state : before;
+    WorkerMemory& memory = self_.worker.memory();
+    memory.OnTaken(bytes.size() + (paged ? self_.pages->unsaved_bytes() : 0));
+    const int64_t growth =
+        std::ssize(bytes) - std::ssize(old) + (paged ? self_.pages->UnsavedGrowth() : 0);
+    if (!unsaved_ && memory.AnyAt(MemoryLevel::kFull)) admit(growth);
+    // The other copies report their memory only when they have the change. Until then, further
+    // turns must not grow without a limit. Growth is in the object, the store and two frames.
+    if (growth > 0) memory.WaitToCopy(self_.Now(), 4 * static_cast<size_t>(growth));
+    if (bytes == old) {
       if (paged) self_.pages->Save();
       return;
     }

@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/actor_self.h"
 #include "troupe/actors/activation/kept_state.h"
@@ -40,8 +41,14 @@ class ActorObject {
   std::string Encode() const;
   // Encodes the object's state, and puts it into KeptState if it differs from `before`. Also saves
   // the changes of the actor's StateMaps. Returns an error, and saves nothing, if the state is too
-  // large or the actor's Save() throws.
-  kj::Maybe<kj::Exception> Save(const std::string& before);
+  // large, or if the actor's Save() or `admit` throws. `admit` gets the number of bytes by which
+  // the actor would grow. It is asked only while the memory of some node is full, and not if
+  // postponed steps would be lost (SaveLater()).
+  using Admit = absl::FunctionRef<void(int64_t growth_bytes)>;
+  kj::Maybe<kj::Exception> Save(const std::string& before, Admit admit);
+  kj::Maybe<kj::Exception> Save(const std::string& before) {
+    return Save(before, [](int64_t) {});
+  }
   // Called at the end of a $Troupe.checkpointed method, whose changes need not be saved at once
   // (P6.28). Returns true if the saving is postponed until the next Checkpoint(). Returns false if
   // the caller must save the state now.

@@ -29,6 +29,14 @@ kj::Exception Failures::Suspend(const std::string& error) {
   return SuspendedError();
 }
 
+void Failures::Pause() {
+  constexpr absl::Duration kPause = absl::Milliseconds(250);  // Its calls wait, too.
+  if (!self_.supervisor) {
+    self_.supervisor = std::make_unique<Supervisor>(self_.type.options.supervision);
+  }
+  self_.supervisor->PauseUntil(self_.Now() + kPause);
+}
+
 kj::Exception Failures::SuspendedError() const {
   return Overloaded(absl::StrCat("actor ", self_.Name(), " is suspended: ",
                                  self_.supervisor->last_error(), "; it is tried again after ",

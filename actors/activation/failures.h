@@ -25,6 +25,8 @@ class Failures {
   // Suspends the actor at once, even after few failures. Returns the error for waiting calls.
   kj::Exception Suspend(const std::string& error);
   kj::Exception SuspendedError() const;
+  // Makes the actor wait a moment after a failure that is not its fault, and does not count.
+  void Pause();
   // Ends the suspension, as an operator asked. Returns FailedPrecondition if the actor is not
   // suspended.
   absl::Status Release();

@@ -33,7 +33,7 @@ void Supervisor::Release() {
 }
 
 bool Supervisor::Forgettable(absl::Time now) const {
-  return !on_trial_ && !suspended(now) &&
+  return !on_trial_ && now >= not_before_ &&
          std::all_of(failures_.begin(), failures_.end(),
                      [&](absl::Time at) { return at + rules_.window <= now; });
 }

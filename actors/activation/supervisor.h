@@ -8,6 +8,7 @@
 // attempt after a suspension).
 #pragma once
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,7 @@ class Supervisor {
   // Called when the actor's object has been activated successfully. Between the end of a suspension
   // and this call, a single failure suspends the actor again.
   void OnActivated() { on_trial_ = false; }
+  void PauseUntil(absl::Time time) { not_before_ = std::max(not_before_, time); }
   // Ends the suspension, as an operator asked. The actor starts with a clean record.
   void Release();
 

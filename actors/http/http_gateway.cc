@@ -100,12 +100,13 @@ class HttpGateway::Connection final : public kj::HttpService {
   const std::string address_;
 };
 
-HttpGateway::HttpGateway(Host& host, JsonCalls& calls, NodePages& pages, HttpOptions options)
+HttpGateway::HttpGateway(Host& host, JsonCalls& calls, NodePages& pages, PeerBuffers& buffers,
+                         HttpOptions options)
     : host_(host),
       calls_(calls),
       pages_(pages),
       options_(std::move(options)),
-      traffic_(host.timer(), options_.bodies_bytes),
+      traffic_(host.timer(), buffers),
       topics_(host, calls),
       dashboard_(host, calls, pages, options_.cluster),
       server_(host.timer(), names_.table(),

@@ -26,7 +26,8 @@ namespace troupe {
 class HttpGateway final : private kj::HttpServerErrorHandler, private kj::HttpServerCallbacks {
  public:
   // All arguments passed by reference outlive this object.
-  HttpGateway(Host& host, JsonCalls& calls, NodePages& pages, HttpOptions options);
+  HttpGateway(Host& host, JsonCalls& calls, NodePages& pages, PeerBuffers& buffers,
+              HttpOptions options);
   ~HttpGateway() noexcept(false);
   KJ_DISALLOW_COPY(HttpGateway);
 

@@ -37,19 +37,7 @@ kj::Promise<void> SendAndClose(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stre
 
 class HttpTraffic::Running {
  public:
-  explicit Running(HttpTraffic& traffic) : traffic_(traffic), number_(++traffic.last_number_) {
-    auto paf = kj::newPromiseAndFulfiller<void>();
-    ended = kj::mv(paf.promise);
-    traffic_.transfers_[number_].end = kj::mv(paf.fulfiller);
-  }
-  ~Running() {
-    auto it = traffic_.transfers_.find(number_);
-    traffic_.held_ -= it->second.bytes;
-    traffic_.transfers_.erase(it);
-  }
-  KJ_DISALLOW_COPY(Running);
-
-  void Grow(size_t bytes) { traffic_.Grow(number_, bytes); }
+  explicit Running(PeerBuffers& buffers) : transfer(buffers) {}
 
   // Reads until `text` has `length` bytes. Takes memory only for what has come, so that nobody can
   // reserve memory by announcing a large body.
@@ -57,7 +45,7 @@ class HttpTraffic::Running {
     const size_t before = text.size();
     if (before == length) return kj::READY_NOW;
     const size_t next = std::min<uint64_t>(length - before, std::max(before, kFirstBytes));
-    Grow(next);
+    transfer.Hold(before + next);
     text.resize(before + next);
     return in.tryRead(text.data() + before, next, next)
         .then([this, &in, length, next](size_t n) -> kj::Promise<void> {
@@ -67,25 +55,9 @@ class HttpTraffic::Running {
   }
 
   std::string text;
-  kj::Promise<void> ended = nullptr;  // Rejects when this transfer must end to make room.
-
- private:
-  HttpTraffic& traffic_;
-  const uint64_t number_;
+  PeerBuffers::Transfer transfer;
+  kj::Promise<void> ended = transfer.Ended();
 };
-
-void HttpTraffic::Grow(uint64_t number, size_t bytes) {
-  transfers_.at(number).bytes += bytes;
-  held_ += bytes;
-  size_t over = held_ > most_ ? held_ - most_ : 0;
-  for (auto& [other, transfer] : transfers_) {
-    if (over == 0 || other == number) return;
-    over -= std::min(over, transfer.bytes);
-    if (!transfer.end->isWaiting()) continue;  // The transfer is ending already.
-    transfer.end->reject(
-        Overloaded("the transfer was ended to make room for others, because it was too slow"));
-  }
-}
 
 template <typename T>
 kj::Promise<T> HttpTraffic::Limit(kj::Promise<T> work, kj::Promise<void> ended, uint64_t bytes) {
@@ -98,7 +70,7 @@ kj::Promise<T> HttpTraffic::Limit(kj::Promise<T> work, kj::Promise<void> ended, 
 
 kj::Promise<std::string> HttpTraffic::Read(kj::AsyncInputStream& in, uint64_t length) {
   if (length == 0) return std::string();
-  auto running = kj::heap<Running>(*this);
+  auto running = kj::heap<Running>(buffers_);
   auto& body = *running;
   return Limit(body.ReadOn(in, length), kj::mv(body.ended), length)
       .then([&body] { return std::move(body.text); })
@@ -106,10 +78,10 @@ kj::Promise<std::string> HttpTraffic::Read(kj::AsyncInputStream& in, uint64_t le
 }
 
 kj::Promise<void> HttpTraffic::Write(kj::AsyncOutputStream& out, std::string text) {
-  auto running = kj::heap<Running>(*this);
+  auto running = kj::heap<Running>(buffers_);
   auto& body = *running;
   body.text = std::move(text);
-  body.Grow(body.text.size());
+  body.transfer.Hold(body.text.size());
   return Limit(out.write(body.text.data(), body.text.size()), kj::mv(body.ended), body.text.size())
       .attach(kj::mv(running));
 }

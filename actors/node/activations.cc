@@ -9,6 +9,9 @@ namespace {
 // How many idle activations one call of Look() ends at most, so that it does not block the event
 // loop for long.
 constexpr size_t kRetiredAtOnce = 1024;
+constexpr size_t kRetiredEarlyAtOnce = 16;  // All shards do this at the same time.
+// While memory is low: how soon an idle activation that could not end is checked again.
+constexpr absl::Duration kRetireAgain = absl::Seconds(1);
 
 // If a shard has more than kManyActivations activations, idle actors without state are deactivated
 // after only kStatelessTimeout. Otherwise, a caller that uses a new key for each call could fill
@@ -52,7 +55,9 @@ void Activations::LookAfter(Activation& activation) {
   looked_after_[entry.index] = {&activation};
 }
 
-void Activations::Look(absl::Time now) {
+void Activations::Look(absl::Time now, absl::Duration idle_max) {
+  if (idle_max < std::exchange(idle_max_, idle_max)) end_early_ = idle_.size();
+  if (idle_max == absl::InfiniteDuration()) end_early_ = 0;
   for (size_t i = 0; i < looked_after_.size(); ++i) {  // The loop may append entries.
     if (looked_after_[i].activation != nullptr && looked_after_[i].due <= now) LookAt(i, now);
   }
@@ -77,7 +82,9 @@ void Activations::LookAt(size_t index, absl::Time now) {
   if (unknown && by_actor_.size() > kManyActivations) {
     timeout = std::min(timeout, kStatelessTimeout);
   }
-  if (timeout > absl::ZeroDuration()) idle_.Set(activation.id(), activation.idle_since() + timeout);
+  if (timeout > absl::ZeroDuration()) {
+    idle_.Set(activation.id(), activation.idle_since() + std::min(timeout, idle_max_));
+  }
 }
 
 // Fills each gap with the last entry, so that the other activations keep their indices.
@@ -93,7 +100,12 @@ void Activations::DropRemovedEntries() {
 }
 
 void Activations::RetireIdle(absl::Time now) {
-  for (const ActorId& actor : idle_.TakeDue(now, kRetiredAtOnce)) {
+  std::vector<ActorId> due = idle_.TakeDue(now, kRetiredAtOnce);
+  const size_t early = std::min(end_early_, kRetiredEarlyAtOnce);
+  end_early_ -= early;
+  for (ActorId& actor : idle_.TakeDue(absl::InfiniteFuture(), early))
+    due.push_back(std::move(actor));
+  for (const ActorId& actor : due) {
     Activation* activation = Find(actor);
     if (activation == nullptr || activation->looked_after.listed()) continue;
     activation->RetireIfIdle(now);
@@ -102,7 +114,8 @@ void Activations::RetireIdle(absl::Time now) {
     if (activation->leaving()) {
       LookAfter(*activation);
     } else {
-      idle_.Set(actor, now + activation->type().idle_timeout);
+      idle_.Set(actor,
+                now + std::min(activation->type().idle_timeout, std::max(idle_max_, kRetireAgain)));
     }
   }
 }

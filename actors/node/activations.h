@@ -35,11 +35,12 @@ class Activations {
 
   void LookAfter(Activation& activation);
   // Must be called regularly. Answers the calls whose deadlines have passed. Ends activations that
-  // have been idle for as long as their idle timeout.
-  void Look(absl::Time now);
+  // have been idle for as long as their idle timeout, or for `idle_max`. When `idle_max` falls,
+  // all activations that are idle by then end soon.
+  void Look(absl::Time now, absl::Duration idle_max);
   // Returns the time at which Look() must next be called.
   absl::Time NextLook() const {
-    return looked_after_.empty() ? idle_.next() : absl::InfinitePast();
+    return looked_after_.empty() && end_early_ == 0 ? idle_.next() : absl::InfinitePast();
   }
 
   // Removes an activation that has ended. Returns the calls that the activation has not begun to
@@ -81,6 +82,8 @@ class Activations {
   std::vector<Looked> looked_after_;  // The activations that may have unfinished work.
   // When each idle activation reaches its idle timeout.
   DueHeap idle_;
+  absl::Duration idle_max_ = absl::InfiniteDuration();
+  size_t end_early_ = 0;  // How many entries of idle_ still have to be taken before their time.
   std::set<ActorId> suspended_;
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> wait_for_pause_;  // One for each due timer.
   // Removed activations, which are destroyed a little later, because their code may be running now.

@@ -24,6 +24,7 @@ constexpr auto kRefusalTime = 1 * kj::SECONDS;
 constexpr size_t kCallBytesUnanswered = 1 << 20;
 constexpr size_t kAnswerBytesUnread = 4 << 20;
 constexpr size_t kAnswersUnread = 1024;
+constexpr size_t kReadAtOnceBytes = PeerBuffers::kUncountedBytes;
 constexpr auto kLookAgain = 20 * kj::MILLISECONDS;
 constexpr auto kUnreadLimit = 30 * kj::SECONDS;
 
@@ -111,16 +112,17 @@ class NodeServer final : public gateway::Node::Server {
 namespace {
 
 // A stream that reads only while the peer reads the answers. So a peer that never reads cannot fill
-// this node's memory with answers.
+// this node's memory with answers. Counts unfinished messages and unread answers in PeerBuffers.
 class FairStream final : public kj::AsyncIoStream {
  public:
-  FairStream(kj::Own<kj::AsyncIoStream> stream, kj::Timer& timer)
-      : stream_(kj::mv(stream)), timer_(timer) {}
+  FairStream(kj::Own<kj::AsyncIoStream> stream, kj::Timer& timer, PeerBuffers& buffers)
+      : stream_(kj::mv(stream)), timer_(timer), in_(buffers), out_(buffers) {}
+  kj::Promise<void> Ended() { return in_.Ended().exclusiveJoin(out_.Ended()); }
   // Must be called before the first read. `network` must exist as long as this stream is read.
   void Watch(capnp::TwoPartyVatNetwork& network) { network_ = &network; }
 
   kj::Promise<size_t> tryRead(void* buffer, size_t least, size_t most) override {
-    if (!IsFull()) return stream_->tryRead(buffer, least, most);
+    if (!IsFull()) return ReadOn(static_cast<kj::byte*>(buffer), 0, least, most);
     if (network_->getOutgoingMessageWaitTime() > kUnreadLimit) {
       return Disconnected("the client does not read its answers");
     }
@@ -129,15 +131,37 @@ class FairStream final : public kj::AsyncIoStream {
     });
   }
   kj::Promise<void> write(const void* buffer, size_t size) override {
-    return stream_->write(buffer, size);
+    return Counted(stream_->write(buffer, size));
   }
   kj::Promise<void> write(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces) override {
-    return stream_->write(pieces);
+    return Counted(stream_->write(pieces));
   }
   kj::Promise<void> whenWriteDisconnected() override { return stream_->whenWriteDisconnected(); }
   void shutdownWrite() override { stream_->shutdownWrite(); }
 
  private:
+  // Cap'n Proto asks for a whole message at once. Reads it in parts, so that only the bytes count
+  // that have really come.
+  kj::Promise<size_t> ReadOn(kj::byte* buffer, size_t done, size_t least, size_t most) {
+    in_.Hold(done);
+    if (least <= kReadAtOnceBytes) return stream_->tryRead(buffer, least, most);
+    const size_t part = std::min(least - done, kReadAtOnceBytes);
+    return stream_->tryRead(buffer + done, part, most - done)
+        .then([this, buffer, done, part, least, most](size_t bytes) -> kj::Promise<size_t> {
+          if (bytes >= part && done + bytes < least)
+            return ReadOn(buffer, done + bytes, least, most);
+          in_.Hold(0);
+          return done + bytes;
+        });
+  }
+  kj::Promise<void> Counted(kj::Promise<void> write) {
+    return write.exclusiveJoin(CountUnread()).then([this] { out_.Hold(0); });
+  }
+  // More answers can be queued while a write waits, and Cap'n Proto does not report them.
+  kj::Promise<void> CountUnread() {
+    out_.Hold(network_->getCurrentQueueSize());
+    return timer_.afterDelay(kLookAgain).then([this] { return CountUnread(); });
+  }
   bool IsFull() {
     return network_->getCurrentQueueSize() > kAnswerBytesUnread ||
            network_->getCurrentQueueCount() > kAnswersUnread;
@@ -145,12 +169,15 @@ class FairStream final : public kj::AsyncIoStream {
 
   kj::Own<kj::AsyncIoStream> stream_;
   kj::Timer& timer_;
+  PeerBuffers::Transfer in_, out_;
   capnp::TwoPartyVatNetwork* network_ = nullptr;
 };
 
 kj::Promise<void> Serve(kj::Own<kj::AsyncIoStream> connection, kj::Timer& timer,
-                        capnp::Capability::Client bootstrap, kj::Promise<void> end) {
-  auto stream = kj::heap<FairStream>(kj::mv(connection), timer);
+                        PeerBuffers& buffers, capnp::Capability::Client bootstrap,
+                        kj::Promise<void> end) {
+  auto stream = kj::heap<FairStream>(kj::mv(connection), timer, buffers);
+  end = end.exclusiveJoin(stream->Ended());
   auto network = kj::heap<capnp::TwoPartyVatNetwork>(*stream, capnp::rpc::twoparty::Side::SERVER);
   stream->Watch(*network);
   auto system = kj::heap(capnp::makeRpcServer(*network, kj::mv(bootstrap)));
@@ -176,16 +203,16 @@ class FullServer final : public gateway::Node::Server {
 }  // namespace
 
 kj::Promise<void> ServeGateway(kj::Own<kj::AsyncIoStream> stream, kj::Timer& timer,
-                               kj::Own<CallOrigin> origin, CallMetadata metadata,
-                               kj::Function<SharedMap()> map) {
-  return Serve(kj::mv(stream), timer,
+                               PeerBuffers& buffers, kj::Own<CallOrigin> origin,
+                               CallMetadata metadata, kj::Function<SharedMap()> map) {
+  return Serve(kj::mv(stream), timer, buffers,
                kj::heap<NodeServer>(kj::mv(origin), std::move(metadata), kj::mv(map)),
                kj::NEVER_DONE);
 }
 
 kj::Promise<void> RefuseGateway(kj::Own<kj::AsyncIoStream> stream, kj::Timer& timer,
-                                std::string reason) {
-  return Serve(kj::mv(stream), timer, kj::heap<FullServer>(std::move(reason)),
+                                PeerBuffers& buffers, std::string reason) {
+  return Serve(kj::mv(stream), timer, buffers, kj::heap<FullServer>(std::move(reason)),
                timer.afterDelay(kRefusalTime));
 }
 

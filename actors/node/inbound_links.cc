@@ -15,8 +15,6 @@
 namespace troupe {
 namespace {
 
-constexpr size_t kWaitingCallBytes = 512;  // Memory of a waiting call, without its parameters.
-
 // A client can call a ref before it has received the results that contain the ref (early_calls.h).
 // The path to the ref in these results may have at most this many pointer fields.
 constexpr size_t kPathMax = 16;
@@ -42,7 +40,8 @@ InboundLinks::InboundLinks(WorkerSelf& self, Owner& owner)
 
 std::optional<RefusalReason> InboundLinks::Judge(const Introduction& theirs,
                                                  const std::string& address) const {
-  const size_t most = self_.options.limits.client_sessions;
+  const size_t most =
+      std::min(self_.options.limits.client_sessions, self_.options.memory->ConnectionsMax());
   const bool full = clients_ >= most || clients_of_.Of(address) >= MostOfOneAddress(most);
   if (theirs.role == Role::kClient && full) {
     return RefusalReason{
@@ -84,6 +83,7 @@ void InboundLinks::Open(kj::Own<Link> link, const std::string& address) {
     ++clients_;
     clients_of_.Add(address);
     session.address = address;
+    link->stream().CountIn(self_.buffers);
     session.identity = ClientIdentity(link->peer().certificate, self_.registry);
   }
   session.link = kj::mv(link);
@@ -96,7 +96,6 @@ void InboundLinks::Close(std::map<uint64_t, Session>::iterator session) {
     --clients_;
     clients_of_.Remove(session->second.address);
   }
-  unread_bytes_ -= session->second.unread;
   session_of_.erase(link.get());
   observers_.Close(session->first);
   schemas_.Close(session->first);
@@ -235,7 +234,11 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
       std::min(absl::Milliseconds(in.getTimeLeftMs()), kDeadlineMax) - frame->transit();
   const absl::Time deadline = self_.Now() + time_left - Margin(time_left);
   held_call_bytes_ += bytes;
-  auto call = kj::heap<InboundCall>(std::move(header), Payload::Of(kj::mv(frame)), deadline,
+  self_.memory.OnTaken(bytes);
+  // A frame keeps the whole buffer that it was read into, which may be much more than is counted.
+  const bool copies = self_.memory.level() >= MemoryLevel::kLow;
+  Payload params = copies ? Payload::Copy(frame->payload()) : Payload::Of(kj::mv(frame));
+  auto call = kj::heap<InboundCall>(std::move(header), std::move(params), deadline,
                                     [this, id, number, bytes](CallOutcome&& outcome) {
                                       held_call_bytes_ -= bytes;
                                       Answer(id, number, std::move(outcome));
@@ -261,12 +264,7 @@ std::optional<std::string> InboundLinks::NoRoomFor(const Session& session,
                         " calls are unanswered on one connection to node ", self_.introduction.node,
                         "; call again later");
   }
-  if (held_call_bytes_ + call_bytes > limits.held_call_bytes) {
-    return absl::StrCat("too many calls are unanswered: they take ", held_call_bytes_,
-                        " bytes of memory of node ", self_.introduction.node,
-                        "; a worker allows at most ", limits.held_call_bytes, "; call again later");
-  }
-  return std::nullopt;
+  return self_.WhyNoMemoryFor(call_bytes, held_call_bytes_);
 }
 
 void InboundLinks::Answer(uint64_t session, uint64_t number, CallOutcome&& outcome) {
@@ -277,9 +275,7 @@ void InboundLinks::Answer(uint64_t session, uint64_t number, CallOutcome&& outco
   const auto* found = std::get_if<Payload>(&outcome);
   const Payload results = found == nullptr ? Payload() : *found;
   SendAnswer(it->second.link->stream(), number, std::move(outcome), self_.map_version());
-  if (!results.empty()) EndIfUnread(session, it->second);
-  it = sessions_.find(session);
-  const bool of_client = it != sessions_.end() && it->second.link->peer().role == Role::kClient;
+  const bool of_client = it->second.link->peer().role == Role::kClient;
   if (of_client) it->second.early.OnAnswer(number, results);
 }
 
@@ -290,50 +286,7 @@ void InboundLinks::CallObserver(kj::Own<InboundCall> call) {
         absl::StrCat("the key of ", self_.NameOf(call->header().actor),
                      " begins with bytes that are reserved for observers: use another key")));
   }
-  const auto session = observers_.Call(kj::mv(call), *key);
-  if (session) EndIfUnread(*session, sessions_.at(*session));
-}
-
-// ---- Clients that do not read
-
-// Ends the link of a client that leaves too many answers unread. These answers are not lost,
-// because the calls have records. If the client connects again and repeats the calls, it gets the
-// same answers.
-void InboundLinks::EndIfUnread(uint64_t id, Session& session) {
-  if (session.ending || session.link->peer().role != Role::kClient) return;
-  unread_bytes_ -= session.unread;
-  session.unread = session.link->stream().backlog();
-  unread_bytes_ += session.unread;
-  if (session.unread > self_.options.limits.session_unread_bytes) {
-    EndUnread(id, session);
-  } else if (unread_bytes_ > self_.options.limits.unread_bytes) {
-    EndMostUnread();
-  }
-}
-
-// Measures again how many bytes each client has not read. If the total is still too high, ends the
-// link with the most unread bytes.
-void InboundLinks::EndMostUnread() {
-  unread_bytes_ = 0;
-  auto most = sessions_.begin();
-  for (auto it = sessions_.begin(); it != sessions_.end(); ++it) {
-    auto& session = it->second;
-    if (session.ending || session.link->peer().role != Role::kClient) continue;
-    session.unread = session.link->stream().backlog();
-    unread_bytes_ += session.unread;
-    if (session.unread > most->second.unread) most = it;
-  }
-  if (unread_bytes_ > self_.options.limits.unread_bytes) EndUnread(most->first, most->second);
-}
-
-void InboundLinks::EndUnread(uint64_t id, Session& session) {
-  self_.host.log().Warning("link ended: its client does not read its answers",
-                           {{"peer", session.link->peer().node}, {"bytes", session.unread}});
-  session.ending = true;
-  unread_bytes_ -= std::exchange(session.unread, 0);
-  self_.tasks.add(kj::evalLater([this, id] {
-    if (auto it = sessions_.find(id); it != sessions_.end()) Close(it);
-  }));
+  observers_.Call(kj::mv(call), *key);
 }
 
 // ---- The map

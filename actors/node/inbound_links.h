@@ -1,8 +1,8 @@
 // InboundLinks: the links that clients and other nodes have opened to a worker, and the calls that
 // arrive on them.
 //
-// Used on one event loop only. WorkerLimits limits the number of clients, their unanswered calls,
-// and the answers that they have not read. Links from other nodes are always accepted.
+// Used on one event loop only. WorkerLimits limits the number of clients and their unanswered
+// calls, and PeerBuffers what they send or read slowly. Links from other nodes are always accepted.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +26,8 @@
 #include "troupe/rpc/link.h"
 
 namespace troupe {
+
+inline constexpr size_t kWaitingCallBytes = 512;  // Memory of a call, without its parameters.
 
 class InboundLinks final : private Link::Receiver {
  public:
@@ -79,8 +81,6 @@ class InboundLinks final : private Link::Receiver {
     bool wants_map = false;
     size_t calls = 0;         // Unanswered calls.
     size_t status_pulls = 0;  // Unanswered requests for the node's status.
-    size_t unread = 0;        // Bytes of answers that the client had not read when last checked.
-    bool ending = false;      // The link is about to be ended, because too much is unread.
     EarlyCalls early;         // Only used if the link is a client's.
   };
 
@@ -99,9 +99,6 @@ class InboundLinks final : private Link::Receiver {
   void OnSchemas(uint64_t id, Link& link, Frame& frame);
   void OnStatusPull(uint64_t id, Session& session, uint64_t number);
   void SendMap(Session& session);
-  void EndIfUnread(uint64_t id, Session& session);
-  void EndMostUnread();
-  void EndUnread(uint64_t id, Session& session);
 
   WorkerSelf& self_;
   Owner& owner_;
@@ -114,7 +111,6 @@ class InboundLinks final : private Link::Receiver {
   NewConnections newcomers_;
   OtherClients others_;
   size_t held_call_bytes_ = 0;
-  size_t unread_bytes_ = 0;
   uint64_t answered_ = 0;
   ClientMaps client_maps_;
   struct {

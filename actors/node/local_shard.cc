@@ -102,6 +102,20 @@ void LocalShard::SetNoRoom(absl::Time now, bool no_room) {
   ForgetDeadline();
 }
 
+std::string LocalShard::WhyNoMemory(MemoryLevel level) const {
+  const WorkerMemory& memory = worker_.memory();
+  if (!memory.AnyAt(level)) return "";
+  for (const CopyId copy : replica_.view().entry.isr) {
+    if ((copy == self_ ? memory.level() : memory.LevelOf(copy)) < level) continue;
+    const NodeEntry* node = worker_.map().FindBoot(copy);
+    if (node == nullptr) continue;
+    return absl::StrCat("the memory of node ", node->name,
+                        " is full, so actors cannot grow; erase actors, add nodes, or give the "
+                        "nodes more memory");
+  }
+  return "";
+}
+
 // Invalidates the cached time at which `replica_` next needs a tick, because that time may have
 // changed. The next tick asks `replica_` for it again.
 void LocalShard::ForgetDeadline() {
@@ -128,7 +142,7 @@ void LocalShard::TickNow(absl::Time now, absl::Duration stalled) {
 }
 
 void LocalShard::CheckDeadlines(absl::Time now) {
-  activations_.Look(now);
+  activations_.Look(now, worker_.memory().budget().IdleTimeMax());
   for (auto& call : TakeLateCalls(parked_.calls, now))
     call->Finish(Overloaded(WhyParked(*call, now)));
 }
@@ -261,6 +275,7 @@ void LocalShard::StopServing() {
 Activation& LocalShard::Activate(const ActorId& id, const ActorType& type) {
   if (auto* activation = activations_.Find(id)) return *activation;
   worker_.MarkDue(shard_);
+  worker_.memory().OnTaken(sizeof(Activation));
   auto& activation = activations_.Add(
       kj::heap<Activation>(host_, static_cast<Activation::Shard&>(*this), id, type));
   activation.Load(replica_.store().Find(id));

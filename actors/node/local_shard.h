@@ -150,6 +150,7 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   ReadTicket StartRead() override;
   const ReplicaMutations& mutations() const override { return mutations_; }
   std::string WhyNoRoom() const override { return replica_.WhyNoRoom(); }
+  std::string WhyNoMemory(MemoryLevel level) const override;
   bool paused() const override { return export_.paused(); }
   kj::Promise<void> PauseEnded() override { return activations_.PauseEnded(); }
   void LookAfter(Activation& activation) override {

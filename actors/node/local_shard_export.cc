@@ -115,6 +115,10 @@ void LocalShard::Import(kj::Own<InboundCall> call, const ActorType& type) {
     lanes_.Refuse(call->header().lane);
     return call->Finish(Moved{worker_.map_version(), "the actor is being called"});
   }
+  // A backup of a cluster that was full must fit into a cluster of the same size.
+  if (const std::string why = WhyNoMemory(MemoryLevel::kOverfull); !same && !why.empty()) {
+    return call->Finish(Overloaded(absl::StrCat(worker_.NameOf(actor), ": ", why)));
+  }
   if (!same) Stage(actor, ChangeOfImport(*read, stored));
   if (read->actor == nullptr) {
     return Hold(actor, HoldKind::kAnswer, HoldScope::kActor, {},

@@ -108,7 +108,10 @@ kj::Promise<void> NodeListener::Greet(Accepted accepted, Membership& membership)
                             [&membership](const Introduction& theirs) {
                               return membership.JudgePeer(theirs);
                             })
-              .then([&membership](kj::Own<Link> link) { membership.OnControlLink(kj::mv(link)); });
+              .then([this, &membership](kj::Own<Link> link) {
+                if (link->peer().role == Role::kClient) link->stream().CountIn(buffers_);
+                membership.OnControlLink(kj::mv(link));
+              });
         }
         if (greeting.kind == Greeting::Kind::kTroupe && greeting.link_kind == LinkKind::kBulk) {
           if (extension_ == nullptr) return Failed("this node has no blobs and no ranks");

@@ -33,7 +33,8 @@ class NodeListener {
         workers_(workers),
         extension_(extension),
         newcomers_(kNewConnectionsMax),
-        refusals_(host) {}
+        refusals_(host),
+        buffers_(host.timer(), workers.memory().buffers()) {}
   KJ_DISALLOW_COPY(NodeListener);
 
   // Binds the port. Returns the same errors as Network::Listen().
@@ -62,6 +63,7 @@ class NodeListener {
   // How many connections were given to a worker that has not taken them yet.
   std::shared_ptr<std::atomic<size_t>> handed_over_ = std::make_shared<std::atomic<size_t>>(0);
   RefusalLog refusals_;
+  PeerBuffers buffers_;  // Of clients' links to the membership.
 };
 
 }  // namespace troupe

@@ -73,6 +73,18 @@ void AddMap(const ClusterState& map, Boot self, MetricsText& out) {
           copies);
 }
 
+void AddMemory(MemoryBudget& memory, MetricsText& out) {
+  out.Add("troupe_memory_used_bytes", "gauge", "Memory that counts against the budget.",
+          static_cast<double>(memory.used_bytes()));
+  out.Add("troupe_memory_budget_bytes", "gauge", "Memory that this node may use.",
+          static_cast<double>(memory.limit_bytes()));
+  out.Add("troupe_memory_level", "gauge", "0: enough. 1: nearly full. 2 to 4: growth is refused.",
+          static_cast<double>(memory.level()));
+  out.Add("troupe_transfers_ended_total", "counter",
+          "Connections that were ended because their clients sent or read too slowly.",
+          static_cast<double>(memory.buffers().ended));
+}
+
 void AddProcess(const MachineFigures& process, MetricsText& out) {
   out.Add("process_cpu_seconds_total", "counter", "Processor time used.", process.cpu_seconds);
   out.Add("process_resident_memory_bytes", "gauge", "Memory in use.",
@@ -123,6 +135,7 @@ kj::Promise<std::string> Node::Impl::CollectMetrics() {
     out.Add("troupe_majority_answers", "gauge",
             "1 if a majority of the voters answers this node, else 0.",
             membership_->IsStranded() ? 0 : 1);
+    AddMemory(workers_.memory(), out);
     AddProcess(machine_.figures(), out);
     return out.Take();
   });

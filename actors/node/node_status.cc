@@ -68,8 +68,8 @@ kj::Promise<Payload> Node::Impl::CollectStatus(uint64_t number) {
     checkup.setWallClock(absl::ToUnixMillis(machine_.control().clock().WallNow()));
     checkup.setOpenFiles(figures.open_files);
     checkup.setFilesMax(figures.files_max);
-    checkup.setMemory(figures.resident_bytes);
-    checkup.setMemoryMax(figures.memory_max);
+    checkup.setMemory(workers_.memory().used_bytes());
+    checkup.setMemoryMax(workers_.memory().limit_bytes());
     checkup.setDiskFree(figures.disk_free);
     checkup.setDiskSize(figures.disk_size);
     if (figures.certificates_end != absl::InfiniteFuture()) {

@@ -1,6 +1,7 @@
 #include "troupe/actors/node/node_troubles.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "troupe/runtime/disk_room.h"
@@ -12,6 +13,9 @@ namespace {
 constexpr absl::Duration kWatchInterval = absl::Milliseconds(250);
 constexpr absl::Duration kSayFullAgain = absl::Minutes(1);
 constexpr absl::Duration kDiskStalls = absl::Seconds(1);
+// Under load, memory is full for moments, in which calls are refused. The status names such a
+// moment for this long.
+constexpr absl::Duration kPeakCounts = absl::Seconds(3);
 constexpr char kDiskFull[] =
     "the disk of this node is full: calls that change durable actors are refused until there is "
     "room, or other nodes serve them";
@@ -24,6 +28,19 @@ std::string Describe(absl::Duration stall) {
   return absl::StrCat("the disk of this node has not finished a write for ",
                       absl::FormatDuration(absl::Trunc(stall, absl::Seconds(1))),
                       ": changes of durable actors wait for it, or go on without its copies");
+}
+
+std::string Describe(const MemoryBudget& memory, MemoryLevel level) {
+  const char* const effect =
+      level == MemoryLevel::kLow        ? "idle objects are dropped early"
+      : level == MemoryLevel::kFull     ? "calls that make actors grow are refused"
+      : level == MemoryLevel::kOverfull ? "all growth is refused, and so are new copies of shards"
+                                        : "only reads, and calls that free memory, are answered";
+  return absl::StrCat(level == MemoryLevel::kLow ? "the memory of this node is nearly full ("
+                                                 : "the memory of this node is full (",
+                      level > memory.level() ? "at times; now " : "", memory.used_bytes() >> 20,
+                      " of ", memory.limit_bytes() >> 20, " MiB): ", effect,
+                      "; erase actors, add nodes, or give the nodes more memory");
 }
 
 }  // namespace
@@ -39,6 +56,7 @@ kj::Promise<void> NodeTroubles::WatchLoop(absl::Time last, ThreadTime then) {
     const bool late = now - last > 2 * kWatchInterval;
     if (late) SayIfPaused(now - last - kWatchInterval, then);
     Look(now);
+    LookAtMemory(now);
     return WatchLoop(now, host.thread_time());
   });
 }
@@ -75,9 +93,41 @@ void NodeTroubles::Look(absl::Time now) {
   }
 }
 
+// Logs when memory has become fuller, and once a minute while it is low.
+void NodeTroubles::LookAtMemory(absl::Time now) {
+  const Log& log = machine_.control().log();
+  MemoryBudget& memory = workers_.memory();
+  if (!std::exchange(looks_at_memory_, true)) {
+    memory_look_ = memory.Look()
+                       .then([this] { looks_at_memory_ = false; })
+                       .eagerlyEvaluate([this](kj::Exception&&) { looks_at_memory_ = false; });
+  }
+  if (const MemoryLevel peak = memory.TakePeak(); peak >= peak_ || now >= peak_at_ + kPeakCounts) {
+    peak_ = peak;
+    peak_at_ = now;
+  }
+  const MemoryLevel level = peak_;
+  if (level > told_memory_ || (now >= say_memory_again_ && told_memory_ != MemoryLevel::kEnough)) {
+    told_memory_ = level;
+    say_memory_again_ = now + kSayFullAgain;
+    if (level == MemoryLevel::kEnough) log.Info("this node has enough memory again");
+    if (level == MemoryLevel::kLow) log.Warning(Describe(memory, level));
+    if (level >= MemoryLevel::kFull) log.Error(Describe(memory, level));
+  }
+  const uint64_t ended = memory.buffers().ended;
+  if (ended > told_transfers_ && now >= say_transfers_again_) {
+    say_transfers_again_ = now + kSayFullAgain;
+    log.Warning(
+        "connections were ended, because their clients sent or read large messages too slowly",
+        {{"count", ended - std::exchange(told_transfers_, ended)}});
+  }
+}
+
 std::vector<std::string> NodeTroubles::Notices() const {
   std::vector<std::string> notices = workers_.blocked();
   std::erase(notices, "");
+  const MemoryLevel level = std::max(peak_, workers_.memory().level());
+  if (level >= MemoryLevel::kLow) notices.push_back(Describe(workers_.memory(), level));
   if (IsFull(machine_.record_store())) notices.emplace_back(kDiskFull);
   const absl::Duration stall = UnfinishedWrite(machine_.record_store());
   if (stall >= kDiskStalls) notices.push_back(Describe(stall));

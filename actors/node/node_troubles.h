@@ -1,5 +1,5 @@
-// NodeTroubles: notices problems of a node: a full or blocked disk, a lack of file descriptors, and
-// blocked workers. Reports them in the log and in `troupe status`.
+// NodeTroubles: notices problems of a node: full memory, a full or blocked disk, a lack of file
+// descriptors, and blocked workers. Reports them in the log and in `troupe status`.
 //
 // Used on the control loop only.
 #pragma once
@@ -32,6 +32,7 @@ class NodeTroubles {
   kj::Promise<void> WatchLoop(absl::Time last, ThreadTime then);
   void SayIfPaused(absl::Duration late, ThreadTime then) const;
   void Look(absl::Time now);
+  void LookAtMemory(absl::Time now);
 
   Machine& machine_;
   const NodeWorkers& workers_;
@@ -40,6 +41,15 @@ class NodeTroubles {
   absl::Time say_exhausted_again_ = absl::InfinitePast();
   // How long the disk had been blocked when this was last logged.
   absl::Duration told_stall_ = absl::ZeroDuration();
+  MemoryLevel peak_ = MemoryLevel::kEnough;  // The highest level of memory in the last seconds.
+  absl::Time peak_at_ = absl::InfinitePast();
+  // The highest level of memory that the log has named within the last minute.
+  MemoryLevel told_memory_ = MemoryLevel::kEnough;
+  absl::Time say_memory_again_ = absl::InfinitePast();
+  uint64_t told_transfers_ = 0;  // How many ended transfers the log has named.
+  absl::Time say_transfers_again_ = absl::InfinitePast();
+  bool looks_at_memory_ = false;
+  kj::Promise<void> memory_look_ = nullptr;
 };
 
 }  // namespace troupe

@@ -24,6 +24,7 @@ kj::Promise<void> NodeWorkers::Start(WorkerControl& control, const Introduction&
   auto make = [this, &control, introduction](size_t index, Host& host) -> kj::Own<WorkerBody> {
     WorkerOptions options;
     options.records = machine_.record_store();
+    options.memory = memory_;
     options.index = index;
     options.count = options_.workers;
     options.build = options_.membership.build;

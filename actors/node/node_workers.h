@@ -26,6 +26,7 @@ class NodeWorkers {
       : machine_(machine),
         registry_(registry),
         options_(options),
+        memory_(std::make_shared<MemoryBudget>(machine, options.memory_bytes, options.workers)),
         workers_(options.workers),
         blocked_(options.workers) {}
   KJ_DISALLOW_COPY(NodeWorkers);
@@ -36,6 +37,7 @@ class NodeWorkers {
   void Stop();
   bool running() const { return running_; }
   size_t size() const { return workers_.size(); }
+  MemoryBudget& memory() const { return *memory_; }
 
   // Runs `work` on the event loop of a worker.
   void Post(size_t index, kj::Function<void(Worker&)> work);
@@ -68,6 +70,7 @@ class NodeWorkers {
   Machine& machine_;
   const Registry& registry_;
   const NodeOptions& options_;
+  const std::shared_ptr<MemoryBudget> memory_;
   // Each worker's event loop sets its own pointer. The pointers are valid while running_ is true.
   std::vector<Worker*> workers_;
   std::vector<std::string> blocked_;

@@ -1,5 +1,6 @@
 #include "troupe/actors/node/other_clients.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -73,11 +74,11 @@ void OtherClients::Serve(Encrypted connection, char first, const std::string& pe
                          kj::Own<CallOrigin> origin) {
   const auto& limits = self_.options.limits;
   const std::string address = CountedPart(peer_address);
-  const bool full = open_ >= limits.gateway_connections ||
-                    open_of_.Of(address) >= MostOfOneAddress(limits.gateway_connections);
+  const size_t most = ConnectionsMax();
+  const bool full = open_ >= most || open_of_.Of(address) >= MostOfOneAddress(most);
   // Connections over the limit are normally refused with an error message. If too many such
   // refusals are already in progress, just close this connection.
-  if (open_ >= limits.gateway_connections + limits.hellos) return;
+  if (open_ >= most + limits.hellos) return;
   const ClientIdentity identity(connection.peer, self_.registry);
   auto served =
       full ? Refuse(kj::mv(connection), IsHttp(first))
@@ -87,8 +88,8 @@ void OtherClients::Serve(Encrypted connection, char first, const std::string& pe
                     kj::mv(connection.stream),
                     [identity](const CallMetadata& sent) { return identity.Complete(sent); },
                     address)
-          : ServeGateway(kj::mv(connection.stream), self_.host.timer(), kj::mv(origin),
-                         identity.Complete({}), [this] { return self_.map; });
+          : ServeGateway(kj::mv(connection.stream), self_.host.timer(), self_.buffers,
+                         kj::mv(origin), identity.Complete({}), [this] { return self_.map; });
   ++open_;
   open_of_.Add(address);
   self_.tasks.add(served.attach(kj::defer([this, address] {
@@ -97,12 +98,16 @@ void OtherClients::Serve(Encrypted connection, char first, const std::string& pe
   })));
 }
 
+size_t OtherClients::ConnectionsMax() const {
+  return std::min(self_.options.limits.gateway_connections, self_.options.memory->ConnectionsMax());
+}
+
 kj::Promise<void> OtherClients::Refuse(Encrypted connection, bool is_http) {
-  const auto why =
-      absl::StrCat("worker ", self_.options.index, " of node ", self_.introduction.node, " has ",
-                   open_, " Cap'n Proto and HTTP connections; at most ",
-                   self_.options.limits.gateway_connections, " can be open");
-  if (!is_http) return RefuseGateway(kj::mv(connection.stream), self_.host.timer(), why);
+  const auto why = absl::StrCat(
+      "worker ", self_.options.index, " of node ", self_.introduction.node, " has ", open_,
+      " Cap'n Proto and HTTP connections; at most ", ConnectionsMax(), " can be open");
+  if (!is_http)
+    return RefuseGateway(kj::mv(connection.stream), self_.host.timer(), self_.buffers, why);
   return SendAndClose(self_.host.timer(), kj::mv(connection.stream), BusyText(why));
 }
 
@@ -111,7 +116,8 @@ HttpGateway& OtherClients::Http(kj::Own<CallOrigin> origin) {
     calls_ = std::make_unique<JsonCalls>(
         kj::mv(origin), [this] { return self_.map; }, &self_.registry);
     NodePages& pages = *this;
-    http_ = std::make_unique<HttpGateway>(self_.host, *calls_, pages, self_.options.http);
+    http_ = std::make_unique<HttpGateway>(self_.host, *calls_, pages, self_.buffers,
+                                          self_.options.http);
   }
   return *http_;
 }

@@ -37,6 +37,7 @@ class OtherClients final : private NodePages {
  private:
   void Serve(Encrypted connection, char first, const std::string& peer_address,
              kj::Own<CallOrigin> origin);
+  size_t ConnectionsMax() const;
   kj::Promise<void> Refuse(Encrypted connection, bool is_http);
   // Implements NodePages.
   kj::Promise<std::string> Metrics() override;

@@ -68,6 +68,7 @@ void ReplicaTraffic::OnMap() {
     auto& peer = peers_[node.name];
     if (peer.copy != node.boot) {
       health.Forget(peer.copy);
+      self_.memory.SetLevelOf(peer.copy, MemoryLevel::kEnough);
       peer = Peer();
       peer.copy = node.boot;
     }
@@ -80,6 +81,7 @@ void ReplicaTraffic::OnMap() {
     }
     links_.Forget(it->first);
     health.Forget(it->second.copy);
+    self_.memory.SetLevelOf(it->second.copy, MemoryLevel::kEnough);
     it = peers_.erase(it);
   }
 }
@@ -295,6 +297,7 @@ void ReplicaTraffic::SendFrame(Link& link, std::vector<ReplicaMessage>& messages
     frame.setAcknowledges(last ? acknowledges : 0);
     frame.setNoRoom(copies_.no_room());
     Write(report, frame);
+    frame.setMemory(static_cast<uint8_t>(self_.memory.level()));
     auto list = frame.initMessages(static_cast<unsigned>(end - begin));
     Spend(self_.host.clock(), Work::kState, bytes);
     for (size_t i = begin; i < end; ++i) {
@@ -316,6 +319,7 @@ void ReplicaTraffic::OnFrame(Link& link, CopyId from, Frame& frame, bool answer)
     if (peer.copy != from) continue;
     const absl::Time now = self_.Now();
     if (copies_.health().OnReport(now, from, HealthReportOf(in))) AskAgain(from);
+    self_.memory.SetLevelOf(from, static_cast<MemoryLevel>(in.getMemory()));
     if (!answer) OnAnswer(now, peer, frame);
   }
   const bool expected = !replies.empty() || in.getNumber() != 0;
@@ -360,7 +364,9 @@ void ReplicaTraffic::HandleMessages(Frame& frame, CopyId from,
                                {{"from", from}, {"error", message.status().ToString()}});
       continue;
     }
-    Spend(self_.host.clock(), Work::kState, BytesOf(*message));
+    const size_t bytes = BytesOf(*message);
+    Spend(self_.host.clock(), Work::kState, bytes);
+    self_.memory.OnTaken(bytes);
     auto* shard_copy = copies_.Find(message->shard);
     if (shard_copy == nullptr) continue;
     if (message->primary == from) copies_.HearFromPrimary(message->shard);

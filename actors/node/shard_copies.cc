@@ -91,6 +91,7 @@ void ShardCopies::TakeShard(ShardId shard) {
     options.durable = durable;
     options.health = &health_;
     options.learner_slots = &learner_slots_;
+    options.memory = &self_.memory;
     std::unique_ptr<ShardJournal> journal;
     if (durable) {
       journal = std::make_unique<ShardJournal>(self_.host, *records, shard, map.cluster);
@@ -121,6 +122,11 @@ void ShardCopies::TakeShard(ShardId shard) {
 
 void ShardCopies::Tick(absl::Time now, Deadlines deadlines) {
   LookAtDisk(now);
+  if (deadlines == Deadlines::kCheck) {
+    self_.memory.budget().Measure();
+    const MemoryLevel level = self_.memory.level();
+    if (std::exchange(memory_level_, level) < level) all_due_ = now;  // Idle objects must go.
+  }
   const bool all = now >= all_due_;
   if (all) all_due_ = now + kAllDueEvery;
   for (size_t shard = self_.options.index; shard < due_.size(); shard += self_.options.count) {

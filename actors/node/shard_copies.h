@@ -76,6 +76,7 @@ class ShardCopies {
   std::vector<absl::Time> due_;
   absl::Time all_due_ = absl::InfinitePast();  // When a tick next visits all copies.
   bool no_room_ = false;
+  MemoryLevel memory_level_ = MemoryLevel::kEnough;
   std::set<CopyId> backups_;
   HeartbeatPace pace_;
   bool said_many_ = false;  // The log has said that this worker has many primaries.

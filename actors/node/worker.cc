@@ -31,6 +31,13 @@ class Worker::OwnOrigin final : public CallOrigin {
   explicit OwnOrigin(Worker& worker) : worker_(worker) {}
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
+    const Router& router = worker_.router_;
+    worker_.self_.memory.OnTaken(params.size_bytes() + kWaitingCallBytes);
+    if (auto why = worker_.self_.WhyNoMemoryFor(
+            params.size_bytes(),
+            router.outstanding_bytes() + router.outstanding() * kWaitingCallBytes)) {
+      return Overloaded(*why);
+    }
     CallHeader header{.actor = target, .interface_id = interface_id, .method_id = method_id};
     header.metadata = options.metadata;
     const absl::Time deadline = worker_.self_.Now() + std::min(options.TimeLimit(), kDeadlineMax);

@@ -148,6 +148,7 @@ class Worker final : public WorkerBody,
   CallTimes& TimesOf(uint64_t type) override { return times_.at(type); }
   LoadMeter& load_meter() override { return load_.meter(); }
   const Quarantine& quarantine() const override { return self_.quarantine; }
+  WorkerMemory& memory() override { return self_.memory; }
   LogThrottle& retry_warnings() override { return self_.retry_warnings; }
   absl::Time WallNow() const override { return wall_.Read(self_.host.clock()); }
   bool draining() const override { return draining_; }

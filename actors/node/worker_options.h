@@ -3,17 +3,19 @@
 
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "troupe/actors/http_options.h"
 #include "troupe/actors/replica_options.h"
+#include "troupe/actors/state/memory_budget.h"
 #include "troupe/actors/stateless/observer_links.h"
 #include "troupe/runtime/record_store.h"
 
 namespace troupe {
 
 // Limits of one worker. If a client exceeds a limit, its error says which one. Links from other
-// nodes are always accepted.
+// nodes are always accepted. On a node with little memory, the MemoryBudget lowers these limits.
 struct WorkerLimits {
   size_t client_sessions = 16384;  // Links of clients.
   // Connections that use HTTP or standard Cap'n Proto RPC.
@@ -24,12 +26,6 @@ struct WorkerLimits {
   // Unanswered calls on one link. troupe's own client never sends more at once.
   size_t session_calls = 1 << 16;
   size_t held_call_bytes = 256 << 20;  // Size of all unanswered calls, with their parameters.
-  // How many bytes of answers one client may leave unread. If a client leaves more unread, its link
-  // is ended.
-  size_t session_unread_bytes = 128 << 20;
-  // How many bytes of answers all clients together may leave unread. If there are more, the link
-  // with the most unread bytes is ended.
-  size_t unread_bytes = 512 << 20;
   // How many requests for the status may be unanswered on one link. Further requests end the link.
   size_t status_pulls = 16;
   ObserverLimits observers = {};
@@ -49,6 +45,7 @@ struct WorkerOptions {
   // Returns the reason why a client with this certificate may not run operator commands, or an
   // empty string if it may run them. Null if every client may run them. Thread-safe.
   std::function<std::string(const std::string& certificate)> why_no_operator = nullptr;
+  std::shared_ptr<MemoryBudget> memory = std::make_shared<MemoryBudget>();  // Of the whole node.
 };
 
 }  // namespace troupe

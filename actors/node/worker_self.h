@@ -3,10 +3,13 @@
 // Used on one event loop only. Outlives these parts.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/quarantine.h"
@@ -34,9 +37,21 @@ struct WorkerSelf {
   // Total time for which the event loop was blocked.
   absl::Duration stalled = absl::ZeroDuration();
   LogThrottle retry_warnings{10, absl::Seconds(10)};
+  WorkerMemory memory{*options.memory};
+  PeerBuffers buffers{host.timer(), options.memory->buffers()};  // Of the worker's clients.
 
   absl::Time Now() const { return host.clock().Now(); }
   uint64_t map_version() const { return map ? map->version : 0; }
+  // Returns why a call of `call_bytes` is refused while unanswered calls take `held_bytes`.
+  std::optional<std::string> WhyNoMemoryFor(size_t call_bytes, size_t held_bytes) const {
+    const size_t fixed = options.limits.held_call_bytes;
+    const size_t now = options.memory->HeldCallBytesMax(call_bytes);
+    if (held_bytes + call_bytes <= fixed && held_bytes < now) return std::nullopt;
+    return absl::StrCat("too many calls are unanswered: they take ", held_bytes,
+                        " bytes of memory of node ", introduction.node,
+                        "; a worker allows at most ", std::min(fixed, now),
+                        now < fixed ? " while memory is low" : "", "; call again later");
+  }
   std::string NameOf(const ActorId& actor) const { return troupe::NameOf(actor, map.get()); }
 };
 

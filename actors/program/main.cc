@@ -7,7 +7,6 @@
 #include <cstdlib>
 #include <iostream>
 #include <random>
-#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -25,6 +24,7 @@
 #include "troupe/runtime/os/file_descriptors.h"
 #include "troupe/runtime/program_build.h"
 #include "troupe/runtime/read_file.h"
+#include "troupe/runtime/twin_process.h"
 #include "troupe/runtime/uv_machine.h"
 
 namespace troupe {
@@ -32,8 +32,7 @@ namespace {
 
 NodeDefaults DefaultsHere() {
   std::random_device random;
-  return {absl::StrFormat("node-%06x", random() & 0xffffff),
-          std::max<size_t>(1, std::thread::hardware_concurrency())};
+  return {absl::StrFormat("node-%06x", random() & 0xffffff), UsableCores()};
 }
 
 std::vector<std::string> Environment() {

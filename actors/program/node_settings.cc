@@ -19,6 +19,7 @@ constexpr size_t kWorkersMax = 256;  // NodeOptions::workers has the same limit.
 // smaller scale, probes would time out whenever an event loop is busy for a moment.
 constexpr double kScaleMin = 0.1;
 constexpr double kScaleMax = 100;
+constexpr uint64_t kMemoryBytesMin = 32 << 20;
 constexpr absl::Duration kDrainMax = absl::Hours(24);
 
 bool IsNameOrEmpty(const std::string& value) { return value.empty() || IsName(value); }
@@ -35,6 +36,21 @@ bool IsFactor(const std::string& value) {
 bool IsDrainLimit(const std::string& value) {
   absl::Duration limit;
   return absl::ParseDuration(value, &limit) && limit >= absl::ZeroDuration() && limit <= kDrainMax;
+}
+
+// Returns the bytes of a size such as 512M or 4GiB, 0 for an empty text, and otherwise nullopt.
+std::optional<uint64_t> ToMemoryBytes(const std::string& value) {
+  if (value.empty()) return 0;
+  const size_t digits = std::min(value.find_first_not_of("0123456789"), value.size());
+  const std::string number = value.substr(0, digits), unit = value.substr(digits);
+  if (!CountWithin(number, 1, 1 << 30)) return std::nullopt;
+  for (const auto& [letter, shift] : {std::pair<std::string, int>{"M", 20}, {"G", 30}}) {
+    if (unit != letter && unit != letter + "i" && unit != letter + "B" && unit != letter + "iB")
+      continue;
+    const uint64_t bytes = std::stoull(number) << shift;
+    if (bytes >= kMemoryBytesMin) return bytes;
+  }
+  return std::nullopt;
 }
 
 bool IsSwitch(const std::string& value) { return value == "true" || value == "false"; }
@@ -192,9 +208,14 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        "the program.",
        IsName},
       {"workers", kNumber, "N", workers, "a number from 1 to 256",
-       "The number of threads that run actors. The default is one less than the number of cores. "
-       "Use the same number on all nodes.",
+       "The number of threads that run actors. The default is one less than the number of cores, "
+       "or than the CPU quota of the container. Use the same number on all nodes.",
        [](const std::string& v) { return CountWithin(v, 1, kWorkersMax); }},
+      {"memory", kText, "SIZE", "", "a size of at least 32M, such as 512M or 4G",
+       "The memory that this node may use. At three quarters of it, the node refuses calls that "
+       "make actors grow. The default, and the most, is the limit of the container or the "
+       "computer.",
+       [](const std::string& v) { return ToMemoryBytes(v).has_value(); }},
       {"replicas", kNumber, "N", "3", "a number from 1 to 16",
        "The number of copies of each actor's state, each on another node. Used only when a new "
        "cluster starts.",
@@ -305,6 +326,7 @@ absl::StatusOr<NodeSettings> ToNodeSettings(const Settings& settings) {
     out.gossip_key_file = settings.Text("gossip-key-file");
   }
   out.node.workers = Count(settings, "workers");
+  out.node.memory_bytes = *ToMemoryBytes(settings.Text("memory"));
   out.node.move_busy_shards = settings.On("move-busy-shards");
   if (!settings.Text("data-dir").empty()) out.data_directory = settings.Text("data-dir");
   if (!settings.Text("trace").empty()) out.trace = settings.Text("trace");

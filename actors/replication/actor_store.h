@@ -71,8 +71,10 @@ class ActorStore {
 
   // Packs some actors that nobody has used lately, so that they need less memory (actor_table.h).
   // Should be called at NextPacking().
-  void Pack(absl::Time now) { actors_.Pack(now); }
-  absl::Time NextPacking() const { return actors_.NextPacking(); }
+  void Pack(absl::Time now, absl::Duration pause = kPackingPause) { actors_.Pack(now, pause); }
+  absl::Time NextPacking(absl::Duration pause = kPackingPause) const {
+    return actors_.NextPacking(pause);
+  }
 
   size_t size() const { return actors_.entries().size(); }
   size_t size_without_pages() const { return size() - pages_; }

@@ -68,13 +68,13 @@ void ActorTable::AgeRecords(absl::Time now) {
   }
 }
 
-absl::Time ActorTable::NextPacking() const {
+absl::Time ActorTable::NextPacking(absl::Duration pause) const {
   if (!this_round_.empty()) return round_ended_;
-  return next_round_.empty() ? absl::InfiniteFuture() : round_ended_ + kPackingPause;
+  return next_round_.empty() ? absl::InfiniteFuture() : round_ended_ + pause;
 }
 
-void ActorTable::Pack(absl::Time now) {
-  if (now < NextPacking()) return;
+void ActorTable::Pack(absl::Time now, absl::Duration pause) {
+  if (now < NextPacking(pause)) return;
   if (this_round_.empty()) this_round_ = std::exchange(next_round_, {});
   size_t left = kLookedAtLeast + entries_.size() / kActorsPerLook;
   for (; left > 0 && !this_round_.empty(); --left) {

@@ -20,6 +20,7 @@ namespace troupe {
 // The pause between two passes over the table that pack idle actors into a compact form. It is long
 // enough that packing costs next to nothing for an actor that is used regularly.
 inline constexpr absl::Duration kPackingPause = absl::Seconds(5);
+inline constexpr absl::Duration kShortPackingPause = absl::Milliseconds(100);  // With full memory.
 
 class ActorTable {
  public:
@@ -53,9 +54,9 @@ class ActorTable {
 
   // Saves memory: checks the next few actors, and converts those that were not used lately to a
   // compact form (PackedActor). Does nothing before the time NextPacking().
-  void Pack(absl::Time now);
+  void Pack(absl::Time now, absl::Duration pause = kPackingPause);
   // Returns the time at which Pack() should be called next.
-  absl::Time NextPacking() const;
+  absl::Time NextPacking(absl::Duration pause = kPackingPause) const;
 
  private:
   void List(const ActorId& actor, Entry& entry);

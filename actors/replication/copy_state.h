@@ -14,6 +14,7 @@
 #include "troupe/actors/replication/replica_message.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/replication/shard_view.h"
+#include "troupe/actors/state/memory_budget.h"
 #include "troupe/actors/state/replica_mutations.h"
 
 namespace troupe {
@@ -91,6 +92,15 @@ struct CopyState {
   // Returns true if too much data waits for the disk, so that this copy takes no more batches.
   bool DiskIsFull() const {
     return disk.has_value() && disk->waiting_bytes() > options.unacknowledged_bytes_max;
+  }
+
+  MemoryLevel MemoryOf(CopyId copy) const {
+    if (options.memory == nullptr) return MemoryLevel::kEnough;
+    return copy == self ? options.memory->level() : options.memory->LevelOf(copy);
+  }
+  // Returns how long an actor of the store may be unused before it is packed.
+  absl::Duration PackingPause() const {
+    return MemoryOf(self) >= MemoryLevel::kFull ? kShortPackingPause : kPackingPause;
   }
 
   // Returns for how long the oldest unfinished write has been under way, by the clock RunTime().

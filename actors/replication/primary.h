@@ -109,6 +109,7 @@ class Primary {
   // ---- primary_peers.cc: messages to the other copies
   void SyncPeers();
   void BeginLearners();
+  bool HasMemoryToLearn(CopyId learner) const;
   void StartLearner(absl::Time now, Peer& peer);
   void TrimLog();
   ReplicaMessage Make(absl::Time now, CopyId to, ReplicaBody body) const;

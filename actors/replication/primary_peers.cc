@@ -8,6 +8,8 @@ namespace troupe {
 namespace {
 // Limit for the total size of the batches that one call of CollectFor() returns.
 constexpr size_t kCollectBytesMax = 4 << 20;
+// How many bytes of batches a primary whose memory is full keeps for a learner.
+constexpr size_t kLogOfFullNodeBytesMax = 1 << 20;
 }  // namespace
 
 // Updates the list of the other copies, and the role of each of them. Uses the newest map and, if
@@ -36,12 +38,17 @@ void Primary::SyncPeers() {
 
 // Begins the catch-up of each learner (a copy that is not in sync yet) that has not started: asks
 // it which version of each actor it has. Skips a learner if this worker is already sending data to
-// too many learners on the same node.
+// too many learners on the same node. Ends the snapshot of a learner whose memory is too full.
 void Primary::BeginLearners() {
   if (led_.collecting()) return;
   for (CopyId copy : entry().learners) {
     auto it = peers_.find(copy);
-    if (it == peers_.end() || it->second.stage != Peer::Stage::kIdle) continue;
+    if (it == peers_.end()) continue;
+    if (!HasMemoryToLearn(copy)) {
+      if (it->second.stage == Peer::Stage::kSnapshot) it->second.Reset();
+      continue;
+    }
+    if (it->second.stage != Peer::Stage::kIdle) continue;
     if (in_sync_.pending() && Contains(in_sync_.proposed(), copy)) continue;
     Peer& peer = it->second;
     if (auto* slots = copy_.options.learner_slots; slots != nullptr) {
@@ -52,6 +59,13 @@ void Primary::BeginLearners() {
     }
     peer.BeginReport(++last_request_);
   }
+}
+
+// A node that returns needs as much memory as its peers, which have stopped growing at kFull. So
+// learners stop only at a higher level, and last of all those without which a shard cannot answer.
+bool Primary::HasMemoryToLearn(CopyId learner) const {
+  return copy_.MemoryOf(learner) <
+         (in_sync_.Enough() ? MemoryLevel::kOverfull : MemoryLevel::kExhausted);
 }
 
 void Primary::OnReport(absl::Time now, CopyId from, const Report& report, ReplicaEffects& out) {
@@ -177,7 +191,9 @@ void Primary::TrimLog() {
   uint64_t keep = led_.log.newest();
   const CopySet needed = in_sync_.Needed();
   for (CopyId copy : needed) keep = std::min(keep, peers_.at(copy).acked);
-  bool full = led_.log.bytes() > copy_.options.unacknowledged_bytes_max;
+  const bool no_memory = copy_.MemoryOf(copy_.self) >= MemoryLevel::kOverfull;
+  const bool full = led_.log.bytes() >
+                    (no_memory ? kLogOfFullNodeBytesMax : copy_.options.unacknowledged_bytes_max);
   for (auto& [id, peer] : peers_) {
     if (Contains(needed, id) || Contains(entry().isr, id)) continue;
     if (peer.stage != Peer::Stage::kStreaming && peer.stage != Peer::Stage::kSnapshot) continue;
@@ -281,7 +297,7 @@ bool Primary::HasUnsent(CopyId copy) const {
 bool Primary::HasUnsentSnapshot(CopyId copy) const {
   auto it = peers_.find(copy);
   return it != peers_.end() && it->second.stage == Peer::Stage::kSnapshot &&
-         it->second.feed->HasUnsent();
+         it->second.feed->HasUnsent() && HasMemoryToLearn(copy);
 }
 
 void Primary::CollectSnapshotFor(absl::Time now, CopyId copy, size_t bytes, ReplicaEffects& out) {

@@ -180,13 +180,14 @@ void ShardReplica::Tick(absl::Time now, absl::Duration stalled, ReplicaEffects& 
     impl_->copy.store.AgeRecords(now);
     impl_->aged = now;
   }
-  impl_->copy.store.Pack(now);
+  impl_->copy.store.Pack(now, impl_->copy.PackingPause());
   if (impl_->primary.has_value()) impl_->primary->Tick(now, out);
   impl_->ToDisk(now, out);
 }
 
 absl::Time ShardReplica::NextDeadline() const {
-  absl::Time next = std::min(impl_->aged + kAgeEvery, impl_->copy.store.NextPacking());
+  absl::Time next =
+      std::min(impl_->aged + kAgeEvery, impl_->copy.store.NextPacking(impl_->copy.PackingPause()));
   return impl_->primary.has_value() ? std::min(next, impl_->primary->NextDeadline()) : next;
 }
 

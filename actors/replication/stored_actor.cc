@@ -116,7 +116,9 @@ std::unique_ptr<PackedActor> PackedActor::Pack(const StoredActor& actor) {
                duties] = actor;
   Duties others = duties;
   others.reminders = nullptr;
-  if (tombstone || resume || !others.empty() || (state->empty() && !called)) return nullptr;
+  // An erased actor is packed as long as it has records. Otherwise erasing would take memory.
+  const bool empty = state->empty() && !called && records.empty();
+  if (tombstone || resume || !others.empty() || empty) return nullptr;
   if (state->size() + records.encoded_bytes() > kPackedBytesMax) return nullptr;
 
   const RecordChanges whole = records.Whole();

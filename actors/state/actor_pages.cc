@@ -49,6 +49,15 @@ ActorPages::Room ActorPages::CheckRoom() const {
   return waiting < kWaitingPagesBytesMax ? Room::kEnough : Room::kTooManyWait;
 }
 
+int64_t ActorPages::UnsavedGrowth() const {
+  size_t before = 0;
+  for (const auto& [number, page] : unsaved_.pages()) {
+    const auto known = known_.find(number);
+    before += SizeOfPage(known != known_.end() ? known->second : stored_(number));
+  }
+  return static_cast<int64_t>(unsaved_.bytes()) - static_cast<int64_t>(before);
+}
+
 void ActorPages::Save() {
   for (const auto& [number, page] : unsaved_.pages()) {
     saved_.Set(number, page);

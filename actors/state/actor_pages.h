@@ -57,6 +57,8 @@ class ActorPages {
   PageChanges TakeChanges() { return std::exchange(saved_, {}); }
 
   bool has_unsaved() const { return !unsaved_.empty(); }
+  size_t unsaved_bytes() const { return unsaved_.bytes(); }
+  int64_t UnsavedGrowth() const;  // By how many bytes Save() would make all pages larger.
   bool has_changes() const { return !saved_.empty(); }     // TakeChanges() would return pages.
   size_t changed_bytes() const { return saved_.bytes(); }  // The size of those pages.
   // A change counter. Rises whenever a page is written or deleted, or such changes are undone.

@@ -85,13 +85,13 @@ std::optional<std::string> ObserverLinks::NoRoomFor(const ClientLink& link, size
   return std::nullopt;
 }
 
-std::optional<uint64_t> ObserverLinks::Call(kj::Own<InboundCall> call, const ObserverKey& key) {
+void ObserverLinks::Call(kj::Own<InboundCall> call, const ObserverKey& key) {
   auto known = sessions_of_.find(key.client);
   if (known == sessions_of_.end()) {
     call->Finish(
         Disconnected(absl::StrCat("the client of observer ", call->header().actor.ToString(),
                                   " is not connected to node ", node_)));
-    return std::nullopt;
+    return;
   }
   const uint64_t session = known->second.back();
   auto& link = links_.at(session);
@@ -100,7 +100,7 @@ std::optional<uint64_t> ObserverLinks::Call(kj::Own<InboundCall> call, const Obs
     call->Finish(
         Overloaded(absl::StrCat("the client of observer ", call->header().actor.ToString(),
                                 " is too slow for node ", node_, ": ", *full, "; call it later")));
-    return std::nullopt;
+    return;
   }
   const absl::Duration time_left = call->deadline() - host_.clock().Now();
   const uint64_t number = next_number_++;
@@ -119,7 +119,6 @@ std::optional<uint64_t> ObserverLinks::Call(kj::Own<InboundCall> call, const Obs
   const bool slow =
       link.late > 0 || link.calls.size() > kToldHeldMax || link.bytes > kToldHeldBytesMax;
   if (told && slow) LetGo(number);
-  return session;
 }
 
 kj::Own<InboundCall> ObserverLinks::Take(uint64_t number) {

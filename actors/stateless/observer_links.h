@@ -64,9 +64,8 @@ class ObserverLinks {
   void Claim(uint64_t session, Link& link, const Id128& secret);
   void Close(uint64_t session);
 
-  // Sends a call to an observer. `key` is the decoded key of the observer's id. Returns the session
-  // of the link on which the call was sent, or nullopt if it was not sent.
-  std::optional<uint64_t> Call(kj::Own<InboundCall> call, const ObserverKey& key);
+  // Sends a call to an observer. `key` is the decoded key of the observer's id.
+  void Call(kj::Own<InboundCall> call, const ObserverKey& key);
   // Handles an answer frame of the client. Throws if the frame cannot be read. The link must then
   // be closed.
   void OnAnswer(uint64_t session, kj::Own<Frame> frame);

@@ -17,6 +17,7 @@ using Results = std::vector<CheckResult>;
 constexpr absl::Duration kClocksApart = absl::Seconds(1);
 constexpr uint64_t kFilesLeast = 4096;
 constexpr double kNearlyFull = 0.9;
+constexpr double kMemoryLowShare = 0.65;  // Where MemoryLevel::kLow begins.
 constexpr absl::Duration kRenewBefore = absl::Hours(21 * 24);
 
 std::vector<const NodeRow*> Answering(const StatusReport& report) {
@@ -128,7 +129,7 @@ CheckResult JudgeFiles(const NodeRow& node) {
 CheckResult JudgeMemory(const NodeRow& node) {
   const MachineFigures& figures = node.answer.figures;
   if (static_cast<double>(figures.resident_bytes) <
-      kNearlyFull * static_cast<double>(figures.memory_max)) {
+      kMemoryLowShare * static_cast<double>(figures.memory_max)) {
     return {};
   }
   if (figures.memory_max == 0) return {};

@@ -52,6 +52,19 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Methods block the event loops of {{ $labels.instance }} for {{ $value | humanizePercentage }} of the time"
+      - alert: TroupeMemoryNearlyFull
+        expr: troupe_memory_level == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The memory of {{ $labels.instance }} is nearly full"
+          description: "Soon its actors cannot grow. Add nodes, or give the nodes more memory."
+      - alert: TroupeMemoryFull
+        expr: max_over_time(troupe_memory_level[1m]) >= 2
+        labels: {severity: critical}
+        annotations:
+          summary: "The memory of {{ $labels.instance }} is full"
+          description: "Calls that make actors grow are refused. Erase actors, add nodes, or give the nodes more memory."
       - alert: TroupeDiskNearlyFull
         expr: troupe_disk_free_bytes < 0.1 * troupe_disk_size_bytes
         for: 5m

@@ -3,34 +3,19 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <string>
 #include <system_error>
 
+#include "troupe/runtime/os/process_limits.h"
+
 namespace troupe {
-
-namespace {
-
-// Returns the memory limit of this process's container, or all memory of the computer.
-uint64_t MemoryMax() {
-  const auto all = static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
-                   static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
-  for (const char* path :
-       {"/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"}) {
-    uint64_t limit = 0;  // The file has the word "max" instead of a number if there is no limit.
-    if (std::ifstream(path) >> limit) return std::min(limit, all);
-  }
-  return all;
-}
-
-}  // namespace
 
 MachineFigures ReadProcessFigures() {
   MachineFigures out;
-  out.memory_max = MemoryMax();
+  out.memory_max = MemoryLimit();
   rusage used{};
   if (::getrusage(RUSAGE_SELF, &used) == 0) {
     auto seconds = [](const timeval& t) {

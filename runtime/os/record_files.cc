@@ -22,6 +22,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/runtime/os/posix.h"
+#include "troupe/runtime/os/process_limits.h"
 
 namespace troupe {
 namespace {
@@ -33,6 +34,8 @@ constexpr const char* kFormat = "troupe records 1";
 
 constexpr size_t kWriteBufferBytes = 16 * 1024 * 1024;
 constexpr size_t kCacheBytes = 16 * 1024 * 1024;
+// With little memory, each of the two is only this share of it.
+constexpr uint64_t kMemoryShare = 64;
 constexpr int kOpenFilesMax = 256;
 constexpr uint64_t kKeptFreeBytes = 32 * 1024 * 1024;
 // On a small disk, 1/50 of the disk is kept free instead of kKeptFreeBytes.
@@ -62,9 +65,10 @@ rocksdb::Options MakeOptions() {
   options.stats_persist_period_sec = 0;
   options.max_background_jobs = 2;
   options.max_open_files = kOpenFilesMax;
-  options.write_buffer_size = kWriteBufferBytes;
+  const size_t share = std::max<size_t>(MemoryLimit() / kMemoryShare, 1 << 20);
+  options.write_buffer_size = std::min(kWriteBufferBytes, share);
   rocksdb::BlockBasedTableOptions table;
-  table.block_cache = rocksdb::NewLRUCache(kCacheBytes);
+  table.block_cache = rocksdb::NewLRUCache(std::min(kCacheBytes, share));
   // RocksDB 7.8 and 9.10 both know this format, so each can read files that the other wrote.
   table.format_version = 5;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));

@@ -8,12 +8,14 @@
 #include <sys/wait.h>
 
 #include <algorithm>
+#include <cmath>
 #include <csignal>
 #include <cstdlib>
 #include <fstream>
 #include <vector>
 
 #include "troupe/runtime/os/posix.h"
+#include "troupe/runtime/os/process_limits.h"
 
 namespace troupe {
 namespace {
@@ -166,8 +168,10 @@ std::string TwinProcess::End() {
 
 size_t UsableCores() {
   cpu_set_t cores;
-  if (::sched_getaffinity(0, sizeof cores, &cores) == 0) return CPU_COUNT(&cores);
-  return static_cast<size_t>(std::max(1L, ::sysconf(_SC_NPROCESSORS_ONLN)));
+  const double present = ::sched_getaffinity(0, sizeof cores, &cores) == 0
+                             ? CPU_COUNT(&cores)
+                             : static_cast<double>(std::max(1L, ::sysconf(_SC_NPROCESSORS_ONLN)));
+  return static_cast<size_t>(std::min(present, std::ceil(CgroupCores().value_or(present))));
 }
 
 }  // namespace troupe

@@ -1,5 +1,6 @@
 #include "troupe/runtime/uv_machine.h"
 
+#include <fcntl.h>
 #include <sys/statvfs.h>
 
 #include <algorithm>
@@ -12,6 +13,8 @@
 #include "kj/debug.h"
 #include "troupe/runtime/os/crash_handler.h"
 #include "troupe/runtime/os/disk_blob_files.h"
+#include "troupe/runtime/os/posix.h"
+#include "troupe/runtime/os/process_limits.h"
 #include "troupe/runtime/os/process_watch.h"
 #include "troupe/runtime/os/signals.h"
 #include "troupe/runtime/os/uv_host.h"
@@ -61,6 +64,7 @@ absl::StatusOr<kj::Own<UvMachine>> UvMachine::Create(UvMachineOptions options) {
 
 UvMachine::UvMachine(kj::Badge<UvMachine>, UvMachineOptions options)
     : options_(std::move(options)),
+      statm_(std::make_shared<OwnFd>(::open("/proc/self/statm", O_RDONLY | O_CLOEXEC))),
       threads_(std::make_unique<UvThreads>(*options_.log, options_.node, certificates_)),
       control_(std::make_unique<UvHost>(*options_.log, options_.node, pool_, *certificates_)) {
   if (options_.certificates) certificates_->Set(*options_.certificates);
@@ -96,6 +100,24 @@ void UvMachine::PrepareCrashNote(const CrashNote& note, const std::vector<std::s
 
 void UvMachine::ForgetLastCrash() {
   if (std::exchange(last_crash_, std::nullopt)) EraseCrashNoteFile();
+}
+
+uint64_t UvMachine::memory_in_use() const { return PrivateMemory(statm_->get()); }
+
+kj::Promise<std::optional<uint64_t>> UvMachine::ReadMemoryLimit() {
+  auto limit = std::make_shared<std::optional<uint64_t>>();
+  auto read = Offload([limit] {
+    // Without a free descriptor, a limit would look like no limit.
+    if (!OwnFd(::open("/", O_RDONLY | O_CLOEXEC))) return;
+    *limit = MemoryLimit();
+  });
+  return read.then([limit] { return *limit; });
+}
+
+kj::Promise<uint64_t> UvMachine::TidyMemory() {
+  auto reusable = std::make_shared<uint64_t>();
+  return Offload([reusable, statm = statm_] { *reusable = TrimHeap(statm->get()); })
+      .then([reusable] { return *reusable; });
 }
 
 Host& UvMachine::control() { return *control_; }

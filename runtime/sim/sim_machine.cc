@@ -169,6 +169,15 @@ ProcessIdentity SimMachine::process() const {
                          computer, computer};
 }
 
+uint64_t SimMachine::memory_in_use() const {
+  const auto& in_use = process_.computer().memory_in_use;
+  return in_use == nullptr ? 0 : in_use();
+}
+
+kj::Promise<std::optional<uint64_t>> SimMachine::ReadMemoryLimit() {
+  return std::optional(process_.computer().memory_limit);
+}
+
 std::optional<kj::Promise<void>> SimMachine::WatchExit(const ProcessIdentity& process) {
   auto self = this->process();
   if (process.pid == 0 || process.boot_id_hash != self.boot_id_hash ||

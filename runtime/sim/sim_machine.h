@@ -87,6 +87,8 @@ class SimMachine final : public Machine {
   RecordStore* record_store() override { return records_.get(); }
   std::shared_ptr<BlobFiles> OpenBlobFiles() override;
   ProcessIdentity process() const override;
+  uint64_t memory_in_use() const override;
+  kj::Promise<std::optional<uint64_t>> ReadMemoryLimit() override;
   std::optional<kj::Promise<void>> WatchExit(const ProcessIdentity& process) override;
   kj::Promise<void> Offload(kj::Function<void()> work) override;
 

@@ -39,6 +39,8 @@ struct SimComputer {
   double speed = 1;                                   // Speed of the processor.
   // Share of the processor used by another program.
   double tenant = 0;
+  uint64_t memory_limit = 0;                // 0 if there is no limit.
+  std::function<uint64_t()> memory_in_use;  // Null if no memory counts as used.
   bool powered = true;
   // True while the whole computer is paused, not only the process.
   bool frozen = false;

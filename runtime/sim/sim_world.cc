@@ -280,6 +280,12 @@ void SimWorld::SetTenant(std::string_view name, double share) {
   impl_->Computer(name).tenant = share;
 }
 
+void SimWorld::SetMemory(std::string_view name, uint64_t limit_bytes,
+                         std::function<uint64_t()> in_use) {
+  impl_->Computer(name).memory_limit = limit_bytes;
+  impl_->Computer(name).memory_in_use = std::move(in_use);
+}
+
 void SimWorld::SetWallClock(std::string_view name, absl::Duration offset) {
   impl_->Computer(name).wall_offset = offset;
 }

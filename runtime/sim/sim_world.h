@@ -23,6 +23,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -113,6 +114,9 @@ class SimWorld {
   // Simulates another program that takes `share` of the machine's processor time. `share` must be
   // below 1, and applies until the next call.
   void SetTenant(std::string_view name, double share);
+  // Limits the memory of the machine's processes; 0 removes the limit. A node notices that within a
+  // second. The simulator does not count memory: `in_use` says how many bytes are in use.
+  void SetMemory(std::string_view name, uint64_t limit_bytes, std::function<uint64_t()> in_use);
   // Sets the computer's wall clock to `offset` ahead of the true time. Before the first call, each
   // wall clock is up to 50 ms off.
   void SetWallClock(std::string_view name, absl::Duration offset);

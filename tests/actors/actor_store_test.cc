@@ -178,6 +178,24 @@ TEST(ActorTable, PacksAnActorAgainWithoutItsOldRecords) {
   EXPECT_EQ(packed->Unpack().records.finished_count(), 0u);
 }
 
+TEST(ActorStore, PacksAnErasedActorUntilItsRecordsAreOld) {
+  ActorUpdate erased;
+  erased.actor = {5, "erased"};
+  erased.version = {1, 6};
+  RecordTable records;
+  records.Add(kNow, ClientCall{{1, 2}, 6, 5}, 77, RecordStatus::kOk, "");
+  erased.records = records.Whole();
+  ActorStore store;
+  store.Apply(erased);
+  EXPECT_TRUE(PackedActor::Pack(*store.Find(erased.actor)));
+  absl::Time now = LetRest(store, kNow);
+  for (int round = 0; round < 2; ++round) {
+    store.AgeRecords(now += 2 * kRecordAge);
+    now = LetRest(store, now);
+  }
+  EXPECT_EQ(store.ListEmpty(), std::vector{erased.actor});
+}
+
 TEST(ActorStore, PackingChangesNothing) {
   const ActorId actor = Packable().actor;
   for (const absl::Duration age : {absl::Minutes(1), absl::Minutes(3), absl::Minutes(11)}) {

@@ -28,7 +28,9 @@ class HttpTrafficTest : public ::testing::Test {
   kj::EventLoop loop_;
   kj::WaitScope scope_{loop_};
   kj::TimerImpl timer_{kj::origin<kj::TimePoint>()};
-  HttpTraffic traffic_{timer_, 300 << 10};
+  PeerBuffers::Room room_{.most_bytes = 300 << 10};
+  PeerBuffers buffers_{timer_, room_};
+  HttpTraffic traffic_{timer_, buffers_};
 };
 
 TEST_F(HttpTrafficTest, ReadsABodyThatComesInParts) {
@@ -52,6 +54,20 @@ TEST_F(HttpTrafficTest, EndsTheOldestTransferToMakeRoom) {
   std::string seen(100 << 10, ' ');
   third.in->read(seen.data(), seen.size()).wait(scope_);
   quick.wait(scope_);
+}
+
+TEST_F(HttpTrafficTest, SlowTransfersLeaveRoomForOtherEventLoops) {
+  PeerBuffers other_buffers(timer_, room_);
+  HttpTraffic other(timer_, other_buffers);
+  auto first = kj::newOneWayPipe(), second = kj::newOneWayPipe(), third = kj::newOneWayPipe();
+  auto slow = traffic_.Write(*first.out, std::string(250 << 10, 'x'));
+  auto too_much = other.Write(*second.out, std::string(100 << 10, 'x'));
+  EXPECT_NE(ErrorOf(too_much).find("make room"), std::string::npos);
+  EXPECT_EQ(ErrorOf(slow), "");
+  timer_.advanceTo(kj::origin<kj::TimePoint>() + 2 * kj::SECONDS);
+  EXPECT_NE(ErrorOf(slow).find("make room"), std::string::npos);
+  auto later = other.Write(*third.out, std::string(100 << 10, 'x'));
+  EXPECT_EQ(ErrorOf(later), "");
 }
 
 TEST_F(HttpTrafficTest, EndsATransferThatIsTooSlow) {

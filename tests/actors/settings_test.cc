@@ -186,6 +186,8 @@ TEST(Settings, BadValuesSayWhatWasExpectedAndWhereTheyAreFrom) {
       {"--scale=0", "from 0.1 to 100"},
       {"--scale=nan", "from 0.1 to 100"},
       {"--scale=1x", "from 0.1 to 100"},
+      {"--memory=512", "such as 512M"},
+      {"--memory=1M", "at least 32M"},
       {"--drain-limit=5", "such as 30s"},
       {"--gossip-secrecy=no", "required, send or accept"},
       {"--drain-limit=-5s", "such as 30s"},
@@ -249,9 +251,10 @@ TEST(NodeSettings, DataDirectoryBelongsToANamedNode) {
 }
 
 TEST(NodeSettings, BecomeTheOptionsOfANode) {
-  auto node = NodeGiven({"--name=a", "--cluster=c", "--zone=z", "--roles=x,y", "--expect=3",
-                         "--workers=2", "--replicas=5", "--min-isr=3", "--shards=64",
-                         "--profile=lan", "--scale=2", "--log-level=debug", "--drain-limit=1m"});
+  auto node =
+      NodeGiven({"--name=a", "--cluster=c", "--zone=z", "--roles=x,y", "--expect=3", "--workers=2",
+                 "--replicas=5", "--min-isr=3", "--shards=64", "--profile=lan", "--scale=2",
+                 "--log-level=debug", "--drain-limit=1m", "--memory=2Gi"});
   ASSERT_TRUE(node.ok()) << node.status();
   const auto& membership = node->node.membership;
   EXPECT_EQ(membership.cluster_name, "c");
@@ -262,6 +265,7 @@ TEST(NodeSettings, BecomeTheOptionsOfANode) {
   EXPECT_EQ(membership.swim.probe_interval, absl::Seconds(2));
   EXPECT_EQ(membership.times.silence, absl::Seconds(3));
   EXPECT_EQ(node->node.workers, 2u);
+  EXPECT_EQ(node->node.memory_bytes, uint64_t{2} << 30);
   EXPECT_EQ(node->log_level, LogLevel::kDebug);
   EXPECT_EQ(node->drain_limit, absl::Minutes(1));
 }

@@ -60,8 +60,10 @@ TEST_P(PipelineTest, RefsInResultsCarryTheCredentialsOfTheirClient) {
   std::vector<std::string> seen;
   auto pipe = kj::newTwoWayPipe();
   auto& timer = cluster_->world().machine("client").control().timer();
+  PeerBuffers::Room room;
+  PeerBuffers buffers(timer, room);
   auto serving =
-      ServeGateway(kj::mv(pipe.ends[0]), timer, kj::refcounted<Remembering>(seen),
+      ServeGateway(kj::mv(pipe.ends[0]), timer, buffers, kj::refcounted<Remembering>(seen),
                    CallMetadata{{"who", "ann"}}, [this] { return cluster_->NewestMap(); })
           .eagerlyEvaluate([](kj::Exception&&) {});
   capnp::TwoPartyClient rpc(*pipe.ends[1]);

@@ -454,9 +454,9 @@ class WorkerLimitsTest : public WorkerTest, private Link::Receiver {
   std::string Address() { return world_.Ip("a") + ":7100"; }
   void Again(WorkerLimits limits) {
     worker_ = nullptr;
-    worker_ = kj::heap<Worker>(
-        host_, registry_, control_,
-        WorkerOptions{.index = 0, .count = 2, .replica = {}, .limits = limits}, introduction_);
+    const WorkerOptions options{.index = 0, .count = 2, .replica = {}, .limits = limits};
+    memory_ = options.memory;
+    worker_ = kj::heap<Worker>(host_, registry_, control_, options, introduction_);
   }
   kj::Promise<void> AcceptLoop() {
     return listener_->Accept().then([this](Accepted&& accepted) {
@@ -546,6 +546,7 @@ class WorkerLimitsTest : public WorkerTest, private Link::Receiver {
   void OnEnd(Link&, LinkEnd, std::string) override { ended_ = true; }
   Link::Receiver& receiver() { return *this; }
 
+  std::shared_ptr<MemoryBudget> memory_;
   Host* client_;
   kj::Own<Listener> listener_;
   kj::Promise<void> accepting_ = nullptr;
@@ -689,8 +690,9 @@ TEST_F(WorkerLimitsTest, CallsThatHoldTooManyBytesAreToldUntilOthersAreAnswered)
   EXPECT_EQ(results_, 5);
 }
 
-TEST_F(WorkerLimitsTest, TheClientThatHasLeftMostUnreadIsEndedFirst) {
-  Again({.unread_bytes = 3 << 20});
+TEST_F(WorkerLimitsTest, TheClientThatHasNotReadForLongestIsEndedFirst) {
+  Again({});
+  memory_->buffers().most_bytes = 3 << 20;
   GiveMap();
   capnp::MallocMessageBuilder large;
   large.initRoot<wire::StatusFrame>().initCoordinator(1 << 20);

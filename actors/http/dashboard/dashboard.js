@@ -3,7 +3,7 @@ import { ActorSearch } from "./actor_search.js";
 import { Connection } from "./connection.js";
 import { html, render, useEffect, useState } from "./htm-preact.js";
 import { Chart, Shards } from "./pictures.js";
-import { count, duration, milliseconds, plural, rate, timeOfDay } from "./words.js";
+import { count, duration, milliseconds, percent, plural, rate, timeOfDay } from "./words.js";
 
 const SAMPLES_MAX = 600; // Five minutes.
 const FRESH_MS = 15_000; // How long a shard that a node has taken over is shown as new.
@@ -153,6 +153,7 @@ function Node({ node, calls, coordinates, children }) {
     ["p99", milliseconds(calls.p99_ms)],
     ["in progress", count(calls.unanswered)],
     ["actors", count(node.actors || 0)],
+    ["memory", percent(node.memory, node.memory_max)],
   ];
   const figure = ([name, value]) =>
     html`<div>

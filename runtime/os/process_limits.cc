@@ -1,0 +1,92 @@
+#include "troupe/runtime/os/process_limits.h"
+
+#include <malloc.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cinttypes>
+#include <cstdio>
+#include <fstream>
+#include <vector>
+
+namespace troupe {
+namespace {
+
+// Returns the folders of the process's groups for `controller`, and of all groups above them. Some
+// may not exist: a container sees its own group as the root, whatever path the kernel names.
+std::vector<std::string> CgroupFolders(const CgroupFiles& files, const std::string& controller) {
+  std::vector<std::string> folders;
+  std::ifstream in(files.membership);
+  // A line is NUMBER:CONTROLLERS:PATH. Version 2 names no controllers.
+  for (std::string number, controllers, path; std::getline(in, number, ':') &&
+                                              std::getline(in, controllers, ':') &&
+                                              std::getline(in, path);) {
+    const bool named = ("," + controllers + ",").find("," + controller + ",") != std::string::npos;
+    if (!named && !controllers.empty()) continue;
+    const std::string root = named ? files.root + "/" + controller : files.root;
+    for (; path.size() > 1 && path[0] == '/'; path.resize(path.rfind('/'))) {
+      folders.push_back(root + path);
+    }
+    folders.push_back(root);
+  }
+  return folders;
+}
+
+uint64_t PageBytes() { return static_cast<uint64_t>(::sysconf(_SC_PAGESIZE)); }
+
+}  // namespace
+
+std::optional<uint64_t> CgroupMemoryBytes(const CgroupFiles& files) {
+  constexpr uint64_t kUnlimited = uint64_t{1} << 62;  // Version 1 shows a number above this.
+  uint64_t least = kUnlimited;
+  for (const std::string& folder : CgroupFolders(files, "memory")) {
+    // Above memory.high, the kernel slows a process down until it is of no use.
+    for (const char* file : {"/memory.max", "/memory.high", "/memory.limit_in_bytes"}) {
+      uint64_t limit = 0;  // Version 2 has the word "max" if there is no limit.
+      if (std::ifstream(folder + file) >> limit) least = std::min(least, limit);
+    }
+  }
+  return least < kUnlimited ? std::optional(least) : std::nullopt;
+}
+
+std::optional<double> CgroupCores(const CgroupFiles& files) {
+  std::optional<double> least;
+  for (const std::string& folder : CgroupFolders(files, "cpu")) {
+    double quota = 0, period = 0;  // Without a limit, the quota is "max" or -1.
+    const bool read = std::ifstream(folder + "/cpu.max") >> quota >> period ||
+                      (std::ifstream(folder + "/cpu.cfs_quota_us") >> quota &&
+                       std::ifstream(folder + "/cpu.cfs_period_us") >> period);
+    if (!read || quota <= 0 || period <= 0) continue;
+    least = std::min(least.value_or(quota / period), quota / period);
+  }
+  return least;
+}
+
+uint64_t MemoryLimit() {
+  uint64_t least = static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) * PageBytes();
+  rlimit resident{};
+  if (::getrlimit(RLIMIT_RSS, &resident) == 0) least = std::min<uint64_t>(least, resident.rlim_cur);
+  return std::min(least, CgroupMemoryBytes().value_or(least));
+}
+
+uint64_t PrivateMemory(int statm) {
+  char text[160] = {};
+  uint64_t resident = 0, of_files = 0;  // In pages.
+  if (::pread(statm, text, sizeof text - 1, 0) <= 0 ||
+      std::sscanf(text, "%*u %" SCNu64 " %" SCNu64, &resident, &of_files) != 2) {
+    return 0;
+  }
+  return (resident - std::min(resident, of_files)) * PageBytes();
+}
+
+uint64_t TrimHeap(int statm) {
+  ::malloc_trim(0);
+  // If the program has another allocator than that of the C library, these numbers are 0.
+  const struct mallinfo2 heap = ::mallinfo2();
+  const uint64_t resident = PrivateMemory(statm);
+  const uint64_t allocated = heap.uordblks + heap.hblkhd;
+  return std::min<uint64_t>(heap.fordblks, resident - std::min(resident, allocated));
+}
+
+}  // namespace troupe

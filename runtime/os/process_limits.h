@@ -1,0 +1,33 @@
+// ProcessLimits: how much memory and processor time this process may use, and how much memory it
+// uses.
+//
+// Knows control groups of version 1 and 2. A limit of any group above the process counts.
+// Threads: any.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace troupe {
+
+// The files that describe the control groups of a process.
+struct CgroupFiles {
+  std::string membership = "/proc/self/cgroup";
+  std::string root = "/sys/fs/cgroup";
+};
+
+// Return nullopt if there is no limit.
+std::optional<uint64_t> CgroupMemoryBytes(const CgroupFiles& files = {});
+std::optional<double> CgroupCores(const CgroupFiles& files = {});
+
+// Returns the least of the computer's memory, the limit of the control group, and `ulimit -m`.
+uint64_t MemoryLimit();
+// Returns the resident bytes that the kernel cannot take back, which excludes pages of files.
+// `statm` is an open descriptor of /proc/self/statm. Returns 0 if that cannot be read.
+uint64_t PrivateMemory(int statm);
+// Returns free pages of the heap to the kernel. Then returns how many resident bytes of the heap
+// are still free, because they share their pages with used bytes.
+uint64_t TrimHeap(int statm);
+
+}  // namespace troupe
