@@ -116,6 +116,19 @@ void ChaosCluster::RestoreFiles(size_t node) {
   prlimit(pid(node), RLIMIT_NOFILE, &theirs, nullptr);
 }
 
+// Uses `ulimit -m`, which a node obeys although Linux does not. Unlike a control group, this needs
+// no rights.
+void ChaosCluster::LimitMemory(size_t node, uint64_t percent) {
+  if (!running(node)) return;
+  uint64_t size = 0, resident = 0, of_files = 0;  // In pages.
+  std::ifstream(absl::StrCat("/proc/", pid(node), "/statm")) >> size >> resident >> of_files;
+  const uint64_t bytes = (resident - of_files) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+  rlimit limit;
+  prlimit(pid(node), RLIMIT_RSS, nullptr, &limit);
+  limit.rlim_cur = percent == 0 ? limit.rlim_max : bytes * 100 / percent;
+  prlimit(pid(node), RLIMIT_RSS, &limit, nullptr);
+}
+
 std::vector<std::string> ChaosCluster::NewTroubles() {
   LookForTroubles();
   return std::exchange(troubles_, {});

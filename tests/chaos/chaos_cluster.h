@@ -43,6 +43,8 @@ class ChaosCluster {
   // Makes the node unable to open files or connections, until RestoreFiles() is called.
   void ExhaustFiles(size_t node);
   void RestoreFiles(size_t node);
+  // Lowers the node's memory budget so that it uses `percent` of it now. 0 removes the limit.
+  void LimitMemory(size_t node, uint64_t percent);
 
   // Returns one text for each node that has ended by itself, and for each log that shows a program
   // error. Returns each text only once.

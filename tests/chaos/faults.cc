@@ -78,6 +78,7 @@ const std::vector<FaultKind>& FaultKinds() {
       {"mtu", Harm::kNetwork, "frames of more than 1,400 bytes from and to one node are lost"},
       {"disk-full", Harm::kNode, "not a byte fits into a node's data directory"},
       {"disk-slow", Harm::kNode, "each flush of a node's disk takes 0.1 to 2 s longer"},
+      {"memory", Harm::kNode, "a node's memory budget falls until it uses 70 to 100 % of it"},
       {"fds", Harm::kNode, "a node cannot open a file or a connection, and 200 are asked of it"},
       {"cpu", Harm::kMachine, "other processes compute on every processor, four each"},
   };
@@ -153,6 +154,7 @@ Fault FaultDeck::Make(const std::string& kind, size_t node) {
   if (kind == "spin") out = BugOn(node, absl::Hours(1));
   if (kind == "disk-full") out = FullDisk(node);
   if (kind == "disk-slow") out = SlowDisk(node);
+  if (kind == "memory") out = FullMemory(node);
   if (kind == "fds") out = NoFiles(node);
   if (kind == "cpu") out = BusyProcessors();
   if (kind == "partition") out = Partition();
@@ -232,6 +234,13 @@ Fault FaultDeck::SlowDisk(size_t node) {
   return {"", absl::StrCat(cluster_.name(node), ", ", ms, " ms a flush"), Between(2, 5),
           [this, node, ms] { cluster_.ground().disk_delay(node).Set(ms); },
           [this, node] { cluster_.ground().disk_delay(node).Set(0); }};
+}
+
+Fault FaultDeck::FullMemory(size_t node) {
+  const uint64_t percent = 70 + random_.Below(31);
+  return {"", absl::StrCat(cluster_.name(node), ", ", percent, " % in use"), Between(2, 5),
+          [this, node, percent] { cluster_.LimitMemory(node, percent); },
+          [this, node] { cluster_.LimitMemory(node, 0); }};
 }
 
 Fault FaultDeck::NoFiles(size_t node) {

@@ -65,6 +65,7 @@ class FaultDeck {
   Fault BugOn(size_t node, absl::Duration computes);
   Fault FullDisk(size_t node);
   Fault SlowDisk(size_t node);
+  Fault FullMemory(size_t node);
   Fault NoFiles(size_t node);
   Fault BusyProcessors();
   Fault Weather(const std::string& kind, double strength);
