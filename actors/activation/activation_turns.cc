@@ -296,8 +296,10 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
       unsaved = SaveTurn();
     }
     undo = unsaved != nullptr;  // A state that cannot be saved is a failure of the turn.
-    // If steps are lost, the caller must learn that, even if the method has failed, too.
-    if (failure == nullptr || (undo && turn_->checkpointed)) failure = kj::mv(unsaved);
+    // If steps are lost, or changes that a failed method should keep, the caller must learn that.
+    if (failure == nullptr || (undo && (turn_->checkpointed || refused_for_memory_))) {
+      failure = kj::mv(unsaved);
+    }
   }
   for (auto& waiting : turn_->nested.Close()) mailbox_.Put(kj::mv(waiting));
   auto retired = std::move(turn_);
