@@ -372,6 +372,20 @@ Nemesis::End AllDisksFull(Arena& arena) {
     }
   };
 }
+// Fills the memory of one node, or of all, as happens when they have equal copies. Stays below
+// MemoryLevel::kExhausted, where a node answers no ordinary call that changes an actor.
+Nemesis::End MemoryFull(Arena& arena) {
+  constexpr uint64_t kLimit = uint64_t{1} << 30;
+  Names names = arena.Living();
+  if (!names.empty() && arena.random.Chance(0.5)) names = {arena.OneOf(names)};
+  const uint64_t in_use = kLimit / 100 * (66 + arena.random.Below(23));
+  for (const auto& name : names) {
+    arena.cluster.world().SetMemory(name, kLimit, [in_use] { return in_use; });
+  }
+  return [&arena, names] {
+    for (const auto& name : names) arena.cluster.world().SetMemory(name, kLimit, nullptr);
+  };
+}
 Nemesis::End DiskStall(Arena& arena) { return BadDisk(arena, SimDiskFault::kStall); }
 Nemesis::End DiskSlow(Arena& arena) { return BadDisk(arena, SimDiskFault::kSlow); }
 
@@ -523,6 +537,7 @@ const std::vector<Nemesis>& AllNemeses() {
       {"block", "a call blocks its worker for up to 5 s", BlockInActor},
       {"disk-slow", "each write to a disk takes 700 ms longer", DiskSlow},
       {"mtu", "the links of a node drop large packets", WrongMtu},
+      {"memory-full", "the memory of one node, or of all, is full", MemoryFull},
   };
   return all;
 }
