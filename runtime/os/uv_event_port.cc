@@ -1,6 +1,10 @@
 #include "troupe/runtime/os/uv_event_port.h"
 
+#include <fcntl.h>
+#include <pthread.h>
 #include <sched.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
 #include <uv.h>
 
 #include <unistd.h>
@@ -19,6 +23,26 @@ namespace {
 // The event port of this thread. A thread-local variable is allowed here, because the port belongs
 // to the thread and not to the state of a node.
 thread_local UvEventPort* current_port = nullptr;
+
+// True in a child process whose `current_port` was made by the parent.
+thread_local bool port_is_inherited = false;
+
+// Runs in the child after fork(). Both processes now share the connections and the epoll object of
+// the loop, so the child could write under the parent's name, take the parent's answers, or make
+// the parent deaf. Puts useless descriptors in their place, which the child may close.
+void DisownPort() {
+  if (current_port == nullptr) return;
+  port_is_inherited = true;
+  int unused = ::epoll_create1(EPOLL_CLOEXEC);
+  ::dup3(unused, uv_backend_fd(current_port->loop()), O_CLOEXEC);
+  ::close(unused);
+  unused = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const auto replace = [](uv_handle_t* handle, void* by) {
+    if (int fd = -1; uv_fileno(handle, &fd) == 0) ::dup3(*static_cast<int*>(by), fd, O_CLOEXEC);
+  };
+  uv_walk(current_port->loop(), replace, &unused);
+  ::close(unused);
+}
 
 constexpr uint64_t kLongestSleepMs = 1000 * 60 * 60;
 // How long the destructor of a port waits for work that still runs on the thread pool.
@@ -96,6 +120,8 @@ struct UvEventPort::Handles {
 UvEventPort::UvEventPort(Inbox& inbox) : inbox_(inbox), timer_(Now()), handles_(new Handles) {
   KJ_REQUIRE(current_port == nullptr,
              "this thread has an event port already, and can have only one");
+  [[maybe_unused]] static const int hooked = ::pthread_atfork(nullptr, nullptr, &DisownPort);
+  port_is_inherited = false;
   ::signal(SIGPIPE,
            // Makes a write to a closed connection return an error instead of ending the process.
            SIG_IGN);
@@ -173,6 +199,9 @@ bool UvEventPort::poll() { return Turn(Sleep::kForbidden); }
 void UvEventPort::wake() const { inbox_.Wake(); }
 
 bool UvEventPort::Turn(Sleep sleep) {
+  KJ_REQUIRE(!port_is_inherited,
+             "this UvMachine was made before fork(), and belongs to the parent process: make the "
+             "machine and its clients after fork()");
   ArmTimer();
   const bool may_sleep = sleep == Sleep::kAllowed && inbox_.TrySleep();
   uv_run(&handles_->loop, may_sleep ? UV_RUN_ONCE : UV_RUN_NOWAIT);

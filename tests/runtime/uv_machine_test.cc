@@ -270,6 +270,49 @@ TEST(UvMachine, FirstSignalResolves) {
   { auto dropped = machine->OnSignal({SIGUSR1}); }
 }
 
+// A child that used the connections of its parent would make calls under the parent's ids, and
+// take the parent's answers.
+TEST(UvMachine, AForkedChildCannotUseOrDisturbTheLoopOfItsParent) {
+  auto machine = MakeMachine();
+  auto listener = machine->control().network().Listen("127.0.0.1:0").value();
+  auto dialed = machine->control()
+                    .network()
+                    .Dial(listener->address(), absl::Seconds(5))
+                    .wait(machine->wait_scope());
+  auto accepted = listener->Accept().wait(machine->wait_scope());
+  char text[7] = "";
+  auto reading = accepted.stream->read(text, 6).eagerlyEvaluate(nullptr);
+  EXPECT_FALSE(reading.poll(machine->wait_scope()));
+  const pid_t child = ::fork();
+  if (child == 0) {
+    const auto pause = [&] {
+      machine->control().timer().afterDelay(1 * kj::MILLISECONDS).wait(machine->wait_scope());
+    };
+    (void)kj::runCatchingExceptions([&] { auto dropped = dialed.stream->write("child!", 6); });
+    bool refused = false;
+    KJ_IF_MAYBE (e, kj::runCatchingExceptions(pause)) {
+      refused = std::strstr(e->getDescription().cStr(), "was made before fork()") != nullptr;
+    }
+    reading = nullptr;
+    accepted.stream = nullptr;
+    dialed.stream = nullptr;
+    listener = nullptr;
+    machine = nullptr;
+    machine = MakeMachine();
+    pause();
+    ::_exit(refused ? 0 : 1);
+  }
+  int status = -1;
+  ::waitpid(child, &status, 0);
+  EXPECT_EQ(status, 0);
+  dialed.stream->write("parent", 6).wait(machine->wait_scope());
+  machine->control()
+      .timer()
+      .timeoutAfter(5 * kj::SECONDS, kj::mv(reading))
+      .wait(machine->wait_scope());
+  EXPECT_STREQ(text, "parent");
+}
+
 // A child process that sleeps until it is killed.
 class Child {
  public:
