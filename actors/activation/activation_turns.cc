@@ -109,6 +109,7 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
   kept_.Frame();
   kept_.StageEarlier();
   turn_->waits = true;
+  kept_.turn->has_waited = true;
   turn_->running = running
                        .then([this] { EndMutating(nullptr); },
                              [this](kj::Exception&& e) { EndMutating(kj::mv(e)); })
@@ -211,6 +212,7 @@ void Activation::StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise
             })
           .then([this] { EndOwn(nullptr); }, [this](kj::Exception&& e) { EndOwn(kj::mv(e)); })
           .eagerlyEvaluate([this](kj::Exception&& e) { self_.OnBug(kj::mv(e)); });
+  kept_.turn->has_waited = true;
   TakeReturned();
 }
 

@@ -57,6 +57,13 @@ TurnFrame& KeptState::Frame() {
   return turn->frame;
 }
 
+bool KeptState::HasRepeatableIds() const {
+  // While a turn waits, the running code may as well be that of Resume().
+  if (!open() || turn->frame.read_only || (resuming && turn->has_waited)) return false;
+  const TurnKind kind = turn->kind;
+  return kind == TurnKind::kCall || kind == TurnKind::kReminder || kind == TurnKind::kNotice;
+}
+
 KeptState::Snapshot KeptState::TakeSnapshot() const {
   return {SnapshotOfDuties(), resume, self_.pages == nullptr ? 0 : self_.pages->writes()};
 }

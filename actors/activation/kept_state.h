@@ -44,6 +44,7 @@ struct TurnFrame {
   // of its changes.
   bool interrupted = false;
   CallMetadata metadata = {};
+  bool read_only = false;  // True for a $readOnly method that runs within the turn.
   // How many calls the running method has made so far to each method of each callee.
   std::map<std::tuple<ActorId, uint64_t, uint16_t>, uint64_t> ordinals = {};
 
@@ -96,6 +97,7 @@ class KeptState : public DutyTables {
     bool earlier_unstaged = false;
     uint32_t told = 0;         // How many calls the turn has written to the outbox.
     bool tentative = false;    // The call is part of a transaction, which may yet be undone.
+    bool has_waited = false;   // The code of the turn has not ended at once.
     bool erases = false;       // Erase() was called.
     bool deactivates = false;  // Deactivate() was called.
     std::optional<ReminderTable::Firing> reminder;  // If the turn runs OnReminder(): the reminder.
@@ -112,7 +114,10 @@ class KeptState : public DutyTables {
   // Returns the frame of the running turn. Calculates the id and the chain of the turn when they
   // are first needed, because most turns make no calls.
   TurnFrame& Frame();
-  size_t reads = 0;  // How many $readOnly methods run now.
+  size_t reads = 0;       // How many $readOnly methods run now.
+  bool resuming = false;  // Resume() has begun, and has not ended.
+  // Returns true if the code that runs now gets the same ids from Frame() when it runs again.
+  bool HasRepeatableIds() const;
 
   // Throw FAILED if the actor may not call the framework function `called` now. RequireTurn()
   // throws if no turn is running, RequireTurnThatGoesOn() also in OnDeactivate(), and

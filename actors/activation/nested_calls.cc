@@ -61,6 +61,7 @@ void NestedCalls::Start(kj::Own<InboundCall> call) {
   frame.Identify(self.id, InboundId(id), header.chain);
   frame.deadline = call->deadline();
   frame.metadata = header.metadata;
+  frame.read_only = run.read_only;
   call->NoteBegin();
   if (!run.read_only) {
     kept.records.AdvanceFloor(self.Now(), id, self.mutations);

@@ -49,6 +49,7 @@ void ResumeRunner::Start() {
     due_ = true;
     return self_.turns.RunReady();
   }
+  kept_.resuming = true;
   running_ = RunAs(self_.CodeFor(place::kResume), [this, object] { return object->Resume(*this); })
                  .then([this] { End(nullptr); }, [this](kj::Exception&& e) { End(kj::mv(e)); })
                  .eagerlyEvaluate([this](kj::Exception&& e) { self_.OnBug(kj::mv(e)); });
@@ -80,6 +81,7 @@ void ResumeRunner::Drop() {
   KJ_IF_MAYBE (running, running_) {
     DestroyLater(self_.tasks, kj::mv(*running));
     running_ = nullptr;
+    kept_.resuming = false;
     scheduled_ = false;
     // Destroy the entries of waiting_ after running_, because running_ may wait for their promises.
     DestroyLater(self_.tasks, std::exchange(waiting_, {}));

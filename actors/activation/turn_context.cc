@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "troupe/actors/any_ref.h"
+#include "troupe/actors/calls/fetch_key.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/names/facet_key.h"
 #include "troupe/actors/names/shard_of.h"
@@ -15,12 +16,6 @@
 #include "troupe/runtime/web_client.h"
 
 namespace troupe {
-namespace {
-
-constexpr char kIdempotencyKey[] = "Idempotency-Key";
-
-}  // namespace
-
 // Returns the log for the actor's own code. Each line of this log names the actor, the call that
 // the actor runs, and the trace id of this call.
 const Log& TurnContext::log() const {
@@ -61,19 +56,18 @@ kj::Promise<void> TurnContext::RunElsewhere(kj::Function<void()> work) {
 
 Task<WebAnswer> TurnContext::Fetch(WebRequest request) {
   Host& host = self_.host;
-  Id128 id = host.RandomId();
+  AddFetchKey(request, [&]() -> std::optional<Id128> {
+    if (!kept_.HasRepeatableIds()) return std::nullopt;
+    return kept_.Frame().TakeId({0, request.url}, kActivationInterface, 0);
+  });
   kj::Promise<void> safe = kj::READY_NOW;
   if (kept_.open()) {
     kept_.RequireNoTransaction("Fetch()");
-    auto& frame = kept_.Frame();
-    request.timeout = std::min(request.timeout, frame.deadline - self_.Now());
-    id = frame.TakeId({0, request.url}, kActivationInterface, 0);
+    request.timeout = std::min(request.timeout, kept_.Frame().deadline - self_.Now());
     safe = origins_.SafeToCall();
-  } else if (kept_.has_local_calls) {
-    safe = kept_.EarlierSafe();  // The request may depend on changes of other actors (P6.24).
-  }
-  if (FindHeader(request.headers, kIdempotencyKey).empty()) {
-    request.headers.emplace_back(kIdempotencyKey, id.ToString());
+  } else if (kept_.resuming || kept_.has_local_calls) {
+    // The request may depend on changes of InTurn(), or of other actors (P6.24).
+    safe = kept_.EarlierSafe();
   }
   return safe.then([&host, request = std::move(request)]() mutable {
     return host.web().Send(std::move(request));

@@ -1,6 +1,7 @@
 #include "troupe/actors/stateless/actor_pool.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -122,6 +123,7 @@ class ActorPool::Object final : private StatelessContext {
     }
     const auto& header = call_->header();
     auto context = kj::refcounted<MethodContext>(call_->params(), Origin());
+    fetched_.emplace();
     auto done =
         actor_->server()
             .dispatchCall(header.interface_id, header.method_id,
@@ -144,6 +146,7 @@ class ActorPool::Object final : private StatelessContext {
 
   void Finish(CallOutcome&& outcome) {
     auto call = kj::mv(call_);
+    fetched_.reset();
     call->NoteEnd();
     idle_since_ = pool_.host_.clock().Now();
     // Call OnDone() later, because it may destroy this object, and with it the promise that is just
@@ -165,6 +168,11 @@ class ActorPool::Object final : private StatelessContext {
   // Implements ActorContext.
   const ActorId& id() const override { return id_; }
   void Deactivate() override { spent_ = true; }
+  std::optional<Id128> TakeFetchId(const std::string& url) override {
+    if (!fetched_) return std::nullopt;
+    return DerivedId(InboundId(call_->header().id), {0, url}, kActivationInterface, 0,
+                     (*fetched_)[url]++);
+  }
   kj::Own<CallOrigin> Origin() override { return kj::addRef(*origin_); }
   ActorTimer AddTimer(TimerOptions, ActorTimer::Entry::Work) override { Refuse("StartTimer()"); }
   ParentSide& AsParent() override { Refuse("Children()"); }
@@ -175,6 +183,8 @@ class ActorPool::Object final : private StatelessContext {
   kj::Own<OfObject> origin_;
   kj::Own<ActorBase> actor_;
   kj::Own<InboundCall> call_;
+  // While the method runs: how many requests it has sent to each URL.
+  std::optional<std::map<std::string, uint64_t>> fetched_;
   bool running_ = false;
   bool waits_for_slice_ = false;
   bool spent_ = false;

@@ -5,10 +5,12 @@
 // Used on one event loop only. `host` must outlive the StatelessContext.
 #pragma once
 
+#include <optional>
 #include <string_view>
 
 #include "kj/exception.h"
 #include "troupe/actors/actor.h"
+#include "troupe/actors/calls/fetch_key.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/web_client.h"
@@ -34,7 +36,10 @@ class StatelessContext : public ActorContext {
   kj::Promise<void> RunElsewhere(kj::Function<void()> work) override {
     return host_.Offload(UserCode::Current().Carry(kj::mv(work)));
   }
+  // Returns the key for the next request to `url`, if a second run would get the same key.
+  virtual std::optional<Id128> TakeFetchId(const std::string& /*url*/) { return std::nullopt; }
   Task<WebAnswer> Fetch(WebRequest request) override {
+    AddFetchKey(request, [&] { return TakeFetchId(request.url); });
     return host_.web().Send(std::move(request));
   }
   Task<void> Persisted() override { Refuse("Persisted()"); }

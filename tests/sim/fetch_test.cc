@@ -4,6 +4,7 @@
 #include "cluster_fixture.h"
 #include "kiosk.h"
 #include "kj/compat/http.h"
+#include "relay.h"
 #include "troupe/runtime/web_client.h"
 
 namespace troupe {
@@ -29,7 +30,8 @@ class Cashier final : public kj::HttpService {
 
   kj::Promise<void> request(kj::HttpMethod, kj::StringPtr, const kj::HttpHeaders& headers,
                             kj::AsyncInputStream& body, Response& response) override {
-    std::string key = KJ_ASSERT_NONNULL(headers.get(key_)).cStr();
+    std::string key = absl::StrCat("no key ", requests);
+    KJ_IF_MAYBE (sent, headers.get(key_)) key = sent->cStr();
     const bool busy = ++requests % 3 == 0;  // Every third answer is an error.
     auto text = body.readAllText();
     return text.then([this, key, busy, &response](kj::String&& order) -> kj::Promise<void> {
@@ -71,10 +73,112 @@ class Cashier final : public kj::HttpService {
   std::vector<kj::Promise<void>> connections_;
 };
 
+// What the actors below send, and the errors that they get.
+struct Till {
+  Task<void> Charge(ActorContext& context) {
+    auto sent = kj::evalNow([&] { return context.Fetch(request).AsPromise(); });
+    auto answer = co_await Settled(sent);
+    if (!answer.ok()) errors.push_back(Words(answer.exception()));
+  }
+  WebRequest request;
+  std::vector<std::string> errors;
+};
+
+class ChargingHand final : public Hand::Actor {
+ public:
+  explicit ChargingHand(Till& till) : till_(till) {}
+
+ private:
+  Task<void> Touch(std::string) override { return till_.Charge(context()); }
+  Till& till_;
+};
+
+// Sends the till's request from the place that the key of the actor names.
+class ChargingKiosk final : public Kiosk::Actor {
+ public:
+  explicit ChargingKiosk(Till& till) : till_(till) {}
+
+ private:
+  Task<void> ChargeIn(std::string_view place) {
+    return context().key() == place ? till_.Charge(context()) : Task<void>(kj::READY_NOW);
+  }
+  Task<void> OnActivate() override { return ChargeIn("activate"); }
+  Task<void> OnDeactivate() override { return ChargeIn("deactivate"); }
+  Task<void> OnReminder(const DueReminder&) override { return ChargeIn("reminder"); }
+  Task<std::string> Buy(std::string, std::string) override {
+    const std::string_view place = context().key();
+    if (place.starts_with("resume")) context().RequestResume();
+    if (place == "deactivate") context().Deactivate();
+    if (place == "reminder") context().SetReminder("pay", {.after = absl::Milliseconds(1)});
+    if (place == "timer") {
+      timer_ = context().StartTimer({.after = absl::Milliseconds(1)},
+                                    [this] { return ChargeIn("timer"); });
+    }
+    if (place == "child") {
+      children_.emplace(context());
+      auto touched = children_->Start<ChargingHand>("hand", std::ref(till_)).Touch("");
+      co_await touched;
+    }
+    co_return "";
+  }
+  Task<void> Resume(ResumeContext& work) override {
+    auto pause = work.Pause(absl::Milliseconds(500));
+    co_await pause;
+    auto charged = till_.Charge(context());
+    co_await charged;
+    auto done = work.InTurn([this] { context().CancelResume(); });
+    co_await done;
+  }
+  Task<Kiosk::LookReply> Look() override {
+    auto charged = ChargeIn("read");
+    co_await charged;
+    co_return Kiosk::LookReply{};
+  }
+  // Keeps a turn open while Resume() sends its request.
+  Task<Kiosk::Ref> Other(std::string) override {
+    auto slept = context().Sleep(absl::Seconds(1));
+    co_await slept;
+    co_return Self();
+  }
+  Task<void> Notify(schema::HttpRequest::Reader) override { co_return; }
+  Task<Kiosk::Ref> Share(std::string) override { co_return Self(); }
+  Task<bool> Close(Kiosk::Ref) override { co_return false; }
+  void Save(KioskState::Builder) const override {}
+  void Load(KioskState::Reader) override {}
+
+  Till& till_;
+  ActorTimer timer_;
+  std::optional<Children> children_;
+};
+
 class FetchTest : public ClusterFixture {
  protected:
   void Begin() {
     registry_.Host<KioskActor>();
+    BeginWithHostedTypes();
+  }
+  void BeginWithTill() {
+    registry_.Host<ChargingKiosk>([this] { return kj::heap<ChargingKiosk>(till_); });
+    registry_.Host<ChargingHand>([this] { return kj::heap<ChargingHand>(till_); });
+    BeginWithHostedTypes();
+    till_.request = {.url = url_, .body = "order"};
+  }
+  // Lets a ChargingKiosk send the till's request. Returns how many requests the cashier gets.
+  int ChargeIn(const std::string& place) {
+    const int before = cashier_->requests;
+    till_.errors.clear();
+    const auto kiosk = client_->Get<Kiosk>(place);
+    if (place == "read") cluster_->Await(kiosk.Look());
+    cluster_->Await(kiosk.Buy("", ""));
+    cluster_->Run(absl::Milliseconds(100));
+    if (place == "resume beside a turn") cluster_->Await(kiosk.Other(""));
+    cluster_->Run(absl::Seconds(2));
+    return cashier_->requests - before;
+  }
+  static std::vector<std::string> PlacesWithoutKey() {
+    return {"resume", "resume beside a turn", "timer", "activate", "deactivate", "read", "child"};
+  }
+  void BeginWithHostedTypes() {
     Start({"a", "b", "c"});
     auto& machine = cluster_->world().AddMachine("cashier");
     cashier_ = std::make_unique<Cashier>(machine.control());
@@ -86,6 +190,7 @@ class FetchTest : public ClusterFixture {
     return client_->Get<Kiosk>(shop).Buy(order, url_);
   }
 
+  Till till_;
   std::unique_ptr<Cashier> cashier_;
   std::string url_;
 };
@@ -115,6 +220,43 @@ TEST_P(FetchTest, AnOrderIsChargedOnceThoughNodesDieAndTheServiceFails) {
     paid += cluster_->Await(client_->Get<Kiosk>(absl::StrCat("shop", i)).Look()).paid;
   }
   EXPECT_EQ(paid, static_cast<uint64_t>(orders));
+}
+
+TEST_P(FetchTest, APostIsRefusedWhereItsKeyWouldChange) {
+  BeginWithTill();
+  for (const std::string& place : PlacesWithoutKey()) {
+    EXPECT_EQ(ChargeIn(place), 0) << place;
+    EXPECT_THAT(till_.errors, ::testing::ElementsAre(HasSubstr("needs a header Idempotency-Key")))
+        << place;
+  }
+  EXPECT_GT(ChargeIn("reminder"), 0);
+}
+
+TEST_P(FetchTest, ARequestWithItsOwnKeyIsSentFromEverywhere) {
+  BeginWithTill();
+  till_.request.headers = {{"idempotency-key", "order 17"}};
+  for (const std::string& place : PlacesWithoutKey()) EXPECT_GT(ChargeIn(place), 0) << place;
+  EXPECT_EQ(cashier_->charged["order"], 1);
+}
+
+TEST_P(FetchTest, AGetNeedsNoKey) {
+  BeginWithTill();
+  till_.request.body = "";
+  for (const std::string& place : PlacesWithoutKey()) EXPECT_GT(ChargeIn(place), 0) << place;
+}
+
+TEST_P(FetchTest, ACallToAPoolIsChargedOnceThoughItRunsAgain) {
+  BeginWithTill();
+  cashier_->work = 1 * kj::SECONDS;
+  std::vector<kj::Promise<void>> calls;
+  for (int i = 0; i < 12; ++i) {
+    calls.push_back(client_->Pool<Hand>().Touch("").AsPromise().eagerlyEvaluate(nullptr));
+  }
+  cluster_->Run(absl::Milliseconds(500));
+  cluster_->Kill("b");
+  for (auto& call : calls) cluster_->Await(call.then([] { return 0; }));
+  EXPECT_GT(cashier_->requests, 12);
+  EXPECT_EQ(cashier_->charged["order"], 12);
 }
 
 // The service gets a request on a connection that was idle before, and closes the connection
