@@ -11,12 +11,14 @@
 #include "absl/status/statusor.h"
 #include "troupe/compute/blob.h"
 #include "troupe/runtime/blob_files.h"
+#include "troupe/runtime/shared_dirs.h"
 
 namespace troupe {
 
 // Returns `size` bytes of a file from `offset` on, or fewer if the file ends before. Maps the bytes
 // into memory, or copies them if they are few or the file system cannot map files. Nobody may
-// change or shorten the file while the bytes are in use. The error message names the path.
+// change or shorten the file while the bytes are in use. The file must be shared
+// (runtime/shared_dirs.h). The error message names the path.
 inline absl::StatusOr<SharedBytes> MapFile(const std::string& path, uint64_t offset = 0,
                                            uint64_t size = std::numeric_limits<uint64_t>::max()) {
   auto mapped = MapFileBytes(path, offset, size);

@@ -44,8 +44,9 @@ struct MapReduceProgress {
 struct MapReduceOptions {
   // The name under which the class is registered. If empty, the name of the job.
   std::string function = "";
-  // The input: first the files, then the blobs. All nodes must see each file under the same path.
-  // A directory stands for all files below it, sorted by path.
+  // The input: first the files, then the blobs. All nodes must see each file under the same path,
+  // below a directory of their setting shared-dirs. A directory stands for all files below it,
+  // sorted by path.
   std::vector<std::string> files = {};
   std::vector<Blob> blobs = {};
   // The size of each record of the input, at most 16 MiB. If 0, the input consists of lines.

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_format.h"
 #include "troupe/runtime/host.h"
+#include "troupe/runtime/shared_dirs.h"
 
 namespace troupe::samples {
 
@@ -17,6 +18,7 @@ Sample::Sample(Rank& me, Flags flags) : me_(me) {
   flags.Text("picture", "FILE", picture_path_, "Writes a picture of the result, as SVG.");
   const absl::Status read = flags.Read(me.arguments());
   if (!read.ok()) FailTeam(std::string(read.message()));
+  if (wants_picture()) picture_path_ = SharedPath(picture_path_);
 }
 
 void Sample::Pause() const {

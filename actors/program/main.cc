@@ -24,6 +24,7 @@
 #include "troupe/runtime/os/file_descriptors.h"
 #include "troupe/runtime/program_build.h"
 #include "troupe/runtime/read_file.h"
+#include "troupe/runtime/shared_dirs.h"
 #include "troupe/runtime/twin_process.h"
 #include "troupe/runtime/uv_machine.h"
 
@@ -129,6 +130,11 @@ int Main::Run() {
   if (auto added = AddInterceptors(*node); !added.ok()) {
     return Refuse(std::string(added.message()), 2);
   }
+  SharedDirs shared{settings->List("shared-dirs")};
+  for (const char* own : {"certs", "config", "data-dir", "gossip-key-file", "permissions"}) {
+    shared.except.push_back(settings->Text(own));
+  }
+  SetSharedDirs(std::move(shared));
   SetStandardErrorLogLevel(node->log_level);
   SetStandardErrorLogFormat(node->log_format);
   try {

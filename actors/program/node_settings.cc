@@ -277,6 +277,10 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        "The node refuses calls without a token that allows them. Anybody who can read the network "
        "traffic can copy the tokens.",
        nullptr},
+      {"shared-dirs", kList, "DIR,...", "", "the path of a directory or file",
+       "Callers may name the files below these directories, for example as the input of a "
+       "MapReduce job. The default is none.",
+       nullptr},
       {"http-origins", kList, "ORIGIN,...", "", "a web site such as https://shop.example, or *",
        "Web sites whose scripts may call actors by HTTP (CORS). The default is none.", IsOrigin},
       {"probe", kText, "QUESTION", "", "health or ready",

@@ -41,10 +41,10 @@ FieldCluster::FieldCluster() : machine_(troupe::UvMachine::Create({.node = "benc
   const std::vector<std::string> addresses = FreeAddresses(network);
   for (size_t i = 0; i < kNodes; ++i) {
     nodes_[i].emplace(
-        std::vector<std::string>{std::filesystem::canonical("/proc/self/exe"), kNodeCommand,
-                                 "--name=" + NameOf(i), "--listen=" + addresses[i],
-                                 "--join=" + absl::StrJoin(addresses, ","), "--expect=3",
-                                 "--shards=16", "--workers=1", "--log-level=error"},
+        std::vector<std::string>{
+            std::filesystem::canonical("/proc/self/exe"), kNodeCommand, "--name=" + NameOf(i),
+            "--listen=" + addresses[i], "--join=" + absl::StrJoin(addresses, ","), "--expect=3",
+            "--shards=16", "--workers=1", "--log-level=error", "--shared-dirs=/"},
         -1);
   }
   const Stopwatch watch;

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/compute/map_reduce/job_task.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/shared_dirs.h"
 
 namespace troupe::map_reduce {
 namespace {
@@ -14,10 +15,11 @@ namespace {
 constexpr uint64_t kGroupedPartBytes = 32 << 20;
 constexpr uint64_t kFoldedPartBytes = 64 << 20;
 
-// Adds the file, or all regular files below the directory. Links within a directory are ignored,
+// Adds the file, or all shared files below the directory. Links within a directory are ignored,
 // because they mostly name files that are in the directory anyway.
 void AddInputFiles(const std::string& path, std::vector<Piece>& inputs) {
   namespace fs = std::filesystem;
+  SharedPath(path);  // Not even the names and sizes of other files may reach the driver.
   try {
     if (!fs::is_directory(path)) {
       inputs.push_back({.name = path, .input_bytes = fs::file_size(path)});
@@ -25,7 +27,8 @@ void AddInputFiles(const std::string& path, std::vector<Piece>& inputs) {
     }
     const size_t first = inputs.size();
     for (const fs::directory_entry& entry : fs::recursive_directory_iterator(path)) {
-      if (entry.is_symlink() || !entry.is_regular_file()) continue;
+      if (entry.is_symlink() || !entry.is_regular_file() || !CheckShared(entry.path()).ok())
+        continue;
       inputs.push_back({.name = entry.path(), .input_bytes = entry.file_size()});
     }
     std::ranges::sort(inputs.begin() + first, inputs.end(), {}, &Piece::name);

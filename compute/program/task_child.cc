@@ -5,7 +5,10 @@
 #include <iostream>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/shared_dirs.h"
 #include "troupe/runtime/uv_machine.h"
 
 namespace troupe {
@@ -19,12 +22,14 @@ constexpr int kTaskChildStartsMax = 3;
 // Both processes run the same program, so the struct is sent as raw bytes.
 struct ChildHead {
   enum class Kind : uint8_t {
-    // From the parent. The first four send a setting, such as the function's name, which the child
+    // From the parent. The first six send a setting, such as the function's name, which the child
     // keeps for all later tasks.
     kWorker,
     kBag,
     kFunction,
     kCommon,
+    kSharedPaths,  // The two lists of SharedDirs, with a zero byte between their paths.
+    kSharedExcept,
     kRun,        // The bytes are the input.
     kBlobDone,   // Answers kPut, kGet or kErase.
     kBlobError,  // The bytes are the text of the error.
@@ -106,6 +111,10 @@ class TaskChildProcess final : public TaskProcess {
     const ChildPipe pipe{child.channel(),
                          [&] { return task.stopped() || child.ended() || clock.Now() > limit; }};
     if (!pipe.Receive()) return absl::StrCat("it ", child.End(), " before Program::Run()");
+    const SharedDirs shared = GetSharedDirs();
+    const std::string zero(1, '\0');
+    Set(pipe, ChildKind::kSharedExcept, absl::StrJoin(shared.except, zero));
+    Set(pipe, ChildKind::kSharedPaths, absl::StrJoin(shared.paths, zero));
     child_ = *std::move(started);
     return "";
   }
@@ -191,6 +200,10 @@ class TaskInChild final : public TaskContext {
     while (auto message = pipe_.Receive()) {
       if (message->head.kind != ChildKind::kRun) {
         texts_[message->head.kind] = std::move(message->bytes);
+        if (message->head.kind == ChildKind::kSharedPaths) {
+          SetSharedDirs({absl::StrSplit(texts_[ChildKind::kSharedPaths], '\0'),
+                         absl::StrSplit(texts_[ChildKind::kSharedExcept], '\0')});
+        }
         continue;
       }
       number_ = message->head.number;

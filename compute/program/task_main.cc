@@ -12,6 +12,7 @@
 #include "troupe/compute/volunteer.h"
 #include "troupe/runtime/exception_words.h"
 #include "troupe/runtime/flags.h"
+#include "troupe/runtime/shared_dirs.h"
 #include "troupe/runtime/uv_machine.h"
 
 namespace troupe {
@@ -25,6 +26,7 @@ struct VolunteerCommand {
   std::string name;
   std::string cluster = ClientOptions().cluster_name;
   std::string certs;
+  std::string shared_dirs;
   uint64_t threads = 0;
 };
 
@@ -62,6 +64,7 @@ int RunVolunteer(const std::string& program, VolunteerCommand command, const Fun
     }
     options.certificates = *std::move(certificates);
   }
+  SetSharedDirs({absl::StrSplit(command.shared_dirs, ','), {command.certs}});
   std::signal(SIGPIPE, SIG_IGN);
   auto machine = UvMachine::Create(std::move(options));
   if (!machine.ok()) return RefuseTaskFlags(program, std::string(machine.status().message()), 1);
@@ -88,6 +91,7 @@ int ReadFlagsAndVolunteer(std::vector<char*>& arguments, const std::string& prog
   flags.Number("threads", command.threads, {1, kTaskThreadsMax}, kTaskThreadsHelp);
   flags.Text("cluster", "NAME", command.cluster, "The name of the cluster.");
   flags.Text("certs", "DIR", command.certs, "A client's certificates, from `troupe certs`.");
+  flags.Text("shared-dirs", "DIR,...", command.shared_dirs, "Where tasks may read files.");
   const std::string help =
       absl::StrCat("usage: ", program, " --volunteer --join HOST:PORT [FLAG]...\n\n", flags.Help());
   const auto code =

@@ -11,6 +11,7 @@
 #include <mutex>
 
 #include "troupe/runtime/os/posix.h"
+#include "troupe/runtime/shared_dirs.h"
 
 namespace troupe {
 namespace {
@@ -122,6 +123,7 @@ std::shared_ptr<std::byte> NewByteBuffer(size_t size) {
 }
 
 absl::StatusOr<FileBytes> MapFileBytes(const std::string& path, uint64_t offset, uint64_t size) {
+  if (absl::Status shared = CheckShared(path); !shared.ok()) return shared;
   // With O_NONBLOCK, opening a named pipe does not wait for a writer.
   const OwnFd fd(Retrying([&] { return ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK); }));
   struct stat file = {};
@@ -130,6 +132,7 @@ absl::StatusOr<FileBytes> MapFileBytes(const std::string& path, uint64_t offset,
     const auto status = FileError("read", path, error);
     return error == ENOENT ? absl::NotFoundError(status.message()) : status;
   }
+  if (absl::Status shared = CheckShared(path, fd.get()); !shared.ok()) return shared;
   if (!S_ISREG(file.st_mode)) {
     return absl::InvalidArgumentError(absl::StrCat("cannot read ", path, ": not a regular file"));
   }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "../sample.h"
+#include "troupe/runtime/shared_dirs.h"
 
 namespace troupe::samples {
 
@@ -30,7 +31,7 @@ inline Flags DataFlag(std::string& path) {
 template <size_t kFeatures>
 std::vector<Example<kFeatures>> ReadExamples(const Rank& me, const std::string& path, int count) {
   if (me.index() != 0) return {};
-  std::ifstream file(path);
+  std::ifstream file(path.empty() ? path : SharedPath(path));
   if (!file) FailTeam("--data must name a file of samples/learning/data, got '" + path + "'");
   std::vector<Example<kFeatures>> examples(count);
   for (int i = 0; i < count; ++i) {

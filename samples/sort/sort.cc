@@ -8,6 +8,7 @@
 
 #include "troupe/compute/map_reduce.h"
 #include "troupe/compute/program.h"
+#include "troupe/runtime/shared_dirs.h"
 
 struct SortRecords final : troupe::GroupingJob<std::string, std::string> {
   void Map(std::string_view records, Out& out) const override {
@@ -20,7 +21,7 @@ struct SortRecords final : troupe::GroupingJob<std::string, std::string> {
 void Sort(troupe::Rank& me) {
   if (me.index() > 0) return;
   if (me.arguments().size() != 2) throw std::runtime_error("the arguments are INPUT OUTPUT");
-  const std::string input = me.arguments()[0], output = me.arguments()[1];
+  const std::string input = me.arguments()[0], output = troupe::SharedPath(me.arguments()[1]);
 
   troupe::MapReduce<SortRecords> job(me.client(), me.team());
   const troupe::MapReduceResult sorted = me.Wait(

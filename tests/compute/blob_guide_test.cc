@@ -109,6 +109,7 @@ class BlobDisk : public ::testing::Test {
 TEST_F(BlobDisk, MapFileReturnsARangeOrNamesThePath) {
   const std::string path = directory_ + "/text";
   std::ofstream(path) << std::string(1 << 20, 'a') << "end";
+  SetSharedDirs({{directory_}});
   absl::StatusOr<troupe::SharedBytes> rest = troupe::MapFile(path, /*offset=*/5000);
   EXPECT_EQ(rest->text(), std::string((1 << 20) - 5000, 'a') + "end");
   EXPECT_EQ(MapFile(path, 1 << 20, 100)->text(), "end");

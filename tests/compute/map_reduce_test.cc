@@ -3,6 +3,8 @@
 #include "troupe/compute/map_reduce.h"
 
 #include <algorithm>
+#include <filesystem>
+#include <fstream>
 #include <map>
 #include <random>
 #include <set>
@@ -13,6 +15,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "troupe/compute/bag.h"
+#include "troupe/compute/map_file.h"
 #include "troupe/compute/map_reduce/messages.h"
 #include "troupe/compute/program.h"
 #include "troupe/membership/service/operator_call.h"
@@ -290,12 +293,43 @@ TEST(MapReduceJob, ErrorsSayWhatIsWrongAndFreeTheName) {
               HasSubstr("has other types"));
   EXPECT_THAT(world.ErrorOf<CountLines>({.function = "typo", .blobs = {poison}}),
               HasSubstr("typo"));
+  SetSharedDirs({{"/no/such"}});
   EXPECT_THAT(world.ErrorOf<CountLines>({.function = "count", .files = {"/no/such/file"}}),
               HasSubstr("cannot read the input /no/such/file"));
   MapReduceOptions options = world.RandomText();
   EXPECT_EQ(world.ErrorOf<CountLines>(options), "no error");
   options.blobs.pop_back();
   EXPECT_THAT(world.ErrorOf<CountLines>(options), HasSubstr("other options"));
+}
+
+TEST(MapReduceJob, ReadsOnlySharedFiles) {
+  namespace fs = std::filesystem;
+  const std::string top = testing::TempDir() + "troupe-shared-" + std::to_string(getpid());
+  KJ_DEFER(fs::remove_all(top));
+  for (const char* file : {"/in/text", "/in/keys/key", "/inner/key"}) {
+    fs::create_directories(fs::path(top + file).parent_path());
+    std::ofstream(top + file) << file << "\n";
+  }
+  fs::create_symlink(top + "/inner", top + "/in/door");
+  fs::create_symlink(top + "/inner/new", top + "/in/dangling");
+  fs::create_symlink("text", top + "/in/alias");
+  World world(6);
+  const auto error_of = [&](const std::string& path) {
+    return world.ErrorOf<CountLines>({.function = "count", .files = {top + path}});
+  };
+  SetSharedDirs({});
+  EXPECT_THAT(error_of("/in/text"), HasSubstr("/in/text is not shared: a node uses only files"));
+  SetSharedDirs({{top + "/in/"}, {top + "/in/keys"}});
+  for (const std::string path :
+       {"", "/inner/key", "/inner/none", "/in/../inner/key", "/in/door", "/in/door/key",
+        "/in/none/../door/key", "/in/door/../inner/key", "/in/dangling", "/in/keys/key"}) {
+    EXPECT_THAT(error_of(path), HasSubstr("is not shared")) << path;
+    // A driver can also write the input of a map task itself.
+    EXPECT_TRUE(absl::IsPermissionDenied(MapFile(top + path).status())) << path;
+  }
+  world.counts = {{"/in/text", 2}};
+  world.Start<CountLines>({.function = "count", .files = {top + "/in", top + "/in/alias"}});
+  world.ExpectCounts(world.Finish());
 }
 
 // The error of a failed map task says which input the task had. The driver (the client that runs

@@ -178,6 +178,12 @@ TEST(RunPlan, HasThreeNodesAndAZoneForEachComputer) {
   EXPECT_THAT(plan.nodes[2].command, Not(Contains("--insecure")));
 }
 
+TEST(RunPlan, SharesTheWorkingDirectoryAndThePathsInTheArguments) {
+  std::vector<std::string> flags = Plan("p 7 /in --out=../x a,/")->nodes[0].command;
+  std::erase_if(flags, [](const std::string& flag) { return !flag.starts_with("--shared-dirs"); });
+  EXPECT_THAT(flags, ElementsAre("--shared-dirs=.", "--shared-dirs=/in", "--shared-dirs=../x"));
+}
+
 TEST(RunPlan, HasFiveNodesForThreeCopies) {
   EXPECT_EQ(Plan("--copies 3 p")->nodes.size(), 5u);
   EXPECT_THAT(Plan("--copies 3 --hosts a,b,c p")->computer_of_node, ElementsAre(0, 0, 1, 1, 2));

@@ -36,6 +36,10 @@ RunSurroundings SurroundingsHere() {
                        std::filesystem::current_path(error),
                        {},
                        ReadFile};
+  here.is_link = [](const std::string& path) {
+    std::error_code unknown;
+    return std::filesystem::is_symlink(path, unknown);
+  };
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string variable = *entry;
     const size_t equals = variable.find('=');

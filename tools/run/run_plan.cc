@@ -1,6 +1,7 @@
 #include "run_plan.h"
 
 #include <algorithm>
+#include <climits>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -96,6 +97,19 @@ absl::StatusOr<std::vector<KeeperMessage>> VariableOrders(const RunOptions& opti
   return orders;
 }
 
+// The nodes share the working directory, and each argument that may be a path to another place.
+std::vector<std::string> SharedDirsFlags(const RunOptions& options, const RunSurroundings& here) {
+  std::vector<std::string> flags = {"--shared-dirs=."};
+  for (std::string path : options.team.arguments) {
+    if (path.starts_with('-')) path.erase(0, path.find('=') + 1);
+    if (path.size() >= PATH_MAX || path.find(',') != path.npos) continue;
+    if (path.find('/') != path.npos || path == ".." || (here.is_link && here.is_link(path))) {
+      flags.push_back("--shared-dirs=" + path);
+    }
+  }
+  return flags;
+}
+
 std::vector<std::string> NodeCommand(const RunOptions& options, const RunPlan& plan, size_t node) {
   const size_t shards = std::max(kRunShardsMin, kRunShardsPerNode * plan.computer_of_node.size());
   std::vector<std::string> command = {options.program,    absl::StrCat("--name=n", node + 1),
@@ -123,6 +137,7 @@ absl::StatusOr<RunPlan> PlanRun(const RunOptions& options, const RunSurroundings
   if (!computers.ok()) return computers.status();
   const auto variables = VariableOrders(options, here);
   if (!variables.ok()) return variables.status();
+  const std::vector<std::string> shared = SharedDirsFlags(options, here);
   RunPlan plan{*computers,
                PlaceNodes(computers->size(), nodes_min),
                {},
@@ -132,6 +147,7 @@ absl::StatusOr<RunPlan> PlanRun(const RunOptions& options, const RunSurroundings
     PlannedNode node{
         absl::StrCat("n", i + 1), starter == Starter::kNone ? "" : " on " + computer.name,
         KeeperCommand(options, here, starter, computer), *variables, NodeCommand(options, plan, i)};
+    node.command.insert(node.command.end(), shared.begin(), shared.end());
     node.orders.push_back({KeeperMessage::kPrepare,
                            {plan.on_loopback ? "" : computer.name, here.directory,
                             absl::StrCat(options.first_port), absl::StrCat(options.last_port)}});

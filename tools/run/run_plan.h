@@ -22,6 +22,7 @@ struct RunSurroundings {
   std::string directory;    // The working directory.
   std::map<std::string, std::string> environment = {};
   std::function<absl::StatusOr<std::string>(const std::string& path)> read_file = nullptr;
+  std::function<bool(const std::string& path)> is_link = nullptr;
 };
 
 struct PlannedNode {

@@ -1,0 +1,34 @@
+// SharedDirs: the directories whose files a caller may name, for example as the input of a
+// MapReduce job. All other files of the computer are out of a caller's reach.
+//
+// The list belongs to the process, as its view of the file system does, and is empty at first. A
+// node takes it from its setting shared-dirs. Thread-safe. The functions block.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+
+namespace troupe {
+
+struct SharedDirs {
+  std::vector<std::string> paths;        // Directories or single files. They need not exist yet.
+  std::vector<std::string> except = {};  // Never shared, although they may be below `paths`.
+};
+
+// Replaces the list. Relative paths and symbolic links in it are resolved now.
+void SetSharedDirs(SharedDirs dirs);
+SharedDirs GetSharedDirs();
+
+// Returns the absolute path to which `path` leads, without links and "..". Throws FAILED if that
+// path is not shared. The file need not exist. Use it for each path that comes from a caller:
+//
+//   std::ofstream out(troupe::SharedPath(me.arguments()[0]));
+std::string SharedPath(const std::string& path);
+
+// Returns PermissionDenied if SharedPath(path) would throw. If `fd` is not -1, checks the file that
+// was opened under this path instead, so that nobody can swap a link meanwhile.
+absl::Status CheckShared(const std::string& path, int fd = -1);
+
+}  // namespace troupe
