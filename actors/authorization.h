@@ -4,12 +4,10 @@
 // (runtime/certificates.h). Whoever has a token may make the calls that the token allows. If nodes
 // and clients have no certificates, whoever can read the network traffic can read the tokens.
 //
-// When an actor runs a call and calls other actors meanwhile (also by Tell()), these calls carry
-// the token of the first caller, and the name in its certificate. So the first caller must be
-// allowed to make these calls, too. A message that is published to a topic is also delivered in the
-// name of the client that has published it. Calls that an actor makes in timers, reminders,
-// Resume() and `$readOnly` methods carry neither a token nor a name. They are allowed, because the
-// program itself makes them.
+// The permissions judge the calls of clients. The calls that actors make are the program's own, and
+// are always allowed. They carry the metadata of the first caller, so a method can ask who began
+// the chain (ActorContext::Metadata()). Only a message that a client has published to a topic is
+// judged again at each subscriber, as a call of this client.
 //
 // Thread-safe, because an Authorization object never changes. Errors: InvalidArgument, naming file
 // and line.
@@ -42,11 +40,13 @@ inline constexpr char kCertificate[] = "troupe-certificate";
 inline constexpr char kAnonymous[] = "troupe-anonymous";
 // The key of the entry with the hash of a token. Credentials() returns such an entry.
 inline constexpr char kTokenHash[] = "troupe-token-hash";
+// The key of an entry that marks the messages that a client has published to a topic.
+inline constexpr char kPublishedByClient[] = "troupe-published-by-client";
 inline constexpr size_t kTokenBytesMin = 16;
 inline constexpr size_t kPrincipalsMax = 1024;
 
 // Returns the entries of a call's metadata that prove who has made the call, with a hash in place
-// of the token. An actor can store these entries, and make calls in the name of that caller later.
+// of the token. A topic stores these entries with each message.
 CallMetadata Credentials(const CallMetadata& metadata);
 
 // The rules that say which principal may call which methods. Example:

@@ -22,6 +22,7 @@ const kindMap :UInt16 = 51;       # Header: MapFrame. Payload: ClusterState of
 const kindStatusPull :UInt16 = 53;  # Header: StatusPull. Answered by kindStatus.
 const kindStatus :UInt16 = 54;      # Header: StatusFrame.
 const kindObserve :UInt16 = 55;     # Header: ObserveFrame.
+const kindFailedCalls :UInt16 = 63;  # Header: FailedCallsFrame.
 
 struct ActorName {
   type @0 :UInt64;  # The actor's type: the id of its Cap'n Proto interface.
@@ -227,6 +228,19 @@ struct StatusPull {
   number @0 :UInt64;
 }
 
+struct FailedCall {
+  # A told call that has failed for good: see actors/status/failed_calls.h.
+  id @0 :Wire.Id128;
+  at @1 :Int64;  # Nanoseconds since 1970.
+  text @2 :Text;
+}
+
+struct FailedCallsFrame {
+  # A worker sends a call to all other nodes when it fails, and its whole list on each new link. The
+  # receiver adds the calls to its own list.
+  calls @0 :List(FailedCall);
+}
+
 struct StatusFrame {
   # A StatusFrame is the status of one node, for `troupe status`.
   number @0 :UInt64;
@@ -271,6 +285,7 @@ struct StatusFrame {
   callFigures @16 :List(CallFigures);  # The calls to actors on this node, by type.
   blockedMs @17 :UInt64;     # How long event loops of the node have been blocked since its start.
   longTurns @18 :List(LongTurn);  # Some methods that have been running for long.
+  failedCalls @19 :List(FailedCall);
 
   struct CallFigures {
     # All numbers count from the start of the node, except `unanswered`.

@@ -9,7 +9,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "connection.h"
 #include "troupe/actors/names/setting_values.h"
+#include "troupe/rpc/status.h"
 #include "troupe/runtime/json_text.h"
 #include "troupe/runtime/uv_machine.h"
 
@@ -167,6 +169,15 @@ absl::StatusOr<kj::Own<UvMachine>> MakeMachine(const ClusterAccess& cluster) {
 }
 
 int RunOperatorCommand(const OperatorCommand& command) {
+  // The first node that answers gets the request, so all nodes must be in one cluster.
+  if (command.cluster.nodes.size() > 1) {
+    KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { Connection connection(command.cluster); })) {
+      if (e->getType() == kj::Exception::Type::FAILED) {
+        std::cerr << "troupe: " << Words(*e) << std::endl;
+        return 1;
+      }
+    }
+  }
   if (!Confirmed(command)) return 2;
   auto machine = MakeMachine(command.cluster);
   if (!machine.ok()) {

@@ -82,6 +82,7 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, abs
   if (sequence != nullptr) header.id = sequence->Next();
   if (auto refusal = router_.Refuse(header, params); refusal != nullptr) {
     if (sequence != nullptr) sequence->Complete(std::get<ClientCall>(header.id).sequence);
+    router_.NoteFailure(header, KJ_ASSERT_NONNULL(refusal));
     return kj::mv(KJ_ASSERT_NONNULL(refusal));
   }
   SweepIdleLanes();
@@ -137,6 +138,7 @@ kj::Promise<Payload> Router::CallAtOnce(Outgoing&& call) {
 }
 
 kj::Maybe<kj::Exception> Router::Refuse(const CallHeader& header, const Payload& params) const {
+  if (!refusal_.empty()) return Failed(refusal_);
   if (header.actor.key.size() > kKeyBytesMax) {
     return Failed(absl::StrCat("the actor's key has ", header.actor.key.size(), " bytes; at most ",
                                kKeyBytesMax, " are allowed"));
@@ -305,13 +307,24 @@ void Router::Complete(kj::Own<Outgoing> call, CallOutcome&& outcome) {
   if (auto* results = std::get_if<Payload>(&outcome)) {
     call->fulfiller->fulfill(std::move(*results));
   } else {
+    NoteFailure(call->header, std::get<kj::Exception>(outcome));
     call->fulfiller->reject(kj::mv(std::get<kj::Exception>(outcome)));
   }
+}
+
+// Reports a told call that is not made again (P6.6). Observers are left out, because they may miss
+// calls anyway. So are troupe's own calls, whose errors troupe handles, except for a commit.
+void Router::NoteFailure(const CallHeader& header, const kj::Exception& error) {
+  if (ToldCall(header.id) == nullptr || error.getType() != kj::Exception::Type::FAILED) return;
+  if (IsObserverKey(header.actor.key)) return;
+  if (header.interface_id == kActivationInterface && header.method_id != kFinishMethod) return;
+  surroundings_.OnToldCallFailed(header, error);
 }
 
 void Router::OnMap(SharedMap map) {
   if (routes_.map() && map->version <= routes_.map()->version) return;
   routes_.SetMap(std::move(map));
+  refusal_.clear();
   // Processes that have ended, according to the map, will never answer. Send the calls that they
   // have not answered to other nodes.
   RetractWhere(
@@ -344,6 +357,11 @@ void Router::ForgetMap(const std::string& why) {
   for (const auto& due : sent) {
     if (auto it = deadlines_.find(due); it != deadlines_.end()) End(*it->second, Disconnected(why));
   }
+}
+
+void Router::RefuseCalls(const std::string& why) {
+  refusal_ = why;
+  while (!deadlines_.empty()) End(*deadlines_.begin()->second, Failed(why));
 }
 
 void Router::RetractWhere(kj::Function<bool(const Outgoing&)> matches, const std::string& why) {

@@ -97,6 +97,10 @@ class Router {
   // with the error message `why`. Calls that were not sent yet wait for the next map, whatever its
   // version is.
   void ForgetMap(const std::string& why);
+  // Called by a client that cannot choose its cluster. Until the next map, all calls fail with
+  // FAILED and the message `why`.
+  void RefuseCalls(const std::string& why);
+  const std::string& refusal() const { return refusal_; }  // Empty if calls are not refused.
   void OnLinkUp(const std::string& node);
   void OnLinkDown(const std::string& node, const std::string& detail);
   void OnAnswer(kj::Own<Frame> frame);
@@ -136,6 +140,7 @@ class Router {
   void Forget(const Outgoing& call);
   static void AddTrouble(const Outgoing& call, CallOutcome& outcome);
   void Complete(kj::Own<Outgoing> call, CallOutcome&& outcome);
+  void NoteFailure(const CallHeader& header, const kj::Exception& error);
   void End(Outgoing& call, kj::Exception&& error);
   void PumpStalled();
   void RetryLater(size_t lanes = 0);
@@ -147,6 +152,7 @@ class Router {
   LinkPool& links_;
   Surroundings& surroundings_;
   CallRoutes routes_;
+  std::string refusal_;
   uint64_t next_serial_ = 1;
   uint64_t next_number_ = 1;
   uint64_t next_lane_ = 1;

@@ -66,6 +66,9 @@ class HttpGateway::Connection final : public kj::HttpService {
       return gateway_.Send(*request, Problem(400, Words(*e)), response);
     }
     const HttpRequest& known = *request;
+    if (auto other = gateway_.WhyNotThisCluster(known)) {
+      return gateway_.Send(known, *std::move(other), response).attach(kj::mv(request));
+    }
     if (known.reads() && known.path.size() == 3 && known.path[0] == "topics") {
       return gateway_.StreamTopic(known, identify_, response).AsPromise().attach(kj::mv(request));
     }
@@ -144,15 +147,17 @@ kj::Promise<HttpReply> HttpGateway::Handle(const HttpRequest& request, std::stri
     return topics_.Publish(request, std::move(body), identify);
   const bool known =
       path.empty() ||
-      (path.size() == 1 && (first == "actors" || first == "openapi.json" || first == "metrics" ||
-                            first == "health" || first == "ready" || first == "cluster")) ||
+      (path.size() == 1 &&
+       (first == "actors" || first == "openapi.json" || first == "metrics" || first == "health" ||
+        first == "ready" || first == "cluster" || first == "identity")) ||
       (path.size() == 2 && (first == "schemas" || first == "dashboard")) ||
       (path.size() == 3 && (first == "topics" || first == "actors"));
   if (!known) {
-    return Problem(404,
-                   "there is no such path; expected /actors/TYPE/KEY/METHOD, "
-                   "/actors/TYPE/KEY, /actors, /schemas/TYPE, /openapi.json, /topics/TYPE/NAME, "
-                   "/cluster, /cluster/events, /metrics, /health, /ready or / for the dashboard");
+    return Problem(
+        404,
+        "there is no such path; expected /actors/TYPE/KEY/METHOD, "
+        "/actors/TYPE/KEY, /actors, /schemas/TYPE, /openapi.json, /topics/TYPE/NAME, "
+        "/cluster, /cluster/events, /identity, /metrics, /health, /ready or / for the dashboard");
   }
   if (!request.reads()) {
     auto reply = Problem(405, "this path can only be read, with GET");
@@ -164,6 +169,7 @@ kj::Promise<HttpReply> HttpGateway::Handle(const HttpRequest& request, std::stri
   if (first == "actors" && path.size() == 3) return dashboard_.ShowState(request, identify);
   if (first == "schemas") return ShowSchema(path[1]);
   if (first == "openapi.json") return ShowOpenApi();
+  if (first == "identity") return ShowIdentity();
   if (first == "metrics") return ShowMetrics();
   if (first == "ready") return TellIfReady();
   if (first == "health") return HttpReply{.body = R"({"status":"running"})"};
@@ -185,6 +191,32 @@ kj::Promise<HttpReply> HttpGateway::TellIfReady() {
     if (!why.empty()) return Problem(503, why, "disconnected");
     return {.body = R"({"status":"ready"})"};
   });
+}
+
+HttpReply HttpGateway::ShowIdentity() {
+  const SharedMap map = calls_.map();
+  if (map == nullptr) return Problem(503, "this node has no cluster map yet", "disconnected");
+  std::vector<std::string> nodes;
+  for (const NodeEntry& node : map->nodes) {
+    if (node.state == NodeState::kLeft) continue;
+    nodes.insert(nodes.end(), node.addresses.begin(), node.addresses.end());
+  }
+  return {.body = Json::Object({{"cluster", map->cluster.ToString()}, {"nodes", nodes}}).text()};
+}
+
+std::optional<HttpReply> HttpGateway::WhyNotThisCluster(const HttpRequest& request) {
+  if (request.cluster.empty()) return std::nullopt;
+  const SharedMap map = calls_.map();
+  if (map != nullptr && map->cluster.ToString() == request.cluster) return std::nullopt;
+  auto reply =
+      map == nullptr
+          ? Problem(503, "this node has no cluster map yet", "disconnected")
+          : Problem(421,
+                    absl::StrCat("the request is for cluster ", request.cluster,
+                                 ", but this node is in cluster ", map->cluster.ToString()),
+                    "disconnected");
+  reply.closes = true;  // The body has not been read.
+  return reply;
 }
 
 HttpReply HttpGateway::ListTypes() {

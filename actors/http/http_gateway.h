@@ -46,6 +46,8 @@ class HttpGateway final : private kj::HttpServerErrorHandler, private kj::HttpSe
                               const Identify& identify);
   kj::Promise<HttpReply> ShowSchema(const std::string& type);
   HttpReply ListTypes();
+  HttpReply ShowIdentity();
+  std::optional<HttpReply> WhyNotThisCluster(const HttpRequest& request);
   kj::Promise<HttpReply> ShowOpenApi();
   kj::Promise<HttpReply> ShowMetrics();
   kj::Promise<HttpReply> TellIfReady();

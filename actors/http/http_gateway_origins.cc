@@ -64,7 +64,7 @@ void HttpGateway::SetHeadersForScripts(const HttpRequest& request, kj::HttpHeade
       headers.set(names_.allow_methods, "GET, HEAD, POST");
       headers.set(names_.allow_headers,
                   "Authorization, Content-Type, Idempotency-Key, Last-Event-ID, Request-Timeout, "
-                  "Traceparent");
+                  "Traceparent, Troupe-Cluster");
       headers.set(names_.max_age, "600");
     }
   }

@@ -77,6 +77,7 @@ HttpNames::HttpNames()
       max_age(builder_.add("Access-Control-Max-Age")),
       policy(builder_.add("Content-Security-Policy")),
       content_type_options(builder_.add("X-Content-Type-Options")),
+      cluster(builder_.add("Troupe-Cluster")),
       table_(builder_.build()) {}
 
 std::optional<HttpReply> HttpRequest::WhyNotSafe(const kj::HttpHeaders& headers) {
@@ -165,6 +166,7 @@ HttpRequest HttpRequest::Read(kj::HttpMethod method, kj::StringPtr url,
   out.traceparent = HeaderText(headers.get(names.traceparent));
   out.origin = HeaderText(headers.get(names.origin));
   out.last_event_id = HeaderText(headers.get(names.last_event_id));
+  out.cluster = HeaderText(headers.get(names.cluster));
   out.timeout = TimeoutIn(HeaderText(headers.get(names.request_timeout)));
   return out;
 }
@@ -193,6 +195,8 @@ kj::StringPtr StatusText(unsigned status) {
       return "Content Too Large";
     case 415:
       return "Unsupported Media Type";
+    case 421:
+      return "Misdirected Request";
     case 422:
       return "Unprocessable Content";
     case 431:

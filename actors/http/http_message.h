@@ -30,7 +30,7 @@ class HttpNames {
   const kj::HttpHeaderId authorization, idempotency_key, webhook_id, traceparent, request_timeout,
       origin, last_event_id, request_method, fetch_site, allow, retry_after, authenticate,
       cache_control, vary, allow_origin, allow_methods, allow_headers, allow_credentials,
-      expose_headers, max_age, policy, content_type_options;
+      expose_headers, max_age, policy, content_type_options, cluster;
 
  private:
   const kj::Own<kj::HttpHeaderTable> table_;
@@ -55,7 +55,8 @@ struct HttpRequest {
   std::string traceparent;
   std::string origin;  // The web site whose script sends the request. Empty if none does.
   std::string last_event_id;
-  uint64_t length = 0;                    // Bytes of the body.
+  std::string cluster;  // From "Troupe-Cluster: ID": the cluster for which the request is meant.
+  uint64_t length = 0;  // Bytes of the body.
   std::optional<absl::Duration> timeout;  // From "Request-Timeout: SECONDS".
 
   // Only for webhooks (webhook.h): the query as it was sent, and all headers, with names in lower

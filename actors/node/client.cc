@@ -162,7 +162,8 @@ Client::Impl::Impl(Host& host, ClientOptions options)
       caller_(router_),
       questions_(host, links_, troubles_),
       observers_(host, links_, worker_),
-      finder_(host, options_.nodes, links_, router_, troubles_),
+      finder_(host, options_.nodes, links_, router_, troubles_,
+              [this](SharedMap map) { OnChoice(std::move(map)); }),
       after_early_(host.log()) {
   KJ_REQUIRE(!options_.nodes.empty(),
              "ClientOptions::nodes is empty: a client needs the host:port of at least one node");
@@ -193,6 +194,7 @@ kj::Own<CallOrigin> Client::Impl::Origin() { return kj::refcounted<ClientOrigin>
 
 kj::Promise<void> Client::Impl::Connected(absl::Duration limit) {
   if (map()) return kj::READY_NOW;
+  if (!router_.refusal().empty()) return Failed(router_.refusal());
   auto paf = kj::newPromiseAndFulfiller<void>();
   waiting_.push_back(kj::mv(paf.fulfiller));
   auto late = host_.timer().afterDelay(ToKj(limit)).then([this, limit]() -> kj::Promise<void> {
@@ -204,7 +206,6 @@ kj::Promise<void> Client::Impl::Connected(absl::Duration limit) {
 
 void Client::Impl::OnLinkUp(const std::string& node, Link& link) {
   troubles_.erase(node);
-  finder_.OnLinkUp(node);
   capnp::MallocMessageBuilder message;
   message.initRoot<wire::MapPull>().setHave(map() ? map()->version : 0);
   link.stream().Send(wire::KIND_MAP_PULL, message);
@@ -212,6 +213,7 @@ void Client::Impl::OnLinkUp(const std::string& node, Link& link) {
   SendSchemas(link, schemas_);
   observers_.OnLinkUp(node, link, map());
   router_.OnLinkUp(node);
+  finder_.OnLinkUp(node, link);
 }
 
 void Client::Impl::Know(capnp::InterfaceSchema schema) {
@@ -249,9 +251,19 @@ void Client::Impl::TakeMap(const std::string& node, Frame& frame) {
     return;
   }
   Spend(host_.clock(), Work::kShard, state->shards.size());
-  if (map() && state->cluster != map()->cluster) return finder_.OnForeignMap(node, *state);
-  if (map() && state->version <= map()->version) return;
   auto fresh = std::make_shared<const ClusterState>(std::move(*state));
+  if (!map()) return finder_.OnOffer(node, std::move(fresh));
+  // The link was opened before the client or the node knew its cluster.
+  if (fresh->cluster != map()->cluster) return links_.Forget(node);
+  if (fresh->version > map()->version) UseMap(fresh);
+}
+
+void Client::Impl::OnChoice(SharedMap map) {
+  if (map) return UseMap(map);
+  for (auto& waiting : std::exchange(waiting_, {})) waiting->reject(Failed(router_.refusal()));
+}
+
+void Client::Impl::UseMap(const SharedMap& fresh) {
   // Keep a link to every node: if one dies, another one sends the next map.
   for (const auto& node : fresh->nodes) {
     if (node.state == NodeState::kLeft || node.addresses.empty()) {
@@ -267,7 +279,7 @@ void Client::Impl::TakeMap(const std::string& node, Frame& frame) {
 
 void Client::Impl::OnLinkDown(const std::string& node, const LinkLoss& loss) {
   troubles_[node] = loss.detail;
-  finder_.OnLinkDown();
+  finder_.OnLinkDown(node);
   if (loss.was_up && loss.end == LinkEnd::kSilent) {
     host_.log().Warning("link replaced", {{"node", node}, {"detail", loss.detail}});
   }

@@ -64,6 +64,8 @@ class Client::Impl final : private LinkPool::Watcher, private Router::Surroundin
   std::string Troubles() const override;
   std::string TroubleWith(const std::string& node) const override;
   void TakeMap(const std::string& node, Frame& frame);
+  void OnChoice(SharedMap map);
+  void UseMap(const SharedMap& fresh);
   Introduction Introduce() const;
 
   Host& host_;

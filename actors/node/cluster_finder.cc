@@ -15,6 +15,14 @@ constexpr absl::Duration kSeekAgain = absl::Seconds(1);
 // After this time without a link to its cluster, the client changes to another cluster as soon as a
 // single node of the other cluster answers.
 constexpr absl::Duration kGivesUpCluster = absl::Seconds(10);
+// How long after the first map the client waits for seeds that this map does not list.
+constexpr absl::Duration kWaitsForSeeds = absl::Seconds(1);
+
+bool ListsAddress(const ClusterState& map, const std::string& address) {
+  return std::ranges::any_of(map.nodes, [&](const NodeEntry& node) {
+    return node.state != NodeState::kLeft && std::ranges::count(node.addresses, address) > 0;
+  });
+}
 
 }  // namespace
 
@@ -22,25 +30,86 @@ void ClusterFinder::Start() {
   WantSeeds();
   for (const auto& node : seeds_) {
     if (SocketAddress::Parse(node).ok()) continue;
+    awaited_.insert(node);
     seeking_.push_back(Seek(node).AsPromise().eagerlyEvaluate(nullptr));
   }
 }
 
 void ClusterFinder::WantSeeds() {
   for (const auto& node : seeds_) {
-    if (SocketAddress::Parse(node).ok()) links_.Want(node, node, 0);
+    if (SocketAddress::Parse(node).ok()) Ask(node);
   }
 }
 
-// Looks up the host name `node` again and again, as long as the client has no link. The cluster map
-// has the addresses of all nodes, but all nodes may have moved to new addresses.
+void ClusterFinder::Ask(const std::string& address) {
+  if (foreign_.contains(address)) return;
+  if (!map() && !offers_.contains(address)) awaited_.insert(address);
+  links_.Want(address, address, 0);
+}
+
+void ClusterFinder::OnOffer(const std::string& node, SharedMap map) {
+  offers_[node] = std::move(map);
+  awaited_.erase(node);
+  Choose();
+}
+
+void ClusterFinder::Choose() {
+  if (map() || offers_.empty()) return;
+  const auto all_offers = [this](auto holds) { return std::ranges::all_of(offers_, holds); };
+  const bool only_ended = all_offers([&](auto& offer) { return offer.second->cluster == ended_; });
+  // A cluster can be chosen if all other offers come from its own nodes. Such a node was restarted
+  // without the addresses of the others, and is alone.
+  SharedMap chosen;
+  bool two = false;
+  for (const auto& entry : offers_) {
+    const ClusterState& candidate = *entry.second;
+    if (candidate.cluster == ended_ && !only_ended) continue;
+    if (!all_offers([&](auto& other) {
+          return other.second->cluster == candidate.cluster || other.second->cluster == ended_ ||
+                 ListsAddress(candidate, other.first);
+        })) {
+      continue;
+    }
+    two |= chosen && chosen->cluster != candidate.cluster;
+    if (!chosen || chosen->version < candidate.version) chosen = entry.second;
+  }
+  if (two) chosen = nullptr;
+  const auto may_differ = [&](const auto& seed) { return !chosen || !ListsAddress(*chosen, seed); };
+  if (patient_ && std::ranges::any_of(awaited_, may_differ)) {
+    if (patience_) return;
+    const auto give_up = [this] {
+      patient_ = false;
+      Choose();
+    };
+    patience_ =
+        host_.timer().afterDelay(ToKj(kWaitsForSeeds)).then(give_up).eagerlyEvaluate(nullptr);
+    return;
+  }
+  if (chosen) {
+    offers_.clear();
+    awaited_.clear();
+  } else {
+    std::string why = "this client was given nodes of two clusters:";
+    for (const auto& [node, offer] : offers_) {
+      absl::StrAppend(&why, " ", node, " is in cluster ", offer->cluster.ToString(), ",");
+    }
+    why.back() = '.';
+    router_.RefuseCalls(absl::StrCat(why, " Give it nodes of only one"));
+  }
+  on_choice_(std::move(chosen));
+}
+
+// Looks up the host name `node` again and again, as long as the client has no link or no cluster.
+// The map has the addresses of all nodes, but all nodes may have moved to new addresses.
 Task<void> ClusterFinder::Seek(std::string node) {
   std::vector<std::string> addresses;  // The result of the last look-up.
   for (;;) {
-    if (!links_.HasLink()) {
+    if (!map() || !links_.HasLink()) {
       auto looked_up = host_.network().Resolve(node);
       auto found = co_await looked_up;
-      if (!links_.HasLink()) TakeAddresses(node, kj::mv(found), addresses);
+      if (!map() || !links_.HasLink()) TakeAddresses(node, kj::mv(found), addresses);
+      awaited_.erase(node);
+      Choose();
     }
     auto pause = host_.timer().afterDelay(ToKj(kSeekAgain));
     co_await pause;
@@ -54,20 +123,26 @@ void ClusterFinder::TakeAddresses(const std::string& node, std::vector<std::stri
     return;
   }
   troubles_.erase(node);
-  for (const auto& address : found) links_.Want(address, address, 0);
+  for (const auto& address : found) Ask(address);
   for (const auto& address : before) {
-    if (std::ranges::find(found, address) == found.end()) links_.Forget(address);
+    if (std::ranges::find(found, address) != found.end()) continue;
+    links_.Forget(address);
+    offers_.erase(address);
+    awaited_.erase(address);
+    foreign_.erase(address);
   }
   before = std::move(found);
 }
 
-void ClusterFinder::OnLinkUp(const std::string& node) {
+void ClusterFinder::OnLinkUp(const std::string& node, const Link& link) {
   estranged_.erase(node);
   unlinked_since_ = absl::InfiniteFuture();
+  if (link.peer().cluster.IsZero() && awaited_.erase(node) > 0) Choose();
 }
 
-void ClusterFinder::OnLinkDown() {
+void ClusterFinder::OnLinkDown(const std::string& node) {
   if (!links_.HasLink()) unlinked_since_ = std::min(unlinked_since_, host_.clock().Now());
+  if (awaited_.erase(node) > 0) Choose();
 }
 
 // If only a few nodes of the client's map are in another cluster, they may have been restarted
@@ -80,6 +155,11 @@ void ClusterFinder::OnOtherCluster(const std::string& node) {
   const bool gone = host_.clock().Now() - unlinked_since_ >= kGivesUpCluster;
   if (map()->FindNode(node) != nullptr) {
     estranged_.insert(node);
+  } else if (links_.HasLink() && !ListsAddress(*map(), node)) {
+    host_.log().Warning("a node of another cluster is ignored",
+                        {{"node", node}, {"cluster", map()->cluster.ToString()}});
+    foreign_.insert(node);
+    return links_.Forget(node);
   } else if (!gone) {
     return;
   }
@@ -92,14 +172,6 @@ void ClusterFinder::OnOtherCluster(const std::string& node) {
                      }).eagerlyEvaluate(nullptr));
 }
 
-void ClusterFinder::OnForeignMap(const std::string& node, const ClusterState& foreign) {
-  host_.log().Warning("a node of another cluster is ignored",
-                      {{"node", node},
-                       {"its_cluster", foreign.cluster.ToString()},
-                       {"cluster", map()->cluster.ToString()}});
-  links_.Forget(node);
-}
-
 void ClusterFinder::BeginAnew() {
   const std::string why =
       absl::StrCat("the nodes have lost cluster ", map()->cluster.ToString(),
@@ -110,6 +182,9 @@ void ClusterFinder::BeginAnew() {
   for (const auto& node : links_.wanted()) links_.Forget(node);
   estranged_.clear();
   troubles_.clear();
+  ended_ = map()->cluster;
+  patience_.reset();
+  patient_ = true;
   router_.ForgetMap(why);
   for (const auto& address : addresses) links_.Want(address, address, 0);
   WantSeeds();

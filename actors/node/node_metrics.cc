@@ -119,6 +119,9 @@ kj::Promise<std::string> Node::Impl::CollectMetrics() {
     out.Add("troupe_actors_suspended", "gauge",
             "Actors on this node that are suspended because they failed too often.",
             static_cast<double>(sum.suspended));
+    out.Add("troupe_told_calls_failed_total", "counter",
+            "Told calls and messages of topics that have failed for good.",
+            static_cast<double>(sum.told_failures));
     out.Add("troupe_shards_stalled", "gauge",
             "Shards of this node that answer no calls, although calls wait.",
             static_cast<double>(sum.stalled.size()));

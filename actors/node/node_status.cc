@@ -87,6 +87,7 @@ kj::Promise<Payload> Node::Impl::CollectStatus(uint64_t number) {
       turns[i].setMilliseconds(
           static_cast<uint64_t>(absl::ToInt64Milliseconds(sum.long_turns[i].since)));
     }
+    sum.failed_calls.Write(out.initFailedCalls(sum.failed_calls.size()));
     auto types = out.initTypes(static_cast<unsigned>(registry_.types().size()));
     unsigned next_type = 0;
     for (const auto& [id, type] : registry_.types()) {

@@ -125,8 +125,36 @@ size_t Worker::SecureCheckpoints() {
 
 // ---- Links that this node has opened
 
+static void SendFailedCalls(Link& link, const FailedCalls& calls) {
+  if (calls.size() == 0) return;
+  capnp::MallocMessageBuilder message;
+  calls.Write(message.initRoot<wire::FailedCallsFrame>().initCalls(calls.size()));
+  link.stream().Send(wire::KIND_FAILED_CALLS, message);
+}
+
+// The other nodes get the call before the batch that removes it from the caller's outbox.
+void Worker::OnToldCallFailed(const CallHeader& header, const kj::Exception& error) {
+  std::string method = header.interface_id == kActivationInterface
+                           ? "the commit of a transaction"
+                           : absl::StrCat("method ", header.method_id);
+  if (const ActorType* type = self_.registry.Find(header.actor.type)) {
+    const auto known = type->methods.find({header.interface_id, header.method_id});
+    if (known != type->methods.end()) method = known->second.name;
+  }
+  FailedCalls one;
+  one.Add({InboundId(header.id), WallNow(),
+           absl::StrCat(method, " from ", NameOf(ToldCall(header.id)->caller), " to ",
+                        NameOf(header.actor), ": ", Words(error))});
+  ++told_failures_;
+  self_.failed_calls.Add(one);
+  for (const std::string& node : links_.wanted()) {
+    if (Link* link = links_.Find(node)) SendFailedCalls(*link, one);
+  }
+}
+
 void Worker::OnLinkUp(const std::string& node, Link& link) {
   Wake();
+  SendFailedCalls(link, self_.failed_calls);
   traffic_.OnLinkUp(node);
   self_.control.OnTraffic(node, link.peer().boot);
   SendSchemas(link, inbound_.schemas());  // The node needs the schemas before any call.
@@ -330,6 +358,8 @@ void WorkerStatus::Add(const WorkerStatus& more) {
   stalled.insert(stalled.end(), more.stalled.begin(), more.stalled.end());
   blocked += more.blocked;
   slow.insert(more.slow.begin(), more.slow.end());
+  failed_calls.Add(more.failed_calls);
+  told_failures += more.told_failures;
   for (const LongTurn& turn : more.long_turns) {
     if (long_turns.size() < kLongTurnsShown) long_turns.push_back(turn);
   }
@@ -343,6 +373,8 @@ WorkerStatus Worker::status() const {
   out.blocked = self_.stalled;
   out.refused_lately = CountRefused() - refused_.older;
   out.slow = traffic_.SlowNodes();
+  out.failed_calls = self_.failed_calls;
+  out.told_failures = told_failures_;
   for (const auto& [type, times] : times_) out.calls.emplace(type, times.totals());
   for (const auto& [actor, why] : self_.quarantine.Suspended()) {
     if (ServingCopyOf(actor) == nullptr || out.suspended++ >= kSuspendedShown) continue;

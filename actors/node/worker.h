@@ -54,6 +54,8 @@ struct WorkerStatus {
   LongestWait longest_wait = {};
   uint64_t refused_lately = 0;  // Calls that got an error which is not the actor's answer.
   std::map<std::string, std::string> slow = {};  // Why other nodes are slow, by their names.
+  FailedCalls failed_calls = {};
+  uint64_t told_failures = 0;  // How many told calls of this worker have failed for good.
 
   void Add(const WorkerStatus& more);
   // Returns what is wrong for callers, each as a sentence without a full stop.
@@ -161,6 +163,7 @@ class Worker final : public WorkerBody,
   const std::string& node() const override { return self_.introduction.node; }
   // Implements Router::Surroundings.
   void DispatchHere(kj::Own<InboundCall> call) override;
+  void OnToldCallFailed(const CallHeader& header, const kj::Exception& error) override;
   void NeedNewerMap(uint64_t) override {}  // Nothing to do: a worker gets every new map at once.
 
   std::optional<ShardId> ShardFor(const CallHeader& header) const;
@@ -201,6 +204,7 @@ class Worker final : public WorkerBody,
   } refused_;
   Ticker ticker_;
   uint64_t ticks_ = 0;
+  uint64_t told_failures_ = 0;
   kj::TaskSet tasks_;
 };
 

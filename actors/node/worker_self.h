@@ -17,6 +17,7 @@
 #include "troupe/actors/node/worker_control.h"
 #include "troupe/actors/node/worker_options.h"
 #include "troupe/actors/registry.h"
+#include "troupe/actors/status/failed_calls.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/rpc/link.h"
 #include "troupe/runtime/host.h"
@@ -39,6 +40,7 @@ struct WorkerSelf {
   LogThrottle retry_warnings{10, absl::Seconds(10)};
   WorkerMemory memory{*options.memory};
   PeerBuffers buffers{host.timer(), options.memory->buffers()};  // Of the worker's clients.
+  FailedCalls failed_calls = {};  // Of all nodes.
 
   absl::Time Now() const { return host.clock().Now(); }
   uint64_t map_version() const { return map ? map->version : 0; }

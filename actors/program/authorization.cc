@@ -14,6 +14,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "troupe/actors/topic.capnp.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -77,7 +78,7 @@ absl::Status Read(const toml::table& table, const std::string& path, const char*
 
 CallMetadata Credentials(const CallMetadata& metadata) {
   CallMetadata out;
-  for (const char* key : {kCertificate, kAnonymous, kTokenHash}) {
+  for (const char* key : {kCertificate, kAnonymous, kTokenHash, kPublishedByClient}) {
     if (auto value = metadata.Find(key); !value.empty()) out = out.With(key, value);
   }
   const auto token = metadata.Find(kAuthorization);
@@ -250,11 +251,15 @@ std::string Permissions::WhyNoOperator(const std::string& certificate) const {
 }
 
 void Authorization::Before(CallInfo& call) {
+  // The mark goes from the client's call through the topic to the subscribers, and no further.
+  const bool published = !call.received.Find(kPublishedByClient).empty();
+  const bool publishes = !call.by_actor && call.actor.type == capnp::typeId<schema::Topic>();
+  if (published || publishes) {
+    call.metadata = call.metadata.With(kPublishedByClient, publishes ? "true" : "");
+  }
+  if ((call.by_actor && !published) || call.by_narrow_ref) return;
   const Permissions::Proof proof{call.received.Find(kAuthorization), call.received.Find(kTokenHash),
                                  call.received.Find(kCertificate)};
-  const bool by_itself = call.by_actor && proof.token.empty() && proof.token_hash.empty() &&
-                         proof.certificate.empty() && call.received.Find(kAnonymous).empty();
-  if (by_itself || call.by_narrow_ref) return;
   auto why = permissions_.WhyNot(proof, call.type, call.method, call.actor.type);
   if (!why.empty()) kj::throwFatalException(Failed(why));
 }

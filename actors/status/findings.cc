@@ -224,6 +224,20 @@ void FindActors(const StatusReport& report, std::vector<Finding>& out) {
   }
 }
 
+// The list keeps older calls, too, but they no longer say how the cluster is.
+void FindFailedCalls(const StatusReport& report, std::vector<Finding>& out) {
+  absl::Time now = absl::InfinitePast();
+  for (const NodeRow& node : report.nodes) now = std::max(now, node.answer.clock);
+  const auto& calls = report.failed_calls.list();
+  const size_t recent = std::ranges::count_if(
+      calls, [now](const FailedCall& call) { return now - call.at < absl::Hours(1); });
+  if (recent == 0) return;
+  out.push_back({Grade::kWarning,
+                 absl::StrCat(recent == FailedCalls::kMax ? "At least " : "",
+                              Count(recent, "told call"), recent == 1 ? " has" : " have",
+                              " failed for good in the last hour. The last: ", calls.back().text)});
+}
+
 }  // namespace
 
 std::vector<Finding> FindingsOf(const StatusReport& report) {
@@ -232,6 +246,7 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
   FindNodes(report, out);
   FindShards(report, out);
   FindActors(report, out);
+  FindFailedCalls(report, out);
   std::ranges::stable_sort(out, std::ranges::greater(), &Finding::grade);
   if (out.empty()) {
     out.push_back({Grade::kGood,

@@ -178,6 +178,7 @@ NodeAnswer ReadAnswer(const Payload& payload) {
                              event.getText().cStr(), event.getIsTrouble()});
   }
   answer.blocked = absl::Milliseconds(frame.getBlockedMs());
+  answer.failed_calls.Read(frame.getFailedCalls());
   for (auto turn : frame.getLongTurns()) {
     answer.long_turns.push_back(
         {turn.getText().cStr(), absl::Milliseconds(turn.getMilliseconds())});
@@ -248,6 +249,7 @@ StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAns
   FindGone(map, report);
   for (const auto& node : report.nodes) {
     report.suspended += node.answer.suspended;
+    report.failed_calls.Add(node.answer.failed_calls);
     const auto& events = node.answer.events;
     if (!events.empty() &&
         (report.events.empty() || events.front().ago > report.events.front().ago)) {

@@ -16,6 +16,7 @@
 #include "troupe/actors/calls/call_times.h"
 #include "troupe/actors/client.h"
 #include "troupe/actors/replication/stalled_shard.h"
+#include "troupe/actors/status/failed_calls.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/runtime/json_text.h"
 #include "troupe/runtime/machine_figures.h"
@@ -57,6 +58,7 @@ struct NodeAnswer {
   std::map<uint64_t, CallTotals> call_figures = {};  // The calls to actors, by type.
   absl::Duration blocked = {};  // How long event loops have been blocked since the node started.
   std::vector<LongTurn> long_turns = {};  // Some methods that have been running for long.
+  FailedCalls failed_calls = {};
 };
 
 struct NodeRow {
@@ -131,6 +133,7 @@ struct StatusReport {
   uint64_t suspended = 0;         // Suspended actors on all nodes that answered.
   std::vector<std::string> bugs;  // The last crashes and endless loops of actors, the oldest first.
   std::vector<PastEvent> events;  // From the node that remembers the oldest event.
+  FailedCalls failed_calls;       // From all nodes.
 
   // Returns true if each shard has a primary that answers, each shard has as many copies as are
   // possible, and no node is in `gone`.

@@ -252,6 +252,11 @@ std::string ToTable(const StatusReport& report, Paint paint) {
   for (const auto& bug : report.bugs)
     absl::StrAppend(&out, Painted("bug", kRed, paint), ": ", bug, "\n");
   if (report.suspended > 0) absl::StrAppend(&out, SuspendedLines(report, paint));
+  for (const FailedCall& call : report.failed_calls.list()) {
+    absl::StrAppend(&out, Painted("failed", kRed, paint), " at ",
+                    absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", call.at, absl::UTCTimeZone()), ": ",
+                    call.text, "\n");
+  }
   for (const auto& node : report.nodes) {
     if (node.answer.trouble.empty()) continue;
     absl::StrAppend(&out, "no answer from ", node.name, ": ", node.answer.trouble, "\n");

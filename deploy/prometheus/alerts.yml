@@ -46,6 +46,12 @@ groups:
         annotations:
           summary: "{{ $value }} actors of {{ $labels.instance }} are suspended, because they failed too often"
 
+      - alert: TroupeToldCallsFailed
+        expr: increase(troupe_told_calls_failed_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Told calls of {{ $labels.instance }} have failed for good: `troupe status` lists them"
+
       - alert: TroupeLoopBlocked
         expr: rate(troupe_blocked_seconds_total[5m]) > 0.05
         for: 5m

@@ -1,5 +1,5 @@
-// Tests that a client finds its cluster again at new addresses, and never changes to another
-// cluster.
+// Tests that a client finds its cluster again at new addresses, and never splits its calls
+// between two clusters.
 #include "cluster_fixture.h"
 
 namespace troupe {
@@ -22,6 +22,21 @@ class ClientClusterTest : public ClusterFixture {
   void Name(std::vector<std::string> machines) {
     cluster_->world().AddName("cluster.test", std::move(machines));
   }
+  // Starts another cluster, of the nodes p and q.
+  std::vector<std::unique_ptr<Node>> StartOthers() {
+    std::vector<std::unique_ptr<Node>> others;
+    for (const std::string name : {"p", "q"}) {
+      auto& machine = cluster_->world().AddMachine(name);
+      NodeOptions options = Options().node;
+      options.membership.node = name;
+      options.membership.listen = cluster_->AddressOf(name);
+      if (name == "q") options.membership.seeds = {cluster_->AddressOf("p")};
+      others.push_back(std::make_unique<Node>(machine, registry_, options));
+      EXPECT_TRUE(others.back()->Start().ok());
+      cluster_->Await(others.back()->Ready());
+    }
+    return others;
+  }
 };
 
 TEST_P(ClientClusterTest, FollowsANameWhoseNodesAllHaveOtherAddresses) {
@@ -41,24 +56,39 @@ TEST_P(ClientClusterTest, FollowsANameWhoseNodesAllHaveOtherAddresses) {
   EXPECT_EQ(cluster_->Await(AddBy(*app, "x"), absl::Seconds(20)), 2u);
 }
 
-TEST_P(ClientClusterTest, StaysInItsClusterThoughItWasGivenNodesOfAnother) {
+TEST_P(ClientClusterTest, MakesNoCallIfItWasGivenNodesOfTwoClusters) {
+  Start({"a", "b", "c"});
+  const auto others = StartOthers();
+  Name({"b", "q"});
+  cluster_->world().AddName("other.test", {"p"});
+  const std::string a = cluster_->AddressOf("a"), p = cluster_->AddressOf("p");
+  const std::vector<std::vector<std::string>> lists = {
+      {a, p}, {p, a}, {"cluster.test:7100"}, {a, "other.test:7100"}};
+  for (int i = 0; const auto& nodes : lists) {
+    auto app = ClientOf(absl::StrCat("app", i++), nodes);
+    const auto named = ::testing::HasSubstr("was given nodes of two clusters");
+    EXPECT_THAT(ErrorOf(AddBy(*app, "x").ignoreResult(), absl::Seconds(2)), named) << i;
+    EXPECT_THAT(ErrorOf(AddBy(*app, "x").ignoreResult(), absl::Seconds(2)), named) << i;
+    EXPECT_THAT(ErrorOf(app->Connected(absl::Seconds(5)), absl::Seconds(2)), named) << i;
+  }
+  EXPECT_EQ(Get("x"), 0u);
+}
+
+TEST_P(ClientClusterTest, DoesNotWaitForASilentNodeOfItsCluster) {
+  Start({"a", "b", "c"});
+  auto app = ClientOf("app", {cluster_->AddressOf("a"), cluster_->AddressOf("b")});
+  cluster_->world().Cut("app", "b");
+  cluster_->Await(app->Connected(absl::Milliseconds(200)));
+}
+
+TEST_P(ClientClusterTest, StaysInItsClusterThoughANodeOfAnotherAnswersLater) {
   Start({"a", "b", "c"});
   EXPECT_EQ(Add("x"), 1u);
-  // Starts another cluster, whose cluster map soon has a higher version than the map of the first
-  // cluster.
-  std::vector<std::unique_ptr<Node>> others;
-  for (const std::string name : {"p", "q"}) {
-    auto& machine = cluster_->world().AddMachine(name);
-    NodeOptions options = Options().node;
-    options.membership.node = name;
-    options.membership.listen = cluster_->AddressOf(name);
-    if (name == "q") options.membership.seeds = {cluster_->AddressOf("p")};
-    others.push_back(std::make_unique<Node>(machine, registry_, options));
-    ASSERT_TRUE(others.back()->Start().ok());
-    cluster_->Await(others.back()->Ready());
-  }
+  auto others = StartOthers();
   auto app = ClientOf("app", {cluster_->AddressOf("a"), cluster_->AddressOf("p")});
-  cluster_->Await(app->Connected(absl::Seconds(5)));
+  cluster_->world().Cut("app", "p");
+  cluster_->Await(app->Connected(absl::Seconds(2)));
+  cluster_->world().HealAll();
   const Id128 first = app->map()->cluster;
   for (int i = 0; i < 20; ++i) {
     EXPECT_EQ(cluster_->Await(AddBy(*app, "own")), static_cast<uint64_t>(i + 1));
@@ -68,6 +98,10 @@ TEST_P(ClientClusterTest, StaysInItsClusterThoughItWasGivenNodesOfAnother) {
     if (i == 15) others.pop_back();
     cluster_->Run(absl::Seconds(1));
   }
+  // Not even a long outage of its own cluster drives the client to the other one.
+  for (const char* node : {"a", "b", "c"}) cluster_->world().Cut("app", node);
+  cluster_->Run(absl::Seconds(40));
+  ASSERT_NE(app->map(), nullptr);
   EXPECT_EQ(app->map()->cluster, first);
 }
 

@@ -9,6 +9,7 @@
 #include "relay.h"
 #include "troupe/actors/authorization.h"
 #include "troupe/actors/interceptor.h"
+#include "troupe/actors/status/status_report.h"
 #include "troupe/actors/tracing.h"
 
 namespace troupe {
@@ -252,6 +253,54 @@ TEST_P(InterceptTest, WhatAnActorCallsByItselfNeedsNoToken) {
   cluster_->Await(by_token.PassInRead("z"));
   EXPECT_TRUE(Sees("after Relay.add of y"));
   EXPECT_TRUE(Sees("after Relay.add of z"));
+}
+
+TEST_P(InterceptTest, AnActorsCallsNeedNoPermissionOfItsCaller) {
+  Permit("anonymous = ['Relay.pass', 'Relay.inform', 'Relay.byPool', 'Relay.byChild']");
+  Begin();
+  cluster_->Await(At("x").Pass("passed"));
+  cluster_->Await(At("x").Inform("told"));
+  cluster_->Await(At("x").ByPool("pooled"));
+  cluster_->Await(At("x").ByChild("by-child"));
+  for (const char* key : {"passed", "told", "pooled", "by-child"}) {
+    EXPECT_TRUE(Sees(absl::StrCat("before Relay.add of ", key, " for ann by an actor")));
+    EXPECT_TRUE(Sees(absl::StrCat("after Relay.add of ", key)));
+  }
+  EXPECT_THAT(Error(At("x").Add(1)), HasSubstr("not allowed"));
+}
+
+// ---- Told calls that fail for good
+
+class RefusesAdd final : public Interceptor {
+  void Before(CallInfo& call) override {
+    if (call.method == "Relay.add") kj::throwFatalException(Failed("this relay is closed"));
+  }
+};
+
+TEST_P(InterceptTest, TheStatusShowsAFailedToldCallThoughAllNodesRestartInTurn) {
+  registry_.Intercept(std::make_shared<RefusesAdd>());
+  Begin();
+  const auto status = [&] {
+    return ToTable(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))), Paint::kPlain);
+  };
+  EXPECT_THAT(Error(At("x").Pass("y")), HasSubstr("closed"));  // Its caller has the error.
+  EXPECT_THAT(status(), HasSubstr("All is well"));
+  cluster_->Await(At("x").Inform("y"));
+  cluster_->Run(absl::Microseconds(static_cast<int64_t>(Random(GetParam()).Below(3000))));
+  const std::string first = cluster_->PrimaryOf({capnp::typeId<Relay>(), "x"});
+  for (const std::string& node : std::vector<std::string>{first, "a", "b", "c"}) {
+    cluster_->Kill(node);
+    cluster_->Run(absl::Seconds(2));
+    cluster_->Restart(node);
+    ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+    cluster_->Run(absl::Seconds(2));
+    EXPECT_THAT(status(),
+                AllOf(::testing::StartsWith("1 told call has failed for good"),
+                      HasSubstr("Relay.add from Relay/x to Relay/y: this relay is closed")));
+  }
+  for (int i = 0; i < 100; ++i) cluster_->Await(At("x").Inform("z"));
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_THAT(status(), ::testing::StartsWith("At least 64 told calls have failed for good"));
 }
 
 // ---- The tracing interceptor

@@ -3,6 +3,7 @@
 #include "topic_fixture.h"
 #include "troupe/actors/authorization.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/status/status_report.h"
 #include "troupe/actors/topics/topic_book.h"
 #include "troupe/actors/transaction.h"
 
@@ -45,22 +46,27 @@ TEST_P(TopicTest, TopicsOfOtherNamesAndLanguagesAreOthers) {
 TEST_P(TopicTest, AMessageReachesOnlyActorsThatItsPublisherMayCall) {
   constexpr char kEditor[] = "the-token-of-the-editor";
   auto permissions = Permissions::Parse(
-      absl::StrCat("anonymous = ['Topic', 'Reader.read', 'Reader.follow']\n[[principal]]\n"
-                   "name = 'editor'\ntoken = '",
-                   kEditor, "'\nallow = ['*']\n"),
+      absl::StrCat(
+          "anonymous = ['Topic', 'Reader.read', 'Reader.follow', 'Editor']\n[[principal]]\n"
+          "name = 'editor'\ntoken = '",
+          kEditor, "'\nallow = ['*']\n"),
       "permissions.toml");
   ASSERT_TRUE(permissions.ok()) << permissions.status();
   registry_.Intercept(std::make_shared<Authorization>(*std::move(permissions)));
   Begin();
   Follow("ann");
   Publish(2);
-  // This actor publishes item 1 in the name of its caller.
-  cluster_->Await(
-      client_->Get<Editor>("ed").WithMetadata(kAuthorization, kEditor).Print("daily", 1, false));
+  // An actor publishes item 1 as the program, although its caller may not call Reader.item.
+  cluster_->Await(client_->Get<Editor>("ed").Print("daily", 1, false));
   KillTopic();
   EXPECT_TRUE(Comes("ann", 1));
+  Client editor(cluster_->world().AddMachine("editor").control(),
+                {.nodes = {cluster_->AddressOf("a")}, .metadata = {{kAuthorization, kEditor}}});
+  cluster_->Await(editor.Topic<News>("daily").Publish([](auto& all) { all.Item(7, "news"); }));
   cluster_->Run(absl::Seconds(2));
-  EXPECT_THAT(Seen("ann").numbers, ElementsAre(1));
+  EXPECT_THAT(Seen("ann").numbers, ElementsAre(1, 7));
+  EXPECT_THAT(ToTable(cluster_->Await(AskForStatus(editor, absl::Seconds(1))), Paint::kPlain),
+              ::testing::ContainsRegex("2 told calls have failed.*to Reader/ann: not allowed"));
 }
 
 TEST_P(TopicTest, WhoUnsubscribesGetsNoMore) {
