@@ -11,6 +11,8 @@ const answerDelay = 500; // How long after the time limit a node's answer may ar
 // again, to the next node, after 5 seconds, and then after 10, 20, 40 seconds and so on.
 const shortestWait = 5_000;
 const longestWait = 60_000;
+const identityWait = 1_000; // How long a node may take at first to say in which cluster it is.
+const givesUpCluster = 10_000; // After so long without its cluster, one node can replace it.
 const topicSilence = 30_000; // Nodes send something to readers of a topic every 15 seconds.
 
 export class TroupeError extends Error {
@@ -27,6 +29,10 @@ export class Client {
   #current = 0; // The index of the node that gets the next request.
   #options;
   #schema; // A promise, or undefined before the first call.
+  #cluster; // The id of the cluster. Each request names it, so that no other cluster takes it.
+  #members = new Set(); // The nodes that are known to have been in the cluster.
+  #doubted; // The time at which a node said that it is in another cluster, or undefined.
+  #finding; // The promise of #findCluster(), while it runs.
 
   constructor(nodes, options = {}) {
     this.#nodes = [nodes].flat().map((node) => {
@@ -111,12 +117,26 @@ export class Client {
     const { fetch = globalThis.fetch } = this.#options;
     const headers = { ...request.headers, ...(token && { Authorization: `Bearer ${token}` }) };
     const start = performance.now();
-    for (let delay = 25; ; delay = Math.min(2 * delay, 1_000)) {
+    for (let delay = 25, tries = 1; ; delay = Math.min(2 * delay, 1_000), ++tries) {
+      if (this.#cluster === undefined || this.#doubted !== undefined) {
+        const left = Math.max(end - performance.now(), 1);
+        const wait = Math.min(tries * identityWait, left / 2);
+        this.#finding ??= this.#findCluster(wait, token).finally(() => (this.#finding = undefined));
+        try {
+          await within(Math.min(left, longestWait), signal, "the cluster", this.#finding);
+        } catch (error) {
+          signal?.throwIfAborted();
+          if (error.kind === "refused" || performance.now() + delay > end) throw error;
+          await pause(delay, signal);
+          continue;
+        }
+      }
       const index = this.#current;
       const node = this.#nodes[index];
       const now = performance.now();
       const left = Math.max(end - now, 1);
       const wait = Math.min(Math.max(now - start, shortestWait), longestWait, left + answerDelay);
+      headers["Troupe-Cluster"] = this.#cluster;
       if (timeout !== undefined) {
         headers["Request-Timeout"] = `${Math.min(left, longestNodeTimeout) / 1_000}`;
       }
@@ -125,6 +145,7 @@ export class Client {
         const init = { ...request, headers, signal: connection.signal };
         const answer = await fetch(`${node}/${path}`, init);
         if (!answer.ok) throw await problemOf(answer);
+        this.#members.add(node);
         return read(answer);
       };
       try {
@@ -135,11 +156,72 @@ export class Client {
         const error = cause instanceof TroupeError ? cause : lostConnection(node, cause);
         // Without `timeout`, status 504 means that the deadline in the schema has passed.
         const final = error.status < 502 || (error.status === 504 && timeout === undefined);
-        if (final || performance.now() + delay > end) throw error;
+        if (error.status === 421) this.#doubted ??= performance.now();
+        if ((final && error.status !== 421) || performance.now() + delay > end) throw error;
       }
       if (this.#current === index) this.#current = (index + 1) % this.#nodes.length;
       await pause(delay * (0.5 + Math.random() / 2), signal);
     }
+  }
+
+  // Asks all nodes in which cluster they are (docs/protocol.md P1.11).
+  async #findCluster(wait, token) {
+    const { fetch = globalThis.fetch } = this.#options;
+    const connections = new AbortController();
+    const init = {
+      headers: token ? { Authorization: `Bearer ${token}` } : {},
+      signal: connections.signal,
+    };
+    const answers = [];
+    const errors = [];
+    const lists = (answer, node) => answer.nodes.includes(new URL(node).host);
+    const knows = (answer, node) => answer.node === node || lists(answer, node);
+    const ask = async (node) => {
+      const answer = await fetch(`${node}/identity`, init);
+      if (!answer.ok) throw await problemOf(answer);
+      return { node, ...(await answer.json()) };
+    };
+    await new Promise((enough) => {
+      const asked = this.#nodes.map(async (node) => {
+        try {
+          const answer = await within(wait, connections.signal, node, ask(node));
+          answers.push(answer);
+          const knowsAll = this.#nodes.every((other) => knows(answer, other));
+          if (this.#cluster ? answer.cluster === this.#cluster : knowsAll) enough();
+        } catch (cause) {
+          errors.push(cause instanceof TroupeError ? cause : lostConnection(node, cause));
+        }
+      });
+      Promise.all(asked).then(enough);
+    });
+    connections.abort();
+    if (answers.length === 0) throw errors[0];
+
+    let chosen = answers.filter(({ cluster }) => cluster === this.#cluster);
+    if (chosen.length === 0) {
+      const where = answers.map((a) => `${a.node} is in cluster ${a.cluster}`).join(", ");
+      const changed = answers.filter(({ node }) => this.#members.has(node)).length;
+      const long = performance.now() - this.#doubted > givesUpCluster;
+      if (this.#cluster && 2 * changed <= (long ? 0 : this.#members.size)) {
+        const text = `no node of cluster ${this.#cluster} answers, and ${where}`;
+        throw new TroupeError(text, "disconnected");
+      }
+      // A node that has lost its cluster and is alone does not count.
+      chosen = answers.filter((a) =>
+        answers.every((b) => b.cluster === a.cluster || lists(a, b.node)),
+      );
+      if (new Set(chosen.map(({ cluster }) => cluster)).size !== 1) {
+        const text = `this client was given nodes of two clusters: ${where}`;
+        throw new TroupeError(`${text}. Give it nodes of only one`, "refused");
+      }
+      if (this.#cluster) {
+        console.warn(`troupe: cluster ${this.#cluster} has ended; the client goes on with another`);
+      }
+      this.#cluster = chosen[0].cluster;
+      this.#members = new Set(this.#nodes.filter((node) => chosen.some((a) => knows(a, node))));
+    }
+    if (this.#doubted !== undefined) this.#current = this.#nodes.indexOf(chosen[0].node);
+    this.#doubted = undefined;
   }
 
   #loadSchema() {
@@ -186,8 +268,10 @@ function readable(key) {
   }
 }
 
-// Pages without HTTPS do not have crypto.randomUUID().
+// Pages without HTTPS do not have crypto.randomUUID(), and Node.js 18 has no global `crypto`.
+// Math.random() is the last choice, because processes that start from one snapshot share its state.
 function randomKey() {
+  if (globalThis.crypto) return crypto.getRandomValues(new Uint32Array(4)).join("-");
   return Array.from({ length: 3 }, () => Math.random().toString(36).slice(2)).join("-");
 }
 

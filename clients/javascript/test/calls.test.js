@@ -44,6 +44,29 @@ test("a call is sent to the next node if a node is silent", needsNodes, async (t
   assert.deepEqual(await visits.add(), { value: 3 });
 });
 
+test("a client does not split its calls between two clusters", needsNodes, async (t) => {
+  const one = await Cluster.start(t, "troupe-counter", { nodes: 1 });
+  const other = await Cluster.start(t, "troupe-counter", { nodes: 1 });
+  const visitsAt = (urls) => new Client(urls).actor("Counter", "visits");
+  for (const { urls } of [one, other]) await visitsAt(urls).value();
+  const both = [...one.urls, ...other.urls];
+  await assert.rejects(visitsAt(both).add(), { kind: "refused", message: /nodes of two clusters/ });
+
+  other.kill(0, "SIGSTOP");
+  await setTimeout(200);
+  const visits = visitsAt(both);
+  assert.deepEqual(await visits.add(), { value: 1 });
+  other.kill(0, "SIGCONT");
+  one.kill(0);
+  await assert.rejects(visits.add({}, { timeout: 1_000 }), TroupeError);
+  assert.deepEqual(await visitsAt(other.urls).value(), { value: 0 });
+
+  // A restart without a disk makes a new cluster, which the client follows.
+  other.kill(0);
+  one.startNode(0);
+  assert.deepEqual(await visits.add(), { value: 1 });
+});
+
 test("errors name what exists", needsNodes, async (t) => {
   const cluster = await Cluster.start(t, "troupe-bank", { nodes: 1 });
   const client = new Client(cluster.urls);

@@ -1,6 +1,9 @@
 """Calls: take effect once, also while nodes die, and fail with errors that help."""
 
 import asyncio
+import gc
+import os
+import signal
 import subprocess
 import tempfile
 import threading
@@ -82,6 +85,87 @@ class DeadNodes(unittest.TestCase):
             with self.assertRaisesRegex(NoAnswer, "Connection refused"):
                 visits.add(timeout=0.5)
             self.assertLess(time.monotonic() - started, 1)
+
+
+def in_child(work):
+    """Runs `work` in a forked child. Returns a function that says whether it has succeeded."""
+    pid = os.fork()
+    if pid == 0:
+        signal.alarm(20)
+        try:
+            work()
+            os._exit(0)
+        finally:
+            os._exit(1)
+    return lambda: os.waitpid(pid, 0)[1] == 0
+
+
+class Forks(unittest.TestCase):
+    def test_each_process_gets_its_own_answers(self):
+        with Cluster("troupe-counter") as cluster, Client(*cluster.urls, timeout=5) as client:
+
+            def count(by):
+                for i in range(1, 101):
+                    self.assertEqual(client.actor("Counter", str(by)).add(by=by).value, i * by)
+
+            count(1)
+            with client._nodes._lock:  # As if another thread were in the middle of a call.
+                children = [in_child(lambda by=by: count(by)) for by in (1000, 1001, 1002)]
+            count(2)
+            self.assertEqual([succeeded() for succeeded in children], [True] * 3)
+
+    def test_a_child_leaves_the_connections_of_an_async_parent_alone(self):
+        async def add(client, key):
+            return (await client.actor("Counter", key).add(by=1)).value
+
+        async def child(client):
+            self.assertEqual(await add(client, "child"), 1)
+            await client.close()
+            gc.collect()
+
+        with Cluster("troupe-counter") as cluster:
+            loop = asyncio.new_event_loop()
+            client = AsyncClient(*cluster.urls, timeout=5)
+            self.assertEqual(loop.run_until_complete(add(client, "parent")), 1)
+            self.assertTrue(in_child(lambda: asyncio.run(child(client)))())
+            with mock.patch("asyncio.open_connection", side_effect=AssertionError):
+                self.assertEqual(loop.run_until_complete(add(client, "parent")), 2)
+            loop.run_until_complete(client.close())
+            loop.close()
+
+
+class TwoClusters(unittest.TestCase):
+    def setUp(self):
+        self.one, self.other = Cluster("troupe-counter"), Cluster("troupe-counter")
+        for cluster in (self.one, self.other):
+            self.addCleanup(cluster.stop)
+            self.assertEqual(self.value_in(cluster), 0)
+
+    def value_in(self, cluster):
+        with Client(*cluster.urls) as client:
+            return client.actor("Counter", "visits").value().value
+
+    def test_get_no_calls_from_a_client_that_is_given_both(self):
+        for _ in range(10):
+            with Client(*self.one.urls, *self.other.urls) as client:
+                with self.assertRaisesRegex(TroupeError, "was given nodes of two clusters"):
+                    client.actor("Counter", "visits").add(by=1)
+
+    def test_a_client_does_not_fail_over_to_the_other_but_follows_a_restart(self):
+        self.other.kill(0)
+        with Client(*self.one.urls, *self.other.urls) as client:
+            visits = client.actor("Counter", "visits")
+            visits.add(by=1)
+            self.other.restart(0)
+            self.assertEqual(self.value_in(self.other), 0)
+            self.one.kill(0)
+            with self.assertRaises(NoAnswer):
+                visits.add(by=1, timeout=1)
+            self.assertEqual(self.value_in(self.other), 0)
+            self.other.kill(0)
+            self.one.restart(0)
+            with self.assertLogs("troupe_client", "WARNING"):
+                self.assertEqual(visits.add(by=1).value, 1)
 
 
 class Errors(unittest.TestCase):

@@ -6,8 +6,7 @@ import asyncio
 import json
 import time
 import uuid
-from functools import cached_property
-from typing import Any, AsyncIterator, Dict, Iterator, Optional
+from typing import Any, AsyncIterator, Dict, Iterator, Optional, cast
 from urllib.parse import quote
 
 from ._actor import Actor, Named
@@ -17,7 +16,6 @@ from ._schema import Record, Schema
 from ._topics import Feed, Message
 
 _TIMEOUT_MAX = 300.0  # Nodes allow no more.
-_ASYNC_CALLS_MAX = 100  # Each call that is under way has a connection of its own.
 
 
 class _Client:
@@ -88,7 +86,7 @@ class _Client:
 
 
 class Client(_Client):
-    """Calls the actors of a cluster. Thread-safe.
+    """Calls the actors of a cluster. Thread-safe, and both processes may use it after fork().
 
         with Client("http://node1:7100", "http://node2:7100") as client:
             print(client.actor("Counter", "visits").add(by=5).value)
@@ -104,7 +102,7 @@ class Client(_Client):
         token: Optional[str] = None,
         certs: Optional[str] = None,
     ) -> None:
-        """`nodes` are the URLs of one or more nodes.
+        """`nodes` are the URLs of one or more nodes of one cluster.
 
         `timeout` is the time limit of a call in seconds, at most 300. `token` is for clusters with
         permissions. `certs` is a folder with the files ca.crt, tls.crt and tls.key, for nodes with
@@ -131,7 +129,7 @@ class Client(_Client):
 
 
 class AsyncClient(_Client):
-    """Calls the actors of a cluster from coroutines. For one event loop only.
+    """Calls the actors of a cluster from coroutines. For one event loop in each process.
 
         async with AsyncClient("http://node1:7100", "http://node2:7100") as client:
             print((await client.actor("Counter", "visits").add(by=5)).value)
@@ -165,12 +163,8 @@ class AsyncClient(_Client):
     async def __aexit__(self, *_: object) -> None:
         await self.close()
 
-    @cached_property
-    def _turns(self) -> asyncio.Semaphore:
-        return asyncio.Semaphore(_ASYNC_CALLS_MAX)
-
     async def _start(self, *call: Any) -> Any:
-        async with self._turns:
+        async with cast(AsyncIo, self._nodes.io).turns:
             return await self._call(*call)
 
 

@@ -43,6 +43,7 @@ _CLASSES: Dict[int, Type[TroupeError]] = {
     405: BadRequest,
     413: BadRequest,
     415: BadRequest,
+    421: NoAnswer,  # The node is in another cluster.
     422: CallFailed,
     503: NoAnswer,
     504: NoAnswer,

@@ -7,6 +7,7 @@ runs them at once: they await only the functions of BlockingIo, which block inst
 from __future__ import annotations
 
 import asyncio
+import os
 import socket
 import ssl
 import threading
@@ -16,6 +17,7 @@ from typing import Any, Coroutine, Optional, TypeVar, Union
 
 _PIECE_BYTES = 64 << 10
 _CONNECT_SECONDS = 3.0  # Then another node is tried.
+_ASYNC_CALLS_MAX = 100  # Each call that is under way has a connection of its own.
 
 T = TypeVar("T")
 
@@ -69,6 +71,10 @@ class BlockingStream:
             self._sock.shutdown(socket.SHUT_RDWR)  # Wakes a thread that receives.
         except OSError:
             pass
+        self._sock.close()
+
+    def abandon(self) -> None:
+        """After fork(): gives up the child's part of the connection. The parent notices nothing."""
         self._sock.close()
 
     def _wait_at_most(self) -> None:
@@ -148,6 +154,15 @@ class AsyncStream:
             self._timer.cancel()
         self._writer.close()
 
+    def abandon(self) -> None:
+        """After fork(): gives up the child's part of the connection. The parent notices nothing."""
+        # Closing the writer, as the garbage collector may, would remove the socket from the epoll
+        # object that both processes share. So another file takes the place of the socket.
+        sock = self._writer.get_extra_info("socket")
+        if sock is not None and sock.fileno() >= 0:
+            with open(os.devnull, "rb") as nothing:
+                os.dup2(nothing.fileno(), sock.fileno(), inheritable=False)
+
     def _expire(self) -> None:
         self._expired = True
         self._writer.transport.abort()
@@ -160,6 +175,11 @@ class AsyncIo:
     def lock(self) -> asyncio.Lock:
         """Made when it is first used, because it then belongs to the running event loop."""
         return asyncio.Lock()
+
+    @cached_property
+    def turns(self) -> asyncio.Semaphore:
+        """Limits the calls that are under way."""
+        return asyncio.Semaphore(_ASYNC_CALLS_MAX)
 
     async def connect(
         self, host: str, port: int, tls: Optional[ssl.SSLContext], tls_name: str, deadline: float

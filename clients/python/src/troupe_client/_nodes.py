@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import json
+import logging
+import os
 import random
 import re
 import ssl
 import threading
 import time
+import weakref
 from pathlib import Path
-from typing import Awaitable, Callable, Dict, List, Optional, Sequence, Tuple, TypeVar
+from typing import Any, Awaitable, Callable, Dict, List, Optional, Sequence, Set, Tuple, TypeVar
 from urllib.parse import urlsplit
 
 from ._errors import NoAnswer, TroupeError, error_of
@@ -17,8 +21,12 @@ from ._io import Io
 
 _IDLE_SECONDS = 60.0  # Nodes close connections that are idle for 75 s.
 _PAUSE_SECONDS = (0.02, 1.0)  # The first and the longest pause before a request is repeated.
+_IDENTITY_SECONDS = 1.0  # How long a node may take at first to say in which cluster it is.
+_GIVES_UP_SECONDS = 10.0  # After so long without its cluster, one node is enough to replace it.
 _CERTIFICATE_NAME = "troupe-node"  # The DNS name in the certificates of all nodes.
 _LOST = (ssl.SSLEOFError, ssl.SSLZeroReturnError)  # The connection was closed.
+_IDENTITY = "/identity"
+_LOG = logging.getLogger("troupe_client")
 
 T = TypeVar("T")
 
@@ -43,7 +51,7 @@ class Nodes:
     """The nodes of a cluster. Thread-safe.
 
     Uses one node until it fails, then the next one. Starts with a random node, so that many clients
-    spread over the nodes.
+    spread over the nodes. Each request names the cluster, so that no node of another one takes it.
     """
 
     def __init__(
@@ -53,7 +61,7 @@ class Nodes:
             raise ValueError("expected the URL of at least one node")
         if token is not None and not re.fullmatch("[!-~]+", token):
             raise ValueError("token: expected printable ASCII characters without spaces")
-        self.io = io
+        self._io = io
         self._nodes = [Node(url, certs) for url in urls]
         self._at = random.randrange(len(urls))
         self._headers = {"Authorization": f"Bearer {token}"} if token else {}
@@ -64,6 +72,16 @@ class Nodes:
         self._open: Dict[int, Connection] = {}
         self._closed = False
         self._lock = threading.Lock()  # Never held while waiting.
+        self._cluster = ""  # The id of the cluster, once it is known.
+        self._members: Set[Node] = set()  # The nodes that are known to have been in the cluster.
+        self._doubted: Optional[float] = None  # When a node said that it is in another cluster.
+        self._pid = os.getpid()
+        _ALL.add(self)
+
+    @property
+    def io(self) -> Io:
+        self._notice_fork()
+        return self._io
 
     @property
     def closed(self) -> bool:
@@ -82,14 +100,7 @@ class Nodes:
             left = f"{max(deadline - time.monotonic(), 0.001):.3f}"
             limit = {**headers, "Request-Timeout": left}
             # The node gets a little longer, so that it can say who was slow.
-            connection = await self._send(node, method, path, limit, body, deadline + 0.3)
-            try:
-                answer = await connection.body()
-            except BaseException:
-                self.drop(connection)
-                raise
-            self._put_back(node, connection)
-            return answer
+            return await self._ask(node, method, path, limit, body, deadline + 0.3)
 
         return await self._repeat(attempt, deadline)
 
@@ -106,23 +117,111 @@ class Nodes:
 
         return await self._repeat(attempt, deadline)
 
+    def owns(self, connection: Connection) -> bool:
+        """Returns False if the connection was dropped, or belongs to the parent process."""
+        self._notice_fork()
+        return id(connection) in self._open
+
     def drop(self, connection: Connection) -> None:
         """Closes a connection."""
+        self._notice_fork()
         with self._lock:
-            self._open.pop(id(connection), None)
-        connection.stream.close()
+            owned = self._open.pop(id(connection), None)
+        if owned:
+            connection.stream.close()
 
     def close(self) -> None:
         """Closes all connections. Requests that are under way fail."""
+        self._notice_fork()
         with self._lock:
             self._closed = True
             connections = list(self._open.values())
         for connection in connections:
             self.drop(connection)
 
+    def _notice_fork(self) -> None:
+        """For servers that fork in C, and so do not run the hooks of os.register_at_fork()."""
+        if self._pid != os.getpid():
+            self._leave_parent()
+
+    def _leave_parent(self) -> None:
+        """After fork(): the parent keeps the connections, and its threads may hold the locks."""
+        inherited, self._open = self._open, {}
+        for node in self._nodes:
+            node.idle = []
+        for connection in inherited.values():
+            connection.stream.abandon()
+        self._lock = threading.Lock()
+        self._io = type(self._io)()
+        self._pid = os.getpid()
+
+    async def _find_cluster(self, patience: float, deadline: float) -> None:
+        """Asks the nodes in which cluster they are (docs/protocol.md P1.11)."""
+        answers: Dict[Node, Any] = {}
+        errors = []
+        at = self._at
+        for node in self._nodes[at:] + self._nodes[:at]:
+            if not self._cluster and any(node.authority in a["nodes"] for a in answers.values()):
+                continue
+            now = time.monotonic()
+            limit = now + min(patience, (deadline - now) / 2)  # Leaves time for the call.
+            try:
+                answers[node] = json.loads(await self._ask(node, "GET", _IDENTITY, {}, b"", limit))
+            except (NoAnswer, OSError) as e:
+                errors.append(e)
+                continue
+            if answers[node]["cluster"] == self._cluster:
+                self._at, self._doubted = self._nodes.index(node), None
+                return
+        if not answers:
+            raise errors[0]
+        where = ", ".join(f"{node.url} is in cluster {a['cluster']}" for node, a in answers.items())
+        if self._cluster:
+            changed = len(self._members & answers.keys())
+            long = time.monotonic() - (self._doubted or time.monotonic()) > _GIVES_UP_SECONDS
+            if 2 * changed <= (0 if long else len(self._members)):
+                raise NoAnswer(f"no node of cluster {self._cluster} answers, and {where}")
+        # A node that has lost its cluster and is alone does not count.
+        chosen = {
+            a["cluster"]: (node, a["nodes"])
+            for node, a in answers.items()
+            if all(
+                b["cluster"] == a["cluster"] or other.authority in a["nodes"]
+                for other, b in answers.items()
+            )
+        }
+        if len(chosen) != 1:
+            raise TroupeError(
+                f"this client was given nodes of two clusters: {where}. Give it nodes of only one"
+            )
+        cluster, (node, addresses) = chosen.popitem()
+        if self._cluster not in ("", cluster):
+            _LOG.warning("cluster %s has ended; the client goes on with %s", self._cluster, cluster)
+        self._members = {n for n in self._nodes if n in answers or n.authority in addresses}
+        self._at, self._doubted, self._cluster = self._nodes.index(node), None, cluster
+
+    async def _ask(
+        self,
+        node: Node,
+        method: str,
+        path: str,
+        headers: Dict[str, str],
+        body: bytes,
+        deadline: float,
+    ) -> bytes:
+        connection = await self._send(node, method, path, headers, body, deadline)
+        try:
+            answer = await connection.body()
+        except BaseException:
+            self.drop(connection)
+            raise
+        self._put_back(node, connection)
+        return answer
+
     async def _repeat(self, attempt: Callable[[Node], Awaitable[T]], deadline: float) -> T:
         pause, pause_max = _PAUSE_SECONDS
         tried = 0
+        self._notice_fork()
         while True:
             if self._closed:
                 raise TroupeError("the client is closed")
@@ -130,9 +229,16 @@ class Nodes:
             tried += 1
             error: TroupeError
             try:
-                return await attempt(node)
+                if not self._cluster or self._doubted is not None:
+                    await self._find_cluster(tried * _IDENTITY_SECONDS, deadline)
+                    node = self._nodes[self._at]
+                result = await attempt(node)
+                self._members.add(node)
+                return result
             except NoAnswer as e:
                 error = e
+                if e.status == 421 and self._doubted is None:
+                    self._doubted = time.monotonic()
             except OSError as e:
                 error = NoAnswer(f"{node.url}: {e.strerror or e or type(e).__name__}")
                 for _, connection in self._take_all(node):
@@ -161,6 +267,8 @@ class Nodes:
     ) -> Connection:
         """Sends a request. Raises the error in the answer, if it has one."""
         lines = [f"{method} {path} HTTP/1.1", f"Host: {node.authority}"]
+        if path != _IDENTITY:
+            lines.append(f"Troupe-Cluster: {self._cluster}")
         if method != "GET":
             lines += ["Content-Type: application/json", f"Content-Length: {len(body)}"]
         lines += [f"{name}: {value}" for name, value in {**self._headers, **headers}.items()]
@@ -213,6 +321,18 @@ class Nodes:
                 node.idle.append((time.monotonic(), connection))
         else:
             self.drop(connection)
+
+
+_ALL: weakref.WeakSet[Nodes] = weakref.WeakSet()
+
+
+def _after_fork() -> None:
+    for nodes in list(_ALL):
+        nodes._leave_parent()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_after_fork)
 
 
 def _tls_context(certs: Optional[str]) -> ssl.SSLContext:

@@ -64,7 +64,7 @@ class Feed:
     async def next(self) -> Optional[Message]:
         """Returns the next message, or None if the client was closed."""
         while not self._messages:
-            if self._connection is None:
+            if self._connection is None or not self._nodes.owns(self._connection):
                 try:
                     await self.open()
                 except TroupeError:
