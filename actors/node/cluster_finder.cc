@@ -77,12 +77,11 @@ void ClusterFinder::Choose() {
   const auto may_differ = [&](const auto& seed) { return !chosen || !ListsAddress(*chosen, seed); };
   if (patient_ && std::ranges::any_of(awaited_, may_differ)) {
     if (patience_) return;
-    const auto give_up = [this] {
+    auto waited = host_.timer().afterDelay(ToKj(kWaitsForSeeds)).then([this] {
       patient_ = false;
       Choose();
-    };
-    patience_ =
-        host_.timer().afterDelay(ToKj(kWaitsForSeeds)).then(give_up).eagerlyEvaluate(nullptr);
+    });
+    patience_ = waited.eagerlyEvaluate(nullptr);
     return;
   }
   if (chosen) {
