@@ -461,6 +461,8 @@ struct Ack {
                           # message says `noLease`, because an older primary would ignore it (P4.6).
   shortLease @10 :Bool;   # The lease lasts only 125 ms. A copy sets this field only if the
                           # acknowledged message says `shortLease` (P4.7).
+  positionEpoch @11 :UInt64;  # The last batch that the copy has, of whichever epoch. A new primary
+  positionSeq @12 :UInt64;    # of a durable shard compares it with its own (P3.27).
 
   enum Sync { none @0; synced @1; lost @2; }
 }

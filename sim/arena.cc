@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/replication/shard_replica.h"
 #include "troupe/sim/nemesis.h"
 
 namespace troupe::sim {
@@ -62,6 +63,10 @@ bool Arena::MayLose(const std::string& name, SimDiskAfter disk) {
   auto runs = [&](const std::string& node) {
     return node != name && cluster.has(node) && !cluster.leaving(node);
   };
+  const auto& names = cluster.names();
+  if (std::ranges::any_of(names, [&](auto& node) { return node != name && IsSetBack(node); })) {
+    return false;
+  }
   auto remembers = [&](const VoterId& voter) {
     if (gone.contains(voter)) return false;
     if (voter.node == name) return KeepsDisk(name, disk);
@@ -109,8 +114,19 @@ bool Arena::MayLoseAll() {
     if (!map->IsDurable(shard)) return false;
   }
   return std::all_of(cluster.names().begin(), cluster.names().end(), [&](const auto& name) {
-    return KeepsDisk(name, SimDiskAfter::kKeep) && !unreadable.contains(name);
+    return KeepsDisk(name, SimDiskAfter::kKeep) && !unreadable.contains(name) && !IsSetBack(name);
   });
+}
+
+bool Arena::IsSetBack(const std::string& name) {
+  if (!set_back.contains(name)) return false;
+  if (!cluster.has(name) || !cluster.stable()) return true;
+  bool unchecked = false;
+  cluster.node(name).ForEachReplica([&](const ShardReplica& replica) {
+    unchecked |= replica.unchecked() || replica.view().map_version == 0;
+  });
+  if (!unchecked) set_back.erase(name);
+  return unchecked;
 }
 
 bool Arena::KeepsDisk(const std::string& name, SimDiskAfter disk) const {

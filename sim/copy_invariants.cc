@@ -42,6 +42,12 @@ void CopyInvariants::FindCopies() {
   }
 }
 
+// Returns true if a fault may have taken acknowledged batches from this copy. Such a copy cannot
+// serve before it has been compared with another copy (P3.27).
+bool CopyInvariants::MayBeSetBack(const std::string& node, const ShardReplica& replica) {
+  return replica.unchecked() && cluster_.world().disk(node).was_set_back();
+}
+
 void CopyInvariants::Step(const ClusterState* newest, bool news) {
   FindCopies();
   if (newest == nullptr) return;
@@ -91,7 +97,7 @@ void CopyInvariants::CheckMarks(const ClusterState& newest) {
     const auto mark = marks_.find(replica->shard());
     const ShardEntry& entry = newest.shards[replica->shard()];
     if (mark == marks_.end() || mark->second.lineage != entry.lineage) continue;
-    if (replica->position() >= mark->second.complete) continue;
+    if (replica->position() >= mark->second.complete || MayBeSetBack(*node, *replica)) continue;
     if (!Contains(entry.isr, replica->self()) && !Contains(entry.elr, replica->self())) continue;
     problem_("marks",
              absl::StrCat("shard ", replica->shard(), ": a primary says that all copies have ",
@@ -206,7 +212,7 @@ void CopyInvariants::CheckAnswers(const std::string& node, const ShardReplica& r
   const ShardEntry& entry = newest.shards[replica.shard()];
   // Skips a shard that has lost its data and started again without state, because its callers got
   // errors about the loss. `lineage` is 1 until that happens.
-  if (entry.lineage != 1) return;
+  if (entry.lineage != 1 || MayBeSetBack(node, replica)) return;
   if (!Contains(entry.isr, replica.self()) && !Contains(entry.elr, replica.self())) return;
   for (const auto& [key, book] : ledgers_->books()) {
     const auto before = compared_.find(key);

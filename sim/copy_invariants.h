@@ -55,6 +55,7 @@ class CopyInvariants {
   };
 
   void FindCopies();
+  bool MayBeSetBack(const std::string& node, const ShardReplica& replica);
   void LookAt(const std::string& node, const ShardReplica& replica);
   void NoteMark(const ShardReplica& replica);
   void CheckMarks(const ClusterState& newest);

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/status/status_report.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -168,11 +169,24 @@ std::vector<Liveness::Names> Liveness::Majorities(const ClusterState& map, absl:
 
 bool Liveness::CanServe(const ShardEntry& shard, const ClusterState& map, const Names& majority) {
   if (shard.state == ShardState::kLost) return false;
-  return std::any_of(shard.isr.begin(), shard.isr.end(), [&](CopyId copy) {
+  const auto there = [&](CopyId copy) {
     const NodeEntry* node = map.FindBoot(copy);
     return node != nullptr && majority.contains(node->name) &&
            cluster_.node(node->name).membership().boot() == copy;
+  };
+  const auto first = std::ranges::find_if(shard.isr, there);
+  if (first == shard.isr.end()) return false;
+  const auto id = static_cast<ShardId>(&shard - map.shards.data());
+  if (!map.IsDurable(id) || shard.isr.size() + shard.elr.size() == 1) return true;
+  if (std::ranges::count_if(shard.isr, there) + std::ranges::count_if(shard.elr, there) > 1) {
+    return true;
+  }
+  // A copy that was read from a disk needs a second one (P3.27).
+  bool unchecked = false;
+  cluster_.node(map.FindBoot(*first)->name).ForEachReplica([&](const ShardReplica& replica) {
+    unchecked |= replica.shard() == id && replica.unchecked();
   });
+  return !unchecked;
 }
 
 // ---- Checks

@@ -4,9 +4,10 @@
 // A client that reaches every node calls an actor of each shard all the time. Liveness reports a
 // problem when:
 // - a shard answers no call for the time kSilence, although a majority of the nodes could do so:
-//   these nodes had working disks and reached each other, and one of them had an in-sync copy. When
-//   a fault strikes a copy of the shard or a voter, the time kSilence begins anew. But after the
-//   time kSilenceInAll without an answer, Liveness always reports a problem;
+//   these nodes had working disks and reached each other, and one of them had an in-sync copy
+//   (and another one an electable copy, if the first was just read from its disk). When a fault
+//   strikes a copy of the shard or a voter, the time kSilence begins anew. But after the time
+//   kSilenceInAll without an answer, Liveness always reports a problem;
 // - `troupe status` says that all is well during such an outage of a shard.
 //
 // The called actors have the type Cell, which Workload::Register() hosts.

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/membership/register/register_codec.h"
 #include "troupe/runtime/sim/sim_bugs.h"
 #include "troupe/sim/workload.h"
 
@@ -408,6 +409,48 @@ Nemesis::End TornWrite(Arena& arena) {
   return Restarted(arena, name);
 }
 
+// Ends one node, or all, and sets the node's disk back by up to a second: its record store, the
+// rest of its data directory, or both. Strikes only a whole cluster, in which the other nodes have
+// all that the disk loses.
+Nemesis::End SetBack(Arena& arena) {
+  auto& cluster = arena.cluster;
+  const auto name = arena.OneOf(arena.Living());
+  if (name.empty() || cluster.options().diskless.contains(name) || !cluster.stable()) return {};
+  SimDisk earlier("earlier", Random(0));
+  earlier.CopyFrom(cluster.world().disk(name));
+  cluster.Run(arena.Within(absl::Seconds(1)));
+  const auto map = arena.Map();
+  const auto whole = [&](const std::string& node) {
+    return cluster.has(node) && !cluster.paused(node) && !cluster.leaving(node) &&
+           cluster.world().disk(node).sound() && cluster.node(node).membership().map() != nullptr &&
+           cluster.node(node).membership().map()->version == map->version;
+  };
+  if (!std::ranges::all_of(cluster.names(), whole) || !cluster.stable() ||
+      !arena.MayLose(name, SimDiskAfter::kErase)) {
+    return {};
+  }
+  // The votes are set back only if every other voter has the newest map on its disk.
+  const auto has_map = [&](const VoterId& voter) {
+    const auto record = cluster.world().disk(voter.node).Contents("acceptor");
+    if (!record.has_value()) return false;
+    const auto stored = DecodeStoredAcceptor(*record);
+    return stored.ok() && stored->state.value && stored->state.value->version == map->version;
+  };
+  const auto part = map->pending.empty() && std::ranges::all_of(map->voters, has_map)
+                        ? static_cast<SimDiskPart>(arena.random.Below(3))
+                        : SimDiskPart::kRecordStore;
+  const Names ended =
+      arena.MayLoseAll() && arena.random.Chance(0.5) ? Shuffled(arena) : Names{name};
+  for (const auto& node : ended) arena.PowerOff(node, SimDiskAfter::kKeep);
+  cluster.world().disk(name).SetBack(earlier, part);
+  arena.set_back.insert(name);
+  for (const auto& node : ended) {
+    cluster.Run(arena.Within(arena.random.Chance(0.5) ? kQuick : absl::Seconds(2)));
+    arena.Start(node);
+  }
+  return {};
+}
+
 // ---- What operators do
 
 Nemesis::End Join(Arena& arena) {
@@ -538,6 +581,7 @@ const std::vector<Nemesis>& AllNemeses() {
       {"disk-slow", "each write to a disk takes 700 ms longer", DiskSlow},
       {"mtu", "the links of a node drop large packets", WrongMtu},
       {"memory-full", "the memory of one node, or of all, is full", MemoryFull},
+      {"set-back", "a disk loses its last writes, as if an older snapshot were put back", SetBack},
   };
   return all;
 }

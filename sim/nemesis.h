@@ -46,6 +46,7 @@ struct Arena {
   std::map<std::string, VoterId> last_voters = {};
   // Nodes that lost memory and disk, and have not registered since.
   std::set<std::string> erased = {};
+  std::set<std::string> set_back = {};  // See IsSetBack().
   int joined = 0;
   // While a fault sets it, the code that Cell.misbehave runs. Null if the nodes do not host the
   // type Cell of workload.h with this pointer; the faults of actors then do nothing.
@@ -64,6 +65,8 @@ struct Arena {
   // data.
   bool MayLoseAll();
   void NoteLoss(const std::string& name, SimDiskAfter disk);  // Call it before the node ends.
+  // Returns true if the node's disk was set back, and its copies may still lack changes.
+  bool IsSetBack(const std::string& name);
   void Kill(const std::string& name, SimDiskAfter disk);
   void Leave(const std::string& name);
   void PowerOff(const std::string& name, SimDiskAfter disk);

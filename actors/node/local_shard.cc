@@ -201,6 +201,7 @@ void LocalShard::Perform(ReplicaEffects& effects) {
   for (const auto& write : effects.write) ToDisk(write);
   for (auto& out : effects.send) worker_.SendTo(out.to, std::move(out.message));
   for (auto& command : effects.propose) worker_.Propose(std::move(command));
+  for (CopyId copy : effects.set_back) LogSetBack(copy);
   if (effects.confirm_read) worker_.ConfirmRead(shard_, *effects.confirm_read);
   auto finish = [this](HoldToken token, bool ok) {
     auto it = answers_.waiting.find(token);
@@ -237,6 +238,15 @@ void LocalShard::OnServing(const ServingChange& change) {
       return Unpark();
     }
   }
+}
+
+void LocalShard::LogSetBack(CopyId copy) {
+  const NodeEntry* node = worker_.map().FindBoot(copy);
+  host_.log().Error(
+      copy == self_
+          ? "answered calls are lost: the shard went on from a copy that lacks confirmed changes"
+          : "a disk has lost confirmed changes, and gets them again from this node: check the disk",
+      {{"shard", shard_}, {"disk_of", node == nullptr ? "" : node->name}});
 }
 
 void LocalShard::LogMoveGivenUp() {

@@ -176,6 +176,7 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   void ForgetDeadline();
   bool InOrder(const CallLane& lane);
   void OnServing(const ServingChange& change);
+  void LogSetBack(CopyId copy);
   void LogMoveGivenUp();
   void StartServing();
   void StopServing();

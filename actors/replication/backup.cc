@@ -151,6 +151,7 @@ void Backup::Take(const Batch& batch) {
   mode_ = Mode::kSynced;
   seq_ = batch.seq;
   copy_.position = version;
+  copy_.unchecked = false;
   copy_.Keep(batch.updates);
 }
 
@@ -186,6 +187,7 @@ void Backup::OnSnapshot(const ReplicaMessage& message, const Snapshot& snapshot)
     mode_ = Mode::kSynced;
     seq_ = synced_at_ = snapshot.seq;
     copy_.position = {epoch_, seq_};
+    copy_.unchecked = false;
   }
   copy_.Keep(taken);
 }
@@ -203,6 +205,7 @@ Ack Backup::WhatItHas(absl::Time now) const {
   }
   if (mode_ == Mode::kSynced) ack.taken = seq_;
   if (mode_ == Mode::kLost) ack.sync = SyncState::kLost;
+  ack.position = copy_.position;
   ack.request = request_;
   ack.next_chunk = next_chunk_;
   ack.no_room = copy_.no_room;

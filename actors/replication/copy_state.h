@@ -43,6 +43,9 @@ struct CopyState {
   // The highest epoch seen in maps and messages. Messages of lower epochs are rejected (P3.2).
   Epoch promised = 0;
   Version position;  // The last batch that this copy applied or, as primary, made.
+  // The copy was read from a disk, which may have lost acknowledged batches, and has not been
+  // compared with another copy since (P3.27).
+  bool unchecked = false;
   ActorStore store;
   GrantsGiven grants;
   // Number of the last request by which this copy asked the voters whether it is still the primary.

@@ -48,6 +48,40 @@ CopySet InSyncCopies::Needed() const {
   return Without(needed, copy_.self);
 }
 
+// ---- Disks that were set back.
+
+bool InSyncCopies::LacksWitness() const {
+  if (!copy_.unchecked) return false;
+  const CopySet others = OthersElectable();
+  return !others.empty() && std::ranges::none_of(others, [this](CopyId copy) {
+    return peers_.at(copy).position.has_value();
+  });
+}
+
+// Returns the electable copy with the newest batch, if this copy is unchecked and lacks this batch.
+// Otherwise returns 0. A copy on a live node is preferred.
+CopyId InSyncCopies::Ahead() const {
+  if (!copy_.unchecked) return 0;
+  CopyId ahead = 0;
+  std::pair<bool, Version> best;
+  for (CopyId copy : OthersElectable()) {
+    const std::pair rank{copy_.view.IsAlive(copy), peers_.at(copy).position.value_or(Version())};
+    if (rank.second <= copy_.position || rank <= best) continue;
+    ahead = copy;
+    best = rank;
+  }
+  return ahead;
+}
+
+bool InSyncCopies::PositionsAllowFirstBatch() const {
+  if (!copy_.disk.has_value()) return true;
+  for (CopyId copy : Without(entry().isr, copy_.self)) {
+    const Peer& peer = peers_.at(copy);
+    if (!peer.position.has_value() || peer.lost) return false;
+  }
+  return !LacksWitness() && Ahead() == 0;
+}
+
 // ---- Room on the disks.
 
 bool InSyncCopies::HasRoom(CopyId copy) const {
@@ -194,6 +228,9 @@ void InSyncCopies::PlanAdmission(absl::Time now) {
 
 std::optional<AlterIsr> InSyncCopies::Plan(absl::Time now) {
   if (alter_.has_value()) return std::nullopt;  // One change at a time (P3.6).
+  // With min_isr 1, a removed copy could not be elected any more, though it may be the only one
+  // that has all acknowledged batches (P3.27).
+  if (copy_.view.min_isr == 1 && (LacksWitness() || Ahead() != 0)) return std::nullopt;
   CopySet silent = Silent(now);
   CopySet wanted = entry().isr;
   if (!silent.empty()) {
@@ -238,11 +275,12 @@ absl::Time InSyncCopies::NextDeadline() const {
   return alter_.has_value() ? alter_->sent + copy_.options.repeat_after : absl::InfiniteFuture();
 }
 
-// Another copy should become primary for one of three reasons: there have been too few in-sync
+// Another copy should become primary for one of four reasons: there have been too few in-sync
 // copies for a while (P3.10), the disk of this copy cannot write while another disk might (P3.19),
-// or this node is slow (P3.25). In the first case, this copy stays the primary if a learner may
-// soon be in sync.
+// this node is slow (P3.25), or this copy is unchecked and the other one has newer batches (P3.27). In the first case, this
+// copy stays the primary if a learner may soon be in sync.
 std::optional<CopyId> InSyncCopies::Successor(absl::Time now) const {
+  if (const CopyId ahead = Ahead(); copy_.view.IsAlive(ahead) && !alter_.has_value()) return ahead;
   if (!alter_.has_value() && IsSlowItself()) return 0;
   // Decide whether this primary should step down because of its disk. If the disk is full: yes,
   // once that has lasted for a moment and enough other copies have free space. If it is not
@@ -254,7 +292,7 @@ std::optional<CopyId> InSyncCopies::Successor(absl::Time now) const {
   if ((!below_since_.has_value() && !unwritten) || alter_.has_value()) return std::nullopt;
   if (!unwritten) {
     if (copy_.RunTime(now) - *below_since_ < copy_.options.times.resign) return std::nullopt;
-    for (CopyId copy : entry().learners) {
+    for (CopyId copy : LacksWitness() ? CopySet() : entry().learners) {
       if (copy != copy_.self && copy_.view.IsUp(copy) && !IsSilent(now, copy)) return std::nullopt;
     }
   }
@@ -262,7 +300,7 @@ std::optional<CopyId> InSyncCopies::Successor(absl::Time now) const {
   // The next primary, or 0 if the coordinator should choose one. If the disk of this copy is full,
   // the next primary must have room on its disk.
   CopyId to = 0;
-  for (CopyId copy : Without(Union(entry().isr, entry().elr), copy_.self)) {
+  for (CopyId copy : OthersElectable()) {
     if (!copy_.view.IsUp(copy)) continue;
     other = true;
     if (copy_.no_room && HasRoom(copy)) to = copy;

@@ -53,6 +53,14 @@ class InSyncCopies {
   // should choose that copy. Returns nullopt if this copy should stay the primary.
   std::optional<CopyId> Successor(absl::Time now) const;
 
+  // ---- Disks that were set back (P3.27)
+  // Returns true if this copy is unchecked, and other copies could be elected, but none of them has
+  // said which batches it has.
+  bool LacksWitness() const;
+  // Returns true if the positions of the other copies allow this primary to bring all in-sync
+  // copies to its own state.
+  bool PositionsAllowFirstBatch() const;
+
  private:
   // A proposed AlterIsr command, which changes the set of in-sync copies. The command is pending
   // until a cluster map shows a newer isr_version (P3.6).
@@ -70,6 +78,8 @@ class InSyncCopies {
   };
 
   const ShardEntry& entry() const { return copy_.view.entry; }
+  CopySet OthersElectable() const { return Without(Union(entry().isr, entry().elr), copy_.self); }
+  CopyId Ahead() const;
   bool HasRoom(CopyId copy) const;
   bool EnoughWouldHaveRoom() const;
   bool EnoughArePrompt(CopyId but) const;

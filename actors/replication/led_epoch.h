@@ -19,6 +19,7 @@ struct LedEpoch {
   // The time by which all read leases that this copy granted to earlier primaries have expired
   // (P4.3, P4.4).
   const absl::Time wait_until;
+  const Version began_at = {};  // The last batch that this copy had when the epoch began.
   Phase phase = Phase::kCollecting;
   BatchLog log = {};
   // The last batch that all in-sync copies have acknowledged. Copies that this primary has proposed

@@ -26,6 +26,8 @@ struct Peer {
   bool no_room = false;  // The copy's last message says that its disk is full.
   uint64_t request = 0;  // Number of the newest ReportRequest sent to the copy.
   ReportAssembly report;
+  // The last batch that the copy had when this epoch began. nullopt until the copy has answered.
+  std::optional<Version> position;
   std::optional<LearnerFeed> feed;
   LearnerSlots::Slot slot;  // Permission to send this learner its snapshot (see LearnerSlots).
   uint64_t sent = 0;        // The last batch that was sent.

@@ -23,7 +23,8 @@ Primary::Primary(CopyState& copy, ActorSource& source, absl::Time now, ReplicaEf
       led_{copy.view.entry.epoch,
            std::max(copy.not_before, copy.mutations.no_lease_wait
                                          ? absl::InfinitePast()
-                                         : copy.grants.WaitUntil(copy.self, copy.mutations))},
+                                         : copy.grants.WaitUntil(copy.self, copy.mutations)),
+           copy.position},
       in_sync_(copy, led_, peers_),
       handover_(copy, led_, source),
       confirmations_(copy) {
@@ -43,7 +44,7 @@ void Primary::OnMap(absl::Time now, ReplicaEffects& out) {
 // batch, which brings all copies to the state of this copy (P3.9). The batch is built from the
 // store, so it never contains changes of a method that is still running.
 void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
-  if (!led_.collecting()) return;
+  if (!led_.collecting() || !in_sync_.PositionsAllowFirstBatch()) return;
   std::vector<CopyReport> reports;
   for (CopyId copy : entry().isr) {
     if (copy == copy_.self) continue;
@@ -60,6 +61,7 @@ void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
   }
   led_.log.Append(updates);
   copy_.position = version;
+  copy_.unchecked = false;
   copy_.Keep(updates);
   led_.phase = LedEpoch::Phase::kReconciling;
   for (auto& [id, peer] : peers_) {
@@ -115,6 +117,12 @@ void Primary::OnReadConfirmed(absl::Time now, uint64_t id, ReplicaEffects& out) 
 }
 
 absl::Status Primary::Admit(CallKind kind) const {
+  if (in_sync_.LacksWitness()) {
+    return absl::UnavailableError(absl::StrCat(
+        "the primary of shard ", copy_.shard,
+        " was read from a disk, and waits to be compared with another copy: start the nodes that "
+        "are down; start one whose disk is lost under its old name, on an empty data directory"));
+  }
   if (!serving()) {
     return absl::UnavailableError(
         absl::StrCat("shard ", copy_.shard, ": epoch ", led_.epoch, " is being taken over",

@@ -111,6 +111,7 @@ class Primary {
   void BeginLearners();
   bool HasMemoryToLearn(CopyId learner) const;
   void StartLearner(absl::Time now, Peer& peer);
+  void TakePosition(absl::Time now, CopyId from, Peer& peer, Version position, ReplicaEffects& out);
   void TrimLog();
   ReplicaMessage Make(absl::Time now, CopyId to, ReplicaBody body) const;
   void Send(absl::Time now, CopyId to, Peer& peer, ReplicaBody body, ReplicaEffects& out);

@@ -81,6 +81,9 @@ void Primary::OnReport(absl::Time now, CopyId from, const Report& report, Replic
     peer.stage = Peer::Stage::kReported;
     TryReconcile(now, out);
   } else {
+    // The learner knows of an acknowledged batch that this copy never had (P3.27).
+    const bool lacks = report.mark > led_.began_at && report.mark.epoch < led_.epoch;
+    if (lacks && copy_.disk.has_value()) out.set_back.push_back(copy_.self);
     StartLearner(now, peer);
   }
 }
@@ -124,6 +127,20 @@ void Primary::TakeLease(absl::Time now, Peer& peer, const Ack& ack, ReplicaEffec
   }
 }
 
+// Notes which batches another copy of a durable shard has, before this primary makes its first
+// batch (P3.27). The first batch has only the actors above this copy's mark, so it cannot mend a
+// copy that is below the mark. Such a copy must catch up as a learner.
+void Primary::TakePosition(absl::Time now, CopyId from, Peer& peer, Version position,
+                           ReplicaEffects& out) {
+  if (!led_.collecting() || !copy_.disk.has_value() || peer.position.has_value()) return;
+  peer.position = position;
+  if (peer.in_isr && position < copy_.store.mark()) {
+    peer.lost = true;
+    out.set_back.push_back(from);
+  }
+  TryReconcile(now, out);
+}
+
 void Primary::OnAck(absl::Time now, CopyId from, const Ack& ack, ReplicaEffects& out) {
   auto it = peers_.find(from);
   if (it == peers_.end()) return;
@@ -135,6 +152,7 @@ void Primary::OnAck(absl::Time now, CopyId from, const Ack& ack, ReplicaEffects&
     copy_.options.health->OnAnswer(now, from, now - asked);
   }
   TakeLease(now, peer, ack, out);
+  TakePosition(now, from, peer, ack.position, out);
   if (ack.request != peer.request || std::max(ack.seq, ack.taken) > led_.log.newest()) return;
   if (ack.sync == SyncState::kLost) peer.lost = true;
   if (peer.stage == Peer::Stage::kSnapshot) {

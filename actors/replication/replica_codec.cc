@@ -58,6 +58,8 @@ struct BodyEncoder {
     ack.setNoRoom(from.no_room);
     ack.setNoLease(from.no_lease);
     ack.setShortLease(from.short_lease);
+    ack.setPositionEpoch(from.position.epoch);
+    ack.setPositionSeq(from.position.seq);
     ack.setOwesMs(static_cast<uint32_t>(
         std::clamp<int64_t>(absl::ToInt64Milliseconds(from.disk_owes), 0, UINT32_MAX)));
   }
@@ -90,7 +92,8 @@ Ack DecodeAck(wire::Ack::Reader in) {
           in.getNoRoom(),
           absl::Milliseconds(in.getOwesMs()),
           in.getNoLease(),
-          in.getShortLease()};
+          in.getShortLease(),
+          {in.getPositionEpoch(), in.getPositionSeq()}};
 }
 
 Report DecodeReport(wire::Report::Reader in) {

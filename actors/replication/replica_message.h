@@ -126,6 +126,7 @@ struct Ack {
   absl::Duration disk_owes = absl::ZeroDuration();
   bool no_lease = false;     // This Ack grants no read lease (P4.6).
   bool short_lease = false;  // The lease that this Ack grants is short (P4.7).
+  Version position = {};     // The last batch that the copy has, of whichever epoch (P3.27).
 };
 
 struct Reject {

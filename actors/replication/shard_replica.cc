@@ -55,6 +55,7 @@ void ShardReplica::Restore(absl::Time now, RestoredCopy restored) {
   copy.lineage = restored.lineage;
   copy.promised = restored.position.epoch;
   copy.position = restored.position;
+  copy.unchecked = true;
   copy.store = std::move(restored.store);
   copy.disk.emplace(std::move(restored.book), restored.position);
 }
@@ -303,6 +304,7 @@ Epoch ShardReplica::epoch() const {
 const ShardView& ShardReplica::view() const { return impl_->copy.view; }
 const ActorStore& ShardReplica::store() const { return impl_->copy.store; }
 Version ShardReplica::position() const { return impl_->copy.position; }
+bool ShardReplica::unchecked() const { return impl_->copy.unchecked; }
 Version ShardReplica::complete() const {
   return impl_->primary.has_value() ? impl_->primary->complete() : Version();
 }

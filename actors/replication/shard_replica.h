@@ -146,6 +146,9 @@ struct ReplicaEffects {
   // numbers, and a confirmation also counts for all earlier requests of the shard. The caller may
   // combine the requests of many shards.
   std::optional<uint64_t> confirm_read;
+  // Log that the disks of these copies have lost acknowledged batches (P3.27). This copy itself is
+  // listed only if it found out too late, when it already served without the batches.
+  std::vector<CopyId> set_back;
 
   void Clear() { *this = ReplicaEffects(); }
 };
@@ -260,6 +263,8 @@ class ShardReplica {
   const ShardView& view() const;
   const ActorStore& store() const;  // The actors as they were after the last batch.
   Version position() const;
+  // True from Restore() until this copy has been compared with another copy (P3.27).
+  bool unchecked() const;
   // Only for the primary. complete() returns the last committed batch: callers may get answers that
   // depend on the changes up to this batch. MayReadLocally() returns true if a read that starts now
   // can be answered without asking the voters whether this copy is still the primary.

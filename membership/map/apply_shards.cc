@@ -109,7 +109,9 @@ Result Change::operator()(const MovePrimary& c) {
     to = copies.Elect(c.shard, others);
     if (!copies.IsUp(to)) to = copies.Elect(c.shard, shard.elr);
   }
-  if (!copies.IsUp(to) || !(Contains(shard.isr, to) || Contains(shard.elr, to))) {
+  // A durable copy on a draining node may be the only one with all acknowledged batches (P3.27).
+  const bool needed = c.to != 0 && before_.IsDurable(c.shard) && copies.IsAlive(to);
+  if (!(copies.IsUp(to) || needed) || !(Contains(shard.isr, to) || Contains(shard.elr, to))) {
     return Refused("shard ", c.shard, " has no electable copy ", c.to, " on an UP node");
   }
   if (!Contains(shard.isr, to)) {

@@ -121,12 +121,22 @@ void SimDisk::CopyFrom(const SimDisk& other) {
     birth_ += 2;
     return;
   }
+  CopyDirectory(other);
+  record_store_->CopyFrom(*other.record_store_);
+}
+
+void SimDisk::SetBack(const SimDisk& earlier, SimDiskPart part) {
+  was_set_back_ = true;
+  if (part != SimDiskPart::kRecordStore) CopyDirectory(earlier);
+  if (part != SimDiskPart::kDirectory) record_store_->CopyFrom(*earlier.record_store_);
+}
+
+void SimDisk::CopyDirectory(const SimDisk& other) {
   records_.clear();
   for (const auto& [name, record] : other.records_) {
     records_[name].contents = record.contents;
     records_[name].damaged = record.damaged;
   }
-  record_store_->CopyFrom(*other.record_store_);
 }
 
 absl::StatusOr<std::optional<std::vector<std::byte>>> SimDisk::Read(std::string_view name) {

@@ -36,6 +36,9 @@ enum class SimDiskFault {
   kSlow,   // Each write takes SimDisk::slow_by longer.
 };
 
+// The part of a disk that SimDisk::SetBack() strikes.
+enum class SimDiskPart { kRecordStore, kDirectory, kAll };
+
 namespace internal {
 class SimProcess;
 class SimDirectory;
@@ -66,6 +69,10 @@ class SimDisk {
   // directory. Call this only while no process uses this disk. If `other` is this disk itself,
   // only Birth() changes.
   void CopyFrom(const SimDisk& other);
+  // Sets a part of this disk back to `earlier`, a copy of this disk, as a lost tail of a log or an
+  // old snapshot does. Birth() stays. Call this only while no process uses this disk.
+  void SetBack(const SimDisk& earlier, SimDiskPart part);
+  bool was_set_back() const { return was_set_back_; }
 
   // Returns the contents of the record's last completed write. Returns nullopt if there was none,
   // or if the record is damaged.
@@ -94,6 +101,7 @@ class SimDisk {
   };
 
   absl::StatusOr<std::optional<std::vector<std::byte>>> Read(std::string_view name);
+  void CopyDirectory(const SimDisk& other);
   void Begin(const std::string& name);
   absl::Duration WriteTime(Random& random) const;
   void Finish(const std::string& name);
@@ -106,6 +114,7 @@ class SimDisk {
   uint64_t birth_;  // Returned by Birth(). CopyFrom() does not copy it.
   internal::SimProcess* holder_ = nullptr;
   std::set<SimDiskFault> faults_;
+  bool was_set_back_ = false;
   std::map<std::string, Record, std::less<>> records_;
   std::unique_ptr<SimRecords> record_store_;
 };

@@ -253,7 +253,14 @@ inline void ShardWalk::Take(int node, ReplicaEffects& out) {
   Node& n = nodes_[node];
   for (DiskWrite& write : out.write) disks_[node].waiting.push_back(std::move(write));
   for (auto& sent : out.send) {
-    if (std::holds_alternative<Ack>(sent.message.body)) CheckSynced(node, sent.message);
+    if (const auto* ack = std::get_if<Ack>(&sent.message.body)) {
+      CheckSynced(node, sent.message);
+      // Checks P3.19 itself. Callers seldom see a breach, because P3.27 mends a single disk.
+      const bool written = disks_[node].position >= Version{sent.message.epoch, ack->seq};
+      if (durable_ && ack->sync == SyncState::kSynced && !written) {
+        return Fail("a copy acknowledges a batch that is not on its disk");
+      }
+    }
     if (!owner_.contains(sent.to)) continue;
     Post({n.boot, std::move(sent.message), std::nullopt});
   }
