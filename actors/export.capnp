@@ -10,6 +10,9 @@
 # shard keeps in memory. Then the program asks all shards whether they have changed since. If no
 # shard has changed, all exports show the same moment. The program ends the pause, and reads the
 # exports in pages.
+#
+# A restore first closes all shards, by a note that each shard replicates like an actor. A closed
+# shard runs nothing. The program imports the actors, and then opens the shards (P6.23).
 
 @0xd9a16c3be5f80274;
 
@@ -28,6 +31,9 @@ struct ExportRequest {
       export @3 :UInt64;
       number @4 :UInt32;
     }
+    readNote @5 :Void;   # Answered with `note`.
+    writeNote @6 :Text;  # Closes the shard or, if the text is empty, opens it. Answered when all
+                         # in-sync copies have the note. Only the operator's program reads the text.
   }
 }
 
@@ -41,21 +47,22 @@ struct ExportAnswer {
   export @3 :UInt64;   # Number of the export.
   isLast @4 :Bool;     # This is the last page.
   actors @5 :List(Replication.Update);
-  # Each update has the whole state of one actor, and its reminders. Each page of an actor's
-  # StateMaps is an update of its own (names/page_id.h).
+  # Each update has the whole state of one actor, its reminders, and its records of calls by other
+  # actors. Each page of an actor's StateMaps is an update of its own (names/page_id.h).
+  note @6 :Text;       # The note of a restore. Empty if the shard is open.
 }
 
 struct ImportRequest {
-  # Refused if the actor has another state already.
+  # Refused if the actor has another state already, or if the shard is open.
   actors @0 :List(Replication.Update);
   # The called actor, pages of its StateMaps, or both. The pages of a large actor are sent in
   # several requests. The last request has the actor and its head page, through which the other
-  # pages are found. Older nodes refuse requests with pages.
+  # pages are found.
 }
 
 struct BackupManifest {
   # The file `manifest` of a backup. It is written last, so a backup without it is not complete.
-  format @0 :UInt32;    # Now 1.
+  format @0 :UInt32;    # A program refuses every format but its own.
   cluster @1 :Text;
   madeAt @2 :Int64;     # Seconds since 1970.
   shards @3 :List(ShardFile);

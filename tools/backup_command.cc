@@ -25,7 +25,6 @@ namespace troupe {
 namespace {
 
 constexpr uint32_t kFormat = 1;
-constexpr size_t kActorsAtOnce = 64;
 constexpr size_t kRefusedShown = 10;
 
 struct ShardFile {
@@ -156,43 +155,20 @@ int BackUp(const ClusterAccess& cluster, const std::string& directory) {
 
 // ---- Restore
 
-class Restoration final : private ClusterExport::Receiver {
+// Reads the files of a backup.
+class BackupFiles {
  public:
-  Restoration(Client& client, std::string directory)
-      : client_(client),
-        directory_(std::move(directory)),
-        origin_(client.Origin()),
-        export_(client, *this) {
-    ReadManifest();
+  BackupFiles(const ClusterState& map, std::string directory) : directory_(std::move(directory)) {
+    ReadManifest(map);
   }
 
-  void Run(kj::WaitScope& wait_scope) {
-    // Read everything before anything is restored, so that a damaged backup changes nothing.
-    for (const auto& [shard, file] : files_) Read(shard, file);
-    // Pause the cluster until all actors are restored. Otherwise, an actor that is already restored
-    // could call an actor that is not restored yet.
-    auto pausing = export_.Pause().eagerlyEvaluate(nullptr);
-    for (const auto& [shard, file] : files_) {
-      const std::vector<ExportedActor> actors = SplitByActor(Read(shard, file));
-      size_t next = 0;
-      auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(kActorsAtOnce);
-      for (size_t i = 0; i < kActorsAtOnce; ++i) {
-        lanes.add(ImportActors(actors, next).AsPromise());
-      }
-      kj::joinPromises(lanes.finish()).wait(wait_scope);
-    }
-    pausing = nullptr;
-    export_.Resume().wait(wait_scope);
+  ClusterRestore::Backup backup() const {
+    return {name_, files_.size(),
+            [this](size_t part) { return Read(files_[part].first, files_[part].second); }};
   }
-
-  const std::vector<std::string>& refused() const { return refused_; }
-  uint64_t restored() const { return restored_; }
 
  private:
-  void Begin(ShardId) override {}
-  void Take(ShardId, const Payload&) override {}
-
-  void ReadManifest() {
+  void ReadManifest(const ClusterState& map) {
     const auto words = ReadWords(directory_ + "/manifest");
     if (!words) {
       throw Failed(absl::StrCat(directory_, " has no complete backup: there is no file manifest"));
@@ -202,7 +178,9 @@ class Restoration final : private ClusterExport::Receiver {
     if (in.getFormat() != kFormat) {
       throw Failed(absl::StrCat(directory_, " was made by a newer version of troupe"));
     }
-    const ClusterState& map = *client_.map();
+    name_ =
+        absl::StrCat("made of cluster ", in.getCluster().cStr(), " at ",
+                     absl::FormatTime(absl::FromUnixSeconds(in.getMadeAt()), absl::UTCTimeZone()));
     for (auto type : in.getTypes()) {
       const bool hosted = std::ranges::any_of(map.nodes, [&](const NodeEntry& node) {
         return std::ranges::binary_search(node.types, type.getId());
@@ -212,7 +190,7 @@ class Restoration final : private ClusterExport::Receiver {
                                 ", and no node of this cluster hosts it"));
     }
     for (auto file : in.getShards()) {
-      files_[file.getShard()] = {file.getBytes(), file.getCrc32c(), file.getActors()};
+      files_.push_back({file.getShard(), {file.getBytes(), file.getCrc32c(), file.getActors()}});
     }
   }
 
@@ -226,7 +204,7 @@ class Restoration final : private ClusterExport::Receiver {
     kj::ArrayPtr<const capnp::word> rest = *words;
     while (rest.size() > 0) {
       capnp::FlatArrayMessageReader reader(rest, {.traversalLimitInWords = 1 << 28});
-      auto actors = DecodeExport(reader.getRoot<wire::ExportAnswer>(), absl::Now());
+      auto actors = DecodeExport(reader.getRoot<wire::ExportAnswer>(), kBackupNow);
       if (!actors.ok())
         throw Failed(absl::StrCat(path, ": ", std::string(actors.status().message())));
       out.insert(out.end(), actors->begin(), actors->end());
@@ -235,35 +213,24 @@ class Restoration final : private ClusterExport::Receiver {
     return out;
   }
 
-  Task<void> ImportActors(const std::vector<ExportedActor>& actors, size_t& next) {
-    while (next < actors.size()) {
-      auto importing = ImportActor(*origin_, actors[next++], absl::Now());
-      auto imported = co_await Settled(importing);
-      if (imported.ok()) {
-        ++restored_;
-      } else if (imported.exception().getType() == kj::Exception::Type::FAILED) {
-        refused_.push_back(Words(imported.exception()));
-      } else {
-        co_await Fail(kj::mv(imported.exception()));
-      }
-    }
-  }
-
-  Client& client_;
   const std::string directory_;
-  kj::Own<CallOrigin> origin_;
-  std::map<ShardId, ShardFile> files_;
-  ClusterExport export_;  // Only pauses the cluster.
-  uint64_t restored_ = 0;
-  std::vector<std::string> refused_;  // Why some actors were not restored.
+  std::string name_;
+  std::vector<std::pair<ShardId, ShardFile>> files_;
 };
+
+int GiveUpRestore(const ClusterAccess& cluster) {
+  Connection connection(cluster);
+  ClusterRestore(connection.client).GiveUp().Wait(connection.wait_scope());
+  std::cout << "all shards are open" << std::endl;
+  return 0;
+}
 
 int Restore(const ClusterAccess& cluster, const std::string& directory) {
   Connection connection(cluster);
-  Restoration restoration(connection.client, directory);
-  restoration.Run(connection.wait_scope());
-  std::cout << "restored " << restoration.restored() << " actors" << std::endl;
-  const auto& refused = restoration.refused();
+  const BackupFiles files(*connection.client.map(), directory);
+  ClusterRestore restore(connection.client);
+  const auto [restored, refused] = restore.Run(files.backup()).Wait(connection.wait_scope());
+  std::cout << "restored " << restored << " actors" << std::endl;
   if (refused.empty()) return 0;
   std::cerr << "troupe: " << refused.size() << " actors were not restored:\n";
   for (size_t i = 0; i < std::min(refused.size(), kRefusedShown); ++i) {
@@ -280,13 +247,20 @@ int RunBackupCommand(const std::string& name, const std::vector<std::string>& ar
   std::string directory;
   Flags flags;
   AddClusterFlags(flags, cluster);
+  bool give_up = false;
+  if (name == "restore") {
+    flags.Switch("give-up", give_up, "Ends an interrupted restore without the missing actors.");
+  }
   flags.Words(absl::StrCat(name, ": expected one directory, got"),
               [&](const std::string& word) { return std::exchange(directory, word).empty(); });
   absl::Status read = flags.Read(arguments);
-  if (read.ok() && directory.empty()) {
-    read = absl::InvalidArgumentError(absl::StrCat(name, ": expected a directory"));
+  if (read.ok() && directory.empty() != give_up) {
+    read =
+        absl::InvalidArgumentError(give_up ? "restore: expected a directory or --give-up, got both"
+                                           : absl::StrCat(name, ": expected a directory"));
   }
   if (!read.ok()) return RefuseArguments(read);
+  if (give_up) return GiveUpRestore(cluster);
   return name == "backup" ? BackUp(cluster, directory) : Restore(cluster, directory);
 }
 

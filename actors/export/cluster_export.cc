@@ -20,9 +20,9 @@ namespace troupe {
 namespace {
 
 constexpr size_t kReadAtOnce = 16;
+constexpr size_t kImportedAtOnce = 64;
 constexpr int kExportAttempts = 5;  // If a node dies, the export starts again.
 constexpr absl::Duration kPauseMax = absl::Seconds(3);
-constexpr absl::Duration kPauseAgain = absl::Milliseconds(500);
 constexpr absl::Duration kResumeLimit = absl::Seconds(2);
 constexpr uint64_t kTraversalLimit = 1 << 28;
 
@@ -44,32 +44,43 @@ std::vector<std::optional<ActorId>> NamesInShards(const ClusterState& map,
   return out;
 }
 
-}  // namespace
-
-ClusterExport::ClusterExport(Client& client, Receiver& receiver)
-    : client_(client), receiver_(receiver), origin_(client.Origin()) {
-  const SharedMap map = client.map();
+// Returns the shards that can have actors, each with a name under which it can be called. Throws if
+// the actors of a type are only on nodes that are down.
+std::map<ShardId, ActorId> ShardsToCall(const ClusterState& map) {
   std::set<uint64_t> running, down;
-  for (const NodeEntry& node : map->nodes) {
+  for (const NodeEntry& node : map.nodes) {
     if (node.state == NodeState::kLeft) continue;
     (node.state == NodeState::kFenced ? down : running)
         .insert(node.types.begin(), node.types.end());
   }
-  const auto names = NamesInShards(*map, running), lost = NamesInShards(*map, down);
+  const auto names = NamesInShards(map, running), lost = NamesInShards(map, down);
+  std::map<ShardId, ActorId> out;
   for (ShardId shard = 0; shard < names.size(); ++shard) {
     if (names[shard]) {
-      shards_.push_back({shard, *names[shard]});
+      out.emplace(shard, *names[shard]);
     } else if (lost[shard]) {
-      unreachable_ = NameOf({lost[shard]->type, "*"}, map.get());
+      kj::throwFatalException(Failed(absl::StrCat("no running node hosts the actors ",
+                                                  NameOf({lost[shard]->type, "*"}, &map),
+                                                  ": start the nodes that are down first")));
     }
   }
+  return out;
 }
 
+// Returns the actor that has made the calls of `caller`. A sequence of calls, such as the messages
+// of a topic to one subscriber, has a name of its own (P6.19).
+ActorId OwnerOfSequence(const ActorId& caller) {
+  return {caller.type, caller.key.substr(0, caller.key.rfind('\n'))};
+}
+
+}  // namespace
+
+ClusterExport::ClusterExport(Client& client, Receiver& receiver)
+    : client_(client), receiver_(receiver), origin_(client.Origin()) {}
+
 Task<void> ClusterExport::Run() {
-  if (!unreachable_.empty()) {
-    co_await Fail(Failed(absl::StrCat("no running node hosts the actors ", unreachable_,
-                                      ": start the nodes that are down first")));
-  }
+  shards_.clear();
+  for (const auto& [shard, name] : ShardsToCall(*client_.map())) shards_.push_back({shard, name});
   for (int attempt = 1;; ++attempt) {
     auto trying = Try();
     auto outcome = co_await Settled(trying);
@@ -128,14 +139,6 @@ kj::Promise<void> ClusterExport::Resume() {
       .catch_([](kj::Exception&&) {});
 }
 
-kj::Promise<void> ClusterExport::Pause() {
-  return AskAll([](auto request) { request.setPause(); }, false)
-      .ignoreResult()
-      .catch_([](kj::Exception&&) {})
-      .then([this] { return client_.timer().afterDelay(ToKj(kPauseAgain)); })
-      .then([this] { return Pause(); });
-}
-
 Task<void> ClusterExport::CopyAtOneMoment() {
   const kj::TimePoint late = client_.timer().now() + ToKj(kPauseMax);
   while (client_.timer().now() < late) {
@@ -174,8 +177,114 @@ Task<void> ClusterExport::ReadPages(const Shard& shard) {
   }
 }
 
-std::vector<ExportedActor> SplitByActor(const std::vector<SharedUpdate>& updates) {
-  std::map<ActorId, ExportedActor> by_id;
+// ---- ClusterRestore
+
+// An actor in a backup, with the pages of its StateMaps.
+struct ClusterRestore::Actor {
+  SharedUpdate actor;
+  SharedUpdate head_page;           // Null if the actor has no pages.
+  std::vector<SharedUpdate> pages;  // The other pages.
+};
+
+Task<ClusterRestore::Outcome> ClusterRestore::Run(Backup backup) {
+  for (size_t part = 0; part < backup.parts; ++part) {
+    for (const SharedUpdate& update : backup.read(part)) {
+      if (update->resume) resuming_.insert(update->actor);
+    }
+  }
+  // No shard is opened before all shards have the note `complete`. So if a shard has this note, all
+  // actors are in, and some of them may have run since.
+  const std::string begun = backup.name, complete = backup.name + ", complete";
+  auto reading = AskAll([](auto request) { request.setReadNote(); });
+  const kj::Array<Payload> answers = co_await reading;
+  bool all_in = false;
+  for (const Payload& answer : answers) {
+    capnp::FlatArrayMessageReader reader(answer.words());
+    const std::string note = reader.getRoot<wire::ExportAnswer>().getNote().cStr();
+    all_in |= note == complete;
+    if (note.empty() || note == begun || note == complete) continue;
+    kj::throwFatalException(Failed(absl::StrCat(
+        "the restore of another backup (", note,
+        ") is not finished: run it again, or end it with `troupe restore --give-up`")));
+  }
+  if (!all_in) {
+    auto closing = WriteNotes(begun);
+    co_await closing;
+    auto importing = ImportAll(backup);
+    co_await importing;
+  }
+  auto completing = WriteNotes(complete);
+  co_await completing;
+  auto opening = WriteNotes("");
+  co_await opening;
+  co_return std::move(outcome_);
+}
+
+kj::Promise<kj::Array<Payload>> ClusterRestore::AskAll(
+    const std::function<void(wire::ExportRequest::Builder)>& question) {
+  capnp::MallocMessageBuilder message;
+  question(message.initRoot<wire::ExportRequest>());
+  kj::Vector<kj::Promise<Payload>> answers;
+  for (const auto& [shard, name] : ShardsToCall(*client_.map())) {
+    answers.add(origin_->Call(name, kActivationInterface, kExportMethod, Payload::Of(message), {}));
+  }
+  return kj::joinPromises(answers.releaseAsArray());
+}
+
+Task<void> ClusterRestore::WriteNotes(std::string note) {
+  auto writing = AskAll([&](auto request) { request.setWriteNote(note.c_str()); });
+  co_await writing;
+}
+
+Task<void> ClusterRestore::ImportAll(const Backup& backup) {
+  for (size_t part = 0; part < backup.parts; ++part) {
+    const std::vector<Actor> actors = SplitByActor(backup.read(part));
+    size_t next = 0;
+    auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(kImportedAtOnce);
+    for (size_t i = 0; i < kImportedAtOnce; ++i) lanes.add(ImportSome(actors, next).AsPromise());
+    auto importing = kj::joinPromises(lanes.finish());
+    co_await importing;
+  }
+}
+
+Task<void> ClusterRestore::ImportSome(const std::vector<Actor>& actors, size_t& next) {
+  while (next < actors.size()) {
+    auto importing = Import(actors[next++]);
+    auto imported = co_await Settled(importing);
+    if (imported.ok()) {
+      ++outcome_.restored;
+    } else if (imported.exception().getType() == kj::Exception::Type::FAILED) {
+      outcome_.refused.push_back(Words(imported.exception()));
+    } else {
+      co_await Fail(kj::mv(imported.exception()));
+    }
+  }
+}
+
+// Keeps only the records of calls that a Resume() may repeat. Lineages and epochs of the old
+// cluster mean nothing here. With lineage 0, the callee treats the next call as that of a caller
+// whose shard has started again: it keeps the records, and accepts any epoch and turn (P6.5).
+SharedUpdate ClusterRestore::ForThisCluster(const ActorUpdate& actor) const {
+  auto out = std::make_shared<ActorUpdate>(actor);
+  std::erase_if(out->records.callers, [this](const RecordChanges::Caller& one) {
+    return !resuming_.contains(one.caller) && !resuming_.contains(OwnerOfSequence(one.caller));
+  });
+  const SharedMap map = client_.map();
+  for (RecordChanges::Caller& one : out->records.callers) {
+    if (!resuming_.contains(one.caller)) {
+      // The id of a call in a sequence contains the caller's lineage: see ResumeRunner::Call().
+      const uint64_t lineage = map->shards[ShardOf(OwnerOfSequence(one.caller), *map)].lineage;
+      std::erase_if(one.records, [&](auto& record) { return record.first.hi >> 1 != one.lineage; });
+      for (auto& [id, record] : one.records) id.hi = lineage << 1 | (id.hi & 1);
+    }
+    one.lineage = one.epoch = one.mark = 0;
+  }
+  return out;
+}
+
+std::vector<ClusterRestore::Actor> ClusterRestore::SplitByActor(
+    const std::vector<SharedUpdate>& updates) {
+  std::map<ActorId, Actor> by_id;
   for (const SharedUpdate& update : updates) {
     const auto page = PageId::Decode(update->actor);
     if (!page) {
@@ -186,7 +295,7 @@ std::vector<ExportedActor> SplitByActor(const std::vector<SharedUpdate>& updates
       by_id[page->owner].pages.push_back(update);
     }
   }
-  std::vector<ExportedActor> out;
+  std::vector<Actor> out;
   for (auto& [id, exported] : by_id) {
     // An actor's StateMaps are stored in pages, which are all found through its head page. Pages
     // without a head page are left over from an unfinished restore.
@@ -199,14 +308,14 @@ std::vector<ExportedActor> SplitByActor(const std::vector<SharedUpdate>& updates
 // Sends the pages of the actor's StateMaps first. The last request has the actor and its head page,
 // through which all other pages are found. So the actor never sees half-restored maps, even if the
 // restore is interrupted (P6.26).
-Task<void> ImportActor(CallOrigin& origin, const ExportedActor& actor, absl::Time now) {
+Task<void> ClusterRestore::Import(const Actor& actor) {
   std::vector<std::vector<SharedUpdate>> requests;
   if (!actor.pages.empty()) requests = InChunks(actor.pages);
-  requests.emplace_back(1, actor.actor);
+  requests.emplace_back(1, ForThisCluster(*actor.actor));
   if (actor.head_page != nullptr) requests.back().push_back(actor.head_page);
   for (const auto& updates : requests) {
-    auto importing = origin.Call(actor.actor->actor, kActivationInterface, kImportMethod,
-                                 EncodeImport(updates, now), {});
+    auto importing = origin_->Call(actor.actor->actor, kActivationInterface, kImportMethod,
+                                   EncodeImport(updates, kBackupNow), {});
     co_await importing;
   }
 }

@@ -1,5 +1,5 @@
 // ClusterExport: copies all actors of a running cluster as they are at one moment, for `troupe
-// backup`. ImportActor() puts an actor into another cluster.
+// backup`. ClusterRestore puts the actors into another cluster.
 //
 // For one event loop only. The actors are copied at a moment in which no method, Tell() call or
 // transaction is under way. export.capnp explains how ClusterExport finds this moment. Meanwhile,
@@ -8,6 +8,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -45,11 +47,6 @@ class ClusterExport {
   // attempts have failed, for example because nodes died.
   Task<void> Run();
 
-  // Pause() makes new calls of clients, timers and reminders wait. The promise that it returns
-  // never resolves. To end the pause, drop this promise and call Resume().
-  kj::Promise<void> Pause();
-  kj::Promise<void> Resume();
-
  private:
   using Question = std::function<void(wire::ExportRequest::Builder)>;
   struct Shard {
@@ -61,6 +58,7 @@ class ClusterExport {
 
   kj::Promise<Payload> Ask(const Shard& shard, const Question& question);
   kj::Promise<bool> AskAll(const Question& question, bool copies);
+  kj::Promise<void> Resume();
   Task<void> Try();
   Task<void> CopyAtOneMoment();
   Task<void> ReadShards();
@@ -70,23 +68,52 @@ class ClusterExport {
   Receiver& receiver_;
   kj::Own<CallOrigin> origin_;
   std::vector<Shard> shards_;
-  std::string
-      unreachable_;  // A type whose actors are only on nodes that are down, for example "Order/*".
-  size_t next_ = 0;  // The index of the next shard to read.
+  size_t next_ = 0;           // The index of the next shard to read.
   bool never_quiet_ = false;  // Methods or calls were under way all the time.
 };
 
-// An actor in a backup, with the pages of its StateMaps.
-struct ExportedActor {
-  SharedUpdate actor;
-  SharedUpdate head_page;           // Null if the actor has no pages.
-  std::vector<SharedUpdate> pages;  // The other pages.
-};
-// Takes all updates that one shard has exported, and assigns the pages to their actors.
-std::vector<ExportedActor> SplitByActor(const std::vector<SharedUpdate>& updates);
+// A backup has ages instead of times. Pass this time to DecodeExport(), so that they stay the same.
+inline constexpr absl::Time kBackupNow = absl::UnixEpoch();
 
-// Puts an actor from a backup into another cluster. Rejects with FAILED if the actor already has a
-// different state there. `origin` and `actor` must exist until the task is done.
-Task<void> ImportActor(CallOrigin& origin, const ExportedActor& actor, absl::Time now);
+// ClusterRestore: puts the actors of a backup into a cluster, for `troupe restore`. No actor runs
+// from the start of the restore until its end, even if nodes die or the restore is interrupted. An
+// interrupted restore continues when it is run again (docs/protocol.md P6.23).
+class ClusterRestore {
+ public:
+  // A backup, in parts that are read one at a time.
+  struct Backup {
+    std::string name;  // Tells this backup from others.
+    size_t parts = 0;
+    // Returns all updates that one shard has exported. May throw. Is called twice for each part.
+    std::function<std::vector<SharedUpdate>(size_t part)> read;
+  };
+  struct Outcome {
+    uint64_t restored = 0;
+    std::vector<std::string> refused;  // Why actors were not restored: they have another state.
+  };
+
+  // `client` must have received a cluster map, and outlives this object.
+  explicit ClusterRestore(Client& client) : client_(client), origin_(client.Origin()) {}
+
+  // Changes nothing if a part cannot be read, or if the restore of another backup is unfinished.
+  Task<Outcome> Run(Backup backup);
+  // Ends an interrupted restore: the actors that are in start without the others.
+  Task<void> GiveUp() { return WriteNotes(""); }
+
+ private:
+  struct Actor;
+  static std::vector<Actor> SplitByActor(const std::vector<SharedUpdate>& updates);
+  kj::Promise<kj::Array<Payload>> AskAll(const std::function<void(wire::ExportRequest::Builder)>&);
+  Task<void> WriteNotes(std::string note);
+  Task<void> ImportAll(const Backup& backup);
+  Task<void> ImportSome(const std::vector<Actor>& actors, size_t& next);
+  Task<void> Import(const Actor& actor);
+  SharedUpdate ForThisCluster(const ActorUpdate& actor) const;
+
+  Client& client_;
+  kj::Own<CallOrigin> origin_;
+  std::set<ActorId> resuming_;  // The actors of the backup whose Resume() is not done.
+  Outcome outcome_;
+};
 
 }  // namespace troupe

@@ -125,7 +125,7 @@ void LocalShard::ForgetDeadline() {
 
 void LocalShard::Tick(absl::Time now, absl::Duration stalled) {
   if (reminders_.due.size() > 0) RemindDue();
-  if (paused() && now >= export_.paused_until()) EndPause();
+  if (export_.paused() && now >= export_.paused_until()) EndPause();
   if (tracer_.follows_any()) tracer_.ForgetUnasked();
   if (admitting_ && now >= forgotten_ + kForgetEvery) ForgetErased(now);
   if (deadline_ == absl::InfinitePast()) deadline_ = replica_.NextDeadline();
@@ -160,6 +160,7 @@ absl::Time LocalShard::NextWork(absl::Time now) const {
 // Returns the error message for a call that has waited for the move of this shard until the
 // deadline of the call.
 std::string LocalShard::WhyParked(const InboundCall& call, absl::Time now) const {
+  if (closed()) return WhyClosed();
   return absl::StrCat("no answer to a call to ", worker_.NameOf(call.header().actor),
                       " before its deadline: shard ", shard_, " is moving to another node, for ",
                       absl::FormatDuration(absl::Trunc(now - parked_.since, absl::Milliseconds(1))),
@@ -261,6 +262,12 @@ void LocalShard::LogMoveGivenUp() {
 void LocalShard::StartServing() {
   admitting_ = true;
   lanes_.BeginAnew();
+  LoadRestoreNote();
+  if (!closed()) StartActors();
+}
+
+// Starts all work that actors do without being called.
+void LocalShard::StartActors() {
   AnnounceReminders();
   watches_.Clear();
   for (const auto& [actor, watches] : replica_.store().ListWatches()) watches_.Set(actor, watches);
@@ -277,6 +284,7 @@ void LocalShard::StartServing() {
 
 void LocalShard::StopServing() {
   parked_.calls.clear();  // Dropped calls go back to their callers, which send them again.
+  restore_note_.clear();
   reminders_.due.Clear();
   watches_.Clear();
   activations_.StopAll();

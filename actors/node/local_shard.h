@@ -151,7 +151,7 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   const ReplicaMutations& mutations() const override { return mutations_; }
   std::string WhyNoRoom() const override { return replica_.WhyNoRoom(); }
   std::string WhyNoMemory(MemoryLevel level) const override;
-  bool paused() const override { return export_.paused(); }
+  bool paused() const override { return export_.paused() || closed(); }
   kj::Promise<void> PauseEnded() override { return activations_.PauseEnded(); }
   void LookAfter(Activation& activation) override {
     activations_.LookAfter(activation);
@@ -179,6 +179,7 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   void LogSetBack(CopyId copy);
   void LogMoveGivenUp();
   void StartServing();
+  void StartActors();
   void StopServing();
   void Unpark();
   std::string WhyParked(const InboundCall& call, absl::Time now) const;
@@ -190,7 +191,12 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   void Unsuspend(kj::Own<InboundCall> call);
   void Export(kj::Own<InboundCall> call);
   void EndPause();
-  void Import(kj::Own<InboundCall> call, const ActorType& type);
+  // True during a restore. The shard then takes only the calls of `troupe restore`.
+  bool closed() const { return !restore_note_.empty(); }
+  std::string WhyClosed() const;
+  void LoadRestoreNote();
+  void WriteRestoreNote(std::string note, kj::Own<InboundCall> call);
+  void Import(kj::Own<InboundCall> call);
   void AnnounceReminders();
   void RemindDue();
   void CompareWatches();
@@ -239,6 +245,7 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   } reminders_;
   CallTracer tracer_{host_.clock()};
   ShardExport export_{replica_};
+  std::string restore_note_;                     // See export.capnp.
   WatchIndex watches_;                           // Which actors and nodes the shard's actors watch.
   absl::Time forgotten_ = absl::InfinitePast();  // When erased actors were last removed.
   ShardDisk disk_;                               // Must stay last: its tasks use the other members.

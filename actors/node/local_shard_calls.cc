@@ -51,6 +51,11 @@ bool BeginsWork(const InboundCall& call) {
          header.interface_id != kActivationInterface;
 }
 
+bool IsOfRestore(const CallHeader& header) {
+  return header.interface_id == kActivationInterface &&
+         (header.method_id == kExportMethod || header.method_id == kImportMethod);
+}
+
 bool IsForActivation(const CallHeader& header) {
   if (header.interface_id != kActivationInterface) return false;
   const bool decides = header.method_id >= kCommitMethod && header.method_id <= kAskMethod;
@@ -130,14 +135,17 @@ void LocalShard::Deliver(kj::Own<InboundCall> call) {
   }
   // While the shard moves to another node, new calls wait in parked_. The exception is a call that
   // a running method is waiting for: no shard can move until its methods have ended. While `troupe
-  // backup` pauses the shard, only new calls from clients wait.
+  // backup` pauses the shard, only new calls from clients wait. During a restore, all calls wait.
   const bool waits = (!admitting_ || parked_.emptying) && !Awaited(*call) &&
                      (!DelaysDrain(header, worker_.map()) || IsBehindParked(header, parked_.calls));
-  if (replica_.serving() && (waits || (paused() && BeginsWork(*call)))) {
+  const bool parks = closed() ? !IsOfRestore(header) : waits || (paused() && BeginsWork(*call));
+  if (replica_.serving() && parks) {
     if (parked_.calls.empty()) parked_.since = host_.clock().Now();
     if (parked_.calls.size() < kParkedMax) return parked_.calls.push_back(kj::mv(call));
     lanes_.Refuse(header.lane);
-    return call->Finish(Moved{worker_.map_version(), absl::StrCat("shard ", shard_, " is moving")});
+    return call->Finish(
+        Moved{worker_.map_version(),
+              closed() ? WhyClosed() : absl::StrCat("shard ", shard_, " is moving")});
   }
   Take(kj::mv(call), *type);
 }
@@ -182,7 +190,7 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
   if (to_actor || IsWatchCall(header)) return Give(kj::mv(call), type);
   if (header.method_id == kUnsuspendMethod) return Unsuspend(kj::mv(call));
   if (header.method_id == kExportMethod) return Export(kj::mv(call));
-  if (header.method_id == kImportMethod) return Import(kj::mv(call), type);
+  if (header.method_id == kImportMethod) return Import(kj::mv(call));
   if (header.method_id == kTraceMethod) {
     return call->Finish(tracer_.Answer(header.actor, call->params()));
   }

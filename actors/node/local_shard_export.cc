@@ -14,6 +14,10 @@ namespace {
 // request. The time is short, so that the shard soon continues if the command is killed.
 constexpr absl::Duration kPause = absl::Seconds(2);
 
+// The note of a restore is stored as a page that belongs to no actor, so that it is replicated and
+// written to disk, but not counted as an actor.
+ActorId NoteId() { return PageId{{0, ""}, 1}.Encode(); }
+
 // Returns true if the store already has everything that `imported` contains.
 bool IsImported(const ActorStore& store, const ActorId& actor, const ActorImport& imported) {
   for (const auto& [number, page] : imported.pages.pages()) {
@@ -41,7 +45,7 @@ ActorChange ChangeOfImport(const ActorImport& imported, const StoredActor* store
   }
   const ActorUpdate& update = *imported.actor;
   change.state = update.state;
-  change.records.whole = true;
+  change.records = update.records;
   change.turn = change.oldest_repeatable = update.turn;
   change.resume = update.resume;
   change.called = update.called;
@@ -55,6 +59,8 @@ void LocalShard::Export(kj::Own<InboundCall> call) {
   const absl::Time now = host_.clock().Now();
   capnp::FlatArrayMessageReader reader(call->params().words());
   const auto request = reader.getRoot<wire::ExportRequest>();
+  if (request.isWriteNote()) return WriteRestoreNote(request.getWriteNote().cStr(), kj::mv(call));
+  if (closed() && !request.isReadNote()) return call->Finish(Failed(WhyClosed()));
   capnp::MallocMessageBuilder message;
   auto out = message.initRoot<wire::ExportAnswer>();
   absl::Status done;
@@ -76,6 +82,10 @@ void LocalShard::Export(kj::Own<InboundCall> call) {
       done =
           export_.GetPage(now, request.getPage().getExport(), request.getPage().getNumber(), out);
       break;
+    case wire::ExportRequest::READ_NOTE:
+    case wire::ExportRequest::WRITE_NOTE:
+      out.setNote(restore_note_.c_str());
+      break;
   }
   if (!done.ok()) return call->Finish(Failed(std::string(done.message())));
   const Version position = replica_.position();
@@ -92,9 +102,46 @@ void LocalShard::EndPause() {
   Unpark();
 }
 
+// ---- Restores (P6.23)
+
+void LocalShard::LoadRestoreNote() {
+  const StoredActor* note = replica_.store().Find(NoteId());
+  restore_note_ = note == nullptr ? "" : *note->state;
+}
+
+// Closes the shard, or opens it if `note` is empty.
+void LocalShard::WriteRestoreNote(std::string note, kj::Own<InboundCall> call) {
+  ActorChange change;
+  change.removed = note.empty();
+  change.state = std::make_shared<const std::string>(note);
+  change.records.whole = true;
+  Stage(NoteId(), std::move(change));
+  Hold(NoteId(), HoldKind::kAnswer, HoldScope::kActor, {}, [call = kj::mv(call)](bool ok) mutable {
+    if (ok) call->Finish(EmptyResults());
+  });
+  // The actors may start at once: no batch with their changes comes before the one with the note.
+  const bool opens = closed() && note.empty();
+  restore_note_ = std::move(note);
+  if (!opens) return;
+  StartActors();
+  EndPause();
+}
+
+std::string LocalShard::WhyClosed() const {
+  return absl::StrCat(
+      "shard ", shard_,
+      " is closed until `troupe restore` has put all actors in; if that command was "
+      "interrupted, run it again");
+}
+
 // Stores an actor with the state that it has in a backup made by `troupe backup`, or some pages of
-// its StateMaps. The answer waits until all in-sync copies have them.
-void LocalShard::Import(kj::Own<InboundCall> call, const ActorType& type) {
+// its StateMaps. The answer waits until all in-sync copies have them. The actor starts when the
+// shard is opened.
+void LocalShard::Import(kj::Own<InboundCall> call) {
+  if (!closed()) {
+    return call->Finish(
+        Disconnected(absl::StrCat("shard ", shard_, " was opened during the restore")));
+  }
   const ActorId actor = call->header().actor;
   const auto read = DecodeImport(actor, call->params(), host_.clock().Now());
   if (!read.ok()) return call->Finish(Failed(std::string(read.status().message())));
@@ -120,21 +167,9 @@ void LocalShard::Import(kj::Own<InboundCall> call, const ActorType& type) {
     return call->Finish(Overloaded(absl::StrCat(worker_.NameOf(actor), ": ", why)));
   }
   if (!same) Stage(actor, ChangeOfImport(*read, stored));
-  if (read->actor == nullptr) {
-    return Hold(actor, HoldKind::kAnswer, HoldScope::kActor, {},
-                [call = kj::mv(call)](bool ok) mutable {
-                  if (ok) call->Finish(EmptyResults());
-                });
-  }
-  const ActorUpdate& update = *read->actor;
-  const absl::Time due = ReminderTable(update.duties.reminders).NextDue(worker_.WallNow());
-  Hold(actor, HoldKind::kAnswer, HoldScope::kActor, {},
-       [this, &type, due, resume = update.resume, actor, call = kj::mv(call)](bool ok) mutable {
-         if (!ok) return;  // Dropping the call sends it back to its caller.
-         RemindAt(actor, due);
-         if (resume && admitting_) Activate(actor, type);
-         call->Finish(EmptyResults());
-       });
+  Hold(actor, HoldKind::kAnswer, HoldScope::kActor, {}, [call = kj::mv(call)](bool ok) mutable {
+    if (ok) call->Finish(EmptyResults());  // Dropping the call sends it back to its caller.
+  });
 }
 
 }  // namespace troupe

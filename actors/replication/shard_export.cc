@@ -16,15 +16,19 @@ namespace {
 constexpr absl::Duration kExportKept = absl::Minutes(1);
 constexpr size_t kExportsMax = 4;
 
-// Returns the data of an actor that goes into a backup. Call records, which detect repeated calls,
-// are left out, because nobody will repeat these calls in the restored cluster. Pending Tell()
-// calls and transaction locks are left out, because `troupe backup` keeps an export only if there
-// were none. Watches and the permissions of Narrow() are left out, too (docs/guide/deployment.md).
+// Returns the data of an actor that goes into a backup. The records of clients' calls are left out,
+// because nobody will repeat these calls in the restored cluster. But a restored actor's Resume()
+// repeats its calls. Pending Tell() calls and transaction locks are left out, because `troupe
+// backup` keeps an export only if there were none. Watches and the permissions of Narrow() are left
+// out, too (docs/guide/deployment.md).
 SharedUpdate Exported(const ActorId& id, const StoredActor& stored) {
   auto out = std::make_shared<ActorUpdate>();
   out->actor = id;
   out->version = stored.version;
   out->state = stored.state;
+  out->records.whole = true;
+  out->records.callers = stored.records.Whole().callers;
+  std::erase_if(out->records.callers, [](const auto& caller) { return caller.records.empty(); });
   out->turn = stored.turn;
   out->resume = stored.resume;
   out->called = stored.called;

@@ -1,7 +1,9 @@
 // ExportedActors: takes the actors of a ClusterExport, and puts them into another cluster.
 #pragma once
 
+#include <iterator>
 #include <map>
+#include <string>
 #include <vector>
 
 #include "troupe/actors/export/cluster_export.h"
@@ -15,16 +17,20 @@ class ExportedActors final : public ClusterExport::Receiver {
   void Begin(ShardId shard) override { of_shard_[shard].clear(); }
   void Take(ShardId shard, const Payload& page) override {
     capnp::FlatArrayMessageReader reader(page.words());
-    auto actors = DecodeExport(reader.getRoot<wire::ExportAnswer>(), absl::Now());
+    auto actors = DecodeExport(reader.getRoot<wire::ExportAnswer>(), kBackupNow);
     for (const SharedUpdate& actor : actors.value()) of_shard_[shard].push_back(actor);
   }
+  ClusterRestore::Backup backup(std::string name = "the backup") const {
+    return {std::move(name), of_shard_.size(), [this](size_t part) {
+              return std::next(of_shard_.begin(), static_cast<ptrdiff_t>(part))->second;
+            }};
+  }
+  // Throws if an actor is refused.
   void PutInto(sim::Cluster& cluster, Client& client) const {
-    auto origin = client.Origin();
-    for (const auto& [shard, actors] : of_shard_) {
-      for (const ExportedActor& actor : SplitByActor(actors)) {
-        cluster.Await(ImportActor(*origin, actor, absl::Now()));
-      }
-    }
+    cluster.Await(client.Connected(absl::Seconds(5)));
+    ClusterRestore restore(client);
+    const auto outcome = cluster.Await(restore.Run(backup()));
+    KJ_REQUIRE(outcome.refused.empty(), outcome.refused.front().c_str());
   }
 
  private:
