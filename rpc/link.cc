@@ -67,16 +67,24 @@ Introduction Decode(wire::Hello::Reader in) {
   return out;
 }
 
+namespace {
+
+std::optional<RefusalReason> JudgeVersion(const std::string& ours, const std::string& theirs,
+                                          uint16_t version_min, uint16_t version_max) {
+  if (version_max >= kProtocolVersionMin && version_min <= kProtocolVersion) return std::nullopt;
+  return RefusalReason{
+      wire::Refusal::Reason::VERSION,
+      absl::StrCat("node ", ours, " speaks protocol versions ", kProtocolVersionMin, " to ",
+                   kProtocolVersion, ", ", theirs, " speaks ", version_min, " to ", version_max,
+                   "; upgrade the older one")};
+}
+
+}  // namespace
+
 std::optional<RefusalReason> Judge(const Introduction& ours, const Introduction& theirs,
                                    uint16_t version_min, uint16_t version_max) {
   using Reason = wire::Refusal::Reason;
-  if (version_max < kProtocolVersionMin || version_min > kProtocolVersion) {
-    return RefusalReason{
-        Reason::VERSION,
-        absl::StrCat("node ", ours.node, " speaks protocol versions ", kProtocolVersionMin, " to ",
-                     kProtocolVersion, ", ", theirs.node, " speaks ", version_min, " to ",
-                     version_max, "; upgrade the older one")};
-  }
+  if (auto other = JudgeVersion(ours.node, theirs.node, version_min, version_max)) return other;
   if (theirs.cluster_name != ours.cluster_name) {
     return RefusalReason{Reason::CLUSTER_NAME,
                          absl::StrCat("node ", ours.node, " is of cluster \"", ours.cluster_name,
@@ -264,7 +272,10 @@ kj::Promise<kj::Own<Link>> AnswerHello(Host& host, Encrypted connection, Introdu
     auto hello = frame->header<wire::Hello>();
     auto theirs = Decode(hello);
     theirs.certificate = std::move(certificate);
-    auto refusal = JudgeCertificate(theirs, is_node);
+    // `judge` acts on the hello, so it must not see one of another version.
+    auto refusal =
+        JudgeVersion(ours.node, theirs.node, hello.getVersionMin(), hello.getVersionMax());
+    if (!refusal) refusal = JudgeCertificate(theirs, is_node);
     if (!refusal) {
       auto own_refusal = judge(theirs);
       refusal = Judge(ours, theirs, hello.getVersionMin(), hello.getVersionMax());

@@ -19,8 +19,9 @@
 
 namespace troupe {
 
-inline constexpr uint16_t kProtocolVersion = 1;
-inline constexpr uint16_t kProtocolVersionMin = 1;
+// Until the first release, these are equal, and rise with each change of a message.
+inline constexpr uint16_t kProtocolVersion = 2;
+inline constexpr uint16_t kProtocolVersionMin = 2;
 // A connection is closed if the peer has not sent its hello within this time.
 inline constexpr absl::Duration kHelloLimit = absl::Seconds(5);
 inline constexpr size_t kHelloBytesMax = 64 << 10;  // The largest hello that is accepted.

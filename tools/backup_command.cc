@@ -24,7 +24,7 @@
 namespace troupe {
 namespace {
 
-constexpr uint32_t kFormat = 1;
+constexpr uint32_t kFormat = 2;
 constexpr size_t kRefusedShown = 10;
 
 struct ShardFile {
@@ -176,7 +176,9 @@ class BackupFiles {
     capnp::FlatArrayMessageReader reader(*words, {.traversalLimitInWords = 1 << 28});
     const auto in = reader.getRoot<wire::BackupManifest>();
     if (in.getFormat() != kFormat) {
-      throw Failed(absl::StrCat(directory_, " was made by a newer version of troupe"));
+      throw Failed(absl::StrCat(directory_, " is a backup of format ", in.getFormat(),
+                                ", but this program reads only format ", kFormat,
+                                ": restore it with the version of troupe that made it"));
     }
     name_ =
         absl::StrCat("made of cluster ", in.getCluster().cStr(), " at ",

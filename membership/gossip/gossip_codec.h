@@ -20,9 +20,9 @@
 
 namespace troupe {
 
-inline constexpr uint16_t kGossipVersion = 1;
+inline constexpr uint16_t kGossipVersion = 2;
 // The oldest version of the gossip messages that this program can read.
-inline constexpr uint16_t kOldestGossipVersion = 1;
+inline constexpr uint16_t kOldestGossipVersion = 2;
 
 // With these limits, a datagram always has room for the header and one complete rumour about a live
 // member, with the member's name, addresses and metadata.

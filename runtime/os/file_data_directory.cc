@@ -19,7 +19,9 @@ namespace troupe {
 
 namespace {
 
-constexpr std::string_view kMagic = "TROUPER1";
+// The last letter is the format of the data directory. It rises when the contents of any record
+// change, as does the format of the record store (record_files.cc).
+constexpr std::string_view kMagic = "TROUPER2";
 constexpr size_t kHeaderSize = 8 + 8 + 4;  // Magic, length, checksum. Numbers are little-endian.
 constexpr std::string_view kTemporary = ".tmp";
 constexpr size_t kRecordNameMax = 128;
@@ -193,9 +195,17 @@ absl::StatusOr<std::optional<std::vector<std::byte>>> FileDataDirectory::Read(
   std::vector<std::byte> bytes;
   if (int error = ReadAll(fd.get(), bytes)) return FileFailure(absl::StrCat("read ", file), error);
 
-  if (bytes.size() < kHeaderSize ||
-      !std::ranges::equal(std::span(bytes).first(8), std::as_bytes(std::span(kMagic)))) {
+  const std::string magic(reinterpret_cast<const char*>(bytes.data()),
+                          std::min(bytes.size(), kMagic.size()));
+  if (bytes.size() < kHeaderSize || !magic.starts_with(kMagic.substr(0, kMagic.size() - 1))) {
     return absl::DataLossError(absl::StrCat(file, " does not begin with the header of a record"));
+  }
+  if (magic != kMagic) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(file, " is of the format \"", magic, "\", but this program knows only \"",
+                     std::string(kMagic),
+                     "\": start the version of troupe that wrote it, or start this node on an "
+                     "empty data directory"));
   }
   const uint64_t length = GetNumber(&bytes[8], 8);
   const uint64_t checksum = GetNumber(&bytes[16], 4);

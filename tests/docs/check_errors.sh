@@ -17,7 +17,9 @@ flat() { tr -s ' \n' ' ' | sed -e 's/" "//g'; }
 mapfile -t sources < <(find runtime rpc membership actors compute sim/testing tools -name '*.cc' -o -name '*.h')
 mapfile -t tests < <(find tests -name '*.cc' -o -name '*.h' -o -name '*_test.sh')
 cat "${sources[@]}" | flat | sed 's/\\"/"/g' >"$work/sources"
-cat "${tests[@]}" | flat | grep -oE '"([^"\\]|\\.)*"' | sed -e 's/^"//' -e 's/"$//' -e 's/\\"/"/g' >"$work/strings"
+# One line for each file, so that a single quotation mark in one file does not confuse the next.
+for file in "${tests[@]}"; do flat <"$file"; echo; done |
+  grep -oE '"([^"\\]|\\.)*"' | sed -e 's/^"//' -e 's/"$//' -e 's/\\"/"/g' >"$work/strings"
 sed -n 's/.*# error: //p' tests/capnpc/refused/*.capnp >>"$work/strings"
 grep -E '.{10}' "$work/strings" | grep -E '[^ ] [^ ]' | sort -u >"$work/expected"
 

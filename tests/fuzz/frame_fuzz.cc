@@ -95,7 +95,7 @@ class HeaderReader final : public FrameSink {
     switch (frame->kind()) {
       case wire::KIND_HELLO: {
         const auto hello = Decode(frame->header<wire::Hello>());
-        Judge(Introduction(), hello, 1, 1);
+        Judge(Introduction(), hello, kProtocolVersionMin, kProtocolVersion);
         break;
       }
       case wire::KIND_CALL: {

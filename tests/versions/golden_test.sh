@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# golden_test.sh TROUPE SAVINGS HELLO: checks that this version understands what version 0.1.0 has
-# written: the data directories of three nodes, and the bytes of a client that calls Greeter/world.
+# golden_test.sh TROUPE SAVINGS HELLO: checks that this version refuses by name what was written in
+# the formats before it: a data directory, a backup, and the bytes of a client that calls
+# Greeter/world. From the first release on, it is to check that the files of releases are understood.
 set -euo pipefail
 
 command=$1 savings=$2 hello=$3
@@ -10,25 +11,24 @@ port=$((12000 + $$ % 1000 * 2))
 pids=()
 trap 'tail -n 20 "$work"/*.log >&2' ERR
 
-# ---- The data directories
+# refused TEXT COMMAND...: the command fails, and says TEXT.
+refused() {
+  if timeout 20 "${@:2}" >"$work/refused.log" 2>&1 || ! grep -qF "$1" "$work/refused.log"; then
+    echo "expected that $2 fails with: $1" >&2
+    return 1
+  fi
+}
 
-(cd "$work" && cmake -E tar xf "$here/data-0.1.0.tar.xz")
-seeds=127.0.0.1:$((port + 1)),127.0.0.1:$((port + 2)),127.0.0.1:$((port + 3))
-for i in 1 2 3; do
-  "$savings" --name "n$i" --listen "127.0.0.1:$((port + i))" --join "$seeds" --expect 3 \
-    --data-dir "$work/n$i" >"$work/n$i.log" 2>&1 &
-  pids+=($!)
-done
-# The directories are copies, which the nodes notice. They need some seconds to agree on that.
-for _ in {1..200}; do
-  ! "$command" call Savings/1 balance --nodes "$seeds" >/dev/null 2>&1 || break
-  sleep 0.1
-done
-for i in 1 2 3 4 5 6 7 8 9; do
-  balance=$("$command" call "Savings/$i" balance --nodes "$seeds")
-  expected="{\"balance\":$((i == 1 ? 99 : i * 100))}"
-  [[ $balance == "$expected" ]] || { echo "expected $expected of Savings/$i, got $balance" >&2; exit 1; }
-done
+# ---- The data directory
+
+mkdir "$work/untouched"
+for place in "$work" "$work/untouched"; do (cd "$place" && cmake -E tar xf "$here/data-0.1.0.tar.xz"); done
+node=("$savings" --name n1 --listen "127.0.0.1:$((port + 1))" --data-dir "$work/n1")
+refused 'is of the format "TROUPER1", but this program knows only' "${node[@]}"
+diff -r --exclude LOCK "$work/n1" "$work/untouched/n1"
+# The record store names its format, too.
+find "$work/n1" -maxdepth 1 -type f -delete
+refused 'troupe records 1' "${node[@]}"
 
 # ---- The bytes of a client
 
@@ -48,9 +48,15 @@ timeout 10 perl -MSocket -e '
   connect $node, sockaddr_in($port, INADDR_LOOPBACK) or die $!;
   syswrite $node, $bytes;
   my $got = "";
-  while ($got !~ /Hello, reader!/) { sysread $node, my $part, 65536 or die "no greeting"; $got .= $part; }
+  while (sysread $node, my $part, 65536) { $got .= $part; }
+  $got =~ /speaks protocol versions .* speaks 1 to 1/ && $got !~ /Hello, reader!/ or die "got: $got";
 ' "$here/call-0.1.0.bin" "$port" 6dbbe190d814abe676abcec166e713a6 "$cluster" || {
-  echo "the call of a client of version 0.1.0 was not answered" >&2
+  echo "the client of an older format was not refused by name" >&2
   exit 1
 }
-echo "data directories and a call of version 0.1.0 are understood"
+
+# ---- The backup
+
+refused "is a backup of format" \
+  "$command" restore "$here/backup-0.1.0" --nodes "127.0.0.1:$port"
+echo "a data directory, a call and a backup of older formats are refused by name"
