@@ -154,6 +154,9 @@ math(EXPR limit "120 * ${TROUPE_TEST_SLOWDOWN}")
 add_test(NAME tools_backup_test
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tools/backup_test.sh $<TARGET_FILE:troupe>
           $<TARGET_FILE:troupe-bank>)
+add_test(NAME tools_few_files_test
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tools/few_files_test.sh $<TARGET_FILE:troupe>
+          $<TARGET_FILE:troupe-hello>)
 add_test(NAME tools_rolling_restart_test
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tools/rolling_restart_test.sh $<TARGET_FILE:troupe>
           $<TARGET_FILE:troupe-counter> $<TARGET_FILE:troupe-count>)
@@ -167,7 +170,7 @@ add_test(NAME samples_leaderboard_test
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/samples/leaderboard_test.sh $<TARGET_FILE:troupe>
           $<TARGET_FILE:troupe-leaderboard>)
 set_tests_properties(docs_deployment_test samples_chat_test samples_leaderboard_test
-  tools_backup_test tools_rolling_restart_test versions_golden_test PROPERTIES
+  tools_backup_test tools_few_files_test tools_rolling_restart_test versions_golden_test PROPERTIES
   LABELS fast ${real_nodes} TIMEOUT ${limit})
 
 # Tests of blobs, teams, bags and MapReduce: in the simulator, and then with real processes.

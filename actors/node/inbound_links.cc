@@ -60,8 +60,14 @@ std::optional<RefusalReason> InboundLinks::Judge(const Introduction& theirs,
 void InboundLinks::Accept(kj::Own<DetachedStream> stream, std::string peer_address) {
   auto attached = self_.host.network().Attach(kj::mv(stream));
   const std::string address = CountedPart(peer_address);
-  auto link = AcceptLink(self_.host, kj::mv(attached), self_.introduction,
-                         [this, address](auto& theirs) { return Judge(theirs, address); });
+  auto judge = [this, address, file = FileBudget::DescriptorOf(*attached)](
+                   const Introduction& theirs) -> std::optional<RefusalReason> {
+    const auto why = self_.options.limits.files.WhyNoClient(file, clients_of_.Of(address));
+    if (theirs.role != Role::kClient || why.empty()) return Judge(theirs, address);
+    return RefusalReason{wire::Refusal::Reason::BUSY,
+                         absl::StrCat("node ", self_.introduction.node, " ", why)};
+  };
+  auto link = AcceptLink(self_.host, kj::mv(attached), self_.introduction, std::move(judge));
   self_.tasks.add(newcomers_.Run(peer_address, kj::mv(link))
                       .then([this, address](kj::Own<Link> link) { Open(kj::mv(link), address); },
                             [this, peer_address](kj::Exception&& e) {

@@ -69,6 +69,8 @@ absl::Status Node::Impl::Start() {
     return absl::NotFoundError(absl::StrCat("this program hosts no types of role ", role,
                                             "; its roles are ", absl::StrJoin(roles_known_, ", ")));
   }
+  if (const auto why = workers_.files().WhyTooLow(); !why.empty())
+    return absl::FailedPreconditionError(why);
   if (auto ready = CheckDisk(machine_, registry_); !ready.ok()) return ready;
   if (auto bound = listener_.Bind(options_.membership.listen); !bound.ok()) return bound;
   if (auto started = membership_->Start(address()); !started.ok()) return started;

@@ -11,6 +11,8 @@
 namespace troupe {
 namespace {
 
+constexpr absl::Duration kShortOfFilesFor = absl::Seconds(10);
+
 // Tells a program that connects, such as `troupe status`, why this node cannot serve it now.
 kj::Promise<void> TellNotReady(Host& host, kj::Own<kj::AsyncIoStream> stream, Introduction ours,
                                std::string why) {
@@ -80,7 +82,12 @@ void NodeListener::Accept(Membership& membership, kj::TaskSet& tasks) {
 
 kj::Promise<void> NodeListener::AcceptLoop(Membership& membership, kj::TaskSet& tasks) {
   return listener_->Accept().then([this, &membership, &tasks](Accepted&& accepted) {
-    if (*handed_over_ < kNewConnectionsMax) {
+    if (!workers_.files()
+             .WhyNoClient(FileBudget::DescriptorOf(*accepted.stream), SIZE_MAX)
+             .empty()) {
+      short_of_files_until_ = host_.clock().Now() + kShortOfFilesFor;
+    }
+    if (*handed_over_ < (IsShortOfFiles() ? strangers_max_ : kNewConnectionsMax)) {
       const std::string peer = accepted.peer_address;
       tasks.add(newcomers_.Run(peer, Greet(kj::mv(accepted), membership))
                     .catch_([this, peer](kj::Exception&& e) { refusals_.Add(peer, Words(e)); }));
@@ -115,6 +122,10 @@ kj::Promise<void> NodeListener::Greet(Accepted accepted, Membership& membership)
         }
         if (greeting.kind == Greeting::Kind::kTroupe && greeting.link_kind == LinkKind::kBulk) {
           if (extension_ == nullptr) return Failed("this node has no blobs and no ranks");
+          // The peer may be a client or a stranger. If it is a node, it tries again.
+          if (workers_.files().IsOwn(FileBudget::DescriptorOf(*stream))) {
+            return Failed("this node has no file descriptors left for blobs and ranks");
+          }
           return extension_->OnBulkStream(kj::mv(stream), peer);
         }
         const auto& blocked = workers_.blocked();

@@ -32,7 +32,8 @@ class NodeListener {
       : host_(host),
         workers_(workers),
         extension_(extension),
-        newcomers_(kNewConnectionsMax),
+        strangers_max_(workers.files().Strangers(kNewConnectionsMax)),
+        newcomers_(strangers_max_),
         refusals_(host),
         buffers_(host.timer(), workers.memory().buffers()) {}
   KJ_DISALLOW_COPY(NodeListener);
@@ -47,6 +48,8 @@ class NodeListener {
   // Returns true while connections wait because this process has no file descriptors left or the
   // system has no memory.
   bool IsExhausted() const { return listener_->IsExhausted(); }
+  // Returns true if this node has lately had no file descriptors left for clients (file_budget.h).
+  bool IsShortOfFiles() const { return host_.clock().Now() < short_of_files_until_; }
 
  private:
   kj::Promise<void> AcceptLoop(Membership& membership, kj::TaskSet& tasks);
@@ -59,6 +62,8 @@ class NodeListener {
   NodeExtension* const extension_;
   kj::Own<Listener> listener_;
   std::string address_;
+  const size_t strangers_max_;
+  absl::Time short_of_files_until_ = absl::InfinitePast();
   NewConnections newcomers_;  // Connections whose protocol is not known yet.
   // How many connections were given to a worker that has not taken them yet.
   std::shared_ptr<std::atomic<size_t>> handed_over_ = std::make_shared<std::atomic<size_t>>(0);

@@ -24,6 +24,10 @@ constexpr char kExhausted[] =
     "new connections wait: this process may open no more files, or the system has no memory for "
     "sockets; allow it more (ulimit -n, LimitNOFILE=)";
 
+constexpr char kShortOfFiles[] =
+    "this node is short of file descriptors, and refuses new clients; allow it more (ulimit -n, "
+    "LimitNOFILE=)";
+
 std::string Describe(absl::Duration stall) {
   return absl::StrCat("the disk of this node has not finished a write for ",
                       absl::FormatDuration(absl::Trunc(stall, absl::Seconds(1))),
@@ -81,9 +85,9 @@ void NodeTroubles::Look(absl::Time now) {
     say_full_again_ = now + kSayFullAgain;
     log.Error(kDiskFull);
   }
-  if (listener_.IsExhausted() && now >= say_exhausted_again_) {
+  if ((listener_.IsExhausted() || listener_.IsShortOfFiles()) && now >= say_exhausted_again_) {
     say_exhausted_again_ = now + kSayFullAgain;
-    log.Error(kExhausted);
+    log.Error(listener_.IsExhausted() ? kExhausted : kShortOfFiles);
   }
   const absl::Duration stall = UnfinishedWrite(machine_.record_store());
   if (stall < kDiskStalls) told_stall_ = absl::ZeroDuration();
@@ -132,6 +136,7 @@ std::vector<std::string> NodeTroubles::Notices() const {
   const absl::Duration stall = UnfinishedWrite(machine_.record_store());
   if (stall >= kDiskStalls) notices.push_back(Describe(stall));
   if (listener_.IsExhausted()) notices.emplace_back(kExhausted);
+  if (listener_.IsShortOfFiles()) notices.emplace_back(kShortOfFiles);
   return notices;
 }
 

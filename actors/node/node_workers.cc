@@ -30,6 +30,8 @@ kj::Promise<void> NodeWorkers::Start(WorkerControl& control, const Introduction&
     options.build = options_.membership.build;
     options.replica = options_.replica;
     options.replica.times = options_.membership.times;
+    options.limits.files = files_;
+    options.limits.hellos = files_.Strangers(options.limits.hellos, options_.workers);
     options.http = options_.http;
     options.move_busy_shards = options_.move_busy_shards;
     options.why_no_operator = options_.membership.why_no_operator;

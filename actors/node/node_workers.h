@@ -26,10 +26,13 @@ class NodeWorkers {
       : machine_(machine),
         registry_(registry),
         options_(options),
+        files_(machine.figures().files_max, options.workers),
         memory_(std::make_shared<MemoryBudget>(machine, options.memory_bytes, options.workers)),
         workers_(options.workers),
         blocked_(options.workers) {}
   KJ_DISALLOW_COPY(NodeWorkers);
+
+  const FileBudget& files() const { return files_; }
 
   // Resolves when all workers run. May be called again after Stop(). `control` outlives the
   // workers.
@@ -70,6 +73,7 @@ class NodeWorkers {
   Machine& machine_;
   const Registry& registry_;
   const NodeOptions& options_;
+  const FileBudget files_;
   const std::shared_ptr<MemoryBudget> memory_;
   // Each worker's event loop sets its own pointer. The pointers are valid while running_ is true.
   std::vector<Worker*> workers_;

@@ -57,32 +57,30 @@ void OtherClients::Accept(kj::Own<DetachedStream> stream, std::string peer_addre
                           std::string first_bytes, kj::Own<CallOrigin> origin) {
   auto& network = self_.host.network();
   const char first = first_bytes.empty() ? '\0' : first_bytes.front();
-  auto attached = PrefixedStream(std::move(first_bytes), network.Attach(kj::mv(stream)));
+  auto socket = network.Attach(kj::mv(stream));
+  const uint64_t file = FileBudget::DescriptorOf(*socket);
+  auto attached = PrefixedStream(std::move(first_bytes), kj::mv(socket));
   if (!network.encrypts()) {
-    return Serve({kj::mv(attached), "", false}, first, peer_address, kj::mv(origin));
+    return Serve({kj::mv(attached), "", false}, file, first, peer_address, kj::mv(origin));
   }
   self_.tasks.add(
       newcomers_.Run(peer_address, Open(self_.host, kj::mv(attached)))
           .then(
-              [this, peer_address, origin = kj::mv(origin)](Opened&& opened) mutable {
-                Serve(kj::mv(opened.connection), opened.first, peer_address, kj::mv(origin));
+              [this, file, peer_address, origin = kj::mv(origin)](Opened&& opened) mutable {
+                Serve(kj::mv(opened.connection), file, opened.first, peer_address, kj::mv(origin));
               },
               [this, peer_address](kj::Exception&& e) { refusals_.Add(peer_address, Words(e)); }));
 }
 
-void OtherClients::Serve(Encrypted connection, char first, const std::string& peer_address,
-                         kj::Own<CallOrigin> origin) {
-  const auto& limits = self_.options.limits;
+void OtherClients::Serve(Encrypted connection, uint64_t file, char first,
+                         const std::string& peer_address, kj::Own<CallOrigin> origin) {
   const std::string address = CountedPart(peer_address);
-  const size_t most = ConnectionsMax();
-  const bool full = open_ >= most || open_of_.Of(address) >= MostOfOneAddress(most);
-  // Connections over the limit are normally refused with an error message. If too many such
-  // refusals are already in progress, just close this connection.
-  if (open_ >= most + limits.hellos) return;
+  if (const auto why = WhyFull(file, address); !why.empty()) {
+    return Refuse(kj::mv(connection), IsHttp(first), why);
+  }
   const ClientIdentity identity(connection.peer, self_.registry);
   auto served =
-      full ? Refuse(kj::mv(connection), IsHttp(first))
-      : IsHttp(first)
+      IsHttp(first)
           ? Http(kj::mv(origin))
                 .Serve(
                     kj::mv(connection.stream),
@@ -98,17 +96,27 @@ void OtherClients::Serve(Encrypted connection, char first, const std::string& pe
   })));
 }
 
-size_t OtherClients::ConnectionsMax() const {
-  return std::min(self_.options.limits.gateway_connections, self_.options.memory->ConnectionsMax());
+// Returns why this worker takes no further connection from `address`. Empty if it does.
+std::string OtherClients::WhyFull(uint64_t file, const std::string& address) const {
+  const auto& limits = self_.options.limits;
+  const size_t of_address = open_of_.Of(address);
+  if (const auto why = limits.files.WhyNoClient(file, of_address); !why.empty()) {
+    return absl::StrCat("node ", self_.introduction.node, " ", why);
+  }
+  const size_t most = std::min(limits.gateway_connections, self_.options.memory->ConnectionsMax());
+  if (open_ < most && of_address < MostOfOneAddress(most)) return "";
+  return absl::StrCat("worker ", self_.options.index, " of node ", self_.introduction.node, " has ",
+                      open_, " Cap'n Proto and HTTP connections; at most ", most, " can be open");
 }
 
-kj::Promise<void> OtherClients::Refuse(Encrypted connection, bool is_http) {
-  const auto why = absl::StrCat(
-      "worker ", self_.options.index, " of node ", self_.introduction.node, " has ", open_,
-      " Cap'n Proto and HTTP connections; at most ", ConnectionsMax(), " can be open");
-  if (!is_http)
-    return RefuseGateway(kj::mv(connection.stream), self_.host.timer(), self_.buffers, why);
-  return SendAndClose(self_.host.timer(), kj::mv(connection.stream), BusyText(why));
+// If too many refusals are already in progress, just closes the connection.
+void OtherClients::Refuse(Encrypted connection, bool is_http, const std::string& why) {
+  if (refusing_ >= self_.options.limits.hellos) return;
+  auto told =
+      is_http ? SendAndClose(self_.host.timer(), kj::mv(connection.stream), BusyText(why))
+              : RefuseGateway(kj::mv(connection.stream), self_.host.timer(), self_.buffers, why);
+  ++refusing_;
+  self_.tasks.add(told.attach(kj::defer([this] { --refusing_; })));
 }
 
 HttpGateway& OtherClients::Http(kj::Own<CallOrigin> origin) {

@@ -35,10 +35,10 @@ class OtherClients final : private NodePages {
   void OnMap() { log_.OnMap(self_.map, self_.Now()); }
 
  private:
-  void Serve(Encrypted connection, char first, const std::string& peer_address,
+  void Serve(Encrypted connection, uint64_t file, char first, const std::string& peer_address,
              kj::Own<CallOrigin> origin);
-  size_t ConnectionsMax() const;
-  kj::Promise<void> Refuse(Encrypted connection, bool is_http);
+  std::string WhyFull(uint64_t file, const std::string& address) const;
+  void Refuse(Encrypted connection, bool is_http, const std::string& why);
   // Implements NodePages.
   kj::Promise<std::string> Metrics() override;
   kj::Promise<FoundActors> FindActors(ActorQuery query) override;
@@ -52,6 +52,7 @@ class OtherClients final : private NodePages {
   WorkerSelf& self_;
   NewConnections& newcomers_;
   RefusalLog& refusals_;
+  size_t refusing_ = 0;  // Connections that are being told why they are refused.
   size_t open_ = 0;
   AddressCounts open_of_;
   ClusterLog log_;

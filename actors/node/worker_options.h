@@ -7,6 +7,7 @@
 #include <string>
 
 #include "troupe/actors/http_options.h"
+#include "troupe/actors/node/file_budget.h"
 #include "troupe/actors/replica_options.h"
 #include "troupe/actors/state/memory_budget.h"
 #include "troupe/actors/stateless/observer_links.h"
@@ -29,6 +30,7 @@ struct WorkerLimits {
   // How many requests for the status may be unanswered on one link. Further requests end the link.
   size_t status_pulls = 16;
   ObserverLimits observers = {};
+  FileBudget files = {};  // Of the whole node.
 };
 
 struct WorkerOptions {
