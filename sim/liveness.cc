@@ -276,7 +276,6 @@ void Liveness::Tell(ShardId id, const Names& majority) {
 void Liveness::EndOutage(ShardId id, Shard& shard) {
   if (shard.outage.empty()) return;
   const absl::Duration silence = cluster_.world().Now() - shard.silent_since;
-  longest_ = std::max(longest_, silence);
   problem_(
       "liveness",
       absl::StrCat("shard ", id, " has answered nobody for ", absl::FormatDuration(silence),

@@ -46,9 +46,6 @@ class Liveness {
   // Begins no more calls, and reports the outages that still last.
   void Stop();
   bool idle() const { return open_ == 0; }
-  // Returns the longest time for which a shard answered no calls, although a majority of the nodes
-  // could have answered them.
-  absl::Duration longest() const { return longest_; }
 
  private:
   struct Shard {
@@ -99,7 +96,6 @@ class Liveness {
   size_t open_ = 0;
   bool asking_ = false;
   bool stopped_ = false;
-  absl::Duration longest_;
   struct Errors final : kj::TaskSet::ErrorHandler {
     explicit Errors(Liveness& l) : liveness(l) {}
     void taskFailed(kj::Exception&& exception) override;

@@ -133,10 +133,6 @@ Flags FlagsFor(Arguments& to) {
       OneOf(to.run.state, {{"memory", StateChoice::kInMemory}, {"disk", StateChoice::kOnDisk}}));
   add({"work", "WORD", "free", "free or costly", "Whether what a node does takes time."},
       OneOf(to.run.work, {{"free", WorkChoice::kTakesNoTime}, {"costly", WorkChoice::kTakesTime}}));
-  add({"silence", "WORD", "told", "told or fails",
-       "Whether a run fails if a shard answers nobody for 2 s although it could be served. With "
-       "told, it fails only after 8 s, and the summary tells of shorter silences."},
-      OneOf(to.run.silence, {{"told", SilenceChoice::kIsTold}, {"fails", SilenceChoice::kFails}}));
   flags.Number("jobs", to.jobs, {0, 64}, "Processes. 0: only this one.");
   flags.Switch("trace", to.trace, "Writes the logs of the nodes to standard error.");
   flags.Switch("hash", to.hash, "Prints the trace hash of each seed.");
@@ -179,8 +175,6 @@ struct Totals {
   std::vector<uint64_t> failed;
   std::map<uint64_t, uint64_t> hashes;  // For each seed, a hash of all events of its run.
   double virtual_seconds = 0;
-  double silence = 0;  // The longest time in which a shard answered no call, in seconds.
-  uint64_t silent = 0;
   uint64_t answered = 0, unknown = 0, beyond = 0, lost = 0, seeds = 0;
 };
 
@@ -189,23 +183,18 @@ std::string Line(const RunResult& result) {
   return absl::StrCat("done ", result.seed, " ", result.problems.empty() ? 0 : 1, " ",
                       result.trace_hash, " ", absl::ToDoubleSeconds(result.virtual_time), " ",
                       result.answered, " ", result.unknown, " ",
-                      result.budget == FaultBudget::kBeyond ? 1 : 0, " ", result.lost_shards, " ",
-                      absl::ToDoubleSeconds(result.silence), "\n");
+                      result.budget == FaultBudget::kBeyond ? 1 : 0, " ", result.lost_shards, "\n");
 }
 
 void Count(const std::string& line, Totals& totals) {
   std::vector<std::string> parts = absl::StrSplit(line, ' ');
-  if (parts.size() != 10) return;
+  if (parts.size() != 9) return;
   uint64_t seed = 0, bad = 0, hash = 0, answered = 0, unknown = 0, beyond = 0, lost = 0;
   double seconds = 0;
   (void)absl::SimpleAtoi(parts[1], &seed), (void)absl::SimpleAtoi(parts[2], &bad);
   (void)absl::SimpleAtoi(parts[3], &hash), (void)absl::SimpleAtod(parts[4], &seconds);
   (void)absl::SimpleAtoi(parts[5], &answered), (void)absl::SimpleAtoi(parts[6], &unknown);
   (void)absl::SimpleAtoi(parts[7], &beyond), (void)absl::SimpleAtoi(parts[8], &lost);
-  double silence = 0;
-  (void)absl::SimpleAtod(parts[9], &silence);
-  totals.silent += silence > 0;
-  totals.silence = std::max(totals.silence, silence);
   if (bad != 0) totals.failed.push_back(seed);
   totals.hashes[seed] = hash;
   totals.virtual_seconds += seconds;
@@ -341,14 +330,11 @@ int Main(int argc, char** argv) {
         totals.seeds, " seeds, ", totals.failed.size(), " failed; ", totals.virtual_seconds,
         " s virtual in ", wall, " s; ", totals.answered, " calls answered, ", totals.unknown,
         " not; ", totals.beyond, " seeds beyond the fault budget, ", totals.lost,
-        " with lost shards, ", totals.silent, " with a shard silent for too long, at most ",
-        totals.silence, " s\n");
+        " with lost shards\n");
   }
   if (arguments.json) {
     const Json sum = Json::Object({{"seeds", totals.seeds},
                                    {"failed", totals.failed},
-                                   {"silent", totals.silent},
-                                   {"longest_silence", totals.silence},
                                    {"virtual_seconds", totals.virtual_seconds},
                                    {"wall_seconds", wall}});
     std::cout << sum.text() << "\n";

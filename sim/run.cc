@@ -37,9 +37,6 @@ constexpr LinearizabilityLimits kJudgeLimits{2'000'000, 500'000};
 // How long a node distrusts a wall clock that has jumped. With the default of 30 s, the checks at
 // the end of a run would have to wait that long.
 constexpr absl::Duration kWallPatience = absl::Seconds(2);
-// If a shard answers no call for this long, the run fails, even if the option `silence` says that
-// such outages are only reported.
-constexpr absl::Duration kOutage = absl::Seconds(8);
 
 ClusterOptions DrawCluster(const RunOptions& options, Random& random) {
   ClusterOptions cluster;
@@ -226,12 +223,7 @@ class Runner {
     Arena arena(cluster, random_.Fork("arena"), result_.budget);
     arena.planted = planted_;
     Storm storm(arena, nemeses_);
-    liveness_ = std::make_unique<Liveness>(
-        cluster,
-        [this, speak = Speaker(cluster)](const std::string& checker, const std::string& what) {
-          const bool told = options_.silence == SilenceChoice::kIsTold && checker == "liveness";
-          if (!told || liveness_->longest() > kOutage) speak(checker, what);
-        });
+    liveness_ = std::make_unique<Liveness>(cluster, Speaker(cluster));
     KJ_DEFER(liveness_ = nullptr);
     liveness_->Start();
     workload.Start();
@@ -278,7 +270,6 @@ class Runner {
   bool Calm(Cluster& cluster, Workload& workload) {
     cluster.Run(kCalm);
     liveness_->Stop();
-    result_.silence = std::max(result_.silence, liveness_->longest());
     workload.Stop();
     const auto idle = [&] { return workload.idle() && liveness_->idle(); };
     if (cluster.RunUntil(idle, kIdleLimit)) return true;

@@ -28,7 +28,6 @@
 
 namespace troupe::sim {
 
-enum class SilenceChoice : uint8_t { kIsTold, kFails };
 enum class BudgetChoice : uint8_t { kBySeed, kWithin, kBeyond };
 
 struct RunOptions {
@@ -48,9 +47,6 @@ struct RunOptions {
   TraderChoice traders = TraderChoice::kBySeed;
   StateChoice state = StateChoice::kInMemory;
   WorkChoice work = WorkChoice::kTakesNoTime;
-  // Decides what happens when a shard answers no calls for too long (liveness.h): the run fails, or
-  // only reports the silence.
-  SilenceChoice silence = SilenceChoice::kIsTold;
   // May change the cluster's options before the start.
   std::function<void(ClusterOptions&)> adjust = nullptr;
   // For tests: these switch off single rules of the protocol. The checks must notice that.
@@ -78,8 +74,6 @@ struct RunResult {
   uint64_t answered = 0;  // Number of answered calls.
   uint64_t unknown = 0;
   size_t lost_shards = 0;
-  // The longest time for which a shard answered no calls although it should have.
-  absl::Duration silence;
 };
 
 RunResult RunSeed(const RunOptions& options);

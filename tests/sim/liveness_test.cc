@@ -14,7 +14,6 @@ namespace {
 RunOptions ThreeThatLosePower(uint64_t seed) {
   RunOptions options;
   options.seed = seed;
-  options.silence = SilenceChoice::kFails;
   options.nodes = 3;
   options.duration = absl::Seconds(10);
   options.nemeses = {FindNemesis("power")};
