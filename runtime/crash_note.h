@@ -40,7 +40,7 @@ struct CrashNote {
   uint64_t call = 0;
   uint16_t key_bytes = 0;
   Caller caller = Caller::kNone;
-  char cause[13] = {};
+  char cause[21] = {};
   char place[kPlaceBytesMax + 1] = {};
   char key[1024] = {};
 };

@@ -69,6 +69,11 @@ class UserCode {
   explicit operator bool() const { return shared_ != nullptr; }
   const Owner& owner() const { return shared_->owner; }
   const Occasion& occasion() const { return occasion_; }
+  // Returns true if both are the same call of the same actor, or the same work without a call.
+  bool IsSameRun(const UserCode& other) const {
+    return owner().type == other.owner().type && owner().key == other.owner().key &&
+           occasion_.place == other.occasion_.place && occasion_.call == other.occasion_.call;
+  }
   // Returns the code of the same actor on another occasion.
   UserCode For(const Occasion& occasion) const { return UserCode(shared_, occasion); }
   UserCode Clone() const { return *this ? UserCode(owner()).For(occasion_) : UserCode(); }

@@ -24,6 +24,7 @@
 
 namespace troupe {
 
+class MemoryGuard;
 class OwnFd;
 class UvHost;
 class UvThreads;
@@ -87,6 +88,7 @@ class UvMachine final : public Machine {
 
   const UvMachineOptions options_;
   const std::shared_ptr<const OwnFd> statm_;   // Stays open, because descriptors may run out.
+  std::unique_ptr<MemoryGuard> memory_guard_;  // Null unless the machine reports crashes.
   std::unique_ptr<RecordStore> record_store_;  // Outlives pool_, whose threads use the store.
   std::function<void()> close_records_;
   std::string disk_path_;  // Empty if the machine keeps nothing on disk.

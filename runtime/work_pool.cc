@@ -11,8 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
 #include "troupe/runtime/host.h"
-#include "troupe/runtime/signal_stack.h"
 #include "troupe/runtime/thread_name.h"
+#include "troupe/runtime/user_threads.h"
 
 namespace troupe {
 namespace {
@@ -114,7 +114,7 @@ kj::Promise<void> WorkPool::Run(Host& host, kj::Function<void()> work) {
 
 void WorkPool::Serve(const std::shared_ptr<State>& state) {
   SetThreadName("offload");
-  ReserveSignalStack();
+  BeginUserThread();
   std::unique_lock lock(state->mutex);
   while (true) {
     state->work_is_there.wait(lock, [&] { return state->ended || !state->waiting.empty(); });

@@ -18,11 +18,6 @@ constexpr absl::Duration kWatchdogSubmitLimit = absl::Seconds(1);
 constexpr size_t kSuspectsMax = 16;
 constexpr char kUseOffload[] = "run blocking or long work with Offload()";
 
-bool IsSameRun(const UserCode& a, const UserCode& b) {
-  return a.owner().type == b.owner().type && a.owner().key == b.owner().key &&
-         a.occasion().place == b.occasion().place && a.occasion().call == b.occasion().call;
-}
-
 }  // namespace
 
 Watchdog::Watchdog(Machine& machine, NodeWorkers& workers, Membership& membership, uint64_t build,
@@ -95,7 +90,7 @@ void Watchdog::Note(Blockage& blockage, UserCode code, absl::Duration ran) {
   auto& suspects = blockage.suspects;
   if (code) {
     const auto known = std::ranges::find_if(
-        suspects, [&code](const Suspect& suspect) { return IsSameRun(suspect.code, code); });
+        suspects, [&code](const Suspect& suspect) { return suspect.code.IsSameRun(code); });
     if (known == suspects.end()) {
       if (suspects.size() == kSuspectsMax) suspects.erase(suspects.begin());
       return suspects.push_back({std::move(code)});

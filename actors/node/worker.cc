@@ -381,6 +381,7 @@ WorkerStatus Worker::status() const {
     out.suspended_actors.push_back(absl::StrCat(NameOf(actor), ": ", why));
   }
   const absl::Time now = self_.Now();
+  pool_.NoteWaits(now, out.longest_wait);
   for (const auto& shard_copy : copies_.all()) {
     if (!shard_copy) continue;
     const bool serves = shard_copy->replica().serving();

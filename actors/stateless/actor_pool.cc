@@ -295,6 +295,16 @@ void ActorPool::Tick(absl::Time now) {
   }
 }
 
+void ActorPool::NoteWaits(absl::Time now, LongestWait& longest) const {
+  for (const auto& [id, of_type] : types_) {
+    if (of_type.waiting.empty()) continue;
+    const absl::Duration time = now - of_type.waiting.front()->arrived();
+    if (time <= longest.time) continue;
+    longest = {time, absl::StrCat("with ", of_type.waiting.size() - 1, " others at the pool of ",
+                                  registry_.Find(id)->name, ", whose actors are all busy")};
+  }
+}
+
 size_t ActorPool::objects() const {
   size_t count = 0;
   for (const auto& [id, of_type] : types_) count += of_type.objects.size();

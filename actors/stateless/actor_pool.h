@@ -17,6 +17,7 @@
 
 #include "absl/time/time.h"
 #include "kj/async.h"
+#include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/activation/quarantine.h"
 #include "troupe/actors/activation/turn_slice.h"
 #include "troupe/actors/calls/call.h"
@@ -52,6 +53,8 @@ class ActorPool {
   void Stop();
 
   size_t objects() const;
+  // Replaces `longest` if a call has waited longer for a free object.
+  void NoteWaits(absl::Time now, LongestWait& longest) const;
 
  private:
   class Object;

@@ -130,6 +130,7 @@ Json JsonOf(const StatusReport& report) {
   return Json::Object({{"cluster", report.cluster},
                        {"version", report.version},
                        {"summary", Summary(report)},
+                       {"grade", NameOf(FindingsOf(report).front().grade)},
                        {"coordinator", report.coordinator},
                        {"voters", report.voters},
                        {"healthy", report.healthy()},

@@ -54,6 +54,9 @@ struct Prepared {
   std::array<Mail, 2> mails;
   std::atomic<Mail*> mail = nullptr;
   std::atomic<int> ending_by = 0;  // The signal of the first thread that has crashed.
+  // Set by CrashThread(), whose caller never returns.
+  const char* verdict_cause = nullptr;
+  std::atomic<const UserCode*> verdict = nullptr;
 };
 Prepared* prepared = nullptr;
 
@@ -191,9 +194,10 @@ void OnFatalSignal(int signal, siginfo_t* info, void* context) {
     const bool from_outside = info->si_code <= 0 && info->si_pid != prepared->pid;
     UserCode code = from_outside ? UserCode() : UserCode::Current();
     if (!code && !from_outside) code = internal::CodeThatAwaitsThisEvent();
-    for (const FatalSignal& fatal : kFatalSignals) {
-      if (fatal.number == signal) Report(code, fatal.name, __builtin_return_address(0));
-    }
+    const char* cause = std::ranges::find(kFatalSignals, signal, &FatalSignal::number)->name;
+    const UserCode* verdict = prepared->verdict;
+    Report(verdict ? *verdict : code, verdict ? prepared->verdict_cause : cause,
+           __builtin_return_address(0));
   }
   const struct sigaction& earlier = prepared->earlier[signal];
   if (earlier.sa_handler != SIG_DFL && earlier.sa_handler != SIG_IGN) {
@@ -245,6 +249,13 @@ void SetCrashNote(const CrashNote& note, const std::vector<std::string>& address
     if (address.ok() && mail.count < mail.to.size()) mail.to[mail.count++] = *address;
   }
   prepared->mail = &mail;
+}
+
+void CrashThread(int thread, const UserCode& code, const char* cause) {
+  prepared->verdict_cause = cause;
+  prepared->verdict = &code;
+  if (::tgkill(prepared->pid, thread, SIGABRT) == 0) ::sleep(1);
+  std::abort();  // The thread has ended, or blocks the signal.
 }
 
 void EraseCrashNoteFile() { (void)!::ftruncate(prepared->file, 0); }

@@ -24,4 +24,7 @@ std::optional<CrashNote> InstallCrashHandler(const std::string& node, const std:
 void SetCrashNote(const CrashNote& note, const std::vector<std::string>& addresses);
 void EraseCrashNoteFile();
 
+// Ends the process as if `code` had aborted on the other thread `thread`. For any thread.
+[[noreturn]] void CrashThread(int thread, const UserCode& code, const char* cause);
+
 }  // namespace troupe

@@ -11,7 +11,7 @@
 #include "kj/debug.h"
 #include "troupe/runtime/os/posix.h"
 #include "troupe/runtime/os/uv_host.h"
-#include "troupe/runtime/signal_stack.h"
+#include "troupe/runtime/user_threads.h"
 
 namespace troupe {
 
@@ -45,7 +45,7 @@ UvHost::UvHost(LogSink& sink, std::string node, WorkPool& pool,
       inbox_(kInboxBound) {}
 
 void UvHost::Enter() {
-  ReserveSignalStack();
+  BeginUserThread();
   loop_ = std::make_unique<Loop>(inbox_, certificates_);
   schedstat_ = OwnFd(::open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC));
 }

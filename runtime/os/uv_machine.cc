@@ -13,6 +13,7 @@
 #include "kj/debug.h"
 #include "troupe/runtime/os/crash_handler.h"
 #include "troupe/runtime/os/disk_blob_files.h"
+#include "troupe/runtime/os/memory_guard.h"
 #include "troupe/runtime/os/posix.h"
 #include "troupe/runtime/os/process_limits.h"
 #include "troupe/runtime/os/process_watch.h"
@@ -58,6 +59,7 @@ absl::StatusOr<kj::Own<UvMachine>> UvMachine::Create(UvMachineOptions options) {
     const std::string& disk = machine->disk_path_;
     machine->last_crash_ =
         InstallCrashHandler(machine->options_.node, disk.empty() ? "" : disk + "/crash-note");
+    machine->memory_guard_ = std::make_unique<MemoryGuard>(machine->statm_->get(), MemoryLimit());
   }
   return machine;
 }
@@ -111,7 +113,10 @@ kj::Promise<std::optional<uint64_t>> UvMachine::ReadMemoryLimit() {
     if (!OwnFd(::open("/", O_RDONLY | O_CLOEXEC))) return;
     *limit = MemoryLimit();
   });
-  return read.then([limit] { return *limit; });
+  return read.then([this, limit] {
+    if (*limit && memory_guard_) memory_guard_->SetLimit(**limit);
+    return *limit;
+  });
 }
 
 kj::Promise<uint64_t> UvMachine::TidyMemory() {

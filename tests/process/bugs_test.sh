@@ -8,6 +8,7 @@ pids=()
 source "$(dirname "$0")/../work_directory.sh"
 trap 'tail -n 30 "$work"/*.log >&2' ERR
 ulimit -c 0
+ulimit -m 200000  # A node takes this for its limit of memory, though the kernel does not enforce it.
 port=$((29000 + $$ % 2000))
 seeds=127.0.0.1:$((port + 1)),127.0.0.1:$((port + 2)),127.0.0.1:$((port + 3))
 
@@ -65,6 +66,8 @@ check save abort 134 "(SIGABRT)"
 check child terminate 134 "(SIGABRT)"
 check method overflow 139 "(SIGSEGV)"
 check offload overflow 139 "(SIGSEGV)"
+check method hog 134 "(out of memory), so the call is given up"
+check offload hog 134 "(out of memory)"
 check pool exit 1 "(exit())"
 check reminder null 139 "is suspended: OnReminder on Buggy/reminder-null has crashed node"
 check method sleep "" "has blocked a worker of node"

@@ -6,6 +6,7 @@
 #include "../seeds.h"
 #include "cluster_fixture.h"
 #include "mill.h"
+#include "troupe/actors/status/findings.h"
 #include "troupe/runtime/work.h"
 
 namespace troupe {
@@ -68,6 +69,16 @@ TEST_P(PoolTest, RunsAsManyAtATimeAsItMay) {
   EXPECT_GE(Now() - start, absl::Milliseconds(900 / loops));
   EXPECT_EQ(yard_.built, yard_.most);
   EXPECT_EQ(cluster_->Await(mills().Grind(21, 1)), 42u);
+}
+
+TEST_P(PoolTest, TheStatusNamesAPoolForWhichCallsWait) {
+  Host(1);
+  Start({"a"});
+  kj::Vector<kj::Promise<void>> ground;
+  for (int i = 0; i < 20; ++i) ground.add(Grind(300));
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_THAT(Summary(cluster_->Await(AskForStatus(*client_, absl::Seconds(1)))),
+              HasSubstr("others at the pool of Mill, whose actors are all busy"));
 }
 
 TEST_P(PoolTest, WithManySlowCallsLetsOtherActorsRun) {
