@@ -6,8 +6,9 @@
 //
 // The permissions judge the calls of clients. The calls that actors make are the program's own, and
 // are always allowed. They carry the metadata of the first caller, so a method can ask who began
-// the chain (ActorContext::Metadata()). Only a message that a client has published to a topic is
-// judged again at each subscriber, as a call of this client.
+// the chain (ActorContext::Metadata()). Only what a client makes a topic do is judged again at each
+// subscriber, as a call of this client: the messages that it has published, and all messages to the
+// actors that it has subscribed.
 //
 // Thread-safe, because an Authorization object never changes. Errors: InvalidArgument, naming file
 // and line.
@@ -48,6 +49,9 @@ inline constexpr size_t kPrincipalsMax = 1024;
 // Returns the entries of a call's metadata that prove who has made the call, with a hash in place
 // of the token. A topic stores these entries with each message.
 CallMetadata Credentials(const CallMetadata& metadata);
+// Like Credentials(), but under other keys, and empty unless a client has called the topic. A topic
+// stores these entries with each subscriber, and adds them to its deliveries.
+CallMetadata SubscriberCredentials(const CallMetadata& metadata);
 
 // The rules that say which principal may call which methods. Example:
 //

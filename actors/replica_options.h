@@ -34,10 +34,8 @@ struct ReplicaOptions {
   // A primary that is the only copy in sync asks the voters again and again whether it is still the
   // primary. After each confirmation, this primary may answer calls for this long (P3.13).
   absl::Duration sole_copy_limit = absl::Seconds(2);
-  // Time limit for handing the role of primary over to another copy (P3.14). If the outcome of the
-  // proposed handover is still unknown after this time, the primary withdraws the proposal. A
-  // primary whose node is leaving the cluster also waits up to this time for long-running actor
-  // methods before it hands over.
+  // A primary whose node is leaving the cluster waits up to this time for long-running methods
+  // before it hands over (P3.14).
   absl::Duration move_limit = absl::Seconds(5);
   bool durable = false;  // Copies are kept on disk (P3.19).
   // If the wall clock jumps, reminders follow the jump only after the clock has kept the new time

@@ -90,5 +90,6 @@ struct TopicState {
     notice @4 :UInt64;     # How many missed messages are being reported to the subscriber now, by a
                            # call of Listener.missed. 0: no such call is under way.
     noticeNext @5 :UInt64; # Number of the first message after those that are being reported.
+    by @6 :List(TopicMessage.Credential);  # The client that has subscribed this actor, if a client has.
   }
 }

@@ -20,7 +20,7 @@ struct FailureTimes {
   // time: up to `silence_of_spare` if the shard can do without it, and else up to `silence_max`.
   absl::Duration silence = absl::Milliseconds(300);
   absl::Duration silence_of_spare = absl::Seconds(1);
-  absl::Duration silence_max = absl::Seconds(3);
+  absl::Duration silence_max = absl::Seconds(1.5);
   // A shard goes on without a copy whose disk has not finished a write for this long.
   absl::Duration disk_hangs = absl::Seconds(1.5);
   // An answer or a write that takes no longer is never slow. A CPU quota stops a process for less.

@@ -132,7 +132,8 @@ class Activation final : private ActorTurns,
   } looked_after;
 
   // Ends the activation, perhaps a little later, if the actor is idle and has no unfinished work.
-  void RetireIfIdle(absl::Time now);
+  enum class Timers : uint8_t { kMayKeepIt, kEndWithIt };
+  void RetireIfIdle(absl::Time now, Timers timers = Timers::kMayKeepIt);
   // Called before the shard moves. If the actor's class has an OnDeactivate(), runs this function
   // once no other turn has to run, and then ends the activation. Otherwise does nothing.
   void RetireForMove();
@@ -198,6 +199,9 @@ class Activation final : private ActorTurns,
   void EndOwn(kj::Maybe<kj::Exception> failure);
   void RunInternalTurn();
   void TakeReturned();
+  bool IsRepeatedIfItFails() const;
+  std::unique_ptr<kj::Exception> WhyPutOff();
+  kj::Exception RefuseForMemory(const std::string& what, const std::string& why);
   kj::Maybe<kj::Exception> SaveTurn();
   bool CloseTurn(kj::Maybe<kj::Exception>& failure);
   bool NoteMoved(TurnKind kind, const KeptState::Snapshot& before);

@@ -134,10 +134,11 @@ bool Activation::busy() const {
   return (!idle() && !only_locked && !only_queued) || retirement_.why == Retirement::Why::kForMove;
 }
 
-void Activation::RetireIfIdle(absl::Time now) {
+void Activation::RetireIfIdle(absl::Time now, Timers timers) {
+  const bool wakes = timers_.KeepActive() || object_.restart_due ||
+                     (self_.supervisor && !self_.supervisor->Forgettable(now));
   const bool held = kept_.resume || !kept_.outbox.empty() || kept_.watches.HasDue() ||
-                    lock_.locked() || timers_.KeepActive() || object_.restart_due ||
-                    (self_.supervisor && !self_.supervisor->Forgettable(now));
+                    lock_.locked() || (wakes && timers == Timers::kMayKeepIt);
   if (held || !idle() || leaving()) return;
   object_.Checkpoint();
   if (object_.has_checkpoint_error()) return;  // The activation stays to tell the next caller.

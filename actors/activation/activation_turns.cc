@@ -11,16 +11,24 @@
 namespace troupe {
 namespace {
 
+// Returns true if troupe makes the call again until it succeeds or fails for good.
+bool Insists(const CallId& id) {
+  const auto* call = std::get_if<ActorCall>(&id);
+  return call != nullptr && (call->told || call->repeats);
+}
+
 // Returns true if the caller will repeat the failed call under the same id. The error of such a
 // call must not be recorded, because the repeated call would then get the recorded error instead of
 // running (P6.6).
 bool IsMadeAgain(const CallId& id, const kj::Maybe<kj::Exception>& failure) {
-  KJ_IF_MAYBE (e, failure) {
-    const auto* call = std::get_if<ActorCall>(&id);
-    const bool repeats = call != nullptr && (call->told || call->repeats);
-    return repeats && e->getType() != kj::Exception::Type::FAILED;
-  }
+  KJ_IF_MAYBE (e, failure) return Insists(id) && e->getType() != kj::Exception::Type::FAILED;
   return false;
+}
+
+// A few told calls under way are no growth, so that an actor can still tell another one to erase.
+int64_t CountedBytes(const OutboxSnapshot& outbox) {
+  constexpr size_t kUncountedBytes = 2 << 10;
+  return std::max(outbox == nullptr ? 0 : outbox->bytes(), kUncountedBytes);
 }
 
 const char* PlaceOf(TurnKind kind) {
@@ -101,8 +109,9 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
   // If an earlier attempt to save the actor's state (a checkpoint) has failed, fail this call with
   // that error instead of running it, so that some caller learns of the failure. One-way Tell()
   // calls are exempt, because nobody would see their error.
-  const auto lost = ToldCall(header.id) == nullptr ? object_.TakeCheckpointError() : nullptr;
+  auto lost = ToldCall(header.id) == nullptr ? object_.TakeCheckpointError() : nullptr;
   turn_->checkpoint_failed = lost != nullptr;
+  if (lost == nullptr) lost = WhyPutOff();
   auto running = lost != nullptr ? kj::Promise<void>(kj::mv(*lost))
                                  : object_.Dispatch(*turn_->call, *turn_->context);
   if (IsReadyNow(running) && turn_->nested.empty()) return AnswerTurn(nullptr);
@@ -202,6 +211,7 @@ void Activation::StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise
   turn_->running =
       RunAs(kept_.turn->code,
             [this] {
+              if (auto refusal = WhyPutOff()) kj::throwFatalException(kj::mv(*refusal));
               // A new object may encode to a non-empty state although nothing has changed. Keep
               // this encoding, and compare the state with it after the turn. So a turn that
               // changes nothing saves nothing.
@@ -258,25 +268,54 @@ void Activation::RunInternalTurn() {
 
 // ---- The end of a turn
 
+bool Activation::IsRepeatedIfItFails() const {
+  const TurnKind kind = kept_.turn->kind;
+  return kind == TurnKind::kReminder || kind == TurnKind::kNotice ||
+         (turn_->call.get() != nullptr && Insists(turn_->call->header().id));
+}
+
+kj::Exception Activation::RefuseForMemory(const std::string& what, const std::string& why) {
+  refused_for_memory_ = true;
+  return Overloaded(absl::StrCat("the turn of ", self_.Name(), what, ": ", why));
+}
+
+// Refuses a turn before it runs, if it is likely to grow and SaveTurn() could not refuse it. A turn
+// that a failover has interrupted must run, because it may have made calls already.
+std::unique_ptr<kj::Exception> Activation::WhyPutOff() {
+  const WorkerMemory::Code code{self_.id.type, kept_.turn->code.occasion().place};
+  if (!self_.worker.memory().HasOvergrown(code) || !IsRepeatedIfItFails() || kept_.begun != nullptr)
+    return nullptr;
+  const std::string why = self_.shard.WhyNoMemory(MemoryLevel::kOverfull);
+  return why.empty() ? nullptr
+                     : std::make_unique<kj::Exception>(RefuseForMemory(" is put off", why));
+}
+
 // Saves the actor's state for the running turn, unless that needs memory which a copy lacks
 // (P3.26). A call that has not waited is refused first, because undoing it leaves no trace. Other
 // turns may have had effects elsewhere, or have no caller who could give up.
 kj::Maybe<kj::Exception> Activation::SaveTurn() {
-  return object_.Save(
-      turn_->state_before ? *turn_->state_before : *kept_.state, [this](int64_t growth_bytes) {
-        const bool of_a_call = kept_.turn->kind == TurnKind::kCall;
-        if (growth_bytes < 0 || (growth_bytes == 0 && !of_a_call)) return;
-        const MemoryLevel level = growth_bytes == 0            ? MemoryLevel::kExhausted
-                                  : of_a_call && !turn_->waits ? MemoryLevel::kFull
-                                                               : MemoryLevel::kOverfull;
-        const std::string why = self_.shard.WhyNoMemory(level);
-        if (why.empty()) return;
-        refused_for_memory_ = true;
-        kj::throwFatalException(Overloaded(absl::StrCat(
-            "the turn of ", self_.Name(), " has been undone, because it needs ",
-            growth_bytes == 0 ? "a call record" : absl::StrCat(growth_bytes, " more bytes"), ": ",
-            why)));
-      });
+  const auto admit = [this](int64_t growth_bytes) {
+    const KeptState::OpenTurn& turn = *kept_.turn;
+    growth_bytes += CountedBytes(kept_.outbox.snapshot()) - CountedBytes(turn.before.outbox);
+    const bool of_a_call = turn.kind == TurnKind::kCall;
+    // A told call that does not grow needs a record, but frees more in the caller's outbox.
+    if (growth_bytes < 0 || (growth_bytes == 0 && (!of_a_call || IsRepeatedIfItFails()))) return;
+    const MemoryLevel level = growth_bytes == 0            ? MemoryLevel::kExhausted
+                              : of_a_call && !turn_->waits ? MemoryLevel::kFull
+                                                           : MemoryLevel::kOverfull;
+    const std::string why = self_.shard.WhyNoMemory(level);
+    if (why.empty()) return;
+    // If this turn were undone, each repetition would make its calls once more.
+    if (IsRepeatedIfItFails() && !turn.frame.ordinals.empty() && turn.has_waited) {
+      return self_.worker.memory().NoteOvergrowth({self_.id.type, turn.code.occasion().place});
+    }
+    kj::throwFatalException(
+        RefuseForMemory(absl::StrCat(" has been undone, because it needs ",
+                                     growth_bytes == 0 ? "a call record"
+                                                       : absl::StrCat(growth_bytes, " more bytes")),
+                        why));
+  };
+  return object_.Save(turn_->state_before ? *turn_->state_before : *kept_.state, admit);
 }
 
 // Saves what the turn changed. If the turn failed, undoes the changes instead, unless the options

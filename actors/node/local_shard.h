@@ -99,6 +99,8 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   size_t SecureCheckpoints() { return activations_.SecureCheckpoints(); }
 
   bool restoring() const { return disk_.restoring(); }
+  // True during `troupe restore`. The shard then takes only the calls of that command.
+  bool closed() const { return !restore_note_.empty(); }
   ShardReplica& replica() { return replica_; }
   const ShardReplica& replica() const { return replica_; }
   void CollectFor(absl::Time now, CopyId peer);
@@ -191,8 +193,6 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   void Unsuspend(kj::Own<InboundCall> call);
   void Export(kj::Own<InboundCall> call);
   void EndPause();
-  // True during a restore. The shard then takes only the calls of `troupe restore`.
-  bool closed() const { return !restore_note_.empty(); }
   std::string WhyClosed() const;
   void LoadRestoreNote();
   void WriteRestoreNote(std::string note, kj::Own<InboundCall> call);

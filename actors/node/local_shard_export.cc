@@ -158,7 +158,7 @@ void LocalShard::Import(kj::Own<InboundCall> call) {
   // not know the state to be imported, and could overwrite it. So first deactivate the actor. The
   // caller sends the import again.
   if (Activation* activation = activations_.Find(actor); activation != nullptr && !same) {
-    activation->RetireIfIdle(host_.clock().Now());
+    activation->RetireIfIdle(host_.clock().Now(), Activation::Timers::kEndWithIt);
     lanes_.Refuse(call->header().lane);
     return call->Finish(Moved{worker_.map_version(), "the actor is being called"});
   }

@@ -123,11 +123,11 @@ bool ReplicaTraffic::disturbs_rest() const {
 // Sends this worker's heartbeats when the clock reaches a multiple of their interval. Primaries
 // renew short leases at multiples of 50 ms, so a heartbeat and the renewals can share one frame.
 void ReplicaTraffic::SendHeartbeats(absl::Time now) {
-  if (now < next_heartbeats_ || copies_.backups().empty()) return;
+  if (now < next_heartbeats_ || copies_.partners().empty()) return;
   const absl::Duration every = self_.options.replica.times.heartbeat;
   next_heartbeats_ = absl::UnixEpoch() + absl::Floor(now - absl::UnixEpoch(), every) + every;
   for (auto& [node, peer] : peers_) {
-    if (!copies_.backups().contains(peer.copy)) continue;
+    if (!copies_.partners().contains(peer.copy)) continue;
     peer.heartbeat_due = true;
     LookForSilence(now, node, peer.copy);
   }
@@ -175,7 +175,7 @@ std::map<std::string, std::string> ReplicaTraffic::SlowNodes() const {
 }
 
 absl::Time ReplicaTraffic::NextWork() const {
-  return copies_.backups().empty() ? absl::InfiniteFuture() : next_heartbeats_;
+  return copies_.partners().empty() ? absl::InfiniteFuture() : next_heartbeats_;
 }
 
 // ---- Messages that this node sends

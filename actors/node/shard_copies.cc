@@ -55,20 +55,20 @@ void ShardCopies::OnMap() {
   }
 }
 
-// Finds the primaries on this worker that have backups, and sets the pace of their heartbeats.
+// Finds the partners of this worker, and sets the pace of the heartbeats of its primaries.
 void ShardCopies::CountPrimaries() {
   const auto& shards = self_.map->shards;
   const CopyId self = self_.introduction.boot;
   size_t primaries = 0;
-  backups_.clear();
+  partners_.clear();
   for (size_t shard = self_.options.index; shard < shards.size(); shard += self_.options.count) {
     const ShardEntry& entry = shards[shard];
-    if (entry.primary != self) continue;
-    primaries += entry.isr.size() > 1;
-    backups_.insert(entry.learners.begin(), entry.learners.end());
-    backups_.insert(entry.isr.begin(), entry.isr.end());
+    if (!HasCopy(entry, self)) continue;
+    primaries += entry.primary == self && entry.isr.size() > 1;
+    partners_.insert(entry.learners.begin(), entry.learners.end());
+    partners_.insert(entry.isr.begin(), entry.isr.end());
   }
-  backups_.erase(self);
+  partners_.erase(self);
   pace_ = {.may_rest = true, .short_leases = primaries <= kShortLeasePrimariesMax};
   if (primaries <= kManyPrimaries || std::exchange(said_many_, true)) return;
   self_.host.log().Warning(

@@ -52,8 +52,8 @@ class ShardCopies {
   // reads of other shards that were requested earlier are done.
   kj::Promise<void> ReadInTurn(kj::Function<kj::Promise<void>()> read);
 
-  // Returns the other nodes that have copies of the shards whose primary is on this worker.
-  const std::set<CopyId>& backups() const { return backups_; }
+  // Returns the other nodes that have copies of the same shards as this worker.
+  const std::set<CopyId>& partners() const { return partners_; }
   bool no_room() const { return no_room_; }  // Whether the disk was full at the last tick.
   PeerHealth& health() { return health_; }
 
@@ -77,7 +77,7 @@ class ShardCopies {
   absl::Time all_due_ = absl::InfinitePast();  // When a tick next visits all copies.
   bool no_room_ = false;
   MemoryLevel memory_level_ = MemoryLevel::kEnough;
-  std::set<CopyId> backups_;
+  std::set<CopyId> partners_;
   HeartbeatPace pace_;
   bool said_many_ = false;  // The log has said that this worker has many primaries.
 

@@ -71,7 +71,7 @@ void Watchdog::Look(size_t worker, absl::Duration elapsed) {
   const absl::Duration ran = std::min(elapsed - waited, 1.2 * kLookEvery);
   const bool seen = static_cast<bool>(sample.code);
   Note(blockage, std::move(sample.code), ran);
-  if (seen) Judge(blockage.suspects.back());
+  if (seen) Judge(worker, blockage.suspects.back());
   if (blockage.time < kBlockedFrom) return;
   const int64_t ms = absl::ToInt64Milliseconds(blockage.time);
   workers_.SetBlocked(worker,
@@ -122,7 +122,7 @@ bool Watchdog::EndedBefore(const UserCode& code) const {
          });
 }
 
-void Watchdog::Judge(Suspect& suspect) {
+void Watchdog::Judge(size_t worker, Suspect& suspect) {
   const UserCode::Owner& owner = suspect.code.owner();
   const UserCode::Occasion& occasion = suspect.code.occasion();
   const bool stuck = suspect.time >= kStuckAfterLimits * owner.block_limit;
@@ -145,13 +145,23 @@ void Watchdog::Judge(Suspect& suspect) {
   const bool recorded = std::ranges::any_of(map->bugs, [&bug](const Bug& known) {
     return known.boot == bug.boot && known.number == bug.number;
   });
-  if (!recorded || self->state != NodeState::kFenced) {
-    const auto grounds = stuck ? Fence::Grounds::kStuck : Fence::Grounds::kEvidence;
+  const bool ends = stuck && MayEnd();
+  const bool fenced = self->state == NodeState::kFenced;
+  // A node that the shards have called back (Comeback) stays, unless this worker leads again.
+  if (!recorded || (!fenced && (ends || Leads(worker, *map)))) {
+    const auto grounds = ends ? Fence::Grounds::kStuck : Fence::Grounds::kEvidence;
     Submit(Fence{self->name, self->boot, self->generation, grounds, bug});
-  } else if (stuck && MayEnd()) {
+  } else if (ends) {
     end_(absl::StrCat(Describe(bug, *map), " for ", absl::ToInt64Seconds(suspect.time),
                       " s, and only a restart can stop it"));
   }
+}
+
+bool Watchdog::Leads(size_t worker, const ClusterState& map) const {
+  for (size_t shard = worker; shard < map.shards.size(); shard += blockages_.size()) {
+    if (map.shards[shard].primary == membership_.boot()) return true;
+  }
+  return false;
 }
 
 // A voter without a data directory loses its vote when it ends. So it ends only if the other voters

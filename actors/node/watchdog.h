@@ -52,7 +52,8 @@ class Watchdog {
   kj::Promise<void> Watch(absl::Time last);
   void Look(size_t worker, absl::Duration elapsed);
   void Note(Blockage& blockage, UserCode code, absl::Duration ran);
-  void Judge(Suspect& suspect);
+  void Judge(size_t worker, Suspect& suspect);
+  bool Leads(size_t worker, const ClusterState& map) const;
   bool EndedBefore(const UserCode& code) const;
   bool MayEnd() const;
   void ForgiveWhatHasEnded();

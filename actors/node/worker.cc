@@ -338,6 +338,17 @@ std::vector<std::string> WorkerStatus::Notices() const {
     notices.push_back(absl::StrCat(
         "calls that were refused or missed their deadlines in the last 2 s: ", refused_lately));
   }
+  if (closed > 0) {
+    notices.push_back(absl::StrCat(
+        closed,
+        " shards are closed until `troupe restore` is done; if it was interrupted, run it again"));
+  }
+  if (unchecked > 0) {
+    notices.push_back(absl::StrCat(
+        unchecked,
+        " shards were read from its disk, and wait to be compared with another copy; if the node "
+        "of that copy has lost its disk, start it under its old name on an empty data directory"));
+  }
   if (restoring > 0) {
     notices.push_back(absl::StrCat("it is still reading ", restoring, " shards from its disk"));
   }
@@ -350,6 +361,8 @@ void WorkerStatus::Add(const WorkerStatus& more) {
   activations += more.activations;
   stored_actors += more.stored_actors;
   restoring += more.restoring;
+  closed += more.closed;
+  unchecked += more.unchecked;
   answered += more.answered;
   suspended += more.suspended;
   for (const auto& actor : more.suspended_actors) {
@@ -394,6 +407,10 @@ WorkerStatus Worker::status() const {
     out.activations += shard_copy->activation_count();
     out.stored_actors += shard_copy->replica().store().size_without_pages();
     out.restoring += shard_copy->restoring();
+    out.closed += shard_copy->closed();
+    out.unchecked +=
+        shard_copy->replica().unchecked() && !shard_copy->restoring() &&
+        self_.map->shards[shard_copy->replica().shard()].primary == self_.introduction.boot;
     out.suspended += shard_copy->suspended().size();
     for (const auto& actor : shard_copy->suspended()) {
       if (out.suspended_actors.size() >= kSuspendedShown) break;

@@ -74,11 +74,24 @@ absl::Status Read(const toml::table& table, const std::string& path, const char*
                           " for \"", key, "\""));
 }
 
+constexpr const char* kCredentialKeys[] = {kCertificate, kAnonymous, kTokenHash,
+                                           kPublishedByClient};
+
+std::string OfSubscriber(const char* key) { return absl::StrCat(key, "-of-subscriber"); }
+
 }  // namespace
+
+CallMetadata SubscriberCredentials(const CallMetadata& metadata) {
+  CallMetadata out;
+  if (metadata.Find(kPublishedByClient).empty()) return out;
+  const CallMetadata credentials = Credentials(metadata);
+  for (const char* key : kCredentialKeys) out = out.With(OfSubscriber(key), credentials.Find(key));
+  return out;
+}
 
 CallMetadata Credentials(const CallMetadata& metadata) {
   CallMetadata out;
-  for (const char* key : {kCertificate, kAnonymous, kTokenHash, kPublishedByClient}) {
+  for (const char* key : kCredentialKeys) {
     if (auto value = metadata.Find(key); !value.empty()) out = out.With(key, value);
   }
   const auto token = metadata.Find(kAuthorization);
@@ -257,11 +270,17 @@ void Authorization::Before(CallInfo& call) {
   if (published || publishes) {
     call.metadata = call.metadata.With(kPublishedByClient, publishes ? "true" : "");
   }
-  if ((call.by_actor && !published) || call.by_narrow_ref) return;
-  const Permissions::Proof proof{call.received.Find(kAuthorization), call.received.Find(kTokenHash),
-                                 call.received.Find(kCertificate)};
-  auto why = permissions_.WhyNot(proof, call.type, call.method, call.actor.type);
-  if (!why.empty()) kj::throwFatalException(Failed(why));
+  const auto judge = [&](const Permissions::Proof& proof) {
+    auto why = permissions_.WhyNot(proof, call.type, call.method, call.actor.type);
+    if (!why.empty() && !call.by_narrow_ref) kj::throwFatalException(Failed(why));
+  };
+  const CallMetadata& in = call.received;
+  if (!call.by_actor || published)
+    judge({in.Find(kAuthorization), in.Find(kTokenHash), in.Find(kCertificate)});
+  static const std::string subscribed = OfSubscriber(kPublishedByClient);
+  if (in.Find(subscribed).empty()) return;
+  judge({"", in.Find(OfSubscriber(kTokenHash)), in.Find(OfSubscriber(kCertificate))});
+  for (const char* key : kCredentialKeys) call.metadata = call.metadata.With(OfSubscriber(key), "");
 }
 
 }  // namespace troupe

@@ -120,7 +120,9 @@ std::vector<Report::Entry> ActorStore::ListAll() const {
 }
 
 void ActorStore::RaiseMark(Version mark) {
-  if (mark <= mark_) return;
+  // A mark names a batch that all copies have confirmed, or P3.27 would take whole disks for
+  // faulty.
+  if (mark <= mark_ || mark.seq == 0) return;
   mark_ = mark;
   auto end = recent_.upper_bound(mark);
   for (auto it = recent_.begin(); it != end; ++it) {

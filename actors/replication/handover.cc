@@ -63,7 +63,7 @@ void Handover::Proceed(absl::Time now, ReplicaEffects& out) {
     // force a decision, also propose a change that only raises isr_version. This invalidates the
     // move if it has not happened yet, because the move names the old isr_version. This copy admits
     // no calls until the cluster map shows which of the two has won.
-    if (now >= move_->since + copy_.options.move_limit && now == move_->sent) {
+    if (now >= move_->since + copy_.options.times.answer && now == move_->sent) {
       out.propose.push_back(Withdrawal(copy_, led_.epoch));
     }
     return;

@@ -28,6 +28,7 @@ struct Peer {
   ReportAssembly report;
   // The last batch that the copy had when this epoch began. nullopt until the copy has answered.
   std::optional<Version> position;
+  std::optional<bool> began_empty;  // Whether its first report as a learner had no actor.
   std::optional<LearnerFeed> feed;
   LearnerSlots::Slot slot;  // Permission to send this learner its snapshot (see LearnerSlots).
   uint64_t sent = 0;        // The last batch that was sent.

@@ -85,7 +85,7 @@ void PeerHealth::Gauge::EndRound(absl::Time now) {
 }
 
 std::optional<absl::Duration> PeerHealth::Recent(const Gauge& gauge) const {
-  if (gauge.measured <= round_began_ - 2 * times_.silence_max) return std::nullopt;
+  if (gauge.measured <= round_began_ - 4 * times_.silence_max) return std::nullopt;
   return std::max(gauge.newest, gauge.before);
 }
 
@@ -181,7 +181,8 @@ std::string PeerHealth::WhySlow(CopyId copy) const {
   const Verdict& verdict = peer.of_disk.slow ? peer.of_disk : peer.of_answers;
   const char* what = peer.of_disk.slow ? "a write to its disk takes "
                      : peer.loop_is_cause
-                         ? "a worker is blocked again and again, and answers after "
+                         ? "a worker is late again and again (by long methods, or for lack of "
+                           "processor time), and answers after "
                          : "its workers are on time, but its answers arrive after ";
   return absl::StrCat("is much slower than the other nodes: ", what,
                       absl::ToInt64Milliseconds(verdict.wait), " ms");

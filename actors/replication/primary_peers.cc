@@ -62,10 +62,11 @@ void Primary::BeginLearners() {
 }
 
 // A node that returns needs as much memory as its peers, which have stopped growing at kFull. So
-// learners stop only at a higher level, and last of all those without which a shard cannot answer.
+// new copies stop only at a higher level. Last of all stop those without which a shard cannot
+// answer, and those that have most of the data: only by catching up do they learn what was erased.
 bool Primary::HasMemoryToLearn(CopyId learner) const {
-  return copy_.MemoryOf(learner) <
-         (in_sync_.Enough() ? MemoryLevel::kOverfull : MemoryLevel::kExhausted);
+  const bool spare = in_sync_.Enough() && peers_.at(learner).began_empty.value_or(false);
+  return copy_.MemoryOf(learner) < (spare ? MemoryLevel::kOverfull : MemoryLevel::kExhausted);
 }
 
 void Primary::OnReport(absl::Time now, CopyId from, const Report& report, ReplicaEffects& out) {
@@ -84,6 +85,7 @@ void Primary::OnReport(absl::Time now, CopyId from, const Report& report, Replic
     // The learner knows of an acknowledged batch that this copy never had (P3.27).
     const bool lacks = report.mark > led_.began_at && report.mark.epoch < led_.epoch;
     if (lacks && copy_.disk.has_value()) out.set_back.push_back(copy_.self);
+    if (!peer.began_empty) peer.began_empty = peer.report.report().entries.empty();
     StartLearner(now, peer);
   }
 }

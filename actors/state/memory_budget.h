@@ -10,6 +10,8 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
+#include <utility>
 
 #include "absl/time/time.h"
 #include "kj/async.h"
@@ -104,6 +106,15 @@ class WorkerMemory {
   // Returns true if this node or any other one has reached `level`.
   bool AnyAt(MemoryLevel level) const;
 
+  // The methods, reminders and the like that have grown an actor beyond kOverfull, in a turn that
+  // could not be undone. Forgotten when there is room again.
+  using Code = std::pair<uint64_t, const char*>;  // The actor type, and the place (UserCode).
+  void NoteOvergrowth(Code code) { overgrown_.insert(code); }
+  bool HasOvergrown(Code code) {
+    if (!overgrown_.empty() && !AnyAt(MemoryLevel::kOverfull)) overgrown_.clear();
+    return overgrown_.contains(code);
+  }
+
  private:
   static constexpr size_t kMeasureEveryBytes = 512 << 10;
 
@@ -111,6 +122,7 @@ class WorkerMemory {
   size_t unmeasured_bytes_ = 0;
   size_t copied_bytes_ = 0;
   absl::Time pace_ends_ = absl::InfinitePast();
+  std::set<Code> overgrown_;
   std::map<Boot, MemoryLevel> others_;  // Only nodes whose memory is at least full.
 };
 

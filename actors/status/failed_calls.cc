@@ -1,6 +1,7 @@
 #include "troupe/actors/status/failed_calls.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "troupe/rpc/wire_id.h"
@@ -18,7 +19,14 @@ void FailedCalls::Add(FailedCall call) {
       call.text, [](unsigned char c) { return c < ' '; }, ' ');
   const auto place = std::ranges::upper_bound(list_, call.at, {}, &FailedCall::at);
   list_.insert(place, std::move(call));
-  if (list_.size() > kMax) list_.erase(list_.begin());
+  if (list_.size() <= kMax) return;
+  // A flood of one method must not push out the others.
+  std::map<std::string_view, size_t> counts;
+  const auto count_of = [&counts](const FailedCall& known) -> size_t& {
+    return counts[std::string_view(known.text).substr(0, known.text.find(' '))];
+  };
+  for (const FailedCall& known : list_) ++count_of(known);
+  list_.erase(std::ranges::max_element(list_, {}, count_of));
 }
 
 void FailedCalls::Add(const FailedCalls& more) {

@@ -25,7 +25,8 @@ class FailedCalls {
   static constexpr size_t kMax = 64;  // All entries fit into each answer of `troupe status`.
   static constexpr size_t kTextBytesMax = 600;
 
-  // Ignores calls that are in the list already. Drops the oldest call if there are too many.
+  // Ignores calls that are in the list already. If there are too many, drops the oldest call of
+  // the method that has most.
   void Add(FailedCall call);
   void Add(const FailedCalls& more);
   void Read(capnp::List<wire::FailedCall>::Reader in);  // Adds these calls.

@@ -93,7 +93,7 @@ kj::Promise<void> Topic::subscribe(SubscribeContext call) {
                           : std::nullopt;
   std::optional<uint64_t> from;
   if (params.getFrom() > 0) from = params.getFrom();
-  const auto next = book_->Subscribe(subscriber, from);
+  const auto next = book_->Subscribe(subscriber, from, SubscriberCredentials(context().Metadata()));
   if (!next.ok()) {
     const auto why = absl::StrCat("topic ", Name(), ": ", next.status().message());
     call.getResults().setRefused(kj::StringPtr(why.c_str(), why.size()));

@@ -64,7 +64,8 @@ void TopicBook::Trim() {
   }
 }
 
-absl::StatusOr<uint64_t> TopicBook::Subscribe(const ActorId& id, std::optional<uint64_t> from) {
+absl::StatusOr<uint64_t> TopicBook::Subscribe(const ActorId& id, std::optional<uint64_t> from,
+                                              const CallMetadata& by) {
   auto known = serial_of_.find(id);
   if (known != serial_of_.end()) {
     auto& subscriber = subscribers_.at(known->second);
@@ -73,7 +74,7 @@ absl::StatusOr<uint64_t> TopicBook::Subscribe(const ActorId& id, std::optional<u
       // Restarting at `from` may deliver messages that the subscriber has had before, and it would
       // drop them as duplicates. To prevent that, subscribe it anew, under a new serial number.
       Unsubscribe(id);
-      return Subscribe(id, from);
+      return Subscribe(id, from, by);
     }
     subscriber.delivered = std::clamp(*from, first(), next_) - 1;
     return subscriber.delivered + 1;
@@ -85,6 +86,7 @@ absl::StatusOr<uint64_t> TopicBook::Subscribe(const ActorId& id, std::optional<u
   TopicSubscriber subscriber;
   subscriber.id = id;
   subscriber.serial = next_serial_++;
+  if (!subscriber.is_observer()) subscriber.by = by;
   const uint64_t wanted = std::min(from.value_or(next_), next_);
   subscriber.delivered = std::max(wanted, first()) - 1;
   if (!subscriber.is_reader()) subscriber.missed = subscriber.delivered + 1 - wanted;
@@ -185,6 +187,9 @@ void TopicBook::Save(schema::TopicState::Builder out) const {
     one.setMissed(subscriber.missed);
     one.setNotice(subscriber.notice);
     one.setNoticeNext(subscriber.notice_next);
+    if (subscriber.by.empty()) continue;
+    EncodeMetadata(subscriber.by,
+                   one.initBy(static_cast<unsigned>(subscriber.by.entries().size())));
   }
   out.setNextSerial(next_serial_);
 }
@@ -198,8 +203,9 @@ void TopicBook::Load(schema::TopicState::Reader in) {
     bytes_ += log_.back().bytes();
   }
   for (auto one : in.getSubscribers()) {
-    TopicSubscriber subscriber{ReadActor(one.getRef()), one.getSerial(), one.getDelivered(),
-                               one.getMissed(),         one.getNotice(), one.getNoticeNext()};
+    TopicSubscriber subscriber{
+        ReadActor(one.getRef()), one.getSerial(),     one.getDelivered(),         one.getMissed(),
+        one.getNotice(),         one.getNoticeNext(), DecodeMetadata(one.getBy())};
     serial_of_[subscriber.id] = subscriber.serial;
     subscribers_[subscriber.serial] = std::move(subscriber);
   }

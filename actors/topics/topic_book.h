@@ -32,6 +32,7 @@ struct TopicSubscriber {
   // messages that is being reported. Otherwise 0.
   uint64_t notice = 0;
   uint64_t notice_next = 0;  // Number of the first message after the missed ones.
+  CallMetadata by = {};      // See SubscriberCredentials().
   bool is_reader() const;    // True for a TopicReader. It needs no notices of missed messages.
   bool is_observer() const;  // True for an observer of a client. Every TopicReader is one.
   // Calls to a subscriber are numbered like the messages that they deliver. Returns the lowest call
@@ -50,7 +51,8 @@ class TopicBook {
   // Adds a subscriber, which gets the messages from number `from` on, or only new ones if `from` is
   // not given. Returns the number of the first message that it gets. If the subscriber exists
   // already, it continues with its next message, or with message `from` if that is given.
-  absl::StatusOr<uint64_t> Subscribe(const ActorId& subscriber, std::optional<uint64_t> from);
+  absl::StatusOr<uint64_t> Subscribe(const ActorId& subscriber, std::optional<uint64_t> from,
+                                     const CallMetadata& by = {});
   // Removes a subscriber, and returns its last entry. Returns nullopt if it was not subscribed.
   std::optional<TopicSubscriber> Unsubscribe(const ActorId& subscriber);
 

@@ -69,7 +69,7 @@ bool TopicDelivery::Next(const TopicSubscriber& to, const Sending& sending, Numb
   const auto& message = book_.At(number);
   call = {to.id,      message.interface_id, message.method_id, message.params, to.serial, number,
           /*part=*/0, to.oldest()};
-  call.metadata = message.publisher;
+  call.metadata = message.publisher.And(to.by);
   return true;
 }
 

@@ -30,6 +30,7 @@ export class Client {
   #options;
   #schema; // A promise, or undefined before the first call.
   #cluster; // The id of the cluster. Each request names it, so that no other cluster takes it.
+  #left = new Set(); // The clusters that the client has taken to have ended.
   #members = new Set(); // The nodes that are known to have been in the cluster.
   #doubted; // The time at which a node said that it is in another cluster, or undefined.
   #finding; // The promise of #findCluster(), while it runs.
@@ -210,12 +211,16 @@ export class Client {
       chosen = answers.filter((a) =>
         answers.every((b) => b.cluster === a.cluster || lists(a, b.node)),
       );
-      if (new Set(chosen.map(({ cluster }) => cluster)).size !== 1) {
-        const text = `this client was given nodes of two clusters: ${where}`;
+      // One name may lead to two clusters. That shows when one that seemed to have ended answers.
+      const back = chosen.some(({ cluster }) => this.#left.has(cluster));
+      if (back || new Set(chosen.map(({ cluster }) => cluster)).size !== 1) {
+        const since = back ? `, but the client has found cluster ${this.#cluster} there since` : "";
+        const text = `this client was given nodes of two clusters: ${where}${since}`;
         throw new TroupeError(`${text}. Give it nodes of only one`, "refused");
       }
       if (this.#cluster) {
         console.warn(`troupe: cluster ${this.#cluster} has ended; the client goes on with another`);
+        this.#left.add(this.#cluster);
       }
       this.#cluster = chosen[0].cluster;
       this.#members = new Set(this.#nodes.filter((node) => chosen.some((a) => knows(a, node))));

@@ -1,5 +1,7 @@
 #include "troupe/compute/blobs/blob_intake.h"
 
+#include <algorithm>
+
 #include "troupe/actors/node/address_counts.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/blob_files.h"
@@ -7,6 +9,10 @@
 namespace troupe {
 namespace {
 
+// A piece has up to 1 MiB. One Blobs object sends up to 16 pieces to a node at a time.
+constexpr size_t kPiecesMax = 128;
+constexpr size_t kPiecesMin = 8;
+constexpr uint64_t kMemoryPerPiece = 16 << 20;
 constexpr size_t kBlobConnectionsMax = 4096;  // Further dialers are closed, and try again.
 // While other senders wait for memory, a sender is cut off unless it sends this many bytes in each
 // period. Even on a 100 Mbit/s network, all senders can do that at once. The period is shorter than
@@ -23,8 +29,14 @@ Task<void> ReadSumsAndBytes(BlobWire& wire, std::span<uint64_t> sums, std::span<
 
 }  // namespace
 
-BlobIntake::Share::Share(size_t quarters)
-    : connections_max(kBlobConnectionsMax / 4 * quarters), pieces(kPiecesMax / 4 * quarters) {}
+BlobIntake::BlobIntake(kj::Timer& timer, uint64_t memory_bytes)
+    : timer_(timer),
+      pieces_max_(memory_bytes == 0 ? kPiecesMax
+                                    : std::clamp<size_t>(memory_bytes / kMemoryPerPiece, kPiecesMin,
+                                                         kPiecesMax)) {}
+
+BlobIntake::Share::Share(size_t quarters, size_t pieces_max)
+    : connections_max(kBlobConnectionsMax / 4 * quarters), pieces(pieces_max / 4 * quarters) {}
 
 BlobIntake::Seat::Seat(BlobIntake& intake, Shares::iterator share)
     : intake_(intake), share_(share) {
@@ -42,7 +54,7 @@ std::unique_ptr<BlobIntake::Seat> BlobIntake::Admit(const std::string& peer) {
   // One peer address may use a quarter of the connections and the memory. A whole IPv6 network
   // counts as one address. It gets three quarters, because all nodes of the cluster may be in it.
   const size_t quarters = peer.starts_with('[') ? 3 : 1;
-  const auto share = shares_.try_emplace(CountedPart(peer), quarters).first;
+  const auto share = shares_.try_emplace(CountedPart(peer), quarters, pieces_max_).first;
   if (share->second.connections == share->second.connections_max) return nullptr;
   return std::make_unique<Seat>(*this, share);
 }

@@ -16,11 +16,8 @@
 namespace troupe {
 
 class BlobIntake {
-  // A piece has up to 1 MiB. One Blobs object sends up to 16 pieces to a node at a time.
-  static constexpr size_t kPiecesMax = 128;
-
   struct Share {
-    explicit Share(size_t quarters);  // How many quarters of the node's limits the address gets.
+    Share(size_t quarters, size_t pieces_max);  // How many quarters of the node's limits it gets.
     const size_t connections_max;
     size_t connections = 0;
     Turnstile pieces;
@@ -47,7 +44,8 @@ class BlobIntake {
     std::pair<Turnstile::Pass, Turnstile::Pass> passes;
   };
 
-  explicit BlobIntake(kj::Timer& timer) : timer_(timer) {}
+  // `memory_bytes` is how much memory the process may use, or 0 if it has no limit.
+  explicit BlobIntake(kj::Timer& timer, uint64_t memory_bytes = 0);
 
   // Returns null if the node, or the address of `peer` (host:port), has too many connections.
   std::unique_ptr<Seat> Admit(const std::string& peer);
@@ -59,12 +57,13 @@ class BlobIntake {
   Task<void> WatchSender(BlobWire& wire, Turnstile& of_address, Turnstile& of_all);
 
   kj::Timer& timer_;
+  const size_t pieces_max_;
   size_t connections_ = 0;
   Shares shares_;
   // Nodes and clients have separate limits, so that pieces from nodes never wait behind pieces from
   // clients.
-  Turnstile pieces_of_nodes_{kPiecesMax};
-  Turnstile pieces_of_clients_{kPiecesMax};
+  Turnstile pieces_of_nodes_{pieces_max_};
+  Turnstile pieces_of_clients_{pieces_max_};
 };
 
 }  // namespace troupe

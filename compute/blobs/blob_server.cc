@@ -42,11 +42,12 @@ Task<void> DiscardPiece(BlobWire& wire, uint64_t size) {
 
 }  // namespace
 
-BlobServer::BlobServer(BlobAccess& access, BlobFetcher& fetcher, WhyNotAllowed why_not_allowed)
+BlobServer::BlobServer(BlobAccess& access, BlobFetcher& fetcher, WhyNotAllowed why_not_allowed,
+                       uint64_t memory_bytes)
     : access_(access),
       fetcher_(fetcher),
       why_not_allowed_(std::move(why_not_allowed)),
-      intake_(access.host.timer()),
+      intake_(access.host.timer(), memory_bytes),
       tasks_(access.host.log(), "blob server failed") {}
 
 void BlobServer::Accept(BulkArrival arrival) {

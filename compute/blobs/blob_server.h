@@ -14,8 +14,10 @@ namespace troupe {
 class BlobServer {
  public:
   // `access` must be that of a node. `access` and `fetcher` must outlive this object. If
-  // `why_not_allowed` is null, all clients may store, read and erase blobs.
-  BlobServer(BlobAccess& access, BlobFetcher& fetcher, WhyNotAllowed why_not_allowed);
+  // `why_not_allowed` is null, all clients may store, read and erase blobs. For `memory_bytes`, see
+  // BlobIntake.
+  BlobServer(BlobAccess& access, BlobFetcher& fetcher, WhyNotAllowed why_not_allowed,
+             uint64_t memory_bytes = 0);
   ~BlobServer() noexcept {}
 
   void Accept(BulkArrival arrival);

@@ -107,11 +107,12 @@ void Comeback::Probe() {
 }
 
 void Comeback::Count(Round& round) {
-  if (round.answered < round.asked) return;
+  if (round.decided) return;
   size_t needed = round.asked < 4 ? round.asked : round.asked / 2 + 1;
   if (IsMissed()) needed = (round.asked + 1) / 2;
+  round.decided = round.both_ways >= needed || round.answered == round.asked;
   if (round.both_ways >= needed) return Ask();
-  asking_ = false;
+  if (round.decided) asking_ = false;
 }
 
 void Comeback::Ask() {

@@ -40,6 +40,7 @@ class Comeback final : private kj::TaskSet::ErrorHandler {
     size_t asked = 0;
     size_t answered = 0;
     size_t both_ways = 0;
+    bool decided = false;
   };
 
   void taskFailed(kj::Exception&& exception) override;

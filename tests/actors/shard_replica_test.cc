@@ -1018,9 +1018,9 @@ TEST(ShardReplica, WithdrawsAProposedMoveThatIsRefused) {
   const NodeEntry node = *cluster.state.FindBoot(to);
   ASSERT_TRUE(cluster.Do(Drain{node.name, node.boot}));
   cluster.register_down = false;
-  cluster.Advance(absl::Seconds(4));
+  cluster.Advance(absl::Milliseconds(400));
   EXPECT_FALSE(cluster.copies.at(old).replica->Admit(CallKind::kReadOnly).ok());
-  cluster.Advance(absl::Seconds(2));
+  cluster.Advance(absl::Milliseconds(400));
   EXPECT_EQ(cluster.primary(), old);
   EXPECT_EQ(cluster.copies.at(old).serving.back().kind, ServingChange::Kind::kAdmit);
   EXPECT_TRUE(cluster.copies.at(old).replica->Admit(CallKind::kMutating).ok());

@@ -325,6 +325,23 @@ TEST_P(BugTest, ShardsStayIfTooFewOtherCopiesCouldTakeThem) {
   EXPECT_EQ(cluster_->Await(kj::mv(call)), "no error");
 }
 
+// Without data directories, the stuck node must not end while another voter is down.
+TEST_P(BugTest, AStuckNodeThatCannotEndIsNotFencedAgainAndAgain) {
+  cluster_ = std::make_unique<sim::Cluster>(
+      sim::ClusterOptions{
+          .seed = GetParam(), .nodes = {"a", "b", "c"}, .diskless = {"a", "b", "c"}},
+      plain_);
+  client_ = &cluster_->AddClient("client");
+  ASSERT_TRUE(cluster_->AwaitStable());
+  cluster_->Kill(cluster_->PrimaryOf({capnp::typeId<Buggy>(), "slow"}) == "a" ? "b" : "a");
+  cluster_->Run(absl::Seconds(1));
+  auto call = Hit("slow", "method", "60000");
+  cluster_->Run(absl::Seconds(33));
+  const uint64_t version = cluster_->NewestMap()->version;
+  cluster_->Run(absl::Seconds(5));
+  EXPECT_EQ(cluster_->NewestMap()->version, version);
+}
+
 // The blocked primary cannot fill the copy that replaces the dead one. The third copy can.
 TEST_P(BugTest, ShardsLeaveIfOneOtherCopyAndASpareNodeCanTakeThem) {
   Start(plain_, {"a", "b", "c", "d"});

@@ -14,6 +14,9 @@ interface Hoard $Troupe.actor(state = "HoardState") {
   fillStep @6 (bytes :UInt32) -> () $Troupe.checkpointed;
   fillByReminder @7 (bytes :UInt32) -> ();               # A second later.
   tellFill @8 (other :Text, bytes :UInt32) -> ();
+  countAtAndFill @9 (other :Text, bytes :UInt32) -> ();
+  tellCountAtAndFill @10 (other :Text, counter :Text, bytes :UInt32) -> ();
+  tellPut @11 (other :Text, key :Text) -> ();
 }
 struct HoardState {
   count @0 :UInt64;

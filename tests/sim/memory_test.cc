@@ -58,6 +58,19 @@ class HoardActor final : public Hoard::Actor {
     context().Tell<Hoard>(other).Fill(bytes);
     co_return;
   }
+  Task<void> CountAtAndFill(std::string other, uint32_t bytes) override {
+    auto counting = context().Get<Hoard>(other).Count();
+    co_await counting;
+    filling_.assign(bytes, 'x');
+  }
+  Task<void> TellCountAtAndFill(std::string other, std::string counter, uint32_t bytes) override {
+    context().Tell<Hoard>(other).CountAtAndFill(counter, bytes);
+    co_return;
+  }
+  Task<void> TellPut(std::string other, std::string key) override {
+    context().Tell<Hoard>(other).Put(key, 1);
+    co_return;
+  }
   void Save(HoardState::Builder out) const override {
     out.setCount(count_);
     out.setLater(later_);
@@ -218,6 +231,40 @@ TEST_P(MemoryTest, OnlyDelaysRemindersAndToldCallsThatGrow) {
   Use(10);
   cluster_->Run(absl::Seconds(30));
   for (const char* key : {"x", "y"}) EXPECT_EQ(SizeOf(key), 1000u);
+}
+
+TEST_P(MemoryTest, NeverRepeatsTheCallsOfAToldCallThatGrows) {
+  Start({"a"});
+  for (const char* key : {"x", "y"}) EXPECT_EQ(Try(At(key).Fill(100)), kFine);
+  EXPECT_EQ(cluster_->Await(At("counter").Count()), 1u);
+  Use(83);
+  for (uint32_t bytes : {1000, 2000}) {
+    EXPECT_EQ(Try(At("x").TellCountAtAndFill("y", "counter", bytes)), kFine);
+  }
+  cluster_->Run(absl::Seconds(20));
+  EXPECT_EQ(SizeOf("y"), 1000u) << "the second call must wait";
+  Use(10);
+  cluster_->Run(absl::Seconds(3));
+  EXPECT_EQ(SizeOf("y"), 2000u);
+  EXPECT_EQ(cluster_->Await(At("counter").Count()), 4u);
+}
+
+TEST_P(MemoryTest, ThatIsFullLetsNoOutboxGrow) {
+  Start({"a"});
+  EXPECT_EQ(Try(At("x").Fill(100)), kFine);
+  Use(76);
+  EXPECT_THAT(Try(At("x").TellPut("y", std::string(5000, 'k'))), HasSubstr(kFull));
+}
+
+TEST_P(MemoryTest, ThatIsOverfullLetsACopyCatchUpThatHasMostOfTheData) {
+  Start({"a", "b", "c"}, {.seed = GetParam(), .config = {.shards = 1}});
+  EXPECT_EQ(Try(At("x").Fill(100)), kFine);
+  Use(83);
+  const std::string backup = cluster_->PrimaryOf({capnp::typeId<Hoard>(), "x"}) == "c" ? "b" : "c";
+  cluster_->Pause(backup);
+  EXPECT_EQ(Try(At("x").Count()), kFine);
+  cluster_->Resume(backup);
+  EXPECT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
 }
 
 TEST_P(MemoryTest, ThatIsLowDropsIdleObjectsAndWarns) {

@@ -2,6 +2,7 @@
 #include "../seeds.h"
 #include "exported_actors.h"
 #include "topic_fixture.h"
+#include "troupe/actors/status/findings.h"
 
 namespace troupe {
 namespace {
@@ -110,6 +111,8 @@ TEST_P(RestoreTest, LetsCallsWaitAndSaysWhyUntilItIsDoneOrGivenUp) {
   Publish(3);
   BackUpAndStartAnew();
   Interrupt();
+  EXPECT_THAT(Summary(cluster_->Await(AskForStatus(*client_, absl::Seconds(1)))),
+              HasSubstr("closed until `troupe restore` is done"));
   const auto reader = client_->Get<Reader>("r0", {.deadline = absl::Seconds(10)});
   EXPECT_THAT(ErrorOf(reader.Follow("other").AsPromise().ignoreResult()),
               HasSubstr("is closed until `troupe restore` has put all actors in"));

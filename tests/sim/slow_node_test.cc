@@ -120,6 +120,18 @@ TEST_P(SlowNodeTest, ASlowDiskLosesItsDurableCopiesUntilItIsPrompt) {
   EXPECT_THAT(Status(), HasSubstr("All is well"));
 }
 
+// The node that returns has no primaries, and so sends no batches by which it could judge others.
+TEST_P(SlowNodeTest, ASlowDiskLosesItsWorkAgainAfterAnotherNodeWasRestarted) {
+  StartDurableCalls();
+  cluster_->world().disk("c").Set(SimDiskFault::kSlow);
+  cluster_->Run(Seconds(5));
+  cluster_->Kill("b", SimDiskAfter::kKeep);
+  cluster_->Run(Seconds(5));
+  cluster_->Restart("b");
+  cluster_->Run(Seconds(12));
+  EXPECT_LT(CallsIn(Seconds(3)).back(), Milliseconds(50));
+}
+
 TEST_P(SlowNodeTest, IfAllDisksAreSlowNoneLosesAnything) {
   StartDurableCalls();
   const uint64_t version = MapVersion();

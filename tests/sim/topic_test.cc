@@ -69,6 +69,20 @@ TEST_P(TopicTest, AMessageReachesOnlyActorsThatItsPublisherMayCall) {
               ::testing::ContainsRegex("2 told calls have failed.*to Reader/ann: not allowed"));
 }
 
+TEST_P(TopicTest, AClientCannotReplayMessagesToAnActorThatItMayNotCall) {
+  auto permissions = Permissions::Parse(
+      "anonymous = ['Topic', 'Reader.read', 'Reader.follow', 'Editor']", "permissions.toml");
+  ASSERT_TRUE(permissions.ok()) << permissions.status();
+  registry_.Intercept(std::make_shared<Authorization>(*std::move(permissions)));
+  Begin();
+  Follow("ann");
+  cluster_->Await(Daily().Subscribe(client_->Get<Reader>("eve"), {.from = 1}));
+  KillTopic();
+  cluster_->Await(client_->Get<Editor>("ed").Print("daily", 1, false));
+  EXPECT_TRUE(Comes("ann", 1));
+  EXPECT_FALSE(Comes("eve", 1, absl::Seconds(1)));
+}
+
 TEST_P(TopicTest, WhoUnsubscribesGetsNoMore) {
   Begin();
   Follow("ann");

@@ -74,6 +74,7 @@ class Nodes:
         self._lock = threading.Lock()  # Never held while waiting.
         self._cluster = ""  # The id of the cluster, once it is known.
         self._members: Set[Node] = set()  # The nodes that are known to have been in the cluster.
+        self._left: Set[str] = set()  # The clusters that the client has taken to have ended.
         self._doubted: Optional[float] = None  # When a node said that it is in another cluster.
         self._pid = os.getpid()
         _ALL.add(self)
@@ -190,13 +191,17 @@ class Nodes:
                 for other, b in answers.items()
             )
         }
-        if len(chosen) != 1:
+        # One name may lead to two clusters. That shows when one that seemed to have ended answers.
+        if self._left & chosen.keys():
+            where += f", but the client has found cluster {self._cluster} there since"
+        if len(chosen) != 1 or self._left & chosen.keys():
             raise TroupeError(
                 f"this client was given nodes of two clusters: {where}. Give it nodes of only one"
             )
         cluster, (node, addresses) = chosen.popitem()
         if self._cluster not in ("", cluster):
             _LOG.warning("cluster %s has ended; the client goes on with %s", self._cluster, cluster)
+            self._left.add(self._cluster)
         self._members = {n for n in self._nodes if n in answers or n.authority in addresses}
         self._at, self._doubted, self._cluster = self._nodes.index(node), None, cluster
 
