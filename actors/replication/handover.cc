@@ -20,7 +20,7 @@ constexpr Backoff kDrainClosed{absl::Milliseconds(300), absl::Seconds(1)};
 // A node that leaves the cluster blocks new calls to a shard while it waits for running methods,
 // and blocks longer with each attempt. This is the range of that time if the methods are merely
 // slow. If one method seems never to end, the shorter range kDrainClosed applies.
-constexpr Backoff kDrainClosedOfSlow{kDrainClosed.min, absl::Seconds(5)};
+constexpr Backoff kDrainClosedOfSlow{kDrainClosed.min, absl::Milliseconds(1500)};
 // If no method runs any more, the shard stays closed for up to this time, so that busy copies can
 // confirm the last changes.
 constexpr absl::Duration kMoveFlush = absl::Seconds(1);

@@ -28,7 +28,7 @@ troupe::Task<void> AwaitForEver() {
   while (zero == 0) co_await Nothing();
 }
 
-char* volatile hoard = nullptr;
+void* volatile hoard = nullptr;
 
 [[gnu::noinline]] kj::Promise<void> CommitRealBug(const std::string& bug) {
   if (bug == "null") *reinterpret_cast<volatile int*>(static_cast<uintptr_t>(zero)) = 1;
@@ -41,7 +41,7 @@ char* volatile hoard = nullptr;
     void* beyond_the_end = ::mmap(nullptr, 4096, PROT_READ, MAP_SHARED, fileno(std::tmpfile()), 0);
     zero = *static_cast<volatile int*>(beyond_the_end);
   }
-  while (bug == "hog") std::memset(hoard = new char[1 << 16], 1, 1 << 16);
+  while (bug == "hog") hoard = std::memset(new char[1 << 16], 1, 1 << 16);
   if (bug == "sleep") ::sleep(3);
   while (bug == "spin" && zero == 0) {
   }
