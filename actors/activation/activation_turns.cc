@@ -86,6 +86,7 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
   const bool unstaged = kept_.StageUnlessSimple();
   BeginTurn(TurnKind::kCall, self_.CodeFor(*call), call->deadline());
   turn_->checkpointed = checkpointed;
+  turn_->insists = Insists(header.id);
   kept_.turn->unread_call = &header;
   kept_.turn->earlier_unstaged = unstaged;
   kept_.records.AdvanceFloor(self_.worker.slice().asked(), header.id, self_.mutations);
@@ -270,8 +271,7 @@ void Activation::RunInternalTurn() {
 
 bool Activation::IsRepeatedIfItFails() const {
   const TurnKind kind = kept_.turn->kind;
-  return kind == TurnKind::kReminder || kind == TurnKind::kNotice ||
-         (turn_->call.get() != nullptr && Insists(turn_->call->header().id));
+  return kind == TurnKind::kReminder || kind == TurnKind::kNotice || turn_->insists;
 }
 
 kj::Exception Activation::RefuseForMemory(const std::string& what, const std::string& why) {

@@ -45,7 +45,8 @@ struct Mail {
 struct Prepared {
   pid_t pid = ::getpid();
   std::string node;
-  int file = -1;
+  std::string path;
+  std::atomic<int> file = -1;
   int socket4 = ::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   int socket6 = ::socket(AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   int threads = ::open("/proc/self/task", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -234,13 +235,18 @@ std::optional<CrashNote> InstallCrashHandler(const std::string& node,
   }
   prepared->node = node;
   if (prepared->file >= 0) ::close(prepared->file);
-  prepared->file = ::open(note_path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+  prepared->path = note_path;
+  prepared->file = ::open(note_path.c_str(), O_RDWR | O_CLOEXEC);
   std::array<std::byte, sizeof(CrashNote)> bytes;
   const ssize_t size = ::pread(prepared->file, bytes.data(), bytes.size(), 0);
   return size > 0 ? CrashNote::Parse(std::span(bytes).first(size)) : std::nullopt;
 }
 
 void SetCrashNote(const CrashNote& note, const std::vector<std::string>& addresses) {
+  // Only now is it certain that the data directory belongs to this node.
+  if (prepared->file < 0 && !prepared->path.empty()) {
+    prepared->file = ::open(prepared->path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+  }
   Mail& mail = prepared->mails[prepared->mail == &prepared->mails[0] ? 1 : 0];
   mail.note = note;
   mail.count = 0;

@@ -19,7 +19,7 @@ namespace troupe {
 
 namespace {
 
-// The last letter is the format of the data directory. It rises when the contents of any record
+// The digit is the format of the data directory. It rises when the contents of any record
 // change, as does the format of the record store (record_files.cc).
 constexpr std::string_view kMagic = "TROUPER2";
 constexpr size_t kHeaderSize = 8 + 8 + 4;  // Magic, length, checksum. Numbers are little-endian.
@@ -197,7 +197,8 @@ absl::StatusOr<std::optional<std::vector<std::byte>>> FileDataDirectory::Read(
 
   const std::string magic(reinterpret_cast<const char*>(bytes.data()),
                           std::min(bytes.size(), kMagic.size()));
-  if (bytes.size() < kHeaderSize || !magic.starts_with(kMagic.substr(0, kMagic.size() - 1))) {
+  if (bytes.size() < kHeaderSize || !magic.starts_with(kMagic.substr(0, kMagic.size() - 1)) ||
+      magic.back() < '0' || magic.back() > '9') {
     return absl::DataLossError(absl::StrCat(file, " does not begin with the header of a record"));
   }
   if (magic != kMagic) {

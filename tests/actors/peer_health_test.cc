@@ -51,7 +51,7 @@ TEST(PeerHealth, DoubleTheLimitEachTimeACopyWasGivenUpAndAnsweredAfterAll) {
 TEST(PeerHealth, NeverWaitForLongerThanGossipNeedsToFindADeath) {
   PeerHealth times;
   times.OnAnswer(kStart, kCopy, absl::Seconds(20));
-  EXPECT_EQ(times.Limit(kStart, kCopy, kLeast), absl::Seconds(3));
+  EXPECT_EQ(times.Limit(kStart, kCopy, kLeast), absl::Seconds(1.5));
   EXPECT_EQ(times.Limit(kStart, kCopy, absl::Seconds(5)), absl::Seconds(5));
 }
 

@@ -1002,7 +1002,8 @@ TEST(ShardReplica, RepeatsAProposedMoveAndServesNothingMeanwhile) {
   cluster.copies.at(old).replica->EndLoopTurn(cluster.now, out);
   ASSERT_EQ(out.propose.size(), 1u);
   ReplicaEffects later;
-  cluster.copies.at(old).replica->Tick(cluster.now + absl::Seconds(2), absl::Seconds(2), later);
+  cluster.copies.at(old).replica->Tick(cluster.now + absl::Milliseconds(200), absl::ZeroDuration(),
+                                       later);
   ASSERT_EQ(later.propose.size(), 1u);
   EXPECT_EQ(Describe(later.propose[0]), Describe(out.propose[0]));
   EXPECT_FALSE(cluster.copies.at(old).replica->Admit(CallKind::kReadOnly).ok());

@@ -109,6 +109,8 @@ TEST_P(ClusterTest, ARunThatIsFencedBeforeItKnowsItsBootComesBack) {
   ASSERT_EQ(cluster_->node("b").membership().boot(), 0u) << "b has registered already";
   ASSERT_TRUE(cluster_->RunUntil([&] { return entry()->state == NodeState::kFenced; }));
   cluster_->Heal();
+  // A node that stays so much slower than the others would get no copies (P3.25).
+  for (const char* other : {"a", "c"}) cluster_->world().SetLink("b", other, {});
   EXPECT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
 }
 

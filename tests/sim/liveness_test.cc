@@ -35,6 +35,7 @@ TEST_P(LivenessTest, IsFoundMissingWhereDeathsAreFoundLate) {
   RunOptions options = ThreeThatLosePower(GetParam());
   options.adjust = [](ClusterOptions& cluster) {
     cluster.node.membership.swim = LanFastProfile().Scaled(8);
+    cluster.node.membership.times = FailureTimes::For(cluster.node.membership.swim);
     cluster.nodes = {"a", "b", "c"};
   };
   EXPECT_EQ(RunSeed(options).checker, "liveness");

@@ -6,7 +6,7 @@
 #include "../seeds.h"
 #include "cluster_fixture.h"
 #include "mill.h"
-#include "troupe/actors/status/findings.h"
+#include "troupe/actors/status/status_report.h"
 #include "troupe/runtime/work.h"
 
 namespace troupe {
@@ -77,7 +77,7 @@ TEST_P(PoolTest, TheStatusNamesAPoolForWhichCallsWait) {
   kj::Vector<kj::Promise<void>> ground;
   for (int i = 0; i < 20; ++i) ground.add(Grind(300));
   cluster_->Run(absl::Seconds(1));
-  EXPECT_THAT(Summary(cluster_->Await(AskForStatus(*client_, absl::Seconds(1)))),
+  EXPECT_THAT(ToTable(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))), Paint::kPlain),
               HasSubstr("others at the pool of Mill, whose actors are all busy"));
 }
 

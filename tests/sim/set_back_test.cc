@@ -3,7 +3,7 @@
 
 #include "../seeds.h"
 #include "cluster_fixture.h"
-#include "troupe/actors/status/findings.h"
+#include "troupe/actors/status/status_report.h"
 #include "vault.h"
 
 namespace troupe {
@@ -112,7 +112,7 @@ TEST_P(SetBackTest, WaitsForTheOnlyOtherCopyThatWasInSync) {
   cluster_->Run(absl::Seconds(10));
   EXPECT_THAT(ErrorOf(At(0).Balance().AsPromise().ignoreResult()),
               HasSubstr("was read from a disk, and waits to be compared with another copy"));
-  EXPECT_THAT(Summary(cluster_->Await(AskForStatus(*client_, absl::Seconds(1)))),
+  EXPECT_THAT(ToTable(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))), Paint::kPlain),
               HasSubstr("wait to be compared with another copy"));
   cluster_->Restart("b");
   ExpectNothingLost();

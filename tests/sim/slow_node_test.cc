@@ -159,7 +159,7 @@ TEST_P(SlowNodeTest, AnActorThatComputesDelaysNoActorOfAnotherNode) {
   cluster_->Run(Seconds(2));
   const Times times = CallsIn(Seconds(10), "c");
   EXPECT_LT(times[times.size() * 9 / 10], Milliseconds(10));
-  EXPECT_THAT(Status(), HasSubstr("c is much slower than the other nodes: a worker is blocked"));
+  EXPECT_THAT(Status(), HasSubstr("c is much slower than the other nodes: a worker is late"));
   repeats_ = false;
   EXPECT_TRUE(cluster_->AwaitStable(Seconds(4))) << cluster_->Describe();
   EXPECT_EQ(cluster_->node("c").primaries(), primaries) << "the actor must not wander";
