@@ -70,7 +70,7 @@ absl::Status Node::Impl::Start() {
                                             "; its roles are ", absl::StrJoin(roles_known_, ", ")));
   }
   if (const auto why = workers_.files().WhyTooLow(); !why.empty())
-    return absl::FailedPreconditionError(why);
+    return absl::ResourceExhaustedError(why);
   if (auto ready = CheckDisk(machine_, registry_); !ready.ok()) return ready;
   if (auto bound = listener_.Bind(options_.membership.listen); !bound.ok()) return bound;
   if (auto started = membership_->Start(address()); !started.ok()) return started;

@@ -220,9 +220,14 @@ kj::Promise<StatusReport> AskForStatus(Client& client, absl::Duration limit) {
   for (const auto& node : map->nodes) {
     if (node.state != NodeState::kLeft) questions.add(AskForStatus(client, node.name, limit));
   }
-  return kj::joinPromises(questions.releaseAsArray()).then([map](kj::Array<NodeAnswer>&& all) {
-    return MakeStatusReport(*map, {all.begin(), all.end()});
-  });
+  return kj::joinPromises(questions.releaseAsArray())
+      .then([&client, map](kj::Array<NodeAnswer>&& all) {
+        // While a node did not answer, others may have taken over. But new nodes were not asked.
+        const SharedMap newer = client.map();
+        const bool same = newer && std::ranges::equal(newer->nodes, map->nodes, {},
+                                                      &NodeEntry::boot, &NodeEntry::boot);
+        return MakeStatusReport(same ? *newer : *map, {all.begin(), all.end()});
+      });
 }
 
 StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAnswer>& answers) {

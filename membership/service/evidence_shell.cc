@@ -11,6 +11,7 @@ namespace {
 
 namespace control = wire::control;
 
+constexpr int kFailedDialsOfUnlinked = 2;  // The first may have begun in a cut that has just ended.
 constexpr absl::Duration kReportAgain = absl::Milliseconds(50);
 // If a node on this computer seems dead, the coordinator waits this long for proof that the node's
 // process has exited, before it proposes to fence (exclude) the node. With proof, no new primary
@@ -173,6 +174,21 @@ void EvidenceShell::OnVanished(const std::string& node, Boot boot) {
   OnUnreachable(node, boot);
   if (Current(node, boot) == 0 || gossip_.swim().health() > kHealthMax) return;
   Report(node, boot, Sighting::kVanished);
+  if (checking_links_.insert(node).second) CheckLinks(node, boot, kFailedDialsOfUnlinked);
+}
+
+// The link that has stopped is replaced only after a second or more. New ones may fail sooner.
+void EvidenceShell::CheckLinks(const std::string& node, Boot boot, int dials) {
+  const NodeEntry* entry = Current(node, boot) == 0 ? nullptr : maps_.map()->FindNode(node);
+  if (entry == nullptr || entry->addresses.empty()) return (void)checking_links_.erase(node);
+  auto probed = links_.ProbeAddress(entry->addresses.front(), self_.options.times.answer);
+  tasks_.add(
+      probed.then([this, node, boot, dials, begun = self_.Now()](ControlLinks::Visit&& visit) {
+        const bool fails = visit.dialed.outcome == DialOutcome::kTimedOut && LastSign(node) > begun;
+        if (fails && dials > 1) return CheckLinks(node, boot, dials - 1);
+        checking_links_.erase(node);
+        if (fails) OnUnlinked(node, boot);
+      }));
 }
 
 void EvidenceShell::OnUnlinked(const std::string& node, Boot boot) {

@@ -83,6 +83,7 @@ class EvidenceShell {
   void Report(const std::string& node, Boot boot, Sighting kind);
   void Tell(const std::string& node, Boot boot, Sighting kind);
   void DialAgain(const NodeEntry& node);
+  void CheckLinks(const std::string& node, Boot boot, int dials);
   void Cut();
   bool AwaitsProof(const Fence& fence);
   void LookForAbsent();
@@ -100,6 +101,7 @@ class EvidenceShell {
   EvidenceBoard board_;
   std::set<std::string> dialing_;
   std::set<std::pair<std::string, Id128>> watched_;
+  std::set<std::string> checking_links_;
   std::map<std::string, absl::Time> absent_since_;
   std::map<std::pair<std::string, Sighting>, std::pair<Boot, absl::Time>> reported_;
   std::map<std::string, std::pair<Boot, absl::Time>> shown_since_;
