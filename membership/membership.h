@@ -101,6 +101,9 @@ class Membership {
     // other nodes (P1.7). `why` is an error message that explains this. Membership no longer tries
     // to join, and the owner must end the process.
     virtual void OnUnfit(const std::string& why) = 0;
+    // Called when another node says that an actor has crashed it. A map will say so, too, but only
+    // if enough voters are left.
+    virtual void OnCrash(const Bug&) {}
 
    protected:
     ~Watcher() = default;

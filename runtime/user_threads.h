@@ -12,6 +12,7 @@ namespace troupe {
 // Every such thread calls this first. It gives the thread a second stack, on which the crash
 // handler can run after a stack overflow.
 void BeginUserThread();
+bool IsUserThread();  // Whether this thread has called it. Safe in a signal handler.
 
 struct BusyThread {
   int id;  // As in /proc/self/task.

@@ -15,8 +15,8 @@ inline uint64_t FromEnvironment(const char* name, uint64_t otherwise) {
 }
 
 // Returns the size of a test, such as its number of seeds: `short_size` in `./dev test`, and
-// `full_size` with TEST_SIZE=full, which `.ci/run` sets. If a test finds its bug only at full size,
-// do not use this function to shorten it.
+// `full_size` with TEST_SIZE=full, which `.ci/long` sets. If a test finds its bug only at full
+// size, do not use this function to shorten it.
 inline uint64_t ShortOrFull(uint64_t short_size, uint64_t full_size) {
   const char* size = std::getenv("TEST_SIZE");
   return size != nullptr && std::string_view(size) == "full" ? full_size : short_size;

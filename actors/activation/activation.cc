@@ -150,7 +150,7 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
       call->Finish(*std::move(refusal));
       return true;
     }
-    if (self_.worker.quarantine().Holds(self_.Now(), self_.id.type, self_.InfoOf(*call).name)) {
+    if (self_.worker.quarantine().Holds(self_.Now(), self_.id, self_.InfoOf(*call).name)) {
       return false;
     }
   }

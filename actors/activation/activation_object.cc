@@ -179,7 +179,7 @@ bool Activation::Quarantined() {
     RefuseWaiting(*suspension);
     return true;
   }
-  if (!quarantine.Holds(self_.Now(), self_.id.type, NextPlace())) return false;
+  if (!quarantine.Holds(self_.Now(), self_.id, NextPlace())) return false;
   failures_.WakeAt(self_.Now() + absl::Milliseconds(50));
   return true;
 }
@@ -194,7 +194,7 @@ const char* Activation::NextPlace() const {
 }
 
 ActorBase* Activation::ReadyObject() {
-  const bool held = self_.worker.quarantine().Holds(self_.Now(), self_.id.type, place::kResume);
+  const bool held = self_.worker.quarantine().Holds(self_.Now(), self_.id, place::kResume);
   return object_.ready && !held ? object_.get() : nullptr;
 }
 

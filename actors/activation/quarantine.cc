@@ -16,6 +16,18 @@ namespace {
 // to that actor fail for this time, within which callers repeat theirs after a failover.
 constexpr absl::Duration kAnonymousRepeats = absl::Seconds(5);
 
+// After a crash, the same method waits for the cluster to be repaired. If the node stays away, the
+// others try the method again one after the other. So if it kills the next one, the rest hear of
+// that in time. All begin within 2 s.
+constexpr absl::Duration kFirstNodeWaits = absl::Milliseconds(1300);
+constexpr absl::Duration kNextNodeWaits = absl::Milliseconds(200);
+constexpr int kWaitStepsMax = 2;
+constexpr absl::Duration kWaitWhileRepairing = absl::Seconds(5);  // If all nodes are back.
+
+constexpr uint64_t kNotInMap = UINT64_MAX;  // As Bug::version.
+
+bool IsSameBug(const Bug& a, const Bug& b) { return a.boot == b.boot && a.number == b.number; }
+
 std::string_view AsInBug(std::string_view place) {
   return place.substr(0, CrashNote::kPlaceBytesMax);
 }
@@ -49,17 +61,37 @@ UserCode::Occasion OccasionOf(const CallHeader& call, const MethodInfo& method) 
 
 std::vector<ActorId> Quarantine::OnMap(absl::Time now, SharedMap map, Boot self) {
   const SharedMap before = std::exchange(map_, std::move(map));
+  self_ = self;
   if (before != nullptr && before->bugs == map_->bugs) return {};
+  return Collect(now);
+}
+
+void Quarantine::OnCrash(absl::Time now, Bug bug) {
+  if (map_ == nullptr) return;
+  bug.version = kNotInMap;
+  heard_.push_back(std::move(bug));
+  Collect(now);
+}
+
+// Builds by_actor_ and outbreaks_ anew. Returns the actors whose bugs have changed.
+std::vector<ActorId> Quarantine::Collect(absl::Time now) {
+  std::vector<Bug> all = map_->bugs;
+  std::erase_if(heard_, [&all](const Bug& heard) {
+    if (std::ranges::any_of(all, [&](const Bug& bug) { return IsSameBug(bug, heard); }))
+      return true;
+    all.push_back(heard);
+    return false;
+  });
   outbreaks_.clear();
   const auto old = std::exchange(by_actor_, {});
-  for (const Bug& bug : map_->bugs) {
+  for (const Bug& bug : all) {
     // A process that has started after the bug with another program is a new build.
-    if (bug.build != build_ && self > bug.version) continue;
+    if (bug.build != build_ && self_ > bug.version) continue;
     const ActorId actor{bug.type, bug.key};
-    Known known{bug, bug.version < self ? absl::InfinitePast() : now};
+    Known known{bug, bug.version < self_ ? absl::InfinitePast() : now};
     if (const auto earlier = old.find(actor); earlier != old.end()) {
       for (const Known& same : earlier->second) {
-        if (same.bug.version == bug.version) known.since = same.since;
+        if (IsSameBug(same.bug, bug)) known.since = same.since;
       }
     }
     by_actor_[actor].push_back(std::move(known));
@@ -118,11 +150,24 @@ std::optional<kj::Exception> Quarantine::Refusal(absl::Time now, const UserCode&
       outbreak->bugs, " nodes; the last time, ", Describe(outbreak->newest->bug, *map_)));
 }
 
-bool Quarantine::Holds(absl::Time now, uint64_t type, std::string_view place) const {
-  const Outbreak* outbreak = FindOutbreak(type, place);
+bool Quarantine::Holds(absl::Time now, const ActorId& actor, std::string_view place) const {
+  const Outbreak* outbreak = FindOutbreak(actor.type, place);
   if (outbreak == nullptr) return false;
+  if (outbreak->bugs >= 2) return true;
   const auto& [bug, since] = *outbreak->newest;
-  return outbreak->bugs >= 2 || (bug.is_crash() && now < since + kWaitForRepair);
+  if (bug.is_crash()) return now < since + WaitForRepair();
+  return bug.key == actor.key && !IsPoolKey(actor.key) && map_->FindBoot(bug.boot) != nullptr;
+}
+
+absl::Duration Quarantine::WaitForRepair() const {
+  const auto& nodes = map_->nodes;
+  if (std::ranges::count(nodes, NodeState::kFenced, &NodeEntry::state) == 0) {
+    return kWaitWhileRepairing;
+  }
+  const int before = std::ranges::count_if(nodes, [this](const NodeEntry& node) {
+    return node.state == NodeState::kUp && node.boot < self_;
+  });
+  return kFirstNodeWaits + std::min(before, kWaitStepsMax) * kNextNodeWaits;
 }
 
 // Returns the bug for which the actor is suspended, or null.

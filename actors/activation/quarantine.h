@@ -5,6 +5,7 @@
 //   code without a caller        the actor is suspended
 //   a second bug of one actor    the actor is suspended
 //   a crash                      the same method of other actors waits a moment for the repair
+//   code that still blocks       the same method of that actor waits
 //   two bugs of one method       the method is refused until the cluster is repaired
 //
 // Does no I/O and reads no clock. Not thread-safe; each worker has one.
@@ -25,12 +26,8 @@
 
 namespace troupe {
 
-// After a crash, the same method waits at most this long for the cluster to be repaired. That is
-// enough for a supervisor that restarts the node after a second.
-inline constexpr absl::Duration kWaitForRepair = absl::Milliseconds(1500);
-
 inline constexpr char kHeldForRepair[] =
-    "the method has just crashed a node, and waits until the cluster has repaired that";
+    "the method has just crashed or blocked a node, and waits until that node is back";
 
 // The places of code that runs without a call.
 namespace place {
@@ -57,6 +54,9 @@ class Quarantine {
   // changed.
   std::vector<ActorId> OnMap(absl::Time now, SharedMap map, Boot self);
 
+  // Takes a crash that no map may have yet: after a second one, too few voters may be left.
+  void OnCrash(absl::Time now, Bug bug);
+
   // If true, nothing is refused, held or suspended. This is the usual case.
   bool empty() const { return by_actor_.empty(); }
   // Returns false if no code of the actor is refused or held.
@@ -64,8 +64,8 @@ class Quarantine {
 
   // Returns the error for a call that must not run.
   std::optional<kj::Exception> Refusal(absl::Time now, const UserCode& code) const;
-  // Returns true if code of this type and place must wait.
-  bool Holds(absl::Time now, uint64_t type, std::string_view place) const;
+  // Returns true if the actor's code at this place must wait.
+  bool Holds(absl::Time now, const ActorId& actor, std::string_view place) const;
   // Returns the error for all calls to a suspended actor.
   std::optional<kj::Exception> Suspension(const ActorId& actor) const;
   // Returns each suspended actor with the reason.
@@ -84,11 +84,15 @@ class Quarantine {
     const Known* newest = nullptr;
   };
 
+  std::vector<ActorId> Collect(absl::Time now);
+  absl::Duration WaitForRepair() const;
   const Bug* Suspending(const ActorId& actor) const;
   const Outbreak* FindOutbreak(uint64_t type, std::string_view place) const;
 
   const uint64_t build_;
   SharedMap map_;
+  Boot self_ = 0;
+  std::vector<Bug> heard_;                          // Crashes that map_ does not have.
   std::map<ActorId, std::vector<Known>> by_actor_;  // Only the bugs that this build may have.
   std::map<std::pair<uint64_t, std::string_view>, Outbreak> outbreaks_;  // Points into by_actor_.
 };

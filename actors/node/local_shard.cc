@@ -319,7 +319,7 @@ void LocalShard::RemindDue() {
   // If the shard's actors cannot be changed now, leave their reminders to a later tick.
   if (!replica_.Admit(CallKind::kMutating).ok() || !replica_.WhyNoRoom().empty()) return;
   for (const ActorId& actor : reminders_.due.TakeDue(now, kRemindedAtOnce)) {
-    if (worker_.quarantine().Holds(host_.clock().Now(), actor.type, place::kReminder)) {
+    if (worker_.quarantine().Holds(host_.clock().Now(), actor, place::kReminder)) {
       reminders_.due.Set(actor, now + absl::Milliseconds(100));
     } else if (const auto* type = registry_.Find(actor.type)) {
       Activate(actor, *type).Remind();

@@ -242,8 +242,9 @@ void LocalShard::Give(kj::Own<InboundCall> call, const ActorType& type) {
   const auto lane = call->header().lane;
   if (Activate(call->header().actor, type).Deliver(call)) return;
   lanes_.Refuse(lane);
-  const bool held = call->method != nullptr &&
-                    worker_.quarantine().Holds(host_.clock().Now(), type.id, call->method->name);
+  const bool held =
+      call->method != nullptr &&
+      worker_.quarantine().Holds(host_.clock().Now(), call->header().actor, call->method->name);
   call->Finish(Moved{worker_.map_version(),
                      held ? kHeldForRepair
                           : "the actor has no room for more call records; earlier calls of this "

@@ -59,6 +59,7 @@ class Node::Impl final : private Membership::Watcher, private WorkerRequests::Ow
   void OnRegistered(Boot boot) override;
   void OnOutcast(const Outcast& outcast) override;
   void OnUnfit(const std::string& why) override { outcome_.Fail(why); }
+  void OnCrash(const Bug& bug) override { workers_.OnCrash(bug); }
   // Implements WorkerRequests::Owner.
   void Fail(std::string_view why) override { outcome_.Fail(why); }
   kj::Promise<Payload> CollectStatus(uint64_t number) override;

@@ -62,6 +62,12 @@ void NodeWorkers::OnMap(const SharedMap& map, const Introduction& introduction) 
   }
 }
 
+void NodeWorkers::OnCrash(const Bug& bug) {
+  for (size_t i = 0; i < workers_.size() && running_; ++i) {
+    Post(i, [bug](Worker& worker) { worker.OnCrash(bug); });
+  }
+}
+
 void NodeWorkers::MovePrimaries(const std::vector<WantedMove>& moves) {
   for (size_t i = 0; i < workers_.size(); ++i) {
     Post(i, [moves](Worker& worker) { worker.MovePrimaries(moves); });

@@ -46,6 +46,7 @@ class NodeWorkers {
   void Post(size_t index, kj::Function<void(Worker&)> work);
   // Each of these functions calls the function of the same name on every worker.
   void OnMap(const SharedMap& map, const Introduction& introduction);
+  void OnCrash(const Bug& bug);
   void MovePrimaries(const std::vector<WantedMove>& moves);
   // Passes a call from worker `from` to worker `to`. Returns false if the inbox of `to` is full.
   // See WorkerControl::Forward().

@@ -409,7 +409,8 @@ WorkerStatus Worker::status() const {
     out.restoring += shard_copy->restoring();
     out.closed += shard_copy->closed();
     out.unchecked +=
-        shard_copy->replica().unchecked() && !shard_copy->restoring() &&
+        shard_copy->replica().unchecked() && shard_copy->StalledFor(now) >= kStartsSlowly &&
+        !shard_copy->restoring() &&
         self_.map->shards[shard_copy->replica().shard()].primary == self_.introduction.boot;
     out.suspended += shard_copy->suspended().size();
     for (const auto& actor : shard_copy->suspended()) {

@@ -277,8 +277,8 @@ absl::Time InSyncCopies::NextDeadline() const {
 
 // Another copy should become primary for one of four reasons: there have been too few in-sync
 // copies for a while (P3.10), the disk of this copy cannot write while another disk might (P3.19),
-// this node is slow (P3.25), or this copy is unchecked and the other one has newer batches (P3.27). In the first case, this
-// copy stays the primary if a learner may soon be in sync.
+// this node is slow (P3.25), or this copy is unchecked and the other one has newer batches (P3.27).
+// In the first case, this copy stays the primary if a learner may soon be in sync.
 std::optional<CopyId> InSyncCopies::Successor(absl::Time now) const {
   if (const CopyId ahead = Ahead(); copy_.view.IsAlive(ahead) && !alter_.has_value()) return ahead;
   if (!alter_.has_value() && IsSlowItself()) return 0;
@@ -300,9 +300,15 @@ std::optional<CopyId> InSyncCopies::Successor(absl::Time now) const {
   // The next primary, or 0 if the coordinator should choose one. If the disk of this copy is full,
   // the next primary must have room on its disk.
   CopyId to = 0;
-  for (CopyId copy : OthersElectable()) {
-    if (!copy_.view.IsUp(copy)) continue;
+  // A copy that stands still would keep the shard, and no other copy could catch up from it.
+  const auto stands_still = [health = copy_.options.health](CopyId copy) {
+    return health != nullptr && health->StandsStill(copy);
+  };
+  const CopySet others = OthersElectable();
+  for (CopyId copy : others) {
+    if (!copy_.view.IsUp(copy) || stands_still(copy)) continue;
     other = true;
+    if (!copy_.no_room && std::ranges::any_of(others, stands_still)) to = copy;
     if (copy_.no_room && HasRoom(copy)) to = copy;
   }
   if (!other || (copy_.no_room && unwritten && to == 0)) return std::nullopt;

@@ -62,16 +62,24 @@ std::optional<PeerHealth::Silence> PeerHealth::OnHeartbeat(absl::Time now, absl:
   if (!peer.unanswered) peer.unanswered = ran;
   const absl::Duration two_beats = 1.5 * times_.heartbeat;  // Heartbeats are not quite on time.
   const Silence silence{ran - *peer.unanswered, ran - peer.delivered > two_beats};
+  if (moved && acknowledged != 0 && silence.length > 2 * two_beats) peer.stands_still = true;
+  if (silence.vanished) peer.stands_still = false;
   const absl::Duration limit = std::min(Limit(now, copy, two_beats), times_.silence_of_spare);
   if (!silence.vanished && silence.length <= limit) return std::nullopt;
   if (peer.told && (peer.told->vanished || !silence.vanished)) return std::nullopt;
   return peer.told = silence;
 }
 
+bool PeerHealth::StandsStill(CopyId copy) const {
+  const auto found = peers_.find(copy);
+  return found != peers_.end() && found->second.stands_still;
+}
+
 void PeerHealth::OnFrameAnswered(CopyId from, std::optional<absl::Duration> took) {
   Peer& peer = peers_[from];
   peer.unanswered.reset();
   peer.told.reset();
+  peer.stands_still = false;
   if (took) peer.answers.Add(*took);
 }
 

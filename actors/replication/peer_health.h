@@ -59,6 +59,8 @@ class PeerHealth {
   // when it is found, and once more if the node then vanishes.
   std::optional<Silence> OnHeartbeat(absl::Time now, absl::Duration ran, CopyId copy,
                                      uint64_t acknowledged);
+  // Returns true if the worker of `copy` is silent, although its kernel gets what is sent.
+  bool StandsStill(CopyId copy) const;
   // Called for each frame in which `from` answers. `took` is set if the frame was timed.
   void OnFrameAnswered(CopyId from, std::optional<absl::Duration> took);
 
@@ -113,6 +115,7 @@ class PeerHealth {
     absl::Duration delivered;
     uint64_t acknowledged = 0;
     std::optional<Silence> told;
+    bool stands_still = false;
 
     Gauge answers, disk;
     Verdict of_answers, of_disk;

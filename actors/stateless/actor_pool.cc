@@ -233,7 +233,7 @@ void ActorPool::Deliver(kj::Own<InboundCall> call) {
   if (!quarantine_.empty()) {
     const absl::Time now = host_.clock().Now();
     if (auto refusal = quarantine_.Refusal(now, code)) return call->Finish(*std::move(refusal));
-    if (quarantine_.Holds(now, type.id, code.occasion().place)) {
+    if (quarantine_.Holds(now, header.actor, code.occasion().place)) {
       return call->Finish(Moved{0, kHeldForRepair});
     }
   }

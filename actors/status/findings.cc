@@ -70,7 +70,7 @@ void FindCuts(const StatusReport& report, std::vector<Finding>& out) {
     out.push_back({Grade::kBad,
                    absl::StrCat(node.name, " hears nothing from ", JoinNames(unheard),
                                 ", although all of them answer here"),
-                   "Look at the network between them"});
+                   "If this lasts for more than a few seconds, look at the network between them"});
   }
 }
 

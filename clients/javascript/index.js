@@ -11,6 +11,9 @@ const answerDelay = 500; // How long after the time limit a node's answer may ar
 // again, to the next node, after 5 seconds, and then after 10, 20, 40 seconds and so on.
 const shortestWait = 5_000;
 const longestWait = 60_000;
+// It is sent again sooner if the node, asked after `silence`, does not say in time that it is ready.
+const silence = 700;
+const readyWait = 1_000;
 const identityWait = 1_000; // How long a node may take at first to say in which cluster it is.
 const givesUpCluster = 10_000; // After so long without its cluster, one node can replace it.
 const topicSilence = 30_000; // Nodes send something to readers of a topic every 15 seconds.
@@ -149,8 +152,10 @@ export class Client {
         this.#members.add(node);
         return read(answer);
       };
+      const answered = new AbortController();
       try {
-        return await within(wait, signal, node, ask());
+        const watch = this.#nodes.length > 1 ? [this.#watch(node, answered.signal)] : [];
+        return await within(wait, signal, node, Promise.race([ask(), ...watch]));
       } catch (cause) {
         connection.abort();
         signal?.throwIfAborted();
@@ -159,9 +164,22 @@ export class Client {
         const final = error.status < 502 || (error.status === 504 && timeout === undefined);
         if (error.status === 421) this.#doubted ??= performance.now();
         if ((final && error.status !== 421) || performance.now() + delay > end) throw error;
+      } finally {
+        answered.abort();
       }
       if (this.#current === index) this.#current = (index + 1) % this.#nodes.length;
       await pause(delay * (0.5 + Math.random() / 2), signal);
+    }
+  }
+
+  // Rejects if a node that does not answer is not just waiting for a slow method.
+  async #watch(node, signal) {
+    const { fetch = globalThis.fetch } = this.#options;
+    for (;;) {
+      await pause(silence, signal);
+      const ready = await within(readyWait, signal, node, fetch(`${node}/ready`, { signal }));
+      await ready.body?.cancel();
+      if (ready.status === 503) throw new TroupeError(`${node} is not ready`, "disconnected");
     }
   }
 

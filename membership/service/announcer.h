@@ -28,6 +28,7 @@ class Announcer {
   // is a newer map by now.
   void TellMap(const SharedMap& map);
   void TellRegistered() { watcher_.OnRegistered(self_.boot); }
+  void TellCrash(const Bug& bug) { watcher_.OnCrash(bug); }
   // Tells the watcher that this process can never be a member.
   void TellUnfit(const std::string& why);
 

@@ -39,11 +39,12 @@ Bug BugOf(const std::string& node, const CrashNote& note) {
 }  // namespace
 
 CrashReports::CrashReports(Self& self, MapStore& maps, RegisterShell& shell,
-                           EvidenceShell& evidence)
+                           EvidenceShell& evidence, Announcer& announcer)
     : self_(self),
       maps_(maps),
       shell_(shell),
       evidence_(evidence),
+      announcer_(announcer),
       secret_(self.host.RandomId()),
       tasks_(self.log(), "reporting a crash failed") {}
 
@@ -70,6 +71,7 @@ void CrashReports::OnNote(const CrashNote& note) {
   if (node == nullptr || node->nonce != NonceOf(note.secret)) return;
   if (!reporting_.insert(note.boot).second) return;
   const Bug bug = BugOf(node->name, note);
+  announcer_.TellCrash(bug);
   evidence_.OnCrash(bug);
   tasks_.add(self_.host.timer()
                  .afterDelay(ToKj(kReportCrashAfter))

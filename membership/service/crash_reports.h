@@ -8,6 +8,7 @@
 
 #include "kj/async.h"
 #include "troupe/membership/register/map_store.h"
+#include "troupe/membership/service/announcer.h"
 #include "troupe/membership/service/evidence_shell.h"
 #include "troupe/membership/service/register_shell.h"
 #include "troupe/membership/service/self.h"
@@ -18,7 +19,8 @@ namespace troupe {
 
 class CrashReports {
  public:
-  CrashReports(Self& self, MapStore& maps, RegisterShell& shell, EvidenceShell& evidence);
+  CrashReports(Self& self, MapStore& maps, RegisterShell& shell, EvidenceShell& evidence,
+               Announcer& announcer);
   KJ_DISALLOW_COPY(CrashReports);
 
   // The nonce of this process: a hash of a secret that only its note reveals. So nobody else can
@@ -36,6 +38,7 @@ class CrashReports {
   MapStore& maps_;
   RegisterShell& shell_;
   EvidenceShell& evidence_;
+  Announcer& announcer_;
   const Id128 secret_;
   std::set<Boot> reporting_;
   Tasks tasks_;

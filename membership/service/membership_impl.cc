@@ -48,7 +48,7 @@ Membership::Impl::Impl(Machine& machine, MembershipOptions options, Membership::
       shell(self, links, maps, static_cast<RegisterShell::Owner&>(*this)),
       spread(self, links, maps, static_cast<MapSpread::Owner&>(*this)),
       evidence(self, links, gossip, maps, shell, static_cast<EvidenceShell::Owner&>(*this)),
-      crashes(self, maps, shell, evidence),
+      crashes(self, maps, shell, evidence, announcer),
       guard(self, links, maps, evidence),
       stranded(self, gossip, maps, shell, evidence),
       desk(self, links, gossip, maps, shell, static_cast<OperatorDesk::Owner&>(*this)),

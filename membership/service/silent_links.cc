@@ -26,7 +26,9 @@ std::string SilentLinks::Tell(absl::Time now) const {
         absl::FormatDuration(absl::Floor(now - entry.last, absl::Seconds(1))), " ago)");
   }
   if (!text.empty()) {
-    absl::StrAppend(&text, "; if this goes on, a firewall or NAT between the nodes forgets them");
+    absl::StrAppend(
+        &text,
+        "; either a process has stood still, or a firewall or NAT between the nodes forgets them");
   }
   return text;
 }

@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <execinfo.h>
 #include <fcntl.h>
+#include <setjmp.h>
 #include <signal.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -18,6 +19,7 @@
 #include "troupe/runtime/log.h"
 #include "troupe/runtime/socket_address.h"
 #include "troupe/runtime/task.h"
+#include "troupe/runtime/user_threads.h"
 
 namespace troupe {
 
@@ -26,13 +28,28 @@ namespace {
 struct FatalSignal {
   int number;
   const char* name;
+  // Is no fault of the thread that gets it, unless that has raised it. Programs may use it for
+  // their own purposes, so it is handled only if it would end the process.
+  bool is_message = false;
 };
-constexpr FatalSignal kFatalSignals[] = {
-    {SIGSEGV, "SIGSEGV"}, {SIGBUS, "SIGBUS"},   {SIGFPE, "SIGFPE"}, {SIGILL, "SIGILL"},
-    {SIGABRT, "SIGABRT"}, {SIGTRAP, "SIGTRAP"}, {SIGSYS, "SIGSYS"}};
+constexpr FatalSignal kFatalSignals[] = {{SIGSEGV, "SIGSEGV"},
+                                         {SIGBUS, "SIGBUS"},
+                                         {SIGFPE, "SIGFPE"},
+                                         {SIGILL, "SIGILL"},
+                                         {SIGABRT, "SIGABRT"},
+                                         {SIGTRAP, "SIGTRAP"},
+                                         {SIGSYS, "SIGSYS"},
+                                         {SIGALRM, "SIGALRM", true},
+                                         {SIGUSR1, "SIGUSR1", true},
+                                         {SIGUSR2, "SIGUSR2", true},
+                                         {SIGQUIT, "SIGQUIT", true},
+                                         {SIGXCPU, "SIGXCPU", true},
+                                         {SIGVTALRM, "SIGVTALRM", true},
+                                         {SIGPROF, "SIGPROF", true}};
 
 // The handler may hang on a disk, on a full pipe, or on a lock of a thread that it has stopped.
 constexpr unsigned kHandlerSecondsMax = 3;
+constexpr int kStopMillisecondsMax = 50;  // Threads that block signals never stop.
 
 struct Mail {
   CrashNote note;
@@ -55,6 +72,13 @@ struct Prepared {
   std::array<Mail, 2> mails;
   std::atomic<Mail*> mail = nullptr;
   std::atomic<int> ending_by = 0;  // The signal of the first thread that has crashed.
+  // The threads that the handler has stopped, and the code of those that were running an actor's.
+  int threads_to_stop = 0;
+  std::atomic<int> stopped = 0;
+  std::atomic<int> stopped_in_code = 0;
+  std::atomic<const UserCode*> stopped_code = nullptr;
+  std::atomic<pid_t> unwinding = 0;  // The thread that is in Backtrace().
+  sigjmp_buf unwinding_failed;
   // Set by CrashThread(), whose caller never returns.
   const char* verdict_cause = nullptr;
   std::atomic<const UserCode*> verdict = nullptr;
@@ -62,6 +86,13 @@ struct Prepared {
 Prepared* prepared = nullptr;
 
 // ---- The rest of this namespace runs in the handler, and so takes no locks and allocates nothing.
+
+void Unblock(int signal) {
+  sigset_t set;
+  ::sigemptyset(&set);
+  ::sigaddset(&set, signal);
+  ::pthread_sigmask(SIG_UNBLOCK, &set, nullptr);
+}
 
 // Text for standard error. Is written in pieces that a pipe does not mix with those of others.
 class CrashLog {
@@ -90,10 +121,19 @@ class CrashLog {
   size_t size_ = 0;
 };
 
+// Reading a damaged stack can fault. The frames that were found until then stay.
+void Backtrace(std::span<void*> frames) {
+  prepared->unwinding = ::gettid();
+  for (const int signal : {SIGSEGV, SIGBUS}) Unblock(signal);
+  if (sigsetjmp(prepared->unwinding_failed, 1) == 0) ::backtrace(frames.data(), frames.size());
+  prepared->unwinding = 0;
+}
+
 // Leaves out the frames of the handler, which end with the address that it returns to.
 void LogStack(CrashLog& log, std::string_view before_frame, void* handler_return) {
   std::array<void*, 40> frames = {};
-  const int count = ::backtrace(frames.data(), frames.size());
+  Backtrace(frames);
+  const auto count = std::ranges::find(frames, nullptr) - frames.begin();
   const auto own = std::ranges::find(frames, handler_return) - frames.begin();
   for (auto i = own < count ? own + 1 : 0; i < count; ++i) {
     std::array<char, 512> name;
@@ -142,8 +182,8 @@ void SendNote(const UserCode& code, std::string_view cause) {
     (void)!::pwrite(prepared->file, bytes.data(), bytes.size(), 0);
 }
 
-// Sends `signal` to all other threads, which then wait in the handler for the end of the process.
-void StopOtherThreads(int signal) {
+// Sends a signal to all other threads, which then wait in the handler for the end of the process.
+void StopOtherThreads() {
   alignas(dirent64) std::array<char, 4096> entries;
   for (ssize_t size;
        (size = ::getdents64(prepared->threads, entries.data(), entries.size())) > 0;) {
@@ -152,16 +192,10 @@ void StopOtherThreads(int signal) {
       at += entry->d_reclen;
       pid_t thread = 0;
       std::from_chars(entry->d_name, entry->d_name + std::strlen(entry->d_name), thread);
-      if (thread != 0 && thread != ::gettid()) ::tgkill(prepared->pid, thread, signal);
+      if (thread == 0 || thread == ::gettid()) continue;
+      prepared->threads_to_stop += ::tgkill(prepared->pid, thread, SIGABRT) == 0;
     }
   }
-}
-
-void Unblock(int signal) {
-  sigset_t set;
-  ::sigemptyset(&set);
-  ::sigaddset(&set, signal);
-  ::pthread_sigmask(SIG_UNBLOCK, &set, nullptr);
 }
 
 [[noreturn]] void EndBy(int signal) {
@@ -173,12 +207,16 @@ void Unblock(int signal) {
 
 // Returns only on the first thread that calls it, which is then the only one that runs.
 void TakeOverProcess(int signal) {
-  int none = 0;
-  while (!prepared->ending_by.compare_exchange_strong(none, signal)) {
-    ::pause();
-    none = 0;
+  if (int none = 0; !prepared->ending_by.compare_exchange_strong(none, signal)) {
+    const UserCode code = UserCode::Current();
+    if (code) {
+      prepared->stopped_code = &code;
+      ++prepared->stopped_in_code;
+    }
+    ++prepared->stopped;
+    for (;;) ::pause();
   }
-  StopOtherThreads(signal);
+  StopOtherThreads();
   ::signal(SIGALRM, [](int) { EndBy(prepared->ending_by); });
   Unblock(SIGALRM);
   ::alarm(kHandlerSecondsMax);
@@ -189,16 +227,40 @@ void Report(const UserCode& code, std::string_view cause, void* handler_return) 
   LogCrash(code, cause, handler_return);
 }
 
+// For a crash in a thread that the program has started. Returns the code of the only actor that was
+// running, which may well have been waiting for that thread, or null.
+const UserCode* OnlyOtherCode() {
+  const timespec millisecond{0, 1'000'000};
+  for (int i = 0; i < kStopMillisecondsMax && prepared->stopped < prepared->threads_to_stop; ++i) {
+    ::nanosleep(&millisecond, nullptr);
+  }
+  return prepared->stopped_in_code == 1 ? prepared->stopped_code.load() : nullptr;
+}
+
+void Blame(const FatalSignal& fatal, const siginfo_t& info, void* handler_return) {
+  if (const UserCode* verdict = prepared->verdict) {
+    return Report(*verdict, prepared->verdict_cause, handler_return);
+  }
+  const bool raised = info.si_code <= 0 && info.si_pid == prepared->pid;
+  if (!raised && (info.si_code <= 0 || fatal.is_message)) {
+    return Report({}, fatal.name, handler_return);
+  }
+  if (const UserCode* other = IsUserThread() ? nullptr : OnlyOtherCode()) {
+    constexpr std::string_view kWhere = " in a thread";
+    std::array<char, 32> cause;
+    char* end = std::ranges::copy(kWhere, ::stpcpy(cause.data(), fatal.name)).out;
+    return Report(*other, {cause.data(), end}, handler_return);
+  }
+  const UserCode code = UserCode::Current();
+  Report(code ? code : internal::CodeThatAwaitsThisEvent(), fatal.name, handler_return);
+}
+
 void OnFatalSignal(int signal, siginfo_t* info, void* context) {
+  if (prepared->unwinding == ::gettid()) siglongjmp(prepared->unwinding_failed, 1);
   if (::getpid() == prepared->pid) {  // A child that fork() has made is not the node.
     TakeOverProcess(signal);
-    const bool from_outside = info->si_code <= 0 && info->si_pid != prepared->pid;
-    UserCode code = from_outside ? UserCode() : UserCode::Current();
-    if (!code && !from_outside) code = internal::CodeThatAwaitsThisEvent();
-    const char* cause = std::ranges::find(kFatalSignals, signal, &FatalSignal::number)->name;
-    const UserCode* verdict = prepared->verdict;
-    Report(verdict ? *verdict : code, verdict ? prepared->verdict_cause : cause,
-           __builtin_return_address(0));
+    Blame(*std::ranges::find(kFatalSignals, signal, &FatalSignal::number), *info,
+          __builtin_return_address(0));
   }
   const struct sigaction& earlier = prepared->earlier[signal];
   if (earlier.sa_handler != SIG_DFL && earlier.sa_handler != SIG_IGN) {
@@ -229,9 +291,13 @@ std::optional<CrashNote> InstallCrashHandler(const std::string& node,
     action.sa_flags = SA_SIGINFO | SA_ONSTACK;
     ::sigfillset(&action.sa_mask);
     for (const FatalSignal& fatal : kFatalSignals) {
-      ::sigaction(fatal.number, &action, &prepared->earlier[fatal.number]);
+      struct sigaction& earlier = prepared->earlier[fatal.number];
+      ::sigaction(fatal.number, nullptr, &earlier);
+      if (!fatal.is_message || earlier.sa_handler == SIG_DFL)
+        ::sigaction(fatal.number, &action, nullptr);
     }
     ::on_exit(OnExit, nullptr);
+    std::at_quick_exit([] { OnExit(1, nullptr); });
   }
   prepared->node = node;
   if (prepared->file >= 0) ::close(prepared->file);

@@ -61,9 +61,14 @@ class Enrolment {
   const int thread_ = ::gettid();
 };
 
+constinit thread_local bool begun = false;
+
 }  // namespace
 
+bool IsUserThread() { return begun; }
+
 void BeginUserThread() {
+  begun = true;
   static thread_local const SignalStack stack;
   static thread_local const Enrolment enrolment;
 }

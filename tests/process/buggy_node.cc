@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <stdexcept>
+#include <thread>
 
 #include "buggy.h"
 #include "troupe/actors/main.h"
@@ -42,6 +43,9 @@ void* volatile hoard = nullptr;
     zero = *static_cast<volatile int*>(beyond_the_end);
   }
   while (bug == "hog") hoard = std::memset(new char[1 << 16], 1, 1 << 16);
+  if (bug == "alarm") std::raise(SIGALRM);
+  if (bug == "wild") reinterpret_cast<void (*)()>(static_cast<uintptr_t>(zero) + 4096)();
+  if (bug == "thread") std::thread([] { std::abort(); }).join();
   if (bug == "sleep") ::sleep(3);
   while (bug == "spin" && zero == 0) {
   }

@@ -225,6 +225,19 @@ TEST_P(BugTest, DeathsByOneKeyAfterAnotherDoNotOutrunTheRepair) {
   EXPECT_EQ(ErrorOfHit("good", "method", ""), "no error");
 }
 
+// After the second death, no map can say so any more.
+TEST_P(BugTest, ManyBadKeysAtOnceLeaveOneNodeEvenIfNoneIsRestarted) {
+  Start(plain_);
+  (void)ErrorOfHit("bad", "method", "SIGFPE");
+  std::vector<kj::Promise<std::string>> calls;
+  for (int i = 0; i < 12; ++i) calls.push_back(Hit(absl::StrCat("bad", i), "method", "SIGFPE"));
+  cluster_->Run(absl::Seconds(5));
+  ASSERT_EQ(Down().size(), 2u);
+  calls.clear();
+  Repair();
+  ExpectBystandersAnswerBy(Now() + absl::Seconds(2));
+}
+
 TEST_P(BugTest, OtherCallsOfTheMethodGoOnEvenIfTheNodeStaysAway) {
   Start(plain_);
   const absl::Time begin = Now();
@@ -273,6 +286,26 @@ TEST_P(BugTest, AnEndlessLoopCostsItsCallAndOneRestart) {
     EXPECT_EQ(cluster_->Await(Get("bad").Add(1)), 1u);
     EXPECT_EQ(committed_, 1);
   }
+}
+
+TEST_P(BugTest, AMethodThatStillBlocksOneNodeDoesNotRunOnAnother) {
+  Start(plain_);
+  EXPECT_THAT(ErrorOfHit("bad", "method", "999999999"), HasSubstr("with Offload()"));
+  auto again = Hit("bad", "method", "999999999");
+  cluster_->Run(absl::Seconds(3));
+  ExpectBystandersAnswerBy(Now() + absl::Seconds(1));
+  EXPECT_EQ(committed_, 1);
+}
+
+TEST_P(BugTest, TheClusterRecoversByItselfFromTwoBlockedNodes) {
+  Start(plain_);
+  (void)ErrorOfHit("bad", "method", "999999999");
+  auto second = Hit("worse", "method", "999999999");
+  for (int i = 0; i < 40; ++i) {
+    cluster_->Run(absl::Seconds(1));
+    for (const std::string& name : Down()) cluster_->Restart(name);
+  }
+  ExpectBystandersAnswerBy(Now() + absl::Seconds(2));
 }
 
 TEST_P(BugTest, AMethodThatBlocksAndEndsCostsNoRestartAndNoSuspension) {

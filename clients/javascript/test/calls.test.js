@@ -39,7 +39,7 @@ test("a call is sent to the next node if a node is silent", needsNodes, async (t
   assert.deepEqual(await visits.add(), { value: 1 });
   cluster.kill(0, "SIGSTOP");
   await setTimeout(200); // Until then, some threads of the node may still run.
-  assert.deepEqual(await visits.add(), { value: 2 });
+  assert.deepEqual(await visits.add({}, { timeout: 4_000 }), { value: 2 });
   cluster.kill(0, "SIGCONT");
   assert.deepEqual(await visits.add(), { value: 3 });
 });

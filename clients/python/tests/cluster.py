@@ -3,6 +3,7 @@
 import os
 import random
 import shutil
+import signal
 import socket
 import subprocess
 import tempfile
@@ -65,6 +66,10 @@ class Cluster:
         """Ends a node with kill -9."""
         self._processes[i].kill()
         self._processes[i].wait()
+
+    def freeze(self, i: int) -> None:
+        """Stops a node, which keeps its connections and answers nothing."""
+        self._processes[i].send_signal(signal.SIGSTOP)
 
     def restart(self, i: int) -> None:
         self._processes[i] = self._start(i)

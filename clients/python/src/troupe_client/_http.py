@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Dict, Optional
+from typing import Awaitable, Callable, Dict, Optional
 
 from ._io import Stream
 
 _LINE_BYTES_MAX = 64 << 10
+_SILENCE_SECONDS = 0.7
 
 
 class Connection:
@@ -22,9 +23,18 @@ class Connection:
         self._chunked = False
         self._left: Optional[int] = 0  # Bytes of the body or chunk. None: until the end.
 
-    async def request(self, message: bytes) -> int:
-        """Sends a request, and returns the status of the answer."""
+    async def request(
+        self, message: bytes, on_silence: Optional[Callable[[], Awaitable[None]]] = None
+    ) -> int:
+        """Sends a request, and returns the status of the answer.
+
+        Calls `on_silence` again and again while no answer begins. It may raise to end the wait.
+        """
         await self.stream.send(message)
+        if on_silence is not None:
+            while (data := await self.stream.receive_within(_SILENCE_SECONDS)) is None:
+                await on_silence()
+            self._received += data
         version, _, rest = (await self._line()).partition(b" ")
         if not version.startswith(b"HTTP/1.") or not rest[:3].isdigit():
             raise ConnectionError("the answer is not HTTP")

@@ -66,6 +66,18 @@ class BlockingStream:
         self._wait_at_most()
         return self._sock.recv(_PIECE_BYTES)
 
+    async def receive_within(self, seconds: float) -> Optional[bytes]:
+        """Like receive(), but returns None after so many seconds of silence."""
+        if self._deadline is not None and self._deadline < time.monotonic() + seconds:
+            return await self.receive()
+        self._sock.settimeout(seconds)
+        try:
+            return self._sock.recv(_PIECE_BYTES)
+        except socket.timeout as e:
+            if e.errno is not None:  # The system has given up the connection.
+                raise
+            return None
+
     def close(self) -> None:
         try:
             self._sock.shutdown(socket.SHUT_RDWR)  # Wakes a thread that receives.
@@ -148,6 +160,17 @@ class AsyncStream:
         if self._expired:
             raise socket.timeout("timed out")
         return data
+
+    async def receive_within(self, seconds: float) -> Optional[bytes]:
+        """Like receive(), but returns None after so many seconds of silence."""
+        receiving = asyncio.ensure_future(self.receive())
+        try:
+            await asyncio.wait([receiving], timeout=seconds)
+        finally:
+            receiving.cancel()
+        if not receiving.done():
+            await asyncio.wait([receiving])  # Only one task may read at a time.
+        return None if receiving.cancelled() else receiving.result()
 
     def close(self) -> None:
         if self._timer is not None:

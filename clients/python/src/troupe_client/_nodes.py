@@ -22,6 +22,7 @@ from ._io import Io
 _IDLE_SECONDS = 60.0  # Nodes close connections that are idle for 75 s.
 _PAUSE_SECONDS = (0.02, 1.0)  # The first and the longest pause before a request is repeated.
 _IDENTITY_SECONDS = 1.0  # How long a node may take at first to say in which cluster it is.
+_READY_SECONDS = 1.0  # How long a silent node may take to say that it is ready.
 _GIVES_UP_SECONDS = 10.0  # After so long without its cluster, one node is enough to replace it.
 _CERTIFICATE_NAME = "troupe-node"  # The DNS name in the certificates of all nodes.
 _LOST = (ssl.SSLEOFError, ssl.SSLZeroReturnError)  # The connection was closed.
@@ -281,7 +282,8 @@ class Nodes:
         connection = self._take(node) or await self._connect(node, deadline)
         try:
             connection.stream.expire_at(deadline)
-            status = await connection.request(message)
+            check = (lambda: self._check(node, deadline)) if len(self._nodes) > 1 else None
+            status = await connection.request(message, check)
             if status == 200:
                 return connection
             answer = await connection.body()
@@ -290,6 +292,18 @@ class Nodes:
             raise
         self._put_back(node, connection)
         raise error_of(status, answer)
+
+    async def _check(self, node: Node, deadline: float) -> None:
+        """Raises OSError if a node that does not answer is not just waiting for a slow method."""
+        limit = min(time.monotonic() + _READY_SECONDS, deadline)
+        connection = await self._connect(node, limit)  # Older ones may lead to a blocked worker.
+        try:
+            connection.stream.expire_at(limit)
+            question = f"GET /ready HTTP/1.1\r\nHost: {node.authority}\r\n\r\n"
+            if await connection.request(question.encode()) == 503:
+                raise ConnectionError("no answer, and the node is not ready")
+        finally:
+            self.drop(connection)
 
     async def _connect(self, node: Node, deadline: float) -> Connection:
         tls = self._tls if node.url.startswith("https") else None
