@@ -326,11 +326,11 @@ int Main(int argc, char** argv) {
     }
   }
   if (!arguments.quiet) {
-    std::cout << absl::StrCat(
-        totals.seeds, " seeds, ", totals.failed.size(), " failed; ", totals.virtual_seconds,
-        " s virtual in ", wall, " s; ", totals.answered, " calls answered, ", totals.unknown,
-        " not; ", totals.beyond, " seeds beyond the fault budget, ", totals.lost,
-        " with lost shards\n");
+    std::cout << absl::StrCat(totals.seeds, " seeds, ", totals.failed.size(), " failed; ",
+                              totals.virtual_seconds, " s virtual in ", wall, " s; ",
+                              totals.answered, " calls answered, ", totals.unknown, " not; ",
+                              totals.beyond, " seeds beyond the fault budget, ", totals.lost,
+                              " with lost shards\n");
   }
   if (arguments.json) {
     const Json sum = Json::Object({{"seeds", totals.seeds},

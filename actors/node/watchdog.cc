@@ -169,9 +169,9 @@ bool Watchdog::Leads(size_t worker, const ClusterState& map) const {
 bool Watchdog::MayEnd() const {
   const SharedMap map = membership_.map();
   const auto& voters = map->voters;
-  const size_t others = std::ranges::count_if(voters, [&map](const VoterId& voter) {
+  const size_t others = std::ranges::count_if(voters, [&](const VoterId& voter) {
     const NodeEntry* node = map->FindNode(voter.node);
-    return node != nullptr && node->state == NodeState::kUp;
+    return node != nullptr && node->state == NodeState::kUp && node->boot != membership_.boot();
   });
   return machine_.data_directory() != nullptr || 2 * others > voters.size();
 }

@@ -408,10 +408,11 @@ WorkerStatus Worker::status() const {
     out.stored_actors += shard_copy->replica().store().size_without_pages();
     out.restoring += shard_copy->restoring();
     out.closed += shard_copy->closed();
-    out.unchecked +=
-        shard_copy->replica().unchecked() && shard_copy->StalledFor(now) >= kStartsSlowly &&
-        !shard_copy->restoring() &&
-        self_.map->shards[shard_copy->replica().shard()].primary == self_.introduction.boot;
+    const ShardReplica& replica = shard_copy->replica();
+    const ShardEntry& entry = self_.map->shards[replica.shard()];
+    const auto is_down = [this](CopyId copy) { return !self_.map->IsUp(copy); };
+    out.unchecked += replica.unchecked() && entry.primary == self_.introduction.boot &&
+                     std::ranges::any_of(Union(entry.isr, entry.elr), is_down);
     out.suspended += shard_copy->suspended().size();
     for (const auto& actor : shard_copy->suspended()) {
       if (out.suspended_actors.size() >= kSuspendedShown) break;

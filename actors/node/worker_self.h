@@ -40,7 +40,7 @@ struct WorkerSelf {
   LogThrottle retry_warnings{10, absl::Seconds(10)};
   WorkerMemory memory{*options.memory};
   PeerBuffers buffers{host.timer(), options.memory->buffers()};  // Of the worker's clients.
-  FailedCalls failed_calls = {};  // Of all nodes.
+  FailedCalls failed_calls = {};                                 // Of all nodes.
 
   absl::Time Now() const { return host.clock().Now(); }
   uint64_t map_version() const { return map ? map->version : 0; }

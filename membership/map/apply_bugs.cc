@@ -34,8 +34,9 @@ bool IsWhole(const ClusterState& state) {
 }  // namespace
 
 // A node with a blocked worker still lives, and its other workers may serve. So it gives up its
-// shards only if they can go on without it: each has another copy in sync, and enough other nodes
-// are up for the copies that it needs. If the node is stuck, it is enough that they lose nothing.
+// shards only if they can go on without it: each has another copy that can lead, and enough other
+// nodes are up for the copies that it needs. If the node is stuck, it is enough that they lose
+// nothing.
 absl::Status Change::CheckOthersTakeOver(const Fence& c) const {
   const Copies copies(after_);
   for (ShardId id = 0; id < after_.shards.size(); ++id) {
@@ -46,9 +47,12 @@ absl::Status Change::CheckOthersTakeOver(const Fence& c) const {
       return node.boot != c.boot && node.state == NodeState::kUp &&
              copies.TypesAt(node.boot, id) > 0;
     });
+    const bool heir = others > 0 || std::ranges::any_of(shard.elr, [&](CopyId copy) {
+                        return copies.IsUp(copy) && !IsBlocked(after_, copy);
+                      });
     const bool fine = c.grounds == Fence::Grounds::kStuck
-                          ? others > 0 || after_.IsDurable(id)
-                          : others > 0 && std::max(others, hosts) >= after_.min_isr(id);
+                          ? !IsLastCopy(shard, copies, c.boot) || after_.IsDurable(id)
+                          : heir && std::max(others, hosts) >= after_.min_isr(id);
     if (!fine) return Refused("shard ", id, " cannot go on without this node");
   }
   return absl::OkStatus();
@@ -88,6 +92,11 @@ Result Change::operator()(const Forgive& c) {
   Bug* bug = FindBug(after_, c.boot, c.number);
   return bug == nullptr || std::exchange(bug->forgiven, true) ? Outcome::kAlreadySo
                                                               : Outcome::kChanged;
+}
+
+bool IsBlocked(const ClusterState& state, Boot boot) {
+  return std::ranges::any_of(state.bugs,
+                             [boot](const Bug& bug) { return bug.boot == boot && !bug.forgiven; });
 }
 
 void NoteRepairs(ClusterState& state) {

@@ -72,5 +72,7 @@ class Change {
 
 // Sets Bug::repaired if the cluster has all its copies and voters.
 void NoteRepairs(ClusterState& state);
+// Returns true if an actor still blocks a worker of this process, as far as the map knows.
+bool IsBlocked(const ClusterState& state, Boot boot);
 
 }  // namespace troupe::apply

@@ -115,6 +115,7 @@ Result Change::operator()(const MovePrimary& c) {
     return Refused("shard ", c.shard, " has no electable copy ", c.to, " on an UP node");
   }
   if (!Contains(shard.isr, to)) {
+    if (IsBlocked(before_, to)) return Refused("copy ", to, " is blocked");
     // The new primary comes from `elr`: the copies that have left the in-sync set `isr`, but can
     // still be elected. It is now the only copy in `isr`. The copies that were there move to `elr`,
     // so that they can be elected later.

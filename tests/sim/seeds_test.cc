@@ -44,7 +44,7 @@ TEST_P(KindTest, NothingAnsweredIsLostAndTheClusterServesAgain) {
   options.choice = RunOptions::Choice::kThese;
   options.nemeses = {GetParam()};
   options.nodes = 4;
-  options.duration = absl::Seconds(6);
+  options.duration = absl::Seconds(ShortOrFull(4, 6));
   options.budget = BudgetChoice::kWithin;
   const auto result = RunSeed(options);
   EXPECT_TRUE(result.problems.empty()) << absl::StrJoin(result.problems, "\n");

@@ -132,7 +132,7 @@ TEST_P(SetBackTest, WaitsNoLongerForANodeThatReturnsWithoutItsDisk) {
   ExpectNothingLost();
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, SetBackTest, ::testing::ValuesIn(SeedsOr(1, 6)));
+INSTANTIATE_TEST_SUITE_P(Seeds, SetBackTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(3, 6))));
 
 }  // namespace
 }  // namespace troupe

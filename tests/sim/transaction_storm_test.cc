@@ -173,6 +173,7 @@ TEST_P(TransactionWithoutTest, AnAnswerThatForgetsTheOutboxIsFoundOut) {
 }
 
 TEST_P(TransactionWithoutTest, AFinishThatIsAnsweredBeforeItIsSafeIsFoundOut) {
+  if (ShortOrFull(0, 1) == 0) GTEST_SKIP() << "needs hundreds of seeds: TEST_SIZE=full";
   ReplicaMutations mutations;
   mutations.finish_answered_early = true;
   EXPECT_TRUE(IsFoundOut(mutations));
