@@ -40,7 +40,8 @@ def free_ports(count: int) -> list:
 class Cluster:
     """Nodes of one program. Use it in a `with` statement."""
 
-    def __init__(self, name: str, nodes: int = 1, certs: str = "") -> None:
+    def __init__(self, name: str, nodes: int = 1, certs: str = "", patient: bool = True) -> None:
+        self._patient = patient
         self._program = program(name)
         self._certs = certs
         self._ports = free_ports(nodes)
@@ -53,8 +54,9 @@ class Cluster:
         addresses = [f"127.0.0.1:{port}" for port in self._ports]
         command = [self._program, "--name", f"n{i}", "--listen", addresses[i]]
         command += ["--join", ",".join(addresses), "--expect", str(len(addresses))]
-        # Busy computers do not cause false alarms, and killed nodes are noticed at once.
-        command += ["--profile", "ci", "--scale", "4", "--trust-refused"]
+        if self._patient:
+            # Busy computers do not cause false alarms, and killed nodes are noticed at once.
+            command += ["--profile", "ci", "--scale", "4", "--trust-refused"]
         if self._certs:
             command += ["--certs", f"{self._certs}/node"]
         # Nodes refuse variables such as NODE_BIN, which are not settings of theirs.

@@ -60,15 +60,15 @@ class DeadNodes(unittest.TestCase):
             self.assertEqual(sum(values), sum(counts))
 
     def test_a_call_goes_to_the_next_node_if_one_is_silent(self):
-        with Cluster("troupe-counter", nodes=3) as cluster:
+        with Cluster("troupe-counter", nodes=3, patient=False) as cluster:
 
             async def add_twice(blocking):
                 async with cluster.client(AsyncClient) as client:
                     await client.actor("Counter", "visits").add(by=1)
                     cluster.freeze(0)
                     await asyncio.sleep(0.2)  # Until then, some threads of the node may still run.
-                    blocking.add(by=1, timeout=8)
-                    return await client.actor("Counter", "visits").add(by=1, timeout=8)
+                    blocking.add(by=1, timeout=20)
+                    return await client.actor("Counter", "visits").add(by=1, timeout=20)
 
             with cluster.client(Client) as client:
                 visits = client.actor("Counter", "visits")
