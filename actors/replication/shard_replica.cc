@@ -10,6 +10,17 @@
 #include "troupe/actors/replication/restored_copy.h"
 
 namespace troupe {
+namespace {
+
+// A write that takes long counts before it is done, or a slow disk would be noticed only after
+// several writes (P3.25).
+void ReportLongWrite(const CopyState& copy, absl::Time now) {
+  if (copy.options.health == nullptr || !copy.DiskIsBusy()) return;
+  const absl::Duration age = copy.DiskOwes(now);
+  if (age > copy.options.times.answer) copy.options.health->OnOwnWrite(age);
+}
+
+}  // namespace
 
 namespace {
 constexpr absl::Duration kAgeEvery = absl::Minutes(1);
@@ -114,6 +125,7 @@ void ShardReplica::Impl::OnMap(absl::Time now, const ShardView& view, ReplicaEff
 
 void ShardReplica::OnMessage(absl::Time now, CopyId from, const ReplicaMessage& message,
                              ReplicaEffects& out) {
+  ReportLongWrite(impl_->copy, now);
   // A message is only for the process that it names, not for a later process of the same node
   // (P3.2).
   if (message.shard != impl_->copy.shard) return;
@@ -177,6 +189,7 @@ void ShardReplica::OnStalled(absl::Duration stalled) {
 
 void ShardReplica::Tick(absl::Time now, absl::Duration stalled, ReplicaEffects& out) {
   OnStalled(stalled);
+  ReportLongWrite(impl_->copy, now);
   if (now >= impl_->aged + kAgeEvery) {
     impl_->copy.store.AgeRecords(now);
     impl_->aged = now;
