@@ -121,7 +121,8 @@ void Prober::AskHelpersFor(SwimTurn& turn, Probe& probe) {
 
 void Prober::ProbeOnEvidence(SwimTurn& turn, std::string_view name, const Id128& nonce) {
   MemberRecord* record = view_.Find(name, nonce);
-  if (record == nullptr || record->state != MemberState::kAlive) return;
+  // A suspect is probed, too, because a suspicion that others confirm ends sooner.
+  if (record == nullptr || !record->IsHere()) return;
   // There is evidence that the member has failed. Forget when its last message arrived, because a
   // message from before this evidence must not count as an answer to the probe.
   record->traffic = absl::InfinitePast();

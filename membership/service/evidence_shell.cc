@@ -18,7 +18,9 @@ constexpr absl::Duration kReportAgain = absl::Milliseconds(50);
 // has to wait until the read leases (P4) of the dead node end.
 constexpr absl::Duration kProofWait = absl::Milliseconds(20);
 // If this node's health score is above this limit (0 is the best score), its own network is
-// probably at fault, and not the other nodes. So it does not report their lost links then.
+// probably at fault, and not the other nodes. So it does not report their lost links then. It still
+// makes the reports that count only if many nodes make them: when several nodes vanish at once,
+// all the others have a bad score.
 constexpr int kHealthMax = 2;
 // How many members to probe at once when one member is suspected. Routine probes reach the others
 // later.
@@ -172,7 +174,7 @@ void EvidenceShell::OnUnreachable(const std::string& node, Boot boot) {
 
 void EvidenceShell::OnVanished(const std::string& node, Boot boot) {
   OnUnreachable(node, boot);
-  if (Current(node, boot) == 0 || gossip_.swim().health() > kHealthMax) return;
+  if (Current(node, boot) == 0) return;
   Report(node, boot, Sighting::kVanished);
   if (checking_links_.insert(node).second) CheckLinks(node, boot, kFailedDialsOfUnlinked);
 }
@@ -192,8 +194,7 @@ void EvidenceShell::CheckLinks(const std::string& node, Boot boot, int dials) {
 }
 
 void EvidenceShell::OnUnlinked(const std::string& node, Boot boot) {
-  if (Current(node, boot) == 0 || gossip_.swim().health() > kHealthMax) return;
-  Report(node, boot, Sighting::kUnlinked);
+  if (Current(node, boot) != 0) Report(node, boot, Sighting::kUnlinked);
 }
 
 // Dials the node with a new socket, to see whether the node's port refuses connections. An error of

@@ -341,6 +341,17 @@ TEST_F(SwimProbe, LostLinkOfASilentMemberIsSuspicionWithinTwoTimeouts) {
   EXPECT_EQ(StateOf("a"), MemberState::kSuspect);
 }
 
+TEST_F(SwimProbe, LostLinkOfASuspectProbesItAgain) {
+  answering = {"b", "c"};
+  Know({"a", "b", "c"});
+  SwimActions first, second;
+  swim.OnLinkLost(now, "a", NonceOf("a"), Swim::LinkEnd::kEof, first);
+  Run(2 * kTimeout + absl::Milliseconds(1));
+  ASSERT_EQ(StateOf("a"), MemberState::kSuspect);
+  swim.OnLinkLost(now, "a", NonceOf("a"), Swim::LinkEnd::kEof, second);
+  EXPECT_EQ(second.link_pings.size(), 1u);
+}
+
 TEST_F(SwimProbe, LostLinkOfAnEarlierProcessMeansNothing) {
   Know({"a"});
   SwimActions actions;

@@ -251,6 +251,25 @@ TEST_P(VanishTest, AComputerThatVanishesCostsLessThanASecond) {
   EXPECT_LE(costs.back(), Seconds(1));
 }
 
+// Most probes of the others fail then, so they doubt their own health.
+TEST_P(VanishTest, ManyComputersThatVanishAtOnceCostLessThanASecondAndAHalf) {
+  StartCalls({"a", "b", "c", "d", "e", "f", "g", "h", "i"}, 48);
+  const SharedMap map = cluster_->NewestMap();
+  std::vector<std::string> others;
+  for (const NodeEntry& node : map->nodes) {
+    const auto votes = [&](const VoterId& voter) { return voter.node == node.name; };
+    if (std::ranges::none_of(map->voters, votes)) others.push_back(node.name);
+  }
+  for (const std::string& name : others) cluster_->PowerOff(name, SimDiskAfter::kKeep);
+  cluster_->Run(Milliseconds(400));
+  const std::string last = cluster_->Coordinator();
+  cluster_->PowerOff(last, SimDiskAfter::kKeep);
+  const auto fenced = [&] {
+    return cluster_->NewestMap()->FindNode(last)->state == NodeState::kFenced;
+  };
+  EXPECT_TRUE(cluster_->RunUntil(fenced, Milliseconds(1500))) << cluster_->Describe();
+}
+
 TEST_P(VanishTest, AProcessThatOnlyStandsStillHasTimeToRefute) {
   StartCalls();
   cluster_->Pause("c");
