@@ -6,6 +6,7 @@
 #include <setjmp.h>
 #include <signal.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -71,7 +72,8 @@ struct Prepared {
   // The handler reads the one that `mail` points to. SetCrashNote() writes the other.
   std::array<Mail, 2> mails;
   std::atomic<Mail*> mail = nullptr;
-  std::atomic<int> ending_by = 0;  // The signal of the first thread that has crashed.
+  std::atomic<int> ending_by = 0;    // The signal of the first thread that has crashed.
+  std::atomic<pid_t> ending_on = 0;  // That thread.
   // The threads that the handler has stopped, and the code of those that were running an actor's.
   int threads_to_stop = 0;
   std::atomic<int> stopped = 0;
@@ -198,11 +200,15 @@ void StopOtherThreads() {
   }
 }
 
+[[noreturn]] void EndWith(int status) {
+  for (;;) ::syscall(SYS_exit_group, status);
+}
+
 [[noreturn]] void EndBy(int signal) {
   ::signal(signal, SIG_DFL);
   Unblock(signal);
   ::raise(signal);
-  ::_exit(128 + signal);  // The first process of a container ignores signals that it sends itself.
+  EndWith(128 + signal);  // The first process of a container ignores signals that it sends itself.
 }
 
 // Returns only on the first thread that calls it, which is then the only one that runs.
@@ -216,6 +222,7 @@ void TakeOverProcess(int signal) {
     ++prepared->stopped;
     for (;;) ::pause();
   }
+  prepared->ending_on = ::gettid();
   StopOtherThreads();
   ::signal(SIGALRM, [](int) { EndBy(prepared->ending_by); });
   Unblock(SIGALRM);
@@ -272,10 +279,12 @@ void OnFatalSignal(int signal, siginfo_t* info, void* context) {
 }
 
 void OnExit(int status, void*) {
-  if (!UserCode::Current() || ::getpid() != prepared->pid) return;
+  if (prepared == nullptr || ::getpid() != prepared->pid || !UserCode::Current()) return;
+  if (prepared->ending_on == ::gettid())
+    return;  // The handler of a crash reporter ends the process.
   TakeOverProcess(SIGABRT);
   Report(UserCode::Current(), "exit()", __builtin_return_address(0));
-  ::_exit(status == 0 ? 1 : status);  // A supervisor must not take this for an orderly end.
+  EndWith(status == 0 ? 1 : status);  // A supervisor must not take this for an orderly end.
 }
 
 }  // namespace
@@ -333,3 +342,11 @@ void CrashThread(int thread, const UserCode& code, const char* cause) {
 void EraseCrashNoteFile() { (void)!::ftruncate(prepared->file, 0); }
 
 }  // namespace troupe
+
+// The C library calls no handler for these two, so they are replaced. Libraries end the process in
+// this way when they give up: Abseil's LOG(QFATAL), for example.
+extern "C" [[gnu::weak]] void _exit(int status) {
+  troupe::OnExit(status, nullptr);
+  troupe::EndWith(status);
+}
+extern "C" [[gnu::weak]] void _Exit(int status) noexcept { _exit(status); }

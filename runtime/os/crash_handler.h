@@ -3,7 +3,7 @@
 // The handler stops all other threads, so that nothing is replicated after the fault. If an actor's
 // code was running, it sends a CrashNote to other nodes and writes it to a file. It logs the cause
 // with a stack trace, calls the handler that was installed before, and ends the process by the same
-// signal. A call of exit() by an actor counts as a crash, too.
+// signal. A call of exit() or _exit() by an actor counts as a crash, too.
 //
 // There is one handler for the whole process. Call these functions on one thread.
 #pragma once

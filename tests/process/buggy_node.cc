@@ -38,6 +38,7 @@ void* volatile hoard = nullptr;
   if (bug == "terminate") []() noexcept { Throw(); }();
   if (bug == "overflow") zero = Recurse(0);
   if (bug == "exit") std::exit(0);
+  if (bug == "_exit") ::_exit(3);
   if (bug == "bus") {
     void* beyond_the_end = ::mmap(nullptr, 4096, PROT_READ, MAP_SHARED, fileno(std::tmpfile()), 0);
     zero = *static_cast<volatile int*>(beyond_the_end);

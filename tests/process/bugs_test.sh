@@ -75,6 +75,7 @@ check method thread 134 "(SIGABRT in a thread)"
 check method wild 139 "(SIGSEGV)"
 grep -q 'an actor has crashed this node cause=SIGSEGV actor=Buggy/method-wild' "$work"/n?.log
 check pool exit 1 "(exit())"
+check method _exit 3 "(exit())"
 check reminder null 139 "is suspended: OnReminder on Buggy/reminder-null has crashed node"
 check method sleep "" "has blocked a worker of node"
 check method await "" "has blocked a worker of node"
