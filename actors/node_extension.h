@@ -24,12 +24,17 @@ struct Introduction;
 using WhyNotAllowed = std::function<std::string(
     const std::string& certificate, const std::string& type, const std::string& method)>;
 
+struct NodeLimits {
+  WhyNotAllowed why_not_allowed;  // Null if clients may do everything.
+  uint64_t memory_bytes = 0;      // The budget of the whole process. 0: there is none.
+};
+
 class NodeExtension {
  public:
   virtual ~NodeExtension() noexcept(false) = default;
 
-  // Called before all other functions, if the node restricts what clients may do.
-  virtual void Restrict(WhyNotAllowed why_not) = 0;
+  // Called before all other functions.
+  virtual void Restrict(NodeLimits limits) = 0;
   // Called for each newer cluster map while the node's workers run, before any actor sees the map.
   // `self` describes this node.
   virtual void OnMap(const std::shared_ptr<const ClusterState>& map, const Introduction& self) = 0;

@@ -55,8 +55,8 @@ Node::Impl::Impl(Machine& machine, const Registry& registry, NodeOptions options
                return PrimaryMover::NodeNow{membership_->map(), boot_, draining_};
              }),
       tasks_(NewTasks()) {
-  if (extension_ != nullptr && options_.why_not_allowed) {
-    extension_->Restrict(options_.why_not_allowed);
+  if (extension_ != nullptr) {
+    extension_->Restrict({options_.why_not_allowed, workers_.memory().limit_bytes()});
   }
 }
 

@@ -38,7 +38,7 @@ struct ComputeLoop {
   Boot boot;
   SharedMap map;  // The newest map of the node. Never null.
   NodeAccess access;
-  WhyNotAllowed why_not_allowed;  // Null if clients may do everything.
+  NodeLimits limits;
 };
 
 class NodeService {

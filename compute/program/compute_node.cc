@@ -15,7 +15,7 @@ namespace troupe {
 // services before it first waits, so they exist whenever it runs posted work.
 class ComputeNode::Services final : public BlobBackend {
  public:
-  explicit Services(WhyNotAllowed why_not_allowed) : why_not_allowed_(std::move(why_not_allowed)) {}
+  explicit Services(NodeLimits limits) : limits_(std::move(limits)) {}
 
   void Run(BlockingThread& thread, Machine& machine, const Functions& functions, SharedMap map,
            const Introduction& self) {
@@ -23,14 +23,9 @@ class ComputeNode::Services final : public BlobBackend {
     const ClientOptions options{
         {self.address}, self.cluster_name, absl::StrCat("node ", self.node)};
     Client client(host, options);
-    ComputeLoop loop{machine,
-                     host,
-                     client,
-                     self.node,
-                     self.boot,
-                     std::move(map),
-                     {ref(thread), options, this},
-                     why_not_allowed_};
+    ComputeLoop loop{
+        machine, host, client, self.node, self.boot, std::move(map), {ref(thread), options, this},
+        limits_};
     loop_ = &loop;
     KJ_DEFER(tasks_ = nullptr; bags_ = nullptr; teams_ = nullptr; blobs_ = nullptr);
     blobs_ = StartBlobService(loop);
@@ -77,7 +72,7 @@ class ComputeNode::Services final : public BlobBackend {
  private:
   std::array<NodeService*, 3> all() const { return {blobs_.get(), teams_.get(), bags_.get()}; }
 
-  const WhyNotAllowed why_not_allowed_;
+  const NodeLimits limits_;
   ComputeLoop* loop_ = nullptr;
   std::unique_ptr<BlobService> blobs_;
   std::unique_ptr<NodeService> teams_;
@@ -95,7 +90,7 @@ void ComputeNode::OnMap(const SharedMap& map, const Introduction& self) {
     thread_->inbox()->Post([services = services_, map] { services->OnMap(map); });
     return;
   }
-  auto services = std::make_shared<Services>(why_not_allowed_);
+  auto services = std::make_shared<Services>(limits_);
   thread_ = machine_.StartThread(
       {.name = "compute"},
       [services, &machine = machine_, functions = functions_, map, self](BlockingThread& thread) {

@@ -19,7 +19,7 @@ class ComputeNode final : public NodeExtension {
   ComputeNode(Machine& machine, std::shared_ptr<const Functions> functions);
   ~ComputeNode() noexcept(false) override;
 
-  void Restrict(WhyNotAllowed why_not) override { why_not_allowed_ = std::move(why_not); }
+  void Restrict(NodeLimits limits) override { limits_ = std::move(limits); }
   void OnMap(const std::shared_ptr<const ClusterState>& map, const Introduction& self) override;
   kj::Promise<void> OnBulkStream(kj::Own<kj::AsyncIoStream> stream, std::string peer) override;
   kj::Promise<void> Drain() override;
@@ -33,7 +33,7 @@ class ComputeNode final : public NodeExtension {
 
   Machine& machine_;
   const std::shared_ptr<const Functions> functions_;
-  WhyNotAllowed why_not_allowed_;
+  NodeLimits limits_;
   Id128 cluster_;
   // Both are null until the node has a map. They change only while the workers run no actors.
   std::shared_ptr<Services> services_;

@@ -76,6 +76,19 @@ TEST(BlobServerSim, SlowSendersMakeRoomForOthers) {
   cluster.Await(cluster.blobs.Put(std::string("x"), {.copies = 3}), absl::Seconds(4));
 }
 
+TEST(BlobServerSim, ANodeWithLittleMemoryTakesFewPiecesAtATime) {
+  for (const uint64_t megabytes : {128, 4096}) {
+    sim::ClusterOptions options;
+    options.node.memory_bytes = megabytes << 20;
+    BlobCluster cluster(options);
+    std::deque<Stranger> strangers;
+    BeginPuts(cluster, strangers, "mallory", 4);
+    const absl::Time begun = cluster.world().Now();
+    Stranger(cluster, "mallory").Put({{{8, 8}, 3}}, std::string("abc"));
+    EXPECT_EQ(cluster.world().Now() - begun > absl::Seconds(1), megabytes == 128);
+  }
+}
+
 TEST(BlobServerSim, AByteNowAndThenDoesNotKeepTheReservedRoom) {
   BlobCluster cluster;
   Stranger stranger(cluster, "user");
