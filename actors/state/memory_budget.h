@@ -28,7 +28,6 @@ enum class MemoryLevel : uint8_t {
   kFull,  // New actors are refused, and so are calls that grow and can be undone without a trace.
   kOverfull,   // Every turn that grows is refused. The node takes no spare copies of shards.
   kExhausted,  // Every call that does not shrink is refused, because its record needs memory.
-  kNever,      // No node reaches this level.
 };
 
 // Thread-safe, except for Look().
