@@ -12,8 +12,9 @@ const answerDelay = 500; // How long after the time limit a node's answer may ar
 const shortestWait = 5_000;
 const longestWait = 60_000;
 // It is sent again sooner if the node, asked after `silence`, does not say in time that it is ready.
-const silence = 700;
-const readyWait = 1_000;
+// After a node has failed to, the next gets longer for a while: the network may be slow.
+const silence = { first: 200, longest: 1_000 };
+const readyWait = { usual: 300, slow: 1_000, slowFor: 2_000 };
 const identityWait = 1_000; // How long a node may take at first to say in which cluster it is.
 const givesUpCluster = 10_000; // After so long without its cluster, one node can replace it.
 const topicSilence = 30_000; // Nodes send something to readers of a topic every 15 seconds.
@@ -36,6 +37,7 @@ export class Client {
   #left = new Set(); // The clusters that the client has taken to have ended.
   #members = new Set(); // The nodes that are known to have been in the cluster.
   #doubted; // The time at which a node said that it is in another cluster, or undefined.
+  #slowUntil = 0;
   #finding; // The promise of #findCluster(), while it runs.
 
   constructor(nodes, options = {}) {
@@ -175,9 +177,14 @@ export class Client {
   // Rejects if a node that does not answer is not just waiting for a slow method.
   async #watch(node, signal) {
     const { fetch = globalThis.fetch } = this.#options;
-    for (;;) {
-      await pause(silence, signal);
-      const ready = await within(readyWait, signal, node, fetch(`${node}/ready`, { signal }));
+    for (let delay = silence.first; ; delay = Math.min(2 * delay, silence.longest)) {
+      await pause(delay, signal);
+      const wait = performance.now() < this.#slowUntil ? readyWait.slow : readyWait.usual;
+      const asked = within(wait, signal, node, fetch(`${node}/ready`, { signal }));
+      const ready = await asked.catch((error) => {
+        if (!signal.aborted) this.#slowUntil = performance.now() + readyWait.slowFor;
+        throw error;
+      });
       await ready.body?.cancel();
       if (ready.status === 503) throw new TroupeError(`${node} is not ready`, "disconnected");
     }

@@ -7,7 +7,7 @@ from typing import Awaitable, Callable, Dict, Optional
 from ._io import Stream
 
 _LINE_BYTES_MAX = 64 << 10
-_SILENCE_SECONDS = 0.7
+_SILENCE_SECONDS = (0.2, 1.0)  # The first and the longest wait before `on_silence` is called.
 
 
 class Connection:
@@ -32,8 +32,10 @@ class Connection:
         """
         await self.stream.send(message)
         if on_silence is not None:
-            while (data := await self.stream.receive_within(_SILENCE_SECONDS)) is None:
+            wait, wait_max = _SILENCE_SECONDS
+            while (data := await self.stream.receive_within(wait)) is None:
                 await on_silence()
+                wait = min(2 * wait, wait_max)
             self._received += data
         version, _, rest = (await self._line()).partition(b" ")
         if not version.startswith(b"HTTP/1.") or not rest[:3].isdigit():

@@ -22,7 +22,10 @@ from ._io import Io
 _IDLE_SECONDS = 60.0  # Nodes close connections that are idle for 75 s.
 _PAUSE_SECONDS = (0.02, 1.0)  # The first and the longest pause before a request is repeated.
 _IDENTITY_SECONDS = 1.0  # How long a node may take at first to say in which cluster it is.
-_READY_SECONDS = 1.0  # How long a silent node may take to say that it is ready.
+# How long a silent node may take to say that it is ready. It gets the longer time if another has
+# just failed to, because the network or the client itself may be slow.
+_READY_SECONDS = (0.3, 1.0)
+_SLOW_SECONDS = 2.0  # What counts as "just".
 _GIVES_UP_SECONDS = 10.0  # After so long without its cluster, one node is enough to replace it.
 _CERTIFICATE_NAME = "troupe-node"  # The DNS name in the certificates of all nodes.
 _LOST = (ssl.SSLEOFError, ssl.SSLZeroReturnError)  # The connection was closed.
@@ -77,6 +80,7 @@ class Nodes:
         self._members: Set[Node] = set()  # The nodes that are known to have been in the cluster.
         self._left: Set[str] = set()  # The clusters that the client has taken to have ended.
         self._doubted: Optional[float] = None  # When a node said that it is in another cluster.
+        self._slow_until = 0.0
         self._pid = os.getpid()
         _ALL.add(self)
 
@@ -295,7 +299,15 @@ class Nodes:
 
     async def _check(self, node: Node, deadline: float) -> None:
         """Raises OSError if a node that does not answer is not just waiting for a slow method."""
-        limit = min(time.monotonic() + _READY_SECONDS, deadline)
+        now = time.monotonic()
+        try:
+            patience = _READY_SECONDS[now < self._slow_until]
+            await self._ask_if_ready(node, min(now + patience, deadline))
+        except OSError:
+            self._slow_until = time.monotonic() + _SLOW_SECONDS
+            raise
+
+    async def _ask_if_ready(self, node: Node, limit: float) -> None:
         connection = await self._connect(node, limit)  # Older ones may lead to a blocked worker.
         try:
             connection.stream.expire_at(limit)
