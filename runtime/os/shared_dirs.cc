@@ -37,11 +37,27 @@ bool IsAtOrBelow(const std::string& path, const std::vector<std::string>& dirs) 
   });
 }
 
+// Returns true if `real` is another name of one of `own`, or of a file directly in one. Links are
+// followed anew each time, because tools that renew certificates change them.
+bool IsOwnFile(const std::string& real, const std::vector<std::string>& own) {
+  namespace fs = std::filesystem;
+  // The keys that `troupe certs` has made for the authority and for others lie near the node's.
+  if (real.ends_with("/ca.key") || real.ends_with("/tls.key")) return true;
+  std::error_code error;
+  for (const std::string& path : own) {
+    if (fs::equivalent(real, path, error)) return true;
+    for (fs::directory_iterator it(path, error), end; it != end; it.increment(error)) {
+      if (std::error_code ignored; fs::equivalent(real, it->path(), ignored)) return true;
+    }
+  }
+  return false;
+}
+
 // `real` is the path to which `path` leads. The error does not tell whether the file exists.
 absl::Status JudgePath(const std::string& path, const std::optional<std::string>& real) {
-  const std::lock_guard lock(shared_dirs_mutex);
-  const SharedDirs& dirs = TheSharedDirs();
-  const bool shared = real ? IsAtOrBelow(*real, dirs.paths) && !IsAtOrBelow(*real, dirs.except)
+  const SharedDirs dirs = GetSharedDirs();
+  const bool shared = real ? IsAtOrBelow(*real, dirs.paths) && !IsAtOrBelow(*real, dirs.except) &&
+                                 !IsOwnFile(*real, dirs.except)
                            : IsAtOrBelow("/", dirs.paths) && dirs.except.empty();
   if (shared) return absl::OkStatus();
   return absl::PermissionDeniedError(absl::StrCat(
