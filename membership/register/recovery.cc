@@ -24,16 +24,37 @@ bool Newer(const ClusterState& a, const ClusterState& b) {
   return std::tie(a.generation, a.version) > std::tie(b.generation, b.version);
 }
 
+// Returns true if each durable shard that could elect `node` can also elect a survivor that runs on
+// its original data directory.
+bool OriginalsReplace(const NodeEntry& node, const ClusterState& map,
+                      std::span<const Remains> survivors) {
+  const auto is_original = [&](CopyId copy) {
+    const NodeEntry* holder = map.FindBoot(copy);
+    return holder != nullptr && !holder->storage.IsZero() &&
+           std::ranges::any_of(survivors, [&](const Remains& one) {
+             return one.node == holder->name && one.storage == holder->storage;
+           });
+  };
+  for (ShardId id = 0; id < map.shards.size(); ++id) {
+    const CopySet electable = Union(map.shards[id].isr, map.shards[id].elr);
+    if (!map.IsDurable(id) || !Contains(electable, node.boot)) continue;
+    if (std::ranges::none_of(electable, is_original)) return false;
+  }
+  return true;
+}
+
 // Sets the state of `node` in the first map after the recovery. If the node's process survived,
 // nothing changes. If only its disk or a copy of the disk survived, the node becomes FENCED
 // (excluded until it registers again) and keeps its durable copies of shards. Otherwise the node
-// counts as having left.
-void Outlive(NodeEntry& node, std::span<const Remains> survivors, bool durable) {
+// counts as having left. So does a copied disk that no shard needs, because it may be old.
+void Outlive(NodeEntry& node, const ClusterState& map, std::span<const Remains> survivors,
+             bool durable) {
   const auto survivor = std::find_if(survivors.begin(), survivors.end(),
                                      [&](const Remains& one) { return one.node == node.name; });
   const bool there = survivor != survivors.end();
   if (there && survivor->nonce == node.nonce) return;
-  const bool kept = there && HasDiskOf(*survivor, node);
+  const bool kept = there && HasDiskOf(*survivor, node) &&
+                    (survivor->storage == node.storage || !OriginalsReplace(node, map, survivors));
   if (!durable || !kept || node.state == NodeState::kLeft) {
     node.state = NodeState::kLeft;
     return;
@@ -104,7 +125,7 @@ absl::StatusOr<ClusterState> NextGeneration(const ClusterState& newest, uint64_t
   next.version = std::max(newest.version + 1, (generation - 1) << kGenerationShift);
   const bool durable = std::any_of(next.roles.begin(), next.roles.end(),
                                    [](const RoleEntry& role) { return role.durable; });
-  for (NodeEntry& node : next.nodes) Outlive(node, survivors, durable);
+  for (NodeEntry& node : next.nodes) Outlive(node, newest, survivors, durable);
   next.voters = {VoterOf(founder.name, founder.nonce, founder.storage)};
   next.pending.clear();
   LowerMinIsr(next);

@@ -16,6 +16,7 @@ namespace control = wire::control;
 
 constexpr size_t kUnderWayMax = 16;
 constexpr absl::Duration kAnswerFirst = absl::Milliseconds(20);
+constexpr absl::Duration kAwaitTurn = absl::Milliseconds(100);
 constexpr absl::Duration kQuorumLimit = absl::Seconds(3);
 constexpr absl::Duration kCommandLimit = absl::Seconds(5);
 constexpr absl::Duration kSurveyLimit = absl::Seconds(2);
@@ -204,7 +205,12 @@ kj::Promise<OperatorReply> OperatorDesk::Execute(std::vector<Command> commands,
 // ---- The next generation
 
 kj::Promise<OperatorReply> OperatorDesk::FoundGeneration(Asker asker) {
-  if (founding_) return Refusal("this node founds a new generation already");
+  if (founding_) {  // Nodes on copied directories try again and again. The operator goes next.
+    look_after_copies_at_ = std::max(look_after_copies_at_, self_.Now() + 2 * kAwaitTurn);
+    return self_.host.timer().afterDelay(KjWait(kAwaitTurn)).then([this, asker] {
+      return FoundGeneration(asker);
+    });
+  }
   founding_ = true;
   return shell_.Execute(std::nullopt, kQuorumLimit)
       .then([this, asker](absl::Status&& read) -> kj::Promise<OperatorReply> {

@@ -139,6 +139,28 @@ TEST_P(DurableRecoveryTest, AnOperatorGoesOnWithTheCopiesThatThereAre) {
   EXPECT_EQ(Deposit("x", 1), 6u);
 }
 
+// The copies keep trying to go on by themselves, which the original forbids.
+TEST_P(DurableRecoveryTest, AnOperatorGoesOnWithTwoOldCopiesAndOneOriginal) {
+  Start({"a", "b", "c"});
+  EXPECT_EQ(Deposit("x", 1), 1u);
+  std::map<std::string, SimDisk> old;
+  for (const std::string name : {"a", "b"}) {
+    old.try_emplace(name, name, Random(1)).first->second.CopyFrom(cluster_->world().disk(name));
+  }
+  EXPECT_EQ(Deposit("x", 1), 2u);
+  const std::vector<std::string> names = cluster_->names();
+  for (const auto& name : names) cluster_->PowerOff(name, SimDiskAfter::kKeep);
+  for (auto& [name, disk] : old) {
+    cluster_->world().disk(name).CopyFrom(disk);
+    CopyInPlace(cluster_->world().disk(name));
+  }
+  for (const auto& name : names) cluster_->Restart(name);
+  cluster_->Run(absl::Seconds(11 + GetParam() % 5));
+  ExpectDone(Ask("a", OperatorRequest::Kind::kNewGeneration));
+  ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+  EXPECT_EQ(Deposit("x", 1), 3u);
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, DurableRecoveryTest, ::testing::ValuesIn(SeedsOr(1, 3)));
 
 }  // namespace
