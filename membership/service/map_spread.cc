@@ -17,6 +17,7 @@ constexpr absl::Duration kMoment = absl::Milliseconds(20);
 // How long to wait before asking for a map again, if this node still lacks a newer map.
 constexpr absl::Duration kPullAgain = absl::Milliseconds(100);
 constexpr absl::Duration kPullLimit = absl::Seconds(2);
+constexpr size_t kPullsMax = 3;  // At once. Each answer may be a whole map.
 
 }  // namespace
 
@@ -64,7 +65,7 @@ void MapSpread::Heard(const std::string& node, uint64_t version, Patience patien
   auto& known = newer_[node];
   known = std::max(known, version);
   const absl::Duration wait = patience == Patience::kAtOnce ? absl::ZeroDuration() : kMoment;
-  if (!pulling_) alarm_.SetNoLaterThan(self_.Now() + wait);
+  alarm_.SetNoLaterThan(self_.Now() + wait);
 }
 
 void MapSpread::OnDialedUp(const std::string& node) {
@@ -81,22 +82,26 @@ void MapSpread::OnNewMap() {
 }
 
 void MapSpread::Pull() {
-  if (pulling_) return;
+  // A node that does not answer at once may be behind a link that has stopped working.
+  if (!asked_.empty() && self_.Now() < ask_another_) return alarm_.SetNoLaterThan(ask_another_);
+  if (asked_.size() >= kPullsMax) return;
   // Of the nodes to which there is a link, ask the one with the newest map.
   const std::string* from = nullptr;
   uint64_t best = 0;
   for (const auto& [node, version] : newer_) {
-    if (links_.PeerOf(node) == nullptr || version <= best) continue;
+    if (links_.PeerOf(node) == nullptr || asked_.contains(node) || version <= best) continue;
     best = version;
     from = &node;
   }
   if (from == nullptr) return;
-  pulling_ = true;
+  asked_.insert(*from);
+  ask_another_ = self_.Now() + self_.options.times.probe;
+  alarm_.SetNoLaterThan(ask_another_);
   capnp::MallocMessageBuilder message;
   auto out = message.initRoot<control::MapPull>();
   const uint64_t number = links_.NextNumber();
   out.setNumber(number);
-  out.setHave(maps_.version());
+  out.setHave(std::exchange(wants_whole_, false) ? 0 : maps_.version());
   tasks_.add(links_.Call(*from, control::KIND_MAP_PULL, number, message, kPullLimit)
                  .then([this](kj::Own<Frame> answer) {
                    auto in = answer->header<control::MapAnswer>();
@@ -112,7 +117,7 @@ void MapSpread::Pull() {
                    self_.log().Debug("map not pulled", {{"reason", Words(e)}});
                  })
                  .then([this, node = *from, version = best, had = maps_.version()] {
-                   pulling_ = false;
+                   asked_.erase(node);
                    auto at = newer_.find(node);
                    const bool moved = maps_.version() != had;
                    if (at != newer_.end() && !moved && at->second <= version) newer_.erase(at);

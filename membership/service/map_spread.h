@@ -9,6 +9,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 
 #include "kj/async.h"
@@ -41,6 +42,8 @@ class MapSpread {
   // Call this when `node` has, or knows of, a map of this version. Fetches the map if it is newer
   // than this node's.
   void Heard(const std::string& node, uint64_t version, Patience patience);
+  // Call this if a difference did not fit this node's map. The next pull asks for a whole map.
+  void WantWhole() { wants_whole_ = true; }
   void OnNewMap();
   void OnDialedUp(const std::string& node);
 
@@ -57,7 +60,9 @@ class MapSpread {
   Owner& owner_;
   // For each node that is said to have a newer cluster map than this node: the version of that map.
   std::map<std::string, uint64_t> newer_;
-  bool pulling_ = false;
+  std::set<std::string> asked_;  // The nodes that have not answered a pull yet.
+  absl::Time ask_another_ = absl::InfinitePast();
+  bool wants_whole_ = false;
   Alarm alarm_;
   Tasks tasks_;
 };

@@ -130,6 +130,8 @@ void Membership::Impl::TakeNews(uint64_t base, std::span<const std::byte> bytes)
   auto adopted = maps.Adopt(base, bytes);
   if (!adopted.ok()) {
     self.log().Warning("map not taken", {{"reason", std::string(adopted.status().message())}});
+    // Voters whose disks were set back may have given this node's version to another map (P3.27).
+    if (base != 0) spread.WantWhole();
   } else if (*adopted) {
     Taken(before);
   }

@@ -97,6 +97,15 @@ TEST_P(MembershipSim, AClientCannotHaveANodeExcluded) {
   EXPECT_EQ(world["b"].boot(), boot);
 }
 
+TEST_P(MembershipSim, AMapComesFromAnotherNodeIfTheFirstThatIsAskedDoesNotAnswer) {
+  MembershipWorld world(seed());
+  FoundThree(world);
+  world.world().ForgetConnections("a", "c");
+  const uint64_t before = world["a"].map()->version;
+  auto changed = world["a"]->Submit(SetConfig{.min_isr_setting = 1}).eagerlyEvaluate(nullptr);
+  EXPECT_TRUE(world.Until([&] { return world["c"].map()->version > before; }, absl::Seconds(0.7)));
+}
+
 // A node may come back immediately after its first fencing. After the second fencing it must wait
 // 2 s, then 4 s, and so on. So a node that fails again and again does less harm.
 TEST_P(MembershipSim, AFencedNodeIsHeldTheLongerTheOftenerItWasFenced) {
