@@ -202,7 +202,7 @@ void LocalShard::Perform(ReplicaEffects& effects) {
   for (const auto& write : effects.write) ToDisk(write);
   for (auto& out : effects.send) worker_.SendTo(out.to, std::move(out.message));
   for (auto& command : effects.propose) worker_.Propose(std::move(command));
-  for (CopyId copy : effects.set_back) LogSetBack(copy);
+  for (CopyId copy : effects.set_back) OnSetBack(copy);
   if (effects.confirm_read) worker_.ConfirmRead(shard_, *effects.confirm_read);
   auto finish = [this](HoldToken token, bool ok) {
     auto it = answers_.waiting.find(token);
@@ -241,7 +241,8 @@ void LocalShard::OnServing(const ServingChange& change) {
   }
 }
 
-void LocalShard::LogSetBack(CopyId copy) {
+void LocalShard::OnSetBack(CopyId copy) {
+  lost_calls_ |= copy == self_;
   const NodeEntry* node = worker_.map().FindBoot(copy);
   host_.log().Error(
       copy == self_

@@ -101,6 +101,8 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   bool restoring() const { return disk_.restoring(); }
   // True during `troupe restore`. The shard then takes only the calls of that command.
   bool closed() const { return !restore_note_.empty(); }
+  // True if this copy has led although it lacked confirmed changes (P3.27).
+  bool lost_calls() const { return lost_calls_; }
   ShardReplica& replica() { return replica_; }
   const ShardReplica& replica() const { return replica_; }
   void CollectFor(absl::Time now, CopyId peer);
@@ -178,7 +180,7 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   void ForgetDeadline();
   bool InOrder(const CallLane& lane);
   void OnServing(const ServingChange& change);
-  void LogSetBack(CopyId copy);
+  void OnSetBack(CopyId copy);
   void LogMoveGivenUp();
   void StartServing();
   void StartActors();
@@ -224,6 +226,7 @@ class LocalShard final : private ActorSource, private Activation::Shard {
     absl::Time went_on = absl::InfinitePast();
   } answers_;
 
+  bool lost_calls_ = false;
   LaneOrder lanes_;
   bool admitting_ = false;  // Calls may run. False while the shard moves.
   // Calls that wait while the shard moves to another primary, and later calls that must not

@@ -329,6 +329,12 @@ uint64_t Worker::CountRefused() const {
 
 std::vector<std::string> WorkerStatus::Notices() const {
   std::vector<std::string> notices;
+  if (set_back > 0) {
+    notices.push_back(absl::StrCat(
+        "answered calls of ", set_back,
+        " shards are lost, because they went on from disks that lacked confirmed changes; its log "
+        "names the shards, and its next restart ends this notice"));
+  }
   if (longest_wait.time >= kLongWait) {
     notices.push_back(absl::StrCat("a call has waited ",
                                    absl::ToInt64Milliseconds(longest_wait.time), " ms ",
@@ -363,6 +369,7 @@ void WorkerStatus::Add(const WorkerStatus& more) {
   restoring += more.restoring;
   closed += more.closed;
   unchecked += more.unchecked;
+  set_back += more.set_back;
   answered += more.answered;
   suspended += more.suspended;
   for (const auto& actor : more.suspended_actors) {
@@ -408,6 +415,7 @@ WorkerStatus Worker::status() const {
     out.stored_actors += shard_copy->replica().store().size_without_pages();
     out.restoring += shard_copy->restoring();
     out.closed += shard_copy->closed();
+    out.set_back += shard_copy->lost_calls();
     const ShardReplica& replica = shard_copy->replica();
     const ShardEntry& entry = self_.map->shards[replica.shard()];
     const auto is_down = [this](CopyId copy) { return !self_.map->IsUp(copy); };

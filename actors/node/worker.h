@@ -45,6 +45,7 @@ struct WorkerStatus {
   uint64_t restoring = 0;  // Copies whose data on disk is still being read.
   uint64_t closed = 0;     // See LocalShard::closed().
   uint64_t unchecked = 0;  // Primaries that wait to be compared with another copy (P3.27).
+  uint64_t set_back = 0;   // See LocalShard::lost_calls().
   uint64_t answered = 0;
   uint64_t suspended = 0;
   // The first kSuspendedShown suspended actors, each with the reason.

@@ -48,13 +48,6 @@ std::string InWords(absl::Duration time) {
   return absl::StrCat(seconds / 86400, " days");
 }
 
-std::string AddressOfOneThatAnswers(const StatusReport& report) {
-  for (const NodeRow& node : report.nodes) {
-    if (node.answer.trouble.empty()) return node.address;
-  }
-  return "HOST:PORT";
-}
-
 // Finds nodes that hear nothing from some other node, although both nodes answer this program.
 void FindCuts(const StatusReport& report, std::vector<Finding>& out) {
   for (const NodeRow& node : report.nodes) {
@@ -123,9 +116,7 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
          absl::StrCat(JoinNames(down), Do(down), " not answer. Too few of the voters ",
                       JoinNames(report.voters), " are left to decide who takes over: start ",
                       down.size() == 1 ? "it" : "them", " again"),
-         absl::StrCat("If ", down.size() == 1 ? "it is" : "they are",
-                      " lost for good, run `troupe recover --node ",
-                      AddressOfOneThatAnswers(report), "`"),
+         "",  // They may only stand still. After a minute, the other nodes advise `recover`.
          Since(report, down.front())});
     return;
   }
@@ -139,7 +130,8 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
                    kAwait});
   } else if (!report.gone.empty()) {
     out.push_back({Grade::kWarning,
-                   absl::StrCat(JoinNames(report.gone), Do(report.gone), " not answer"), kAwait});
+                   absl::StrCat(JoinNames(report.gone), Do(report.gone), " not answer here"),
+                   kAwait});
   }
   FindCuts(report, out);
   const std::string copies = report.copies_possible < report.config.replicas
@@ -194,11 +186,6 @@ void FindShards(const StatusReport& report, std::vector<Finding>& out) {
          absl::StrCat("Calls to ", Count(report.stalled.size(), "shard"), " wait", reported),
          reported.empty() ? "The cause is unknown here: see the logs of the nodes" : ""});
   }
-  const auto knows_cause = [](const NodeRow& node) { return !node.answer.troubles.empty(); };
-  if (report.under_replicated > 0 && std::ranges::none_of(report.nodes, knows_cause)) {
-    out.push_back({Grade::kWarning, absl::StrCat(Count(report.under_replicated, "shard"),
-                                                 " have too few copies; new ones are being made")});
-  }
 }
 
 void FindActors(const StatusReport& report, std::vector<Finding>& out) {
@@ -224,6 +211,14 @@ void FindActors(const StatusReport& report, std::vector<Finding>& out) {
   }
 }
 
+void FindMissingCopies(const StatusReport& report, std::vector<Finding>& out) {
+  const auto knows_cause = [](const NodeRow& node) { return !node.answer.troubles.empty(); };
+  if (report.under_replicated > 0 && std::ranges::none_of(report.nodes, knows_cause)) {
+    out.push_back({Grade::kWarning, absl::StrCat(Count(report.under_replicated, "shard"),
+                                                 " have too few copies; new ones are being made")});
+  }
+}
+
 // The list keeps older calls, too, but they no longer say how the cluster is.
 void FindFailedCalls(const StatusReport& report, std::vector<Finding>& out) {
   absl::Time now = absl::InfinitePast();
@@ -246,6 +241,7 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
   FindNodes(report, out);
   FindShards(report, out);
   FindActors(report, out);
+  FindMissingCopies(report, out);  // After the notices of the nodes, which may name the cause.
   FindFailedCalls(report, out);
   std::ranges::stable_sort(out, std::ranges::greater(), &Finding::grade);
   if (out.empty()) {

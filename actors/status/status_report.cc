@@ -113,7 +113,7 @@ void CountShards(const ClusterState& map, StatusReport& report) {
 
 void FindGone(const ClusterState& map, StatusReport& report) {
   size_t voters_gone = 0;
-  CopySet boots;  // Boot numbers of the nodes that are gone.
+  CopySet boots;  // Boot numbers of the nodes that are gone for other nodes, too.
   for (const auto& row : report.nodes) {
     const bool counts = row.state == "up" || row.state == "draining";
     const bool silent = !row.answer.trouble.empty() && row.answer.trouble != kNotAsked;
@@ -125,7 +125,7 @@ void FindGone(const ClusterState& map, StatusReport& report) {
     if (row.seen != "alive") voters_gone += std::ranges::count(report.voters, row.name);
     if (!counts) continue;
     report.gone.push_back(row.name);
-    Insert(boots, row.boot);
+    if (row.seen != "alive") Insert(boots, row.boot);  // Else others may well get answers from it.
   }
   for (ShardId id = 0; id < map.shards.size(); ++id) {
     const ShardEntry& shard = map.shards[id];

@@ -153,8 +153,8 @@ TEST(Findings, SayInOneSentenceWhatIsWrong) {
                    c = AnswerWith("c", 3, 0, 0);
   EXPECT_EQ(WorstOf(ThreeNodes(), {a, b, c}),
             "All is well: 3 nodes answer, and each of the 6 shards has 3 copies");
-  EXPECT_EQ(WorstOf(ThreeNodes(), {a, b, Silent("c")}),
-            "c does not answer. Calls to 2 shards wait until it answers or other nodes take over");
+  EXPECT_EQ(WorstOf(ThreeNodes(), {a, b, Silent("c")}), "c does not answer here")
+      << "the others hear it, so it is not known that any call waits";
   const ClusterState down = WithoutC(ThreeNodes());
   EXPECT_EQ(WorstOf(down, {a, b, Silent("c")}),
             "c is down; all actors are served, but each shard has 2 of 3 copies");

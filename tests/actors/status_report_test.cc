@@ -98,12 +98,11 @@ TEST(Summary, SaysWhenTooFewNodesAreLeftToDecide) {
   auto answers = Answers();
   answers[1].trouble = answers[2].trouble = "connection refused";
   // As long as a hears them, only this program may be cut off from them.
-  EXPECT_THAT(Summary(MakeStatusReport(map, answers)), testing::Not(HasSubstr("recover")));
+  EXPECT_THAT(Summary(MakeStatusReport(map, answers)), testing::Not(HasSubstr("Too few")));
   answers[0].members["b"] = answers[0].members["c"] = "dead";
   EXPECT_EQ(Summary(MakeStatusReport(map, answers)),
             "b and c do not answer. Too few of the voters a, b and c are left to decide who takes "
-            "over: start them again. If they are lost for good, run `troupe recover --node "
-            "127.0.0.1:7101`.");
+            "over: start them again.");
 }
 
 TEST(Summary, NamesTheWorstProblemFirst) {

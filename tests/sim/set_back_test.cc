@@ -132,6 +132,25 @@ TEST_P(SetBackTest, WaitsNoLongerForANodeThatReturnsWithoutItsDisk) {
   ExpectNothingLost();
 }
 
+// Nodes a and c cannot tell that a and b ever went on.
+TEST_P(SetBackTest, SaysWhatIsLostIfTheOnlyWholeDiskComesTooLate) {
+  Start({"a", "b", "c"});
+  DepositEverywhere();
+  earlier_.CopyFrom(cluster_->world().disk("a"));
+  cluster_->Kill("c", SimDiskAfter::kKeep);
+  DepositEverywhere();
+  PowerOffAll();
+  SetBack("a");
+  cluster_->Restart("a");
+  cluster_->Restart("c");
+  cluster_->Run(absl::Seconds(10));
+  cluster_->Restart("b");
+  ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+  cluster_->Run(absl::Seconds(70));
+  EXPECT_THAT(ToTable(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))), Paint::kPlain),
+              HasSubstr("answered calls of"));
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, SetBackTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(3, 6))));
 
 }  // namespace
