@@ -115,7 +115,8 @@ struct Evidence {
     exited @2;    # Proof of death: the sender is on the same computer and saw the process of the
                   # reported node exit.
     vanished @3;  # The reported node's kernel has acknowledged nothing for two heartbeats.
-    unlinked @4;  # The reported node answers gossip, but two dials in a row have timed out.
+    unlinked @4;  # Datagrams of the reported node arrive, but dials to it have failed for a second.
+    cutOff @5;    # The same without datagrams, while gossip through other nodes finds it alive.
   }
 }
 

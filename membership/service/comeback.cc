@@ -55,6 +55,7 @@ void Comeback::OnNewMap() {
   while (!comebacks_.empty() && now - comebacks_.front() > kRemembered) comebacks_.pop_front();
   const absl::Duration hold =
       comebacks_.empty() ? kComebackTick : kHold.Doubled(comebacks_.size() - 1);
+  fenced_at_ = now;
   held_until_ = now + hold;
   self_.log().Warning("this node is fenced: it stops its actors and asks to come back",
                       {{"boot", self_.boot}, {"not_before", absl::FormatDuration(hold)}});
@@ -108,8 +109,9 @@ void Comeback::Probe() {
 
 void Comeback::Count(Round& round) {
   if (round.decided) return;
-  size_t needed = round.asked < 4 ? round.asked : round.asked / 2 + 1;
-  if (IsMissed()) needed = (round.asked + 1) / 2;
+  // Right after the fence, the other nodes may still be making up for the copies of this node.
+  const bool urgent = IsMissed() && self_.Now() >= fenced_at_ + self_.options.times.resign;
+  const size_t needed = urgent ? (round.asked + 1) / 2 : round.asked;
   round.decided = round.both_ways >= needed || round.answered == round.asked;
   if (round.both_ways >= needed) return Ask();
   if (round.decided) asking_ = false;

@@ -1,11 +1,10 @@
 // Comeback: asks the voters to let this node back in if it was fenced (excluded from the cluster),
 // but is alive and well connected.
 //
-// Links must work in both directions between this node and a majority of the UP nodes, or all of
-// them if there are fewer than four. The more often this node was fenced lately, the longer it
-// waits before it asks. It also waits while an actor blocks one of its workers. While shards have
-// too few copies in sync, links to half of the UP nodes are enough, and this node does not wait
-// (docs/protocol.md P3.11).
+// Links must work in both directions between this node and all UP nodes. The more often this node
+// was fenced lately, the longer it waits before it asks. It also waits while an actor blocks one of
+// its workers. While shards have too few copies in sync, links to half of the UP nodes are enough,
+// and this node does not wait (docs/protocol.md P3.11).
 //
 // Threads: use it only on the control loop.
 #pragma once
@@ -59,6 +58,7 @@ class Comeback final : private kj::TaskSet::ErrorHandler {
   // The times at which this node was let back into the cluster after it had been fenced. Only the
   // last ten minutes count.
   std::deque<absl::Time> comebacks_;
+  absl::Time fenced_at_ = absl::InfinitePast();
   absl::Time held_until_ = absl::InfinitePast();
   // Identifies the present exclusion (fencing) of this node: the `generation` in the node's map
   // entry, plus 1. 0 while the node is not fenced.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include "troupe/membership/map/placement.h"
+
 namespace troupe {
 namespace {
 
@@ -20,6 +22,23 @@ std::string ComputerOf(const NodeEntry& node) {
   if (node.addresses.empty()) return node.name;
   const std::string& address = node.addresses.front();
   return address.substr(0, address.rfind(':'));
+}
+
+// Returns true if most nodes would be left without `node`, and each of its shards would keep an
+// in-sync copy, and could get enough of them again.
+bool CanDoWithout(const ClusterState& map, const NodeEntry& node) {
+  const auto is_member = [](const NodeEntry& one) { return one.state != NodeState::kLeft; };
+  const ptrdiff_t left = std::ranges::count_if(map.nodes, Lives) - 1;
+  if (2 * left <= std::ranges::count_if(map.nodes, is_member)) return false;
+  ClusterState without = map;
+  std::ranges::find(without.nodes, node.name, &NodeEntry::name)->state = NodeState::kFenced;
+  const std::vector<size_t> possible = CopiesWanted(without, Copies(without));
+  for (ShardId id = 0; id < map.shards.size(); ++id) {
+    const CopySet& isr = map.shards[id].isr;
+    if (!Contains(isr, node.boot)) continue;
+    if (isr.size() < 2 || possible[map.RoleOf(id)] < map.min_isr(id)) return false;
+  }
+  return true;
 }
 
 }  // namespace
@@ -50,6 +69,9 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
       break;
     case Sighting::kUnlinked:
       subject.unlinked[report.observer] = now;
+      [[fallthrough]];
+    case Sighting::kCutOff:
+      subject.cut_off[report.observer] = now;
       break;
     case Sighting::kExited:
       subject.exited = true;
@@ -246,6 +268,32 @@ std::vector<Command> EvidenceBoard::TakeCut(absl::Time now, const ClusterState& 
   }
   if (!cut.empty()) wake_ = std::min(wake_, now + options_.again);
   return cut;
+}
+
+// The node with the most broken links goes first, because its own network is probably at fault.
+std::optional<Fence> EvidenceBoard::OneOfUnlinkedPair(absl::Time now, const ClusterState& map,
+                                                      const std::string& self) const {
+  std::set<std::pair<std::string, std::string>> reports;  // The observer, and the subject.
+  std::map<std::string, int> broken;
+  for (const auto& [name, subject] : subjects_) {
+    for (const auto& [observer, at] : subject.cut_off) {
+      const NodeEntry* entry = map.FindNode(observer);
+      if (now - at > options_.window || entry == nullptr || !Lives(*entry)) continue;
+      reports.insert({observer, name});
+      ++broken[observer];
+      ++broken[name];
+    }
+  }
+  const NodeEntry* worst = nullptr;
+  for (const auto& [observer, name] : reports) {
+    // Both ends must say so. But this node gets no reports about itself.
+    if (observer != self && !reports.contains({name, observer})) continue;
+    if (worst != nullptr && broken[name] <= broken[worst->name]) continue;
+    const NodeEntry* node = FindLiving(map, name, subjects_.at(name).boot);
+    if (node != nullptr && CanDoWithout(map, *node)) worst = node;
+  }
+  if (worst == nullptr) return std::nullopt;
+  return Fence{worst->name, worst->boot, worst->generation, Fence::Grounds::kEvidence};
 }
 
 void EvidenceBoard::Refute(const std::string& node) {

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,7 +26,8 @@ enum class Sighting : uint8_t {
   kLost,      // The observer's link to the node has ended.
   kRefused,   // The node's port refused a new connection of the observer.
   kVanished,  // The node's kernel acknowledges nothing that the observer sends.
-  kUnlinked,  // The node answers gossip, but the observer cannot open a link to it.
+  kUnlinked,  // The node's datagrams reach the observer, but the observer cannot open a link to it.
+  kCutOff,    // Nothing passes between the node and the observer, but other nodes hear the node.
   kExited,    // Proof of death: the node's process was seen to exit.
   kDead,      // Gossip declared the node dead.
   // Gossip suspects the node. That alone is no evidence, but the fencing of other nodes may wait
@@ -93,6 +95,10 @@ class EvidenceBoard {
   // not wait for other nodes. If the map does not show a Fence after a while, returns the same
   // Fence again.
   std::vector<Command> TakeCut(absl::Time now, const ClusterState& map, const LastSign& last_sign);
+  // Returns the Fence of one of two nodes that cannot link to each other, if there are such nodes
+  // and the cluster can do without one. `self` is this node, which is never chosen.
+  std::optional<Fence> OneOfUnlinkedPair(absl::Time now, const ClusterState& map,
+                                         const std::string& self) const;
   // Returns the time at which TakeCut() must be called next. Before that, it returns no commands.
   absl::Time wake() const { return wake_; }
   // Makes wake() return `at` or an earlier time. Call this if a command that TakeCut() has returned
@@ -121,6 +127,7 @@ class EvidenceBoard {
     std::map<std::string, absl::Time> refused;
     std::map<std::string, absl::Time> vanished;
     std::map<std::string, absl::Time> unlinked;
+    std::map<std::string, absl::Time> cut_off;  // Includes `unlinked`.
     // When the last report came.
     absl::Time last = absl::InfinitePast();
     // The time since which there has been enough evidence to fence (exclude) the node.

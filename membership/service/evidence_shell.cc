@@ -35,6 +35,8 @@ control::Evidence::Kind Encode(Sighting kind) {
       return control::Evidence::Kind::REFUSED;
     case Sighting::kUnlinked:
       return control::Evidence::Kind::UNLINKED;
+    case Sighting::kCutOff:
+      return control::Evidence::Kind::CUT_OFF;
     case Sighting::kVanished:
       return control::Evidence::Kind::VANISHED;
     case Sighting::kExited:
@@ -54,6 +56,8 @@ std::optional<Sighting> DecodeKind(control::Evidence::Kind kind) {
       return Sighting::kRefused;
     case control::Evidence::Kind::UNLINKED:
       return Sighting::kUnlinked;
+    case control::Evidence::Kind::CUT_OFF:
+      return Sighting::kCutOff;
     case control::Evidence::Kind::VANISHED:
       return Sighting::kVanished;
     case control::Evidence::Kind::EXITED:
@@ -72,6 +76,8 @@ const char* Name(Sighting kind) {
       return "vanished";
     case Sighting::kUnlinked:
       return "no link";
+    case Sighting::kCutOff:
+      return "cut off";
     case Sighting::kExited:
       return "process ended";
     case Sighting::kDead:
@@ -184,17 +190,20 @@ void EvidenceShell::CheckLinks(const std::string& node, Boot boot, int dials) {
   const NodeEntry* entry = Current(node, boot) == 0 ? nullptr : maps_.map()->FindNode(node);
   if (entry == nullptr || entry->addresses.empty()) return (void)checking_links_.erase(node);
   auto probed = links_.ProbeAddress(entry->addresses.front(), self_.options.times.answer);
-  tasks_.add(
-      probed.then([this, node, boot, dials, begun = self_.Now()](ControlLinks::Visit&& visit) {
-        const bool fails = visit.dialed.outcome == DialOutcome::kTimedOut && LastSign(node) > begun;
-        if (fails && dials > 1) return CheckLinks(node, boot, dials - 1);
-        checking_links_.erase(node);
-        if (fails) OnUnlinked(node, boot);
-      }));
+  tasks_.add(probed.then([this, node, boot, dials](ControlLinks::Visit&& visit) {
+    const auto member = gossip_.swim().Find(node);
+    const bool fails = visit.dialed.outcome == DialOutcome::kTimedOut && member &&
+                       member->state == MemberState::kAlive;
+    if (fails && dials > 1) return CheckLinks(node, boot, dials - 1);
+    checking_links_.erase(node);
+    if (fails) OnUnlinked(node, boot);
+  }));
 }
 
 void EvidenceShell::OnUnlinked(const std::string& node, Boot boot) {
-  if (Current(node, boot) != 0) Report(node, boot, Sighting::kUnlinked);
+  if (Current(node, boot) == 0) return;
+  const bool heard = LastSign(node) > self_.Now() - self_.options.times.answer;
+  Report(node, boot, heard ? Sighting::kUnlinked : Sighting::kCutOff);
 }
 
 // Dials the node with a new socket, to see whether the node's port refuses connections. An error of
@@ -360,6 +369,12 @@ void EvidenceShell::Cut() {
   if (maps_.map() == nullptr) return;
   auto cut = board_.TakeCut(self_.Now(), *maps_.map(), Signs());
   alarm_.SetNoLaterThan(board_.wake());
+  const char* event = "fencing a dead node";
+  if (cut.empty() && gossip_.swim().health() <= kHealthMax) {
+    const auto one = board_.OneOfUnlinkedPair(self_.Now(), *maps_.map(), self_.name());
+    if (one) cut.push_back(*one);
+    event = "fencing one of two nodes that cannot reach each other";
+  }
   if (cut.empty() || !owner_.Coordinates()) return;
   std::erase_if(cut,
                 [this](const Command& command) { return AwaitsProof(std::get<Fence>(command)); });
@@ -367,7 +382,7 @@ void EvidenceShell::Cut() {
     auto& said = said_[std::get<Fence>(command).node];
     if (said == Describe(command)) continue;
     said = Describe(command);
-    self_.log().Warning("fencing a dead node", {{"command", said}});
+    self_.log().Warning(event, {{"command", said}});
   }
   shell_.Propose(std::move(cut));
 }

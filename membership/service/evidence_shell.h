@@ -49,7 +49,7 @@ class EvidenceShell {
   void OnRefused(const std::string& node, Boot boot);
   void OnUnreachable(const std::string& node, Boot boot);
   void OnVanished(const std::string& node, Boot boot);  // Its kernel acknowledges nothing.
-  void OnUnlinked(const std::string& node, Boot boot);  // It runs, but dials to it time out.
+  void OnUnlinked(const std::string& node, Boot boot);  // Dials to it keep failing.
   void OnDied(const std::string& node, Boot boot);      // Gossip found the node dead.
   void OnSuspected(const std::string& node, const Id128& nonce);  // Gossip suspects the node.
   void OnAlive(const std::string& node, const Id128& nonce);  // The node has refuted the suspicion.

@@ -1,7 +1,11 @@
 #include "troupe/membership/service/link_keeper.h"
 
 #include <set>
+#include <utility>
+#include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "troupe/membership/control.capnp.h"
 #include "troupe/membership/map/codec_parts.h"
 #include "troupe/rpc/full_packet.h"
@@ -44,13 +48,13 @@ void LinkKeeper::Update() {
   for (const std::string& node : links_.wanted()) {
     if (!wanted.contains(node)) links_.Forget(node);
   }
-  std::erase_if(unlinked_, [&](const std::string& node) { return !wanted.contains(node); });
+  std::erase_if(failed_, [&](const auto& entry) { return !wanted.contains(entry.first); });
 }
 
 // Measures the round trip. If the node is a voter, the result decides how long to wait for its
 // answer before the next voter is asked (P2.7).
 void LinkKeeper::OnDialedUp(const std::string& node) {
-  unlinked_.erase(node);
+  failed_.erase(node);
   const absl::Time sent = self_.Now();
   tasks_.add(links_.Probe(node, kRoundTripLimit)
                  .then([this, node, sent](kj::Own<Frame>) {
@@ -59,17 +63,43 @@ void LinkKeeper::OnDialedUp(const std::string& node) {
                  .catch_([](kj::Exception&&) {}));
 }
 
-// Datagrams that arrived during the dial show that the node runs and that small packets pass.
-void LinkKeeper::OnDialFailed(const std::string& node, DialOutcome outcome) {
+// One dial is no evidence: it may have begun during a cut that has just ended. And the port of a
+// process that has just died refuses many dials before gossip suspects it.
+bool LinkKeeper::OnDialFailed(const std::string& node, DialOutcome outcome) {
   const auto member = gossip_.swim().Find(node);
-  const bool heard = member && gossip_.swim().LastSignOf(node, member->id.nonce) >
-                                   self_.Now() - self_.options.times.connect / 2;
-  if (!heard || outcome != DialOutcome::kTimedOut) {
-    if (!member || !member->IsHere() || outcome != DialOutcome::kTimedOut) unlinked_.erase(node);
-  } else if (unlinked_.insert(node).second) {
+  const bool network = outcome != DialOutcome::kConnected && outcome != DialOutcome::kLocalFailure;
+  if (!member || member->state != MemberState::kAlive || !network) {
+    failed_.erase(node);
+    return false;
+  }
+  const absl::Time now = self_.Now();
+  const absl::Duration connect = self_.options.times.connect;
+  FailedDials& dials = failed_.try_emplace(node, FailedDials{now}).first->second;
+  dials.heard = outcome == DialOutcome::kTimedOut &&
+                gossip_.swim().LastSignOf(node, member->id.nonce) > now - connect / 2;
+  if (now - dials.since < connect) return false;
+  if (!std::exchange(dials.lasting, true)) {
     self_.log().Warning("a node answers gossip, but no link to it comes up",
                         {{"name", node}, {"advice", "look for a wrong MTU or a firewall"}});
   }
+  return true;
+}
+
+bool LinkKeeper::IsUnlinked(const std::string& node) const {
+  const auto dials = failed_.find(node);
+  return dials != failed_.end() && dials->second.heard;
+}
+
+std::string LinkKeeper::Trouble() const {
+  std::vector<std::string> nodes;
+  for (const auto& [node, dials] : failed_) {
+    const auto member = gossip_.swim().Find(node);
+    if (dials.lasting && !dials.heard && member && member->IsHere()) nodes.push_back(node);
+  }
+  if (nodes.empty()) return silent_.Tell(self_.Now());
+  return absl::StrCat("it gets no connection to ", absl::StrJoin(nodes, ", "),
+                      ", which other nodes reach, so calls between them cannot pass; look at the "
+                      "network between them");
 }
 
 void LinkKeeper::OnProbe(LinkNumber from, const Introduction& peer, Frame& frame) {

@@ -4,7 +4,7 @@
 // `troupe status`. Threads: use it only on the control loop.
 #pragma once
 
-#include <set>
+#include <map>
 #include <string>
 
 #include "kj/async.h"
@@ -29,26 +29,34 @@ class LinkKeeper {
   void Update();
   // Call this when this node has dialed `node` and the link is established.
   void OnDialedUp(const std::string& node);
-  void OnDialFailed(const std::string& node, DialOutcome outcome);
-  // Returns true if `node` answers gossip, but dials to it time out.
-  bool IsUnlinked(const std::string& node) const { return unlinked_.contains(node); }
+  // Returns true if dials to `node` keep failing, although gossip has found it alive all the time.
+  bool OnDialFailed(const std::string& node, DialOutcome outcome);
+  // Returns true if datagrams of `node` arrive here, but dials to it time out.
+  bool IsUnlinked(const std::string& node) const;
   // Answers the LinkProbe of another node.
   void OnProbe(LinkNumber from, const Introduction& peer, Frame& frame);
 
   // Call this when a control link or a data link to `node` was closed, because nothing arrived on
   // it any more.
   void OnSilent(const std::string& node);
-  // Names the nodes whose links have stopped working in the last minute. Empty if there are none.
-  std::string Trouble() const { return silent_.Tell(self_.Now()); }
+  // Names the living nodes to which no link comes up, or else those whose links have stopped
+  // working in the last minute. Empty if there are none.
+  std::string Trouble() const;
 
  private:
+  struct FailedDials {
+    absl::Time since;
+    bool lasting = false;
+    bool heard = false;  // Datagrams of the node arrived while the last dial timed out.
+  };
+
   Self& self_;
   ControlLinks& links_;
   GossipShell& gossip_;
   MapStore& maps_;
   RegisterShell& shell_;
   SilentLinks silent_;
-  std::set<std::string> unlinked_;
+  std::map<std::string, FailedDials> failed_;  // By node.
   Tasks tasks_;
 };
 

@@ -93,15 +93,12 @@ void Membership::Impl::OnDialFailed(const std::string& node, const LinkLoss& los
     strangers.OnRefusal(node, loss.detail);
     if (*loss.refused == wire::Refusal::Reason::GENERATION) announcer.OnOutdated(loss.detail);
   }
-  // One dial is no evidence: it may have begun during a cut that has just ended.
-  const bool again = link_keeper.IsUnlinked(node);
-  link_keeper.OnDialFailed(node, loss.dial);
+  const bool lasting = link_keeper.OnDialFailed(node, loss.dial);
   const auto member = gossip.swim().Find(node);
   const NodeEntry* entry = member ? maps.FindProcess(node, member->id.nonce) : nullptr;
   if (entry == nullptr) return;
   if (loss.dial == DialOutcome::kRefused) evidence.OnRefused(node, entry->boot);
-  if (again && link_keeper.IsUnlinked(node) && member->state == MemberState::kAlive)
-    evidence.OnUnlinked(node, entry->boot);
+  if (lasting) evidence.OnUnlinked(node, entry->boot);
 }
 
 // ---- Links of the workers

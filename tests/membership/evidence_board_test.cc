@@ -65,6 +65,20 @@ TEST_F(EvidenceBoardTest, ANodeThatThreeCannotLinkToIsShownThoughItIsHeard) {
   EXPECT_EQ(Judge("e"), Verdict::kShown);
 }
 
+// Node a reaches both halves of a split network.
+TEST_F(EvidenceBoardTest, OfNodesThatAreCutOffFromEachOtherOnlyTheWorstIsChosen) {
+  const auto chosen = [&] {
+    return board_.OneOfUnlinkedPair(now_, map_, "a").value_or(Fence{}).node;
+  };
+  for (const char* node : {"b", "c", "d"}) Say(node, "e", Sighting::kCutOff);
+  EXPECT_EQ(chosen(), "") << "both ends must say so";
+  for (const char* node : {"b", "c", "d"}) Say("e", node, Sighting::kCutOff);
+  EXPECT_EQ(Judge("e"), Verdict::kNothing);
+  EXPECT_EQ(chosen(), "e");
+  map_.shards[0].isr = {EntryOf("e").boot};
+  EXPECT_EQ(chosen(), "b") << "e has the last copy of a shard";
+}
+
 TEST_F(EvidenceBoardTest, AStrandedNodeGetsAsMuchTimeAsTheVotersNeedAtPresent) {
   absl::Duration proposal_time = absl::ZeroDuration();
   EvidenceBoard board({}, [&] { return proposal_time; });

@@ -4,6 +4,7 @@
 
 #include "../seeds.h"
 #include "cluster_fixture.h"
+#include "troupe/actors/status/findings.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/sim/shard_keys.h"
 
@@ -91,6 +92,39 @@ TEST_P(BridgeTest, ANodeThatDiesIsReplacedThoughTheCoordinatorReachesNoMajorityO
   const auto value = cluster_->Await(request.send().then([](auto&& r) { return r.getValue(); }),
                                      absl::Seconds(10));
   EXPECT_EQ(value, 2u);
+}
+
+TEST_P(BridgeTest, OneOfTwoNodesThatCannotReachEachOtherStaysOutUntilTheyCan) {
+  Start(GetParam() % 3 == 0 ? std::vector<std::string>{"a", "b", "c", "d", "e"}
+                            : std::vector<std::string>{"a", "b", "c"});
+  cluster_->Run(absl::Seconds(2));
+  const std::string one = GetParam() % 2 == 0 ? "a" : "b";  // Node a is the coordinator.
+  const auto excluded = [&] {
+    const SharedMap map = cluster_->NewestMap();
+    return std::ranges::count(map->nodes, NodeState::kFenced, &NodeEntry::state);
+  };
+  cluster_->Cut(one, "c");
+  ASSERT_TRUE(cluster_->RunUntil([&] { return excluded() > 0; }, absl::Seconds(1.8)));
+  cluster_->Run(absl::Seconds(3));
+  const uint64_t version = cluster_->NewestMap()->version;
+  cluster_->Run(absl::Seconds(30));
+  EXPECT_EQ(cluster_->NewestMap()->version, version) << "no flapping";
+  EXPECT_EQ(excluded(), 1);
+  for (int i = 0; i < 20; ++i) EXPECT_EQ(Add(std::to_string(i)), 1u);
+  cluster_->Heal();
+  EXPECT_TRUE(cluster_->AwaitStable(absl::Seconds(5))) << cluster_->Describe();
+}
+
+// Each node has the only copies of some shards.
+TEST_P(BridgeTest, StatusNamesACutThatNoExclusionCanMend) {
+  auto options = Options();
+  options.config.replicas = 1;
+  Start({"a", "b", "c"}, options);
+  cluster_->Cut("b", "c");
+  cluster_->Run(absl::Seconds(70));
+  for (int i = 0; i < 20; ++i) EXPECT_EQ(Add(std::to_string(i)), 1u);
+  EXPECT_THAT(Summary(cluster_->Await(AskForStatus(*client_, absl::Seconds(1)))),
+              ::testing::StartsWith("b: it gets no connection to c"));
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, BridgeTest, ::testing::ValuesIn(SeedsOr(1, 3)));

@@ -257,6 +257,7 @@ TEST_P(ClusterTest, APrimaryThatReachesNoMajorityIsReplacedThoughAnotherReachesI
 TEST_P(ClusterTest, ASlowerProfileGivesANodeThatReachesNoMajorityMoreTime) {
   auto options = Options();
   options.node.membership.swim = LanProfile();
+  options.node.membership.times = FailureTimes::For(LanProfile());
   Start({"a", "b", "c", "d", "e", "f", "g"}, options);
   auto others = cluster_->names();  // The nodes that are not voters.
   for (const VoterId& voter : cluster_->NewestMap()->voters) std::erase(others, voter.node);
@@ -271,7 +272,6 @@ TEST_P(ClusterTest, ASlowerProfileGivesANodeThatReachesNoMajorityMoreTime) {
   };
   EXPECT_FALSE(cluster_->RunUntil(fenced, absl::Seconds(4)));
   EXPECT_TRUE(cluster_->RunUntil(fenced, absl::Seconds(3))) << cluster_->Describe();
-  EXPECT_TRUE(cluster_->world().log().Contains("fencing a dead node"));
   StopAndCheck(traffic);
 }
 
