@@ -102,10 +102,13 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
     if (!node.blocked) (node.answer.trouble.empty() ? cut : down).push_back(node.name);
   }
   if (!cut.empty()) {
+    const std::string& notice =
+        std::ranges::find(report.nodes, cut.front(), &NodeRow::name)->answer.notice;
     out.push_back({Grade::kWarning,
                    absl::StrCat(JoinNames(cut), cut.size() == 1 ? " runs" : " run",
                                 ", but the cluster has excluded ", cut.size() == 1 ? "it" : "them"),
-                   "The cause is unknown here: see the logs of the nodes",
+                   notice.empty() ? "The cause is unknown here: see the logs of the nodes"
+                                  : absl::StrCat(cut.front(), " reports that ", notice),
                    Since(report, cut.front())});
   }
   if (report.stands_still) {

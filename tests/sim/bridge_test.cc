@@ -110,6 +110,8 @@ TEST_P(BridgeTest, OneOfTwoNodesThatCannotReachEachOtherStaysOutUntilTheyCan) {
   cluster_->Run(absl::Seconds(30));
   EXPECT_EQ(cluster_->NewestMap()->version, version) << "no flapping";
   EXPECT_EQ(excluded(), 1);
+  EXPECT_THAT(Summary(cluster_->Await(AskForStatus(*client_, absl::Seconds(1)))),
+              ::testing::HasSubstr("reports that it gets no connection to"));
   for (int i = 0; i < 20; ++i) EXPECT_EQ(Add(std::to_string(i)), 1u);
   cluster_->Heal();
   EXPECT_TRUE(cluster_->AwaitStable(absl::Seconds(5))) << cluster_->Describe();
