@@ -108,10 +108,9 @@ class SlowNodeTest : public ClusterFixture {
 TEST_P(SlowNodeTest, ASlowDiskLosesItsDurableCopiesUntilItIsPrompt) {
   StartDurableCalls();
   cluster_->world().disk("c").Set(SimDiskFault::kSlow);
-  const absl::Time begun = Now();
-  cluster_->RunUntil([&] { return cluster_->world().log().Contains("without a slow node"); });
-  EXPECT_LT(Now() - begun, Seconds(1.5)) << "a long write counts before it is done";
-  cluster_->Run(Seconds(4));
+  cluster_->Run(Seconds(1.8));
+  EXPECT_EQ(Logged("without a slow node"), 2u) << "a long write counts before it is done";
+  cluster_->Run(Seconds(3));
   const uint64_t version = MapVersion();
   EXPECT_LT(CallsIn(Seconds(15)).back(), Milliseconds(50));
   EXPECT_EQ(MapVersion(), version) << "no flapping";
