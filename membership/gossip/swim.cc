@@ -148,7 +148,7 @@ void Swim::FinishLeaving(SwimTurn& turn) {
 
 absl::Status Swim::SetMetadata(absl::Time, std::string metadata) {
   if (absl::Status status = CheckMetadata(metadata); !status.ok()) return status;
-  if (metadata == view_.self.metadata) return absl::OkStatus();
+  // Starts a new rumour even if nothing changes.
   view_.self.metadata = std::move(metadata);
   ++view_.self.incarnation;
   gossip_.Announce();

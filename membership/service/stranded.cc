@@ -10,6 +10,9 @@ namespace {
 
 constexpr char kStranded[] = "stranded";
 constexpr absl::Duration kStrandedTick = absl::Milliseconds(100);
+// In a large cluster, a rumour may miss a node. A voter that misses the end of the trouble would
+// count this node as gone until their next exchange of views.
+constexpr int kRescueRepeats = 2;
 
 }  // namespace
 
@@ -35,6 +38,10 @@ void Stranded::Tick() {
   unanswered_ = answered ? absl::ZeroDuration() : unanswered_ + ran;
   unanswered_since_ = since;
   const bool member = self_.boot != 0 && maps_.map() != nullptr && !self_.leaving;
+  if (repeats_ > 0) {
+    --repeats_;
+    Gossip();
+  }
   Say(member && (unanswered_ >= self_.options.times.answer || (said_ && !answered)));
   // A node that misses a map may have no command of its own by which it would notice the cut.
   const auto is_ahead = [this](const VoterId& voter) {
@@ -54,7 +61,12 @@ void Stranded::Say(bool stranded) {
     self_.log().Info("a majority of the voters answers again");
   }
   evidence_.SetStranded(stranded);
-  const std::string metadata = stranded ? kStranded : Founding::Metadata(self_.options.expect);
+  repeats_ = stranded ? 0 : kRescueRepeats;
+  Gossip();
+}
+
+void Stranded::Gossip() {
+  const std::string metadata = said_ ? kStranded : Founding::Metadata(self_.options.expect);
   gossip_.Tell([&](Swim& swim, absl::Time now, SwimActions&) {
     KJ_ASSERT(swim.SetMetadata(now, metadata).ok());
   });

@@ -40,6 +40,7 @@ class Stranded final {
  private:
   void Tick();
   void Say(bool stranded);
+  void Gossip();
   void Ask();
 
   Self& self_;
@@ -53,6 +54,7 @@ class Stranded final {
   // the node's event loop was stalled does not count.
   absl::Duration unanswered_;
   bool said_ = false;
+  int repeats_ = 0;  // How many more rumours will say that this node is no longer stranded.
   bool asking_ = false;
   Alarm alarm_;
   Tasks tasks_;

@@ -224,6 +224,8 @@ TEST_F(SwimGossip, OwnChangesAreToldAndMetadataRaisesTheIncarnation) {
   Run(absl::Milliseconds(100));
   EXPECT_EQ(Told("me").back().id.boot, 12u);
   EXPECT_EQ(Told("me").back().metadata, "zone=a");
+  ASSERT_TRUE(swim.SetMetadata(now, "zone=a").ok());
+  EXPECT_EQ(swim.self().incarnation, 2u) << "a repeated rumour is news to everybody";
   EXPECT_FALSE(swim.SetMetadata(now, std::string(513, 'x')).ok());
 }
 
