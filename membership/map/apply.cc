@@ -1,6 +1,9 @@
 // Apply() changes the cluster map as a command says. This file has the commands about voters and
 // settings.
+#include "troupe/membership/map/apply.h"
+
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "troupe/membership/map/apply_change.h"
@@ -57,23 +60,66 @@ Result Change::operator()(const SetConfig& c) {
 
 }  // namespace apply
 
-absl::StatusOr<Applied> Apply(const ClusterState& state, const Command& command,
-                              const MembershipMutations& mutations) {
+namespace {
+
+std::optional<ShardId> ShardOf(const Command& command) {
+  return std::visit(
+      [](const auto& c) -> std::optional<ShardId> {
+        if constexpr (requires { c.shard; }) return c.shard;
+        return std::nullopt;
+      },
+      command);
+}
+
+// A command about one shard changes no node, so the rules still hold for all other shards.
+apply::Result ChangeShard(ClusterState& state, ShardId id, const Command& command,
+                          const MembershipMutations& mutations) {
+  const ShardEntry before = state.shards[id];
+  const apply::Result outcome = std::visit(apply::Change(state, state, mutations), command);
+  if (outcome == apply::Result(apply::Outcome::kChanged)) {
+    UpdateShard(id, before, state, mutations);
+  } else {
+    state.shards[id] = before;
+  }
+  return outcome;
+}
+
+apply::Result ChangeMap(ClusterState& state, const Command& command,
+                        const MembershipMutations& mutations) {
+  ClusterState after = state;
+  apply::Change change(state, after, mutations);
+  const apply::Result outcome = std::visit(change, command);
+  if (outcome != apply::Result(apply::Outcome::kChanged)) return outcome;
+  UpdateShards(state, after, change.no_wait(), mutations);
+  state = std::move(after);
+  return outcome;
+}
+
+}  // namespace
+
+absl::Status ApplyInPlace(ClusterState& state, const Command& command,
+                          const MembershipMutations& mutations) {
   if (state.version == 0) return apply::Refused("there is no value yet to apply a command to");
   if (state.format > kClusterFormat) {
     return apply::Refused("the value has format ", state.format, ", this program knows ",
                           kClusterFormat);
   }
+  const std::optional<ShardId> shard = ShardOf(command);
+  const apply::Result outcome = shard && *shard < state.shards.size()
+                                    ? ChangeShard(state, *shard, command, mutations)
+                                    : ChangeMap(state, command, mutations);
+  if (!outcome.ok() || *outcome == apply::Outcome::kAlreadySo) return outcome.status();
+  RaiseMinIsr(state);
+  apply::NoteRepairs(state);
+  ++state.version;
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Applied> Apply(const ClusterState& state, const Command& command,
+                              const MembershipMutations& mutations) {
   Applied applied{state, false};
-  apply::Change change(state, applied.state, mutations);
-  apply::Result outcome = std::visit(change, command);
-  if (!outcome.ok()) return outcome.status();
-  if (*outcome == apply::Outcome::kAlreadySo) return applied;
-  UpdateShards(state, applied.state, change.no_wait(), mutations);
-  RaiseMinIsr(applied.state);
-  apply::NoteRepairs(applied.state);
-  applied.state.version = state.version + 1;
-  applied.changed = true;
+  if (auto status = ApplyInPlace(applied.state, command, mutations); !status.ok()) return status;
+  applied.changed = applied.state.version != state.version;
   return applied;
 }
 

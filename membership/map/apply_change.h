@@ -26,7 +26,7 @@ absl::Status Invalid(const Words&... words) {
 }
 
 // Applies one command. `before_` is the old map. `after_` starts as a copy of the old map and is
-// changed.
+// changed. For a command about one shard, both may be the same object.
 class Change {
  public:
   Change(const ClusterState& before, ClusterState& after, const MembershipMutations& mutations)

@@ -124,6 +124,12 @@ void UpdateShards(const ClusterState& before, ClusterState& after, Boot no_wait,
   }
 }
 
+void UpdateShard(ShardId id, const ShardEntry& before, ClusterState& after,
+                 const MembershipMutations& mutations) {
+  const Copies copies(after);
+  UpdateShard(id, before, copies, after.shards[id], copies, after.min_isr(id), 0, mutations);
+}
+
 namespace {
 
 uint32_t WantedMinIsr(const ClusterState& state, const Copies& copies, size_t role) {
@@ -149,13 +155,13 @@ void LowerMinIsr(ClusterState& state) {
 
 void RaiseMinIsr(ClusterState& state) {
   const Copies copies(state);
-  auto shard = state.shards.begin();
   for (size_t role = 0; role < state.roles.size(); ++role) {
-    size_t smallest = WantedMinIsr(state, copies, role);
-    for (uint32_t i = 0; i < state.roles[role].shards; ++i, ++shard) {
-      smallest = std::min(smallest, shard->isr.size());
-    }
     uint32_t& min_isr = state.roles[role].min_isr;
+    size_t smallest = WantedMinIsr(state, copies, role);
+    const ShardId first = state.FirstShardOf(role);
+    for (uint32_t i = 0; i < state.roles[role].shards && smallest > min_isr; ++i) {
+      smallest = std::min(smallest, state.shards[first + i].isr.size());
+    }
     min_isr = std::max(min_isr, static_cast<uint32_t>(smallest));
   }
 }

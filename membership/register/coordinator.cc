@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/membership/map/apply.h"
 
 namespace troupe {
 namespace {
@@ -118,9 +119,7 @@ ValuePtr Coordinator::Judge(const ValuePtr& base) {
       verdicts_.push_back(absl::OkStatus());
       continue;
     }
-    absl::StatusOr<Applied> applied = Apply(state, *waiting.item.command, *options_.mutations);
-    verdicts_.push_back(applied.status());
-    if (applied.ok() && applied->changed) state = std::move(applied->state);
+    verdicts_.push_back(ApplyInPlace(state, *waiting.item.command, *options_.mutations));
     if (options_.mutations->two_voter_changes) continue;
     if (state.voters != start->voters || state.pending != start->pending) break;
   }

@@ -8,6 +8,7 @@
 
 #include "cluster_fixture.h"
 #include "gmock/gmock.h"
+#include "troupe/membership/map/apply.h"
 #include "troupe/membership/map/codec_parts.h"
 #include "troupe/membership/register.capnp.h"
 #include "troupe/membership/register/command_dispatcher.h"
@@ -82,6 +83,17 @@ TEST(Coordinator, AnswersEachCommandOfABatchWithTheVersionThatShowsIt) {
   ASSERT_NE(bench.map, nullptr);
   EXPECT_EQ(bench.map->version, 5u);
   EXPECT_NE(bench.map->FindNode("e"), nullptr);
+}
+
+TEST(ApplyInPlace, CopiesNoOtherShardForACommandAboutOne) {
+  ClusterState state = MakeCluster(3);
+  const ShardEntry shard = state.shards[0];
+  const CopyId* other = state.shards[1].isr.data();
+  const AlterIsr alone{0, shard.primary, shard.epoch, shard.isr_version, {shard.primary}};
+  ASSERT_TRUE(ApplyInPlace(state, alone).ok());
+  EXPECT_EQ(state.shards[0].isr, alone.isr);
+  EXPECT_THAT(state.shards[0].elr, SizeIs(2));
+  EXPECT_EQ(state.shards[1].isr.data(), other);
 }
 
 TEST(Coordinator, GathersWhatComesWhileAProposalIsUnderWay) {
