@@ -376,11 +376,13 @@ void ReplicaTraffic::HandleMessages(Frame& frame, CopyId from,
 
 // Called when a node has acknowledged a frame with snapshots for learners. The next such frame is
 // sent after a pause that is twice as long as the acknowledgement of this frame took (P3.8). So
-// both nodes have two thirds of their time for calls and heartbeats.
+// both nodes have two thirds of their time for calls and heartbeats. The pause has a limit, because
+// a frame that took very long has waited for the network or for a stopped node, not caused work.
 void ReplicaTraffic::OnSnapshotsTaken(Peer& peer) {
   const absl::Duration took = self_.Now() - peer.snapshots_sent;
   const uint64_t number = peer.snapshots_in_flight;
-  auto paused = self_.host.timer().afterDelay(ToKj(kPauses * took));
+  const absl::Duration pause = std::min(kPauses * took, self_.options.replica.times.silence);
+  auto paused = self_.host.timer().afterDelay(ToKj(pause));
   self_.tasks.add(paused.then([this, copy = peer.copy, number] {
     for (auto& [node, other] : peers_) {
       if (other.copy != copy || other.snapshots_in_flight != number) continue;

@@ -18,6 +18,8 @@ constexpr absl::Duration kRepairAgain = absl::Milliseconds(500);
 constexpr size_t kRepairsAtOnce = 256;
 // How many copies a node may receive or send at once. Copying data slows down calls.
 constexpr size_t kCopiesMovedAtOnce = 4;
+// How long the voters do not become fewer while a FENCED one lives, and may be back soon (P2.6).
+constexpr absl::Duration kVoterMayReturn = absl::Seconds(5);
 
 }  // namespace
 
@@ -77,10 +79,26 @@ void Coordination::Repair() {
   AskForLearners();
   if (!Coordinates()) return;
   std::vector<Command> plan = PlanRepairs(*maps_.map(), kRepairsAtOnce);
+  KeepLiveVoters(plan);
   Balance balance = PlanBalance(*maps_.map(), kCopiesMovedAtOnce);
   LogBalance(balance);
   std::move(balance.commands.begin(), balance.commands.end(), std::back_inserter(plan));
   shell_.Propose(std::move(plan));
+}
+
+void Coordination::KeepLiveVoters(std::vector<Command>& plan) {
+  const auto may_return = [this](const VoterId& voter) {
+    const NodeEntry* node = maps_.map()->FindNode(voter.node);
+    return node != nullptr && node->state == NodeState::kFenced && voters_.SeesAlive(voter);
+  };
+  const auto drops_one = std::ranges::find_if(plan, [&](const Command& command) {
+    const auto* change = std::get_if<SetPendingVoters>(&command);
+    return change != nullptr && change->to.size() < change->from.size() &&
+           std::ranges::any_of(change->from, may_return);
+  });
+  if (drops_one == plan.end()) return (void)(voters_kept_since_ = absl::InfiniteFuture());
+  voters_kept_since_ = std::min(voters_kept_since_, self_.Now());
+  if (self_.Now() < voters_kept_since_ + kVoterMayReturn) plan.erase(drops_one);
 }
 
 // Looks at the shards whose primary is on this node. If this node cannot reach enough copies of

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "kj/async.h"
 #include "troupe/membership/map/balance.h"
@@ -48,6 +49,7 @@ class Coordination {
  private:
   void RepairSoon();
   void Repair();
+  void KeepLiveVoters(std::vector<Command>& plan);
   void AskForLearners();
   void LogBalance(const Balance& balance);
 
@@ -57,6 +59,7 @@ class Coordination {
   RegisterShell& shell_;
   EvidenceShell& evidence_;
   SeenVoters voters_;
+  absl::Time voters_kept_since_ = absl::InfiniteFuture();
   std::string logged_coordinator_;
   bool balancing_ = false;  // True if copies moved at the last look. Only changes are logged.
   Alarm alarm_;             // Rings when it is time to look for missing copies of shards.

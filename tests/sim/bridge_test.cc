@@ -94,6 +94,21 @@ TEST_P(BridgeTest, ANodeThatDiesIsReplacedThoughTheCoordinatorReachesNoMajorityO
   EXPECT_EQ(value, 2u);
 }
 
+TEST_P(BridgeTest, TwoOfFiveThatAreCutOffForAMomentKeepTheirVotes) {
+  Start({"a", "b", "c", "d", "e"});
+  for (const char* one : {"a", "b", "d"}) cluster_->Cut(one, "e");
+  for (const char* one : {"a", "b"}) cluster_->Cut(one, "d");
+  const auto both_are_out = [&] {
+    const SharedMap map = cluster_->NewestMap();
+    return std::ranges::count(map->nodes, NodeState::kFenced, &NodeEntry::state) == 2;
+  };
+  ASSERT_TRUE(cluster_->RunUntil(both_are_out, absl::Seconds(10))) << cluster_->Describe();
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_EQ(cluster_->NewestMap()->voters.size(), 5u);
+  cluster_->Run(absl::Seconds(6));
+  EXPECT_EQ(cluster_->NewestMap()->voters.size(), 3u) << "they have not come back";
+}
+
 TEST_P(BridgeTest, OneOfTwoNodesThatCannotReachEachOtherStaysOutUntilTheyCan) {
   Start(GetParam() % 3 == 0 ? std::vector<std::string>{"a", "b", "c", "d", "e"}
                             : std::vector<std::string>{"a", "b", "c"});

@@ -154,6 +154,24 @@ TEST_P(SlowNodeTest, ASlowCopyComesBackAtOnceIfItIsNeeded) {
   EXPECT_LT(CallsIn(Seconds(3)).back(), Seconds(1));
 }
 
+TEST_P(SlowNodeTest, ANodeThatStoodStillWhileItGotSnapshotsGetsTheRestAtOnce) {
+  StartCalls();
+  cluster_->Kill("c");
+  for (int i = 0; i < 40; ++i) {
+    auto request = client_->Get<Counter>(absl::StrCat("large", i)).growRequest();
+    request.setBytes(300'000);
+    cluster_->Await(request.send().ignoreResult());
+  }
+  cluster_->Restart("c");
+  const Boot old = cluster_->NewestMap()->FindNode("c")->boot;
+  ASSERT_TRUE(cluster_->RunUntil(
+      [&] { return cluster_->NewestMap()->FindNode("c")->boot != old && CopiesOn("c") > 0; }));
+  cluster_->Pause("c");
+  cluster_->Run(Seconds(4));
+  cluster_->Resume("c");
+  EXPECT_TRUE(cluster_->AwaitStable(Seconds(4))) << cluster_->Describe();
+}
+
 TEST_P(SlowNodeTest, AnActorThatComputesDelaysNoActorOfAnotherNode) {
   StartCalls();
   const size_t primaries = cluster_->node("c").primaries();
