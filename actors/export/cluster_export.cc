@@ -274,7 +274,10 @@ SharedUpdate ClusterRestore::ForThisCluster(const ActorUpdate& actor) const {
     if (!resuming_.contains(one.caller)) {
       // The id of a call in a sequence contains the caller's lineage: see ResumeRunner::Call().
       const uint64_t lineage = map->shards[ShardOf(OwnerOfSequence(one.caller), *map)].lineage;
-      std::erase_if(one.records, [&](auto& record) { return record.first.hi >> 1 != one.lineage; });
+      // With lineage 0, an earlier restore has chosen the records, and no call has come since.
+      std::erase_if(one.records, [&](auto& record) {
+        return one.lineage != 0 && record.first.hi >> 1 != one.lineage;
+      });
       for (auto& [id, record] : one.records) id.hi = lineage << 1 | (id.hi & 1);
     }
     one.lineage = one.epoch = one.mark = 0;

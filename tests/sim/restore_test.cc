@@ -74,6 +74,16 @@ TEST_P(RestoreTest, DeliversNoMessageTwice) {
   ExpectEachItemOnce();
 }
 
+TEST_P(RestoreTest, DeliversNoMessageTwiceAfterABackupOfAClusterThatWasJustRestored) {
+  BeginWithReaders();
+  Publish(3);
+  for (int i = 0; i < 2; ++i) {
+    BackUpAndStartAnew();
+    std::exchange(backup_, {}).PutInto(*cluster_, *client_);
+  }
+  ExpectEachItemOnce();
+}
+
 // The restore is interrupted after each of its steps, and a node dies meanwhile.
 TEST_P(RestoreTest, RunsNothingWhileItIsInterruptedAndGoesOnWhenItIsRunAgain) {
   BeginWithReaders();
