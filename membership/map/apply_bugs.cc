@@ -14,8 +14,13 @@ Bug* FindBug(ClusterState& state, Boot boot, uint32_t number) {
   return found == state.bugs.end() ? nullptr : &*found;
 }
 
-// Returns true if each shard has the copies that it would have if no node were down.
+// Returns true if the nodes that bugs have cost are back or removed, and each shard has the copies
+// that it would have if no node were down.
 bool IsWhole(const ClusterState& state) {
+  for (const Bug& bug : state.bugs) {
+    const NodeEntry* node = bug.repaired ? nullptr : state.FindNode(bug.node);
+    if (node != nullptr && node->state == NodeState::kFenced) return false;
+  }
   const Copies copies(state);
   for (size_t role = 0; role < state.roles.size(); ++role) {
     const ShardId first = state.FirstShardOf(role);

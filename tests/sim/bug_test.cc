@@ -225,6 +225,18 @@ TEST_P(BugTest, DeathsByOneKeyAfterAnotherDoNotOutrunTheRepair) {
   EXPECT_EQ(ErrorOfHit("good", "method", ""), "no error");
 }
 
+// The other nodes soon have all copies again, but that is no repair.
+TEST_P(BugTest, AMethodCostsALargeClusterNoThirdNodeWhileTwoAreDown) {
+  Start(plain_, {"a", "b", "c", "d", "e"});
+  for (int i = 0; i < 5; ++i) {
+    (void)ErrorOfHit(absl::StrCat("bad", i), "method", "SIGFPE");
+    cluster_->Run(absl::Seconds(2));
+  }
+  EXPECT_EQ(Down().size(), 2u);
+  Repair();
+  EXPECT_EQ(ErrorOfHit("good", "method", ""), "no error");
+}
+
 // After the second death, no map can say so any more.
 TEST_P(BugTest, ManyBadKeysAtOnceLeaveOneNodeEvenIfNoneIsRestarted) {
   Start(plain_);
