@@ -99,8 +99,12 @@ kj::Promise<Payload> Node::Impl::CollectStatus(uint64_t number) {
     for (unsigned i = 0; i < list.size(); ++i) {
       list[i].setName(members[i].name.c_str());
       // A new process that is not registered yet is alive, but does not stand in for the old one.
+      // One that is registered is not dead, though gossip may still know only the old one.
       const NodeEntry* entry = membership_->map()->FindNode(members[i].name);
-      const bool replaced = entry != nullptr && members[i].boot == 0 && members[i].state == "alive";
+      const Boot boot = members[i].boot;
+      const bool up = entry != nullptr && entry->state == NodeState::kUp;
+      const bool replaced = members[i].state == "alive" ? entry != nullptr && boot == 0
+                                                        : up && boot != 0 && boot < entry->boot;
       list[i].setState(replaced ? "starting" : members[i].state.c_str());
       list[i].setAddress(members[i].address.c_str());
       list[i].setTrouble(members[i].unlinked ? kUnlinked : sum.slow[members[i].name].c_str());

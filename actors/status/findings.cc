@@ -77,7 +77,9 @@ void FindSlow(const StatusReport& report, std::vector<Finding>& out) {
   };
   for (const NodeRow& node : report.nodes) {
     const auto by = std::ranges::find_if(report.nodes, [&](const NodeRow& row) {
-      return row.answer.troubles.contains(node.name) && accusers(row) <= accusers(node);
+      // An excluded node decides about no shard, so nothing follows from what it finds.
+      return row.state != "fenced" && row.answer.troubles.contains(node.name) &&
+             (node.state == "fenced" || accusers(row) <= accusers(node));
     });
     if (by == report.nodes.end()) continue;
     out.push_back(

@@ -4,7 +4,7 @@
 // Links must work in both directions between this node and all UP nodes. The more often this node
 // was fenced lately, the longer it waits before it asks. It also waits while an actor blocks one of
 // its workers. While shards have too few copies in sync, links to half of the UP nodes are enough,
-// and this node does not wait (docs/protocol.md P3.11).
+// and this node waits only for a second (docs/protocol.md P3.11).
 //
 // Threads: use it only on the control loop.
 #pragma once

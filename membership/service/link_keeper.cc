@@ -87,7 +87,7 @@ bool LinkKeeper::OnDialFailed(const std::string& node, DialOutcome outcome) {
 
 bool LinkKeeper::IsUnlinked(const std::string& node) const {
   const auto dials = failed_.find(node);
-  return dials != failed_.end() && dials->second.heard;
+  return dials != failed_.end() && dials->second.heard && dials->second.lasting;
 }
 
 std::string LinkKeeper::Trouble() const {

@@ -15,13 +15,13 @@ class SilentLinks {
  public:
   void Add(absl::Time now, const std::string& node);
   // Returns a text for the operator about links that have stopped working. Empty if there were none
-  // in the last minute.
+  // in the last minute, or only one incident, which is over.
   std::string Tell(absl::Time now) const;
 
  private:
   struct Entry {
     int count = 0;
-    absl::Time last;
+    absl::Time first, last;
   };
   std::map<std::string, Entry> of_node_;
 };

@@ -179,6 +179,15 @@ TEST(Findings, NameNodesThatDoNotHearEachOther) {
       << "c is dead indeed";
 }
 
+TEST(Findings, DoNotBlameANodeForWhatOnlyAnExcludedOneSays) {
+  ClusterState map = ThreeNodes();
+  map.nodes[2].state = NodeState::kFenced;
+  NodeAnswer c = AnswerWith("c", 3, 0, 0);
+  c.troubles["a"] = "is much slower";
+  EXPECT_THAT(WorstOf(map, {AnswerWith("a", 1, 0, 0), AnswerWith("b", 2, 0, 0), c}),
+              ::testing::StartsWith("c runs, but the cluster has excluded it"));
+}
+
 TEST(Findings, NameActorsInTrouble) {
   NodeAnswer a = AnswerWith("a", 1, 0, 0);
   a.suspended = 2;

@@ -83,6 +83,8 @@ class SilenceTest : public ClusterFixture {
 TEST_P(SilenceTest, OfAllConnectionsHoldsCallsUpForTwoSeconds) {
   EXPECT_LT(LongestGap(All(), SimWays::kBoth), 2.0);
   EXPECT_THAT(NoticeOf("a"), HasSubstr("connections stopped carrying anything and were replaced"));
+  cluster_->Run(absl::Seconds(11));
+  EXPECT_EQ(NoticeOf("a"), "") << "one incident that is over is not the cause of the next wait";
 }
 
 TEST_P(SilenceTest, OfOneDirectionToo) { EXPECT_LT(LongestGap(All(), SimWays::kOne), 2.0); }
