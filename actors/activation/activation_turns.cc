@@ -102,7 +102,8 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
     lock_.Take(*header.transaction);
     kept_.turn->tentative = true;
   }
-  kept_.turn->frame.interrupted = calls_.WasInterrupted(*call);
+  kept_.turn->frame.resumable = self_.InfoOf(*call).resumable;
+  kept_.turn->frame.interrupted = kept_.turn->frame.resumable && calls_.WasInterrupted(*call);
   turn_->context = kj::refcounted<MethodContext>(call->params(), origins_.OfTurns());
   kept_.turn->frame.metadata = header.metadata;
   call->NoteBegin();

@@ -14,6 +14,7 @@ namespace {
 // How often an actor looks for call records that are old enough to be dropped. Each search checks
 // all call records of the actor, so it is not done more often.
 constexpr absl::Duration kAgingInterval = absl::Seconds(30);
+constexpr uint64_t kSpent = UINT64_MAX;  // In TurnFrame::ordinals.
 
 }  // namespace
 
@@ -24,8 +25,23 @@ Id128 TurnFrame::NextId(const ActorId& callee, uint64_t interface_id, uint16_t m
 }
 
 Id128 TurnFrame::TakeId(const ActorId& callee, uint64_t interface_id, uint16_t method_id) {
-  const uint64_t ordinal = ordinals[{callee, interface_id, method_id}]++;
-  return DerivedId(inbound, callee, interface_id, method_id, ordinal);
+  uint64_t& ordinal = ordinals[{callee, interface_id, method_id}];
+  if (ordinal == kSpent) {
+    kj::throwFatalException(Failed(absl::StrCat(
+        "a $Troupe.resumable method calls the same method of the actor \"", callee.key,
+        "\" before and after Persisted(). After a failover, the second call could be taken for the "
+        "first. Use Tell, or do the steps in Resume()")));
+  }
+  return DerivedId(inbound, callee, interface_id, method_id, ordinal++);
+}
+
+void TurnFrame::SpendIds() {
+  for (auto& [target, ordinal] : ordinals) ordinal = kSpent;
+}
+
+bool TurnFrame::IsSpent(const ActorId& callee, uint64_t interface_id, uint16_t method_id) const {
+  const auto ordinal = ordinals.find({callee, interface_id, method_id});
+  return ordinal != ordinals.end() && ordinal->second == kSpent;
 }
 
 void TurnFrame::Identify(const ActorId& self, Id128 id, const std::vector<ChainLink>& callers) {

@@ -43,6 +43,7 @@ struct TurnFrame {
   // True if a failover has cut short an earlier run of the method, after Persisted() had saved some
   // of its changes.
   bool interrupted = false;
+  bool resumable = false;  // The method may run again after Persisted().
   CallMetadata metadata = {};
   bool read_only = false;  // True for a $readOnly method that runs within the turn.
   // How many calls the running method has made so far to each method of each callee.
@@ -53,6 +54,11 @@ struct TurnFrame {
   // the call, so that the next call gets another id.
   Id128 NextId(const ActorId& callee, uint64_t interface_id, uint16_t method_id) const;
   Id128 TakeId(const ActorId& callee, uint64_t interface_id, uint16_t method_id);
+  // A second run of a $resumable method may skip what came before Persisted(). A later call to the
+  // same method of the same callee would then get the id of an earlier one. So Persisted() spends
+  // the ids of all that the method has called, and TakeId() throws FAILED for these (P6.8).
+  void SpendIds();
+  bool IsSpent(const ActorId& callee, uint64_t interface_id, uint16_t method_id) const;
   // Sets `inbound` and `chain` for the call `id` to the actor `self`. `callers` are the actors that
   // are waiting for this call.
   void Identify(const ActorId& self, Id128 id, const std::vector<ChainLink>& callers);

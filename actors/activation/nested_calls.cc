@@ -66,6 +66,7 @@ void NestedCalls::Start(kj::Own<InboundCall> call) {
   if (!run.read_only) {
     kept.records.AdvanceFloor(self.Now(), id, self.mutations);
     run.argument_hash = calls.HashOf(id);
+    frame.resumable = self.InfoOf(*call).resumable;
     frame.interrupted = calls.WasInterrupted(*call);
   }
   run.before = kept.TakeSnapshot();

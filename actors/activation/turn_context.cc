@@ -57,8 +57,11 @@ kj::Promise<void> TurnContext::RunElsewhere(kj::Function<void()> work) {
 Task<WebAnswer> TurnContext::Fetch(WebRequest request) {
   Host& host = self_.host;
   AddFetchKey(request, [&]() -> std::optional<Id128> {
-    if (!kept_.HasRepeatableIds()) return std::nullopt;
-    return kept_.Frame().TakeId({0, request.url}, kActivationInterface, 0);
+    const ActorId service{0, request.url};
+    if (!kept_.HasRepeatableIds() || kept_.Frame().IsSpent(service, kActivationInterface, 0)) {
+      return std::nullopt;
+    }
+    return kept_.Frame().TakeId(service, kActivationInterface, 0);
   });
   kj::Promise<void> safe = kj::READY_NOW;
   if (kept_.open()) {
@@ -85,6 +88,7 @@ Task<void> TurnContext::Persisted() {
                             " called Persisted() after Erase(): there is no state left to save")));
   }
   KJ_IF_MAYBE (e, self_.turns.Persist()) return kj::Promise<void>(kj::mv(*e));
+  if (kept_.turn->frame.resumable) kept_.turn->frame.SpendIds();
   self_.turns.StageOpenTurn();
   return kept_.EarlierSafe();
 }

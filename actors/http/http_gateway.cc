@@ -18,6 +18,27 @@
 namespace troupe {
 namespace {
 
+// A node that was excluded only because it stood still is back within this time.
+constexpr kj::Duration kExcludedWaits = 2 * kj::SECONDS;
+
+bool IsExcluded(NodePages& pages) {
+  const SharedMap map = pages.map();
+  const NodeEntry* node = map == nullptr ? nullptr : map->FindNode(pages.node());
+  return node != nullptr && node->state == NodeState::kFenced;
+}
+
+// An excluded node may not reach the actor's node. So if it stays excluded, it ends a call that
+// waits, and the connection, which a load balancer then makes to another node.
+kj::Promise<HttpReply> SendElsewhere(Host& host, NodePages& pages) {
+  return host.timer().afterDelay(kExcludedWaits).then([&pages]() -> kj::Promise<HttpReply> {
+    if (!IsExcluded(pages)) return kj::NEVER_DONE;
+    HttpReply reply =
+        Problem(503, "the cluster has excluded this node: try another one", "disconnected");
+    reply.closes = true;
+    return reply;
+  });
+}
+
 constexpr auto kHeaderLimit = 10 * kj::SECONDS;
 constexpr auto kIdleLimit = 75 * kj::SECONDS;  // How long a connection may be idle.
 
@@ -299,11 +320,14 @@ kj::Promise<HttpReply> HttpGateway::Call(const HttpRequest& request, std::string
     const absl::Time started = host_.clock().Now();
     const absl::Duration limit =
         options.deadline.value_or(method->deadline.value_or(kDeadlineDefault));
-    return calls_.Call(kj::mv(schema), *method, actor, std::move(params), std::move(options))
-        .then([](std::string&& results) { return HttpReply{.body = std::move(results)}; },
-              [this, started, limit](kj::Exception&& e) {
-                return ProblemOf(e, host_.clock().Now() - started > limit * 0.9);
-              });
+    auto reply =
+        calls_.Call(kj::mv(schema), *method, actor, std::move(params), std::move(options))
+            .then([](std::string&& results) { return HttpReply{.body = std::move(results)}; },
+                  [this, started, limit](kj::Exception&& e) {
+                    return ProblemOf(e, host_.clock().Now() - started > limit * 0.9);
+                  });
+    if (!IsExcluded(pages_)) return reply;
+    return reply.exclusiveJoin(SendElsewhere(host_, pages_));
   });
 }
 

@@ -140,6 +140,14 @@ class ChargingKiosk final : public Kiosk::Actor {
     co_await slept;
     co_return Self();
   }
+  Task<void> Twice(std::string what) override {
+    for (int i = 0; i < 2; ++i) {
+      auto step =
+          what == "fetch" ? till_.Charge(context()) : context().Get<Kiosk>("x").Twice("fetch");
+      co_await step;
+      co_await context().Persisted();
+    }
+  }
   Task<void> Notify(schema::HttpRequest::Reader) override { co_return; }
   Task<Kiosk::Ref> Share(std::string) override { co_return Self(); }
   Task<bool> Close(Kiosk::Ref) override { co_return false; }
@@ -232,6 +240,16 @@ TEST_P(FetchTest, APostIsRefusedWhereItsKeyWouldChange) {
   EXPECT_GT(ChargeIn("reminder"), 0);
 }
 
+// A second run that skips the first step would give the id of this step to the second one.
+TEST_P(FetchTest, AResumableMethodGetsNoIdForWhatItHasCalledBeforePersisted) {
+  BeginWithTill();
+  cluster_->Await(client_->Get<Kiosk>("shop").Twice("fetch"));
+  EXPECT_EQ(cashier_->charged["order"], 1);
+  EXPECT_THAT(till_.errors, ::testing::ElementsAre(HasSubstr("has called before Persisted()")));
+  EXPECT_THAT(ErrorOf(client_->Get<Kiosk>("shop").Twice("call").AsPromise()),
+              HasSubstr("before and after Persisted()"));
+}
+
 TEST_P(FetchTest, ARequestWithItsOwnKeyIsSentFromEverywhere) {
   BeginWithTill();
   till_.request.headers = {{"idempotency-key", "order 17"}};
@@ -307,6 +325,23 @@ TEST_P(FetchTest, AWebhookArrivesAsItWasSent) {
   EXPECT_EQ(send("notify").status, 200u);  // The same id, so the actor is not called again.
   EXPECT_EQ(cluster_->Await(client_->Get<Kiosk>("x").Look()).notes, "abc:{not JSON");
   EXPECT_THAT(send("buy").body, HasSubstr("cannot receive webhooks"));
+}
+
+TEST_P(FetchTest, AnExcludedNodeSendsCallsThatItCannotPassOnElsewhere) {
+  Begin();
+  cluster_->Cut("b", "c");
+  cluster_->Run(absl::Seconds(5));
+  const SharedMap map = cluster_->NewestMap();
+  const auto out = std::ranges::find(map->nodes, NodeState::kFenced, &NodeEntry::state);
+  ASSERT_NE(out, map->nodes.end());
+  std::string key = "x";
+  while (cluster_->PrimaryOf({capnp::typeId<Kiosk>(), key}) == "a") key += "x";
+  auto& web = cluster_->world().machine("client").control().web();
+  const auto url =
+      absl::StrCat("http://", cluster_->AddressOf(out->name), "/actors/Kiosk/", key, "/look");
+  const auto answer = cluster_->Await(web.Send({.url = url, .repeats = false}), absl::Seconds(3));
+  EXPECT_EQ(answer.status, 503u);
+  EXPECT_THAT(answer.body, HasSubstr("has excluded this node"));
 }
 
 TEST_P(FetchTest, AnErrorNamesTheService) {
