@@ -292,20 +292,23 @@ TEST(ShardReplica, SeesSilenceThatBeganAfterAStallOfItsOwn) {
   EXPECT_TRUE(cluster.Released(primary, token));
 }
 
+// Lets 25 ms pass at the primary. Its commands stay in `cluster.proposed`.
+void TickWithoutVoters(ReplicaCluster& cluster, CopyId primary) {
+  cluster.now += absl::Milliseconds(25);
+  ReplicaEffects out;
+  cluster.copies.at(primary).replica->Tick(cluster.now, absl::ZeroDuration(), out);
+  cluster.Take(primary, out);
+  cluster.Collect();
+  while (!cluster.network.empty()) cluster.DeliverOne();
+}
+
 TEST(ShardReplica, CountsThePendingIsrUntilAMapShowsItsOutcome) {
   ReplicaCluster cluster(3);
   CopyId primary = cluster.primary(), silent = cluster.Backup();
   cluster.cut_off.insert(silent);
   cluster.register_down = true;
   HoldToken token = cluster.Write(primary, "a", "x", 1);
-  for (int i = 0; i < 30; ++i) {
-    cluster.now += absl::Milliseconds(25);
-    ReplicaEffects out;
-    cluster.copies.at(primary).replica->Tick(cluster.now, absl::ZeroDuration(), out);
-    cluster.Take(primary, out);
-    cluster.Collect();
-    while (!cluster.network.empty()) cluster.DeliverOne();
-  }
+  for (int i = 0; i < 30; ++i) TickWithoutVoters(cluster, primary);
   ASSERT_GE(cluster.proposed.size(), 2u)
       << "the primary must repeat its proposal until it knows the outcome";
   EXPECT_EQ(Describe(cluster.proposed.front()), Describe(cluster.proposed.back()));
@@ -323,14 +326,7 @@ void ProposeALearner(ReplicaCluster& cluster, CopyId& learner) {
   ASSERT_TRUE(cluster.Do(AddLearner{0, 1, learner}));
   cluster.register_down = true;
   cluster.ShowMap();
-  for (int i = 0; i < 20 && cluster.proposed.empty(); ++i) {
-    cluster.now += absl::Milliseconds(25);
-    ReplicaEffects out;
-    cluster.copies.at(primary).replica->Tick(cluster.now, absl::ZeroDuration(), out);
-    cluster.Take(primary, out);
-    cluster.Collect();
-    while (!cluster.network.empty()) cluster.DeliverOne();
-  }
+  for (int i = 0; i < 20 && cluster.proposed.empty(); ++i) TickWithoutVoters(cluster, primary);
   ASSERT_FALSE(cluster.proposed.empty());
   cluster.proposed.clear();  // The commands are lost.
   cluster.cut_off.insert(learner);
@@ -350,6 +346,28 @@ TEST(ShardReplica, WithdrawsACopyThatFellSilentBeforeItJoined) {
   cluster.Advance(absl::Seconds(2));
   EXPECT_GT(cluster.entry().isr_version, before);
   EXPECT_TRUE(cluster.Released(primary, token));
+}
+
+TEST(ShardReplica, NeedsAProposedCopyHoweverLongTheVotersAreSilent) {
+  for (const bool gives_up : {false, true}) {
+    ReplicaMutations mutations;
+    mutations.pending_times_out = gives_up;
+    ReplicaOptions options;
+    options.mutations = &mutations;
+    ReplicaCluster cluster(4, 3, options);
+    CopyId primary = cluster.primary(), learner = 0;
+    ASSERT_NO_FATAL_FAILURE(ProposeALearner(cluster, learner));
+    cluster.register_down = true;
+    HoldToken token = cluster.Write(primary, "a", "x", 1);
+    // A backup is silent for a while, so that the primary has something else to propose.
+    const CopyId backup = cluster.Backup();
+    cluster.cut_off.insert(backup);
+    for (int i = 0; i < 40; ++i) TickWithoutVoters(cluster, primary);
+    cluster.cut_off.erase(backup);
+    cluster.copies.at(primary).replica->OnPeerConnected(backup);
+    for (int i = 0; i < 40; ++i) TickWithoutVoters(cluster, primary);
+    EXPECT_EQ(cluster.Released(primary, token), gives_up);
+  }
 }
 
 TEST(ShardReplica, WaitsNoMoreForACopyThatDiedBeforeItJoined) {

@@ -26,6 +26,8 @@ struct Mutation {
   FoundBy found_by = FoundBy::kTrial;
   // If trials do not find the mutation: which tests find it, or why it does no harm.
   std::string_view second = "";
+  // If few trials find the mutation: the prefix with which all of them begin (sim/prefixes.h).
+  std::string_view prefix = "";
 };
 
 inline std::vector<Mutation> AllMutations() {
@@ -88,7 +90,7 @@ inline std::vector<Mutation> AllMutations() {
                "ClusterWalk.FindsCopiesThatAreRenamedAgainstTheRules"),
       MAP_RULE(rename_in_epoch, "P3.18", FoundBy::kModel,
                "ClusterWalk.FindsCopiesThatAreRenamedAgainstTheRules"),
-      COPY_RULE(accept_old_epochs, "P3.2"),
+      COPY_RULE(accept_old_epochs, "P3.2", FoundBy::kTrial, "", "sleeping-primary"),
       COPY_RULE(rejected_goes_on, "P3.2", FoundBy::kMargin,
                 "copies that have promised a higher epoch acknowledge nothing from this primary"),
       COPY_RULE(any_target, "P3.2", FoundBy::kMargin, "each link leads to exactly one process"),
@@ -102,11 +104,12 @@ inline std::vector<Mutation> AllMutations() {
       COPY_RULE(released_by_shrink, "P3.5"),
       COPY_RULE(min_isr_at_admission, "P3.5"),
       COPY_RULE(no_union, "P3.6"),
-      COPY_RULE(pending_times_out, "P3.6"),
+      COPY_RULE(pending_times_out, "P3.6", FoundBy::kModel,
+                "ShardReplica.NeedsAProposedCopyHoweverLongTheVotersAreSilent"),
       COPY_RULE(grow_before_tail, "P3.8"),
       COPY_RULE(no_restamp, "P3.8"),
       COPY_RULE(answer_before_reconciled, "P3.9"),
-      COPY_RULE(grow_in_lease_wait, "P3.9"),
+      COPY_RULE(grow_in_lease_wait, "P3.9", FoundBy::kTrial, "", "isolate-twice"),
       COPY_RULE(same_epoch_goes_on, "P3.9", FoundBy::kMargin,
                 "the copies have already promised the higher epoch"),
       COPY_RULE(no_collection, "P3.9"),
@@ -133,7 +136,7 @@ inline std::vector<Mutation> AllMutations() {
       COPY_RULE(rest_undisturbed, "P3.24", FoundBy::kModel,
                 "IdleTest.OnlyTheWorkersHeartbeatsFindASilentCopyOfAnIdleShard"),
       COPY_RULE(no_lease_wait, "P4.3"),
-      COPY_RULE(wait_voided_by_any, "P4.3"),
+      COPY_RULE(wait_voided_by_any, "P4.3", FoundBy::kTrial, "", "isolate-twice"),
       COPY_RULE(later_grants_void, "P4.3", FoundBy::kModel, "GrantsGiven.ToWhomLedAgainSinceCount"),
       COPY_RULE(wait_for_last_only, "P4.3"),
       COPY_RULE(early_for_own_map, "P4.4", FoundBy::kModel,
@@ -166,7 +169,7 @@ inline std::vector<Mutation> AllMutations() {
                 "ReentrantTest.OneThatIsNotKeptWithItsRecordIsFoundOut"),
       COPY_RULE(begun_outside_batch, "P6.21", FoundBy::kModel,
                 "LeagueTest.ATurnOfWhichTheCopiesDoNotKnowIsFoundOut"),
-      COPY_RULE(cancel_ends_turn, "P6.7"),
+      COPY_RULE(cancel_ends_turn, "P6.7", FoundBy::kTrial, "", "isolate"),
       COPY_RULE(failure_keeps_state, "P6.7"),
       COPY_RULE(open_turn_saved, "P6.8"),
       COPY_RULE(overtaking, "P6.9", FoundBy::kMargin,
@@ -226,6 +229,7 @@ inline uint64_t SeedThatFinds(const Mutation& mutation, uint64_t seeds_max, RunR
   // The numbers in docs/simulation-mutations.md are from runs in which work takes no virtual time.
   options.work = WorkChoice::kTakesNoTime;
   mutation.set(options);
+  if (!mutation.prefix.empty()) options.prefix = mutation.prefix;
   if (const char* prefix = std::getenv("TROUPE_PREFIX")) options.prefix = prefix;
   for (uint64_t i = 0; i < seeds_max; ++i) {
     options.seed = (first - 1 + i) % seeds_max + 1;
