@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/actors/replication/shard_replica.h"
@@ -74,14 +75,22 @@ void Liveness::Call(ShardId shard) {
   ++open_;
   tasks_.add(request.send().then(
       [this, shard](auto&&) {
-        EndOutage(shard, shards_.at(shard));
-        shards_.at(shard).answered = cluster_.world().Now();
-        Again(shard);
+        shards_.at(shard).exists = true;
+        OnAnswer(shard);
       },
       [this, shard](kj::Exception&& e) {
-        shards_.at(shard).last_error = Words(e);
-        Again(shard);
+        Shard& called = shards_.at(shard);
+        called.last_error = Words(e);
+        // A node whose memory is full refuses a new actor. Later calls make nothing grow.
+        const bool full = absl::StrContains(called.last_error, "so actors cannot grow");
+        full && !called.exists ? OnAnswer(shard) : Again(shard);
       }));
+}
+
+void Liveness::OnAnswer(ShardId shard) {
+  EndOutage(shard, shards_.at(shard));
+  shards_.at(shard).answered = cluster_.world().Now();
+  Again(shard);
 }
 
 void Liveness::Again(ShardId shard) {

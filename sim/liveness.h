@@ -58,6 +58,7 @@ class Liveness {
     absl::Time silent_since{};
     std::string outage{};              // During an outage: a text with the nodes that could answer.
     std::vector<std::string> story{};  // The last changes of the shard, for the report.
+    bool exists = false;               // A call has created the actor.
   };
   struct Way {                                // The network path from one node to another.
     absl::Time cut = absl::InfiniteFuture();  // When the path was cut; infinite if it is not cut.
@@ -68,6 +69,7 @@ class Liveness {
   using Names = std::set<std::string>;
 
   void Call(ShardId shard);
+  void OnAnswer(ShardId shard);
   void Again(ShardId shard);
   bool Sound(const std::string& node);
   bool Reach(const std::string& from, const std::string& to);

@@ -17,6 +17,16 @@ TEST(GrantsGiven, AreWaitedForButNotOnesOwn) {
   EXPECT_EQ(grants.WaitUntil(kSelf), kLater);
 }
 
+TEST(GrantsGiven, ToSeveralPrimariesAreAllWaitedFor) {
+  GrantsGiven grants;
+  grants.Note(kStart, 1, 5, kLater + absl::Seconds(1));
+  grants.Note(kStart, 2, 6, kLater);
+  EXPECT_EQ(grants.WaitUntil(kSelf), kLater + absl::Seconds(1));
+  ReplicaMutations mutations;
+  mutations.wait_for_last_only = true;
+  EXPECT_EQ(grants.WaitUntil(kSelf, mutations), kLater);
+}
+
 TEST(GrantsGiven, ToWhoIsDeadOrHandedOverAreVoid) {
   GrantsGiven grants;
   grants.Note(kStart, 1, 5, kLater);
