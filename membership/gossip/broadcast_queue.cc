@@ -57,7 +57,8 @@ bool BroadcastQueue::Holds(std::string_view name) const {
   return entries_.find(name) != entries_.end();
 }
 
-std::vector<Member> BroadcastQueue::Take(size_t bytes, int sends_max, std::string_view receiver) {
+std::vector<Member> BroadcastQueue::Take(size_t bytes, int sends_max, std::string_view receiver,
+                                         bool counts) {
   std::vector<Member> taken;
   std::vector<Entry*> sent;
   const size_t least = LeastBytes();
@@ -68,7 +69,7 @@ std::vector<Member> BroadcastQueue::Take(size_t bytes, int sends_max, std::strin
     if (rumour.id.name == receiver && rumour.state == MemberState::kAlive) continue;
     bytes -= entry->bytes;
     taken.push_back(rumour);
-    sent.push_back(entry);
+    if (counts) sent.push_back(entry);
   }
   // The place of an entry in line_ depends on `sends`. So take the entries out of line_ before
   // `sends` changes.

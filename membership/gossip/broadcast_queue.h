@@ -31,8 +31,9 @@ class BroadcastQueue {
 
   // Returns rumours to send to `receiver`. Together they need at most `bytes` bytes. Leaves out the
   // rumour that the receiver itself is alive. Drops rumours that have now been sent `sends_max`
-  // times.
-  std::vector<Member> Take(size_t bytes, int sends_max, std::string_view receiver);
+  // times. This sending is counted only if `counts` is true.
+  std::vector<Member> Take(size_t bytes, int sends_max, std::string_view receiver,
+                           bool counts = true);
 
   bool empty() const { return entries_.empty(); }
   size_t size() const { return entries_.size(); }

@@ -25,8 +25,11 @@ void GossipSender::Send(SwimTurn& turn, const std::string& to, const MemberId& r
     used += EncodedBytes(update);
     return false;
   });
+  // After many members have died at once, a rumour must not be used up on them.
+  const MemberRecord* record = view_.members().Find(receiver.name);
+  const bool counts = record == nullptr || record->state == MemberState::kAlive;
   for (Member& rumour :
-       rumours_.Take(options_.datagram_bytes_max - used, SendsMax(), receiver.name)) {
+       rumours_.Take(options_.datagram_bytes_max - used, SendsMax(), receiver.name, counts)) {
     datagram.updates.push_back(std::move(rumour));
   }
   turn.actions.datagrams.push_back({to, Encode(datagram)});

@@ -6,6 +6,7 @@
 // separately (Rare).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <memory>
@@ -63,6 +64,7 @@ struct MemberRecord {
   const std::string& name() const { return description->id.name; }
   Rank rank() const { return description->rank(); }
   bool IsHere() const { return troupe::IsHere(state); }
+  absl::Time LastSign() const { return std::max<absl::Time>(traffic, datagram); }
   Rare& NeedRare();
   Member ToMember() const;
 };

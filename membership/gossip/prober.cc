@@ -48,7 +48,8 @@ bool Prober::Accuses(SwimTurn& turn, const Probe& failed, MemberRecord& target) 
   // the target say so with a Nack. If Nacks are missing, this node cannot reach the helpers either,
   // so its own network is probably at fault.
   bool sick = awareness_.score() >= options_.sick_score;
-  int missing = static_cast<int>(failed.helpers.size()) - static_cast<int>(failed.nacked.size());
+  const auto missing =
+      static_cast<int>(failed.nacks_due - std::min(failed.nacks_due, failed.nacked.size()));
   awareness_.Apply(failed.helpers.empty() ? 1 : missing);
   return ++target.failed_probes >= options_.sick_patience || !sick;
 }
@@ -103,11 +104,21 @@ void Prober::AskHelpersFor(SwimTurn& turn, Probe& probe) {
   const MemberRecord* target = view_.Find(probe.target.name, probe.target.nonce);
   if (target == nullptr) return;
   std::vector<const MemberRecord*> helpers = view_.MembersThatAre(MemberState::kAlive);
-  std::erase_if(helpers,
-                [&](const MemberRecord* helper) { return helper->name() == probe.target.name; });
+  // A process that is not registered may have announced an address at which nobody reaches it.
+  std::erase_if(helpers, [&](const MemberRecord* helper) {
+    return helper->name() == probe.target.name ||
+           (helper->id().boot == 0 && view_.self.id.boot != 0);
+  });
   random_.Shuffle(helpers);
+  // Members that were heard lately go first, and only their Nacks are due: the others may have died
+  // together with the target. If nobody was heard, this node is probably cut off.
+  const auto unheard = std::ranges::stable_partition(helpers, [&](const MemberRecord* helper) {
+    return helper->LastSign() > turn.now - options_.probe_interval;
+  });
+  const size_t heard = helpers.size() - unheard.size();
   size_t wanted = static_cast<size_t>(std::max(0, options_.indirect_checks));
   if (helpers.size() > wanted) helpers.resize(wanted);
+  probe.nacks_due = heard == 0 ? helpers.size() : std::min(heard, helpers.size());
   for (const MemberRecord* helper : helpers) {
     probe.helpers.push_back(helper->name());
     gossip_.Send(turn, helper->description->gossip_address, helper->id(),

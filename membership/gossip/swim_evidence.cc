@@ -1,6 +1,4 @@
 // Part of Swim: handles what links and failed sends show about other members.
-#include <algorithm>
-
 #include "troupe/membership/gossip/swim.h"
 
 namespace troupe {
@@ -63,7 +61,7 @@ void Swim::OnTraffic(absl::Time now, std::string_view name, const Id128& nonce,
 absl::Time Swim::LastSignOf(std::string_view name, const Id128& nonce) const {
   const MemberRecord* record = view_.members().Find(name);
   if (record == nullptr || record->id().nonce != nonce) return absl::InfinitePast();
-  return std::max<absl::Time>(record->traffic, record->datagram);
+  return record->LastSign();
 }
 
 }  // namespace troupe

@@ -130,6 +130,23 @@ TEST_F(SwimGossip, OfManyMembersAFewPerRoundAndAFixedLimit) {
   EXPECT_EQ(Told("n0").size(), 8u);
 }
 
+TEST_F(SwimGossip, ARumourIsNotUsedUpOnTheDead) {
+  answering = {"*"};
+  std::vector<std::string> names;
+  for (int i = 0; i < 40; ++i) names.push_back("n" + std::to_string(i));
+  Know(names);
+  for (int i = 10; i < 40; ++i) Hear({Dead(names[i], 0, "n0")});
+  Run(absl::Seconds(1));
+  Forget();
+  Hear({Alive("n0", 1)});
+  Run(absl::Seconds(3));
+  const auto to_the_living = [](const Sent& one) {
+    return one.to.size() == std::string("n1:2").size() &&
+           std::ranges::count(one.datagram.updates, "n0", [](auto& m) { return m.id.name; }) > 0;
+  };
+  EXPECT_EQ(std::ranges::count_if(sent, to_the_living), 8);
+}
+
 TEST_F(SwimGossip, WithNothingToTellIsSilent) {
   answering = {"*"};
   Know({"a", "b"});

@@ -197,6 +197,7 @@ TEST_F(SwimProbe, EachMissingNackRaisesTheScoreAndRepeatedOnesCountOnce) {
   answering = {"b", "c", "d"};
   Know({"a", "b", "c", "d"});
   Ping ping = PingThenSilence("a");
+  for (const char* helper : {"b", "c", "d"}) HearOnLink(helper);
   Run(kTimeout + absl::Milliseconds(1));
   HearBody("b", Nack{ping.sequence});
   HearBody("b", Nack{ping.sequence});
@@ -204,6 +205,28 @@ TEST_F(SwimProbe, EachMissingNackRaisesTheScoreAndRepeatedOnesCountOnce) {
   answering.clear();
   Run(absl::Milliseconds(119));
   EXPECT_EQ(swim.health(), 2);
+}
+
+TEST_F(SwimProbe, HelpersThatMayHaveDiedWithTheTargetLeaveTheScore) {
+  Know({"a", "b", "c", "d", "e", "f", "g", "h"});
+  HearOnLink("h");
+  SwimActions actions;
+  swim.OnLinkLost(now, "a", NonceOf("a"), Swim::LinkEnd::kEof, actions);
+  const auto to_h = std::ranges::find(actions.datagrams, "h:2", [](auto& one) { return one.to; });
+  ASSERT_NE(to_h, actions.datagrams.end());
+  HearBody("h", Nack{std::get<PingReq>(DecodeDatagram(to_h->bytes)->body).sequence});
+  Run(2 * kTimeout + absl::Milliseconds(1));
+  EXPECT_EQ(StateOf("a"), MemberState::kSuspect);
+  EXPECT_EQ(swim.health(), 0);
+}
+
+TEST_F(SwimProbe, AMemberAsksNoUnregisteredProcessForHelp) {
+  swim.SetBoot(now, 1);
+  answering = {"b", "joiner"};
+  Hear({Alive("a", 0, 2), Alive("b", 0, 3), Alive("joiner")});
+  PingThenSilence("a");
+  Run(kTimeout + absl::Milliseconds(1));
+  EXPECT_THAT(Helpers(), ::testing::ElementsAre("b:2"));
 }
 
 TEST_F(SwimProbe, FailureWithoutAnyHelperRaisesTheScoreByOne) {
