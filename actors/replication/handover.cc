@@ -116,8 +116,9 @@ void Handover::Propose(absl::Time now, ReplicaEffects& out) {
 }
 
 void Handover::Resign(absl::Time now, CopyId to, ReplicaEffects& out) {
+  const bool open = led_.serving() && !draining();
   move_ = Move{Move::Stage::kProposed, CommandFor(to), now, now};
-  if (led_.serving()) out.serving.push_back({ServingChange::Kind::kStopAdmit, led_.epoch, 0});
+  if (open) out.serving.push_back({ServingChange::Kind::kStopAdmit, led_.epoch, 0});
   SendProposal(now, out);
 }
 

@@ -30,7 +30,7 @@ class Handover {
   // Proposes the move to the coordinator. Must only be called while draining() is true.
   void Propose(absl::Time now, ReplicaEffects& out);
   // Proposes at once that the copy `to` becomes primary, without waiting for running methods. If
-  // `to` is 0, the coordinator chooses the copy. Must only be called while no move is under way.
+  // `to` is 0, the coordinator chooses the copy. Replaces a move that is not proposed yet.
   void Resign(absl::Time now, CopyId to, ReplicaEffects& out);
   // Called when copy.view has changed to a newer map.
   void OnMap(ReplicaEffects& out);

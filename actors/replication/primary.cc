@@ -328,7 +328,7 @@ void Primary::Tick(absl::Time now, ReplicaEffects& out) {
   in_sync_.Repeat(now, out);
   PlanIsr(now, out);
   PlanMove(now, out);
-  if (!handover_.under_way()) {
+  if (!handover_.proposed()) {
     if (std::optional<CopyId> next = in_sync_.Successor(now)) handover_.Resign(now, *next, out);
   }
   Progress(now, out);

@@ -134,6 +134,14 @@ TEST_P(SlowNodeTest, ASlowDiskLosesItsWorkAgainAfterAnotherNodeWasRestarted) {
   EXPECT_LT(CallsIn(Seconds(3)).back(), Milliseconds(50));
 }
 
+TEST_P(SlowNodeTest, ANodeThatLeavesWaitsNoLongerForItsHungDiskThanAnyOther) {
+  StartDurableCalls();
+  cluster_->world().disk("c").Set(SimDiskFault::kStall);
+  cluster_->Run(Milliseconds(900));
+  cluster_->Leave("c");
+  EXPECT_LT(CallsIn(Seconds(4)).back(), Seconds(1.7));
+}
+
 TEST_P(SlowNodeTest, IfAllDisksAreSlowNoneLosesAnything) {
   StartDurableCalls();
   const uint64_t version = MapVersion();
