@@ -36,6 +36,15 @@ bool IsWhole(const ClusterState& state) {
   return VotersAreWhole(state);
 }
 
+// Returns true if `boot` is the primary of a shard that could go on at once without it.
+bool HoldsUpAShard(const ClusterState& state, Boot boot) {
+  for (ShardId id = 0; id < state.shards.size(); ++id) {
+    const ShardEntry& shard = state.shards[id];
+    if (shard.primary == boot && shard.isr.size() > state.min_isr(id)) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 // A node with a blocked worker still lives, and its other workers may serve. So it gives up its
@@ -75,7 +84,13 @@ Result Change::FenceForBug(const Fence& c) {
     if (!current || node->generation != c.generation) {
       return Refused("node ", c.node, " has been restarted or let back in since");
     }
-    if (absl::Status s = lives ? CheckOthersTakeOver(c) : absl::OkStatus(); !s.ok()) return s;
+    // Shards that need the node must not keep the others there. So it is fenced once anyway, and
+    // these shards call it back (Comeback).
+    const bool once = c.grounds != Fence::Grounds::kStuck && HoldsUpAShard(after_, c.boot) &&
+                      FindBug(after_, bug.boot, bug.number) == nullptr;
+    if (absl::Status s = lives && !once ? CheckOthersTakeOver(c) : absl::OkStatus(); !s.ok()) {
+      return s;
+    }
   }
   if (lives) node->state = NodeState::kFenced;
   if (lives && c.grounds == Fence::Grounds::kProofOfDeath) no_wait_ = c.boot;

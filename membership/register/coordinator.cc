@@ -234,30 +234,14 @@ Coordinator::Effects Coordinator::StopProposing(absl::Time) {
 }
 
 std::vector<VoterId> CoordinatorOrder(const ClusterState& map, std::span<const VoterView> views) {
-  uint64_t newest = 0;
-  auto view_of = [&](const VoterId& id) {
-    auto at = std::find_if(views.begin(), views.end(),
-                           [&](const VoterView& view) { return view.id == id; });
-    return at == views.end() ? VoterView{id, VoterView::Health::kGone, 0} : *at;
-  };
-  auto serves = [&](const VoterView& view) {
-    const NodeEntry* node = map.FindNode(view.id.node);
-    return view.health == VoterView::Health::kAlive && node != nullptr &&
-           node->state == NodeState::kUp;
-  };
-  for (const VoterId& id : map.voters) {
-    VoterView view = view_of(id);
-    if (serves(view)) newest = std::max(newest, view.map_version);
-  }
   auto rank = [&](const VoterId& id) {
-    VoterView view = view_of(id);
+    const auto view = std::ranges::find(views, id, &VoterView::id);
     const NodeEntry* node = map.FindNode(id.node);
-    bool gone = view.health == VoterView::Health::kGone;
+    bool gone = view == views.end() || view->health == VoterView::Health::kGone;
     bool fenced =
         node == nullptr || (node->state != NodeState::kUp && node->state != NodeState::kDraining);
     bool draining = node != nullptr && node->state == NodeState::kDraining;
-    bool behind = serves(view) && view.map_version < newest;
-    return std::tuple(gone, fenced, draining, behind, id);
+    return std::tuple(gone, !gone && !view->registered, fenced, draining, id);
   };
   std::vector<VoterId> order = map.voters;
   std::sort(order.begin(), order.end(),

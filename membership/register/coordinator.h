@@ -141,12 +141,12 @@ struct VoterView {
     kAlive,  // Alive, or only suspected by gossip.
     kGone,   // Dead or left according to gossip, or dead according to strong evidence (P5).
   } health = Health::kAlive;
-  uint64_t map_version = 0;
+  bool registered = true;  // False if the voter was restarted, and the map has its old process.
 };
 
 // Returns all voters in the order in which to ask them. The first one is the coordinator. The order
-// is: UP voters with the newest map, then UP voters with an older map, draining voters, fenced
-// voters, and voters that are gone. Within each of these classes, voters are sorted by id.
+// is: UP voters, draining voters, fenced voters, voters that are not registered yet, and voters
+// that are gone. Within each of these classes, voters are sorted by id.
 std::vector<VoterId> CoordinatorOrder(const ClusterState& map, std::span<const VoterView> views);
 
 }  // namespace troupe

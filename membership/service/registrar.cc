@@ -23,7 +23,6 @@ constexpr size_t kNoncesMax = 1024;
 // changed.
 constexpr absl::Duration kTryLimit = absl::Seconds(2);
 constexpr Backoff kRegisterAgain{absl::Milliseconds(50), absl::Seconds(2)};
-constexpr absl::Duration kStoreMapAgain = absl::Seconds(1);
 // If another process with this node's name is still alive after this time, this node logs that two
 // nodes have the same name. Before that, the other process may be an old process of this node that
 // is about to end.
@@ -111,7 +110,7 @@ kj::Promise<void> Registrar::WriteUntilDone() {
                         {{"error", Words(e)}});
       say_at_ = self_.Now() + absl::Seconds(10);
     }
-    return self_.host.timer().afterDelay(KjWait(kStoreMapAgain)).then([this] {
+    return self_.host.timer().afterDelay(KjWait(self_.options.times.heartbeat)).then([this] {
       return WriteUntilDone();
     });
   });

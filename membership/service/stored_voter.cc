@@ -14,7 +14,6 @@ namespace {
 constexpr char kAcceptorRecord[] = "acceptor";
 // How many replies may wait for a slow disk. Further requests are not answered.
 constexpr size_t kRepliesMax = 1024;
-constexpr absl::Duration kWriteAgain = absl::Seconds(1);  // How often to retry a failed write.
 
 // Returns the highest generation among the cluster maps in a stored voter state. (The generation
 // rises each time the cluster is recovered from a lost quorum.) Needed for states that an older
@@ -105,7 +104,7 @@ void StoredVoter::Persist() {
 // vote again. That is safe, because replies that depend on unwritten state were never sent.
 kj::Promise<void> StoredVoter::WriteUntilDone() {
   return self_.host.timer()
-      .afterDelay(KjWait(kWriteAgain))
+      .afterDelay(KjWait(self_.options.times.heartbeat))
       .then([this] {
         return self_.machine.data_directory()->Write(
             kAcceptorRecord, Encode(StoredAcceptor{self_.voter(), acceptor_.state()}));

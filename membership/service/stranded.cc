@@ -43,12 +43,23 @@ void Stranded::Tick() {
     Gossip();
   }
   Say(member && (unanswered_ >= self_.options.times.answer || (said_ && !answered)));
-  // A node that misses a map may have no command of its own by which it would notice the cut.
-  const auto is_ahead = [this](const VoterId& voter) {
+  if (said_ || (member && MayBeCutOff())) Ask();
+}
+
+// A node may have no command of its own by which it would notice a cut. So it asks if it misses a
+// map. A voter also asks while another one is in trouble: if both are on the smaller side of a cut,
+// it would otherwise find that out only after it has become the coordinator.
+bool Stranded::MayBeCutOff() const {
+  const std::vector<VoterId>& voters = maps_.map()->voters;
+  const bool votes = std::ranges::binary_search(voters, self_.voter());
+  return std::ranges::any_of(voters, [&](const VoterId& voter) {
     const auto other = gossip_.swim().Find(voter.node);
-    return other && other->IsHere() && other->map_version > maps_.version();
-  };
-  if (said_ || (member && std::ranges::any_of(maps_.map()->voters, is_ahead))) Ask();
+    if (!other || !other->IsHere()) return false;
+    const NodeEntry* node = maps_.map()->FindNode(voter.node);
+    const bool in_trouble = node != nullptr && node->state == NodeState::kUp &&
+                            (other->state == MemberState::kSuspect || Says(*other));
+    return other->map_version > maps_.version() || (votes && in_trouble);
+  });
 }
 
 void Stranded::Say(bool stranded) {

@@ -39,6 +39,7 @@ class Stranded final {
 
  private:
   void Tick();
+  bool MayBeCutOff() const;
   void Say(bool stranded);
   void Gossip();
   void Ask();

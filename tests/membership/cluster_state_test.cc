@@ -164,6 +164,26 @@ TEST(Fence, ByProofNamesTheBootForThatEpochAlone) {
   EXPECT_EQ(state.shards[0].no_wait, 0u);
 }
 
+TEST(Fence, OfABlockedNodeFreesItsOtherShardsOnceIfOneNeedsIt) {
+  ClusterState state = MakeCluster(3);
+  const Boot boot = state.shards[0].primary;
+  ASSERT_TRUE(Do(state, AlterOf(state, 0, {boot})));
+  state.shards[0].elr.clear();
+  const std::string node = state.FindBoot(boot)->name;
+  const auto blocked = [&](Fence::Grounds grounds) {
+    Fence fence = FenceOf(state, node);
+    fence.grounds = grounds;
+    fence.bug = Bug{.node = node, .boot = boot, .number = 1, .cause = "", .key = "", .place = ""};
+    return fence;
+  };
+  EXPECT_EQ(CodeOf(state, blocked(Fence::Grounds::kStuck)), kRefused);
+  ASSERT_TRUE(Do(state, blocked(Fence::Grounds::kEvidence)));
+  EXPECT_EQ(std::ranges::count(state.shards, boot, &ShardEntry::primary), 0);
+  ASSERT_TRUE(Do(state, UnfenceOf(state, node)));
+  EXPECT_EQ(std::ranges::count(state.shards, boot, &ShardEntry::primary), 1);
+  EXPECT_EQ(CodeOf(state, blocked(Fence::Grounds::kEvidence)), kRefused);
+}
+
 TEST(Fence, NeverRemovesTheLastCopies) {
   ClusterState state = OneShard(1);
   Do(state, AlterOf(state, 0, {1, 2}));

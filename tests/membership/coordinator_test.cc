@@ -305,7 +305,7 @@ TEST(Coordinator, DoesNotYieldIfItIsTheFirstOrTheOtherProposerOnlyPrepares) {
   }
 }
 
-TEST(CoordinatorOrder, PrefersTheLowestAliveVoterOfTheNewestMap) {
+TEST(CoordinatorOrder, PrefersTheLowestVoterThatIsAliveAndRegistered) {
   ClusterState map = MakeCluster(3);
   std::vector<VoterId> v = map.voters;
   using H = VoterView::Health;
@@ -314,17 +314,14 @@ TEST(CoordinatorOrder, PrefersTheLowestAliveVoterOfTheNewestMap) {
     std::vector<VoterId> order;
   };
   for (const Row& row : {
-           Row{{{v[0], H::kAlive, 5}, {v[1], H::kAlive, 5}, {v[2], H::kAlive, 5}},
-               {v[0], v[1], v[2]}},
-           Row{{{v[0], H::kAlive, 4}, {v[1], H::kAlive, 5}, {v[2], H::kAlive, 5}},
-               {v[1], v[2], v[0]}},
-           Row{{{v[0], H::kGone, 9}, {v[1], H::kAlive, 5}, {v[2], H::kAlive, 4}},
-               {v[1], v[2], v[0]}},
-           Row{{{v[2], H::kAlive, 1}}, {v[2], v[0], v[1]}},
+           Row{{{v[0]}, {v[1]}, {v[2]}}, {v[0], v[1], v[2]}},
+           Row{{{v[0], H::kAlive, false}, {v[1]}, {v[2]}}, {v[1], v[2], v[0]}},
+           Row{{{v[0], H::kGone}, {v[1], H::kAlive, false}, {v[2]}}, {v[2], v[1], v[0]}},
+           Row{{{v[2]}}, {v[2], v[0], v[1]}},
        }) {
     EXPECT_EQ(CoordinatorOrder(map, row.views), row.order);
   }
-  std::vector<VoterView> all = {{v[0], H::kAlive, 5}, {v[1], H::kAlive, 5}, {v[2], H::kAlive, 4}};
+  std::vector<VoterView> all = {{v[0]}, {v[1]}, {v[2]}};
   Do(map, FenceOf(map, "b"));
   Do(map, Drain{"a", 1});
   EXPECT_THAT(CoordinatorOrder(map, all), ElementsAre(v[2], v[0], v[1]));

@@ -836,15 +836,43 @@ TEST_P(MembershipSim, AVoterWhoseDiskCanBeWrittenAgainVotesAgain) {
       world.Until([&] { return world.Logged("this node votes no more"); }, absl::Seconds(5)))
       << world.Log();
   // Node b is dead, so the map can change only when c votes again.
-  world.world().RunFor(absl::Seconds(5));
+  world.world().RunFor(absl::Seconds(5.2));
   world.world().disk("c").Clear(SimDiskFault::kFull);
   const Boot boot = world["a"].map()->FindNode("b")->boot;
   EXPECT_TRUE(world.Until(
       [&] {
         return TakenOver(world, {"a", "c"}, "b", boot);
       },
-      absl::Seconds(10)))
+      absl::Milliseconds(600)))
       << world.Log();
+}
+
+// Its Register needs another voter, which would yield to it for as long as it has other commands.
+TEST_P(MembershipSim, ARestartedVoterDoesNotCoordinateBeforeItIsRegistered) {
+  MembershipWorld world(seed(), {}, Disks::kKept);
+  FoundThree(world);
+  world.world().PowerOff("a", SimDiskAfter::kKeep);
+  world.Restart("a");
+  EXPECT_TRUE(world.Until([&] { return world["b"]->coordinator() == "b"; }, absl::Seconds(2)));
+  EXPECT_EQ(world["a"].boot(), 0u);
+  EXPECT_TRUE(world.Until([&] { return world["b"]->coordinator() == "a"; }, absl::Seconds(1)));
+}
+
+// Gossip passes through f. Only a has a command by which it notices the cut.
+TEST_P(MembershipSim, VotersThatAreCutOffTogetherDoNotCoordinateOneAfterTheOther) {
+  MembershipWorld world(seed());
+  const Names names = {"a", "b", "c", "d", "e", "f"};
+  world.AddMachines(names);
+  for (const auto& name : names) world.Start(name, world.OptionsOf(name, names, 6));
+  ASSERT_TRUE(
+      world.Until([&] { return world.Formed(names) && world.Voters("a") == 5; }, absl::Seconds(9)));
+  world.world().RunFor(absl::Seconds(1));
+  for (const char* other : {"c", "d", "e"}) {
+    for (const char* name : {"a", "b"}) world.world().Cut(name, other);
+  }
+  auto asked = world["a"]->Submit(SetConfig{}, absl::Seconds(5)).eagerlyEvaluate(nullptr);
+  const auto fenced = [&] { return world.StateIn("c", "b") == NodeState::kFenced; };
+  EXPECT_TRUE(world.Until(fenced, absl::Seconds(2))) << world.Log();
 }
 
 TEST_P(MembershipSim, DisksThatFillUpWhileTheClusterIsFoundedOnlyDelayThat) {
