@@ -82,8 +82,12 @@ void FindSlow(const StatusReport& report, std::vector<Finding>& out) {
              (node.state == "fenced" || accusers(row) <= accusers(node));
     });
     if (by == report.nodes.end()) continue;
+    // The node may know better, for example that its disk is not slow but full.
+    const std::string& notice = node.answer.notice;
     out.push_back(
-        {Grade::kWarning, absl::StrCat(node.name, " ", by->answer.troubles.at(node.name)),
+        {Grade::kWarning,
+         absl::StrCat(node.name, " ", by->answer.troubles.at(node.name),
+                      notice.empty() ? "" : "; it reports that ", notice),
          absl::StrCat("Shards go on without ", node.name,
                       " where they can. It gets its work back by itself when it is well")});
   }
@@ -92,6 +96,12 @@ void FindSlow(const StatusReport& report, std::vector<Finding>& out) {
 void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
   std::vector<std::string> down, cut;
   for (const NodeRow& node : report.nodes) {
+    if (node.state == "up" && node.blocked) {
+      const bool calls_wait = !report.stalled.empty() || !report.unled.empty();
+      out.push_back({calls_wait ? Grade::kBad : Grade::kWarning,
+                     absl::StrCat(node.bug, ", which stays because shards need it"),
+                     "They go on when that code ends, or the node ends itself"});
+    }
     if (node.state != "fenced") continue;
     if (!node.bug.empty()) {
       out.push_back(

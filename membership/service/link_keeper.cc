@@ -75,8 +75,9 @@ bool LinkKeeper::OnDialFailed(const std::string& node, DialOutcome outcome) {
   const absl::Time now = self_.Now();
   const absl::Duration connect = self_.options.times.connect;
   FailedDials& dials = failed_.try_emplace(node, FailedDials{now}).first->second;
-  dials.heard = outcome == DialOutcome::kTimedOut &&
-                gossip_.swim().LastSignOf(node, member->id.nonce) > now - connect / 2;
+  const bool heard = outcome == DialOutcome::kTimedOut &&
+                     gossip_.swim().LastSignOf(node, member->id.nonce) > now - connect / 2;
+  dials.heard = heard ? dials.heard + 1 : 0;
   if (now - dials.since < connect) return false;
   if (!std::exchange(dials.lasting, true)) {
     self_.log().Warning("a node answers gossip, but no link to it comes up",
@@ -87,14 +88,15 @@ bool LinkKeeper::OnDialFailed(const std::string& node, DialOutcome outcome) {
 
 bool LinkKeeper::IsUnlinked(const std::string& node) const {
   const auto dials = failed_.find(node);
-  return dials != failed_.end() && dials->second.heard && dials->second.lasting;
+  // One such dial may have begun in a cut that has ended since.
+  return dials != failed_.end() && dials->second.heard > 1 && dials->second.lasting;
 }
 
 std::string LinkKeeper::Trouble() const {
   std::vector<std::string> nodes;
   for (const auto& [node, dials] : failed_) {
     const auto member = gossip_.swim().Find(node);
-    if (dials.lasting && !dials.heard && member && member->IsHere()) nodes.push_back(node);
+    if (dials.lasting && dials.heard == 0 && member && member->IsHere()) nodes.push_back(node);
   }
   if (nodes.empty()) return silent_.Tell(self_.Now());
   return absl::StrCat("it gets no connection to ", absl::StrJoin(nodes, ", "),

@@ -47,7 +47,7 @@ class LinkKeeper {
   struct FailedDials {
     absl::Time since;
     bool lasting = false;
-    bool heard = false;  // Datagrams of the node arrived while the last dial timed out.
+    int heard = 0;  // How many dials in a row have timed out while datagrams of the node arrived.
   };
 
   Self& self_;

@@ -188,6 +188,22 @@ TEST(Findings, DoNotBlameANodeForWhatOnlyAnExcludedOneSays) {
               ::testing::StartsWith("c runs, but the cluster has excluded it"));
 }
 
+TEST(Findings, SayWhatASlowNodeKnowsItself) {
+  NodeAnswer a = AnswerWith("a", 1, 0, 0), c = AnswerWith("c", 3, 0, 0);
+  a.troubles["c"] = "is much slower";
+  c.notice = "its disk is full";
+  EXPECT_THAT(WorstOf(ThreeNodes(), {a, AnswerWith("b", 2, 0, 0), c}),
+              ::testing::StartsWith("c is much slower; it reports that its disk is full"));
+}
+
+TEST(Findings, NameTheCodeThatBlocksANodeWhichWasCalledBack) {
+  ClusterState map = ThreeNodes();
+  map.bugs.push_back(
+      {.node = "c", .boot = 3, .number = 1, .cause = "", .key = "k", .place = "spin"});
+  EXPECT_THAT(WorstOf(map, {AnswerWith("a", 1, 0, 0), AnswerWith("b", 2, 0, 0)}),
+              ::testing::HasSubstr("has blocked a worker of node c, which stays because"));
+}
+
 TEST(Findings, NameActorsInTrouble) {
   NodeAnswer a = AnswerWith("a", 1, 0, 0);
   a.suspended = 2;
