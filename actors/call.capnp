@@ -34,7 +34,6 @@ struct RefTable {
   # snapshots are Cap'n Proto messages in standard framing. A ref in such a message is a capability
   # pointer, that is, an index into the RefTable. The table is the root of a second message,
   # directly behind the first one. A message without refs and without a `stateVersion` has no table.
-  # An older node does not read the second message, so it cannot read refs.
   #
   # A ref is only the name of an actor: it gives no rights and keeps nothing alive. The receiver of
   # a message makes its own refs from these names. Calls by these refs are calls of the receiver.
@@ -43,7 +42,7 @@ struct RefTable {
   stateVersion @1 :UInt32;
   # `stateVersion` is set in snapshots only: it is ActorTypeOptions::state_version of the node that
   # wrote the snapshot. A node that hosts the type with a lower version does not load the snapshot
-  # (P6.8). An older node does not check this.
+  # (P6.8).
 }
 
 struct CallFrame {
@@ -85,8 +84,7 @@ struct CallFrame {
       predecessor @24 :Wire.Id128;  # Set if the caller has sent this Tell() call before it had the
                                     # answer to its previous one: the id of the previous call. If
                                     # the callee has no record of that call, this call does not run
-                                    # and ends OVERLOADED (P6.25). Only sent to nodes that have
-                                    # featurePredecessor (wire.capnp).
+                                    # and ends OVERLOADED (P6.25).
       predecessorTurn @25 :UInt64;  # The `turn` of the predecessor.
     }
   }
@@ -97,10 +95,9 @@ struct CallFrame {
   # `chainTurns` has an entry for each actor in `chain`: the turn of this actor that waits (LinkOf
   # in actors/calls/call.h), or 0 if it is not known. If one of these actors is called again, and
   # the method is `$reentrant`, the call runs within the waiting turn (P6.17). If the turn is not
-  # known, because an older node has sent the call, the call fails as a call cycle.
+  # known, the call fails as a call cycle.
 
-  # Calls with interface 0 are for the framework: they run no method of the actor. If a node is too
-  # old to know the method, it answers UNIMPLEMENTED.
+  # Calls with interface 0 are for the framework: they run no method of the actor.
   #
   # Method 0, from an actor: says that the caller will not repeat any calls of turns below `mark`,
   # so the callee can drop the records of these calls (P6.5). Method 0 is sent in order with the
@@ -117,7 +114,7 @@ struct CallFrame {
   # says "I watch you", with WatchParams, and is answered with WatchResults. Method 9 says "I no
   # longer watch you", with WatchParams. Method 10 says "I have ended", with NoticeParams. A client
   # may send method 10, too, if it knows the watch's id. Methods 8 to 10 are recorded like
-  # other calls. If an older node refuses such a call, it is sent again.
+  # other calls.
   #
   # Methods 16 to 20: see transaction.capnp.
   #
@@ -130,8 +127,7 @@ struct CallFrame {
 
   metadata @18 :List(Metadatum);
   # `metadata` is sorted by key and has at most 16 entries, with 4 KiB in all. While the callee runs
-  # this call, it passes the metadata on with all calls that it makes. An older node drops the
-  # metadata.
+  # this call, it passes the metadata on with all calls that it makes.
 
   byActor @19 :Bool;
   # `byActor` is true if an actor's object makes the call, but under a client's id. `$readOnly`
@@ -143,8 +139,7 @@ struct CallFrame {
   # `after` is the number of an earlier call on this link, and the ref is in the results of that
   # call. Each entry of `path` is the number of a pointer field. `actor` is empty. The node makes
   # the call as soon as it has the results. If it cannot do that, it answers `moved`, and the client
-  # waits for the results and then calls the actor itself, under the same id. An older node answers
-  # that nobody hosts the actor, which the client treats in the same way.
+  # waits for the results and then calls the actor itself, under the same id.
 
   lane @15 :Lane;
   struct Lane {
@@ -206,8 +201,7 @@ struct ObserveFrame {
   # A client sends an ObserveFrame to ask a node to send calls to the client's observers on this
   # link. The client answers these calls on the same link. The new link replaces an earlier link of
   # the client to this node, and unanswered calls on the earlier link fail. An ObserveFrame from a
-  # node is ignored. An older node does not know ObserveFrame: it treats a call to an observer as a
-  # call to an actor, and answers that nobody hosts the actor.
+  # node is ignored.
   secret @0 :Wire.Id128;  # A random secret of the client. The keys of the client's observers
                           # contain a hash of this secret as the client's id
                           # (actors/names/observer_key.h). So nobody else can claim the id.

@@ -2,8 +2,7 @@
 #
 # A worker sends these messages to the worker of the same number on another node. It always sends
 # them on the data link that it has dialed, also if they are replies. A message may be lost, and no
-# safety rule depends on it. An older node skips these frames, and a node that was started with
-# --move-busy-shards=false ignores them.
+# safety rule depends on it. A node with --move-busy-shards=false ignores them.
 
 @0xf422766b66e17920;
 

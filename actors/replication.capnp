@@ -30,8 +30,7 @@ struct ReplicaFrame {
   acknowledges @2 :UInt64;  # In an answer: `number` of the frame that is answered. After this
                             # answer, the next batches may be sent.
   noRoom @3 :Bool;          # In an answer: the sender's disk is full. When this field becomes true,
-                            # resting primaries ask their copies (P3.24). An older program sends
-                            # false.
+                            # resting primaries ask their copies (P3.24).
 
   # The sender's health, and what it thinks of the receiver's (P3.25).
   writeMicros @4 :UInt32;   # The sender's longest write to disk in its last round, or 0.
@@ -59,9 +58,9 @@ struct ReplicaMessage {
                        # this number (P3.4). 0: not known yet. An in-sync copy stores the highest
                        # mark, but never a mark above the last batch that it has.
   noLease @14 :Bool;   # From the primary: it needs no read lease, so the copy should grant none
-                       # (P4.6). An older program ignores this field, and sends false.
+                       # (P4.6).
   shortLease @15 :Bool;  # From the primary: the copy should grant a lease of half the length
-                         # (P4.7). An older program ignores this field, and sends false.
+                         # (P4.7).
 
   union {
     heartbeat @7 :Void;
@@ -112,8 +111,7 @@ struct Update {
   # of the calls that the actor has answered (P6.2).
   #
   # An Update with the type 0x7061676573 has one page of an actor's StateMaps as its state (P6.26,
-  # names/page_id.h). An older node stores such an Update like any actor, unless its key is longer
-  # than 1 KiB.
+  # names/page_id.h).
 
   type @0 :UInt64;
   key @1 :Data;        # At most 1 KiB, and 16 bytes more for a page.
@@ -175,8 +173,7 @@ struct Update {
       newState :union {
         same @12 :Void;
         bytes @13 :Data;
-        patch @22 :StatePatch;  # Only in batches, and only for nodes that have featureStatePatch
-                                # (wire.capnp). If the patch does not fit, the copy is out of sync.
+        patch @22 :StatePatch;  # Only in batches. If it does not fit, the copy is out of sync.
       }
       changes @14 :Records;
     }
@@ -452,8 +449,7 @@ struct Ack {
   mapVersion @5 :UInt64;  # Version of the copy's map. A primary with an older map must not use the
                           # lease.
   taken @6 :UInt64;       # If synced: the copy has received all batches up to this one, but may not
-                          # have written them to disk yet. These batches need not be sent again. An
-                          # older program sends 0.
+                          # have written them to disk yet. These batches need not be sent again.
   noRoom @7 :Bool;        # The copy's disk is full. The copy acknowledges further batches when
                           # there is room again.
   owesMs @8 :UInt32;      # How long the copy's oldest unfinished write to disk has taken so far.

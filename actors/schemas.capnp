@@ -4,7 +4,7 @@
 # (docs/protocol.md P1.9). The side that dialed the link sends the hashes of its schemas before its
 # first call. If the other side has the same hashes, it sends nothing back. Else it asks for the
 # texts of the schemas that differ (actors/schemas/schema_outline.h), and compares them with its
-# own. An older node skips these frames and accepts all calls.
+# own.
 
 @0xa3c7e15b90f2d468;
 

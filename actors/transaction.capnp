@@ -2,8 +2,7 @@
 # (docs/protocol.md P6.15).
 #
 # These messages are calls with interface 0 (see CallFrame in call.capnp). Each struct below has the
-# parameters or the results of one method of this interface. An older node answers such a call with
-# UNIMPLEMENTED, and runs nothing.
+# parameters or the results of one method of this interface.
 
 @0xd0b95a2c7e814f36;
 
@@ -30,8 +29,7 @@ struct TransactedCall {
   age @1 :Int64;         # Minus the number of nanoseconds from the start of the transaction to the
                          # start of this run. Of two transactions, the one with the lower number
                          # counts as older. If an actor is locked, an older transaction waits for
-                         # the lock, and a younger one is refused. (Older programs send the
-                         # wall-clock time of the first run, in nanoseconds since 1970.)
+                         # the lock, and a younger one is refused.
   limitMs @2 :UInt32;    # How long the transaction may lock an actor. At most 60,000.
   first @3 :Call.ActorName;  # The actor that the transaction called first. This actor decides about
                              # the commit.

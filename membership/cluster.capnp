@@ -15,14 +15,8 @@ $Cxx.namespace("troupe::wire");
 
 struct ClusterState {
   # The complete cluster map: the value that the register stores and that every node gets.
-  #
-  # Fields 0 to 5 mean the same in every format. A node that gets a map of a newer `format` reads
-  # only fields 0 to 5, and keeps the rest as bytes. Such a node votes on the map, but neither
-  # changes nor uses it.
 
-  format @0 :UInt32;            # Only programs that know this format can change the map. The format
-                                # is 1, and 2 once there is a shard set for durable types. The
-                                # format never goes back to 1.
+  format @0 :UInt32;            # kClusterFormat. A program refuses every format but its own.
   version @1 :UInt64;           # Rises with every command that changes the map. Never 0.
   generation @2 :UInt64;        # Rises with `troupe recover --node`, which an operator runs after
                                 # most voters were lost. Nodes ignore maps of older generations.
@@ -37,10 +31,7 @@ struct ClusterState {
   shards @8 :List(Shard);       # In the order of their ids. The shard sets in `roles` say how many
                                 # shards there are.
   types @9 :List(HostedType);   # All actor types that nodes host or once hosted, sorted by id.
-                                # Empty in maps that older programs wrote.
-  roles @10 :List(Role);        # The shard sets, in the order of their shards. Empty in maps that
-                                # older programs wrote: then one set, named "default", has all
-                                # shards.
+  roles @10 :List(Role);        # The shard sets, in the order of their shards.
   bugs @11 :List(Bug);          # The oldest first.
 }
 
@@ -73,7 +64,7 @@ struct Role {
                                 # shards.
   minIsr @2 :UInt32;            # How many copies of a shard must be in sync before the shard
                                 # answers calls.
-  durable @3 :Bool;             # True if the copies are on disk. Possible only from format 2 on.
+  durable @3 :Bool;             # True if the copies are on disk.
 }
 
 struct HostedType {
@@ -82,18 +73,14 @@ struct HostedType {
   role @2 :Text;                # The actors of this type are in the shards of this role. Empty
                                 # means "default".
   durable @3 :Bool;             # True if the actors are kept on disk, in the durable set of the
-                                # role. Older programs do not know this field. So nodes with
-                                # durable types register with the command `registerDurable`, which
-                                # older programs refuse.
+                                # role.
 }
 
 struct ClusterConfig {
   replicas @0 :UInt32;
   minIsrSetting @1 :UInt32;     # The configured minimum of in-sync copies. 0 means that this
                                 # minimum follows from the number of nodes.
-  minIsr @2 :UInt32;            # The minIsr of the first shard set in `roles`, for older programs,
-                                # which do not know `roles`.
-  shards @3 :UInt32;            # Number of shards in each shard set. Fixed when the cluster is
+  shards @2 :UInt32;            # Number of shards in each shard set. Fixed when the cluster is
                                 # created.
 }
 
@@ -140,7 +127,7 @@ struct Shard {
 
 struct ClusterDifference {
   # The changes between two versions of the cluster map. A receiver applies the changes only to its
-  # map of version `fromVersion`, with the same cluster, generation and format. A receiver with any
+  # map of version `fromVersion`, with the same cluster and generation. A receiver with any
   # other map asks for the whole new map.
 
   format @0 :UInt32;
@@ -186,11 +173,7 @@ struct Command {
     setPendingVoters @11 :SetPendingVoters;
     adoptPendingVoters @12 :List(Voter);
     setConfig @13 :SetConfig;
-    registerDurable @14 :Register;
-    # Registers a node that hosts durable types. Older coordinators do not know this kind of
-    # command, and refuse it. If an older coordinator got a `register` instead, it would record the
-    # durable types as in-memory types for good.
-    forgive @15 :BugRef;
+    forgive @14 :BugRef;
   }
 
   struct Register {
@@ -205,8 +188,7 @@ struct Command {
     roles @6 :List(Text);
     storage @7 :Wire.Id128;
     types @8 :List(HostedType);
-    # The actor types that the node hosts, sorted by id. Older coordinators ignore this list and
-    # record a node without types.
+    # The actor types that the node hosts, sorted by id.
   }
   struct NodeRef {
     node @0 :Text;

@@ -141,7 +141,7 @@ struct Founding {
                               # this id. Says that this cluster will never exist.
     unfit @6 :Text;        # Sent by the founder to a candidate whose actor types do not fit those
                            # of the other nodes. Gives the reason. The candidate's process then
-                           # ends. Older nodes do not know `unfit`, and read it as `invite`.
+                           # ends.
   }
 }
 

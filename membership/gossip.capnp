@@ -141,8 +141,7 @@ struct Datagram {
   # body of the message.
 
   union {
-    gossip @2 :Void;  # A datagram with updates only. Older nodes read unknown kinds of bodies as
-                      # `gossip`.
+    gossip @2 :Void;  # A datagram with updates only.
     ping @3 :Ping;
     ack @4 :Ack;
     pingReq @5 :PingReq;
@@ -161,8 +160,7 @@ struct PushPull {
   # of each bucket. In `members`, this request has only the sender itself. The answer names the
   # buckets whose digests differ, and contains the members of these buckets. The asking node then
   # sends its own members of these buckets in a second request. The answer to the second request
-  # contains no members. An older node that does not know digests answers with all members, which is
-  # also correct.
+  # contains no members.
 
   header @0 :Header;
   members @1 :List(Update);

@@ -77,8 +77,7 @@ struct AcceptorState {
   voter @5 :Cluster.Voter;     # The id of the voter whose state this is. A voter with another id
                                # must not use this state.
   generation @6 :UInt64;       # The register's generation that this state belongs to. 0 if there is
-                               # none, or if an older program wrote this state. Then the newest
-                               # generation in `value` and `chosen` counts.
+                               # none.
 }
 
 struct CommandBatch {

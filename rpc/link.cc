@@ -40,7 +40,6 @@ void Encode(const Introduction& from, wire::Hello::Builder out) {
   out.setAddress(Ptr(from.address));
   out.setTarget(Ptr(from.target));
   out.setMapVersion(from.map_version);
-  out.setFeatures(from.features);
   auto process = out.initProcess();
   process.setPid(from.process.pid);
   process.setStartTime(from.process.start_time);
@@ -60,7 +59,6 @@ Introduction Decode(wire::Hello::Reader in) {
   out.address = Text(in.getAddress());
   out.target = Text(in.getTarget());
   out.map_version = in.getMapVersion();
-  out.features = in.getFeatures();
   auto process = in.getProcess();
   out.process = {process.getPid(), process.getStartTime(), process.getPidNamespace(),
                  process.getBootIdHash()};

@@ -20,8 +20,8 @@
 namespace troupe {
 
 // Until the first release, these are equal, and rise with each change of a message.
-inline constexpr uint16_t kProtocolVersion = 2;
-inline constexpr uint16_t kProtocolVersionMin = 2;
+inline constexpr uint16_t kProtocolVersion = 3;
+inline constexpr uint16_t kProtocolVersionMin = 3;
 // A connection is closed if the peer has not sent its hello within this time.
 inline constexpr absl::Duration kHelloLimit = absl::Seconds(5);
 inline constexpr size_t kHelloBytesMax = 64 << 10;  // The largest hello that is accepted.
@@ -43,8 +43,6 @@ struct Introduction {
   std::string target;
   ProcessIdentity process;
   uint64_t map_version = 0;
-  uint64_t features = wire::FEATURE_SIGNS | wire::FEATURE_PREDECESSOR | wire::FEATURE_STATE_PATCH |
-                      wire::FEATURE_XXH3;
   // The common name in the certificate of this side. Empty if it has shown no certificate. The
   // hello does not contain this name: the side that receives the hello reads it from the
   // certificate.

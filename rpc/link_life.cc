@@ -16,7 +16,6 @@ PulseOptions OptionsOf(const Introduction& peer, Side side) {
   PulseOptions options;
   if (side == Side::kAccepted) options.idle += options.idle / 2;
   if (peer.role == Role::kClient) options.silent = absl::Minutes(1);
-  if ((peer.features & wire::FEATURE_SIGNS) == 0) options.silent = absl::InfiniteDuration();
   return options;
 }
 
@@ -67,7 +66,6 @@ void Link::OnFrame(kj::Own<Frame> frame) {
 }
 
 void Link::SendSign(bool question) {
-  if ((peer_.features & wire::FEATURE_SIGNS) == 0) return;
   capnp::MallocMessageBuilder message;
   message.initRoot<wire::Sign>().setQuestion(question);
   stream_->Send(wire::KIND_SIGN, message);

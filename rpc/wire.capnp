@@ -16,8 +16,7 @@
 #
 # The dialer sends the preamble and one hello frame. It then waits for the answer, which is a
 # welcome or a refusal. A frame over the size limit, an unknown kind below 16, or anything that
-# cannot be parsed ends the link. Unknown kinds from 16 on are skipped, so that newer nodes can talk
-# to older ones.
+# cannot be parsed ends the link. Unknown kinds from 16 on are skipped.
 
 @0xb4a1f2d07c3e9a55;
 
@@ -39,7 +38,7 @@ enum LinkKind {
 const kindHello :UInt16 = 0;    # The frame's header is a Hello.
 const kindWelcome :UInt16 = 1;  # The frame's header is the Hello of the acceptor.
 const kindRefusal :UInt16 = 2;  # The frame's header is a Refusal. The link then ends.
-const kindSign :UInt16 = 3;     # The header is a Sign, a sign of life. Not sent to older nodes.
+const kindSign :UInt16 = 3;     # The header is a Sign, a sign of life.
 
 struct Hello {
   # The first frame of each side. The acceptor's Hello is called the welcome. The acceptor must
@@ -63,12 +62,10 @@ struct Hello {
   boot @8 :UInt64;        # Number of this run of the node; zero before the node has registered.
   address @9 :Text;       # Where this node listens, as host:port; empty for clients.
   target @10 :Text;       # Name of the wanted node; empty if the dialer knows only an address.
-  features @11 :UInt64;   # One bit per feature; a feature may be used if both sides set its bit.
-                          # Older nodes set none.
 
-  process @12 :Process;   # Lets a node on the same computer observe the end of this process
+  process @11 :Process;   # Lets a node on the same computer observe the end of this process
                           # (docs/protocol.md P5).
-  mapVersion @13 :UInt64; # Version of the sender's newest cluster map. The side with the older map
+  mapVersion @12 :UInt64; # Version of the sender's newest cluster map. The side with the older map
                           # asks for the newer map.
 
   enum Role { node @0; client @1; }
@@ -80,16 +77,10 @@ struct Hello {
   }
 }
 
-const featureSigns :UInt64 = 1;
-const featurePredecessor :UInt64 = 2;  # The node obeys `predecessor` in a CallFrame (call.capnp).
-const featureStatePatch :UInt64 = 4;   # The node reads `patch` in an Update (replication.capnp).
-const featureXxh3 :UInt64 = 8;         # The node knows call records whose hash is XXH3 (P6.3).
-
 struct Sign {
   # A sign of life, which either side may send at any time after the hello. A side that receives a
   # Sign with `question` set must at once answer with a Sign without `question`. A side that gets no
-  # answer ends the link (docs/protocol.md P1.8). Signs are not sent to older nodes, which do not
-  # know them.
+  # answer ends the link (docs/protocol.md P1.8).
   question @0 :Bool;
 }
 

@@ -24,7 +24,7 @@
 namespace troupe {
 namespace {
 
-constexpr uint32_t kFormat = 2;
+constexpr uint32_t kFormat = 3;
 constexpr size_t kRefusedShown = 10;
 
 struct ShardFile {

@@ -52,24 +52,7 @@ uint64_t CallBook::HashArguments(const CallHeader& header, const Payload& params
   // Mix the transaction's id into the hash. So if a call id comes again in another transaction, the
   // call is treated as if its arguments differed.
   const uint64_t salt = header.transaction != nullptr ? header.transaction->id.lo : 0;
-  const auto hash_with = [&](HashFunction function) {
-    return ArgumentHash(function, header.interface_id, header.method_id, params) ^ salt;
-  };
-  if (params.size_bytes() < kXxh3FromBytes) return hash_with(HashFunction::kSipHash);
-  const bool xxh3 =
-      self_.worker.router().routes().CopiesHave(self_.shard.shard_id(), wire::FEATURE_XXH3);
-  const uint64_t hash = hash_with(xxh3 ? HashFunction::kXxh3 : HashFunction::kSipHash);
-  if (!HasOtherHash(header.id, hash)) return hash;
-  // Try the other of the two hash functions. It may have been used when this call first arrived.
-  return hash_with(xxh3 ? HashFunction::kSipHash : HashFunction::kXxh3);
-}
-
-bool CallBook::HasOtherHash(const CallId& id, uint64_t argument_hash) const {
-  if (const auto open = open_.find(KeyOf(id)); open != open_.end()) {
-    return open->second.argument_hash != argument_hash;
-  }
-  const auto found = kept_.records.Lookup(id, argument_hash, self_.mutations);
-  return found.kind == RecordLookup::Kind::kMismatch;
+  return ArgumentHash(header.interface_id, header.method_id, params) ^ salt;
 }
 
 bool CallBook::RunsFrom(const InboundCall& call, const RecordLookup& found) const {

@@ -94,7 +94,6 @@ class CallBook {
     std::vector<kj::Own<InboundCall>> repeats;  // Later arrivals of the same call.
   };
   static CallKey KeyOf(const CallId& id);
-  bool HasOtherHash(const CallId& id, uint64_t argument_hash) const;
   bool MayRunAgain(const InboundCall& call, const RecordLookup& found) const;
   bool RunsFrom(const InboundCall& call, const RecordLookup& found) const;
   bool MayFollow(const InboundCall& call, absl::Time now) const;

@@ -22,18 +22,6 @@ size_t Spread(uint64_t number, size_t count) {
 
 }  // namespace
 
-bool CallRoutes::CopiesHave(ShardId shard, uint64_t feature) const {
-  if (map_ == nullptr || shard >= map_->shards.size()) return false;
-  const auto has = [&](CopyId copy) {
-    if (copy == self_) return true;
-    const NodeEntry* node = map_->FindBoot(copy);
-    const Link* link = node == nullptr ? nullptr : links_.Find(node->name);
-    return link != nullptr && (link->peer().features & feature) != 0;
-  };
-  const ShardEntry& entry = map_->shards[shard];
-  return std::ranges::all_of(entry.isr, has) && std::ranges::all_of(entry.learners, has);
-}
-
 void CallRoutes::SetMap(SharedMap map) {
   hosting_nodes_.clear();
   map_ = std::move(map);

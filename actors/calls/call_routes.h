@@ -35,10 +35,6 @@ class CallRoutes {
   // often this call has been sent.
   Route Find(const ActorId& actor, const std::string& before, int attempts);
 
-  // Returns true if all other nodes with a copy of the shard have the feature (wire.capnp). Returns
-  // false if there is no link to one of them, because then this is not known.
-  bool CopiesHave(ShardId shard, uint64_t feature) const;
-
   const SharedMap& map() const { return map_; }  // Null until SetMap().
   Boot self() const { return self_; }
   void SetMap(SharedMap map);

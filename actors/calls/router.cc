@@ -258,11 +258,7 @@ void Router::OnOutcome(uint64_t number, CallOutcome&& outcome) {
     auto fulfiller = kj::mv(early->second.fulfiller);
     early_.erase(early);
     auto* error = std::get_if<kj::Exception>(&outcome);
-    // A node with an older version of troupe does not know early calls, and answers UNIMPLEMENTED.
-    // The caller must then make the call again in the ordinary way.
-    const bool again = std::holds_alternative<Moved>(outcome) ||
-                       (error != nullptr && error->getType() == kj::Exception::Type::UNIMPLEMENTED);
-    if (again) return fulfiller->fulfill(std::nullopt);
+    if (std::holds_alternative<Moved>(outcome)) return fulfiller->fulfill(std::nullopt);
     if (error != nullptr) return fulfiller->reject(kj::mv(*error));
     return fulfiller->fulfill(std::move(std::get<Payload>(outcome)));
   }

@@ -18,14 +18,6 @@ constexpr absl::Duration kRetryPause = absl::Milliseconds(5);
 constexpr absl::Duration kRetryPausePerLane = absl::Microseconds(5);
 constexpr absl::Duration kBeginsAnew = absl::Seconds(1);
 
-// Returns false if the call must run only after another call (P6.25), but the node at the other end
-// of the link is too old to check that.
-bool KeepsOrder(const Link& link, const CallHeader& header) {
-  const ActorCall* told = ToldCall(header.id);
-  return told == nullptr || told->predecessor.IsZero() ||
-         (link.peer().features & wire::FEATURE_PREDECESSOR) != 0;
-}
-
 }  // namespace
 
 // Sends the next calls of a lane, that is, of one caller to one actor. Called whenever a call of
@@ -70,13 +62,6 @@ void Router::SendWaiting(Lane& lane) {
       lane.waiting.erase(first);
       const bool pooled = IsPoolKey(lost->header.actor.key);
       Complete(kj::mv(lost), pooled ? Unimplemented(why) : Overloaded(why));
-      continue;
-    }
-    if (place == Place::kNode && !KeepsOrder(*links_.Find(node), next.header)) {
-      auto refused = kj::mv(first->second);
-      lane.waiting.erase(first);
-      Complete(kj::mv(refused),
-               Overloaded(absl::StrCat("node ", node, " takes only one told call at a time")));
       continue;
     }
     if (lane.stalled) ++lane.attempt;

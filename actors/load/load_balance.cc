@@ -14,8 +14,7 @@ constexpr int kPeriodsBetweenMoves = 2;
 // other shards meanwhile.
 constexpr absl::Duration kOfferAgain = absl::Seconds(20);
 // How long this worker waits for a node to answer its offers to hand over a shard. If that node has
-// never sent a LoadMessage by then, it is assumed to run an older program, or to have
-// --move-busy-shards switched off.
+// never sent a LoadMessage by then, it is assumed to have --move-busy-shards switched off.
 constexpr absl::Duration kOfferPatience = absl::Seconds(1);
 
 // Returns true if no node is leaving, and every shard that can have copies has all of them in sync.

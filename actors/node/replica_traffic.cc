@@ -278,7 +278,6 @@ void ReplicaTraffic::Flush(const std::string& node, Peer& peer) {
 void ReplicaTraffic::SendFrame(Link& link, std::vector<ReplicaMessage>& messages, uint64_t number,
                                uint64_t acknowledges) {
   const absl::Time now = self_.Now();
-  const Patches patches{(link.peer().features & wire::FEATURE_STATE_PATCH) != 0};
   const HealthReport report = copies_.health().ReportFor(link.peer().boot);
   // If the messages need several frames, only the last frame has the `number` that the other node
   // acknowledges. This acknowledgement covers all these frames.
@@ -301,7 +300,7 @@ void ReplicaTraffic::SendFrame(Link& link, std::vector<ReplicaMessage>& messages
     auto list = frame.initMessages(static_cast<unsigned>(end - begin));
     Spend(self_.host.clock(), Work::kState, bytes);
     for (size_t i = begin; i < end; ++i) {
-      Encode(messages[i], now, list[static_cast<unsigned>(i - begin)], patches);
+      Encode(messages[i], now, list[static_cast<unsigned>(i - begin)]);
     }
     link.stream().Send(wire::KIND_REPLICA, message);
     if (last) return;

@@ -15,6 +15,7 @@ using replica_codec::EncodeUpdates;
 using replica_codec::GetActor;
 using replica_codec::kEntriesMax;
 using replica_codec::Malformed;
+using replica_codec::Patches;
 using replica_codec::SetActor;
 using replica_codec::Size;
 
@@ -23,7 +24,6 @@ using replica_codec::Size;
 struct BodyEncoder {
   absl::Time now;
   wire::ReplicaMessage::Builder out;
-  Patches patches;
 
   void operator()(const Heartbeat&) { out.setHeartbeat(); }
   void operator()(const Batch& from) {
@@ -31,7 +31,7 @@ struct BodyEncoder {
     batch.setSeq(from.seq);
     batch.setChunk(from.chunk);
     batch.setChunks(from.chunks);
-    EncodeUpdates(from.updates, now, batch.initUpdates(Size(from.updates.size())), patches);
+    EncodeUpdates(from.updates, now, batch.initUpdates(Size(from.updates.size())), Patches::kYes);
   }
   void operator()(const ReportRequest& from) {
     auto request = out.initReportRequest();
@@ -140,8 +140,7 @@ ReplicaBody DecodeBody(wire::ReplicaMessage::Reader in, absl::Time now) {
 
 }  // namespace
 
-void Encode(const ReplicaMessage& from, absl::Time now, wire::ReplicaMessage::Builder out,
-            Patches patches) {
+void Encode(const ReplicaMessage& from, absl::Time now, wire::ReplicaMessage::Builder out) {
   out.setShard(from.shard);
   out.setLineage(from.lineage);
   out.setEpoch(from.epoch);
@@ -151,7 +150,7 @@ void Encode(const ReplicaMessage& from, absl::Time now, wire::ReplicaMessage::Bu
   out.setMark(from.mark);
   out.setNoLease(from.no_lease);
   out.setShortLease(from.short_lease);
-  std::visit(BodyEncoder{now, out, patches}, from.body);
+  std::visit(BodyEncoder{now, out}, from.body);
 }
 
 absl::StatusOr<ReplicaMessage> DecodeReplicaMessage(wire::ReplicaMessage::Reader in,

@@ -11,8 +11,7 @@
 
 namespace troupe {
 
-void Encode(const ReplicaMessage& from, absl::Time now, wire::ReplicaMessage::Builder out,
-            Patches patches = Patches::kUnknown);
+void Encode(const ReplicaMessage& from, absl::Time now, wire::ReplicaMessage::Builder out);
 
 // Returns InvalidArgument if a part of the message is too large or of an unknown kind. The result
 // does not refer to `in`.

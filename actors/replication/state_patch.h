@@ -27,9 +27,6 @@ struct StatePatch {
   std::vector<Run> runs;
 };
 
-// Says whether the receiver of a message knows patches. If it does not, it gets whole states.
-enum class Patches : bool { kUnknown, kKnown };
-
 // Returns the patch that turns `before` into `after`. Returns nullopt if a patch is not worthwhile:
 // the state is small, or the patch would be more than half as large as the state.
 std::optional<StatePatch> MakePatch(std::string_view before, std::string_view after);

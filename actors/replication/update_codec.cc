@@ -57,7 +57,7 @@ void EncodeUpdate(const ActorUpdate& from, absl::Time now, Patches patches,
       auto delta = out.initDelta();
       delta.setBaseEpoch(from.base.epoch);
       delta.setBaseSeq(from.base.seq);
-      if (from.patch != nullptr && patches == Patches::kKnown) {
+      if (from.patch != nullptr && patches == Patches::kYes) {
         EncodePatch(*from.patch, delta.initNewState().initPatch());
       } else if (from.state != nullptr) {
         delta.initNewState().setBytes(Bytes(*from.state));

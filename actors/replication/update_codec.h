@@ -64,8 +64,10 @@ std::shared_ptr<const std::string> DecodeState(capnp::Data::Reader in);
 void EncodeDuties(const DutyChanges& from, absl::Time now, wire::Update::Builder out);
 DutyChanges DecodeDuties(wire::Update::Reader in, absl::Time now);
 
+// Only a batch may have patches, because only its receiver has the states before it.
+enum class Patches : bool { kNo, kYes };
 void EncodeUpdates(const std::vector<SharedUpdate>& from, absl::Time now,
-                   capnp::List<wire::Update>::Builder out, Patches patches = Patches::kUnknown);
+                   capnp::List<wire::Update>::Builder out, Patches patches = Patches::kNo);
 std::vector<SharedUpdate> DecodeUpdates(capnp::List<wire::Update>::Reader in, absl::Time now);
 
 }  // namespace troupe::replica_codec

@@ -100,10 +100,6 @@ apply::Result ChangeMap(ClusterState& state, const Command& command,
 absl::Status ApplyInPlace(ClusterState& state, const Command& command,
                           const MembershipMutations& mutations) {
   if (state.version == 0) return apply::Refused("there is no value yet to apply a command to");
-  if (state.format > kClusterFormat) {
-    return apply::Refused("the value has format ", state.format, ", this program knows ",
-                          kClusterFormat);
-  }
   const std::optional<ShardId> shard = ShardOf(command);
   const apply::Result outcome = shard && *shard < state.shards.size()
                                     ? ChangeShard(state, *shard, command, mutations)

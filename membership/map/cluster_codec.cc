@@ -16,18 +16,10 @@ using codec::ToBytes;
 using codec::TooMany;
 using codec::WriteVoters;
 
-template <typename Reader>
-absl::Status CheckFormat(Reader in) {
-  if (in.getFormat() >= 1 && in.getFormat() <= kClusterFormat) return absl::OkStatus();
-  return absl::UnimplementedError(absl::StrCat("the value has format ", in.getFormat(),
-                                               ", but this program knows only formats 1 to ",
-                                               kClusterFormat));
-}
-
 // Writes the fields that ClusterState and ClusterDifference have in common.
 template <typename Builder>
 void WriteHeader(const ClusterState& state, Builder& out) {
-  out.setFormat(state.format);
+  out.setFormat(kClusterFormat);
   out.setVersion(state.version);
   out.setGeneration(state.generation);
   WriteId(state.cluster, out.initCluster());
@@ -37,7 +29,10 @@ void WriteHeader(const ClusterState& state, Builder& out) {
 
 template <typename Reader, typename Header>
 absl::Status ReadHeader(Reader in, Header& header) {
-  header.format = in.getFormat();
+  if (in.getFormat() != kClusterFormat) {
+    return absl::UnimplementedError(absl::StrCat("the map has format ", in.getFormat(),
+                                                 ", but this program knows only ", kClusterFormat));
+  }
   header.version = in.getVersion();
   header.generation = in.getGeneration();
   header.cluster = ReadId(in.getCluster());
@@ -50,7 +45,7 @@ absl::Status ReadHeader(Reader in, Header& header) {
 
 void Write(const ClusterState& state, wire::ClusterState::Builder out) {
   WriteHeader(state, out);
-  codec::WriteConfig(state, out.initConfig());
+  codec::WriteConfig(state.config, out.initConfig());
   auto nodes = out.initNodes(state.nodes.size());
   for (unsigned i = 0; i < state.nodes.size(); ++i) codec::WriteNode(state.nodes[i], nodes[i]);
   auto shards = out.initShards(state.shards.size());
@@ -61,7 +56,6 @@ void Write(const ClusterState& state, wire::ClusterState::Builder out) {
 }
 
 absl::StatusOr<ClusterState> Read(wire::ClusterState::Reader in) {
-  if (absl::Status s = CheckFormat(in); !s.ok()) return s;
   ClusterState state;
   if (absl::Status s = ReadHeader(in, state); !s.ok()) return s;
   state.config = codec::ReadConfig(in.getConfig());
@@ -74,7 +68,6 @@ absl::StatusOr<ClusterState> Read(wire::ClusterState::Reader in) {
   TROUPE_TAKE(state.types, codec::ReadTypes(in.getTypes()));
   TROUPE_TAKE(state.roles, codec::ReadRoles(in.getRoles()));
   TROUPE_TAKE(state.bugs, codec::ReadBugs(in.getBugs()));
-  if (state.roles.empty()) state.roles = codec::RolesOfBefore(in.getConfig(), shards.size());
   if (absl::Status s = Validate(state); !s.ok()) return s;
   return state;
 }
@@ -94,10 +87,8 @@ absl::StatusOr<ClusterHeader> DecodeClusterHeader(std::span<const std::byte> byt
       bytes, [](wire::ClusterState::Reader in) -> absl::StatusOr<ClusterHeader> {
         ClusterHeader header;
         if (absl::Status s = ReadHeader(in, header); !s.ok()) return s;
-        if (header.version == 0 || header.format == 0 || header.voters.empty()) {
-          const char* missing = header.version == 0  ? "version"
-                                : header.format == 0 ? "format"
-                                                     : "voters";
+        if (header.version == 0 || header.voters.empty()) {
+          const char* missing = header.version == 0 ? "version" : "voters";
           return absl::InvalidArgumentError(
               absl::StrCat("the value of the register has no ", missing));
         }
@@ -123,7 +114,7 @@ Bytes Diff(const ClusterState& from, const ClusterState& to) {
   auto out = message.initRoot<wire::ClusterDifference>();
   WriteHeader(to, out);
   out.setFromVersion(from.version);
-  codec::WriteConfig(to, out.initConfig());
+  codec::WriteConfig(to.config, out.initConfig());
   auto nodes_out = out.initNodes(nodes.size());
   for (unsigned i = 0; i < nodes.size(); ++i) codec::WriteNode(*nodes[i], nodes_out[i]);
   auto gone_out = out.initGone(gone.size());
@@ -143,7 +134,7 @@ namespace {
 
 absl::Status CheckBase(const ClusterState& base, wire::ClusterDifference::Reader in) {
   if (in.getFromVersion() != base.version || ReadId(in.getCluster()) != base.cluster ||
-      in.getGeneration() != base.generation || in.getFormat() != base.format) {
+      in.getGeneration() != base.generation) {
     return absl::FailedPreconditionError(absl::StrCat(
         "the difference is from version ", in.getFromVersion(), " of generation ",
         in.getGeneration(), " of cluster ", ReadId(in.getCluster()).ToString(), ", expected ",
@@ -168,7 +159,6 @@ void Put(std::vector<NodeEntry>& nodes, NodeEntry node) {
 
 absl::StatusOr<ClusterState> ReadDiff(const ClusterState& base,
                                       wire::ClusterDifference::Reader in) {
-  if (absl::Status s = CheckFormat(in); !s.ok()) return s;
   if (absl::Status s = CheckBase(base, in); !s.ok()) return s;
   ClusterState state = base;
   if (absl::Status s = ReadHeader(in, state); !s.ok()) return s;

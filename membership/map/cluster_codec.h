@@ -2,7 +2,7 @@
 //
 // Pure functions. Decoders check the limits, and then the whole map, because the bytes come from
 // other nodes or from disk. The bytes are one Cap'n Proto message in standard framing. Errors:
-// InvalidArgument for malformed bytes; Unimplemented for a newer format or an unknown command.
+// InvalidArgument for malformed bytes; Unimplemented for another format or an unknown command.
 #pragma once
 
 #include <cstddef>
@@ -23,10 +23,8 @@ absl::StatusOr<ClusterState> DecodeClusterState(std::span<const std::byte> bytes
 Bytes Encode(const Command& command);
 absl::StatusOr<Command> DecodeCommand(std::span<const std::byte> bytes);
 
-// The fields of a cluster map that mean the same in every format. These fields are enough to vote
-// on a map, even if this program is too old to change the map.
+// The fields of a cluster map that a voter needs.
 struct ClusterHeader {
-  uint32_t format = 0;
   uint64_t version = 0;
   uint64_t generation = 0;
   Id128 cluster;

@@ -112,7 +112,6 @@ struct RoleEntry {
 
 struct ClusterState {
   uint64_t version = 0;     // Rises by one with every applied command. 0 if there is no map yet.
-  uint32_t format = 1;      // Only programs that know this format may change the map (limits.h).
   uint64_t generation = 1;  // Rises with `troupe recover --node`. Nodes ignore older generations.
   Id128 cluster;
   ClusterConfig config;

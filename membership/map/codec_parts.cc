@@ -141,10 +141,6 @@ void WriteShard(const ShardEntry& shard, wire::Shard::Builder out) {
   out.setState(static_cast<wire::ShardState>(shard.state));
 }
 
-std::vector<RoleEntry> RolesOfBefore(wire::ClusterConfig::Reader in, size_t shards) {
-  return {{kDefaultRole, static_cast<uint32_t>(shards), in.getMinIsr(), false}};
-}
-
 absl::StatusOr<std::vector<RoleEntry>> ReadRoles(capnp::List<wire::Role>::Reader in) {
   if (in.size() > kRolesMax) return TooMany("roles", in.size(), kRolesMax);
   std::vector<RoleEntry> roles(in.size());
@@ -218,11 +214,10 @@ ClusterConfig ReadConfig(wire::ClusterConfig::Reader in) {
   return {in.getReplicas(), in.getMinIsrSetting(), in.getShards()};
 }
 
-void WriteConfig(const ClusterState& state, wire::ClusterConfig::Builder out) {
-  out.setReplicas(state.config.replicas);
-  out.setMinIsrSetting(state.config.min_isr_setting);
-  out.setMinIsr(state.roles.empty() ? 1 : state.roles.front().min_isr);
-  out.setShards(state.config.shards);
+void WriteConfig(const ClusterConfig& config, wire::ClusterConfig::Builder out) {
+  out.setReplicas(config.replicas);
+  out.setMinIsrSetting(config.min_isr_setting);
+  out.setShards(config.shards);
 }
 
 Bytes ToBytes(capnp::MessageBuilder& message) {

@@ -59,9 +59,6 @@ absl::StatusOr<NodeEntry> ReadNode(wire::Node::Reader in);
 void WriteNode(const NodeEntry& node, wire::Node::Builder out);
 absl::StatusOr<ShardEntry> ReadShard(wire::Shard::Reader in);
 void WriteShard(const ShardEntry& shard, wire::Shard::Builder out);
-// A map that an older program has written contains no roles. Returns the roles for such a map: a
-// single role with all shards.
-std::vector<RoleEntry> RolesOfBefore(wire::ClusterConfig::Reader in, size_t shards);
 absl::StatusOr<std::vector<RoleEntry>> ReadRoles(capnp::List<wire::Role>::Reader in);
 void WriteRoles(const std::vector<RoleEntry>& roles, capnp::List<wire::Role>::Builder out);
 absl::StatusOr<Bug> ReadBug(wire::Bug::Reader in);
@@ -69,7 +66,7 @@ void WriteBug(const Bug& bug, wire::Bug::Builder out);
 absl::StatusOr<std::vector<Bug>> ReadBugs(capnp::List<wire::Bug>::Reader in);
 void WriteBugs(const std::vector<Bug>& bugs, capnp::List<wire::Bug>::Builder out);
 ClusterConfig ReadConfig(wire::ClusterConfig::Reader in);
-void WriteConfig(const ClusterState& state, wire::ClusterConfig::Builder out);
+void WriteConfig(const ClusterConfig& config, wire::ClusterConfig::Builder out);
 
 absl::Status TooMany(const char* what, size_t count, size_t count_max);
 

@@ -38,9 +38,7 @@ struct Writer {
   wire::Command::Builder out;
 
   void operator()(const Register& c) {
-    const bool durable = std::any_of(c.types.begin(), c.types.end(),
-                                     [](const HostedType& type) { return type.durable; });
-    auto o = durable ? out.initRegisterDurable() : out.initRegister();
+    auto o = out.initRegister();
     o.setNode(codec::AsText(c.node));
     WriteId(c.nonce, o.initNonce());
     o.setReplaces(c.replaces);
@@ -164,8 +162,6 @@ absl::StatusOr<Command> Read(wire::Command::Reader in) {
   switch (in.which()) {
     case W::REGISTER:
       return ReadRegister(in.getRegister());
-    case W::REGISTER_DURABLE:
-      return ReadRegister(in.getRegisterDurable());
     case W::FENCE:
       return ReadFence(in.getFence());
     case W::FORGIVE:

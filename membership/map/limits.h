@@ -11,9 +11,7 @@
 
 namespace troupe {
 
-inline constexpr uint32_t kClusterFormat = 2;  // The newest map format that this program knows.
-// Maps with durable shards have this format number. Other maps have format 1.
-inline constexpr uint32_t kDurableFormat = 2;
+inline constexpr uint32_t kClusterFormat = 3;  // Rises with each change of cluster.capnp.
 
 inline constexpr size_t kNodesMax = 4096;
 // The map keeps at most this many nodes that have left the cluster. If there are more, the oldest

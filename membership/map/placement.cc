@@ -170,7 +170,6 @@ std::vector<size_t> CopiesWanted(const ClusterState& state, const Copies& copies
 // primaries, so that a new cluster starts balanced. A shard's primary is on one of those nodes that
 // host the most actor types of the set.
 void AddRole(ClusterState& state, const std::string& name, bool durable) {
-  if (durable) state.format = std::max(state.format, kDurableFormat);
   state.roles.push_back({name, state.config.shards, 1, durable});
   const Copies copies(state);
   const size_t hosting_nodes =

@@ -70,7 +70,7 @@ size_t CountHostingNodes(const ClusterState& state, const Copies& copies, size_t
 std::vector<size_t> CopiesWanted(const ClusterState& state, const Copies& copies);
 
 // Appends a shard set and spreads its shards over the nodes that host its actor types. Without
-// such nodes the shards are LOST. A durable shard set raises `format` to kDurableFormat.
+// such nodes the shards are LOST.
 void AddRole(ClusterState& state, const std::string& name, bool durable);
 
 // Returns the voter id of a node: its storage id if it has one, else the nonce of its process.

@@ -236,10 +236,6 @@ absl::Status ValidateRoles(const ClusterState& state) {
     if (role.name.empty() || state.FindRole(role.name, role.durable) != i) {
       return absl::InvalidArgumentError("a role has no name, or is listed twice");
     }
-    if (role.durable && state.format < kDurableFormat) {
-      return absl::InvalidArgumentError(absl::StrCat("role ", Describe(role), " in format ",
-                                                     state.format, ", expected ", kDurableFormat));
-    }
     if (role.shards == 0 || role.min_isr == 0) {
       return absl::InvalidArgumentError(absl::StrCat("role ", role.name, " has shards ",
                                                      role.shards, " and min_isr ", role.min_isr,

@@ -78,8 +78,7 @@ MapStore::News MapStore::NewsFor(uint64_t have) const {
   if (map_ == nullptr || have >= map_->version) return news;
   auto base = std::find_if(former_.begin(), former_.end(),
                            [have](const SharedMap& former) { return former->version == have; });
-  const bool follows = base != former_.end() && (*base)->generation == map_->generation &&
-                       (*base)->format == map_->format;
+  const bool follows = base != former_.end() && (*base)->generation == map_->generation;
   if (follows) {
     news.base = have;
     news.bytes = Diff(**base, *map_);

@@ -106,12 +106,6 @@ void RegisterProposer::On(absl::Time now, const VoterId& from, const PromisedRep
 void RegisterProposer::OnPrepared(absl::Time now, Effects& out) {
   timer_.OnQuorum(now);
   const ValuePtr found = found_.value;
-  if (found->format > kClusterFormat) {
-    return Finish(
-        absl::UnimplementedError(absl::StrCat("the register's value has format ", found->format,
-                                              ", this program knows ", kClusterFormat)),
-        out);
-  }
   // This proposer knows a newer chosen value than the one that the voters have returned. So these
   // voters, or this ballot, are out of date. Try again later.
   if (found->version < known_->version) return BackOff(now);

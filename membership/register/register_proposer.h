@@ -41,8 +41,7 @@ class RegisterProposer {
   struct Effects {
     std::vector<Send> send;
     // Set when the proposal ends: the value that is now chosen, or an error. DeadlineExceeded means
-    // that the proposed value may still be chosen later. Unimplemented means that this program does
-    // not know the value's format.
+    // that the proposed value may still be chosen later.
     std::optional<absl::StatusOr<ValuePtr>> outcome;
   };
 

@@ -20,7 +20,6 @@ absl::StatusOr<ValuePtr> ValueOf(Bytes contents) {
   if (!header.ok()) return header.status();
   auto value = std::make_shared<RegisterValue>();
   value->version = header->version;
-  value->format = header->format;
   value->voters = std::move(header->voters);
   value->pending = std::move(header->pending);
   value->contents = std::move(contents);
@@ -30,7 +29,6 @@ absl::StatusOr<ValuePtr> ValueOf(Bytes contents) {
 ValuePtr ValueOf(const ClusterState& state) {
   auto value = std::make_shared<RegisterValue>();
   value->version = state.version;
-  value->format = state.format;
   value->voters = state.voters;
   value->pending = state.pending;
   value->contents = Encode(state);

@@ -2,7 +2,7 @@
 // voters.
 //
 // Plain data. The register (CASPaxos) replicates one value, the cluster map. The register reads
-// only the header of this value: version, format and voter sets. Rules: docs/protocol.md P2.
+// only the header of this value: version and voter sets. Rules: docs/protocol.md P2.
 // Encoding: register.capnp.
 // Source: Rystsov, "CASPaxos: Replicated State Machines without logs", arXiv 1802.07000, 2018.
 #pragma once
@@ -40,7 +40,6 @@ inline constexpr uint64_t kVersionLeapMax = uint64_t{1} << 44;
 
 struct RegisterValue {
   uint64_t version = 0;
-  uint32_t format = 1;
   std::vector<VoterId> voters;   // Sorted, never empty.
   std::vector<VoterId> pending;  // Sorted; empty unless the voters are being changed.
   Bytes contents;                // The whole encoded value, whose header the fields above repeat.
@@ -51,8 +50,7 @@ using ValuePtr = std::shared_ptr<const RegisterValue>;
 
 bool Same(const ValuePtr& a, const ValuePtr& b);
 
-// Reads the header of an encoded value. The rest of the value may have a newer format. Errors: as
-// DecodeClusterHeader().
+// Reads the header of an encoded value. Errors: as DecodeClusterHeader().
 absl::StatusOr<ValuePtr> ValueOf(Bytes contents);
 ValuePtr ValueOf(const ClusterState& state);
 absl::StatusOr<ClusterState> StateOf(const RegisterValue& value);

@@ -320,12 +320,6 @@ void Founding::OnOffer(LinkNumber from, const Introduction& peer, control::Found
         std::find(refused_.begin(), refused_.end(), state.cluster) != refused_.end();
     std::string why;
     if (refused) why = "that founding was given up here";
-    // Refuse a founder whose older program does not know durable actor types. In its map, these
-    // types would count as not durable.
-    for (const HostedType& type : self_.options.types) {
-      const HostedType* known = state.FindType(type.id);
-      if (known == nullptr || known->durable != type.durable) why = "has other types than we host";
-    }
     if (bound_ || attempt_) why = "takes part in another founding";
     if (listed == nullptr || listed->nonce != self_.nonce) why = "is another process than listed";
     std::vector<std::string> founders;

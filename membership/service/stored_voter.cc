@@ -15,19 +15,6 @@ constexpr char kAcceptorRecord[] = "acceptor";
 // How many replies may wait for a slow disk. Further requests are not answered.
 constexpr size_t kRepliesMax = 1024;
 
-// Returns the highest generation among the cluster maps in a stored voter state. (The generation
-// rises each time the cluster is recovered from a lost quorum.) Needed for states that an older
-// program has stored, because they have no field for the generation.
-uint64_t NewestGenerationIn(const AcceptorState& acceptor) {
-  uint64_t newest = 0;
-  for (const ValuePtr& value : {acceptor.value, acceptor.chosen}) {
-    if (value == nullptr) continue;
-    auto state = StateOf(*value);
-    if (state.ok()) newest = std::max(newest, state->generation);
-  }
-  return newest;
-}
-
 }  // namespace
 
 StoredVoter::StoredVoter(Self& self)
@@ -50,7 +37,6 @@ absl::Status StoredVoter::Load() {
   if (stored->voter == self_.voter() || stored->voter == original) {
     acceptor_ = MakeAcceptor(std::move(stored->state));
   }
-  if (acceptor_.state().generation == 0) acceptor_.Enter(NewestGenerationIn(acceptor_.state()));
   return absl::OkStatus();
 }
 

@@ -21,7 +21,7 @@ namespace {
 
 // The digit is the format of the data directory. It rises when the contents of any record
 // change, as does the format of the record store (record_files.cc).
-constexpr std::string_view kMagic = "TROUPER2";
+constexpr std::string_view kMagic = "TROUPER3";
 constexpr size_t kHeaderSize = 8 + 8 + 4;  // Magic, length, checksum. Numbers are little-endian.
 constexpr std::string_view kTemporary = ".tmp";
 constexpr size_t kRecordNameMax = 128;

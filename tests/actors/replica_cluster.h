@@ -186,14 +186,10 @@ class ReplicaCluster {
     auto [from, to, message] = std::move(network.front());
     network.pop_front();
     if (cut_off.contains(from) || cut_off.contains(to) || !copies.contains(to)) return;
-    if (older.contains(from) || older.contains(to)) {
-      message.no_lease = message.short_lease = false;
-      if (auto* ack = std::get_if<Ack>(&message.body)) ack->no_lease = ack->short_lease = false;
-    }
     ++delivered;
     capnp::MallocMessageBuilder builder;
     auto root = builder.initRoot<wire::ReplicaMessage>();
-    Encode(message, now, root, Patches::kKnown);
+    Encode(message, now, root);
     auto decoded = DecodeReplicaMessage(root.asReader(), now);
     ASSERT_TRUE(decoded.ok()) << decoded.status();
     ReplicaEffects out;
@@ -265,9 +261,6 @@ class ReplicaCluster {
   std::deque<Sent> network;
   std::vector<Command> proposed;
   std::set<CopyId> cut_off;
-  // Replicas that act like an older version of troupe, which does not know the message fields
-  // `noLease` and `shortLease`.
-  std::set<CopyId> older;
   size_t delivered = 0;  // How many messages have arrived.
   bool register_down = false;
 

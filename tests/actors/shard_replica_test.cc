@@ -491,17 +491,6 @@ TEST(ShardReplica, StopsAskingForLeasesWhenReadsHaveStopped) {
   EXPECT_TRUE(FailsOverAtOnce(cluster));
 }
 
-TEST(ShardReplica, KeepsLeasesWithAnOlderProgram) {
-  for (const bool primary_is_older : {true, false}) {
-    ReplicaCluster cluster(3);
-    cluster.older = primary_is_older ? std::set{cluster.primary()}
-                                     : std::set{cluster.Backup(0), cluster.Backup(1)};
-    cluster.Advance(absl::Milliseconds(100));
-    EXPECT_TRUE(cluster.Leader().replica->MayReadLocally(cluster.now));
-    EXPECT_FALSE(FailsOverAtOnce(cluster));
-  }
-}
-
 // Lets the primary renew its read leases, then cuts it off and excludes it from the cluster.
 // Returns how long the next primary waits before it serves. Checks that the old primary's leases
 // have expired by then.
@@ -527,17 +516,6 @@ TEST(ShardReplica, KeepsShortLeasesWithoutAGapAndWaitsOnlyForThem) {
     ASSERT_TRUE(cluster.Leader().replica->MayReadLocally(cluster.now + absl::Milliseconds(50)));
   }
   EXPECT_LE(WaitForLeases(cluster), absl::Milliseconds(125));
-}
-
-TEST(ShardReplica, HasLongLeasesWithAnOlderProgram) {
-  for (const bool primary_is_older : {true, false}) {
-    ReplicaCluster cluster(3);
-    cluster.SetPace({.may_rest = true, .short_leases = true});
-    cluster.older = primary_is_older ? std::set{cluster.primary()}
-                                     : std::set{cluster.Backup(0), cluster.Backup(1)};
-    BeginToRead(cluster);
-    EXPECT_GT(WaitForLeases(cluster), absl::Milliseconds(150));
-  }
 }
 
 TEST(ShardReplica, AsksSlowCopiesForLongLeases) {

@@ -55,20 +55,15 @@ TEST(StatePatch, CannotAddMoreBytesThanItHas) {
   EXPECT_EQ(ApplyPatch(before, *patch), after);
 }
 
-TEST(StatePatch, GoesOnlyToCopiesThatKnowPatches) {
+TEST(StatePatch, GoesToTheCopiesInPlaceOfTheState) {
   ReplicaCluster cluster(3);
   cluster.Write(cluster.primary(), "a", std::string(100'000, 'x'), 1);
   cluster.Run();
   cluster.Write(cluster.primary(), "a", "y", 2);
   cluster.Collect();
-  const auto bytes = [&](Patches patches) {
-    capnp::MallocMessageBuilder message;
-    Encode(cluster.network.front().message, cluster.now, message.initRoot<wire::ReplicaMessage>(),
-           patches);
-    return capnp::computeSerializedSizeInWords(message) * sizeof(capnp::word);
-  };
-  EXPECT_LT(bytes(Patches::kKnown), 1000u);
-  EXPECT_GT(bytes(Patches::kUnknown), 100'000u);
+  capnp::MallocMessageBuilder message;
+  Encode(cluster.network.front().message, cluster.now, message.initRoot<wire::ReplicaMessage>());
+  EXPECT_LT(capnp::computeSerializedSizeInWords(message) * sizeof(capnp::word), 1000u);
   cluster.Run();
   EXPECT_EQ(cluster.Words(cluster.Backup(), "a"), std::string(100'000, 'x') + "y");
 }

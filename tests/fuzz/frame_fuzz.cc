@@ -100,8 +100,7 @@ class HeaderReader final : public FrameSink {
       }
       case wire::KIND_CALL: {
         const auto header = DecodeCall(frame->header<wire::CallFrame>());
-        ArgumentHash(HashFunction::kSipHash, header.interface_id, header.method_id,
-                     Payload::Copy(frame->payload()));
+        ArgumentHash(header.interface_id, header.method_id, Payload::Copy(frame->payload()));
         CheckMessage(frame->payload());
         break;
       }

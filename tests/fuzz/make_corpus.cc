@@ -234,8 +234,7 @@ void WritePatches(Corpus& corpus) {
                                  .target = shard.primary % 3 + 1,
                                  .body = std::move(body)};
     capnp::MallocMessageBuilder out;
-    Encode(message, absl::FromUnixSeconds(1000), out.initRoot<wire::ReplicaMessage>(),
-           Patches::kKnown);
+    Encode(message, absl::FromUnixSeconds(1000), out.initRoot<wire::ReplicaMessage>());
     return Piece(Of(out));
   };
   const Text before = Text(512, 'a') + Text(512, 'b');

@@ -33,7 +33,7 @@ std::optional<ReplicaMessage> Read(std::span<const std::byte> bytes, absl::Time 
 
 void EncodeAgain(const ReplicaMessage& message, absl::Time now) {
   capnp::MallocMessageBuilder out;
-  Encode(message, now, out.initRoot<wire::ReplicaMessage>(), Patches::kKnown);
+  Encode(message, now, out.initRoot<wire::ReplicaMessage>());
   const auto words = capnp::messageToFlatArray(out);
   fuzz::Require(
       Read({reinterpret_cast<const std::byte*>(words.begin()), words.asBytes().size()}, now)

@@ -34,22 +34,6 @@ TEST(ClusterCodec, RoundTrips) {
   EXPECT_EQ(*decoded, state);
 }
 
-// Older versions of troupe encoded the cluster state without hosted types and roles.
-TEST(ClusterCodec, ReadsAValueOfBeforeTypes) {
-  ClusterState state = MakeCluster(3);
-  Bytes bytes = Encoded(state, [](wire::ClusterState::Builder out) {
-    out.disownTypes();
-    out.disownRoles();
-    for (auto node : out.getNodes()) node.disownTypes();
-  });
-  absl::StatusOr<ClusterState> decoded = DecodeClusterState(bytes);
-  ASSERT_TRUE(decoded.ok()) << decoded.status();
-  state.types.clear();
-  for (NodeEntry& node : state.nodes) node.types.clear();
-  EXPECT_EQ(*decoded, state) << "everything except the types must be equal";
-  EXPECT_TRUE(Apply(*decoded, Rejoin("d", 40, 0)).ok());
-}
-
 TEST(ClusterCodec, RefusesTypesThatNoStateHas) {
   ClusterState state = MakeCluster(3);
   using Builder = wire::ClusterState::Builder;
@@ -80,18 +64,14 @@ TEST(ClusterCodec, RefusesTypesThatNoStateHas) {
       << "the types are not sorted";
 }
 
-TEST(ClusterCodec, SaysThatAFormatIsNewerAndStillReadsTheHeader) {
+TEST(ClusterCodec, RefusesAnotherFormat) {
   ClusterState state = MakeCluster(3);
   Bytes bytes = Encoded(state, [](wire::ClusterState::Builder out) {
     out.setFormat(kClusterFormat + 1);
     out.disownShards();
   });
   EXPECT_EQ(DecodeClusterState(bytes).status().code(), absl::StatusCode::kUnimplemented);
-  absl::StatusOr<ClusterHeader> header = DecodeClusterHeader(bytes);
-  ASSERT_TRUE(header.ok()) << header.status();
-  EXPECT_EQ(header->format, kClusterFormat + 1);
-  EXPECT_EQ(header->version, state.version);
-  EXPECT_EQ(header->voters, state.voters);
+  EXPECT_EQ(DecodeClusterHeader(bytes).status().code(), absl::StatusCode::kUnimplemented);
 }
 
 TEST(ClusterCodec, RefusesWhatNoStateIs) {

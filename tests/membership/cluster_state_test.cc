@@ -484,10 +484,7 @@ TEST(Voters, NewOnesAreCurrentProcessesOfUpNodes) {
   EXPECT_EQ(CodeOf(state, SetPendingVoters{state.voters, {}}), kInvalid);
 }
 
-TEST(Apply, RefusesAFormatItDoesNotKnow) {
-  ClusterState state = MakeCluster(3);
-  state.format = kClusterFormat + 1;
-  EXPECT_EQ(CodeOf(state, FenceOf(state, "a")), kRefused);
+TEST(Apply, RefusesCommandsBeforeTheFirstMap) {
   EXPECT_EQ(CodeOf(ClusterState{}, Recover{}), kRefused);
 }
 

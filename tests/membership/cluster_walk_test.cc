@@ -137,11 +137,9 @@ class CommandWalk {
     ASSERT_EQ(Describe(*decoded), Describe(command));
     absl::StatusOr<Applied> same = Apply(before, *decoded);
     ASSERT_TRUE(same.ok() && same->state == state_);
-    if (state_.format == before.format) {
-      absl::StatusOr<ClusterState> patched = ApplyDiff(before, Diff(before, state_));
-      ASSERT_TRUE(patched.ok()) << patched.status();
-      ASSERT_EQ(*patched, state_);
-    }
+    absl::StatusOr<ClusterState> patched = ApplyDiff(before, Diff(before, state_));
+    ASSERT_TRUE(patched.ok()) << patched.status();
+    ASSERT_EQ(*patched, state_);
     if (!random_.Chance(0.1)) return;
     absl::StatusOr<ClusterState> whole = DecodeClusterState(Encode(state_));
     ASSERT_TRUE(whole.ok()) << whole.status();

@@ -57,18 +57,13 @@ TEST(DurableShardSets, OfFoundersStandBehindTheRolesOtherShards) {
   EXPECT_EQ(Describe(state.roles[3]), "disk, on disk");
 }
 
-TEST(DurableShardSets, AreAppendedWithTheFormatByTheFirstNodeThatHostsATypeOfThem) {
+TEST(DurableShardSets, AreAppendedByTheFirstNodeThatHostsATypeOfThem) {
   ClusterState state = MakeCluster(3, 4);
-  EXPECT_EQ(state.format, 1u);
   Do(state, Rejoin("d", 40, 0));
-  EXPECT_EQ(state.format, 1u);
   Do(state, Restart(state, "e", 41));
-  EXPECT_EQ(state.format, kDurableFormat);
   ASSERT_EQ(state.shards.size(), 8u);
   for (ShardId id = 4; id < 8; ++id) EXPECT_THAT(state.shards[id].isr, ElementsAre(5));
   EXPECT_TRUE(Validate(state).ok()) << Validate(state);
-  Do(state, FenceOf(state, "e"));
-  EXPECT_EQ(state.format, kDurableFormat) << "the format must never fall";
 }
 
 TEST(DurableShardSets, KeepToNodesThatHostDurableTypes) {
@@ -154,24 +149,6 @@ TEST(DurableCodec, CarriesShardSetsAndTypes) {
   absl::StatusOr<ClusterState> patched = ApplyDiff(to, Diff(to, later));
   ASSERT_TRUE(patched.ok()) << patched.status();
   EXPECT_EQ(*patched, later);
-}
-
-TEST(DurableCodec, RefusesADurableShardSetInAnOlderFormat) {
-  ClusterState state = DurableCluster(3);
-  state.format = 1;
-  EXPECT_EQ(DecodeClusterState(Encode(state)).status().code(), kInvalid);
-}
-
-TEST(DurableCodec, GivesOlderCoordinatorsNoRegisterThatTheyWouldReadWrong) {
-  const auto kind = [](const Register& command) {
-    capnp::MallocMessageBuilder message;
-    auto out = message.initRoot<wire::Command>();
-    Write(Command(command), out);
-    return out.asReader().which();
-  };
-  const ClusterState state = DurableCluster(1);
-  EXPECT_EQ(kind(Restart(state, "x", 40)), wire::Command::REGISTER_DURABLE);
-  EXPECT_EQ(kind(Restart(state, "x", 40, {kThing})), wire::Command::REGISTER);
 }
 
 // ---- Renaming: a copy gets the boot of its node's next run

@@ -97,18 +97,16 @@ TEST_P(DurableSim, WithoutADataDirectoryAJoinerEnds) {
   EXPECT_THAT(world["x"].unfit, ElementsAre(HasSubstr("start it with --data-dir")));
 }
 
-TEST_P(DurableSim, TheFirstNodeThatHostsADurableTypeRaisesTheFormatForAll) {
+TEST_P(DurableSim, TheFirstNodeThatHostsADurableTypeAddsItsShardsForAll) {
   MembershipWorld world(GetParam(), {}, Disks::kKept);
   Found(world, {kThing});
   ASSERT_TRUE(world.Until([&] { return world.Formed(names_); }, absl::Seconds(10))) << world.Log();
-  EXPECT_EQ(world["a"].map()->format, 1u);
   auto options = world.OptionsOf("x", names_);
   options.types = {kThing, kLedger};
   world.Start("x", options);
   const Names all = {"a", "b", "c", "x"};
   ASSERT_TRUE(world.Until([&] { return world.Formed(all); }, absl::Seconds(10))) << world.Log();
   for (const auto& name : all) {
-    EXPECT_EQ(world[name].map()->format, 2u) << name;
     EXPECT_EQ(Durable(world, name, ShardState::kActive), 8u) << name;
   }
 }

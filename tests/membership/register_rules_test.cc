@@ -177,14 +177,6 @@ TEST(RegisterProposer, ThatIsBehindLearnsFromAVoterThatLeft) {
   EXPECT_EQ((*done)->version, (*adopted)->version + 1);
 }
 
-TEST(RegisterProposer, LeavesAloneAValueOfANewerFormat) {
-  ClusterState state = MakeCluster(3);
-  state.format = kClusterFormat + 1;
-  VoterCluster cluster(state);
-  RegisterProposer proposer = cluster.Proposer(1);
-  EXPECT_EQ(cluster.Read(proposer).status().code(), absl::StatusCode::kUnimplemented);
-}
-
 TEST(RegisterProposer, WritesNothingWhereAllVotersAreEmpty) {
   ClusterState state = MakeCluster(3);
   VoterCluster cluster(state);

@@ -128,16 +128,6 @@ TEST_F(LinkSilenceTest, CostsAnIdleLinkLittle) {
   EXPECT_LT(signs, 20u);
 }
 
-TEST_F(LinkSilenceTest, OfOlderProgramsIsNoSign) {
-  ours_.features = mine_.features = 0;
-  Connect();
-  world_.RunFor(absl::Minutes(2));
-  EXPECT_FALSE(at_client_.end || at_server_.end) << at_client_.detail << at_server_.detail;
-  world_.ForgetConnections("client", "server");
-  SendFrame(*dialed_, "call", 10);
-  EXPECT_TRUE(world_.RunUntil([&] { return at_client_.end.has_value(); }, absl::Seconds(2)));
-}
-
 TEST_F(LinkSilenceTest, DoesNotComeOfBothSidesSendingMoreThanTheyMayBuffer) {
   Connect();
   for (int i = 0; i < 4; ++i) {
