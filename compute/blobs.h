@@ -73,8 +73,7 @@ class Blobs {
 };
 
 // Returns true if Blobs::Get() failed because the blob was erased, or all its copies are lost. Also
-// works for an error that has passed through calls to actors, and for the message of an error.
+// works for an error that has passed through calls to actors.
 bool IsBlobLost(const kj::Exception& error);
-bool IsBlobLost(std::string_view error);
 
 }  // namespace troupe

@@ -10,7 +10,8 @@ namespace {
 using Type = kj::Exception::Type;
 
 // troupe puts one of these texts into the file name field of a kj::Exception, to record where the
-// error comes from: from troupe itself, or from the called method (the callee).
+// error comes from: from troupe itself, or from the called method (the callee). The line number of
+// an error of troupe is its ErrorCode.
 constexpr char kTroupe[] = "troupe";
 constexpr char kCallee[] = "callee";
 
@@ -31,6 +32,10 @@ void Bound(std::string& text) {
 }  // namespace
 
 bool IsFromCallee(const kj::Exception& error) { return std::strcmp(error.getFile(), kTroupe) != 0; }
+
+ErrorCode ErrorCodeOf(const kj::Exception& error) {
+  return IsFromCallee(error) ? ErrorCode::kNone : static_cast<ErrorCode>(error.getLine());
+}
 
 absl::Status ToStatus(const kj::Exception& exception) {
   switch (exception.getType()) {
@@ -66,6 +71,7 @@ void EncodeFailure(const kj::Exception& exception, wire::Failure::Builder out) {
   Bound(words);
   out.setText(kj::StringPtr(words.c_str(), words.size()));
   out.setByTroupe(!IsFromCallee(exception));
+  out.setCode(static_cast<uint16_t>(ErrorCodeOf(exception)));
   switch (exception.getType()) {
     case Type::FAILED:
       return out.setKind(wire::Failure::Kind::FAILED);
@@ -81,7 +87,8 @@ void EncodeFailure(const kj::Exception& exception, wire::Failure::Builder out) {
 kj::Exception DecodeFailure(wire::Failure::Reader in) {
   const std::string_view text(in.getText().begin(), in.getText().size());
   auto make = [&](Type type) {
-    return in.getByTroupe() ? TroupeError(type, text) : CalleeError(type, text);
+    return in.getByTroupe() ? TroupeError(type, text, ErrorCode{in.getCode()})
+                            : CalleeError(type, text);
   };
   switch (in.getKind()) {
     case wire::Failure::Kind::OVERLOADED:
@@ -99,14 +106,22 @@ kj::Exception DecodeFailure(wire::Failure::Reader in) {
 kj::Exception CalleeError(Type type, std::string_view text) {
   return kj::Exception(type, kCallee, 0, kj::heapString(text.data(), text.size()));
 }
-kj::Exception TroupeError(Type type, std::string_view text) {
-  return kj::Exception(type, kTroupe, 0, kj::heapString(text.data(), text.size()));
+kj::Exception TroupeError(Type type, std::string_view text, ErrorCode code) {
+  return kj::Exception(type, kTroupe, static_cast<int>(code),
+                       kj::heapString(text.data(), text.size()));
 }
-kj::Exception Failed(std::string_view text) { return TroupeError(Type::FAILED, text); }
-kj::Exception Overloaded(std::string_view text) { return TroupeError(Type::OVERLOADED, text); }
+kj::Exception Failed(std::string_view text, ErrorCode code) {
+  return TroupeError(Type::FAILED, text, code);
+}
+kj::Exception Overloaded(std::string_view text, ErrorCode code) {
+  return TroupeError(Type::OVERLOADED, text, code);
+}
 kj::Exception Disconnected(std::string_view text) { return TroupeError(Type::DISCONNECTED, text); }
 kj::Exception Unimplemented(std::string_view text) {
   return TroupeError(Type::UNIMPLEMENTED, text);
+}
+kj::Exception WithPrefix(std::string_view prefix, const kj::Exception& cause) {
+  return TroupeError(cause.getType(), std::string(prefix) + Words(cause), ErrorCodeOf(cause));
 }
 
 }  // namespace troupe

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -18,9 +19,25 @@ namespace troupe {
 // The longest error message that is sent or stored.
 inline constexpr size_t kFailureTextBytesMax = 4 << 10;
 
+// Which error of troupe it is, where code has to tell. The words of a message may change, but these
+// numbers do not: they are on the wire and on disks. Modules use numbers from 256 on.
+enum class ErrorCode : uint16_t {
+  kNone = 0,           // Any other error, and every error of a called method.
+  kStateLost = 1,      // No copy of the actor's shard is left.
+  kResultGone = 2,     // The call has run, but its answer is no longer kept.
+  kInterrupted = 3,    // The call did not end, and some of its changes stay.
+  kTurnLimit = 4,      // The method has not ended in time. Calls that it has made are not undone.
+  kRetryMismatch = 5,  // The call's id was used before, with other arguments.
+  kArrivedLate = 6,    // The deadline had passed when the call reached the actor's node.
+  kNotAllowed = 7,     // The permissions, or a narrowed ref, forbid the call.
+  kNeedsToken = 8,     // Like kNotAllowed, but the caller has not said who it is.
+};
+// An error keeps its code when a method passes it on to its own caller.
+ErrorCode ErrorCodeOf(const kj::Exception& error);
+
 // Returns true if the called method ran and failed with an error of its own. Returns false if
 // troupe itself made the error, even if the method got it from a nested call and only passed it on.
-// After false, only the error message tells whether the method ran (docs/errors.md).
+// After false, the code or the message tells whether the method ran (docs/errors.md).
 bool IsFromCallee(const kj::Exception& error);
 
 absl::Status ToStatus(const kj::Exception& exception);
@@ -37,10 +54,13 @@ kj::Exception CalleeError(kj::Exception::Type type, std::string_view text);
 
 // These functions make errors of troupe itself, without a stack trace. Return such an error instead
 // of throwing it, because a throw costs much more.
-kj::Exception TroupeError(kj::Exception::Type type, std::string_view text);
-kj::Exception Failed(std::string_view text);
-kj::Exception Overloaded(std::string_view text);
+kj::Exception TroupeError(kj::Exception::Type type, std::string_view text,
+                          ErrorCode code = ErrorCode::kNone);
+kj::Exception Failed(std::string_view text, ErrorCode code = ErrorCode::kNone);
+kj::Exception Overloaded(std::string_view text, ErrorCode code = ErrorCode::kNone);
 kj::Exception Disconnected(std::string_view text);
 kj::Exception Unimplemented(std::string_view text);
+// Has the type and the code of `cause`, and its message after `prefix`.
+kj::Exception WithPrefix(std::string_view prefix, const kj::Exception& cause);
 
 }  // namespace troupe

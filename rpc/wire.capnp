@@ -110,6 +110,7 @@ struct Failure {
   text @1 :Text;  # The error message. Names the actor, the method and the node.
   byTroupe @2 :Bool;  # True: troupe itself made the error. False: the called method ran and
                       # failed with this error.
+  code @3 :UInt16;    # An ErrorCode (rpc/status.h). 0 unless `byTroupe` is set.
 
   enum Kind {
     failed @0;         # The actor's own error, or a mistake of the caller: do not retry.

@@ -44,14 +44,15 @@ bool PassFacet(const ActorSelf& self, const FacetSnapshot& facets, InboundCall& 
   const Facet* facet = FindFacet(facets, header.metadata.Find(kFacet));
   if (facet == nullptr) {
     call.Finish(Failed(absl::StrCat("not allowed: the ref to ", self.Name(),
-                                    " by which it was called has been revoked")));
+                                    " by which it was called has been revoked"),
+                       ErrorCode::kNotAllowed));
     return false;
   }
   const MethodId method{header.interface_id, header.method_id};
   if (std::ranges::find(facet->methods, method) == facet->methods.end()) {
-    call.Finish(
-        Failed(absl::StrCat("not allowed: the ref to ", self.Name(),
-                            " is for some methods only, and not for ", self.Describe(call))));
+    call.Finish(Failed(absl::StrCat("not allowed: the ref to ", self.Name(),
+                                    " is for some methods only, and not for ", self.Describe(call)),
+                       ErrorCode::kNotAllowed));
     return false;
   }
   call.SetMetadata(header.metadata.With(kFacet, ""));

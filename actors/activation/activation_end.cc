@@ -95,7 +95,8 @@ void Activation::EndWhatNeverEnds(absl::Time now) {
     return Failed(absl::StrCat(what, " has not ended within ",
                                absl::FormatDuration(self_.type.options.turn_limit),
                                ", the turn_limit of its type, and has been undone: check what it "
-                               "waits for, or set a larger turn_limit"));
+                               "waits for, or set a larger turn_limit"),
+                  ErrorCode::kTurnLimit);
   };
   reads_.EndOverdue(now, why);
   if (self_.stopped || turn_ == nullptr) return;

@@ -172,9 +172,10 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
     // The turn has failed, but some of its changes stay, so the error is recorded and the call
     // never runs again. The caller retries after any error except FAILED, and would get the
     // recorded error for ever. So turn the error into FAILED.
-    failure = Failed(absl::StrCat(
-        "Interrupted: ", self_.Describe(*call),
-        " has failed, and some of its changes stay: ", Words(KJ_ASSERT_NONNULL(failure))));
+    failure = Failed(absl::StrCat("Interrupted: ", self_.Describe(*call),
+                                  " has failed, and some of its changes stay: ",
+                                  Words(KJ_ASSERT_NONNULL(failure))),
+                     ErrorCode::kInterrupted);
   }
   KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::cp(*e));
   if (call->header().transaction != nullptr) outcome.emplace<Payload>(lock_.Prepared(outcome));

@@ -81,7 +81,8 @@ bool CallBook::AnswerIfKnown(kj::Own<InboundCall>& call, uint64_t argument_hash)
     call->Finish(
         Failed(absl::StrCat("RetryMismatch: ", self_.Describe(*call),
                             " came again under the same id with other arguments: a turn that ran "
-                            "again made other calls than before, or two calls have the same id")));
+                            "again made other calls than before, or two calls have the same id"),
+               ErrorCode::kRetryMismatch));
     return true;
   };
   if (self_.mutations.repeat_runs_again) return false;
@@ -147,17 +148,20 @@ void CallBook::AnswerRecorded(kj::Own<InboundCall> call, const CallRecord& recor
       outcome.emplace<kj::Exception>(DecodeError(*record.result));
       break;
     case RecordStatus::kTooLarge:
-      outcome.emplace<kj::Exception>(Failed(absl::StrCat(
-          "ResultGone: ", self_.Describe(*call),
-          " was answered, but the answer is not kept: it was over ", kRecordResultBytesMax,
-          " bytes, or the actor has over ", kRecordResultsBytesMax, " bytes of newer answers")));
+      outcome.emplace<kj::Exception>(
+          Failed(absl::StrCat("ResultGone: ", self_.Describe(*call),
+                              " was answered, but the answer is not kept: it was over ",
+                              kRecordResultBytesMax, " bytes, or the actor has over ",
+                              kRecordResultsBytesMax, " bytes of newer answers"),
+                 ErrorCode::kResultGone));
       break;
     case RecordStatus::kBegun:
       outcome.emplace<kj::Exception>(
           Failed(absl::StrCat("Interrupted: ", self_.Describe(*call),
                               " had begun when its node was lost, and only its changes up to its "
                               "last call of Persisted() are kept: check the state of the actor, or "
-                              "make the method $Troupe.resumable")));
+                              "make the method $Troupe.resumable"),
+                 ErrorCode::kInterrupted));
       break;
   }
   if (self_.mutations.repeat_answered_early) return call->Finish(std::move(outcome));

@@ -281,10 +281,10 @@ void Router::OnOutcome(uint64_t number, CallOutcome&& outcome) {
 // Other errors stay as they are, because their texts say whether the call has taken effect.
 void Router::AddTrouble(const Outgoing& call, CallOutcome& outcome) {
   const auto* error = std::get_if<kj::Exception>(&outcome);
-  if (error == nullptr || call.trouble.empty() || IsFromCallee(*error)) return;
-  const std::string text = Words(*error);
-  if (!text.ends_with(kArrivedLate)) return;
-  outcome.emplace<kj::Exception>(Overloaded(absl::StrCat(text, "; before that: ", call.trouble)));
+  if (error == nullptr || call.trouble.empty() || ErrorCodeOf(*error) != ErrorCode::kArrivedLate)
+    return;
+  outcome.emplace<kj::Exception>(Overloaded(
+      absl::StrCat(Words(*error), "; before that: ", call.trouble), ErrorCode::kArrivedLate));
 }
 
 // Removes a call that has ended from the lists of open calls. Also marks the call's number as

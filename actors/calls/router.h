@@ -44,9 +44,6 @@ class ClientSequence {
   std::deque<bool> complete_;  // For each call from first_ on: true if it is answered.
 };
 
-// The end of the error text of a call that reached the actor's node after its deadline.
-inline constexpr std::string_view kArrivedLate = " arrived after its deadline";
-
 class Router {
  public:
   using Surroundings = RouterSurroundings;

@@ -61,7 +61,7 @@ void Router::SendWaiting(Lane& lane) {
       auto lost = kj::mv(first->second);
       lane.waiting.erase(first);
       const bool pooled = IsPoolKey(lost->header.actor.key);
-      Complete(kj::mv(lost), pooled ? Unimplemented(why) : Overloaded(why));
+      Complete(kj::mv(lost), pooled ? Unimplemented(why) : Overloaded(why, ErrorCode::kStateLost));
       continue;
     }
     if (lane.stalled) ++lane.attempt;

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "troupe/actors/authorization.h"
 #include "troupe/actors/http/dashboard_files.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/observer_key.h"
@@ -26,6 +27,11 @@ std::string ContentTypeOf(std::string_view name) {
   if (name.ends_with(".js")) return "text/javascript; charset=utf-8";
   if (name.ends_with(".css")) return "text/css; charset=utf-8";
   return "text/html; charset=utf-8";
+}
+
+HttpReply Forbidden(const CallMetadata& caller, const std::string& why) {
+  const bool anonymous = caller.Find(kAuthorization).empty() && caller.Find(kCertificate).empty();
+  return Problem(anonymous ? 401 : 403, why);
 }
 
 }  // namespace
@@ -85,7 +91,7 @@ kj::Promise<HttpReply> Dashboard::ShowState(const HttpRequest& request, const Id
   const ActorId actor{named->type, UserKey(named->key)};
   const CallOptions options = OptionsOf(request, identify);
   const auto why = pages_.WhyNoState(options.metadata, *map->FindType(actor.type));
-  if (!why.empty()) return ProblemOf(Failed(why), false);
+  if (!why.empty()) return Forbidden(options.metadata, why);
   if (actor.key.size() > kKeyBytesMax) {
     return Problem(400, absl::StrCat("the key has more than ", kKeyBytesMax, " bytes"));
   }
@@ -130,7 +136,7 @@ kj::Promise<HttpReply> Dashboard::FindActors(const HttpRequest& request, const s
       query.texts[type.id] = slash != text.npos ? text.substr(slash + 1) : partly ? "" : text;
     }
   }
-  if (query.texts.empty() && !why_not.empty()) return ProblemOf(Failed(why_not), false);
+  if (query.texts.empty() && !why_not.empty()) return Forbidden(caller, why_not);
   return pages_.FindActors(std::move(query)).then([map](FoundActors&& found) {
     std::vector<std::string> names;
     for (const ActorId& actor : found.actors) names.push_back(NameOf(actor, map.get()));

@@ -243,14 +243,16 @@ HttpReply ProblemOf(const kj::Exception& error, bool late) {
       break;
   }
   if (of_method) return Problem(422, text, "failed");
-  // An error that begins like this comes from the authorization interceptor (authorization.h).
-  if (text.starts_with("not allowed: ")) {
-    return Problem(absl::StrContains(text, " needs a token") ? 401 : 403, text);
+  switch (ErrorCodeOf(error)) {
+    case ErrorCode::kNeedsToken:
+      return Problem(401, text);
+    case ErrorCode::kNotAllowed:
+      return Problem(403, text);
+    case ErrorCode::kRetryMismatch:
+      return Problem(422, "another call was made with the same idempotency key");
+    default:
+      return Problem(422, text);
   }
-  if (absl::StrContains(text, "RetryMismatch: ")) {
-    return Problem(422, "another call was made with the same idempotency key");
-  }
-  return Problem(422, text);
 }
 
 }  // namespace troupe

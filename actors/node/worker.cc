@@ -239,7 +239,8 @@ void Worker::Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard) {
   Wake();
   if (call->deadline() <= now) {
     return call->Finish(
-        Overloaded(absl::StrCat("the call to ", NameOf(actor), std::string(kArrivedLate))));
+        Overloaded(absl::StrCat("the call to ", NameOf(actor), " arrived after its deadline"),
+                   ErrorCode::kArrivedLate));
   }
   if (refused_lanes_.Refuses(call->header().lane)) return SendBack(*call, kBehindARefusedOne);
   const bool asks_schema = call->header().interface_id == kActivationInterface &&

@@ -272,7 +272,11 @@ void Authorization::Before(CallInfo& call) {
   }
   const auto judge = [&](const Permissions::Proof& proof) {
     auto why = permissions_.WhyNot(proof, call.type, call.method, call.actor.type);
-    if (!why.empty() && !call.by_narrow_ref) kj::throwFatalException(Failed(why));
+    if (why.empty() || call.by_narrow_ref) return;
+    const bool anonymous =
+        proof.token.empty() && proof.token_hash.empty() && proof.certificate.empty();
+    kj::throwFatalException(
+        Failed(why, anonymous ? ErrorCode::kNeedsToken : ErrorCode::kNotAllowed));
   };
   const CallMetadata& in = call.received;
   if (!call.by_actor || published)

@@ -50,9 +50,11 @@ class ActorPool::Object final : private StatelessContext {
   bool EndIfOverLimit(absl::Time now) {
     const auto limit = type_.options.turn_limit;
     if (call_.get() == nullptr || waits_for_slice_ || now < begun_at_ + limit) return false;
-    call_->Finish(Failed(absl::StrCat(
-        Describe(), " has not ended within ", absl::FormatDuration(limit),
-        ", the turn_limit of its type: check what it waits for, or set a larger turn_limit")));
+    call_->Finish(Failed(
+        absl::StrCat(
+            Describe(), " has not ended within ", absl::FormatDuration(limit),
+            ", the turn_limit of its type: check what it waits for, or set a larger turn_limit"),
+        ErrorCode::kTurnLimit));
     return true;
   }
 

@@ -1,6 +1,5 @@
 #include "troupe/actors/saga.h"
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/rpc/status.h"
@@ -14,11 +13,10 @@ constexpr uint64_t kSagaIds = 0x74726f75706520ull;
 
 kj::StringPtr AsStringPtr(const std::string& from) { return {from.c_str(), from.size()}; }
 
-// Returns true if the error comes from troupe itself, and the step may have had an effect although
-// it failed.
-bool MayBeDone(const std::string& error) {
-  return absl::StartsWith(error, "ResultGone") || absl::StartsWith(error, "Interrupted") ||
-         absl::StrContains(error, "has not ended within");
+// Returns true if the step may have had an effect although it failed.
+bool MayBeDone(ErrorCode code) {
+  return code == ErrorCode::kResultGone || code == ErrorCode::kInterrupted ||
+         code == ErrorCode::kTurnLimit;
 }
 
 }  // namespace
@@ -68,15 +66,15 @@ Task<void> Saga::DoSteps() {
     auto call = steps_[step].make(IdOf(step, Way::kDo));
     auto outcome = co_await Settled(call);
     std::string error;
-    bool refused = false;
+    bool refused = false, perhaps_done = false;
     if (!outcome.ok()) {
       auto& e = outcome.exception();
       if (e.getType() != kj::Exception::Type::FAILED) co_await Fail(kj::mv(e));
       error = Words(e);
       refused = IsFromCallee(e);
+      perhaps_done = MayBeDone(ErrorCodeOf(e));
     }
-    auto noted = work_.InTurn([this, failed = !outcome.ok(), refused, step, &error] {
-      const bool perhaps_done = failed && !refused && MayBeDone(error);
+    auto noted = work_.InTurn([this, failed = !outcome.ok(), refused, perhaps_done, step, &error] {
       if (!failed || perhaps_done) progress_.done = step + 1;
       if (failed) {
         progress_.failed = true;

@@ -117,10 +117,8 @@ Task<void> TransactionRun::Run() {
       auto reply = co_await Settled(commit);
       if (!reply.ok()) {
         stage_ = Stage::kOver;
-        co_await Fail(
-            TroupeError(reply.exception().getType(),
-                        absl::StrCat("it is not known whether the transaction was committed: ",
-                                     Words(reply.exception()))));
+        co_await Fail(WithPrefix("it is not known whether the transaction was committed: ",
+                                 reply.exception()));
       }
       if (reply.value().committed) {
         stage_ = Stage::kOver;

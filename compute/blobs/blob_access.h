@@ -11,11 +11,11 @@
 #include "troupe/compute/blobs.h"
 #include "troupe/compute/blobs/blob_links.h"
 #include "troupe/compute/blobs/blob_store.h"
+#include "troupe/rpc/status.h"
 
 namespace troupe {
 
-// Every error for a lost blob contains these words. IsBlobLost() looks for them.
-inline constexpr char kBlobLostWords[] = " is erased, or all its copies are lost";
+inline constexpr ErrorCode kBlobLost{256};  // See IsBlobLost().
 
 // Returns the first half of the id, for errors and logs. They must not show the whole id, because
 // the id is all that a client needs to erase the blob.

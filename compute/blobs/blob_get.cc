@@ -154,8 +154,10 @@ class BlobDownload {
   }
   kj::Exception Lost(const ClusterState& map) const {
     const auto down = std::ranges::count(map.nodes, NodeState::kFenced, &NodeEntry::state);
-    return Failed(absl::StrCat(Name(), kBlobLostWords, patience_.Reasons(),
-                               down == 0 ? "" : absl::StrCat("; nodes that are down: ", down)));
+    return Failed(
+        absl::StrCat(Name(), " is erased, or all its copies are lost", patience_.Reasons(),
+                     down == 0 ? "" : absl::StrCat("; nodes that are down: ", down)),
+        kBlobLost);
   }
 
   BlobAccess& access_;

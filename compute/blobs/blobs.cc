@@ -77,8 +77,6 @@ Task<void> Blobs::Erase(const Blob& blob) const {
   return StartBlobWork(backend_->Erase(blob), backend_);
 }
 
-bool IsBlobLost(std::string_view error) { return error.find(kBlobLostWords) != error.npos; }
-
-bool IsBlobLost(const kj::Exception& error) { return IsBlobLost(Words(error)); }
+bool IsBlobLost(const kj::Exception& error) { return ErrorCodeOf(error) == kBlobLost; }
 
 }  // namespace troupe

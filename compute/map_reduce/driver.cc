@@ -238,7 +238,7 @@ Task<MapReduceResult> RunMapReduce(Client& client, std::string name, JobShape sh
     auto erasing = bag.EraseAll();
     co_await Settled(erasing);
   }
-  co_await Fail(TroupeError(outcome.exception().getType(), prefix + Words(outcome.exception())));
+  co_await Fail(WithPrefix(prefix, outcome.exception()));
   KJ_UNREACHABLE;
 }
 

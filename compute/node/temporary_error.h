@@ -3,20 +3,17 @@
 // Pure. Teams and MapReduce jobs use it.
 #pragma once
 
-#include <string_view>
-
 #include "kj/exception.h"
-#include "troupe/compute/blobs.h"
+#include "troupe/rpc/status.h"
 
 namespace troupe {
 
 // Returns true if the death of a node may have caused the error, so that a retry may succeed. A
-// retry does not bring back a lost blob or a lost shard.
+// retry does not bring back a lost shard.
 inline bool MayBeTemporary(const kj::Exception& error) {
   const kj::Exception::Type type = error.getType();
   return (type == kj::Exception::Type::OVERLOADED || type == kj::Exception::Type::DISCONNECTED) &&
-         !IsBlobLost(error) &&
-         std::string_view(error.getDescription().cStr()).find("StateLost: ") == std::string::npos;
+         ErrorCodeOf(error) != ErrorCode::kStateLost;
 }
 
 }  // namespace troupe

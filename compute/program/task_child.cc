@@ -45,6 +45,7 @@ struct ChildHead {
   uint64_t offset = 0;
   uint64_t size = 0;
   PutOptions put = {};
+  ErrorCode code = ErrorCode::kNone;
 };
 using ChildKind = ChildHead::Kind;
 
@@ -141,7 +142,9 @@ class TaskChildProcess final : public TaskProcess {
         return false;
       }
     } catch (const kj::Exception& error) {
-      return pipe.Send({ChildKind::kBlobError, static_cast<uint64_t>(error.getType())},
+      return pipe.Send({.kind = ChildKind::kBlobError,
+                        .number = static_cast<uint64_t>(error.getType()),
+                        .code = ErrorCodeOf(error)},
                        Words(error));
     }
     return pipe.Send(done, bytes.text());
@@ -181,8 +184,8 @@ class ParentsBlobs final : public BlobBackend {
     if (pipe_.Send(head, bytes)) answer = pipe_.Receive();
     if (!answer) kj::throwFatalException(Disconnected("the parent process has ended"));
     if (answer->head.kind == ChildKind::kBlobDone) return *std::move(answer);
-    kj::throwFatalException(
-        TroupeError(static_cast<kj::Exception::Type>(answer->head.number), answer->bytes));
+    kj::throwFatalException(TroupeError(static_cast<kj::Exception::Type>(answer->head.number),
+                                        answer->bytes, answer->head.code));
   }
 
   const ChildPipe& pipe_;

@@ -114,6 +114,12 @@ class BlobCluster : public NodePrograms, public sim::Cluster {
   std::string ErrorOf(Task<T> task) {
     return blob_test::ErrorOf(*this, kj::mv(task));
   }
+  // Returns whether `get` fails with an error whose code says that the blob is lost.
+  bool FindsLost(Task<SharedBytes> get) {
+    const auto error = kj::runCatchingExceptions([&] { Await(kj::mv(get), absl::Minutes(2)); });
+    KJ_IF_MAYBE (thrown, error) return IsBlobLost(*thrown);
+    return false;
+  }
   // Returns the running nodes that have a file of the blob.
   std::vector<std::string> Holders(const Blob& blob) {
     std::vector<std::string> holders;

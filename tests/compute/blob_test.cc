@@ -113,9 +113,8 @@ TEST(BlobSim, OnlyTheDamagedRangeOfTheLastCopyIsLost) {
   const std::string text = RandomText(1, 100'000);
   const Blob blob = cluster.Put(text, {.copies = 1});
   cluster.files[FirstPlace(cluster, blob)]->Damage("", 50'000);
-  const std::string error = cluster.ErrorOf(cluster.blobs.Get(blob, 50'000, 1));
-  EXPECT_TRUE(IsBlobLost(error));
-  EXPECT_THAT(error, HasSubstr("its copy is damaged"));
+  EXPECT_TRUE(cluster.FindsLost(cluster.blobs.Get(blob, 50'000, 1)));
+  EXPECT_THAT(cluster.ErrorOf(cluster.blobs.Get(blob, 50'000, 1)), HasSubstr("copy is damaged"));
   EXPECT_EQ(cluster.Await(cluster.blobs.Get(blob, 90'000, 9)).text(), text.substr(90'000, 9));
 }
 
@@ -127,7 +126,7 @@ TEST(BlobSim, ABlobIsLostOnlyIfAllNodesDenyIt) {
   EXPECT_THAT(cluster.ErrorOf(cluster.blobs.Get(blob)),
               HasSubstr("cannot be read now; node " + holder));
   cluster.Kill(holder);
-  EXPECT_TRUE(IsBlobLost(cluster.ErrorOf(cluster.blobs.Get(blob))));
+  EXPECT_TRUE(cluster.FindsLost(cluster.blobs.Get(blob)));
   cluster.Heal();
   cluster.Restart(holder);
   ASSERT_TRUE(cluster.AwaitStable());
@@ -192,7 +191,7 @@ TEST(BlobSim, AnErasedBlobDoesNotComeBack) {
     cluster.Restart("a");  // It has missed the erasing.
     cluster.Run(absl::Seconds(8));
     EXPECT_EQ(cluster.CountFiles(), 0u) << "seed " << seed;
-    EXPECT_TRUE(IsBlobLost(cluster.ErrorOf(cluster.blobs.Get(blobs[0]))));
+    EXPECT_TRUE(cluster.FindsLost(cluster.blobs.Get(blobs[0])));
   }
 }
 

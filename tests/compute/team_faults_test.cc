@@ -236,7 +236,10 @@ TEST(TeamFaults, ATeamThatNeverGetsOnFailsAndSaysWhy) {
 
 TEST(TeamFaults, ALostShardOrBlobFailsTheTeamAtOnce) {
   const std::pair<RankFunction, std::string> cases[] = {
-      {[](Rank&) { kj::throwFatalException(Overloaded("StateLost: no copy of shard 7 is left")); },
+      {[](Rank&) {
+         kj::throwFatalException(
+             Overloaded("StateLost: no copy of shard 7 is left", ErrorCode::kStateLost));
+       },
        "StateLost"},
       {[](Rank& me) {
          me.Wait(me.blobs().Get(Blob{{7, 8}, 3}));

@@ -20,6 +20,19 @@ TEST(Failure, CarriesATextAsItIs) {
   EXPECT_EQ(Carry(largest), largest);
 }
 
+TEST(Failure, CarriesTheCodeOfTroupesErrorsOnly) {
+  const auto carried = [](const kj::Exception& error) {
+    capnp::MallocMessageBuilder message;
+    EncodeFailure(error, message.initRoot<wire::Failure>());
+    return ErrorCodeOf(DecodeFailure(message.getRoot<wire::Failure>()));
+  };
+  const kj::Exception lost = Overloaded("any words", ErrorCode::kStateLost);
+  EXPECT_EQ(carried(lost), ErrorCode::kStateLost);
+  EXPECT_EQ(carried(WithPrefix("while reading: ", lost)), ErrorCode::kStateLost);
+  EXPECT_EQ(carried(Overloaded("StateLost: only in words")), ErrorCode::kNone);
+  EXPECT_EQ(carried(kj::Exception(kj::Exception::Type::FAILED, "mine.cc", 1)), ErrorCode::kNone);
+}
+
 TEST(Failure, CutsATextThatIsTooLong) {
   const std::string carried = Carry(std::string(20 << 20, 'x'));
   EXPECT_EQ(carried.size(), kFailureTextBytesMax);
