@@ -12,8 +12,8 @@
 // override the methods that Cap'n Proto declares: kj::Promise<void> add(AddContext call).
 //
 // While an actor is in memory, it is one object of this class, called an activation. The object
-// runs one call at a time, on one event loop, so it needs no locks. The running of one call, timer
-// or reminder is called a turn. A method may wait (return a promise, or a Task). Until the method
+// runs one call at a time, on one event loop, so it needs no locks. The running of one call or
+// timer is called a turn. A method may wait (return a promise, or a Task). Until the method
 // is done, no other method that changes the actor starts. If a method throws, its changes are
 // undone: the caller gets the error, and the actor continues from its last saved state, in a new
 // object. The effects of an answered call survive the loss of the node.
@@ -37,41 +37,20 @@
 #include "kj/function.h"
 #include "troupe/actors/actor_timer.h"
 #include "troupe/actors/any_ref.h"
+#include "troupe/actors/call_scope.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/actors/names/pool_key.h"
-#include "troupe/actors/notice.h"
+#include "troupe/actors/node_extension.h"
 #include "troupe/actors/ref.h"
-#include "troupe/actors/reminder.h"
-#include "troupe/actors/transaction.h"
 #include "troupe/runtime/task.h"
-#include "troupe/runtime/web_request.h"
 
 namespace troupe {
 
-class ActorPages;
-class Children;
-class ChildSet;
-class Host;           // Defined in runtime/host.h.
-class Log;            // Defined in runtime/log.h.
-class NodeExtension;  // Defined in node_extension.h.
+class ActorAccess;  // Defined in actor_part.h.
+class Host;         // Defined in runtime/host.h.
+class Log;          // Defined in runtime/log.h.
 class ParentSide;
 struct NumberedCall;
-template <typename Language>
-class ActorTopic;  // Defined in topic.h.
-template <typename Language>
-class GroupOf;  // Defined in group.h.
-
-// Says when a reminder is due: at the time `at`, or when the time `after` has passed. Set at most
-// one of them. If neither is set, the reminder is first due one period (`every`) from now. In this
-// case, SetReminder() changes nothing if the actor already has a reminder with the same name,
-// `every` and `catch_up`.
-struct ReminderOptions {
-  std::optional<absl::Time> at = std::nullopt;  // Wall-clock time. A past time is due at once.
-  std::optional<absl::Duration> after = std::nullopt;
-  // The period, at least kReminderPeriodMin. Zero: the reminder is due only once.
-  absl::Duration every = absl::ZeroDuration();
-  CatchUp catch_up = CatchUp::kOnce;
-};
 
 // The functions of the framework that an actor object can call. An ActorContext is valid as long as
 // the actor object exists.
@@ -83,7 +62,7 @@ class ActorContext {
   std::string_view key() const { return id().key; }
 
   // Returns the metadata of the call that the actor runs now, such as the name in the client's
-  // certificate (authorization.h). Returns empty metadata in `$readOnly` methods, in turns that no
+  // certificate (credentials.h). Returns empty metadata in `$readOnly` methods, in turns that no
   // call has started (such as timers), and in pools and children.
   virtual CallMetadata Metadata() const = 0;
 
@@ -134,21 +113,6 @@ class ActorContext {
   template <std::derived_from<AnyRef> Ref>
   typename Ref::Interface::Tell Tell(const Ref& ref) {
     return typename Ref::Interface::Tell(AnyRef(ToldOrigin(), ref.id(), {}));
-  }
-
-  // Returns the topic with this name, for publishing and subscribing. Callers must include topic.h.
-  template <HasRef Language>
-  ActorTopic<Language> Topic(std::string_view name);
-  // Returns the group with this name, which is a list of actors. Callers must include group.h.
-  template <HasRef Language>
-  GroupOf<Language> Group(std::string_view name);
-
-  // Runs `body` as a transaction: its calls to other actors take effect together or not at all
-  // (transaction.h). May only be called in a mutating method. `body` cannot call this actor itself,
-  // and the changes of this actor's own turn are not part of the transaction.
-  template <typename Body>
-  auto Transact(Body body, TransactOptions options = {}) {
-    return ::troupe::Transact(BeginTransaction(), std::move(body), options);
   }
 
   // Replicates the changes and the Tell() calls that the method has made so far, without waiting
@@ -204,97 +168,61 @@ class ActorContext {
     }
   }
 
-  // Sends an HTTP request to a service outside the cluster, and waits for the answer. No thread is
-  // blocked meanwhile.
-  //
-  //   auto paid = co_await context().Fetch({.url = "https://pay.example/charges", .body = json});
-  //
-  // The request carries a header Idempotency-Key. If the method runs again after a failover, or if
-  // the request is repeated, the key is the same, so the service can do its work once. Resolves to
-  // the answer, whatever its status is. Rejects as WebClient::Send() does (runtime/web_client.h).
-  // Cannot be called in a call that is part of a transaction.
-  virtual Task<WebAnswer> Fetch(WebRequest request) = 0;
-
   // Pauses the method. The actor runs nothing else meanwhile. To let the actor run other calls
   // during the pause, use a timer instead.
   virtual Task<void> Sleep(absl::Duration duration) = 0;
 
-  // Sets a reminder. When the reminder is due, the framework calls OnReminder(), on the node that
-  // has the actor at that time, and even if the actor is not in memory. Replaces an existing
-  // reminder with the same name. Reminders are part of the actor's state: they are set, moved and
-  // cancelled together with the other changes of the turn. May only be called within a turn. Throws
-  // FAILED, naming the limit, if the options are out of bounds.
-  virtual void SetReminder(std::string_view name, const ReminderOptions& options) = 0;
-  virtual bool CancelReminder(std::string_view name) = 0;  // Returns false if it did not exist.
-
-  // Watches the actor `who`: when `who` ends, the framework calls OnNotice() of this actor, once.
-  // An actor ends when it is erased, stopped by a failure, suspended, or loses its state
-  // (notice.h). A failover, a move or idling does not count as an end. The notice comes even if
-  // nodes die meanwhile, or if this actor is not in memory. Watches are part of the actor's state,
-  // as reminders are. Watching an actor twice has no further effect. To go on watching after the
-  // notice, call Watch() again. Throws FAILED if `who` cannot be watched, or if this actor watches
-  // too many others.
-  virtual void Watch(const AnyRef& who) = 0;
-  virtual bool Unwatch(const AnyRef& who) = 0;  // Returns false if it was not watched.
-  // Like Watch(), but for a node: the notice comes when the cluster declares the node's present
-  // process dead, or when that process leaves the cluster. If the cluster has no node of that name,
-  // the notice comes at once.
-  virtual void WatchNode(std::string_view node) = 0;
-  virtual bool UnwatchNode(std::string_view node) = 0;
-
-  // Returns a ref to this actor through which only the methods with these names can be called, such
-  // as "balance". `Language` is the actor's interface, or one that it extends. Whoever gets the ref
-  // can call these methods, even if the permissions of the cluster (authorization.h) do not allow
-  // it, and can pass the ref on. The ref works until Revoke(), also after failovers, because the
-  // actor's state contains a list of these refs. May only be called within a turn. Throws FAILED if
-  // there is no such method, and OVERLOADED if the actor has too many such refs.
-  template <HasRef Language>
-  RefOf<Language> Narrow(const std::vector<std::string>& methods) {
-    return RefOf<Language>(AnyRef(Origin(), {id().type, OpenFacet(methods)}, {}));
-  }
-  // Invalidates a ref that Narrow() has returned: calls by this ref fail from now on. Returns false
-  // if `ref` does not come from Narrow() of this actor, or was revoked before.
-  virtual bool Revoke(const AnyRef& ref) = 0;
-
   // Destroys the actor object once the changes of the current turn are replicated. The actor keeps
   // its state. Waiting and later calls run in a new object. May only be called within a turn.
   virtual void Deactivate() = 0;
-  // Like Deactivate(), but also deletes the actor's state, StateMaps and reminders, and revokes the
-  // refs of Narrow(). The next call starts with empty state. Records of answered calls are kept as
+  // Like Deactivate(), but also deletes the actor's state and all that modules keep for it, such as
+  // its reminders. The next call starts with empty state. Records of answered calls are kept as
   // long as usual, so that retries still get their answers.
   virtual void Erase() = 0;
 
-  // Returns the wall-clock time, which decides when reminders are due: this node's clock, or
+  // Returns the wall-clock time, which decides when actors wake: this node's clock, or
   // virtual time in a simulation.
   virtual absl::Time WallNow() const = 0;
 
   virtual const Log& log() const = 0;  // Defined in runtime/log.h.
 
-  // Returns the event loop of the actor and the extension of its node. For libraries such as
-  // compute/blobs.h. The extension is null if the node has none, and in children.
+  // ---- For modules. `called` is the function that the actor has called, for errors.
+
+  // Returns the actor's rows and parts. Throws FAILED in pools and children, which have none.
+  virtual ActorAccess& Access(std::string_view called) = 0;
+  virtual kj::Own<CallOrigin> Origin() = 0;      // Sends calls, as for Get().
+  virtual kj::Own<CallOrigin> ToldOrigin() = 0;  // Sends calls, as for Tell().
+  // Begins a group of calls of this turn. May only be called in a mutating method.
+  virtual kj::Own<CallScope> BeginScope(std::string_view called) = 0;
+  virtual ParentSide& AsParent() = 0;
+
+  // For an effect outside the cluster, such as a request to the URL `target`. TakeEffectId()
+  // returns an id that is the same if this code runs again after a failover, or nullopt if there is
+  // none.
+  virtual std::optional<Id128> TakeEffectId(const std::string& target) = 0;
+  struct Effect {
+    kj::Promise<void> may_begin = kj::READY_NOW;  // The copies have all that it may depend on.
+    absl::Duration time_left = absl::InfiniteDuration();
+  };
+  virtual Effect BeginEffect(std::string_view called) = 0;
+
   struct NodeParts {
-    Host& host;
-    NodeExtension* extension;
+    Host& host;                        // The actor's event loop.
+    const NodeExtensions* extensions;  // Null in children.
+
+    template <typename Extension>
+    Extension* Find() const {
+      for (size_t i = 0; extensions != nullptr && i < extensions->size(); ++i) {
+        if (auto* found = dynamic_cast<Extension*>((*extensions)[i].get())) return found;
+      }
+      return nullptr;
+    }
   };
   virtual NodeParts node() = 0;
 
  protected:
-  virtual std::string OpenFacet(const std::vector<std::string>& methods) = 0;
-  virtual kj::Own<CallOrigin> Origin() = 0;
-  virtual kj::Own<CallOrigin> ToldOrigin() = 0;
-  virtual kj::Own<TransactionScope> BeginTransaction() = 0;
   virtual ActorTimer AddTimer(TimerOptions options, ActorTimer::Entry::Work work) = 0;
   virtual kj::Promise<void> RunElsewhere(kj::Function<void()> work) = 0;
-
-  friend class Children;
-  friend class ChildSet;
-  virtual ParentSide& AsParent() = 0;  // Used by Children (children.h).
-
-  // Returns the pages in which the actor's StateMaps are stored (state_map.h). Throws if the actor
-  // may not use them in this way now.
-  friend class UntypedStateMap;
-  enum class PageUse : uint8_t { kRead, kChange };
-  virtual ActorPages& Pages(PageUse use) = 0;
 };
 
 // The functions of the framework that Resume() can call. Resume() is not a turn, but runs beside
@@ -345,7 +273,7 @@ class ActorBase {
   virtual void LoadState(capnp::AnyPointer::Reader in) = 0;
 
   // Runs as the first turn of each new object, after Load(). An actor gets a new object at its
-  // first call or reminder, and after a failed turn. OnActivate() may do what any turn may do. If
+  // first turn, and after a failed turn. OnActivate() may do what any turn may do. If
   // it throws, the waiting calls are refused with that error, and this counts as a failure of the
   // actor (see Supervision in actor_options.h).
   virtual Task<void> OnActivate() { return kj::READY_NOW; }
@@ -355,26 +283,6 @@ class ActorBase {
   // called after a crash or a failed turn. If it takes longer than kDeactivateLimit, its changes
   // are undone. Errors that it throws are logged.
   virtual Task<void> OnDeactivate() { return kj::READY_NOW; }
-
-  // Runs as a turn when a reminder is due. `reminder` is valid until the turn ends. If the turn
-  // succeeds, the reminder gets its next due time, or is removed if it has no period. This is
-  // replicated together with the turn's other changes. If the turn fails, OnReminder() runs again
-  // later.
-  virtual Task<void> OnReminder(const DueReminder& reminder) {
-    return kj::Promise<void>(
-        KJ_EXCEPTION(FAILED, "the actor's class has no OnReminder() for its reminder: override it",
-                     reminder.name));
-  }
-
-  // Runs as a turn when an actor or node that this actor watches has ended (ActorContext::Watch).
-  // `notice` is valid until the turn ends. If the turn succeeds, the watch ends, and this is
-  // replicated together with the turn's other changes. If the turn fails, OnNotice() runs again
-  // later.
-  virtual Task<void> OnNotice(const Notice& notice) {
-    return kj::Promise<void>(
-        KJ_EXCEPTION(FAILED, "the actor's class has no OnNotice() for what it watches: override it",
-                     Name(notice.why)));
-  }
 
   // Override this for work that must be finished even if the caller that began the work is gone.
   // The framework calls Resume() after a turn has called RequestResume(), after a failover, and
@@ -394,7 +302,7 @@ class ActorBase {
   }
 
  private:
-  friend class UntypedStateMap;
+  friend ActorContext& ContextOf(ActorBase& actor) { return actor.context(); }  // For modules.
   ActorContext* context_ = nullptr;
 };
 
@@ -421,7 +329,7 @@ class ActorOf : public Interface::Server, public ActorBase {
 template <typename Interface, typename State = void>
 class Actor : public ActorOf<Interface> {
  protected:
-  // Writes the whole state of the actor to `out`, except for its StateMaps (state_map.h). Called
+  // Writes the whole state of the actor to `out`, except for what modules keep. Called
   // between turns. Must not change the actor.
   virtual void Save(typename State::Builder out) const = 0;
   // Reads the state that Save() wrote. Called once, before the first turn, if a state is stored. If

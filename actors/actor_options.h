@@ -76,6 +76,9 @@ struct ActorTypeOptions {
   // calls to the actor. Otherwise the node would drop the fields that it does not know when it
   // saves the state.
   uint32_t state_version = 0;
+  // Keeps the state on disk, as $Troupe.durable does. For types whose schema is not yours, such as
+  // topics. Must be the same on all nodes.
+  bool durable = false;
 };
 
 }  // namespace troupe

@@ -81,11 +81,11 @@ struct CallFrame {
       repeats @21 :Bool;   # True if the caller repeats the call until the answer is results or
                            # FAILED, although the call was not made by Tell().
       callerShard @20 :UInt32;  # Number of the caller's shard, plus one. 0: not known.
-      predecessor @24 :Wire.Id128;  # Set if the caller has sent this Tell() call before it had the
+      predecessor @22 :Wire.Id128;  # Set if the caller has sent this Tell() call before it had the
                                     # answer to its previous one: the id of the previous call. If
                                     # the callee has no record of that call, this call does not run
                                     # and ends OVERLOADED (P6.25).
-      predecessorTurn @25 :UInt64;  # The `turn` of the predecessor.
+      predecessorTurn @23 :UInt64;  # The `turn` of the predecessor.
     }
   }
 
@@ -110,13 +110,7 @@ struct CallFrame {
   # Answered with MarkResults. A can then drop its records of the calls that earlier turns of B have
   # made.
   #
-  # Methods 8 to 10 are how actors watch each other (P6.16). An actor sends them by Tell(). Method 8
-  # says "I watch you", with WatchParams, and is answered with WatchResults. Method 9 says "I no
-  # longer watch you", with WatchParams. Method 10 says "I have ended", with NoticeParams. A client
-  # may send method 10, too, if it knows the watch's id. Methods 8 to 10 are recorded like
-  # other calls.
-  #
-  # Methods 16 to 20: see transaction.capnp.
+  # Methods from 256 on belong to modules: see calls/part_method.h.
   #
   # Method 24 asks for the schema of the actor's type. Answered with a TypeSchema (schemas.capnp).
   #
@@ -132,14 +126,6 @@ struct CallFrame {
   byActor @19 :Bool;
   # `byActor` is true if an actor's object makes the call, but under a client's id. `$readOnly`
   # methods, objects of pools, and children make such calls. Ignored if a client sets it.
-
-  after @22 :UInt64;
-  path @23 :List(UInt16);
-  # `after` and `path` are set if a client calls a ref before it has the ref (promise pipelining).
-  # `after` is the number of an earlier call on this link, and the ref is in the results of that
-  # call. Each entry of `path` is the number of a pointer field. `actor` is empty. The node makes
-  # the call as soon as it has the results. If it cannot do that, it answers `moved`, and the client
-  # waits for the results and then calls the actor itself, under the same id.
 
   lane @15 :Lane;
   struct Lane {
@@ -162,22 +148,6 @@ struct MarkResults {
   epoch @1 :UInt64;    # Rises when the shard of the asked actor gets a new primary.
   mark @2 :UInt64;     # The lowest turn of the asked actor that may still repeat calls to the
                        # asking actor.
-}
-
-struct WatchParams {
-  id @0 :Wire.Id128;   # Id of this watch.
-}
-
-struct WatchResults {  # Says in which shard the watched actor is. If the map later shows that this
-                       # shard has lost its state, the watched actor has ended.
-  shard @0 :UInt32;
-  lineage @1 :UInt64;
-}
-
-struct NoticeParams {
-  id @0 :Wire.Id128;   # Id of the watch that is over. A notice with an unknown id is ignored.
-  why @1 :UInt8;       # Value of Notice::Why in actors/notice.h. An unknown value counts as erased.
-  text @2 :Text;       # At most 160 bytes. Longer texts are cut.
 }
 
 struct AnswerFrame {
@@ -223,7 +193,7 @@ struct StatusPull {
 }
 
 struct FailedCall {
-  # A told call that has failed for good: see actors/status/failed_calls.h.
+  # A told call that has failed for good: see actors/node/failed_calls.h.
   id @0 :Wire.Id128;
   at @1 :Int64;  # Nanoseconds since 1970.
   text @2 :Text;
@@ -269,7 +239,7 @@ struct StatusFrame {
   }
 
   struct Event {
-    # See ClusterEvent in actors/status/cluster_log.h.
+    # See ClusterEvent in modules/ops/status/cluster_log.h.
     ago @0 :UInt64;          # How many milliseconds ago it happened.
     subject @1 :Text;
     text @2 :Text;

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <optional>
-#include <vector>
 
 #include "absl/time/time.h"
 #include "kj/async.h"
@@ -55,25 +54,6 @@ class CallOrigin : public kj::Refcounted {
   // Runs a $readOnly method without a message, if that is possible (calls/direct_read.h). Returns
   // false if the call must be made by Call().
   virtual bool ReadDirectly(DirectRead&) { return false; }
-
-  // ---- Promise pipelining: calls to refs in results that have not arrived yet
-
-  // Returns the number of the most recent call, to be passed as `after` to CallEarly(). Returns 0
-  // if that call does not support promise pipelining, that is, calling a ref in its results before
-  // they arrive.
-  virtual uint64_t LastCall() const { return 0; }
-  // Calls a ref in the results of the call `after`, before these results have arrived. `path` says
-  // where the ref is in the results: each entry is the number of a pointer field. Sets
-  // `options.id`. Resolves to nothing if the call must be made again by Call(), with the same
-  // options, once the results have arrived.
-  virtual kj::Promise<std::optional<Payload>> CallEarly(uint64_t after,
-                                                        const std::vector<uint16_t>& path,
-                                                        uint64_t interface_id, uint16_t method_id,
-                                                        const Payload& params,
-                                                        CallOptions& options);
-  // Makes later calls to the given actor wait until the given promise has resolved, so that they do
-  // not overtake calls that were made by CallEarly().
-  virtual void WaitBeforeCalling(const ActorId&, kj::Promise<void>) {}
 
   // Called instead of Call() if the parameters could not be encoded. Reports the error `why` in the
   // same way as Call() reports errors.

@@ -23,10 +23,10 @@
 #include "capnp/schema.h"
 #include "kj/async.h"
 #include "kj/function.h"
+#include "troupe/actors/call_scope.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/observer.h"
 #include "troupe/actors/ref.h"
-#include "troupe/actors/transaction.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/rpc/payload.h"
 #include "troupe/runtime/host.h"
@@ -34,10 +34,6 @@
 namespace troupe {
 
 class ActorBase;
-template <typename Language>
-class ClientTopic;
-template <typename Language>
-class GroupOf;
 
 struct ClientOptions {
   // Addresses of nodes, each as "host:port". At least one must be reachable. If a host name has
@@ -75,14 +71,8 @@ class Client final {
     return ReferTo<Interface>(Origin(), {capnp::typeId<Interface>(), PoolKey()}, options);
   }
 
-  // Runs `body`, whose calls to a few actors take effect together or not at all (transaction.h).
-  // Rejects with what `body` throws, or with OVERLOADED if other transactions had locked the actors
-  // until the deadline. If it is not known whether the transaction was committed, the error message
-  // says so.
-  template <typename Body>
-  auto Transact(Body body, TransactOptions options = {}) {
-    return ::troupe::Transact(BeginTransaction(), std::move(body), options);
-  }
+  // For modules. Throws OVERLOADED if too many scopes are open. `what` names them in that error.
+  kj::Own<CallScope> BeginScope(std::string_view what);
 
   // Creates an observer: an object of this client that actors can call as long as the returned
   // handle exists. The object is a `T` made from `args`. Sends nothing. While this client has no
@@ -101,15 +91,6 @@ class Client final {
   // object lives until End() is called on the returned ObserverPlace, or until the client is
   // destroyed.
   kj::Own<ObserverPlace> Observe(uint64_t type, kj::Own<ActorBase> object);
-
-  // Returns the topic with this name, for publishing and subscribing. Valid as long as the client
-  // exists. Callers must include topic.h.
-  template <HasRef Language>
-  ClientTopic<Language> Topic(std::string_view name);
-  // Returns the group with this name, which is a list of actors. Valid as long as the client
-  // exists. Callers must include group.h.
-  template <HasRef Language>
-  GroupOf<Language> Group(std::string_view name);
 
   Host& host();
   kj::Timer& timer();
@@ -133,7 +114,6 @@ class Client final {
 
  private:
   class Impl;
-  kj::Own<TransactionScope> BeginTransaction();
   // Before the first call that uses an interface, sends a hash of the interface's schema to the
   // nodes. So the nodes notice if this program was built from a schema that does not fit theirs.
   template <typename Interface>

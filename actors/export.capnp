@@ -41,23 +41,22 @@ struct ExportAnswer {
   position :group {
     epoch @0 :UInt64;  # Epoch and seq of the shard's last batch.
     seq @1 :UInt64;
-    isQuiet @2 :Bool;  # No method runs, no Tell() call or transaction is under way, and all in-sync
+    isQuiet @2 :Bool;  # No method runs, no actor has told calls or a savepoint, and all in-sync
                        # copies have all changes.
   }
   export @3 :UInt64;   # Number of the export.
   isLast @4 :Bool;     # This is the last page.
   actors @5 :List(Replication.Update);
-  # Each update has the whole state of one actor, its reminders, and its records of calls by other
-  # actors. Each page of an actor's StateMaps is an update of its own (names/page_id.h).
+  # Each update has the whole state of one actor, its agenda, and its records of calls by other
+  # actors. Each row of an actor is an update of its own (names/row_id.h).
   note @6 :Text;       # The note of a restore. Empty if the shard is open.
 }
 
 struct ImportRequest {
   # Refused if the actor has another state already, or if the shard is open.
   actors @0 :List(Replication.Update);
-  # The called actor, pages of its StateMaps, or both. The pages of a large actor are sent in
-  # several requests. The last request has the actor and its head page, through which the other
-  # pages are found.
+  # The called actor, rows of it, or both. The rows of a large actor are sent in several requests.
+  # The last request has the actor, without whose agenda no row is found.
 }
 
 struct BackupManifest {

@@ -8,7 +8,7 @@
 //   return troupe::Main(argc, argv).Intercept(std::make_shared<Audit>()).Host<...>().Run();
 //
 // All calls to actors and pools are intercepted, whoever makes them. There are three exceptions:
-// calls to observers and children, calls of the framework itself (watches, `troupe resume`), and
+// calls to observers and children, calls of the framework itself (such as `troupe resume`), and
 // repeated calls that are answered from a call record. If a node dies while an actor runs a call
 // and has already called other actors, another node runs the call again. That node does not call
 // Before() again, but uses the metadata that Before() has set on the first node.
@@ -38,9 +38,9 @@ struct CallInfo {
   CallMetadata received;  // The metadata that the caller sent.
   CallMetadata metadata;  // Sent with the calls that the method makes. Before() may change it.
   bool by_actor = false;  // True if an actor makes the call, false if a client does.
-  // True if the caller has used a ref that ActorContext::Narrow() has made. Such a ref allows the
-  // call, whoever the caller is.
-  bool by_narrow_ref = false;
+  // True if the caller has used a ref with a valid ticket, such as Narrow() makes. Such a ref
+  // allows the call, whoever the caller is.
+  bool by_ticket = false;
   ActorId caller;            // The calling actor. Its type is 0 if it is not known.
   absl::Duration time_left;  // Time left until the call's deadline.
   absl::Time arrived;        // Wall-clock time of the arrival.
@@ -65,7 +65,7 @@ class Interceptor {
   virtual void After(const CallInfo&, const CallResult&) {}
   // Return true if this interceptor must tell calls made on behalf of an anonymous client (no
   // token, no certificate) from calls that actors make on their own initiative. Nodes then add the
-  // metadata entry kAnonymous (authorization.h) to the calls of such clients, which costs a few
+  // metadata entry kAnonymous (credentials.h) to the calls of such clients, which costs a few
   // bytes per call.
   virtual bool JudgesCallers() const { return false; }
 };

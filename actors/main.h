@@ -27,7 +27,6 @@ namespace troupe {
 class CertificateRenewal;
 struct Certificates;
 class Node;
-class SpanExport;
 class UvMachine;
 struct NodeSettings;
 
@@ -46,6 +45,13 @@ class Main {
   template <typename ActorClass>
   Main& Host(std::function<kj::Own<ActorBase>()> make, ActorTypeOptions options = {}) {
     registry_.Host<ActorClass>(std::move(make), options);
+    return *this;
+  }
+
+  // Adds a module: see Registry::With().
+  template <typename ModuleClass, typename... Args>
+  Main& With(Args&&... args) {
+    registry_.With<ModuleClass>(std::forward<Args>(args)...);
     return *this;
   }
 
@@ -70,7 +76,6 @@ class Main {
  private:
   int Refuse(const std::string& complaint, int code) const;
   int RunNode(const NodeSettings& settings, const std::optional<Certificates>& certificates);
-  absl::Status AddInterceptors(NodeSettings& settings);
   kj::Promise<int> ReloadKeys(UvMachine& machine, Node& node, std::optional<std::string> path,
                               CertificateRenewal* renewal) const;
   int RunOn(UvMachine& machine, const NodeSettings& settings, CertificateRenewal* renewal);
@@ -78,7 +83,6 @@ class Main {
   std::string program_;
   std::vector<std::string> arguments_;
   Registry registry_;
-  std::shared_ptr<SpanExport> spans_;  // Null if no collector gets the spans.
 };
 
 }  // namespace troupe

@@ -18,7 +18,6 @@
 
 #include "absl/status/status.h"
 #include "kj/async.h"
-#include "troupe/actors/http_options.h"
 #include "troupe/actors/registry.h"
 #include "troupe/actors/replica_options.h"
 #include "troupe/membership/membership.h"
@@ -35,12 +34,16 @@ struct NodeOptions {
   // process has a lower limit, that limit applies.
   uint64_t memory_bytes = 0;
   ReplicaOptions replica;
-  HttpOptions http;
   // If true, busy shards move to less busy nodes (docs/protocol.md P3.23). They move only if this
   // is true on all nodes.
   bool move_busy_shards = true;
-  // What clients may ask of the node's extension (node_extension.h). Null if they may ask all.
+  // What clients may ask of the node's extensions (node_extension.h). Null if they may ask all.
   WhyNotAllowed why_not_allowed = nullptr;
+  // Returns the reason why a caller with this metadata may not see the state of actors of this
+  // type, or an empty string if it may. Null if everybody may. Not called if the function
+  // why_no_operator in MembershipOptions is set: then only operators may see states. Thread-safe.
+  std::function<std::string(const CallMetadata& caller, const HostedType& type)> why_no_state =
+      nullptr;
 };
 
 class Node final {

@@ -1,53 +1,78 @@
-// NodeExtension: code of a higher layer that runs in every node, beside the actors.
+// NodeExtension: what a module (module.h) adds to each node, beside the actors. NodeSelf: what a
+// module may ask of that node.
 //
-// The layer compute/ is such an extension: it stores blobs and runs ranks and tasks. A program adds
-// an extension with Registry::Extend(), and each node then makes an object of its own.
-//
-// Threads: the node makes, calls and destroys the object on its control loop. The object outlives
-// the node's actors, which reach it through ActorContext::node().
+// Threads: the node makes, calls and destroys an extension on its control loop. The extension
+// outlives the node's actors, which reach it through ActorContext::node().
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "kj/async-io.h"
 #include "kj/async.h"
 
 namespace troupe {
 
+class Machine;
+class Membership;
+class NodeWorkers;
+class Payload;
+class Registry;
 struct ClusterState;
 struct Introduction;
+struct NodeOptions;
+struct StatusOfNode;
 
 // Returns the reason why a client with this certificate may not use `method` of `type`, such as
 // "Blobs.put" of "Blobs", or an empty string if it may. Thread-safe.
 using WhyNotAllowed = std::function<std::string(
     const std::string& certificate, const std::string& type, const std::string& method)>;
 
-struct NodeLimits {
-  WhyNotAllowed why_not_allowed;  // Null if clients may do everything.
-  uint64_t memory_bytes = 0;      // The budget of the whole process. 0: there is none.
+class NodeSelf {
+ public:
+  virtual Machine& machine() = 0;
+  virtual const Registry& registry() const = 0;  // The actor types that this node hosts.
+  virtual const NodeOptions& options() const = 0;
+  virtual NodeWorkers& workers() = 0;
+  virtual Membership& membership() = 0;  // A node that joins anew gets another one.
+  virtual uint64_t boot() const = 0;     // 0 until the node is registered.
+  // Returns why this node should get no requests now, or an empty text.
+  virtual std::string WhyNotReady() const = 0;
+  // Resolves to the node's wire::StatusFrame, which repeats the `number` of the question.
+  virtual kj::Promise<Payload> CollectStatus(uint64_t number) = 0;
+  virtual void Fail(std::string_view why) = 0;  // Ends the node.
+
+ protected:
+  ~NodeSelf() = default;
 };
 
 class NodeExtension {
  public:
   virtual ~NodeExtension() noexcept(false) = default;
 
-  // Called before all other functions.
-  virtual void Restrict(NodeLimits limits) = 0;
   // Called for each newer cluster map while the node's workers run, before any actor sees the map.
-  // `self` describes this node.
-  virtual void OnMap(const std::shared_ptr<const ClusterState>& map, const Introduction& self) = 0;
-  // Takes over an incoming connection for bulk data (LinkKind::kBulk). The node has already read
-  // the connection's preamble. If the promise rejects, the node logs the error and closes the
-  // connection.
-  virtual kj::Promise<void> OnBulkStream(kj::Own<kj::AsyncIoStream> stream, std::string peer) = 0;
+  // `self` describes this node. If this throws, the node ends.
+  virtual void OnMap(const std::shared_ptr<const ClusterState>&, const Introduction& /*self*/) {}
   // Called when the node drains. The node stays until the promise resolves, but not longer than its
   // drain limit.
-  virtual kj::Promise<void> Drain() = 0;
+  virtual kj::Promise<void> Drain() { return kj::READY_NOW; }
   // Called when the node has stopped its workers to join a cluster anew. The extension must stop
   // all work for the old cluster. The next map belongs to the new membership.
-  virtual void Stop() = 0;
+  virtual void Stop() {}
+  virtual void AddStatus(StatusOfNode&) const {}  // See node/status_of_node.h.
+
+  // The first extension that takes them gets the connections for bulk data (LinkKind::kBulk). The
+  // node has read their preamble. If the promise rejects, the node logs the error and closes the
+  // connection.
+  virtual bool takes_bulk() const { return false; }
+  virtual kj::Promise<void> OnBulkStream(kj::Own<kj::AsyncIoStream>, std::string /*peer*/) {
+    return kj::READY_NOW;
+  }
 };
+using NodeExtensions = std::vector<std::unique_ptr<NodeExtension>>;
 
 }  // namespace troupe

@@ -1,4 +1,4 @@
-// Registry: the list of actor types that a node hosts.
+// Registry: the actor types that a node hosts, and the modules that it has.
 //
 // main() adds the types before the node starts. After that, the workers only read the registry.
 #pragma once
@@ -20,12 +20,10 @@
 #include "troupe/actors/actor.h"
 #include "troupe/actors/actor_options.h"
 #include "troupe/actors/interceptor.h"
-#include "troupe/actors/node_extension.h"
+#include "troupe/actors/module.h"
 #include "troupe/actors/schemas/schema_outline.h"
 
 namespace troupe {
-
-class Machine;
 
 struct MethodInfo {
   std::string name;  // For example "Counter.add".
@@ -51,7 +49,7 @@ struct ActorType {
   bool deactivates = true;
   std::shared_ptr<const Interceptors> interceptors;  // The program's interceptors. Never null.
   std::vector<SchemaOutline> schemas;                // Outlines of the interface and the state.
-  NodeExtension* extension = nullptr;                // The extension of the node, if it has one.
+  const NodeExtensions* extensions = nullptr;        // Those of the node.
   capnp::InterfaceSchema interface;
   std::optional<capnp::StructSchema> state;  // The struct for the state, if the actor has one.
 };
@@ -77,6 +75,15 @@ void* StateOf(const ActorBase*);  // For other subclasses of ActorBase.
 
 class Registry {
  public:
+  Registry() { AddLinkedModules(*this); }
+
+  // Adds a module (module.h), or replaces the one of the same class. Throws FAILED if another
+  // module has the same table.
+  template <std::derived_from<Module> ModuleClass, typename... Args>
+  void With(Args&&... args) {
+    AddModule(std::make_shared<ModuleClass>(std::forward<Args>(args)...));
+  }
+
   template <typename ActorClass>
   void Host(ActorTypeOptions options = {}) {
     static_assert(std::is_base_of_v<ActorBase, ActorClass>,
@@ -121,16 +128,9 @@ class Registry {
   enum class Place : uint8_t { kInnermost, kOutermost };
   void Intercept(std::shared_ptr<Interceptor> interceptor, Place place = Place::kInnermost);
 
-  // Sets the function that makes the extension of each node (node_extension.h). Only nodes that
-  // host the actor type with the id `with_type` get an extension.
-  using MakeExtension = std::function<std::unique_ptr<NodeExtension>(Machine&)>;
-  void Extend(uint64_t with_type, MakeExtension make) {
-    extended_type_ = with_type;
-    extend_ = std::move(make);
-  }
-  // Makes the extension for the node that hosts the types of this registry, and lets the actors of
-  // these types reach it. Returns null if the node gets no extension.
-  std::unique_ptr<NodeExtension> StartExtension(Machine& machine);
+  // Makes the extensions of `node`, which hosts the types of this registry, and lets the actors of
+  // these types reach them.
+  void Extend(NodeSelf& node, NodeExtensions& extensions);
 
   // Returns a registry with only the types of these roles. If `roles` is empty, it has all types.
   Registry OfRoles(const std::vector<std::string>& roles) const;
@@ -140,6 +140,9 @@ class Registry {
 
   bool judges_callers() const;  // True if an interceptor says so (Interceptor::JudgesCallers()).
 
+  const std::vector<std::shared_ptr<Module>>& modules() const { return modules_; }
+  const Module* ModuleOf(TableId table) const;  // Null if there is none.
+
   const ActorType* Find(uint64_t type) const;
   const ActorType* FindDurable() const;  // Any durable type, or null.
   std::set<std::string> roles() const;   // The roles of all types.
@@ -148,10 +151,11 @@ class Registry {
 
  private:
   void Add(capnp::InterfaceSchema schema, ActorType type);
+  void AddModule(std::shared_ptr<Module> module);
+
   std::map<uint64_t, ActorType> types_;
   std::map<uint64_t, capnp::InterfaceSchema> languages_;
-  uint64_t extended_type_ = 0;
-  MakeExtension extend_;
+  std::vector<std::shared_ptr<Module>> modules_;
   std::shared_ptr<Interceptors> interceptors_ = std::make_shared<Interceptors>();
 };
 

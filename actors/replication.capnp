@@ -110,11 +110,11 @@ struct Update {
   # An Update has the state of an actor after the batch that last changed the actor, and the records
   # of the calls that the actor has answered (P6.2).
   #
-  # An Update with the type 0x7061676573 has one page of an actor's StateMaps as its state (P6.26,
-  # names/page_id.h).
+  # An Update with the type 0x7061676573 has one row of an actor as its state (P6.26,
+  # names/row_id.h).
 
   type @0 :UInt64;
-  key @1 :Data;        # At most 1 KiB, and 16 bytes more for a page.
+  key @1 :Data;        # At most 1 KiB, and 16 bytes more for a row.
   epoch @2 :UInt64;    # The actor's version: epoch and seq of the batch that last changed the
                        # actor.
   seq @3 :UInt64;
@@ -125,10 +125,7 @@ struct Update {
   resume @6 :Bool;             # True if the actor has asked for Resume(). A new primary then
                                # activates the actor at once.
 
-  reminders @15 :Reminders;
-  # `reminders` has all reminders of the actor. In a delta, `reminders` is missing if no reminder
-  # has changed, and empty if the actor has no reminders any more. A copy whose program does not
-  # know this field yet loses the reminders.
+  agenda @15 :Agenda;  # In a delta, missing if nothing has changed.
 
   called @16 :Bool;
   # `called` is true if the actor has called other actors. The callees may remember the numbers of
@@ -137,27 +134,11 @@ struct Update {
 
   outbox @17 :Outbox;
   # `outbox` has the calls that the actor has made by Tell() and that are not answered yet (P6.6). A
-  # delta has only the changes of this list, or no `outbox` if nothing has changed. A copy whose
-  # program does not know this field yet loses these calls.
+  # delta has only the changes of this list, or no `outbox` if nothing has changed.
 
-  watches @18 :Watches;
-  # `watches` lists the actors and nodes that the actor watches, and the actors that watch it
-  # (P6.16). In a delta, `watches` is missing if nothing has changed. A copy whose program does not
-  # know this field yet loses the watches.
-  lock @19 :ActorLock;
-  # `lock` is the transaction lock on the actor (P6.15). In a delta, `lock` is missing if the lock
-  # has not changed, and has id 0 if the lock has ended. A copy whose program does not know this
-  # field yet treats the changes of the transaction as committed.
-
-  begun @20 :BegunTurn;
+  begun @18 :BegunTurn;
   # `begun` is the method that the actor is running, if this method has called other actors (P6.21).
   # In a delta, `begun` is missing if nothing has changed, and has kind 0 if the method has ended.
-  # A copy whose program does not know this field yet does not store `begun`.
-
-  facets @21 :Facets;
-  # `facets` are refs that the actor has handed out, and through which only some of its methods can
-  # be called. In a delta, `facets` is missing if nothing has changed. A copy whose program does not
-  # know this field yet loses the facets, and calls by these refs are refused.
 
   union {
     tombstone @7 :Void;  # The actor was deleted. The tombstone is kept until all in-sync copies
@@ -173,7 +154,7 @@ struct Update {
       newState :union {
         same @12 :Void;
         bytes @13 :Data;
-        patch @22 :StatePatch;  # Only in batches. If it does not fit, the copy is out of sync.
+        patch @19 :StatePatch;  # Only in batches. If it does not fit, the copy is out of sync.
       }
       changes @14 :Records;
     }
@@ -196,61 +177,39 @@ struct StatePatch {
   }
 }
 
-struct Reminders {
-  # Reminders has all reminders of one actor. The times are wall-clock times, in nanoseconds since
-  # 1970. So they mean the same on every node, as far as the clocks agree.
+struct Agenda {
+  # What a copy must know of an actor's rows without reading them. Times are wall-clock times, in
+  # nanoseconds since 1970.
 
-  list @0 :List(Reminder);  # At most 64, sorted by name.
+  tables @0 :UInt64;   # Bit n is set if the actor has rows in table n.
+  wakeAt @1 :Int64;    # When the actor wants to wake. The highest value: never. The lowest: at once.
+  reckoned @2 :Int64;  # See WakeTime in wake_time.h.
+}
 
-  struct Reminder {
-    name @0 :Data;       # 1 to 256 bytes.
-    due @1 :Int64;       # The next time at which the reminder must run.
-    every @2 :Int64;     # The period in nanoseconds. 0: due only once.
-    catchUp @3 :CatchUp;
-    skipped @4 :UInt64;  # How many due times were skipped since the reminder last ran.
-    setBy @5 :UInt64;    # Number of the turn (run of a method) that set the reminder.
-    reckoned @6 :Int64;  # When `due` was calculated, the wall clock showed at least this time. If a
-                         # clock later shows a much earlier time, the first clock was ahead
-                         # (docs/protocol.md P6.13). 0: `due` was not calculated, or an older
-                         # program has calculated it.
-  }
-  enum CatchUp {  # Says what happens to due times that passed while no primary served the shard.
-    skip @0;
-    once @1;
-    all @2;
-  }
+struct Savepoint {
+  # The head row of table 0: what the actor goes back to if a module undoes its tentative calls. Row
+  # 1 has the state. The old value of another row has that row's id with the highest bit set.
+
+  holder @0 :UInt8;  # The table of the module.
+  claim @1 :Wire.Id128;
+  note @2 :Data;     # Only the module reads this.
+  turn @3 :UInt64;   # The first tentative turn.
+  resume @4 :Bool;
+  resumeSince @5 :UInt64;
+  changed @6 :List(UInt64);  # The ids of the rows that were changed since.
+  bytes @7 :UInt64;          # The size of their old values.
 }
 
 struct BegunTurn {
   # A BegunTurn describes the method that an actor is running. After a failover, the new primary
   # runs this method first, without waiting until the caller repeats the call.
 
-  kind @0 :UInt8;           # What the actor is running. 0: nothing. 1: `call`. 2: a reminder. 3: a
-                            # notice that a watched actor or node has ended.
+  kind @0 :UInt8;           # What the actor is running. 0: nothing. 1: `call`. 2: a turn of the
+                            # part with the table `table`.
   call @1 :Call.CallFrame;  # The call. Its fields `number` and `lane` are not used.
   params @2 :Data;          # The parameters, as a whole Cap'n Proto message.
-  reminded @3 :Int64;       # Only for a reminder: the time when the actor began to run it, in
-                            # nanoseconds since 1970.
-}
-
-struct ActorLock {
-  # An ActorLock is a transaction lock on an actor. While the lock lasts, the transaction's changes
-  # of the actor are tentative: the state, the reminders, the request for Resume(), and the Tell()
-  # calls from turn `turn` on. If the transaction does not commit, the actor gets back the old
-  # values that are stored here.
-
-  id @0 :Wire.Id128;    # Id of this run of the transaction. 0: no lock.
-  age @1 :Int64;
-  limitMs @2 :UInt32;
-  type @3 :UInt64;      # Type and key of the actor that the transaction called first.
-  key @4 :Data;         # At most 1 KiB.
-  lineage @5 :UInt64;   # Identifies this lock, together with `turn`.
-  turn @6 :UInt64;
-  state @7 :Data;       # The actor's state before the lock. This state and the tentative state have
-                        # at most 8 MiB together.
-  reminders @8 :Reminders;
-  resume @9 :Bool;
-  resumeSince @10 :UInt64;
+  note @3 :Int64;           # See PartTurn in actor_part.h.
+  table @4 :UInt8;
 }
 
 struct Outbox {
@@ -282,46 +241,6 @@ struct Outbox {
 struct ToldMetadatum {
   key @0 :Text;
   value @1 :Text;
-}
-
-struct Watches {
-  # Watches has the watches of one actor, with at most 160 KiB together. watch_table.h says how the
-  # size is counted.
-
-  watched @0 :List(Watched);    # At most 1024, sorted by (type, key).
-  watchers @1 :List(Watcher);   # At most 1024, sorted by (type, key).
-
-  struct Watched {
-    type @0 :UInt64;  # 0: a node is watched, and the key is its name.
-    key @1 :Data;
-    idHi @2 :UInt64;  # Id of this watch.
-    idLo @3 :UInt64;
-    shard @4 :UInt32;
-    since @5 :UInt64; # Lineage (see ReplicaMessage) of the watched actor's shard, or 0 while the
-                      # watched actor has not confirmed the watch. For a node: its boot number.
-    ended @6 :UInt8;  # 0: the watched actor or node has not ended. Else the notice is due, and this
-                      # is 1 + Notice::Why.
-    text @7 :Data;    # Text of the notice, at most 160 bytes.
-  }
-  struct Watcher {
-    type @0 :UInt64;
-    key @1 :Data;
-    idHi @2 :UInt64;
-    idLo @3 :UInt64;
-  }
-}
-
-struct Facets {
-  list @0 :List(Facet);   # At most 1024, with at most 64 KiB together.
-
-  struct Facet {
-    secret @0 :Data;      # 32 hexadecimal digits. Whoever knows them may call the methods.
-    methods @1 :List(Method);
-  }
-  struct Method {
-    interface @0 :UInt64;
-    method @1 :UInt16;
-  }
 }
 
 struct Records {

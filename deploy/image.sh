@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# image.sh PROGRAM NAME: makes a container image with one statically linked node (see Containerfile).
+# image.sh PROGRAM NAME: makes a container image with one statically linked node (see Dockerfile).
 # Uses podman, or else docker.
 set -euo pipefail
 program=$(readlink -f "$1") name=$2
@@ -9,5 +9,5 @@ folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 mkdir "$folder/data"  # Becomes /data.
 ln "$program" "$folder/node" 2>/dev/null || cp "$program" "$folder/node"
-"${engine[@]}" --file "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/Containerfile" \
-  --build-arg PROGRAM=node --tag "$name" "$folder"
+"${engine[@]}" --file "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../Dockerfile" \
+  --build-arg PROGRAM=given --build-arg BASE=scratch --tag "$name" "$folder"

@@ -26,7 +26,8 @@ inline constexpr uint16_t kProtocolVersionMin = 3;
 inline constexpr absl::Duration kHelloLimit = absl::Seconds(5);
 inline constexpr size_t kHelloBytesMax = 64 << 10;  // The largest hello that is accepted.
 
-// A connection of the kind kBulk has no hello and no frames: see compute/bulk/bulk_connection.h.
+// A connection of the kind kBulk has no hello and no frames: see
+// modules/compute/bulk/bulk_connection.h.
 enum class LinkKind : uint8_t { kControl = 0, kData = 1, kBulk = 2 };
 enum class Role : uint8_t { kNode, kClient };
 

@@ -31,7 +31,7 @@ struct Id128 {
 enum LinkKind {
   control @0;  # Small messages about members and the cluster map. They never wait behind bulk data.
   data @1;     # Calls and replication between workers, and all messages of clients.
-  bulk @2;     # Raw bytes of blobs and ranks, without frames (compute/bulk/bulk_connection.h).
+  bulk @2;     # Raw bytes of blobs and ranks, without frames (modules/compute/bulk/bulk_connection.h).
 }
 
 # Kinds of frames. rpc/ uses 0 to 15, membership/ 16 to 47, actors/ 48 to 79.

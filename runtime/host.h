@@ -27,6 +27,7 @@
 #include "troupe/runtime/data_directory.h"
 #include "troupe/runtime/ids.h"
 #include "troupe/runtime/log.h"
+#include "troupe/runtime/loop_services.h"
 #include "troupe/runtime/machine_figures.h"
 #include "troupe/runtime/network.h"
 #include "troupe/runtime/random.h"
@@ -35,11 +36,9 @@
 
 namespace troupe {
 
-class BlobFiles;       // Defined in blob_files.h.
 class BlockingThread;  // Defined in blocking_thread.h, like the next two.
 class ThreadHandle;
 struct ThreadOptions;
-class WebClient;
 
 // How a thread has spent its time since it started.
 struct ThreadTime {
@@ -66,7 +65,7 @@ class Host {
   virtual kj::Timer& timer() = 0;
   virtual Random& random() = 0;
   virtual Network& network() = 0;
-  virtual WebClient& web() = 0;  // For requests to services outside the cluster.
+  virtual LoopServices& services() = 0;
   virtual const Log& log() const = 0;
 
   // Returns 128 random bits that nobody can guess, from the operating system (in simulation: from
@@ -145,8 +144,9 @@ class Machine {
   // RecordStore::Scan() blocks, so call it through Host::Offload().
   virtual RecordStore* record_store() = 0;
 
-  // Opens the files in which the node keeps large, immutable data. May be called from any thread.
-  virtual std::shared_ptr<BlobFiles> OpenBlobFiles() = 0;
+  // Returns the path of the data directory, in which modules may keep files, or an empty text if
+  // there is none. Returns nullopt if the machine has no real files. May be called from any thread.
+  virtual std::optional<std::string> files_path() const { return std::nullopt; }
 
   virtual ProcessIdentity process() const = 0;
   // Returns this process's use of resources, such as processor time, memory and open files. All

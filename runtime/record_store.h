@@ -65,6 +65,8 @@ class RecordStore {
   virtual absl::Status Scan(
       std::string_view begin, std::string_view end,
       const std::function<void(std::string_view key, std::string_view value)>& show) = 0;
+
+  virtual void Close() {}  // Finishes the waiting writes. Called before the directory is unlocked.
 };
 
 }  // namespace troupe

@@ -31,7 +31,7 @@ class UvThreads;
 
 struct UvMachineOptions {
   std::string node;  // The node's name in the log.
-  // What the node keeps on disk: see DiskAt() in machine_disk.h. If not set, it keeps nothing.
+  // What the node keeps on disk. If not set, it keeps nothing.
   std::optional<MachineDisk> disk = std::nullopt;
   LogSink* log = &StandardErrorLog();
   // If set, all connections are encrypted (certificates.h).
@@ -43,7 +43,8 @@ struct UvMachineOptions {
 
 class UvMachine final : public Machine {
  public:
-  // Creates a machine, and opens its disk if it has one. Errors: those of DiskAt().
+  // Creates a machine, and opens its disk if it has one. Errors: FailedPrecondition if another
+  // process uses the directory, Unavailable or PermissionDenied if it cannot be opened.
   static absl::StatusOr<kj::Own<UvMachine>> Create(UvMachineOptions options);
   UvMachine(kj::Badge<UvMachine>, UvMachineOptions options);  // Use Create().
   ~UvMachine() noexcept(false);
@@ -60,7 +61,7 @@ class UvMachine final : public Machine {
                                     kj::Function<void(BlockingThread&)> body) override;
   DataDirectory* data_directory() override { return data_directory_.get(); }
   RecordStore* record_store() override { return record_store_.get(); }
-  std::shared_ptr<BlobFiles> OpenBlobFiles() override;
+  std::optional<std::string> files_path() const override { return disk_path_; }
   ProcessIdentity process() const override;
   MachineFigures figures() const override;
   void PrepareCrashNote(const CrashNote& note, const std::vector<std::string>& addresses) override;
@@ -90,8 +91,7 @@ class UvMachine final : public Machine {
   const std::shared_ptr<const OwnFd> statm_;   // Stays open, because descriptors may run out.
   std::unique_ptr<MemoryGuard> memory_guard_;  // Null unless the machine reports crashes.
   std::unique_ptr<RecordStore> record_store_;  // Outlives pool_, whose threads use the store.
-  std::function<void()> close_records_;
-  std::string disk_path_;  // Empty if the machine keeps nothing on disk.
+  std::string disk_path_;                      // Empty if the machine keeps nothing on disk.
   std::optional<CrashNote> last_crash_;
   WorkPool pool_;
   const std::shared_ptr<CertificateStore> certificates_ = std::make_shared<CertificateStore>();

@@ -13,9 +13,9 @@
 #include "absl/strings/str_format.h"
 #include "connection.h"
 #include "operator_command.h"
-#include "troupe/actors/export/cluster_export.h"
-#include "troupe/actors/names/page_id.h"
+#include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication/shard_export.h"
+#include "troupe/ops/backup/cluster_export.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/flags.h"
 #include "troupe/runtime/os/crc32c.h"
@@ -124,7 +124,7 @@ class Backup final : private ClusterExport::Receiver {
     written.bytes += bytes.size();
     written.crc32c = Crc32c(bytes, written.crc32c);
     for (auto actor : actors) {
-      if (actor.getType() == kPageType) continue;
+      if (actor.getType() == kRowType) continue;
       ++written.actors;
       types_.insert(actor.getType());
     }

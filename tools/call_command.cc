@@ -6,10 +6,10 @@
 
 #include "absl/strings/str_join.h"
 #include "connection.h"
-#include "troupe/actors/authorization.h"
-#include "troupe/actors/json/json_calls.h"
+#include "troupe/actors/credentials.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/observer_key.h"
+#include "troupe/http/json/json_calls.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/json_text.h"
 

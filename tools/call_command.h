@@ -13,7 +13,7 @@ namespace troupe {
 
 struct CallCommand {
   ClusterAccess cluster;
-  std::string token;    // Sent with the call. See actors/authorization.h.
+  std::string token;    // Sent with the call. See modules/permissions/authorization.h.
   std::string timeout;  // Such as "5s". Empty: the deadline in the schema, or 30 s.
   // The arguments that are not flags. For `call`: TYPE/KEY, the method, and the parameters as JSON.
   // For `state`: TYPE/KEY. For `schema`: a type, or nothing.

@@ -11,7 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "connection.h"
 #include "operator_command.h"
-#include "troupe/actors/status/diagnosis.h"
+#include "troupe/ops/status/diagnosis.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/flags.h"
 #include "troupe/runtime/json_text.h"

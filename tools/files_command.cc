@@ -12,9 +12,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "connection.h"
+#include "troupe/compute/blob_files.h"
 #include "troupe/compute/files.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/blob_files.h"
 #include "troupe/runtime/json_text.h"
 
 namespace troupe {

@@ -13,8 +13,8 @@
 #include "absl/strings/str_replace.h"
 #include "connection.h"
 #include "operator_command.h"
-#include "troupe/actors/status/cluster_watch.h"
-#include "troupe/actors/status/top_screen.h"
+#include "troupe/ops/status/cluster_watch.h"
+#include "troupe/ops/status/top_screen.h"
 #include "troupe/runtime/flags.h"
 
 namespace troupe {

@@ -29,10 +29,11 @@
 #include "trace_command.h"
 #include "troupe/actors/client.h"
 #include "troupe/actors/names/actor_name.h"
-#include "troupe/actors/status/status_report.h"
+#include "troupe/ops/status/status_report.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/flags.h"
 #include "troupe/runtime/uv_machine.h"
+#include "troupe/runtime/version.h"
 
 namespace troupe {
 namespace {
@@ -240,6 +241,10 @@ int Run(const Arguments& arguments) {
   const bool known = command != commands.end();
   if (name == "help" || name == "--help" || name == "-h" || (known && AsksForHelp(arguments))) {
     std::cout << Usage();
+    return 0;
+  }
+  if (name == "--version") {
+    std::cout << "troupe " << kVersion << "\n";
     return 0;
   }
   if (known) return command->run({arguments.begin() + 1, arguments.end()});

@@ -9,7 +9,7 @@
 #include "troupe/actors/calls/direct_read.h"
 #include "troupe/actors/calls/interception.h"
 #include "troupe/actors/load/load_meter.h"
-#include "troupe/actors/names/facet_key.h"
+#include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
 
@@ -30,33 +30,9 @@ size_t MailboxLimitFor(const InboundCall& call) {
 // Runs the interceptors for a call. Returns false if an interceptor has refused the call. Skips the
 // interceptors if the call comes from an earlier activation of the actor, where it has passed them
 // already.
-bool Intercepted(const ActorSelf& self, InboundCall& call, bool by_facet) {
+bool Intercepted(const ActorSelf& self, InboundCall& call, bool by_ticket) {
   if (self.type.interceptors->empty() || call.hooked()) return true;
-  return Intercept(call, self.type, self.CodeFor(call), self.worker.node(), by_facet);
-}
-
-// Checks a call made through a restricted ref (a "facet"), which allows only some methods. The
-// call's metadata contains the secret of that ref. If the ref does not allow the method, answers
-// the call with an error and returns false. Otherwise removes the secret from the metadata. The
-// actor copies the metadata into its own calls, and must not leak the secret.
-bool PassFacet(const ActorSelf& self, const FacetSnapshot& facets, InboundCall& call) {
-  const auto& header = call.header();
-  const Facet* facet = FindFacet(facets, header.metadata.Find(kFacet));
-  if (facet == nullptr) {
-    call.Finish(Failed(absl::StrCat("not allowed: the ref to ", self.Name(),
-                                    " by which it was called has been revoked"),
-                       ErrorCode::kNotAllowed));
-    return false;
-  }
-  const MethodId method{header.interface_id, header.method_id};
-  if (std::ranges::find(facet->methods, method) == facet->methods.end()) {
-    call.Finish(Failed(absl::StrCat("not allowed: the ref to ", self.Name(),
-                                    " is for some methods only, and not for ", self.Describe(call)),
-                       ErrorCode::kNotAllowed));
-    return false;
-  }
-  call.SetMetadata(header.metadata.With(kFacet, ""));
-  return true;
+  return Intercept(call, self.type, self.CodeFor(call), self.worker.node(), by_ticket);
 }
 
 }  // namespace
@@ -66,13 +42,12 @@ Activation::Activation(Host& host, Shard& shard, ActorId id, const ActorType& ty
       kept_(self_),
       calls_(self_, kept_),
       origins_(self_, kept_),
-      watching_(self_, kept_, calls_, origins_.callees()),
+      sender_(self_, kept_, origins_.callees()),
       timers_(host.timer(), *this),
-      context_(self_, kept_, origins_, watching_, timers_),
+      context_(self_, kept_, origins_, timers_),
       object_(self_, kept_),
       mailbox_(self_),
-      lock_(self_, kept_, calls_, mailbox_, *this),
-      failures_(self_, watching_),
+      failures_(self_),
       resumer_(self_, kept_, *this),
       reads_(self_, kept_, calls_, origins_, object_),
       caller_(self_.worker.router()),
@@ -88,16 +63,12 @@ Activation::~Activation() noexcept(false) {
 void Activation::Load(const StoredActor* stored) {
   if (stored == nullptr) return;
   kept_.Load(*stored);
-  lock_.Load();
-  if (kept_.begun != nullptr) {
-    QueueCutTurn(kept_, calls_, mailbox_);
-    tasks_.add(kj::evalLater([this] {
-      if (!self_.stopped) RunReady();
-    }));
-  }
+  if (kept_.agenda != nullptr) Parts().Load();
+  if (parts_ != nullptr && !parts_->unfit().empty()) return;  // It only refuses calls.
+  if (kept_.begun != nullptr) QueueCutTurn(kept_, calls_, mailbox_);
+  if (kept_.begun != nullptr || kept_.wakes_at_once()) RunReadySoon();
   resumer_.Schedule();
-  if (kept_.watches.HasDue()) OnWatchedEnd();
-  if (!kept_.outbox.empty()) watching_.sender().Proceed();
+  if (!kept_.outbox.empty()) sender_.Proceed();
 }
 
 void Activation::Stop() {
@@ -107,8 +78,10 @@ void Activation::Stop() {
   // Destroying a call without an answer makes its caller send the call again. Destroy the calls in
   // order, so that they are sent again in that order.
   while (!mailbox_.empty()) mailbox_.Take(0);
-  for (auto& call : watching_.TakeWaiting()) call = nullptr;
-  for (auto& call : lock_.TakeWaiting()) call = nullptr;
+  if (parts_ != nullptr) {
+    for (auto& call : parts_->TakeOthers()) call = nullptr;
+    for (auto& call : parts_->TakeUrgent()) call = nullptr;
+  }
   calls_.Clear();
   if (turn_) {
     turn_->call = {};
@@ -121,20 +94,18 @@ void Activation::Stop() {
 
 bool Activation::Deliver(kj::Own<InboundCall>& call) {
   if (self_.stopped) return false;
-  const bool watch_call = IsWatchCall(call->header());
-  if (call->header().interface_id == kActivationInterface && !watch_call) {
-    if (lock_.waiting() < kMailboxMax) return lock_.Deliver(call);
+  if (parts_ != nullptr && !parts_->unfit().empty()) {
     call->Finish(
-        Overloaded(absl::StrCat(kMailboxMax, " outcomes of transactions wait at ", self_.Name(),
-                                " (running: ", Running(), "); call again later")));
+        Overloaded(absl::StrCat("actor ", self_.Name(), " cannot run: ", parts_->unfit())));
     return true;
   }
   if (call->header().local_epoch != 0) kept_.has_local_calls = true;
-  const bool tentative = call->header().transaction != nullptr;
+  if (call->header().interface_id == kActivationInterface) return DeliverToPart(call);
+  const Claim* const claim = call->header().claim.get();
   const ChainLink* link = self_.OwnLink(*call);
   const bool leaves = kept_.open() && kept_.turn->kind == TurnKind::kDeactivate;
   if (link != nullptr &&
-      (!self_.InfoOf(*call).reentrant || link->turn == 0 || leaves || tentative)) {
+      (!self_.InfoOf(*call).reentrant || link->turn == 0 || leaves || claim != nullptr)) {
     call->Finish(CallCycle(self_, *call));
     return true;
   }
@@ -146,7 +117,7 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
     if (calls_.AnswerIfKnown(call, hash)) return true;
   }
   // This comes before the interceptors, because one of them may be what has crashed.
-  if (!watch_call && self_.worker.quarantine().Concerns(self_.id)) {
+  if (self_.worker.quarantine().Concerns(self_.id)) {
     if (auto refusal = Refusal(*call)) {
       call->Finish(*std::move(refusal));
       return true;
@@ -156,28 +127,27 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
     }
   }
   const size_t waiting = nested               ? turn_->nested.waiting()
-                         : watch_call         ? watching_.waiting()
                          : IsFromActor(*call) ? mailbox_.size()
                                               : mailbox_.calls_of_clients();
   if (!read_only && calls_.room().full()) calls_.room().HearOf(call->header().id);
-  const bool by_facet = !call->header().metadata.Find(kFacet).empty();
-  if (by_facet && !PassFacet(self_, kept_.facets, *call)) return true;
-  if (!watch_call && !Intercepted(self_, *call, by_facet)) return true;
+  const bool by_ticket = !call->header().metadata.Find(kTicket).empty();
+  if (by_ticket && !Parts().PassTicket(*call)) return true;
+  if (!Intercepted(self_, *call, by_ticket)) return true;
   // Refuse the call only after the interceptors have run, because the error text says how the actor
   // has failed. A caller that an interceptor refuses must not learn that.
-  if (!nested && !watch_call && self_.suspended()) {
+  if (!nested && self_.suspended()) {
     call->Finish(failures_.SuspendedError());
     return true;
   }
-  if (tentative && lock_.Refuse(call, hash)) return true;
+  if (claim != nullptr && Parts().HolderOf(*claim).Refuses(call, hash)) return true;
   const std::string full = read_only ? "" : WhyNoRoom();
   if (!full.empty()) {
     call->Finish(Overloaded(absl::StrCat(self_.Describe(*call), ": ", full)));
     return true;
   }
-  if (waiting >= (nested ? kMailboxMax : MailboxLimitFor(*call)) && !lock_.HeldBy(*call)) {
+  if (waiting >= (nested ? kMailboxMax : MailboxLimitFor(*call)) && !kept_.IsOfSavepoint(*call)) {
     call->Finish(Overloaded(absl::StrCat("the mailbox of ", self_.Name(), " is full (", waiting,
-                                         " calls wait; running: ", Running(), lock_.WhoHolds(),
+                                         " calls wait; running: ", Running(), WhoHolds(),
                                          "); call again later")));
     return true;
   }
@@ -188,18 +158,24 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
     turn_->nested.Run();
     return true;
   }
-  if (watch_call) {
-    watching_.Deliver(kj::mv(call));
-  } else {
-    mailbox_.Put(kj::mv(call));
-  }
+  mailbox_.Put(kj::mv(call));
+  NoteArrival();
+  return true;
+}
+
+bool Activation::DeliverToPart(kj::Own<InboundCall>& call) {
+  if (!Parts().Deliver(call, MailboxLimitFor(*call), WhyNoRoom())) return false;
+  NoteArrival();
+  return true;
+}
+
+void Activation::NoteArrival() {
   self_.used = true;
   if (retirement_.why == Retirement::Why::kIdle && !retirement_.deactivated) {
     retirement_.why = Retirement::Why::kNone;
   }
   KeepLooking();
   RunReady();
-  return true;
 }
 
 // Returns why a call that may change the actor must not even run, or an empty string. Whether a
@@ -213,9 +189,7 @@ std::string Activation::WhyNoRoom() const {
 }
 
 void Activation::DeliverAskState(kj::Own<InboundCall> call) {
-  // If a transaction has locked the actor, answer with the state from before the transaction,
-  // because the transaction may still be undone.
-  const auto& state = lock_.locked() ? kept_.lock->state : kept_.state;
+  const auto& state = tentative() ? kept_.savepoint->state : kept_.state;
   Payload out = state->empty() ? EmptyResults() : Payload::Own(CopyWords(*state));
   // Send the answer only when all in-sync copies have this state. Otherwise a failover could undo
   // changes that the caller has already seen.
@@ -225,7 +199,7 @@ void Activation::DeliverAskState(kj::Own<InboundCall> call) {
 }
 
 bool Activation::MayReadDirectly(const DirectRead& read) const {
-  const bool free = pace_ == Pace::kFree && turn_ == nullptr && mailbox_.empty() && !lock_.locked();
+  const bool free = pace_ == Pace::kFree && turn_ == nullptr && mailbox_.empty() && !tentative();
   if (!free || !object_.ready || self_.stopped || leaving() || self_.supervisor != nullptr)
     return false;
   return !resumer_.has_turns() && kept_.reads < kReadersMax && self_.type.interceptors->empty() &&
@@ -252,18 +226,18 @@ void Activation::KeepLooking() {
 // ---- What runs next
 
 bool Activation::HasWork() const {
-  if (lock_.decided()) return true;
-  if (lock_.locked()) return NextLetter().has_value();
+  if (parts_ != nullptr && parts_->has_urgent()) return true;
+  if (tentative()) return NextLetter().has_value();
   return resumer_.has_turns() || object_.restart_due || resumer_.due() ||
          (NextLetter().has_value() && !Leaving());
 }
 
-// Returns the index of the mailbox entry that may run next. While a transaction has locked the
-// actor, only calls of that transaction may run.
+// Returns the index of the mailbox entry that may run next. While the actor has a savepoint,
+// only calls with its claim may run.
 std::optional<size_t> Activation::NextLetter() const {
-  if (lock_.locked()) {
-    if (!mailbox_.HasCallOfTransaction(kept_.lock->id)) return std::nullopt;
-    return mailbox_.Find([this](const InboundCall& call) { return lock_.HeldBy(call); });
+  if (tentative()) {
+    if (!mailbox_.HasClaim(kept_.savepoint->claim)) return std::nullopt;
+    return mailbox_.Find([this](const InboundCall& call) { return kept_.IsOfSavepoint(call); });
   }
   if (mailbox_.empty()) return std::nullopt;
   if (!HoldsBackForMove()) return 0;
@@ -278,16 +252,20 @@ std::optional<size_t> Activation::NextLetter() const {
 // must run before all other turns of the actor.
 bool Activation::HoldsBackForMove() const { return self_.shard.moving() && !kept_.begins_anew; }
 
-// Does the work that must be done between turns: runs the calls by which other actors begin or end
-// a watch, and looks for watched actors that have ended. While a transaction has locked the actor,
-// these calls wait, because a rollback would undo their changes.
 void Activation::BetweenTurns() {
-  if (turn_ != nullptr || self_.stopped) return;
+  sender_.ForgetAnswered();
   origins_.callees().SendMarksToBusy();
-  if (!lock_.locked()) watching_.RunCalls();
-  if (!watching_.LookForEnds() || !mailbox_.PutNotice()) return;
-  self_.used = true;
-  KeepLooking();
+  if (parts_ == nullptr || self_.stopped) return;
+  const bool was_tentative = tentative();
+  parts_->BetweenTurns();
+  if (was_tentative && !tentative()) return BetweenTurns();  // Some work has waited for this.
+  if (kept_.wakes_at_once()) parts_->PutDueLetters(self_.worker.WallNow());
+}
+
+void Activation::RunReadySoon() {
+  tasks_.add(kj::evalLater([this] {
+    if (!self_.stopped) RunReady();
+  }));
 }
 
 void Activation::RunReady() {
@@ -306,12 +284,11 @@ bool Activation::RunTurns() {
   KJ_DEFER(if (pace_ == Pace::kBusy) pace_ = before);
   auto past = TurnSlice::Actor::kHasWaited;
   for (; !self_.stopped && turn_ == nullptr; past = TurnSlice::Actor::kHasRun) {
-    watching_.sender().ForgetAnswered();
     BetweenTurns();
     if (self_.stopped || !HasWork()) break;
-    // The outcome of a transaction does not wait for a slice: it runs no method, and frees a lock.
-    if (lock_.decided() && !TooDeep()) {
-      lock_.RunOutcome();
+    // An urgent call does not wait for a slice: it runs no method, and lets others go on.
+    if (parts_ != nullptr && parts_->has_urgent() && !TooDeep()) {
+      parts_->RunUrgent();
       continue;
     }
     if (before == Pace::kPausing || PauseAtEndOfSlice(past)) return false;
@@ -326,9 +303,9 @@ bool Activation::RunTurns() {
     object_.restart_due = false;
     if (kept_.begins_anew && !CutTurnIsNext(kept_, mailbox_)) StopWaitingForCutTurn(self_, kept_);
     const bool anew = kept_.begins_anew;
-    if (!anew && !lock_.locked() && resumer_.due()) {
+    if (!anew && !tentative() && resumer_.due()) {
       resumer_.StartDue();
-    } else if (!anew && !lock_.locked() && resumer_.has_turns()) {
+    } else if (!anew && !tentative() && resumer_.has_turns()) {
       RunInternalTurn();
     } else if (auto next = NextLetter()) {
       const InboundCall* call = mailbox_.at(*next).call.get();
@@ -338,7 +315,7 @@ bool Activation::RunTurns() {
       // first. This does not apply to a call that runs again after a failover (`anew`): it had room
       // the first time, and must run before all other calls.
       if (!read_only && call != nullptr && calls_.room().MustWait(*call) && !anew) {
-        next = lock_.locked() ? std::nullopt : calls_.room().FindPassingCall(mailbox_);
+        next = tentative() ? std::nullopt : calls_.room().FindPassingCall(mailbox_);
         if (!next) return false;
       }
       RunLetter(*next);
@@ -352,8 +329,7 @@ void Activation::RunLetter(size_t index) {
   auto letter = mailbox_.Take(index);
   if (letter.call.get() != nullptr) return RunCall(kj::mv(letter.call));
   if (letter.timer.get() != nullptr) return StartTimerTurn(kj::mv(letter.timer));
-  if (letter.notice) return StartNoticeTurn();
-  StartReminderTurn();
+  WakePart(letter.part);
 }
 
 void Activation::RunCall(kj::Own<InboundCall> call) {
@@ -366,8 +342,9 @@ void Activation::RunCall(kj::Own<InboundCall> call) {
     reads_.Start(kj::mv(call));
   } else if (calls_.room().RefuseIfFilled(call)) {
     return;
-  } else if (call->header().transaction == nullptr ||
-             !lock_.Refuse(call, calls_.HashOf(call->header().id))) {
+  } else if (const Claim* claim = call->header().claim.get();
+             claim == nullptr ||
+             !Parts().HolderOf(*claim).Refuses(call, calls_.HashOf(call->header().id))) {
     StartMutating(kj::mv(call));
   }
 }
@@ -426,15 +403,17 @@ std::string Activation::Running() const {
       return "its OnDeactivate";
     case TurnKind::kTimer:
       return "a timer of its own";
-    case TurnKind::kReminder:
-      return "a reminder of its own";
-    case TurnKind::kNotice:
-      return "its OnNotice";
+    case TurnKind::kPart:
+      return absl::StrCat(NamesOf(kept_.turn->part).turn, " of its own");
     case TurnKind::kResume:
     case TurnKind::kCall:
       break;
   }
   return turn_->call.get() != nullptr ? self_.Describe(*turn_->call) : "nothing";
+}
+
+std::string Activation::WhoHolds() const {
+  return parts_ != nullptr && parts_->holder() != nullptr ? parts_->holder()->WhoHolds() : "";
 }
 
 std::string Activation::OpenTurn() const {
@@ -450,7 +429,7 @@ void Activation::NoteWait(absl::Time now, LongestWait& longest) const {
   if (now - first->arrived() <= longest.time) return;
   const std::string open = OpenTurn();
   const std::string why = !open.empty()             ? absl::StrCat(", which runs ", open)
-                          : lock_.locked()          ? lock_.WhoHolds()
+                          : tentative()             ? WhoHolds()
                           : pace_ == Pace::kPausing ? ", whose worker has more work than it can do"
                           : self_.supervisor        ? ", which has failed and pauses"
                                                     : ", for an unknown reason";

@@ -17,6 +17,7 @@
 //   Turn          runs any other method on the ActorObject; CallOrigins sends the calls it makes
 //   CloseTurn()   saves the changes of the turn in KeptState, or undoes them
 //   CallBook      records the answer, and sends it when all in-sync copies have the record
+// All that modules add to the actor is behind ActorParts.
 #pragma once
 
 #include <cstdint>
@@ -30,6 +31,7 @@
 #include "kj/async.h"
 #include "troupe/actors/activation/activation_shard.h"
 #include "troupe/actors/activation/actor_object.h"
+#include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/activation/actor_self.h"
 #include "troupe/actors/activation/call_book.h"
 #include "troupe/actors/activation/call_origins.h"
@@ -39,9 +41,7 @@
 #include "troupe/actors/activation/mailbox.h"
 #include "troupe/actors/activation/read_turns.h"
 #include "troupe/actors/activation/resume_runner.h"
-#include "troupe/actors/activation/transaction_lock.h"
 #include "troupe/actors/activation/turn_context.h"
-#include "troupe/actors/activation/watching.h"
 #include "troupe/runtime/destroy_later.h"
 
 namespace troupe {
@@ -68,7 +68,7 @@ inline constexpr absl::Duration kDeactivateLimit = absl::Seconds(4);
 class Activation final : private ActorTurns,
                          private ActorTimers::Owner,
                          private ResumeRunner::Owner,
-                         private TransactionLock::Owner,
+                         private ActorParts::Owner,
                          private kj::TaskSet::ErrorHandler {
  public:
   using Shard = ActivationShard;
@@ -100,13 +100,10 @@ class Activation final : private ActorTurns,
   void DeliverMark(kj::Own<InboundCall> call) { calls_.room().DeliverMark(kj::mv(call)); }
   void DeliverAskMark(kj::Own<InboundCall> call) { calls_.room().DeliverAskMark(kj::mv(call)); }
   // Answers a call that asks for the actor's state. The answer is the state that was saved last,
-  // without the changes of an open transaction.
+  // without tentative changes.
   void DeliverAskState(kj::Own<InboundCall> call);
-  // Called by the shard when a reminder of the actor may be due.
-  void Remind();
-  // Called when the newest cluster map shows that an actor or node which this actor watches has
-  // ended (P6.16).
-  void OnWatchedEnd();
+  void Wake();          // Called by the shard when the wake time of the actor may have come.
+  ActorParts& Nudge();  // See ActivationShard::Nudge().
 
   // Returns what has changed in the actor since Encode() was last called, for the next batch to the
   // shard's copies. Returns nothing while a turn is running that may change the actor.
@@ -172,7 +169,10 @@ class Activation final : private ActorTurns,
 
   // ---- activation.cc: decides what runs next
   void RunReady() override;
+  void RunReadySoon();
   void KeepLooking() override;
+  bool DeliverToPart(kj::Own<InboundCall>& call);
+  void NoteArrival();
   std::string WhyNoRoom() const;
   bool RunTurns();
   bool HasWork() const;
@@ -183,19 +183,23 @@ class Activation final : private ActorTurns,
   void RunCall(kj::Own<InboundCall> call);
   void ReadInsideTurn();
   bool TooDeep() const;
+  bool tentative() const { return kept_.savepoint != nullptr; }
+  bool parts_wait() const { return parts_ != nullptr && parts_->waiting() > 0; }
   bool PauseForMemory();
   bool PauseAtEndOfSlice(TurnSlice::Actor past);
   std::string Running() const;
+  std::string WhoHolds() const;
 
   // ---- activation_turns.cc: turns that may change the actor
   void BeginTurn(TurnKind kind, UserCode code, absl::Time deadline);
-  void BeginOwnTurn(TurnKind kind, Id128 id, const std::vector<ChainLink>& callers,
-                    absl::Time deadline);
+  void BeginOwnTurn(TurnKind kind, const char* place, Id128 id,
+                    const std::vector<ChainLink>& callers, absl::Time deadline);
   void StartMutating(kj::Own<InboundCall> call);
   void EndMutating(kj::Maybe<kj::Exception> failure);
   bool NeedsRecord(const InboundCall& call) const;
   void AnswerTurn(kj::Maybe<kj::Exception> failure);
-  void StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise<void>()> work);
+  void StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise<void>()> work,
+                TableId part = 0, int64_t note = 0);
   void EndOwn(kj::Maybe<kj::Exception> failure);
   void RunInternalTurn();
   void TakeReturned();
@@ -204,18 +208,18 @@ class Activation final : private ActorTurns,
   kj::Exception RefuseForMemory(const std::string& what, const std::string& why);
   kj::Maybe<kj::Exception> SaveTurn();
   bool CloseTurn(kj::Maybe<kj::Exception>& failure);
-  bool NoteMoved(TurnKind kind, const KeptState::Snapshot& before);
   kj::Maybe<kj::Exception> Persist() override;
   void StageOpenTurn() override;
   void NoteBegun() override;
 
-  // ---- activation_own_turns.cc: timers, reminders, notices
+  // ---- activation_own_turns.cc: timers and parts
   void OnTimer(kj::Own<ActorTimer::Entry> entry) override;
   void Discard(kj::Promise<void> wait) override { DestroyLater(self_.tasks, kj::mv(wait)); }
   void StartTimerTurn(kj::Own<ActorTimer::Entry> entry);
-  void StartReminderTurn();
-  void AnnounceReminders();
-  void StartNoticeTurn();
+  ActorParts& Parts() override;
+  void WakePart(TableId table);
+  void AnnounceWake() override;
+  ActorPart::Names NamesOf(TableId part) const { return parts_->NamesOf(part); }
 
   // ---- activation_object.cc: the actor's object, and what happens after failures
   bool Ready();
@@ -225,20 +229,21 @@ class Activation final : private ActorTurns,
   void DropObject();
   void OnNewerState(uint32_t version);
   void OnFailedCall(const kj::Exception& failure);
-  void OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind);
+  void OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, TableId part = 0);
+  void TellOfEnd(ActorEnd end, const kj::Exception& why);
   void RefuseWaiting(const kj::Exception& why);
   void Refuse(InboundCall& call, const kj::Exception& why);
   std::optional<kj::Exception> Refusal(const InboundCall& call) const;
   ActorBase* ReadyObject() override;
   kj::Own<CallOrigin> ResumeOrigin() override { return origins_.OfResume(); }
-  void OnCommitted() override;
-  void OnRolledBack() override;
+  void OnSavepointEnd(ActorPart::Changes changes) override;
 
   // ---- activation_end.cc: deadlines, and the end of the activation
   absl::Time NextLook(absl::Time now) const;
   void CheckDeadlines(absl::Time now);
   void EndWhatNeverEnds(absl::Time now);
   void EndOpenTurn(const kj::Exception& why);
+  bool HasUnfinishedWork() const;
   bool Leaving() const;
   void ProceedToRetire();
   void LimitDeactivation();
@@ -262,12 +267,12 @@ class Activation final : private ActorTurns,
   KeptState kept_;
   CallBook calls_;
   CallOrigins origins_;
-  Watching watching_;
+  OutboxSender sender_;
+  std::unique_ptr<ActorParts> parts_;  // Null while the actor uses no module.
   ActorTimers timers_;
   TurnContext context_;
   ActorObject object_;
   Mailbox mailbox_;
-  TransactionLock lock_;
   Failures failures_;
   ResumeRunner resumer_;
   ReadTurns reads_;

@@ -28,7 +28,7 @@ absl::Time Activation::Look(absl::Time now) {
     CheckDeadlines(now);
     EndWhatNeverEnds(now);
   }
-  lock_.Look(now);
+  if (parts_ != nullptr && parts_->holder() != nullptr) parts_->holder()->Look(now);
   calls_.room().Look(now);
   origins_.callees().SendMarks(now);
   // While the shard moves, queued calls run only if a running turn may be waiting for them. Such a
@@ -46,21 +46,24 @@ absl::Time Activation::Look(absl::Time now) {
 }
 
 // Returns the time at which the shard must next check this actor's deadlines (Look()). An actor
-// that is only waiting (for an answer, for processor time, or for a transaction to end) is not
+// that is only waiting (for an answer, for processor time, or for its savepoint to end) is not
 // checked on every tick, but at its next deadline or when it calls KeepLooking(). This saves work
 // when thousands of actors wait for one busy actor.
 absl::Time Activation::NextLook(absl::Time now) const {
   if (leaving()) return now;
   const Callees& callees = origins_.callees();
-  const absl::Time next = std::min({now + kLookPauseMax, callees.NextMarks(), lock_.NextLook()});
+  const Holder* holder = parts_ == nullptr ? nullptr : parts_->holder();
+  const absl::Time next =
+      std::min({now + kLookPauseMax, callees.NextMarks(),
+                holder == nullptr ? absl::InfiniteFuture() : holder->NextLook()});
   if (idle()) {
     const bool gives_up = now >= retirement_.active_at + kSendMarksOfIdleLimit;
-    const bool done = !lock_.locked() && (callees.all_marks_sent() || gives_up);
+    const bool done = !tentative() && (callees.all_marks_sent() || gives_up);
     return done ? absl::InfiniteFuture() : next;
   }
   const absl::Time seen = TurnSeen();
   const bool only_waits =
-      running() ? seen != absl::InfiniteFuture() : pace_ == Pace::kPausing || lock_.locked();
+      running() ? seen != absl::InfiniteFuture() : pace_ == Pace::kPausing || tentative();
   const bool has_nested = turn_ != nullptr && (!turn_->nested.empty() || turn_->nested.waiting());
   if (!only_waits || has_nested || calls_.room().full()) return now;
   const InboundCall* call = turn_ != nullptr ? turn_->call.get() : nullptr;
@@ -74,7 +77,7 @@ absl::Time Activation::NextLook(absl::Time now) const {
 void Activation::CheckDeadlines(absl::Time now) {
   if (now >= mailbox_.first_deadline()) {
     calls_.EndLateCalls(mailbox_, now, [this] {
-      return absl::StrCat(turn_ ? absl::StrCat(", running: ", Running()) : "", lock_.WhoHolds());
+      return absl::StrCat(turn_ ? absl::StrCat(", running: ", Running()) : "", WhoHolds());
     });
   }
   if (turn_ && turn_->call.get() && turn_->call->deadline() <= now) {
@@ -121,25 +124,23 @@ absl::Time Activation::TurnSeen() const {
 // ---- The end of the activation (P6.10)
 
 bool Activation::idle() const {
-  return mailbox_.empty() && watching_.waiting() == 0 && lock_.waiting() == 0 && !turn_ &&
-         kept_.reads == 0;
+  return mailbox_.empty() && !parts_wait() && !turn_ && kept_.reads == 0;
 }
 
 // Returns true while a move of the shard must wait for this actor. The move does not wait for the
-// end of a transaction, because the next primary continues the transaction. Once the shard has
+// end of a savepoint, because the next primary has it, too. Once the shard has
 // stopped admitting calls for the move, the move does not wait for queued calls either.
 bool Activation::busy() const {
-  const bool only_locked = lock_.locked() && turn_ == nullptr;
-  const bool only_queued =
-      HoldsBackForMove() && !running() && watching_.waiting() == 0 && lock_.waiting() == 0;
-  return (!idle() && !only_locked && !only_queued) || retirement_.why == Retirement::Why::kForMove;
+  const bool only_tentative = tentative() && turn_ == nullptr;
+  const bool only_queued = HoldsBackForMove() && !running() && !parts_wait();
+  return (!idle() && !only_tentative && !only_queued) ||
+         retirement_.why == Retirement::Why::kForMove;
 }
 
 void Activation::RetireIfIdle(absl::Time now, Timers timers) {
   const bool wakes = timers_.KeepActive() || object_.restart_due ||
                      (self_.supervisor && !self_.supervisor->Forgettable(now));
-  const bool held = kept_.resume || !kept_.outbox.empty() || kept_.watches.HasDue() ||
-                    lock_.locked() || (wakes && timers == Timers::kMayKeepIt);
+  const bool held = HasUnfinishedWork() || tentative() || (wakes && timers == Timers::kMayKeepIt);
   if (held || !idle() || leaving()) return;
   object_.Checkpoint();
   if (object_.has_checkpoint_error()) return;  // The activation stays to tell the next caller.
@@ -150,8 +151,7 @@ void Activation::RetireIfIdle(absl::Time now, Timers timers) {
 
 void Activation::RetireForMove() {
   if (turn_ == nullptr) object_.Checkpoint();
-  if (!self_.type.deactivates || !object_.ready || retirement_.deactivated || lock_.locked())
-    return;
+  if (!self_.type.deactivates || !object_.ready || retirement_.deactivated || tentative()) return;
   retirement_.why = Retirement::Why::kForMove;
   retirement_.since = self_.Now();
   ProceedToRetire();
@@ -165,27 +165,26 @@ void Activation::StayAfterAll() {
   // The shard's move to another node was cancelled. Calls have piled up meanwhile, both in this
   // mailbox and in a queue of the shard. Let the shard deliver its queue first, and run the mailbox
   // afterwards. Otherwise new calls that this actor makes could overtake calls in that queue.
-  tasks_.add(kj::evalLater([this] {
-    if (!self_.stopped) RunReady();
-  }));
+  RunReadySoon();
+}
+
+bool Activation::HasUnfinishedWork() const {
+  return kept_.resume || !kept_.outbox.empty() || kept_.wakes_at_once();
 }
 
 // Returns true if this activation runs no more calls from its mailbox. These calls then wait for
 // the actor's next activation.
 bool Activation::Leaving() const {
-  const bool rests =
-      !kept_.resume && kept_.outbox.empty() && !lock_.locked() && !kept_.watches.HasDue();
+  const bool rests = !HasUnfinishedWork() && !tentative();
   return retirement_.deactivated || (retirement_.why == Retirement::Why::kAsked && rests);
 }
 
 void Activation::ProceedToRetire() {
   if (!leaving() || self_.stopped || turn_ != nullptr || kept_.reads > 0) return;
-  if (lock_.locked()) return;
-  if (!retirement_.deactivated &&
-      (kept_.resume || !kept_.outbox.empty() || kept_.watches.HasDue())) {
-    // The actor has unfinished work: Resume() is not done, a call made by Tell() is not answered,
-    // or a notice is due. If the actor has called Deactivate(), the activation ends when this work
-    // is done. Otherwise the activation stays, and a move of the shard does not wait for this work.
+  if (tentative()) return;
+  if (!retirement_.deactivated && HasUnfinishedWork()) {
+    // If the actor has called Deactivate(), the activation ends when this work is done. Otherwise
+    // the activation stays, and a move of the shard does not wait for this work.
     if (retirement_.why != Retirement::Why::kAsked) retirement_.why = Retirement::Why::kNone;
     return;
   }
@@ -219,7 +218,7 @@ void Activation::ProceedToRetire() {
     return StartOwn(TurnKind::kDeactivate, kept_.OwnTurnId(),
                     [this]() -> kj::Promise<void> { return object_.get()->OnDeactivate(); });
   }
-  AnnounceReminders();
+  AnnounceWake();
   self_.shard.Retire(*this);
 }
 
@@ -230,8 +229,7 @@ void Activation::LimitDeactivation() {
     if (self_.stopped || turn_ == nullptr) return;
     self_.host.log().Warning("OnDeactivate() has not ended in time; its changes are undone",
                              {{"actor", self_.Name()}});
-    kept_.reminders = ReminderTable(kept_.turn->before.reminders);
-    AnnounceReminders();
+    AnnounceWake();
     if (kept_.dirty) kept_.Stage();  // Saves changed call records.
     self_.shard.Retire(*this);
   }));
@@ -244,11 +242,11 @@ std::vector<kj::Own<InboundCall>> Activation::TakeWaiting() {
     out.push_back(kj::mv(call));
     for (auto& repeat : repeats) out.push_back(kj::mv(repeat));
   };
-  for (auto& outcome : lock_.TakeWaiting()) take(kj::mv(outcome));
+  for (auto& call : parts_wait() ? parts_->TakeUrgent() : ActorParts::Queue()) take(kj::mv(call));
   for (auto& letter : mailbox_.TakeAll()) {
     if (letter.call.get() != nullptr) take(kj::mv(letter.call));
   }
-  for (auto& call : watching_.TakeWaiting()) take(kj::mv(call));
+  for (auto& call : parts_wait() ? parts_->TakeOthers() : ActorParts::Queue()) take(kj::mv(call));
   return out;
 }
 

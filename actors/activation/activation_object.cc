@@ -59,25 +59,22 @@ void Activation::OnNewerState(uint32_t version) {
       "its state was saved by a newer program, with state_version ", version, "; node ",
       self_.worker.node(), " hosts ", self_.type.name, " with ", self_.type.options.state_version,
       " and would lose the newer data: run the newer program on that node")));
-  AnnounceReminders();
+  AnnounceWake();
 }
 
-// ---- The end of a transaction that had locked the actor
-
-void Activation::OnCommitted() {
-  resumer_.OnTurnOver();
-  watching_.sender().Proceed();
-  resumer_.Schedule();
-}
-
-void Activation::OnRolledBack() {
+void Activation::OnSavepointEnd(ActorPart::Changes changes) {
+  if (changes == ActorPart::Changes::kStay) {
+    resumer_.OnTurnOver();
+    sender_.Proceed();
+    return resumer_.Schedule();
+  }
   // The actor's object is dropped, because it has the state that was undone. This also ends the
   // actor's timers. So create a new object soon, whose OnActivate() can start the timers again.
   object_.restart_due = self_.type.activates && object_.ready;
   DropObject();
   resumer_.BeginAnew();
-  AnnounceReminders();
-  watching_.sender().Proceed();
+  AnnounceWake();
+  sender_.Proceed();
 }
 
 // ---- Failures
@@ -97,23 +94,26 @@ void Activation::OnFailedCall(const kj::Exception& failure) {
     object_.restart_due = false;
     RefuseWaiting(Overloaded(absl::StrCat(
         "actor ", self_.Name(), " was stopped by the failure of a call: ", Words(failure))));
-    watching_.TellWatchers(Notice::Why::kStopped, Words(failure));
+    TellOfEnd(ActorEnd::kStopped, failure);
   }
-  AnnounceReminders();
+  AnnounceWake();
 }
 
-void Activation::OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind) {
+void Activation::TellOfEnd(ActorEnd end, const kj::Exception& why) {
+  if (parts_ != nullptr) parts_->OnEnd(end, Words(why));
+}
+
+void Activation::OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, TableId part) {
   const char* const what = kind == TurnKind::kActivate     ? "its activation"
                            : kind == TurnKind::kDeactivate ? "its OnDeactivate"
                            : kind == TurnKind::kTimer      ? "a timer"
-                           : kind == TurnKind::kNotice     ? "a notice"
-                                                           : "a reminder";
+                                                           : NamesOf(part).turn;
   if (std::exchange(refused_for_memory_, false) && kind != TurnKind::kDeactivate) {
     // The node's log says already that memory is full.
     object_.restart_due = kind != TurnKind::kActivate && self_.type.activates;
     failures_.Pause();
     if (kind == TurnKind::kActivate) RefuseWaiting(failure);
-    return AnnounceReminders();
+    return AnnounceWake();
   }
   self_.host.log().Warning("a turn without a caller failed",
                            {{"actor", self_.Name()}, {"turn", what}, {"error", Words(failure)}});
@@ -126,9 +126,9 @@ void Activation::OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind) {
   if (kind == TurnKind::kActivate || stops || self_.suspended()) {
     object_.restart_due &= !stops;
     RefuseWaiting(refusal);
-    if (stops) watching_.TellWatchers(Notice::Why::kStopped, Words(failure));
+    if (stops) TellOfEnd(ActorEnd::kStopped, failure);
   }
-  AnnounceReminders();
+  AnnounceWake();
 }
 
 void Activation::RefuseWaiting(const kj::Exception& why) {
@@ -147,7 +147,7 @@ void Activation::Refuse(InboundCall& call, const kj::Exception& why) {
 
 absl::Status Activation::Unsuspend() {
   if (auto released = failures_.Release(); !released.ok()) return released;
-  AnnounceReminders();
+  AnnounceWake();
   RunReady();
   return absl::OkStatus();
 }
@@ -175,7 +175,7 @@ bool Activation::Quarantined() {
       object_.restart_due = self_.type.activates;
       DropObject();  // Ends its timers and its Resume().
     }
-    if (!lock_.locked()) watching_.TellWatchers(Notice::Why::kSuspended, Words(*suspension));
+    if (!tentative()) TellOfEnd(ActorEnd::kSuspended, *suspension);
     RefuseWaiting(*suspension);
     return true;
   }
@@ -184,13 +184,15 @@ bool Activation::Quarantined() {
   return true;
 }
 
-// Returns where the next turn runs, unless a call or a reminder starts it. These are held before
-// they get into the mailbox, so that they keep nothing else waiting.
+// Returns where the next turn runs, unless a call starts it. Calls are held before they get into
+// the mailbox, so that they keep nothing else waiting.
 const char* Activation::NextPlace() const {
   if (!object_.ready) return place::kLoad;
   if (resumer_.due()) return place::kResume;
   if (mailbox_.empty()) return "";
-  return mailbox_.at(0).notice ? place::kNotice : mailbox_.at(0).timer.get() ? place::kTimer : "";
+  const Mailbox::Letter& first = mailbox_.at(0);
+  if (first.part != 0 && parts_ != nullptr) return NamesOf(first.part).code;
+  return first.timer.get() != nullptr ? place::kTimer : "";
 }
 
 ActorBase* Activation::ReadyObject() {
@@ -199,7 +201,7 @@ ActorBase* Activation::ReadyObject() {
 }
 
 void Activation::OnQuarantine() {
-  AnnounceReminders();
+  AnnounceWake();
   if (turn_ == nullptr && pace_ != Pace::kBusy && Quarantined()) return;
   RunReady();
 }

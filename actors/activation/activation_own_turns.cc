@@ -1,19 +1,10 @@
-// Activation: runs the turns that no call has started, which are those of timers, reminders and
-// notices.
+// Activation: runs the turns that no call has started, which are those of timers and parts.
 #include <algorithm>
 #include <utility>
 
 #include "troupe/actors/activation/turn.h"
 
 namespace troupe {
-namespace {
-
-// These numbers are part of the ids of turns, so that the turn of a reminder never has the same id
-// as the turn of a notice.
-constexpr uint16_t kReminderTurn = 1;
-constexpr uint16_t kNoticeTurn = 2;
-
-}  // namespace
 
 // ---- Timers
 
@@ -39,99 +30,48 @@ void Activation::StartTimerTurn(kj::Own<ActorTimer::Entry> entry) {
   });
 }
 
-// ---- Reminders (P6.13)
+// ---- Parts (P6.13)
 
-void Activation::Remind() {
-  if (self_.stopped || !mailbox_.PutReminder()) return;
-  self_.used = true;
-  KeepLooking();
-  RunReady();
+ActorParts& Activation::Parts() {
+  if (parts_ == nullptr) {
+    ActorParts::Owner& owner = *this;
+    parts_ = std::make_unique<ActorParts>(self_, kept_, calls_, mailbox_, origins_, sender_, owner);
+    self_.parts = parts_.get();
+  }
+  return *parts_;
 }
 
-// Starts a turn that calls OnReminder() for one reminder. If more reminders are due, the shard
-// calls Remind() again at once.
-void Activation::StartReminderTurn() {
-  auto& reminders = kept_.reminders;
-  const auto changed = [this] {
-    kept_.unsent.reminders = true;
-    kept_.MarkDirty();
-  };
-  absl::Time now = self_.worker.WallNow();
-  if (kept_.begins_anew && reminders.NextDue() != absl::InfiniteFuture()) {
-    // This turn had begun on another node, before a failover. OnReminder() must get the same
-    // argument as on that node, because the calls of the turn may depend on the argument.
-    now = std::max(kept_.begun->reminded, reminders.NextDue());
-  } else if (reminders.TurnBack(now, kept_.next_turn)) {
-    // Some due times were calculated while a clock was ahead, and TurnBack() has corrected them.
-    // The copies of the shard must have the corrected times before OnReminder() runs, because the
-    // due time is part of the id of the reminder's turn.
-    changed();
-    return AnnounceReminders();
-  } else if (reminders.SkipMissed(now)) {
-    changed();
-  }
-  auto firing = reminders.Due(now);
-  if (!firing) return AnnounceReminders();
-  if (self_.mutations.reminder_outside_batch) {
-    reminders.Advance(*firing);
-    changed();
-  }
-  // Derive the turn's id from the due time that OnReminder() gets. After a failover, the repeated
-  // turn has the same due time and thus the same id, so callees recognize its calls as repeats. A
-  // retry after a failure may have a later due time, and may make calls with other arguments. Such
-  // a retry gets a new id, so its calls count as new.
-  const std::string& name = firing->told.name;
-  const auto told = static_cast<uint64_t>(absl::ToUnixNanos(firing->told.due));
-  const Id128 since{SipHash24(firing->set_by, told,
-                              {reinterpret_cast<const unsigned char*>(name.data()), name.size()}),
-                    static_cast<uint64_t>(absl::ToUnixNanos(firing->since))};
-  StartOwn(TurnKind::kReminder, DerivedId(since, self_.id, 0, kReminderTurn, 0),
-           [this, firing = std::move(*firing)]() mutable -> kj::Promise<void> {
-             kept_.turn->reminder = std::move(firing);
-             return object_.get()->OnReminder(kept_.turn->reminder->told);
-           });
+ActorParts& Activation::Nudge() {
+  RunReadySoon();
+  return Parts();
 }
 
-// Tells the shard when it must call Remind() next. This is when the next reminder is due, but not
-// before the end of the pause that follows a failure of the actor.
-void Activation::AnnounceReminders() {
+void Activation::Wake() {
+  if (self_.stopped) return;
+  Parts().PutDueLetters(self_.worker.WallNow()) ? RunReady() : AnnounceWake();
+}
+
+// If more work is due afterwards, the shard calls Wake() again at once.
+void Activation::WakePart(TableId table) {
+  std::optional<PartTurn> turn = Parts().Wake(table);
+  if (!turn) return AnnounceWake();
+  auto work = [this, work = kj::mv(turn->work)]() mutable { return work(*object_.get()); };
+  StartOwn(TurnKind::kPart, DerivedId(turn->id, self_.id, 0, table, 0), kj::mv(work), table,
+           turn->note);
+}
+
+// Tells the shard when it must call Wake() next, which is not before the end of the pause that
+// follows a failure of the actor. An actor that wakes at once needs no such call.
+void Activation::AnnounceWake() {
+  const WakeTime wake = kept_.agenda == nullptr ? WakeTime() : kept_.agenda->wake;
+  if (wake.never() || wake.at_once() || !parts_->unfit().empty()) {
+    return self_.shard.WakeAt(self_.id, absl::InfiniteFuture());
+  }
   const absl::Time wall = self_.worker.WallNow();
-  absl::Time due = kept_.reminders.NextDue(wall);
-  if (self_.supervisor && due != absl::InfiniteFuture()) {
-    const absl::Time now = self_.Now();
-    const absl::Time not_before = self_.supervisor->not_before();
-    if (not_before > now) due = std::max(due, wall + (not_before - now));
-  }
-  self_.shard.RemindAt(self_.id, due);
-}
-
-// ---- Notices (P6.16)
-
-void Activation::OnWatchedEnd() {
-  watching_.OnNewerMap();
-  tasks_.add(kj::evalLater([this] {
-    if (!self_.stopped) RunReady();
-  }));
-}
-
-// Starts a turn that calls OnNotice() with one notice. If more notices are due, RunReady() starts
-// the next such turn.
-void Activation::StartNoticeTurn() {
-  auto due = watching_.NextNotice(origins_.OfTurns());
-  if (!due) return;
-  if (self_.mutations.notice_outside_batch) {
-    kept_.watches.Remove(due->watch);
-    kept_.unsent.watches = true;
-    kept_.MarkDirty();
-  }
-  // The id of the turn is the same on every node. So if the turn runs again on another node, its
-  // calls have the same ids as before.
-  StartOwn(TurnKind::kNotice, DerivedId(due->watch, self_.id, 0, kNoticeTurn, 0),
-           [this, due = std::move(*due)]() mutable -> kj::Promise<void> {
-             kept_.turn->watch = due.watch;
-             turn_->notice = std::move(due.notice);
-             return object_.get()->OnNotice(*turn_->notice);
-           });
+  const absl::Duration pause =
+      self_.supervisor ? self_.supervisor->not_before() - self_.Now() : absl::ZeroDuration();
+  const absl::Time due = wake.Due(wall);
+  self_.shard.WakeAt(self_.id, pause > absl::ZeroDuration() ? std::max(due, wall + pause) : due);
 }
 
 }  // namespace troupe

@@ -11,13 +11,14 @@
 #include "troupe/actors/activation/activation_worker.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/actors/replication/shard_replica.h"
-#include "troupe/actors/state/watch_table.h"
 #include "troupe/membership/map/cluster_state.h"
 
 namespace troupe {
 
 class Activation;
+class ActorParts;
 class Mailbox;
+class ShardPart;
 struct CallHeader;
 
 class ActivationShard {
@@ -28,11 +29,11 @@ class ActivationShard {
   virtual ShardId shard_id() const = 0;
   virtual uint64_t lineage() const = 0;
   virtual Epoch epoch() const = 0;
-  // The shard's actors and the contents of their StateMaps, as of the last replication batch.
+  // The shard's actors and their rows, as of the last replication batch.
   virtual const ActorStore& store() const = 0;
-  // Returns the size of the actor's StateMap pages that are queued for replication, but are not in
+  // Returns the size of the actor's rows that are queued for replication, but are not in
   // a batch yet.
-  virtual size_t StagedPageBytes(const ActorId& actor) const = 0;
+  virtual size_t StagedRowBytes(const ActorId& actor) const = 0;
 
   virtual void Dirty(const ActorId& actor) = 0;
   virtual void Stage(const ActorId& actor, ActorChange change) = 0;
@@ -76,13 +77,15 @@ class ActivationShard {
   // Removes an activation that has ended in an orderly way. The calls that are left in its mailbox
   // go to a new activation of the actor.
   virtual void Retire(Activation& activation) = 0;
-  // Tells the shard at which wall-clock time the actor's next reminder is due. The shard then calls
-  // Activation::Remind(). InfiniteFuture means that no reminder will be due.
-  virtual void RemindAt(const ActorId& actor, absl::Time due) = 0;
+  // Tells the shard at which wall-clock time it must call Activation::Wake(), if ever.
+  virtual void WakeAt(const ActorId& actor, absl::Time due) = 0;
   virtual void OnSuspended(const ActorId& actor, bool suspended) = 0;
-  // Tells the shard which actors and nodes the actor watches now. When a cluster map shows that one
-  // of them has ended, the shard calls Activation::OnWatchedEnd().
-  virtual void SetWatches(const ActorId& actor, const WatchSnapshot& watches) = 0;
+
+  // Returns what the module with this table keeps for the shard, or null.
+  virtual ShardPart* PartOf(TableId table) = 0;
+  // Activates the actor, and lets its parts work between turns soon. Returns null, and logs an
+  // error, if this node does not host its type.
+  virtual ActorParts* Nudge(const ActorId& actor) = 0;
 
  protected:
   ~ActivationShard() = default;

@@ -39,11 +39,8 @@ const char* PlaceOf(TurnKind kind) {
       return place::kEnd;
     case TurnKind::kTimer:
       return place::kTimer;
-    case TurnKind::kReminder:
-      return place::kReminder;
-    case TurnKind::kNotice:
-      return place::kNotice;
     case TurnKind::kResume:
+    case TurnKind::kPart:
     case TurnKind::kCall:
       break;
   }
@@ -65,12 +62,12 @@ void Activation::BeginTurn(TurnKind kind, UserCode code, absl::Time deadline) {
   kept_.turn->frame.deadline = deadline;
 }
 
-void Activation::BeginOwnTurn(TurnKind kind, Id128 id, const std::vector<ChainLink>& callers,
-                              absl::Time deadline) {
-  watching_.sender().ForgetAnswered();
+void Activation::BeginOwnTurn(TurnKind kind, const char* place, Id128 id,
+                              const std::vector<ChainLink>& callers, absl::Time deadline) {
+  sender_.ForgetAnswered();
   object_.Checkpoint();
   if (kept_.dirty) kept_.Stage();
-  BeginTurn(kind, self_.CodeFor(PlaceOf(kind)), deadline);
+  BeginTurn(kind, self_.CodeFor(place), deadline);
   kept_.turn->frame.Identify(self_.id, id, callers);
 }
 
@@ -79,7 +76,7 @@ void Activation::BeginOwnTurn(TurnKind kind, Id128 id, const std::vector<ChainLi
 void Activation::StartMutating(kj::Own<InboundCall> call) {
   const auto& header = call->header();
   // While memory is full, each step is saved at once, so that a step that grows can be refused.
-  const bool checkpointed = self_.InfoOf(*call).checkpointed && header.transaction == nullptr &&
+  const bool checkpointed = self_.InfoOf(*call).checkpointed && header.claim == nullptr &&
                             !self_.worker.memory().AnyAt(MemoryLevel::kFull);
   // The error of an earlier checkpoint fails this turn, which must not undo newer steps.
   if (!checkpointed || object_.has_checkpoint_error()) object_.Checkpoint();
@@ -91,15 +88,15 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
   kept_.turn->earlier_unstaged = unstaged;
   kept_.records.AdvanceFloor(self_.worker.slice().asked(), header.id, self_.mutations);
   turn_->argument_hash = calls_.HashOf(header.id);
-  if (header.transaction != nullptr) {
-    // A transaction is about to lock this actor. If the actor was to be deactivated because its
-    // shard is moving, cancel that. OnDeactivate() could not run before the transaction ends, and
-    // the move need not wait that long, because the next primary continues the transaction.
-    if (!lock_.locked() && retirement_.why == Retirement::Why::kForMove) {
+  if (header.claim != nullptr) {
+    // If the actor was to be deactivated because its shard is moving, cancel that. OnDeactivate()
+    // could not run before the savepoint ends, and the move need not wait that long, because the
+    // next primary has the savepoint, too.
+    if (!tentative() && retirement_.why == Retirement::Why::kForMove) {
       retirement_.why = Retirement::Why::kNone;
     }
     kept_.StageEarlier();
-    lock_.Take(*header.transaction);
+    Parts().HolderOf(*header.claim).OnTurn(*header.claim);
     kept_.turn->tentative = true;
   }
   kept_.turn->frame.resumable = self_.InfoOf(*call).resumable;
@@ -145,7 +142,7 @@ void Activation::EndMutating(kj::Maybe<kj::Exception> failure) {
 bool Activation::NeedsRecord(const InboundCall& call) const {
   if (!self_.InfoOf(call).idempotent || !std::holds_alternative<ClientCall>(call.header().id))
     return true;
-  return call.header().transaction != nullptr || turn_->persisted ||
+  return call.header().claim != nullptr || turn_->persisted ||
          !kept_.turn->frame.ordinals.empty() || turn_->nested.have_called();
 }
 
@@ -163,12 +160,12 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   }
   const bool needs_record = NeedsRecord(*call);
   const bool resumes = turn_->persisted && self_.InfoOf(*call).resumable && !kept_.KeepsFailures();
-  const bool traceless = !turn_->waits && call->header().transaction == nullptr;
+  const bool traceless = !turn_->waits && call->header().claim == nullptr;
   const bool undone = CloseTurn(failure);
   const bool refused = undone && refused_for_memory_;
   const bool made_again = IsMadeAgain(call->header().id, failure);
   const bool again = made_again && (undone || resumes);
-  if (made_again && !again && call->header().transaction == nullptr) {
+  if (made_again && !again && call->header().claim == nullptr) {
     // The turn has failed, but some of its changes stay, so the error is recorded and the call
     // never runs again. The caller retries after any error except FAILED, and would get the
     // recorded error for ever. So turn the error into FAILED.
@@ -178,14 +175,14 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
                      ErrorCode::kInterrupted);
   }
   KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::cp(*e));
-  if (call->header().transaction != nullptr) outcome.emplace<Payload>(lock_.Prepared(outcome));
+  if (call->header().claim != nullptr) outcome.emplace<Payload>(parts_->holder()->Wrap(outcome));
   using Recorded = CallBook::Recorded;
   const Recorded recorded = again || (refused && traceless)       ? Recorded::kNo
                             : !needs_record && failure == nullptr ? Recorded::kNotNeeded
                                                                   : Recorded::kYes;
   calls_.Answer(kj::mv(call), hash, std::move(outcome), recorded);
   KJ_IF_MAYBE (e, failure) OnFailedCall(*e);
-  watching_.sender().Proceed();
+  sender_.Proceed();
   resumer_.Schedule();
 }
 
@@ -201,14 +198,18 @@ void Activation::TakeReturned() {
 
 // ---- Turns that are not started by a call
 
-void Activation::StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise<void>()> work) {
+void Activation::StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise<void>()> work,
+                          TableId part, int64_t note) {
   // OnActivate() runs because of the first call in the mailbox. So the actors that wait for that
   // call also wait for OnActivate().
   std::vector<ChainLink> chain;
   if (kind == TurnKind::kActivate && mailbox_.FirstCall() != nullptr) {
     chain = mailbox_.FirstCall()->header().chain;
   }
-  BeginOwnTurn(kind, inbound, chain, absl::InfiniteFuture());
+  const char* const place = part != 0 ? NamesOf(part).code : PlaceOf(kind);
+  BeginOwnTurn(kind, place, inbound, chain, absl::InfiniteFuture());
+  kept_.turn->part = part;
+  kept_.turn->note = note;
   turn_->work = kj::mv(work);
   turn_->waits = true;
   turn_->running =
@@ -236,32 +237,34 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
         [this, failure = kj::mv(failure)]() mutable { EndOwn(kj::mv(failure)); });
   }
   const TurnKind kind = kept_.turn->kind;
+  const TableId part = kept_.turn->part;
   auto timer = kj::mv(turn_->timer);
   CloseTurn(failure);
   if (kept_.dirty) kept_.MarkDirty();
   if (timer.get() != nullptr) timers_.Ended(*timer);
   KJ_IF_MAYBE (e, failure) {
-    OnFailedOwnTurn(*e, kind);
+    OnFailedOwnTurn(*e, kind, part);
   } else if (kind == TurnKind::kActivate) {
     object_.ready = true;
     if (self_.supervisor) self_.supervisor->OnActivated();
   }
-  if (kind == TurnKind::kReminder) AnnounceReminders();
-  watching_.sender().Proceed();
+  if (part != 0) AnnounceWake();
+  sender_.Proceed();
   resumer_.Schedule();
   RunReady();
 }
 
 void Activation::RunInternalTurn() {
   auto turn = resumer_.TakeTurn();
-  BeginOwnTurn(TurnKind::kResume, kept_.OwnTurnId(), {}, self_.Now() + kDeadlineDefault);
+  BeginOwnTurn(TurnKind::kResume, place::kResume, kept_.OwnTurnId(), {},
+               self_.Now() + kDeadlineDefault);
   kj::Maybe<kj::Exception> failure = kj::runCatchingExceptions([this, &turn] {
     const UserCode::Scope scope(kept_.turn->code);
     turn.work();
   });
   CloseTurn(failure);
   kept_.MarkDirty();
-  watching_.sender().Proceed();
+  sender_.Proceed();
   KJ_IF_MAYBE (e, failure) {
     turn.done->reject(kj::mv(*e));
   } else {
@@ -272,8 +275,7 @@ void Activation::RunInternalTurn() {
 // ---- The end of a turn
 
 bool Activation::IsRepeatedIfItFails() const {
-  const TurnKind kind = kept_.turn->kind;
-  return kind == TurnKind::kReminder || kind == TurnKind::kNotice || turn_->insists;
+  return kept_.turn->kind == TurnKind::kPart || turn_->insists;
 }
 
 kj::Exception Activation::RefuseForMemory(const std::string& what, const std::string& why) {
@@ -329,11 +331,17 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
     KJ_IF_MAYBE (e, turn_->nested.spoiled()) failure = kj::cp(*e);
   }
   bool undo = failure != nullptr && (!keeps || turn_->checkpoint_failed);
+  if (const TableId part = kept_.turn->part; part != 0) {
+    using enum ActorPart::Changes;
+    KJ_IF_MAYBE (e, parts_->OnTurnEnd(part, undo ? kAreUndone : kStay)) {
+      failure = kj::mv(*e);
+      undo = true;
+    }
+  }
   if (!undo) {
     kj::Maybe<kj::Exception> unsaved;
     if (kept_.turn->erases) {
-      watching_.TellOfErasure();
-      kept_.Erase();
+      unsaved = kj::runCatchingExceptions([this] { kept_.Erase(); });
       DropObject();
     } else if (!turn_->checkpointed || !object_.SaveLater()) {
       unsaved = SaveTurn();
@@ -356,10 +364,6 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   } else if (undo) {
     DropObject();  // The next turn creates a new object.
     kept_.GoBack(closed->before);
-  } else if (closed->reminder && !self_.mutations.reminder_outside_batch) {
-    kept_.reminders.Advance(*closed->reminder);
-  } else if (closed->watch && !self_.mutations.notice_outside_batch) {
-    kept_.watches.Remove(*closed->watch);
   }
   if (undo) resumer_.BeginAnew();
   if (undo) origins_.callees().ForgetBusy();
@@ -373,7 +377,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
     retirement_.why = Retirement::Why::kAsked;
     retirement_.since = self_.Now();
   }
-  const bool moved = NoteMoved(closed->kind, closed->before);
+  const bool moved = kept_.NoteMoved(closed->before);
   const bool changed = moved || kept_.resume != closed->before.resume ||
                        !closed->frame.ordinals.empty() || retired->nested.have_called() ||
                        kept_.moved.state;  // True if this turn has changed the state.
@@ -387,17 +391,6 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   // Destroy the turn later, because its own promise is running now.
   if (retired->waits) DestroyLater(self_.tasks, std::move(retired), std::move(closed));
   return all;
-}
-
-// Flags the duties (reminders, outbox, watches and the like) that the turn has changed, so that the
-// next replication batch contains them. Returns true if the turn has changed any duty. If the
-// reminders have changed, also tells the shard when the next reminder is due. After the turn of a
-// reminder, EndOwn() tells the shard instead.
-bool Activation::NoteMoved(TurnKind kind, const KeptState::Snapshot& before) {
-  const bool reminders = kept_.reminders.snapshot() != before.reminders;
-  const bool moved = kept_.NoteMoved(before);
-  if (reminders && kind != TurnKind::kReminder) AnnounceReminders();
-  return moved;
 }
 
 std::optional<ActorChange> Activation::Encode() {
@@ -431,7 +424,7 @@ kj::Maybe<kj::Exception> Activation::Persist() {
                       "");
   }
   turn_->nested.RecordBegun();
-  NoteMoved(kept_.turn->kind, kept_.turn->before);
+  kept_.NoteMoved(kept_.turn->before);
   kept_.turn->before = kept_.TakeSnapshot();
   turn_->persisted = true;
   // Some changes are now saved, so only a $resumable method runs again from the beginning after a
@@ -455,7 +448,7 @@ void Activation::StageOpenTurn() {
   // have the changes that Persist() has just saved.
   kept_.turn->noted = false;
   kept_.Stage();
-  watching_.sender().Proceed();
+  sender_.Proceed();
 }
 
 }  // namespace troupe

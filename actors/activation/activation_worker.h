@@ -17,10 +17,12 @@
 namespace troupe {
 
 class LoadMeter;
+class Registry;
 class Router;
 
 class ActivationWorker {
  public:
+  virtual const Registry& registry() const = 0;
   virtual Router& router() = 0;
   virtual TurnSlice& slice() = 0;
   virtual LoadMeter& load_meter() = 0;
@@ -28,7 +30,7 @@ class ActivationWorker {
   virtual WorkerMemory& memory() = 0;
   virtual LogThrottle& retry_warnings() = 0;      // For the warnings about repeated Tell() calls.
   virtual CallTimes& TimesOf(uint64_t type) = 0;  // `type` must be hosted by this node.
-  // Returns the wall-clock time, which decides when reminders are due.
+  // Returns the wall-clock time, which decides when actors wake.
   virtual absl::Time WallNow() const = 0;
   virtual bool draining() const = 0;            // True once this node has been told to end.
   virtual const ClusterState& map() const = 0;  // Call it only when there is a cluster map.

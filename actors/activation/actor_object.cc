@@ -58,14 +58,14 @@ std::string ActorObject::Encode() const {
 }
 
 bool ActorObject::SaveLater() {
-  // Changes of a StateMap are always saved at once. The rest of the state is then saved, too, so
+  // Changed rows are always saved at once. The rest of the state is then saved, too, so
   // that both show the same moment.
-  const bool paged = self_.pages != nullptr && self_.pages->has_unsaved();
+  const bool with_rows = kept_.has_unsaved_rows();
   // Do not postpone the saving if the actor is about to leave memory, or if a backup has paused the
   // shard. A later checkpoint could come too late. Returning false makes the caller save now.
   const bool last = self_.shard.moving() || self_.shard.paused() || self_.worker.draining() ||
                     kept_.turn->deactivates;
-  if (paged || last) return false;
+  if (with_rows || last) return false;
   // After the 1st, 2nd, 4th, 8th (and so on) turn whose saving is postponed, test whether the state
   // can be saved at all. If it cannot, return false, so that Save() runs now and fails this turn.
   // The client then gets the error before the changes of many turns are lost.
@@ -106,42 +106,31 @@ bool ActorObject::SecureCheckpoint() {
 kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before, Admit admit) {
   auto failure = kj::runCatchingExceptions([this, &before, admit] {
     auto bytes = Encode();
-    // An actor with StateMap entries always gets a stored state, even if Save() writes nothing.
-    // Otherwise the actor would count as empty, and the state_version with which the entries were
-    // written would not be stored.
-    const bool paged = self_.pages != nullptr && self_.pages->has_unsaved();
-    const std::string& old = paged ? *kept_.state : before;
+    // An actor with rows always gets a stored state, even if Save() writes nothing.
+    // Otherwise the state_version with which the rows were written would not be stored.
+    const bool with_rows = kept_.has_unsaved_rows();
+    const std::string& old = with_rows ? *kept_.state : before;
     WorkerMemory& memory = self_.worker.memory();
-    memory.OnTaken(bytes.size() + (paged ? self_.pages->unsaved_bytes() : 0));
+    memory.OnTaken(bytes.size() + (with_rows ? kept_.rows->unsaved().bytes() : 0));
     const int64_t growth =
-        std::ssize(bytes) - std::ssize(old) + (paged ? self_.pages->UnsavedGrowth() : 0);
+        std::ssize(bytes) - std::ssize(old) + (with_rows ? kept_.rows->UnsavedGrowth() : 0);
     if (!unsaved_ && memory.AnyAt(MemoryLevel::kFull)) admit(growth);
     // The other copies report their memory only when they have the change. Until then, further
     // turns must not grow without a limit. Growth is in the object, the store and two frames.
     if (growth > 0) memory.WaitToCopy(self_.Now(), 4 * static_cast<size_t>(growth));
-    if (bytes == old) {
-      if (paged) self_.pages->Save();
-      return;
+    if (bytes.size() > kStateBytesMax) {
+      kj::throwFatalException(Failed(absl::StrCat("the state of ", self_.Name(), " would be ",
+                                                  bytes.size(), " bytes; at most ", kStateBytesMax,
+                                                  " can be kept, so the turn has been undone")));
     }
-    // During a transaction, the actor also keeps its state from before the transaction. Both states
-    // together must fit into one frame, because a node sends an actor to another node in one frame.
-    const bool held = kept_.lock != nullptr;
-    const size_t most = kStateBytesMax - (held ? kept_.lock->state->size() : 0);
-    if (bytes.size() > most) {
-      kj::throwRecoverableException(Failed(absl::StrCat(
-          "the state of ", self_.Name(), " would be ", bytes.size(), " bytes; at most ", most,
-          held ? " can be kept in a transaction, together with the state before it, so the turn "
-                 "has been undone"
-               : " can be kept, so the turn has been undone")));
-      return;
-    }
+    kept_.SaveRows();
+    if (bytes == old) return;
     kept_.state = std::make_shared<const std::string>(std::move(bytes));
     kept_.moved.state = true;
     // This save has succeeded, so forget the error of an earlier failed save (checkpoint). But keep
     // the error if the object with the unsaved changes was destroyed in between (`steps_lost_`),
     // because those changes are really lost.
     if (!steps_lost_) checkpoint_error_ = nullptr;
-    if (paged) self_.pages->Save();
   });
   KJ_IF_MAYBE (e, failure) {
     if (!unsaved_) return failure;

@@ -3,40 +3,27 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/names/page_id.h"
-#include "troupe/actors/replication/actor_store.h"
+#include "troupe/actors/activation/actor_parts.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
 
 std::string ActorSelf::Name() const { return absl::StrCat(type.name, "/", id.key); }
 
-ActorPages& ActorSelf::Pages() {
-  if (pages != nullptr) return *pages;
-  const auto stored_page = [this](uint64_t number) {
-    const StoredActor* stored = shard.store().Find(PageId{id, number}.Encode());
-    return stored == nullptr ? nullptr : stored->state;
-  };
-  pages = std::make_unique<ActorPages>(Name(), stored_page,
-                                       [this] { return shard.StagedPageBytes(id); });
-  return *pages;
-}
-
 const MethodInfo& ActorSelf::InfoOf(const InboundCall& call) const {
-  static const MethodInfo kWatchCall{"a watch", false, false};
+  static const MethodInfo kOfAPart{"a call of a module"};
   if (call.method != nullptr) return *call.method;
-  if (IsWatchCall(call.header())) return kWatchCall;
+  if (call.header().interface_id == kActivationInterface) return kOfAPart;
   return type.methods.at({call.header().interface_id, call.header().method_id});
 }
 
 bool ActorSelf::IsRead(const InboundCall& call) const {
-  return call.header().transaction == nullptr && InfoOf(call).read_only;
+  return call.header().claim == nullptr && InfoOf(call).read_only;
 }
 
 std::string ActorSelf::Describe(const InboundCall& call) const {
-  const bool decides =
-      call.header().interface_id == kActivationInterface && !IsWatchCall(call.header());
-  return absl::StrCat(decides ? "the outcome of a transaction" : InfoOf(call).name, " on ", Name());
+  const DeepPart* part = parts == nullptr ? nullptr : parts->FindDeep(TableOf(call.header()));
+  return absl::StrCat(part != nullptr ? part->NameOfCalls() : InfoOf(call).name, " on ", Name());
 }
 
 const ChainLink* ActorSelf::OwnLink(const InboundCall& call) const {

@@ -15,12 +15,13 @@
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/router.h"
 #include "troupe/actors/registry.h"
-#include "troupe/actors/state/actor_pages.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {
 
-// What the parts of an activation can ask of the Activation itself, which runs the turns.
+class ActorParts;
+
+// What the members of an activation can ask of the Activation itself, which runs the turns.
 class ActorTurns {
  public:
   // Starts the turns that may start now.
@@ -35,6 +36,7 @@ class ActorTurns {
   virtual kj::Maybe<kj::Exception> Persist() = 0;
   // Sends to the copies of the shard what Persist() has saved.
   virtual void StageOpenTurn() = 0;
+  virtual ActorParts& Parts() = 0;  // Makes ActorSelf::parts if it is null.
 
  protected:
   ~ActorTurns() = default;
@@ -57,10 +59,7 @@ struct ActorSelf {
   bool used = true;  // The actor has had work since the last regular check (Look()).
 
   std::unique_ptr<Supervisor> supervisor = nullptr;  // Null while there is no failure to remember.
-  // The pages of the actor's StateMaps. Null until Pages() is called, because most actors have no
-  // maps.
-  std::unique_ptr<ActorPages> pages = nullptr;
-  ActorPages& Pages();
+  ActorParts* parts = nullptr;                       // Null while the actor uses no module.
 
   absl::Time Now() const { return host.clock().Now(); }
 

@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "capnp/serialize.h"
 #include "troupe/actors/calls/argument_hash.h"
-#include "troupe/actors/state/actor_lock.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
 
@@ -49,9 +48,9 @@ CallBook::CallKey CallBook::KeyOf(const CallId& id) {
 // ---- Calls that arrive
 
 uint64_t CallBook::HashArguments(const CallHeader& header, const Payload& params) const {
-  // Mix the transaction's id into the hash. So if a call id comes again in another transaction, the
+  // Mix the id of the claim into the hash. So if a call id comes again with another claim, the
   // call is treated as if its arguments differed.
-  const uint64_t salt = header.transaction != nullptr ? header.transaction->id.lo : 0;
+  const uint64_t salt = header.claim != nullptr ? header.claim->id.lo : 0;
   return ArgumentHash(header.interface_id, header.method_id, params) ^ salt;
 }
 

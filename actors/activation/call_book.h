@@ -65,7 +65,7 @@ class CallBook {
   // Recorded::kNotNeeded the call has taken effect, but gets no record, as its method is
   // idempotent.
   void Answer(kj::Own<InboundCall> call, uint64_t hash, CallOutcome outcome, Recorded recorded);
-  // Records and answers a call that has not run in a turn, for example because its transaction was
+  // Records and answers a call that has not run in a turn, for example because its claim was
   // refused.
   void AnswerAtOnce(kj::Own<InboundCall> call, uint64_t hash, CallOutcome outcome);
   void Record(const CallId& id, uint64_t argument_hash, const CallOutcome& outcome);

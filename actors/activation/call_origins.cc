@@ -36,12 +36,7 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
       if (calls_->MayBeLocal(header)) kept.MakeLocal(header);
       return calls_->CallWithoutTurn(std::move(header), std::move(params), deadline);
     }
-    if (kept.turn->tentative) {
-      return Failed(
-          absl::StrCat("actor ", self.Name(), " called ", self.worker.NameOf(target),
-                       " in a call that is part of a transaction: call it in the transaction's "
-                       "body, or by Tell(), which is sent when the transaction commits"));
-    }
+    if (kept.turn->tentative) return self.parts->holder()->ForbidCall(target);
     TurnFrame& frame = kept.Frame();
     deadline = std::min(deadline, frame.deadline);
     header.chain = frame.chain;
@@ -146,10 +141,11 @@ class CallOrigins::ToldOrigin final : public CallOrigin {
   KeptState& kept_;
 };
 
-class CallOrigins::TurnScope final : public TransactionScope {
+class CallOrigins::TurnScope final : public CallScope {
  public:
-  TurnScope(CallOrigins& calls, kj::Own<TurnOrigin> turns, Id128 id)
+  TurnScope(CallOrigins& calls, kj::Own<TurnOrigin> turns, Id128 id, std::string_view called)
       : turns_(kj::mv(turns)),
+        called_(called),
         self_(calls.self_.id),
         turn_(calls.kept_.turn->number),
         latest_(calls.kept_.turn->frame.deadline),
@@ -160,9 +156,8 @@ class CallOrigins::TurnScope final : public TransactionScope {
     const auto* calls = turns_->calls();
     if (calls == nullptr) return Disconnected("the calling actor has been deactivated");
     if (!calls->kept_.open() || calls->kept_.turn->number != turn_) {
-      return Failed(absl::StrCat(
-          "the method of ", calls->self_.Name(),
-          " that began a transaction has ended: wait for the transaction in the method"));
+      return Failed(absl::StrCat("the method of ", calls->self_.Name(), " that called ", called_,
+                                 " has ended: wait for it in the method"));
     }
     return turns_->Call(target, interface_id, method_id, std::move(params), options);
   }
@@ -175,6 +170,7 @@ class CallOrigins::TurnScope final : public TransactionScope {
 
  private:
   kj::Own<TurnOrigin> turns_;
+  const std::string called_;
   const ActorId self_;
   const uint64_t turn_;
   const absl::Time latest_;
@@ -208,11 +204,11 @@ bool CallOrigins::MayBeLocal(const CallHeader& header) const {
                               [&](const ChainLink& link) { return link.actor == header.actor; });
 }
 
-kj::Own<TransactionScope> CallOrigins::BeginTransaction() {
-  kept_.RequireTurn("Transact()");
-  kept_.RequireNoTransaction("Transact()");
-  const Id128 id = kept_.Frame().TakeId(self_.id, kActivationInterface, kTransactedMethod);
-  return kj::refcounted<TurnScope>(*this, kj::addRef(*of_turns_), id);
+kj::Own<CallScope> CallOrigins::BeginScope(std::string_view called) {
+  kept_.RequireTurn(called);
+  kept_.RequireFinal(called);
+  const Id128 id = kept_.Frame().TakeId(self_.id, kActivationInterface, 0);
+  return kj::refcounted<TurnScope>(*this, kj::addRef(*of_turns_), id, called);
 }
 
 kj::Promise<Payload> CallOrigins::CallWithoutTurn(CallHeader header, Payload params,

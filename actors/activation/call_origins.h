@@ -14,7 +14,7 @@
 #include "troupe/actors/activation/callees.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/call_origin.h"
-#include "troupe/actors/transaction.h"
+#include "troupe/actors/call_scope.h"
 
 namespace troupe {
 
@@ -38,8 +38,8 @@ class CallOrigins {
   // all in-sync copies must have the changes of the actor's earlier turns (P6.6), and must know
   // that this turn has begun (P6.21).
   kj::Promise<void> SafeToCall();
-  // Begins a transaction for the running turn.
-  kj::Own<TransactionScope> BeginTransaction();
+  // See ActorContext::BeginScope().
+  kj::Own<CallScope> BeginScope(std::string_view called);
 
   // Makes a call to another actor on behalf of a $readOnly method or of one of this actor's helper
   // objects (children.h). These callers run outside the turns that may change the actor. The call

@@ -9,11 +9,10 @@ void NoteBegunTurn(const ActorSelf& self, KeptState& kept, const InboundCall* ca
   if (self.mutations.begun_outside_batch || kept.begun != nullptr) return;
   auto begun = std::make_shared<BegunTurn>();
   const TurnKind kind = kept.turn->kind;
-  if (kind == TurnKind::kReminder) {
-    begun->kind = BegunTurn::Kind::kReminder;
-    begun->reminded = kept.turn->reminder->at;
-  } else if (kind == TurnKind::kNotice) {
-    begun->kind = BegunTurn::Kind::kNotice;
+  if (kind == TurnKind::kPart) {
+    begun->kind = BegunTurn::Kind::kPart;
+    begun->table = kept.turn->part;
+    begun->note = kept.turn->note;
   } else if (kind == TurnKind::kCall && call != nullptr) {
     begun->kind = BegunTurn::Kind::kCall;
     begun->header = call->header();
@@ -40,10 +39,8 @@ void ForgetBegunTurn(KeptState& kept) {
 
 void QueueCutTurn(KeptState& kept, CallBook& calls, Mailbox& mailbox) {
   const BegunTurn& begun = *kept.begun;
-  if (begun.kind == BegunTurn::Kind::kReminder) {
-    mailbox.PutReminder();
-  } else if (begun.kind == BegunTurn::Kind::kNotice) {
-    mailbox.PutNotice();
+  if (begun.kind == BegunTurn::Kind::kPart) {
+    mailbox.PutWake(begun.table);
   } else {
     const auto& header = begun.header;
     calls.Open(header.id, calls.HashArguments(header, begun.params));
@@ -58,9 +55,7 @@ bool CutTurnIsNext(const KeptState& kept, const Mailbox& mailbox) {
   using Kind = BegunTurn::Kind;
   if (mailbox.empty()) return false;
   const auto& first = mailbox.at(0);
-  if (kept.begun->kind != Kind::kCall) {
-    return kept.begun->kind == Kind::kNotice ? first.notice : first.reminder();
-  }
+  if (kept.begun->kind == Kind::kPart) return first.part == kept.begun->table;
   return first.call.get() != nullptr &&
          CallBook::IsSame(first.call->header().id, kept.begun->header.id);
 }

@@ -1,6 +1,7 @@
 #include "troupe/actors/activation/failures.h"
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/actor_parts.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -25,7 +26,7 @@ kj::Exception Failures::Suspend(const std::string& error) {
   self_.host.log().Error("actor suspended", {{"actor", self_.Name()}, {"error", error}});
   self_.shard.OnSuspended(self_.id, true);
   WakeAt(self_.supervisor->not_before());
-  watching_.TellWatchers(Notice::Why::kSuspended, error);
+  if (self_.parts != nullptr) self_.parts->OnEnd(ActorEnd::kSuspended, error);
   return SuspendedError();
 }
 

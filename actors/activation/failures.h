@@ -10,13 +10,12 @@
 #include "absl/time/time.h"
 #include "kj/exception.h"
 #include "troupe/actors/activation/actor_self.h"
-#include "troupe/actors/activation/watching.h"
 
 namespace troupe {
 
 class Failures {
  public:
-  Failures(ActorSelf& self, Watching& watching) : self_(self), watching_(watching) {}
+  explicit Failures(ActorSelf& self) : self_(self) {}
   KJ_DISALLOW_COPY(Failures);
 
   // Notes a failure. `what` says which part has failed, for example "a timer". Returns the error
@@ -39,7 +38,6 @@ class Failures {
 
  private:
   ActorSelf& self_;
-  Watching& watching_;
   absl::Time wake_at_ = absl::InfiniteFuture();
 };
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/names/child_key.h"
-#include "troupe/actors/state/page_tree.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -61,7 +61,21 @@ void KeptState::Load(const StoredActor& stored) {
   resume = stored.resume;
   resume_since = stored.oldest_repeatable;
   state = stored.state;
-  LoadDuties(stored.duties);
+  outbox = Outbox(stored.duties.outbox);
+  begun = stored.duties.begun;
+  agenda = stored.duties.agenda;
+}
+
+ActorRows& KeptState::Rows() {
+  if (rows != nullptr) return *rows;
+  const auto stored = [&self = self_](uint64_t id) {
+    const StoredActor* row = self.shard.store().Find(RowId{self.id, id}.Encode());
+    return row == nullptr ? nullptr : row->state;
+  };
+  rows =
+      std::make_unique<ActorRows>(agenda == nullptr ? 0 : agenda->tables, stored,
+                                  [&self = self_] { return self.shard.StagedRowBytes(self.id); });
+  return *rows;
 }
 
 // ---- Turns
@@ -77,37 +91,49 @@ bool KeptState::HasRepeatableIds() const {
   // While a turn waits, the running code may as well be that of Resume().
   if (!open() || turn->frame.read_only || (resuming && turn->has_waited)) return false;
   const TurnKind kind = turn->kind;
-  return kind == TurnKind::kCall || kind == TurnKind::kReminder || kind == TurnKind::kNotice;
+  return kind == TurnKind::kCall || kind == TurnKind::kPart;
 }
 
 KeptState::Snapshot KeptState::TakeSnapshot() const {
-  return {SnapshotOfDuties(), resume, self_.pages == nullptr ? 0 : self_.pages->writes()};
+  return {outbox.snapshot(), resume, rows == nullptr ? 0 : rows->writes()};
 }
 
 void KeptState::GoBack(const Snapshot& before) {
   resume = before.resume;
-  RestoreDuties(before);
-  if (self_.pages != nullptr) self_.pages->Undo();
+  if (outbox.snapshot() != before.outbox) outbox = Outbox(before.outbox);
+  if (rows != nullptr) rows->Undo();
 }
 
 void KeptState::Erase() {
+  if (self_.parts != nullptr) self_.parts->OnErase();
+  SaveRows();
   state = std::make_shared<const std::string>();
   moved.state = true;
-  PageTree::ClearAll(self_.Pages());
-  self_.pages->Save();
-  EraseDuties();
   resume = false;
 }
 
+void KeptState::SaveRows() {
+  if (!has_unsaved_rows()) return;
+  if (savepoint != nullptr && !savepoint->Cover(*rows)) {
+    kj::throwFatalException(
+        Failed(absl::StrCat("calls that can still be undone would change more than ",
+                            kSavepointBytesMax >> 20, " MiB or ", kSavepointRowsMax, " rows of ",
+                            self_.Name(), ", so the turn has been undone")));
+  }
+  rows->Save();
+}
+
 bool KeptState::NoteMoved(const Snapshot& before) {
-  return NoteChangedDuties(before) || (self_.pages != nullptr && self_.pages->has_changes());
+  const bool told = outbox.snapshot() != before.outbox;
+  unsent.outbox |= told;
+  return (self_.parts != nullptr && self_.parts->NoteSavedRows()) || told;
 }
 
 void KeptState::RequireTurn(std::string_view called) const {
-  if (open()) return;
+  if (open() && !turn->starts_read) return;
   kj::throwFatalException(Failed(absl::StrCat(
       "actor ", self_.Name(), " called ", std::string(called),
-      reads > 0 ? " in a $Troupe.readOnly method" : " outside of its turns",
+      open() || reads > 0 ? " in a $Troupe.readOnly method" : " outside of its turns",
       ": call it in a turn that may change the actor, such as a method without $Troupe.readOnly")));
 }
 
@@ -119,12 +145,8 @@ void KeptState::RequireTurnThatGoesOn(std::string_view called) const {
                    " in OnDeactivate(), its object's last turn: call it in an earlier one")));
 }
 
-void KeptState::RequireNoTransaction(std::string_view called) const {
-  if (!open() || !turn->tentative) return;
-  kj::throwFatalException(
-      Failed(absl::StrCat("actor ", self_.Name(), " called ", std::string(called),
-                          " in a call that is part of a transaction, which may still be undone: do "
-                          "this in a method that is called outside of transactions")));
+void KeptState::RequireFinal(std::string_view called) const {
+  if (open() && turn->tentative) kj::throwFatalException(self_.parts->holder()->Forbid(called));
 }
 
 bool KeptState::KeepsFailures() const {
@@ -151,7 +173,8 @@ void KeptState::Tell(Told told) {
   if (told.interface_id != kActivationInterface) {
     told.metadata = turn->frame.metadata.And(told.metadata);
   }
-  const auto added = outbox.Add(std::move(told), watches.reserve());
+  const OutboxReserve reserve = self_.parts == nullptr ? OutboxReserve() : self_.parts->reserve();
+  const auto added = outbox.Add(std::move(told), reserve);
   if (!added.ok()) {
     kj::throwFatalException(Overloaded(
         absl::StrCat("actor ", self_.Name(), " cannot make another told call: ", added.message())));
@@ -174,9 +197,9 @@ uint64_t KeptState::OldestRepeatable(const ActorId& callee) const {
 uint64_t KeptState::OldestOpen() const {
   const bool resumes = open() ? turn->before.resume : resume;
   uint64_t oldest = resumes ? resume_since : open() ? turn->number : next_turn;
-  // If a transaction has cancelled Resume(), a rollback undoes the cancellation. So the turn that
-  // had requested Resume() may still repeat its calls.
-  if (lock != nullptr && lock->resume) oldest = std::min(oldest, lock->resume_since);
+  // If a tentative turn has cancelled Resume(), a rollback undoes the cancellation. So the turn
+  // that had requested Resume() may still repeat its calls.
+  if (savepoint != nullptr && savepoint->resume) oldest = std::min(oldest, savepoint->resume_since);
   return oldest;
 }
 
@@ -198,7 +221,7 @@ bool KeptState::StageUnlessSimple() {
   // Queuing the changes for replication can wait if only the encoded state and the call records
   // have changed. Any other changed data must be queued now. The next turn modifies such data in
   // place, so queuing it later would also replicate that turn's unfinished changes.
-  if (unsent == Unsent()) return true;
+  if (!unsent.outbox && !unsent.begun && !unsent.agenda) return true;
   Stage();
   return false;
 }
@@ -226,8 +249,8 @@ void KeptState::Hold(HoldKind kind, ReadTicket ticket, ActivationShard::Done don
 void KeptState::Expose() {
   has_local_calls = true;
   StageEarlier();
-  const size_t bytes = (moved.state ? state->size() : 0) +
-                       (self_.pages == nullptr ? 0 : self_.pages->changed_bytes());
+  const size_t bytes =
+      (moved.state ? state->size() : 0) + (rows == nullptr ? 0 : rows->saved().bytes());
   self_.shard.Expose(self_.id, open() ? TurnState::kOpen : TurnState::kClosed, bytes);
 }
 
@@ -248,14 +271,21 @@ ActorChange KeptState::TakeChange() {
   }
   change.records = whole_table ? records.TakeWhole() : records.TakeChanges();
   if (moved.state || moved.all_records) change.state = state;
-  if (self_.pages != nullptr) change.pages = self_.pages->TakeChanges();
+  if (rows != nullptr) change.rows = rows->TakeChanges();
   moved = {.all_records = false};
   dirty = false;
   change.turn = next_turn;
   change.oldest_repeatable = resumes ? resume_since : next_turn;
   change.called = has_called;
   change.resume = resumes;
-  change.duties = TakeUnsentDuties(self_.mutations);
+  // In a change, null would mean "unchanged".
+  static const auto kNoCalls = std::make_shared<const OutboxList>();
+  const Unsent what = std::exchange(unsent, {});
+  if (what.outbox && !self_.mutations.told_outside_batch) {
+    change.duties.outbox = outbox.snapshot() != nullptr ? outbox.snapshot() : kNoCalls;
+  }
+  if (what.begun) change.duties.begun = begun != nullptr ? begun : NothingBegun();
+  if (what.agenda) change.duties.agenda = agenda;
   return change;
 }
 

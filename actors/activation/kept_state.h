@@ -17,6 +17,7 @@
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/actor_self.h"
+#include "troupe/actors/activation/savepoint.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/state/duties.h"
@@ -29,8 +30,7 @@ enum class TurnKind : uint8_t {
   kActivate,
   kDeactivate,
   kTimer,
-  kReminder,
-  kNotice
+  kPart  // A turn that a part has started (actor_part.h).
 };
 
 // What a running method passes on to the calls that it makes.
@@ -64,7 +64,7 @@ struct TurnFrame {
   void Identify(const ActorId& self, Id128 id, const std::vector<ChainLink>& callers);
 };
 
-class KeptState : public DutyTables {
+class KeptState {
  public:
   explicit KeptState(ActorSelf& self);
   KJ_DISALLOW_COPY(KeptState);
@@ -73,19 +73,20 @@ class KeptState : public DutyTables {
 
   // The values that are restored if a turn fails. The encoded state is not needed here, because it
   // does not change before the turn succeeds or calls Persisted().
-  struct Snapshot : DutySnapshot {
+  struct Snapshot {
+    OutboxSnapshot outbox;
     bool resume = false;
-    uint64_t page_writes = 0;  // Only shows whether a StateMap has changed since.
+    uint64_t row_writes = 0;  // Only shows whether a row has changed since.
     friend bool operator==(const Snapshot&, const Snapshot&) = default;
   };
   Snapshot TakeSnapshot() const;
   void GoBack(const Snapshot& before);
-  // Deletes the state, the StateMaps, reminders and facets, and cancels Resume(). Call records
-  // stay.
+  // Deletes the state and the rows, and cancels Resume(). Call records stay.
   void Erase();
-  // Flags the duties (reminders, outbox, watches and the like) that differ from `before`, so that
-  // they are replicated with the actor's next change. Returns true if any duty differs, or if saved
-  // changes of a StateMap must be replicated.
+  // Saves the rows that the running turn has written. Throws FAILED if the savepoint has no room.
+  void SaveRows();
+  // Flags what the turn has changed since `before`, so that it is replicated with the actor's next
+  // change. Returns true if it has changed the outbox or rows.
   bool NoteMoved(const Snapshot& before);
 
   // A running turn that may change the actor. An actor has at most one such turn.
@@ -102,17 +103,17 @@ class KeptState : public DutyTables {
     // True if the changes of earlier turns are not yet queued for replication: see StageEarlier().
     bool earlier_unstaged = false;
     uint32_t told = 0;         // How many calls the turn has written to the outbox.
-    bool tentative = false;    // The call is part of a transaction, which may yet be undone.
+    bool tentative = false;    // The call has a claim, so it may be undone after its end.
     bool has_waited = false;   // The code of the turn has not ended at once.
     bool erases = false;       // Erase() was called.
     bool deactivates = false;  // Deactivate() was called.
-    std::optional<ReminderTable::Firing> reminder;  // If the turn runs OnReminder(): the reminder.
-    std::optional<Id128> watch;                     // If the turn runs OnNotice(): id of the watch.
+    TableId part = 0;          // The table of the part that has started the turn, or 0.
+    int64_t note = 0;          // See PartTurn.
     // How many $reentrant calls run within the turn.
     size_t nested = 0;
     bool noted = false;  // ActorTurns::NoteBegun() was called since the turn began or was saved.
     // True while a nested $readOnly method (a callback that runs within this turn) is executing, up
-    // to its first wait. Changes to StateMaps are refused meanwhile.
+    // to its first wait. Changes of rows are refused meanwhile.
     bool starts_read = false;
   };
   std::unique_ptr<OpenTurn> turn;
@@ -127,10 +128,10 @@ class KeptState : public DutyTables {
 
   // Throw FAILED if the actor may not call the framework function `called` now. RequireTurn()
   // throws if no turn is running, RequireTurnThatGoesOn() also in OnDeactivate(), and
-  // RequireNoTransaction() if the turn is part of a transaction.
+  // RequireFinal() if the turn is tentative.
   void RequireTurn(std::string_view called) const;
   void RequireTurnThatGoesOn(std::string_view called) const;
-  void RequireNoTransaction(std::string_view called) const;
+  void RequireFinal(std::string_view called) const;
 
   // Returns true if the actor's type says that a failed turn keeps its changes (Supervision,
   // kResume).
@@ -185,7 +186,21 @@ class KeptState : public DutyTables {
   uint64_t OldestOpen() const;
   uint64_t OldestRepeatable(const ActorId& callee) const;
 
+  // Returns true if the call has the claim for which the savepoint was taken.
+  bool IsOfSavepoint(const InboundCall& call) const {
+    const auto& claim = call.header().claim;
+    return savepoint != nullptr && claim != nullptr && claim->id == savepoint->claim;
+  }
+  bool wakes_at_once() const { return agenda != nullptr && agenda->wake.at_once(); }
+  bool has_unsaved_rows() const { return rows != nullptr && !rows->unsaved().empty(); }
+  ActorRows& Rows();  // Makes `rows` if it is null.
+
   RecordTable records;
+  Outbox outbox;
+  SharedBegun begun;                     // The running turn, if the copies know of it, or null.
+  SharedAgenda agenda;                   // According to the saved rows. May be null.
+  std::unique_ptr<ActorRows> rows;       // Null while the actor uses no module.
+  std::unique_ptr<Savepoint> savepoint;  // Null unless the actor has tentative changes.
   // The state as the actor's Save() wrote it. The pointer is never null. The string is empty if the
   // actor has no state yet.
   std::shared_ptr<const std::string> state;
@@ -201,12 +216,16 @@ class KeptState : public DutyTables {
   bool has_called = false;
 
   // Flags for the parts of the actor that have changed since they were last replicated, and that
-  // must go into the next message to the copies. Reminders, the outbox and the like have their own
-  // flags, in DutyTables::unsent.
+  // must go into the next message to the copies.
   struct Moved {
     bool state = false;
     bool all_records = true;  // All call records, not only changed ones.
   } moved;
+  struct Unsent {
+    bool outbox = false;
+    bool begun = false;
+    bool agenda = false;
+  } unsent;
   bool dirty = false;    // TakeChange() has something to return.
   uint64_t changes = 0;  // Rises with each change of the actor.
 

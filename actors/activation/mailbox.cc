@@ -12,19 +12,19 @@ const InboundCall* Mailbox::FirstCall() const {
 
 void Mailbox::CountIn(const InboundCall& call) {
   calls_of_clients_ += !IsFromActor(call);
-  if (call.header().transaction == nullptr) return;
-  if (by_transaction_ == nullptr) {
-    by_transaction_ = std::make_unique<absl::flat_hash_map<Id128, size_t>>();
+  if (call.header().claim == nullptr) return;
+  if (by_claim_ == nullptr) {
+    by_claim_ = std::make_unique<absl::flat_hash_map<Id128, size_t>>();
   }
-  ++(*by_transaction_)[call.header().transaction->id];
+  ++(*by_claim_)[call.header().claim->id];
 }
 
 void Mailbox::CountOut(const InboundCall& call) {
   calls_of_clients_ -= !IsFromActor(call);
-  if (call.header().transaction == nullptr) return;
-  const auto count = by_transaction_->find(call.header().transaction->id);
-  if (--count->second == 0) by_transaction_->erase(count);
-  if (by_transaction_->empty()) by_transaction_ = nullptr;
+  if (call.header().claim == nullptr) return;
+  const auto count = by_claim_->find(call.header().claim->id);
+  if (--count->second == 0) by_claim_->erase(count);
+  if (by_claim_->empty()) by_claim_ = nullptr;
 }
 
 void Mailbox::Put(kj::Own<InboundCall> call) {
@@ -34,15 +34,10 @@ void Mailbox::Put(kj::Own<InboundCall> call) {
   letters_.push_back({kj::mv(call), {}});
 }
 
-bool Mailbox::PutReminder() {
-  if (std::exchange(reminder_waits_, true)) return false;
-  letters_.push_back({});
-  return true;
-}
-
-bool Mailbox::PutNotice() {
-  if (std::exchange(notice_waits_, true)) return false;
-  letters_.push_back({{}, {}, /*notice=*/true});
+bool Mailbox::PutWake(TableId part) {
+  if ((waking_ & SetOf(part)) != 0) return false;
+  waking_ |= SetOf(part);
+  letters_.push_back({{}, {}, part});
   return true;
 }
 
@@ -51,8 +46,7 @@ Mailbox::Letter Mailbox::Take(size_t index) {
   letters_.erase(letters_.begin() + static_cast<ptrdiff_t>(index));
   if (letter.call.get() != nullptr) CountOut(*letter.call);
   if (index < last_match_) --last_match_;
-  if (letter.notice) notice_waits_ = false;
-  if (letter.reminder()) reminder_waits_ = false;
+  waking_ &= ~SetOf(letter.part);
   if (index < skipped()) {
     if (const ActorCall* by = letter.by_actor()) {
       if (--skipped_->by_caller.at(by->caller) == 0) skipped_->by_caller.erase(by->caller);
@@ -135,9 +129,9 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeLate(
 }
 
 std::deque<Mailbox::Letter> Mailbox::TakeAll() {
-  reminder_waits_ = notice_waits_ = false;
+  waking_ = 0;
   calls_of_clients_ = 0;
-  by_transaction_ = nullptr;
+  by_claim_ = nullptr;
   RestartSearch();
   return std::exchange(letters_, {});
 }

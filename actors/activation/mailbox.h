@@ -1,8 +1,7 @@
 // Mailbox: the calls and other events that wait for their turn at an actor, in order of arrival.
 //
-// Used on one event loop only. Besides calls, the mailbox contains timers that have fired, one
-// entry for all reminders, and one entry for all notices. Which reminder or notice is due is
-// decided only when the turn starts.
+// Used on one event loop only. Besides calls, the mailbox contains timers that have fired, and
+// one entry for each part that wants to wake. The part decides what to do when its entry comes up.
 #pragma once
 
 #include <cstddef>
@@ -33,8 +32,7 @@ class Mailbox {
   struct Letter {
     kj::Own<InboundCall> call;         // Null if the entry is no call.
     kj::Own<ActorTimer::Entry> timer;  // Null if the entry is no timer.
-    bool notice = false;
-    bool reminder() const { return call.get() == nullptr && timer.get() == nullptr && !notice; }
+    TableId part = 0;                  // 0 if the entry wakes no part.
     // Returns null unless the entry is a call that a turn of an actor has made.
     const ActorCall* by_actor() const {
       return call.get() == nullptr ? nullptr : std::get_if<ActorCall>(&call->header().id);
@@ -53,9 +51,7 @@ class Mailbox {
 
   void Put(kj::Own<InboundCall> call);
   void Put(kj::Own<ActorTimer::Entry> timer) { letters_.push_back({{}, kj::mv(timer)}); }
-  // Add the entry for reminders or for notices. Return false if the mailbox already has this entry.
-  bool PutReminder();
-  bool PutNotice();
+  bool PutWake(TableId part);  // Returns false if the mailbox already has this entry.
 
   Letter Take(size_t index);
 
@@ -65,11 +61,9 @@ class Mailbox {
   // Returns true if a call matches. Tries the call that has matched last time first, so asking the
   // same question before each turn costs little.
   bool Contains(Matches matches) const;
-  // These two functions say without a search whether calls of transactions wait here.
-  bool HasCallOfTransaction() const { return by_transaction_ != nullptr; }
-  bool HasCallOfTransaction(const Id128& id) const {
-    return by_transaction_ != nullptr && by_transaction_->contains(id);
-  }
+  // These two functions say without a search whether calls with a claim wait here.
+  bool HasClaim() const { return by_claim_ != nullptr; }
+  bool HasClaim(const Id128& id) const { return by_claim_ != nullptr && by_claim_->contains(id); }
   // Removes and returns all calls that match, in order.
   std::vector<kj::Own<InboundCall>> TakeCalls(Matches matches);
   // Removes and returns the calls for which a running turn of this actor waits: the turn has called
@@ -106,15 +100,14 @@ class Mailbox {
 
   const ActorSelf& self_;
   std::deque<Letter> letters_;
-  // The number of waiting calls of each transaction. Null if there are none.
-  std::unique_ptr<absl::flat_hash_map<Id128, size_t>> by_transaction_;
+  // The number of waiting calls with each claim. Null if there are none.
+  std::unique_ptr<absl::flat_hash_map<Id128, size_t>> by_claim_;
   mutable size_t last_match_ = 0;  // The index at which Contains() has found a call last time.
   size_t calls_of_clients_ = 0;
   std::unique_ptr<Skipped> skipped_;  // Null if no entry is skipped.
   absl::Time first_deadline_ = absl::InfiniteFuture();
   bool has_returned_ = false;  // True if a running turn perhaps waits for a call in this mailbox.
-  bool reminder_waits_ = false;
-  bool notice_waits_ = false;
+  TableSet waking_ = 0;        // The parts that have an entry.
 };
 
 }  // namespace troupe

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/activation/told_queue.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
@@ -18,17 +19,11 @@ namespace troupe {
 namespace {
 
 constexpr Backoff kTellAgain{absl::Milliseconds(20), absl::Seconds(2)};
-constexpr absl::Duration kFinishPause = absl::Milliseconds(100);
+constexpr absl::Duration kUrgentPause = absl::Milliseconds(100);
 // Once a worker has this many unanswered calls, each of its actors keeps only one Tell() call in
 // flight per receiver. (Once the worker's Router is nearly at its limit of unanswered calls, they
 // send none.) This leaves room for ordinary calls.
 constexpr size_t kCrowdedFrom = 1 << 14;
-
-// Returns true for a call that tells a participant of a transaction that the transaction is
-// committed. The first participant, which decides, makes these calls (P6.15).
-bool IsFinish(const Told& told) {
-  return told.interface_id == kActivationInterface && told.method_id == kFinishMethod;
-}
 
 ToldQueue::Receiver KindOf(const ActorId& receiver, const ActivationShard& shard) {
   if (IsObserverKey(receiver.key)) return ToldQueue::Receiver::kObserver;
@@ -61,8 +56,11 @@ class OutboxSender::Queues {
   void End(const SharedTold& told, CallOutcome&& outcome);
   bool EndsWith(const Told& told, const kj::Exception& error) const;
   void Pause(ToldQueue& queue, const Told& told, const kj::Exception& error);
-  void EndFinish(const SharedTold& told, const CallOutcome& outcome);
-  void NoteAnswered(const SharedTold& told);
+  void EndUrgent(const SharedTold& told, const CallOutcome& outcome);
+  void NoteAnswered(const SharedTold& told, CallOutcome outcome);
+  DeepPart* PartOf(const Told& told) const {
+    return TableOf(told) == 0 ? nullptr : self_.turns.Parts().FindDeep(TableOf(told));
+  }
 
   OutboxSender& owner_;
   ActorSelf& self_;
@@ -74,6 +72,7 @@ class OutboxSender::Queues {
   uint64_t oldest_open_ = 0;          // Turns with a lower number never run again.
   bool awaiting_ = false;             // Await() waits for the copies.
   std::vector<SharedTold> answered_;  // Answered calls that are still in the outbox.
+  std::vector<std::pair<SharedTold, CallOutcome>> for_parts_;  // Likewise, if a part must hear it.
   // Answered calls whose removal from the outbox has not reached all in-sync copies yet. Await() is
   // waiting for awaited_removals_. later_removals_ were made after that wait began.
   Removals awaited_removals_, later_removals_;
@@ -88,18 +87,18 @@ class OutboxSender::Queues {
   } postponed_;
 };
 
-OutboxSender::OutboxSender(ActorSelf& self, KeptState& kept, Callees& callees, Listener& listener)
-    : self_(self), kept_(kept), callees_(callees), listener_(listener) {}
+OutboxSender::OutboxSender(ActorSelf& self, KeptState& kept, Callees& callees)
+    : self_(self), kept_(kept), callees_(callees) {}
 
 OutboxSender::~OutboxSender() noexcept(false) = default;
 
-// Returns the number of the newest outbox entry that stays even if the running turn fails or a
-// transaction is rolled back.
+// Returns the number of the newest outbox entry that stays even if the running turn fails or the
+// actor goes back to its savepoint.
 ToldNumber OutboxSender::LastKept() const {
   const auto kept = kept_.open() ? kept_.turn->before.outbox : kept_.outbox.snapshot();
   if (kept == nullptr) return {};
-  if (kept_.lock == nullptr || self_.mutations.told_before_commit) return kept->last();
-  return kept->LastBefore({kept_.lock->grant.turn, 0});
+  if (kept_.savepoint == nullptr || self_.mutations.told_before_commit) return kept->last();
+  return kept->LastBefore({kept_.savepoint->turn, 0});
 }
 
 void OutboxSender::Proceed() {
@@ -119,7 +118,7 @@ void OutboxSender::Queues::TakeUpTo(ToldNumber last) {
   if (last <= taken_) return;
   for (SharedTold& told : kept_.outbox.List(std::exchange(taken_, last))) {
     if (told->number > last) break;
-    if (!IsFinish(*told)) {
+    if (!HasFlag(*told, kUrgent)) {
       auto queue = by_receiver_.find(told->target);
       if (queue == by_receiver_.end()) {
         queue = by_receiver_.emplace(told->target, KindOf(told->target, self_.shard)).first;
@@ -156,9 +155,9 @@ void OutboxSender::Queues::OnSafe(ToldNumber safe, uint64_t oldest_open) {
   while (!unsafe_.empty() && unsafe_.front()->number <= safe) {
     const SharedTold told = std::move(unsafe_.front());
     unsafe_.pop_front();
-    // A transaction's commit is sent at once, ahead of earlier Tell() calls. The receiver may be
-    // delaying those calls until the commit releases its transaction lock.
-    IsFinish(*told) ? MakeCall({told}) : SendLater(&told->target);
+    // An urgent call is sent at once, ahead of earlier Tell() calls. The receiver may be delaying
+    // those calls until this one ends its savepoint.
+    HasFlag(*told, kUrgent) ? MakeCall({told}) : SendLater(&told->target);
   }
   Await();
 }
@@ -173,7 +172,7 @@ void OutboxSender::Queues::SendLater(const ActorId* to) {
   self_.tasks.add(kj::evalLater([this] {
     sends_later_ = false;
     for (const ActorId& receiver : std::exchange(due_, {})) Send(receiver);
-    if (!self_.stopped && !answered_.empty()) self_.turns.RunReady();
+    if (!self_.stopped && !(answered_.empty() && for_parts_.empty())) self_.turns.RunReady();
   }));
 }
 
@@ -257,13 +256,12 @@ void OutboxSender::Queues::MakeCall(const ToldQueue::Next& next) {
 
 void OutboxSender::Queues::End(const SharedTold& told, CallOutcome&& outcome) {
   if (self_.stopped) return;
-  if (IsFinish(*told)) return EndFinish(told, outcome);
+  if (HasFlag(*told, kUrgent)) return EndUrgent(told, outcome);
   ToldQueue& queue = by_receiver_.at(told->target);
   const auto* error = std::get_if<kj::Exception>(&outcome);
   if (error == nullptr || EndsWith(*told, *error)) {
     queue.OnAnswer(told->number);
-    owner_.listener_.OnAnswer(*told, outcome);
-    NoteAnswered(told);
+    NoteAnswered(told, std::move(outcome));
   } else if (queue.OnRefusal(told->number) == ToldQueue::Retry::kAfterPause) {
     Pause(queue, *told, *error);
   }
@@ -282,7 +280,8 @@ bool OutboxSender::Queues::EndsWith(const Told& told, const kj::Exception& error
         {{"actor", self_.Name()}, {"to", told.target.ToString()}, {"error", Words(error)}});
     return true;
   }
-  if (!failed && !owner_.listener_.IsInVain(told)) return false;
+  const DeepPart* part = PartOf(told);
+  if (!failed && (part == nullptr || !part->IsInVain(told))) return false;
   self_.host.log().Warning(
       "a told call has failed, and is not sent again",
       {{"actor", self_.Name()}, {"to", self_.worker.NameOf(told.target)}, {"error", Words(error)}});
@@ -310,30 +309,42 @@ void OutboxSender::Queues::Pause(ToldQueue& queue, const Told& told, const kj::E
   }));
 }
 
-void OutboxSender::Queues::EndFinish(const SharedTold& told, const CallOutcome& outcome) {
+void OutboxSender::Queues::EndUrgent(const SharedTold& told, const CallOutcome& outcome) {
   if (const auto* error = std::get_if<kj::Exception>(&outcome)) {
-    self_.host.log().Warning("a participant has not heard yet that its transaction is committed",
+    self_.host.log().Warning("an actor has not heard yet that its tentative changes stay",
                              {{"actor", self_.Name()},
                               {"to", self_.worker.NameOf(told->target)},
                               {"error", Words(*error)}});
     if (error->getType() != kj::Exception::Type::FAILED) {
-      self_.tasks.add(self_.host.timer().afterDelay(ToKj(kFinishPause)).then([this, told] {
+      self_.tasks.add(self_.host.timer().afterDelay(ToKj(kUrgentPause)).then([this, told] {
         if (!self_.stopped) MakeCall({told});
       }));
       return;
     }
   }
-  NoteAnswered(told);
+  NoteAnswered(told, Payload());
 }
 
-void OutboxSender::Queues::NoteAnswered(const SharedTold& told) {
-  answered_.push_back(told);
+void OutboxSender::Queues::NoteAnswered(const SharedTold& told, CallOutcome outcome) {
+  if (TableOf(*told) == 0 || HasFlag(*told, kUrgent)) {
+    answered_.push_back(told);
+  } else {
+    for_parts_.emplace_back(told, std::move(outcome));
+  }
   SendLater(nullptr);
 }
 
 // Removes answered calls from the outbox. Must not be called while a turn is running, because a
 // failure of the turn would bring the removed entries back.
 void OutboxSender::Queues::ForgetAnswered() {
+  // A rollback could undo what a part makes of its answer, so parts wait for the savepoint's end.
+  if (!for_parts_.empty() && kept_.savepoint == nullptr) {
+    for (const auto& [told, outcome] : std::exchange(for_parts_, {})) {
+      if (DeepPart* part = PartOf(*told)) part->OnAnswer(*told, outcome);
+      answered_.push_back(told);
+    }
+    self_.parts->Commit();
+  }
   if (answered_.empty()) return;
   std::vector<ToldNumber> numbers;
   for (const SharedTold& told : std::exchange(answered_, {})) {
@@ -342,7 +353,6 @@ void OutboxSender::Queues::ForgetAnswered() {
     oldest = std::min(oldest, told->number.turn);
   }
   kept_.outbox.Remove(numbers);
-  owner_.listener_.OnForgotten();
   kept_.unsent.outbox = true;
   kept_.MarkDirty();
   Await();

@@ -18,24 +18,8 @@ namespace troupe {
 
 class OutboxSender {
  public:
-  // Gets the answers to calls from the outbox. Used for the calls by which this actor begins and
-  // ends its watches of other actors.
-  class Listener {
-   public:
-    virtual void OnAnswer(const Told& told, const CallOutcome& outcome) = 0;
-    // Called when the entries of answered calls are removed from the outbox. Changes that the
-    // listener makes in this function are replicated together with the removal.
-    virtual void OnForgotten() = 0;
-    // Returns true if it is useless to repeat the call, although its error says that it may be
-    // repeated.
-    virtual bool IsInVain(const Told& told) const = 0;
-
-   protected:
-    ~Listener() = default;
-  };
-
-  // The four references outlive the OutboxSender.
-  OutboxSender(ActorSelf& self, KeptState& kept, Callees& callees, Listener& listener);
+  // The references outlive the OutboxSender.
+  OutboxSender(ActorSelf& self, KeptState& kept, Callees& callees);
   ~OutboxSender() noexcept(false);
   KJ_DISALLOW_COPY(OutboxSender);
 
@@ -53,7 +37,6 @@ class OutboxSender {
   ActorSelf& self_;
   KeptState& kept_;
   Callees& callees_;
-  Listener& listener_;
   std::unique_ptr<Queues> queues_;  // Null until the actor has something to send.
 };
 

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
+#include "troupe/actors/calls/call.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -62,7 +63,8 @@ void Registry::Add(capnp::InterfaceSchema schema, ActorType type) {
   if (type.options.idle_timeout) type.idle_timeout = *type.options.idle_timeout;
   // A class without state, such as a mock, is not durable, even if its interface is marked
   // $Troupe.durable: it has nothing to store on a disk.
-  type.durable = type.has_state && Has(schema.getProto().getAnnotations(), kDurable);
+  type.durable =
+      type.has_state && (type.options.durable || Has(schema.getProto().getAnnotations(), kDurable));
   if (!types_.emplace(type.id, type).second) {
     kj::throwFatalException(Failed(absl::StrCat("actor type ", type.name,
                                                 " is hosted twice: call Host() once for it, or "
@@ -79,18 +81,46 @@ bool Registry::judges_callers() const {
   return std::ranges::any_of(*interceptors_, [](const auto& one) { return one->JudgesCallers(); });
 }
 
-std::unique_ptr<NodeExtension> Registry::StartExtension(Machine& machine) {
-  if (!types_.contains(extended_type_)) return nullptr;
-  auto extension = extend_(machine);
-  for (auto& [id, type] : types_) type.extension = extension.get();
-  return extension;
+void Registry::AddModule(std::shared_ptr<Module> module) {
+  const Module& added = *module;
+  const auto same = std::ranges::find_if(modules_, [&added](const auto& present) {
+    const Module& other = *present;
+    return typeid(other) == typeid(added);
+  });
+  if (same != modules_.end()) return same->swap(module);
+  if (added.table() >= kTablesMax || ModuleOf(added.table()) != nullptr) {
+    kj::throwFatalException(Failed(absl::StrCat(
+        "a module cannot have table ", added.table(), ": expected a number from ", kFirstOwnTable,
+        " to ", kTablesMax - 1, " that no other module of the program has")));
+  }
+  modules_.push_back(std::move(module));
+}
+
+const Module* Registry::ModuleOf(TableId table) const {
+  for (const auto& module : modules_) {
+    if (table != 0 && module->table() == table) return module.get();
+  }
+  return nullptr;
+}
+
+void Registry::Extend(NodeSelf& node, NodeExtensions& extensions) {
+  for (const auto& module : modules_) {
+    if (auto extension = module->Extend(node)) extensions.push_back(std::move(extension));
+  }
+  for (auto& [id, type] : types_) type.extensions = &extensions;
+}
+
+kj::Own<InboundCall> Module::Unwrap(kj::Own<InboundCall> call, const ClusterState&,
+                                    std::string&) const {
+  call->Finish(Failed("the module of this call wraps no calls"));
+  return {};
 }
 
 Registry Registry::OfRoles(const std::vector<std::string>& roles) const {
   Registry out;
   out.interceptors_ = interceptors_;
   out.languages_ = languages_;
-  out.Extend(extended_type_, extend_);
+  out.modules_ = modules_;
   for (const auto& [id, type] : types_) {
     const auto& role = type.options.role;
     if (roles.empty() || std::find(roles.begin(), roles.end(), role) != roles.end()) {

@@ -19,7 +19,7 @@ constexpr absl::Duration kFailsForLong = kResumeAgain.max;
 }  // namespace
 
 void ResumeRunner::Begin() {
-  if (scheduled_ || self_.stopped || kept_.lock != nullptr) return;
+  if (scheduled_ || self_.stopped || kept_.savepoint != nullptr) return;
   scheduled_ = true;
   auto paf = kj::newPromiseAndFulfiller<void>();
   kept_.Hold(HoldKind::kAnswer, {}, [fulfiller = kj::mv(paf.fulfiller)](bool ok) mutable {
@@ -35,16 +35,16 @@ void ResumeRunner::Begin() {
 }
 
 void ResumeRunner::Start() {
-  // A request that a transaction has made counts only when the commit is replicated. Begin() waits
-  // for that, after the commit.
-  const bool tentative = kept_.lock != nullptr && !kept_.lock->resume;
+  // A tentative request counts only when the end of the savepoint is replicated. Begin() waits for
+  // that.
+  const bool tentative = kept_.savepoint != nullptr && !kept_.savepoint->resume;
   if (self_.stopped || !kept_.resume || tentative) {
     scheduled_ = false;
     return;
   }
-  // If a transaction has locked the actor, start as soon as it ends. A later attempt might find the
-  // lock of the next transaction, again and again.
-  ActorBase* object = kept_.lock == nullptr ? owner_.ReadyObject() : nullptr;
+  // If the actor has a savepoint, start as soon as it ends. A later attempt might find the next
+  // one, again and again.
+  ActorBase* object = kept_.savepoint == nullptr ? owner_.ReadyObject() : nullptr;
   if (object == nullptr) {
     due_ = true;
     return self_.turns.RunReady();
@@ -106,14 +106,14 @@ ResumeRunner::InternalTurn ResumeRunner::TakeTurn() {
 }
 
 kj::Promise<void> ResumeRunner::TurnOver() {
-  if (!kept_.open() && kept_.lock == nullptr) return kj::READY_NOW;
+  if (!kept_.open() && kept_.savepoint == nullptr) return kj::READY_NOW;
   auto paf = kj::newPromiseAndFulfiller<void>();
   waiting_.push_back(kj::mv(paf.fulfiller));
   return kj::mv(paf.promise);
 }
 
 void ResumeRunner::OnTurnOver() {
-  if (kept_.lock != nullptr) return;
+  if (kept_.savepoint != nullptr) return;
   // fulfill() only schedules the waiting calls. They continue in a later iteration of the event
   // loop.
   for (auto& waiter : std::exchange(waiting_, {})) waiter->fulfill();

@@ -40,7 +40,7 @@ class ResumeRunner final : private ResumeContext {
   }
 
   // ---- Called by RunReady(), between turns
-  // True if Resume() waits for the actor's object, or for the end of a transaction's lock. After
+  // True if Resume() waits for the actor's object, or for the end of a savepoint. After
   // that, StartDue() starts Resume().
   bool due() const { return due_; }
   void StartDue();
@@ -53,7 +53,7 @@ class ResumeRunner final : private ResumeContext {
   InternalTurn TakeTurn();
 
   // Called when a turn has ended. Calls that Resume() has made during the turn have waited for its
-  // end, and can now be sent. But if a transaction may still undo the turn, they go on waiting.
+  // end, and can now be sent. But if the turn is tentative, they go on waiting.
   void OnTurnOver();
   // Stops Resume() if it runs, because the actor's object is being dropped.
   void Drop();

@@ -21,7 +21,6 @@ struct Activation::Turn {
   // Used in turns that no call has started, such as the turn of a timer.
   kj::Function<kj::Promise<void>()> work;
   kj::Own<ActorTimer::Entry> timer;
-  std::optional<Notice> notice;
 
   bool checkpointed = false;  // The method is marked $Troupe.checkpointed.
   bool persisted = false;     // Persist() has saved changes, which stay if the turn fails.

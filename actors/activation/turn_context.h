@@ -14,7 +14,6 @@
 #include "troupe/actors/activation/call_origins.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/activation/parent_side.h"
-#include "troupe/actors/activation/watching.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/actor_timer.h"
 
@@ -22,9 +21,8 @@ namespace troupe {
 
 class TurnContext final : public ActorContext, private ParentSide {
  public:
-  TurnContext(ActorSelf& self, KeptState& kept, CallOrigins& origins, Watching& watching,
-              ActorTimers& timers)
-      : self_(self), kept_(kept), origins_(origins), watching_(watching), timers_(timers) {}
+  TurnContext(ActorSelf& self, KeptState& kept, CallOrigins& origins, ActorTimers& timers)
+      : self_(self), kept_(kept), origins_(origins), timers_(timers) {}
 
   void Close() { closed_ = true; }  // Called when the activation is destroyed.
 
@@ -39,28 +37,23 @@ class TurnContext final : public ActorContext, private ParentSide {
   std::string KeyBeside(std::string_view name) const override;
   kj::Own<CallOrigin> Origin() override { return origins_.OfTurns(); }
   kj::Own<CallOrigin> ToldOrigin() override { return origins_.Told(); }
-  kj::Own<TransactionScope> BeginTransaction() override { return origins_.BeginTransaction(); }
+  kj::Own<CallScope> BeginScope(std::string_view called) override {
+    return origins_.BeginScope(called);
+  }
   Task<void> Sleep(absl::Duration duration) override;
   kj::Promise<void> RunElsewhere(kj::Function<void()> work) override;
-  Task<WebAnswer> Fetch(WebRequest request) override;
+  std::optional<Id128> TakeEffectId(const std::string& target) override;
+  Effect BeginEffect(std::string_view called) override;
   NodeParts node() override;
   Task<void> Persisted() override;
   bool Interrupted() const override;
   void RequestResume() override;
   void CancelResume() override;
   ActorTimer AddTimer(TimerOptions options, ActorTimer::Entry::Work work) override;
-  void SetReminder(std::string_view name, const ReminderOptions& options) override;
-  bool CancelReminder(std::string_view name) override;
-  void Watch(const AnyRef& who) override { watching_.Watch(who); }
-  bool Unwatch(const AnyRef& who) override { return watching_.Unwatch(who); }
-  void WatchNode(std::string_view node) override { watching_.WatchNode(node); }
-  bool UnwatchNode(std::string_view node) override { return watching_.UnwatchNode(node); }
-  bool Revoke(const AnyRef& ref) override;
-  std::string OpenFacet(const std::vector<std::string>& methods) override;
   void Deactivate() override;
   void Erase() override;
   ParentSide& AsParent() override { return *this; }
-  ActorPages& Pages(PageUse use) override;
+  ActorAccess& Access(std::string_view called) override;
 
   // Implements ParentSide.
   Host& host() override { return self_.host; }
@@ -74,7 +67,6 @@ class TurnContext final : public ActorContext, private ParentSide {
   ActorSelf& self_;
   KeptState& kept_;
   CallOrigins& origins_;
-  Watching& watching_;
   ActorTimers& timers_;
   bool closed_ = false;
   // The log for the turn with the number `log_turn_`. Null until the actor uses its log.

@@ -1,7 +1,7 @@
 // ArgumentHash(): a hash of the method and the parameters of a call. It is part of the call's
 // record, so that an actor notices if an id comes again with other arguments (P6.3).
 //
-// Pure. Source: Collet, XXH3.
+// Pure. It finds mistakes, and does not resist attacks. Source: the mixing step of Wang Yi, wyhash.
 #pragma once
 
 #include <cstdint>

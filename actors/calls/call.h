@@ -28,7 +28,6 @@ namespace troupe {
 class Frame;
 class FrameStream;
 struct MethodInfo;
-struct TransactionStamp;
 
 // Identifies the lane of a call. A lane consists of the calls of one caller to one actor, in order
 // (P6.9). If the receiver refuses a call, it also refuses the lane's later calls that have the same
@@ -46,6 +45,14 @@ struct ChainLink {
   uint64_t turn = 0;
 };
 
+// Marks a call whose changes are tentative: a module can still undo them after the call has
+// succeeded. From the first such call until the module decides, the actor has a savepoint, and runs
+// only calls with the same claim.
+struct Claim {
+  uint8_t table = 0;  // Of the module, which derives from this struct.
+  Id128 id;
+};
+
 struct CallHeader {
   ActorId actor;
   uint64_t interface_id = 0;
@@ -54,8 +61,7 @@ struct CallHeader {
   // The actors that wait for the answer to this call, the outermost caller first.
   std::vector<ChainLink> chain = {};
   CallLane lane = {};
-  // The transaction to which the call belongs, or null.
-  std::shared_ptr<const TransactionStamp> transaction = nullptr;
+  std::shared_ptr<const Claim> claim = nullptr;  // Set by Module::Unwrap(), and never sent.
   CallMetadata metadata = {};
   // True if the call comes from actor code, although `id` has the form of a client's call. This is
   // the case for calls from `$readOnly` methods, from stateless pool objects, and from an actor's
@@ -163,28 +169,13 @@ class InboundCall {
 };
 
 // Calls with this interface id are handled by troupe itself, not by a method of the actor
-// (call.capnp, CallFrame). No actor has an interface with this id.
+// (call.capnp, CallFrame). No actor has an interface with this id. For its methods from 256 on, see
+// part_method.h.
 inline constexpr uint64_t kActivationInterface = 0;
 inline constexpr uint16_t kSendMarkMethod = 0;
 inline constexpr uint16_t kUnsuspendMethod = 1;
 inline constexpr uint16_t kAskMarkMethod = 2;
-inline constexpr uint16_t kWatchMethod = 8;
-inline constexpr uint16_t kUnwatchMethod = 9;
-inline constexpr uint16_t kNoticeMethod = 10;
-
-// True for the calls by which actors watch each other (P6.16). An actor handles these calls between
-// its methods, never while a method runs. They get call records like other calls.
-inline bool IsWatchCall(const CallHeader& header) {
-  return header.interface_id == kActivationInterface && header.method_id >= kWatchMethod &&
-         header.method_id <= kNoticeMethod;
-}
-// Methods for transactions (transaction.capnp).
-inline constexpr uint16_t kTransactedMethod = 16;
-inline constexpr uint16_t kCommitMethod = 17;
-inline constexpr uint16_t kReleaseMethod = 18;
-inline constexpr uint16_t kFinishMethod = 19;
-inline constexpr uint16_t kAskMethod = 20;
-// Methods for programs that know an actor's schema only at run time (schemas/type_schema.h).
+// Methods for programs that know an actor's schema only at run time (schemas.capnp).
 // kSchemaMethod returns the schema of the actor's type. kStateMethod returns the actor's state, or
 // an empty message if it has none.
 inline constexpr uint16_t kSchemaMethod = 24;

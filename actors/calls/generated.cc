@@ -7,11 +7,6 @@
 namespace troupe {
 
 kj::Promise<Payload> CallOrigin::Refuse(kj::Exception&& why) { return kj::mv(why); }
-kj::Promise<std::optional<Payload>> CallOrigin::CallEarly(uint64_t, const std::vector<uint16_t>&,
-                                                          uint64_t, uint16_t, const Payload&,
-                                                          CallOptions&) {
-  return std::optional<Payload>();
-}
 
 bool DirectRead::Try(const AnyRef& ref, uint64_t interface, uint16_t method,
                      absl::Duration deadline) {

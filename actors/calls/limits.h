@@ -7,15 +7,14 @@
 // messages, so update all programs before an actor returns or stores more.
 //
 // If you change one of these limits, change the number ("8 MiB") in docs/semantics.md and
-// docs/errors.md, too. The limit for states is also in docs/guide/state.md,
-// docs/decisions/0017-transactions.md and actors/replication.capnp.
+// docs/errors.md, too. The limit for states is also in docs/guide/state.md and
+// actors/replication.capnp.
 #pragma once
 
 #include <cstddef>
 
 #include "troupe/actors/call_metadata.h"
 #include "troupe/actors/names/actor_id.h"
-#include "troupe/actors/reminder.h"
 #include "troupe/rpc/limits.h"
 
 namespace troupe {
@@ -25,8 +24,7 @@ inline constexpr size_t kCallBytesMax = 8 << 20;  // Limit for the parameters, a
 
 // ---- Limits for the data that the copies keep for one actor. A new copy gets it in one frame.
 
-// Limit for the state of an actor. During a transaction, this is the limit for the present state
-// and the state before the transaction together.
+// Limit for the state of an actor, and for each of its rows.
 inline constexpr size_t kStateBytesMax = 8 << 20;
 // Limit for one result in the call records (state/call_record.h). Larger results are not kept.
 inline constexpr size_t kRecordResultBytesMax = 64 << 10;
@@ -44,21 +42,15 @@ inline constexpr size_t kOutboxBytesMax = 768 << 10;
 // primary can repeat it first after a failover. A larger call is not replicated in this way, so
 // after a failover other calls may run before it is repeated.
 inline constexpr size_t kBegunBytesMax = 768 << 10;
-// Limit for an actor's watches: the list of actors and nodes that it watches, and the list of
-// actors that watch it. Each change of a watch replicates both lists as a whole.
-inline constexpr size_t kWatchesBytesMax = 160 << 10;
 
 // ---- The checks
 
-// Room for the smaller parts of a frame: the header of a call, or the names and reminders of an
+// Room for the smaller parts of a frame: the header of a call, or the names of an
 // actor.
 inline constexpr size_t kFrameRestBytes = 256 << 10;
 
 static_assert((kChainMax + 2) * (kKeyBytesMax + 64) + 2 * kCallMetadataBytesMax <= kFrameRestBytes,
               "The header of a call needs more room: raise kFrameRestBytes");
-static_assert(2 * kRemindersMax * (kReminderNameBytesMax + 64) + 4 * kKeyBytesMax <=
-                  kFrameRestBytes,
-              "The reminders of an actor need more room: raise kFrameRestBytes");
 static_assert(
     kCallBytesMax + kFrameRestBytes <= kFrameBytesMax,
     "The parameters or results of a call do not fit into a frame: raise kFrameBytesMax in "
@@ -66,7 +58,7 @@ static_assert(
 static_assert(kStateBytesMax + kRecordTableBytesMax + kFrameRestBytes < kFrameBytesMax,
               "The state and the call records of one actor do not fit into a frame: lower one of "
               "these limits, or raise kFrameBytesMax in rpc/limits.h");
-// The space in a frame that is left for an actor's "duties": its outbox, watches and the like.
+// The space in a frame that is left for an actor's "duties": its outbox and the like.
 // state/duties.h checks that they fit.
 inline constexpr size_t kDutiesBytesMax =
     kFrameBytesMax - kStateBytesMax - kRecordTableBytesMax - kFrameRestBytes;

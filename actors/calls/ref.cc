@@ -4,7 +4,6 @@
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/call_ref.h"
 #include "troupe/actors/calls/capnp_version.h"
-#include "troupe/actors/calls/early_ref.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/rpc/status.h"
 
@@ -12,6 +11,28 @@ namespace troupe {
 namespace {
 
 using capnp::AnyPointer;
+
+// The results of a call, from which Cap'n Proto takes the refs that were called before they came.
+class ArrivedResults final : public capnp::PipelineHook, public kj::Refcounted {
+ public:
+  ArrivedResults(Payload results, kj::Own<CallOrigin> origin)
+      : message_(std::move(results), kj::mv(origin)) {}
+  kj::Own<capnp::PipelineHook> addRef() override { return kj::addRef(*this); }
+  kj::Own<capnp::ClientHook> getPipelinedCap(kj::ArrayPtr<const capnp::PipelineOp> path) override {
+    return message_.root().getPipelinedCap(path);
+  }
+
+ private:
+  IncomingMessage message_;
+};
+
+// Lets refs in `results` be called at once. Cap'n Proto queues such calls until the results come.
+kj::Own<capnp::PipelineHook> PipelineOf(kj::Promise<Payload> results, kj::Own<CallOrigin> origin) {
+  return capnp::newLocalPromisePipeline(results.then(
+      [origin = kj::mv(origin)](Payload&& payload) mutable -> kj::Own<capnp::PipelineHook> {
+        return kj::refcounted<ArrivedResults>(std::move(payload), kj::mv(origin));
+      }));
+}
 
 class ActorRequest final : public PlainRequestHook {
  public:
@@ -26,13 +47,22 @@ class ActorRequest final : public PlainRequestHook {
 
   AnyPointer::Builder root() { return message_.root(); }
 
-  capnp::RemotePromise<AnyPointer> send() override { return Send()->Response(); }
-  kj::Promise<void> sendStreaming() override { return Send()->Arrival().ignoreResult(); }
+  capnp::RemotePromise<AnyPointer> send() override {
+    auto results = Send().fork();
+    auto pipeline = PipelineOf(results.addBranch(), Share(origin_));
+    auto response = results.addBranch().then([origin = Share(origin_)](Payload&& payload) mutable {
+      auto holder = kj::heap<ResponseMessage>(std::move(payload), kj::mv(origin));
+      auto root = holder->root();
+      return capnp::Response<AnyPointer>(root, kj::mv(holder));
+    });
+    return {kj::mv(response), AnyPointer::Pipeline(kj::mv(pipeline))};
+  }
+  kj::Promise<void> sendStreaming() override { return Send().ignoreResult(); }
   const void* getBrand() override { return this; }
 
  protected:
   AnyPointer::Pipeline SendForPipeline() override {
-    return AnyPointer::Pipeline(Send()->Pipeline());
+    return AnyPointer::Pipeline(PipelineOf(Send(), Share(origin_)));
   }
 
  private:
@@ -41,9 +71,8 @@ class ActorRequest final : public PlainRequestHook {
     KJ_IF_MAYBE (size, hint) words = static_cast<unsigned>(size->wordCount) + 4;
     return words;
   }
-  kj::Own<ComingResults> Send() {
-    return ComingResults::Of(
-        *origin_, CallRef(*origin_, actor_, interface_id_, method_id_, message_.Take(), options_));
+  kj::Promise<Payload> Send() {
+    return CallRef(*origin_, actor_, interface_id_, method_id_, message_.Take(), options_);
   }
 
   kj::Own<CallOrigin> origin_;
@@ -76,9 +105,16 @@ class ActorHook final : public PlainClientHook, public kj::Refcounted {
     }
     OutgoingMessage params;
     params.root().set(context->getParams());
-    return ComingResults::Of(*origin_, CallRef(*origin_, actor_, interface_id, method_id,
-                                               params.Take(), options_))
-        ->Answer(kj::mv(context));
+    auto results =
+        CallRef(*origin_, actor_, interface_id, method_id, params.Take(), options_).fork();
+    auto pipeline = PipelineOf(results.addBranch(), Share(origin_));
+    auto done = results.addBranch().then(
+        [&context = *context, origin = Share(origin_)](Payload&& payload) mutable {
+          IncomingMessage message(std::move(payload), kj::mv(origin));
+          auto root = message.root();
+          context.getResults(root.targetSize()).set(root);
+        });
+    return {done.attach(kj::mv(context)), kj::mv(pipeline)};
   }
 
   kj::Maybe<capnp::ClientHook&> getResolved() override { return nullptr; }

@@ -4,13 +4,14 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/calls/router_lane.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/child_key.h"
-#include "troupe/actors/names/facet_key.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/small_message.h"
 #include "troupe/rpc/status.h"
 
@@ -152,7 +153,7 @@ kj::Maybe<kj::Exception> Router::Refuse(const CallHeader& header, const Payload&
     return Failed(absl::StrCat("the key of ", NameOf(header.actor, map().get()),
                                " begins with bytes that are reserved for pools: use another key"));
   }
-  if (FacetKey::Decode(header.actor.key)) {
+  if (TicketKey::Decode(header.actor.key)) {
     return Failed(absl::StrCat(NameOf(header.actor, map().get()),
                                " is a ref for some methods only: it can be called, but not be "
                                "watched or subscribed, and not be part of a transaction"));
@@ -252,16 +253,7 @@ void Router::OnOutcome(uint64_t number, CallOutcome&& outcome) {
     if (delivery->number == number) return (void)delivery->outcome.emplace(std::move(outcome));
   }
   auto it = in_flight_.find(number);
-  if (it == in_flight_.end()) {
-    const auto early = early_.find(number);
-    if (early == early_.end()) return;  // The call has ended, or was sent again.
-    auto fulfiller = kj::mv(early->second.fulfiller);
-    early_.erase(early);
-    auto* error = std::get_if<kj::Exception>(&outcome);
-    if (std::holds_alternative<Moved>(outcome)) return fulfiller->fulfill(std::nullopt);
-    if (error != nullptr) return fulfiller->reject(kj::mv(*error));
-    return fulfiller->fulfill(std::move(std::get<Payload>(outcome)));
-  }
+  if (it == in_flight_.end()) return;  // The call has ended, or was sent again.
   auto call = kj::mv(it->second);
   in_flight_.erase(it);
   auto& lane = *call->lane;
@@ -309,11 +301,11 @@ void Router::Complete(kj::Own<Outgoing> call, CallOutcome&& outcome) {
 }
 
 // Reports a told call that is not made again (P6.6). Observers are left out, because they may miss
-// calls anyway. So are troupe's own calls, whose errors troupe handles, except for a commit.
+// calls anyway. So are troupe's own calls, whose errors troupe handles, unless they are urgent.
 void Router::NoteFailure(const CallHeader& header, const kj::Exception& error) {
   if (ToldCall(header.id) == nullptr || error.getType() != kj::Exception::Type::FAILED) return;
   if (IsObserverKey(header.actor.key)) return;
-  if (header.interface_id == kActivationInterface && header.method_id != kFinishMethod) return;
+  if (header.interface_id == kActivationInterface && !HasFlag(header, kUrgent)) return;
   surroundings_.OnToldCallFailed(header, error);
 }
 
@@ -344,7 +336,6 @@ void Router::OnMap(SharedMap map) {
 }
 
 void Router::ForgetMap(const std::string& why) {
-  EndEarly("");
   routes_.SetMap(nullptr);
   std::vector<std::pair<absl::Time, uint64_t>> sent;
   for (auto& [due, call] : deadlines_) {
@@ -383,7 +374,6 @@ void Router::RetractWhere(kj::Function<bool(const Outgoing&)> matches, const std
 void Router::OnLinkUp(const std::string&) { PumpStalled(); }
 
 void Router::OnLinkDown(const std::string& node, const std::string& detail) {
-  EndEarly(node);
   RetractWhere([&node](const Outgoing& call) { return call.node == node; },
                absl::StrCat("the connection to node ", node, " broke: ", detail));
 }

@@ -78,17 +78,6 @@ class Router {
     size_t sweep_at_ = 1024;
   };
 
-  // Returns the number of the call that was made last, if it has been sent to another process. Else
-  // returns 0.
-  uint64_t LastSent() const;
-  // Sends a call to a ref in the results of the call `after`, which has not been answered yet:
-  // see CallFrame.after in call.capnp. `header` has no actor. Resolves to nothing if the call must
-  // be made in the ordinary way once the results have arrived. Sets `number` to the number of this
-  // call, or to 0 if it was not sent.
-  kj::Promise<std::optional<Payload>> CallEarly(uint64_t after, const std::vector<uint16_t>& path,
-                                                const CallHeader& header, const Payload& params,
-                                                absl::Time deadline, uint64_t& number);
-
   void OnMap(SharedMap map);
   // Called by a client whose cluster no longer exists. Calls that were sent to the old cluster fail
   // with the error message `why`. Calls that were not sent yet wait for the next map, whatever its
@@ -112,11 +101,6 @@ class Router {
 
  private:
   struct Outgoing;
-  struct Early {
-    std::string node;
-    kj::Own<kj::PromiseFulfiller<std::optional<Payload>>> fulfiller;
-  };
-  void EndEarly(const std::string& node);
   using Place = CallRoutes::Place;
 
   kj::Maybe<kj::Exception> Refuse(const CallHeader& header, const Payload& params) const;
@@ -158,9 +142,8 @@ class Router {
   // A random number, which is sent with each call. It distinguishes the lanes of this Router from
   // the lanes of other Routers.
   const uint64_t origin_;
-  absl::flat_hash_map<uint64_t, kj::Own<Outgoing>> in_flight_;  // Calls that were sent, by
-                                                                // Outgoing::number.
-  std::map<uint64_t, Early> early_;  // Calls that were sent by CallEarly(), by their number.
+  absl::flat_hash_map<uint64_t, kj::Own<Outgoing>> in_flight_;      // Calls that were sent, by
+                                                                    // Outgoing::number.
   std::map<std::pair<absl::Time, uint64_t>, Outgoing*> deadlines_;  // All open calls, by deadline
                                                                     // and serial.
   size_t outstanding_bytes_ = 0;       // Size of the parameters of all open calls.

@@ -17,9 +17,9 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kAskForMapEvery = absl::Milliseconds(20);
-// How many transactions of one client may be open at the same time. The number is limited, because
-// each open transaction is a separate caller, and actors keep records for each caller.
-constexpr size_t kTransactionsMax = 256;
+// How many CallScopes of one client may be open at the same time. The number is limited, because
+// each is a separate caller, and actors keep records for each caller.
+constexpr size_t kScopesMax = 256;
 
 }  // namespace
 
@@ -28,68 +28,31 @@ class Client::Impl::ClientOrigin final : public CallOrigin {
   explicit ClientOrigin(Impl& client) : client_(client) {}
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
-    last_ = 0;
-    if (auto early = options.id ? std::nullopt : client_.after_early_.WaitFor(target)) {
-      return early->then([self = kj::addRef(*this), target, interface_id, method_id,
-                          params = std::move(params), options]() mutable {
-        return self->CallNow(target, interface_id, method_id, std::move(params), options);
-      });
-    }
-    auto answer = CallNow(target, interface_id, method_id, std::move(params), options);
-    last_ = client_.router_.LastSent();
-    return answer;
-  }
-
-  uint64_t LastCall() const override { return last_; }
-  kj::Promise<std::optional<Payload>> CallEarly(uint64_t after, const std::vector<uint16_t>& path,
-                                                uint64_t interface_id, uint16_t method_id,
-                                                const Payload& params,
-                                                CallOptions& options) override {
-    options.id = client_.host_.RandomId();
-    CallHeader header = HeaderOf(interface_id, method_id, options);
-    header.id = ClientCall{*options.id, 1, 1};
-    return client_.router_.CallEarly(after, path, header, params, DeadlineOf(options), last_);
-  }
-  void WaitBeforeCalling(const ActorId& actor, kj::Promise<void> early) override {
-    client_.after_early_.Add(actor, kj::mv(early));
+    CallHeader header{.actor = target, .interface_id = interface_id, .method_id = method_id};
+    header.metadata = client_.options_.metadata.And(options.metadata);
+    if (options.id) header.id = ClientCall{*options.id, 1, 1};
+    const absl::Time deadline =
+        client_.host_.clock().Now() + std::min(options.TimeLimit(), kDeadlineMax);
+    return client_.caller_.Call(std::move(header), std::move(params), deadline,
+                                options.id ? nullptr : &client_.sequence_);
   }
 
  private:
-  kj::Promise<Payload> CallNow(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                               Payload params, const CallOptions& options) {
-    CallHeader header = HeaderOf(interface_id, method_id, options);
-    header.actor = target;
-    if (options.id) header.id = ClientCall{*options.id, 1, 1};
-    return client_.caller_.Call(std::move(header), std::move(params), DeadlineOf(options),
-                                options.id ? nullptr : &client_.sequence_);
-  }
-  CallHeader HeaderOf(uint64_t interface_id, uint16_t method_id, const CallOptions& options) const {
-    CallHeader header;
-    header.interface_id = interface_id;
-    header.method_id = method_id;
-    header.metadata = client_.options_.metadata.And(options.metadata);
-    return header;
-  }
-  absl::Time DeadlineOf(const CallOptions& options) const {
-    return client_.host_.clock().Now() + std::min(options.TimeLimit(), kDeadlineMax);
-  }
-
   Impl& client_;
-  uint64_t last_ = 0;
 };
 
-// Sends the calls of one transaction at a time, under a caller identity separate from the client's.
-// This avoids a deadlock. Calls of one caller run in order, so a transaction's call could otherwise
-// be stuck behind an ordinary call of the client that is waiting for the transaction to end.
-class Client::Impl::TransactionCaller final : public kj::Refcounted {
+// Sends the calls of one CallScope at a time, under a caller identity separate from the client's.
+// Calls of one caller run in order, so they could otherwise be stuck behind an ordinary call of the
+// client that waits for the end of their claim.
+class Client::Impl::ScopeCaller final : public kj::Refcounted {
  public:
   class Scope;
-  explicit TransactionCaller(Impl& client)
+  explicit ScopeCaller(Impl& client)
       : client_(&client),
         sequence_(client.host_.RandomId()),
         caller_(kj::heap<Router::Caller>(client.router_)) {}
 
-  // Called when the client is destroyed. Later calls of an open transaction then fail.
+  // Called when the client is destroyed. Later calls of an open scope then fail.
   void End() {
     client_ = nullptr;
     caller_ = nullptr;
@@ -103,9 +66,9 @@ class Client::Impl::TransactionCaller final : public kj::Refcounted {
   bool busy_ = false;
 };
 
-class Client::Impl::TransactionCaller::Scope final : public TransactionScope {
+class Client::Impl::ScopeCaller::Scope final : public CallScope {
  public:
-  explicit Scope(kj::Own<TransactionCaller> caller)
+  explicit Scope(kj::Own<ScopeCaller> caller)
       : caller_(kj::mv(caller)), id_(caller_->client_->host_.RandomId()) {
     caller_->busy_ = true;
   }
@@ -129,25 +92,25 @@ class Client::Impl::TransactionCaller::Scope final : public TransactionScope {
   absl::Time latest() const override { return absl::InfiniteFuture(); }
 
  private:
-  kj::Own<TransactionCaller> caller_;
+  kj::Own<ScopeCaller> caller_;
   const Id128 id_;
 };
 
-// If possible, reuses a TransactionCaller whose transaction has ended. So there are few callers for
+// If possible, reuses a ScopeCaller whose scope has ended. So there are few callers for
 // which actors must keep call records.
-kj::Own<TransactionScope> Client::Impl::BeginTransaction() {
-  for (auto& caller : transactions_) {
+kj::Own<CallScope> Client::Impl::BeginScope(std::string_view what) {
+  for (auto& caller : scopes_) {
     if (!caller->busy()) {
-      return kj::refcounted<TransactionCaller::Scope>(kj::addRef(*caller));
+      return kj::refcounted<ScopeCaller::Scope>(kj::addRef(*caller));
     }
   }
-  if (transactions_.size() >= kTransactionsMax) {
+  if (scopes_.size() >= kScopesMax) {
     kj::throwFatalException(Overloaded(
-        absl::StrCat("this client already has the maximum of ", kTransactionsMax,
-                     " open transactions; begin another one when one of them has ended")));
+        absl::StrCat("this client already has the maximum of ", kScopesMax, " open ",
+                     std::string(what), "; begin another one when one of them has ended")));
   }
-  transactions_.push_back(kj::refcounted<TransactionCaller>(*this));
-  return kj::refcounted<TransactionCaller::Scope>(kj::addRef(*transactions_.back()));
+  scopes_.push_back(kj::refcounted<ScopeCaller>(*this));
+  return kj::refcounted<ScopeCaller::Scope>(kj::addRef(*scopes_.back()));
 }
 
 Client::Impl::Impl(Host& host, ClientOptions options)
@@ -163,8 +126,7 @@ Client::Impl::Impl(Host& host, ClientOptions options)
       questions_(host, links_, troubles_),
       observers_(host, links_, worker_),
       finder_(host, options_.nodes, links_, router_, troubles_,
-              [this](SharedMap map) { OnChoice(std::move(map)); }),
-      after_early_(host.log()) {
+              [this](SharedMap map) { OnChoice(std::move(map)); }) {
   KJ_REQUIRE(!options_.nodes.empty(),
              "ClientOptions::nodes is empty: a client needs the host:port of at least one node");
   for (const auto& node : options_.nodes) {
@@ -177,7 +139,7 @@ Client::Impl::Impl(Host& host, ClientOptions options)
 }
 
 Client::Impl::~Impl() noexcept(false) {
-  for (auto& caller : transactions_) caller->End();
+  for (auto& caller : scopes_) caller->End();
 }
 
 Introduction Client::Impl::Introduce() const {
@@ -334,7 +296,7 @@ Client::Client(Host& host, ClientOptions options)
 Client::~Client() noexcept(false) = default;
 
 kj::Own<CallOrigin> Client::Origin() { return impl_->Origin(); }
-kj::Own<TransactionScope> Client::BeginTransaction() { return impl_->BeginTransaction(); }
+kj::Own<CallScope> Client::BeginScope(std::string_view what) { return impl_->BeginScope(what); }
 kj::Own<ObserverPlace> Client::Observe(uint64_t type, kj::Own<ActorBase> object) {
   return impl_->Observe(type, kj::mv(object));
 }

@@ -3,8 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/authorization.h"
-#include "troupe/actors/names/facet_key.h"
+#include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/credentials.h"
+#include "troupe/actors/names/ticket_key.h"
 
 namespace troupe {
 
@@ -20,9 +21,9 @@ ClientIdentity::ClientIdentity(const std::string& certificate, const Registry& r
 CallMetadata ClientIdentity::Complete(const CallMetadata& sent) const {
   CallMetadata out = sent;
   for (const auto& [key, value] : sent.entries()) {
-    // Keep the entry kFacet. It has the secret of a ref (names/facet_key.h), which a client can
+    // Keep the entry kTicket. It has the secret of a ref (names/ticket_key.h), which a client can
     // only know if it was given the ref.
-    if (key.starts_with(kReservedMetadata) && key != kFacet) out = out.With(key, "");
+    if (key.starts_with(kReservedMetadata) && key != kTicket) out = out.With(key, "");
   }
   return out.And(out.Find(kAuthorization).empty() ? unknown_ : known_);
 }
@@ -33,13 +34,9 @@ std::string ClientIdentity::WhyNot(const CallHeader& header,
     return "it carries the id of an actor's call; only nodes send those, and a client gives its "
            "calls ids of its own";
   }
-  if (header.interface_id != kActivationInterface) return "";
+  if (header.interface_id != kActivationInterface || HasFlag(header, kForClients)) return "";
   switch (header.method_id) {
-    case kTransactedMethod:
-    case kCommitMethod:
-    case kReleaseMethod:
     case kSchemaMethod:
-    case kNoticeMethod:  // Has no effect unless it names a watch by its id, which nobody can guess.
       return "";
     case kUnsuspendMethod:
     case kStateMethod:

@@ -1,7 +1,7 @@
 // ClientIdentity: what a node knows about a client, and what the client may send.
 //
 // Immutable after construction. A node adds what it knows about the client to the metadata of the
-// client's calls, where interceptors find it (authorization.h). Only nodes may set metadata whose
+// client's calls, where interceptors find it (credentials.h). Only nodes may set metadata whose
 // keys begin with kReservedMetadata, so a node removes such entries from what clients send.
 #pragma once
 

@@ -5,7 +5,6 @@
 //   ClusterFinder    finds the cluster, and changes to another one when the cluster has ended
 //   ClientObservers  takes the calls to the client's observers
 //   StatusQuestions  asks nodes for their status
-//   CallsAfterEarly  keeps calls from overtaking early calls to the same actor
 #pragma once
 
 #include <map>
@@ -16,7 +15,6 @@
 #include "kj/async.h"
 #include "troupe/actors/calls/router.h"
 #include "troupe/actors/client.h"
-#include "troupe/actors/node/calls_after_early.h"
 #include "troupe/actors/node/client_observers.h"
 #include "troupe/actors/node/cluster_finder.h"
 #include "troupe/actors/node/status_questions.h"
@@ -34,7 +32,7 @@ class Client::Impl final : private LinkPool::Watcher, private Router::Surroundin
 
   // Each of these functions does the work of the function of Client with the same name (client.h).
   kj::Own<CallOrigin> Origin();
-  kj::Own<TransactionScope> BeginTransaction();
+  kj::Own<CallScope> BeginScope(std::string_view what);
   kj::Own<ObserverMailbox> Observe(uint64_t type, kj::Own<ActorBase> object) {
     return observers_.Add(type, kj::mv(object), Origin(), map());
   }
@@ -52,7 +50,7 @@ class Client::Impl final : private LinkPool::Watcher, private Router::Surroundin
 
  private:
   class ClientOrigin;
-  class TransactionCaller;
+  class ScopeCaller;
 
   void OnLinkUp(const std::string& node, Link& link) override;
   void OnLinkFrame(const std::string& node, Link& link, kj::Own<Frame> frame) override;
@@ -85,11 +83,10 @@ class Client::Impl final : private LinkPool::Watcher, private Router::Surroundin
   // Counts the requests for a newer map. The requests go to the links in turn.
   size_t next_asked_ = 0;
   ClientObservers observers_;
-  // Each open transaction uses a TransactionCaller of its own, which actors see as a separate
-  // caller. A new TransactionCaller is added only if all others are in use.
-  std::vector<kj::Own<TransactionCaller>> transactions_;
+  // Each open CallScope uses a ScopeCaller of its own, which actors see as a separate
+  // caller. A new ScopeCaller is added only if all others are in use.
+  std::vector<kj::Own<ScopeCaller>> scopes_;
   ClusterFinder finder_;
-  CallsAfterEarly after_early_;
 };
 
 }  // namespace troupe

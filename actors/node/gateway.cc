@@ -41,17 +41,6 @@ class ClientCalls final : public CallOrigin {
     own.metadata = credentials_.And(options.metadata);
     return origin_->Call(target, interface_id, method_id, std::move(params), own);
   }
-  uint64_t LastCall() const override { return origin_->LastCall(); }
-  kj::Promise<std::optional<Payload>> CallEarly(uint64_t after, const std::vector<uint16_t>& path,
-                                                uint64_t interface_id, uint16_t method_id,
-                                                const Payload& params,
-                                                CallOptions& options) override {
-    options.metadata = credentials_.And(options.metadata);
-    return origin_->CallEarly(after, path, interface_id, method_id, params, options);
-  }
-  void WaitBeforeCalling(const ActorId& actor, kj::Promise<void> early) override {
-    origin_->WaitBeforeCalling(actor, kj::mv(early));
-  }
   kj::Promise<Payload> Refuse(kj::Exception&& why) override { return origin_->Refuse(kj::mv(why)); }
 
  private:

@@ -15,10 +15,6 @@
 namespace troupe {
 namespace {
 
-// A client can call a ref before it has received the results that contain the ref (early_calls.h).
-// The path to the ref in these results may have at most this many pointer fields.
-constexpr size_t kPathMax = 16;
-
 // Returns how much earlier than the caller's deadline this node ends a call. So the caller gets the
 // error of this node, which says more than the caller's own time-out error.
 absl::Duration Margin(absl::Duration time_left) {
@@ -32,7 +28,7 @@ InboundLinks::InboundLinks(WorkerSelf& self, Owner& owner)
       owner_(owner),
       refusals_(self.host),
       newcomers_(self.options.limits.hellos),
-      others_(self, newcomers_, refusals_),
+      others_(self, newcomers_, refusals_, [&owner] { return owner.origin(); }),
       observers_(self.host, self.introduction.node, self.options.limits.observers),
       schemas_(OutlinesOf(self.registry), self.introduction.node) {}
 
@@ -213,7 +209,6 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
   if (auto full = NoRoomFor(session, bytes)) return Answer(id, number, Overloaded(*full));
   auto header = DecodeCall(in);
   const bool of_client = session.link->peer().role == Role::kClient;
-  if (of_client) session.early.Open(number);
   if (of_client) {
     const auto why = session.identity.WhyNot(header, self_.options.why_no_operator);
     if (!why.empty()) {
@@ -254,13 +249,6 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
                                       held_call_bytes_ -= bytes;
                                       Answer(id, number, std::move(outcome));
                                     });
-  if (in.getAfter() != 0) {
-    if (!of_client || in.getPath().size() > kPathMax)
-      return;  // The destructor sends the call back.
-    std::vector<uint16_t> path;
-    for (const uint16_t field : in.getPath()) path.push_back(field);
-    return session.early.Add(in.getAfter(), std::move(path), kj::mv(call), owner_.origin(), self_);
-  }
   if (schema.kind != Agreement::kFits) {
     return owner_.SendBack(*call, "it is not known yet whether the schemas of caller and node fit");
   }
@@ -283,11 +271,7 @@ void InboundLinks::Answer(uint64_t session, uint64_t number, CallOutcome&& outco
   auto it = sessions_.find(session);
   if (it == sessions_.end()) return;  // The link has ended.
   --it->second.calls;
-  const auto* found = std::get_if<Payload>(&outcome);
-  const Payload results = found == nullptr ? Payload() : *found;
   SendAnswer(it->second.link->stream(), number, std::move(outcome), self_.map_version());
-  const bool of_client = it->second.link->peer().role == Role::kClient;
-  if (of_client) it->second.early.OnAnswer(number, results);
 }
 
 void InboundLinks::CallObserver(kj::Own<InboundCall> call) {

@@ -17,7 +17,6 @@
 #include "troupe/actors/node/address_counts.h"
 #include "troupe/actors/node/client_identity.h"
 #include "troupe/actors/node/client_maps.h"
-#include "troupe/actors/node/early_calls.h"
 #include "troupe/actors/node/new_connections.h"
 #include "troupe/actors/node/other_clients.h"
 #include "troupe/actors/node/refusal_log.h"
@@ -43,7 +42,7 @@ class InboundLinks final : private Link::Receiver {
     // does not fail conflicting calls yet, but returns them to the caller for a retry on another
     // node.
     virtual bool warmed_up() const = 0;
-    // Returns an object that sends calls from this node for its clients (early_calls.h).
+    // Returns an object that sends calls from this node for its clients.
     virtual kj::Own<CallOrigin> origin() = 0;
 
    protected:
@@ -57,8 +56,8 @@ class InboundLinks final : private Link::Receiver {
   void Accept(kj::Own<DetachedStream> stream, std::string peer_address);
   // Takes a new connection that does not use troupe's own protocol: see OtherClients::Accept().
   void AcceptOther(kj::Own<DetachedStream> stream, std::string peer_address,
-                   std::string first_bytes, kj::Own<CallOrigin> origin) {
-    others_.Accept(kj::mv(stream), std::move(peer_address), std::move(first_bytes), kj::mv(origin));
+                   std::string first_bytes) {
+    others_.Accept(kj::mv(stream), std::move(peer_address), std::move(first_bytes));
   }
 
   // Called when there is a newer map than `before`. Ends the links of nodes that have restarted or
@@ -81,7 +80,6 @@ class InboundLinks final : private Link::Receiver {
     bool wants_map = false;
     size_t calls = 0;         // Unanswered calls.
     size_t status_pulls = 0;  // Unanswered requests for the node's status.
-    EarlyCalls early;         // Only used if the link is a client's.
   };
 
   // Implements Link::Receiver.

@@ -13,11 +13,11 @@
 namespace troupe {
 namespace {
 
-// How many actors with due reminders one Tick() activates, so that it does not block the event
+// How many actors one Tick() wakes, so that it does not block the event
 // loop.
-constexpr size_t kRemindedAtOnce = 256;
-// If the wall clock is set back by more than this, the shard calculates the due times of all
-// reminders again.
+constexpr size_t kWokenAtOnce = 256;
+// If the wall clock is set back by more than this, the shard calculates all wake times
+// again.
 constexpr absl::Duration kSetBack = absl::Seconds(1);
 constexpr size_t kForgottenAtOnce = 1024;
 constexpr absl::Duration kYield = absl::Milliseconds(500);
@@ -69,7 +69,7 @@ void LocalShard::OnMap(const ClusterState& map) {
   ReplicaEffects effects;
   replica_.OnMap(host_.clock().Now(), ViewOf(map, shard_, self_), effects);
   Perform(effects);
-  if (!watches_.empty()) CompareWatches();
+  for (const auto& [table, part] : std::vector(parts_)) part->OnMap();
 }
 
 void LocalShard::OnMessage(CopyId from, const ReplicaMessage& message) {
@@ -124,7 +124,7 @@ void LocalShard::ForgetDeadline() {
 }
 
 void LocalShard::Tick(absl::Time now, absl::Duration stalled) {
-  if (reminders_.due.size() > 0) RemindDue();
+  if (wakes_.due.size() > 0) WakeDue();
   if (export_.paused() && now >= export_.paused_until()) EndPause();
   if (tracer_.follows_any()) tracer_.ForgetUnasked();
   if (admitting_ && now >= forgotten_ + kForgetEvery) ForgetErased(now);
@@ -153,8 +153,8 @@ absl::Time LocalShard::NextWork(absl::Time now) const {
   const absl::Time next =
       std::min(deadline_ == absl::InfinitePast() ? replica_.NextDeadline() : deadline_,
                activations_.NextLook());
-  if (reminders_.due.size() == 0) return next;
-  return std::min(next, now + (reminders_.due.next() - worker_.WallNow()));
+  if (wakes_.due.size() == 0) return next;
+  return std::min(next, now + (wakes_.due.next() - worker_.WallNow()));
 }
 
 // Returns the error message for a call that has waited for the move of this shard until the
@@ -269,25 +269,21 @@ void LocalShard::StartServing() {
 
 // Starts all work that actors do without being called.
 void LocalShard::StartActors() {
-  AnnounceReminders();
-  watches_.Clear();
-  for (const auto& [actor, watches] : replica_.store().ListWatches()) watches_.Set(actor, watches);
-  CompareWatches();
-  for (const auto& actor : replica_.store().ListToResume()) {
-    if (const auto* type = registry_.Find(actor.type)) {
-      Activate(actor, *type);
-    } else {
-      host_.log().Error("cannot resume actor: its type is not hosted here",
-                        {{"actor", worker_.NameOf(actor)}});
-    }
+  ListWakes();
+  parts_.clear();
+  for (const auto& module : registry_.modules()) {
+    if (auto part = module->StartShard(*this))
+      parts_.emplace_back(module->table(), std::move(part));
   }
+  for (const auto& [table, part] : std::vector(parts_)) part->OnMap();
+  for (const auto& actor : replica_.store().ListToResume()) ActivateIfHosted(actor);
 }
 
 void LocalShard::StopServing() {
   parked_.calls.clear();  // Dropped calls go back to their callers, which send them again.
   restore_note_.clear();
-  reminders_.due.Clear();
-  watches_.Clear();
+  wakes_.due.Clear();
+  parts_.clear();
   activations_.StopAll();
 }
 
@@ -301,45 +297,44 @@ Activation& LocalShard::Activate(const ActorId& id, const ActorType& type) {
   return activation;
 }
 
-// ---- Reminders, watches, erased actors
-
-void LocalShard::AnnounceReminders() {
-  reminders_.due.Clear();
-  const absl::Time now = worker_.WallNow();
-  for (const auto& [actor, due] : replica_.store().ListReminders(now))
-    reminders_.due.Set(actor, due);
+Activation* LocalShard::ActivateIfHosted(const ActorId& actor) {
+  if (const auto* type = registry_.Find(actor.type)) return &Activate(actor, *type);
+  host_.log().Error("an actor has work to do, but its type is not hosted here",
+                    {{"actor", worker_.NameOf(actor)}});
+  return nullptr;
 }
 
-void LocalShard::RemindDue() {
+// ---- Parts, wake times, erased actors
+
+ShardPart* LocalShard::PartOf(TableId table) {
+  const auto found = std::ranges::find(parts_, table, [](const auto& part) { return part.first; });
+  return found == parts_.end() ? nullptr : found->second.get();
+}
+
+ActorParts* LocalShard::Nudge(const ActorId& actor) {
+  Activation* activation = ActivateIfHosted(actor);
+  return activation == nullptr ? nullptr : &activation->Nudge();
+}
+
+void LocalShard::ListWakes() {
+  wakes_.due.Clear();
+  const absl::Time now = worker_.WallNow();
+  for (const auto& [actor, agenda] : replica_.store().ListAgendas()) {
+    if (!agenda.wake.at_once()) wakes_.due.Set(actor, agenda.wake.Due(now));
+  }
+}
+
+void LocalShard::WakeDue() {
   const absl::Time now = worker_.WallNow();
   // If the wall clock was set back, it may have been ahead when due times were calculated. So
   // calculate all due times again.
   const absl::Duration offset = now - host_.clock().Now();
-  if (std::exchange(reminders_.wall_offset, offset) > offset + kSetBack) AnnounceReminders();
-  if (!admitting_ || paused() || reminders_.due.next() > now) return;
-  // If the shard's actors cannot be changed now, leave their reminders to a later tick.
+  if (std::exchange(wakes_.wall_offset, offset) > offset + kSetBack) ListWakes();
+  if (!admitting_ || paused() || wakes_.due.next() > now) return;
+  // If the shard's actors cannot be changed now, leave them to a later tick.
   if (!replica_.Admit(CallKind::kMutating).ok() || !replica_.WhyNoRoom().empty()) return;
-  for (const ActorId& actor : reminders_.due.TakeDue(now, kRemindedAtOnce)) {
-    if (worker_.quarantine().Holds(host_.clock().Now(), actor, place::kReminder)) {
-      reminders_.due.Set(actor, now + absl::Milliseconds(100));
-    } else if (const auto* type = registry_.Find(actor.type)) {
-      Activate(actor, *type).Remind();
-    } else {
-      host_.log().Error("a reminder is due, but the type of its actor is not hosted here",
-                        {{"actor", worker_.NameOf(actor)}});
-    }
-  }
-}
-
-// Notifies every actor whose watched actor or node has ended, according to the newest map (P6.16).
-void LocalShard::CompareWatches() {
-  for (const ActorId& actor : watches_.EndedBy(worker_.map())) {
-    if (const auto* type = registry_.Find(actor.type)) {
-      Activate(actor, *type).OnWatchedEnd();
-    } else {
-      host_.log().Error("a notice is due, but the type of the watching actor is not hosted here",
-                        {{"actor", worker_.NameOf(actor)}});
-    }
+  for (const ActorId& actor : wakes_.due.TakeDue(now, kWokenAtOnce)) {
+    if (Activation* activation = ActivateIfHosted(actor)) activation->Wake();
   }
 }
 
@@ -383,8 +378,8 @@ void LocalShard::Retire(Activation& activation) {
   parked_.calls.insert(parked_.calls.begin(), std::make_move_iterator(waiting->begin()),
                        std::make_move_iterator(waiting->end()));
   Unpark();
-  // Activate the actor again if it still has something to do: a notice has come while its last
-  // method ran, or the actor has made calls by Tell() that are not answered yet.
+  // Activate the actor again if it still has something to do: it wants to wake at once, or has
+  // made calls by Tell() that are not answered yet.
   if (admitting_ && replica_.store().HasMessages(actor)) Activate(actor, type);
 }
 

@@ -26,7 +26,6 @@
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/state/due_heap.h"
 #include "troupe/actors/state/replica_mutations.h"
-#include "troupe/actors/state/watch_index.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/log_throttle.h"
 
@@ -135,8 +134,8 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   uint64_t lineage() const override { return replica_.view().entry.lineage; }
   Epoch epoch() const override { return replica_.epoch(); }
   const ActorStore& store() const override { return replica_.store(); }
-  size_t StagedPageBytes(const ActorId& actor) const override {
-    return replica_.StagedPageBytes(actor);
+  size_t StagedRowBytes(const ActorId& actor) const override {
+    return replica_.StagedRowBytes(actor);
   }
   void Dirty(const ActorId& actor) override;
   void Stage(const ActorId& actor, ActorChange change) override;
@@ -163,16 +162,15 @@ class LocalShard final : private ActorSource, private Activation::Shard {
     worker_.Wake();
   }
   void Retire(Activation& activation) override;
-  void RemindAt(const ActorId& actor, absl::Time due) override {
-    reminders_.due.Set(actor, due);
+  void WakeAt(const ActorId& actor, absl::Time due) override {
+    wakes_.due.Set(actor, due);
     worker_.MarkDue(shard_);
   }
   void OnSuspended(const ActorId& actor, bool suspended) override {
     activations_.SetSuspended(actor, suspended);
   }
-  void SetWatches(const ActorId& actor, const WatchSnapshot& watches) override {
-    watches_.Set(actor, watches);
-  }
+  ShardPart* PartOf(TableId table) override;
+  ActorParts* Nudge(const ActorId& actor) override;
 
   void Begin(RestoredCopy restored);
   void ToDisk(const DiskWrite& write);
@@ -199,9 +197,10 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   void LoadRestoreNote();
   void WriteRestoreNote(std::string note, kj::Own<InboundCall> call);
   void Import(kj::Own<InboundCall> call);
-  void AnnounceReminders();
-  void RemindDue();
-  void CompareWatches();
+  Activation* ActivateIfHosted(const ActorId& actor);
+  void ListWakes();
+  void WakeDue();
+  kj::Own<InboundCall> Unwrap(kj::Own<InboundCall> call);
   void ForgetErased(absl::Time now);
 
   Host& host_;
@@ -241,15 +240,15 @@ class LocalShard final : private ActorSource, private Activation::Shard {
     LogThrottle give_ups{1, absl::Seconds(10)};  // For the log line about a move that is given up.
   } parked_;
 
-  // The reminders of all actors of the shard, active or not.
+  // The wake times of all actors of the shard, active or not.
   struct {
     DueHeap due;                                             // Due times by the wall clock.
     absl::Duration wall_offset = -absl::InfiniteDuration();  // Wall clock minus steady clock.
-  } reminders_;
+  } wakes_;
   CallTracer tracer_{host_.clock()};
   ShardExport export_{replica_};
-  std::string restore_note_;                     // See export.capnp.
-  WatchIndex watches_;                           // Which actors and nodes the shard's actors watch.
+  std::string restore_note_;                                           // See export.capnp.
+  std::vector<std::pair<TableId, std::shared_ptr<ShardPart>>> parts_;  // While actors run.
   absl::Time forgotten_ = absl::InfinitePast();  // When erased actors were last removed.
   ShardDisk disk_;                               // Must stay last: its tasks use the other members.
 };

@@ -8,12 +8,10 @@
 #include "troupe/actors/calls/refused_lanes.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/child_key.h"
-#include "troupe/actors/names/facet_key.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/node/local_shard.h"
-#include "troupe/actors/transactions/transaction_message.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -23,31 +21,11 @@ namespace {
 // them again.
 constexpr size_t kParkedMax = 4096;
 
-bool IsTransacted(const CallHeader& header) {
-  return header.interface_id == kActivationInterface && header.method_id == kTransactedMethod;
-}
-
-// Returns the reason why `first`, the first participant of a transaction, cannot decide whether the
-// transaction is committed. Returns an empty string if it can. Without this check, an actor that
-// takes part in the transaction would stay locked for ever, because it would ask in vain whether
-// the transaction was committed.
-std::string WhyCannotDecide(const ActorId& first, const ClusterState& map) {
-  if (IsObserverKey(first.key) || IsPoolKey(first.key) || IsChildKey(first.key) ||
-      FacetKey::Decode(first.key)) {
-    return "its first participant is no actor";
-  }
-  const bool hosted = std::ranges::any_of(map.nodes, [&first](const NodeEntry& node) {
-    const bool serves = node.state == NodeState::kUp || node.state == NodeState::kDraining;
-    return serves && std::ranges::binary_search(node.types, first.type);
-  });
-  return hosted ? "" : absl::StrCat("no node hosts its first participant, ", NameOf(first, &map));
-}
-
 // Returns true for a client's call that begins new work. Returns false if the call is part of a
-// running method or of a transaction.
+// running method, or has a claim.
 bool BeginsWork(const InboundCall& call) {
   const CallHeader& header = call.header();
-  return !IsFromActor(call) && header.transaction == nullptr &&
+  return !IsFromActor(call) && header.claim == nullptr &&
          header.interface_id != kActivationInterface;
 }
 
@@ -58,8 +36,7 @@ bool IsOfRestore(const CallHeader& header) {
 
 bool IsForActivation(const CallHeader& header) {
   if (header.interface_id != kActivationInterface) return false;
-  const bool decides = header.method_id >= kCommitMethod && header.method_id <= kAskMethod;
-  return decides || IsWatchCall(header) || header.method_id == kSendMarkMethod ||
+  return TableOf(header) != 0 || header.method_id == kSendMarkMethod ||
          header.method_id == kUnsuspendMethod || header.method_id == kAskMarkMethod ||
          header.method_id == kStateMethod || header.method_id == kExportMethod ||
          header.method_id == kImportMethod || header.method_id == kTraceMethod;
@@ -108,15 +85,8 @@ void LocalShard::Deliver(kj::Own<InboundCall> call) {
   if (const Epoch local = call->header().local_epoch; local != 0 && local != epoch()) {
     return call->Finish(Disconnected("the calling actor has been deactivated"));
   }
-  if (IsTransacted(call->header())) {
-    call = UnwrapTransacted(kj::mv(call));
-    if (call.get() == nullptr) return;
-    const auto why = WhyCannotDecide(call->header().transaction->first, worker_.map());
-    if (!why.empty()) {
-      lanes_.Refuse(call->header().lane);
-      return call->Finish(Moved{worker_.map_version(), "the transaction cannot run now: " + why});
-    }
-  }
+  if (HasFlag(call->header(), kWraps)) call = Unwrap(kj::mv(call));
+  if (call.get() == nullptr) return;
   const auto& header = call->header();
   const auto* type = registry_.Find(header.actor.type);
   if (type == nullptr) {
@@ -150,6 +120,18 @@ void LocalShard::Deliver(kj::Own<InboundCall> call) {
   Take(kj::mv(call), *type);
 }
 
+// Returns the call that a module has wrapped in `call`. Returns null if the call is answered.
+kj::Own<InboundCall> LocalShard::Unwrap(kj::Own<InboundCall> call) {
+  const Module* module = registry_.ModuleOf(TableOf(call->header()));
+  if (module == nullptr) return call;  // The activation says that the module is missing.
+  std::string why_later;
+  call = module->Unwrap(kj::mv(call), worker_.map(), why_later);
+  if (why_later.empty()) return call;
+  lanes_.Refuse(call->header().lane);
+  call->Finish(Moved{worker_.map_version(), std::move(why_later)});
+  return {};
+}
+
 // Runs the calls that have waited while the shard moved, in their order of arrival. Calls that
 // arrive meanwhile run after the waiting ones. (A caller on this worker may send its next call as
 // soon as it gets an answer.)
@@ -178,7 +160,7 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
   if (to_actor && call->method == nullptr) {
     call->method = &type.methods.at({header.interface_id, header.method_id});
   }
-  const bool read_only = to_actor && header.transaction == nullptr && call->method->read_only;
+  const bool read_only = to_actor && header.claim == nullptr && call->method->read_only;
   const bool awaited = !admitting_ && HoldsUpAMove(*call);
   const auto kind = awaited     ? CallKind::kAwaited
                     : read_only ? CallKind::kReadOnly
@@ -187,7 +169,7 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
     lanes_.Refuse(header.lane);
     return call->Finish(Moved{worker_.map_version(), std::string(admitted.message())});
   }
-  if (to_actor || IsWatchCall(header)) return Give(kj::mv(call), type);
+  if (to_actor) return Give(kj::mv(call), type);
   if (header.method_id == kUnsuspendMethod) return Unsuspend(kj::mv(call));
   if (header.method_id == kExportMethod) return Export(kj::mv(call));
   if (header.method_id == kImportMethod) return Import(kj::mv(call));

@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/names/page_id.h"
+#include "troupe/actors/names/row_id.h"
 #include "troupe/actors/node/local_shard.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/rpc/status.h"
@@ -14,30 +14,30 @@ namespace {
 // request. The time is short, so that the shard soon continues if the command is killed.
 constexpr absl::Duration kPause = absl::Seconds(2);
 
-// The note of a restore is stored as a page that belongs to no actor, so that it is replicated and
+// The note of a restore is stored as a row that belongs to no actor, so that it is replicated and
 // written to disk, but not counted as an actor.
-ActorId NoteId() { return PageId{{0, ""}, 1}.Encode(); }
+ActorId NoteId() { return RowId{{0, ""}, 1}.Encode(); }
 
 // Returns true if the store already has everything that `imported` contains.
 bool IsImported(const ActorStore& store, const ActorId& actor, const ActorImport& imported) {
-  for (const auto& [number, page] : imported.pages.pages()) {
-    const StoredActor* stored = store.Find(PageId{actor, number}.Encode());
-    if (stored == nullptr || *stored->state != *page) return false;
+  for (const auto& [id, row] : imported.rows.list()) {
+    const StoredActor* stored = store.Find(RowId{actor, id}.Encode());
+    if (stored == nullptr || *stored->state != *row) return false;
   }
   if (imported.actor == nullptr) return true;
   const StoredActor* stored = store.Find(actor);
-  const bool has_maps = store.Find(PageId{actor, kHeadPage}.Encode()) != nullptr;
+  const auto tables = [](const SharedAgenda& agenda) { return agenda ? agenda->tables : 0; };
   return stored != nullptr && *stored->state == *imported.actor->state &&
-         has_maps == imported.pages.pages().contains(kHeadPage);
+         tables(stored->duties.agenda) == tables(imported.actor->duties.agenda);
 }
 
 // Converts an actor from a backup into a change that the shard can replicate. `stored` is the
 // actor's present data in the shard, or null.
 ActorChange ChangeOfImport(const ActorImport& imported, const StoredActor* stored) {
   ActorChange change;
-  change.pages = imported.pages;
+  change.rows = imported.rows;
   if (imported.actor == nullptr) {
-    // This request has only StateMap data, and the actor's state comes in a later request. Set the
+    // This request has only rows, and the actor's state comes in a later request. Set the
     // flag `called` only so that the shard does not delete the actor as empty in the meantime.
     change.turn = change.oldest_repeatable = stored == nullptr ? 0 : stored->turn;
     change.called = true;
@@ -49,7 +49,7 @@ ActorChange ChangeOfImport(const ActorImport& imported, const StoredActor* store
   change.turn = change.oldest_repeatable = update.turn;
   change.resume = update.resume;
   change.called = update.called;
-  change.duties.reminders = update.duties.reminders;
+  change.duties.agenda = update.duties.agenda;
   return change;
 }
 
@@ -134,8 +134,8 @@ std::string LocalShard::WhyClosed() const {
       "interrupted, run it again");
 }
 
-// Stores an actor with the state that it has in a backup made by `troupe backup`, or some pages of
-// its StateMaps. The answer waits until all in-sync copies have them. The actor starts when the
+// Stores an actor with the state that it has in a backup made by `troupe backup`, or some of its
+// rows. The answer waits until all in-sync copies have them. The actor starts when the
 // shard is opened.
 void LocalShard::Import(kj::Own<InboundCall> call) {
   if (!closed()) {

@@ -31,10 +31,11 @@ absl::Status CheckDisk(Machine& machine, const Registry& registry) {
   if (machine.record_store() != nullptr) return CheckSeal(machine);
   const ActorType* durable = registry.FindDurable();
   if (durable == nullptr) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat("actor type ", durable->name,
-                   " is $Troupe.durable, so its state is kept on disk, but this node has no data "
-                   "directory: set --data-dir PATH"));
+  return absl::FailedPreconditionError(absl::StrCat(
+      "actor type ", durable->name, " is $Troupe.durable, so its state is kept on disk, but ",
+      machine.data_directory() == nullptr ? "this node has no data directory: set --data-dir PATH"
+                                          : "this program lacks the module for that: link "
+                                            "troupe::all, or add With<troupe::Disk>()"));
 }
 
 }  // namespace
@@ -43,10 +44,9 @@ Node::Impl::Impl(Machine& machine, const Registry& registry, NodeOptions options
     : machine_(machine),
       roles_known_(registry.roles()),
       registry_(registry.OfRoles(options.membership.roles)),
-      extension_(registry_.StartExtension(machine)),
       options_(Announcing(std::move(options), registry_)),
       workers_(machine, registry_, options_),
-      listener_(machine.control(), workers_, extension_.get()),
+      listener_(machine.control(), workers_, registry_, extensions_),
       membership_(std::make_unique<Membership>(machine, options_.membership,
                                                static_cast<Membership::Watcher&>(*this))),
       troubles_(machine, workers_, listener_),
@@ -55,9 +55,7 @@ Node::Impl::Impl(Machine& machine, const Registry& registry, NodeOptions options
                return PrimaryMover::NodeNow{membership_->map(), boot_, draining_};
              }),
       tasks_(NewTasks()) {
-  if (extension_ != nullptr) {
-    extension_->Restrict({options_.why_not_allowed, workers_.memory().limit_bytes()});
-  }
+  registry_.Extend(*this, extensions_);
 }
 
 // Stops the workers before any member is destroyed, because the workers use requests_.
@@ -83,6 +81,16 @@ bool Node::Impl::ready() const {
   return saw_whole_voters_ && workers_.running() && map && map->IsUp(boot_);
 }
 
+std::string Node::Impl::WhyNotReady() const {
+  const SharedMap map = membership_->map();
+  const NodeEntry* node = map == nullptr ? nullptr : map->FindNode(options_.membership.node);
+  if (node == nullptr || node->boot != boot_) return "the cluster does not know this node yet";
+  if (node->state == NodeState::kDraining) return "this node is leaving the cluster";
+  if (node->state != NodeState::kUp) return "the cluster has excluded this node";
+  if (membership_->IsStranded()) return "no majority of the voters answers this node";
+  return "";
+}
+
 size_t Node::Impl::primaries() const {
   auto map = membership_->map();
   if (!map || boot_ == 0) return 0;
@@ -100,7 +108,7 @@ void Node::Impl::OnRegistered(Boot boot) {
   }
   boot_ = boot;
   requests_ = std::make_unique<WorkerRequests>(machine_.control(), workers_, *membership_, *tasks_,
-                                               static_cast<WorkerRequests::Owner&>(*this));
+                                               static_cast<NodeSelf&>(*this));
   kj::Promise<void> sealed = kj::READY_NOW;
   if (registry_.FindDurable() != nullptr) {
     sealed = Seal(machine_).catch_([this](kj::Exception&& e) -> kj::Promise<void> {
@@ -122,7 +130,6 @@ void Node::Impl::OnRegistered(Boot boot) {
 }
 
 void Node::Impl::OnMap(const SharedMap& map) {
-  log_.OnMap(map, machine_.control().clock().Now());
   for (const Bug& bug : map->bugs) {
     if (bug.version <= bugs_logged_ || bug.version < boot_ || boot_ == 0) continue;
     machine_.control().log().Error("an actor has a bug", {{"what", Describe(bug, *map)}});
@@ -142,7 +149,7 @@ void Node::Impl::PublishMap() {
   auto map = membership_->map();
   if (!workers_.running() || !map) return;
   const auto error = kj::runCatchingExceptions([&] {
-    if (extension_ != nullptr) extension_->OnMap(map, membership_->Introduce());
+    for (const auto& extension : extensions_) extension->OnMap(map, membership_->Introduce());
   });
   KJ_IF_MAYBE (e, error) {
     return outcome_.Fail(absl::StrCat("this node cannot start its services: ", Words(*e)));

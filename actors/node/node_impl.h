@@ -26,14 +26,13 @@
 #include "troupe/actors/node/primary_mover.h"
 #include "troupe/actors/node/watchdog.h"
 #include "troupe/actors/node/worker_requests.h"
-#include "troupe/actors/status/cluster_log.h"
 #include "troupe/membership/membership.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/tasks.h"
 
 namespace troupe {
 
-class Node::Impl final : private Membership::Watcher, private WorkerRequests::Owner {
+class Node::Impl final : private Membership::Watcher, private NodeSelf {
  public:
   Impl(Machine& machine, const Registry& registry, NodeOptions options);
   ~Impl() noexcept(false);
@@ -45,7 +44,7 @@ class Node::Impl final : private Membership::Watcher, private WorkerRequests::Ow
   kj::Promise<void> Failed() { return outcome_.Failed(); }
   kj::Promise<void> Drain(absl::Duration limit);
   const std::string& address() const { return listener_.address(); }
-  Membership& membership() { return *membership_; }
+  Membership& membership() override { return *membership_; }
   bool ready() const;
   bool blocked() const { return workers_.AnyBlocked(); }
   void ForEachReplica(const std::function<void(const ShardReplica&)>& look) const {
@@ -60,10 +59,14 @@ class Node::Impl final : private Membership::Watcher, private WorkerRequests::Ow
   void OnOutcast(const Outcast& outcast) override;
   void OnUnfit(const std::string& why) override { outcome_.Fail(why); }
   void OnCrash(const Bug& bug) override { workers_.OnCrash(bug); }
-  // Implements WorkerRequests::Owner.
+  // Implements NodeSelf.
+  Machine& machine() override { return machine_; }
+  const Registry& registry() const override { return registry_; }
+  const NodeOptions& options() const override { return options_; }
+  NodeWorkers& workers() override { return workers_; }
+  uint64_t boot() const override { return boot_; }
   void Fail(std::string_view why) override { outcome_.Fail(why); }
   kj::Promise<Payload> CollectStatus(uint64_t number) override;
-  kj::Promise<std::string> CollectMetrics() override;
   std::string WhyNotReady() const override;
 
   void PublishMap();
@@ -75,16 +78,15 @@ class Node::Impl final : private Membership::Watcher, private WorkerRequests::Ow
   kj::Promise<void> JoinAnew(const Outcast& outcast);
 
   Machine& machine_;
-  const std::set<std::string> roles_known_;         // The roles of all actor types in this program.
-  Registry registry_;                               // The actor types that this node hosts.
-  const std::unique_ptr<NodeExtension> extension_;  // Null if the program has none.
+  const std::set<std::string> roles_known_;  // The roles of all actor types in this program.
+  Registry registry_;                        // The actor types that this node hosts.
+  NodeExtensions extensions_;
   const NodeOptions options_;
   NodeWorkers workers_;
   NodeListener listener_;
   std::unique_ptr<Membership> membership_;
   std::unique_ptr<WorkerRequests> requests_;  // Null before this process is registered.
   NodeTroubles troubles_;
-  ClusterLog log_;  // What has happened to the cluster since this process started.
   // True if this process has received a map in which no voter was missing, since it joined the
   // cluster.
   bool saw_whole_voters_ = false;

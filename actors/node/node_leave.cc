@@ -92,9 +92,10 @@ kj::Promise<void> Node::Impl::Drain(absl::Duration limit) {
       })
       .then([this, deadline] { return WaitUntilMoved(deadline); })
       .then([this, &host, deadline]() -> kj::Promise<void> {
-        if (extension_ == nullptr) return kj::READY_NOW;
-        return extension_->Drain().exclusiveJoin(
-            host.timer().afterDelay(ToKj(deadline - host.clock().Now())));
+        kj::Vector<kj::Promise<void>> drains;
+        for (const auto& extension : extensions_) drains.add(extension->Drain());
+        return kj::joinPromises(drains.releaseAsArray())
+            .exclusiveJoin(host.timer().afterDelay(ToKj(deadline - host.clock().Now())));
       })
       .then([this, &host, deadline] {
         return membership_->Leave(std::max(deadline - host.clock().Now(), absl::ZeroDuration()));

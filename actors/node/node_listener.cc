@@ -4,8 +4,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/http/http_message.h"
-#include "troupe/actors/http/http_traffic.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -20,24 +18,6 @@ kj::Promise<void> TellNotReady(Host& host, kj::Own<kj::AsyncIoStream> stream, In
     return RefusalReason{wire::Refusal::Reason::BUSY, why};
   };
   return AcceptLink(host, kj::mv(stream), std::move(ours), kj::mv(judge)).ignoreResult();
-}
-
-// Answers an HTTP request while no worker can. Nobody should restart the process: it may be
-// joining, and if a worker is blocked, the Watchdog knows best when the node can end without a
-// loss.
-kj::Promise<void> AnswerHttpEarly(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
-                                  const char* why) {
-  static constexpr std::string_view kHealth = "GET /health ";
-  auto begin = kj::heapArray<char>(kHealth.size());
-  auto read = stream->read(begin.begin(), begin.size());
-  return read.then([&timer, why, begin = kj::mv(begin), stream = kj::mv(stream)]() mutable {
-    const bool asks_health = std::string_view(begin.begin(), begin.size()) == kHealth;
-    return SendAndClose(
-        timer, kj::mv(stream),
-        asks_health ? "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Type: application/json\r\n"
-                      "Content-Length: 20\r\n\r\n{\"status\":\"running\"}"
-                    : BusyText(why));
-  });
 }
 
 // Refuses a connection that is not encrypted, although this node has certificates.
@@ -121,12 +101,13 @@ kj::Promise<void> NodeListener::Greet(Accepted accepted, Membership& membership)
               });
         }
         if (greeting.kind == Greeting::Kind::kTroupe && greeting.link_kind == LinkKind::kBulk) {
-          if (extension_ == nullptr) return Failed("this node has no blobs and no ranks");
+          const auto taker = std::ranges::find_if(extensions_, &NodeExtension::takes_bulk);
+          if (taker == extensions_.end()) return Failed("this node has no blobs and no ranks");
           // The peer may be a client or a stranger. If it is a node, it tries again.
           if (workers_.files().IsOwn(FileBudget::DescriptorOf(*stream))) {
             return Failed("this node has no file descriptors left for blobs and ranks");
           }
-          return extension_->OnBulkStream(kj::mv(stream), peer);
+          return (*taker)->OnBulkStream(kj::mv(stream), peer);
         }
         const auto& blocked = workers_.blocked();
         size_t index = greeting.worker % workers_.size();
@@ -164,9 +145,9 @@ kj::Promise<void> NodeListener::TurnAway(kj::Own<kj::AsyncIoStream> stream, Gree
   const char* why = blocked.empty() ? "this node is no member of a cluster yet"
                                     : "all workers of this node are blocked";
   auto whole = PrefixedStream(std::move(greeting.first_bytes), kj::mv(stream));
-  if (!host_.network().encrypts()) return AnswerHttpEarly(host_.timer(), kj::mv(whole), why);
+  if (!host_.network().encrypts()) return text_.TurnAway(host_.timer(), kj::mv(whole), why);
   return EncryptAccepted(host_, kj::mv(whole)).then([this, why](Encrypted&& connection) {
-    return AnswerHttpEarly(host_.timer(), kj::mv(connection.stream), why);
+    return text_.TurnAway(host_.timer(), kj::mv(connection.stream), why);
   });
 }
 

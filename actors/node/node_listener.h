@@ -1,5 +1,5 @@
 // NodeListener: accepts the connections to a node. Reads the first bytes of each connection, and
-// then hands the connection to the membership, a worker or the node's extension.
+// then hands the connection to the membership, a worker or an extension of the node.
 //
 // Used on the control loop only.
 #pragma once
@@ -14,7 +14,7 @@
 #include "troupe/actors/node/new_connections.h"
 #include "troupe/actors/node/node_workers.h"
 #include "troupe/actors/node/refusal_log.h"
-#include "troupe/actors/node_extension.h"
+#include "troupe/actors/node/text_protocol.h"
 #include "troupe/membership/membership.h"
 #include "troupe/rpc/link.h"
 #include "troupe/runtime/host.h"
@@ -26,12 +26,14 @@ inline constexpr size_t kNewConnectionsMax = 1024;
 
 class NodeListener {
  public:
-  // `host` must be the Host of the control loop. `extension` may be null. All arguments outlive
+  // `host` must be the Host of the control loop. All arguments outlive
   // this object.
-  NodeListener(Host& host, NodeWorkers& workers, NodeExtension* extension)
+  NodeListener(Host& host, NodeWorkers& workers, const Registry& registry,
+               const NodeExtensions& extensions)
       : host_(host),
         workers_(workers),
-        extension_(extension),
+        text_(TextProtocolOf(registry)),
+        extensions_(extensions),
         strangers_max_(workers.files().Strangers(kNewConnectionsMax)),
         newcomers_(strangers_max_),
         refusals_(host),
@@ -59,7 +61,8 @@ class NodeListener {
 
   Host& host_;
   NodeWorkers& workers_;
-  NodeExtension* const extension_;
+  const TextProtocol& text_;
+  const NodeExtensions& extensions_;
   kj::Own<Listener> listener_;
   std::string address_;
   const size_t strangers_max_;

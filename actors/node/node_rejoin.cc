@@ -66,7 +66,7 @@ kj::Promise<void> Node::Impl::JoinAnew(const Outcast& outcast) {
                                    {{"by", absl::StrJoin(outcast.addresses, ",")}});
   watchdog_ = nullptr;
   workers_.Stop();
-  if (extension_ != nullptr) extension_->Stop();
+  for (const auto& extension : extensions_) extension->Stop();
   saw_whole_voters_ = false;
   boot_ = 0;
   tasks_ = NewTasks();

@@ -4,6 +4,7 @@
 #include "absl/strings/str_join.h"
 #include "troupe/actors/call.capnp.h"
 #include "troupe/actors/node/node_impl.h"
+#include "troupe/actors/node/status_of_node.h"
 #include "troupe/runtime/version.h"
 
 namespace troupe {
@@ -53,15 +54,8 @@ kj::Promise<Payload> Node::Impl::CollectStatus(uint64_t number) {
       stalled[i].setMilliseconds(
           static_cast<uint64_t>(absl::ToInt64Milliseconds(sum.stalled[i].since)));
     }
-    const absl::Time now = machine_.control().clock().Now();
-    auto events = out.initEvents(static_cast<unsigned>(log_.events().size()));
-    for (unsigned i = 0; i < events.size(); ++i) {
-      const ClusterEvent& event = log_.events()[i];
-      events[i].setAgo(static_cast<uint64_t>(absl::ToInt64Milliseconds(now - event.at)));
-      events[i].setSubject(event.subject.c_str());
-      events[i].setText(event.text.c_str());
-      events[i].setIsTrouble(event.grade == Grade::kBad);
-    }
+    StatusOfNode status{out, machine_.control().clock().Now()};
+    for (const auto& extension : extensions_) extension->AddStatus(status);
     const MachineFigures figures = machine_.figures();
     auto checkup = out.initCheckup();
     checkup.setVersion(kVersion);

@@ -8,7 +8,7 @@
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/schemas.capnp.h"
-#include "troupe/actors/schemas/type_schema.h"
+#include "troupe/actors/schemas/encode_schema.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -24,8 +24,7 @@ constexpr uint64_t kTicksUntilWarm = 100;  // One second.
 
 }  // namespace
 
-// Sends calls from this node for clients: calls by HTTP or standard Cap'n Proto RPC, and early
-// calls (early_calls.h).
+// Sends calls from this node for clients: calls by HTTP or standard Cap'n Proto RPC.
 class Worker::OwnOrigin final : public CallOrigin {
  public:
   explicit OwnOrigin(Worker& worker) : worker_(worker) {}
@@ -135,7 +134,7 @@ static void SendFailedCalls(Link& link, const FailedCalls& calls) {
 // The other nodes get the call before the batch that removes it from the caller's outbox.
 void Worker::OnToldCallFailed(const CallHeader& header, const kj::Exception& error) {
   std::string method = header.interface_id == kActivationInterface
-                           ? "the commit of a transaction"
+                           ? "the decision on its tentative changes"
                            : absl::StrCat("method ", header.method_id);
   if (const ActorType* type = self_.registry.Find(header.actor.type)) {
     const auto known = type->methods.find({header.interface_id, header.method_id});
@@ -258,8 +257,7 @@ void Worker::Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard) {
 
 void Worker::Measure(InboundCall& call, absl::Time now) {
   const CallHeader& header = call.header();
-  const bool runs_method =
-      header.interface_id != kActivationInterface || header.method_id == kTransactedMethod;
+  const bool runs_method = header.interface_id != kActivationInterface || HasFlag(header, kWraps);
   if (!runs_method) return;
   if (auto it = times_.find(header.actor.type); it != times_.end()) call.Measure(it->second, now);
 }
@@ -413,7 +411,7 @@ WorkerStatus Worker::status() const {
     shard_copy->NoteWaits(now, out.longest_wait);
     shard_copy->AddLongTurns(now, out.long_turns, kLongTurnsShown);
     out.activations += shard_copy->activation_count();
-    out.stored_actors += shard_copy->replica().store().size_without_pages();
+    out.stored_actors += shard_copy->replica().store().size_without_rows();
     out.restoring += shard_copy->restoring();
     out.closed += shard_copy->closed();
     out.set_back += shard_copy->lost_calls();

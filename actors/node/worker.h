@@ -94,7 +94,7 @@ class Worker final : public WorkerBody,
   // Takes a connection that uses HTTP or standard Cap'n Proto RPC instead of troupe's own protocol.
   void OnOtherStream(kj::Own<DetachedStream> stream, std::string peer_address,
                      std::string first_bytes) {
-    inbound_.AcceptOther(kj::mv(stream), std::move(peer_address), std::move(first_bytes), origin());
+    inbound_.AcceptOther(kj::mv(stream), std::move(peer_address), std::move(first_bytes));
   }
   // Takes a call for a shard of this worker. Another worker of this node may have received it.
   void Deliver(kj::Own<InboundCall> call);
@@ -120,7 +120,7 @@ class Worker final : public WorkerBody,
   // Used by tests and checks: passes every copy on this worker to `look`.
   void ForEachReplica(const std::function<void(const ShardReplica&)>& look) const;
   // Returns an object that sends calls from this node for clients: calls by HTTP or standard Cap'n
-  // Proto RPC, and early calls (early_calls.h).
+  // Proto RPC.
   kj::Own<CallOrigin> origin() override;
 
  private:
@@ -149,6 +149,7 @@ class Worker final : public WorkerBody,
   void Touch(ShardId shard) override { traffic_.Touch(shard); }
   void Wake() override { ticker_.Wake(); }
   void MarkDue(ShardId shard) override { copies_.MarkDue(shard); }
+  const Registry& registry() const override { return self_.registry; }
   Router& router() override { return router_; }
   TurnSlice& slice() override { return slice_; }
   CallTimes& TimesOf(uint64_t type) override { return times_.at(type); }

@@ -9,7 +9,7 @@
 
 #include "kj/function.h"
 #include "troupe/actors/calls/call.h"
-#include "troupe/actors/names/actor_query.h"
+#include "troupe/actors/node_extension.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/rpc/link_pool.h"
 #include "troupe/rpc/payload.h"
@@ -39,14 +39,9 @@ class WorkerControl {
   [[nodiscard]] virtual bool Forward(size_t from, size_t to, kj::Own<InboundCall> call) = 0;
   // Passes the encoded StatusFrame of the whole node to `done`.
   virtual void Status(size_t worker, uint64_t number, kj::Function<void(Payload)> done) = 0;
-  // Passes the metrics of the whole node to `done`, as text (http/metrics_text.h).
-  virtual void Metrics(size_t worker, kj::Function<void(std::string)> done) = 0;
-  // Passes a text to `done`: the reason why this node should get no requests now, or an empty text
-  // if it can serve requests.
-  virtual void WhyNotReady(size_t worker, kj::Function<void(std::string)> done) = 0;
-  // Searches the shard replicas on this node for actors that match `query`, and passes these actors
-  // to `done`.
-  virtual void Find(size_t worker, ActorQuery query, kj::Function<void(FoundActors)> done) = 0;
+  // Runs `work` on the control loop, and `done` when its promise has resolved.
+  virtual void OnNode(size_t worker, kj::Function<kj::Promise<void>(NodeSelf&)> work,
+                      kj::Function<void()> done) = 0;
 
  protected:
   ~WorkerControl() = default;

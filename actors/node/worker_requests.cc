@@ -26,7 +26,7 @@ Membership::Evidence EvidenceOf(const LinkLoss& loss) {
 }  // namespace
 
 WorkerRequests::WorkerRequests(Host& control, NodeWorkers& workers, Membership& membership,
-                               kj::TaskSet& tasks, Owner& owner)
+                               kj::TaskSet& tasks, NodeSelf& owner)
     : control_(control),
       workers_(workers),
       membership_(membership),
@@ -113,41 +113,20 @@ bool WorkerRequests::Forward(size_t from, size_t to, kj::Own<InboundCall> call) 
 }
 
 void WorkerRequests::Status(size_t worker, uint64_t number, kj::Function<void(Payload)> done) {
-  ToControl([worker, number, done = kj::mv(done)](WorkerRequests& self) mutable {
-    self.tasks_.add(self.owner_.CollectStatus(number).then(
-        [&workers = self.workers_, worker, done = kj::mv(done)](Payload&& status) mutable {
-          workers.Post(worker, [done = kj::mv(done), status = std::move(status)](Worker&) mutable {
-            done(std::move(status));
-          });
-        }));
-  });
+  auto status = std::make_shared<Payload>();
+  const auto collect = [number, status](NodeSelf& node) {
+    return node.CollectStatus(number).then([status](Payload&& got) { *status = std::move(got); });
+  };
+  OnNode(worker, kj::cp(collect),
+         [status, done = kj::mv(done)]() mutable { done(std::move(*status)); });
 }
 
-void WorkerRequests::Metrics(size_t worker, kj::Function<void(std::string)> done) {
-  ToControl([worker, done = kj::mv(done)](WorkerRequests& self) mutable {
-    self.tasks_.add(self.owner_.CollectMetrics().then(
-        [&workers = self.workers_, worker, done = kj::mv(done)](std::string&& text) mutable {
-          workers.Post(worker, [done = kj::mv(done), text = std::move(text)](Worker&) mutable {
-            done(std::move(text));
-          });
-        }));
-  });
-}
-
-void WorkerRequests::WhyNotReady(size_t worker, kj::Function<void(std::string)> done) {
-  ToControl([worker, done = kj::mv(done)](WorkerRequests& self) mutable {
-    self.workers_.Post(worker, [done = kj::mv(done),
-                                why = self.owner_.WhyNotReady()](Worker&) mutable { done(why); });
-  });
-}
-
-void WorkerRequests::Find(size_t worker, ActorQuery query, kj::Function<void(FoundActors)> done) {
-  ToControl([worker, query = std::move(query), done = kj::mv(done)](WorkerRequests& self) mutable {
-    self.tasks_.add(self.workers_.FindActors(query).then(
-        [&workers = self.workers_, worker, done = kj::mv(done)](FoundActors&& found) mutable {
-          workers.Post(worker, [done = kj::mv(done), found = std::move(found)](Worker&) mutable {
-            done(std::move(found));
-          });
+void WorkerRequests::OnNode(size_t worker, kj::Function<kj::Promise<void>(NodeSelf&)> work,
+                            kj::Function<void()> done) {
+  ToControl([worker, work = kj::mv(work), done = kj::mv(done)](WorkerRequests& self) mutable {
+    self.tasks_.add(
+        work(self.owner_).then([&workers = self.workers_, worker, done = kj::mv(done)]() mutable {
+          workers.Post(worker, [done = kj::mv(done)](Worker&) mutable { done(); });
         }));
   });
 }

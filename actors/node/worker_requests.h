@@ -22,27 +22,11 @@ namespace troupe {
 
 class WorkerRequests final : public WorkerControl {
  public:
-  class Owner {
-   public:
-    // Called when this node must end. `why` is the reason, as an error message.
-    virtual void Fail(std::string_view why) = 0;
-    // Returns the encoded StatusFrame of the whole node. `number` is the number of the client's
-    // question, which the answer repeats.
-    virtual kj::Promise<Payload> CollectStatus(uint64_t number) = 0;
-    // Returns the metrics of the whole node, as text (http/metrics_text.h).
-    virtual kj::Promise<std::string> CollectMetrics() = 0;
-    // Returns why this node should get no requests now, or an empty text.
-    virtual std::string WhyNotReady() const = 0;
-
-   protected:
-    ~Owner() = default;
-  };
-
   // `control` is the Host of the control loop. All arguments outlive this object, except `tasks`,
   // which is destroyed first. Destroy this object only after the workers have stopped. Requests of
   // the workers that still wait at that time are dropped.
   WorkerRequests(Host& control, NodeWorkers& workers, Membership& membership, kj::TaskSet& tasks,
-                 Owner& owner);
+                 NodeSelf& owner);
   ~WorkerRequests() noexcept(false);
   KJ_DISALLOW_COPY(WorkerRequests);
 
@@ -56,9 +40,8 @@ class WorkerRequests final : public WorkerControl {
   void OnMisfit(std::string why) override;
   bool Forward(size_t from, size_t to, kj::Own<InboundCall> call) override;
   void Status(size_t worker, uint64_t number, kj::Function<void(Payload)> done) override;
-  void Metrics(size_t worker, kj::Function<void(std::string)> done) override;
-  void WhyNotReady(size_t worker, kj::Function<void(std::string)> done) override;
-  void Find(size_t worker, ActorQuery query, kj::Function<void(FoundActors)> done) override;
+  void OnNode(size_t worker, kj::Function<kj::Promise<void>(NodeSelf&)> work,
+              kj::Function<void()> done) override;
 
  private:
   struct Anchor {
@@ -71,7 +54,7 @@ class WorkerRequests final : public WorkerControl {
   NodeWorkers& workers_;
   Membership& membership_;
   kj::TaskSet& tasks_;
-  Owner& owner_;
+  NodeSelf& owner_;
   const std::shared_ptr<Anchor> anchor_;
   // The commands from this node's shards that are being sent to the coordinator, each as text.
   std::set<std::string> proposing_;

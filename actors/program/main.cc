@@ -11,22 +11,18 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "kj/debug.h"
-#include "troupe/actors/authorization.h"
 #include "troupe/actors/node.h"
 #include "troupe/actors/program/advertised_address.h"
 #include "troupe/actors/program/certificate_renewal.h"
 #include "troupe/actors/program/node_settings.h"
-#include "troupe/actors/program/probe.h"
-#include "troupe/actors/program/span_export.h"
-#include "troupe/actors/tracing.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/os/file_descriptors.h"
 #include "troupe/runtime/program_build.h"
 #include "troupe/runtime/read_file.h"
-#include "troupe/runtime/shared_dirs.h"
-#include "troupe/runtime/twin_process.h"
+#include "troupe/runtime/usable_cores.h"
 #include "troupe/runtime/uv_machine.h"
+#include "troupe/runtime/version.h"
 
 namespace troupe {
 namespace {
@@ -66,7 +62,8 @@ std::string StartComplaint(const absl::Status& status) {
   return text;
 }
 
-int AskRunningNode(const NodeSettings& settings, const std::optional<Certificates>& certificates) {
+// Does what a module wants to do instead of running a node.
+int RunInstead(const ProgramSetup& setup, const std::optional<Certificates>& certificates) {
   UvMachineOptions options;
   options.node = "probe";
   options.certificates = certificates;
@@ -75,10 +72,7 @@ int AskRunningNode(const NodeSettings& settings, const std::optional<Certificate
     std::cerr << std::string(machine.status().message()) << std::endl;
     return 1;
   }
-  auto& host = (*machine)->control();
-  return Probe(host, settings.node.membership.listen, settings.probe).wait((*machine)->wait_scope())
-             ? 0
-             : 1;
+  return setup.instead((*machine)->control()).wait((*machine)->wait_scope()) ? 0 : 1;
 }
 
 }  // namespace
@@ -95,11 +89,17 @@ int Main::Refuse(const std::string& complaint, int code) const {
 }
 
 int Main::Run() {
-  const SettingSources sources{arguments_, Environment(), ReadFile};
-  auto settings = Settings::Read(NodeSettingTable(DefaultsHere()), sources);
+  SettingSources sources{arguments_, Environment(), ReadFile};
+  auto table = NodeSettingTable(DefaultsHere());
+  for (const auto& module : registry_.modules()) module->AddSettings(table, sources);
+  auto settings = Settings::Read(table, sources);
   if (!settings.ok()) return Refuse(std::string(settings.status().message()), 2);
   if (settings->request() == Settings::Request::kHelp) {
     std::cout << settings->Help(program_) << std::flush;
+    return 0;
+  }
+  if (settings->request() == Settings::Request::kVersion) {
+    std::cout << program_ << " on troupe " << kVersion << std::endl;
     return 0;
   }
   auto node = ToNodeSettings(*settings);
@@ -118,7 +118,13 @@ int Main::Run() {
   }
   // Ignore SIGPIPE. Otherwise, a write to a closed connection would end the process.
   std::signal(SIGPIPE, SIG_IGN);
-  if (!node->probe.empty()) return AskRunningNode(*node, certificates);
+  ProgramSetup setup{program_, registry_, node->node, node->disk ? &*node->disk : nullptr};
+  for (const auto& module : std::vector(registry_.modules())) {
+    if (auto done = module->Configure(*settings, setup); !done.ok()) {
+      return Refuse(std::string(done.message()), 2);
+    }
+    if (setup.instead) return RunInstead(setup, certificates);
+  }
   if (node->gossip_key_file) {
     auto keys = ReadGossipKeys(*node->gossip_key_file);
     if (!keys.ok()) {
@@ -127,14 +133,6 @@ int Main::Run() {
     }
     node->node.membership.gossip_keys = std::move(*keys);
   }
-  if (auto added = AddInterceptors(*node); !added.ok()) {
-    return Refuse(std::string(added.message()), 2);
-  }
-  SharedDirs shared{settings->List("shared-dirs")};
-  for (const char* own : {"certs", "config", "data-dir", "gossip-key-file", "permissions"}) {
-    shared.except.push_back(settings->Text(own));
-  }
-  SetSharedDirs(std::move(shared));
   SetStandardErrorLogLevel(node->log_level);
   SetStandardErrorLogFormat(node->log_format);
   try {
@@ -144,55 +142,6 @@ int Main::Run() {
   } catch (const std::exception& e) {
     return Refuse(e.what(), 1);
   }
-}
-
-// Adds the interceptors for permissions and for tracing, and sets who may send operator commands.
-// These interceptors begin before the program's own interceptors, and end after them. Tracing
-// begins first, so that refused calls are traced, too.
-absl::Status Main::AddInterceptors(NodeSettings& settings) {
-  auto bad = [](const absl::Status& status, const char* setting) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(std::string(status.message()), " (setting ", setting, ")"));
-  };
-  if (settings.permissions_file) {
-    auto file = ReadFile(*settings.permissions_file);
-    if (!file.ok()) return bad(file.status(), "permissions");
-    auto permissions = Permissions::Parse(*file, *settings.permissions_file);
-    if (!permissions.ok()) return bad(permissions.status(), "permissions");
-    std::multimap<std::string, uint64_t> types;
-    for (const auto& [id, type] : registry_.types()) types.emplace(type.name, id);
-    if (auto named = permissions->CheckNames(types); !named.ok()) return bad(named, "permissions");
-    // Without certificates, the node cannot know who sends an operator command, so every client may
-    // send one.
-    if (settings.certificates) {
-      settings.node.membership.why_no_operator =
-          [permissions = *permissions](const std::string& certificate) {
-            return permissions.WhyNoOperator(certificate);
-          };
-      settings.node.why_not_allowed = [permissions = *permissions](const std::string& certificate,
-                                                                   const std::string& type,
-                                                                   const std::string& method) {
-        return permissions.WhyNot({.certificate = certificate}, type, method);
-      };
-    } else {
-      settings.node.http.why_no_state = [permissions = *permissions](const CallMetadata& caller,
-                                                                     const HostedType& type) {
-        return permissions.WhyNot({.token = caller.Find(kAuthorization)}, type.name, "the state",
-                                  type.id);
-      };
-    }
-    registry_.Intercept(std::make_shared<Authorization>(*std::move(permissions)),
-                        Registry::Place::kOutermost);
-  }
-  if (settings.trace && settings.trace->find("://") != std::string::npos) {
-    spans_ = std::make_shared<SpanExport>(*settings.trace, program_);
-    registry_.Intercept(std::make_shared<Tracing>(spans_), Registry::Place::kOutermost);
-  } else if (settings.trace) {
-    auto spans = FileSpans::Open(*settings.trace);
-    if (!spans.ok()) return bad(spans.status(), "trace");
-    registry_.Intercept(std::make_shared<Tracing>(*std::move(spans)), Registry::Place::kOutermost);
-  }
-  return absl::OkStatus();
 }
 
 // Reads the gossip keys and the certificates again at each SIGHUP. If a file is invalid, the old
@@ -220,13 +169,13 @@ int Main::RunNode(const NodeSettings& settings, const std::optional<Certificates
   UseAllFileDescriptors();
   UvMachineOptions options;
   options.node = settings.node.membership.node;
-  if (settings.data_directory) options.disk = DiskAt(*settings.data_directory);
+  options.disk = settings.disk;
   options.certificates = certificates;
   options.reports_crashes = true;
   auto machine = UvMachine::Create(std::move(options));
   if (!machine.ok()) {
     return Refuse(absl::StrCat(std::string(machine.status().message()),
-                               settings.data_directory ? " (setting data-dir)" : ""),
+                               settings.disk ? " (setting data-dir)" : ""),
                   1);
   }
   std::optional<CertificateRenewal> renewal;
@@ -282,10 +231,7 @@ int Main::RunOn(UvMachine& machine, const NodeSettings& settings, CertificateRen
                      : FollowAdvertised(machine.control(), node, advertise, membership.listen);
   auto reloads = ReloadKeys(machine, node, settings.gossip_key_file, renewal);
   auto renews = renewal != nullptr ? renewal->Run() : kj::Promise<void>(kj::NEVER_DONE);
-  auto sends =
-      spans_ != nullptr ? spans_->Run(machine.control()) : kj::Promise<void>(kj::NEVER_DONE);
   const int code = ended.exclusiveJoin(kj::mv(failed))
-                       .exclusiveJoin(sends.then([] { return 1; }))
                        .exclusiveJoin(kj::mv(reloads))
                        .exclusiveJoin(renews.then([] { return 1; }))
                        .exclusiveJoin(kj::mv(ready))

@@ -55,15 +55,6 @@ std::optional<uint64_t> ToMemoryBytes(const std::string& value) {
 
 bool IsSwitch(const std::string& value) { return value == "true" || value == "false"; }
 
-bool IsOrigin(const std::string& value) {
-  const size_t host = value.starts_with("https://") ? 8 : value.starts_with("http://") ? 7 : 0;
-  return value == "*" || (host > 0 && value.size() > host && value.find('/', host) == value.npos);
-}
-
-bool IsProbe(const std::string& value) {
-  return value.empty() || value == "health" || value == "ready";
-}
-
 bool IsLogLevel(const std::string& value) {
   return value == "debug" || value == "info" || value == "warning" || value == "error";
 }
@@ -167,7 +158,6 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
       absl::StrCat(std::clamp<size_t>(defaults.cores, 2, kWorkersMax + 1) - 1);
   const char* const name_shape = "at most 255 letters, digits, '-', '_' and '.'";
   return {
-      {"config", kText, "FILE", "", "the path of a TOML file", "A file with settings.", nullptr},
       {"name", kText, "NAME", defaults.name, name_shape,
        "This node's name, which no other node of the cluster may have. If it is not set, the node "
        "gets a random name at each start.",
@@ -268,26 +258,6 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        "longest time for that, but a node with the last copy of a shard waits longer. A second "
        "signal ends the node at once.",
        IsDrainLimit},
-      {"trace", kText, "FILE|URL", "", "the path of a file, or http://HOST:4318/v1/traces",
-       "For each call that its caller traces (W3C traceparent), the node writes a span to this "
-       "file, "
-       "as one line of JSON, or sends it to this collector (OTLP).",
-       nullptr},
-      {"permissions", kText, "FILE", "", "the path of a TOML file of permissions",
-       "The node refuses calls without a token that allows them. Anybody who can read the network "
-       "traffic can copy the tokens.",
-       nullptr},
-      {"shared-dirs", kList, "DIR,...", "", "the path of a directory or file",
-       "Callers may name the files below these directories, for example as the input of a "
-       "MapReduce job. The default is none.",
-       nullptr},
-      {"http-origins", kList, "ORIGIN,...", "", "a web site such as https://shop.example, or *",
-       "Web sites whose scripts may call actors by HTTP (CORS). The default is none.", IsOrigin},
-      {"probe", kText, "QUESTION", "", "health or ready",
-       "Does not start a node, but asks the running node with the same settings whether it works "
-       "(health), or whether it is a member of the cluster (ready). The exit code is 0 if so. For "
-       "container engines and Kubernetes.",
-       IsProbe},
       {"log-level", kText, "LEVEL", "info", "debug, info, warning or error",
        "The node logs messages of this level and of more important levels to standard error.",
        IsLogLevel},
@@ -332,12 +302,7 @@ absl::StatusOr<NodeSettings> ToNodeSettings(const Settings& settings) {
   out.node.workers = Count(settings, "workers");
   out.node.memory_bytes = *ToMemoryBytes(settings.Text("memory"));
   out.node.move_busy_shards = settings.On("move-busy-shards");
-  if (!settings.Text("data-dir").empty()) out.data_directory = settings.Text("data-dir");
-  if (!settings.Text("trace").empty()) out.trace = settings.Text("trace");
-  if (!settings.Text("permissions").empty()) out.permissions_file = settings.Text("permissions");
-  out.node.http.cluster = membership.cluster_name;
-  out.node.http.origins = settings.List("http-origins");
-  out.probe = settings.Text("probe");
+  if (!settings.Text("data-dir").empty()) out.disk = MachineDisk{settings.Text("data-dir")};
   out.log_format = settings.Text("log-format") == "json" ? LogFormat::kJson : LogFormat::kText;
   out.log_level = ToLogLevel(settings.Text("log-level"));
   absl::ParseDuration(settings.Text("drain-limit"), &out.drain_limit);

@@ -14,6 +14,7 @@
 #include "troupe/actors/node.h"
 #include "troupe/actors/program/settings.h"
 #include "troupe/runtime/log.h"
+#include "troupe/runtime/machine_disk.h"
 
 namespace troupe {
 
@@ -22,17 +23,14 @@ struct NodeDefaults {
   size_t cores = 1;
 };
 
-// Returns the table of all settings of a node. A test checks that there are fewer than 40.
+// Returns the settings of the core. Modules add their own.
 std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults);
 
 struct NodeSettings {
   NodeOptions node;
-  std::optional<std::string> data_directory;
+  std::optional<MachineDisk> disk;
   std::optional<std::string> certificates;     // The directory with the certificates.
   std::optional<std::string> gossip_key_file;  // The file with the gossip keys.
-  std::optional<std::string> trace;            // The file or the collector for spans.
-  std::optional<std::string> permissions_file;
-  std::string probe;  // The question to ask a running node, or empty if a node must be started.
   LogLevel log_level = LogLevel::kInfo;
   LogFormat log_format = LogFormat::kText;
   absl::Duration drain_limit;

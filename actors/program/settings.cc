@@ -8,7 +8,6 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
-#include "troupe/actors/program/settings_file.h"
 #include "troupe/runtime/flags.h"
 
 namespace troupe {
@@ -85,6 +84,7 @@ Flags FlagsOf(const std::vector<Setting>& settings,
               [take, name = info.name](const std::string& value) { return take(name, value); });
   }
   flags.Switch("print-config", print, "Prints every setting and where it comes from, then ends.");
+  flags.Switch("version", print, "Prints the version of troupe, then ends.");
   flags.Words("expected a flag such as --listen, got", [](const std::string&) { return false; });
   return flags;
 }
@@ -121,15 +121,22 @@ absl::StatusOr<Settings> Settings::Read(const std::vector<SettingInfo>& table,
     settings.request_ = Request::kHelp;
     return settings;
   }
+  if (std::ranges::count(sources.arguments, "--version") > 0) {
+    settings.request_ = Request::kVersion;
+    return settings;
+  }
   // Read the source with the highest precedence first, because Set() keeps a value that is already
   // set.
   if (auto taken = settings.TakeFlags(sources.arguments); !taken.ok()) return taken;
   if (auto taken = settings.TakeEnvironment(sources.environment); !taken.ok()) return taken;
+  if (sources.parse_file == nullptr) return settings;
   const Setting& config = settings.Find("config");
   if (config.value.empty()) return settings;
   auto text = sources.read_file(config.value);
   if (!text.ok()) return BadSetting(config, std::string(text.status().message()));
-  if (auto taken = settings.TakeFile(*text, config.value); !taken.ok()) return taken;
+  auto entries = sources.parse_file(*text, config.value);
+  if (!entries.ok()) return entries.status();
+  if (auto taken = settings.TakeFile(*std::move(entries), config.value); !taken.ok()) return taken;
   return settings;
 }
 
@@ -170,10 +177,8 @@ absl::Status Settings::TakeEnvironment(const std::vector<std::string>& environme
   return absl::OkStatus();
 }
 
-absl::Status Settings::TakeFile(const std::string& text, const std::string& path) {
-  auto entries = ReadSettingsFile(text, path);
-  if (!entries.ok()) return entries.status();
-  for (auto& entry : *entries) {
+absl::Status Settings::TakeFile(std::vector<FileSetting> entries, const std::string& path) {
+  for (auto& entry : entries) {
     const std::string where = absl::StrCat(path, " line ", entry.line);
     Setting* setting = Look(entry.key);
     if (setting == nullptr) {
@@ -256,10 +261,13 @@ std::string Settings::Print() const {
 
 std::string Settings::Help(std::string_view program) const {
   std::string out = absl::StrCat("usage: ", std::string(program), " [--SETTING VALUE]...\n\n");
+  const bool has_file = std::ranges::any_of(
+      settings_, [](const Setting& setting) { return setting.info.name == "config"; });
   absl::StrAppend(&out,
                   "A setting is taken from its flag (--data-dir X), else from the environment "
-                  "(TROUPE_DATA_DIR=X),\nelse from the file that --config names "
-                  "(data-dir = \"X\"), else it has its default, in brackets.\n\n");
+                  "(TROUPE_DATA_DIR=X),\n",
+                  has_file ? "else from the file that --config names (data-dir = \"X\"), " : "",
+                  "else it has its default, in brackets.\n\n");
   bool print = false;
   return out + FlagsOf(settings_, nullptr, print).Help();
 }

@@ -52,22 +52,32 @@ struct Setting {
   std::string where = "default";
 };
 
+struct FileSetting {
+  std::string key;
+  std::string value;  // In the format of a flag. Commas separate the items of a list.
+  unsigned line = 0;
+};
+
 struct SettingSources {
   std::vector<std::string> arguments;  // The command line, without the program's name.
   // The environment variables, as "NAME=value". Only names that begin with TROUPE_ are used.
   std::vector<std::string> environment;
   // Returns the whole text of a file, or an error that says why it cannot be read.
   std::function<absl::StatusOr<std::string>(const std::string& path)> read_file;
+  // Parses the file that the setting "config" names. Null if there is no such setting.
+  std::function<absl::StatusOr<std::vector<FileSetting>>(const std::string& text,
+                                                         const std::string& path)>
+      parse_file = nullptr;
 };
 
 class Settings {
  public:
   // What the program should do. kRun: run normally. kHelp: print the help (--help). kPrint: print
-  // the settings (--print-config).
-  enum class Request : uint8_t { kRun, kHelp, kPrint };
+  // the settings (--print-config). kVersion: print the version (--version).
+  enum class Request : uint8_t { kRun, kHelp, kPrint, kVersion };
 
-  // Reads the settings in `table` from `sources`. `table` must have a setting "config", which names
-  // the settings file. If --help is given, nothing else is read or checked.
+  // Reads the settings in `table` from `sources`. If --help or --version is given, nothing
+  // else is read or checked.
   static absl::StatusOr<Settings> Read(const std::vector<SettingInfo>& table,
                                        const SettingSources& sources);
 
@@ -91,7 +101,7 @@ class Settings {
   explicit Settings(const std::vector<SettingInfo>& table);
   absl::Status TakeFlags(const std::vector<std::string>& arguments);
   absl::Status TakeEnvironment(const std::vector<std::string>& environment);
-  absl::Status TakeFile(const std::string& text, const std::string& path);
+  absl::Status TakeFile(std::vector<FileSetting> entries, const std::string& path);
   absl::Status Set(Setting& setting, std::string value, SettingOrigin origin, std::string where);
   Setting* Look(std::string_view name);
   // Returns the known name that is most like the unknown name `name`.

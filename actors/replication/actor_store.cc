@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "troupe/actors/names/page_id.h"
+#include "troupe/actors/names/row_id.h"
 
 namespace troupe {
 namespace {
@@ -26,7 +26,7 @@ bool ActorStore::HasMessages(const ActorId& actor) const {
   const auto* entry = actors_.Peek(actor);
   if (entry == nullptr || entry->packed || entry->tombstone()) return false;
   const Duties& duties = entry->whole->duties;
-  return duties.outbox != nullptr || (duties.watches != nullptr && duties.watches->HasDue());
+  return duties.outbox != nullptr || duties.wakes_at_once();
 }
 
 Version ActorStore::VersionOf(const ActorId& actor) const {
@@ -47,7 +47,7 @@ StoredActor& ActorStore::Slot(const ActorId& actor, Version version) {
   StoredActor* slot = actors_.Use(actor);
   if (slot == nullptr) {
     slot = &actors_.Add(actor);
-    if (actor.type == kPageType) ++pages_;
+    if (actor.type == kRowType) ++rows_;
   }
   slot->version = version;
   recent_[version].push_back(actor);
@@ -129,43 +129,31 @@ void ActorStore::RaiseMark(Version mark) {
     for (const ActorId& actor : it->second) {
       const auto* entry = actors_.Peek(actor);
       if (entry == nullptr || !entry->tombstone() || entry->version() != it->first) continue;
-      if (actor.type == kPageType) --pages_;
+      if (actor.type == kRowType) --rows_;
       actors_.Erase(actor);
     }
   }
   recent_.erase(recent_.begin(), end);
 }
 
-std::vector<std::pair<ActorId, absl::Time>> ActorStore::ListReminders(absl::Time now) const {
-  std::vector<std::pair<ActorId, absl::Time>> out;
+std::vector<std::pair<ActorId, Agenda>> ActorStore::ListAgendas() const {
+  std::vector<std::pair<ActorId, Agenda>> out;
   for (const auto& [actor, entry] : actors_.entries()) {
-    const auto& reminders = entry.whole ? entry.whole->duties.reminders : entry.packed->reminders();
-    if (reminders == nullptr || entry.tombstone()) continue;
-    out.emplace_back(actor, ReminderTable(reminders).NextDue(now));
+    const auto& agenda = entry.whole ? entry.whole->duties.agenda : entry.packed->agenda();
+    if (agenda != nullptr && !entry.tombstone()) out.emplace_back(actor, *agenda);
   }
   return out;
 }
 
-// HasUnfinished(), ListWatches(), ListEmpty() and ListToResume() can safely skip packed actors
+// HasUnfinished(), ListEmpty() and ListToResume() can safely skip packed actors
 // (idle actors in a compact form): an actor that one of these functions looks for is never packed
 // (see PackedActor::Pack()).
 bool ActorStore::HasUnfinished() const {
   return std::ranges::any_of(actors_.entries(), [](const auto& entry) {
     if (entry.second.packed) return false;
     const Duties& duties = entry.second.whole->duties;
-    return duties.outbox != nullptr || (duties.lock != nullptr && duties.lock->holds());
+    return duties.outbox != nullptr || duties.has_savepoint();
   });
-}
-
-std::vector<std::pair<ActorId, WatchSnapshot>> ActorStore::ListWatches() const {
-  std::vector<std::pair<ActorId, WatchSnapshot>> out;
-  for (const auto& [actor, entry] : actors_.entries()) {
-    if (entry.packed) continue;
-    const auto& held = entry.whole;
-    if (held->duties.watches == nullptr || held->tombstone) continue;
-    if (!held->duties.watches->watched.empty()) out.emplace_back(actor, held->duties.watches);
-  }
-  return out;
 }
 
 void ActorStore::Find(const ActorQuery& query, size_t& left, FoundActors& found) const {
@@ -189,7 +177,9 @@ std::vector<ActorId> ActorStore::ListEmpty() const {
     const auto& held = entry.whole;
     const bool empty = held->state->empty() && held->records.empty() && held->duties.empty() &&
                        !held->resume && !held->called;
-    if (empty && !held->tombstone) out.push_back(actor);
+    if (!empty || held->tombstone) continue;
+    const auto row = RowId::Decode(actor);  // An actor's row may well be empty.
+    if (!row || row->owner.type == 0) out.push_back(actor);
   }
   std::sort(out.begin(), out.end());
   return out;

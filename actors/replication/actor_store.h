@@ -8,8 +8,8 @@
 // actor, the primary takes the state from its store, because the actor's object in memory may be in
 // the middle of a method (docs/protocol.md P3.9).
 //
-// The store also has the pages of the actors' StateMaps. It treats each page like an actor whose
-// state is the page (names/page_id.h, P6.26).
+// The store also has the rows of the actors. It treats each row like an actor whose state is the
+// row (names/row_id.h, P6.26).
 #pragma once
 
 #include <cstddef>
@@ -34,9 +34,7 @@ class ActorStore {
   const StoredActor* Find(const ActorId& actor) const;
   // Returns true if Find() would find the actor. Does not unpack the actor.
   bool Has(const ActorId& actor) const;
-  // Returns true if the actor has a message to handle or send: a notice that something it watches
-  // has ended, or an unanswered one-way call (Tell()). Leaves an actor that is stored in compact
-  // form as it is.
+  // Returns true if the actor wakes at once, or has an unanswered told call. Does not unpack it.
   bool HasMessages(const ActorId& actor) const;
   // Returns (0, 0) if the store knows nothing of the actor. A tombstone has a version, too.
   Version VersionOf(const ActorId& actor) const;
@@ -77,19 +75,16 @@ class ActorStore {
   }
 
   size_t size() const { return actors_.entries().size(); }
-  size_t size_without_pages() const { return size() - pages_; }
+  size_t size_without_rows() const { return size() - rows_; }
   // Adds the actors that `query` asks for to `found`. Looks at no more than `left` actors, and
   // subtracts from `left` how many it has looked at.
   void Find(const ActorQuery& query, size_t& left, FoundActors& found) const;
   // Returns the actors that a new primary activates without waiting for a call. Sorted.
   std::vector<ActorId> ListToResume() const;
-  // Returns the actors that have reminders, each with the time when its next reminder is due (see
-  // ReminderTable::NextDue()). Not sorted.
-  std::vector<std::pair<ActorId, absl::Time>> ListReminders(absl::Time now) const;
-  // Returns true if an actor has a Tell() call that is not answered, or is locked by a transaction.
+  // Returns the actors that have rows or want to wake. Not sorted.
+  std::vector<std::pair<ActorId, Agenda>> ListAgendas() const;
+  // Returns true if an actor has a Tell() call that is not answered, or a savepoint.
   bool HasUnfinished() const;
-  // Returns the actors that watch other actors or nodes. Not sorted.
-  std::vector<std::pair<ActorId, WatchSnapshot>> ListWatches() const;
   // Returns, sorted, the actors that can be deleted because they have no state, call records or
   // anything else left. Actors that have called other actors are never listed. Their callees may
   // remember their turn numbers (which count an actor's method runs), and after a deletion these
@@ -103,8 +98,8 @@ class ActorStore {
   // The actors with changes after mark_, by the version of the change. An actor that has changed
   // several times is listed under each of these versions.
   std::map<Version, std::vector<ActorId>> recent_;
-  Version mark_;      // All in-sync copies have every change up to this version.
-  size_t pages_ = 0;  // How many entries of actors_ are pages.
+  Version mark_;     // All in-sync copies have every change up to this version.
+  size_t rows_ = 0;  // How many entries of actors_ are rows.
 };
 
 }  // namespace troupe

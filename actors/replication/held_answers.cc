@@ -23,7 +23,7 @@ void HeldAnswers::Stage(const ActorId& actor, ActorChange change) {
     ActorChange& older = *dirty.staged;
     if (change.state == nullptr) change.state = older.state;
     change.duties.Merge(older.duties);
-    change.pages.Merge(std::move(older.pages));
+    change.rows.Merge(std::move(older.rows));
     dirty.record_bytes += change.records.bytes();
     older.records.Append(std::move(change.records));
     change.records = std::move(older.records);
@@ -40,9 +40,9 @@ void HeldAnswers::Stage(const ActorId& actor, ActorChange change) {
   dirty.for_live.clear();
 }
 
-size_t HeldAnswers::StagedPageBytes(const ActorId& actor) const {
+size_t HeldAnswers::StagedRowBytes(const ActorId& actor) const {
   const auto it = dirty_.find(actor);
-  return it == dirty_.end() || !it->second.staged ? 0 : it->second.staged->pages.bytes();
+  return it == dirty_.end() || !it->second.staged ? 0 : it->second.staged->rows.bytes();
 }
 
 bool HeldAnswers::Expose(const ActorId& actor, TurnState turn, size_t live_bytes) {
@@ -55,7 +55,7 @@ bool HeldAnswers::Expose(const ActorId& actor, TurnState turn, size_t live_bytes
   if (turn == TurnState::kOpen && !it->second.staged.has_value()) return false;
   size_t bytes = kUpdateBytes + live_bytes;
   if (const auto& staged = it->second.staged) {
-    bytes += staged->pages.bytes() + (staged->state == nullptr ? 0 : staged->state->size());
+    bytes += staged->rows.bytes() + (staged->state == nullptr ? 0 : staged->state->size());
   }
   exposed_bytes_ += bytes - std::exchange(it->second.exposed_bytes, bytes);
   return true;
@@ -101,7 +101,7 @@ std::vector<std::pair<ActorId, ActorChange>> HeldAnswers::Cut(ActorSource& sourc
       for (const Held& held : covered) waiting_.emplace(seq, held);
       bytes += kUpdateBytes + change->records.bytes();
       bytes += change->state == nullptr ? 0 : change->state->size();
-      bytes += change->pages.bytes();
+      bytes += change->rows.bytes();
       out.emplace_back(actor, std::move(*change));
     }
     if (dirty.live || dirty.staged.has_value()) {

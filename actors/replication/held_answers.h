@@ -29,7 +29,7 @@ class HeldAnswers {
 
   void MarkDirty(const ActorId& actor) { Slot(actor).live = true; }
   void Stage(const ActorId& actor, ActorChange change);
-  size_t StagedPageBytes(const ActorId& actor) const;
+  size_t StagedRowBytes(const ActorId& actor) const;
 
   // Makes sure that the next batch contains the changes of all methods that `actor` has finished,
   // even if the batch is full (P6.24). Returns false if earlier batches already contain all these

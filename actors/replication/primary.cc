@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/names/page_id.h"
+#include "troupe/actors/names/row_id.h"
 
 namespace troupe {
 
@@ -278,14 +278,13 @@ void Primary::Cut(const std::vector<ActorId>& restamp) {
   };
   std::vector<SharedUpdate> updates;
   for (auto& [actor, change] : held_.Cut(source_, version.seq, kBatchBytesMax)) {
-    // StateMaps are stored in pages. Each changed page is an update of its own, in the same batch
-    // as its actor (P6.26).
-    for (const auto& [number, page] : change.pages.pages()) {
-      const ActorId id = PageId{actor, number}.Encode();
-      ActorChange whole{.removed = page == nullptr, .state = page, .records = {}};
+    // Each changed row is an update of its own, in the same batch as its actor (P6.26).
+    for (const auto& [row_id, row] : change.rows.list()) {
+      const ActorId id = RowId{actor, row_id}.Encode();
+      ActorChange whole{.removed = row == nullptr, .state = row, .records = {}};
       whole.records.whole = true;
       preserve(id);
-      if (copy_.mutations.pages_outside_batch) {
+      if (copy_.mutations.rows_outside_batch) {
         held_.Stage(id, std::move(whole));
       } else {
         updates.push_back(ApplyChange(id, std::move(whole), version));

@@ -68,7 +68,7 @@ class Primary {
   ReadTicket StartRead(absl::Time now, ReplicaEffects& out);
   void MarkDirty(const ActorId& actor) { held_.MarkDirty(actor); }
   void Stage(const ActorId& actor, ActorChange change) { held_.Stage(actor, std::move(change)); }
-  size_t StagedPageBytes(const ActorId& actor) const { return held_.StagedPageBytes(actor); }
+  size_t StagedRowBytes(const ActorId& actor) const { return held_.StagedRowBytes(actor); }
   // Returns true if nothing delays an answer that depends on the changes of `actor`.
   bool IsAcknowledged(const ActorId& actor, HoldScope scope) const;
   void Expose(const ActorId& actor, TurnState turn, size_t bytes);

@@ -63,7 +63,7 @@ struct ActorUpdate {
   // True if this actor has ever called another actor. Callees remember the caller's turn number
   // (which counts its method runs), so this actor must never reuse a turn number (P6.5).
   bool called = false;
-  // Work that the actor still has to do, such as reminders. In a kImage, a null member means
+  // Work that the actor still has to do. In a kImage, a null member means
   // that the actor has no work of this kind. In a kDelta, a null member means that this kind of
   // work has not changed. The outbox of a kDelta has only the calls that were added or answered.
   DutyChanges duties = {};

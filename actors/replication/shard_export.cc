@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/names/page_id.h"
+#include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/update_codec.h"
 #include "troupe/rpc/status.h"
@@ -18,9 +18,8 @@ constexpr size_t kExportsMax = 4;
 
 // Returns the data of an actor that goes into a backup. The records of clients' calls are left out,
 // because nobody will repeat these calls in the restored cluster. But a restored actor's Resume()
-// repeats its calls. Pending Tell() calls and transaction locks are left out, because `troupe
-// backup` keeps an export only if there were none. Watches and the permissions of Narrow() are left
-// out, too (docs/guide/deployment.md).
+// repeats its calls. Pending Tell() calls and savepoints are left out, because `troupe backup`
+// keeps an export only if there were none.
 SharedUpdate Exported(const ActorId& id, const StoredActor& stored) {
   auto out = std::make_shared<ActorUpdate>();
   out->actor = id;
@@ -32,7 +31,7 @@ SharedUpdate Exported(const ActorId& id, const StoredActor& stored) {
   out->turn = stored.turn;
   out->resume = stored.resume;
   out->called = stored.called;
-  out->duties.reminders = stored.duties.reminders;
+  out->duties.agenda = stored.duties.agenda;
   return out;
 }
 
@@ -113,18 +112,18 @@ absl::StatusOr<ActorImport> DecodeImport(const ActorId& to, const Payload& reque
     ActorImport out;
     for (SharedUpdate& update :
          replica_codec::DecodeUpdates(reader.getRoot<wire::ImportRequest>().getActors(), now)) {
-      const auto page = PageId::Decode(update->actor);
-      if (update->kind != ActorUpdate::Kind::kImage || (page ? page->owner : update->actor) != to) {
+      const auto row = RowId::Decode(update->actor);
+      if (update->kind != ActorUpdate::Kind::kImage || (row ? row->owner : update->actor) != to) {
         throw replica_codec::Malformed{"expected the whole state of the called actor"};
       }
-      if (page) {
-        out.pages.Set(page->number, update->state);
+      if (row) {
+        out.rows.Set(row->id, update->state);
       } else {
         out.actor = std::move(update);
       }
     }
-    if (out.actor == nullptr && (out.pages.empty() || out.pages.pages().contains(kHeadPage))) {
-      throw replica_codec::Malformed{"expected an actor, or pages without the head page"};
+    if (out.actor == nullptr && out.rows.empty()) {
+      throw replica_codec::Malformed{"expected an actor, or rows of it"};
     }
     return out;
   });

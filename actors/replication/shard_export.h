@@ -30,11 +30,11 @@ class ShardExport {
   // exported copy or page.
   absl::Status GetPage(absl::Time now, uint64_t number, uint32_t page,
                        wire::ExportAnswer::Builder out);
-  // Returns true if all in-sync copies have all changes of the shard, and if no Tell() call and no
-  // transaction is under way.
+  // Returns true if all in-sync copies have all changes of the shard, and if no actor has an
+  // unanswered Tell() call or a savepoint.
   bool IsQuiet() const;
 
-  // Pauses the shard: new client calls, timers and reminders wait until the pause ends. `troupe
+  // Pauses the shard: new client calls, timers and wake-ups wait until the pause ends. `troupe
   // backup` uses this to get a moment in which no actor runs a method.
   void Pause(absl::Time until) { paused_until_ = until; }
   void EndPause() { paused_until_ = absl::InfinitePast(); }
@@ -57,8 +57,8 @@ class ShardExport {
 
 // The contents of an ImportRequest.
 struct ActorImport {
-  SharedUpdate actor;  // Null if the request has only pages.
-  PageChanges pages;
+  SharedUpdate actor;  // Null if the request has only rows.
+  RowChanges rows;
 };
 
 // Encodes and decodes an ImportRequest for the actor `to`. The decoder returns InvalidArgument if

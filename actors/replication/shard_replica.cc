@@ -250,8 +250,8 @@ void ShardReplica::Stage(const ActorId& actor, ActorChange change) {
   if (serving()) impl_->primary->Stage(actor, std::move(change));
 }
 
-size_t ShardReplica::StagedPageBytes(const ActorId& actor) const {
-  return serving() ? impl_->primary->StagedPageBytes(actor) : 0;
+size_t ShardReplica::StagedRowBytes(const ActorId& actor) const {
+  return serving() ? impl_->primary->StagedRowBytes(actor) : 0;
 }
 
 void ShardReplica::Expose(const ActorId& actor, TurnState turn, size_t bytes) {

@@ -32,7 +32,7 @@
 #include "troupe/actors/replication/replica_message.h"
 #include "troupe/actors/replication/shard_view.h"
 #include "troupe/actors/state/call_record.h"
-#include "troupe/actors/state/page_changes.h"
+#include "troupe/actors/state/row_changes.h"
 #include "troupe/membership/map/cluster_state.h"
 
 namespace troupe {
@@ -52,9 +52,9 @@ struct ActorChange {
   uint64_t oldest_repeatable = 0;
   bool resume = false;
   bool called = false;
-  // Reminders and other work to do. A null member means that this kind of work has not changed.
+  // A null member means that this kind of work has not changed.
   Duties duties = {};
-  PageChanges pages = {};  // The changed pages of the actor's StateMaps.
+  RowChanges rows = {};
 };
 
 // Questions that a replica asks the actor layer, which runs the actors of the shard.
@@ -218,9 +218,9 @@ class ShardReplica {
   // next method, because the batch must not contain changes of a method that is still running
   // (P6.8).
   void Stage(const ActorId& actor, ActorChange change);
-  // Returns the size of the actor's changed StateMap pages that were passed to Stage(), but are not
+  // Returns the size of the actor's changed rows that were passed to Stage(), but are not
   // in a batch yet.
-  size_t StagedPageBytes(const ActorId& actor) const;
+  size_t StagedRowBytes(const ActorId& actor) const;
   // Called before another actor of this shard sees changes of `actor` that are not replicated yet
   // (P6.24). Puts the changes of all finished methods of `actor` into the next batch at the latest.
   // So no copy gets the other actor's reaction without the changes that caused it. `bytes` is the

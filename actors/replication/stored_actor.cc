@@ -114,11 +114,9 @@ class Unpacker {
 std::unique_ptr<PackedActor> PackedActor::Pack(const StoredActor& actor) {
   const auto& [version, tombstone, state, records, turn, oldest_repeatable, resume, called,
                duties] = actor;
-  Duties others = duties;
-  others.reminders = nullptr;
   // An erased actor is packed as long as it has records. Otherwise erasing would take memory.
   const bool empty = state->empty() && !called && records.empty();
-  if (tombstone || resume || !others.empty() || empty) return nullptr;
+  if (tombstone || resume || duties.MustRun() || empty) return nullptr;
   if (state->size() + records.encoded_bytes() > kPackedBytesMax) return nullptr;
 
   const RecordChanges whole = records.Whole();
@@ -130,7 +128,7 @@ std::unique_ptr<PackedActor> PackedActor::Pack(const StoredActor& actor) {
   for (const auto& finished : whole.finished) {
     packed->next_aging_ = std::min(packed->next_aging_, finished.until);
   }
-  packed->reminders_ = duties.reminders;
+  packed->agenda_ = duties.agenda;
   packed->bytes_ = std::make_unique_for_overwrite<char[]>(pack.bytes().size());
   std::ranges::copy(pack.bytes(), packed->bytes_.get());
   return packed;
@@ -139,7 +137,7 @@ std::unique_ptr<PackedActor> PackedActor::Pack(const StoredActor& actor) {
 StoredActor PackedActor::Unpack() const {
   StoredActor actor;
   actor.version = version_;
-  actor.duties.reminders = reminders_;
+  actor.duties.agenda = agenda_;
   RecordChanges whole;
   Unpacker unpack(bytes_.get());
   unpack(actor.state, actor.turn, actor.oldest_repeatable, actor.called, whole);

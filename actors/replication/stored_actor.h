@@ -34,14 +34,14 @@ inline constexpr size_t kPackedBytesMax = 1024;
 class PackedActor {
  public:
   // Returns the actor in compact form, or null if it is too large. Also returns null for actors
-  // that the shard finds by scanning its store, because these scans skip packed actors: actors with
-  // pending work other than reminders, actors that must be resumed, and empty actors that may be
+  // that the shard finds by scanning its store, because these scans skip packed actors: actors that
+  // must run or be resumed, and empty actors that may be
   // deleted.
   static std::unique_ptr<PackedActor> Pack(const StoredActor& actor);
   StoredActor Unpack() const;
 
   Version version() const { return version_; }
-  const ReminderTable::Snapshot& reminders() const { return reminders_; }
+  const SharedAgenda& agenda() const { return agenda_; }
   // Returns the earliest time at which one of the actor's call records may expire
   // (RecordTable::Age()).
   absl::Time next_aging() const { return next_aging_; }
@@ -49,7 +49,7 @@ class PackedActor {
  private:
   Version version_;
   absl::Time next_aging_;
-  ReminderTable::Snapshot reminders_;
+  SharedAgenda agenda_;
   std::unique_ptr<char[]> bytes_;  // All other members of the StoredActor.
 };
 

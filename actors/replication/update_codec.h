@@ -11,7 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "troupe/actors/names/page_id.h"
+#include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/replication/replica_message.h"
 
@@ -32,7 +32,7 @@ struct Malformed {
 
 template <typename Reader>
 ActorId GetActor(Reader in) {
-  if (in.getKey().size() > (in.getType() == kPageType ? kPageKeyBytesMax : kKeyBytesMax)) {
+  if (in.getKey().size() > (in.getType() == kRowType ? kRowKeyBytesMax : kKeyBytesMax)) {
     throw Malformed{absl::StrCat("a key of ", in.getKey().size(), " bytes")};
   }
   return {in.getType(), Text(in.getKey())};

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "troupe/actors/rows.h"
 #include "troupe/rpc/words.h"
 
 namespace troupe {
@@ -22,7 +23,8 @@ SharedBegun NothingBegun() {
 
 void EncodeBegun(const BegunTurn& from, absl::Time now, wire::BegunTurn::Builder out) {
   out.setKind(static_cast<uint8_t>(from.kind));
-  out.setReminded(absl::ToUnixNanos(from.reminded));
+  out.setTable(from.table);
+  out.setNote(from.note);
   if (from.kind != BegunTurn::Kind::kCall) return;
   EncodeCall(0, from.header, from.deadline - now, out.initCall());
   out.setParams(from.params.words().asBytes());
@@ -30,10 +32,13 @@ void EncodeBegun(const BegunTurn& from, absl::Time now, wire::BegunTurn::Builder
 
 SharedBegun DecodeBegun(wire::BegunTurn::Reader in, absl::Time now) {
   auto out = std::make_shared<BegunTurn>();
-  KJ_REQUIRE(in.getKind() <= static_cast<uint8_t>(BegunTurn::Kind::kNotice),
+  KJ_REQUIRE(in.getKind() <= static_cast<uint8_t>(BegunTurn::Kind::kPart),
              "a begun turn has an unknown kind", in.getKind());
   out->kind = static_cast<BegunTurn::Kind>(in.getKind());
-  out->reminded = absl::FromUnixNanos(in.getReminded());
+  out->table = in.getTable();
+  KJ_REQUIRE(out->kind != BegunTurn::Kind::kPart || (out->table > 0 && out->table < kTablesMax),
+             "a begun turn has an unknown table");
+  out->note = in.getNote();
   if (out->kind != BegunTurn::Kind::kCall) return out;
   const auto params = in.getParams();
   KJ_REQUIRE(params.size() <= kBegunBytesMax && params.size() % sizeof(capnp::word) == 0,

@@ -1,4 +1,4 @@
-// BegunTurn: says which turn an actor is running, that is, which method, reminder or notice. The
+// BegunTurn: says which turn an actor is running, that of a call or of a part. The
 // copies of the actor's shard get the BegunTurn before the turn makes its first call.
 //
 // Plain value. After a failover, the next primary runs this turn again before any other turn. So
@@ -19,18 +19,16 @@ namespace troupe {
 
 struct BegunTurn {
   enum class Kind : uint8_t {
-    kNone,      // No turn is running, or the running turn has made no call.
-    kCall,      // Runs a call of another actor or a client.
-    kReminder,  // Runs OnReminder() for the reminder that is due first.
-    kNotice,
+    kNone,  // No turn is running, or the running turn has made no call.
+    kCall,  // Runs a call of another actor or a client.
+    kPart,  // Was started by a part of the actor (actor_part.h).
   };
   Kind kind = Kind::kNone;
   CallHeader header = {};
   Payload params = {};
   absl::Time deadline = absl::InfinitePast();
-  // For a reminder: the wall-clock time when the turn began. This time decides how many due times
-  // count as missed.
-  absl::Time reminded = absl::UnixEpoch();
+  uint8_t table = 0;  // Of the part.
+  int64_t note = 0;   // See PartTurn.
 
   size_t bytes() const;  // An estimate, never less than the encoded size.
 };

@@ -1,12 +1,8 @@
-// Duties: the work that an actor still has to do, such as reminders that are not due yet and Tell()
-// calls that are not answered yet. The copies of the actor's shard store the duties beside the
-// actor's state.
+// Duties: the work that an actor still has to do, as the copies of its shard store it beside its
+// state: the told calls that are not answered yet, the turn that it has begun, and its agenda.
 //
-// Duties are what a copy stores, DutyChanges what the primary sends, DutyTables what the turns of
-// an active actor change, and a DutySnapshot what a failed turn goes back to. To add a kind of
-// duty, write its type, and change this file, duties.cc, replication/duties_codec.cc and
-// replication.capnp. Backups and the rollback of a transaction ignore the new kind, unless you add
-// it to them: see how they treat reminders.
+// Duties are what a copy stores, and DutyChanges what the primary sends. Modules add nothing here:
+// they keep rows (rows.h), of which a copy knows only the agenda.
 #pragma once
 
 #include <cstddef>
@@ -14,36 +10,42 @@
 #include <string>
 
 #include "troupe/actors/calls/limits.h"
-#include "troupe/actors/state/actor_lock.h"
+#include "troupe/actors/names/row_id.h"
 #include "troupe/actors/state/begun_turn.h"
-#include "troupe/actors/state/facets.h"
 #include "troupe/actors/state/outbox.h"
-#include "troupe/actors/state/reminder_table.h"
-#include "troupe/actors/state/replica_mutations.h"
-#include "troupe/actors/state/watch_table.h"
+#include "troupe/actors/wake_time.h"
 
 namespace troupe {
 
-static_assert(kOutboxBytesMax + kBegunBytesMax + kWatchesBytesMax + kFacetsBytesMax <=
-                  kDutiesBytesMax,
+static_assert(kOutboxBytesMax + kBegunBytesMax <= kDutiesBytesMax,
               "The duties of one actor do not fit into a frame beside its state and call records: "
               "lower one of their limits, or raise kFrameBytesMax in rpc/limits.h");
+
+// What a copy must know of an actor's rows without reading them.
+struct Agenda {
+  TableSet tables = 0;  // The tables in which the actor has rows.
+  WakeTime wake = {};
+
+  bool has_savepoint() const { return (tables & SetOf(kSavepointTable)) != 0; }
+  friend bool operator==(const Agenda&, const Agenda&) = default;
+};
+using SharedAgenda = std::shared_ptr<const Agenda>;
 
 // The members are shared values that never change. A null member means that the actor has no duties
 // of this kind. If a Duties object describes a change of an actor, a null member means that nothing
 // has changed, and an empty member means that the actor has no duties of this kind any more.
 struct Duties {
-  ReminderTable::Snapshot reminders;
   OutboxSnapshot outbox;  // Tell() calls that are not answered yet.
-  WatchSnapshot watches;
-  SharedActorLock lock;  // The transaction lock on the actor.
-  SharedBegun begun;     // The running turn, if it has called other actors.
-  FacetSnapshot facets;
+  SharedBegun begun;      // The running turn, if it has called other actors.
+  SharedAgenda agenda;
 
-  bool empty() const;
-  // Returns true if the actor must be activated even if nobody calls it. Ignores reminders: an
-  // actor with reminders is activated only when one is due.
-  bool MustRun() const;
+  bool empty() const { return outbox == nullptr && begun == nullptr && agenda == nullptr; }
+  bool wakes_at_once() const { return agenda != nullptr && agenda->wake.at_once(); }
+  bool has_savepoint() const { return agenda != nullptr && agenda->has_savepoint(); }
+  // Returns true if the actor must be active now, even if nobody calls it.
+  bool MustRun() const {
+    return outbox != nullptr || begun != nullptr || wakes_at_once() || has_savepoint();
+  }
 
   // Adds an older change to this one: the members that are null here get the values of `older`.
   void Merge(const Duties& older);
@@ -52,12 +54,9 @@ struct Duties {
 // A change of Duties in the form in which it is sent to a copy. For the outbox, only the difference
 // is sent.
 struct DutyChanges {
-  ReminderTable::Snapshot reminders;
   std::shared_ptr<const OutboxChanges> outbox;
-  WatchSnapshot watches;
-  SharedActorLock lock;
   SharedBegun begun;
-  FacetSnapshot facets;
+  SharedAgenda agenda;
 
   size_t bytes() const;  // An estimate, used to split batches into chunks.
 };
@@ -66,49 +65,6 @@ struct DutyChanges {
 // there.
 DutyChanges Difference(const Duties& before, const Duties& change);
 void Apply(const DutyChanges& changes, Duties& to);
-
-// A snapshot of an actor's pending work (reminders, outbox and so on). If a method fails, the
-// pending work is restored from this snapshot.
-struct DutySnapshot {
-  ReminderTable::Snapshot reminders;
-  OutboxSnapshot outbox;
-  WatchSnapshot watches;
-  FacetSnapshot facets;
-  friend bool operator==(const DutySnapshot&, const DutySnapshot&) = default;
-};
-
-// The pending work (reminders, outbox and so on) of an actor that is in memory, in the form that
-// its methods change.
-struct DutyTables {
-  void LoadDuties(const Duties& stored);
-  DutySnapshot SnapshotOfDuties() const;
-  void RestoreDuties(const DutySnapshot& before);
-  void EraseDuties();  // Deletes the duties that end with the actor's state.
-  // Compares each kind of pending work (reminders, outbox and so on) with `before`, and flags the
-  // changed kinds in `unsent`, so that they get replicated. Returns true if anything has changed.
-  bool NoteChangedDuties(const DutySnapshot& before);
-  // Returns the kinds of pending work (reminders, outbox and so on) that are flagged in `unsent` as
-  // changed, so that they can be replicated. Clears these flags.
-  Duties TakeUnsentDuties(const ReplicaMutations& mutations);
-
-  ReminderTable reminders;
-  Outbox outbox;
-  WatchTable watches;
-  SharedActorLock lock;  // The transaction lock. Null if the actor is not locked.
-  SharedBegun begun;     // The running turn, if the copies know of it, or null.
-  FacetSnapshot facets;  // Refs that allow only some methods. Null if there are none.
-
-  // Which duties have changed since the last message to the copies.
-  struct Unsent {
-    bool reminders = false;
-    bool outbox = false;
-    bool watches = false;
-    bool lock = false;
-    bool begun = false;
-    bool facets = false;
-    friend bool operator==(const Unsent&, const Unsent&) = default;
-  } unsent;
-};
 
 // For checks: compares the duties that two copies have for the same actor. Returns the name of the
 // first member that differs, or an empty string. Ignores values that each copy calculates by its

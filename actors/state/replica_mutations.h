@@ -5,237 +5,236 @@
 // docs/protocol.md.
 #pragma once
 
+#include "troupe/runtime/mutation.h"
+
 namespace troupe {
 
 struct ReplicaMutations {
   // ---- Rules of copies and leases (P3, P4)
 
   // If true, a copy accepts messages from the primary of an older epoch. This breaks rule P3.2.
-  bool accept_old_epochs = false;
+  Mutation accept_old_epochs = false;
   // If true, the primary counts a lease from the arrival of the answer that grants the lease, not
   // from the moment when it asked for the lease. This breaks rule P4.1.
-  bool lease_from_receipt = false;
+  Mutation lease_from_receipt = false;
   // If true, a learner joins the in-sync set before it has all data. This breaks rule P3.8.
-  bool grow_before_tail = false;
+  Mutation grow_before_tail = false;
   // If true, a new primary adds copies to the in-sync set before the leases of earlier primaries
   // have ended. This breaks rule P3.9.
-  bool grow_in_lease_wait = false;
+  Mutation grow_in_lease_wait = false;
   // If true, the copies get the effects of calls, but not the records of these calls. This breaks
   // rule P6.2.
-  bool record_outside_batch = false;
+  Mutation record_outside_batch = false;
   // If true, answers do not wait for copies that are being added to the in-sync set. This breaks
   // rule P3.5.
-  bool no_union = false;
+  Mutation no_union = false;
   // If true, answers no longer wait for a copy as soon as its removal from the in-sync set is
   // proposed. This breaks rule P3.5.
-  bool released_by_shrink = false;
+  Mutation released_by_shrink = false;
   // If true, the primary checks only when a call arrives, not before it answers, that at least
   // min_isr copies are in sync. This breaks rule P3.5.
-  bool min_isr_at_admission = false;
+  Mutation min_isr_at_admission = false;
   // If true, a new primary sends answers before all in-sync copies have the same data as the
   // primary. This breaks rule P3.9.
-  bool answer_before_reconciled = false;
+  Mutation answer_before_reconciled = false;
   // If true, a new primary does not wait until the leases of earlier primaries have ended. This
   // breaks rule P4.3.
-  bool no_lease_wait = false;
+  Mutation no_lease_wait = false;
   // If true, a primary still serves calls after it has proposed to move the shard to another
   // primary. This breaks rule P3.14.
-  bool move_while_serving = false;
+  Mutation move_while_serving = false;
   // If true, the primary answers reads although it has no lease from copies that are being added to
   // the in-sync set. This breaks rule P4.2.
-  bool pending_not_electable = false;
+  Mutation pending_not_electable = false;
   // If true, the primary tells the copies too early that all in-sync copies have a batch. This
   // breaks rule P3.4.
-  bool mark_ahead = false;
+  Mutation mark_ahead = false;
   // If true, a learner keeps actor states that are newer than those of the primary. This breaks
   // rule P3.8.
-  bool no_restamp = false;
+  Mutation no_restamp = false;
   // If true, a copy applies a batch although it lacks an earlier one. This breaks rule P3.3.
-  bool gap_accepted = false;
+  Mutation gap_accepted = false;
   // If true, a copy applies a delta to any version of an actor, not only to the version from which
   // the delta was made. This breaks rule P3.3.
-  bool no_base_check = false;
+  Mutation no_base_check = false;
   // If true, a primary continues to serve after a copy has rejected its epoch as too old. This
   // breaks rule P3.2.
-  bool rejected_goes_on = false;
+  Mutation rejected_goes_on = false;
   // If true, a copy accepts messages that were meant for an earlier process of its node. This
   // breaks rule P3.2.
-  bool any_target = false;
+  Mutation any_target = false;
   // If true, the primary answers calls before the in-sync copies have the changes. This breaks rule
   // P3.5.
-  bool answer_early = false;
+  Mutation answer_early = false;
   // If true, a primary that has proposed a change of the in-sync set forgets this change if it gets
   // no answer for a while. This breaks rule P3.6.
-  bool pending_times_out = false;
+  Mutation pending_times_out = false;
   // If true, a primary that is elected again, for a new epoch, does not compare its data with the
   // other copies. This breaks rule P3.9.
-  bool same_epoch_goes_on = false;
+  Mutation same_epoch_goes_on = false;
   // If true, a new primary does not ask the other copies which data they have. This breaks rule
   // P3.9.
-  bool no_collection = false;
+  Mutation no_collection = false;
   // If true, a copy treats one chunk of a batch as the whole batch. This breaks rule P3.9.
-  bool part_of_batch = false;
+  Mutation part_of_batch = false;
   // If true, the primary counts a lease even if the copy that grants it has a newer cluster map.
   // This breaks rule P4.1.
-  bool lease_on_old_map = false;
+  Mutation lease_on_old_map = false;
   // If true, the primary counts a lease for ten times its length. This breaks rule P4.1.
-  bool lease_forever = false;
+  Mutation lease_forever = false;
   // If true, the primary answers reads with a lease from one copy, not from every copy that could
   // be elected. This breaks rule P4.2.
-  bool leased_by_one = false;
+  Mutation leased_by_one = false;
   // If true, the primary answers reads without a lease, and without asking the voters whether it is
   // still the primary. This breaks rule P4.2.
-  bool reads_without_lease = false;
+  Mutation reads_without_lease = false;
   // If true, the primary assumes a read lease even if the copy's Ack says `no_lease`. This breaks
   // rule P4.6.
-  bool ungranted_lease_counts = false;
+  Mutation ungranted_lease_counts = false;
   // If true, the primary relies on a short lease for as long as on a long one. This breaks rule
   // P4.7.
-  bool short_lease_counts_long = false;
+  Mutation short_lease_counts_long = false;
   // If true, a worker does not tell idle primaries, which send no heartbeats, that another node is
   // silent or has a full disk. This breaks rule P3.24.
-  bool rest_undisturbed = false;
+  Mutation rest_undisturbed = false;
   // If true, a read that waits for leases is answered as soon as any copy answers. This breaks rule
   // P4.6.
-  bool first_answer_confirms = false;
+  Mutation first_answer_confirms = false;
   // If true, the primary answers a read when the voters have confirmed that it is still the
   // primary, even if it had asked them before the read arrived. This breaks rule P4.2.
-  bool confirmation_shared = false;
+  Mutation confirmation_shared = false;
   // If true, when a process is proven dead, a copy forgets all leases that it has granted, not only
   // those of the dead process. This breaks rule P4.3.
-  bool wait_voided_by_any = false;
+  Mutation wait_voided_by_any = false;
   // If true, when a primary has handed over its shard or died, a copy forgets all leases that it
   // has granted to the primary's process, even those for later epochs. This breaks rule P4.3.
-  bool later_grants_void = false;
+  Mutation later_grants_void = false;
   // If true, a new primary waits for the end of only one lease, not of all leases that it has
   // granted. This breaks rule P4.3.
-  bool wait_for_last_only = false;
+  Mutation wait_for_last_only = false;
   // If true, a copy accepts data although its cluster map does not show its own process yet. This
   // breaks rule P4.4.
-  bool early_for_own_map = false;
+  Mutation early_for_own_map = false;
   // If true, a restarted copy becomes primary before the leases that it had granted have ended.
   // This breaks rule P4.4.
-  bool leads_at_once = false;
+  Mutation leads_at_once = false;
   // If true, a durable copy acknowledges a batch before the batch is on its disk. This breaks rule
   // P3.19.
-  bool acknowledged_unwritten = false;
+  Mutation acknowledged_unwritten = false;
   // If true, a durable copy says that it is in sync before its data is on its disk. This breaks
   // rule P3.19.
-  bool synced_unwritten = false;
+  Mutation synced_unwritten = false;
 
   // ---- Rules of calls and call records (P6)
 
   // If true, a call that arrives again runs again, although it was answered before. This breaks
   // rule P6.3.
-  bool repeat_runs_again = false;
+  Mutation repeat_runs_again = false;
   // If true, a repeated call is answered from its record before all in-sync copies have the record.
   // This breaks rule P6.3.
-  bool repeat_answered_early = false;
+  Mutation repeat_answered_early = false;
   // If true, an actor that is activated again starts without its call records. This breaks rule
   // P6.2.
-  bool records_forgotten = false;
+  Mutation records_forgotten = false;
   // If true, a call may run although its client has given it up. This breaks rule P6.4.
-  bool floor_forgotten = false;
+  Mutation floor_forgotten = false;
   // If true, an actor drops records of calls that a client may still repeat. This breaks rule P6.4.
-  bool floor_too_high = false;
+  Mutation floor_too_high = false;
   // If true, an actor tells its callees too early that they can drop the records of its calls,
   // while the actor may still repeat these calls. This breaks rule P6.5.
-  bool caller_mark_ahead = false;
+  Mutation caller_mark_ahead = false;
   // If true, an actor runs late calls that a replaced primary of the caller's shard has sent. This
   // breaks rule P6.5.
-  bool lower_caller_epoch = false;
+  Mutation lower_caller_epoch = false;
   // If true, a turn that runs again after a failover makes its calls under other ids. This breaks
   // rule P6.5.
-  bool ordinal_forgotten = false;
+  Mutation ordinal_forgotten = false;
   // If true, an actor's call is sent before all in-sync copies have the changes of the actor's
   // earlier turns. This breaks rule P6.6.
-  bool outgoing_early = false;
+  Mutation outgoing_early = false;
   // If true, the copies do not learn which turn an actor is running. This breaks rule P6.21.
-  bool begun_outside_batch = false;
+  Mutation begun_outside_batch = false;
   // If true, an actor forgets a caller as soon as the last record of this caller's calls is
   // dropped. This breaks rule P6.5.
-  bool finished_forgotten = false;
+  Mutation finished_forgotten = false;
   // If true, a Tell() call is sent before all in-sync copies have it. This breaks rule P6.6.
-  bool told_early = false;
+  Mutation told_early = false;
   // If true, the copies do not get the Tell() calls of an actor. This breaks rule P6.6.
-  bool told_outside_batch = false;
+  Mutation told_outside_batch = false;
   // If true, an actor tells its callees too early that they can drop the records of its Tell()
   // calls, while the actor may still repeat these calls. This breaks rules P6.5 and P6.6.
-  bool told_record_dropped = false;
+  Mutation told_record_dropped = false;
   // If true, when a $reentrant call within a turn ends, its changes are not saved. This breaks rule
   // P6.17.
-  bool nested_not_kept = false;
+  Mutation nested_not_kept = false;
   // If true, a turn is undone when the deadline of its call passes. This breaks rule P6.7.
-  bool cancel_ends_turn = false;
+  Mutation cancel_ends_turn = false;
   // If true, the changes of a failed turn are kept. This breaks rule P6.7.
-  bool failure_keeps_state = false;
+  Mutation failure_keeps_state = false;
   // If true, the copies get the state of an actor in the middle of a turn. This breaks rule P6.8.
-  bool open_turn_saved = false;
+  Mutation open_turn_saved = false;
   // If true, after a call was refused, the actor runs later calls of the same caller before this
   // call is repeated. This breaks rule P6.9.
-  bool overtaking = false;
+  Mutation overtaking = false;
   // If true, a call loses its place in the mailbox when its first deadline passes, although the
   // caller has repeated the call with a later deadline. This breaks rule P6.9.
-  bool place_of_first_arrival = false;
+  Mutation place_of_first_arrival = false;
   // If true, a call that was refused and is then repeated may run, although later calls of the same
   // client have already run. This breaks rule P6.9.
-  bool overtaken_runs = false;
+  Mutation overtaken_runs = false;
   // If true, $readOnly methods run while a turn is running that may change the actor. This breaks
   // rule P6.9.
-  bool reads_inside_turns = false;
+  Mutation reads_inside_turns = false;
   // If true, an actor's object is destroyed before all in-sync copies have its changes. This breaks
   // rule P6.10.
-  bool passivated_early = false;
-  // If true, the changed pages of a StateMap go to the copies one batch later than the other
+  Mutation passivated_early = false;
+  // If true, the changed rows of an actor go to the copies one batch later than the other
   // changes of their turn. This breaks rule P6.26.
-  bool pages_outside_batch = false;
+  Mutation rows_outside_batch = false;
   // If true, a reminder gets its next due time before the turn that runs OnReminder() has ended.
   // This breaks rule P6.13.
-  bool reminder_outside_batch = false;
+  Mutation reminder_outside_batch = false;
   // If true, a watch is removed before the turn that handles its notice has ended. This breaks rule
   // P6.16.
-  bool notice_outside_batch = false;
-  // If true, the copies do not learn which actors and nodes an actor watches. This breaks rule
-  // P6.16.
-  bool watches_outside_batch = false;
+  Mutation notice_outside_batch = false;
   // If true, a notice that belongs to an earlier watch ends the present watch of the same actor.
   // This breaks rule P6.16.
-  bool any_watch_ends = false;
-  // If true, the copies do not get the transaction lock of an actor. This breaks rule P6.15.
-  bool lock_outside_batch = false;
+  Mutation any_watch_ends = false;
+  // If true, the copies do not get the savepoint of an actor. This breaks rule P6.15.
+  Mutation savepoint_outside_batch = false;
   // If true, an actor does not notice that the lock on which a transaction's call relies has ended.
   // This breaks rule P6.15.
-  bool grant_not_compared = false;
+  Mutation grant_not_compared = false;
   // If true, an actor that refuses a call because of a transaction conflict keeps no record of the
   // refusal. This breaks rule P6.15.
-  bool conflict_unrecorded = false;
+  Mutation conflict_unrecorded = false;
   // If true, Tell() calls that are part of a transaction are sent before the transaction commits.
   // This breaks rule P6.15.
-  bool told_before_commit = false;
+  Mutation told_before_commit = false;
   // If true, an actor that is asked for the outcome of a committed transaction says that the
   // transaction was aborted. This breaks rule P6.15.
-  bool ask_forgets_outbox = false;
+  Mutation ask_forgets_outbox = false;
   // If true, an actor tells the outcome of a transaction before its in-sync copies have the
   // outcome. This breaks rule P6.15.
-  bool ask_answered_early = false;
+  Mutation ask_answered_early = false;
   // If true, every participant of a transaction undoes its own changes at the time limit, without
   // asking for the outcome. This breaks rule P6.15.
-  bool lock_ends_by_itself = false;
+  Mutation lock_ends_by_itself = false;
   // If true, a participant confirms that its transaction lock has ended before the in-sync copies
   // know it. This breaks rule P6.15.
-  bool finish_answered_early = false;
+  Mutation finish_answered_early = false;
   // If true, an actor sends answers and calls out of its shard although they depend on changes of
   // other actors that are not acknowledged yet. This breaks rule P6.24.
-  bool exposed_not_awaited = false;
+  Mutation exposed_not_awaited = false;
   // If true, a change that another actor of the shard has seen may go into a later batch than the
   // changes of that other actor. This breaks rule P6.24.
-  bool exposed_left_behind = false;
+  Mutation exposed_left_behind = false;
   // If true, a learner applies each chunk of a snapshot at once, also the changes that are not
   // acknowledged yet. This breaks rule P6.24.
-  bool snapshot_in_parts = false;
+  Mutation snapshot_in_parts = false;
   // If true, a Tell() call runs although the Tell() call before it has failed and will be repeated.
   // This breaks rule P6.25.
-  bool predecessor_ignored = false;
+  Mutation predecessor_ignored = false;
 };
 
 inline constexpr ReplicaMutations kNoMutations;

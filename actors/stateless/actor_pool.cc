@@ -18,7 +18,7 @@ namespace troupe {
 class ActorPool::Object final : private StatelessContext {
  public:
   Object(ActorPool& pool, const ActorType& type)
-      : StatelessContext(pool.host_, type.extension),
+      : StatelessContext(pool.host_, type.extensions),
         pool_(pool),
         type_(type),
         id_{type.id, ""},
@@ -170,7 +170,7 @@ class ActorPool::Object final : private StatelessContext {
   // Implements ActorContext.
   const ActorId& id() const override { return id_; }
   void Deactivate() override { spent_ = true; }
-  std::optional<Id128> TakeFetchId(const std::string& url) override {
+  std::optional<Id128> TakeEffectId(const std::string& url) override {
     if (!fetched_) return std::nullopt;
     return DerivedId(InboundId(call_->header().id), {0, url}, kActivationInterface, 0,
                      (*fetched_)[url]++);

@@ -6,104 +6,106 @@
 // seeds. P2.1 and the like are rules in docs/protocol.md.
 #pragma once
 
+#include "troupe/runtime/mutation.h"
+
 namespace troupe {
 
 struct MembershipMutations {
   // ---- Rules of the register (P2)
 
   // If true, a voter forgets the ballot that it promised. This breaks rule P2.1.
-  bool promise_forgotten = false;
+  Mutation promise_forgotten = false;
   // If true, a proposer uses one ballot for several values. This breaks rule P2.1.
-  bool ballot_reused = false;
+  Mutation ballot_reused = false;
   // If true, a proposer skips the prepare step although a voter has rejected its last ballot. This
   // breaks rule P2.1.
-  bool kept_after_rejection = false;
+  Mutation kept_after_rejection = false;
   // If true, a voter promises the same ballot twice. This breaks rule P2.1.
-  bool equal_ballot_promised = false;
+  Mutation equal_ballot_promised = false;
   // If true, a voter answers before its promise or acceptance is on disk. This breaks rule P2.2.
-  bool answer_before_durable = false;
+  Mutation answer_before_durable = false;
   // If true, a node that is no longer a voter forgets what it promised and accepted. This breaks
   // rule P2.3.
-  bool removed_voter_forgets = false;
+  Mutation removed_voter_forgets = false;
   // If true, a voter votes for a proposer that does not know the newest chosen value. This breaks
   // rule P2.3.
-  bool stale_proposer_served = false;
+  Mutation stale_proposer_served = false;
   // If true, a proposer derives its new value from a value that may not be chosen yet. This breaks
   // rule P2.4.
-  bool build_on_unchosen = false;
+  Mutation build_on_unchosen = false;
   // If true, while the voters are being changed, a majority of the old voters is enough. This
   // breaks rule P2.4.
-  bool one_set_only = false;
+  Mutation one_set_only = false;
   // If true, one new cluster map may contain two changes of the voters. This breaks rule P2.4.
-  bool two_voter_changes = false;
+  Mutation two_voter_changes = false;
   // If true, a value counts as chosen as soon as one voter has accepted it. This breaks rule P2.5.
-  bool answer_before_quorum = false;
+  Mutation answer_before_quorum = false;
   // If true, a proposer treats a value as chosen because a single voter has accepted it. This
   // breaks rule P2.5.
-  bool learn_accepted = false;
+  Mutation learn_accepted = false;
   // If true, the coordinator answers reads from its own memory, without asking a quorum. This
   // breaks rule P2.5.
-  bool read_without_quorum = false;
+  Mutation read_without_quorum = false;
   // If true, a majority of the nodes in the first cluster map can create the cluster. This breaks
   // rule P2.11.
-  bool founding_without_all = false;
+  Mutation founding_without_all = false;
   // If true, nodes that are started with --expect create a cluster without regard to the nodes in
   // their --join list. This breaks rule P2.11.
-  bool founding_without_seeds = false;
+  Mutation founding_without_seeds = false;
 
   // ---- Rules of the commands that change the map (P1, P3, P4)
 
   // If true, a node's new process can replace the node's registered process without naming that
   // process's boot number. This breaks rule P1.2.
-  bool replaces_any_boot = false;
+  Mutation replaces_any_boot = false;
   // If true, a process becomes a member although no other node can connect to it. This breaks rule
   // P1.10.
-  bool undialed_registers = false;
+  Mutation undialed_registers = false;
   // If true, a node's new process counts as having all shard copies of the old process. This breaks
   // rule P1.3.
-  bool entry_by_node = false;
+  Mutation entry_by_node = false;
   // If true, when a node is excluded (Fence), even the last in-sync copy of a shard is removed.
   // This breaks rule P1.3.
-  bool fence_removes_last = false;
+  Mutation fence_removes_last = false;
   // If true, the commands Fence and Unfence do not check the node's generation. This breaks rule
   // P1.4.
-  bool fence_any_generation = false;
+  Mutation fence_any_generation = false;
   // If true, AlterIsr, the command that changes the in-sync set, does not check isr_version. This
   // breaks rule P3.15.
-  bool alter_without_compare = false;
+  Mutation alter_without_compare = false;
   // If true, the command MovePrimary checks neither the epoch nor isr_version. This breaks rule
   // P3.15.
-  bool move_without_compare = false;
+  Mutation move_without_compare = false;
   // If true, copies that leave the in-sync set can never be elected as primary. This breaks rule
   // P3.7.
-  bool elr_never_filled = false;
+  Mutation elr_never_filled = false;
   // If true, copies can be elected as primary although they have missed changes. This breaks rule
   // P3.7.
-  bool elr_never_emptied = false;
+  Mutation elr_never_emptied = false;
   // If true, any copy can join the in-sync set, not only learners on UP nodes. This breaks rule
   // P3.7.
-  bool isr_takes_anyone = false;
+  Mutation isr_takes_anyone = false;
   // If true, isr_version rises only when the in-sync set grows, not with every change. This breaks
   // rule P3.15.
-  bool isr_version_stays = false;
+  Mutation isr_version_stays = false;
   // If true, the election of a primary does not raise the epoch of the shard. This breaks rule
   // P3.2.
-  bool epoch_stays = false;
+  Mutation epoch_stays = false;
   // If true, when a node is excluded (Fence), the minimum of in-sync copies falls to 1. This breaks
   // rule P3.12.
-  bool min_isr_falls = false;
+  Mutation min_isr_falls = false;
   // If true, a node's read leases become void although the node is not proven dead. This breaks
   // rule P4.3.
-  bool no_wait_on_suspicion = false;
+  Mutation no_wait_on_suspicion = false;
   // If true, a node's new process takes over copies on disk without holding the lock of the data
   // directory. This breaks rule P3.18.
-  bool rename_without_lock = false;
+  Mutation rename_without_lock = false;
   // If true, a node's new process takes over copies although it has another data directory. This
   // breaks rule P3.18.
-  bool rename_any_storage = false;
+  Mutation rename_any_storage = false;
   // If true, a node's new process takes over the old process's copies of shards, but no new epoch
   // of these shards begins. This breaks rule P3.18.
-  bool rename_in_epoch = false;
+  Mutation rename_in_epoch = false;
 };
 
 inline constexpr MembershipMutations kNoMembershipMutations;

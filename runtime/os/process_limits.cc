@@ -1,14 +1,17 @@
 #include "troupe/runtime/os/process_limits.h"
 
 #include <malloc.h>
+#include <sched.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cinttypes>
+#include <cmath>
 #include <cstdio>
 #include <fstream>
 #include <vector>
+#include "troupe/runtime/usable_cores.h"
 
 namespace troupe {
 namespace {
@@ -61,6 +64,14 @@ std::optional<double> CgroupCores(const CgroupFiles& files) {
     least = std::min(least.value_or(quota / period), quota / period);
   }
   return least;
+}
+
+size_t UsableCores() {
+  cpu_set_t cores;
+  const double present = ::sched_getaffinity(0, sizeof cores, &cores) == 0
+                             ? CPU_COUNT(&cores)
+                             : static_cast<double>(std::max(1L, ::sysconf(_SC_NPROCESSORS_ONLN)));
+  return static_cast<size_t>(std::min(present, std::ceil(CgroupCores().value_or(present))));
 }
 
 uint64_t MemoryLimit() {

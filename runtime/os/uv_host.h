@@ -13,7 +13,6 @@
 #include "troupe/runtime/os/posix.h"
 #include "troupe/runtime/os/uv_event_port.h"
 #include "troupe/runtime/os/uv_network.h"
-#include "troupe/runtime/web_client.h"
 #include "troupe/runtime/work_pool.h"
 
 namespace troupe {
@@ -41,10 +40,7 @@ class UvHost final : public Host {
   kj::Timer& timer() override { return loop_->port.timer(); }
   Random& random() override { return random_; }
   Network& network() override { return loop_->network; }
-  WebClient& web() override {
-    if (loop_->web == nullptr) loop_->web = std::make_unique<WebClient>(*this);
-    return *loop_->web;
-  }
+  LoopServices& services() override { return loop_->services; }
   const Log& log() const override { return log_; }
   Id128 RandomId() override;
   bool Post(kj::Function<void()> work) override { return inbox_.Post(kj::mv(work)); }
@@ -66,7 +62,7 @@ class UvHost final : public Host {
     kj::EventLoop loop;
     kj::WaitScope scope;
     UvNetwork network;
-    std::unique_ptr<WebClient> web;  // Null before its first use.
+    LoopServices services;
   };
 
   Log log_;

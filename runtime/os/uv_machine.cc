@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
 #include "troupe/runtime/os/crash_handler.h"
-#include "troupe/runtime/os/disk_blob_files.h"
+#include "troupe/runtime/os/file_data_directory.h"
 #include "troupe/runtime/os/memory_guard.h"
 #include "troupe/runtime/os/posix.h"
 #include "troupe/runtime/os/process_limits.h"
@@ -47,13 +47,12 @@ struct UvMachine::Worker {
 
 absl::StatusOr<kj::Own<UvMachine>> UvMachine::Create(UvMachineOptions options) {
   auto machine = kj::heap<UvMachine>(kj::Badge<UvMachine>(), std::move(options));
-  if (machine->options_.disk) {
-    auto opened = machine->options_.disk->open(*machine->control_);
+  if (const auto& disk = machine->options_.disk) {
+    auto opened = FileDataDirectory::Open(disk->path, machine->control_->port());
     if (!opened.ok()) return opened.status();
-    machine->data_directory_ = std::move(opened->directory);
-    machine->record_store_ = std::move(opened->records);
-    machine->close_records_ = std::move(opened->close_records);
-    machine->disk_path_ = std::move(opened->path);
+    machine->data_directory_ = std::move(*opened);
+    if (disk->open_records) machine->record_store_ = disk->open_records(machine->control_->log());
+    machine->disk_path_ = disk->path;
   }
   if (machine->options_.reports_crashes) {
     const std::string& disk = machine->disk_path_;
@@ -78,7 +77,7 @@ UvMachine::~UvMachine() noexcept(false) {
   threads_->Close();
   starting_ = nullptr;
   // Closes the record store first, while the data directory is still locked.
-  if (record_store_ != nullptr) close_records_();
+  if (record_store_ != nullptr) record_store_->Close();
   data_directory_ = nullptr;
   control_->Leave();
 }
@@ -203,10 +202,6 @@ void UvMachine::StopWorkers() {
 
 kj::Own<ThreadHandle> UvMachine::StartThread(ThreadOptions options, ThreadBody body) {
   return threads_->Start(std::move(options), kj::mv(body));
-}
-
-std::shared_ptr<BlobFiles> UvMachine::OpenBlobFiles() {
-  return disk_path_.empty() ? TemporaryBlobFiles() : NamedBlobFiles(disk_path_ + "/blobs");
 }
 
 ProcessIdentity UvMachine::process() const { return OwnProcess(); }

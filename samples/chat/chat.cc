@@ -5,7 +5,7 @@
 
 #include "chat.troupe.h"
 #include "troupe/actors/client.h"
-#include "troupe/actors/topic.h"
+#include "troupe/patterns/topic.h"
 #include "troupe/runtime/uv_machine.h"
 
 class Screen final : public Guest::Actor {
@@ -18,7 +18,7 @@ class Screen final : public Guest::Actor {
 troupe::Task<void> Chat(troupe::Client& client, troupe::Host& host, std::string name,
                         std::string room) {
   auto screen = client.Observe<Screen>();
-  auto guests = client.Topic<Guest>(room);
+  auto guests = GetTopic<Guest>(client, room);
   auto subscription = co_await guests.Subscribe(screen);
   std::cerr << "in " << room << std::endl;
   std::string line;

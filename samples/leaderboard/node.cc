@@ -4,7 +4,7 @@
 
 #include "leaderboard.troupe.h"
 #include "troupe/actors/main.h"
-#include "troupe/actors/state_map.h"
+#include "troupe/state_map/state_map.h"
 
 class LeaderboardActor final : public Leaderboard::Actor {
   Task<int64_t> Add(std::string player, int64_t points) override {

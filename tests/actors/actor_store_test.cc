@@ -26,25 +26,16 @@ ActorUpdate Full() {
   update.oldest_repeatable = 20;
   update.resume = true;
   update.called = true;
-  update.duties.reminders = std::make_shared<const ReminderTable::List>(1, Reminder{"bell", kNow});
+  update.duties.agenda = std::make_shared<const Agenda>(Agenda{SetOf(2), {kNow}});
   auto outbox = std::make_shared<OutboxChanges>();
   outbox->added.push_back(
       std::make_shared<const Told>(Told{{9, 0}, {6, "callee"}, 12, 3, {4, 1}, Payload()}));
   update.duties.outbox = outbox;
-  WatchTable watches;
-  EXPECT_TRUE(watches.AddWatcher({{6, "watcher"}, {8, 9}}).ok());
-  update.duties.watches = watches.snapshot();
-  auto lock = std::make_shared<ActorLock>();
-  lock->id = {3, 4};
-  lock->first = {6, "first"};
-  lock->state = std::make_shared<const std::string>("as it was");
-  update.duties.lock = lock;
   auto begun = std::make_shared<BegunTurn>();
-  begun->kind = BegunTurn::Kind::kReminder;
-  begun->reminded = kNow + absl::Seconds(1);
+  begun->kind = BegunTurn::Kind::kPart;
+  begun->table = 2;
+  begun->note = 77;
   update.duties.begun = begun;
-  update.duties.facets =
-      std::make_shared<const FacetList>(FacetList{{std::string(32, 'a'), {{12, 3}, {13, 0}}}});
   return update;
 }
 
@@ -73,7 +64,7 @@ TEST(ActorStore, AnImageHasAllThatIsHeld) {
   // a new field. Then add the new field to Full(), and check it below.
   const auto& [version, tombstone, state, records, turn, oldest_repeatable, resume, called,
                duties] = *other.Find(Full().actor);
-  const auto& [reminders, outbox, watches, lock, begun, facets] = duties;
+  const auto& [outbox, begun, agenda] = duties;
   EXPECT_EQ(version, (Version{2, 1}));
   EXPECT_FALSE(tombstone);
   EXPECT_EQ(*state, *from.state);
@@ -83,14 +74,11 @@ TEST(ActorStore, AnImageHasAllThatIsHeld) {
   EXPECT_EQ(oldest_repeatable, from.oldest_repeatable);
   EXPECT_TRUE(resume);
   EXPECT_TRUE(called);
-  ASSERT_TRUE(reminders && outbox && watches && lock && begun && facets);
-  EXPECT_EQ(*reminders, *from.duties.reminders);
+  ASSERT_TRUE(outbox && begun && agenda);
+  EXPECT_EQ(*agenda, *from.duties.agenda);
   EXPECT_EQ(*outbox, *from.duties.outbox);
-  EXPECT_EQ(*watches, *from.duties.watches);
-  EXPECT_EQ(*lock, *from.duties.lock);
-  EXPECT_EQ(*facets, *from.duties.facets);
   EXPECT_EQ(begun->kind, from.duties.begun->kind);
-  EXPECT_EQ(begun->reminded, from.duties.begun->reminded);
+  EXPECT_EQ(begun->note, from.duties.begun->note);
 }
 
 // ---- Packing
@@ -101,7 +89,7 @@ ActorUpdate Packable() {
   ActorUpdate update = Full();
   update.resume = false;
   DutyChanges duties;
-  duties.reminders = update.duties.reminders;
+  duties.agenda = update.duties.agenda;
   update.duties = duties;
   RecordTable records;
   records.Add(kNow, ClientCall{{1, 2}, 6, 5}, 77, RecordStatus::kOk, "yes");
@@ -208,7 +196,7 @@ TEST(ActorStore, PackingChangesNothing) {
     packed.AgeRecords(kNow + age);
     EXPECT_TRUE(packed.Has(actor));
     EXPECT_EQ(packed.VersionOf(actor), plain.VersionOf(actor));
-    EXPECT_EQ(packed.ListReminders(kNow), plain.ListReminders(kNow));
+    EXPECT_EQ(packed.ListAgendas(), plain.ListAgendas());
     EXPECT_EQ(packed.Image(actor)->bytes(), plain.Image(actor)->bytes());
 
     ActorUpdate delta = Packable();

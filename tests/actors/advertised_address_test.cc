@@ -6,8 +6,8 @@
 #include <gtest/gtest.h>
 
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/sim/sim_world.h"
 #include "troupe/runtime/uv_machine.h"
+#include "troupe/sim/sim_world.h"
 
 namespace troupe {
 namespace {

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "mutating.h"
 #include "replica_cluster.h"
 #include "troupe/actors/state/replica_mutations.h"
 
@@ -61,12 +62,14 @@ TEST(ExposedChanges, GoIntoTheNextBatchEvenIfItIsFull) {
 }
 
 TEST(ExposedChanges, ThatAreLeftForALaterBatchAreFoundOut) {
+  REQUIRE_MUTATIONS();
   EXPECT_TRUE(BatchLacksTheCause({.exposed_left_behind = true}));
 }
 
 TEST(ExposedChanges, ReachALearnerTogether) { EXPECT_FALSE(LearnerHasAHalf(kNoMutations)); }
 
 TEST(ExposedChanges, ThatReachALearnerOneByOneAreFoundOut) {
+  REQUIRE_MUTATIONS();
   EXPECT_TRUE(LearnerHasAHalf({.snapshot_in_parts = true}));
 }
 

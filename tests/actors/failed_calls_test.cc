@@ -1,4 +1,4 @@
-#include "troupe/actors/status/failed_calls.h"
+#include "troupe/actors/node/failed_calls.h"
 
 #include <gmock/gmock.h>
 

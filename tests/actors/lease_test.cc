@@ -2,6 +2,7 @@
 #include "troupe/actors/replication/lease.h"
 
 #include "gtest/gtest.h"
+#include "mutating.h"
 #include "start_time.h"
 
 namespace troupe {
@@ -22,6 +23,7 @@ TEST(GrantsGiven, ToSeveralPrimariesAreAllWaitedFor) {
   grants.Note(kStart, 1, 5, kLater + absl::Seconds(1));
   grants.Note(kStart, 2, 6, kLater);
   EXPECT_EQ(grants.WaitUntil(kSelf), kLater + absl::Seconds(1));
+  if (!kHasMutations) return;
   ReplicaMutations mutations;
   mutations.wait_for_last_only = true;
   EXPECT_EQ(grants.WaitUntil(kSelf, mutations), kLater);

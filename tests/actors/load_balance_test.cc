@@ -8,9 +8,9 @@
 #include <set>
 #include <tuple>
 
-#include "../seeds.h"
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
+#include "seeds.h"
 #include "troupe/actors/node/move_planner.h"
 #include "troupe/runtime/random.h"
 

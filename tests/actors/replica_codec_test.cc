@@ -105,33 +105,6 @@ TEST(ReplicaCodec, CarriesAToldCallWithoutParameters) {
   EXPECT_TRUE(outbox->added.at(0)->params.empty());
 }
 
-TEST(ReplicaCodec, CarriesAHoldAndItsEnd) {
-  ActorUpdate update = SomeDelta();
-  auto lock = std::make_shared<ActorLock>();
-  lock->id = {3, 4};
-  lock->age = 17;
-  lock->limit = absl::Seconds(9);
-  lock->first = {6, "first"};
-  lock->grant = {2, 21};
-  lock->state = std::make_shared<const std::string>("as it was");
-  lock->reminders = std::make_shared<const ReminderTable::List>(1, Reminder{"bell", kHere});
-  lock->resume = true;
-  lock->resume_since = 5;
-  update.duties.lock = lock;
-  auto carried = Carry(BatchOf(update));
-  ASSERT_TRUE(carried.ok()) << carried.status();
-  EXPECT_EQ(*std::get<Batch>(carried->body).updates.at(0)->duties.lock, *lock);
-  update.duties.lock = NoActorLock();
-  carried = Carry(BatchOf(update));
-  ASSERT_TRUE(carried.ok());
-  EXPECT_FALSE(std::get<Batch>(carried->body).updates.at(0)->duties.lock->holds());
-  update.duties.lock = nullptr;
-  carried = Carry(BatchOf(update));
-  ASSERT_TRUE(carried.ok());
-  EXPECT_EQ(std::get<Batch>(carried->body).updates.at(0)->duties.lock, nullptr)
-      << "an unchanged lock must not become a removed one";
-}
-
 TEST(ReplicaCodec, RefusesToldCallsOutOfTheirOrder) {
   ActorUpdate update = SomeDelta();
   auto changes = std::make_shared<OutboxChanges>();
@@ -153,23 +126,6 @@ TEST(ReplicaCodec, TellsAnEmptyStateFromAnUnchangedOne) {
   EXPECT_NE(std::get<Batch>(carried->body).updates.at(0)->state, nullptr);
 }
 
-TEST(ReplicaCodec, CarriesRemindersToTheNanosecondOfTheWallClock) {
-  ActorUpdate update = SomeDelta();
-  const ReminderTable::List reminders = {
-      {"daily", absl::FromUnixNanos(1'800'000'000'000'000'123), absl::Hours(24), CatchUp::kSkip, 3,
-       9},
-      {"once", absl::FromUnixSeconds(2'000'000'000), absl::ZeroDuration(), CatchUp::kAll, 0, 10}};
-  update.duties.reminders = std::make_shared<const ReminderTable::List>(reminders);
-  auto carried = Carry(BatchOf(update));
-  ASSERT_TRUE(carried.ok()) << carried.status();
-  EXPECT_EQ(*std::get<Batch>(carried->body).updates.at(0)->duties.reminders, reminders);
-  update.duties.reminders = std::make_shared<const ReminderTable::List>();
-  EXPECT_NE(std::get<Batch>(Carry(BatchOf(update))->body).updates.at(0)->duties.reminders, nullptr)
-      << "an empty list must not become an unchanged one";
-  EXPECT_EQ(std::get<Batch>(Carry(BatchOf(SomeDelta()))->body).updates.at(0)->duties.reminders,
-            nullptr);
-}
-
 TEST(ReplicaCodec, RefusesWhatIsOverItsBound) {
   ActorUpdate long_key = SomeDelta();
   long_key.actor.key.assign(kKeyBytesMax + 1, 'k');
@@ -179,56 +135,10 @@ TEST(ReplicaCodec, RefusesWhatIsOverItsBound) {
   large_state.state = std::make_shared<const std::string>(kStateBytesMax + 1, 's');
   EXPECT_EQ(Carry(BatchOf(large_state)).status().code(), absl::StatusCode::kInvalidArgument);
 
-  ActorUpdate many_reminders = SomeDelta();
-  many_reminders.duties.reminders = std::make_shared<const ReminderTable::List>(kRemindersMax + 1);
-  EXPECT_EQ(Carry(BatchOf(many_reminders)).status().code(), absl::StatusCode::kInvalidArgument);
-
   ActorUpdate large_result = SomeDelta();
   large_result.records.clients[0].records[0].second.result =
       std::make_shared<const std::string>(kRecordResultBytesMax + 1, 'r');
   EXPECT_EQ(Carry(BatchOf(large_result)).status().code(), absl::StatusCode::kInvalidArgument);
-}
-
-TEST(ReplicaCodec, CarriesWatches) {
-  ActorUpdate update = SomeDelta();
-  EXPECT_EQ(std::get<Batch>(Carry(BatchOf(update))->body).updates[0]->duties.watches, nullptr);
-  WatchTable table;
-  Watched watch;
-  watch.target = {0, "n3"};
-  watch.id = {1, 2};
-  watch.since = 7;
-  ASSERT_TRUE(table.Watch(watch).ok());
-  watch.target = {6, "x"};
-  watch.id = {3, 4};
-  watch.shard = 5;
-  ASSERT_TRUE(table.Watch(watch).ok());
-  ASSERT_TRUE(table.End({3, 4}, Notice::Why::kStateLost, "gone"));
-  ASSERT_TRUE(table.AddWatcher({{6, "y"}, {8, 9}}).ok());
-  update.duties.watches = table.snapshot();
-  const auto carried = Carry(BatchOf(update));
-  ASSERT_TRUE(carried.ok()) << carried.status();
-  EXPECT_EQ(*std::get<Batch>(carried->body).updates[0]->duties.watches, *table.snapshot());
-}
-
-TEST(ReplicaCodec, RefusesWatchesOutOfBounds) {
-  auto refused = [](WatchLists lists) {
-    ActorUpdate update = SomeDelta();
-    update.duties.watches = std::make_shared<const WatchLists>(std::move(lists));
-    return !Carry(BatchOf(update)).ok();
-  };
-  WatchLists lists;
-  EXPECT_FALSE(refused(lists));
-  lists.watchers = {{{6, "b"}, {}}, {{6, "a"}, {}}};
-  EXPECT_TRUE(refused(lists)) << "the watchers are not sorted";
-  lists.watchers.assign(kWatchersMax + 1, {{6, "b"}, {}});
-  EXPECT_TRUE(refused(lists));
-  lists.watchers.clear();
-  lists.watched.resize(1);
-  lists.watched[0].text = std::string(kNoticeTextMax + 1, 't');
-  EXPECT_TRUE(refused(lists));
-  lists.watched[0].text = "";
-  lists.watched[0].ended = static_cast<Notice::Why>(77);
-  EXPECT_TRUE(refused(lists));
 }
 
 TEST(ReplicaCodec, FitsTheLargestActorIntoAFrame) {
@@ -250,19 +160,7 @@ TEST(ReplicaCodec, FitsTheLargestActorIntoAFrame) {
   image.state = std::make_shared<const std::string>(kStateBytesMax, 's');
   image.records = table.Whole();
   image.called = true;
-  image.duties.reminders = std::make_shared<const ReminderTable::List>(
-      kRemindersMax, Reminder{std::string(kReminderNameBytesMax, 'n'), kHere});
-  WatchTable watches;
-  for (uint64_t i = 0; watches.AddWatcher({{6, std::to_string(i)}, {0, i}}).ok();) ++i;
-  for (uint64_t i = 0;; ++i) {
-    Watched watch;
-    watch.target = {6, std::to_string(i)};
-    watch.id = {0, i};
-    if (!watches.Watch(std::move(watch)).ok()) break;
-    watches.End({0, i}, Notice::Why::kErased, "text");
-  }
-  ASSERT_GT(watches.snapshot()->bytes(), kWatchesBytesMax * 3 / 4);
-  image.duties.watches = watches.snapshot();
+  image.duties.agenda = std::make_shared<const Agenda>(Agenda{~TableSet{0}});
   Outbox outbox;
   for (uint32_t i = 0;; ++i) {
     auto words = kj::heapArray<capnp::word>(2);
@@ -292,6 +190,21 @@ TEST(ReplicaCodec, RefusesKindsItDoesNotKnow) {
   auto root = builder.initRoot<wire::ReplicaMessage>();
   root.initAck().setSync(static_cast<wire::Ack::Sync>(9));
   EXPECT_FALSE(DecodeReplicaMessage(root.asReader(), kThere).ok());
+}
+
+TEST(ReplicaCodec, CarriesAnAgendaToTheNanosecondOfTheWallClock) {
+  const auto carry = [](SharedAgenda agenda) {
+    ActorUpdate update = SomeDelta();
+    update.duties.agenda = std::move(agenda);
+    return std::get<Batch>(Carry(BatchOf(update))->body).updates.at(0)->duties.agenda;
+  };
+  const absl::Time odd = absl::FromUnixNanos(1'800'000'000'000'000'123);
+  for (const Agenda& agenda :
+       {Agenda(), Agenda{5, WakeTime::AtOnce()}, Agenda{SetOf(63), {odd, kHere}}}) {
+    const SharedAgenda carried = carry(std::make_shared<const Agenda>(agenda));
+    EXPECT_TRUE(carried != nullptr && *carried == agenda);
+  }
+  EXPECT_EQ(carry(nullptr), nullptr) << "an unchanged agenda must not become an empty one";
 }
 
 }  // namespace

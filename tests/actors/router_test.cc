@@ -6,7 +6,7 @@
 #include "gtest/gtest.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/sim/sim_world.h"
+#include "troupe/sim/sim_world.h"
 
 namespace troupe {
 namespace {

@@ -11,8 +11,9 @@
 #include <cstdlib>
 #include <functional>
 
-#include "../seeds.h"
 #include "gtest/gtest.h"
+#include "mutating.h"
+#include "seeds.h"
 #include "shard_walk.h"
 #include "shard_walk_calls.h"
 #include "shard_walk_world.h"
@@ -336,18 +337,19 @@ void ExpectHolds(bool durable) {
 TEST(ShardModel, HoldsUnderRandomWalks) { ExpectHolds(false); }
 TEST(ShardModel, HoldsUnderRandomWalksWhenCopiesAreOnDisk) { ExpectHolds(true); }
 
-struct Mutation {
+struct BrokenRule {
   const char* name;
-  bool ReplicaMutations::*flag;
+  Mutation ReplicaMutations::*flag;
   int prefix;  // The prepared situation that reveals the fault, or -1 for any situation.
   uint64_t steps_max;
   bool durable = false;
 };
 
-class ShardModelWithout : public testing::TestWithParam<Mutation> {};
+class ShardModelWithout : public testing::TestWithParam<BrokenRule> {};
 
 TEST_P(ShardModelWithout, IsFoundOut) {
-  const Mutation& mutation = GetParam();
+  REQUIRE_MUTATIONS();
+  const BrokenRule& mutation = GetParam();
   ReplicaMutations mutations;
   mutations.*mutation.flag = true;
   uint64_t steps = FromEnvironment("TROUPE_MUTATION_STEPS", mutation.steps_max);
@@ -367,26 +369,26 @@ using M = ReplicaMutations;
 INSTANTIATE_TEST_SUITE_P(
     Rule, ShardModelWithout,
     testing::Values(
-        Mutation{"accept_old_epochs", &M::accept_old_epochs, -1, 3'000'000},
-        Mutation{"lease_from_receipt", &M::lease_from_receipt, 5, 3'000'000},
-        Mutation{"grow_before_tail", &M::grow_before_tail, -1, 3'000'000},
-        Mutation{"grow_in_lease_wait", &M::grow_in_lease_wait, 9, 3'000'000},
-        Mutation{"record_outside_batch", &M::record_outside_batch, -1, 3'000'000},
-        Mutation{"no_union", &M::no_union, 6, 3'000'000},
-        Mutation{"released_by_shrink", &M::released_by_shrink, -1, 3'000'000},
-        Mutation{"min_isr_at_admission", &M::min_isr_at_admission, -1, 3'000'000},
-        Mutation{"answer_before_reconciled", &M::answer_before_reconciled, 8, 3'000'000},
-        Mutation{"no_lease_wait", &M::no_lease_wait, 0, 3'000'000},
-        Mutation{"ungranted_lease_counts", &M::ungranted_lease_counts, 0, 3'000'000},
-        Mutation{"short_lease_counts_long", &M::short_lease_counts_long, 0, 3'000'000},
-        Mutation{"first_answer_confirms", &M::first_answer_confirms, 12, 3'000'000},
-        Mutation{"move_while_serving", &M::move_while_serving, 3, 3'000'000},
-        Mutation{"pending_not_electable", &M::pending_not_electable, 7, 3'000'000},
-        Mutation{"mark_ahead", &M::mark_ahead, -1, 3'000'000},
-        Mutation{"no_restamp", &M::no_restamp, -1, 3'000'000},
-        Mutation{"acknowledged_unwritten", &M::acknowledged_unwritten, -1, 3'000'000, true},
-        Mutation{"synced_unwritten", &M::synced_unwritten, 10, 3'000'000, true},
-        Mutation{"leads_at_once", &M::leads_at_once, 11, 3'000'000, true}),
+        BrokenRule{"accept_old_epochs", &M::accept_old_epochs, -1, 3'000'000},
+        BrokenRule{"lease_from_receipt", &M::lease_from_receipt, 5, 3'000'000},
+        BrokenRule{"grow_before_tail", &M::grow_before_tail, -1, 3'000'000},
+        BrokenRule{"grow_in_lease_wait", &M::grow_in_lease_wait, 9, 3'000'000},
+        BrokenRule{"record_outside_batch", &M::record_outside_batch, -1, 3'000'000},
+        BrokenRule{"no_union", &M::no_union, 6, 3'000'000},
+        BrokenRule{"released_by_shrink", &M::released_by_shrink, -1, 3'000'000},
+        BrokenRule{"min_isr_at_admission", &M::min_isr_at_admission, -1, 3'000'000},
+        BrokenRule{"answer_before_reconciled", &M::answer_before_reconciled, 8, 3'000'000},
+        BrokenRule{"no_lease_wait", &M::no_lease_wait, 0, 3'000'000},
+        BrokenRule{"ungranted_lease_counts", &M::ungranted_lease_counts, 0, 3'000'000},
+        BrokenRule{"short_lease_counts_long", &M::short_lease_counts_long, 0, 3'000'000},
+        BrokenRule{"first_answer_confirms", &M::first_answer_confirms, 12, 3'000'000},
+        BrokenRule{"move_while_serving", &M::move_while_serving, 3, 3'000'000},
+        BrokenRule{"pending_not_electable", &M::pending_not_electable, 7, 3'000'000},
+        BrokenRule{"mark_ahead", &M::mark_ahead, -1, 3'000'000},
+        BrokenRule{"no_restamp", &M::no_restamp, -1, 3'000'000},
+        BrokenRule{"acknowledged_unwritten", &M::acknowledged_unwritten, -1, 3'000'000, true},
+        BrokenRule{"synced_unwritten", &M::synced_unwritten, 10, 3'000'000, true},
+        BrokenRule{"leads_at_once", &M::leads_at_once, 11, 3'000'000, true}),
     [](const auto& info) { return std::string(info.param.name); });
 
 }  // namespace

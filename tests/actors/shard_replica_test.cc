@@ -2,6 +2,7 @@
 // answers.
 #include "troupe/actors/replication/shard_replica.h"
 
+#include "mutating.h"
 #include "replica_cluster.h"
 #include "troupe/actors/replication/peer_health.h"
 #include "troupe/actors/state/begun_turn.h"
@@ -138,7 +139,7 @@ TEST(ShardReplica, ComparesItselfWithEveryCopyInSync) {
 }
 
 // The new primary takes over everything that is stored for an actor: its state, its call records,
-// its unanswered one-way calls (Tell), its transaction lock, and the method run that had begun.
+// its unanswered one-way calls (Tell), its savepoint, and the method run that had begun.
 TEST(ShardReplica, TakesAnActorOverWithAllThatIsKnownOfIt) {
   ReplicaCluster cluster(4, 4);
   const ActorId actor{7, "a"};
@@ -150,12 +151,10 @@ TEST(ShardReplica, TakesAnActorOverWithAllThatIsKnownOfIt) {
   Outbox outbox;
   ASSERT_TRUE(outbox.Add(Told{{1, 0}, {7, "b"}, 1, 1, {4, 1}, Payload()}).ok());
   change.duties.outbox = outbox.snapshot();
-  auto lock = std::make_shared<ActorLock>();
-  lock->id = {3, 4};
-  lock->state = std::make_shared<const std::string>();
-  change.duties.lock = lock;
+  change.duties.agenda = std::make_shared<const Agenda>(Agenda{SetOf(kSavepointTable)});
   auto begun = std::make_shared<BegunTurn>();
-  begun->kind = BegunTurn::Kind::kNotice;
+  begun->kind = BegunTurn::Kind::kPart;
+  begun->table = 3;
   change.duties.begun = begun;
   cluster.Leader().replica->Stage(actor, std::move(change));
   cluster.Run();
@@ -168,7 +167,7 @@ TEST(ShardReplica, TakesAnActorOverWithAllThatIsKnownOfIt) {
     const StoredActor& held = *cluster.copies.at(copy).replica->store().Find(actor);
     EXPECT_EQ(*held.state, "w");
     EXPECT_EQ(held.records.record_count(), 1u);
-    EXPECT_TRUE(held.duties.outbox && held.duties.lock && held.duties.begun);
+    EXPECT_TRUE(held.duties.outbox && held.duties.has_savepoint() && held.duties.begun);
   }
 }
 
@@ -349,7 +348,7 @@ TEST(ShardReplica, WithdrawsACopyThatFellSilentBeforeItJoined) {
 }
 
 TEST(ShardReplica, NeedsAProposedCopyHoweverLongTheVotersAreSilent) {
-  for (const bool gives_up : {false, true}) {
+  for (const bool gives_up : MutationOffAndOn()) {
     ReplicaMutations mutations;
     mutations.pending_times_out = gives_up;
     ReplicaOptions options;

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "troupe/runtime/sim/sim_world.h"
 #include "troupe/runtime/task.h"
 #include "troupe/runtime/work.h"
+#include "troupe/sim/sim_world.h"
 
 namespace troupe {
 namespace {

@@ -9,7 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
-#include "troupe/sim/linearizability.h"
+#include "troupe/storm/linearizability.h"
 
 namespace troupe::chaos {
 namespace {

@@ -6,7 +6,7 @@
 #include "chaos.capnp.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
-#include "troupe/sim/shard_keys.h"
+#include "troupe/storm/shard_keys.h"
 
 namespace troupe::chaos {
 namespace {

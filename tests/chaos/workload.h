@@ -19,7 +19,7 @@
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/random.h"
 #include "troupe/runtime/task.h"
-#include "troupe/sim/history.h"
+#include "troupe/storm/history.h"
 
 namespace troupe::chaos {
 

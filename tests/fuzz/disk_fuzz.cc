@@ -6,7 +6,7 @@
 #include "troupe/actors/replication/shard_journal.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/sim/sim_world.h"
+#include "troupe/sim/sim_world.h"
 
 namespace troupe {
 namespace {

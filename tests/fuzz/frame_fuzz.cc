@@ -15,7 +15,7 @@
 #include "troupe/actors/replication/replica_codec.h"
 #include "troupe/rpc/link.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/sim/sim_world.h"
+#include "troupe/sim/sim_world.h"
 
 namespace troupe {
 namespace {

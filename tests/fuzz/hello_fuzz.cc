@@ -4,7 +4,7 @@
 // nothing behind.
 #include "fuzz.h"
 #include "troupe/rpc/link.h"
-#include "troupe/runtime/sim/sim_world.h"
+#include "troupe/sim/sim_world.h"
 
 namespace troupe {
 namespace {

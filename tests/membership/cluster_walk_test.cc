@@ -4,6 +4,7 @@
 #include <set>
 
 #include "durable_fixture.h"
+#include "mutating.h"
 #include "troupe/membership/map/cluster_codec.h"
 #include "troupe/membership/map/hosted_types.h"
 #include "troupe/membership/map/placement.h"
@@ -263,6 +264,7 @@ TEST(ClusterWalk, KeepsItsInvariants) {
 }
 
 TEST(ClusterWalk, FindsCopiesThatAreRenamedAgainstTheRules) {
+  REQUIRE_MUTATIONS();
   const auto finds = [](const MembershipMutations& mutations) {
     for (uint64_t seed = 1; seed <= 60; ++seed) {
       CommandWalk walk(seed);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "durable_fixture.h"
+#include "mutating.h"
 #include "troupe/runtime/random.h"
 
 namespace troupe {
@@ -235,12 +236,14 @@ TEST(DurableContents, AreAtEveryPrimaryThatServes) {
 }
 
 TEST(DurableContents, AreFoundMissingWhenCopiesAreRenamedThoughTheirStorageIsGone) {
+  REQUIRE_MUTATIONS();
   MembershipMutations mutations;
   mutations.rename_any_storage = true;
   EXPECT_NE(Walk(mutations, 400, nullptr), "");
 }
 
 TEST(DurableContents, AreFoundMissingWhenElrIsNotEmptied) {
+  REQUIRE_MUTATIONS();
   MembershipMutations mutations;
   mutations.elr_never_emptied = true;
   EXPECT_NE(Walk(mutations, 400, nullptr), "");

@@ -10,12 +10,12 @@
 #include <string>
 #include <vector>
 
-#include "../seeds.h"
 #include "gtest/gtest.h"
+#include "seeds.h"
 #include "troupe/membership/membership.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/blocking_thread.h"
-#include "troupe/runtime/sim/sim_world.h"
+#include "troupe/sim/sim_world.h"
 
 namespace troupe {
 
@@ -215,7 +215,6 @@ class MembershipWorld {
     kj::Own<ThreadHandle> StartThread(ThreadOptions options, ThreadBody body) override {
       return inner_.StartThread(std::move(options), kj::mv(body));
     }
-    std::shared_ptr<BlobFiles> OpenBlobFiles() override { return inner_.OpenBlobFiles(); }
     DataDirectory* data_directory() override { return nullptr; }
     RecordStore* record_store() override { return nullptr; }
     ProcessIdentity process() const override { return inner_.process(); }

@@ -4,9 +4,10 @@
 // TROUPE_WALK_SEED=7 chooses another seed, and TROUPE_WALK_STEPS=20000000 a longer run.
 #include <cstdio>
 
-#include "../seeds.h"
 #include "gtest/gtest.h"
+#include "mutating.h"
 #include "register_world.h"
+#include "seeds.h"
 
 namespace troupe {
 namespace {
@@ -70,13 +71,19 @@ uint64_t StepsUntilFound(WorldMutation mutation, uint64_t steps_max) {
 }
 
 TEST(RegisterSim, FindsAPromiseThatIsNotKept) {
+  REQUIRE_MUTATIONS();
   StepsUntilFound(WorldMutation::kPromiseNotKept, 1'000'000);
 }
-TEST(RegisterSim, FindsAVoterThatForgets) { StepsUntilFound(WorldMutation::kAmnesia, 1'000'000); }
+TEST(RegisterSim, FindsAVoterThatForgets) {
+  REQUIRE_MUTATIONS();
+  StepsUntilFound(WorldMutation::kAmnesia, 1'000'000);
+}
 TEST(RegisterSim, FindsAJointChangeThatCountsOneSet) {
+  REQUIRE_MUTATIONS();
   StepsUntilFound(WorldMutation::kOneSetOnly, 4'000'000);
 }
 TEST(RegisterSim, FindsAChangeBuiltOnWhatWasNeverChosen) {
+  REQUIRE_MUTATIONS();
   StepsUntilFound(WorldMutation::kBuildOnUnchosen, 4'000'000);
 }
 

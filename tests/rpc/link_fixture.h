@@ -12,7 +12,7 @@
 #include "troupe/rpc/link.h"
 #include "troupe/rpc/link_pool.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/sim/sim_world.h"
+#include "troupe/sim/sim_world.h"
 
 namespace troupe {
 

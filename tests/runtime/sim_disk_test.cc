@@ -1,10 +1,10 @@
 // Tests of SimDisk: a completed write survives a crash, and an unfinished write leaves the old or
 // the new record. Only one process can use the disk. Also tests each disk fault that SimDisk can
 // simulate.
-#include "troupe/runtime/sim/sim_disk.h"
+#include "troupe/sim/sim_disk.h"
 
 #include "sim_test_util.h"
-#include "troupe/runtime/sim/sim_machine.h"
+#include "troupe/sim/sim_machine.h"
 
 namespace troupe {
 namespace {

@@ -1,6 +1,6 @@
 // Tests of SimRecords: a completed write survives a crash. Of the unfinished writes, the first
 // few may survive, each as a whole. Also tests the disk's faults.
-#include "troupe/runtime/sim/sim_record_store.h"
+#include "troupe/sim/sim_record_store.h"
 
 #include <array>
 

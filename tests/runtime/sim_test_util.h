@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "troupe/runtime/sim/sim_world.h"
 #include "troupe/runtime/task.h"
+#include "troupe/sim/sim_world.h"
 
 namespace troupe {
 

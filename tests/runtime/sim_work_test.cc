@@ -1,7 +1,7 @@
 // Tests of SimWork: while a simulated loop is busy, it reads no sockets and fires no timers, and
 // its packets leave only when the work is done. Its clock continues, and other loops are not
 // delayed.
-#include "troupe/runtime/sim/sim_work.h"
+#include "troupe/sim/sim_work.h"
 
 #include "troupe/runtime/work.h"
 

@@ -1,6 +1,6 @@
 // Tests of SimWorld: time jumps from event to event, the order of events is fixed, and equal seeds
 // give equal runs. Also tests kills, pauses, clock drift and workers.
-#include "troupe/runtime/sim/sim_world.h"
+#include "troupe/sim/sim_world.h"
 
 #include <map>
 

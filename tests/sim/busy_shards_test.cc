@@ -4,9 +4,9 @@
 #include <array>
 #include <set>
 
-#include "../seeds.h"
 #include "cluster_fixture.h"
-#include "troupe/sim/shard_keys.h"
+#include "seeds.h"
+#include "troupe/storm/shard_keys.h"
 
 namespace troupe {
 namespace {

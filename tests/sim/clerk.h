@@ -1,4 +1,4 @@
-// ClerkActor: a test actor that sets timers and reminders, fails or deactivates when a test tells
+// ClerkActor: a test actor that sets timers, fails or deactivates when a test tells
 // it to, and counts what happened.
 #pragma once
 
@@ -40,11 +40,11 @@ struct ClerkOffice {
   absl::Duration reminders_take = absl::ZeroDuration();
 };
 
-class ClerkActor final : public Clerk::Actor {
+class ClerkActor : public Clerk::Actor {
  public:
   explicit ClerkActor(ClerkOffice& office) : office_(office), object_(++office.objects) {}
 
- private:
+ protected:
   Task<void> OnActivate() override {
     ++office_.activated[Key()];
     if (office_.fails_to_activate.contains(Key())) return Refuse("told to fail to activate");
@@ -60,38 +60,6 @@ class ClerkActor final : public Clerk::Actor {
     return office_.never_deactivates.contains(Key()) ? kj::Promise<void>(kj::NEVER_DONE)
                                                      : kj::Promise<void>(kj::READY_NOW);
   }
-  Task<void> OnReminder(const DueReminder& reminder) override { return Serve(reminder); }
-  Task<void> Serve(const DueReminder& reminder) {
-    missed_ += reminder.missed;
-    served_.push_back({reminder.name, absl::ToUnixMillis(reminder.due)});
-    if (office_.fails_its_reminders.contains(Key())) {
-      auto refused = Refuse("told to fail its reminder");
-      co_await refused;
-    }
-    if (office_.counts_first) {
-      auto counting = context().Get<Counter>(Key()).addRequest();
-      counting.setBy(static_cast<uint64_t>(absl::ToUnixMillis(reminder.due)));
-      auto counted = counting.send();
-      auto count = co_await counted;
-    }
-    if (office_.reminders_take > absl::ZeroDuration()) {
-      auto slept = context().Sleep(office_.reminders_take);
-      co_await slept;
-    }
-    for (uint64_t i = 0; i < office_.reminder_asks; ++i) {
-      auto asked = context().Get<Counter>(Key()).getRequest().send();
-      auto answer = co_await asked;
-    }
-    if (office_.fails_after_reminders.contains(Key())) {
-      auto refused = Refuse("told to fail after its reminder");
-      co_await refused;
-    }
-    if (!office_.counts_elsewhere) co_return;
-    auto request = context().Get<Counter>(Key()).addRequest();
-    request.setBy(1);
-    auto added = request.send();
-    auto answer = co_await added;
-  }
 
   Task<void> Dream() override { return kj::Promise<void>(kj::NEVER_DONE); }
   Task<void> Doze(uint64_t by) override {
@@ -106,14 +74,11 @@ class ClerkActor final : public Clerk::Actor {
     results.setObject(object_);
     co_return;
   }
-  Task<void> Remind(std::string name, uint64_t after_ms, uint64_t every_ms,
-                    uint16_t catch_up) override {
-    context().SetReminder(name, {.after = absl::Milliseconds(after_ms),
-                                 .every = absl::Milliseconds(every_ms),
-                                 .catch_up = static_cast<CatchUp>(catch_up)});
-    co_return;
+  // The tests of reminders override these two.
+  Task<void> Remind(std::string, uint64_t, uint64_t, uint16_t) override {
+    return Refuse("no reminders");
   }
-  Task<bool> Forget(std::string name) override { co_return context().CancelReminder(name); }
+  Task<bool> Forget(std::string) override { co_return false; }
   Task<void> Tick(uint64_t every_ms, bool keeps_active, uint64_t hold_ms) override {
     StartTicking(every_ms, keeps_active, hold_ms);
     co_return;

@@ -20,11 +20,6 @@ class ClerkFixture : public ClusterFixture {
   }
   Clerk::Ref At(const std::string& key) { return client_->Get<Clerk>(key); }
   uint64_t Add(const std::string& key, uint64_t by = 1) { return cluster_->Await(At(key).Add(by)); }
-  void Remind(const std::string& key, absl::Duration after, absl::Duration every,
-              CatchUp catch_up = CatchUp::kOnce, const std::string& name = "bell") {
-    cluster_->Await(At(key).Remind(name, Milliseconds(after), Milliseconds(every),
-                                   static_cast<uint16_t>(catch_up)));
-  }
   void Tick(const std::string& key, absl::Duration every, bool keeps_active = false,
             uint64_t hold = 0) {
     cluster_->Await(At(key).Tick(Milliseconds(every), keeps_active, hold));

@@ -2,12 +2,12 @@
 // docs/semantics.md lists.
 #include <cstring>
 
-#include "../seeds.h"
 #include "cluster_fixture.h"
+#include "seeds.h"
 #include "troupe/actors/activation/activation.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/membership/map/placement.h"
-#include "troupe/sim/workload.h"
+#include "troupe/storm/workload.h"
 
 namespace troupe {
 namespace {

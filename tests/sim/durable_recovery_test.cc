@@ -3,10 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "../seeds.h"
 #include "recovery_fixture.h"
+#include "seeds.h"
 #include "troupe/actors/names/shard_of.h"
-#include "troupe/runtime/sim/sim_record_store.h"
+#include "troupe/sim/sim_record_store.h"
 #include "vault.h"
 
 namespace troupe {

@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <vector>
 
-#include "../seeds.h"
 #include "cluster_fixture.h"
 #include "mill.h"
+#include "seeds.h"
 #include "transfers.h"
-#include "troupe/runtime/sim/sim_record_store.h"
+#include "troupe/sim/sim_record_store.h"
 #include "vault.h"
 
 namespace troupe {

@@ -1,7 +1,6 @@
 // Tests of what happens to actors that fail.
-#include "../seeds.h"
 #include "clerk_fixture.h"
-#include "troupe/actors/authorization.h"
+#include "seeds.h"
 
 namespace troupe {
 namespace {
@@ -82,25 +81,6 @@ TEST_P(FailureTest, TooManyFailuresSuspendAndSaySo) {
               HasSubstr("not suspended"));
 }
 
-TEST_P(FailureTest, OnlyWhoMayCallAnActorHearsWhatItFailedOf) {
-  constexpr char kToken[] = "0123456789abcdef-shop";
-  registry_.Intercept(std::make_shared<Authorization>(
-      Permissions::Parse("[[principal]]\nname = 'shop'\ntoken = '0123456789abcdef-shop'\n"
-                         "allow = ['*']\n",
-                         "permissions.toml")
-          .value()));
-  HostClerks();
-  Start({"a", "b", "c"});
-  office_.fails_to_activate.insert("x");
-  std::string error;
-  for (int i = 0; i < 7; ++i) {
-    error = ErrorOf(At("x").WithMetadata(kAuthorization, kToken).Add(1).AsPromise().ignoreResult());
-  }
-  EXPECT_THAT(error, HasSubstr("Clerk/x is suspended: "));
-  EXPECT_THAT(error, HasSubstr("told to fail to activate"));
-  EXPECT_THAT(FailToAdd("x"), HasSubstr("not allowed: Clerk.add of Clerk needs a token"));
-}
-
 TEST_P(FailureTest, ASuspendedActorIsTriedAgainByItselfOnce) {
   HostClerks({.supervision = {.suspended_for = absl::Seconds(30)}});
   Start({"a", "b", "c"});
@@ -145,32 +125,6 @@ TEST_P(FailureTest, ATimerThatFailsIsUndoneAndNeverAHotLoop) {
   EXPECT_GT(Look("x").ticked, ticked + 500);
 }
 
-TEST_P(FailureTest, AReminderThatFailsComesAgainUntilItSucceeds) {
-  HostClerks();
-  Start({"a", "b", "c"});
-  Remind("x", absl::Seconds(1), absl::ZeroDuration());
-  office_.fails_its_reminders.insert("x");
-  cluster_->Run(absl::Milliseconds(1500));
-  EXPECT_GE(office_.failures, 1u);
-  EXPECT_TRUE(Look("x").served.empty());
-  office_.fails_its_reminders.clear();
-  cluster_->Run(absl::Seconds(10));
-  EXPECT_EQ(Look("x").served.size(), 1u);
-}
-
-TEST_P(FailureTest, AReminderThatAlwaysFailsSuspendsAndIsServedOnceItIsResumed) {
-  HostClerks();
-  Start({"a", "b", "c"});
-  office_.fails_its_reminders.insert("x");
-  Remind("x", absl::Seconds(1), absl::ZeroDuration());
-  cluster_->Run(absl::Minutes(2));
-  EXPECT_EQ(office_.failures, 6u);
-  office_.fails_its_reminders.clear();
-  Finish(client_->Unsuspend(ClerkId("x"), absl::Seconds(5)));
-  cluster_->Run(absl::Seconds(1));
-  EXPECT_EQ(Look("x").served.size(), 1u);
-}
-
 TEST_P(FailureTest, ResumeKeepsWhatTheFailedTurnDidAlsoThroughAKill) {
   HostClerks({.supervision = {.directive = Directive::kResume}});
   Start({"a", "b", "c"});
@@ -181,16 +135,6 @@ TEST_P(FailureTest, ResumeKeepsWhatTheFailedTurnDidAlsoThroughAKill) {
   EXPECT_EQ(Look("x").object, object);
   cluster_->Kill(cluster_->PrimaryOf(ClerkId("x")));
   EXPECT_EQ(Look("x").value, 11u);
-}
-
-TEST_P(FailureTest, ResumeCountsAFailedReminderAsServed) {
-  HostClerks({.supervision = {.directive = Directive::kResume}});
-  Start({"a", "b", "c"});
-  office_.fails_its_reminders.insert("x");
-  Remind("x", absl::Seconds(1), absl::ZeroDuration());
-  cluster_->Run(absl::Seconds(20));
-  EXPECT_EQ(office_.failures, 1u);
-  EXPECT_EQ(Look("x").served.size(), 1u);
 }
 
 TEST_P(FailureTest, StopRefusesThoseWhoWaitAndTheNextBeginsAnew) {

@@ -2,8 +2,8 @@
 // node must get its share of the shards, and no call may fail.
 #include <algorithm>
 
-#include "../seeds.h"
 #include "cluster_fixture.h"
+#include "seeds.h"
 #include "troupe/membership/map/placement.h"
 
 namespace troupe {

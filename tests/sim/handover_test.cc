@@ -3,10 +3,10 @@
 // must be able to finish. If they could not, calls would hang until the hand-over is given up.
 #include <algorithm>
 
-#include "../seeds.h"
 #include "clerk.h"
 #include "cluster_fixture.h"
 #include "relay.h"
+#include "seeds.h"
 
 namespace troupe {
 namespace {

@@ -1,5 +1,6 @@
 // Tests of an idle cluster: its workers sleep, but nothing is late because of that.
 #include "cluster_fixture.h"
+#include "mutating.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/node/ticker.h"
 #include "troupe/actors/state/replica_mutations.h"
@@ -112,6 +113,7 @@ TEST_P(IdleTest, ASilentCopyOfAnIdleShardLeavesTheInSyncCopies) {
 // An idle shard sends no heartbeats. It relies on its worker (event loop) to report silent nodes.
 // This test switches these reports off, and expects that a network cut then goes unnoticed.
 TEST_P(IdleTest, OnlyTheWorkersHeartbeatsFindASilentCopyOfAnIdleShard) {
+  REQUIRE_MUTATIONS();
   static const ReplicaMutations mutations{.rest_undisturbed = true};
   StartResting(mutations);
   EXPECT_FALSE(NoticesACutWithin(absl::Seconds(1))) << cluster_->Describe();

@@ -1,6 +1,7 @@
 // Tests of actors that are activated, deactivated (when idle or on request) and erased.
-#include "../seeds.h"
 #include "clerk_fixture.h"
+#include "mutating.h"
+#include "seeds.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/trace.capnp.h"
 
@@ -211,52 +212,13 @@ TEST_P(LifeTest, AMoveDeactivatesInOrder) {
   }
 }
 
-TEST_P(LifeTest, AnErasedActorBeginsAnewAndLeavesNothing) {
-  HostClerks();
-  Start({"a", "b", "c"});
-  EXPECT_EQ(Add("x", 5), 5u);
-  Remind("x", absl::Seconds(5), absl::Seconds(5));
-  cluster_->Await(At("x").Erase());
-  EXPECT_EQ(Look("x").value, 0u);
-  EXPECT_EQ(office_.activated["x"], 2u);
-  EXPECT_EQ(office_.deactivated["x"], 0u);
-  cluster_->Kill(cluster_->PrimaryOf(ClerkId("x")));
-  EXPECT_EQ(Look("x").value, 0u);
-  cluster_->Run(absl::Seconds(20));
-  EXPECT_TRUE(Look("x").served.empty());
-  // Waits longer than the idle timeout, and longer than an actor keeps records of the calls that it
-  // got.
-  cluster_->Run(absl::Minutes(14));
-  for (const auto& name : cluster_->names()) {
-    if (!cluster_->has(name)) continue;
-    EXPECT_EQ(StatusOf(name).stored, 0u) << name;
-  }
-  EXPECT_EQ(Add("x"), 1u);
-}
-
-TEST_P(LifeTest, AnErasedActorThatCallsOthersIsNotTakenForItsPast) {
-  HostClerks();
-  Start({"a", "b", "c"});
-  for (int round = 0; round < 3; ++round) {
-    for (int i = 0; i < 3; ++i) {
-      Remind("x", absl::Seconds(i + 1), absl::ZeroDuration(), CatchUp::kOnce, std::to_string(i));
-    }
-    cluster_->Run(absl::Seconds(5));
-    EXPECT_EQ(Look("x").served.size(), 3u);
-    cluster_->Await(At("x").Erase());
-    // After 13 minutes, x has dropped the records of the calls that it got. But the counter that x
-    // has called still has records of the calls from x.
-    cluster_->Run(round == 0 ? absl::Seconds(1) : absl::Minutes(13));
-  }
-  EXPECT_EQ(Get("x"), 9u);
-}
-
 TEST_P(LifeTest, KillsWhileObjectsComeAndGoLoseAndDoubleNothing) {
   EXPECT_EQ(WrongWhileObjectsComeAndGo(kNoMutations), 0u);
   EXPECT_GT(office_.objects, 100u);
 }
 
 TEST_P(LifeTest, AnObjectThatGoesBeforeItsChangesAreSafeIsFoundOut) {
+  REQUIRE_MUTATIONS();
   ReplicaMutations early;
   early.passivated_early = true;
   EXPECT_GT(WrongWhileObjectsComeAndGo(early), 0u);

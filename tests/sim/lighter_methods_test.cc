@@ -1,8 +1,7 @@
 // Tests of the annotations $Troupe.idempotent and $Troupe.checkpointed. They make a method faster,
 // but weaken its guarantees (docs/protocol.md P6.27, P6.28).
-#include "../seeds.h"
-#include "exported_actors.h"
 #include "neighbor_fixture.h"
+#include "seeds.h"
 #include "vault.h"
 
 namespace troupe {
@@ -167,20 +166,6 @@ TEST_P(CheckpointedTest, KeepsTheErrorOfLostStepsThoughALaterCheckpointWorks) {
   cluster_->Run(absl::Seconds(1));
   EXPECT_THAT(ErrorOfStep(""), HasSubstr("a checkpoint has failed"));
   EXPECT_EQ(ValueOf("x"), 1u);  // The told step has got a checkpoint, and stays.
-}
-
-TEST_P(CheckpointedTest, IsInABackup) {
-  StartWith({"a", "b", "c"}, kNoMutations);
-  Steps(3);
-  ExportedActors actors;
-  {
-    ClusterExport backup(*client_, actors);
-    cluster_->Await(backup.Run());
-  }
-  cluster_ = nullptr;
-  StartWith({"a"}, kNoMutations);
-  actors.PutInto(*cluster_, *client_);
-  EXPECT_EQ(ValueOf("x"), 3u);
 }
 
 // A fixture with the supervision directive kResume: an actor keeps its changes if a method fails.

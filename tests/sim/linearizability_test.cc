@@ -1,6 +1,6 @@
 // Tests of the linearizability checker: it finds a valid order if there is one, and explains the
 // violation if there is none.
-#include "troupe/sim/linearizability.h"
+#include "troupe/storm/linearizability.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,12 +1,12 @@
 // Tests of the liveness checker: it reports a cluster that answers too late, and only such a
 // cluster.
-#include "troupe/sim/liveness.h"
+#include "troupe/storm/liveness.h"
 
 #include <gtest/gtest.h>
 
-#include "../seeds.h"
+#include "seeds.h"
 #include "troupe/membership/gossip/swim_options.h"
-#include "troupe/sim/run.h"
+#include "troupe/storm/run.h"
 
 namespace troupe::sim {
 namespace {

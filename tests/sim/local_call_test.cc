@@ -1,7 +1,8 @@
 // Tests of calls between actors of one shard, which do not wait for replication to the backups
 // (docs/protocol.md P6.24). Also tests several one-way calls (Tell()) in flight at once (P6.25).
-#include "../seeds.h"
+#include "mutating.h"
 #include "neighbor_fixture.h"
+#include "seeds.h"
 
 namespace troupe {
 namespace {
@@ -88,6 +89,7 @@ TEST_P(LocalCallTest, ItsAnswerLeavesTheShardOnlyWhenItIsFinal) {
 TEST_P(LocalCallTest, AReadPassesOnOnlyWhatIsFinal) { EXPECT_EQ(LeakedByARead(kNoMutations), 0u); }
 
 TEST_P(LocalCallTest, AnAnswerThatLeavesBeforeItIsFinalIsFoundOut) {
+  REQUIRE_MUTATIONS();
   EXPECT_EQ(LeakedByARead({.exposed_not_awaited = true}), 7u);
 }
 
@@ -233,6 +235,7 @@ TEST_P(LocalCallTest, ToldCallsWithinAShardStayInOrderThoughSomeAreRefused) {
 }
 
 TEST_P(LocalCallTest, AToldCallThatIgnoresItsPredecessorIsFoundOut) {
+  REQUIRE_MUTATIONS();
   EXPECT_GT(DisorderAfterRefusals("elsewhere", {.predecessor_ignored = true}), 0u);
 }
 

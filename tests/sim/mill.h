@@ -49,7 +49,7 @@ class MillActor final : public Mill::Actor {
   Task<void> Misuse(std::string how) override {
     if (how == "fail") co_await Fail("the stone is worn");
     if (how == "tell") context().Tell<Miller>("x").Ask();
-    if (how == "remind") context().SetReminder("x", {});
+    if (how == "remind") context().Access("SetReminder()");
     if (how == "persist") co_await context().Persisted();
   }
   Task<uint64_t> CallBack(std::string miller) override {

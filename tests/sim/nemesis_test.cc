@@ -2,8 +2,8 @@
 //
 // The seed determines the size of the cluster, the faults and their times. TROUPE_SEEDS=A..B runs
 // other seeds than the few that every build runs. A failure prints its seed.
-#include "../seeds.h"
 #include "cluster_fixture.h"
+#include "seeds.h"
 
 namespace troupe {
 namespace {

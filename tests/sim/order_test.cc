@@ -5,6 +5,7 @@
 
 #include "cluster_fixture.h"
 #include "door.capnp.h"
+#include "mutating.h"
 
 namespace troupe {
 namespace {
@@ -130,6 +131,7 @@ TEST_P(OrderTest, ACallThatWasSentAgainKeepsItsPlaceWhenTheTimeOfItsFirstArrival
 }
 
 TEST_P(OrderTest, APlaceThatGoesWithTheFirstArrivalIsFoundOut) {
+  REQUIRE_MUTATIONS();
   ReplicaMutations mutations;
   mutations.place_of_first_arrival = true;
   CallThree(mutations);
@@ -192,6 +194,7 @@ TEST_P(OrderTest, ACallThatFoundNoObjectDoesNotRunBehindOneThatDid) {
 }
 
 TEST_P(OrderTest, WhatIsRunBehindWhatWasSentBehindItIsFoundOut) {
+  REQUIRE_MUTATIONS();
   ReplicaMutations mutations;
   mutations.overtaken_runs = true;
   StartDoors(mutations);

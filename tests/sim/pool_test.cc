@@ -3,10 +3,9 @@
 // another node.
 #include <set>
 
-#include "../seeds.h"
 #include "cluster_fixture.h"
 #include "mill.h"
-#include "troupe/actors/status/status_report.h"
+#include "seeds.h"
 #include "troupe/runtime/work.h"
 
 namespace troupe {
@@ -69,16 +68,6 @@ TEST_P(PoolTest, RunsAsManyAtATimeAsItMay) {
   EXPECT_GE(Now() - start, absl::Milliseconds(900 / loops));
   EXPECT_EQ(yard_.built, yard_.most);
   EXPECT_EQ(cluster_->Await(mills().Grind(21, 1)), 42u);
-}
-
-TEST_P(PoolTest, TheStatusNamesAPoolForWhichCallsWait) {
-  Host(1);
-  Start({"a"});
-  kj::Vector<kj::Promise<void>> ground;
-  for (int i = 0; i < 20; ++i) ground.add(Grind(300));
-  cluster_->Run(absl::Seconds(1));
-  EXPECT_THAT(ToTable(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))), Paint::kPlain),
-              HasSubstr("others at the pool of Mill, whose actors are all busy"));
 }
 
 TEST_P(PoolTest, WithManySlowCallsLetsOtherActorsRun) {
@@ -174,10 +163,15 @@ TEST_P(PoolTest, LosesNoCallWhileNodesLeaveOneAfterTheOther) {
   Host();
   Start({"a", "b", "c"});
   kj::Vector<kj::Promise<void>> ground;
-  for (int i = 0; i < 30; ++i) ground.add(Grind(3000));
-  cluster_->Run(absl::Milliseconds(500));
-  cluster_->Leave("b");
-  for (int i = 0; i < 30; ++i) ground.add(Grind(10));
+  for (const char* node : {"b", "c", "a"}) {
+    for (int i = 0; i < 30; ++i) ground.add(Grind(3000));
+    cluster_->Run(absl::Milliseconds(500));
+    cluster_->Leave(node);
+    for (int i = 0; i < 30; ++i) ground.add(Grind(10));
+    ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->has(node); }, absl::Seconds(30)));
+    cluster_->Restart(node);
+    ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+  }
   cluster_->Await(kj::joinPromises(ground.releaseAsArray()));
 }
 

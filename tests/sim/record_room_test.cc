@@ -1,7 +1,7 @@
 // Tests of actors whose table of call records is full (docs/protocol.md P6.5). An actor keeps a
 // record of each call that it gets, so that a repeated call does not run twice.
-#include "../seeds.h"
 #include "neighbor_fixture.h"
+#include "seeds.h"
 
 namespace troupe {
 namespace {

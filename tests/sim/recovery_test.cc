@@ -121,6 +121,11 @@ TEST_P(RecoveryTest, PutsOutThoseWhoWereOnlyCutOffAndTheyJoinAnew) {
   ExpectAllThere();
 }
 
+uint64_t GenerationOfVote(sim::Cluster& cluster, const std::string& node) {
+  const auto record = cluster.world().machine(node).data_directory()->Read("acceptor").value();
+  return record ? DecodeStoredAcceptor(*record).value().state.generation : 0;
+}
+
 TEST_P(RecoveryTest, TriedByOneThatDiedIsNotTakenForTheNextOne) {
   Start({"a", "b", "c", "d", "e"});
   Fill();
@@ -130,12 +135,12 @@ TEST_P(RecoveryTest, TriedByOneThatDiedIsNotTakenForTheNextOne) {
   // and is cut off at once. So node d has answered c's request for votes, but does not learn that
   // generation 2 was created.
   BeginToRecover("c");
-  ASSERT_TRUE(
-      cluster_->world().RunUntil([&] { return Map("c")->generation == 2; }, absl::Seconds(20)));
+  ASSERT_TRUE(cluster_->world().RunUntil([&] { return GenerationOfVote(*cluster_, "c") == 2; },
+                                         absl::Seconds(20)));
   cluster_->Isolate("c");
   cluster_->Run(absl::Seconds(40));
-  if (Map("d")->generation == 2)
-    GTEST_SKIP() << "node d heard of the new generation before the network was cut";
+  ASSERT_EQ(Map("c")->generation, 2u);
+  ASSERT_EQ(Map("d")->generation, 1u);
   auto reply = Ask("d", kNewGeneration);
   ASSERT_TRUE(reply.status.ok()) << reply.status;
   EXPECT_EQ(reply.generation, 3u);
@@ -152,11 +157,7 @@ TEST_P(RecoveryTest, TriedByOneThatDiedIsNotTakenForTheNextOne) {
 TEST_P(FounderTest, GoesOnThoughTheFounderDiesAsSoonAsItHasVoted) {
   LoseAMajority();
   BeginToRecover("c");
-  const auto voted = [&] {
-    auto record = cluster_->world().machine("c").data_directory()->Read("acceptor");
-    auto stored = DecodeStoredAcceptor(record.value().value());
-    return stored.value().state.generation == 2;
-  };
+  const auto voted = [&] { return GenerationOfVote(*cluster_, "c") == 2; };
   ASSERT_TRUE(cluster_->world().RunUntil(voted, absl::Seconds(20)));
   cluster_->Kill("c", SimDiskAfter::kKeep);
   cluster_->Restart("c");

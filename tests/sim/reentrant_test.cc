@@ -1,9 +1,10 @@
 // Tests of $reentrant methods. An actor's method may wait for a call that leads back to the same
 // actor. If that call is to a $reentrant method, it runs while the first method waits, and takes
 // effect once. All other calls have to wait until the first method ends.
-#include "../seeds.h"
 #include "cluster_fixture.h"
 #include "desk.h"
+#include "mutating.h"
+#include "seeds.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/state/replica_mutations.h"
 
@@ -231,12 +232,12 @@ TEST_P(ReentrantTest, OneThatComesBeforeItsTurnBeginsAnewRunsWithinIt) {
   Start({"a", "b", "c"});
   bool open = false;
   office_.gate = Gate(open);
-  auto tour = Tour("x", {"y"}, "late").AsPromise().eagerlyEvaluate(nullptr);
+  const std::string x = cluster_->PrimaryOf({capnp::typeId<Desk>(), "x"});
+  std::string y = "y";
+  while (cluster_->PrimaryOf({capnp::typeId<Desk>(), y}) == x) y += "y";  // It must survive.
+  auto tour = Tour("x", {y}, "late").AsPromise().eagerlyEvaluate(nullptr);
   cluster_->Run(absl::Seconds(1));
   office_.opening = absl::Seconds(1);
-  const std::string x = cluster_->PrimaryOf({capnp::typeId<Desk>(), "x"});
-  if (x == cluster_->PrimaryOf({capnp::typeId<Desk>(), "y"}))
-    GTEST_SKIP() << "x and y are on the same node, so both would die";
   cluster_->Kill(x);
   // x has a new primary, but the new actor object is still activating.
   cluster_->Run(absl::Milliseconds(600));
@@ -251,6 +252,7 @@ TEST_P(ReentrantTest, EachIsDoneOnceThroughKills) {
 }
 
 TEST_P(ReentrantTest, OneThatIsNotKeptWithItsRecordIsFoundOut) {
+  REQUIRE_MUTATIONS();
   ReplicaMutations mutations;
   mutations.nested_not_kept = true;
   EXPECT_GT(WrongThroughKills(mutations, 10), 0u);

@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_join.h"
 #include "cluster_fixture.h"
-#include "troupe/sim/run.h"
+#include "troupe/storm/run.h"
 
 namespace troupe {
 namespace {
@@ -45,11 +45,6 @@ TEST_P(RegressionTest, FindsNothing) {
   sim::RunOptions options;
   options.seed = GetParam().seed;
   options.prefix = GetParam().prefix;
-  // Uses the settings with which these seeds once failed: there are no Diary and Trader test
-  // actors, and work takes no simulated time.
-  options.diaries = sim::DiaryChoice::kNever;
-  options.traders = sim::TraderChoice::kNever;
-  options.work = sim::WorkChoice::kTakesNoTime;
   const auto result = sim::RunSeed(options);
   EXPECT_TRUE(result.problems.empty())
       << absl::StrJoin(result.problems, "\n") << "\nonce it was: " << GetParam().what;
@@ -57,14 +52,6 @@ TEST_P(RegressionTest, FindsNothing) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, RegressionTest, ::testing::ValuesIn(kRegressions),
                          [](const auto& info) { return std::to_string(info.param.seed); });
-
-// This seed once found a bug. A client replaced its link to a node, but the node heard of the new
-// link first and of the old link last. So the node kept using the old link, and no call reached the
-// client's observers.
-TEST(RegressionWithTraders, FindsNothing) {
-  const auto result = sim::RunSeed({.seed = 238});
-  EXPECT_TRUE(result.problems.empty()) << absl::StrJoin(result.problems, "\n");
-}
 
 class VoterChangeTest : public ClusterFixture {};
 

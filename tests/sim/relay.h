@@ -7,7 +7,6 @@
 
 #include "relay.troupe.h"
 #include "troupe/actors/actor.h"
-#include "troupe/actors/children.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe {
@@ -19,12 +18,7 @@ class HandActor final : public Hand::Actor {
   }
 };
 
-class RelayActor final : public Relay::Actor {
-  Task<void> OnActivate() override {
-    children_.emplace(context());
-    hand_ = children_->Start<HandActor>("hand");
-    co_return;
-  }
+class RelayActor : public Relay::Actor {
   Task<uint64_t> Add(uint64_t by) override { co_return value_ += by; }
   Task<void> Pass(std::string to) override {
     auto added = context().Get<Relay>(to).Add(1);
@@ -67,9 +61,10 @@ class RelayActor final : public Relay::Actor {
   void Load(RelayState::Reader in) override { value_ = in.getValue(); }
 
   uint64_t value_ = 0;
-  std::optional<Children> children_;
-  Hand::Ref hand_;
   ActorTimer timer_;
+
+ protected:
+  Hand::Ref hand_;  // A derived class may start a child.
 };
 
 }  // namespace troupe

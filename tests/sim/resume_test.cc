@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "../seeds.h"
 #include "courier.h"
+#include "seeds.h"
 #include "transfers.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/shard_replica.h"

@@ -1,12 +1,12 @@
 // Tests a service under load while a node dies and comes back: callers must get answers all the
 // time.
 //
-// In this simulation, work takes processor time (runtime/sim/sim_work.h). So when a node brings its
-// copies up to date, its calls, leases and heartbeats are delayed, as on a real processor.
+// In this simulation, work takes processor time (tests/simulator/sim_work.h). So when a node brings
+// its copies up to date, its calls, leases and heartbeats are delayed, as on a real processor.
 #include <gtest/gtest.h>
 
-#include "../seeds.h"
-#include "troupe/sim/crowd.h"
+#include "seeds.h"
+#include "troupe/storm/crowd.h"
 
 namespace troupe::sim {
 namespace {

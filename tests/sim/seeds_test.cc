@@ -9,9 +9,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "../seeds.h"
 #include "absl/strings/str_join.h"
-#include "troupe/sim/run.h"
+#include "seeds.h"
+#include "troupe/storm/run.h"
 
 namespace troupe::sim {
 namespace {

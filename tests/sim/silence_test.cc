@@ -1,8 +1,8 @@
 // Tests of connections that the network silently drops: calls continue over new connections within
 // two seconds, and no call is lost or done twice. Also tests how long a primary waits for a
 // silent copy, and that a client uses the new cluster if the nodes that it knows create one.
-#include "../seeds.h"
 #include "cluster_fixture.h"
+#include "seeds.h"
 #include "troupe/actors/call.capnp.h"
 
 namespace troupe {

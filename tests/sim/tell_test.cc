@@ -1,8 +1,9 @@
 // Tests of one-way calls made with Tell(), which arrive once and in order. Also tests Persisted(),
 // which saves what a method has done so far, even if the method fails later.
-#include "../seeds.h"
 #include "cluster_fixture.h"
 #include "giro.h"
+#include "mutating.h"
+#include "seeds.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/state/outbox.h"
 #include "troupe/actors/state/replica_mutations.h"
@@ -142,18 +143,21 @@ TEST_P(TellTest, LeavesOnlyOnceWhatTheTurnChangedIsSafe) {
 }
 
 TEST_P(TellTest, ThatLeavesBeforeItIsSafeIsFoundOut) {
+  REQUIRE_MUTATIONS();
   ReplicaMutations mutations;
   mutations.told_early = true;
   EXPECT_EQ(ArrivedWhileUnsafe(mutations), 1);
 }
 
 TEST_P(TellTest, ThatIsNotPartOfTheBatchIsFoundOut) {
+  REQUIRE_MUTATIONS();
   ReplicaMutations mutations;
   mutations.told_outside_batch = true;
   EXPECT_GT(WrongThroughKills(mutations, 16), 0u);
 }
 
 TEST_P(TellTest, ThatCountsAsFinishedBeforeItIsAnsweredIsFoundOut) {
+  REQUIRE_MUTATIONS();
   ReplicaMutations mutations;
   mutations.told_record_dropped = true;
   EXPECT_GT(WrongThroughKills(mutations, 16), 0u);

@@ -10,7 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "kj/async.h"
 #include "troupe/sim/cluster.h"
-#include "troupe/sim/nemesis.h"
+#include "troupe/storm/nemesis.h"
 
 namespace troupe {
 

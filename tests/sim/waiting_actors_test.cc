@@ -1,7 +1,7 @@
 // Tests of actors whose methods wait for a long time. The shard checks the deadlines of such actors
 // only rarely, but must still notice each deadline in time.
-#include "../seeds.h"
 #include "neighbor_fixture.h"
+#include "seeds.h"
 #include "troupe/runtime/work.h"
 
 namespace troupe {

@@ -6,7 +6,13 @@ troupe_generate_early(capnpc-troupe)
 # Without precompiled headers, a second core can compile this program while the first one compiles
 # these headers.
 set_target_properties(capnpc-troupe PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
-add_executable(troupe::capnpc-troupe ALIAS capnpc-troupe)
+set(TROUPE_GENERATOR "" CACHE FILEPATH "For cross-compiling: a capnpc-troupe that runs on this computer")
+if(TROUPE_GENERATOR)
+  add_executable(troupe::capnpc-troupe IMPORTED GLOBAL)
+  set_target_properties(troupe::capnpc-troupe PROPERTIES IMPORTED_LOCATION ${TROUPE_GENERATOR})
+else()
+  add_executable(troupe::capnpc-troupe ALIAS capnpc-troupe)
+endif()
 if(TROUPE_CHECK)
   # The check needs the headers that this program generates, so this program is really built.
   set_target_properties(capnpc-troupe PROPERTIES

@@ -14,7 +14,7 @@ find_package(GTest REQUIRED)
 # A library with the actors. Both the node and the tests use it.
 add_library(actors STATIC)
 troupe_schema(actors counter.capnp)
-target_link_libraries(actors PUBLIC troupe::actors)
+target_link_libraries(actors PUBLIC troupe::all)
 
 add_executable(my-troupe-app main.cc)
 target_link_libraries(my-troupe-app PRIVATE actors)

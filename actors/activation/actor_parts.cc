@@ -1,0 +1,364 @@
+#include "troupe/actors/activation/actor_parts.h"
+
+#include <algorithm>
+#include <bit>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/names/ticket_key.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+
+namespace {
+
+constexpr char kHookPlace[] = "a function of a module";
+constexpr absl::Duration kAskQuarantineAgain = absl::Milliseconds(100);
+
+template <typename Work>
+void ForEachTable(TableSet tables, Work work) {
+  for (tables &= ~SetOf(kSavepointTable); tables != 0; tables &= tables - 1) {
+    work(static_cast<TableId>(std::countr_zero(tables)));
+  }
+}
+
+}  // namespace
+
+// A user may have written the module, so its code is blamed and contained like that of the actor.
+template <typename Work>
+kj::Maybe<kj::Exception> ActorParts::RunHook(Work work) {
+  const UserCode code = self.CodeFor(kHookPlace);
+  const UserCode::Scope scope(code);
+  return kj::runCatchingExceptions(work);
+}
+
+bool ActorParts::MayRunHooks() const {
+  const Quarantine& quarantine = self.worker.quarantine();
+  return !quarantine.Concerns(self.id) ||
+         !(quarantine.Suspension(self.id) || quarantine.Holds(self.Now(), self.id, kHookPlace));
+}
+
+// Goes by index, because `work` may add a part.
+template <typename Work>
+void ActorParts::ForEachDeep(Work work) const {
+  for (size_t i = 0; i < parts_.size(); ++i) {
+    if (DeepPart* part = parts_[i].second->deep()) work(*part);
+  }
+}
+
+void ActorParts::Load() {
+  const auto load = [this] {
+    kept.savepoint = Savepoint::Load(kept.Rows());
+    const TableSet held = kept.savepoint == nullptr ? 0 : SetOf(kept.savepoint->holder);
+    ForEachTable(kept.agenda->tables | held, [this](TableId table) {
+      if (self.worker.registry().ModuleOf(table) == nullptr) {
+        kj::throwFatalException(Failed(absl::StrCat(
+            "it has data of the module with table ", table, ", which the program on node ",
+            self.worker.node(), " lacks: run a program with that module")));
+      }
+      // Lets troupe's own parts read their rows. Users' code runs only when it is needed.
+      if (table < kFirstOwnTable) (void)Find(table)->NextWake();
+    });
+    if (kept.savepoint == nullptr) return;
+    holder_ = dynamic_cast<Holder*>(Find(kept.savepoint->holder));
+    KJ_REQUIRE(holder_ != nullptr, "its savepoint belongs to no module");
+  };
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions(load)) {
+    unfit_ = Words(*e);
+    parts_.clear();
+    self.host.log().Error("an actor cannot run", {{"actor", Name()}, {"why", unfit_}});
+  }
+}
+
+ActorPart::Names ActorParts::NamesOf(TableId table) const {
+  const auto found = std::ranges::find(parts_, table, [](const auto& part) { return part.first; });
+  return found == parts_.end() ? ActorPart::Names() : found->second->names();
+}
+
+ActorPart* ActorParts::Find(TableId table) {
+  for (const auto& [of, part] : parts_) {
+    if (of == table) return part.get();
+  }
+  const Module* module = unfit_.empty() ? self.worker.registry().ModuleOf(table) : nullptr;
+  if (module == nullptr) return nullptr;
+  auto part = module->MakePart(*this);
+  return parts_.emplace_back(table, std::move(part)).second.get();
+}
+
+DeepPart* ActorParts::FindDeep(TableId table) {
+  ActorPart* part = table < kFirstOwnTable ? Find(table) : nullptr;
+  return part == nullptr ? nullptr : part->deep();
+}
+
+ActorPart& ActorParts::Part(TableId table, std::string_view module, std::string_view called) {
+  if (ActorPart* part = Find(table)) return *part;
+  kj::throwFatalException(
+      Failed(absl::StrCat("actor ", Name(), " called ", std::string(called),
+                          ", but this program lacks the module: add ", "With<", std::string(module),
+                          ">() to its Main or Registry, or link troupe::all")));
+}
+
+void ActorParts::Require(Turn turn, std::string_view called) const {
+  if (turn == Turn::kChanging) return kept.RequireTurn(called);
+  kept.RequireTurnThatGoesOn(called);
+  kept.RequireFinal(called);
+}
+
+// ---- Calls for parts
+
+bool ActorParts::Deliver(kj::Own<InboundCall>& call, size_t waiting_max,
+                         const std::string& no_room) {
+  const CallHeader& header = call->header();
+  const auto refuse = [&call](kj::Exception why) {
+    call->Finish(std::move(why));
+    return true;
+  };
+  const DeepPart* part = FindDeep(TableOf(header));
+  if (part == nullptr) {
+    const auto why =
+        absl::StrCat("the program that hosts ", Name(), " lacks the module with table ",
+                     TableOf(header), ", which its caller uses");
+    const auto of_module = [&](const SharedTold& told) {
+      return TableOf(*told) == TableOf(header);
+    };
+    const bool once_had = std::ranges::any_of(kept.outbox.List(), of_module);
+    return refuse(once_had ? Overloaded(why) : Failed(why, kNoSuchModule));
+  }
+  // The flags of a method are part of its number, so they are believed only from here on.
+  if (!part->Has(header.method_id)) {
+    return refuse(
+        Failed(absl::StrCat(self.Describe(*call), ": there is no method ", header.method_id)));
+  }
+  const bool recorded = HasFlag(header, kRecorded), urgent = HasFlag(header, kUrgent);
+  const uint64_t hash = recorded ? calls.HashArguments(header, call->params()) : 0;
+  if (recorded && calls.AnswerIfKnown(call, hash)) return true;
+  Queue& queue = urgent ? urgent_ : others_;
+  if (queue.size() >= waiting_max) {
+    return refuse(Overloaded(absl::StrCat(self.Describe(*call), ": ", queue.size(),
+                                          " such calls wait already; call again later")));
+  }
+  if (urgent) {
+    if (recorded && !kept.records.Admits(header.id)) return false;
+  } else {
+    if (calls.room().full()) calls.room().HearOf(header.id);
+    if (!no_room.empty())
+      return refuse(Overloaded(absl::StrCat(self.Describe(*call), ": ", no_room)));
+  }
+  if (recorded) calls.Open(header.id, hash);
+  queue.push_back(kj::mv(call));
+  return true;
+}
+
+// A call never runs within a turn, because a failure of the turn would undo its changes.
+void ActorParts::RunFirst(Queue& queue) {
+  auto call = kj::mv(queue.front());
+  queue.pop_front();
+  if (!HasFlag(call->header(), kUrgent) && calls.WaitedInVain(call, self.Now())) return;
+  const CallHeader& header = call->header();
+  CallOutcome outcome;
+  bool again = false;
+  const auto handle = [&] { outcome.emplace<Payload>(FindDeep(TableOf(header))->Handle(*call)); };
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions(handle)) {
+    kept.Rows().Undo();
+    again = e->getType() != kj::Exception::Type::FAILED;
+    outcome.emplace<kj::Exception>(kj::mv(*e));
+  }
+  Commit();
+  if (!HasFlag(header, kRecorded)) {
+    // The caller relies on the changes that the answer reports, so a failover must not undo them.
+    return calls.FinishWhenSafe(HoldKind::kAnswer, kj::mv(call), std::move(outcome));
+  }
+  const uint64_t hash = calls.HashOf(header.id);
+  kept.records.AdvanceFloor(self.Now(), header.id, self.mutations);
+  using Recorded = CallBook::Recorded;
+  calls.Answer(kj::mv(call), hash, std::move(outcome), again ? Recorded::kNo : Recorded::kYes);
+}
+
+void ActorParts::BetweenTurns() {
+  while (kept.savepoint == nullptr && !self.stopped && !others_.empty()) RunFirst(others_);
+  ForEachDeep([this](DeepPart& part) {
+    if (!self.stopped) part.BetweenTurns();
+  });
+}
+
+// The actor copies the metadata into its own calls, so the secret is removed from it.
+bool ActorParts::PassTicket(InboundCall& call) {
+  const CallHeader& header = call.header();
+  const std::string_view ticket = header.metadata.Find(kTicket);
+  std::string why = "its ref is not valid";
+  const auto ask = [&] {
+    const UserCode code = self.CodeFor(call);
+    const UserCode::Scope scope(code);
+    const ActorPart* part = Find(TicketKey::TableOf(ticket));
+    if (part != nullptr) why = part->WhyNot(ticket, header.interface_id, header.method_id);
+  };
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions(ask)) why = "its ref cannot be checked: " + Words(*e);
+  if (why.empty()) {
+    call.SetMetadata(header.metadata.With(kTicket, ""));
+  } else {
+    call.Finish(Failed(absl::StrCat("not allowed: ", self.Describe(call), ": ", why),
+                       ErrorCode::kNotAllowed));
+  }
+  return why.empty();
+}
+
+// ---- Waking
+
+// A part that fails to answer counts as overdue. Wake() then meets the failure again.
+WakeTime ActorParts::NextWakeOf(TableId table) {
+  WakeTime wake{absl::UnixEpoch()};
+  (void)RunHook([&] { wake = Part(table, "its module", "a module").NextWake(); });
+  return wake;
+}
+
+bool ActorParts::PutDueLetters(absl::Time wall_now) {
+  if (!unfit_.empty() || kept.agenda == nullptr) return false;
+  const auto later = [&] { self.shard.WakeAt(self.id, wall_now + kAskQuarantineAgain); };
+  const Quarantine& quarantine = self.worker.quarantine();
+  if (!MayRunHooks()) {
+    if (!quarantine.Suspension(self.id)) later();
+    return true;
+  }
+  bool any = false;
+  ForEachTable(kept.agenda->tables, [&](TableId table) {
+    const WakeTime wake = NextWakeOf(table);
+    if (wake.Due(wall_now) > wall_now || (!wake.at_once() && self.shard.paused())) return;
+    any = true;
+    // Work that can wait stays out of the mailbox, where it would keep calls waiting.
+    if (!wake.at_once() && quarantine.Holds(self.Now(), self.id, NamesOf(table).code))
+      return later();
+    if (!mailbox.PutWake(table)) return;
+    self.used = true;
+    self.turns.KeepLooking();
+  });
+  // The agenda is too early if hooks could not run when rows were saved last.
+  if (!any && !kept.open() && UpdateAgenda()) kept.MarkDirty();
+  return any;
+}
+
+std::optional<PartTurn> ActorParts::Wake(TableId table) {
+  const auto cut = kept.begins_anew ? std::optional(kept.begun->note) : std::nullopt;
+  std::optional<PartTurn> turn;
+  asked_turn_ = &turn;
+  failed_wake_ = RunHook([&, now = WallNow()] {
+    ActorPart& part = Part(table, "its module", "a module");
+    // A call before the letter may have cancelled the work.
+    if (cut || part.NextWake().Due(now) <= now) part.Wake(now, cut);
+  });
+  asked_turn_ = nullptr;
+  if (failed_wake_ == nullptr) {
+    Commit();
+    return turn;
+  }
+  // An empty turn carries the failure to the supervisor: see OnTurnEnd().
+  kept.Rows().Undo();
+  return PartTurn{{}, 0, [](ActorBase&) -> kj::Promise<void> { return kj::READY_NOW; }};
+}
+
+void ActorParts::StartTurn(PartTurn turn) {
+  if (asked_turn_ == nullptr || asked_turn_->has_value()) {
+    kj::throwFatalException(Failed("a module may call StartTurn() only once, in Wake()"));
+  }
+  *asked_turn_ = std::move(turn);
+}
+
+kj::Maybe<kj::Exception> ActorParts::OnTurnEnd(TableId table, ActorPart::Changes changes) {
+  if (failed_wake_ != nullptr) return std::exchange(failed_wake_, nullptr);
+  return RunHook([&] { Find(table)->OnTurnEnd(changes); });
+}
+
+// ---- Told to all parts
+
+void ActorParts::OnErase() {
+  const UserCode::Scope scope(kept.turn->code);
+  ForEachTable(kept.Rows().tables(), [this](TableId table) { Find(table); });
+  for (size_t i = 0; i < parts_.size(); ++i) {
+    parts_[i].second->OnErase();
+    rows(parts_[i].first).Delete(kHeadRow);
+  }
+}
+
+void ActorParts::OnEnd(ActorEnd end, const std::string& why) {
+  ForEachDeep([&](DeepPart& part) { part.OnEnd(end, why); });
+}
+
+OutboxReserve ActorParts::reserve() const {
+  OutboxReserve all;
+  ForEachDeep([&all](const DeepPart& part) {
+    const OutboxReserve one = part.reserve();
+    all = {all.entries + one.entries, all.bytes + one.bytes};
+  });
+  return all;
+}
+
+bool ActorParts::NoteSavedRows() {
+  if (kept.rows == nullptr || !kept.rows->TakeNews()) return false;
+  UpdateAgenda();
+  return true;
+}
+
+bool ActorParts::UpdateAgenda() {
+  Agenda agenda{kept.Rows().tables()};
+  ForEachTable(agenda.tables, [&, may_ask = MayRunHooks()](TableId table) {
+    agenda.wake.Add(may_ask || table < kFirstOwnTable ? NextWakeOf(table)
+                                                      : WakeTime{absl::UnixEpoch()});
+  });
+  // Copies get times in nanoseconds, and must have the same agenda.
+  for (absl::Time* time : {&agenda.wake.at, &agenda.wake.reckoned}) {
+    if (*time == absl::InfinitePast() || *time == absl::InfiniteFuture()) continue;
+    *time = absl::FromUnixNanos(std::clamp(absl::ToUnixNanos(*time), INT64_MIN + 1, INT64_MAX - 1));
+  }
+  const Agenda before = kept.agenda == nullptr ? Agenda() : *kept.agenda;
+  if (agenda == before) return false;
+  kept.agenda = std::make_shared<const Agenda>(agenda);
+  kept.unsent.agenda = true;
+  if (agenda.wake != before.wake) owner_.AnnounceWake();
+  return true;
+}
+
+void ActorParts::Commit() {
+  if (kept.open()) kj::throwFatalException(Failed("a module may call Commit() only between turns"));
+  if (kept.rows == nullptr) return;
+  kept.rows->Save();
+  if (NoteSavedRows()) kept.MarkDirty();
+}
+
+// ---- The savepoint
+
+void ActorParts::TakeSavepoint(const Claim& claim, std::string note) {
+  kept.savepoint = std::make_unique<Savepoint>(Savepoint{claim.table, claim.id, std::move(note),
+                                                         kept.turn->number, kept.state, kept.resume,
+                                                         kept.resume_since});
+  holder_ = &HolderOf(claim);
+  if (self.mutations.savepoint_outside_batch) return;
+  kept.savepoint->Write(kept.Rows());
+  kept.rows->Save();  // The savepoint stays even if the turn fails.
+  NoteSavedRows();
+}
+
+void ActorParts::RollBack() {
+  const Savepoint& savepoint = *kept.savepoint;
+  kept.state = savepoint.state;
+  kept.moved.state = true;
+  savepoint.PutRowsBack(kept.Rows());
+  std::vector<ToldNumber> undone;
+  for (const SharedTold& told : kept.outbox.List(kept.outbox.LastBefore(savepoint.turn))) {
+    const DeepPart* part = FindDeep(TableOf(*told));
+    if (part == nullptr || !part->IsFinal(*told)) undone.push_back(told->number);
+  }
+  kept.outbox.Remove(undone);
+  kept.unsent.outbox = true;
+  kept.resume = savepoint.resume;
+  kept.resume_since = savepoint.resume_since;
+  EndSavepoint(ActorPart::Changes::kAreUndone);
+}
+
+void ActorParts::EndSavepoint(ActorPart::Changes changes) {
+  std::exchange(kept.savepoint, nullptr)->Delete(kept.Rows());
+  holder_ = nullptr;
+  kept.rows->Save();
+  NoteSavedRows();
+  kept.MarkDirty();
+  owner_.OnSavepointEnd(changes);
+}
+
+}  // namespace troupe

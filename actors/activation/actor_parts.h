@@ -1,0 +1,137 @@
+// ActorParts: the parts that modules have added to one active actor (actor_part.h). Runs their
+// calls between the actor's turns, keeps the actor's agenda in step with its rows, and takes and
+// ends its savepoint.
+//
+// Used on one event loop only. An actor that uses no module has no such object.
+#pragma once
+
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "troupe/actors/activation/actor_self.h"
+#include "troupe/actors/activation/call_book.h"
+#include "troupe/actors/activation/call_origins.h"
+#include "troupe/actors/activation/deep_part.h"
+#include "troupe/actors/activation/kept_state.h"
+#include "troupe/actors/activation/mailbox.h"
+#include "troupe/actors/activation/outbox_sender.h"
+#include "troupe/actors/calls/part_method.h"
+
+namespace troupe {
+
+class ActorParts final : public ActorAccess {
+ public:
+  class Owner {
+   public:
+    virtual void AnnounceWake() = 0;
+    virtual void OnSavepointEnd(ActorPart::Changes changes) = 0;
+
+   protected:
+    ~Owner() = default;
+  };
+
+  using Queue = std::list<kj::Own<InboundCall>>;
+
+  // What a DeepPart may use, too.
+  ActorSelf& self;
+  KeptState& kept;
+  CallBook& calls;
+  Mailbox& mailbox;
+  CallOrigins& origins;
+  OutboxSender& sender;
+
+  ActorParts(ActorSelf& self, KeptState& kept, CallBook& calls, Mailbox& mailbox,
+             CallOrigins& origins, OutboxSender& sender, Owner& owner)
+      : self(self),
+        kept(kept),
+        calls(calls),
+        mailbox(mailbox),
+        origins(origins),
+        sender(sender),
+        owner_(owner) {}
+  KJ_DISALLOW_COPY(ActorParts);
+  static ActorParts& Of(ActorAccess& access) { return static_cast<ActorParts&>(access); }
+
+  // Reads the savepoint, and checks that the program has the modules of the actor's rows.
+  void Load();
+  // Says why the actor cannot run here: it has data that no module of this program knows.
+  const std::string& unfit() const { return unfit_; }
+  // Makes the part if necessary. Returns null if the program has no module with this table.
+  ActorPart* Find(TableId table);
+  DeepPart* FindDeep(TableId table);
+  ActorPart::Names NamesOf(TableId table) const;
+  Holder& HolderOf(const Claim& claim) { return static_cast<Holder&>(*Find(claim.table)); }
+  Holder* holder() const { return holder_; }  // Of the savepoint, or null.
+
+  // ---- Calls for parts
+  // Queues or answers the call. `no_room` says why the actor must not grow, or is empty. Returns
+  // false if the call must be sent again.
+  bool Deliver(kj::Own<InboundCall>& call, size_t waiting_max, const std::string& no_room);
+  size_t waiting() const { return urgent_.size() + others_.size(); }
+  bool has_urgent() const { return !urgent_.empty(); }
+  void RunUrgent() { RunFirst(urgent_); }
+  Queue TakeUrgent() { return std::exchange(urgent_, {}); }
+  Queue TakeOthers() { return std::exchange(others_, {}); }
+  // Runs the other calls unless the actor has a savepoint, and then lets each part do its work.
+  void BetweenTurns();
+  // Returns false if the call has a ticket that does not allow it, and answers it then.
+  bool PassTicket(InboundCall& call);
+
+  // ---- Waking
+  // Puts a letter into the mailbox for each part that is due. Returns false if none is.
+  bool PutDueLetters(absl::Time wall_now);
+  std::optional<PartTurn> Wake(TableId table);  // Returns the turn that must start now.
+  // Called at the end of that turn. If it returns a failure, the turn must be undone.
+  kj::Maybe<kj::Exception> OnTurnEnd(TableId table, ActorPart::Changes changes);
+
+  // ---- Told to all parts
+  void OnErase();
+  void OnEnd(ActorEnd end, const std::string& why);
+  OutboxReserve reserve() const;
+  // Updates the agenda if rows were saved since the last call, and returns true then.
+  bool NoteSavedRows();
+
+  // ---- For the Holder. The last two are called between turns.
+  void TakeSavepoint(const Claim& claim, std::string note);
+  void Release() { EndSavepoint(ActorPart::Changes::kStay); }
+  void RollBack();
+
+  // Implements ActorAccess.
+  const ActorId& id() const override { return self.id; }
+  const ActorType& type() const override { return self.type; }
+  std::string Name() const override { return self.Name(); }
+  absl::Time WallNow() const override { return self.worker.WallNow(); }
+  uint64_t turn_number() const override { return kept.open() ? kept.turn->number : kept.next_turn; }
+  ActorPart& Part(TableId table, std::string_view module, std::string_view called) override;
+  Rows rows(TableId table, Rows::IsSound is_sound = nullptr) override {
+    return Rows(kept.Rows(), table, is_sound);
+  }
+  void Require(Turn turn, std::string_view called) const override;
+  void Commit() override;
+  void StartTurn(PartTurn turn) override;
+
+ private:
+  template <typename Work>
+  kj::Maybe<kj::Exception> RunHook(Work work);
+  bool MayRunHooks() const;
+  WakeTime NextWakeOf(TableId table);
+  bool UpdateAgenda();  // Returns true if it has changed.
+  void RunFirst(Queue& queue);
+  void EndSavepoint(ActorPart::Changes changes);
+  template <typename Work>
+  void ForEachDeep(Work work) const;
+
+  Owner& owner_;
+  std::vector<std::pair<TableId, std::unique_ptr<ActorPart>>> parts_;
+  Holder* holder_ = nullptr;
+  std::optional<PartTurn>* asked_turn_ = nullptr;  // Set while a part's Wake() runs.
+  kj::Maybe<kj::Exception> failed_wake_;
+  std::string unfit_;
+  Queue urgent_, others_;
+};
+
+}  // namespace troupe

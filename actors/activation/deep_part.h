@@ -1,0 +1,69 @@
+// DeepPart: an ActorPart that exchanges calls with the parts of other actors. Holder: one that can
+// also undo the actor's calls after they have succeeded. ShardPart: what such a module keeps for a
+// whole shard.
+//
+// For troupe's own modules, because they use call records and the outbox (ActorParts). Used on one
+// event loop only.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "troupe/actors/actor_part.h"
+#include "troupe/actors/calls/call.h"
+#include "troupe/actors/state/outbox.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+
+inline constexpr ErrorCode kNoSuchModule{9};
+enum class ActorEnd : uint8_t { kStopped, kSuspended };
+
+class DeepPart : public ActorPart {
+ public:
+  DeepPart* deep() final { return this; }
+
+  // Runs a call of one of the module's methods (calls/part_method.h), between turns and without the
+  // actor's object. Rows that it writes are committed, and the answer waits for the copies.
+  virtual Payload Handle(InboundCall& call) = 0;
+  virtual bool Has(uint16_t method) const = 0;  // Each of its methods is kRecorded or kUrgent.
+  virtual const char* NameOfCalls() const = 0;  // For errors, such as "a watch".
+
+  // Takes the last answer to a call that this part has told. Rows that it writes are replicated
+  // together with the removal of the call from the outbox.
+  virtual void OnAnswer(const Told&, const CallOutcome&) {}
+  // Returns true if it is useless to repeat the call, although its error says that it may be.
+  virtual bool IsInVain(const Told&) const { return false; }
+  // Returns true if the call was told between turns, so that a rollback must not undo it.
+  virtual bool IsFinal(const Told&) const { return false; }
+  virtual OutboxReserve reserve() const { return {}; }
+
+  virtual void BetweenTurns() {}
+  virtual void OnEnd(ActorEnd, const std::string& /*why*/) {}  // Called between turns.
+};
+
+class Holder : public DeepPart {
+ public:
+  // Answers a call with a claim of this module if it may neither run nor wait. Returns true then.
+  virtual bool Refuses(kj::Own<InboundCall>& call, uint64_t argument_hash) = 0;
+  // Called when the turn of such a call begins. Must take a savepoint if the actor has none.
+  virtual void OnTurn(const Claim& claim) = 0;
+  virtual Payload Wrap(const CallOutcome& outcome) const = 0;  // Returns the answer to the call.
+
+  // These are called only while the actor has a savepoint of this module.
+  virtual void Look(absl::Time now) = 0;
+  virtual absl::Time NextLook() const = 0;
+  virtual std::string WhoHolds() const = 0;  // For errors. Begins with "; ".
+  // Return the errors for a tentative turn that uses the function `called`, or calls an actor.
+  virtual kj::Exception Forbid(std::string_view called) const = 0;
+  virtual kj::Exception ForbidCall(const ActorId& callee) const = 0;
+};
+
+class ShardPart {
+ public:
+  virtual ~ShardPart() = default;
+  virtual void OnMap() = 0;  // Also called once at the start.
+};
+
+}  // namespace troupe

@@ -1,0 +1,82 @@
+#include "troupe/actors/activation/savepoint.h"
+
+#include <vector>
+
+#include "troupe/actors/replication.capnp.h"
+#include "troupe/rpc/message_bytes.h"
+#include "troupe/rpc/wire_id.h"
+
+namespace troupe {
+namespace {
+
+constexpr uint64_t kSavepointHead = IdOfRow(kSavepointTable, kHeadRow);
+constexpr uint64_t kSavedState = IdOfRow(kSavepointTable, 1);
+constexpr uint64_t OldValueOf(uint64_t id) { return id | uint64_t{1} << 63; }
+
+}  // namespace
+
+std::unique_ptr<Savepoint> Savepoint::Load(ActorRows& rows) {
+  const Row head = rows.Read(kSavepointHead);
+  if (head == nullptr) return nullptr;
+  MessageIn<wire::Savepoint> in(*head);
+  auto out = std::make_unique<Savepoint>(
+      Savepoint{in->getHolder(), ReadId(in->getClaim()), TextOf(in->getNote()), in->getTurn(),
+                rows.Read(kSavedState), in->getResume(), in->getResumeSince()});
+  if (out->state == nullptr) out->state = std::make_shared<const std::string>();
+  for (const uint64_t id : in->getChanged()) out->changed.insert(id);
+  out->bytes = in->getBytes();
+  return out;
+}
+
+void Savepoint::Write(ActorRows& rows) const {
+  WriteHead(rows);
+  if (!state->empty()) rows.Set(kSavedState, state);
+}
+
+void Savepoint::WriteHead(ActorRows& rows) const {
+  MessageOut<wire::Savepoint> out;
+  out->setHolder(holder);
+  WriteId(claim, out->initClaim());
+  out->setNote(DataOf(note));
+  out->setTurn(turn);
+  out->setResume(resume);
+  out->setResumeSince(resume_since);
+  auto ids = out->initChanged(static_cast<unsigned>(changed.size()));
+  for (unsigned i = 0; const uint64_t id : changed) ids.set(i++, id);
+  out->setBytes(bytes);
+  rows.Set(kSavepointHead, std::make_shared<const std::string>(out.ToBytes()));
+}
+
+bool Savepoint::Cover(ActorRows& rows) {
+  std::vector<std::pair<uint64_t, Row>> fresh;
+  size_t all_bytes = bytes;
+  for (const auto& [id, row] : rows.unsaved().list()) {
+    if (changed.contains(id)) continue;
+    all_bytes += SizeOfRow(fresh.emplace_back(id, rows.Saved(id)).second);
+  }
+  if (fresh.empty()) return true;
+  if (changed.size() + fresh.size() > kSavepointRowsMax || all_bytes > kSavepointBytesMax) {
+    return false;
+  }
+  bytes = all_bytes;
+  for (auto& [id, old] : fresh) {
+    changed.insert(id);
+    rows.Set(OldValueOf(id), std::move(old));
+  }
+  WriteHead(rows);
+  return true;
+}
+
+void Savepoint::PutRowsBack(ActorRows& rows) const {
+  for (const uint64_t id : changed) {
+    rows.Set(id, rows.Saved(OldValueOf(id)), ActorRows::Trust::kUnchecked);
+  }
+}
+
+void Savepoint::Delete(ActorRows& rows) const {
+  for (const uint64_t id : changed) rows.Set(OldValueOf(id), nullptr);
+  rows.Set(kSavedState, nullptr);
+  rows.Set(kSavepointHead, nullptr);
+}
+
+}  // namespace troupe

@@ -1,0 +1,48 @@
+// Savepoint: what an actor goes back to if a module undoes its tentative calls (see Claim in
+// calls/call.h): its state, its rows, its told calls and its request for Resume().
+//
+// Not thread-safe. The savepoint is kept in rows of the actor, so the next primary has it, too
+// (docs/protocol.md P6.15). It copies a row when a tentative turn first changes it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "troupe/actors/state/actor_rows.h"
+#include "troupe/runtime/ids.h"
+
+namespace troupe {
+
+// An undo puts all old rows back in one batch, so a savepoint has the limit of a turn.
+inline constexpr size_t kSavepointRowsMax = 1 << 16;
+inline constexpr size_t kSavepointBytesMax = kTurnRowBytesMax;
+
+struct Savepoint {
+  TableId holder = 0;  // The table of the module that decides.
+  Id128 claim;
+  std::string note;   // Whatever that module must know after a failover.
+  uint64_t turn = 0;  // The first tentative turn.
+  Row state;
+  bool resume = false;
+  uint64_t resume_since = 0;
+  std::set<uint64_t> changed = {};  // The ids of the rows that tentative turns have changed.
+  size_t bytes = 0;                 // The size of their old values.
+
+  // Returns null if the actor has no savepoint. Throws kj::Exception if it is malformed.
+  static std::unique_ptr<Savepoint> Load(ActorRows& rows);
+
+  // The caller must save the rows that these functions write.
+  void Write(ActorRows& rows) const;
+  // Keeps the old values of the unsaved rows. Returns false, and changes nothing, beyond a limit.
+  bool Cover(ActorRows& rows);
+  void PutRowsBack(ActorRows& rows) const;
+  void Delete(ActorRows& rows) const;
+
+ private:
+  void WriteHead(ActorRows& rows) const;
+};
+
+}  // namespace troupe

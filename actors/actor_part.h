@@ -1,0 +1,104 @@
+// ActorPart: what a module adds to one active actor. ActorAccess: what the part may do with that
+// actor. docs/guide/modules.md shows how to write one.
+//
+// A part keeps all that must last in the actor's rows (rows.h). It is made when the actor first
+// uses the module, or is activated with rows of its table, and it outlives the actor's objects.
+//
+// Used on the actor's event loop. Errors are thrown as kj::Exception.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/time/time.h"
+#include "kj/async.h"
+#include "kj/function.h"
+#include "troupe/actors/names/actor_id.h"
+#include "troupe/actors/rows.h"
+#include "troupe/actors/wake_time.h"
+#include "troupe/runtime/ids.h"
+
+namespace troupe {
+
+class ActorBase;
+class DeepPart;
+struct ActorType;
+
+class ActorPart {
+ public:
+  virtual ~ActorPart() noexcept(false) = default;
+
+  // Returns when Wake() must be called, on whichever node has the actor by then. Is asked whenever
+  // rows of the actor have changed, so derive the time from the rows alone.
+  virtual WakeTime NextWake() const { return {}; }
+  // Called between turns, at or after that time. May start one turn, or change rows and Commit().
+  // Is called again as long as the time has passed. `cut` is set if a failover has interrupted a
+  // turn of this part, and is the PartTurn::note of that turn. Start the same turn again then.
+  virtual void Wake(absl::Time /*now*/, std::optional<int64_t> /*cut*/) {}
+  // Called at the end of a turn that this part has started. If its changes stay, rows that are
+  // written now are among them.
+  enum class Changes : uint8_t { kStay, kAreUndone };
+  virtual void OnTurnEnd(Changes) {}
+  // Names the turns of this part in errors and logs. Both texts must live as long as the program.
+  struct Names {
+    const char* turn = "a module's turn";  // Such as "a reminder".
+    const char* code = "a module";         // The user's function that runs, such as "OnReminder".
+  };
+  virtual Names names() const { return {}; }
+
+  // Called at the end of a turn that has called Erase(). Delete all rows here. The head row is
+  // deleted anyway.
+  virtual void OnErase() {}
+
+  // Called for a call through a ref with a ticket of this module (names/ticket_key.h). Returns why
+  // the call is not allowed, or an empty text.
+  virtual std::string WhyNot(std::string_view /*ticket*/, uint64_t /*interface_id*/,
+                             uint16_t /*method_id*/) const {
+    return "its ref is not valid";
+  }
+
+  virtual DeepPart* deep() { return nullptr; }  // For troupe's own modules.
+};
+
+// A turn that no call has started. It succeeds, fails and is supervised like the turn of a timer.
+struct PartTurn {
+  // The ids of the turn's calls are derived from this one. So use the same id whenever the turn is
+  // repeated for the same reason, and never for another reason.
+  Id128 id;
+  int64_t note = 0;  // See ActorPart::Wake().
+  kj::Function<kj::Promise<void>(ActorBase& object)> work;
+};
+
+class ActorAccess {
+ public:
+  virtual const ActorId& id() const = 0;
+  virtual const ActorType& type() const = 0;
+  virtual std::string Name() const = 0;  // Such as "Counter/alice".
+  virtual absl::Time WallNow() const = 0;
+  // Returns the number of the running turn, or else of the next one. It rises with each change.
+  virtual uint64_t turn_number() const = 0;
+
+  // Returns the part of the module with this table. Throws FAILED, naming `module` and the function
+  // `called`, if the program has no such module.
+  virtual ActorPart& Part(TableId table, std::string_view module, std::string_view called) = 0;
+  virtual Rows rows(TableId table, Rows::IsSound is_sound = nullptr) = 0;
+
+  // Throws FAILED, naming the function `called`, unless this kind of turn is running.
+  enum class Turn : uint8_t {
+    kChanging,  // Any turn that may change the actor.
+    kFinal,     // Nor OnDeactivate(), nor a call that can still be undone after it has succeeded.
+  };
+  virtual void Require(Turn turn, std::string_view called) const = 0;
+
+  // These two may be called only between turns, in ActorPart::Wake(). Commit() saves the rows that
+  // were written since, and replicates them.
+  virtual void Commit() = 0;
+  virtual void StartTurn(PartTurn turn) = 0;
+
+ protected:
+  ~ActorAccess() = default;
+};
+
+}  // namespace troupe

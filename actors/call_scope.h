@@ -1,0 +1,26 @@
+// CallScope: sends calls that belong together, for a module. They are made by one turn of an actor,
+// or by a client under an identity of their own, so that they wait behind none of its other calls.
+//
+// Used on the event loop of that actor or client.
+#pragma once
+
+#include "absl/time/time.h"
+#include "troupe/actors/call_origin.h"
+#include "troupe/runtime/ids.h"
+
+namespace troupe {
+
+class Host;
+
+class CallScope : public CallOrigin {
+ public:
+  virtual Host* host() = 0;  // Null once the client or actor has ended.
+  // Returns an id that no other scope has. If the turn that began the scope runs
+  // again on another node, the id is the same.
+  virtual Id128 id() const = 0;
+  // Returns the actor that began the scope. If a client began it, the type is 0.
+  virtual const ActorId& self() const = 0;
+  virtual absl::Time latest() const = 0;  // The time by which the scope must end.
+};
+
+}  // namespace troupe

@@ -1,0 +1,39 @@
+// The methods by which the parts of actors (actor_part.h) call each other. Their interface is
+// kActivationInterface, and the number of a method says which module takes it, and how.
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+
+#include "troupe/actors/calls/call.h"
+#include "troupe/actors/rows.h"
+
+namespace troupe {
+
+enum PartMethodFlags : uint8_t {
+  // The call gets a call record, so that it runs once.
+  kRecorded = 1 << 4,
+  // The call ends a claim. It runs while the actor has a savepoint, needs no room, and if it is
+  // told, overtakes other told calls.
+  kUrgent = 1 << 5,
+  kForClients = 1 << 6,  // Not only actors may make the call.
+  kWraps = 1 << 7,       // The call contains one of the actor's own methods: see Module::Unwrap().
+};
+
+// `number` is below 16.
+constexpr uint16_t PartMethod(TableId table, uint8_t number, unsigned flags) {
+  return static_cast<uint16_t>(table << 8 | flags | number);
+}
+
+// These take a CallHeader or a Told. TableOf() returns 0 unless the call is for a part.
+template <typename Call>
+TableId TableOf(const Call& call) {
+  return call.interface_id == kActivationInterface ? static_cast<TableId>(call.method_id >> 8) : 0;
+}
+template <typename Call>
+bool HasFlag(const Call& call, PartMethodFlags flag) {
+  return TableOf(call) != 0 && (call.method_id & flag) != 0;
+}
+
+}  // namespace troupe

@@ -1,0 +1,40 @@
+// Credentials: the entries in the metadata of a call that say who has made it. Nodes add and strip
+// them. Whether the caller may make the call is for interceptors to judge.
+//
+// Pure.
+#pragma once
+
+#include <string>
+
+#include "troupe/actors/call_metadata.h"
+
+namespace troupe {
+
+inline constexpr char kAuthorization[] = "authorization";  // The token's key in the metadata.
+// Metadata keys with this prefix are reserved for troupe. A node strips such entries from the calls
+// of clients, except kTicket (see names/ticket_key.h). The node then
+// adds kCertificate if the client has a certificate. If the client has neither certificate nor
+// token, the node adds kAnonymous, provided that an interceptor asks for it.
+inline constexpr char kReservedMetadata[] = "troupe-";
+// The key of the entry with the common name in the client's certificate.
+inline constexpr char kCertificate[] = "troupe-certificate";
+// The key of an entry that marks the calls of an unknown client, which has shown neither a token
+// nor a certificate. The calls that actors make for this client have the entry, too. Calls that
+// actors make by themselves do not have it.
+inline constexpr char kAnonymous[] = "troupe-anonymous";
+// The key of the entry with the hash of a token. Credentials() returns such an entry.
+inline constexpr char kTokenHash[] = "troupe-token-hash";
+// The key of an entry that marks the messages that a client has published to a topic.
+inline constexpr char kPublishedByClient[] = "troupe-published-by-client";
+inline constexpr const char* kCredentialKeys[] = {kCertificate, kAnonymous, kTokenHash,
+                                                  kPublishedByClient};
+
+// Returns the entries of a call's metadata that prove who has made the call, with a hash in place
+// of the token. A topic stores these entries with each message.
+CallMetadata Credentials(const CallMetadata& metadata);
+// Like Credentials(), but under other keys, and empty unless a client has called the topic. A topic
+// stores these entries with each subscriber, and adds them to its deliveries.
+CallMetadata SubscriberCredentials(const CallMetadata& metadata);
+inline std::string OfSubscriber(const char* key) { return std::string(key) + "-of-subscriber"; }
+
+}  // namespace troupe

@@ -1,0 +1,83 @@
+// Module: a feature that is built on the core, and that a program has only if it asks for it.
+//
+//   return troupe::Main(argc, argv).With<troupe::Http>().Host<CounterActor>().Run();
+//
+// A program that links troupe::all has all of troupe's modules without asking. A module overrides
+// the functions for the places where it adds something: the program, each node, or each actor.
+// docs/guide/modules.md shows how to write one.
+//
+// Threads: Main calls AddSettings() and Configure() before the node starts. From then on, all event
+// loops use the module at once, so it must not change.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "kj/async-io.h"
+#include "kj/async.h"
+#include "troupe/actors/actor_part.h"
+#include "troupe/actors/node_extension.h"
+
+namespace troupe {
+
+class ActivationShard;
+class Host;
+class InboundCall;
+class Registry;
+class Settings;
+class ShardPart;
+class TextProtocol;
+struct MachineDisk;
+struct NodeOptions;
+struct SettingInfo;
+struct SettingSources;
+
+// What Main is about to start.
+struct ProgramSetup {
+  std::string program;  // The name of the executable.
+  Registry& registry;
+  NodeOptions& node;
+  MachineDisk* disk = nullptr;  // Null if the node has no data directory.
+  // If set, Main runs this function instead of a node. The exit code is 0 if it resolves to true.
+  std::function<kj::Promise<bool>(Host&)> instead = nullptr;
+};
+
+class Module {
+ public:
+  virtual ~Module() = default;
+
+  // ---- In the program (program/settings.h)
+  virtual void AddSettings(std::vector<SettingInfo>&, SettingSources&) const {}
+  // An error ends the program with exit code 2. It should name the setting.
+  virtual absl::Status Configure(const Settings&, ProgramSetup&) { return absl::OkStatus(); }
+
+  // ---- In each node
+  virtual std::unique_ptr<NodeExtension> Extend(NodeSelf&) const { return nullptr; }
+
+  // ---- In each actor (actor_part.h). All nodes that host the actor's type need the module.
+  virtual TableId table() const { return 0; }  // 0: the module adds nothing to actors.
+  virtual std::unique_ptr<ActorPart> MakePart(ActorAccess&) const {
+    return std::make_unique<ActorPart>();
+  }
+
+  // ---- For troupe's own modules, because the types are internal
+  virtual const TextProtocol* protocol() const { return nullptr; }
+  // Called when this node begins to serve a shard. Returns the module's part of it, or null.
+  virtual std::shared_ptr<ShardPart> StartShard(ActivationShard&) const { return nullptr; }
+  // Takes a call of a method with the flag kWraps (calls/part_method.h), and returns the call
+  // within. Returns null if it has answered the call. Sets `why_later` if the call must be sent
+  // again later.
+  virtual kj::Own<InboundCall> Unwrap(kj::Own<InboundCall> call, const ClusterState& map,
+                                      std::string& why_later) const;
+};
+
+// Adds the modules that a program has without asking. The library troupe::all replaces the core's
+// definition, which adds none.
+void AddLinkedModules(Registry& registry);
+
+}  // namespace troupe

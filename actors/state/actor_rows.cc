@@ -1,0 +1,115 @@
+#include "troupe/actors/state/actor_rows.h"
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/limits.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+
+Row ActorRows::Saved(uint64_t id) const {
+  if (const auto known = known_.find(id); known != known_.end()) return known->second.row;
+  // Without a head row, the store has at most the remains of a restore that was given up.
+  const TableSet table = SetOf(TableOfRow(id));
+  return table != 0 && (tables_ & table) == 0 ? nullptr : stored_(id);
+}
+
+Row ActorRows::Read(uint64_t id, Rows::IsSound is_sound) {
+  if (const auto it = unsaved_.list().find(id); it != unsaved_.list().end()) return it->second;
+  if (const auto it = known_.find(id); it != known_.end() && it->second.checked) {
+    return it->second.row;
+  }
+  Row row = Saved(id);
+  if (row == nullptr || (is_sound != nullptr && !is_sound(row))) return nullptr;
+  known_[id] = {row};
+  return row;
+}
+
+void ActorRows::Set(uint64_t id, Row row, Trust trust) {
+  // Skip the write if it changes nothing, as far as that is known without the store.
+  const auto unsaved = unsaved_.list().find(id);
+  const auto known = known_.find(id);
+  const Row* present = unsaved != unsaved_.list().end() ? &unsaved->second
+                       : known != known_.end()          ? &known->second.row
+                                                        : nullptr;
+  if (present == nullptr ? row == nullptr && Saved(id) == nullptr
+                         : *present == row || (*present && row && **present == *row)) {
+    return;
+  }
+  unsaved_.Set(id, std::move(row));
+  if (trust == Trust::kUnchecked) unchecked_.push_back(id);
+  ++writes_;
+}
+
+Rows::Room ActorRows::CheckRoom() const {
+  if (unsaved_.bytes() >= kTurnRowBytesMax) return Rows::Room::kTurnIsFull;
+  const size_t waiting = saved_.bytes() + staged_bytes_();
+  return waiting < kWaitingRowBytesMax ? Rows::Room::kEnough : Rows::Room::kTooManyWait;
+}
+
+int64_t ActorRows::UnsavedGrowth() const {
+  size_t before = 0;
+  for (const auto& [id, row] : unsaved_.list()) before += SizeOfRow(Saved(id));
+  return static_cast<int64_t>(unsaved_.bytes()) - static_cast<int64_t>(before);
+}
+
+void ActorRows::Save() {
+  news_ |= !unsaved_.empty();
+  for (const auto& [id, row] : unsaved_.list()) {
+    saved_.Set(id, row);
+    known_[id] = {row};
+    if (id != IdOfRow(TableOfRow(id), kHeadRow)) continue;
+    const TableSet table = SetOf(TableOfRow(id));
+    tables_ = row == nullptr ? tables_ & ~table : tables_ | table;
+  }
+  for (const uint64_t id : std::exchange(unchecked_, {})) known_[id].checked = false;
+  unsaved_ = {};
+  if (known_.size() >= forget_at_) ForgetDeleted();
+}
+
+// A deleted row must be remembered until the store has lost it, too.
+void ActorRows::ForgetDeleted() {
+  absl::erase_if(known_, [this](const auto& entry) {
+    const auto& [id, known] = entry;
+    return known.row == nullptr && !saved_.list().contains(id) && stored_(id) == nullptr;
+  });
+  forget_at_ = 2 * known_.size() + 64;
+}
+
+void ActorRows::Undo() {
+  if (!unsaved_.empty()) ++writes_;
+  unsaved_ = {};
+  unchecked_.clear();
+}
+
+// ---- Rows
+
+Row Rows::Read(uint64_t number) const {
+  return number > kRowNumberMax ? nullptr : all_->Read(IdOfRow(table_, number), is_sound_);
+}
+
+bool Rows::IsDamaged(uint64_t number) const {
+  if (number > kRowNumberMax) return true;
+  const uint64_t id = IdOfRow(table_, number);
+  return Read(number) == nullptr && !all_->unsaved().list().contains(id) &&
+         all_->Saved(id) != nullptr;
+}
+
+void Rows::Write(uint64_t number, std::string bytes) {
+  if (number > kRowNumberMax || bytes.size() > kStateBytesMax ||
+      all_->unsaved().bytes() > kWaitingRowBytesMax) {
+    kj::throwFatalException(Failed(
+        absl::StrCat("row ", number, " of table ", table_, " with ", bytes.size(),
+                     " bytes cannot be written: expected a number below 2^56, at most ",
+                     kStateBytesMax, " bytes, and a turn that stops when CheckRoom() says so")));
+  }
+  all_->Set(IdOfRow(table_, number), std::make_shared<const std::string>(std::move(bytes)));
+}
+
+void Rows::Delete(uint64_t number) {
+  if (number <= kRowNumberMax) all_->Set(IdOfRow(table_, number), nullptr);
+}
+
+Rows::Room Rows::CheckRoom() const { return all_->CheckRoom(); }
+uint64_t Rows::writes() const { return all_->writes(); }
+
+}  // namespace troupe

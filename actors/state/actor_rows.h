@@ -1,0 +1,74 @@
+// ActorRows: the rows of all tables of one actor, as its running turn sees them (docs/protocol.md
+// P6.26). Rows are named by their ids (names/row_id.h).
+//
+// Does no I/O. Not thread-safe. A row that a turn writes passes through these steps:
+//   Set()          The running turn sees the row. Undo() takes the change back.
+//   Save()         The turn has succeeded, or has called Persisted(). The change stays.
+//   TakeChanges()  The row waits for the next batch, as a part of the actor's change.
+// The shard's store has the row only once this batch is made. So ActorRows remembers the rows that
+// it has saved, and asks the store only for rows that it does not know yet.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "troupe/actors/names/row_id.h"
+#include "troupe/actors/state/row_changes.h"
+
+namespace troupe {
+
+class ActorRows {
+ public:
+  using Stored = std::function<Row(uint64_t id)>;  // Reads the shard's store.
+  // Returns the size of the rows that TakeChanges() has returned, and that are in no batch yet.
+  using StagedBytes = std::function<size_t()>;
+
+  // `tables` are those in which the store has rows of the actor.
+  ActorRows(TableSet tables, Stored stored, StagedBytes staged_bytes)
+      : tables_(tables), stored_(std::move(stored)), staged_bytes_(std::move(staged_bytes)) {}
+
+  Row Read(uint64_t id, Rows::IsSound is_sound = nullptr);
+  Row Saved(uint64_t id) const;  // Ignores the changes of the running turn, and checks nothing.
+  // A null `row` deletes the row. kUnchecked: Read() must check it like a row of the store.
+  enum class Trust : uint8_t { kChecked, kUnchecked };
+  void Set(uint64_t id, Row row, Trust trust = Trust::kChecked);
+  Rows::Room CheckRoom() const;
+
+  void Save();
+  void Undo();
+  RowChanges TakeChanges() { return std::exchange(saved_, {}); }
+
+  TableSet tables() const { return tables_; }  // Those whose head row is saved.
+  const RowChanges& unsaved() const { return unsaved_; }
+  int64_t UnsavedGrowth() const;  // By how many bytes Save() would make all rows larger.
+  const RowChanges& saved() const { return saved_; }  // What TakeChanges() would return.
+  uint64_t writes() const { return writes_; }
+  // Returns true if Save() has saved anything since the last call.
+  bool TakeNews() { return std::exchange(news_, false); }
+
+ private:
+  struct Known {
+    Row row;
+    bool checked = true;
+  };
+  void ForgetDeleted();
+
+  TableSet tables_;
+  const Stored stored_;
+  const StagedBytes staged_bytes_;
+  RowChanges unsaved_;
+  RowChanges saved_;
+  std::vector<uint64_t> unchecked_;  // Of unsaved_.
+  // The rows that were read or saved. The bytes are shared with the shard's store, unless the store
+  // has since converted the row to its compact form.
+  absl::flat_hash_map<uint64_t, Known> known_;
+  size_t forget_at_ = 0;  // The size of known_ at which ForgetDeleted() is due.
+  uint64_t writes_ = 0;
+  bool news_ = false;
+};
+
+}  // namespace troupe

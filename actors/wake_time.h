@@ -1,0 +1,38 @@
+// WakeTime: when an actor wants to run although nobody calls it (docs/protocol.md P6.13).
+//
+// Plain value. Times are wall-clock times, so they mean the same on all nodes, as far as their
+// clocks agree.
+#pragma once
+
+#include <algorithm>
+
+#include "absl/time/time.h"
+
+namespace troupe {
+
+// Clocks that differ by less than this are taken to agree.
+inline constexpr absl::Duration kClocksApart = absl::Seconds(10);
+
+struct WakeTime {
+  absl::Time at = absl::InfiniteFuture();
+  // What the clock showed when `at` was calculated from it. If a clock later shows a much earlier
+  // time, the first one was ahead, and the actor wakes early to calculate `at` again.
+  absl::Time reckoned = absl::UnixEpoch();
+
+  // An actor with this time stays active, and wakes between any two turns, also during a backup.
+  static WakeTime AtOnce() { return {absl::InfinitePast()}; }
+  bool at_once() const { return at == absl::InfinitePast(); }
+  bool never() const { return at == absl::InfiniteFuture(); }
+
+  absl::Time Due(absl::Time now) const {
+    const bool was_ahead = reckoned != absl::UnixEpoch() && now + kClocksApart < reckoned;
+    return was_ahead ? std::min(at, now) : at;
+  }
+  void Add(const WakeTime& other) {
+    at = std::min(at, other.at);
+    reckoned = std::max(reckoned, other.reckoned);
+  }
+  friend bool operator==(const WakeTime&, const WakeTime&) = default;
+};
+
+}  // namespace troupe

@@ -1,0 +1,45 @@
+# Three nodes of a cluster on one computer, for trying it out:
+#
+#   docker compose up     # or: podman-compose
+#   curl -X POST 127.0.0.1:7101/actors/Greeter/world/greet -d '{"name": "reader"}' \
+#     -H 'Content-Type: application/json'
+#
+# Set IMAGE to the name of another image. The nodes trust everybody in their network. For computers
+# that others can reach, use certificates (docs/guide/deployment.md).
+x-node: &node
+  image: ${IMAGE:-troupe-hello}
+  build: .
+  read_only: true
+  cap_drop: [ALL]
+  restart: always
+  stop_grace_period: 60s
+  environment: &environment
+    TROUPE_INSECURE: "true"
+    TROUPE_JOIN: dns:nodes  # All nodes have this name in the network of this file.
+    TROUPE_EXPECT: "3"
+    TROUPE_DATA_DIR: /data
+
+services:
+  n1:
+    <<: *node
+    environment: {<<: *environment, TROUPE_NAME: n1}
+    ports: ["127.0.0.1:7101:7100"]
+    volumes: ["n1:/data"]
+    networks: {default: {aliases: [nodes]}}
+  n2:
+    <<: *node
+    environment: {<<: *environment, TROUPE_NAME: n2}
+    ports: ["127.0.0.1:7102:7100"]
+    volumes: ["n2:/data"]
+    networks: {default: {aliases: [nodes]}}
+  n3:
+    <<: *node
+    environment: {<<: *environment, TROUPE_NAME: n3}
+    ports: ["127.0.0.1:7103:7100"]
+    volumes: ["n3:/data"]
+    networks: {default: {aliases: [nodes]}}
+
+volumes:
+  n1:
+  n2:
+  n3:

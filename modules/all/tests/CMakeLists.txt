@@ -1,0 +1,47 @@
+# Tests of the core together with several modules.
+
+# An object library, so that its definitions replace the weak ones of tests/storm.
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS storm/*.cc)
+add_library(storm_of_modules OBJECT ${sources})
+troupe_program_schemas(storm_of_modules storm/diary.capnp)
+troupe_schema(storm_of_modules storm/traders/trader.capnp)
+target_link_libraries(storm_of_modules PUBLIC troupe::storm troupe::all PRIVATE troupe_flags)
+target_include_directories(storm_of_modules PRIVATE storm)
+target_precompile_headers(storm_of_modules REUSE_FROM troupe_precompiled)
+troupe_join_sources(storm_of_modules)
+target_link_libraries(troupe-sim PRIVATE storm_of_modules)
+
+troupe_test_actors(all_test_actors SCHEMAS buggy.capnp hoard.capnp
+  DEPENDS troupe::all)
+troupe_cluster_tests(all all_test_actors fetch_test_actors ops_test_helpers storm_of_modules)
+set_tests_properties(all_trial_test PROPERTIES COST 200)
+set_tests_properties(all_mutation_test PROPERTIES LABELS long TIMEOUT 14400)
+troupe_test(all_bank_test SOURCES bank/bank_test.cc DEPENDS troupe::storm ops_test_helpers)
+troupe_schema(all_bank_test ${PROJECT_SOURCE_DIR}/samples/bank/bank.capnp)
+target_include_directories(all_bank_test
+  PRIVATE ${PROJECT_SOURCE_DIR}/samples/bank ${PROJECT_SOURCE_DIR}/tests/sim)
+# Two processes must run the same seeds alike. `.ci/long` compares two different builds.
+troupe_add_test(all_hashes_test TIMEOUT 300 COMMAND ${PROJECT_SOURCE_DIR}/dev sim --compare
+  $<TARGET_FILE:troupe-sim> $<TARGET_FILE:troupe-sim> --nodes 3 --minutes 0.03 --seeds 1..5)
+add_custom_target(all_hashes_test ALL DEPENDS troupe-sim)
+
+troupe_test_node(troupe-test-buggy SOURCES buggy_node.cc DEPENDS all_test_actors)
+if(NOT TROUPE_SANITIZE)  # A sanitizer ends a crashing process in its own way.
+  troupe_script_test(all_bugs_test bugs_test.sh troupe troupe-test-buggy TIMEOUT 300)
+endif()
+
+# Real nodes get more load than they can serve.
+troupe_process_tests(all_process PROGRAMS troupe-chaos-node)
+troupe_schema_sources(all_process_tests ${PROJECT_SOURCE_DIR}/tests/chaos . chaos.capnp)
+troupe_add_test(all_load_full_test COMMAND all_process_tests TIMEOUT 900 LABELS long)
+set_tests_properties(all_load_full_test PROPERTIES RUN_SERIAL ON)
+set_property(TEST all_load_full_test APPEND PROPERTY ENVIRONMENT LOAD_SIZE=full)
+
+troupe_fuzz(node "troupe::sim;troupe_test_actors;fetch_test_actors;transactions_test_actors")
+
+# This program writes the first inputs of each corpus, using troupe's own encoders. To build
+# it, type `./dev build release make_corpus`.
+add_executable(make_corpus EXCLUDE_FROM_ALL make_corpus.cc)
+target_link_libraries(make_corpus PRIVATE troupe::all troupe_test_actors troupe_flags)
+target_precompile_headers(make_corpus REUSE_FROM troupe_precompiled)
+target_include_directories(make_corpus PRIVATE ${PROJECT_SOURCE_DIR}/tests/fuzz)

@@ -1,0 +1,415 @@
+// Writes the first inputs for each fuzz target's corpus: messages made by troupe's own encoders.
+//
+//   make_corpus tests/fuzz/corpus
+#include <cstdio>
+#include <filesystem>
+#include <fstream>
+#include <string>
+
+#include "capnp/rpc.capnp.h"
+#include "counter.capnp.h"
+#include "three_nodes.h"
+#include "troupe/actors/calls/call.h"
+#include "troupe/actors/disk.capnp.h"
+#include "troupe/actors/gateway.capnp.h"
+#include "troupe/actors/load/load_codec.h"
+#include "troupe/actors/names/big_endian.h"
+#include "troupe/actors/replication/replica_codec.h"
+#include "troupe/actors/replication/update_codec.h"
+#include "troupe/membership/control.capnp.h"
+#include "troupe/membership/gossip/gossip_codec.h"
+#include "troupe/membership/map/cluster_codec.h"
+#include "troupe/membership/register/register_codec.h"
+#include "troupe/rpc/link.h"
+#include "troupe/rpc/wire.capnp.h"
+#include "troupe/state_map/tree/map_page.h"
+#include "wire_text.h"
+
+namespace troupe {
+namespace {
+
+using Text = std::string;
+
+Text Of(const std::vector<std::byte>& bytes) {
+  return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
+}
+Text Of(capnp::MessageBuilder& message) { return fuzz::TextOf(message); }
+// Returns the length of `bytes` followed by `bytes`, in the format that fuzz::TakePiece() reads.
+Text Piece(const Text& bytes) {
+  return Text{static_cast<char>(bytes.size() & 0xff), static_cast<char>(bytes.size() >> 8)} + bytes;
+}
+class Corpus {
+ public:
+  explicit Corpus(std::filesystem::path root) : root_(std::move(root)) {}
+  void Write(const Text& target, const Text& name, const Text& bytes) {
+    std::filesystem::create_directories(root_ / target);
+    std::ofstream(root_ / target / name, std::ios::binary) << bytes;
+  }
+
+ private:
+  std::filesystem::path root_;
+};
+
+// ---- Gossip.
+
+Member Someone(MemberState state) {
+  Member member;
+  member.id = {"b", {3, 4}, 9};
+  member.state = state;
+  member.incarnation = 2;
+  member.rpc_address = member.gossip_address = "10.0.0.2:1";
+  if (state != MemberState::kAlive) member.accuser = "c";
+  return member;
+}
+
+void WriteDatagrams(Corpus& corpus) {
+  GossipHeader header;
+  header.sender = {"b", {3, 4}, 9};
+  header.cluster = {5, 5};
+  auto write = [&](const Text& name, GossipBody body, std::vector<Member> updates) {
+    corpus.Write("datagram", name, Piece(Of(Encode(GossipDatagram{header, body, updates}))));
+  };
+  write("gossip", GossipOnly{}, {Someone(MemberState::kAlive), Someone(MemberState::kSuspect)});
+  write("ping", Ping{1, "me", {1, 2}}, {});
+  write("ack", PingAck{1, {1, 2}}, {Someone(MemberState::kDead)});
+  write("ping_req", PingReq{1, "me", {1, 2}}, {Someone(MemberState::kLeft)});
+  write("nack", Nack{1}, {});
+  corpus.Write("datagram", "push_pull",
+               Piece(Of(Encode(PushPull{header, {Someone(MemberState::kAlive)}}))));
+}
+
+// ---- Register.
+
+void WriteRegister(Corpus& corpus) {
+  const auto state = fuzz::ThreeNodes(2);
+  const auto& a = state.nodes.at(0);
+  const std::vector<std::pair<Text, Command>> commands = {
+      {"register",
+       Register{"d", {8, 8}, 0, false, {"10.0.0.4:1"}, "z", {"r"}, {9, 9}, {{77, "Word"}}}},
+      {"register_another",
+       Register{"d", {8, 8}, 0, false, {"10.0.0.4:1"}, "", {}, {}, {{78, "Page"}}}},
+      {"fence", Fence{a.name, a.boot, a.generation, Fence::Grounds::kProofOfDeath}},
+      {"unfence", Unfence{a.name, a.boot, a.generation}},
+      {"alter_isr", AlterIsr{0, 1, 1, 1, {1, 2}}},
+      {"add_learner", AddLearner{0, 1, 3}},
+      {"move_primary", MovePrimary{0, 1, 1, 1, 2}},
+      {"drain", Drain{a.name, a.boot}},
+      {"leave", Leave{a.name, a.boot}},
+      {"recover", Recover{0, 1}},
+      {"declare_lost", DeclareLost{0, 1, 1}},
+      {"voters", SetPendingVoters{state.voters, {state.voters.at(0)}}},
+      {"config", SetConfig{2, 1}},
+  };
+  const Text value = Piece(Of(Encode(state)));
+  for (const auto& [name, command] : commands) {
+    corpus.Write("register", "command_" + name, value + Piece(Of(Encode(command))));
+  }
+  if (auto next = Apply(state, commands[0].second); next.ok()) {
+    corpus.Write("register", "difference", value + Piece(Of(Diff(state, next->state))));
+  }
+  const auto voter = state.voters.at(0);
+  const auto ballot = Ballot{1, "a", {7, 1}};
+  corpus.Write("register", "prepare",
+               Piece(Of(Encode(AddressedRequest{voter, PrepareRequest{ballot, 0}}))));
+  AcceptRequest accept{ballot, Ballot{2, "a", {7, 1}}, ValueOf(state), 0};
+  corpus.Write("register", "accept", Piece(Of(Encode(AddressedRequest{voter, accept}))));
+  corpus.Write(
+      "register", "promised",
+      Piece(Of(Encode(AddressedReply{voter, PromisedReply{ballot, ballot, ValueOf(state)}}))));
+  corpus.Write("register", "file",
+               Piece(Of(Encode(StoredAcceptor{
+                   voter, AcceptorState{ballot, ballot, ValueOf(state), ValueOf(state)}}))));
+}
+
+// ---- Streams.
+
+Text Hello() {
+  Introduction introduction;
+  introduction.node = "b";
+  introduction.nonce = {2, 2};
+  introduction.cluster = {5, 5};
+  capnp::MallocMessageBuilder message;
+  Encode(introduction, message.initRoot<wire::Hello>());
+  return Of(message);
+}
+
+Text Call() {
+  CallHeader header;
+  header.id = ClientCall{{1, 2}, 3, 1};
+  header.actor = {0x1234, "key"};
+  header.interface_id = 0x1234;
+  capnp::MallocMessageBuilder message;
+  EncodeCall(1, header, absl::Seconds(3), message.initRoot<wire::CallFrame>());
+  return Of(message);
+}
+
+void WriteStreams(Corpus& corpus) {
+  const Text preamble = fuzz::PreambleOf(LinkKind::kData);
+  corpus.Write("hello", "hello", preamble + fuzz::FrameOf(wire::KIND_HELLO, Hello()));
+  corpus.Write("hello", "welcome", fuzz::FrameOf(wire::KIND_WELCOME, Hello()));
+  corpus.Write("hello", "other", "GET / HTTP/1.1\r\n\r\n");
+  capnp::MallocMessageBuilder refusal;
+  refusal.initRoot<wire::Refusal>().setDetail("no");
+  corpus.Write("hello", "refusal", fuzz::FrameOf(wire::KIND_REFUSAL, Of(refusal)));
+  corpus.Write("frame", "hello", Text(1, '\7') + fuzz::FrameOf(wire::KIND_HELLO, Hello()));
+  corpus.Write("frame", "call", Text(1, '\0') + fuzz::FrameOf(wire::KIND_CALL, Call(), Hello()));
+  capnp::MallocMessageBuilder answer;
+  answer.initRoot<wire::AnswerFrame>().initFailure().setText("no");
+  corpus.Write("frame", "answer", Text(1, '\0') + fuzz::FrameOf(wire::KIND_ANSWER, Of(answer)));
+}
+
+// Writes two sequences of load-balancing messages for frame_fuzz.cc. The first makes its busy
+// worker hand a shard over to another node. In the second, other nodes offer shards to the worker.
+void WriteLoads(Corpus& corpus) {
+  using enum LoadMessage::Kind;
+  const auto map = fuzz::ThreeNodes(fuzz::kLoadShards);
+  auto frame = [&](LoadMessage::Kind kind, WorkerShare load, ShardId shard) {
+    capnp::MallocMessageBuilder message;
+    EncodeLoad({kind, load, shard, map.shards[shard].epoch, 100},
+               message.initRoot<wire::LoadFrame>());
+    return fuzz::FrameOf(wire::KIND_LOAD, Of(message));
+  };
+  corpus.Write("frame", "load_move",
+               Text(1, '\0') + frame(kReport, 0, 0) + frame(kReport, 300, 0) +
+                   frame(kAcceptForLoad, 0, 0) + frame(kAcceptForCount, 0, 0));
+  Text offers(1, '\0');
+  for (ShardId shard = 0; shard < fuzz::kLoadShards; ++shard) {
+    offers += frame(kOfferForLoad, 2000, shard) + frame(kOfferForCount, 2000, shard);
+  }
+  corpus.Write("frame", "load_offers", offers + frame(kQuestion, 900, 0));
+}
+
+// ---- Replication.
+
+SharedUpdate Update(ActorUpdate::Kind kind) {
+  ActorUpdate update;
+  update.actor = {0x1234, "key"};
+  update.kind = kind;
+  update.version = {2, 2};
+  update.base = {2, 1};
+  update.state = std::make_shared<const Text>("state of eight bytes....");
+  RecordTable records;
+  records.Add(absl::FromUnixSeconds(1000), ClientCall{{1, 2}, 3, 1}, 7, RecordStatus::kOk, "yes");
+  records.Add(absl::FromUnixSeconds(1000), ActorCall{{0x1234, "other"}, 1, 1, 4, 2, {5, 6}}, 7,
+              RecordStatus::kError, "no");
+  update.records = records.TakeWhole();
+  return std::make_shared<const ActorUpdate>(std::move(update));
+}
+
+void WriteSnapshots(Corpus& corpus) {
+  const absl::Time now = absl::FromUnixSeconds(1000);
+  auto write = [&](const Text& name, ReplicaBody body) {
+    ReplicaMessage message;
+    message.lineage = 1;
+    message.epoch = 1;
+    message.primary = 1;
+    message.target = 2;
+    message.body = std::move(body);
+    capnp::MallocMessageBuilder out;
+    Encode(message, now, out.initRoot<wire::ReplicaMessage>());
+    corpus.Write("snapshot", name, Piece(Of(out)));
+    capnp::MallocMessageBuilder frame;
+    Encode(message, now, frame.initRoot<wire::ReplicaFrame>().initMessages(1)[0]);
+    corpus.Write("frame", "replica_" + name,
+                 Text(1, '\0') + fuzz::FrameOf(wire::KIND_REPLICA, Of(frame)));
+  };
+  write("heartbeat", Heartbeat{});
+  write("batch", Batch{2, 0, 1, {Update(ActorUpdate::Kind::kImage)}});
+  write("delta", Batch{3, 0, 1, {Update(ActorUpdate::Kind::kDelta)}});
+  write("tombstone", Batch{1, 0, 1, {Update(ActorUpdate::Kind::kTombstone)}});
+  write("report_request", ReportRequest{ReportRequest::Scope::kAll, 1});
+  write("snapshot", Snapshot{1, 2, 0, true, {Update(ActorUpdate::Kind::kImage)}});
+  write("ack", Ack{SyncState::kSynced, 1, 0, 0, 5, 1});
+  write("reject", Reject{2});
+  write("report", Report{1, 0, true, {1, 1}, {{{0x1234, "key"}, {1, 1}}}});
+}
+
+// Writes the messages that bring a backup in sync, followed by a batch with a patch.
+void WritePatches(Corpus& corpus) {
+  const ShardEntry shard = fuzz::ThreeNodes(1).shards[0];
+  auto piece = [&shard](ReplicaBody body) {
+    const ReplicaMessage message{.lineage = shard.lineage,
+                                 .epoch = shard.epoch,
+                                 .primary = shard.primary,
+                                 .target = shard.primary % 3 + 1,
+                                 .body = std::move(body)};
+    capnp::MallocMessageBuilder out;
+    Encode(message, absl::FromUnixSeconds(1000), out.initRoot<wire::ReplicaMessage>());
+    return Piece(Of(out));
+  };
+  const Text before = Text(512, 'a') + Text(512, 'b');
+  auto write = [&](const Text& name, const Text& after) {
+    auto image = std::make_shared<ActorUpdate>(), delta = std::make_shared<ActorUpdate>();
+    image->actor = delta->actor = {0x1234, "key"};
+    image->version = delta->base = {shard.epoch, 1};
+    image->state = std::make_shared<const Text>(before);
+    delta->kind = ActorUpdate::Kind::kDelta;
+    delta->version = {shard.epoch, 2};
+    delta->patch = std::make_shared<const StatePatch>(MakePatch(before, after).value());
+    corpus.Write("snapshot", name,
+                 piece(ReportRequest{ReportRequest::Scope::kAboveMark, 1}) +
+                     piece(Batch{1, 0, 1, {image}}) + piece(Batch{2, 0, 1, {delta}}));
+  };
+  write("patch_in_place", Text(before).replace(0, 1, "x").replace(700, 1, "y"));
+  write("patch_grows", Text(before).insert(512, "inserted"));
+}
+
+// ---- Pages of a StateMap, in the format of pages_fuzz.cc.
+
+void WritePages(Corpus& corpus) {
+  auto page = [](int level, const std::vector<MapPage::Entry>& entries) {
+    return Piece(MapPage::Encode(level, entries));
+  };
+  auto leaf = [&](const char* first, const char* last) {
+    return page(0, {{first, "1"}, {last, "2"}});
+  };
+  auto inner = [&](int level, uint64_t left, const char* key, uint64_t right) {
+    return page(level, {{"", ToBigEndian(left)}, {key, ToBigEndian(right)}});
+  };
+  auto head = [&](uint64_t next_page, uint64_t size) {
+    return page(0,
+                {{"", ToBigEndian(next_page)}, {"m", ToBigEndian(1) + ToBigEndian(size) + "ss"}});
+  };
+  const Text reads = Piece(Text("\0a\4A\5z", 6));
+  const Text erases = Piece("\3a\4A\3h\7.\3c\3d\5z\3b\10.\6.");
+  const Text splits = Piece("\2a\2b\2x\2y\1c\7.\4A\3x\3a\5z");
+  const Text tree = head(8, 8) + inner(2, 2, "e", 3) + inner(1, 4, "c", 5) + inner(1, 6, "g", 7) +
+                    leaf("a", "b") + leaf("c", "d") + leaf("e", "f") + leaf("g", "h");
+  corpus.Write("pages", "no_pages", splits);
+  corpus.Write("pages", "one_leaf", splits + head(2, 2) + leaf("a", "b"));
+  corpus.Write("pages", "reads", reads + tree);
+  corpus.Write("pages", "erases", erases + tree);
+  corpus.Write("pages", "splits", splits + tree);
+}
+
+// ---- Records on disk, as ShardJournal writes them.
+
+void WriteDisk(Corpus& corpus) {
+  capnp::MallocMessageBuilder meta;
+  auto shard = meta.initRoot<wire::DiskShard>();
+  shard.setFormat(1);
+  shard.setClusterHi(5);
+  shard.setClusterLo(5);
+  shard.setLineage(1);
+  shard.setEpoch(2);
+  shard.setSeq(2);
+  auto record = [](const SharedUpdate& update) {
+    capnp::MallocMessageBuilder message;
+    replica_codec::EncodeUpdates({update}, absl::FromUnixSeconds(1000),
+                                 message.initRoot<wire::DiskUpdates>().initUpdates(1));
+    return Piece(Of(message));
+  };
+  ActorUpdate older = *Update(ActorUpdate::Kind::kImage);
+  older.version = {2, 1};  // The delta changes this version.
+  const Text image =
+      Piece(Text("a\0\0\0\0", 5)) + record(std::make_shared<const ActorUpdate>(std::move(older)));
+  const Text delta = Piece(Text("a\0\0\0\1", 5)) + record(Update(ActorUpdate::Kind::kDelta));
+  const Text whole = Piece("m") + Piece(Of(meta));
+  corpus.Write("disk", "image", image + whole);
+  corpus.Write("disk", "delta", image + delta + whole);
+  corpus.Write("disk", "no_meta", image);
+}
+
+// ---- Whole nodes.
+
+// Returns a frame as node_fuzz.cc reads it: one byte for the kind, then the header and the payload,
+// each preceded by its length.
+Text Short(uint16_t kind, const Text& header, const Text& payload = "") {
+  return Text(1, static_cast<char>(kind)) + Piece(header) + Piece(payload);
+}
+
+Text CallOf(uint64_t number, uint64_t type, uint16_t method, capnp::MessageBuilder& params) {
+  CallHeader header;
+  header.id = ClientCall{{1, 2}, number, 1};
+  header.actor = {type, "key"};
+  header.interface_id = type;
+  header.method_id = method;
+  capnp::MallocMessageBuilder message;
+  EncodeCall(number, header, absl::Seconds(3), message.initRoot<wire::CallFrame>());
+  return Short(wire::KIND_CALL, Of(message), Of(params));
+}
+
+// Returns the messages of a client that uses standard Cap'n Proto RPC. The client asks the node for
+// an actor and calls this actor, without waiting for answers.
+Text StandardClient() {
+  capnp::MallocMessageBuilder bootstrap, ask, add;
+  bootstrap.initRoot<capnp::rpc::Message>().initBootstrap().setQuestionId(0);
+  auto asked = ask.initRoot<capnp::rpc::Message>().initCall();
+  asked.setQuestionId(1);
+  asked.initTarget().initPromisedAnswer().setQuestionId(0);
+  asked.setInterfaceId(capnp::typeId<gateway::Node>());
+  auto actor = asked.initParams().getContent().initAs<gateway::Node::ActorParams>();
+  actor.setType(capnp::typeId<Counter>());
+  actor.setKey(kj::StringPtr("key").asBytes());
+  auto call = add.initRoot<capnp::rpc::Message>().initCall();
+  call.setQuestionId(2);
+  auto target = call.initTarget().initPromisedAnswer();
+  target.setQuestionId(1);
+  target.initTransform(1)[0].setGetPointerField(0);
+  call.setInterfaceId(capnp::typeId<Counter>());
+  call.initParams().getContent().initAs<Counter::AddParams>().setBy(5);
+  return Of(bootstrap) + Of(ask) + Of(add);
+}
+
+void WriteNodes(Corpus& corpus) {
+  const Text other(1, '\0'), client(1, '\1'), operators(1, '\2'), node(1, '\3'), data(1, '\4');
+  auto post = [](const Text& path, const Text& body) {
+    return "POST /actors/" + path + " HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n" +
+           "Idempotency-Key: a\r\nContent-Length: " + std::to_string(body.size()) + "\r\n\r\n" +
+           body;
+  };
+  auto get = [](const Text& path) { return "GET " + path + " HTTP/1.1\r\nHost: x\r\n\r\n"; };
+  corpus.Write("node", "http_post",
+               other + post("Counter/key/add", R"({"by":"5"})") +
+                   post("Kiosk/main/share", R"({"method":"look"})") +
+                   post("Purse/a%2Fb/deposit", R"({"amount":-1e2})"));
+  corpus.Write(
+      "node", "http_get",
+      other + get("/openapi.json") + get("/schemas/Purse") + get("/actors/Counter/k/get?x=1"));
+  corpus.Write("node", "standard_client", other + StandardClient());
+
+  capnp::MallocMessageBuilder add, big;
+  add.initRoot<Counter::AddParams>().setBy(5);
+  big.initRoot<Counter::BigParams>().setBytes(1000);
+  const Text calls =
+      CallOf(1, capnp::typeId<Counter>(), 0, add) + CallOf(2, capnp::typeId<Counter>(), 6, big);
+  corpus.Write("node", "client_calls", client + calls);
+  corpus.Write("node", "node_calls", data + calls);
+  capnp::MallocMessageBuilder pull;
+  pull.initRoot<wire::MapPull>();
+  corpus.Write(
+      "node", "client_status",
+      client + Short(wire::KIND_MAP_PULL, Of(pull)) + Short(wire::KIND_STATUS_PULL, Of(pull)));
+
+  capnp::MallocMessageBuilder recover, probe, evidence;
+  recover.initRoot<wire::control::Operator>().setRecoverShards();
+  probe.initRoot<wire::control::LinkProbe>().setNumber(1);
+  auto lost = evidence.initRoot<wire::control::Evidence>();
+  lost.setSubject("a");
+  lost.setBoot(1);
+  const Text requests = Short(wire::control::KIND_LINK_PROBE, Of(probe)) +
+                        Short(wire::control::KIND_OPERATOR, Of(recover)) +
+                        Short(wire::control::KIND_EVIDENCE, Of(evidence));
+  corpus.Write("node", "operator", operators + requests);
+  corpus.Write("node", "node", node + requests);
+}
+
+}  // namespace
+}  // namespace troupe
+
+int main(int argc, char** argv) {
+  if (argc != 2) {
+    std::fprintf(stderr, "usage: make_corpus FOLDER\n");
+    return 2;
+  }
+  troupe::Corpus corpus(argv[1]);
+  troupe::WriteDatagrams(corpus);
+  troupe::WriteRegister(corpus);
+  troupe::WriteStreams(corpus);
+  troupe::WriteLoads(corpus);
+  troupe::WriteSnapshots(corpus);
+  troupe::WritePatches(corpus);
+  troupe::WritePages(corpus);
+  troupe::WriteDisk(corpus);
+  troupe::WriteNodes(corpus);
+}

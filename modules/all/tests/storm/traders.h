@@ -1,0 +1,68 @@
+// Traders: test actors that use Tell(), transactions, topics, watches and more at the same time,
+// and clients that check the results.
+//
+// The seed chooses some of the following kinds of work, and how much of each. All kinds use the
+// same few actors, so that they affect each other.
+// - payments: calls made with Tell(), which does not wait for the answer. Each call must arrive
+//   once, and all in order (P6.6);
+// - deals: transactions over two or three actors. Clients and actors begin them, and some of these
+//   clients die. A deal must happen completely or not at all, only once, and nobody may see half of
+//   a deal (P6.15). Calls that a deal makes with Tell() may be sent only if the transaction
+//   commits;
+// - steps and tours: methods that call Persisted() or are $resumable. If such a method fails, the
+//   changes that Persisted() saved must stay, and the others must be undone. If a method runs again
+//   after an interruption, the actor must be able to see that (P6.8). $reentrant calls must take
+//   effect together with the method that waits for them (P6.17);
+// - bulletins: items of a topic. Each item must reach every subscriber once, and all subscribers
+//   must get the items in the same order (P6.19). Subscribers are actors and observers;
+// - watches of actors and nodes: when an actor or node ends, each of its watchers must get exactly
+//   one notice. There must be no other notices (P6.16).
+//
+// Threads: use Traders only on the cluster's thread, and destroy them before the cluster.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "troupe/actors/registry.h"
+#include "troupe/runtime/random.h"
+#include "troupe/sim/cluster.h"
+#include "troupe/storm/side_workload.h"
+
+namespace troupe::sim {
+
+// Which kinds of work the traders of a run do, and how much of each. The seed decides this.
+struct TradeMix {
+  explicit TradeMix(Random random);
+
+  // The share of each kind of work. The shares add up to 1.
+  double payments = 0, deals = 0, steps = 0, bulletins = 0, watches = 0;
+  absl::Duration pause;       // Average pause between two calls of one client loop.
+  absl::Duration hold_limit;  // Time limit of a transaction's locks.
+  ActorTypeOptions options;
+};
+
+class Traders final : public SideWorkload {
+ public:
+  static void Register(Registry& registry, const TradeMix& mix);
+
+  // Adds two clients to the cluster.
+  Traders(Cluster& cluster, Random random, std::shared_ptr<const TradeMix> mix, Problem problem);
+  ~Traders() noexcept(false);
+
+  void Start() override;
+  // Begins no more calls. Open calls continue.
+  void Stop();
+  bool idle() const;
+  // Ends the traffic. Then reads the state of all traders again and again, until it no longer
+  // changes, and checks it.
+  void Finish(const Until& until) override;
+  uint64_t answered() const override;
+
+ private:
+  struct Impl;
+  const std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace troupe::sim

@@ -1,0 +1,16 @@
+# Tests of the libraries, on computers that have their languages.
+add_custom_target(clients_nodes ALL DEPENDS troupe troupe-bank troupe-chat-node troupe-counter troupe-hello)
+foreach(client "python;python3;-m;unittest;discover;-s;tests" "javascript;node;--test")
+  list(POP_FRONT client language)
+  list(GET client 0 interpreter)
+  find_program(TROUPE_${interpreter} ${interpreter})
+  if(NOT TROUPE_${interpreter})
+    message(STATUS "The tests of clients/${language} are left out: there is no ${interpreter}")
+    continue()
+  endif()
+  set(test clients_${language}_test)
+  troupe_add_test(${test} COMMAND ${client})
+  troupe_real_nodes(${test})
+  set_tests_properties(${test} PROPERTIES WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/../${language}
+    ENVIRONMENT "NODE_BIN=${PROJECT_BINARY_DIR}/bin;PYTHONPATH=src;PYTHONDONTWRITEBYTECODE=1")
+endforeach()

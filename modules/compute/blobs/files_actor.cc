@@ -1,0 +1,191 @@
+#include "troupe/compute/blobs/files_actor.h"
+
+#include <algorithm>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "blobs/files.troupe.h"
+#include "troupe/compute/files.h"
+#include "troupe/reminders/reminders.h"
+#include "troupe/state_map/state_map.h"
+
+namespace troupe {
+namespace {
+
+constexpr absl::Duration kUnnamedContentLife = absl::Hours(24);
+constexpr size_t kFilesListedMax = 1000;     // In one answer.
+constexpr size_t kFilePartsErasedMax = 256;  // Between two turns.
+// A content id names one version of a file's data. All empty files share this id. The actor refuses
+// to add parts (blobs) to it, so nobody can add data to an empty file after it is stored.
+constexpr uint64_t kNoFileContent = 0;
+constexpr char kFilesReminder[] = "erase unnamed contents";
+
+absl::Status CheckFilePart(const Blob& part) {
+  if (part && part.size > 0 && part.size <= kFilePartBytesMax) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("a part of a file must be a blob of 1 to ",
+                                                 kFilePartBytesMax, " bytes, got ", part.size));
+}
+
+class StoredFilesActor final : public compute::StoredFiles::Actor, public Reminded {
+  using PartKey = std::pair<uint64_t, uint64_t>;  // The content, and the index of the part.
+
+  Task<void> Add(uint64_t content, uint32_t index, schema::Blob::Reader part) override {
+    if (index >= kFilePartsMax) {
+      co_await Fail(absl::StrCat("a file may have at most ", kFilePartsMax, " parts of up to ",
+                                 kFilePartBytesMax, " bytes"));
+    }
+    const Blob blob = Blob::Read(part);
+    if (auto valid = CheckFilePart(blob); !valid.ok()) co_await Fail(std::string(valid.message()));
+    if (content == kNoFileContent) co_await Fail("the number of a file's content must not be 0");
+    if (parts_.Contains({content, index}) || (index > 0 && !IsOpenAfter(content, index))) {
+      co_await Fail(kGivenUp);
+    }
+    parts_.Put({content, index}, blob);
+    unnamed_.Put(content, absl::ToUnixMillis(context().WallNow() + kUnnamedContentLife));
+    SetReminder(context(), kFilesReminder, {.every = kUnnamedContentLife / 4});
+  }
+
+  Task<void> Commit(std::string name, uint64_t content, uint32_t count) override {
+    if (auto valid = CheckFileName(name); !valid.ok()) co_await Fail(std::string(valid.message()));
+    const auto parts = PartsOf(content);
+    if (parts.size() != count || (count > 0 && !IsOpenAfter(content, count)))
+      co_await Fail(kGivenUp);
+    uint64_t size = 0;
+    for (const Blob& part : parts) size += part.size;
+    if (count == 0) content = kNoFileContent;
+    if (const auto old = files_.Get(name)) Doom(old->content);
+    unnamed_.Erase(content);
+    files_.Put(name, {"", content, size, absl::ToUnixMillis(context().WallNow())});
+  }
+
+  Task<void> Discard(uint64_t content) override {
+    if (unnamed_.Erase(content)) Doom(content);
+    co_return;
+  }
+
+  Task<bool> Remove(std::string name) override {
+    const auto file = files_.Get(name);
+    if (file) Doom(file->content);
+    co_return files_.Erase(name);
+  }
+
+  Task<void> Find(std::string name, compute::StoredFiles::FindResults::Builder out) override {
+    auto file = files_.Get(name);
+    if (!file) co_return;
+    file->name = name;
+    file->Write(out.initFile());
+    const auto parts = PartsOf(file->content);
+    auto list = out.initParts(parts.size());
+    for (unsigned i = 0; i < parts.size(); ++i) parts[i].Write(list[i]);
+  }
+
+  Task<void> List(std::string prefix, std::string after,
+                  compute::StoredFiles::ListResults::Builder out) override {
+    std::vector<compute::StoredFile::Value> found;
+    for (auto [name, file] : files_.From(std::max(prefix, after))) {
+      if (!name.starts_with(prefix) || found.size() == kFilesListedMax) break;
+      file.name = name;
+      if (name != after) found.push_back(std::move(file));
+    }
+    out.setMore(found.size() == kFilesListedMax);
+    auto list = out.initFiles(found.size());
+    for (unsigned i = 0; i < found.size(); ++i) found[i].Write(list[i]);
+    co_return;
+  }
+
+  Task<void> OnReminder(const DueReminder&) override {
+    for (const auto& [content, end] : unnamed_) {
+      if (end < absl::ToUnixMillis(context().WallNow()) && unnamed_.Erase(content)) Doom(content);
+    }
+    if (unnamed_.empty()) CancelReminder(context(), kFilesReminder);
+    co_return;
+  }
+
+  // Erases the blobs of files that were removed, replaced or never completed (`doomed_`). The actor
+  // forgets a part of such a file only after its blob is erased.
+  Task<void> Resume(ResumeContext& work) override {
+    const Blobs blobs(context());
+    std::vector<std::pair<PartKey, Blob>> batch;
+    while (true) {
+      auto turn = work.InTurn([&] {
+        for (const auto& [key, blob] : batch) parts_.Erase(key);
+        batch = NextDoomedParts();
+        if (doomed_.empty()) context().CancelResume();
+      });
+      co_await turn;
+      if (batch.empty()) co_return;
+      // Erase the blobs only after the file's removal is replicated, because a failover could still
+      // undo it. To wait for that, the actor calls itself: a call is sent only when all earlier
+      // changes are replicated. The call is readOnly, so its id does not matter.
+      auto replicated = work.Get<compute::StoredFiles>(context().key(), Id128{1, 1}).Find("any");
+      if (auto outcome = co_await Settled(replicated); !outcome.ok()) co_return;
+      std::vector<Task<void>> erasing;
+      for (const auto& [key, blob] : batch) erasing.push_back(blobs.Erase(blob));
+      for (auto& erased : erasing) {
+        if (auto outcome = co_await Settled(erased); !outcome.ok()) co_return;  // Runs again later.
+      }
+    }
+  }
+
+  std::vector<std::pair<PartKey, Blob>> NextDoomedParts() {
+    std::vector<std::pair<PartKey, Blob>> batch;
+    for (const auto& [content, unused] : doomed_) {
+      const size_t before = batch.size();
+      for (const auto& [key, blob] : parts_.From({content, 0})) {
+        if (key.first != content) break;
+        if (batch.size() == kFilePartsErasedMax) return batch;
+        batch.emplace_back(key, blob);
+      }
+      if (batch.size() == before) doomed_.Erase(content);
+    }
+    return batch;
+  }
+
+  void Doom(uint64_t content) {
+    doomed_.Put(content, 0);
+    context().RequestResume();
+  }
+  // Returns true if the file version with the id `content` is still being uploaded, and has at
+  // least `count` parts.
+  bool IsOpenAfter(uint64_t content, uint32_t count) const {
+    return unnamed_.Contains(content) && parts_.Contains({content, count - 1});
+  }
+  std::vector<Blob> PartsOf(uint64_t content) const {
+    std::vector<Blob> parts;
+    for (const auto& [key, blob] : parts_.From({content, 0})) {
+      if (key.first != content) break;
+      parts.push_back(blob);
+    }
+    return parts;
+  }
+
+  void Save(compute::StoredFilesState::Builder) const override {}
+  void Load(compute::StoredFilesState::Reader) override {}
+
+  static constexpr char kGivenUp[] =
+      "the cluster has given up this file, because its writer paused for a day; put it again";
+
+  StateMap<std::string, compute::StoredFile::Value> files_{*this, "files"};  // Without `name`.
+  StateMap<PartKey, Blob> parts_{*this, "parts"};
+  // File versions that are still being uploaded, by content id. The value is the time at which the
+  // actor abandons the upload, in milliseconds since 1970.
+  StateMap<uint64_t, int64_t> unnamed_{*this, "unnamed"};
+  StateMap<uint64_t, int64_t> doomed_{*this, "doomed"};  // Contents to erase. The values are 0.
+};
+
+}  // namespace
+
+void HostStoredFiles(Registry& registry) { registry.Host<StoredFilesActor>(); }
+
+absl::Status CheckFileName(std::string_view name) {
+  const auto is_control = [](unsigned char c) { return c < ' ' || c == 127; };
+  if (!name.empty() && name.size() <= kFileNameBytesMax && std::ranges::none_of(name, is_control)) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(absl::StrCat(
+      "the name of a file must have 1 to ", kFileNameBytesMax,
+      " bytes and no control characters, got \"", absl::CHexEscape(std::string(name.substr(0, 60))),
+      "\" with ", name.size(), " bytes"));
+}
+
+}  // namespace troupe

@@ -1,0 +1,67 @@
+// TwinProcess: a child process that runs the same program with the same arguments, and exchanges
+// messages with its parent. The parent uses it for work that may crash.
+//
+// The functions block, and the simulator does not replace them. So call them only on a
+// BlockingThread, and only in code that the simulator does not run. The child is killed when the
+// thread that has started it ends.
+#pragma once
+
+#include <functional>
+#include <initializer_list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+
+namespace troupe {
+
+// One end of the connection between the parent and the child.
+class TwinChannel {
+ public:
+  // A callback that Send() and Receive() call ten times a second while they wait. If it returns
+  // true, they stop waiting and fail.
+  using GiveUp = std::function<bool()>;
+
+  // In a child, returns the connection to the parent. Returns null in any other process. Call it
+  // once, before the process starts threads.
+  static std::unique_ptr<TwinChannel> ToParent();
+
+  explicit TwinChannel(int fd);
+  ~TwinChannel();
+  TwinChannel(const TwinChannel&) = delete;
+  TwinChannel& operator=(const TwinChannel&) = delete;
+
+  // These return false or nothing if the other process has ended or `give_up` has returned true.
+  // The channel cannot be used afterwards.
+  bool Send(std::initializer_list<std::string_view> messages, const GiveUp& give_up);
+  std::optional<std::string> Receive(const GiveUp& give_up);
+
+ private:
+  bool Read(char* into, size_t size, const GiveUp& give_up);
+  const int fd_;
+  char buffer_[4096];        // So that one system call reads several small messages.
+  std::string_view unread_;  // A part of `buffer_`.
+};
+
+class TwinProcess {
+ public:
+  // Errors: Unavailable if the system cannot start the process.
+  static absl::StatusOr<std::unique_ptr<TwinProcess>> Start();
+  TwinProcess(int pid, int fd) : pid_(pid), channel_(fd) {}  // Use Start().
+  ~TwinProcess() { End(); }
+
+  TwinChannel& channel() { return channel_; }
+  // Returns true if the child process has ended. Its channel may still be open then, because
+  // processes that the child has started can inherit the socket.
+  bool ended() const;
+  // Kills the child if it still runs. Returns how it has ended, such as "got SIGSEGV".
+  std::string End();
+
+ private:
+  int pid_;  // 0 after End().
+  TwinChannel channel_;
+};
+
+}  // namespace troupe

@@ -1,0 +1,65 @@
+// Examples for learning: rank 0 reads them from a file, and gives each rank its part.
+#pragma once
+
+#include <array>
+#include <fstream>
+#include <span>
+#include <sstream>
+#include <string>
+#include <vector>
+
+#include "../sample.h"
+#include "troupe/compute/shared_dirs.h"
+
+namespace troupe::samples {
+
+template <size_t kFeatures>
+struct Example {
+  std::array<double, kFeatures> features;
+  int label;
+};
+
+// Returns the flag --data, which sets `path`.
+inline Flags DataFlag(std::string& path) {
+  Flags flags;
+  flags.Text("data", "FILE", path, "The examples.");
+  return flags;
+}
+
+// Returns `count` examples at rank 0, and none at the other ranks. Each line of the file has the
+// features and the label of one example, separated by commas.
+template <size_t kFeatures>
+std::vector<Example<kFeatures>> ReadExamples(const Rank& me, const std::string& path, int count) {
+  if (me.index() != 0) return {};
+  std::ifstream file(path.empty() ? path : SharedPath(path));
+  if (!file)
+    FailTeam("--data must name a file of modules/compute/samples/learning/data, got '" + path +
+             "'");
+  std::vector<Example<kFeatures>> examples(count);
+  for (int i = 0; i < count; ++i) {
+    std::string line;
+    std::getline(file, line);
+    std::istringstream fields(line);
+    char comma = 0;
+    for (double& feature : examples[i].features) fields >> feature >> comma;
+    if (!(fields >> examples[i].label) || !(fields >> std::ws).eof()) {
+      FailTeam(path + ":" + std::to_string(i + 1) + ": expected a line of " +
+               std::to_string(kFeatures + 1) + " numbers, separated by commas");
+    }
+  }
+  return examples;
+}
+
+// Splits a range of examples among the ranks, and returns this rank's part. `all` has the examples,
+// and is read only at rank 0. `wanted` is the range of indices in `all` to split.
+template <typename T>
+std::vector<T> ScatterExamples(Rank& me, const std::vector<T>& all, Block wanted) {
+  const Blocks blocks(me, wanted.size());
+  std::span<const T> sent;
+  if (me.index() == 0) sent = std::span(all).subspan(wanted.first, wanted.size());
+  std::vector<T> mine(blocks.mine().size());
+  me.Scatter(sent, mine, 0, blocks.Counts());
+  return mine;
+}
+
+}  // namespace troupe::samples

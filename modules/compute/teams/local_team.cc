@@ -1,0 +1,264 @@
+#include "troupe/compute/teams/local_team.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "capnp/message.h"
+#include "troupe/compute/os/twin_process.h"
+#include "troupe/compute/teams/team_codec.h"
+#include "troupe/runtime/backoff.h"
+#include "troupe/runtime/usable_cores.h"
+
+namespace troupe {
+namespace {
+
+// The node polls the team's actor this often, in case a notification was lost.
+constexpr absl::Duration kAskTeamEvery = absl::Seconds(2);
+constexpr absl::Duration kAskTeamAgain = absl::Milliseconds(100);  // After a call that failed.
+// How long a node waits after a broken connection before it asks for a restart of the team. The
+// usual cause is a dead node. Until the cluster map shows that death, a restart would put ranks on
+// the dead node again. The map can take some hundred milliseconds, and ends the wait at once.
+constexpr Backoff kWaitForMap{absl::Milliseconds(500), absl::Seconds(2)};
+// After a node has reported the checkpoint data of its ranks, it polls the team's actor with these
+// pauses until the checkpoint is complete. Polling is cheaper than a notification through the Jobs
+// actor, which would make all nodes read the list of all jobs.
+constexpr Backoff kAskIfSaved{absl::Milliseconds(1), absl::Milliseconds(100)};
+// How long a waiting rank busy-polls before it sleeps. Waking a thread costs about 30 us, which is
+// negligible after a wait of 1 ms.
+constexpr absl::Duration kRankPoll = absl::Milliseconds(1);
+// With more ranks, the node's own threads may get too little time to answer heartbeats.
+constexpr size_t kRanksPerCoreAdvised = 32;
+// Checkpoint blobs expire if nobody reads them for this long. That cleans up blobs whose node has
+// died before it could erase them.
+constexpr absl::Duration kKeepParts = absl::Hours(7 * 24);
+
+std::string_view ComputerOf(std::string_view address) {
+  return address.starts_with("127.") ? "" : address.substr(0, address.rfind(':'));
+}
+
+}  // namespace
+
+// This node's ranks in one epoch, that is, one run of the team between restarts. Events of the
+// ranks are dropped once this object is gone.
+class LocalTeam::Epoch final : public RankEvents {
+ public:
+  explicit Epoch(LocalTeam& team) : team_(team) {}
+
+  void OnSave(uint32_t rank, uint64_t step, uint64_t balance, SharedBytes bytes) override {
+    team_.tasks_.add(team_.Store(rank, {step, {}, balance}, std::move(bytes)));
+  }
+  void OnFinished(uint32_t rank, std::string result) override {
+    team_.news_.results[rank] = std::move(result);
+    if (++finished_ == ranks.size()) team_.AskActor();
+  }
+  void OnBroken(std::string why) override { team_.Interrupt(std::move(why), Delay()); }
+  // A rank here has had an error, so this node stops its ranks. Other nodes then see broken
+  // connections, and report them after Delay(). Report after half that time, so that the team's
+  // actor hears of the real cause first.
+  void OnInterrupted(std::string why) override { team_.Interrupt(std::move(why), Delay() / 2); }
+  void OnFailed(std::string why) override { team_.Fail(std::move(why)); }
+
+  std::map<uint32_t, RankThread> ranks;
+
+ private:
+  absl::Duration Delay() const {
+    return kWaitForMap.Doubled(team_.team_->epoch - team_.team_->saved_in_epoch);
+  }
+
+  LocalTeam& team_;
+  size_t finished_ = 0;
+};
+
+LocalTeam::LocalTeam(ComputeLoop& loop, const TeamFunctions& functions, kj::TaskSet& erasures,
+                     std::string name, std::function<void()> on_epoch)
+    : loop_(loop),
+      functions_(functions),
+      erasures_(erasures),
+      name_(std::move(name)),
+      on_epoch_(std::move(on_epoch)),
+      wakeup_(loop.host.timer()),
+      tasks_(loop.host.log(), "team task failed") {}
+
+LocalTeam::~LocalTeam() = default;
+
+Task<void> LocalTeam::Run() {
+  const auto actor = loop_.client.Get<compute::RankTeam>(name_, {.deadline = kAskTeamEvery});
+  Clock& clock = loop_.host.clock();
+  while (true) {
+    NodeNews news = news_;
+    if (clock.Now() < report_at_) news.interruption.clear();
+    if (!news.interruption.empty()) news.candidates = TeamCandidates::Of(*loop_.map);
+    capnp::MallocMessageBuilder message;
+    WriteNews(news, message.initRoot<compute::NodeNews>());
+    asked_ = false;
+    auto asking = actor.Sync(message.getRoot<compute::NodeNews>().asReader());
+    auto answer = co_await Settled(asking);
+    absl::Duration pause = kAskTeamAgain;
+    if (answer.ok()) {
+      for (const auto& [rank, text] : news.results) news_.results.erase(rank);
+      OnTeam(ReadTeam(answer.value().getTeam()));
+      if (!team_->running() && !asked_ && storing_ == 0) co_return;
+      pause = NextPause();
+    }
+    auto sleep = wakeup_.Sleep(pause);
+    co_await sleep;
+  }
+}
+
+absl::Duration LocalTeam::NextPause() {
+  if (!news_.interruption.empty()) return report_at_ - loop_.host.clock().Now();
+  return has_all_parts() ? kAskIfSaved.Doubled(asked_if_saved_++) : kAskTeamEvery;
+}
+
+bool LocalTeam::has_all_parts() const {
+  return epoch_ != nullptr && news_.parts.size() == epoch_->ranks.size();
+}
+
+void LocalTeam::AskActor() {
+  asked_ = true;
+  wakeup_.Wake();
+}
+
+void LocalTeam::OnTeam(TeamState team) {
+  const auto before = std::exchange(team_, std::make_shared<TeamState>(std::move(team)));
+  if (team_->id != before->id || team_->epoch != before->epoch || !team_->running()) {
+    epoch_ = nullptr;
+    news_ = {};
+    news_.team = team_->id;
+    news_.epoch = team_->epoch;
+    report_at_ = absl::InfinitePast();
+    if (team_->running()) {
+      KJ_IF_MAYBE (e, kj::runCatchingExceptions([this] { StartRanks(); })) {
+        Fail(absl::StrCat("node ", loop_.node, " cannot start its ranks: ", Words(*e)));
+      }
+    }
+    on_epoch_();
+    OnMap();
+  } else if (team_->saved_step() != before->saved_step()) {
+    news_.parts.clear();
+    if (epoch_ != nullptr) {
+      for (auto& [rank, thread] : epoch_->ranks) thread.OnStepSaved(*team_->saved_step());
+    }
+  }
+  EraseOldParts();
+}
+
+void LocalTeam::StartRanks() {
+  if (std::ranges::count(team_->nodes, loop_.boot, &TeamNode::boot) == 0) return;
+  const std::string& wanted = team_->options.function;
+  const auto function = std::ranges::find_if(
+      functions_, [&](const auto& entry) { return wanted.empty() || entry.first == wanted; });
+  if (function == functions_.end()) {
+    const auto name = [](std::string* out, const auto& entry) { *out += entry.first; };
+    return Fail(absl::StrCat(
+        "the program of node ", loop_.node, " has no team function \"", wanted,
+        "\"; it has: ", functions_.empty() ? "none" : absl::StrJoin(functions_, ", ", name)));
+  }
+  if (team_->epoch > 0) {
+    loop_.host.log().Info("team starts again", {{"team", name_}, {"reason", team_->why}});
+  }
+  epoch_ = std::make_shared<Epoch>(*this);
+  const absl::Duration poll = PollTime();
+  for (uint32_t rank = 0; rank < team_->node_of_rank.size(); ++rank) {
+    if (team_->NodeOf(rank).boot != loop_.boot) continue;
+    if (const auto part = team_->saved.find(rank); part != team_->saved.end()) {
+      own_parts_[part->second.blob] = {team_->id, team_->saved_in_epoch, part->second.step};
+    }
+    epoch_->ranks.try_emplace(rank, loop_.machine,
+                              RankSetup{name_, team_, rank, loop_.map->cluster, poll,
+                                        function->second, loop_.access, epoch_});
+  }
+  if (team_->epoch == 0 && epoch_->ranks.size() > kRanksPerCoreAdvised * UsableCores()) {
+    loop_.host.log().Warning(
+        "far more ranks than cores: the cluster may take this node for dead",
+        {{"team", name_}, {"ranks", epoch_->ranks.size()}, {"cores", UsableCores()}});
+  }
+}
+
+// Returns how long a waiting rank busy-polls before it sleeps. The time is zero unless each rank on
+// this computer can have a core of its own.
+absl::Duration LocalTeam::PollTime() const {
+  const auto here =
+      ComputerOf(std::ranges::find(team_->nodes, loop_.boot, &TeamNode::boot)->address);
+  const size_t ranks = std::ranges::count_if(team_->node_of_rank, [&](uint16_t node) {
+    return ComputerOf(team_->nodes[node].address) == here;
+  });
+  return ranks <= UsableCores() ? kRankPoll : absl::ZeroDuration();
+}
+
+void LocalTeam::OnMap() {
+  // Look for dead nodes only if this node's cluster map is newer than the map by which the team's
+  // actor placed the ranks. An older map may lack a node merely because it has just joined.
+  if (!team_->running() || loop_.map->version <= team_->candidates.map_version) return;
+  for (const TeamNode& node : team_->nodes) {
+    if (loop_.map->IsUp(node.boot)) continue;
+    return Interrupt(absl::StrCat("node ", node.name, " is gone"), absl::ZeroDuration());
+  }
+}
+
+// Stops the ranks at once, and lets the actor know after `delay`.
+void LocalTeam::Interrupt(std::string why, absl::Duration delay) {
+  if (!news_.interruption.empty() && delay > absl::ZeroDuration()) return;
+  epoch_ = nullptr;
+  news_.interruption = std::move(why);
+  report_at_ = loop_.host.clock().Now() + delay;
+  AskActor();
+}
+
+void LocalTeam::Fail(std::string why) {
+  epoch_ = nullptr;
+  news_.failure = std::move(why);
+  AskActor();
+}
+
+bool LocalTeam::Take(BulkArrival& arrival) {
+  const BulkAddress to = arrival.to;
+  if (to.team != team_->id) return false;
+  if (to.epoch > team_->epoch && team_->running()) {
+    AskActor();
+    return false;
+  }
+  BulkArrival taken = kj::mv(arrival);
+  if (to.epoch != team_->epoch || epoch_ == nullptr) return true;
+  if (auto rank = epoch_->ranks.find(to.to); rank != epoch_->ranks.end()) {
+    rank->second.OnArrival(kj::mv(taken));
+  }
+  return true;
+}
+
+Task<void> LocalTeam::Store(uint32_t rank, RankPart part, SharedBytes bytes) {
+  const OwnPart own{team_->id, team_->epoch, part.step};
+  ++storing_;
+  auto putting = loop_.access.blob_backend->Put(
+      std::move(bytes), {.copies = team_->options.copies, .here = true, .keep_unread = kKeepParts});
+  auto blob = co_await Settled(putting);
+  --storing_;
+  if (blob.ok()) own_parts_[part.blob = blob.value()] = own;
+  if (own.team != team_->id || own.epoch != team_->epoch || epoch_ == nullptr) {
+    AskActor();  // When the actor answers, EraseOldParts() erases the part.
+  } else if (!blob.ok()) {
+    epoch_->OnInterrupted(absl::StrCat("step ", part.step, " of rank ", rank,
+                                       " cannot be stored: ", Words(blob.exception())));
+  } else {
+    news_.parts[rank] = part;
+    asked_if_saved_ = 0;
+    if (has_all_parts()) AskActor();
+  }
+}
+
+void LocalTeam::EraseOldParts() {
+  std::erase_if(own_parts_, [this](const auto& entry) {
+    const auto& [blob, own] = entry;
+    if (own.team == team_->id && team_->running()) {
+      const bool is_saved = own.epoch == team_->saved_in_epoch && own.step == team_->saved_step();
+      const bool may_be_saved = own.epoch == team_->epoch && own.step > team_->saved_step();
+      if (is_saved || may_be_saved) return false;
+    }
+    // Ignore errors: if the blob cannot be erased now, it expires later.
+    erasures_.add(loop_.access.blob_backend->Erase(blob).catch_([](kj::Exception&&) {}));
+    return true;
+  });
+}
+
+}  // namespace troupe

@@ -1,0 +1,204 @@
+#include "troupe/dashboard/server/dashboard_pages.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "troupe/actors/credentials.h"
+#include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/names/observer_key.h"
+#include "troupe/actors/names/shard_of.h"
+#include "troupe/dashboard/dashboard.h"
+#include "troupe/dashboard/server/dashboard_files.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/json_text.h"
+#include "troupe/runtime/kj_time.h"
+
+namespace troupe {
+namespace {
+
+constexpr size_t kNodesMax = 32;  // The page may send requests to this many nodes.
+constexpr absl::Duration kStatusLimit = absl::Seconds(5);
+
+std::string ContentTypeOf(std::string_view name) {
+  if (name.ends_with(".js")) return "text/javascript; charset=utf-8";
+  if (name.ends_with(".css")) return "text/css; charset=utf-8";
+  return "text/html; charset=utf-8";
+}
+
+HttpReply Forbidden(const CallMetadata& caller, const std::string& why) {
+  const bool anonymous = caller.Find(kAuthorization).empty() && caller.Find(kCertificate).empty();
+  return Problem(anonymous ? 401 : 403, why);
+}
+
+// A client that reads slowly misses some reports.
+struct StatusEvents final : HttpPages::Events {
+  StatusEvents(ClusterFeed& feed, std::string address) : reader(feed, std::move(address)) {}
+  kj::Promise<std::string> Next() override {
+    return reader.Next().then([this] { return reader.Events(); });
+  }
+  ClusterFeed::Reader reader;
+};
+
+}  // namespace
+
+std::unique_ptr<HttpPages> Dashboard::StartPages(Host& host, JsonCalls& calls,
+                                                 NodePages& node) const {
+  return std::make_unique<DashboardPages>(host, calls, node);
+}
+
+HttpPages::Kind DashboardPages::KindOf(std::string_view url) const {
+  if (url == "/" || url.starts_with("/?") || url.starts_with("/dashboard/")) return Kind::kFile;
+  const bool of_state =
+      url.starts_with("/actors/") && std::ranges::count(url.substr(0, url.find('?')), '/') == 3;
+  const bool data = url.starts_with("/cluster") || url.starts_with("/actors?") || of_state;
+  return data ? Kind::kData : Kind::kNone;
+}
+
+bool DashboardPages::AllowsScript(const HttpRequest& request) {
+  const auto& path = request.path;
+  if (path.empty() || path[0] == "dashboard") return true;  // These files contain no data.
+  const bool of_dashboard =
+      path[0] == "cluster" || (path[0] == "actors" && (path.size() == 3 || !request.query.empty()));
+  return of_dashboard && IsNode(request.origin);
+}
+
+bool DashboardPages::Has(const HttpRequest& request) const {
+  const auto& path = request.path;
+  if (path.empty()) return true;
+  const bool finds = path.size() == 1 && !request.query.empty() && request.query[0].first == "find";
+  return (path[0] == "dashboard" && path.size() == 2) ||
+         (path[0] == "cluster" && path.size() == 1) ||
+         (path[0] == "actors" && (path.size() == 3 || finds));
+}
+
+kj::Promise<HttpReply> DashboardPages::Show(const HttpRequest& request, const Identify& identify) {
+  const auto& path = request.path;
+  if (path.empty() || path[0] == "dashboard") return ShowFile(request);
+  if (path[0] == "cluster") return ShowStatus();
+  if (path.size() == 3) return ShowState(request, identify);
+  return FindActors(request, request.query[0].second, identify);
+}
+
+absl::StatusOr<std::unique_ptr<HttpPages::Events>> DashboardPages::OpenEvents(
+    const std::string& address) {
+  if (auto why = feed_.WhyNot(address); !why.empty()) return absl::ResourceExhaustedError(why);
+  return std::make_unique<StatusEvents>(feed_, address);
+}
+
+std::vector<std::string> DashboardPages::Nodes() {
+  std::vector<std::string> out;
+  const SharedMap map = pages_.map();
+  if (map == nullptr) return out;
+  const char* const scheme = host_.network().encrypts() ? "https://" : "http://";
+  for (const NodeEntry& node : map->nodes) {
+    if (node.state == NodeState::kLeft || node.addresses.empty()) continue;
+    out.push_back(absl::StrCat(scheme, node.addresses.front()));
+  }
+  return out;
+}
+
+bool DashboardPages::IsNode(std::string_view origin) {
+  // Nodes on the user's own computer can be opened as localhost.
+  const std::string site =
+      absl::StrReplaceAll(std::string(origin), {{"://localhost:", "://127.0.0.1:"}});
+  return std::ranges::any_of(Nodes(), [&](const std::string& node) { return node == site; });
+}
+
+HttpReply DashboardPages::ShowFile(const HttpRequest& request) {
+  const std::string name = request.path.empty() ? "index.html" : request.path.back();
+  for (const DashboardFile& file : DashboardFiles()) {
+    if (file.name != name || request.path.size() > 2) continue;
+    // The header Content-Security-Policy tells the browser that the page may load only its own
+    // files, and may send requests only to these nodes.
+    std::vector<std::string> nodes = Nodes();
+    if (nodes.size() > kNodesMax) nodes.resize(kNodesMax);
+    return {.content_type = ContentTypeOf(name),
+            .body = std::string(file.text),
+            .policy = absl::StrCat("default-src 'none'; script-src 'self'; style-src 'self'; ",
+                                   "img-src data:; base-uri 'none'; form-action 'none'; ",
+                                   "frame-ancestors 'none'; connect-src 'self' ",
+                                   absl::StrJoin(nodes, " "))};
+  }
+  return Problem(404, absl::StrCat("the dashboard has no file \"", name, "\""));
+}
+
+kj::Promise<HttpReply> DashboardPages::ShowStatus() {
+  if (auto why = feed_.WhyNot(""); !why.empty()) return Problem(503, why, "overloaded");
+  auto reader = kj::heap<ClusterFeed::Reader>(feed_, "");
+  auto& known = *reader;
+  return host_.timer()
+      .timeoutAfter(ToKj(kStatusLimit), known.Next())
+      .then([&known] { return HttpReply{.body = known.Status()}; })
+      .attach(kj::mv(reader));
+}
+
+kj::Promise<HttpReply> DashboardPages::ShowState(const HttpRequest& request,
+                                                 const Identify& identify) {
+  const SharedMap map = pages_.map();
+  if (map == nullptr) return Problem(503, "this node has no cluster map yet", "disconnected");
+  auto named = ActorNamed(absl::StrCat(request.path[1], "/", request.path[2]), *map);
+  if (!named.ok()) return Problem(404, std::string(named.status().message()));
+  const ActorId actor{named->type, UserKey(named->key)};
+  const CallOptions options = OptionsOf(request, identify);
+  const auto why = pages_.WhyNoState(options.metadata, *map->FindType(actor.type));
+  if (!why.empty()) return Forbidden(options.metadata, why);
+  if (actor.key.size() > kKeyBytesMax) {
+    return Problem(400, absl::StrCat("the key has more than ", kKeyBytesMax, " bytes"));
+  }
+  return calls_.SchemaOf(actor.type)
+      .then([this, actor, options](JsonCalls::SharedSchema schema) {
+        return calls_.State(std::move(schema), actor, options);
+      })
+      .then([map, actor](std::string&& state) {
+        const ShardId shard = ShardOf(actor, *map);
+        const NodeEntry* primary = map->FindBoot(map->shards[shard].primary);
+        std::vector<std::string> copies;
+        for (const CopyId copy : map->shards[shard].isr) {
+          const NodeEntry* node = map->FindBoot(copy);
+          if (node != nullptr && node != primary) copies.push_back(node->name);
+        }
+        const Json out = Json::Object({{"actor", NameOf(actor, map.get())},
+                                       {"shard", shard},
+                                       {"node", primary == nullptr ? "" : primary->name},
+                                       {"backups", copies},
+                                       {"state", Json::Raw(state)}});
+        return HttpReply{.body = out.text()};
+      });
+}
+
+kj::Promise<HttpReply> DashboardPages::FindActors(const HttpRequest& request,
+                                                  const std::string& text,
+                                                  const Identify& identify) {
+  const SharedMap map = pages_.map();
+  if (map == nullptr) return Problem(503, "this node has no cluster map yet", "disconnected");
+  const CallMetadata caller = OptionsOf(request, identify).metadata;
+  const size_t slash = text.find('/');
+  const std::string type_text = text.substr(0, slash);
+  ActorQuery query;
+  std::string why_not;
+  for (const HostedType& type : map->types) {
+    const bool exactly = absl::EqualsIgnoreCase(type.name, type_text);
+    const bool partly =
+        absl::StrContains(absl::AsciiStrToLower(type.name), absl::AsciiStrToLower(type_text));
+    if (slash != text.npos && !exactly) continue;
+    if (auto why = pages_.WhyNoState(caller, type); !why.empty()) {
+      why_not = std::move(why);
+    } else {
+      query.texts[type.id] = slash != text.npos ? text.substr(slash + 1) : partly ? "" : text;
+    }
+  }
+  if (query.texts.empty() && !why_not.empty()) return Forbidden(caller, why_not);
+  return pages_.FindActors(std::move(query)).then([map](FoundActors&& found) {
+    std::vector<std::string> names;
+    for (const ActorId& actor : found.actors) names.push_back(NameOf(actor, map.get()));
+    std::ranges::sort(names);
+    return HttpReply{.body = Json::Object({{"actors", names}, {"all", found.all}}).text()};
+  });
+}
+
+}  // namespace troupe

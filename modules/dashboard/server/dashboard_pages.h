@@ -1,0 +1,70 @@
+// DashboardPages: the web page at `/` that shows the cluster, and the data that the page reads.
+//
+//   GET /                  the page; its other files are under /dashboard/
+//   GET /cluster           the status of the cluster, as JSON
+//   GET /cluster/events    the same as server-sent events, about twice per second
+//   GET /actors/TYPE/KEY   the state of an actor, if the caller may see it
+//   GET /actors?find=TEXT  actors of which this node has a copy, and whose names contain the text
+//
+// For one event loop only.
+#pragma once
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kj/async.h"
+#include "troupe/dashboard/server/cluster_feed.h"
+#include "troupe/http/json/json_calls.h"
+#include "troupe/http/server/http_call.h"
+#include "troupe/http/server/http_message.h"
+#include "troupe/http/server/http_pages.h"
+#include "troupe/http/server/node_pages.h"
+#include "troupe/runtime/host.h"
+
+namespace troupe {
+
+class DashboardPages final : public HttpPages {
+ public:
+  // The arguments must outlive this object.
+  DashboardPages(Host& host, JsonCalls& calls, NodePages& pages)
+      : host_(host), calls_(calls), pages_(pages), feed_(host, pages, log_) {}
+  KJ_DISALLOW_COPY(DashboardPages);
+
+ private:
+  void OnMap() override { log_.OnMap(pages_.map(), host_.clock().Now()); }
+  Kind KindOf(std::string_view url) const override;
+  bool AllowsScript(const HttpRequest& request) override;
+  bool Has(const HttpRequest& request) const override;
+  kj::Promise<HttpReply> Show(const HttpRequest& request, const Identify& identify) override;
+  bool HasEvents(const HttpRequest& request) const override {
+    return request.path == std::vector<std::string>{"cluster", "events"};
+  }
+  absl::StatusOr<std::unique_ptr<Events>> OpenEvents(const std::string& address) override;
+  const char* paths() const override {
+    return ", /actors/TYPE/KEY, /cluster, /cluster/events or / for the dashboard";
+  }
+
+  HttpReply ShowFile(const HttpRequest& request);
+  kj::Promise<HttpReply> ShowStatus();
+  kj::Promise<HttpReply> ShowState(const HttpRequest& request, const Identify& identify);
+  // `text` is a part of an actor's type, key or whole name.
+  kj::Promise<HttpReply> FindActors(const HttpRequest& request, const std::string& text,
+                                    const Identify& identify);
+
+  // Returns true if `origin`, such as "http://10.0.0.1:7100", is the address of a node of the
+  // cluster. Dashboard pages that were loaded from other nodes may read data from this node, for
+  // example after the other node has died.
+  bool IsNode(std::string_view origin);
+  // Returns the URLs by which the page can reach the nodes of the cluster.
+  std::vector<std::string> Nodes();
+
+  Host& host_;
+  JsonCalls& calls_;
+  NodePages& pages_;
+  ClusterLog log_;
+  ClusterFeed feed_;
+};
+
+}  // namespace troupe

@@ -1,0 +1,8 @@
+# The second test replaces a function of the C library, so each is a program of its own.
+foreach(test rocks_record_files_test rocks_record_store_test)
+  troupe_test(disk_${test} SOURCES ${test}.cc DEPENDS troupe::disk)
+endforeach()
+add_executable(troupe-savings-core $<TARGET_OBJECTS:troupe-savings>)
+target_link_libraries(troupe-savings-core PRIVATE troupe::actors troupe_flags)
+troupe_process_tests(disk_process PROGRAMS troupe-savings troupe-savings-core)
+troupe_schema(disk_process_tests ${PROJECT_SOURCE_DIR}/samples/savings/savings.capnp)

@@ -1,0 +1,1 @@
+troupe_module(fetch DEPENDS CapnProto::kj-http PACKAGES kj-http)

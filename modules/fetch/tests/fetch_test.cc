@@ -1,0 +1,368 @@
+// Tests of HTTP requests that actors send to services outside the cluster.
+#include <map>
+
+#include "cluster_fixture.h"
+#include "kiosk.h"
+#include "kj/compat/http.h"
+#include "relay.h"
+#include "troupe/fetch/fetch.h"
+#include "troupe/fetch/web_client.h"
+#include "troupe/patterns/children.h"
+#include "troupe/reminders/reminders.h"
+
+namespace troupe {
+namespace {
+
+using ::testing::HasSubstr;
+
+// A payment service outside the cluster. If several requests have the same idempotency key, it
+// charges only once.
+class Cashier final : public kj::HttpService {
+ public:
+  explicit Cashier(Host& host) : host_(host), server_(host.timer(), *table_, *this) {}
+  void Serve(const std::string& address) {
+    listener_ = std::move(host_.network().Listen(address)).value();
+    accepting_ = Accept().eagerlyEvaluate(nullptr);
+  }
+  void Stop() {
+    accepting_ = nullptr;
+    listener_ = nullptr;
+  }
+
+  void HangUp() { connections_.clear(); }
+
+  kj::Promise<void> request(kj::HttpMethod, kj::StringPtr, const kj::HttpHeaders& headers,
+                            kj::AsyncInputStream& body, Response& response) override {
+    std::string key = absl::StrCat("no key ", requests);
+    KJ_IF_MAYBE (sent, headers.get(key_)) key = sent->cStr();
+    const bool busy = ++requests % 3 == 0;  // Every third answer is an error.
+    auto text = body.readAllText();
+    return text.then([this, key, busy, &response](kj::String&& order) -> kj::Promise<void> {
+      auto [at, fresh] = receipts.try_emplace(key, order.cStr());
+      if (fresh) ++charged[order.cStr()];
+      EXPECT_EQ(at->second, order.cStr()) << "two orders have the same key";
+      return host_.timer().afterDelay(work).then([this, busy, &response, receipt = at->second] {
+        kj::HttpHeaders headers(*table_);
+        const std::string text = busy ? "busy" : "receipt for " + receipt;
+        auto stream = response.send(busy ? 503 : 200, busy ? "Busy" : "OK", headers, text.size());
+        auto copy = kj::heapString(text.c_str());
+        auto written = stream->write(copy.begin(), copy.size());
+        return written.attach(kj::mv(stream), kj::mv(copy));
+      });
+    });
+  }
+
+  std::map<std::string, std::string> receipts;  // By idempotency key.
+  std::map<std::string, int> charged;           // How often each order was charged.
+  int requests = 0;
+  kj::Duration work = 20 * kj::MILLISECONDS;
+
+ private:
+  kj::Promise<void> Accept() {
+    return listener_->Accept().then([this](Accepted&& accepted) {
+      connections_.push_back(
+          server_.listenHttp(kj::mv(accepted.stream)).eagerlyEvaluate([](kj::Exception&&) {}));
+      return Accept();
+    });
+  }
+
+  Host& host_;
+  kj::HttpHeaderTable::Builder builder_;
+  const kj::HttpHeaderId key_ = builder_.add("Idempotency-Key");
+  const kj::Own<kj::HttpHeaderTable> table_ = builder_.build();
+  kj::HttpServer server_;
+  kj::Own<Listener> listener_;
+  kj::Promise<void> accepting_ = nullptr;
+  std::vector<kj::Promise<void>> connections_;
+};
+
+// What the actors below send, and the errors that they get.
+struct Till {
+  Task<void> Charge(ActorContext& context) {
+    auto sent = kj::evalNow([&] { return Fetch(context, request).AsPromise(); });
+    auto answer = co_await Settled(sent);
+    if (!answer.ok()) errors.push_back(Words(answer.exception()));
+  }
+  WebRequest request;
+  std::vector<std::string> errors;
+};
+
+class ChargingHand final : public Hand::Actor {
+ public:
+  explicit ChargingHand(Till& till) : till_(till) {}
+
+ private:
+  Task<void> Touch(std::string) override { return till_.Charge(context()); }
+  Till& till_;
+};
+
+// Sends the till's request from the place that the key of the actor names.
+class ChargingKiosk final : public Kiosk::Actor, public Reminded {
+ public:
+  explicit ChargingKiosk(Till& till) : till_(till) {}
+
+ private:
+  Task<void> ChargeIn(std::string_view place) {
+    return context().key() == place ? till_.Charge(context()) : Task<void>(kj::READY_NOW);
+  }
+  Task<void> OnActivate() override { return ChargeIn("activate"); }
+  Task<void> OnDeactivate() override { return ChargeIn("deactivate"); }
+  Task<void> OnReminder(const DueReminder&) override { return ChargeIn("reminder"); }
+  Task<std::string> Buy(std::string, std::string) override {
+    const std::string_view place = context().key();
+    if (place.starts_with("resume")) context().RequestResume();
+    if (place == "deactivate") context().Deactivate();
+    if (place == "reminder") SetReminder(context(), "pay", {.after = absl::Milliseconds(1)});
+    if (place == "timer") {
+      timer_ = context().StartTimer({.after = absl::Milliseconds(1)},
+                                    [this] { return ChargeIn("timer"); });
+    }
+    if (place == "child") {
+      children_.emplace(context());
+      auto touched = children_->Start<ChargingHand>("hand", std::ref(till_)).Touch("");
+      co_await touched;
+    }
+    co_return "";
+  }
+  Task<void> Resume(ResumeContext& work) override {
+    auto pause = work.Pause(absl::Milliseconds(500));
+    co_await pause;
+    auto charged = till_.Charge(context());
+    co_await charged;
+    auto done = work.InTurn([this] { context().CancelResume(); });
+    co_await done;
+  }
+  Task<Kiosk::LookReply> Look() override {
+    auto charged = ChargeIn("read");
+    co_await charged;
+    co_return Kiosk::LookReply{};
+  }
+  // Keeps a turn open while Resume() sends its request.
+  Task<Kiosk::Ref> Other(std::string) override {
+    auto slept = context().Sleep(absl::Seconds(1));
+    co_await slept;
+    co_return Self();
+  }
+  Task<void> Twice(std::string what) override {
+    for (int i = 0; i < 2; ++i) {
+      auto step =
+          what == "fetch" ? till_.Charge(context()) : context().Get<Kiosk>("x").Twice("fetch");
+      co_await step;
+      co_await context().Persisted();
+    }
+  }
+  Task<void> Notify(schema::HttpRequest::Reader) override { co_return; }
+  Task<Kiosk::Ref> Share(std::string) override { co_return Self(); }
+  Task<bool> Close(Kiosk::Ref) override { co_return false; }
+  void Save(KioskState::Builder) const override {}
+  void Load(KioskState::Reader) override {}
+
+  Till& till_;
+  ActorTimer timer_;
+  std::optional<Children> children_;
+};
+
+class FetchTest : public ClusterFixture {
+ protected:
+  void Begin() {
+    registry_.Host<KioskActor>();
+    BeginWithHostedTypes();
+  }
+  void BeginWithTill() {
+    registry_.Host<ChargingKiosk>([this] { return kj::heap<ChargingKiosk>(till_); });
+    registry_.Host<ChargingHand>([this] { return kj::heap<ChargingHand>(till_); });
+    BeginWithHostedTypes();
+    till_.request = {.url = url_, .body = "order"};
+  }
+  // Lets a ChargingKiosk send the till's request. Returns how many requests the cashier gets.
+  int ChargeIn(const std::string& place) {
+    const int before = cashier_->requests;
+    till_.errors.clear();
+    const auto kiosk = client_->Get<Kiosk>(place);
+    if (place == "read") cluster_->Await(kiosk.Look());
+    cluster_->Await(kiosk.Buy("", ""));
+    cluster_->Run(absl::Milliseconds(100));
+    if (place == "resume beside a turn") cluster_->Await(kiosk.Other(""));
+    cluster_->Run(absl::Seconds(2));
+    return cashier_->requests - before;
+  }
+  static std::vector<std::string> PlacesWithoutKey() {
+    return {"resume", "resume beside a turn", "timer", "activate", "deactivate", "read", "child"};
+  }
+  void BeginWithHostedTypes() {
+    Start({"a", "b", "c"});
+    auto& machine = cluster_->world().AddMachine("cashier");
+    cashier_ = std::make_unique<Cashier>(machine.control());
+    url_ = cluster_->world().Ip("cashier") + ":80";
+    cashier_->Serve(url_);
+    url_ = "http://" + url_ + "/charges?a=b";
+  }
+  Task<std::string> Buy(const std::string& shop, const std::string& order) {
+    return client_->Get<Kiosk>(shop).Buy(order, url_);
+  }
+
+  Till till_;
+  std::unique_ptr<Cashier> cashier_;
+  std::string url_;
+};
+
+TEST_P(FetchTest, AnOrderIsChargedOnceThoughNodesDieAndTheServiceFails) {
+  Begin();
+  Random random(GetParam());
+  int orders = 0;
+  for (int round = 0; round < 6; ++round) {
+    std::vector<kj::Promise<std::string>> bought;
+    for (int i = 0; i < 10; ++i) {
+      bought.push_back(Buy(absl::StrCat("shop", i), absl::StrCat("order", orders++))
+                           .AsPromise()
+                           .eagerlyEvaluate(nullptr));
+    }
+    cluster_->Run(absl::Microseconds(static_cast<int64_t>(random.Below(60000))));
+    const auto victim = cluster_->PrimaryOf({capnp::typeId<Kiosk>(), "shop0"});
+    cluster_->Kill(victim);
+    for (auto& one : bought) EXPECT_THAT(cluster_->Await(kj::mv(one)), HasSubstr("receipt for"));
+    cluster_->Restart(victim);
+    ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+  }
+  EXPECT_EQ(cashier_->charged.size(), static_cast<size_t>(orders));
+  for (const auto& [order, times] : cashier_->charged) EXPECT_EQ(times, 1) << order;
+  uint64_t paid = 0;
+  for (int i = 0; i < 10; ++i) {
+    paid += cluster_->Await(client_->Get<Kiosk>(absl::StrCat("shop", i)).Look()).paid;
+  }
+  EXPECT_EQ(paid, static_cast<uint64_t>(orders));
+}
+
+TEST_P(FetchTest, APostIsRefusedWhereItsKeyWouldChange) {
+  BeginWithTill();
+  for (const std::string& place : PlacesWithoutKey()) {
+    EXPECT_EQ(ChargeIn(place), 0) << place;
+    EXPECT_THAT(till_.errors, ::testing::ElementsAre(HasSubstr("needs a header Idempotency-Key")))
+        << place;
+  }
+  EXPECT_GT(ChargeIn("reminder"), 0);
+}
+
+// A second run that skips the first step would give the id of this step to the second one.
+TEST_P(FetchTest, AResumableMethodGetsNoIdForWhatItHasCalledBeforePersisted) {
+  BeginWithTill();
+  cluster_->Await(client_->Get<Kiosk>("shop").Twice("fetch"));
+  EXPECT_EQ(cashier_->charged["order"], 1);
+  EXPECT_THAT(till_.errors, ::testing::ElementsAre(HasSubstr("has called before Persisted()")));
+  EXPECT_THAT(ErrorOf(client_->Get<Kiosk>("shop").Twice("call").AsPromise()),
+              HasSubstr("before and after Persisted()"));
+}
+
+TEST_P(FetchTest, ARequestWithItsOwnKeyIsSentFromEverywhere) {
+  BeginWithTill();
+  till_.request.headers = {{"idempotency-key", "order 17"}};
+  for (const std::string& place : PlacesWithoutKey()) EXPECT_GT(ChargeIn(place), 0) << place;
+  EXPECT_EQ(cashier_->charged["order"], 1);
+}
+
+TEST_P(FetchTest, AGetNeedsNoKey) {
+  BeginWithTill();
+  till_.request.body = "";
+  for (const std::string& place : PlacesWithoutKey()) EXPECT_GT(ChargeIn(place), 0) << place;
+}
+
+TEST_P(FetchTest, ACallToAPoolIsChargedOnceThoughItRunsAgain) {
+  BeginWithTill();
+  cashier_->work = 1 * kj::SECONDS;
+  std::vector<kj::Promise<void>> calls;
+  for (int i = 0; i < 12; ++i) {
+    calls.push_back(client_->Pool<Hand>().Touch("").AsPromise().eagerlyEvaluate(nullptr));
+  }
+  cluster_->Run(absl::Milliseconds(500));
+  cluster_->Kill("b");
+  for (auto& call : calls) cluster_->Await(call.then([] { return 0; }));
+  EXPECT_GT(cashier_->requests, 12);
+  EXPECT_EQ(cashier_->charged["order"], 12);
+}
+
+// The service gets a request on a connection that was idle before, and closes the connection
+// without an answer. The client must not send the request again, because the service may have
+// charged already.
+TEST_P(FetchTest, ARequestThatMustNotBeRepeatedIsSentOnceThoughTheConnectionFails) {
+  Begin();
+  auto& web = WebClient::Of(cluster_->world().machine("client").control());
+  const std::string address = url_;
+  const auto order = [&](const std::string& text) {
+    return web.Send(
+        {.url = address, .body = text, .headers = {{"Idempotency-Key", text}}, .repeats = false});
+  };
+  EXPECT_EQ(cluster_->Await(order("first")).status, 200u);
+  cashier_->work = 1 * kj::SECONDS;
+  auto second = order("second").ignoreResult().eagerlyEvaluate(nullptr);
+  cluster_->Run(absl::Milliseconds(300));
+  cashier_->HangUp();
+  EXPECT_THAT(ErrorOf(kj::mv(second)), HasSubstr(address));
+  EXPECT_EQ(cashier_->requests, 2);
+}
+
+TEST_P(FetchTest, ManyActorsWaitForASlowServiceAtTheSameTime) {
+  Begin();
+  cashier_->work = 1 * kj::SECONDS;
+  std::vector<kj::Promise<std::string>> bought;
+  const absl::Time start = cluster_->world().machine("client").control().clock().Now();
+  for (int i = 0; i < 300; ++i) {
+    bought.push_back(Buy(absl::StrCat("shop", i), absl::StrCat("order", i))
+                         .AsPromise()
+                         .eagerlyEvaluate(nullptr));
+  }
+  for (auto& one : bought) cluster_->Await(kj::mv(one));
+  EXPECT_LT(cluster_->world().machine("client").control().clock().Now() - start, absl::Seconds(12));
+}
+
+TEST_P(FetchTest, AWebhookArrivesAsItWasSent) {
+  Begin();
+  const auto url = absl::StrCat("http://", cluster_->world().Ip("a"), ":7100/webhooks/Kiosk/x/");
+  auto& web = WebClient::Of(cluster_->world().machine("client").control());
+  const auto send = [&](const std::string& method) {
+    return cluster_->Await(web.Send({.url = url + method,
+                                     .body = "{not JSON",
+                                     .content_type = "text/odd",
+                                     .headers = {{"X-Signature", "abc:"}, {"Webhook-Id", "7"}}}));
+  };
+  EXPECT_EQ(send("notify").status, 200u);
+  EXPECT_EQ(send("notify").status, 200u);  // The same id, so the actor is not called again.
+  EXPECT_EQ(cluster_->Await(client_->Get<Kiosk>("x").Look()).notes, "abc:{not JSON");
+  EXPECT_THAT(send("buy").body, HasSubstr("cannot receive webhooks"));
+}
+
+TEST_P(FetchTest, AnExcludedNodeSendsCallsThatItCannotPassOnElsewhere) {
+  Begin();
+  cluster_->Cut("b", "c");
+  cluster_->Run(absl::Seconds(5));
+  const SharedMap map = cluster_->NewestMap();
+  const auto out = std::ranges::find(map->nodes, NodeState::kFenced, &NodeEntry::state);
+  ASSERT_NE(out, map->nodes.end());
+  std::string key = "x";
+  while (cluster_->PrimaryOf({capnp::typeId<Kiosk>(), key}) == "a") key += "x";
+  auto& web = WebClient::Of(cluster_->world().machine("client").control());
+  const auto url =
+      absl::StrCat("http://", cluster_->AddressOf(out->name), "/actors/Kiosk/", key, "/look");
+  const auto answer = cluster_->Await(web.Send({.url = url, .repeats = false}), absl::Seconds(3));
+  EXPECT_EQ(answer.status, 503u);
+  EXPECT_THAT(answer.body, HasSubstr("has excluded this node"));
+}
+
+TEST_P(FetchTest, AnErrorNamesTheService) {
+  Begin();
+  const auto error_of = [&](const std::string& url) {
+    return ErrorOf(client_->Get<Kiosk>("x")
+                       .WithDeadline(absl::Seconds(3))
+                       .Buy("order", url)
+                       .AsPromise()
+                       .ignoreResult());
+  };
+  cashier_->Stop();
+  EXPECT_THAT(error_of(url_), HasSubstr(url_));
+  EXPECT_THAT(error_of("ftp://x"), HasSubstr("expected"));
+  EXPECT_EQ(cluster_->Await(client_->Get<Kiosk>("x").Look()).paid, 0u);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, FetchTest, ::testing::Range<uint64_t>(1, 6));
+
+}  // namespace
+}  // namespace troupe

@@ -1,0 +1,51 @@
+// KioskActor: pays its orders at a service outside the cluster.
+#pragma once
+
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "kiosk.troupe.h"
+#include "troupe/fetch/fetch.h"
+#include "troupe/permissions/narrow.h"
+
+namespace troupe {
+
+class KioskActor final : public Kiosk::Actor {
+  Task<std::string> Buy(std::string order, std::string url) override {
+    auto sent = Fetch(context(), {.url = url, .body = order, .timeout = absl::Seconds(25)});
+    auto answer = co_await sent;
+    if (answer.status != 200) co_await Fail(absl::StrCat("status ", answer.status));
+    ++paid_;
+    co_return answer.body;
+  }
+  Task<void> Notify(schema::HttpRequest::Reader request) override {
+    for (auto header : request.getHeaders()) {
+      if (header.getName() == "x-signature") notes_ += header.getValue().cStr();
+    }
+    const auto body = request.getBody().asChars();
+    notes_.append(body.begin(), body.size());
+    co_return;
+  }
+  Task<Kiosk::LookReply> Look() override { co_return Kiosk::LookReply{paid_, notes_}; }
+
+  Task<Kiosk::Ref> Share(std::string method) override {
+    co_return Narrow<Kiosk>(context(), {method});
+  }
+  Task<Kiosk::Ref> Other(std::string key) override { co_return context().Get<Kiosk>(key); }
+  Task<bool> Close(Kiosk::Ref kiosk) override { co_return Revoke(context(), kiosk); }
+  Task<void> Twice(std::string) override { co_return; }
+
+  void Save(KioskState::Builder out) const override {
+    out.setPaid(paid_);
+    out.setNotes(notes_);
+  }
+  void Load(KioskState::Reader in) override {
+    paid_ = in.getPaid();
+    notes_ = in.getNotes().cStr();
+  }
+
+  uint64_t paid_ = 0;
+  std::string notes_;
+};
+
+}  // namespace troupe

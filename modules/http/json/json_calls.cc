@@ -1,0 +1,125 @@
+#include "troupe/http/json/json_calls.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/hash/hash.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/call.h"
+#include "troupe/actors/calls/call_ref.h"
+#include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/schemas/encode_schema.h"
+#include "troupe/http/json/json_message.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+constexpr absl::Duration kSchemaLimit = absl::Seconds(10);
+
+// Returns a hash of the set of processes that host the type. It changes when such a node is added,
+// removed or restarted, because it covers their boot numbers, which are new at each start.
+uint64_t HashOfHostingNodes(uint64_t type, const ClusterState& map) {
+  std::vector<Boot> boots;
+  for (const NodeEntry& node : map.nodes) {
+    if (std::ranges::binary_search(node.types, type)) boots.push_back(node.boot);
+  }
+  return absl::HashOf(boots);
+}
+
+}  // namespace
+
+JsonCalls::JsonCalls(kj::Own<CallOrigin> origin, kj::Function<SharedMap()> map,
+                     const Registry* registry)
+    : origin_(kj::mv(origin)), map_(kj::mv(map)), registry_(registry) {}
+JsonCalls::~JsonCalls() noexcept(false) = default;
+
+absl::StatusOr<uint64_t> JsonCalls::TypeNamed(std::string_view name) {
+  const SharedMap map = map_();
+  if (map == nullptr) return absl::UnavailableError("there is no cluster map yet");
+  auto type = ::troupe::TypeNamed(name, *map);
+  if (type.ok() || registry_ == nullptr) return type;
+  for (const auto& [id, schema] : registry_->languages()) {
+    if (absl::EqualsIgnoreCase(std::string(name), schema.getShortDisplayName().cStr())) return id;
+  }
+  return type;
+}
+
+kj::Promise<JsonCalls::SharedSchema> JsonCalls::SchemaOf(uint64_t type) {
+  const SharedMap map = map_();
+  if (map == nullptr) return Disconnected("there is no cluster map yet");
+  auto it = known_.find(type);
+  if (it != known_.end() && it->second.map_version != map->version) {
+    const bool same = it->second.nodes_hash == HashOfHostingNodes(type, *map);
+    it->second.map_version = map->version;
+    if (!same) {
+      known_.erase(it);
+      it = known_.end();
+    }
+  }
+  if (it != known_.end()) return it->second.schema;
+  auto keep = [this, type, map](SharedSchema schema) {
+    known_[type] = {schema, map->version, HashOfHostingNodes(type, *map)};
+    return schema;
+  };
+  if (registry_ != nullptr) {
+    const ActorType* own = registry_->Find(type);
+    const auto language = registry_->languages().find(type);
+    if (own != nullptr) {
+      return keep(std::make_shared<const TypeSchema>(EncodeTypeSchema(own->interface, own->state)));
+    }
+    if (language != registry_->languages().end()) {
+      return keep(
+          std::make_shared<const TypeSchema>(EncodeTypeSchema(language->second, std::nullopt)));
+    }
+  }
+  return origin_
+      ->Call({type, ""}, kActivationInterface, kSchemaMethod, EmptyResults(),
+             {.deadline = kSchemaLimit})
+      .then(
+          [keep](Payload&& payload) { return keep(std::make_shared<const TypeSchema>(payload)); });
+}
+
+kj::Promise<std::string> JsonCalls::Call(SharedSchema schema, const TypeSchema::Method& method,
+                                         const ActorId& actor, Payload params,
+                                         CallOptions options) {
+  const SharedMap map = map_();
+  if (!options.deadline) options.deadline = method.deadline;
+  return CallRef(*origin_, actor, method.interface_id, method.id, std::move(params), options)
+      .then([this, schema = std::move(schema), map, &method](Payload&& payload) {
+        IncomingMessage results(std::move(payload), Share(origin_));
+        return ToJson(results.root().getAs<capnp::DynamicStruct>(method.schema.getResultType()),
+                      *map);
+      });
+}
+
+Payload JsonCalls::ParamsOf(const TypeSchema::Method& method, std::string_view json) {
+  OutgoingMessage message;
+  auto root = message.root().initAs<capnp::DynamicStruct>(method.schema.getParamType());
+  if (!json.empty()) FromJson(json, root, origin_, *map_());
+  return message.Take();
+}
+
+std::string JsonCalls::Show(capnp::StructSchema schema, kj::ArrayPtr<const kj::byte> message) {
+  if (message.size() == 0) return "{...}";
+  IncomingMessage incoming(Payload::Own(CopyWords(message)), Share(origin_));
+  return ToJson(incoming.root().getAs<capnp::DynamicStruct>(schema), *map_());
+}
+
+kj::Promise<std::string> JsonCalls::State(SharedSchema schema, const ActorId& actor,
+                                          CallOptions options) {
+  if (!schema->state()) {
+    return Failed(absl::StrCat("actors of type ", schema->name(), " keep no state"));
+  }
+  return origin_->Call(actor, kActivationInterface, kStateMethod, EmptyResults(), options)
+      .then([this, schema = std::move(schema), map = map_()](Payload&& payload) -> std::string {
+        IncomingMessage state(std::move(payload), Share(origin_));
+        auto root = state.root();
+        if (root.isNull()) return "null";
+        return ToJson(root.getAs<capnp::DynamicStruct>(*schema->state()), *map);
+      });
+}
+
+}  // namespace troupe

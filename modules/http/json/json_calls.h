@@ -1,0 +1,75 @@
+// JsonCalls: calls actors with parameters and results in JSON, for programs that know the schemas
+// of the actors at run time only.
+//
+// For one event loop only. Gets the schema of a type from this program, if it hosts the type, else
+// from a node that hosts it. Keeps a schema until other processes host the type, because these may
+// have been built from a newer schema.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "capnp/schema.h"
+#include "kj/async.h"
+#include "kj/function.h"
+#include "troupe/actors/call_origin.h"
+#include "troupe/actors/names/actor_id.h"
+#include "troupe/actors/registry.h"
+#include "troupe/http/json/type_schema.h"
+#include "troupe/membership/map/cluster_state.h"
+
+namespace troupe {
+
+class JsonCalls {
+ public:
+  // `map` returns the newest cluster map, or null if there is none. `registry` has the types that
+  // this program hosts. It may be null, else it outlives this object.
+  JsonCalls(kj::Own<CallOrigin> origin, kj::Function<SharedMap()> map, const Registry* registry);
+  ~JsonCalls() noexcept(false);
+  KJ_DISALLOW_COPY(JsonCalls);
+
+  // Returns the id of the type with this name. Also finds interfaces that only clients implement
+  // (Registry::Know()). Errors: as troupe::TypeNamed(), or Unavailable if there is no map yet.
+  absl::StatusOr<uint64_t> TypeNamed(std::string_view name);
+
+  using SharedSchema = std::shared_ptr<const TypeSchema>;
+  // Resolves to the schema of a type. Rejects with UNIMPLEMENTED if no node hosts the type, or if
+  // the nodes that host it run an old version of troupe, which cannot send schemas. Other errors
+  // are those of any call.
+  kj::Promise<SharedSchema> SchemaOf(uint64_t type);
+
+  // Converts the parameters of a call from a JSON object to a message. An empty text counts as an
+  // empty object. Throws the same errors as FromJson().
+  Payload ParamsOf(const TypeSchema::Method& method, std::string_view json);
+  // Calls a method, and resolves to its results as a JSON object. Rejects as any call does.
+  kj::Promise<std::string> Call(SharedSchema schema, const TypeSchema::Method& method,
+                                const ActorId& actor, Payload params, CallOptions options);
+
+  // Resolves to the state of an actor, or to "null" if it has none.
+  kj::Promise<std::string> State(SharedSchema schema, const ActorId& actor, CallOptions options);
+
+  // Returns the parameters or results of a call as JSON. `message` is a whole Cap'n Proto message.
+  // If it is empty, because the message was too large to be kept, returns "{...}".
+  std::string Show(capnp::StructSchema schema, kj::ArrayPtr<const kj::byte> message);
+
+  SharedMap map() { return map_(); }
+  const Registry* registry() const { return registry_; }
+  kj::Own<CallOrigin> origin() { return Share(origin_); }
+
+ private:
+  struct Known {
+    SharedSchema schema;
+    uint64_t map_version = 0;  // The newest map for which `nodes_hash` was computed.
+    uint64_t nodes_hash = 0;   // Hash of the processes that host the type.
+  };
+
+  kj::Own<CallOrigin> origin_;
+  kj::Function<SharedMap()> map_;
+  const Registry* registry_;
+  std::map<uint64_t, Known> known_;
+};
+
+}  // namespace troupe

@@ -1,0 +1,315 @@
+// Converts JSON to Cap'n Proto messages.
+#include <charconv>
+#include <cmath>
+#include <limits>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "capnp/schema.h"
+#include "rapidjson/document.h"
+#include "rapidjson/error/en.h"
+#include "troupe/actors/any_ref.h"
+#include "troupe/actors/calls/limits.h"
+#include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/ref.h"
+#include "troupe/actors/troupe.capnp.h"
+#include "troupe/http/json/json_message.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/json_text.h"
+
+namespace troupe {
+namespace {
+
+using Value = rapidjson::Value;
+using Which = capnp::schema::Type::Which;
+
+constexpr size_t kShownMax = 60;  // Longer values are cut in error messages.
+
+// Returns the text of a string, or nothing if the value is not a string.
+std::string_view TextOf(const Value& value) {
+  if (!value.IsString()) return {};
+  return {value.GetString(), value.GetStringLength()};
+}
+
+std::string NumberText(double value) {
+  char digits[32];
+  return {digits, std::to_chars(digits, digits + sizeof digits, value).ptr};
+}
+
+// Returns a value as error messages show it.
+std::string Shown(const Value& value) {
+  if (value.IsNull()) return "null";
+  if (value.IsBool()) return value.GetBool() ? "true" : "false";
+  if (value.IsInt64()) return absl::StrCat(value.GetInt64());
+  if (value.IsUint64()) return absl::StrCat(value.GetUint64());
+  if (value.IsNumber()) return NumberText(value.GetDouble());
+  if (value.IsArray()) return "a list";
+  if (value.IsObject()) return "an object";
+  const auto text = TextOf(value);
+  return QuotedJson(text.size() > kShownMax
+                        ? absl::StrCat(std::string(text.substr(0, kShownMax)), "...")
+                        : std::string(text));
+}
+
+// Returns true if the text contains half of a surrogate pair. JSON allows this in an escape such as
+// \ud800, but UTF-8 does not.
+bool HasHalfSurrogate(std::string_view text) {
+  for (size_t at = text.find('\xed'); at != text.npos; at = text.find('\xed', at + 1)) {
+    if (at + 1 < text.size() && static_cast<unsigned char>(text[at + 1]) >= 0xa0) return true;
+  }
+  return false;
+}
+
+class JsonReader {
+ public:
+  JsonReader(const kj::Own<CallOrigin>& refs, const ClusterState& map) : refs_(refs), map_(map) {}
+
+  void Read(const Value& in, capnp::DynamicStruct::Builder out) {
+    if (!in.IsObject()) Refuse("an object", in);
+    std::set<std::string_view> seen;
+    for (const auto& [key, value] : in.GetObject()) {
+      const auto name = TextOf(key);
+      const Within within(*this, std::string(name));
+      if (!seen.insert(name).second) Refuse("each field only once", value);
+      KJ_IF_MAYBE (field, out.getSchema().findFieldByName(std::string(name))) {
+        ReadField(value, *field, out);
+      } else {
+        RefuseName(out.getSchema());
+      }
+    }
+  }
+
+ private:
+  // Adds a name to the path of the value that is being read, as long as this object exists. Error
+  // messages show this path.
+  class Within {
+   public:
+    Within(JsonReader& reader, std::string name) : path_(reader.path_) {
+      if (path_.size() >= kJsonDepthMax) reader.Throw("the values are nested too deeply");
+      path_.push_back(name.size() > kShownMax ? name.substr(0, kShownMax) + "..."
+                                              : std::move(name));
+    }
+    ~Within() { path_.pop_back(); }
+    KJ_DISALLOW_COPY(Within);
+
+   private:
+    std::vector<std::string>& path_;
+  };
+
+  [[noreturn]] void Throw(const std::string& why) const {
+    kj::throwFatalException(
+        Failed(path_.empty() ? absl::StrCat("the message: ", why)
+                             : absl::StrCat("field ", absl::StrJoin(path_, "."), ": ", why)));
+    KJ_UNREACHABLE;
+  }
+  [[noreturn]] void Refuse(std::string_view expected, const Value& got) const {
+    Throw(absl::StrCat("expected ", std::string(expected), ", got ", Shown(got)));
+  }
+  [[noreturn]] void RefuseName(capnp::StructSchema schema) const {
+    std::vector<std::string> names;
+    for (auto field : schema.getFields()) names.push_back(field.getProto().getName().cStr());
+    Throw(names.empty()
+              ? "there is no such field, because nothing is expected here"
+              : absl::StrCat("there is no such field; expected ", absl::StrJoin(names, ", ")));
+  }
+
+  void ReadField(const Value& in, capnp::StructSchema::Field field,
+                 capnp::DynamicStruct::Builder out) {
+    const capnp::Type type = field.getType();
+    if (type.isVoid()) {
+      if (!in.IsNull()) Refuse("null", in);
+      return out.set(field, capnp::VOID);
+    }
+    if (in.IsNull()) return out.clear(field);
+    if (field.getProto().isGroup() || (type.isStruct() && !IsRef(type))) {
+      return Read(in, out.init(field).as<capnp::DynamicStruct>());
+    }
+    if (type.isStruct()) {
+      return WriteActor(ActorIn(in), out.init(field).as<schema::ActorRef>());
+    }
+    if (type.isList()) {
+      const auto items = ListIn(in);
+      return ReadList(items, out.init(field, items.Size()).as<capnp::DynamicList>());
+    }
+    if (type.isData()) {
+      const std::string bytes = BytesIn(in);
+      return out.set(field, capnp::Data::Reader(reinterpret_cast<const kj::byte*>(bytes.data()),
+                                                bytes.size()));
+    }
+    if (type.isInterface()) return out.set(field, RefIn(in, type.asInterface()));
+    out.set(field, ValueIn(in, type));
+  }
+
+  void ReadList(Value::ConstArray items, capnp::DynamicList::Builder out) {
+    const capnp::Type type = out.getSchema().getElementType();
+    for (unsigned i = 0; i < items.Size(); ++i) {
+      const Within within(*this, absl::StrCat(i));
+      const Value& in = items[i];
+      if (type.isStruct() && IsRef(type)) {
+        WriteActor(ActorIn(in), out[i].as<schema::ActorRef>());
+      } else if (type.isStruct()) {
+        Read(in, out[i].as<capnp::DynamicStruct>());
+      } else if (type.isList()) {
+        const auto inner = ListIn(in);
+        ReadList(inner, out.init(i, inner.Size()).as<capnp::DynamicList>());
+      } else if (type.isData()) {
+        const std::string bytes = BytesIn(in);
+        out.set(i,
+                capnp::Data::Reader(reinterpret_cast<const kj::byte*>(bytes.data()), bytes.size()));
+      } else if (type.isInterface()) {
+        out.set(i, RefIn(in, type.asInterface()));
+      } else {
+        out.set(i, ValueIn(in, type));
+      }
+    }
+  }
+
+  Value::ConstArray ListIn(const Value& in) const {
+    if (!in.IsArray()) Refuse("a list", in);
+    return in.GetArray();
+  }
+
+  // Reads a null, a bool, a number, a text or an enum value.
+  capnp::DynamicValue::Reader ValueIn(const Value& in, capnp::Type type) const {
+    switch (type.which()) {
+      case Which::VOID:
+        if (!in.IsNull()) Refuse("null", in);
+        return capnp::VOID;
+      case Which::BOOL:
+        if (!in.IsBool()) Refuse("true or false", in);
+        return in.GetBool();
+      case Which::INT8:
+        return Integer<int8_t>(in);
+      case Which::INT16:
+        return Integer<int16_t>(in);
+      case Which::INT32:
+        return Integer<int32_t>(in);
+      case Which::INT64:
+        return Integer<int64_t>(in);
+      case Which::UINT8:
+        return Integer<uint8_t>(in);
+      case Which::UINT16:
+        return Integer<uint16_t>(in);
+      case Which::UINT32:
+        return Integer<uint32_t>(in);
+      case Which::UINT64:
+        return Integer<uint64_t>(in);
+      case Which::FLOAT32:
+      case Which::FLOAT64:
+        return Number(in);
+      case Which::TEXT:
+        if (!in.IsString()) Refuse("a string", in);
+        if (HasHalfSurrogate(TextOf(in))) Refuse("a string without half surrogate pairs", in);
+        // The parser ends each string with a zero byte, as capnp::Text requires.
+        return capnp::Text::Reader(TextOf(in).data(), TextOf(in).size());
+      case Which::ENUM:
+        return Enumerant(in, type.asEnum());
+      default:
+        Throw("values of any type cannot be written in JSON");
+    }
+  }
+
+  template <typename T>
+  T Integer(const Value& in) const {
+    using Limits = std::numeric_limits<T>;
+    const auto expected =
+        absl::StrCat("a whole number from ", Limits::min(), " to ", Limits::max());
+    if (in.IsString()) {
+      const auto text = TextOf(in);
+      T value{};
+      const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+      if (error != std::errc() || end != text.data() + text.size()) Refuse(expected, in);
+      return value;
+    }
+    // A number with a point or an exponent can be whole, too, such as 1e3.
+    if (in.IsDouble()) {
+      const double value = in.GetDouble();
+      const bool fits =
+          value >= static_cast<double>(Limits::min()) && value < std::ldexp(1.0, Limits::digits);
+      if (fits && std::floor(value) == value) return static_cast<T>(value);
+    }
+    if (in.IsInt64() && std::in_range<T>(in.GetInt64())) return static_cast<T>(in.GetInt64());
+    if (in.IsUint64() && std::in_range<T>(in.GetUint64())) return static_cast<T>(in.GetUint64());
+    Refuse(expected, in);
+  }
+
+  double Number(const Value& in) const {
+    if (in.IsNumber()) return in.GetDouble();
+    const auto text = TextOf(in);
+    if (text == "NaN") return std::numeric_limits<double>::quiet_NaN();
+    if (text == "Infinity") return std::numeric_limits<double>::infinity();
+    if (text == "-Infinity") return -std::numeric_limits<double>::infinity();
+    Refuse("a number", in);
+  }
+
+  capnp::DynamicEnum Enumerant(const Value& in, capnp::EnumSchema schema) const {
+    if (in.IsString()) {
+      KJ_IF_MAYBE (found, schema.findEnumerantByName(std::string(TextOf(in)))) return *found;
+    }
+    if (in.IsNumber()) return {schema, Integer<uint16_t>(in)};
+    std::vector<std::string> names;
+    for (auto one : schema.getEnumerants()) names.push_back(one.getProto().getName().cStr());
+    Refuse(absl::StrCat("one of ", absl::StrJoin(names, ", ")), in);
+  }
+
+  std::string BytesIn(const Value& in) const {
+    std::string out;
+    if (!in.IsString() || !absl::Base64Unescape(std::string(TextOf(in)), &out)) {
+      Refuse("a string in base64", in);
+    }
+    return out;
+  }
+
+  static bool IsRef(capnp::Type type) {
+    return type.asStruct().getProto().getId() == capnp::typeId<schema::ActorRef>();
+  }
+  ActorId ActorIn(const Value& in) const {
+    if (in.IsNull()) return {};
+    const auto name = TextOf(in);
+    if (name.size() > 8 * kKeyBytesMax || name.find('/') == name.npos)
+      Refuse("an actor as TYPE/KEY, such as \"Account/alice\"", in);
+    auto actor = ActorNamed(name, map_);
+    if (!actor.ok()) Throw(std::string(actor.status().message()));
+    if (actor->key.size() > kKeyBytesMax) {
+      Throw(absl::StrCat("the key of an actor has at most ", kKeyBytesMax, " bytes"));
+    }
+    return *std::move(actor);
+  }
+  capnp::DynamicCapability::Client RefIn(const Value& in, capnp::InterfaceSchema schema) const {
+    if (in.IsNull())
+      return capnp::Capability::Client(nullptr).castAs<capnp::DynamicCapability>(schema);
+    return ReferTo(Share(refs_), ActorIn(in), {}).castAs<capnp::DynamicCapability>(schema);
+  }
+
+  const kj::Own<CallOrigin>& refs_;
+  const ClusterState& map_;
+  std::vector<std::string> path_;
+};
+
+}  // namespace
+
+void FromJson(std::string_view json, capnp::DynamicStruct::Builder out,
+              const kj::Own<CallOrigin>& refs, const ClusterState& map) {
+  constexpr unsigned kFlags = rapidjson::kParseIterativeFlag | rapidjson::kParseFullPrecisionFlag |
+                              rapidjson::kParseValidateEncodingFlag;
+  const bool readable =
+      json.find('\0') == json.npos && !json.starts_with("\xef\xbb\xbf");  // A byte order mark.
+  if (!readable) {
+    kj::throwFatalException(
+        Failed("this is not valid JSON: it has a zero byte, or begins with a byte order mark"));
+  }
+  rapidjson::Document document;
+  document.Parse<kFlags>(json.data(), json.size());
+  if (document.HasParseError()) {
+    kj::throwFatalException(Failed(absl::StrCat(
+        "this is not valid JSON: ", rapidjson::GetParseError_En(document.GetParseError()),
+        " At byte ", document.GetErrorOffset(), ".")));
+  }
+  JsonReader(refs, map).Read(document, out);
+}
+
+}  // namespace troupe

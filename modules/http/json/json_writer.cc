@@ -1,0 +1,140 @@
+// Converts Cap'n Proto messages to JSON.
+#include <charconv>
+#include <cmath>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "capnp/schema.h"
+#include "troupe/actors/any_ref.h"
+#include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/ref.h"
+#include "troupe/actors/troupe.capnp.h"
+#include "troupe/http/json/json_message.h"
+#include "troupe/runtime/json_text.h"
+
+namespace troupe {
+namespace {
+
+constexpr int64_t kExactInteger = int64_t{1} << 53;  // Above this, JavaScript rounds integers.
+
+class JsonWriter {
+ public:
+  JsonWriter(const ClusterState& map, std::string& out) : map_(map), out_(out) {}
+
+  void Write(capnp::DynamicStruct::Reader value) {
+    if (value.getSchema().getProto().getId() == capnp::typeId<schema::ActorRef>()) {
+      return WriteRef(ReadActor(value.as<schema::ActorRef>()));
+    }
+    out_ += '{';
+    bool first = true;
+    auto add = [&](capnp::StructSchema::Field field) {
+      if (!first) out_ += ',';
+      first = false;
+      absl::StrAppend(&out_, "\"", field.getProto().getName().cStr(), "\":");
+      WriteField(value, field);
+    };
+    for (auto field : value.getSchema().getNonUnionFields()) add(field);
+    KJ_IF_MAYBE (member, value.which()) add(*member);
+    out_ += '}';
+  }
+
+ private:
+  void WriteField(capnp::DynamicStruct::Reader value, capnp::StructSchema::Field field) {
+    const capnp::Type type = field.getType();
+    // A struct type can have a field of its own type. Writing the default values of such a field
+    // would never end, so a struct that is not set is written as null.
+    const bool group = field.getProto().isGroup();
+    const bool may_lack = !group && (type.isStruct() || type.isInterface() || type.isAnyPointer());
+    if (may_lack && !value.has(field)) {
+      out_ += "null";
+    } else {
+      Write(value.get(field), type);
+    }
+  }
+
+  void Write(capnp::DynamicValue::Reader value, capnp::Type type) {
+    switch (value.getType()) {
+      case capnp::DynamicValue::BOOL:
+        out_ += value.as<bool>() ? "true" : "false";
+        return;
+      case capnp::DynamicValue::INT:
+        return WriteInteger(value.as<int64_t>());
+      case capnp::DynamicValue::UINT:
+        return WriteInteger(value.as<uint64_t>());
+      case capnp::DynamicValue::FLOAT:
+        return type.which() == capnp::schema::Type::FLOAT32 ? WriteNumber(value.as<float>())
+                                                            : WriteNumber(value.as<double>());
+      case capnp::DynamicValue::TEXT: {
+        const auto text = value.as<capnp::Text>();
+        out_ += QuotedJson({text.begin(), text.size()});
+        return;
+      }
+      case capnp::DynamicValue::DATA: {
+        const auto data = value.as<capnp::Data>().asChars();
+        absl::StrAppend(&out_, "\"", absl::Base64Escape({data.begin(), data.size()}), "\"");
+        return;
+      }
+      case capnp::DynamicValue::LIST:
+        return WriteList(value.as<capnp::DynamicList>());
+      case capnp::DynamicValue::ENUM:
+        return WriteEnum(value.as<capnp::DynamicEnum>());
+      case capnp::DynamicValue::STRUCT:
+        return Write(value.as<capnp::DynamicStruct>());
+      case capnp::DynamicValue::CAPABILITY: {
+        auto hook = capnp::ClientHook::from(value.as<capnp::DynamicCapability>());
+        const ActorId* actor = FindActor(*hook);
+        return actor == nullptr ? void(out_ += "null") : WriteRef(*actor);
+      }
+      default:  // Void, and AnyPointer, whose schema is not known.
+        out_ += "null";
+        return;
+    }
+  }
+
+  template <typename T>
+  void WriteInteger(T value) {
+    const bool exact = value <= static_cast<T>(kExactInteger) &&
+                       (std::is_unsigned_v<T> || value >= static_cast<T>(-kExactInteger));
+    absl::StrAppend(&out_, exact ? "" : "\"", value, exact ? "" : "\"");
+  }
+  template <typename T>
+  void WriteNumber(T value) {
+    if (!std::isfinite(value)) {
+      out_ += std::isnan(value) ? "\"NaN\"" : value > 0 ? "\"Infinity\"" : "\"-Infinity\"";
+      return;
+    }
+    char digits[32];
+    out_.append(digits, std::to_chars(digits, digits + sizeof digits, value).ptr);
+  }
+  void WriteList(capnp::DynamicList::Reader list) {
+    out_ += '[';
+    for (unsigned i = 0; i < list.size(); ++i) {
+      if (i > 0) out_ += ',';
+      Write(list[i], list.getSchema().getElementType());
+    }
+    out_ += ']';
+  }
+  void WriteEnum(capnp::DynamicEnum value) {
+    KJ_IF_MAYBE (known, value.getEnumerant()) {
+      absl::StrAppend(&out_, "\"", known->getProto().getName().cStr(), "\"");
+    } else {
+      absl::StrAppend(&out_, value.getRaw());
+    }
+  }
+  void WriteRef(const ActorId& actor) {
+    out_ += actor.type == 0 ? "null" : QuotedJson(NameOf(actor, &map_));
+  }
+
+  const ClusterState& map_;
+  std::string& out_;
+};
+
+}  // namespace
+
+std::string ToJson(capnp::DynamicStruct::Reader message, const ClusterState& map) {
+  std::string out;
+  JsonWriter(map, out).Write(message);
+  return out;
+}
+
+}  // namespace troupe

@@ -1,0 +1,125 @@
+// Http: connects the HTTP server with the program and with each worker (http.h).
+#include <utility>
+
+#include "troupe/actors/node/text_protocol.h"
+#include "troupe/actors/program/settings.h"
+#include "troupe/http/http.h"
+#include "troupe/http/server/http_gateway.h"
+#include "troupe/http/server/probe.h"
+#include "troupe/rpc/send_and_close.h"
+
+namespace troupe {
+namespace {
+
+bool IsOrigin(const std::string& value) {
+  const size_t host = value.starts_with("https://") ? 8 : value.starts_with("http://") ? 7 : 0;
+  return value == "*" || (host > 0 && value.size() > host && value.find('/', host) == value.npos);
+}
+
+bool IsProbe(const std::string& value) {
+  return value.empty() || value == "health" || value == "ready";
+}
+
+// Answers an HTTP request while no worker can. Nobody should restart the process: it may be
+// joining, and if a worker is blocked, the Watchdog knows best when the node can end without a
+// loss.
+kj::Promise<void> AnswerEarly(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
+                              std::string why) {
+  static constexpr std::string_view kHealth = "GET /health ";
+  auto begin = kj::heapArray<char>(kHealth.size());
+  auto read = stream->read(begin.begin(), begin.size());
+  return read.then([&timer, why, begin = kj::mv(begin), stream = kj::mv(stream)]() mutable {
+    const bool asks_health = std::string_view(begin.begin(), begin.size()) == kHealth;
+    return SendAndClose(
+        timer, kj::mv(stream),
+        asks_health ? "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Type: application/json\r\n"
+                      "Content-Length: 20\r\n\r\n{\"status\":\"running\"}"
+                    : BusyText(why));
+  });
+}
+
+class WorkerServer final : public TextProtocol::Server {
+ public:
+  WorkerServer(WorkerSelf& worker, kj::Own<CallOrigin> origin, const HttpOptions& options)
+      : calls_(
+            kj::mv(origin), [&worker] { return worker.map; }, &worker.registry),
+        node_(worker),
+        pages_(StartPages(worker)),
+        gateway_(worker.host, calls_, node_, pages_.get(), worker.buffers, options) {}
+
+ private:
+  std::unique_ptr<HttpPages> StartPages(WorkerSelf& worker) {
+    for (const auto& module : worker.registry.modules()) {
+      const auto* maker = dynamic_cast<const HttpPagesMaker*>(module.get());
+      if (maker != nullptr) return maker->StartPages(worker.host, calls_, node_);
+    }
+    return nullptr;
+  }
+  void OnMap() override {
+    if (pages_ != nullptr) pages_->OnMap();
+  }
+  kj::Promise<void> Serve(kj::Own<kj::AsyncIoStream> stream, ClientIdentity identity,
+                          std::string address) override {
+    return gateway_.Serve(
+        kj::mv(stream), [identity](const CallMetadata& sent) { return identity.Complete(sent); },
+        std::move(address));
+  }
+
+  JsonCalls calls_;
+  NodePages node_;
+  const std::unique_ptr<HttpPages> pages_;
+  HttpGateway gateway_;
+};
+
+}  // namespace
+
+class Http::Protocol final : public TextProtocol {
+ public:
+  std::unique_ptr<Server> StartServer(WorkerSelf& worker,
+                                      kj::Own<CallOrigin> origin) const override {
+    return std::make_unique<WorkerServer>(worker, kj::mv(origin), options);
+  }
+  kj::Promise<void> Refuse(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
+                           std::string why) const override {
+    return SendAndClose(timer, kj::mv(stream), BusyText(why));
+  }
+  kj::Promise<void> TurnAway(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
+                             std::string why) const override {
+    return AnswerEarly(timer, kj::mv(stream), std::move(why));
+  }
+
+  HttpOptions options;
+};
+
+Http::Http(HttpOptions options) : protocol_(std::make_unique<Protocol>()) {
+  protocol_->options = std::move(options);
+}
+Http::~Http() = default;
+const TextProtocol* Http::protocol() const { return protocol_.get(); }
+
+void Http::AddSettings(std::vector<SettingInfo>& table, SettingSources&) const {
+  table.push_back({"http-origins", SettingKind::kList, "ORIGIN,...", "",
+                   "a web site such as https://shop.example, or *",
+                   "Web sites whose scripts may call actors by HTTP (CORS). The default is none.",
+                   IsOrigin});
+  table.push_back(
+      {"probe", SettingKind::kText, "QUESTION", "", "health or ready",
+       "Does not start a node, but asks the running node with the same settings whether "
+       "it works (health), or whether it is a member of the cluster (ready). The exit "
+       "code is 0 if so. For container engines and Kubernetes.",
+       IsProbe});
+}
+
+absl::Status Http::Configure(const Settings& settings, ProgramSetup& setup) {
+  for (std::string& origin : settings.List("http-origins")) {
+    protocol_->options.origins.push_back(std::move(origin));
+  }
+  if (const std::string& page = settings.Text("probe"); !page.empty()) {
+    setup.instead = [listen = settings.Text("listen"), page](Host& host) {
+      return Probe(host, listen, page);
+    };
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace troupe

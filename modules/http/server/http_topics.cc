@@ -1,0 +1,115 @@
+#include "troupe/http/server/http_topics.h"
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/credentials.h"
+#include "troupe/actors/names/named_key.h"
+#include "troupe/actors/ref.h"
+#include "troupe/patterns/topics/topic_book.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/json_text.h"
+
+namespace troupe {
+namespace {
+
+// Returns the place in a topic after the event with this id. An id is, for example,
+// "1760000000000000000-7".
+TopicPlace PlaceAfter(const std::string& id) {
+  TopicPlace out;
+  const size_t dash = id.find('-');
+  const bool valid = dash != id.npos && absl::SimpleAtoi(id.substr(0, dash), &out.log) &&
+                     absl::SimpleAtoi(id.substr(dash + 1), &out.next) && out.next < UINT64_MAX;
+  if (!valid) {
+    kj::throwFatalException(Failed(
+        absl::StrCat("header Last-Event-ID: expected the id of an event, got \"", id, "\"")));
+  }
+  ++out.next;
+  return out;
+}
+
+ActorId TopicOf(const HttpRequest& request, uint64_t language) {
+  return {capnp::typeId<schema::Topic>(), NamedKey("topic", request.path[2], language)};
+}
+
+}  // namespace
+
+kj::Promise<HttpReply> HttpTopics::Publish(const HttpRequest& request, std::string body,
+                                           const Identify& identify) {
+  if (request.method != kj::HttpMethod::POST) {
+    auto reply = Problem(405, "messages are published with POST");
+    reply.allow = "POST, OPTIONS";
+    return reply;
+  }
+  const auto language = calls_.TypeNamed(request.path[1]);
+  if (!language.ok()) return Problem(404, std::string(language.status().message()));
+  return calls_.SchemaOf(*language).then(
+      [this, &request, &identify, body = std::move(body),
+       language = *language](JsonCalls::SharedSchema schema) -> kj::Promise<HttpReply> {
+        const auto* method = schema->Find(request.path[3]);
+        if (auto why = WhyNotCalled(request, body, *schema, method)) return *std::move(why);
+        TopicMessage message{method->interface_id, method->id, {}};
+        CallOptions options;
+        KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] {
+                       options = OptionsOf(request, identify);
+                       message.params = calls_.ParamsOf(*method, body);
+                     })) {
+          return Problem(400, Words(*e));
+        }
+        auto topic = ReferTo(calls_.origin(), TopicOf(request, language), std::move(options))
+                         .castAs<schema::Topic>();
+        auto publish = topic.publishRequest();
+        WriteMessage(message, publish.initMessages(1)[0]);
+        return publish.send().then(
+            [](auto&& results) {
+              return HttpReply{.body = Json::Object({{"number", results.getFirst()}}).text()};
+            },
+            [](kj::Exception&& e) { return ProblemOf(e, false); });
+      });
+}
+
+kj::Own<TopicFeed> HttpTopics::FeedOf(const ActorId& topic, JsonCalls::SharedSchema language,
+                                      const CallOptions& options) {
+  std::erase_if(feeds_, [](auto& entry) { return !entry.second->isShared(); });
+  // Only clients with the same credentials share a feed.
+  std::string rights;
+  const CallMetadata credentials = Credentials(options.metadata);
+  for (const auto& [key, value] : credentials.entries()) {
+    absl::StrAppend(&rights, key, "=", value, "\n");
+  }
+  auto& feed = feeds_[{topic, rights}];
+  if (feed.get() == nullptr) {
+    feed = kj::refcounted<TopicFeed>(host_, calls_, active_feeds_, topic, std::move(language),
+                                     CallOptions{.metadata = options.metadata});
+  }
+  return kj::addRef(*feed);
+}
+
+kj::Promise<HttpTopics::Opened> HttpTopics::Open(const HttpRequest& request,
+                                                 const Identify& identify) {
+  const auto language = calls_.TypeNamed(request.path[1]);
+  if (!language.ok()) {
+    return Opened{{}, {}, Problem(404, std::string(language.status().message()))};
+  }
+  TopicPlace place;
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] {
+                 if (!request.last_event_id.empty()) place = PlaceAfter(request.last_event_id);
+               })) {
+    return Opened{{}, {}, Problem(400, Words(*e))};
+  }
+  return kj::evalNow([&]() -> kj::Promise<Opened> {
+           const ActorId topic = TopicOf(request, *language);
+           return calls_.SchemaOf(*language).then(
+               [this, place, topic, options = OptionsOf(request, identify)](auto schema) {
+                 auto feed = FeedOf(topic, std::move(schema), options);
+                 auto& reading = *feed;
+                 return reading.Read(place).then([feed = kj::mv(feed)](TopicNews&& news) mutable {
+                   return Opened{kj::mv(feed), std::move(news), {}};
+                 });
+               });
+         })
+      .catch_([](kj::Exception&& e) {
+        return Opened{{}, {}, ProblemOf(e, false)};
+      });
+}
+
+}  // namespace troupe

@@ -1,0 +1,149 @@
+// CollectMetrics(): collects the figures of the node for monitoring systems.
+// docs/guide/monitoring.md lists them.
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "troupe/actors/node/node_workers.h"
+#include "troupe/http/server/metrics_text.h"
+#include "troupe/http/server/node_pages.h"
+#include "troupe/membership/map/placement.h"
+#include "troupe/runtime/machine_figures.h"
+
+namespace troupe {
+namespace {
+
+void AddCalls(const WorkerStatus& sum, const Registry& registry, MetricsText& out) {
+  auto for_each_type = [&](auto add) {
+    for (const auto& [id, totals] : sum.calls) {
+      if (const ActorType* type = registry.Find(id)) add(std::string(type->name), totals);
+    }
+  };
+  out.Begin("troupe_call_seconds", "histogram",
+            "Time from the arrival of a call at the node that runs it to its answer.");
+  for_each_type([&](const std::string& type, const CallTotals& totals) {
+    out.Add({{"type", type}}, totals);
+  });
+  out.Begin("troupe_call_errors_total", "counter",
+            "Calls that got an error: from the actor (failed), or from troupe (refused).");
+  for_each_type([&](const std::string& type, const CallTotals& totals) {
+    out.Add({{"type", type}, {"kind", "failed"}}, static_cast<double>(totals.failed));
+    out.Add({{"type", type}, {"kind", "refused"}}, static_cast<double>(totals.refused));
+  });
+  out.Begin("troupe_calls_unanswered", "gauge", "Calls that are waiting or running now.");
+  for_each_type([&](const std::string& type, const CallTotals& totals) {
+    out.Add({{"type", type}}, static_cast<double>(totals.unanswered));
+  });
+}
+
+// Adds the figures that come from this node's newest cluster map.
+void AddMap(const ClusterState& map, Boot self, MetricsText& out) {
+  std::map<std::string, int> nodes = {{"up", 0}, {"draining", 0}, {"excluded", 0}};
+  for (const NodeEntry& node : map.nodes) {
+    if (node.state == NodeState::kUp) ++nodes["up"];
+    if (node.state == NodeState::kDraining) ++nodes["draining"];
+    if (node.state == NodeState::kFenced) ++nodes["excluded"];
+  }
+  const std::vector<size_t> wanted = CopiesWanted(map, Copies(map));
+  int primaries = 0, copies = 0, incomplete = 0, without_primary = 0, lost = 0, moves = 0;
+  for (ShardId id = 0; id < map.shards.size(); ++id) {
+    const ShardEntry& shard = map.shards[id];
+    if (shard.primary == self) ++primaries;
+    if (std::ranges::binary_search(shard.isr, self)) ++copies;
+    if (shard.state == ShardState::kLost) ++lost;
+    if (shard.state == ShardState::kNoPrimary) ++without_primary;
+    if (shard.isr.size() < wanted[map.RoleOf(id)]) ++incomplete;
+    moves += static_cast<int>(shard.learners.size());
+  }
+  out.Begin("troupe_cluster_nodes", "gauge", "Nodes of the cluster, by state.");
+  for (const auto& [state, count] : nodes) out.Add({{"state", state}}, count);
+  out.Add("troupe_cluster_shards", "gauge", "Shards of the cluster.",
+          static_cast<double>(map.shards.size()));
+  out.Add("troupe_cluster_shards_incomplete", "gauge",
+          "Shards with fewer copies than the nodes could have.", incomplete);
+  out.Add("troupe_cluster_shards_without_primary", "gauge",
+          "Shards whose actors cannot be called until a node comes back.", without_primary);
+  out.Add("troupe_cluster_shards_lost", "gauge", "Shards that have lost all their copies.", lost);
+  out.Add("troupe_cluster_copies_arriving", "gauge", "Copies that are being made on some node.",
+          moves);
+  out.Add("troupe_cluster_map_version", "gauge",
+          "Version of the cluster map that this node knows. Rises with every change.",
+          static_cast<double>(map.version));
+  out.Add("troupe_shards_primary", "gauge", "Shards that this node serves.", primaries);
+  out.Add("troupe_shards_copies", "gauge", "Copies on this node, also those that it serves.",
+          copies);
+}
+
+void AddMemory(MemoryBudget& memory, MetricsText& out) {
+  out.Add("troupe_memory_used_bytes", "gauge", "Memory that counts against the budget.",
+          static_cast<double>(memory.used_bytes()));
+  out.Add("troupe_memory_budget_bytes", "gauge", "Memory that this node may use.",
+          static_cast<double>(memory.limit_bytes()));
+  out.Add("troupe_memory_level", "gauge", "0: enough. 1: nearly full. 2 to 4: growth is refused.",
+          static_cast<double>(memory.level()));
+  out.Add("troupe_transfers_ended_total", "counter",
+          "Connections that were ended because their clients sent or read too slowly.",
+          static_cast<double>(memory.buffers().ended));
+}
+
+void AddProcess(const MachineFigures& process, MetricsText& out) {
+  out.Add("process_cpu_seconds_total", "counter", "Processor time used.", process.cpu_seconds);
+  out.Add("process_resident_memory_bytes", "gauge", "Memory in use.",
+          static_cast<double>(process.resident_bytes));
+  out.Add("process_open_fds", "gauge", "Open file descriptors.",
+          static_cast<double>(process.open_files));
+  out.Add("process_max_fds", "gauge", "The limit for open file descriptors.",
+          static_cast<double>(process.files_max));
+  if (process.disk_size > 0) {
+    out.Add("troupe_disk_free_bytes", "gauge", "Free bytes on the disk of the data directory.",
+            static_cast<double>(process.disk_free));
+    out.Add("troupe_disk_size_bytes", "gauge", "Size of the disk of the data directory.",
+            static_cast<double>(process.disk_size));
+  }
+  if (process.certificates_end != absl::InfiniteFuture()) {
+    out.Add("troupe_certificate_expiry_timestamp_seconds", "gauge",
+            "When the first of the node's certificates expires, as a Unix time.",
+            absl::ToDoubleSeconds(process.certificates_end - absl::UnixEpoch()));
+  }
+}
+
+}  // namespace
+
+kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
+  return node.workers().SumOfStatus().then([&node](WorkerStatus&& sum) {
+    Membership& membership = node.membership();
+    MetricsText out;
+    AddCalls(sum, node.registry(), out);
+    out.Add("troupe_actors", "gauge", "Actors that are active on this node.",
+            static_cast<double>(sum.activations));
+    out.Add("troupe_actors_stored", "gauge", "Actors of which this node has a copy.",
+            static_cast<double>(sum.stored_actors));
+    out.Add("troupe_actors_suspended", "gauge",
+            "Actors on this node that are suspended because they failed too often.",
+            static_cast<double>(sum.suspended));
+    out.Add("troupe_told_calls_failed_total", "counter",
+            "Told calls and messages of topics that have failed for good.",
+            static_cast<double>(sum.told_failures));
+    out.Add("troupe_shards_stalled", "gauge",
+            "Shards of this node that answer no calls, although calls wait.",
+            static_cast<double>(sum.stalled.size()));
+    out.Add("troupe_blocked_seconds_total", "counter",
+            "Time for which event loops were blocked, for example by a method that computes.",
+            absl::ToDoubleSeconds(sum.blocked));
+    AddMap(*membership.map(), node.boot(), out);
+    out.Begin("troupe_members", "gauge", "Nodes by what this node hears from them.");
+    std::map<std::string, int> members = {{"alive", 0}, {"suspect", 0}, {"dead", 0}};
+    for (const auto& member : membership.members()) ++members[member.state];
+    for (const auto& [state, count] : members) out.Add({{"state", state}}, count);
+    out.Add("troupe_coordinator", "gauge", "1 if this node coordinates the cluster, else 0.",
+            membership.coordinator() == node.options().membership.node ? 1 : 0);
+    out.Add("troupe_majority_answers", "gauge",
+            "1 if a majority of the voters answers this node, else 0.",
+            membership.IsStranded() ? 0 : 1);
+    AddMemory(node.workers().memory(), out);
+    AddProcess(node.machine().figures(), out);
+    return out.Take();
+  });
+}
+
+}  // namespace troupe

@@ -1,0 +1,44 @@
+// NodePages: what the HTTP interface asks the node about itself, for monitoring systems, load
+// balancers and the dashboard.
+//
+// Used on the event loop of one worker. Promises reject with OVERLOADED after five seconds.
+#pragma once
+
+#include <string>
+
+#include "kj/async.h"
+#include "troupe/actors/call_metadata.h"
+#include "troupe/actors/names/actor_query.h"
+#include "troupe/actors/node/worker_self.h"
+#include "troupe/membership/map/cluster_state.h"
+
+namespace troupe {
+
+class NodePages {
+ public:
+  explicit NodePages(WorkerSelf& worker) : worker_(worker) {}
+
+  // Resolves to the figures of the whole node, in the text format of Prometheus.
+  kj::Promise<std::string> Metrics();
+  // Resolves to actors that match `query` and of which this node has a copy.
+  kj::Promise<FoundActors> FindActors(ActorQuery query);
+  // Resolves to the reason why this node should get no requests now, or to an empty string.
+  kj::Promise<std::string> WhyNotReady();
+  // Returns why a caller with this metadata may not see the state of actors of this type, or an
+  // empty string.
+  std::string WhyNoState(const CallMetadata& caller, const HostedType& type);
+  const std::string& node() const { return worker_.introduction.node; }
+  const std::string& cluster() const { return worker_.introduction.cluster_name; }
+  const SharedMap& map() const { return worker_.map; }  // The newest cluster map, or null.
+
+ private:
+  template <typename T, typename Ask>
+  kj::Promise<T> AskNode(Ask ask);
+
+  WorkerSelf& worker_;
+};
+
+// Returns the figures of the node, for Metrics(). Called on the control loop.
+kj::Promise<std::string> CollectMetrics(NodeSelf& node);
+
+}  // namespace troupe

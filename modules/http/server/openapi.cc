@@ -1,0 +1,360 @@
+#include "troupe/http/server/openapi.h"
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "capnp/schema.h"
+#include "troupe/actors/call_origin.h"
+#include "troupe/actors/troupe.capnp.h"
+#include "troupe/runtime/json_text.h"
+
+namespace troupe {
+namespace {
+
+using Which = capnp::schema::Type::Which;
+
+using JsonList = std::vector<Json>;
+
+Json AnyOf(const JsonList& schemas) { return Json::Object({{"anyOf", schemas}}); }
+Json OfType(const char* type) { return Json::Object({{"type", type}}); }
+Json OneOfTexts(const JsonList& texts) { return Json::Object({{"enum", texts}}); }
+Json ComponentRef(const std::string& name) {
+  return Json::Object({{"$ref", "#/components/schemas/" + name}});
+}
+
+const char* NameOfField(capnp::StructSchema::Field field) {
+  return field.getProto().getName().cStr();
+}
+
+// Returns one JSON schema for each pair of members of the Cap'n Proto union. Each schema matches
+// the objects that set both members, which a union does not allow.
+JsonList PairsOfUnion(capnp::StructSchema schema) {
+  const auto members = schema.getUnionFields();
+  JsonList pairs;
+  for (unsigned i = 0; i < members.size(); ++i) {
+    for (unsigned j = 0; j < i; ++j) {
+      const JsonList both = {NameOfField(members[i]), NameOfField(members[j])};
+      pairs.push_back(Json::Object({{"required", both}}));
+    }
+  }
+  return pairs;
+}
+
+Json EnumOrNumber(capnp::EnumSchema schema) {
+  JsonList names;
+  for (auto one : schema.getEnumerants()) names.push_back(one.getProto().getName().cStr());
+  return AnyOf({OneOfTexts(names), OfType("integer").Add({{"minimum", 0}, {"maximum", 65535}})});
+}
+
+Json ProblemSchema() {
+  const Json properties = Json::Object(
+      {{"type", OfType("string")},
+       {"title", OfType("string")},
+       {"status", OfType("integer")},
+       {"detail", OfType("string")},
+       {"kind", OneOfTexts({"failed", "overloaded", "disconnected", "unimplemented"})}});
+  return OfType("object").Add(
+      {{"properties", properties}, {"required", JsonList{"title", "status", "detail"}}});
+}
+
+// Describes the types of fields, as schemas under "#/components/schemas".
+class OpenApiTypes {
+ public:
+  // Returns the schema of an object with the parameters or the results of a method.
+  Json Object(capnp::StructSchema schema, bool is_result) {
+    Json properties = Json::Object({});
+    for (auto field : schema.getFields()) {
+      properties.Add({{NameOfField(field), Field(field, is_result)}});
+    }
+    Json out = OfType("object").Add({{"properties", properties}});
+    if (is_result) {
+      JsonList required;
+      for (auto field : schema.getNonUnionFields()) required.push_back(NameOfField(field));
+      if (!required.empty()) out.Add({{"required", required}});
+    } else {
+      out.Add({{"additionalProperties", false}});
+      // At most one member of a union can be set, so the schema forbids each pair of members.
+      const JsonList pairs = PairsOfUnion(schema);
+      if (!pairs.empty()) out.Add({{"not", AnyOf(pairs)}});
+    }
+    return out;
+  }
+
+  // Returns the schemas of all structs and enums that were used.
+  Json Components() {
+    Json out = Json::Object({});
+    for (size_t i = 0; i < waiting_.size(); ++i) {
+      const auto [schema, is_result] = waiting_[i];
+      const std::string name = ComponentName(schema, is_result);
+      out.Add({{name, schema.getProto().isEnum() ? EnumOrNumber(schema.asEnum())
+                                                 : Object(schema.asStruct(), is_result)}});
+    }
+    const std::string with_sign =
+        absl::StrCat("^-?(", AtMost("9223372036854775807"), ")$|^-9223372036854775808$");
+    const std::string without_sign = absl::StrCat("^(", AtMost("18446744073709551615"), ")$");
+    return out.Add({{"Int64", LongInteger("int64", -kExactMax, with_sign)},
+                    {"UInt64", LongInteger("uint64", 0, without_sign)},
+                    {"Problem", ProblemSchema()}});
+  }
+
+ private:
+  static constexpr int64_t kExactMax = int64_t{1} << 53;  // JavaScript rounds larger numbers.
+
+  Json Field(capnp::StructSchema::Field field, bool is_result) {
+    if (field.getProto().isGroup()) {
+      const Json group = Object(field.getType().asStruct(), is_result);
+      return is_result ? group : AnyOf({group, OfType("null")});
+    }
+    Json type = Type(field.getType(), is_result);
+    // In parameters, null stands for the default value.
+    const bool nullable = !is_result || field.getType().isStruct();
+    if (nullable && !field.getType().isVoid() && !field.getType().isInterface()) {
+      type = AnyOf({type, OfType("null")});
+    }
+    if (const auto value = DefaultOf(field); value && !is_result) type.Add({{"default", *value}});
+    return type;
+  }
+
+  static Json Integer(const char* format, int64_t least, int64_t most) {
+    return OfType("integer").Add({{"format", format}, {"minimum", least}, {"maximum", most}});
+  }
+  // Returns the schema of a 64-bit integer: a number up to kExactMax, or a string that matches
+  // `pattern`.
+  static Json LongInteger(const char* format, int64_t least, const std::string& pattern) {
+    return AnyOf({Integer(format, least, kExactMax),
+                  OfType("string").Add({{"format", format}, {"pattern", pattern}})});
+  }
+  // Returns a regular expression for numbers of at least 16 digits that are not above `most`.
+  static std::string AtMost(std::string_view most) {
+    std::string out = absl::StrCat("[1-9][0-9]{15,", most.size() - 2, "}");
+    for (size_t i = 0; i < most.size(); ++i) {
+      const char least = i == 0 ? '1' : '0';
+      if (most[i] <= least) continue;
+      absl::StrAppend(&out, "|", std::string(most.substr(0, i)), "[", std::string(1, least), "-",
+                      std::string(1, static_cast<char>(most[i] - 1)), "]");
+      if (i + 1 < most.size()) absl::StrAppend(&out, "[0-9]{", most.size() - i - 1, "}");
+    }
+    return absl::StrCat(out, "|", std::string(most));
+  }
+
+  Json Type(capnp::Type type, bool is_result) {
+    switch (type.which()) {
+      case Which::VOID:
+        return OfType("null");
+      case Which::BOOL:
+        return OfType("boolean");
+      case Which::INT8:
+        return Integer("int8", INT8_MIN, INT8_MAX);
+      case Which::INT16:
+        return Integer("int16", INT16_MIN, INT16_MAX);
+      case Which::INT32:
+        return Integer("int32", INT32_MIN, INT32_MAX);
+      case Which::INT64:
+        return ComponentRef("Int64");
+      case Which::UINT8:
+        return Integer("uint8", 0, UINT8_MAX);
+      case Which::UINT16:
+        return Integer("uint16", 0, UINT16_MAX);
+      case Which::UINT32:
+        return Integer("uint32", 0, UINT32_MAX);
+      case Which::UINT64:
+        return ComponentRef("UInt64");
+      case Which::FLOAT32:
+      case Which::FLOAT64:
+        return AnyOf({OfType("number"), OneOfTexts({"NaN", "Infinity", "-Infinity"})});
+      case Which::TEXT:
+        return OfType("string");
+      case Which::DATA:
+        return OfType("string").Add({{"contentEncoding", "base64"}});
+      case Which::LIST:
+        return OfType("array").Add({{"items", Type(type.asList().getElementType(), is_result)}});
+      case Which::ENUM:
+        return Use(type.asEnum(), is_result);
+      case Which::STRUCT:
+        if (type.asStruct().getProto().getId() == capnp::typeId<schema::ActorRef>()) {
+          return Ref("an actor of any type");
+        }
+        return Use(type.asStruct(), is_result);
+      case Which::INTERFACE:
+        return Ref(absl::StrCat("an actor with the interface ",
+                                type.asInterface().getShortDisplayName().cStr()));
+      default:
+        return OfType("null");
+    }
+  }
+  static Json Ref(const std::string& what) {
+    return Json::Object({{"type", JsonList{"string", "null"}},
+                         {"format", "actor"},
+                         {"pattern", "^[^/]+/"},
+                         {"description", "TYPE/KEY of " + what}});
+  }
+
+  Json Use(capnp::Schema schema, bool is_result) {
+    const std::string name = ComponentName(schema, is_result);
+    if (used_.insert(name).second) waiting_.emplace_back(schema, is_result);
+    return ComponentRef(name);
+  }
+
+  // Returns the name of the schema for a type. If several types have the same name, the names of
+  // all but the first get the type's id as a suffix. The schema for parameters has a name of its
+  // own, because parameters may leave out fields that results always have.
+  std::string ComponentName(capnp::Schema schema, bool is_result) {
+    const uint64_t id = schema.getProto().getId();
+    std::string name = schema.getShortDisplayName().cStr();
+    for (char& c : name) c = c == '$' ? '.' : c;
+    const uint64_t first = owners_.try_emplace(name, id).first->second;
+    if (first != id) absl::StrAppend(&name, ".", absl::Hex(id));
+    return is_result || schema.getProto().isEnum() ? name : name + ".Input";
+  }
+
+  // For each name of a schema: the id of the type that has got this name. The names with the id 0
+  // belong to schemas that are not made from a type.
+  std::map<std::string, uint64_t> owners_ = {{"Int64", 0}, {"UInt64", 0}, {"Problem", 0}};
+  std::set<std::string> used_;
+  std::vector<std::pair<capnp::Schema, bool>> waiting_;
+};
+
+Json PathParameter(const char* name) {
+  return Json::Object({{"name", name}, {"in", "path"}, {"required", true}});
+}
+
+Json HeaderParameter(const char* name) { return Json::Object({{"name", name}, {"in", "header"}}); }
+
+Json KeyParameter() {
+  return PathParameter("key").Add({{"description", "At most 1024 bytes."},
+                                   {"schema", OfType("string").Add({{"maxLength", 256}})}});
+}
+
+Json TopicNameParameter() {
+  return PathParameter("name").Add(
+      {{"schema", OfType("string").Add({{"minLength", 1}, {"maxLength", 225}})}});
+}
+
+Json IdempotencyParameter() {
+  return HeaderParameter("Idempotency-Key")
+      .Add({{"description", "A repeated call with the same key takes effect once."},
+            {"schema", OfType("string").Add({{"maxLength", 256}})}});
+}
+
+Json TimeoutParameter(std::optional<absl::Duration> deadline) {
+  const double seconds = absl::ToDoubleSeconds(deadline.value_or(kDeadlineDefault));
+  const Json schema =
+      OfType("number").Add({{"exclusiveMinimum", 0}, {"maximum", 300}, {"default", seconds}});
+  return HeaderParameter("Request-Timeout")
+      .Add({{"description", "How many seconds the call may take."}, {"schema", schema}});
+}
+
+Json Content(const char* media_type, const Json& schema) {
+  return Json::Object({{media_type, Json::Object({{"schema", schema}})}});
+}
+
+Json RequestBody(const Json& schema) {
+  return Json::Object({{"content", Content("application/json", schema)}});
+}
+
+// Returns the two responses of an operation: `content`, or a problem. `success` and `failure` are
+// their descriptions.
+Json Responses(const char* success, const Json& content, const char* failure) {
+  const Json problem = Content("application/problem+json", ComponentRef("Problem"));
+  return Json::Object(
+      {{"200", Json::Object({{"description", success}, {"content", content}})},
+       {"default", Json::Object({{"description", failure}, {"content", problem}})}});
+}
+
+Json CallResponses(const Json& results) {
+  return Responses("The results of the method.", Content("application/json", results),
+                   "The call has failed.");
+}
+
+Json BeginOperation(const std::string& id, const std::string& tag, const JsonList& parameters) {
+  return Json::Object({{"operationId", id}, {"tags", JsonList{tag}}, {"parameters", parameters}});
+}
+
+Json Operation(const TypeSchema& type, const TypeSchema::Method& method, bool reads,
+               OpenApiTypes& types) {
+  JsonList parameters = {TimeoutParameter(method.deadline)};
+  if (reads) {
+    for (auto field : method.schema.getParamType().getFields()) {
+      parameters.push_back(Json::Object(
+          {{"in", "query"}, {"name", NameOfField(field)}, {"schema", OfType("string")}}));
+    }
+  } else {
+    parameters.push_back(IdempotencyParameter());
+  }
+  Json out = BeginOperation(absl::StrCat(type.name(), ".", method.name, reads ? ".get" : ""),
+                            type.name(), parameters);
+  if (!reads) {
+    out.Add({{"requestBody", RequestBody(types.Object(method.schema.getParamType(), false))}});
+  }
+  return out.Add({{"responses", CallResponses(types.Object(method.schema.getResultType(), true))}});
+}
+
+Json ReadTopic(const TypeSchema& language) {
+  const Json place = OfType("string").Add({{"pattern", "^[0-9]{1,18}-[0-9]{1,18}$"}});
+  Json operation = BeginOperation(absl::StrCat("topics.", language.name()), "topics",
+                                  {HeaderParameter("Last-Event-ID").Add({{"schema", place}})});
+  operation.Add({{"responses", Responses("The messages, as server-sent events.",
+                                         Content("text/event-stream", OfType("string")),
+                                         "The topic cannot be read.")}});
+  return Json::Object({{"parameters", JsonList{TopicNameParameter()}}, {"get", operation}});
+}
+
+Json PublishTo(const TypeSchema& language, const TypeSchema::Method& method, OpenApiTypes& types) {
+  const Json number = Json::Object({{"number", OfType("integer").Add({{"minimum", 1}})}});
+  const Json results =
+      OfType("object").Add({{"properties", number}, {"required", JsonList{"number"}}});
+  Json operation = BeginOperation(absl::StrCat("topics.", language.name(), ".", method.name),
+                                  "topics", {TimeoutParameter({}), IdempotencyParameter()});
+  operation.Add({{"requestBody", RequestBody(types.Object(method.schema.getParamType(), false))},
+                 {"responses", CallResponses(results)}});
+  return Json::Object({{"parameters", JsonList{TopicNameParameter()}}, {"post", operation}});
+}
+
+Json PathsOf(const TypeSchemas& types, const TypeSchemas& languages, OpenApiTypes& components) {
+  Json paths = Json::Object({});
+  for (const auto& type : types) {
+    for (const auto& [name, method] : type->methods()) {
+      Json item = Json::Object({{"parameters", JsonList{KeyParameter()}},
+                                {"post", Operation(*type, method, false, components)}});
+      if (method.read_only) item.Add({{"get", Operation(*type, method, true, components)}});
+      paths.Add({{absl::StrCat("/actors/", type->name(), "/{key}/", name), item}});
+    }
+  }
+  for (const auto& language : languages) {
+    const std::string path = absl::StrCat("/topics/", language->name(), "/{name}");
+    paths.Add({{path, ReadTopic(*language)}});
+    for (const auto& [name, method] : language->methods()) {
+      paths.Add({{absl::StrCat(path, "/", name), PublishTo(*language, method, components)}});
+    }
+  }
+  return paths;
+}
+
+}  // namespace
+
+std::string OpenApiOf(const std::string& cluster, const TypeSchemas& types,
+                      const TypeSchemas& languages) {
+  OpenApiTypes used;
+  const Json paths = PathsOf(types, languages, used);
+  const Json info = Json::Object({{"title", "Actors of the cluster " + cluster}, {"version", "1"}});
+  const Json schemes = Json::Object({{"token", OfType("http").Add({{"scheme", "bearer"}})}});
+  const Json components =
+      Json::Object({{"schemas", used.Components()}, {"securitySchemes", schemes}});
+  // A request may come without a token or with one.
+  const JsonList security = {Json::Object({}), Json::Object({{"token", JsonList()}})};
+  return Json::Object({{"openapi", "3.1.0"},
+                       {"info", info},
+                       {"servers", JsonList{Json::Object({{"url", "/"}})}},
+                       {"paths", paths},
+                       {"components", components},
+                       {"security", security}})
+      .text();
+}
+
+}  // namespace troupe

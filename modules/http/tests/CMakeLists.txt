@@ -1,0 +1,12 @@
+troupe_cluster_tests(http troupe::all)
+troupe_process_tests(http_process PROGRAMS troupe-bank troupe-chat-node troupe-hello
+  DEPENDS troupe::all)
+
+# A real Prometheus reads the figures of nodes, on computers that have it.
+find_program(TROUPE_prometheus prometheus)
+find_program(TROUPE_promtool promtool)
+if(TROUPE_prometheus AND TROUPE_promtool)
+  troupe_script_test(http_prometheus_test prometheus_test.sh troupe-counter ${PROJECT_SOURCE_DIR})
+else()
+  message(STATUS "The test of deploy/prometheus is left out: there is no prometheus")
+endif()

@@ -1,0 +1,20 @@
+// Tests of the text that `troupe schema` prints.
+#include "troupe/http/json/type_schema.h"
+
+#include <gmock/gmock.h>
+
+#include "neighbor.troupe.h"
+#include "troupe/actors/schemas/encode_schema.h"
+
+namespace troupe {
+namespace {
+
+TEST(TypeSchemaText, ShowsTheWordsThatChangeTheGuaranteesOfAMethod) {
+  const TypeSchema schema(EncodeTypeSchema(capnp::Schema::from<Neighbor>(), std::nullopt));
+  for (const char* word : {"readOnly", "idempotent", "checkpointed"}) {
+    EXPECT_THAT(schema.ToText(), ::testing::HasSubstr(std::string(" $Troupe.") + word + ";"));
+  }
+}
+
+}  // namespace
+}  // namespace troupe

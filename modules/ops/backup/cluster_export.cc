@@ -1,0 +1,324 @@
+#include "troupe/ops/backup/cluster_export.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/call.h"
+#include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/names/row_id.h"
+#include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/replication/batch_log.h"
+#include "troupe/actors/replication/shard_export.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/kj_time.h"
+
+namespace troupe {
+namespace {
+
+constexpr size_t kReadAtOnce = 16;
+constexpr size_t kImportedAtOnce = 64;
+constexpr int kExportAttempts = 5;  // If a node dies, the export starts again.
+constexpr absl::Duration kPauseMax = absl::Seconds(3);
+constexpr absl::Duration kResumeLimit = absl::Seconds(2);
+constexpr uint64_t kTraversalLimit = 1 << 28;
+
+// Returns for each shard the id of an actor that belongs to the shard, so that calls can be sent
+// there. The actor need not exist. Returns nullopt for a shard to which no actors of `types`
+// belong.
+std::vector<std::optional<ActorId>> NamesInShards(const ClusterState& map,
+                                                  const std::set<uint64_t>& types) {
+  std::vector<std::optional<ActorId>> out(map.shards.size());
+  for (const uint64_t type : types) {
+    // Try 20 keys for each shard. A hash spreads the keys over the shards, so the probability that
+    // a shard gets no key is at most e^-20.
+    for (size_t i = 0; i < 20 * out.size(); ++i) {
+      ActorId actor{type, absl::StrCat(i)};
+      auto& place = out[ShardOf(actor, map)];
+      if (!place) place = std::move(actor);
+    }
+  }
+  return out;
+}
+
+// Returns the shards that can have actors, each with a name under which it can be called. Throws if
+// the actors of a type are only on nodes that are down.
+std::map<ShardId, ActorId> ShardsToCall(const ClusterState& map) {
+  std::set<uint64_t> running, down;
+  for (const NodeEntry& node : map.nodes) {
+    if (node.state == NodeState::kLeft) continue;
+    (node.state == NodeState::kFenced ? down : running)
+        .insert(node.types.begin(), node.types.end());
+  }
+  const auto names = NamesInShards(map, running), lost = NamesInShards(map, down);
+  std::map<ShardId, ActorId> out;
+  for (ShardId shard = 0; shard < names.size(); ++shard) {
+    if (names[shard]) {
+      out.emplace(shard, *names[shard]);
+    } else if (lost[shard]) {
+      kj::throwFatalException(Failed(absl::StrCat("no running node hosts the actors ",
+                                                  NameOf({lost[shard]->type, "*"}, &map),
+                                                  ": start the nodes that are down first")));
+    }
+  }
+  return out;
+}
+
+// Returns the actor that has made the calls of `caller`. A sequence of calls, such as the messages
+// of a topic to one subscriber, has a name of its own (P6.19).
+ActorId OwnerOfSequence(const ActorId& caller) {
+  return {caller.type, caller.key.substr(0, caller.key.rfind('\n'))};
+}
+
+}  // namespace
+
+ClusterExport::ClusterExport(Client& client, Receiver& receiver)
+    : client_(client), receiver_(receiver), origin_(client.Origin()) {}
+
+Task<void> ClusterExport::Run() {
+  shards_.clear();
+  for (const auto& [shard, name] : ShardsToCall(*client_.map())) shards_.push_back({shard, name});
+  for (int attempt = 1;; ++attempt) {
+    auto trying = Try();
+    auto outcome = co_await Settled(trying);
+    if (outcome.ok()) co_return;
+    if (attempt == kExportAttempts || never_quiet_) co_await Fail(kj::mv(outcome.exception()));
+  }
+}
+
+kj::Promise<Payload> ClusterExport::Ask(const Shard& shard, const Question& question) {
+  capnp::MallocMessageBuilder message;
+  question(message.initRoot<wire::ExportRequest>());
+  return origin_->Call(shard.name, kActivationInterface, kExportMethod, Payload::Of(message), {});
+}
+
+// Sends the request `question` to all shards. Resolves to true if all shards are quiet (no method,
+// Tell() call or transaction is under way), and none has changed since it took its snapshot for the
+// backup. Pass `copies` = true if `question` is the request to take that snapshot.
+kj::Promise<bool> ClusterExport::AskAll(const Question& question, bool copies) {
+  auto answers = kj::heapArrayBuilder<kj::Promise<bool>>(shards_.size());
+  for (Shard& shard : shards_) {
+    answers.add(Ask(shard, question).then([&shard, copies](Payload&& payload) {
+      capnp::FlatArrayMessageReader reader(payload.words());
+      const auto answer = reader.getRoot<wire::ExportAnswer>();
+      const std::pair now{answer.getPosition().getEpoch(), answer.getPosition().getSeq()};
+      if (copies) {
+        shard.copy = answer.getExport();
+        shard.position = now;
+      }
+      return answer.getPosition().getIsQuiet() && (shard.copy == 0 || shard.position == now);
+    }));
+  }
+  return kj::joinPromises(answers.finish()).then([](kj::Array<bool>&& all) {
+    return std::ranges::all_of(all, [](bool quiet) { return quiet; });
+  });
+}
+
+Task<void> ClusterExport::Try() {
+  auto copying = CopyAtOneMoment();
+  auto copied = co_await Settled(copying);
+  // Let the shards run new calls again. If this message does not reach a shard, its pause ends
+  // after two seconds.
+  auto resuming = Resume();
+  co_await resuming;
+  if (!copied.ok()) co_await Fail(kj::mv(copied.exception()));
+  next_ = 0;
+  auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(kReadAtOnce);
+  for (size_t i = 0; i < kReadAtOnce; ++i) lanes.add(ReadShards().AsPromise());
+  auto reading = kj::joinPromises(lanes.finish());
+  co_await reading;
+}
+
+kj::Promise<void> ClusterExport::Resume() {
+  return client_.timer()
+      .timeoutAfter(ToKj(kResumeLimit), AskAll([](auto request) { request.setResume(); }, false))
+      .ignoreResult()
+      .catch_([](kj::Exception&&) {});
+}
+
+Task<void> ClusterExport::CopyAtOneMoment() {
+  const kj::TimePoint late = client_.timer().now() + ToKj(kPauseMax);
+  while (client_.timer().now() < late) {
+    for (Shard& shard : shards_) shard.copy = 0;
+    auto pausing = AskAll([](auto request) { request.setPause(); }, false);
+    if (!co_await pausing) continue;
+    auto copying = AskAll([](auto request) { request.setCopy(); }, true);
+    if (!co_await copying) continue;
+    auto checking = AskAll([](auto request) { request.setPause(); }, false);
+    if (co_await checking) co_return;
+  }
+  never_quiet_ = true;
+  co_await Fail(Failed(absl::StrCat("within ", absl::FormatDuration(kPauseMax),
+                                    " there was no moment in which no method ran and no told call "
+                                    "was under way")));
+}
+
+Task<void> ClusterExport::ReadShards() {
+  while (next_ < shards_.size()) {
+    auto reading = ReadPages(shards_[next_++]);
+    co_await reading;
+  }
+}
+
+Task<void> ClusterExport::ReadPages(const Shard& shard) {
+  receiver_.Begin(shard.number);
+  for (uint32_t number = 0;; ++number) {
+    auto asking = Ask(shard, [&](auto request) {
+      request.initPage().setExport(shard.copy);
+      request.getPage().setNumber(number);
+    });
+    const Payload page = co_await asking;
+    receiver_.Take(shard.number, page);
+    capnp::FlatArrayMessageReader reader(page.words(), {.traversalLimitInWords = kTraversalLimit});
+    if (reader.getRoot<wire::ExportAnswer>().getIsLast()) co_return;
+  }
+}
+
+// ---- ClusterRestore
+
+// An actor in a backup, with its rows.
+struct ClusterRestore::Actor {
+  SharedUpdate actor;
+  std::vector<SharedUpdate> rows;
+};
+
+Task<ClusterRestore::Outcome> ClusterRestore::Run(Backup backup) {
+  for (size_t part = 0; part < backup.parts; ++part) {
+    for (const SharedUpdate& update : backup.read(part)) {
+      if (update->resume) resuming_.insert(update->actor);
+    }
+  }
+  // No shard is opened before all shards have the note `complete`. So if a shard has this note, all
+  // actors are in, and some of them may have run since.
+  const std::string begun = backup.name, complete = backup.name + ", complete";
+  auto reading = AskAll([](auto request) { request.setReadNote(); });
+  const kj::Array<Payload> answers = co_await reading;
+  bool all_in = false;
+  for (const Payload& answer : answers) {
+    capnp::FlatArrayMessageReader reader(answer.words());
+    const std::string note = reader.getRoot<wire::ExportAnswer>().getNote().cStr();
+    all_in |= note == complete;
+    if (note.empty() || note == begun || note == complete) continue;
+    kj::throwFatalException(Failed(absl::StrCat(
+        "the restore of another backup (", note,
+        ") is not finished: run it again, or end it with `troupe restore --give-up`")));
+  }
+  if (!all_in) {
+    auto closing = WriteNotes(begun);
+    co_await closing;
+    auto importing = ImportAll(backup);
+    co_await importing;
+  }
+  auto completing = WriteNotes(complete);
+  co_await completing;
+  auto opening = WriteNotes("");
+  co_await opening;
+  co_return std::move(outcome_);
+}
+
+kj::Promise<kj::Array<Payload>> ClusterRestore::AskAll(
+    const std::function<void(wire::ExportRequest::Builder)>& question) {
+  capnp::MallocMessageBuilder message;
+  question(message.initRoot<wire::ExportRequest>());
+  kj::Vector<kj::Promise<Payload>> answers;
+  for (const auto& [shard, name] : ShardsToCall(*client_.map())) {
+    answers.add(origin_->Call(name, kActivationInterface, kExportMethod, Payload::Of(message), {}));
+  }
+  return kj::joinPromises(answers.releaseAsArray());
+}
+
+Task<void> ClusterRestore::WriteNotes(std::string note) {
+  auto writing = AskAll([&](auto request) { request.setWriteNote(note.c_str()); });
+  co_await writing;
+}
+
+Task<void> ClusterRestore::ImportAll(const Backup& backup) {
+  for (size_t part = 0; part < backup.parts; ++part) {
+    const std::vector<Actor> actors = SplitByActor(backup.read(part));
+    size_t next = 0;
+    auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(kImportedAtOnce);
+    for (size_t i = 0; i < kImportedAtOnce; ++i) lanes.add(ImportSome(actors, next).AsPromise());
+    auto importing = kj::joinPromises(lanes.finish());
+    co_await importing;
+  }
+}
+
+Task<void> ClusterRestore::ImportSome(const std::vector<Actor>& actors, size_t& next) {
+  while (next < actors.size()) {
+    auto importing = Import(actors[next++]);
+    auto imported = co_await Settled(importing);
+    if (imported.ok()) {
+      ++outcome_.restored;
+    } else if (imported.exception().getType() == kj::Exception::Type::FAILED) {
+      outcome_.refused.push_back(Words(imported.exception()));
+    } else {
+      co_await Fail(kj::mv(imported.exception()));
+    }
+  }
+}
+
+// Keeps only the records of calls that a Resume() may repeat. Lineages and epochs of the old
+// cluster mean nothing here. With lineage 0, the callee treats the next call as that of a caller
+// whose shard has started again: it keeps the records, and accepts any epoch and turn (P6.5).
+SharedUpdate ClusterRestore::ForThisCluster(const ActorUpdate& actor) const {
+  auto out = std::make_shared<ActorUpdate>(actor);
+  std::erase_if(out->records.callers, [this](const RecordChanges::Caller& one) {
+    return !resuming_.contains(one.caller) && !resuming_.contains(OwnerOfSequence(one.caller));
+  });
+  const SharedMap map = client_.map();
+  for (RecordChanges::Caller& one : out->records.callers) {
+    if (!resuming_.contains(one.caller)) {
+      // The id of a call in a sequence contains the caller's lineage: see ResumeRunner::Call().
+      const uint64_t lineage = map->shards[ShardOf(OwnerOfSequence(one.caller), *map)].lineage;
+      // With lineage 0, an earlier restore has chosen the records, and no call has come since.
+      std::erase_if(one.records, [&](auto& record) {
+        return one.lineage != 0 && record.first.hi >> 1 != one.lineage;
+      });
+      for (auto& [id, record] : one.records) id.hi = lineage << 1 | (id.hi & 1);
+    }
+    one.lineage = one.epoch = one.mark = 0;
+  }
+  return out;
+}
+
+std::vector<ClusterRestore::Actor> ClusterRestore::SplitByActor(
+    const std::vector<SharedUpdate>& updates) {
+  std::map<ActorId, Actor> by_id;
+  for (const SharedUpdate& update : updates) {
+    if (const auto row = RowId::Decode(update->actor)) {
+      by_id[row->owner].rows.push_back(update);
+    } else {
+      by_id[update->actor].actor = update;
+    }
+  }
+  std::vector<Actor> out;
+  for (auto& [id, exported] : by_id) {
+    if (exported.actor == nullptr) continue;
+    // Rows of a table that the actor does not use are left over from an unfinished restore.
+    const SharedAgenda& agenda = exported.actor->duties.agenda;
+    std::erase_if(exported.rows, [&](const SharedUpdate& row) {
+      const TableSet table = SetOf(TableOfRow(RowId::Decode(row->actor)->id));
+      return agenda == nullptr || (agenda->tables & table) == 0;
+    });
+    out.push_back(std::move(exported));
+  }
+  return out;
+}
+
+// Sends the rows first. The last request has the actor, whose agenda makes them visible. So the
+// actor never sees some of its rows only, even if the restore is interrupted (P6.26).
+Task<void> ClusterRestore::Import(const Actor& actor) {
+  std::vector<std::vector<SharedUpdate>> requests;
+  if (!actor.rows.empty()) requests = InChunks(actor.rows);
+  requests.emplace_back(1, ForThisCluster(*actor.actor));
+  for (const auto& updates : requests) {
+    auto importing = origin_->Call(actor.actor->actor, kActivationInterface, kImportMethod,
+                                   EncodeImport(updates, kBackupNow), {});
+    co_await importing;
+  }
+}
+
+}  // namespace troupe

@@ -1,0 +1,75 @@
+#include "troupe/ops/ops.h"
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/node/status_of_node.h"
+#include "troupe/actors/registry.h"
+#include "troupe/ops/config/settings_file.h"
+#include "troupe/ops/spans/span_export.h"
+#include "troupe/ops/status/cluster_log.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+class OpsOfNode final : public NodeExtension {
+ public:
+  OpsOfNode(NodeSelf& node, SpanExport* spans) : host_(node.machine().control()) {
+    if (spans == nullptr) return;
+    sending_ =
+        spans->Run(host_).eagerlyEvaluate([&node](kj::Exception&& e) { node.Fail(Words(e)); });
+  }
+
+ private:
+  void OnMap(const SharedMap& map, const Introduction&) override {
+    log_.OnMap(map, host_.clock().Now());
+  }
+  void AddStatus(StatusOfNode& status) const override {
+    auto events = status.frame.initEvents(static_cast<unsigned>(log_.events().size()));
+    for (unsigned i = 0; i < events.size(); ++i) {
+      const ClusterEvent& event = log_.events()[i];
+      events[i].setAgo(static_cast<uint64_t>(absl::ToInt64Milliseconds(status.now - event.at)));
+      events[i].setSubject(event.subject.c_str());
+      events[i].setText(event.text.c_str());
+      events[i].setIsTrouble(event.grade == Grade::kBad);
+    }
+  }
+
+  Host& host_;
+  ClusterLog log_;
+  kj::Promise<void> sending_ = nullptr;
+};
+
+}  // namespace
+
+void Ops::AddSettings(std::vector<SettingInfo>& table, SettingSources& sources) const {
+  sources.parse_file = ReadSettingsFile;
+  table.insert(table.begin(), {"config", SettingKind::kText, "FILE", "", "the path of a TOML file",
+                               "A file with settings."});
+  table.push_back({"trace", SettingKind::kText, "FILE|URL", "",
+                   "the path of a file, or http://HOST:4318/v1/traces",
+                   "For each call that its caller traces (W3C traceparent), the node writes a span "
+                   "to this file, as one line of JSON, or sends it to this collector (OTLP)."});
+}
+
+// Tracing begins before the interceptors that the program has so far, so that the calls which they
+// refuse are traced, too.
+absl::Status Ops::Configure(const Settings& settings, ProgramSetup& setup) {
+  const std::string& to = settings.Text("trace");
+  if (to.empty()) return absl::OkStatus();
+  std::shared_ptr<SpanSink> sink;
+  if (to.find("://") != std::string::npos) {
+    sink = spans_ = std::make_shared<SpanExport>(to, setup.program);
+  } else if (auto file = FileSpans::Open(to); file.ok()) {
+    sink = *std::move(file);
+  } else {
+    return absl::InvalidArgumentError(absl::StrCat(file.status().message(), " (setting trace)"));
+  }
+  setup.registry.Intercept(std::make_shared<Tracing>(sink), Registry::Place::kOutermost);
+  return absl::OkStatus();
+}
+
+std::unique_ptr<NodeExtension> Ops::Extend(NodeSelf& node) const {
+  return std::make_unique<OpsOfNode>(node, spans_.get());
+}
+
+}  // namespace troupe

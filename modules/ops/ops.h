@@ -1,0 +1,25 @@
+// Ops: the module for those who run a cluster. A node with it reads its settings from a file
+// (--config), writes the spans of traced calls (--trace), and tells `troupe status` what has
+// happened to the cluster lately. The library also has what the `troupe` command needs to judge a
+// cluster's status and to make backups.
+#pragma once
+
+#include <memory>
+
+#include "troupe/actors/module.h"
+
+namespace troupe {
+
+class SpanExport;
+
+class Ops final : public Module {
+ public:
+  void AddSettings(std::vector<SettingInfo>& table, SettingSources& sources) const override;
+  absl::Status Configure(const Settings& settings, ProgramSetup& setup) override;
+  std::unique_ptr<NodeExtension> Extend(NodeSelf& node) const override;
+
+ private:
+  std::shared_ptr<SpanExport> spans_;  // Null if no collector gets the spans.
+};
+
+}  // namespace troupe

@@ -1,0 +1,278 @@
+#include "troupe/ops/status/findings.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+
+namespace troupe {
+namespace {
+
+std::string Count(uint64_t number, const char* noun) {
+  return absl::StrCat(number, " ", noun, number == 1 ? "" : "s");
+}
+
+std::string JoinNames(const std::vector<std::string>& names) {
+  if (names.size() < 2) return absl::StrJoin(names, "");
+  const std::vector<std::string> first(names.begin(), names.end() - 1);
+  return absl::StrCat(absl::StrJoin(first, ", "), " and ", names.back());
+}
+
+const char* Do(const std::vector<std::string>& names) {
+  return names.size() == 1 ? " does" : " do";
+}
+
+std::vector<std::string> NodesIn(const StatusReport& report, const char* state) {
+  std::vector<std::string> out;
+  for (const NodeRow& node : report.nodes) {
+    if (node.state == state) out.push_back(node.name);
+  }
+  return out;
+}
+
+// Returns how long ago the present problem with `subject` was noticed. Returns nullopt if the last
+// event about `subject` in the report is not a problem, or if there is no such event.
+std::optional<absl::Duration> Since(const StatusReport& report, const std::string& subject) {
+  const auto last = std::find_if(report.events.rbegin(), report.events.rend(),
+                                 [&](const PastEvent& event) { return event.subject == subject; });
+  if (last == report.events.rend() || !last->is_trouble) return std::nullopt;
+  return last->ago;
+}
+
+std::string InWords(absl::Duration time) {
+  const int64_t seconds = absl::ToInt64Seconds(time);
+  if (seconds < 120) return absl::StrCat(seconds, " s");
+  if (seconds < 2 * 3600) return absl::StrCat(seconds / 60, " min");
+  if (seconds < 48 * 3600) return absl::StrCat(seconds / 3600, " h");
+  return absl::StrCat(seconds / 86400, " days");
+}
+
+// Finds nodes that hear nothing from some other node, although both nodes answer this program.
+void FindCuts(const StatusReport& report, std::vector<Finding>& out) {
+  for (const NodeRow& node : report.nodes) {
+    if (!node.answer.trouble.empty()) continue;
+    std::vector<std::string> unheard;
+    for (const NodeRow& other : report.nodes) {
+      const auto seen = node.answer.members.find(other.name);
+      const bool dead = seen != node.answer.members.end() && seen->second == "dead";
+      if (dead && other.answer.trouble.empty() && other.state != "left")
+        unheard.push_back(other.name);
+    }
+    if (unheard.empty()) continue;
+    out.push_back({Grade::kBad,
+                   absl::StrCat(node.name, " hears nothing from ", JoinNames(unheard),
+                                ", although all of them answer here"),
+                   "If this lasts for more than a few seconds, look at the network between them"});
+  }
+}
+
+// Finds nodes that run, but get no work because they are slow or cannot be linked to. Two nodes may
+// say this of each other. Then the one is named of which more nodes say it.
+void FindSlow(const StatusReport& report, std::vector<Finding>& out) {
+  const auto accusers = [&](const NodeRow& subject) {
+    return std::ranges::count_if(report.nodes, [&](const NodeRow& row) {
+      return row.answer.troubles.contains(subject.name);
+    });
+  };
+  for (const NodeRow& node : report.nodes) {
+    const auto by = std::ranges::find_if(report.nodes, [&](const NodeRow& row) {
+      // An excluded node decides about no shard, so nothing follows from what it finds.
+      return row.state != "fenced" && row.answer.troubles.contains(node.name) &&
+             (node.state == "fenced" || accusers(row) <= accusers(node));
+    });
+    if (by == report.nodes.end()) continue;
+    // The node may know better, for example that its disk is not slow but full.
+    const std::string& notice = node.answer.notice;
+    out.push_back(
+        {Grade::kWarning,
+         absl::StrCat(node.name, " ", by->answer.troubles.at(node.name),
+                      notice.empty() ? "" : "; it reports that ", notice),
+         absl::StrCat("Shards go on without ", node.name,
+                      " where they can. It gets its work back by itself when it is well")});
+  }
+}
+
+void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
+  std::vector<std::string> down, cut;
+  for (const NodeRow& node : report.nodes) {
+    if (node.state == "up" && node.blocked) {
+      const bool calls_wait = !report.stalled.empty() || !report.unled.empty();
+      out.push_back({calls_wait ? Grade::kBad : Grade::kWarning,
+                     absl::StrCat(node.bug, ", which stays because shards need it"),
+                     "They go on when that code ends, or the node ends itself"});
+    }
+    if (node.state != "fenced") continue;
+    if (!node.bug.empty()) {
+      out.push_back(
+          {Grade::kWarning,
+           absl::StrCat(node.bug, node.blocked ? ", which is set aside" : ", which is down"),
+           node.blocked ? "It comes back when that code ends, or else ends itself"
+                        : "Start it again; its log has the stack trace",
+           Since(report, node.name)});
+    }
+    if (!node.blocked) (node.answer.trouble.empty() ? cut : down).push_back(node.name);
+  }
+  if (!cut.empty()) {
+    const std::string& notice =
+        std::ranges::find(report.nodes, cut.front(), &NodeRow::name)->answer.notice;
+    out.push_back({Grade::kWarning,
+                   absl::StrCat(JoinNames(cut), cut.size() == 1 ? " runs" : " run",
+                                ", but the cluster has excluded ", cut.size() == 1 ? "it" : "them"),
+                   notice.empty() ? "The cause is unknown here: see the logs of the nodes"
+                                  : absl::StrCat(cut.front(), " reports that ", notice),
+                   Since(report, cut.front())});
+  }
+  if (report.stands_still) {
+    down.insert(down.end(), report.gone.begin(), report.gone.end());
+    std::ranges::sort(down);
+    out.push_back(
+        {Grade::kBad,
+         absl::StrCat(JoinNames(down), Do(down), " not answer. Too few of the voters ",
+                      JoinNames(report.voters), " are left to decide who takes over: start ",
+                      down.size() == 1 ? "it" : "them", " again"),
+         "",  // They may only stand still. After a minute, the other nodes advise `recover`.
+         Since(report, down.front())});
+    return;
+  }
+  // The table of `troupe status` has the reason why each node has not answered.
+  const char* const kAwait = "If this lasts, look at the log of the node";
+  if (!report.unled.empty()) {
+    out.push_back({Grade::kBad,
+                   absl::StrCat(JoinNames(report.gone), Do(report.gone), " not answer. Calls to ",
+                                Count(report.unled.size(), "shard"),
+                                " wait until it answers or other nodes take over"),
+                   kAwait});
+  } else if (!report.gone.empty()) {
+    out.push_back({Grade::kWarning,
+                   absl::StrCat(JoinNames(report.gone), Do(report.gone), " not answer here"),
+                   kAwait});
+  }
+  FindCuts(report, out);
+  const std::string copies = report.copies_possible < report.config.replicas
+                                 ? absl::StrCat("each shard has ", report.copies_possible, " of ",
+                                                report.config.replicas, " copies")
+                                 : "";
+  const bool served = report.no_primary + report.lost + report.unled.size() == 0;
+  if (!down.empty()) {
+    const std::string but = copies.empty() ? "" : absl::StrCat(served ? ", but " : "; ", copies);
+    out.push_back({Grade::kWarning,
+                   absl::StrCat(JoinNames(down), down.size() == 1 ? " is down" : " are down",
+                                served ? "; all actors are served" : "", but),
+                   absl::StrCat("Start ", down.size() == 1 ? "it" : "them",
+                                " again, on the same or another computer"),
+                   Since(report, down.front())});
+  } else if (!copies.empty()) {
+    out.push_back(
+        {Grade::kWarning, absl::StrCat("There are too few nodes: ", copies), "Start more nodes"});
+  }
+  const std::vector<std::string> leaving = NodesIn(report, "draining");
+  if (!leaving.empty()) {
+    out.push_back(
+        {Grade::kWarning, absl::StrCat(JoinNames(leaving), leaving.size() == 1 ? " is" : " are",
+                                       " leaving the cluster")});
+  }
+}
+
+void FindShards(const StatusReport& report, std::vector<Finding>& out) {
+  if (report.lost > 0) {
+    out.push_back({Grade::kBad, absl::StrCat(Count(report.lost, "shard"),
+                                             " lost all copies of the actors' state: see `troupe "
+                                             "recover`")});
+  }
+  if (report.no_primary > 0) {
+    const std::vector<std::string> down = NodesIn(report, "fenced");
+    out.push_back(
+        {Grade::kBad, absl::StrCat("The actors of ", Count(report.no_primary, "shard"),
+                                   " cannot be called, because their copies are on nodes that are "
+                                   "down: start ",
+                                   down.empty() ? "them" : JoinNames(down), " again")});
+  }
+  if (!report.stalled.empty()) {
+    std::string reported;
+    for (const NodeRow& node : report.nodes) {
+      if (!node.answer.notice.empty()) {
+        absl::StrAppend(&reported, reported.empty() ? ": " : "; ", node.name, " reports that ",
+                        node.answer.notice);
+      }
+    }
+    out.push_back(
+        {Grade::kBad,
+         absl::StrCat("Calls to ", Count(report.stalled.size(), "shard"), " wait", reported),
+         reported.empty() ? "The cause is unknown here: see the logs of the nodes" : ""});
+  }
+}
+
+void FindActors(const StatusReport& report, std::vector<Finding>& out) {
+  if (report.suspended > 0) {
+    out.push_back(
+        {Grade::kWarning,
+         absl::StrCat(Count(report.suspended, "actor"), report.suspended == 1 ? " is" : " are",
+                      " suspended after crashes or repeated failures"),
+         "Correct their errors, then run `troupe resume TYPE/KEY`"});
+  }
+  const LongTurn* longest = nullptr;
+  for (const NodeRow& node : report.nodes) {
+    if (!node.answer.notice.empty()) {
+      out.push_back({Grade::kWarning, absl::StrCat(node.name, ": ", node.answer.notice)});
+    }
+    for (const LongTurn& turn : node.answer.long_turns) {
+      if (longest == nullptr || turn.since > longest->since) longest = &turn;
+    }
+  }
+  if (longest != nullptr) {
+    out.push_back({Grade::kWarning, absl::StrFormat("%s has been running for %.0f s", longest->text,
+                                                    absl::ToDoubleSeconds(longest->since))});
+  }
+}
+
+void FindMissingCopies(const StatusReport& report, std::vector<Finding>& out) {
+  const auto knows_cause = [](const NodeRow& node) { return !node.answer.troubles.empty(); };
+  if (report.under_replicated > 0 && std::ranges::none_of(report.nodes, knows_cause)) {
+    out.push_back({Grade::kWarning, absl::StrCat(Count(report.under_replicated, "shard"),
+                                                 " have too few copies; new ones are being made")});
+  }
+}
+
+// The list keeps older calls, too, but they no longer say how the cluster is.
+void FindFailedCalls(const StatusReport& report, std::vector<Finding>& out) {
+  absl::Time now = absl::InfinitePast();
+  for (const NodeRow& node : report.nodes) now = std::max(now, node.answer.clock);
+  const auto& calls = report.failed_calls.list();
+  const size_t recent = std::ranges::count_if(
+      calls, [now](const FailedCall& call) { return now - call.at < absl::Hours(1); });
+  if (recent == 0) return;
+  out.push_back({Grade::kWarning,
+                 absl::StrCat(recent == FailedCalls::kMax ? "At least " : "",
+                              Count(recent, "told call"), recent == 1 ? " has" : " have",
+                              " failed for good in the last hour. The last: ", calls.back().text)});
+}
+
+}  // namespace
+
+std::vector<Finding> FindingsOf(const StatusReport& report) {
+  std::vector<Finding> out;
+  FindSlow(report, out);
+  FindNodes(report, out);
+  FindShards(report, out);
+  FindActors(report, out);
+  FindMissingCopies(report, out);  // After the notices of the nodes, which may name the cause.
+  FindFailedCalls(report, out);
+  std::ranges::stable_sort(out, std::ranges::greater(), &Finding::grade);
+  if (out.empty()) {
+    out.push_back({Grade::kGood,
+                   absl::StrCat("All is well: ", Count(report.nodes_up, "node"),
+                                report.nodes_up == 1 ? " answers" : " answer", ", and each of the ",
+                                report.shards, " shards has ", report.copies_possible, " copies")});
+  }
+  return out;
+}
+
+std::string Summary(const StatusReport& report) {
+  const Finding worst = FindingsOf(report).front();
+  return absl::StrCat(worst.text,
+                      worst.since ? absl::StrCat(" (for ", InWords(*worst.since), ")") : "", ".",
+                      worst.advice.empty() ? "" : absl::StrCat(" ", worst.advice, "."));
+}
+
+}  // namespace troupe

@@ -1,0 +1,152 @@
+// ToJson(): writes a StatusReport as one line of JSON.
+#include "troupe/ops/status/status_report.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "troupe/ops/status/findings.h"
+
+namespace troupe {
+namespace {
+
+const char* NameOfReason(MoveRow::Why why) {
+  switch (why) {
+    case MoveRow::Why::kBalance:
+      return "balance";
+    case MoveRow::Why::kDrain:
+      return "drain";
+    case MoveRow::Why::kRepair:
+      return "repair";
+  }
+  return "";
+}
+
+Json JsonOf(const NodeRow& row) {
+  Json out = Json::Object({{"name", row.name},
+                           {"boot", row.boot},
+                           {"state", row.state},
+                           {"seen", row.seen},
+                           {"address", row.address},
+                           {"zone", row.zone},
+                           {"types", row.types},
+                           {"primaries", row.primaries},
+                           {"copies", row.copies},
+                           {"learners", row.learners}});
+  const auto& answer = row.answer;
+  if (!answer.trouble.empty()) {
+    return out.Add({{"answered", false}, {"trouble", answer.trouble}});
+  }
+  std::vector<Json> long_turns;
+  for (const LongTurn& turn : answer.long_turns) {
+    long_turns.push_back(
+        Json::Object({{"turn", turn.text}, {"seconds", absl::ToDoubleSeconds(turn.since)}}));
+  }
+  if (!answer.notice.empty()) out.Add({{"notice", answer.notice}});
+  return out.Add({{"answered", true},
+                  {"version", answer.version},
+                  {"memory", answer.figures.resident_bytes},
+                  {"memory_max", answer.figures.memory_max},
+                  {"open_files", answer.figures.open_files},
+                  {"disk_free", answer.figures.disk_free},
+                  {"disk_size", answer.figures.disk_size},
+                  {"map_version", answer.map_version},
+                  {"actors", answer.actors},
+                  {"stored_actors", answer.stored_actors},
+                  {"calls", answer.calls},
+                  {"suspended", answer.suspended},
+                  {"suspended_actors", answer.suspended_actors},
+                  {"long_turns", long_turns},
+                  {"blocked_seconds", absl::ToDoubleSeconds(answer.blocked)}});
+}
+
+Json JsonOf(const HostedType& type) {
+  return Json::Object({{"id", absl::StrFormat("0x%016x", type.id)},
+                       {"name", type.name},
+                       {"role", type.role},
+                       {"durable", type.durable}});
+}
+
+Json JsonOf(const RoleEntry& role) {
+  return Json::Object({{"name", role.name},
+                       {"shards", role.shards},
+                       {"min_isr", role.min_isr},
+                       {"durable", role.durable}});
+}
+
+Json JsonOf(const MoveRow& row) {
+  return Json::Object({{"what", row.what == MoveRow::What::kCopies ? "copies" : "primaries"},
+                       {"why", NameOfReason(row.why)},
+                       {"to", row.to},
+                       {"count", row.count}});
+}
+
+Json JsonOf(const PastEvent& event) {
+  return Json::Object({{"ago_ms", static_cast<uint64_t>(absl::ToInt64Milliseconds(event.ago))},
+                       {"subject", event.subject},
+                       {"text", event.text},
+                       {"trouble", event.is_trouble}});
+}
+
+template <typename Row>
+Json JsonOfRows(const std::vector<Row>& rows) {
+  std::vector<Json> out;
+  for (const Row& row : rows) out.push_back(JsonOf(row));
+  return out;
+}
+
+Json JsonOfShards(const StatusReport& report) {
+  std::vector<ShardId> stalled = report.unled;
+  for (const auto& shard : report.stalled) stalled.push_back(shard.shard);
+  std::sort(stalled.begin(), stalled.end());
+  Json sizes = Json::Object({});
+  for (const auto& [size, count] : report.isr_sizes) sizes.Add({{absl::StrCat(size), count}});
+  return Json::Object({{"total", report.shards},
+                       {"no_primary", report.no_primary},
+                       {"lost", report.lost},
+                       {"waiting_shards", report.waiting_shards},
+                       {"lost_shards", report.lost_shards},
+                       {"stalled_shards", stalled},
+                       {"under_replicated", report.under_replicated},
+                       {"isr_sizes", sizes}});
+}
+
+}  // namespace
+
+std::string ToJson(const StatusReport& report) { return JsonOf(report).text() + "\n"; }
+
+Json JsonOf(const StatusReport& report) {
+  uint64_t actors = 0;
+  for (const auto& node : report.nodes) actors += node.answer.actors;
+  std::vector<Json> failed_calls;
+  for (const FailedCall& call : report.failed_calls.list()) {
+    failed_calls.push_back(
+        Json::Object({{"at", absl::ToUnixSeconds(call.at)}, {"text", call.text}}));
+  }
+  const Json config = Json::Object({{"replicas", report.config.replicas},
+                                    {"min_isr", report.roles.empty() ? 0 : report.roles[0].min_isr},
+                                    {"shards", report.config.shards},
+                                    {"roles", JsonOfRows(report.roles)}});
+  return Json::Object({{"cluster", report.cluster},
+                       {"version", report.version},
+                       {"summary", Summary(report)},
+                       {"grade", NameOf(FindingsOf(report).front().grade)},
+                       {"coordinator", report.coordinator},
+                       {"voters", report.voters},
+                       {"healthy", report.healthy()},
+                       {"nodes_up", report.nodes_up},
+                       {"hosts_up", report.hosting_nodes_up},
+                       {"types", JsonOfRows(report.types)},
+                       {"actors", actors},
+                       {"suspended", report.suspended},
+                       {"bugs", report.bugs},
+                       {"config", config},
+                       {"shards", JsonOfShards(report)},
+                       {"moves", JsonOfRows(report.moves)},
+                       {"copies_to_move", report.copies_to_move},
+                       {"failed_calls", failed_calls},
+                       {"events", JsonOfRows(report.events)},
+                       {"nodes", JsonOfRows(report.nodes)}});
+}
+
+}  // namespace troupe

@@ -1,0 +1,275 @@
+#include "troupe/ops/status/status_report.h"
+
+#include <algorithm>
+#include <set>
+
+#include "troupe/actors/call.capnp.h"
+#include "troupe/actors/names/actor_name.h"
+#include "troupe/membership/map/placement.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+constexpr const char* kNotAsked = "not asked";
+constexpr size_t kBugsShown = 5;
+
+const char* Lower(NodeState state) {
+  switch (state) {
+    case NodeState::kUp:
+      return "up";
+    case NodeState::kDraining:
+      return "draining";
+    case NodeState::kFenced:
+      return "fenced";
+    case NodeState::kLeft:
+      return "left";
+  }
+  return "unknown";
+}
+
+int Badness(const std::string& seen) {
+  if (seen == "dead" || seen == "starting") return 3;
+  if (seen == "suspect") return 2;
+  return seen == "alive" ? 1 : 0;
+}
+
+std::string WorstSeen(const std::string& node, const std::vector<NodeAnswer>& answers) {
+  std::string worst = "unknown";
+  for (const auto& answer : answers) {
+    auto it = answer.members.find(node);
+    if (it != answer.members.end() && Badness(it->second) > Badness(worst)) worst = it->second;
+  }
+  return worst;
+}
+
+std::string MostSay(const std::vector<NodeAnswer>& answers) {
+  std::map<std::string, size_t> votes;
+  for (const auto& answer : answers) {
+    if (!answer.coordinator.empty()) ++votes[answer.coordinator];
+  }
+  auto most = std::max_element(votes.begin(), votes.end(),
+                               [](auto& a, auto& b) { return a.second < b.second; });
+  return most == votes.end() ? "" : most->first;
+}
+
+std::vector<std::string> NamesOf(const std::vector<uint64_t>& types, const ClusterState& map) {
+  std::vector<std::string> names;
+  for (uint64_t id : types) {
+    if (const HostedType* type = map.FindType(id)) names.push_back(type->name);
+  }
+  std::sort(names.begin(), names.end());
+  return names;
+}
+
+NodeRow MakeRow(const NodeEntry& node, const ClusterState& map,
+                const std::vector<NodeAnswer>& answers) {
+  NodeRow row;
+  row.name = node.name;
+  row.boot = node.boot;
+  row.state = Lower(node.state);
+  row.seen = WorstSeen(node.name, answers);
+  row.address = node.addresses.empty() ? "" : node.addresses.front();
+  row.zone = node.zone;
+  for (const auto& shard : map.shards) {
+    row.primaries += shard.primary == node.boot;
+    row.copies += Contains(shard.isr, node.boot);
+    row.learners += Contains(shard.learners, node.boot);
+  }
+  row.types = NamesOf(node.types, map);
+  for (const Bug& bug : map.bugs) {
+    if (bug.boot != node.boot || (bug.forgiven && !bug.is_crash())) continue;
+    row.bug = Describe(bug, map);
+    row.blocked = !bug.is_crash();
+  }
+  row.answer.trouble = kNotAsked;
+  for (const auto& answer : answers) {
+    if (answer.node == node.name) row.answer = answer;
+  }
+  return row;
+}
+
+void CountShards(const ClusterState& map, StatusReport& report) {
+  for (const auto& node : map.nodes) {
+    report.nodes_up += node.state == NodeState::kUp;
+    report.hosting_nodes_up += node.state == NodeState::kUp && node.hosts();
+  }
+  const std::vector<size_t> wanted = CopiesWanted(map, Copies(map));
+  report.copies_possible = map.config.replicas;
+  for (const size_t copies : wanted) {
+    report.copies_possible = std::min<uint64_t>(report.copies_possible, copies);
+  }
+  report.shards = map.shards.size();
+  for (ShardId id = 0; id < map.shards.size(); ++id) {
+    const auto& shard = map.shards[id];
+    if (shard.state == ShardState::kNoPrimary) report.waiting_shards.push_back(id);
+    if (shard.state == ShardState::kLost) report.lost_shards.push_back(id);
+    report.no_primary += shard.state == ShardState::kNoPrimary;
+    report.lost += shard.state == ShardState::kLost;
+    report.under_replicated += shard.isr.size() < wanted[map.RoleOf(id)];
+    ++report.isr_sizes[shard.isr.size()];
+  }
+}
+
+void FindGone(const ClusterState& map, StatusReport& report) {
+  size_t voters_gone = 0;
+  CopySet boots;  // Boot numbers of the nodes that are gone for other nodes, too.
+  for (const auto& row : report.nodes) {
+    const bool counts = row.state == "up" || row.state == "draining";
+    const bool silent = !row.answer.trouble.empty() && row.answer.trouble != kNotAsked;
+    // A node that answers this program is alive, whatever other nodes say.
+    if (row.answer.trouble.empty() || (row.seen != "dead" && !silent)) continue;
+    // Count this node even if the cluster has excluded it, because an excluded node stays a voter
+    // until another node replaces it. A node that other nodes hear still votes, even if it is too
+    // busy to answer here, or this program cannot reach it.
+    if (row.seen != "alive") voters_gone += std::ranges::count(report.voters, row.name);
+    if (!counts) continue;
+    report.gone.push_back(row.name);
+    if (row.seen != "alive") Insert(boots, row.boot);  // Else others may well get answers from it.
+  }
+  for (ShardId id = 0; id < map.shards.size(); ++id) {
+    const ShardEntry& shard = map.shards[id];
+    const size_t there = std::count_if(shard.isr.begin(), shard.isr.end(),
+                                       [&](CopyId copy) { return !Contains(boots, copy); });
+    const bool few = there < std::min<size_t>(map.min_isr(id), shard.isr.size());
+    if (Contains(boots, shard.primary) || few) report.unled.push_back(id);
+  }
+  report.stands_still =
+      !report.gone.empty() && 2 * (report.voters.size() - voters_gone) <= report.voters.size();
+}
+
+NodeAnswer ReadAnswer(const Payload& payload) {
+  capnp::FlatArrayMessageReader reader(payload.words());
+  auto frame = reader.getRoot<wire::StatusFrame>();
+  NodeAnswer answer;
+  answer.node = frame.getNode().cStr();
+  answer.boot = frame.getBoot();
+  answer.notice = frame.getNotice().cStr();
+  answer.coordinator = frame.getCoordinator().cStr();
+  answer.map_version = frame.getMapVersion();
+  answer.actors = frame.getActors();
+  answer.stored_actors = frame.getStoredActors();
+  answer.calls = frame.getCalls();
+  answer.suspended = frame.getSuspended();
+  for (auto actor : frame.getSuspendedActors()) answer.suspended_actors.push_back(actor.cStr());
+  for (auto member : frame.getMembers()) {
+    answer.members[member.getName().cStr()] = member.getState().cStr();
+    if (member.getTrouble().size() > 0)
+      answer.troubles[member.getName().cStr()] = member.getTrouble().cStr();
+  }
+  for (auto shard : frame.getStalled()) {
+    answer.stalled.push_back({shard.getShard(), absl::Milliseconds(shard.getMilliseconds())});
+  }
+  const auto checkup = frame.getCheckup();
+  answer.version = checkup.getVersion().cStr();
+  answer.clock = absl::FromUnixMillis(checkup.getWallClock());
+  answer.workers = checkup.getWorkers();
+  answer.figures.open_files = checkup.getOpenFiles();
+  answer.figures.files_max = checkup.getFilesMax();
+  answer.figures.resident_bytes = checkup.getMemory();
+  answer.figures.memory_max = checkup.getMemoryMax();
+  answer.figures.disk_free = checkup.getDiskFree();
+  answer.figures.disk_size = checkup.getDiskSize();
+  if (checkup.getCertificatesEnd() != 0) {
+    answer.figures.certificates_end = absl::FromUnixSeconds(checkup.getCertificatesEnd());
+  }
+  for (auto event : frame.getEvents()) {
+    answer.events.push_back({absl::Milliseconds(event.getAgo()), event.getSubject().cStr(),
+                             event.getText().cStr(), event.getIsTrouble()});
+  }
+  answer.blocked = absl::Milliseconds(frame.getBlockedMs());
+  answer.failed_calls.Read(frame.getFailedCalls());
+  for (auto turn : frame.getLongTurns()) {
+    answer.long_turns.push_back(
+        {turn.getText().cStr(), absl::Milliseconds(turn.getMilliseconds())});
+  }
+  for (auto figures : frame.getCallFigures()) {
+    CallTotals& calls = answer.call_figures[figures.getType()];
+    const auto took = figures.getTook();
+    for (size_t i = 0; i < std::min<size_t>(took.size(), calls.took.size()); ++i) {
+      calls.took[i] = took[static_cast<unsigned>(i)];
+    }
+    calls.failed = figures.getFailed();
+    calls.refused = figures.getRefused();
+    calls.unanswered = figures.getUnanswered();
+  }
+  return answer;
+}
+
+}  // namespace
+
+kj::Promise<NodeAnswer> AskForStatus(Client& client, const std::string& node,
+                                     absl::Duration limit) {
+  return client.Status(node, limit)
+      .then([node](Payload&& payload) {
+        auto answer = ReadAnswer(payload);
+        answer.node = node;
+        return answer;
+      })
+      .catch_([node](kj::Exception&& e) {
+        NodeAnswer answer;
+        answer.node = node;
+        answer.trouble = Words(e);
+        return answer;
+      });
+}
+
+kj::Promise<StatusReport> AskForStatus(Client& client, absl::Duration limit) {
+  const SharedMap map = client.map();
+  kj::Vector<kj::Promise<NodeAnswer>> questions;
+  for (const auto& node : map->nodes) {
+    if (node.state != NodeState::kLeft) questions.add(AskForStatus(client, node.name, limit));
+  }
+  return kj::joinPromises(questions.releaseAsArray())
+      .then([&client, map](kj::Array<NodeAnswer>&& all) {
+        // While a node did not answer, others may have taken over. But new nodes were not asked.
+        const SharedMap newer = client.map();
+        const bool same = newer && std::ranges::equal(newer->nodes, map->nodes, {},
+                                                      &NodeEntry::boot, &NodeEntry::boot);
+        return MakeStatusReport(same ? *newer : *map, {all.begin(), all.end()});
+      });
+}
+
+StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAnswer>& answers) {
+  StatusReport report;
+  report.cluster = map.cluster.ToString();
+  report.version = map.version;
+  report.coordinator = MostSay(answers);
+  for (const auto& voter : map.voters) report.voters.push_back(voter.node);
+  report.config = map.config;
+  for (const auto& node : map.nodes) {
+    if (node.state != NodeState::kLeft) report.nodes.push_back(MakeRow(node, map, answers));
+  }
+  report.types = map.types;
+  report.roles = map.roles;
+  std::set<std::string> hosted;
+  for (const auto& node : report.nodes) hosted.insert(node.types.begin(), node.types.end());
+  report.hosted.assign(hosted.begin(), hosted.end());
+  for (const Bug& bug : map.bugs) {
+    if (!bug.forgiven) report.bugs.push_back(Describe(bug, map));
+    if (report.bugs.size() > kBugsShown) report.bugs.erase(report.bugs.begin());
+  }
+  CountShards(map, report);
+  FindMoves(map, report);
+  FindGone(map, report);
+  for (const auto& node : report.nodes) {
+    report.suspended += node.answer.suspended;
+    report.failed_calls.Add(node.answer.failed_calls);
+    const auto& events = node.answer.events;
+    if (!events.empty() &&
+        (report.events.empty() || events.front().ago > report.events.front().ago)) {
+      report.events = events;
+    }
+    if (node.state == "fenced") continue;  // It may not know yet that others have its shards.
+    const auto& stalled = node.answer.stalled;
+    report.stalled.insert(report.stalled.end(), stalled.begin(), stalled.end());
+  }
+  std::sort(report.stalled.begin(), report.stalled.end(),
+            [](const auto& a, const auto& b) { return a.shard < b.shard; });
+  std::set<ShardId> told;  // Shards that the primaries have reported as stalled.
+  for (const StalledShard& shard : report.stalled) told.insert(shard.shard);
+  std::erase_if(report.unled, [&](ShardId shard) { return told.contains(shard); });
+  return report;
+}
+
+}  // namespace troupe

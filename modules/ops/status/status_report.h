@@ -1,0 +1,160 @@
+// StatusReport: the status of a cluster, as `troupe status` shows it.
+//
+// The cluster's map says which nodes have which shards. The answers of the nodes say how many
+// actors run on each node, and which nodes seem alive. All numbers are counts. ToJson() returns one
+// JSON object in one line. Its keys are in status_json.cc.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "kj/async.h"
+#include "troupe/actors/activation/long_turn.h"
+#include "troupe/actors/calls/call_times.h"
+#include "troupe/actors/client.h"
+#include "troupe/actors/node/failed_calls.h"
+#include "troupe/actors/replication/stalled_shard.h"
+#include "troupe/membership/map/cluster_state.h"
+#include "troupe/runtime/json_text.h"
+#include "troupe/runtime/machine_figures.h"
+
+namespace troupe {
+
+// Something that has happened to the cluster: see ClusterEvent in cluster_log.h.
+struct PastEvent {
+  absl::Duration ago;
+  std::string subject;
+  std::string text;
+  bool is_trouble = false;
+};
+
+// The answer of one node, or the reason why it did not answer.
+struct NodeAnswer {
+  std::string node;
+  Boot boot = 0;
+  std::string trouble;  // Why the node did not answer. Empty if it did.
+  std::string notice;   // A message for the operator, or empty.
+  std::string coordinator;
+  uint64_t map_version = 0;
+  uint64_t actors = 0;         // Actors that are active on this node.
+  uint64_t stored_actors = 0;  // Actors of which this node has a copy.
+  uint64_t calls = 0;          // Calls answered since the node started.
+  uint64_t suspended = 0;      // Actors that are suspended because they failed too often.
+  std::vector<std::string> suspended_actors;  // Some suspended actors, as "TYPE/KEY: reason".
+  // The state of each node according to gossip: alive, suspect, dead or left. The key is the node's
+  // name.
+  std::map<std::string, std::string> members;
+  // Why other nodes get no work from this one although they run, by their names.
+  std::map<std::string, std::string> troubles = {};
+  std::vector<StalledShard> stalled;
+  std::vector<PastEvent> events;  // The oldest is first.
+  std::string version;            // The version of troupe.
+  absl::Time clock;               // The node's wall clock when it answered.
+  uint32_t workers = 0;
+  MachineFigures figures;
+  std::map<uint64_t, CallTotals> call_figures = {};  // The calls to actors, by type.
+  absl::Duration blocked = {};  // How long event loops have been blocked since the node started.
+  std::vector<LongTurn> long_turns = {};  // Some methods that have been running for long.
+  FailedCalls failed_calls = {};
+};
+
+struct NodeRow {
+  std::string name;
+  Boot boot = 0;
+  std::string state;  // According to the map: up, draining or fenced.
+  std::string seen;   // The worst state that any node reports for this node: alive, suspect, dead;
+  // or starting, if a new process has not registered yet.
+  std::string address;
+  std::string zone;
+  uint64_t primaries = 0;
+  uint64_t copies = 0;  // In-sync copies on this node, including primaries.
+  uint64_t learners = 0;
+  std::vector<std::string> types;  // The types that the node hosts, sorted.
+  NodeAnswer answer;
+  // The bug of an actor that has crashed the node's process or blocks it. Empty if none is known.
+  std::string bug = {};
+  bool blocked = false;  // That bug is no crash.
+};
+
+// How many shards are moving to one node, and why.
+struct MoveRow {
+  enum class What : uint8_t { kCopies, kPrimaries } what = What::kCopies;
+  enum class Why : uint8_t {
+    kBalance,  // The node has fewer copies or primaries than its share.
+    kDrain,    // Another node is leaving.
+    kRepair,   // Copies are missing.
+  } why = Why::kBalance;
+  std::string to;
+  uint64_t count = 0;
+};
+
+struct StatusReport {
+  std::string cluster;
+  uint64_t version = 0;
+  std::string coordinator;  // The coordinator that most nodes name. Empty if none does.
+  std::vector<std::string> voters;
+  ClusterConfig config;
+  std::vector<NodeRow> nodes;       // Sorted by name, without nodes that have left.
+  std::vector<HostedType> types;    // All types that the nodes host or once hosted.
+  std::vector<std::string> hosted;  // Names of the types that a node hosts now, sorted.
+  uint64_t nodes_up = 0;
+  uint64_t hosting_nodes_up = 0;  // Nodes that are up and host types. Only these nodes have copies.
+  std::vector<RoleEntry> roles;
+  // The number of replicas that the nodes that are up can give to every shard; at most
+  // `config.replicas`. This is the minimum over all shards, because a shard can only use nodes that
+  // host its actor types.
+  uint64_t copies_possible = 0;
+  uint64_t shards = 0;
+  uint64_t no_primary = 0;
+  uint64_t lost = 0;
+  // Numbers of the shards without a primary, as `troupe declare-lost` expects them.
+  std::vector<ShardId> waiting_shards;
+  std::vector<ShardId> lost_shards;
+  std::vector<StalledShard> stalled;  // Sorted by shard number.
+  // Number of shards with fewer in-sync copies than `config.replicas`, although enough nodes for
+  // more copies are up.
+  uint64_t under_replicated = 0;
+  std::map<size_t, uint64_t> isr_sizes;  // Number of shards for each number of in-sync copies.
+  std::vector<MoveRow> moves;            // Sorted by `what` and `why`.
+  // About how many copies must still move until each node has its share, in addition to the copies
+  // in `moves`.
+  uint64_t copies_to_move = 0;
+  // Nodes that are up or draining according to the map, but that have not answered, or are dead
+  // according to other nodes. The map may be older than the failure of such a node.
+  std::vector<std::string> gone;
+  // Shards that cannot answer calls, because their primary or too many of their copies are on nodes
+  // in `gone`.
+  std::vector<ShardId> unled;
+  // True if so many voters are in `gone` that the cluster cannot change its map.
+  bool stands_still = false;
+  uint64_t suspended = 0;         // Suspended actors on all nodes that answered.
+  std::vector<std::string> bugs;  // The last crashes and endless loops of actors, the oldest first.
+  std::vector<PastEvent> events;  // From the node that remembers the oldest event.
+  FailedCalls failed_calls;       // From all nodes.
+
+  // Returns true if each shard has a primary that answers, each shard has as many copies as are
+  // possible, and no node is in `gone`.
+  bool healthy() const {
+    return no_primary == 0 && lost == 0 && under_replicated == 0 && gone.empty() && stalled.empty();
+  }
+};
+
+// Fills in `moves` and `copies_to_move` of `report`: which copies and primaries are moving to other
+// nodes according to `map`.
+void FindMoves(const ClusterState& map, StatusReport& report);
+StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAnswer>& answers);
+// Asks one node for its status. If it does not answer within `limit`, NodeAnswer::trouble says why.
+kj::Promise<NodeAnswer> AskForStatus(Client& client, const std::string& node, absl::Duration limit);
+// Asks all nodes in the client's map for their status. Waits for each answer for at most `limit`.
+// The client must have a map.
+kj::Promise<StatusReport> AskForStatus(Client& client, absl::Duration limit);
+
+enum class Paint : uint8_t { kPlain, kColours };
+std::string ToTable(const StatusReport& report, Paint paint);
+std::string ToJson(const StatusReport& report);
+Json JsonOf(const StatusReport& report);  // Like ToJson(), but without the line end.
+
+}  // namespace troupe

@@ -1,0 +1,40 @@
+// ExportedActors: takes the actors of a ClusterExport, and puts them into another cluster.
+#pragma once
+
+#include <iterator>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "troupe/actors/replication/shard_export.h"
+#include "troupe/ops/backup/cluster_export.h"
+#include "troupe/sim/cluster.h"
+
+namespace troupe {
+
+class ExportedActors final : public ClusterExport::Receiver {
+ public:
+  void Begin(ShardId shard) override { of_shard_[shard].clear(); }
+  void Take(ShardId shard, const Payload& page) override {
+    capnp::FlatArrayMessageReader reader(page.words());
+    auto actors = DecodeExport(reader.getRoot<wire::ExportAnswer>(), kBackupNow);
+    for (const SharedUpdate& actor : actors.value()) of_shard_[shard].push_back(actor);
+  }
+  ClusterRestore::Backup backup(std::string name = "the backup") const {
+    return {std::move(name), of_shard_.size(), [this](size_t part) {
+              return std::next(of_shard_.begin(), static_cast<ptrdiff_t>(part))->second;
+            }};
+  }
+  // Throws if an actor is refused.
+  void PutInto(sim::Cluster& cluster, Client& client) const {
+    cluster.Await(client.Connected(absl::Seconds(5)));
+    ClusterRestore restore(client);
+    const auto outcome = cluster.Await(restore.Run(backup()));
+    KJ_REQUIRE(outcome.refused.empty(), outcome.refused.front().c_str());
+  }
+
+ private:
+  std::map<ShardId, std::vector<SharedUpdate>> of_shard_;
+};
+
+}  // namespace troupe

@@ -1,0 +1,52 @@
+// Tests of what the status and a backup know about pools and checkpointed methods.
+#include "exported_actors.h"
+#include "mill.h"
+#include "neighbor_fixture.h"
+#include "seeds.h"
+#include "troupe/ops/status/status_report.h"
+
+namespace troupe {
+namespace {
+
+using ::testing::HasSubstr;
+
+class PoolTest : public ClusterFixture {
+ protected:
+  ~PoolTest() noexcept override { cluster_ = nullptr; }
+  MillYard yard_;
+};
+
+TEST_P(PoolTest, TheStatusNamesAPoolForWhichCallsWait) {
+  yard_.pause = [this](uint32_t ms) { return client_->timer().afterDelay(ms * kj::MILLISECONDS); };
+  registry_.Host<MillActor>([this] { return kj::heap<MillActor>(yard_); }, {.pool_size = 1});
+  Start({"a"});
+  kj::Vector<kj::Promise<void>> ground;
+  for (int i = 0; i < 20; ++i)
+    ground.add(client_->Pool<Mill>().Grind(1, 300).AsPromise().ignoreResult());
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_THAT(ToTable(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))), Paint::kPlain),
+              HasSubstr("others at the pool of Mill, whose actors are all busy"));
+}
+
+class CheckpointedTest : public NeighborFixture {};
+
+TEST_P(CheckpointedTest, IsInABackup) {
+  StartWith({"a", "b", "c"}, kNoMutations);
+  for (int i = 0; i < 3; ++i) cluster_->Await(At("x").Step(""));
+  ExportedActors actors;
+  {
+    ClusterExport backup(*client_, actors);
+    cluster_->Await(backup.Run());
+  }
+  cluster_ = nullptr;
+  StartWith({"a"}, kNoMutations);
+  actors.PutInto(*cluster_, *client_);
+  EXPECT_EQ(ValueOf("x"), 3u);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, PoolTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
+INSTANTIATE_TEST_SUITE_P(Seeds, CheckpointedTest,
+                         ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
+
+}  // namespace
+}  // namespace troupe

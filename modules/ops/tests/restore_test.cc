@@ -1,0 +1,150 @@
+// A restore lets no actor run before all are in, and nothing runs twice (docs/protocol.md P6.23).
+#include "exported_actors.h"
+#include "seeds.h"
+#include "topic_fixture.h"
+#include "troupe/ops/status/findings.h"
+
+namespace troupe {
+namespace {
+
+using ::testing::HasSubstr;
+
+class RestoreTest : public TopicTest {
+ protected:
+  static constexpr int kReaders = 8;
+
+  void BeginWithReaders() {
+    Begin();
+    for (int i = 0; i < kReaders; ++i) Follow("r" + std::to_string(i));
+    Publish(2);
+    // The restored cluster has lower epochs than this one.
+    KillTopic();
+  }
+  void BackUpAndStartAnew() {
+    {
+      ClusterExport exporting(*client_, backup_);
+      cluster_->Await(exporting.Run());
+    }
+    cluster_ = nullptr;
+    Start(nodes_, {.seed = GetParam() + 100, .config = {.shards = 5}});
+    Connect(*client_);
+  }
+  void ExpectEachItemOnce() {
+    Publish();
+    cluster_->Run(absl::Seconds(3));
+    for (int i = 0; i < kReaders; ++i) {
+      EXPECT_EQ(Seen("r" + std::to_string(i)).numbers, From(1, published_)) << i;
+    }
+  }
+
+  // Runs a restore that ends when it has closed the shards.
+  void Interrupt() {
+    auto backup = backup_.backup();
+    backup.read = [reads = size_t{0}, parts = backup.parts](size_t) mutable {
+      KJ_REQUIRE(reads++ < parts, "interrupted");
+      return std::vector<SharedUpdate>();
+    };
+    ClusterRestore restore(*client_);
+    EXPECT_THAT(ErrorOf(restore.Run(backup).AsPromise().ignoreResult()), HasSubstr("interrupted"));
+  }
+  // The test actors have no StateMaps, so the only page of a shard is the note of a restore.
+  size_t ClosedShards() {
+    return Sum([](const ActorStore& store) { return store.size() - store.size_without_rows(); });
+  }
+  size_t StoredActors() {
+    return Sum([](const ActorStore& store) { return store.size_without_rows(); });
+  }
+  size_t Sum(size_t (*count)(const ActorStore&)) {
+    size_t sum = 0;
+    for (const auto& name : cluster_->names()) {
+      cluster_->node(name).ForEachReplica([&](const auto& copy) { sum += count(copy.store()); });
+    }
+    return sum;
+  }
+
+  ExportedActors backup_;
+};
+
+// The readers have got the items, but the topic has not noted that yet.
+TEST_P(RestoreTest, DeliversNoMessageTwice) {
+  BeginWithReaders();
+  Publish(3);
+  BackUpAndStartAnew();
+  backup_.PutInto(*cluster_, *client_);
+  ExpectEachItemOnce();
+}
+
+TEST_P(RestoreTest, DeliversNoMessageTwiceAfterABackupOfAClusterThatWasJustRestored) {
+  BeginWithReaders();
+  Publish(3);
+  for (int i = 0; i < 2; ++i) {
+    BackUpAndStartAnew();
+    std::exchange(backup_, {}).PutInto(*cluster_, *client_);
+  }
+  ExpectEachItemOnce();
+}
+
+// The restore is interrupted after each of its steps, and a node dies meanwhile.
+TEST_P(RestoreTest, RunsNothingWhileItIsInterruptedAndGoesOnWhenItIsRunAgain) {
+  BeginWithReaders();
+  Publish(3);
+  BackUpAndStartAnew();
+  bool done = false;
+  for (uint64_t events = 1 + GetParam(); !done; events += events / 2) {
+    Client& client = cluster_->AddClient("operator" + std::to_string(events));
+    Connect(client);
+    {
+      ClusterRestore restore(client);
+      auto running = restore.Run(backup_.backup())
+                         .AsPromise()
+                         .then([&](auto&& outcome) {
+                           EXPECT_THAT(outcome.refused, ::testing::IsEmpty());
+                           done = true;
+                         })
+                         .eagerlyEvaluate([](kj::Exception&& e) { ADD_FAILURE() << Words(e); });
+      uint64_t left = events;
+      cluster_->RunUntil([&] { return done || left-- == 0; });
+    }
+    const std::string victim = cluster_->names()[events % 3];
+    cluster_->Kill(victim);
+    cluster_->Restart(victim);
+    cluster_->Run(absl::Seconds(3));
+    ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+    // If only the last answers were missed, all shards are open, and the restore is done.
+    done |= ClosedShards() == 0 && StoredActors() > 0;
+  }
+  ExpectEachItemOnce();
+}
+
+TEST_P(RestoreTest, LetsCallsWaitAndSaysWhyUntilItIsDoneOrGivenUp) {
+  BeginWithReaders();
+  Publish(3);
+  BackUpAndStartAnew();
+  Interrupt();
+  EXPECT_THAT(Summary(cluster_->Await(AskForStatus(*client_, absl::Seconds(1)))),
+              HasSubstr("closed until `troupe restore` is done"));
+  const auto reader = client_->Get<Reader>("r0", {.deadline = absl::Seconds(10)});
+  EXPECT_THAT(ErrorOf(reader.Follow("other").AsPromise().ignoreResult()),
+              HasSubstr("is closed until `troupe restore` has put all actors in"));
+  ExportedActors half;
+  ClusterExport exporting(*client_, half);
+  EXPECT_THAT(ErrorOf(exporting.Run().AsPromise()), HasSubstr("is closed until"));
+  ClusterRestore other(*client_);
+  EXPECT_THAT(ErrorOf(other.Run(backup_.backup("another")).AsPromise().ignoreResult()),
+              HasSubstr("is not finished: run it again, or end it with"));
+
+  auto waiting = Daily().Publish([&](auto& all) { all.Item(++published_, "news"); });
+  cluster_->Run(absl::Seconds(1));
+  backup_.PutInto(*cluster_, *client_);
+  cluster_->Await(kj::mv(waiting));
+  ExpectEachItemOnce();
+
+  Interrupt();
+  cluster_->Await(other.GiveUp());
+  ExpectEachItemOnce();
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, RestoreTest, ::testing::ValuesIn(SeedsOr(1, 4)));
+
+}  // namespace
+}  // namespace troupe

@@ -1,0 +1,314 @@
+// A node that is much worse than the others loses its work, whatever the cause, and gets it back by
+// itself. If all nodes are slow, none loses anything. A computer that vanishes is replaced quickly.
+#include <algorithm>
+
+#include "cluster_fixture.h"
+#include "seeds.h"
+#include "troupe/ops/status/findings.h"
+#include "troupe/runtime/work.h"
+#include "troupe/storm/shard_keys.h"
+#include "vault.h"
+
+namespace troupe {
+namespace {
+
+using absl::Milliseconds;
+using absl::Seconds;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+class SlowNodeTest : public ClusterFixture {
+ protected:
+  using Times = std::vector<absl::Duration>;
+
+  // Starts the nodes, and calls one actor of each shard all the time.
+  void StartCalls(std::vector<std::string> names = {"a", "b", "c"}, uint32_t shards = 12) {
+    auto options = Options();
+    options.config.shards = shards;
+    options.world.work = SimWork::Typical();
+    options.world.log_lines_max = 100'000;
+    Start(std::move(names), options);
+    cluster_->Run(Seconds(2));
+    const uint64_t type = durable_ ? capnp::typeId<Vault>() : capnp::typeId<Counter>();
+    for (const auto& [shard, key] : sim::KeysOfAllShards(type, *cluster_->NewestMap(), "k")) {
+      if (shard % (shards / 12) == 0) Call({type, key}, 1);
+    }
+    cluster_->Run(Seconds(1));
+  }
+  void StartDurableCalls() {
+    registry_.Host<VaultActor>();
+    durable_ = true;
+    StartCalls();
+  }
+  void Call(const ActorId& actor, uint64_t expected) {
+    auto request = client_->Get<Counter>(actor.key).addRequest();
+    request.setBy(1);
+    kj::Promise<uint64_t> sent = durable_
+                                     ? client_->Get<Vault>(actor.key).Deposit(1).AsPromise()
+                                     : request.send().then([](auto&& r) { return r.getValue(); });
+    began_[actor.key] = Now();
+    tasks_.add(sent.then([this, actor, expected](uint64_t value) {
+      EXPECT_EQ(value, expected) << actor.key;
+      took_[actor].push_back(Now() - began_[actor.key]);
+      auto pause = client_->timer().afterDelay(20 * kj::MILLISECONDS);
+      tasks_.add(pause.then([this, actor, expected] { Call(actor, expected + 1); }));
+    }));
+  }
+  // Runs for `time`. Returns how long the calls took, sorted, without those to the node `but`.
+  Times CallsIn(absl::Duration time, const std::string& but = "") {
+    took_.clear();
+    cluster_->Run(time);
+    Times all;
+    for (const auto& [actor, times] : took_) {
+      if (cluster_->PrimaryOf(actor) != but) all.insert(all.end(), times.begin(), times.end());
+    }
+    for (const auto& [key, began] : began_) all.push_back(Now() - began);
+    std::ranges::sort(all);
+    return all;
+  }
+  // Calls `step` every `period` until `repeats_` is false.
+  void Every(absl::Duration period, std::function<void()> step) {
+    if (!repeats_) return;
+    step();
+    cluster_->world().After(period, [this, period, step] { Every(period, step); });
+  }
+  // Blocks the worker of `node` for 200 ms again and again, as a method that computes does.
+  void Compute(const std::string& node) {
+    Every(Milliseconds(210), [&worker = cluster_->world().machine(node).worker(0)] {
+      worker.PostControl([&worker] {
+        Spend(worker.clock(), Work::kTurn, Milliseconds(200) / SimWork::Typical().turn);
+      });
+    });
+  }
+  void SetLinksOfC(SimLink link) {
+    for (const char* other : {"a", "b"}) cluster_->world().SetLink(other, "c", link);
+  }
+  // Returns in how many shards `node` has an in-sync copy.
+  size_t CopiesOn(const std::string& node) {
+    const SharedMap map = cluster_->NewestMap();
+    return std::ranges::count_if(map->shards, [&](const ShardEntry& shard) {
+      return Contains(shard.isr, map->FindNode(node)->boot);
+    });
+  }
+  size_t Logged(const char* text) {
+    return std::ranges::count_if(cluster_->world().log().lines(), [&](const std::string& line) {
+      return line.find(text) != line.npos;
+    });
+  }
+  std::string Status() { return Summary(cluster_->Await(AskForStatus(*client_, Seconds(3)))); }
+  uint64_t MapVersion() { return cluster_->NewestMap()->version; }
+  absl::Time Now() { return cluster_->world().Now(); }
+
+  bool durable_ = false;
+  bool repeats_ = true;
+  std::map<std::string, absl::Time> began_;
+  std::map<ActorId, Times> took_;
+};
+
+TEST_P(SlowNodeTest, ASlowDiskLosesItsDurableCopiesUntilItIsPrompt) {
+  StartDurableCalls();
+  cluster_->world().disk("c").Set(SimDiskFault::kSlow);
+  cluster_->Run(Seconds(1.8));
+  EXPECT_EQ(Logged("without a slow node"), 2u) << "a long write counts before it is done";
+  cluster_->Run(Seconds(3));
+  const uint64_t version = MapVersion();
+  EXPECT_LT(CallsIn(Seconds(15)).back(), Milliseconds(50));
+  EXPECT_EQ(MapVersion(), version) << "no flapping";
+  EXPECT_EQ(CopiesOn("c"), 12u) << "the copies in memory stay";
+  EXPECT_THAT(Status(), HasSubstr("c is much slower than the other nodes: a write to its disk"));
+  cluster_->world().disk("c").Clear(SimDiskFault::kSlow);
+  EXPECT_TRUE(cluster_->AwaitStable(Seconds(6))) << cluster_->Describe();
+  cluster_->Run(Seconds(1));  // The client gets the map.
+  EXPECT_THAT(Status(), HasSubstr("All is well"));
+}
+
+// The node that returns has no primaries, and so sends no batches by which it could judge others.
+TEST_P(SlowNodeTest, ASlowDiskLosesItsWorkAgainAfterAnotherNodeWasRestarted) {
+  StartDurableCalls();
+  cluster_->world().disk("c").Set(SimDiskFault::kSlow);
+  cluster_->Run(Seconds(5));
+  cluster_->Kill("b", SimDiskAfter::kKeep);
+  cluster_->Run(Seconds(5));
+  cluster_->Restart("b");
+  cluster_->Run(Seconds(12));
+  EXPECT_LT(CallsIn(Seconds(3)).back(), Milliseconds(50));
+}
+
+TEST_P(SlowNodeTest, ANodeThatLeavesWaitsNoLongerForItsHungDiskThanAnyOther) {
+  StartDurableCalls();
+  cluster_->world().disk("c").Set(SimDiskFault::kStall);
+  cluster_->Run(Milliseconds(900));
+  cluster_->Leave("c");
+  EXPECT_LT(CallsIn(Seconds(4)).back(), Seconds(1.7));
+}
+
+TEST_P(SlowNodeTest, IfAllDisksAreSlowNoneLosesAnything) {
+  StartDurableCalls();
+  const uint64_t version = MapVersion();
+  for (const auto& name : cluster_->names()) cluster_->world().disk(name).Set(SimDiskFault::kSlow);
+  cluster_->Run(Seconds(10));
+  for (const auto& name : cluster_->names()) cluster_->world().disk(name).slow_by = Seconds(2);
+  cluster_->Run(Seconds(20));
+  EXPECT_EQ(MapVersion(), version) << cluster_->Describe();
+}
+
+TEST_P(SlowNodeTest, ASlowCopyComesBackAtOnceIfItIsNeeded) {
+  StartCalls();
+  Compute("c");
+  cluster_->Run(Seconds(4));
+  cluster_->Kill("b");
+  cluster_->Run(Seconds(4));
+  EXPECT_EQ(CopiesOn("c"), 12u) << cluster_->Describe();
+  EXPECT_LT(CallsIn(Seconds(3)).back(), Seconds(1));
+}
+
+TEST_P(SlowNodeTest, ANodeThatStoodStillWhileItGotSnapshotsGetsTheRestAtOnce) {
+  StartCalls();
+  cluster_->Kill("c");
+  for (int i = 0; i < 40; ++i) {
+    auto request = client_->Get<Counter>(absl::StrCat("large", i)).growRequest();
+    request.setBytes(300'000);
+    cluster_->Await(request.send().ignoreResult());
+  }
+  cluster_->Restart("c");
+  const Boot old = cluster_->NewestMap()->FindNode("c")->boot;
+  ASSERT_TRUE(cluster_->RunUntil(
+      [&] { return cluster_->NewestMap()->FindNode("c")->boot != old && CopiesOn("c") > 0; }));
+  cluster_->Pause("c");
+  cluster_->Run(Seconds(4));
+  cluster_->Resume("c");
+  EXPECT_TRUE(cluster_->AwaitStable(Seconds(4))) << cluster_->Describe();
+}
+
+TEST_P(SlowNodeTest, AnActorThatComputesDelaysNoActorOfAnotherNode) {
+  StartCalls();
+  const size_t primaries = cluster_->node("c").primaries();
+  Compute("c");
+  cluster_->Run(Seconds(2));
+  const Times times = CallsIn(Seconds(10), "c");
+  EXPECT_LT(times[times.size() * 9 / 10], Milliseconds(10));
+  EXPECT_THAT(Status(), HasSubstr("c is much slower than the other nodes: a worker is late"));
+  repeats_ = false;
+  EXPECT_TRUE(cluster_->AwaitStable(Seconds(4))) << cluster_->Describe();
+  EXPECT_EQ(cluster_->node("c").primaries(), primaries) << "the actor must not wander";
+  EXPECT_EQ(Logged("without a slow node"), 2u);
+}
+
+TEST_P(SlowNodeTest, ANodeBehindASlowNetworkLosesAllItsWork) {
+  StartCalls();
+  SetLinksOfC({.latency_min = Milliseconds(60), .latency_max = Milliseconds(70)});
+  cluster_->Run(Seconds(4));
+  EXPECT_LT(CallsIn(Seconds(5)).back(), Milliseconds(30));
+  EXPECT_EQ(CopiesOn("c"), 0u) << cluster_->Describe();
+  EXPECT_THAT(Status(),
+              HasSubstr("c is much slower than the other nodes: its workers are on time"));
+}
+
+TEST_P(SlowNodeTest, NodesWithAQuarterOfACoreLoseNothing) {
+  StartCalls();
+  const uint64_t version = MapVersion();
+  for (const auto& name : cluster_->names()) {
+    cluster_->Run(Milliseconds(cluster_->world().random().Below(100)));
+    Every(Milliseconds(100), [this, name] {
+      cluster_->Pause(name);
+      cluster_->world().After(Milliseconds(75), [this, name] { cluster_->Resume(name); });
+    });
+  }
+  cluster_->Run(Seconds(ShortOrFull(30, 600)));
+  EXPECT_EQ(MapVersion(), version) << cluster_->Describe();
+}
+
+TEST_P(SlowNodeTest, ANodeWhoseLinksDropLargePacketsStaysOutUntilTheyPass) {
+  StartCalls();
+  SetLinksOfC({.packet_max = 1400});
+  for (int i = 0; i < 6; ++i) {
+    // Node c itself has nothing large to send, and so no reason to ask the voters for anything.
+    const std::string key = absl::StrCat("large", i);
+    if (cluster_->PrimaryOf(CounterId(key)) == "c") continue;
+    auto request = client_->Get<Counter>(key).growRequest();
+    request.setBytes(5000);
+    tasks_.add(request.send().ignoreResult());
+  }
+  EXPECT_LT(CallsIn(Seconds(5)).back(), Seconds(2));
+  const uint64_t version = MapVersion();
+  EXPECT_LT(CallsIn(Seconds(15)).back(), Milliseconds(30));
+  EXPECT_EQ(MapVersion(), version) << "no flapping";
+  EXPECT_EQ(CopiesOn("c"), 0u) << cluster_->Describe();
+  EXPECT_THAT(Status(), HasSubstr("answers small datagrams, but no connection"));
+  SetLinksOfC({});
+  EXPECT_TRUE(cluster_->AwaitStable(Seconds(5))) << cluster_->Describe();
+  EXPECT_THAT(Status(), Not(HasSubstr("datagrams")));
+}
+
+TEST_P(SlowNodeTest, ANodeThatIsCutOffFromABusyCoordinatorIsNotExcluded) {
+  StartCalls({"a", "b", "c", "d", "e", "f"}, 24);
+  const std::string coordinator = cluster_->Coordinator();
+  // Each command changes the map, so the coordinator writes without a pause.
+  Every(Milliseconds(1), [this, coordinator, count = 0u]() mutable {
+    auto& membership = cluster_->node(coordinator).membership();
+    const SetConfig command{.min_isr_setting = 1 + ++count % 2};
+    tasks_.add(membership.Submit(command).catch_([](kj::Exception&&) {}));
+  });
+  const SharedMap map = cluster_->NewestMap();
+  for (const NodeEntry& node : map->nodes) {
+    const auto votes = [&](const VoterId& voter) { return voter.node == node.name; };
+    if (std::ranges::none_of(map->voters, votes)) cluster_->Cut(coordinator, node.name);
+  }
+  EXPECT_LT(CallsIn(Seconds(4)).back(), Seconds(2));
+  EXPECT_EQ(Logged("fencing a dead node"), 0u);
+}
+
+class VanishTest : public SlowNodeTest {};
+
+TEST_P(VanishTest, AComputerThatVanishesCostsLessThanASecond) {
+  Times costs;
+  StartCalls(GetParam() % 2 == 1 ? std::vector<std::string>{"a", "b", "c"}
+                                 : std::vector<std::string>{"a", "b", "c", "d", "e"},
+             48);
+  for (size_t round = 0; round < 5; ++round) {
+    const std::string name = cluster_->names()[round % cluster_->names().size()];
+    cluster_->Run(Milliseconds(cluster_->world().random().Below(200)));
+    cluster_->PowerOff(name, SimDiskAfter::kKeep);
+    costs.push_back(CallsIn(Milliseconds(2500)).back());
+    cluster_->Restart(name);
+    ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+    cluster_->Run(Seconds(3));
+  }
+  std::ranges::sort(costs);
+  EXPECT_LE(costs[costs.size() / 2], Milliseconds(600));
+  EXPECT_LE(costs.back(), Seconds(1));
+}
+
+// Most probes of the others fail then, so they doubt their own health.
+TEST_P(VanishTest, ManyComputersThatVanishAtOnceCostLessThanASecondAndAHalf) {
+  StartCalls({"a", "b", "c", "d", "e", "f", "g", "h", "i"}, 48);
+  const SharedMap map = cluster_->NewestMap();
+  std::vector<std::string> others;
+  for (const NodeEntry& node : map->nodes) {
+    const auto votes = [&](const VoterId& voter) { return voter.node == node.name; };
+    if (std::ranges::none_of(map->voters, votes)) others.push_back(node.name);
+  }
+  for (const std::string& name : others) cluster_->PowerOff(name, SimDiskAfter::kKeep);
+  cluster_->Run(Milliseconds(400));
+  const std::string last = cluster_->Coordinator();
+  cluster_->PowerOff(last, SimDiskAfter::kKeep);
+  const auto fenced = [&] {
+    return cluster_->NewestMap()->FindNode(last)->state == NodeState::kFenced;
+  };
+  EXPECT_TRUE(cluster_->RunUntil(fenced, Milliseconds(1500))) << cluster_->Describe();
+}
+
+TEST_P(VanishTest, AProcessThatOnlyStandsStillHasTimeToRefute) {
+  StartCalls();
+  cluster_->Pause("c");
+  cluster_->Run(Milliseconds(800));
+  cluster_->Resume("c");
+  cluster_->Run(Seconds(2));
+  EXPECT_EQ(Logged("fencing a dead node"), 0u);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, SlowNodeTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 2))));
+INSTANTIATE_TEST_SUITE_P(Seeds, VanishTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(2, 10))));
+
+}  // namespace
+}  // namespace troupe

@@ -1,0 +1,1 @@
+troupe_module(patterns ROOMS . children topics)

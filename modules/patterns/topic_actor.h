@@ -1,0 +1,87 @@
+// Topic: the actor type that implements topics. Each topic is one actor. A program hosts this type
+// like any other actor type.
+//
+//   troupe::Main(argc, argv).Host<ChatActor>().Host<troupe::Topic>().Run();
+//
+// With Host<troupe::Topic>({.durable = true}), subscribers and messages are kept on disk.
+// To keep a larger log of messages (the options must be the same on every node):
+//
+//   const troupe::TopicOptions larger{.messages_max = 10000, .bytes_max = 1 << 20};
+//   main.Host<troupe::Topic>([larger] { return kj::heap<troupe::Topic>(larger); });
+//
+// Programs use topics through topic.h. The Topic actor delivers messages in the background
+// (topic_delivery.h), not while it runs the call of a publisher. So publishers do not wait for
+// subscribers.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+
+#include "troupe/actors/actor.h"
+#include "troupe/actors/call_metadata.h"
+#include "troupe/patterns/topic.capnp.h"
+#include "troupe/rpc/payload.h"
+
+namespace troupe {
+
+// These options must be the same on every node that hosts topics.
+struct TopicOptions {
+  // Limits for the topic's log, which keeps the latest messages for subscribers that are slow or
+  // reconnect. The whole log is written with each change of the topic. At a few hundred messages
+  // per second of a few hundred bytes each, the default holds about one second of messages, which
+  // covers the failover of a subscriber's node.
+  size_t messages_max = 1024;
+  size_t bytes_max = 256 << 10;
+  size_t subscribers_max = 1024;
+};
+
+// The largest options that are allowed. A topic of this size still fits into the state of an actor.
+inline constexpr TopicOptions kTopicLargest = {
+    .messages_max = 65536, .bytes_max = 4 << 20, .subscribers_max = 2048};
+
+struct TopicMessage {
+  uint64_t interface_id = 0;
+  uint16_t method_id = 0;
+  Payload params;
+  CallMetadata publisher = {};  // See topic.capnp.
+  size_t bytes() const { return params.size_bytes() + publisher.bytes() + 32; }
+};
+
+class TopicBook;
+class TopicDelivery;
+
+class Topic final : public Actor<schema::Topic, schema::TopicState> {
+ public:
+  explicit Topic(TopicOptions options = {});
+  ~Topic() noexcept(false);
+
+ private:
+  kj::Promise<void> publish(PublishContext call) override;
+  kj::Promise<void> subscribe(SubscribeContext call) override;
+  kj::Promise<void> unsubscribe(UnsubscribeContext call) override;
+  kj::Promise<void> isSubscribed(IsSubscribedContext call) override;
+  kj::Promise<void> look(LookContext call) override;
+  kj::Promise<void> read(ReadContext call) override;
+  Task<void> Resume(ResumeContext& work) override;
+  void Save(schema::TopicState::Builder out) const override;
+  void Load(schema::TopicState::Reader in) override;
+
+  class Progress;
+  void OnProgress();
+  std::string Name();  // The topic's name, without the id of the subscribers' interface.
+  void BeginTurn();
+  void Proceed();
+  void OnQuiet();
+  void WakeAfter(absl::Duration time);
+
+  const std::unique_ptr<TopicBook> book_;
+  TopicDelivery* delivery_ = nullptr;  // Owned by the running Resume(), else null.
+  ActorContext* context_of_delivery_ = nullptr;
+  // Fires after deliveries, to store in the topic's state what was delivered. Fires again when no
+  // message has come for a while, to tell subscribers that they may drop their call records.
+  ActorTimer quiet_;
+  bool marks_next_ = false;  // True while `quiet_` measures how long no message has come.
+};
+
+}  // namespace troupe

@@ -1,0 +1,191 @@
+#include "troupe/patterns/topic_actor.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "kj/common.h"
+#include "troupe/actors/credentials.h"
+#include "troupe/actors/names/named_key.h"
+#include "troupe/patterns/topics/topic_book.h"
+#include "troupe/patterns/topics/topic_delivery.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+// How long after a delivery the topic saves in its state which messages have been delivered. After
+// a failover, deliveries that were not saved are repeated, and subscribers recognize them.
+constexpr absl::Duration kNoteAfter = absl::Milliseconds(50);
+// When the topic has had nothing to deliver for this time, it tells its subscribers that they can
+// drop their records of its calls.
+constexpr absl::Duration kTopicSendsMarksAfter = absl::Seconds(5);
+constexpr size_t kReadBytes = 256 << 10;  // How many bytes of messages read() returns, about.
+
+}  // namespace
+
+// Tells the topic when its TopicDelivery has delivered something.
+class Topic::Progress final : public TopicDelivery::Owner {
+ public:
+  explicit Progress(Topic& topic) : topic_(topic) {}
+  void OnProgress() override { topic_.OnProgress(); }
+  const Log& log() const override { return topic_.context_of_delivery_->log(); }
+
+ private:
+  Topic& topic_;
+};
+
+Topic::Topic(TopicOptions options) : book_(std::make_unique<TopicBook>(options)) {}
+Topic::~Topic() noexcept(false) = default;
+
+void Topic::Save(schema::TopicState::Builder out) const { book_->Save(out); }
+void Topic::Load(schema::TopicState::Reader in) { book_->Load(in); }
+
+std::string Topic::Name() { return std::string(NameInKey(context().key())); }
+
+void Topic::BeginTurn() {
+  if (book_->log() == 0) {
+    book_->BeginLog(
+        static_cast<uint64_t>(std::max<int64_t>(1, absl::ToUnixNanos(context().WallNow()))));
+  }
+  if (delivery_ != nullptr) delivery_->NoteInBook();
+}
+
+// Called at the end of a turn, to deliver what the turn has published. The deliveries are sent once
+// all in-sync copies have the changes of the turn.
+void Topic::Proceed() {
+  if (book_->all_delivered()) return;
+  context().RequestResume();
+  if (delivery_ != nullptr) delivery_->Proceed();
+}
+
+kj::Promise<void> Topic::publish(PublishContext call) {
+  std::vector<TopicMessage> messages;
+  const CallMetadata publisher = Credentials(context().Metadata());
+  for (auto message : call.getParams().getMessages()) {
+    messages.push_back(ReadMessage(message));
+    if (auto why = WhyNotPublished(messages.back()); !why.empty()) return Failed(why);
+    messages.back().publisher = publisher;
+  }
+  BeginTurn();
+  auto first = book_->Publish(std::move(messages));
+  if (!first.ok()) return ToException(first.status());
+  call.getResults().setFirst(*first);
+  Proceed();
+  return kj::READY_NOW;
+}
+
+// If the topic refuses the subscriber, the reason is returned as a result, not thrown as an error.
+// After an error, the topic's object would be replaced by a new one, and all deliveries would start
+// again.
+kj::Promise<void> Topic::subscribe(SubscribeContext call) {
+  auto params = call.getParams();
+  BeginTurn();
+  const ActorId subscriber = ReadActor(params.getSubscriber());
+  if (subscriber.type == 0 || subscriber.type == capnp::typeId<schema::Topic>()) {
+    call.getResults().setRefused("a topic can only have actors and observers as subscribers");
+    return kj::READY_NOW;
+  }
+  const auto before = book_->Find(subscriber) != nullptr
+                          ? std::optional<TopicSubscriber>(*book_->Find(subscriber))
+                          : std::nullopt;
+  std::optional<uint64_t> from;
+  if (params.getFrom() > 0) from = params.getFrom();
+  const auto next = book_->Subscribe(subscriber, from, SubscriberCredentials(context().Metadata()));
+  if (!next.ok()) {
+    const auto why = absl::StrCat("topic ", Name(), ": ", next.status().message());
+    call.getResults().setRefused(kj::StringPtr(why.c_str(), why.size()));
+    return kj::READY_NOW;
+  }
+  call.getResults().setNext(*next);
+  if (before && delivery_ != nullptr && book_->Find(before->serial) == nullptr) {
+    delivery_->SendLastMark(*before);
+  }
+  Proceed();
+  return kj::READY_NOW;
+}
+
+kj::Promise<void> Topic::unsubscribe(UnsubscribeContext call) {
+  BeginTurn();
+  const auto gone = book_->Unsubscribe(ReadActor(call.getParams().getSubscriber()));
+  call.getResults().setWas(gone.has_value());
+  if (gone && delivery_ != nullptr) delivery_->SendLastMark(*gone);
+  return kj::READY_NOW;
+}
+
+kj::Promise<void> Topic::isSubscribed(IsSubscribedContext call) {
+  call.getResults().setIs(book_->Find(ReadActor(call.getParams().getSubscriber())) != nullptr);
+  return kj::READY_NOW;
+}
+
+kj::Promise<void> Topic::look(LookContext call) {
+  auto out = call.getResults();
+  out.setFirst(book_->first());
+  out.setNext(book_->next());
+  out.setBytes(book_->bytes());
+  out.setSubscribers(static_cast<uint32_t>(book_->subscribers().size()));
+  return kj::READY_NOW;
+}
+
+kj::Promise<void> Topic::read(ReadContext call) {
+  const auto params = call.getParams();
+  const bool same = params.getLog() == book_->log();
+  uint64_t first = same ? std::max(params.getFrom(), book_->first()) : book_->first();
+  if (params.getFrom() == 0) first = book_->next();
+  first = std::min(first, book_->next());
+  uint64_t end = first;
+  for (size_t bytes = 0; end < book_->next() && bytes < kReadBytes; ++end) {
+    bytes += book_->At(end).bytes();
+  }
+  auto out = call.getResults();
+  out.setLog(book_->log());
+  out.setFirst(first);
+  auto messages = out.initMessages(static_cast<unsigned>(end - first));
+  for (unsigned i = 0; i < messages.size(); ++i) WriteMessage(book_->At(first + i), messages[i]);
+  return kj::READY_NOW;
+}
+
+// ---- Outside of turns
+
+// Delivers all messages to the subscribers. Runs until the object is destroyed, so that later
+// messages need no new Resume().
+Task<void> Topic::Resume(ResumeContext& work) {
+  context_of_delivery_ = &context();
+  Progress progress(*this);
+  TopicDelivery delivery(Name(), *book_, work, progress);
+  delivery_ = &delivery;
+  KJ_DEFER(delivery_ = nullptr);
+  delivery.Proceed();
+  auto never = kj::Promise<void>(kj::NEVER_DONE);
+  co_await never;
+}
+
+void Topic::OnProgress() {
+  if (quiet_.running() && !marks_next_) return;
+  marks_next_ = false;
+  WakeAfter(kNoteAfter);
+}
+
+void Topic::WakeAfter(absl::Duration time) {
+  quiet_ = context_of_delivery_->StartTimer({.after = time, .keeps_active = true},
+                                            [this] { OnQuiet(); });
+}
+
+void Topic::OnQuiet() {
+  BeginTurn();
+  if (!book_->all_delivered()) {
+    if (delivery_ != nullptr) delivery_->Proceed();
+    return;
+  }
+  context().CancelResume();
+  if (marks_next_) {
+    if (delivery_ != nullptr) delivery_->SendMarks();
+    return;
+  }
+  marks_next_ = true;
+  WakeAfter(kTopicSendsMarksAfter);
+}
+
+}  // namespace troupe

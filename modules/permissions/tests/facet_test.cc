@@ -1,0 +1,81 @@
+// Tests of refs by which only some methods of an actor can be called.
+#include "cluster_fixture.h"
+#include "exported_actors.h"
+#include "kiosk.h"
+#include "troupe/actors/names/ticket_key.h"
+#include "troupe/fetch/web_client.h"
+#include "troupe/permissions/authorization.h"
+
+namespace troupe {
+namespace {
+
+using ::testing::HasSubstr;
+
+class FacetTest : public ClusterFixture {
+ protected:
+  // Callers without a token may only call share(), which returns a ref for one method, and close(),
+  // which revokes such a ref.
+  void Begin() {
+    auto permissions =
+        Permissions::Parse("anonymous = ['Kiosk.share', 'Kiosk.close']", "permissions.toml");
+    registry_.Host<KioskActor>();
+    registry_.Intercept(std::make_shared<Authorization>(*std::move(permissions)));
+    Start({"a", "b", "c"});
+  }
+  template <typename T>
+  std::string Error(Task<T> task) {
+    return ErrorOf(kj::mv(task).AsPromise().ignoreResult());
+  }
+};
+
+TEST_P(FacetTest, WhoHoldsTheRefMayCallItsMethodsUntilItIsRevoked) {
+  Begin();
+  auto kiosk = client_->Get<Kiosk>("main");
+  EXPECT_THAT(Error(kiosk.Look()), HasSubstr("not allowed"));
+  Kiosk::Ref view = cluster_->Await(kiosk.Share("look"));
+  EXPECT_EQ(cluster_->Await(view.Look()).paid, 0u);
+  EXPECT_THAT(Error(view.Share("buy")), HasSubstr("is for some methods only"));
+  // Another client gets the ref as text, for example by HTTP.
+  Client& other = cluster_->AddClient("other");
+  const Kiosk::Ref copy(AnyRef(other.Origin(), view.id(), {}));
+  cluster_->Kill(cluster_->PrimaryOf({capnp::typeId<Kiosk>(), "main"}));
+  EXPECT_EQ(cluster_->Await(copy.Look()).paid, 0u);
+  const std::string path = absl::StrCat("/actors/Kiosk/", view.key(), "/look");
+  auto& web = WebClient::Of(cluster_->world().machine("client").control());
+  for (const char* node : {"a", "b", "c"}) {
+    if (!cluster_->has(node)) continue;
+    const auto answer = cluster_->Await(
+        web.Send({absl::StrCat("http://", cluster_->world().Ip(node), ":7100", path)}));
+    EXPECT_THAT(answer.body, HasSubstr("\"paid\":0"));
+  }
+  EXPECT_TRUE(cluster_->Await(kiosk.Close(view)));
+  EXPECT_FALSE(cluster_->Await(kiosk.Close(view)));
+  EXPECT_THAT(Error(view.Look()), HasSubstr("has been revoked"));
+  EXPECT_THAT(Error(kiosk.Share("nonsense")), HasSubstr("has no method \"nonsense\""));
+}
+
+TEST_P(FacetTest, NobodyCanMakeOneForHimself) {
+  Begin();
+  const TicketKey guessed{std::string(32, '0'), "main"};
+  const Kiosk::Ref kiosk(AnyRef(client_->Origin(), {capnp::typeId<Kiosk>(), guessed.Encode()}, {}));
+  EXPECT_THAT(Error(kiosk.Look()), HasSubstr("has been revoked"));
+}
+
+TEST_P(FacetTest, WorksInARestoredCluster) {
+  Begin();
+  const ActorId view = cluster_->Await(client_->Get<Kiosk>("main").Share("look")).id();
+  ExportedActors actors;
+  {
+    ClusterExport backup(*client_, actors);
+    cluster_->Await(backup.Run());
+  }
+  cluster_ = nullptr;
+  Start({"p", "q"}, {.seed = GetParam() + 1000});
+  actors.PutInto(*cluster_, *client_);
+  EXPECT_EQ(Error(Kiosk::Ref(AnyRef(client_->Origin(), view, {})).Look()), "no error");
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, FacetTest, ::testing::Range<uint64_t>(1, 6));
+
+}  // namespace
+}  // namespace troupe

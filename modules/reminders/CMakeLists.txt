@@ -1,0 +1,1 @@
+troupe_module(reminders ROOMS . table)

@@ -1,0 +1,93 @@
+// Reminders: wake an actor at a wall-clock time, even if its object or its node is gone by then.
+//
+//   class OrderActor final : public Order::Actor, public troupe::Reminded {
+//     Task<void> Place() override { SetReminder(context(), "pay", {.after = absl::Hours(1)}); ... }
+//     Task<void> OnReminder(const troupe::DueReminder& reminder) override { ... }
+//   };
+//
+// Reminders are part of the actor's state: they are set, moved and cancelled together with the
+// other changes of a turn. See docs/guide/time.md.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/time/time.h"
+#include "troupe/actors/actor.h"
+#include "troupe/actors/module.h"
+
+namespace troupe {
+
+// The most reminders that an actor can have. The limit is low, because each change of a reminder
+// replicates all reminders of the actor.
+inline constexpr size_t kRemindersMax = 64;
+inline constexpr size_t kReminderNameBytesMax = 256;
+// The shortest period of a reminder. Shorter periods would cost too much, because each time that a
+// reminder has run, its next due time is replicated.
+inline constexpr absl::Duration kReminderPeriodMin = absl::Seconds(1);
+// With CatchUp::kAll, OnReminder() runs for at most this many missed due times: the latest ones.
+// Earlier due times are skipped.
+inline constexpr uint64_t kCatchUpMax = 1000;
+
+// What happens to due times that passed while no node could run OnReminder(). A due time counts as
+// missed only when the next due time has passed, too. Before that, OnReminder() still runs for it,
+// but late.
+enum class CatchUp : uint8_t {
+  kSkip,  // OnReminder() does not run for missed due times, but at the next due time.
+  kOnce,  // OnReminder() runs once for all missed due times together.
+  kAll,   // OnReminder() runs once for each missed due time, in order. Limit: kCatchUpMax.
+};
+
+// What an actor gets when a reminder is due: the argument of OnReminder().
+struct DueReminder {
+  std::string name;
+  // The due time for which OnReminder() runs. If OnReminder() runs once for several missed due
+  // times (CatchUp::kOnce), `due` is the latest of them.
+  absl::Time due;
+  uint64_t missed = 0;  // How many due times were skipped since OnReminder() last succeeded.
+};
+
+// Says when a reminder is due: at the time `at`, or when the time `after` has passed. Set at most
+// one of them. If neither is set, the reminder is first due one period (`every`) from now. In this
+// case, SetReminder() changes nothing if the actor already has a reminder with the same name,
+// `every` and `catch_up`.
+struct ReminderOptions {
+  std::optional<absl::Time> at = std::nullopt;  // Wall-clock time. A past time is due at once.
+  std::optional<absl::Duration> after = std::nullopt;
+  // The period, at least kReminderPeriodMin. Zero: the reminder is due only once.
+  absl::Duration every = absl::ZeroDuration();
+  CatchUp catch_up = CatchUp::kOnce;
+};
+
+// Sets a reminder, or replaces the one with the same name. May only be called within a turn. Throws
+// FAILED, naming the limit, if the options are out of bounds.
+void SetReminder(ActorContext& context, std::string_view name, const ReminderOptions& options);
+bool CancelReminder(ActorContext& context, std::string_view name);  // False if it did not exist.
+
+// A second base class for actors that set reminders.
+class Reminded {
+ public:
+  // Runs as a turn when a reminder is due. `reminder` is valid until the turn ends. If the turn
+  // succeeds, the reminder gets its next due time, or is removed if it has no period. This is
+  // replicated together with the turn's other changes. If the turn fails, OnReminder() runs again
+  // later.
+  virtual Task<void> OnReminder(const DueReminder& reminder) = 0;
+
+  // Calls OnReminder() of `object`. Rejects if its class is not derived from this one.
+  static kj::Promise<void> Remind(ActorBase& object, const DueReminder& reminder);
+
+ protected:
+  ~Reminded() = default;
+};
+
+class Reminders final : public Module {
+ public:
+  static constexpr TableId kTable = 2;
+  TableId table() const override { return kTable; }
+  std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
+};
+
+}  // namespace troupe

@@ -1,0 +1,138 @@
+// ReminderPart: keeps the reminders of one actor in its head row, and starts their turns
+// (docs/protocol.md P6.13).
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/names/shard_of.h"
+#include "troupe/reminders/table/reminder_table.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+class ReminderPart final : public ActorPart {
+ public:
+  explicit ReminderPart(ActorAccess& actor) : actor_(actor), row_(actor.rows(Reminders::kTable)) {}
+  static ReminderPart& Of(ActorContext& context, std::string_view called) {
+    ActorAccess& actor = context.Access(called);
+    actor.Require(ActorAccess::Turn::kChanging, called);
+    return static_cast<ReminderPart&>(actor.Part(Reminders::kTable, "troupe::Reminders", called));
+  }
+
+  void Set(std::string_view name, const ReminderOptions& options);
+  bool Cancel(std::string_view name) {
+    return Change([name](ReminderTable& table) { return table.Cancel(name); });
+  }
+
+ private:
+  WakeTime NextWake() const override { return row_.Get().NextWake(); }
+  void Wake(absl::Time now, std::optional<int64_t> cut) override;
+  void OnTurnEnd(Changes changes) override;
+  Names names() const override { return {"a reminder", "OnReminder"}; }
+
+  // `edit` returns whether it has changed the table.
+  template <typename Edit>
+  bool Change(Edit edit) {
+    ReminderTable table = row_.Get();
+    if (!edit(table)) return false;
+    row_.Set(std::move(table));
+    return true;
+  }
+  void Advance() {
+    Change([this](ReminderTable& table) { return table.Advance(*served_), true; });
+  }
+  bool AdvancesEarly() const {
+    return ActorParts::Of(actor_).self.mutations.reminder_outside_batch;
+  }
+
+  ActorAccess& actor_;
+  HeadRow<ReminderTable> row_;
+  std::optional<ReminderTable::Firing> served_;  // Set while its turn runs.
+};
+
+void ReminderPart::Set(std::string_view name, const ReminderOptions& options) {
+  if (options.at && options.after) {
+    kj::throwFatalException(
+        Failed(absl::StrCat("reminder ", std::string(name), " of actor ", actor_.Name(),
+                            " has both `at` and `after`: give one")));
+  }
+  const Reminder* present = row_.Get().Find(name);
+  if (present != nullptr && present->every == options.every &&
+      present->catch_up == options.catch_up) {
+    // Setting the same reminder again, for example in OnActivate(), must change nothing. Otherwise,
+    // if the reminder's turn ran again after a failover, the turn would get another id, and its
+    // calls would not be recognized as repeats.
+    if (!options.at && !options.after) return;
+    if (options.at == present->due && !(served_ && served_->told.name == name)) return;
+  }
+  const absl::Time now = actor_.WallNow();
+  const absl::Time due = options.at ? *options.at : now + options.after.value_or(options.every);
+  Change([&](ReminderTable& table) {
+    const auto set = table.Set({std::string(name), due, options.every, options.catch_up, 0,
+                                actor_.turn_number(), options.at ? absl::UnixEpoch() : now});
+    if (set.ok()) return true;
+    kj::throwFatalException(Failed(absl::StrCat("actor ", actor_.Name(), ": ", set.message())));
+  });
+}
+
+void ReminderPart::Wake(absl::Time now, std::optional<int64_t> cut) {
+  if (cut && !NextWake().never()) {
+    // OnReminder() must get the same argument as before the failover, because the calls of the turn
+    // may depend on it.
+    now = std::max(absl::FromUnixNanos(*cut), NextWake().at);
+  } else if (Change(
+                 [&](ReminderTable& table) { return table.TurnBack(now, actor_.turn_number()); })) {
+    // The copies must have the corrected times before OnReminder() runs, because the due time is
+    // part of the id of its turn.
+    return actor_.Commit();
+  } else if (Change([now](ReminderTable& table) { return table.SkipMissed(now); })) {
+    actor_.Commit();
+  }
+  served_ = row_.Get().Due(now);
+  if (!served_) return;
+  if (AdvancesEarly()) {
+    Advance();
+    actor_.Commit();
+  }
+  // Derive the turn's id from the due time that OnReminder() gets. After a failover, the repeated
+  // turn has the same due time and thus the same id, so callees recognize its calls as repeats. A
+  // retry after a failure may have a later due time, and may make calls with other arguments. Such
+  // a retry gets a new id, so its calls count as new.
+  const std::string& name = served_->told.name;
+  const auto told = static_cast<uint64_t>(absl::ToUnixNanos(served_->told.due));
+  const Id128 id{SipHash24(served_->set_by, told,
+                           {reinterpret_cast<const unsigned char*>(name.data()), name.size()}),
+                 static_cast<uint64_t>(absl::ToUnixNanos(served_->since))};
+  actor_.StartTurn({id, absl::ToUnixNanos(now), [due = served_->told](ActorBase& object) {
+                      return Reminded::Remind(object, due);
+                    }});
+}
+
+void ReminderPart::OnTurnEnd(Changes changes) {
+  if (changes == Changes::kStay && !AdvancesEarly()) Advance();
+  served_ = std::nullopt;
+}
+
+}  // namespace
+
+void SetReminder(ActorContext& context, std::string_view name, const ReminderOptions& options) {
+  ReminderPart::Of(context, "SetReminder()").Set(name, options);
+}
+
+bool CancelReminder(ActorContext& context, std::string_view name) {
+  return ReminderPart::Of(context, "CancelReminder()").Cancel(name);
+}
+
+kj::Promise<void> Reminded::Remind(ActorBase& object, const DueReminder& reminder) {
+  if (auto* reminded = dynamic_cast<Reminded*>(&object)) return reminded->OnReminder(reminder);
+  return Failed(absl::StrCat("the actor's class has no OnReminder() for its reminder \"",
+                             reminder.name, "\": derive it from troupe::Reminded, too"));
+}
+
+std::unique_ptr<ActorPart> Reminders::MakePart(ActorAccess& actor) const {
+  return std::make_unique<ReminderPart>(actor);
+}
+
+}  // namespace troupe

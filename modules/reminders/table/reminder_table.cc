@@ -1,0 +1,216 @@
+#include "troupe/reminders/table/reminder_table.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/reminders/reminders.capnp.h"
+#include "troupe/rpc/message_bytes.h"
+
+namespace troupe {
+namespace {
+
+// Returns how many whole periods have passed since the reminder was due.
+uint64_t PeriodsLate(const Reminder& reminder, absl::Time now) {
+  if (reminder.every == absl::ZeroDuration() || now < reminder.due) return 0;
+  absl::Duration rest;
+  return static_cast<uint64_t>(absl::IDivDuration(now - reminder.due, reminder.every, &rest));
+}
+
+absl::Time After(const Reminder& reminder, uint64_t periods) {
+  return reminder.due + reminder.every * static_cast<int64_t>(periods);
+}
+
+bool WasAhead(const Reminder& reminder, absl::Time now) {
+  return WakeTime{.reckoned = reminder.reckoned}.Due(now) == now;
+}
+
+// Rounds a time to whole nanoseconds. Times are sent and stored with this precision, so all copies
+// have the same table.
+absl::Time ToNanos(absl::Time time) { return absl::FromUnixNanos(absl::ToUnixNanos(time)); }
+
+// Corrects a due time that was calculated while the clock was ahead. The reminder waits as long as
+// was planned, but counted from `now`. Exception: a periodic reminder whose planned wait was at
+// most one period keeps its rhythm. Its due time moves by whole periods to the first such time
+// after `now`.
+void ReckonAnew(Reminder& reminder, absl::Time now) {
+  const absl::Duration wait = reminder.due - reminder.reckoned;
+  if (reminder.every != absl::ZeroDuration() && wait <= reminder.every) {
+    absl::Duration rest;
+    (void)absl::IDivDuration(reminder.due - now, reminder.every, &rest);
+    reminder.due = now + (rest == absl::ZeroDuration() ? reminder.every : rest);
+  } else {
+    reminder.due = now + wait;
+  }
+  reminder.reckoned = now;
+}
+
+// Returns true if the time can be sent and stored as nanoseconds since 1970.
+bool CanBeSent(absl::Time due) {
+  return due >= absl::UnixEpoch() && due < absl::FromUnixSeconds(int64_t{1} << 33);
+}
+
+template <typename List>
+auto FindIn(List& list, std::string_view name) {
+  return std::find_if(list.begin(), list.end(), [&](auto& r) { return r.name == name; });
+}
+
+}  // namespace
+
+void ReminderTable::Take(List list) { list_ = std::make_shared<const List>(std::move(list)); }
+
+std::string ReminderTable::Encode() const {
+  if (list_ == nullptr || list_->empty()) return "";
+  MessageOut<wire::Reminders> out;
+  auto list = out->initList(static_cast<unsigned>(list_->size()));
+  for (unsigned i = 0; i < list.size(); ++i) {
+    const Reminder& from = (*list_)[i];
+    list[i].setName(DataOf(from.name));
+    list[i].setDue(absl::ToUnixNanos(from.due));
+    list[i].setEvery(absl::ToInt64Nanoseconds(from.every));
+    list[i].setCatchUp(static_cast<wire::Reminders::CatchUp>(from.catch_up));
+    list[i].setSkipped(from.skipped);
+    list[i].setSetBy(from.set_by);
+    list[i].setReckoned(absl::ToUnixNanos(from.reckoned));
+  }
+  return out.ToBytes();
+}
+
+ReminderTable ReminderTable::Decode(const std::string& row) {
+  const MessageIn<wire::Reminders> in(row);
+  KJ_REQUIRE(in->getList().size() <= kRemindersMax, "too many reminders");
+  List out;
+  for (auto reminder : in->getList()) {
+    KJ_REQUIRE(reminder.getName().size() <= kReminderNameBytesMax && reminder.getEvery() >= 0 &&
+                   reminder.getCatchUp() <= wire::Reminders::CatchUp::ALL,
+               "a reminder of an unknown kind");
+    out.push_back({TextOf(reminder.getName()), absl::FromUnixNanos(reminder.getDue()),
+                   absl::Nanoseconds(reminder.getEvery()),
+                   static_cast<CatchUp>(reminder.getCatchUp()), reminder.getSkipped(),
+                   reminder.getSetBy(), absl::FromUnixNanos(reminder.getReckoned())});
+  }
+  return ReminderTable(std::make_shared<const List>(std::move(out)));
+}
+
+absl::Status ReminderTable::Set(Reminder reminder) {
+  if (reminder.name.empty() || reminder.name.size() > kReminderNameBytesMax) {
+    return absl::InvalidArgumentError(absl::StrCat("the name of a reminder has ",
+                                                   reminder.name.size(), " bytes, expected 1 to ",
+                                                   kReminderNameBytesMax));
+  }
+  if (reminder.every != absl::ZeroDuration() &&
+      (reminder.every < kReminderPeriodMin || reminder.every > absl::Hours(24 * 36500))) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("reminder ", reminder.name, " cannot be due every ",
+                     absl::FormatDuration(reminder.every), "; the shortest period is ",
+                     absl::FormatDuration(kReminderPeriodMin), ": use a timer instead"));
+  }
+  if (!CanBeSent(reminder.due)) {
+    return absl::InvalidArgumentError(absl::StrCat("reminder ", reminder.name, " cannot be due at ",
+                                                   absl::FormatTime(reminder.due),
+                                                   ": expected a time from 1970 to 2242"));
+  }
+  reminder.due = ToNanos(reminder.due);
+  reminder.every = absl::Nanoseconds(absl::ToInt64Nanoseconds(reminder.every));
+  reminder.reckoned = ToNanos(reminder.reckoned);
+  List list = Copy();
+  auto at = FindIn(list, reminder.name);
+  if (at != list.end()) {
+    *at = std::move(reminder);
+  } else if (list.size() >= kRemindersMax) {
+    return absl::ResourceExhaustedError(absl::StrCat("an actor has at most ", kRemindersMax,
+                                                     " reminders: cancel one before ",
+                                                     reminder.name, " is set"));
+  } else {
+    auto after = std::find_if(list.begin(), list.end(),
+                              [&](const auto& other) { return other.name > reminder.name; });
+    list.insert(after, std::move(reminder));
+  }
+  Take(std::move(list));
+  return absl::OkStatus();
+}
+
+bool ReminderTable::Cancel(std::string_view name) {
+  List list = Copy();
+  auto at = FindIn(list, name);
+  if (at == list.end()) return false;
+  list.erase(at);
+  Take(std::move(list));
+  return true;
+}
+
+const Reminder* ReminderTable::Find(std::string_view name) const {
+  if (list_ == nullptr) return nullptr;
+  auto at = FindIn(*list_, name);
+  return at == list_->end() ? nullptr : &*at;
+}
+
+WakeTime ReminderTable::NextWake() const {
+  WakeTime next;
+  if (list_ == nullptr) return next;
+  for (const auto& reminder : *list_) next.Add({reminder.due, reminder.reckoned});
+  return next;
+}
+
+bool ReminderTable::TurnBack(absl::Time now, uint64_t set_by) {
+  if (list_ == nullptr) return false;
+  auto ahead = [now](const Reminder& reminder) { return WasAhead(reminder, now); };
+  if (std::none_of(list_->begin(), list_->end(), ahead)) return false;
+  List list = Copy();
+  for (auto& reminder : list) {
+    if (!ahead(reminder)) continue;
+    ReckonAnew(reminder, ToNanos(now));
+    reminder.set_by = set_by;
+  }
+  Take(std::move(list));
+  return true;
+}
+
+std::optional<ReminderTable::Firing> ReminderTable::Due(absl::Time now) const {
+  if (list_ == nullptr || list_->empty()) return std::nullopt;
+  const Reminder& first = *std::min_element(list_->begin(), list_->end(),
+                                            [](auto& a, auto& b) { return a.due < b.due; });
+  if (first.due > now) return std::nullopt;
+  const uint64_t late = PeriodsLate(first, now);
+  uint64_t passed_over = 0;
+  if (first.catch_up == CatchUp::kOnce) passed_over = late;
+  if (first.catch_up == CatchUp::kAll && late >= kCatchUpMax) passed_over = late + 1 - kCatchUpMax;
+  return Firing{{first.name, After(first, passed_over), first.skipped + passed_over},
+                first.due,
+                first.set_by,
+                now};
+}
+
+bool ReminderTable::SkipMissed(absl::Time now) {
+  if (list_ == nullptr) return false;
+  auto missed = [now](const Reminder& reminder) {
+    return reminder.catch_up == CatchUp::kSkip && PeriodsLate(reminder, now) > 0;
+  };
+  if (std::none_of(list_->begin(), list_->end(), missed)) return false;
+  List list = Copy();
+  for (auto& reminder : list) {
+    if (!missed(reminder)) continue;
+    const uint64_t gone = PeriodsLate(reminder, now) + 1;
+    reminder.due = After(reminder, gone);
+    reminder.reckoned = reminder.due - reminder.every;
+    reminder.skipped += gone;
+  }
+  Take(std::move(list));
+  return true;
+}
+
+void ReminderTable::Advance(const Firing& served) {
+  List list = Copy();
+  auto at = FindIn(list, served.told.name);
+  if (at == list.end() || at->due != served.since || at->set_by != served.set_by) return;
+  if (at->every == absl::ZeroDuration()) {
+    list.erase(at);
+  } else {
+    at->due = served.told.due + at->every;
+    at->reckoned = served.told.due;
+    at->skipped = 0;
+  }
+  Take(std::move(list));
+}
+
+}  // namespace troupe

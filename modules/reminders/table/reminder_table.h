@@ -1,0 +1,97 @@
+// ReminderTable: the reminders of one actor. A reminder wakes the actor at a time that the actor
+// has chosen, even if its object in memory or its node is gone by then.
+//
+// Does no I/O and reads no clock. Not thread-safe. Part of the actor's replicated state: if a turn
+// (run of a method) changes the table, the new table is replicated together with the other changes
+// of the turn. When OnReminder() has run, the reminder gets its next due time, which is replicated
+// together with the changes that OnReminder() has made (docs/protocol.md P6.13). Times are
+// wall-clock times in whole nanoseconds, so they mean the same on all copies, as far as the clocks
+// agree.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "troupe/reminders/reminders.h"
+
+namespace troupe {
+
+struct Reminder {
+  std::string name;
+  absl::Time due;                               // The next due time.
+  absl::Duration every = absl::ZeroDuration();  // Zero: due only once.
+  CatchUp catch_up = CatchUp::kOnce;
+  uint64_t skipped = 0;  // How many due times were skipped since OnReminder() last succeeded.
+  // Number of the turn (run of a method) that set this reminder. Changes if the reminder is set
+  // again.
+  uint64_t set_by = 0;
+  // The wall-clock time at which `due` was calculated, or an earlier time. If the clock later shows
+  // a much earlier time than this, the clock must have been ahead during the calculation, and `due`
+  // is recalculated. The value UnixEpoch() means that `due` is a fixed time, which is never
+  // recalculated.
+  absl::Time reckoned = absl::UnixEpoch();
+
+  friend bool operator==(const Reminder&, const Reminder&) = default;
+};
+
+class ReminderTable {
+ public:
+  using List = std::vector<Reminder>;            // Sorted by name.
+  using Snapshot = std::shared_ptr<const List>;  // Null or empty if there are no reminders.
+
+  ReminderTable() = default;
+  explicit ReminderTable(Snapshot list) : list_(std::move(list)) {}
+
+  // The table as a row (reminders.capnp). Decode() throws kj::Exception if it is malformed.
+  std::string Encode() const;
+  static ReminderTable Decode(const std::string& row);
+
+  // Adds a reminder, or replaces the one of the same name. Errors: InvalidArgument,
+  // ResourceExhausted. Each names the limit.
+  absl::Status Set(Reminder reminder);
+  bool Cancel(std::string_view name);  // Returns false if there was none.
+
+  // Returns the reminder, or null if there is none. The result is valid until the table changes.
+  const Reminder* Find(std::string_view name) const;
+  WakeTime NextWake() const;
+
+  // A reminder that is due, as returned by Due().
+  struct Firing {
+    DueReminder told;
+    // The due time that is stored in the table. It is earlier than `told.due`, the due time passed
+    // to OnReminder(), if missed due times are skipped.
+    absl::Time since;
+    uint64_t set_by = 0;
+    absl::Time at;  // The argument `now` of Due().
+  };
+  std::optional<Firing> Due(absl::Time now) const;
+  // For reminders with CatchUp::kSkip: skips due times that were missed. Returns true if something
+  // changed.
+  bool SkipMissed(absl::Time now);
+  // Corrects due times that were calculated while a clock was ahead, that is, showed a much later
+  // time than `now`. The new due times are after `now`, and count as set by the turn `set_by`.
+  // Returns true if something changed.
+  bool TurnBack(absl::Time now, uint64_t set_by);
+  // Called when OnReminder() has run. Moves the reminder to its next due time, or removes it if it
+  // has no period. Does nothing if the reminder was set again or cancelled meanwhile.
+  void Advance(const Firing& served);
+
+  // Returns the present list. This list never changes, because the table makes a copy for each
+  // change.
+  const Snapshot& snapshot() const { return list_; }
+
+ private:
+  List Copy() const { return list_ == nullptr ? List() : *list_; }
+  void Take(List list);
+
+  Snapshot list_;
+};
+
+}  // namespace troupe

@@ -1,0 +1,209 @@
+// Tests of ReminderTable: when reminders are due, and what happens to due times that were missed.
+#include "troupe/reminders/table/reminder_table.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "actors/start_time.h"
+#include "troupe/reminders/reminders.h"
+
+namespace troupe {
+namespace {
+
+constexpr absl::Duration kMinute = absl::Minutes(1);
+
+ReminderTable With(CatchUp catch_up, absl::Duration every = kMinute) {
+  ReminderTable table;
+  EXPECT_TRUE(table.Set({"bell", kStart, every, catch_up, 0, 7}).ok());
+  return table;
+}
+
+TEST(ReminderTable, IsDueAtItsTimeAndThenInItsRhythm) {
+  auto table = With(CatchUp::kOnce);
+  EXPECT_FALSE(table.Due(kStart - absl::Nanoseconds(1)));
+  for (int i = 0; i < 3; ++i) {
+    const absl::Time due = kStart + i * kMinute;
+    EXPECT_EQ(table.NextWake().at, due);
+    auto firing = table.Due(due + absl::Seconds(59));  // Late, but by less than a period.
+    ASSERT_TRUE(firing);
+    EXPECT_EQ(firing->told.due, due);
+    EXPECT_EQ(firing->told.missed, 0u);
+    table.Advance(*firing);
+  }
+}
+
+TEST(ReminderTable, WithoutAPeriodIsDueOnceHoweverLate) {
+  for (CatchUp catch_up : {CatchUp::kSkip, CatchUp::kOnce, CatchUp::kAll}) {
+    auto table = With(catch_up, absl::ZeroDuration());
+    EXPECT_FALSE(table.SkipMissed(kStart + absl::Hours(24)));
+    auto firing = table.Due(kStart + absl::Hours(24));
+    ASSERT_TRUE(firing);
+    EXPECT_EQ(firing->told.due, kStart);
+    table.Advance(*firing);
+    EXPECT_EQ(table.NextWake().at, absl::InfiniteFuture());
+  }
+}
+
+struct Missed {
+  CatchUp catch_up;
+  uint64_t served;      // For how many of the five missed due times the reminder runs.
+  uint64_t told_first;  // How many missed due times the reminder's next run is told of.
+  int first;            // The due time of the next run, in minutes.
+};
+
+class MissedReminder : public ::testing::TestWithParam<Missed> {};
+
+TEST_P(MissedReminder, IsMadeUpForAsItSays) {
+  auto table = With(GetParam().catch_up);
+  const absl::Time now = kStart + 4 * kMinute + absl::Seconds(30);
+  table.SkipMissed(now);
+  uint64_t served = 0;
+  std::optional<ReminderTable::Firing> first;
+  while (auto firing = table.Due(now)) {
+    if (++served == 1) first = firing;
+    table.Advance(*firing);
+  }
+  EXPECT_EQ(served, GetParam().served);
+  EXPECT_EQ(table.NextWake().at, kStart + 5 * kMinute);
+  if (!first) first = table.Due(table.NextWake().at);
+  EXPECT_EQ(first->told.missed, GetParam().told_first);
+  EXPECT_EQ(first->told.due, kStart + GetParam().first * kMinute);
+}
+
+INSTANTIATE_TEST_SUITE_P(Each, MissedReminder,
+                         ::testing::Values(Missed{CatchUp::kSkip, 0, 5, 5},
+                                           Missed{CatchUp::kOnce, 1, 4, 4},
+                                           Missed{CatchUp::kAll, 5, 0, 0}));
+
+TEST(ReminderTable, MakesUpForNoMoreThanItsBound) {
+  auto table = With(CatchUp::kAll, absl::Seconds(1));
+  const absl::Time now = kStart + absl::Hours(24);
+  uint64_t served = 0, missed = 0;
+  while (auto firing = table.Due(now)) {
+    missed += firing->told.missed;
+    table.Advance(*firing);
+    ++served;
+  }
+  EXPECT_EQ(served, kCatchUpMax);
+  EXPECT_EQ(served + missed, 24u * 3600 + 1);
+}
+
+TEST(ReminderTable, DoesNotAdvanceOneThatItsTurnSetAnew) {
+  auto table = With(CatchUp::kOnce);
+  const auto firing = table.Due(kStart);
+  ASSERT_TRUE(table.Set({"bell", kStart + absl::Hours(1), kMinute, CatchUp::kOnce, 0, 8}).ok());
+  table.Advance(*firing);
+  EXPECT_EQ(table.NextWake().at, kStart + absl::Hours(1));
+  EXPECT_TRUE(table.Cancel("bell"));
+  table.Advance(*firing);
+  EXPECT_EQ(table.NextWake().at, absl::InfiniteFuture());
+  EXPECT_FALSE(table.Cancel("bell"));
+}
+
+TEST(ReminderTable, FindsItsReminders) {
+  auto table = With(CatchUp::kAll);
+  EXPECT_EQ(table.Find("bell")->every, kMinute);
+  EXPECT_EQ(table.Find("other"), nullptr);
+  EXPECT_EQ(ReminderTable().Find("bell"), nullptr);
+}
+
+TEST(ReminderTable, ServesTheEarliestFirst) {
+  ReminderTable table;
+  ASSERT_TRUE(table.Set({"a", kStart + kMinute}).ok());
+  ASSERT_TRUE(table.Set({"b", kStart}).ok());
+  EXPECT_EQ(table.Due(kStart + absl::Hours(1))->told.name, "b");
+}
+
+TEST(ReminderTable, SnapshotsDoNotChange) {
+  auto table = With(CatchUp::kOnce);
+  const auto before = table.snapshot();
+  ASSERT_TRUE(table.Set({"other", kStart}).ok());
+  EXPECT_EQ(before->size(), 1u);
+  EXPECT_EQ(ReminderTable(before).NextWake().at, kStart);
+  EXPECT_EQ(table.snapshot()->size(), 2u);
+}
+
+TEST(ReminderTable, RefusesWhatIsOverItsBounds) {
+  ReminderTable table;
+  EXPECT_FALSE(table.Set({"", kStart}).ok());
+  EXPECT_FALSE(table.Set({std::string(kReminderNameBytesMax + 1, 'x'), kStart}).ok());
+  EXPECT_FALSE(table.Set({"x", kStart, absl::Milliseconds(999)}).ok());
+  EXPECT_FALSE(table.Set({"x", kStart, absl::Seconds(-1)}).ok());
+  EXPECT_FALSE(table.Set({"x", absl::InfiniteFuture()}).ok());
+  EXPECT_FALSE(table.Set({"x", absl::InfinitePast()}).ok());
+  for (size_t i = 0; i < kRemindersMax; ++i) {
+    EXPECT_TRUE(table.Set({std::to_string(i), kStart}).ok());
+  }
+  EXPECT_FALSE(table.Set({"x", kStart}).ok());
+  EXPECT_TRUE(table.Set({"0", kStart + kMinute}).ok());
+}
+
+// ---- Clocks that were ahead
+
+TEST(ReminderTable, ReckonsAnewWhatAClockThatWasAheadHasSet) {
+  const absl::Time now = kStart, ahead = now + absl::Hours(2);
+  struct Case {
+    const char* what;
+    Reminder reminder;
+    absl::Time due;
+  };
+  const Case cases[] = {
+      {"served in its rhythm",
+       {"n", ahead + absl::Seconds(40), kMinute, CatchUp::kOnce, 0, 1, ahead - absl::Seconds(20)},
+       now + absl::Seconds(40)},
+      {"exactly a number of periods away",
+       {"n", ahead, kMinute, CatchUp::kOnce, 0, 1, ahead - kMinute},
+       now + kMinute},
+      {"once, after a while",
+       {"n", ahead + absl::Seconds(40), absl::ZeroDuration(), CatchUp::kOnce, 0, 1, ahead},
+       now + absl::Seconds(40)},
+      {"first after more than its period",
+       {"n", ahead + absl::Hours(1), kMinute, CatchUp::kOnce, 0, 1, ahead},
+       now + absl::Hours(1)},
+      {"at a time that was given",
+       {"n", ahead + absl::Hours(1), kMinute, CatchUp::kOnce, 0, 1},
+       ahead + absl::Hours(1)},
+      {"by a clock that was ahead by less than clocks may be apart",
+       {"n", now + absl::Seconds(69), kMinute, CatchUp::kOnce, 0, 1, now + absl::Seconds(9)},
+       now + absl::Seconds(69)},
+  };
+  for (const auto& c : cases) {
+    ReminderTable table;
+    ASSERT_TRUE(table.Set(c.reminder).ok()) << c.what;
+    const bool turns = c.due != c.reminder.due;
+    EXPECT_EQ(table.NextWake().Due(now), turns ? now : c.due) << c.what;
+    EXPECT_EQ(table.TurnBack(now, 7), turns) << c.what;
+    EXPECT_EQ(table.NextWake().Due(now), c.due) << c.what;
+    EXPECT_EQ(table.Find("n")->set_by, turns ? 7u : 1u) << c.what;
+    EXPECT_FALSE(table.TurnBack(now, 8)) << c.what;
+  }
+}
+
+// Simulated clocks return fractions of a nanosecond. Messages to the other copies cannot contain
+// such fractions, so the table must not keep them.
+TEST(ReminderTable, ReckonsAnewInWholeNanoseconds) {
+  ReminderTable table;
+  const absl::Time ahead = kStart + absl::Hours(2);
+  ASSERT_TRUE(table.Set({"n", ahead, kMinute, CatchUp::kOnce, 0, 1, ahead - kMinute}).ok());
+  ASSERT_TRUE(table.TurnBack(kStart + absl::Nanoseconds(1) / 4, 7));
+  for (const absl::Time time : {table.Find("n")->due, table.Find("n")->reckoned}) {
+    EXPECT_EQ(time, absl::FromUnixNanos(absl::ToUnixNanos(time)));
+  }
+}
+
+TEST(ReminderTable, ComesBackFromItsRowToTheNanosecond) {
+  const auto carry = [](const ReminderTable::List& list) {
+    return *ReminderTable::Decode(
+                ReminderTable(std::make_shared<const ReminderTable::List>(list)).Encode())
+                .snapshot();
+  };
+  const ReminderTable::List reminders = {
+      {"daily", absl::FromUnixNanos(1'800'000'000'000'000'123), absl::Hours(24), CatchUp::kSkip, 3,
+       9},
+      {"once", absl::FromUnixSeconds(2'000'000'000), absl::ZeroDuration(), CatchUp::kAll, 0, 10}};
+  EXPECT_EQ(carry(reminders), reminders);
+  EXPECT_THROW(carry(ReminderTable::List(kRemindersMax + 1)), kj::Exception);
+}
+
+}  // namespace
+}  // namespace troupe

@@ -1,0 +1,1 @@
+troupe_module(state_map ROOMS . tree)

@@ -1,0 +1,122 @@
+#include "troupe/state_map/untyped_state_map.h"
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/actor.h"
+#include "troupe/actors/calls/ref_message.h"
+#include "troupe/rpc/status.h"
+#include "troupe/rpc/words.h"
+#include "troupe/state_map/tree/page_tree.h"
+
+namespace troupe {
+namespace {
+
+constexpr std::string_view kCalled = "a function of a StateMap";
+
+Rows PagesOf(ActorAccess& actor) { return actor.rows(StateMaps::kTable, MapPage::IsWellFormed); }
+
+struct MapsPart final : ActorPart {
+  explicit MapsPart(ActorAccess& actor) : pages(PagesOf(actor)) {}
+  void OnErase() override { PageTree::ClearAll(pages); }
+  Rows pages;
+};
+
+}  // namespace
+
+std::unique_ptr<ActorPart> StateMaps::MakePart(ActorAccess& actor) const {
+  return std::make_unique<MapsPart>(actor);
+}
+
+std::string_view MapPosition::key() const { return MapPage(page).at(index).key; }
+std::string_view MapPosition::value() const { return MapPage(page).at(index).value; }
+
+std::string UntypedStateMap::Describe() const {
+  return absl::StrCat("StateMap \"", name_, "\" of actor ",
+                      ContextOf(actor_).Access(kCalled).Name(), ": ");
+}
+
+Rows UntypedStateMap::PagesToRead() const {
+  ActorAccess& actor = ContextOf(actor_).Access(kCalled);
+  return static_cast<MapsPart&>(actor.Part(StateMaps::kTable, "troupe::StateMaps", kCalled)).pages;
+}
+
+Rows UntypedStateMap::PagesToChange() {
+  ContextOf(actor_).Access(kCalled).Require(ActorAccess::Turn::kChanging,
+                                            "a function that changes a StateMap");
+  const Rows pages = PagesToRead();
+  // The limits are checked before a change begins, so that a refused change leaves the map intact.
+  const Rows::Room room = pages.CheckRoom();
+  if (room == Rows::Room::kTurnIsFull) {
+    kj::throwFatalException(Failed(
+        absl::StrCat(Describe(), "this turn has changed ", kTurnRowBytesMax >> 20,
+                     " MiB of the actor's maps, which is the limit: make the changes in several "
+                     "calls, or call Persisted() between them")));
+  }
+  if (room == Rows::Room::kTooManyWait) {
+    kj::throwFatalException(Overloaded(
+        absl::StrCat(Describe(), kWaitingRowBytesMax >> 20,
+                     " MiB of earlier changes of the actor's maps still wait for the copies; call "
+                     "again later")));
+  }
+  return pages;
+}
+
+// Calls `operation` with the tree of this map, and adds the names of map and actor to its errors.
+template <typename Operation>
+auto UntypedStateMap::Run(Rows pages, Operation operation) const {
+  try {
+    PageTree tree(pages, name_, types_);
+    return operation(tree);
+  } catch (const PageTree::Error& error) {
+    kj::throwFatalException(Failed(Describe() + error.what));
+  }
+}
+
+size_t UntypedStateMap::size() const {
+  return Run(PagesToRead(), [](PageTree& tree) { return tree.size(); });
+}
+
+MapPosition UntypedStateMap::Find(std::string_view key) const {
+  return Run(PagesToRead(), [&](PageTree& tree) { return tree.Find(key); });
+}
+
+MapPosition UntypedStateMap::Seek(std::optional<std::string_view> key, MapSearch search) const {
+  return Run(PagesToRead(), [&](PageTree& tree) { return tree.Seek(key, search); });
+}
+
+void UntypedStateMap::Advance(MapPosition& position, MapSearch search) const {
+  // Stepping back from index 0 wraps around to SIZE_MAX, so one bounds check covers both ends.
+  const size_t next = search == MapSearch::kAbove ? position.index + 1 : position.index - 1;
+  if (position.writes == PagesToRead().writes() && next < MapPage(position.page).size()) {
+    position.index = next;
+  } else {
+    position = Seek(position.key(), search);
+  }
+}
+
+void UntypedStateMap::Put(std::string_view key, std::string_view value) {
+  Run(PagesToChange(), [&](PageTree& tree) { tree.Put(key, value); });
+}
+
+bool UntypedStateMap::Erase(std::string_view key) {
+  return Run(PagesToChange(), [&](PageTree& tree) { return tree.Erase(key); });
+}
+
+void UntypedStateMap::Clear() {
+  Run(PagesToChange(), [](PageTree& tree) { tree.Clear(); });
+}
+
+std::string UntypedStateMap::EncodeMessage(
+    kj::FunctionParam<void(capnp::AnyPointer::Builder)> write) {
+  OutgoingMessage message;
+  write(message.root());
+  return message.ToBytes(/*state_version=*/0);
+}
+
+UntypedStateMap::Message UntypedStateMap::DecodeMessage(std::string_view bytes) const {
+  auto message =
+      kj::heap<ResponseMessage>(Payload::Own(CopyWords(bytes)), ContextOf(actor_).Origin());
+  const auto root = message->root();
+  return {root, kj::mv(message)};
+}
+
+}  // namespace troupe

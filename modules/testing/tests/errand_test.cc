@@ -1,0 +1,136 @@
+// Tests that a saga tells two kinds of errors apart: those that the called method throws, and those
+// that the framework reports, for example when the called actor cannot be activated.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "errand.troupe.h"
+#include "troupe/patterns/saga.h"
+#include "troupe/rpc/status.h"
+#include "troupe/testing/harness.h"
+
+namespace {
+
+using ::testing::HasSubstr;
+using troupe::IsFromCallee;
+using troupe::Task;
+using troupe::testing::Harness;
+
+struct World {
+  int busy = 0;    // How many calls of Buy() fail as OVERLOADED.
+  int locked = 0;  // How many times the shop's activation fails.
+  bool closed = false;
+  int served = 0;
+};
+
+class ShopActor final : public Shop::Actor {
+ public:
+  explicit ShopActor(World& world) : world_(world) {}
+
+ private:
+  Task<void> OnActivate() override {
+    if (world_.locked-- > 0) co_await troupe::Fail("the key is broken");
+  }
+  Task<void> Buy() override {
+    ++world_.served;
+    if (world_.busy-- > 0) co_await troupe::Fail(kj::Exception::Type::OVERLOADED, "busy");
+    if (world_.closed) co_await troupe::Fail("closed for good");
+    ++sold_;
+  }
+  Task<void> Order(std::string shop) override { co_await context().Get<Shop>(shop).Buy(); }
+  void Save(ShopState::Builder out) const override { out.setSold(sold_); }
+  void Load(ShopState::Reader in) override { sold_ = in.getSold(); }
+  World& world_;
+  uint64_t sold_ = 0;
+};
+
+class ErrandActor final : public Errand::Actor {
+  Task<void> Begin() override {
+    context().RequestResume();
+    co_return;
+  }
+  Task<Errand::LookReply> Look() override {
+    co_return {over_, done_, progress_.refused, progress_.error};
+  }
+  Task<void> Resume(troupe::ResumeContext& work) override {
+    troupe::Saga saga(work, 1, progress_);
+    saga.Step([&](troupe::Id128 id) { return work.Get<Shop>("s", id).Buy(); },
+              [](troupe::Id128) -> Task<void> { co_return; });
+    auto ended = saga.Run();
+    auto outcome = co_await ended;
+    auto turn = work.InTurn([&] {
+      over_ = true;
+      done_ = outcome.done;
+      context().CancelResume();
+    });
+    co_await turn;
+  }
+  void Save(ErrandState::Builder out) const override {
+    out.setOver(over_);
+    out.setDone(done_);
+    progress_.Write(out.initProgress());
+  }
+  void Load(ErrandState::Reader in) override {
+    over_ = in.getOver();
+    done_ = in.getDone();
+    progress_ = troupe::SagaProgress::Read(in.getProgress());
+  }
+  bool over_ = false, done_ = false;
+  troupe::SagaProgress progress_;
+};
+
+class ErrandTest : public ::testing::Test {
+ protected:
+  ErrandTest() {
+    harness_.Host<ShopActor>([this] { return kj::heap<ShopActor>(world_); });
+    harness_.Host<ErrandActor>();
+  }
+  Errand::LookReply Run() {
+    auto errand = harness_.Get<Errand>("e");
+    harness_.Await(errand.Begin());
+    for (int i = 0; i < 100 && !harness_.Await(errand.Look()).over; ++i) {
+      harness_.Advance(absl::Seconds(1));
+    }
+    return harness_.Await(errand.Look());
+  }
+
+  World world_;
+  Harness harness_{{.renewal = troupe::testing::Renewal::kAsInProduction}};
+};
+
+TEST_F(ErrandTest, AStepThatMeetsABusyCalleeIsTriedAgain) {
+  world_.busy = 2;
+  EXPECT_TRUE(Run().done);
+  EXPECT_EQ(world_.served, 3);
+}
+
+TEST_F(ErrandTest, AStepWhoseCalleeCannotBeginIsTriedAgain) {
+  world_.locked = 2;
+  EXPECT_TRUE(Run().done);
+  EXPECT_EQ(world_.served, 1);
+}
+
+TEST_F(ErrandTest, ARefusalIsTheCalleesOwn) {
+  world_.closed = true;
+  const auto seen = Run();
+  EXPECT_TRUE(seen.over);
+  EXPECT_FALSE(seen.done);
+  EXPECT_TRUE(seen.refused);
+  EXPECT_EQ(seen.error, "closed for good");
+  EXPECT_EQ(world_.served, 1) << "a step must not be repeated after a refusal";
+}
+
+TEST_F(ErrandTest, AnErrorTellsWhoSaysSo) {
+  auto error = [this](Task<void> call) { return *harness_.Error(std::move(call)); };
+  auto shop = harness_.Get<Shop>("s");
+  world_.closed = true;
+  EXPECT_TRUE(IsFromCallee(error(shop.Buy())));
+  EXPECT_TRUE(IsFromCallee(error(harness_.Get<Shop>("t").Order("s"))))
+      << "the second shop must pass the error on";
+  const auto cycle = error(harness_.Get<Shop>("t").Order("t"));
+  EXPECT_THAT(troupe::Words(cycle), HasSubstr("call cycle"));
+  EXPECT_FALSE(IsFromCallee(cycle));
+}
+
+}  // namespace

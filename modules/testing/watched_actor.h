@@ -1,0 +1,89 @@
+// WatchedActor: wraps the object of an actor in a test. It logs the actor's calls, timers and
+// reminders, causes faults, and forwards calls to stand-ins. After each call, it deactivates the
+// actor, so that the next call gets a new object (see Renewal).
+//
+// A WatchedActor gives the actor's object a context that forwards everything to the real context.
+// So the WatchedActor knows whether the object has running timers. The node owns the WatchedActor
+// like any other actor object.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "capnp/capability.h"
+#include "kj/async.h"
+#include "kj/memory.h"
+#include "troupe/actors/actor.h"
+#include "troupe/reminders/reminders.h"
+#include "troupe/testing/dynamic_text.h"
+#include "troupe/testing/watch.h"
+#include "troupe/watches/watches.h"
+
+namespace troupe::testing {
+
+class WatchedActor final : public ActorBase,
+                           public Reminded,
+                           public Watching,
+                           private capnp::Capability::Server {
+ public:
+  // `watch` must outlive this object.
+  WatchedActor(Watch& watch, const Watch::Type& type);
+  ~WatchedActor() noexcept(false);
+
+  const ActorId& id() const { return id_; }
+  // Deactivates the actor as soon as possible.
+  void Leave();
+
+ private:
+  class Context;
+  struct Timer {
+    bool over = false;  // True once a timer that fires only once has fired.
+  };
+
+  capnp::Capability::Server& server() override { return *this; }
+  Dispatched dispatchCall(uint64_t interface_id, uint16_t method_id, AnyCall call) override;
+  void SaveState(capnp::AnyPointer::Builder out) const override;
+  void LoadState(capnp::AnyPointer::Reader in) override;
+  Task<void> OnActivate() override;
+  Task<void> OnDeactivate() override;
+  Task<void> OnReminder(const DueReminder& reminder) override;
+  Task<void> OnNotice(const Notice& notice) override;
+  Task<void> Resume(ResumeContext& resume) override;
+
+  // Returns the actor's object, or null for a fake. Creates the object at the first call, because
+  // the actor's key is not known earlier.
+  ActorBase* object() const;
+  Dispatched Run(uint64_t interface_id, uint16_t method_id, AnyCall call,
+                 capnp::InterfaceSchema::Method method);
+  Dispatched RunFake(FakeActor& fake, AnyCall call, capnp::InterfaceSchema::Method method);
+  Dispatched Meet(const CallFault& fault, uint64_t interface_id, uint16_t method_id, AnyCall call,
+                  capnp::InterfaceSchema::Method method);
+  kj::Promise<void> Logged(TurnLog::Number turn, kj::Promise<void> work,
+                           kj::Function<std::string()> answer);
+  enum class AndThen : uint8_t { kStays, kAnew };
+  kj::Promise<void> RunOwn(std::string what, AndThen then, kj::Function<kj::Promise<void>()> work);
+  kj::Promise<void> RunTimer(Timer& timer, ActorTimer::Entry::Work& work, bool once);
+  void MakeRoomForANewOne();
+  TurnLog::Number Begin(std::string call);
+  ActorNamer Namer() const;
+
+  Watch& watch_;
+  const Watch::Type& type_;
+  mutable kj::Own<Context> passed_;
+  mutable kj::Own<ActorBase> own_;
+  mutable ActorId id_;
+  mutable bool met_ = false;  // True once object() has chosen the object or the fake.
+  mutable ActorBase* object_ = nullptr;
+  mutable FakeActor* fake_ = nullptr;
+  // The log entry of the last call or timer that may have changed the state, until that state is
+  // saved. The next Save() adds the saved state to this entry.
+  mutable std::optional<TurnLog::Number> unsaved_;
+  mutable std::string last_saved_;
+  std::vector<std::weak_ptr<Timer>> timers_;
+  std::vector<TurnLog::Number> open_;
+  ActorTimer leaving_;
+};
+
+}  // namespace troupe::testing

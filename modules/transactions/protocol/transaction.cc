@@ -1,0 +1,166 @@
+#include "troupe/transactions/transaction.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/call.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/backoff.h"
+#include "troupe/runtime/host.h"
+#include "troupe/runtime/kj_time.h"
+#include "troupe/transactions/protocol/transaction_origin.h"
+
+namespace troupe {
+namespace {
+
+// The pause between two runs of a transaction. Half of the pause is random, so that two
+// transactions in conflict do not start again at the same moment.
+constexpr Backoff kRunAgain{absl::Milliseconds(2), absl::Milliseconds(200)};
+
+class TransactionRun {
+ public:
+  TransactionRun(kj::Own<CallScope> scope, TransactionBody body, TransactOptions options)
+      : scope_(kj::mv(scope)), body_(kj::mv(body)), options_(options) {}
+  ~TransactionRun() noexcept {
+    // If a client drops a running transaction, ask the participants to release their locks. If an
+    // actor drops one, keep the locks: the method that began the transaction may run again on
+    // another node, and then still needs them.
+    const bool by_client = scope_->self().type == 0;
+    if (stage_ != Stage::kRunning || !by_client) return;
+    if (origin_.get() == nullptr || scope_->host() == nullptr) return;
+    // Send the requests, but do not wait for the answers.
+    (void)kj::runCatchingExceptions([this] { (void)origin_->Release(); });
+  }
+  KJ_DISALLOW_COPY(TransactionRun);
+
+  Task<void> Run();
+
+ private:
+  enum class Stage : uint8_t { kRunning, kDeciding, kOver };
+
+  void Begin(uint64_t run);
+  Host& host() {
+    if (scope_->host() == nullptr) {
+      kj::throwFatalException(Disconnected("the caller that began the transaction has ended"));
+    }
+    return *scope_->host();
+  }
+  absl::Duration Pause(uint64_t run);
+  kj::Exception TooLate(uint64_t runs, const std::string& then);
+
+  kj::Own<CallScope> scope_;
+  TransactionBody body_;
+  TransactOptions options_;
+  absl::Time began_;
+  absl::Time deadline_;
+  std::string why_;  // Why the last run was not committed.
+  int64_t age_ = 0;
+  Stage stage_ = Stage::kOver;
+  kj::Own<TransactionOrigin> origin_;
+  std::unique_ptr<Transaction> transaction_;
+};
+
+// Begins one attempt of the transaction. In a conflict, the younger transaction gives way. `age_`
+// is the negated time since the transaction began, so lower means older. A wall-clock start time is
+// not used, because a program whose clock is ahead would then lose every conflict.
+void TransactionRun::Begin(uint64_t run) {
+  age_ = -absl::ToInt64Nanoseconds(host().clock().Now() - began_);
+  const Id128 id =
+      DerivedId(scope_->id(), scope_->self(), kActivationInterface, kTransactedMethod, run);
+  origin_ =
+      kj::refcounted<TransactionOrigin>(kj::addRef(*scope_), id, age_, options_.limit, deadline_);
+  transaction_ = std::make_unique<Transaction>(kj::addRef(*origin_));
+  stage_ = Stage::kRunning;
+}
+
+absl::Duration TransactionRun::Pause(uint64_t run) {
+  const auto longest = kRunAgain.Doubled(run);
+  return longest / 2 + longest / 2 * host().random().Unit();
+}
+
+kj::Exception TransactionRun::TooLate(uint64_t runs, const std::string& then) {
+  const auto took = absl::Trunc(host().clock().Now() - began_, absl::Milliseconds(1));
+  return Overloaded(absl::StrCat("the transaction was not committed within ",
+                                 absl::FormatDuration(took), ", in ", runs,
+                                 runs == 1 ? " run: " : " runs: ", why_, then));
+}
+
+Task<void> TransactionRun::Run() {
+  began_ = host().clock().Now();
+  deadline_ = std::min(scope_->latest(), began_ + std::min(options_.deadline, kDeadlineMax));
+  for (uint64_t run = 0;; ++run) {
+    Begin(run);
+    auto body = kj::evalNow([this] { return body_(*transaction_); });
+    auto ended = body.exclusiveJoin(origin_->Lost());
+    auto outcome = co_await Settled(ended);
+    origin_->Close();
+    if (outcome.ok()) {
+      auto answered = origin_->Answered();
+      co_await answered;
+    }
+    kj::Maybe<kj::Exception> failure;
+    if (!outcome.ok()) {
+      failure = kj::mv(outcome.exception());
+    } else {
+      KJ_IF_MAYBE (e, origin_->unknown()) failure = kj::cp(*e);
+    }
+    if (!origin_->lost() && failure == nullptr) {
+      if (!origin_->has_participants()) {
+        stage_ = Stage::kOver;
+        co_return;
+      }
+      stage_ = Stage::kDeciding;
+      auto commit = origin_->Commit();
+      auto reply = co_await Settled(commit);
+      if (!reply.ok()) {
+        stage_ = Stage::kOver;
+        co_await Fail(WithPrefix("it is not known whether the transaction was committed: ",
+                                 reply.exception()));
+      }
+      if (reply.value().committed) {
+        stage_ = Stage::kOver;
+        co_return;
+      }
+      why_ = reply.value().trouble;
+    } else if (origin_->lost()) {
+      why_ = origin_->lost_why();
+    }
+    const bool again = origin_->lost() || failure == nullptr;
+    auto released = origin_->Release();
+    co_await released;
+    stage_ = Stage::kOver;
+    if (!again) {
+      KJ_IF_MAYBE (e, failure) {
+        const bool late = run > 0 && e->getType() == kj::Exception::Type::OVERLOADED;
+        if (late) co_await Fail(TooLate(run + 1, absl::StrCat("; then ", Words(*e))));
+        co_await Fail(kj::mv(*e));
+      }
+    }
+    const auto pause = Pause(run);
+    if (host().clock().Now() + pause >= deadline_) co_await Fail(TooLate(run + 1, ""));
+    auto later = host().timer().afterDelay(ToKj(pause));
+    co_await later;
+  }
+}
+
+kj::Maybe<kj::Exception> Check(const TransactOptions& options) {
+  if (options.limit > absl::ZeroDuration() && options.limit <= kLockLimitMax) return nullptr;
+  return Failed(absl::StrCat("TransactOptions::limit must be from 1ms to ",
+                             absl::FormatDuration(kLockLimitMax), ", got ",
+                             absl::FormatDuration(options.limit)));
+}
+
+}  // namespace
+
+kj::Promise<void> RunTransaction(kj::Own<CallScope> scope, TransactionBody body,
+                                 TransactOptions options) {
+  if (auto refusal = Check(options); refusal != nullptr) return kj::mv(KJ_ASSERT_NONNULL(refusal));
+  auto run = kj::heap<TransactionRun>(kj::mv(scope), kj::mv(body), options);
+  auto task = run->Run().AsPromise();
+  return task.attach(kj::mv(run));
+}
+
+}  // namespace troupe

@@ -1,0 +1,375 @@
+// TransactionLock: lets an actor take part in transactions. The first call of a transaction locks
+// the actor, which takes a savepoint. When the transaction is committed, the lock ends and the
+// changes of its calls are kept. When it is aborted, they are undone (docs/protocol.md P6.15).
+//
+// The outcome of a transaction arrives as a call, which runs between turns.
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/names/child_key.h"
+#include "troupe/actors/names/observer_key.h"
+#include "troupe/actors/names/pool_key.h"
+#include "troupe/actors/names/ticket_key.h"
+#include "troupe/rpc/message_bytes.h"
+#include "troupe/rpc/status.h"
+#include "troupe/transactions/protocol/transaction_message.h"
+#include "troupe/transactions/transaction.capnp.h"
+
+namespace troupe {
+namespace {
+
+constexpr absl::Duration kAskAgain = absl::Seconds(1);
+constexpr absl::Duration kAskLimit = absl::Seconds(5);
+
+std::string Short(const Id128& id) { return id.ToString().substr(0, 8); }
+
+// Returns the reason why `first`, the first participant of a transaction, cannot decide whether the
+// transaction is committed. Returns an empty string if it can. Without this check, an actor that
+// takes part in the transaction would stay locked for ever, because it would ask in vain whether
+// the transaction was committed.
+std::string WhyCannotDecide(const ActorId& first, const ClusterState& map) {
+  if (IsObserverKey(first.key) || IsPoolKey(first.key) || IsChildKey(first.key) ||
+      TicketKey::Decode(first.key)) {
+    return "its first participant is no actor";
+  }
+  const bool hosted = std::ranges::any_of(map.nodes, [&first](const NodeEntry& node) {
+    const bool serves = node.state == NodeState::kUp || node.state == NodeState::kDraining;
+    return serves && std::ranges::binary_search(node.types, first.type);
+  });
+  return hosted ? "" : absl::StrCat("no node hosts its first participant, ", NameOf(first, &map));
+}
+
+class TransactionLock final : public Holder {
+ public:
+  explicit TransactionLock(ActorParts& actor);
+
+ private:
+  bool Refuses(kj::Own<InboundCall>& call, uint64_t argument_hash) override;
+  void OnTurn(const Claim& claim) override;
+  Payload Wrap(const CallOutcome& outcome) const override;
+  void Look(absl::Time now) override;
+  absl::Time NextLook() const override { return until_; }
+  std::string WhoHolds() const override;
+  kj::Exception Forbid(std::string_view called) const override;
+  kj::Exception ForbidCall(const ActorId& callee) const override;
+  Payload Handle(InboundCall& call) override;
+  bool Has(uint16_t method) const override {
+    return method == kCommitMethod || method == kReleaseMethod || method == kFinishMethod ||
+           method == kAskMethod;
+  }
+  const char* NameOfCalls() const override { return "the outcome of a transaction"; }
+  void BetweenTurns() override;
+
+  bool locked() const { return lock_ != nullptr; }
+  void Begin(ActorLock lock);
+  Payload Perform(const InboundCall& call);
+  CommitReply Commit(const InboundCall& call);
+  void Release(const InboundCall& call, const LockName& name);
+  Decision DecisionFor(const InboundCall& call, const LockName& name) const;
+  void Keep();
+  void RollBack(std::string_view why);
+  void AskFirst();
+
+  ActorParts& actor_;
+  ActorSelf& self_ = actor_.self;
+  KeptState& kept_ = actor_.kept;
+  CallBook& calls_ = actor_.calls;
+  Mailbox& mailbox_ = actor_.mailbox;
+  std::shared_ptr<const ActorLock> lock_;  // Null if the actor is not locked.
+  absl::Time since_;
+  absl::Time until_;  // When the lock reaches its time limit, or when to ask for the outcome again.
+  bool asking_ = false;
+  std::optional<Decision> decided_;  // The outcome, if the first participant has reported it.
+};
+
+// Takes over a lock that the previous primary had.
+TransactionLock::TransactionLock(ActorParts& actor) : actor_(actor) {
+  const Savepoint* savepoint = kept_.savepoint.get();
+  if (savepoint == nullptr || savepoint->holder != Transactions::kTable) return;
+  const MessageIn<wire::LockNote> note(savepoint->note);
+  Begin({savepoint->claim, note->getAge(),
+         std::min<absl::Duration>(absl::Milliseconds(note->getLimitMs()), kLockLimitMax),
+         DecodeActor(note->getFirst()), Grant{note->getLineage(), savepoint->turn}});
+}
+
+void TransactionLock::Begin(ActorLock lock) {
+  if (self_.mutations.grant_not_compared) lock.grant.turn = 1;
+  since_ = self_.Now();
+  until_ = since_ + lock.limit;
+  asking_ = false;
+  decided_ = std::nullopt;
+  lock_ = std::make_shared<const ActorLock>(std::move(lock));
+}
+
+kj::Exception TransactionLock::Forbid(std::string_view called) const {
+  return Failed(absl::StrCat("actor ", self_.Name(), " called ", std::string(called),
+                             " in a call that is part of a transaction, which may still be undone: "
+                             "do this in a method that is called outside of transactions"));
+}
+
+kj::Exception TransactionLock::ForbidCall(const ActorId& callee) const {
+  return Failed(absl::StrCat("actor ", self_.Name(), " called ", self_.worker.NameOf(callee),
+                             " in a call that is part of a transaction: call it in the "
+                             "transaction's body, or by Tell(), which is sent when the transaction "
+                             "commits"));
+}
+
+std::string TransactionLock::WhoHolds() const {
+  if (!locked()) return "";
+  return absl::StrCat(
+      "; transaction ", Short(lock_->id), ", which began with ", self_.worker.NameOf(lock_->first),
+      ", has held it for ",
+      absl::FormatDuration(absl::Trunc(self_.Now() - since_, absl::Milliseconds(1))));
+}
+
+// ---- Calls
+
+// Refuses a call if its transaction may neither run nor wait at this actor. The refusal is
+// recorded, because the calling turn may run again on another node. It then makes the same call
+// again, and must get the same answer.
+bool TransactionLock::Refuses(kj::Own<InboundCall>& call, uint64_t argument_hash) {
+  auto stamp = StampOf(*call->header().claim);
+  if (self_.mutations.grant_not_compared) stamp.grant = {};
+  const auto verdict = Judge(lock_.get(), stamp);
+  TransactedAnswer answer;
+  if (verdict == LockVerdict::kConflict) {
+    answer.body =
+        TransactedAnswer::Conflict{absl::StrCat("it waits for ", self_.Name(), WhoHolds())};
+  } else if (verdict == LockVerdict::kGone) {
+    answer.body = TransactedAnswer::Gone{absl::StrCat("its lock on ", self_.Name(), " has ended")};
+  } else {
+    return false;
+  }
+  if (self_.mutations.conflict_unrecorded) {
+    calls_.FinishRepeats(call->header().id, Moved{});
+    call->Finish(Encode(answer));
+    return true;
+  }
+  calls_.AnswerAtOnce(kj::mv(call), argument_hash, Encode(answer));
+  return true;
+}
+
+void TransactionLock::OnTurn(const Claim& claim) {
+  if (locked()) return;
+  ActorLock lock = StampOf(claim);
+  lock.grant = {self_.shard.lineage(), kept_.turn->number};
+  MessageOut<wire::LockNote> note;
+  note->setAge(lock.age);
+  note->setLimitMs(static_cast<uint32_t>(absl::ToInt64Milliseconds(lock.limit)));
+  EncodeActor(lock.first, note->initFirst());
+  note->setLineage(lock.grant.lineage);
+  actor_.TakeSavepoint(claim, note.ToBytes());
+  Begin(std::move(lock));
+  if (!mailbox_.HasClaim()) return;
+  // This transaction now holds the lock. To prevent deadlock, refuse the queued calls of younger
+  // transactions instead of letting them wait. One of them may hold the lock of another actor that
+  // this transaction needs later.
+  auto waiting = mailbox_.TakeCalls([this](const InboundCall& call) {
+    return call.header().claim != nullptr &&
+           Judge(lock_.get(), StampOf(*call.header().claim)) == LockVerdict::kConflict;
+  });
+  for (auto& call : waiting) {
+    const uint64_t hash = calls_.HashOf(call->header().id);
+    Refuses(call, hash);
+  }
+}
+
+// Returns the answer to a call of the transaction. The answer is also this actor's vote to commit.
+// So the answer is sent only when all in-sync copies have the tentative state and the lock.
+Payload TransactionLock::Wrap(const CallOutcome& outcome) const {
+  TransactedAnswer::Done done{lock_->grant, Payload()};
+  if (const auto* results = std::get_if<Payload>(&outcome)) {
+    done.outcome.emplace<Payload>(*results);
+  } else {
+    done.outcome.emplace<kj::Exception>(kj::cp(std::get<kj::Exception>(outcome)));
+  }
+  return Encode(TransactedAnswer{std::move(done)});
+}
+
+// ---- The outcome of a transaction
+
+void TransactionLock::BetweenTurns() {
+  if (!locked() || !decided_) return;
+  if (*decided_ == Decision::kCommitted) return Keep();
+  RollBack("its first participant says that it was aborted");
+}
+
+Payload TransactionLock::Handle(InboundCall& call) {
+  Payload results;
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { results = Perform(call); })) {
+    kj::throwFatalException(
+        Failed(absl::StrCat("the outcome of a transaction could not be read: ", Words(*e))));
+  }
+  const uint16_t method = call.header().method_id;
+  if ((method == kAskMethod && self_.mutations.ask_answered_early) ||
+      (method == kFinishMethod && self_.mutations.finish_answered_early)) {
+    call.Finish(Payload(results));
+  }
+  return results;
+}
+
+Payload TransactionLock::Perform(const InboundCall& call) {
+  const auto method = call.header().method_id;
+  if (method == kCommitMethod) return Encode(Commit(call));
+  const LockName name = DecodeLockName(call.params());
+  if (method == kAskMethod) return Encode(DecisionFor(call, name));
+  if (method == kFinishMethod) {
+    const auto* told = ToldCall(call.header().id);
+    const bool ours = told != nullptr && locked() && told->caller == lock_->first &&
+                      name.id == lock_->id && name.grant == lock_->grant;
+    if (ours) Keep();
+  } else {
+    Release(call, name);
+  }
+  return EmptyResults();
+}
+
+// Commits the transaction, unless its lock on this actor has ended. The decision to commit, and the
+// messages that tell the other participants, are replicated as one change.
+CommitReply TransactionLock::Commit(const InboundCall& call) {
+  const auto request = DecodeCommitRequest(call.params());
+  if (!locked() || lock_->id != request.id || lock_->grant != request.grant) {
+    return {false, absl::StrCat("its lock on ", self_.Name(), " has ended", WhoHolds())};
+  }
+  const auto before = kept_.outbox.snapshot();
+  ToldNumber number{kept_.next_turn, 0};
+  for (const auto& other : request.others) {
+    auto added = kept_.outbox.Add(
+        {number, other.actor, kActivationInterface, kFinishMethod,
+         DerivedId(request.id, other.actor, kActivationInterface, kFinishMethod, 0),
+         Encode(LockName{request.id, other.grant})},
+        actor_.reserve());
+    ++number.index;
+    if (!added.ok()) {
+      kept_.outbox = Outbox(before);
+      return {false,
+              absl::StrCat(self_.Name(), " cannot tell the other participants: ", added.message())};
+    }
+  }
+  if (!request.others.empty()) {
+    ++kept_.next_turn;
+    kept_.has_called = true;
+    kept_.unsent.outbox = true;
+  }
+  Keep();
+  return {true, ""};
+}
+
+// Called when the client or actor that began a transaction abandons it. Rolls back at once if that
+// was a client, or if this actor is the first participant, which decides the outcome. Otherwise
+// asks the first participant for the outcome, because the transaction may still commit. After a
+// failover, the method that began it can run twice, and one run may abandon it while the other
+// commits it.
+void TransactionLock::Release(const InboundCall& call, const LockName& name) {
+  if (locked() && lock_->id == name.id) {
+    const bool by_actor = std::holds_alternative<ActorCall>(call.header().id);
+    if (!by_actor || lock_->first == self_.id) {
+      RollBack("it was given up");
+    } else if (!asking_) {
+      AskFirst();
+    }
+  }
+  if (!mailbox_.HasClaim(name.id)) return;
+  auto waiting = mailbox_.TakeCalls([&name](const InboundCall& call) {
+    return call.header().claim != nullptr && call.header().claim->id == name.id;
+  });
+  // Record these refusals. The turn that made the calls may run again on another node, and must
+  // then get the same answers.
+  for (auto& call : waiting) {
+    const uint64_t hash = calls_.HashOf(call->header().id);
+    TransactedAnswer gone{
+        TransactedAnswer::Gone{absl::StrCat("it was given up at ", self_.Name())}};
+    calls_.AnswerAtOnce(kj::mv(call), hash, Encode(gone));
+  }
+}
+
+Decision TransactionLock::DecisionFor(const InboundCall& call, const LockName& name) const {
+  if (locked() && lock_->id == name.id) return Decision::kUndecided;
+  const auto* asking = std::get_if<ActorCall>(&call.header().id);
+  if (asking == nullptr || self_.mutations.ask_forgets_outbox) return Decision::kAborted;
+  for (const auto& told : kept_.outbox.List()) {
+    const bool finish = told->interface_id == kActivationInterface &&
+                        told->method_id == kFinishMethod && told->target == asking->caller;
+    if (!finish) continue;
+    const auto known = DecodeLockName(told->params);
+    if (known.id == name.id && known.grant == name.grant) return Decision::kCommitted;
+  }
+  return Decision::kAborted;
+}
+
+// ---- The end of the lock
+
+void TransactionLock::Keep() {
+  lock_ = nullptr;
+  actor_.Release();
+}
+
+void TransactionLock::RollBack(std::string_view why) {
+  const auto lock = std::exchange(lock_, nullptr);
+  self_.host.log().Debug(
+      "a transaction has ended without a commit",
+      {{"actor", self_.Name()}, {"transaction", Short(lock->id)}, {"why", std::string(why)}});
+  actor_.RollBack();
+}
+
+// If the lock has reached its time limit, the first participant of the transaction ends the lock.
+// Other participants ask the first one for the outcome.
+void TransactionLock::Look(absl::Time now) {
+  if (!locked() || kept_.open() || now < until_) return;
+  if (lock_->first == self_.id || self_.mutations.lock_ends_by_itself) {
+    RollBack("it took longer than its limit");
+    return self_.turns.RunReady();
+  }
+  if (!asking_) AskFirst();
+}
+
+// Asks the first participant, which decides, for the outcome of the transaction.
+void TransactionLock::AskFirst() {
+  asking_ = true;
+  const auto lock = lock_;
+  CallHeader header{
+      .actor = lock->first, .interface_id = kActivationInterface, .method_id = kAskMethod};
+  header.id = self_.CallOf(kept_.next_turn, kept_.OldestRepeatable(lock->first), lock->id);
+  auto ended = [this, lock](Decision decision) {
+    if (self_.stopped || lock_ != lock) return;
+    asking_ = false;
+    until_ = self_.Now() + std::min(kAskAgain, lock->limit);
+    self_.turns.KeepLooking();
+    if (decision == Decision::kUndecided) return;
+    decided_ = decision;
+    self_.turns.RunReady();
+  };
+  self_.tasks.add(self_.caller
+                      .Call(std::move(header), Encode(LockName{lock->id, lock->grant}),
+                            self_.Now() + kAskLimit, nullptr)
+                      .then([ended](Payload&& reply) { ended(DecodeDecision(reply)); })
+                      .catch_([this, lock, ended](kj::Exception&& e) {
+                        // Such an actor has neither a lock nor a commit to tell.
+                        if (ErrorCodeOf(e) == kNoSuchModule) return ended(Decision::kAborted);
+                        self_.host.log().Warning("the outcome of a transaction is not known yet",
+                                                 {{"actor", self_.Name()},
+                                                  {"asked", self_.worker.NameOf(lock->first)},
+                                                  {"error", Words(e)}});
+                        ended(Decision::kUndecided);
+                      }));
+}
+
+}  // namespace
+
+std::unique_ptr<ActorPart> Transactions::MakePart(ActorAccess& actor) const {
+  return std::make_unique<TransactionLock>(ActorParts::Of(actor));
+}
+
+kj::Own<InboundCall> Transactions::Unwrap(kj::Own<InboundCall> call, const ClusterState& map,
+                                          std::string& why_later) const {
+  call = UnwrapTransacted(kj::mv(call));
+  if (call.get() == nullptr) return call;
+  const std::string why = WhyCannotDecide(StampOf(*call->header().claim).first, map);
+  if (!why.empty()) why_later = "the transaction cannot run now: " + why;
+  return call;
+}
+
+}  // namespace troupe

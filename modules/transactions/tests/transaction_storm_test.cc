@@ -1,0 +1,319 @@
+// Tests of transactions over several actors while nodes die: everybody sees either all changes of a
+// transaction or none of them.
+#include <algorithm>
+
+#include "absl/strings/str_join.h"
+#include "mutating.h"
+#include "purse_fixture.h"
+#include "seeds.h"
+#include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/state/replica_mutations.h"
+#include "troupe/storm/nemesis.h"
+#include "troupe/transactions/transaction.h"
+
+namespace troupe {
+namespace {
+
+using ::testing::HasSubstr;
+
+class TransactionStormTest : public PurseFixture {
+ protected:
+  // The errors of a run, for example that money was lost, or that a transfer was done twice.
+  struct Found {
+    uint64_t wrong = 0;
+    std::string text;
+    void Note(bool is_wrong, const std::string& what) {
+      if (!is_wrong) return;
+      ++wrong;
+      text += "; " + what;
+    }
+  };
+
+  void Begin(const ReplicaMutations& mutations, uint64_t seed) {
+    cluster_.reset();
+    auto options = Options();
+    options.seed = seed;
+    options.node.replica.mutations = &mutations;
+    Start({"a", "b", "c"}, options);
+    Fund();
+  }
+  void StartTraffic(Random& random) {
+    for (int i = 0; i < 4; ++i) {
+      Go(MoveOn(traffic_, *client_, random.Fork("mover" + std::to_string(i))));
+    }
+    Go(AuditOn(traffic_, *client_));
+    for (int i = 0; i < 2; ++i) {
+      const std::string clerk = "clerk" + std::to_string(i);
+      Go(DelegateOn(traffic_, clerk, random.Fork(clerk)));
+    }
+  }
+  void Go(Task<void> task) { going_.push_back(kj::mv(task).AsPromise().eagerlyEvaluate(nullptr)); }
+  // Cuts off, kills or removes a random node, and then brings it back.
+  void Trouble(Random& random) {
+    cluster_->Run(absl::Milliseconds(static_cast<int64_t>(random.Below(600))));
+    const std::string victim = cluster_->names()[random.Below(3)];
+    const auto pause = absl::Milliseconds(static_cast<int64_t>(random.Below(1500)));
+    if (random.Chance(0.3)) {
+      cluster_->Cut(victim, victim == "a" ? "b" : "a");
+      cluster_->Run(pause);
+      cluster_->Heal();
+    } else {
+      if (random.Chance(0.4)) {
+        cluster_->Leave(victim);
+        cluster_->RunUntil([&] { return !cluster_->has(victim); });
+      } else {
+        cluster_->Kill(victim);
+      }
+      cluster_->Run(pause);
+      cluster_->Restart(victim);
+    }
+    EXPECT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+  }
+  Found End() {
+    Found found;
+    traffic_.stop = true;
+    found.Note(!cluster_->RunUntil([&] { return traffic_.running == 0; }, absl::Minutes(2)),
+               "some transfers have not ended");
+    const absl::Time began = cluster_->world().Now();
+    int64_t sum = 0;
+    uint64_t deposits = 0;
+    for (uint64_t i = 0; i < kPurses; ++i) {
+      const auto seen = Look(Name(i));
+      sum += seen.balance;
+      deposits += seen.deposits;
+    }
+    deposits -= kPurses;  // Does not count the deposits by Fund().
+    found.Note(cluster_->world().Now() - began > absl::Seconds(15),
+               "a transaction has kept its locks for too long");
+    found.Note(sum != kAll, "at the end there is " + std::to_string(sum));
+    found.Note(deposits < traffic_.moved || deposits > traffic_.moved + traffic_.unknown,
+               std::to_string(deposits) + " moves were done, " + std::to_string(traffic_.moved) +
+                   " were answered, and of " + std::to_string(traffic_.unknown) +
+                   " it is not known whether the transaction was committed");
+    found.Note(traffic_.wrong > 0, std::to_string(traffic_.wrong) + " sums were wrong");
+    going_.clear();
+    return found;
+  }
+  Found WrongThroughKills(const ReplicaMutations& mutations, uint64_t seed,
+                          TransactOptions transact = {}) {
+    Begin(mutations, seed);
+    Random random(seed);
+    traffic_ = {};
+    traffic_.options = transact;
+    StartTraffic(random);
+    for (int i = 0; i < 5; ++i) Trouble(random);
+    return End();
+  }
+  // Runs transactions with up to 400 seeds, with the protocol rules in `mutations` switched off.
+  // Returns true if any run goes wrong. The runs limit each transaction to 10 or 100 ms, so that
+  // locks expire.
+  bool IsFoundOut(const ReplicaMutations& mutations) {
+    for (uint64_t seed = 1; seed <= 400; ++seed) {
+      const auto limit = absl::Milliseconds(seed % 2 == 1 ? 10 : 100);
+      if (WrongThroughKills(mutations, seed, {.limit = limit}).wrong > 0) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  Traffic traffic_;
+  std::vector<kj::Promise<void>> going_;
+};
+
+TEST_P(TransactionStormTest, NobodySeesAHalfThroughKillsAndMoves) {
+  const auto found = WrongThroughKills(kNoMutations, GetParam());
+  EXPECT_EQ(found.wrong, 0u) << found.text << ", seed " << GetParam();
+  EXPECT_GT(traffic_.moved, 20u) << traffic_.last_error;
+  EXPECT_GT(traffic_.audited, 2u) << traffic_.last_error;
+}
+
+TEST_P(TransactionStormTest, NobodySeesAHalfThoughHoldsEndAllTheTime) {
+  const auto found = WrongThroughKills(kNoMutations, GetParam(), {.limit = absl::Milliseconds(10)});
+  EXPECT_EQ(found.wrong, 0u) << found.text << ", seed " << GetParam();
+}
+
+TEST_P(TransactionStormTest, NobodySeesAHalfThroughFaultsOfAllKinds) {
+  Begin(kNoMutations, GetParam());
+  Random random(GetParam());
+  traffic_.options.limit = absl::Milliseconds(GetParam() % 2 == 0 ? 2000 : 50);
+  StartTraffic(random);
+  sim::Arena arena(*cluster_, random.Fork("faults"));
+  sim::Storm storm(arena, sim::DrawNemeses(arena.random));
+  storm.Rage(absl::Seconds(6));
+  storm.Heal();
+  ASSERT_TRUE(cluster_->AwaitStable(absl::Minutes(2))) << cluster_->Describe() << "\n"
+                                                       << absl::StrJoin(storm.said(), "\n");
+  const auto found = End();
+  EXPECT_EQ(found.wrong, 0u) << found.text << ", seed " << GetParam() << "\n"
+                             << absl::StrJoin(storm.said(), "\n");
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, TransactionStormTest,
+                         ::testing::ValuesIn(SeedsOr(1, ShortOrFull(2, 10))));
+
+// ---- Tests that switch off a rule, and expect a fault
+
+class TransactionWithoutTest : public TransactionStormTest {};
+
+TEST_P(TransactionWithoutTest, ALockOutsideOfTheBatchIsFoundOut) {
+  REQUIRE_MUTATIONS();
+  ReplicaMutations mutations;
+  mutations.savepoint_outside_batch = true;
+  EXPECT_TRUE(IsFoundOut(mutations));
+}
+
+TEST_P(TransactionWithoutTest, ALockThatEndsByItselfIsFoundOut) {
+  REQUIRE_MUTATIONS();
+  ReplicaMutations mutations;
+  mutations.lock_ends_by_itself = true;
+  EXPECT_TRUE(IsFoundOut(mutations));
+}
+
+TEST_P(TransactionWithoutTest, AnAnswerThatForgetsTheOutboxIsFoundOut) {
+  REQUIRE_MUTATIONS();
+  ReplicaMutations mutations;
+  mutations.ask_forgets_outbox = true;
+  EXPECT_TRUE(IsFoundOut(mutations));
+}
+
+TEST_P(TransactionWithoutTest, AFinishThatIsAnsweredBeforeItIsSafeIsFoundOut) {
+  REQUIRE_MUTATIONS();
+  if (ShortOrFull(0, 1) == 0) GTEST_SKIP() << "needs hundreds of seeds: TEST_SIZE=full";
+  ReplicaMutations mutations;
+  mutations.finish_answered_early = true;
+  EXPECT_TRUE(IsFoundOut(mutations));
+}
+
+// The lock on p0 ends at its time limit, which undoes the withdrawal. Then the transaction locks p0
+// again and calls p1. The transaction must notice that its first lock has ended, or p1 gets money
+// that p0 has not paid.
+TEST_P(TransactionWithoutTest, AGrantThatIsNotComparedIsFoundOut) {
+  for (const bool without : MutationOffAndOn()) {
+    ReplicaMutations mutations;
+    mutations.grant_not_compared = without;
+    Begin(mutations, GetParam());
+    int runs = 0;
+    Wait(Transact(*client_,
+                  [&](Transaction& tx) -> Task<void> {
+                    co_await tx.Get<Purse>("p0").Withdraw(10);
+                    auto pause = After(absl::Milliseconds(++runs == 1 ? 1000 : 1));
+                    co_await pause;
+                    co_await tx.Get<Purse>("p0").Deposit(0);
+                    co_await tx.Get<Purse>("p1").Deposit(10);
+                  },
+                  {.limit = absl::Milliseconds(300)}));
+    EXPECT_EQ(PlainSum(), without ? kAll + 10 : kAll);
+  }
+}
+
+// The actor "first" decides the outcome of the transaction. At the time limit it aborts, but its
+// node dies before the abort is replicated. Its next primary knows of no abort, and commits. So
+// "first" must not report an abort to the actor `other` until all copies have stored it. Otherwise
+// `other` would roll back its part of a committed transaction.
+TEST_P(TransactionWithoutTest, AnAnswerThatIsNotSafeIsFoundOut) {
+  for (const bool without : MutationOffAndOn()) {
+    ReplicaMutations mutations;
+    mutations.ask_answered_early = without;
+    cluster_.reset();
+    auto options = Options();
+    options.node.replica.mutations = &mutations;
+    Start({"a", "b", "c", "d", "e", "f"}, options);
+    const auto map = cluster_->NewestMap();
+    auto shard = [&](const std::string& key) -> const ShardEntry& {
+      return map->shards[ShardOf({capnp::typeId<Purse>(), key}, *map)];
+    };
+    std::string other;
+    for (int i = 0; i < 1000; ++i) {
+      other = "other" + std::to_string(i);
+      const auto& copies = shard("first").isr;
+      if (std::ranges::find(copies, shard(other).primary) == copies.end()) break;
+    }
+    Wait(At("first").Deposit(kMoney));
+    Wait(At(other).Deposit(kMoney));
+    bool called = false;
+    auto moved = Transact(*client_,
+                          [&](Transaction& tx) -> Task<void> {
+                            co_await tx.Get<Purse>("first").Withdraw(10);
+                            co_await tx.Get<Purse>(other).Deposit(10);
+                            called = true;
+                            auto pause = After(absl::Milliseconds(250));
+                            co_await pause;
+                          },
+                          {.limit = absl::Milliseconds(200)})
+                     .AsPromise()
+                     .eagerlyEvaluate(nullptr);
+    ASSERT_TRUE(cluster_->RunUntil([&] { return called; }));
+    const std::string decides = map->FindBoot(shard("first").primary)->name;
+    for (CopyId copy : shard("first").isr) {
+      const auto name = map->FindBoot(copy)->name;
+      if (name != decides) cluster_->Cut(decides, name);
+    }
+    // Meanwhile the transaction exceeds its time limit, and the actor `other` asks the actor
+    // "first" for the outcome.
+    cluster_->Run(absl::Milliseconds(240));
+    cluster_->Kill(decides);
+    cluster_->Heal();
+    Wait(Task<void>(kj::mv(moved)));
+    EXPECT_EQ(Balance("first") + Balance(other), without ? 2 * kMoney - 10 : 2 * kMoney);
+  }
+}
+
+// An actor's method runs a transaction. Attempt 1 fails with a lock conflict, and attempt 2
+// commits. The node dies before the method ends, so the method is replayed on another node. In the
+// replay, attempt 1 must fail with the same conflict although the lock is now free. Otherwise the
+// transaction would commit twice.
+TEST_P(TransactionWithoutTest, AConflictThatIsNotRecordedIsFoundOut) {
+  for (const bool without : MutationOffAndOn()) {
+    ReplicaMutations mutations;
+    mutations.conflict_unrecorded = without;
+    uint64_t wrong = 0;
+    for (int64_t step = 0; step < 400 && wrong == 0; ++step) {
+      // Both transactions are equally old, so their ids decide which one must give way in the
+      // conflict. Each step uses another seed, and thus other ids.
+      Begin(mutations, 1000 * GetParam() + static_cast<uint64_t>(step));
+      auto other = Transact(*client_,
+                            [&](Transaction& tx) -> Task<void> {
+                              co_await tx.Get<Purse>("p0").Deposit(0);
+                              auto pause = After(absl::Milliseconds(10));
+                              co_await pause;
+                            })
+                       .AsPromise()
+                       .eagerlyEvaluate(nullptr);
+      cluster_->Run(absl::Milliseconds(2));
+      std::string clerk = "clerk";
+      while (PrimaryOf(clerk) == PrimaryOf("p0")) clerk += "k";
+      auto moved = At(clerk).Move("p0", "p1", 1).AsPromise().eagerlyEvaluate(nullptr);
+      cluster_->Run(absl::Milliseconds(8) + absl::Microseconds(50 * step));
+      cluster_->Kill(PrimaryOf(clerk));
+      Wait(Task<void>(kj::mv(other)));
+      EXPECT_EQ(cluster_->Await(kj::mv(moved)), 1u);
+      if (Balance("p1") != kMoney + 1) ++wrong;
+      EXPECT_EQ(PlainSum(), kAll);
+    }
+    EXPECT_EQ(wrong > 0, without) << wrong;
+  }
+}
+
+TEST_P(TransactionWithoutTest, ATellThatLeavesBeforeTheCommitIsFoundOut) {
+  for (const bool without : MutationOffAndOn()) {
+    ReplicaMutations mutations;
+    mutations.told_before_commit = without;
+    Begin(mutations, GetParam());
+    EXPECT_THAT(ErrorOf(Transact(*client_,
+                                 [&](Transaction& tx) -> Task<void> {
+                                   co_await tx.Get<Purse>("p0").Pass("p1", 10);
+                                   auto pause = After(absl::Seconds(1));
+                                   co_await pause;
+                                   co_await Fail("rather not");
+                                 })
+                            .AsPromise()),
+                HasSubstr("rather not"));
+    EXPECT_EQ(PlainSum(), without ? kAll + 10 : kAll);
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, TransactionWithoutTest, ::testing::Values(uint64_t{1}));
+
+}  // namespace
+}  // namespace troupe

@@ -1,0 +1,122 @@
+# The messages of a transaction to its participants, which are the actors that it calls
+# (docs/protocol.md P6.15).
+#
+# These messages are calls with interface 0 (see CallFrame in call.capnp). Each struct below has the
+# parameters or the results of one method of this interface. protocol/transaction_message.h has the
+# numbers of the methods.
+
+@0xd0b95a2c7e814f36;
+
+using Cxx = import "/capnp/c++.capnp";
+using Call = import "/troupe/actors/call.capnp";
+using Wire = import "/troupe/rpc/wire.capnp";
+$Cxx.namespace("troupe::wire");
+
+struct LockNote {
+  # What a locked actor keeps in its savepoint, beside the id of the transaction and the turn.
+  age @0 :Int64;
+  limitMs @1 :UInt32;
+  first @2 :Call.ActorName;  # The actor that the transaction called first.
+  lineage @3 :UInt64;
+}
+
+struct Grant {
+  # A Grant identifies one transaction lock on an actor. No other lock on that actor ever has the
+  # same grant. The grant consists of the lineage of the actor's shard (a number that rises when the
+  # shard loses its state) and the number of the turn that took the lock. If `turn` is 0, there is
+  # no lock.
+  lineage @0 :UInt64;
+  turn @1 :UInt64;
+}
+
+struct TransactedCall {
+  # TransactedCall is method 16: a call that is part of a transaction, sent by the client or actor
+  # that began the transaction. The receiver runs the call as a turn that may change the actor.
+  # After that, the transaction keeps the actor locked until the actor learns the outcome.
+
+  id @0 :Wire.Id128;     # Id of this run of the transaction.
+  age @1 :Int64;         # Minus the number of nanoseconds from the start of the transaction to the
+                         # start of this run. Of two transactions, the one with the lower number
+                         # counts as older. If an actor is locked, an older transaction waits for
+                         # the lock, and a younger one is refused.
+  limitMs @2 :UInt32;    # How long the transaction may lock an actor. At most 60,000.
+  first @3 :Call.ActorName;  # The actor that the transaction called first. This actor decides about
+                             # the commit.
+  grant @4 :Grant;       # Identifies the lock that the transaction already has on the receiver, if
+                         # any. If this lock has ended, the receiver answers `gone`.
+  interface @5 :UInt64;
+  method @6 :UInt16;
+  params @7 :Data;       # The parameters, as a whole Cap'n Proto message.
+}
+
+struct TransactedAnswer {
+  # A TransactedAnswer is the answer to a TransactedCall. It is kept in the call record, so that a
+  # repeated call gets the same answer.
+  union {
+    done :group {
+      # `done` says that the turn has run. All in-sync copies have the actor's new state, and also
+      # its old state, in case the transaction does not commit.
+      grant @0 :Grant;
+      union {
+        results @1 :Data;
+        failure @2 :Wire.Failure;  # The method has thrown this error, and the turn has changed
+                                   # nothing.
+      }
+    }
+    conflict @3 :Text;   # An older transaction has locked the actor. The text names this
+                         # transaction. The call did not run.
+    gone @4 :Text;       # The lock that this call relies on has ended. The text names the actor.
+                         # The call did not run.
+  }
+}
+
+struct Participant {
+  actor @0 :Call.ActorName;
+  grant @1 :Grant;
+}
+
+struct CommitRequest {
+  # CommitRequest is method 17. Once all calls of the transaction are answered, it is sent to the
+  # first participant, which decides about the commit. If this participant still has the transaction
+  # lock with this id and grant, the transaction is committed. A single change of the participant
+  # then makes its tentative state final, and puts a Finish message for each other participant into
+  # its outbox.
+  id @0 :Wire.Id128;
+  grant @1 :Grant;
+  others @2 :List(Participant);  # All participants except the first one. At most 63.
+}
+
+struct CommitReply {
+  # A CommitReply is the answer to a CommitRequest. It is kept in the call record.
+  committed @0 :Bool;
+  trouble @1 :Text;      # Why the transaction was not committed.
+}
+
+struct LockName {
+  # A LockName names a transaction lock. The parameters of the following methods are a LockName:
+  #
+  # Method 18, Release, is sent by the client or actor that began the transaction: this run is given
+  # up, and its changes must be undone. The grant is not set. Only sent if no CommitRequest was
+  # sent. No results.
+  #
+  # Method 19, Finish, is a Tell() call of the first participant: the transaction is committed. No
+  # results.
+  #
+  # Method 20, Ask, asks the first participant for the outcome. It is sent by another participant
+  # whose time limit for the lock has passed. Answered with a Decision.
+  id @0 :Wire.Id128;
+  grant @1 :Grant;
+}
+
+struct Decision {
+  # A Decision is the first participant's answer to Ask. It is sent once all in-sync copies have all
+  # changes of this participant.
+  state @0 :State;
+  enum State {
+    undecided @0;  # The first participant is still locked by the transaction: ask again.
+    committed @1;  # The transaction is committed. The first participant is still sending Finish for
+                   # this lock.
+    aborted @2;    # The transaction has ended without a commit. An actor that has already answered
+                   # Finish also gets this value, but ignores it, because its lock has ended.
+  }
+}

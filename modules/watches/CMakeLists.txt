@@ -1,0 +1,1 @@
+troupe_module(watches ROOMS . protocol)

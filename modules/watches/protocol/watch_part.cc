@@ -1,0 +1,376 @@
+// WatchPart: knows which actors and nodes an actor watches, and which other actors watch it. Tells
+// these watchers when the actor ends, and starts the turns of notices (docs/protocol.md P6.16).
+//
+// To begin or end a watch, an actor tells the watched one. Such calls run between turns.
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/names/child_key.h"
+#include "troupe/actors/names/observer_key.h"
+#include "troupe/actors/names/pool_key.h"
+#include "troupe/actors/names/shard_of.h"
+#include "troupe/rpc/status.h"
+#include "troupe/rpc/wire_id.h"
+#include "troupe/watches/protocol/watch_index.h"
+#include "troupe/watches/protocol/watch_methods.h"
+
+namespace troupe {
+namespace {
+
+Payload WatchMessage(Id128 watch) {
+  capnp::MallocMessageBuilder message;
+  auto id = message.initRoot<wire::WatchParams>().initId();
+  id.setHi(watch.hi);
+  id.setLo(watch.lo);
+  return Payload::Of(message);
+}
+
+Payload NoticeMessage(Id128 watch, Notice::Why why, const std::string& text) {
+  capnp::MallocMessageBuilder message;
+  auto notice = message.initRoot<wire::NoticeParams>();
+  notice.initId().setHi(watch.hi);
+  notice.getId().setLo(watch.lo);
+  notice.setWhy(static_cast<uint8_t>(why));
+  notice.setText(kj::StringPtr(text.c_str(), text.size()));
+  return Payload::Of(message);
+}
+
+// Activates the actors of a shard for which a new map shows the end of what they watch.
+class ShardWatches final : public ShardPart {
+ public:
+  explicit ShardWatches(ActivationShard& shard);
+  void OnMap() override;
+  WatchIndex index;
+
+ private:
+  ActivationShard& shard_;
+  std::set<ActorId> restored_;  // These name shards and nodes of another cluster.
+};
+
+class WatchPart final : public DeepPart {
+ public:
+  explicit WatchPart(ActorParts& actor)
+      : actor_(actor), self_(actor.self), kept_(actor.kept), row_(actor.rows(Watches::kTable)) {}
+  static WatchPart& Of(ActorContext& context, std::string_view called) {
+    ActorAccess& actor = context.Access(called);
+    actor.Require(ActorAccess::Turn::kFinal, called);
+    return static_cast<WatchPart&>(actor.Part(Watches::kTable, "troupe::Watches", called));
+  }
+
+  void Watch(const ActorId& target);
+  void WatchNode(std::string_view node);
+  bool Unwatch(const ActorId& target);
+  void OnNewerMap() { compared_ = std::nullopt; }
+
+ private:
+  WakeTime NextWake() const override {
+    return row_.Get().HasDue() ? WakeTime::AtOnce() : WakeTime();
+  }
+  void Wake(absl::Time, std::optional<int64_t>) override;
+  void OnTurnEnd(Changes changes) override;
+  Names names() const override { return {"a notice", "OnNotice"}; }
+  void OnErase() override;
+  Payload Handle(InboundCall& call) override;
+  bool Has(uint16_t method) const override {
+    return method == kWatchMethod || method == kUnwatchMethod || method == kNoticeMethod;
+  }
+  bool IsFinal(const Told& told) const override { return told.method_id == kNoticeMethod; }
+  const char* NameOfCalls() const override { return "a watch"; }
+  void OnAnswer(const Told& told, const CallOutcome& outcome) override;
+  bool IsInVain(const Told& told) const override;
+  OutboxReserve reserve() const override { return row_.Get().reserve(); }
+  void BetweenTurns() override;
+  void OnEnd(ActorEnd end, const std::string& why) override {
+    TellWatchers(end == ActorEnd::kStopped ? Notice::Why::kStopped : Notice::Why::kSuspended, why);
+  }
+
+  template <typename Edit>
+  void Change(Edit edit) {
+    WatchTable table = row_.Get();
+    table.MoveTo(self_.worker.map());
+    edit(table);
+    table.MoveTo(self_.worker.map());  // A new table learns its cluster.
+    if (table.snapshot() != row_.Get().snapshot()) row_.Set(std::move(table));
+  }
+  // Returns false for the watch whose OnNotice() runs: it is still listed, but about to be removed.
+  bool IsWatched(const ActorId& target) const {
+    const Watched* present = row_.Get().Find(target);
+    return present != nullptr && present->id != served_;
+  }
+  void Add(Watched watch);
+  void AddWatcher(const ActorCall& caller, Id128 watch);
+  void TellWatched(const ActorId& target, uint16_t method, Id128 watch) {
+    kept_.Tell({{}, target, kActivationInterface, method, {}, WatchMessage(watch)});
+  }
+  void TellWatchers(Notice::Why why, const std::string& text);
+
+  ActorParts& actor_;
+  ActorSelf& self_;
+  KeptState& kept_;
+  HeadRow<WatchTable> row_;
+  std::optional<Id128> served_;            // The watch whose notice is running.
+  std::optional<WatchSnapshot> compared_;  // What was last compared with the newest map.
+};
+
+// ---- What the actor's own turns ask for
+
+void WatchPart::Watch(const ActorId& target) {
+  if (target.type == 0 || IsObserverKey(target.key) || IsPoolKey(target.key) ||
+      IsChildKey(target.key)) {
+    kj::throwFatalException(Failed(
+        absl::StrCat("actor ", self_.Name(), " cannot watch ",
+                     target.type == 0 ? "a ref that refers to nobody" : self_.worker.NameOf(target),
+                     ": only actors can be watched; a call to an observer that has ended fails "
+                     "with DISCONNECTED")));
+  }
+  if (IsWatched(target)) return;
+  Watched watch;
+  watch.target = target;
+  const Id128 id = watch.id = kept_.Frame().NextId(target, kActivationInterface, kWatchMethod);
+  const WatchTable before = row_.Get();
+  Add(std::move(watch));
+  KJ_ON_SCOPE_FAILURE(row_.Set(before));
+  TellWatched(target, kWatchMethod, id);
+}
+
+void WatchPart::WatchNode(std::string_view node) {
+  if (node.empty() || node.size() > kKeyBytesMax) {
+    kj::throwFatalException(
+        Failed(absl::StrCat("actor ", self_.Name(), " cannot watch a node with a name of ",
+                            node.size(), " bytes, expected 1 to ", kKeyBytesMax)));
+  }
+  Watched watch;
+  watch.target.key = std::string(node);
+  if (IsWatched(watch.target)) return;
+  watch.id = kept_.Frame().TakeId(watch.target, kActivationInterface, kWatchMethod);
+  if (const NodeEntry* entry = self_.worker.map().FindNode(node)) watch.since = entry->boot;
+  Add(std::move(watch));
+}
+
+void WatchPart::Add(Watched watch) {
+  Change([&](WatchTable& table) {
+    const absl::Status set = table.Watch(std::move(watch));
+    if (set.ok()) return;
+    kj::throwFatalException(Failed(absl::StrCat("actor ", self_.Name(), ": ", set.message())));
+  });
+}
+
+bool WatchPart::Unwatch(const ActorId& target) {
+  std::optional<Watched> was;
+  Change([&](WatchTable& table) { was = table.Unwatch(target); });
+  if (was && !was->is_node() && !was->ended) TellWatched(target, kUnwatchMethod, was->id);
+  return was.has_value();
+}
+
+// ---- Calls by which other actors begin or end watches, and notices
+
+Payload WatchPart::Handle(InboundCall& call) {
+  IncomingMessage params(call.params(), {});
+  const auto* caller = std::get_if<ActorCall>(&call.header().id);
+  const uint16_t method = call.header().method_id;
+  if (method == kNoticeMethod) {
+    auto notice = params.root().getAs<wire::NoticeParams>();
+    auto why = static_cast<Notice::Why>(notice.getWhy());
+    if (why > Notice::Why::kRefused) why = Notice::Why::kErased;
+    Id128 id = ReadId(notice.getId());
+    if (self_.mutations.any_watch_ends && caller != nullptr) {
+      if (const auto* watch = row_.Get().Find(caller->caller)) id = watch->id;
+    }
+    const auto text = notice.getText();
+    Change([&](WatchTable& table) { table.End(id, why, {text.begin(), text.size()}); });
+    return EmptyResults();
+  }
+  if (caller == nullptr) {
+    kj::throwFatalException(Failed("only an actor can watch an actor"));
+  }
+  const Id128 id = ReadId(params.root().getAs<wire::WatchParams>().getId());
+  if (method == kUnwatchMethod) {
+    Change([&](WatchTable& table) { table.RemoveWatcher({caller->caller, id}); });
+    return EmptyResults();
+  }
+  AddWatcher(*caller, id);
+  capnp::MallocMessageBuilder message;
+  auto results = message.initRoot<wire::WatchResults>();
+  results.setShard(ShardOf(self_.id, self_.worker.map()));
+  results.setLineage(self_.shard.lineage());
+  return Payload::Of(message);
+}
+
+void WatchPart::AddWatcher(const ActorCall& caller, Id128 watch) {
+  Change([&](WatchTable& table) {
+    if (auto added = table.AddWatcher({caller.caller, watch}); !added.ok()) {
+      kj::throwFatalException(
+          Failed(absl::StrCat("actor ", self_.Name(), " cannot be watched: ", added.message())));
+    }
+    if (kept_.outbox.HasRoom(table.reserve())) return;
+    kj::throwFatalException(Overloaded(absl::StrCat(
+        "actor ", self_.Name(),
+        " cannot be watched now: its outbox is full of told calls without an answer")));
+  });
+  if (self_.suspended()) TellWatchers(Notice::Why::kSuspended, self_.supervisor->last_error());
+}
+
+// ---- The end of this actor
+
+// Tells all watchers that this actor has ended, and removes them. If a turn is running, these
+// notices are part of the turn's changes.
+void WatchPart::TellWatchers(Notice::Why why, const std::string& text) {
+  if (row_.Get().empty() || row_.Get().snapshot()->watchers.empty()) return;
+  std::vector<Watcher> watchers;
+  Change([&](WatchTable& table) { watchers = table.TakeWatchers(); });
+  const std::string words = NoticeText(text);
+  const uint64_t turn = kept_.open() ? kept_.turn->number : kept_.next_turn++;
+  uint32_t index = kept_.open() ? kept_.turn->told : 0;
+  for (const auto& watcher : watchers) {
+    // Derive the id of the notice from the id of the watch. That is unique, because each watch gets
+    // only one notice.
+    const Id128 id = DerivedId(watcher.id, watcher.actor, kActivationInterface, kNoticeMethod, 0);
+    auto told = kept_.outbox.Add({{turn, index++},
+                                  watcher.actor,
+                                  kActivationInterface,
+                                  kNoticeMethod,
+                                  id,
+                                  NoticeMessage(watcher.id, why, words)});
+    KJ_ASSERT(told.ok(), "the outbox must have room for all notices",
+              std::string(told.message()).c_str());
+  }
+  kept_.has_called = true;
+  if (kept_.open()) {
+    kept_.turn->told = index;
+    return;  // The notices are saved and sent when the turn ends.
+  }
+  kept_.unsent.outbox = true;
+  actor_.Commit();
+  actor_.sender.Proceed();
+}
+
+void WatchPart::OnErase() {
+  std::vector<Watched> watched;
+  Change([&](WatchTable& table) { watched = table.TakeWatched(); });
+  for (const Watched& watch : watched) {
+    if (!watch.is_node() && !watch.ended) TellWatched(watch.target, kUnwatchMethod, watch.id);
+  }
+  TellWatchers(Notice::Why::kErased, absl::StrCat(self_.Name(), " has been erased"));
+}
+
+// ---- The end of actors and nodes that this actor watches
+
+void WatchPart::OnAnswer(const Told& told, const CallOutcome& outcome) {
+  if (told.method_id != kWatchMethod) return;
+  IncomingMessage params(told.params, {});
+  const Id128 id = ReadId(params.root().getAs<wire::WatchParams>().getId());
+  if (const auto* error = std::get_if<kj::Exception>(&outcome)) {
+    const bool lost = error->getType() != kj::Exception::Type::FAILED || IsInVain(told);
+    const auto why = lost ? Notice::Why::kStateLost : Notice::Why::kRefused;
+    return Change([&](WatchTable& table) { table.End(id, why, Words(*error)); });
+  }
+  if (std::get<Payload>(outcome).empty()) return;
+  IncomingMessage message(std::get<Payload>(outcome), {});
+  auto answer = message.root().getAs<wire::WatchResults>();
+  Change([&](WatchTable& table) { table.Registered(id, answer.getShard(), answer.getLineage()); });
+}
+
+// Returns true if `told` asks to watch an actor whose shard is lost. The watcher then gets its
+// notice at once, instead of waiting until an operator recovers the shard.
+bool WatchPart::IsInVain(const Told& told) const {
+  const ClusterState& map = self_.worker.map();
+  return told.method_id == kWatchMethod &&
+         map.shards[ShardOf(told.target, map)].state == ShardState::kLost;
+}
+
+void WatchPart::BetweenTurns() {
+  if (compared_ == row_.Get().snapshot()) return;
+  Change([this](WatchTable& table) { table.EndByMap(self_.worker.map()); });
+  actor_.Commit();
+  compared_ = row_.Get().snapshot();
+  if (ShardPart* shard = self_.shard.PartOf(Watches::kTable)) {
+    static_cast<ShardWatches*>(shard)->index.Set(self_.id, *compared_);
+  }
+}
+
+void WatchPart::Wake(absl::Time, std::optional<int64_t>) {
+  const Watched* due = row_.Get().FindDue();
+  if (due == nullptr) return;
+  Notice notice{.who = {}, .node = "", .why = *due->ended, .text = due->text};
+  if (due->is_node()) {
+    notice.node = due->target.key;
+  } else {
+    notice.who = AnyRef(actor_.origins.OfTurns(), due->target, {});
+  }
+  served_ = due->id;
+  if (self_.mutations.notice_outside_batch) {
+    Change([this](WatchTable& table) { table.Remove(*served_); });
+    actor_.Commit();
+  }
+  actor_.StartTurn({*served_, 0, [notice = std::move(notice)](ActorBase& object) {
+                      return Watching::Notify(object, notice);
+                    }});
+}
+
+void WatchPart::OnTurnEnd(Changes changes) {
+  if (changes == Changes::kStay) Change([this](WatchTable& table) { table.Remove(*served_); });
+  served_ = std::nullopt;
+}
+
+// ---- The shard
+
+ShardWatches::ShardWatches(ActivationShard& shard) : shard_(shard) {
+  for (const auto& [actor, agenda] : shard.store().ListAgendas()) {
+    if ((agenda.tables & SetOf(Watches::kTable)) == 0) continue;
+    // An actor with a malformed row is reported when it is activated.
+    (void)kj::runCatchingExceptions([&, &actor = actor] {
+      const WatchSnapshot lists = StoredWatches(shard.store(), actor).snapshot();
+      if (lists == nullptr || lists->watched.empty()) return;
+      if (lists->cluster == shard.worker().map().cluster) return index.Set(actor, lists);
+      restored_.insert(actor);
+    });
+  }
+}
+
+void ShardWatches::OnMap() {
+  std::set<ActorId> actors = index.EndedBy(shard_.worker().map());
+  actors.merge(std::exchange(restored_, {}));
+  for (const ActorId& actor : actors) {
+    ActorParts* parts = shard_.Nudge(actor);
+    if (ActorPart* part = parts == nullptr ? nullptr : parts->Find(Watches::kTable)) {
+      static_cast<WatchPart*>(part)->OnNewerMap();
+    }
+  }
+}
+
+}  // namespace
+
+void WatchActor(ActorContext& context, const AnyRef& who) {
+  WatchPart::Of(context, "WatchActor()").Watch(who.id());
+}
+
+bool UnwatchActor(ActorContext& context, const AnyRef& who) {
+  WatchPart& part = WatchPart::Of(context, "UnwatchActor()");
+  return who.id().type != 0 && part.Unwatch(who.id());
+}
+
+void WatchNode(ActorContext& context, std::string_view node) {
+  WatchPart::Of(context, "WatchNode()").WatchNode(node);
+}
+
+bool UnwatchNode(ActorContext& context, std::string_view node) {
+  return WatchPart::Of(context, "UnwatchNode()").Unwatch({0, std::string(node)});
+}
+
+kj::Promise<void> Watching::Notify(ActorBase& object, const Notice& notice) {
+  if (auto* watching = dynamic_cast<Watching*>(&object)) return watching->OnNotice(notice);
+  return Failed(absl::StrCat("the actor's class has no OnNotice() for what it watches (",
+                             Name(notice.why), "): derive it from troupe::Watching, too"));
+}
+
+std::unique_ptr<ActorPart> Watches::MakePart(ActorAccess& actor) const {
+  return std::make_unique<WatchPart>(ActorParts::Of(actor));
+}
+
+std::shared_ptr<ShardPart> Watches::StartShard(ActivationShard& shard) const {
+  return std::make_shared<ShardWatches>(shard);
+}
+
+}  // namespace troupe

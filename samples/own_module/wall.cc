@@ -1,0 +1,21 @@
+#include "recent.h"
+#include "troupe/actors/main.h"
+#include "wall.troupe.h"
+
+class WallActor final : public Wall::Actor {
+  Task<void> Post(std::string text, uint32_t seconds) override {
+    Recent::Of(context()).Add(text, absl::Seconds(seconds));
+    if (text == "spam") co_await troupe::Fail("no spam");  // Undoes Add().
+  }
+  Task<std::string> Read() override {
+    std::string all;
+    for (const std::string& text : Recent::Of(context()).List()) all += text + ";";
+    co_return all;
+  }
+  void Save(WallState::Builder) const override {}
+  void Load(WallState::Reader) override {}
+};
+
+int main(int argc, char** argv) {
+  return troupe::Main(argc, argv).With<RecentModule>().Host<WallActor>().Run();
+}

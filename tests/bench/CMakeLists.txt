@@ -1,0 +1,61 @@
+troupe_program(troupe-bench-node
+  SOURCES node.cc inside_actors.cc SCHEMAS bench.capnp DEPENDS troupe::all)
+troupe_schema(troupe-bench-node inside.capnp)
+troupe_program(troupe-bench-league SOURCES league_node.cc DEPENDS troupe::all)
+troupe_schema(troupe-bench-league league.capnp)
+troupe_program(troupe-bench-peer
+  SOURCES peers/main.cc peers/capnp_echo_server.cc peers/libuv_echo_server.cc
+  SCHEMAS bench.capnp DEPENDS troupe::actors CapnProto::capnp-rpc PkgConfig::UV)
+troupe_program(troupe-bench
+  SOURCES main.cc report.cc figures.cc server_process.cc
+          rpc_bench.cc replicated_bench.cc failover_bench.cc busy_failover.cc scale_out_bench.cc
+          memory_bench.cc
+          peers/troupe_echo.cc peers/capnp_echo.cc peers/libuv_echo.cc
+          bench_cluster.cc actor_pair.cc inside_bench.cc idle_node.cc
+          growth_bench.cc growth_of_clusters.cc
+          instructions_bench.cc peers/libuv_sink.cc peers/peer_programs.cc
+  SCHEMAS bench.capnp
+  DEPENDS troupe_lab troupe::all CapnProto::capnp-rpc PkgConfig::UV)
+troupe_schema(troupe-bench league.capnp inside.capnp)
+target_compile_definitions(troupe-bench PRIVATE BENCH_SOURCE_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
+target_include_directories(troupe-bench PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+add_library(troupe-bench-slow-clock MODULE slow_clock.cc)
+set_target_properties(troupe-bench-slow-clock PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
+add_dependencies(troupe-bench
+  troupe-bench-node troupe-bench-peer troupe-bench-league troupe-bench-slow-clock troupe-wordcount)
+
+# The programs of `./dev bench peers`. They need the packages that `./dev bench --setup` installs,
+# so only the target troupe-bench-peers builds them. CMake does not look for these packages, because
+# they may be installed after CMake has run.
+set(peers ${CMAKE_CURRENT_SOURCE_DIR}/peers)
+set(bin ${PROJECT_BINARY_DIR}/bin)
+add_custom_command(OUTPUT echo.pb.cc echo.grpc.pb.cc DEPENDS peers/echo.proto VERBATIM
+  COMMAND protoc -I${peers} --cpp_out=. --grpc_out=.
+          --plugin=protoc-gen-grpc=/usr/bin/grpc_cpp_plugin echo.proto)
+add_custom_command(OUTPUT ${bin}/erlang_peer.beam DEPENDS peers/erlang_peer.erl VERBATIM
+  COMMAND erlc -o ${bin} ${peers}/erlang_peer.erl)
+# Debian's package redis-server would start a service. The package redis-tools has the same program
+# under another name, and the program is a server if its name is redis-server.
+add_custom_target(troupe-bench-peers DEPENDS ${bin}/erlang_peer.beam VERBATIM
+  COMMAND ${CMAKE_COMMAND} -E create_symlink /usr/bin/redis-check-rdb ${bin}/redis-server)
+foreach(peer caf grpc redis)
+  add_executable(troupe-bench-${peer} EXCLUDE_FROM_ALL peers/${peer}_peer.cc)
+  target_include_directories(troupe-bench-${peer} PRIVATE . ${CMAKE_CURRENT_BINARY_DIR})
+  target_compile_definitions(troupe-bench-${peer} PRIVATE NDEBUG)
+  set_target_properties(troupe-bench-${peer} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${bin} CXX_STANDARD 17)
+  add_dependencies(troupe-bench-peers troupe-bench-${peer})
+endforeach()
+target_link_libraries(troupe-bench-caf PRIVATE caf_io caf_core Threads::Threads)
+target_sources(troupe-bench-grpc PRIVATE echo.pb.cc echo.grpc.pb.cc)
+target_link_libraries(troupe-bench-grpc PRIVATE grpc++ grpc gpr protobuf absl::synchronization absl::cord)
+
+# The programs of `./dev bench field`, which only this command builds. The second needs Open MPI.
+file(GLOB sources CONFIGURE_DEPENDS field/*.cc)
+list(FILTER sources EXCLUDE REGEX "/mpi_peer")
+troupe_program(troupe-bench-field SOURCES ${sources} report.cc figures.cc server_process.cc
+  DEPENDS troupe::compute troupe_lab)
+set_target_properties(troupe-bench-field PROPERTIES EXCLUDE_FROM_ALL ON)
+add_custom_command(OUTPUT ${bin}/troupe-bench-mpi DEPENDS field/mpi_peer.cc field/message_loops.h
+  COMMAND mpicxx.openmpi -std=c++20 -O2 -o ${bin}/troupe-bench-mpi
+          ${CMAKE_CURRENT_SOURCE_DIR}/field/mpi_peer.cc VERBATIM)
+add_custom_target(troupe-bench-mpi DEPENDS ${bin}/troupe-bench-mpi)

@@ -1,0 +1,139 @@
+// bench: the benchmarks of `./dev bench`. The targets are ratios and limits that do not depend on
+// how fast the machine is.
+#include <signal.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <filesystem>
+#include <iterator>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "failover_bench.h"
+#include "growth_bench.h"
+#include "inside_bench.h"
+#include "instructions_bench.h"
+#include "kj/exception.h"
+#include "memory_bench.h"
+#include "replicated_bench.h"
+#include "report.h"
+#include "rpc_bench.h"
+#include "scale_out_bench.h"
+#include "settings.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/flags.h"
+#include "troupe/runtime/log.h"
+
+namespace {
+
+constexpr char kUsage[] =
+    "usage: bench [FLAG]... [NAME]...\n\n"
+    "Measures, prints a table, and exits with 1 if a target was missed. NAME is one of\n"
+    "  rpc           calls between two processes, beside plain Cap'n Proto and a raw echo\n"
+    "  replicated    calls that change an actor on three nodes, in round trips\n"
+    "  inside        calls between actors, large state, large calls, and idle nodes\n"
+    "  growth        whether the cost of an item stays the same from 10 to 100,000 items\n"
+    "  failover      kills and returns of nodes under load: how long callers wait\n"
+    "  scale-out     three nodes become six and three again under load; what six do more\n"
+    "  memory        bytes of an actor that is active, idle, and reminded\n"
+    "Without a name all of these are run. The following run only if you name them:\n"
+    "  peers         calls beside CAF, Erlang, gRPC and Redis; `./dev bench --setup` installs "
+    "them\n"
+    "  instructions  instructions of five hot paths under valgrind, beside "
+    "tests/bench/instructions.txt\n"
+    "`./dev bench field` measures teams, blobs, bags and MapReduce, and has a --help of its own.\n"
+    "\n";
+
+enum class Runs { kByDefault, kIfNamed };
+
+struct Benchmark {
+  const char* name;
+  void (*run)(const BenchSettings&, Report&);
+  Runs runs = Runs::kByDefault;
+};
+constexpr Benchmark kBenchmarks[] = {{"rpc", RunRpcBench},
+                                     {"replicated", RunReplicatedBench},
+                                     {"inside", RunInsideBench},
+                                     {"growth", RunGrowthBench},
+                                     {"failover", RunFailoverBench},
+                                     {"scale-out", RunScaleOutBench},
+                                     {"memory", RunMemoryBench},
+                                     {"peers", RunPeersBench, Runs::kIfNamed},
+                                     {"instructions", RunInstructionsBench, Runs::kIfNamed}};
+
+struct Command {
+  BenchSettings settings;
+  bool json = false;
+  std::vector<const Benchmark*> chosen;
+};
+
+// Reads the command line into `out`. Returns an exit code if the program must end now, for example
+// after --help.
+std::optional<int> ReadCommand(int argc, char** argv, Command& out) {
+  bool quick = false;
+  out.settings.seed = static_cast<uint64_t>(time(nullptr));
+  troupe::Flags flags;
+  flags.Switch("json", out.json, "Prints one JSON object as the last line.");
+  flags.Switch("quick", quick, "A few short rounds: to see that it works, not for figures.");
+  flags.Switch(
+      "rewrite", out.settings.rewrite,
+      "Makes the benchmark instructions write its counts to tests/bench/instructions.txt.");
+  flags.Number("kills", out.settings.kills, {1}, "How many nodes the failover benchmark kills.");
+  flags.Text("only", "TEXT", out.settings.only,
+             "Makes the benchmark growth measure only the results with this text in their name.");
+  flags.Number("seed", out.settings.seed, {0},
+               "Chooses whom to kill, and when. If it is not given, the clock is the seed.");
+  flags.Words("there is no benchmark", [&out](const std::string& word) {
+    const auto* found = std::find_if(std::begin(kBenchmarks), std::end(kBenchmarks),
+                                     [&](const auto& known) { return word == known.name; });
+    if (found == std::end(kBenchmarks)) return false;
+    out.chosen.push_back(found);
+    return true;
+  });
+  const std::string help = kUsage + flags.Help();
+  if (const auto code = troupe::ReadCommandLine("bench", help, flags, argc, argv)) return code;
+  if (quick) out.settings.length = Length::kQuick;
+  if (out.chosen.empty()) {
+    for (const auto& benchmark : kBenchmarks) {
+      if (benchmark.runs == Runs::kByDefault) out.chosen.push_back(&benchmark);
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  Command command;
+  if (const auto code = ReadCommand(argc, argv, command)) return *code;
+  command.settings.programs = std::filesystem::canonical("/proc/self/exe").parent_path().string();
+  signal(SIGPIPE, SIG_IGN);
+  troupe::SetStandardErrorLogLevel(troupe::LogLevel::kError);
+  char directory[] = "/tmp/troupe-bench-XXXXXX";
+  if (mkdtemp(directory) == nullptr) {
+    std::fprintf(stderr, "bench: cannot make a directory in /tmp for the logs\n");
+    return 2;
+  }
+  command.settings.directory = directory;
+  Report report;
+  std::string failure;
+  try {
+    for (const auto* benchmark : command.chosen) benchmark->run(command.settings, report);
+  } catch (const kj::Exception& e) {
+    failure = troupe::Words(e);
+  } catch (const std::exception& e) {
+    failure = e.what();
+  }
+  if (!failure.empty()) {
+    std::fprintf(stderr, "bench: %s; the logs of the nodes are in %s\n", failure.c_str(),
+                 directory);
+    return 1;
+  }
+  std::filesystem::remove_all(directory);
+  std::printf("\n%s\n", report.all_met() ? "every target met" : "some targets were missed");
+  if (command.json) std::printf("%s\n", report.Json().c_str());
+  return report.all_met() ? 0 : 1;
+}

@@ -1,0 +1,1 @@
+troupe_layer(sim DEPENDS troupe::actors)

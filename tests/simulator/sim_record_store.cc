@@ -1,0 +1,236 @@
+#include "troupe/sim/sim_record_store.h"
+
+#include <algorithm>
+#include <iterator>
+#include <span>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "kj/debug.h"
+#include "troupe/runtime/disk_room.h"
+#include "troupe/runtime/host.h"
+#include "troupe/sim/sim_disk.h"
+#include "troupe/sim/sim_process.h"
+
+namespace troupe {
+namespace internal {
+
+class SimRecordWait;
+
+// A batch of changes to write. The write continues even if the caller has stopped waiting.
+struct SimRecordWrite {
+  Host* host;
+  std::vector<RecordChange> changes;
+  SimRecordWait* waiting = nullptr;
+};
+
+class SimRecordWait {
+ public:
+  SimRecordWait(kj::PromiseFulfiller<void>& f, std::shared_ptr<SimRecordWrite> write)
+      : fulfiller(f), write_(std::move(write)) {
+    write_->waiting = this;
+  }
+  ~SimRecordWait() noexcept { write_->waiting = nullptr; }
+  kj::PromiseFulfiller<void>& fulfiller;
+
+ private:
+  std::shared_ptr<SimRecordWrite> write_;
+};
+
+class SimRecordStore final : public RecordStore, public DiskRoom {
+ public:
+  SimRecordStore(SimRecords& records, SimProcess& process) : records_(records), process_(process) {}
+
+  kj::Promise<void> Write(Host& host, std::vector<RecordChange> changes) override {
+    if (process_.dead()) return kj::NEVER_DONE;
+    return records_.Write(process_, host, std::move(changes));
+  }
+  absl::Status Scan(
+      std::string_view begin, std::string_view end,
+      const std::function<void(std::string_view key, std::string_view value)>& show) override {
+    return records_.Scan(begin, end, show);
+  }
+  bool IsFull() const override { return records_.IsFull(); }
+  absl::Duration Unfinished() const override { return absl::ZeroDuration(); }
+
+ private:
+  SimRecords& records_;
+  SimProcess& process_;
+};
+
+}  // namespace internal
+
+namespace {
+
+kj::Exception DiskFailure(const std::string& text) {
+  return kj::Exception(kj::Exception::Type::FAILED, __FILE__, __LINE__,
+                       kj::heapString(text.c_str()));
+}
+
+void Mix(internal::SimSchedule& schedule, std::string_view text) {
+  schedule.Mix(std::as_bytes(std::span(text)));
+}
+
+void Mix(internal::SimSchedule& schedule, const RecordChange& change) {
+  schedule.Mix(change.index());
+  if (auto* put = std::get_if<PutRecord>(&change)) {
+    Mix(schedule, put->key);
+    Mix(schedule, put->value);
+  } else if (auto* erase = std::get_if<EraseRecord>(&change)) {
+    Mix(schedule, erase->key);
+  } else {
+    Mix(schedule, std::get<EraseRecords>(change).begin);
+    Mix(schedule, std::get<EraseRecords>(change).end);
+  }
+}
+
+}  // namespace
+
+SimRecords::SimRecords(SimDisk& disk, Random random) : disk_(disk), random_(random) {}
+SimRecords::~SimRecords() = default;
+
+kj::Own<RecordStore> SimRecords::Open(internal::SimProcess& process) {
+  process_ = &process;
+  failed_.clear();
+  return kj::heap<internal::SimRecordStore>(*this, process);
+}
+
+void SimRecords::Damage(std::string_view key) {
+  if (contents_.contains(key)) damaged_.emplace(key);
+}
+
+void SimRecords::Erase() {
+  contents_.clear();
+  damaged_.clear();
+}
+
+void SimRecords::CopyFrom(const SimRecords& other) {
+  contents_ = other.contents_;
+  damaged_ = other.damaged_;
+}
+
+absl::Status SimRecords::Scan(
+    std::string_view begin, std::string_view end,
+    const std::function<void(std::string_view key, std::string_view value)>& show) const {
+  if (disk_.Has(SimDiskFault::kFail)) {
+    return absl::UnavailableError(
+        absl::StrCat("the record store of ", disk_.name_, " cannot be used: input/output error"));
+  }
+  for (auto record = contents_.lower_bound(begin); record != contents_.end() && record->first < end;
+       ++record) {
+    if (damaged_.contains(record->first)) {
+      return absl::DataLossError(
+          absl::StrCat("the record store of ", disk_.name_, " is damaged: checksum mismatch"));
+    }
+    show(record->first, record->second);
+  }
+  return absl::OkStatus();
+}
+
+kj::Promise<void> SimRecords::Write(internal::SimProcess& process, Host& host,
+                                    std::vector<RecordChange> changes) {
+  KJ_REQUIRE(process_ == &process, "the disk belongs to another process");
+  if (!failed_.empty()) return DiskFailure(failed_);
+  auto write = std::make_shared<internal::SimRecordWrite>(
+      internal::SimRecordWrite{&host, std::move(changes)});
+  auto promise = kj::newAdaptedPromise<void, internal::SimRecordWait>(write);
+  waiting_.push_back(std::move(write));
+  Begin();
+  return promise;
+}
+
+void SimRecords::Begin() {
+  if (event_ != 0 || process_ == nullptr) return;
+  if (under_way_.empty()) under_way_ = std::exchange(waiting_, {});
+  if (under_way_.empty()) return;
+  event_ = process_->schedule().After(disk_.WriteTime(random_), internal::SimEvent::kDisk, nullptr,
+                                      [this]() { Finish(); });
+}
+
+// Returns true if the store has noticed that the disk is full. Like a RocksRecordStore, it notices
+// this at the next write, or after kRoomLook if nobody writes.
+bool SimRecords::IsFull() {
+  if (!disk_.Has(SimDiskFault::kFull) || process_ == nullptr) {
+    full_since_.reset();
+    return false;
+  }
+  const absl::Time now = process_->schedule().Now();
+  if (!full_since_) full_since_ = now;
+  return !under_way_.empty() || now - *full_since_ >= kRoomLook;
+}
+
+void SimRecords::Finish() {
+  event_ = 0;
+  // If the disk is stalled or full, the write starts again when this fault is cleared.
+  if (disk_.Has(SimDiskFault::kStall) || disk_.Has(SimDiskFault::kFull)) return;
+  Writes done = std::exchange(under_way_, {});
+  if (disk_.Has(SimDiskFault::kFail)) {
+    failed_ =
+        absl::StrCat("the record store of ", disk_.name_, " cannot be used: input/output error");
+    DoPrefixes(done);
+    std::move(waiting_.begin(), waiting_.end(), std::back_inserter(done));
+    waiting_.clear();
+  }
+  for (auto& write : done) {
+    for (const RecordChange& change : write->changes) Mix(process_->schedule(), change);
+    if (failed_.empty()) Do(write->changes);
+    write->host->PostControl([write, failed = failed_]() {
+      if (write->waiting == nullptr) return;
+      if (failed.empty()) {
+        write->waiting->fulfiller.fulfill();
+      } else {
+        write->waiting->fulfiller.reject(DiskFailure(failed));
+      }
+    });
+  }
+  Begin();
+}
+
+void SimRecords::DoPrefixes(const Writes& writes) {
+  struct Loop {
+    Host* host;
+    uint64_t writes = 0;
+    uint64_t kept = 0;
+  };
+  // The event loops are in the order of their first writes, so that the same seed gives the same
+  // result.
+  std::vector<Loop> loops;
+  auto of = [&](Host* host) -> Loop& {
+    auto loop = std::find_if(loops.begin(), loops.end(), [&](auto& l) { return l.host == host; });
+    return loop != loops.end() ? *loop : loops.emplace_back(Loop{host});
+  };
+  for (auto& write : writes) ++of(write->host).writes;
+  for (Loop& loop : loops) loop.kept = random_.Below(loop.writes + 1);
+  for (auto& write : writes) {
+    if (of(write->host).kept == 0) continue;
+    --of(write->host).kept;
+    Do(write->changes);
+  }
+}
+
+void SimRecords::Do(const std::vector<RecordChange>& changes) {
+  for (const RecordChange& change : changes) {
+    if (auto* put = std::get_if<PutRecord>(&change)) {
+      contents_[put->key] = put->value;
+      damaged_.erase(put->key);
+    } else if (auto* erase = std::get_if<EraseRecord>(&change)) {
+      contents_.erase(erase->key);
+    } else {
+      const auto& range = std::get<EraseRecords>(change);
+      if (range.begin >= range.end) continue;
+      contents_.erase(contents_.lower_bound(range.begin), contents_.lower_bound(range.end));
+    }
+  }
+}
+
+void SimRecords::Crash(internal::SimProcess& process) {
+  if (process_ != &process) return;
+  process.schedule().Cancel(std::exchange(event_, 0));
+  Writes lost = std::exchange(under_way_, {});
+  std::move(waiting_.begin(), waiting_.end(), std::back_inserter(lost));
+  waiting_.clear();
+  if (!disk_.Has(SimDiskFault::kFull)) DoPrefixes(lost);
+  process_ = nullptr;
+}
+
+}  // namespace troupe

@@ -1,0 +1,11 @@
+file(GLOB sources CONFIGURE_DEPENDS *.cc)
+list(FILTER sources EXCLUDE REGEX "/main[.]cc$")
+troupe_layer(storm SOURCES ${sources} DEPENDS troupe::sim)
+if(NOT TROUPE_TESTS)
+  return()
+endif()
+
+# The tests of the module `all` add their workloads to this program, so the core's do not build it.
+troupe_program(troupe-sim SOURCES main.cc DEPENDS troupe::storm)
+set_target_properties(troupe-sim PROPERTIES EXCLUDE_FROM_ALL ON)
+troupe_fast_malloc(troupe-sim)

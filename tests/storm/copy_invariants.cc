@@ -1,0 +1,229 @@
+#include "troupe/storm/copy_invariants.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/replication/actor_store.h"
+#include "troupe/actors/state/begun_turn.h"
+#include "troupe/membership/map/placement.h"
+
+namespace troupe::sim {
+namespace {
+
+// The copies of a shard with more actors than this are compared less often. For example, with three
+// times as many actors, the copies are compared only after every third batch of changes.
+constexpr size_t kLookedAtTogether = 16;
+
+std::string Say(Version v) { return absl::StrCat("(", v.epoch, ", ", v.seq, ")"); }
+
+// Returns the name of the first part in which two stored actors differ, such as "state". Empty if
+// they are equal.
+std::string Difference(const StoredActor& a, const StoredActor& b) {
+  if (*a.state != *b.state) return "state";
+  if (a.turn != b.turn || a.oldest_repeatable != b.oldest_repeatable) return "turn";
+  if (a.resume != b.resume || a.called != b.called) return "marks";
+  if (auto part = DifferentPart(a.duties, b.duties); !part.empty()) return part;
+  return a.records.Fingerprint() == b.records.Fingerprint() ? "" : "records";
+}
+
+}  // namespace
+
+void CopyInvariants::FindCopies() {
+  present_.clear();
+  for (const auto& name : cluster_.names()) {
+    if (!cluster_.has(name)) continue;
+    cluster_.node(name).ForEachReplica([&](const ShardReplica& replica) {
+      // Skips a copy that is still being read from disk (P3.19).
+      if (replica.view().map_version == 0) return;
+      LookAt(name, replica);
+      present_.push_back({&name, &replica});
+    });
+  }
+}
+
+// Returns true if a fault may have taken acknowledged batches from this copy. Such a copy cannot
+// serve before it has been compared with another copy (P3.27).
+bool CopyInvariants::MayBeSetBack(const std::string& node, const ShardReplica& replica) {
+  return replica.unchecked() && cluster_.world().disk(node).was_set_back();
+}
+
+void CopyInvariants::Step(const ClusterState* newest, bool news) {
+  FindCopies();
+  if (newest == nullptr) return;
+  CheckMarks(*newest);
+  CheckReaders();
+  CheckTwins();
+  if (ledgers_ == nullptr || (!news && ledgers_->answered() == answered_)) return;
+  answered_ = ledgers_->answered();
+  if (news) compared_.clear();
+  Compare(*newest);
+}
+
+void CopyInvariants::LookAt(const std::string& node, const ShardReplica& replica) {
+  Copy& copy = copies_[{replica.shard(), replica.self()}];
+  const auto wrong = [&](const char* what) {
+    problem_("epochs", absl::StrCat("shard ", replica.shard(), " on ", node, ": ", what));
+  };
+  if (replica.promised() < copy.promised) wrong("its promise falls");
+  if (replica.position() < copy.position && replica.position() != Version()) {
+    wrong("its position falls");
+  }
+  copy = {replica.promised(), replica.position()};
+  NoteMark(replica);
+  if (!replica.serving()) return;
+  auto [it, fresh] = served_.try_emplace({replica.shard(), replica.epoch()}, replica.self());
+  if (it->second == replica.self()) return;
+  problem_("one primary",
+           absl::StrCat("shard ", replica.shard(), ", epoch ", replica.epoch(), ": copies ",
+                        it->second, " and ", replica.self(), " serve it"));
+}
+
+void CopyInvariants::NoteMark(const ShardReplica& replica) {
+  const Version complete = replica.complete();
+  if (complete.seq == 0) return;
+  Mark& mark = marks_[replica.shard()];
+  const uint64_t lineage = replica.view().entry.lineage;
+  if (lineage < mark.lineage) return;
+  if (lineage > mark.lineage) mark = {lineage, {}};
+  mark.complete = std::max(mark.complete, complete);
+}
+
+// Checks P3.5 and P3.9 of docs/protocol.md: when a primary counts a change as stored by all in-sync
+// copies, every copy that could become primary must have this change. Otherwise, a change that a
+// client got an answer for could be lost.
+void CopyInvariants::CheckMarks(const ClusterState& newest) {
+  for (const auto& [node, replica] : present_) {
+    const auto mark = marks_.find(replica->shard());
+    const ShardEntry& entry = newest.shards[replica->shard()];
+    if (mark == marks_.end() || mark->second.lineage != entry.lineage) continue;
+    if (replica->position() >= mark->second.complete || MayBeSetBack(*node, *replica)) continue;
+    if (!Contains(entry.isr, replica->self()) && !Contains(entry.elr, replica->self())) continue;
+    problem_("marks",
+             absl::StrCat("shard ", replica->shard(), ": a primary says that all copies have ",
+                          Say(mark->second.complete), ", but copy ", replica->self(), " on ", *node,
+                          ", which can be elected, has ", Say(replica->position())));
+  }
+}
+
+// Checks P4 of docs/protocol.md: an old primary must not answer reads on its own once the shard has
+// another primary in a later epoch.
+void CopyInvariants::CheckReaders() {
+  std::map<ShardId, Present> leads;  // For each shard, the primary with the highest epoch.
+  for (const Present& copy : present_) {
+    if (!copy.replica->serving()) continue;
+    auto [it, fresh] = leads.try_emplace(copy.replica->shard(), copy);
+    if (!fresh && it->second.replica->epoch() < copy.replica->epoch()) it->second = copy;
+  }
+  for (const auto& [node, replica] : present_) {
+    if (!replica->serving()) continue;
+    const Present& leader = leads.at(replica->shard());
+    if (leader.replica->epoch() == replica->epoch()) continue;
+    const absl::Time now = cluster_.world().machine(*node).control().clock().Now();
+    if (!replica->MayReadLocally(now)) continue;
+    problem_("leases", absl::StrCat("shard ", replica->shard(), ": copy ", replica->self(), " on ",
+                                    *node, " may read in epoch ", replica->epoch(), " while ",
+                                    leader.replica->self(), " on ", *leader.node, " serves epoch ",
+                                    leader.replica->epoch()));
+  }
+}
+
+// Checks P3.3 and P3.9 of docs/protocol.md: an in-sync copy has the same contents as the primary,
+// up to the last batch that the copy has.
+void CopyInvariants::CheckTwins() {
+  for (const auto& [node, primary] : present_) {
+    if (!primary->serving()) continue;
+    for (const auto& [other, copy] : present_) {
+      // Compares a primary only with copies of its own shard and epoch. Without the check of the
+      // epoch, a deposed primary would reach the erase() below, and delete the record of what has
+      // already been compared for the new primary. Every step would then compare all actors again.
+      if (copy->shard() != primary->shard() || copy->promised() != primary->epoch()) continue;
+      const bool twin = copy != primary && Contains(primary->view().entry.isr, copy->self()) &&
+                        copy->position().epoch == primary->epoch();
+      if (!twin) {
+        twins_.erase({primary->shard(), copy->self()});
+        continue;
+      }
+      auto& last = twins_[{primary->shard(), copy->self()}];
+      const std::pair<Version, Version> now{primary->position(), copy->position()};
+      const Version compared = std::min(last.first, last.second);
+      const bool same_epoch = compared.epoch == primary->epoch();
+      // A comparison lists all actors of the shard, so the copies of a large shard are compared
+      // less often.
+      const uint64_t together = primary->store().size() / kLookedAtTogether;
+      if (last == now || (same_epoch && now.second.seq < compared.seq + together)) continue;
+      last = now;
+      CompareTwins(*primary, *copy, *other, same_epoch ? compared : Version());
+    }
+  }
+}
+
+// Compares the actors that changed after version `compared`. An earlier comparison has shown that
+// the two copies are equal up to this version.
+void CopyInvariants::CompareTwins(const ShardReplica& primary, const ShardReplica& copy,
+                                  const std::string& node, Version compared) {
+  const auto wrong = [&](const ActorId& actor, Version ours, Version theirs,
+                         const std::string& what) {
+    problem_("twins",
+             absl::StrCat("shard ", copy.shard(), ", ", actor.ToString(), ": copy ", copy.self(),
+                          " on ", node, " at ", Say(copy.position()), " has ", Say(theirs),
+                          ", primary ", primary.self(), " ", Say(ours), ": ", what));
+  };
+  const Version position = copy.position();
+  for (const auto& entry : copy.store().ListAll()) {
+    if (entry.version <= compared) continue;
+    if (entry.version > position)
+      wrong(entry.actor, {}, entry.version, "the entry is newer than the position of its copy");
+    const StoredActor* theirs = copy.store().Find(entry.actor);
+    const StoredActor* ours = primary.store().Find(entry.actor);
+    if (theirs != nullptr && ours == nullptr && primary.position() <= position) {
+      wrong(entry.actor, {}, entry.version, "the primary does not have this actor");
+    }
+  }
+  for (const auto& entry : primary.store().ListAll()) {
+    if (entry.version <= compared) continue;
+    const StoredActor* ours = primary.store().Find(entry.actor);
+    if (ours == nullptr || ours->version > position) continue;
+    const StoredActor* theirs = copy.store().Find(entry.actor);
+    if (theirs == nullptr || theirs->version != ours->version) {
+      wrong(entry.actor, ours->version, copy.store().VersionOf(entry.actor), "the versions differ");
+      continue;
+    }
+    const std::string other = Difference(*ours, *theirs);
+    if (!other.empty())
+      wrong(entry.actor, ours->version, theirs->version, "the copies differ in " + other);
+  }
+}
+
+void CopyInvariants::CompareAll(const ClusterState& newest) {
+  FindCopies();  // Finds the copies again, because nodes may have ended since the last step.
+  compared_.clear();
+  Compare(newest);
+}
+
+void CopyInvariants::Compare(const ClusterState& newest) {
+  if (ledgers_ == nullptr) return;
+  for (const auto& [node, replica] : present_) CheckAnswers(*node, *replica, newest);
+  for (const auto& [key, book] : ledgers_->books()) compared_[key] = book.newest;
+}
+
+void CopyInvariants::CheckAnswers(const std::string& node, const ShardReplica& replica,
+                                  const ClusterState& newest) {
+  const ShardEntry& entry = newest.shards[replica.shard()];
+  // Skips a shard that has lost its data and started again without state, because its callers got
+  // errors about the loss. `lineage` is 1 until that happens.
+  if (entry.lineage != 1 || MayBeSetBack(node, replica)) return;
+  if (!Contains(entry.isr, replica.self()) && !Contains(entry.elr, replica.self())) return;
+  for (const auto& [key, book] : ledgers_->books()) {
+    const auto before = compared_.find(key);
+    if (before != compared_.end() && before->second == book.newest) continue;
+    const ActorId id = Ledgers::IdOf(key);
+    if (ShardOf(id, newest) != replica.shard()) continue;
+    const StoredActor* stored = replica.store().Find(id);
+    ledgers_->CheckState(
+        absl::StrCat("copy ", replica.self(), " of shard ", replica.shard(), " on ", node), key,
+        stored == nullptr ? nullptr : stored->state.get());
+  }
+}
+
+}  // namespace troupe::sim

@@ -1,0 +1,48 @@
+# Tests of the command `troupe`, of what is installed, and of the documents.
+set(TROUPE_TEST_LABEL tools)
+set(here ${CMAKE_CURRENT_SOURCE_DIR})
+
+troupe_add_test(tools_dev_new_test COMMAND ${here}/dev_new_test.sh)
+troupe_add_test(tools_precompiled_header_test
+  COMMAND ${here}/precompiled_header_test.sh ${CMAKE_CXX_COMPILER_LAUNCHER} ${CMAKE_CXX_COMPILER})
+troupe_add_test(tools_command_errors_test
+  COMMAND ${here}/command_errors_test.sh $<TARGET_FILE:troupe> $<TARGET_FILE:troupe-hello>)
+troupe_add_test(tools_embed_test COMMAND ${CMAKE_COMMAND} -S ${here}/embed -B embed -G Ninja)
+troupe_script_test(tools_backup_test backup_test.sh troupe troupe-bank)
+troupe_script_test(tools_few_files_test few_files_test.sh troupe troupe-hello)
+troupe_script_test(tools_rolling_restart_test rolling_restart_test.sh troupe troupe-counter troupe-count)
+troupe_script_test(versions_golden_test versions/golden_test.sh troupe troupe-savings troupe-hello)
+troupe_process_tests(tools_process PROGRAMS troupe troupe-hello troupe-wordcount)
+troupe_schema(tools_process_tests ${PROJECT_SOURCE_DIR}/samples/hello/hello.capnp)
+
+troupe_test(tools_run_plan_test SOURCES run_plan_test.cc DEPENDS troupe_commands)
+troupe_test_node(troupe-test-run SOURCES run_program.cc DEPENDS troupe::compute troupe::all)
+troupe_script_test(tools_run_test run_test.sh troupe troupe-test-run troupe-hello TIMEOUT 240)
+
+troupe_add_test(docs_blocks_test
+  COMMAND ${here}/docs/check_blocks.sh ${PROJECT_SOURCE_DIR}
+          README.md docs/guide/first-actor.md docs/guide/calls.md docs/guide/testing.md
+          docs/guide/failure.md docs/guide/from-others.md docs/guide/deployment.md
+          docs/guide/streams.md docs/guide/transactions.md docs/guide/topics.md
+          docs/guide/groups.md docs/guide/durable.md docs/guide/large-state.md
+          docs/guide/speed.md docs/guide/parallel.md docs/guide/teams.md docs/guide/bags.md
+          docs/guide/blobs.md docs/guide/map-reduce.md docs/guide/launch.md
+          docs/guide/parallel-samples.md docs/guide/modules.md docs/simulation.md)
+troupe_add_test(docs_lines_test
+  COMMAND ${here}/docs/count_lines.sh
+          ${PROJECT_SOURCE_DIR}/docs/guide/from-others.md)
+troupe_add_test(docs_guards_test
+  COMMAND ${here}/docs/check_guards.sh ${PROJECT_SOURCE_DIR})
+troupe_add_test(docs_errors_test COMMAND ${here}/docs/check_errors.sh ${PROJECT_SOURCE_DIR})
+troupe_script_test(docs_deployment_test docs/deployment_test.sh troupe troupe-counter troupe-count)
+
+# Builds users' projects with an installed copy of troupe. Left out in builds with a sanitizer,
+# because the users' programs would need the sanitizer's runtime, too.
+if(TROUPE_INSTALL AND NOT TROUPE_SANITIZE)
+  add_custom_target(install_test ALL)
+  add_dependencies(install_test troupe_package_files)
+  troupe_add_test(install_test TIMEOUT 600
+    COMMAND ${here}/install/run.sh ${PROJECT_BINARY_DIR} ${CMAKE_CXX_COMPILER})
+  set_tests_properties(install_test PROPERTIES COST 500)
+  add_subdirectory(packages)
+endif()

@@ -1,0 +1,64 @@
+#!/usr/bin/env bash
+# backup_test.sh TROUPE BANK: backs up a cluster of three nodes while money is transferred, and
+# restores it into a cluster of one node with another number of shards.
+set -euo pipefail
+
+command=$1 program=$2
+source "$(dirname "${BASH_SOURCE[0]}")/../../tests/work_directory.sh"
+port=$((17000 + $$ % 2000 * 5))
+pids=()
+trap 'tail -n 20 "$work"/*.log >&2' ERR
+
+seeds=127.0.0.1:$((port + 1)),127.0.0.1:$((port + 2)),127.0.0.1:$((port + 3))
+for i in 1 2 3; do
+  "$program" --name "n$i" --listen "127.0.0.1:$((port + i))" --join "$seeds" --expect 3 \
+    --log-level warning >"$work/n$i.log" 2>&1 &
+  pids+=($!)
+done
+for _ in {1..300}; do
+  ! "$command" status --nodes "$seeds" --json 2>/dev/null | grep -q '"healthy":true,"nodes_up":3,' || break
+  sleep 0.1
+done
+
+accounts=20
+call() { "$command" call "$@" --nodes "$seeds" >/dev/null; }
+for ((i = 0; i < accounts; ++i)); do call "Account/$i" deposit '{"amount": 1000}'; done
+
+"$command" backup "$work/quiet" --nodes "$seeds"
+touch "$work/go"
+{
+  i=0
+  while [[ -e $work/go ]]; do
+    i=$((i + 1))
+    call "Account/$((i % accounts))" transfer "{\"to\": \"Account/$((i * 7 % accounts))\", \"amount\": 1}"
+  done
+} &
+pids+=($!)
+sleep 0.5
+"$command" backup "$work/busy" --nodes "$seeds"
+rm "$work/go"
+
+# total BACKUP PORT: restores a backup into a new cluster, and sets `sum` to the sum of all accounts.
+# Do not call it in a subshell, or nobody ends the new node.
+total() {
+  local i balance node=127.0.0.1:$2
+  sum=0
+  "$program" --name "m$2" --listen "$node" --shards 7 >"$work/m$2.log" 2>&1 &
+  pids+=($!)
+  until grep -q ' ready ' "$work/m$2.log"; do sleep 0.1; done
+  "$command" restore "$1" --nodes "$node" >&2
+  # The backup may contain deposits that were sent as one-way calls and had not arrived. The
+  # restored cluster delivers them soon.
+  sleep 0.5
+  for ((i = 0; i < accounts; ++i)); do
+    balance=$("$command" call "Account/$i" balance --nodes "$node" | tr -dc 0-9)
+    sum=$((sum + balance))
+  done
+}
+total "$work/quiet" $((port + 4))
+[[ $sum == $((accounts * 1000)) ]] || { echo "quiet: $sum"; exit 1; }
+total "$work/busy" $((port + 5))
+[[ $sum == $((accounts * 1000)) ]] || { echo "during transfers: $sum"; exit 1; }
+printf x >>"$work/quiet/shard-00000"
+! "$command" restore "$work/quiet" --nodes "$seeds" 2>"$work/damaged"
+grep -q "shard-00000 is missing or damaged" "$work/damaged"

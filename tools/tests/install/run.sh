@@ -1,0 +1,74 @@
+#!/usr/bin/env bash
+# run.sh BUILD CXX: installs the build into a temporary directory, and builds user projects with the
+# installed copy alone: that of `troupe new`, and one with a module of its own. With TEST_SIZE=full,
+# this folder and the samples counter and pi follow, and two builds with pkg-config.
+set -euo pipefail
+
+build=$1 compiler=$2
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+cmake --install "$build" --prefix "$work/installed" --component troupe >/dev/null
+if grep -rlF -e "$build" "$work/installed/include" "$work/installed/lib/cmake"; then
+  echo "the files above name the build directory" >&2
+  exit 1
+fi
+# copy_project FOLDER: copies a project out of this tree, so that it can use only the installed
+# files.
+copy_project() { cp -r "$1" "$work/${1##*/}"; }
+build_project() {
+  local name=$1
+  cmake -S "$work/$name" -B "$work/$name/build" -DCMAKE_PREFIX_PATH="$work/installed" \
+    -DCMAKE_CXX_COMPILER="$compiler" -G Ninja >/dev/null
+  cmake --build "$work/$name/build"
+}
+"$work/installed/bin/troupe" new "$work/my-shop"
+build_project my-shop
+ctest --test-dir "$work/my-shop/build" --output-on-failure --no-tests=error
+"$work/my-shop/build/my-shop" --help >/dev/null
+copy_project "$here/../../../samples/own_module"
+build_project own_module
+"$here/own_module_test.sh" "$work/installed/bin/troupe" "$work/own_module/build/wall"
+# All libraries can go into a shared one.
+"$compiler" -shared -o "$work/troupe.so" -Wl,--whole-archive "$work"/installed/lib/libtroupe_*.a \
+  -Wl,--no-whole-archive
+[[ ${TEST_SIZE:-} == full ]] || exit 0
+
+copy_project "$here"
+build_project install
+"$work/install/build/shop_test"
+"$work/install/build/shop" --help >/dev/null
+copy_project "$here/../../../samples/counter"
+build_project counter
+"$work/counter/build/counter" --help >/dev/null
+# Only nodes need RocksDB. Checks that a program that links troupe::client is not linked to it.
+check_client() {
+  if ldd "$1" | grep rocksdb; then
+    echo "$1 only calls actors, and must not need the library above" >&2
+    exit 1
+  fi
+}
+check_client "$work/counter/build/count"
+copy_project "$here/../../../modules/compute/samples/pi"
+build_project pi
+"$work/installed/bin/troupe" run -n 4 "$work/pi/build/pi" | grep -q '^3\.14159265358'
+# Builds my-shop as the project's Containerfile does: linked statically, so that it needs no
+# other file.
+cmake -DSTATIC=ON "$work/my-shop/build" >/dev/null
+cmake --build "$work/my-shop/build" --target my-shop
+if ldd "$work/my-shop/build/my-shop" >/dev/null 2>&1; then
+  echo "my-shop was not linked statically" >&2
+  exit 1
+fi
+"$work/my-shop/build/my-shop" --help >/dev/null
+
+export PATH=$work/installed/bin:$PATH PKG_CONFIG_PATH=$work/installed/lib/pkgconfig
+cd "$work/install"
+make CXX="$compiler"
+./shop --help >/dev/null
+cd "$work/counter"
+capnp compile -I"$work/installed/include" -otroupe counter.capnp
+# shellcheck disable=SC2046
+"$compiler" -std=c++20 -o count count.cc counter.capnp.c++ $(pkg-config --cflags --libs troupe-client)
+check_client count
