@@ -4,7 +4,7 @@
 // A part keeps all that must last in the actor's rows (rows.h). It is made when the actor first
 // uses the module, or is activated with rows of its table, and it outlives the actor's objects.
 //
-// Used on the actor's event loop. Errors are thrown as kj::Exception.
+// Used on the actor's event loop. Errors are thrown as kj::Exception. If a function of a part throws or crashes, this counts as a failure of its actor.
 #pragma once
 
 #include <cstdint>

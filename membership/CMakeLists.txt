@@ -1,1 +1,2 @@
-troupe_layer(membership DEPENDS troupe::rpc ROOMS map gossip register . service)
+troupe_layer(membership DEPENDS troupe::rpc ROOMS map gossip register . service
+  HEADERS membership.h)

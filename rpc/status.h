@@ -31,6 +31,7 @@ enum class ErrorCode : uint16_t {
   kArrivedLate = 6,    // The deadline had passed when the call reached the actor's node.
   kNotAllowed = 7,     // The permissions, or a narrowed ref, forbid the call.
   kNeedsToken = 8,     // Like kNotAllowed, but the caller has not said who it is.
+  kNoSuchModule = 9,   // The program of the called actor lacks a module that the call needs.
 };
 // An error keeps its code when a method passes it on to its own caller.
 ErrorCode ErrorCodeOf(const kj::Exception& error);

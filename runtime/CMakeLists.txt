@@ -2,6 +2,7 @@
 # library's tcp.h, which other files include, conflicts with the kernel's.
 set_source_files_properties(os/uv_network.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 troupe_layer(runtime ROOMS . os
+  HEADERS certificates.h flags.h kj_time.h log.h task.h tasks.h uv_machine.h version.h
   DEPENDS CapnProto::kj-async CapnProto::kj absl::status absl::statusor absl::strings absl::time
           absl::flat_hash_map absl::flat_hash_set absl::hash absl::synchronization absl::symbolize
           PkgConfig::UV Threads::Threads CapnProto::kj-tls OpenSSL::Crypto)

@@ -121,7 +121,7 @@ bool ActorParts::Deliver(kj::Own<InboundCall>& call, size_t waiting_max,
       return TableOf(*told) == TableOf(header);
     };
     const bool once_had = std::ranges::any_of(kept.outbox.List(), of_module);
-    return refuse(once_had ? Overloaded(why) : Failed(why, kNoSuchModule));
+    return refuse(once_had ? Overloaded(why) : Failed(why, ErrorCode::kNoSuchModule));
   }
   // The flags of a method are part of its number, so they are believed only from here on.
   if (!part->Has(header.method_id)) {
@@ -340,12 +340,10 @@ void ActorParts::RollBack() {
   kept.state = savepoint.state;
   kept.moved.state = true;
   savepoint.PutRowsBack(kept.Rows());
-  std::vector<ToldNumber> undone;
-  for (const SharedTold& told : kept.outbox.List(kept.outbox.LastBefore(savepoint.turn))) {
-    const DeepPart* part = FindDeep(TableOf(*told));
-    if (part == nullptr || !part->IsFinal(*told)) undone.push_back(told->number);
-  }
-  kept.outbox.Remove(undone);
+  kept.outbox.RemoveSince(savepoint.turn, [this](const Told& told) {
+    const DeepPart* part = FindDeep(TableOf(told));
+    return part != nullptr && part->IsFinal(told);
+  });
   kept.unsent.outbox = true;
   kept.resume = savepoint.resume;
   kept.resume_since = savepoint.resume_since;

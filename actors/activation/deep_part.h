@@ -13,11 +13,9 @@
 #include "troupe/actors/actor_part.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/state/outbox.h"
-#include "troupe/rpc/status.h"
 
 namespace troupe {
 
-inline constexpr ErrorCode kNoSuchModule{9};
 enum class ActorEnd : uint8_t { kStopped, kSuspended };
 
 class DeepPart : public ActorPart {

@@ -154,9 +154,8 @@ uint64_t Outbox::OldestTurnFor(const ActorId& target) const {
 }
 
 bool Outbox::HasRoom(OutboxReserve reserve) const {
-  const OutboxList& list = ListOf(list_);
-  return list.size() + reserve.entries <= kOutboxMax &&
-         list.bytes() + reserve.bytes <= kOutboxBytesMax;
+  return ListOf(list_).size() + reserve.entries <= kOutboxMax &&
+         ListOf(list_).bytes() + reserve.bytes <= kOutboxBytesMax;
 }
 
 absl::Status Outbox::Add(Told told, OutboxReserve reserve) {
@@ -184,10 +183,10 @@ void Outbox::Remove(const std::vector<ToldNumber>& done) {
   }
 }
 
-void Outbox::RemoveSince(uint64_t turn, bool (*keep)(const Told&)) {
+void Outbox::RemoveSince(uint64_t turn, const std::function<bool(const Told&)>& keep) {
   std::vector<ToldNumber> numbers;
   for (const auto& told : List(LastBefore(turn))) {
-    if (!keep(*told)) numbers.push_back(told->number);
+    if (!keep || !keep(*told)) numbers.push_back(told->number);
   }
   Remove(numbers);
 }

@@ -9,6 +9,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -114,8 +115,7 @@ class Outbox {
 
   // Removes the calls that `turn` and later turns have made, except calls for which `keep` returns
   // true.
-  void RemoveSince(
-      uint64_t turn, bool (*keep)(const Told&) = [](const Told&) { return false; });
+  void RemoveSince(uint64_t turn, const std::function<bool(const Told&)>& keep = nullptr);
 
   bool empty() const { return list_ == nullptr || list_->size() == 0; }
   // Returns the calls whose numbers are above `after`, in order.

@@ -142,8 +142,7 @@ TEST(DurableCodec, CarriesShardSetsAndTypes) {
   absl::StatusOr<Command> decoded = DecodeCommand(Encode(Command(command)));
   ASSERT_TRUE(decoded.ok()) << decoded.status();
   EXPECT_EQ(std::get<Register>(*decoded).types, command.types);
-  EXPECT_EQ(ApplyDiff(from, Diff(from, to)).status().code(), kRefused)
-      << "a difference between two formats is refused, so that the node asks for the whole value";
+  EXPECT_EQ(ApplyDiff(from, Diff(from, to)).value(), to);
   ClusterState later = to;
   Do(later, FenceOf(later, "a"));
   absl::StatusOr<ClusterState> patched = ApplyDiff(to, Diff(to, later));

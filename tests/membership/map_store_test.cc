@@ -89,7 +89,7 @@ TEST(MapStore, WhoIsFarBehindGetsItWhole) {
   EXPECT_EQ(store.NewsFor(old).base, 0);
 }
 
-TEST(MapStore, OfANewFormatIsGivenWhole) {
+TEST(MapStore, GivesANewShardSetAsADifference) {
   MapStore teller, hearer;
   const auto first = Founding();
   Register ledger{"d",  Id128{1, 4},    0,
@@ -98,7 +98,7 @@ TEST(MapStore, OfANewFormatIsGivenWhole) {
   for (MapStore* store : {&teller, &hearer}) ASSERT_TRUE(store->Adopt(ValueOf(first)).ok());
   ASSERT_TRUE(teller.Adopt(ValueOf(Apply(first, ledger)->state)).ok());
   const auto news = teller.NewsFor(hearer.version());
-  EXPECT_EQ(news.base, 0);
+  EXPECT_EQ(news.base, hearer.version());
   ASSERT_TRUE(*hearer.Adopt(news.base, news.bytes));
   EXPECT_EQ(*hearer.map(), *teller.map());
 }

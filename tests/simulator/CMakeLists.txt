@@ -1,1 +1,1 @@
-troupe_layer(sim DEPENDS troupe::actors)
+troupe_layer(sim DEPENDS troupe::actors HEADERS cluster.h sim_bugs.h)

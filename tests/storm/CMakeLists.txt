@@ -1,6 +1,6 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "/main[.]cc$")
-troupe_layer(storm SOURCES ${sources} DEPENDS troupe::sim)
+troupe_layer(storm SOURCES ${sources} DEPENDS troupe::sim HEADERS linearizability.h nemesis.h)
 if(NOT TROUPE_TESTS)
   return()
 endif()

@@ -1,26 +1,29 @@
 # `cmake --install` installs:
 #   lib/                libtroupe_<layer>.a
-#   include/troupe/     The schemas, the headers directly in a layer's folder, and the headers that
+#   include/troupe/     The schemas, the public headers (troupe_layer()), and the headers that
 #                       these include. Programs include "troupe/<layer>/x.h", as troupe itself does.
 #   bin/                capnpc-troupe, the code generator, and troupe, the command for operators
 #   lib/cmake/troupe/   For find_package(troupe): targets troupe::<layer>, function troupe_schema()
 include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)
 
-function(troupe_install_layer name root)
-  set_property(GLOBAL APPEND PROPERTY TROUPE_INSTALLED_ROOTS ${root})
+function(troupe_install_layer name root public)
+  set_property(GLOBAL APPEND PROPERTY TROUPE_INSTALLED_ROOTS
+    ${root} ${PROJECT_BINARY_DIR}/schema/troupe_${name})
+  if(NOT public)
+    file(GLOB public CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.h)
+  endif()
+  list(TRANSFORM public PREPEND troupe/${name}/)
+  set_property(GLOBAL APPEND PROPERTY TROUPE_PUBLIC_HEADERS ${public})
   install(TARGETS troupe_${name} EXPORT troupe
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT troupe)
-  foreach(schema ${ARGN})
-    install(
-      FILES ${CMAKE_CURRENT_SOURCE_DIR}/${schema}
-            ${PROJECT_BINARY_DIR}/schema/troupe_${name}/troupe/${name}/${schema}.h
-      DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/${name} COMPONENT troupe)
-  endforeach()
+  install(FILES ${ARGN} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/${name} COMPONENT troupe)
 endfunction()
 
 function(troupe_install_package)
   get_property(roots GLOBAL PROPERTY TROUPE_INSTALLED_ROOTS)
+  get_property(public GLOBAL PROPERTY TROUPE_PUBLIC_HEADERS)
+  install(CODE "set(open \"${public}\")" COMPONENT troupe)
   install(CODE "set(roots \"${roots}\")\nset(to \"${CMAKE_INSTALL_INCLUDEDIR}\")" COMPONENT troupe)
   install(SCRIPT ${PROJECT_SOURCE_DIR}/tools/cmake/install_headers.cmake COMPONENT troupe)
   set(to ${CMAKE_INSTALL_LIBDIR}/cmake/troupe)

@@ -90,13 +90,14 @@ endfunction()
 # troupe_layer(name DEPENDS ... [SOURCES ...] [ROOMS ...] [ACTORS ...]): builds the current
 # folder as a library. It has the schemas at the top of the folder, and all sources except those of
 # tests and samples, or only the SOURCES. ACTORS are schemas for troupe_schema(), and not installed.
+# HEADERS lists the headers that users may include. By default, these are all at the top.
 #
 # Sources include the layer's headers as "troupe/<name>/x.h". Each layer has its own include
 # directory, and sees only the directories of the layers that it depends on. So a layer cannot
 # include headers of a higher layer. ROOMS lists the layer's sub-folders, and "." for the layer's
 # top folder. A folder may include headers only from folders that come before it in ROOMS.
 function(troupe_layer name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;ROOMS;ACTORS;DEPENDS" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "SOURCES;ROOMS;ACTORS;DEPENDS;HEADERS" ${ARGN})
   if(NOT ARG_SOURCES)
     file(GLOB_RECURSE ARG_SOURCES CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
     list(FILTER ARG_SOURCES EXCLUDE REGEX "^(tests|samples)/")
@@ -126,7 +127,7 @@ function(troupe_layer name)
   troupe_generate_early(troupe_${name})
   troupe_join_by_folder(troupe_${name})
   if(TROUPE_INSTALL)
-    troupe_install_layer(${name} ${root} ${schemas})
+    troupe_install_layer(${name} ${root} "${ARG_HEADERS}" ${schemas})
   endif()
   if(TROUPE_CHECK)
     troupe_check_headers(${name} ${root})

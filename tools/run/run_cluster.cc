@@ -76,9 +76,7 @@ Task<std::vector<std::string>> RunCluster::Start() {
   }
   std::vector<std::string> nodes_of_ranks = NodesOfRanks();
   if (ComputeNodes(*client_->map()).empty()) {
-    co_await Fail(absl::StrCat(options_.program,
-                               " is a node, but runs no teams: its main() must call "
-                               "troupe::Program::Run(), not troupe::Main::Run()"));
+    co_await Fail(absl::StrCat(options_.program, " is a node, but runs no teams: its roles must include the default one"));
   }
   formed_ = true;
   for (size_t i = 0; i < nodes_.size() && !options_.quiet; ++i) {

@@ -248,7 +248,7 @@ refuses_other_programs() {
   run 1 --start-limit 1s ./sleeper
   says "does not listen at .* a troupe::Program"
   run 1 "$plain_node"
-  says "is a node, but runs no teams"
+  says "exit code 2 while it started: is .* a troupe::Program"
   run 2 -n 0 "$program"
   run 2 --hostfile missing "$program"
 }

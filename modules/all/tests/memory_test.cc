@@ -221,8 +221,9 @@ TEST_P(MemoryTest, RefusesFirstWhatIsEasiestToUndo) {
 TEST_P(MemoryTest, OnlyDelaysRemindersAndToldCallsThatGrow) {
   Start({"a", "b", "c"});
   for (const char* key : {"x", "y"}) EXPECT_EQ(Try(At(key).Fill(100)), kFine);
-  Use(83);
   EXPECT_EQ(Try(At("x").FillByReminder(1000)), kFine);
+  Use(83);
+  EXPECT_NE(Try(At("y").FillByReminder(1000)), kFine) << "a new reminder is growth, too";
   EXPECT_EQ(Try(At("x").TellFill("y", 1000)), kFine);
   for (int i = 0; i < 10; ++i) {
     cluster_->Run(absl::Seconds(2));

@@ -56,9 +56,11 @@ TEST_P(FacetTest, WhoHoldsTheRefMayCallItsMethodsUntilItIsRevoked) {
 
 TEST_P(FacetTest, NobodyCanMakeOneForHimself) {
   Begin();
-  const TicketKey guessed{std::string(32, '0'), "main"};
+  for (const auto& [table, why] : {std::pair("00", "is not valid"), {"05", "has been revoked"}}) {
+  const TicketKey guessed{table + std::string(30, '0'), "main"};
   const Kiosk::Ref kiosk(AnyRef(client_->Origin(), {capnp::typeId<Kiosk>(), guessed.Encode()}, {}));
-  EXPECT_THAT(Error(kiosk.Look()), HasSubstr("has been revoked"));
+  EXPECT_THAT(Error(kiosk.Look()), HasSubstr(why));
+  }
 }
 
 TEST_P(FacetTest, WorksInARestoredCluster) {

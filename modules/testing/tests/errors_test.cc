@@ -20,6 +20,7 @@
 #include "troupe/rpc/status.h"
 #include "troupe/testing/harness.h"
 #include "troupe/testing/local_node.h"
+#include "troupe/ops/ops.h"
 
 namespace {
 
@@ -280,9 +281,10 @@ TEST(Errors, OfALocalNodeSayWhatIsAwaited) {
 // ---- Mistakes in settings
 
 std::string Complaint(Words flags, const std::string& file = "") {
-  auto settings =
-      troupe::Settings::Read(troupe::NodeSettingTable({"node-abc", 4}),
-                             {std::move(flags), Words(), [&](const std::string&) { return file; }});
+  auto table = troupe::NodeSettingTable({"node-abc", 4});
+  troupe::SettingSources sources{std::move(flags), Words(), [&](const std::string&) { return file; }};
+  troupe::Ops().AddSettings(table, sources);
+  auto settings = troupe::Settings::Read(table, sources);
   if (!settings.ok()) return std::string(settings.status().message());
   auto node = troupe::ToNodeSettings(*settings);
   return node.ok() ? "none" : std::string(node.status().message());

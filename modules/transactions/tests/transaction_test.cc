@@ -214,9 +214,9 @@ TEST_P(TransactionTest, HasItsBounds) {
       HasSubstr("TransactOptions::limit must be from 1ms to 1m, got 2m"));
   Wait(At("big").Fill(5 << 20));
   EXPECT_THAT(ErrorOfTransact([](Transaction& tx) -> Task<void> {
-                co_await tx.Get<Purse>("big").Fill(4 << 20);
+                co_await tx.Get<Purse>("big").Fill(9 << 20);
               }),
-              HasSubstr("can be kept in a transaction, together with the state before it"));
+              HasSubstr("at most 8388608 can be kept"));
 }
 
 TEST_P(TransactionTest, ARefOfItEndsWithItsBody) {

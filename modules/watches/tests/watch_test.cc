@@ -423,7 +423,7 @@ TEST_P(WatchTest, InAReadOrOfNobodyIsRefused) {
   Host();
   Start({"a", "b", "c"});
   EXPECT_THAT(ErrorOf(At("w").Peek(At("x")).AsPromise()),
-              AllOf(HasSubstr("called Watch()"), HasSubstr(" in a $Troupe.readOnly method")));
+              AllOf(HasSubstr("called WatchActor()"), HasSubstr(" in a $Troupe.readOnly method")));
   EXPECT_THAT(ErrorOf(At("w").WatchAndFail(Guard::Ref()).AsPromise()),
               HasSubstr("cannot watch a ref that refers to nobody: only actors can be watched"));
   EXPECT_THAT(ErrorOf(At("w").WatchNode("").AsPromise()),

@@ -14,6 +14,9 @@ if grep -rlF -e "$build" "$work/installed/include" "$work/installed/lib/cmake"; 
   echo "the files above name the build directory" >&2
   exit 1
 fi
+# Each installed header finds all that it includes.
+(cd "$work/installed/include" && find troupe -name '*.h' -printf '#include "%p"\n') |
+  "$compiler" -std=c++20 -I "$work/installed/include" -E -x c++ - >/dev/null
 # copy_project FOLDER: copies a project out of this tree, so that it can use only the installed
 # files.
 copy_project() { cp -r "$1" "$work/${1##*/}"; }
