@@ -81,9 +81,9 @@ class RegisterWorld {
 
   const WorldPlan plan_;
   const MembershipMutations& Mutations() const {
-    static constexpr MembershipMutations kPromise{.promise_forgotten = true};
-    static constexpr MembershipMutations kOneSet{.one_set_only = true};
-    static constexpr MembershipMutations kUnchosen{.build_on_unchosen = true};
+    static constexpr MembershipMutations kPromise{.promise_forgotten = kHasMutations};
+    static constexpr MembershipMutations kOneSet{.one_set_only = kHasMutations};
+    static constexpr MembershipMutations kUnchosen{.build_on_unchosen = kHasMutations};
     switch (mutation_) {
       case WorldMutation::kPromiseNotKept:
         return kPromise;
