@@ -246,6 +246,11 @@ kj::Promise<void> FrameStream::ReadLoop(FrameSink& sink) {
       return ReadMore().then([this, &sink] { return ReadLoop(sink); });
     }
     sink.OnFrame(kj::mv(frame));
+    KJ_IF_MAYBE (pause, pause_) {
+      auto resumed = pause->then([this, &sink] { return ReadLoop(sink); });
+      pause_ = nullptr;
+      return resumed;
+    }
   }
   auto ready = MayRead() ? kj::evalLater([] {}) : Flushed();
   return ready.then([this, &sink] { return ReadLoop(sink); });

@@ -123,6 +123,9 @@ class FrameStream {
   // connection breaks and with FAILED when something arrives that is not a frame. Only one call at
   // a time; `sink` must outlive the call.
   kj::Promise<void> Run(FrameSink& sink);
+  // For the sink, within OnFrame(): delays the next frame, and the end of the stream, until `taken`
+  // resolves. If it rejects, so does Run().
+  void PauseUntil(kj::Promise<void> taken) { pause_ = kj::mv(taken); }
   // Reads a single frame of at most `bytes_max` bytes; used for the first frame, the hello.
   kj::Promise<kj::Own<Frame>> ReadOne(size_t bytes_max);
 
@@ -167,6 +170,7 @@ class FrameStream {
   kj::ForkedPromise<void> flushing_;
   kj::Own<kj::PromiseFulfiller<void>> awaits_send_;
 
+  kj::Maybe<kj::Promise<void>> pause_;
   kj::Own<ReadChunk> chunk_;
   size_t filled_bytes_ = 0;  // Bytes received into chunk_.
   size_t parsed_bytes_ = 0;

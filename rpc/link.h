@@ -75,6 +75,8 @@ enum class LinkEnd : uint8_t {
   kSilent,
 };
 
+class LinkRpc;
+
 class Link final : private FrameSink {
  public:
   // Gets all frames in the order of arrival, then exactly one OnEnd(), unless the Link is destroyed
@@ -100,6 +102,7 @@ class Link final : private FrameSink {
 
   const Introduction& peer() const { return peer_; }
   FrameStream& stream() { return *stream_; }
+  LinkRpc& rpc();  // See link_rpc.h. Its calls end with the link.
 
   template <typename T>
   void Send(uint16_t kind, T&& header) {
@@ -122,6 +125,7 @@ class Link final : private FrameSink {
   Introduction peer_;
   LinkPulse pulse_;
   Receiver* receiver_ = nullptr;
+  kj::Own<LinkRpc> rpc_;  // Null until it is used.
   kj::Promise<void> running_ = nullptr;
 };
 

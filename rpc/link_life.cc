@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/rpc/link.h"
+#include "troupe/rpc/link_rpc.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -29,6 +30,11 @@ Link::Link(Host& host, std::unique_ptr<FrameStream> stream, Introduction peer, S
 
 Link::~Link() noexcept(false) = default;
 
+LinkRpc& Link::rpc() {
+  if (rpc_.get() == nullptr) rpc_ = kj::heap<LinkRpc>(*stream_);
+  return *rpc_;
+}
+
 void Link::Start(Receiver& receiver) {
   receiver_ = &receiver;
   running_ = ReadAll()
@@ -39,6 +45,7 @@ void Link::Start(Receiver& receiver) {
                    // first.
                    auto running = kj::mv(running_);
                    running.detach([](kj::Exception&&) {});
+                   rpc_ = nullptr;
                    receiver_->OnEnd(*this, end.how, std::move(end.detail));
                  })
                  .eagerlyEvaluate([](kj::Exception&& e) { KJ_LOG(ERROR, "link receiver", e); });

@@ -34,11 +34,14 @@ enum LinkKind {
   bulk @2;     # Raw bytes of blobs and ranks, without frames (modules/compute/bulk/bulk_connection.h).
 }
 
-# Kinds of frames. rpc/ uses 0 to 15, membership/ 16 to 47, actors/ 48 to 79.
+# Kinds of frames. rpc/ uses 0 to 16, membership/ 17 to 47, actors/ 48 to 79.
 const kindHello :UInt16 = 0;    # The frame's header is a Hello.
 const kindWelcome :UInt16 = 1;  # The frame's header is the Hello of the acceptor.
 const kindRefusal :UInt16 = 2;  # The frame's header is a Refusal. The link then ends.
 const kindSign :UInt16 = 3;     # The header is a Sign, a sign of life.
+const kindRpc :UInt16 = 16;     # The header is a Message of Cap'n Proto RPC (capnp/rpc.capnp).
+# The dialer calls the acceptor's bootstrap capability, and no other capability is passed. It gives
+# each question the lowest free id. The acceptor ends the link if an id is above its limit.
 
 struct Hello {
   # The first frame of each side. The acceptor's Hello is called the welcome. The acceptor must

@@ -7,6 +7,7 @@ foreach(layer runtime rpc membership actors)
   file(GLOB sources CONFIGURE_DEPENDS ${layer}/*_test.cc)
   troupe_joined_tests(${layer} SOURCES ${sources} DEPENDS troupe::sim)
 endforeach()
+troupe_program_schemas(rpc_tests rpc/echo.capnp)
 target_link_libraries(actors_tests PRIVATE capnpc)
 
 # A library for tests and benchmarks of real node processes: it starts the processes, connects them

@@ -11,6 +11,7 @@
 #include "gtest/gtest.h"
 #include "troupe/rpc/link.h"
 #include "troupe/rpc/link_pool.h"
+#include "troupe/rpc/link_rpc.h"
 #include "troupe/rpc/status.h"
 #include "troupe/sim/sim_world.h"
 
@@ -28,7 +29,9 @@ inline Introduction Of(std::string node, uint64_t nonce) {
 // Records the frames and the end of a link.
 class Recorder final : public Link::Receiver {
  public:
-  void OnFrame(Link&, kj::Own<Frame> frame) override {
+  void OnFrame(Link& link, kj::Own<Frame> frame) override {
+    if (frame->kind() == wire::KIND_RPC && !ignores_rpc) return link.rpc().Take(kj::mv(frame));
+    if (frame->kind() == wire::KIND_RPC) return;
     sizes.push_back(frame->payload().size());
     transits.push_back(frame->transit());
     names.push_back(frame->header<wire::Refusal>().getDetail().cStr());
@@ -37,6 +40,7 @@ class Recorder final : public Link::Receiver {
     end = how;
     detail = std::move(text);
   }
+  bool ignores_rpc = false;
   std::vector<size_t> sizes;
   std::vector<std::string> names;
   std::vector<absl::Duration> transits;
