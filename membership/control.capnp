@@ -1,102 +1,91 @@
-# The messages that nodes send each other on control links (the connections for membership), after
-# both nodes have said hello. These messages have the kinds 16 to 47.
+# What is said on control links (the connections for membership), after the hello.
 #
-# The node that dialed a link sends requests and notices. The other node answers requests on the
-# same link. Notices get no answer. A request with a `number` gets at most one answer, with the same
-# number. The sender sets a deadline, because the answer may never come. The comment on each
-# constant below names the struct of the message. Nodes skip messages of unknown kinds, so an older
-# node just does not answer such messages. The messages inside `Carried` (kinds 20 to 23) are in
-# register.capnp. Rules: docs/protocol.md P1, P2, P5.
+# The side that dialed calls the other side by Cap'n Proto RPC (rpc/link_rpc.h), always with a
+# deadline. A node gets the interface Peer, and a client gets Operator. A node also sends two
+# notices, which have no answer and are plain frames. Rules: docs/protocol.md P1, P2, P5.
 
 @0xa6d40f83c5b71e29;
 
 using Cxx = import "/capnp/c++.capnp";
 using Wire = import "/troupe/rpc/wire.capnp";
 using Cluster = import "/troupe/membership/cluster.capnp";
+using Register = import "/troupe/membership/register.capnp";
 $Cxx.namespace("troupe::wire::control");
 
-const kindPushPull :UInt16 = 16;         # Request (struct Exchange)
-const kindPushPullAnswer :UInt16 = 17;   # Answer (struct ExchangeAnswer)
-const kindLinkProbe :UInt16 = 18;        # Request (struct LinkProbe)
-const kindLinkProbeAnswer :UInt16 = 19;  # Answer (struct LinkProbeAnswer)
-const kindVoterRequest :UInt16 = 20;     # Request (struct Carried with a VoterRequest)
-const kindVoterReply :UInt16 = 21;       # Answer (struct Carried with a VoterReply)
-const kindCommands :UInt16 = 22;         # Commands for a voter (struct Carried with a CommandBatch)
-const kindCommandReplies :UInt16 = 23;   # Answer (struct Carried with CommandReplies)
-const kindMapNews :UInt16 = 24;          # Notice (struct MapNews)
-const kindMapPull :UInt16 = 25;          # Request (struct MapPull)
-const kindMapAnswer :UInt16 = 26;        # Answer (struct MapAnswer)
-const kindEvidence :UInt16 = 27;         # Notice (struct Evidence)
-const kindFounding :UInt16 = 28;         # Request (struct Founding)
-const kindFoundingAnswer :UInt16 = 29;   # Answer (struct FoundingAnswer)
-const kindOperator :UInt16 = 30;         # Request from the command `troupe` (struct Operator)
-const kindOperatorAnswer :UInt16 = 31;   # Answer (struct OperatorAnswer)
-const kindSurvey :UInt16 = 32;           # Request (struct Survey)
-const kindSurveyAnswer :UInt16 = 33;     # Answer (struct SurveyAnswer)
+const kindMapNews :UInt16 = 24;   # The frame's header is a MapNews.
+const kindEvidence :UInt16 = 27;  # The frame's header is an Evidence.
 
-struct Carried {
-  # Contains a complete message of another schema, in the standard framing of Cap'n Proto.
-  bytes @0 :Data;
-  passOn @1 :Bool;  # With commands: the sender hears nothing from the coordinator. A voter that
-                    # yields to another proposer passes the commands on to it (P2.7).
+interface Peer {
+  # Each `padding` fills its message up to more than one packet (rpc/full_packet.h).
+
+  exchange @0 (view :Data) -> ExchangeAnswer;
+  # `view` is a PushPull (gossip.capnp) that says what the caller knows about the members. The
+  # callee merges this view into its own, and answers with its own view.
+
+  probe @1 (padding :Data) -> ProbeAnswer;
+  # Asks for a sign of life. An open connection does not prove that a process runs, because the
+  # kernel accepts connections even for a stopped process.
+
+  vote @2 Register.VoterRequest -> (reply :Register.VoterReply);
+  # `reply` is null where register.capnp says that the voter does not answer.
+
+  submit @3 (batch :Register.CommandBatch, passOn :Bool, padding :Data) -> Register.CommandReplies;
+  # Returns when all commands are decided or refused. A command that only repeats one of an open
+  # call is answered there, and left out here. `passOn` says that the caller hears nothing from the
+  # coordinator. A voter that yields to another proposer then passes the commands on to it (P2.7).
+
+  pullMap @4 (have :UInt64) -> MapNews;
+  # `have` is the version of the caller's map, or 0. The answer has no bytes if no map is newer.
+
+  found @5 Founding -> FoundingAnswer;
+
+  survey @6 (generation :UInt64) -> SurveyAnswer;
+  # The caller wants to recover the register as this new generation, after most voters were lost.
+  # It asks all members that seem alive. A node that has agreed to take part refuses the surveys of
+  # other nodes for a while.
 }
 
-struct Numbered {
-  # All requests with a number, and their answers, begin with this field.
-  number @0 :UInt64;
-}
+interface Operator {
+  # What only an operator may decide on. Any node takes these calls, and answers when the request is
+  # done or refused. A request that was carried out before is refused and changes nothing.
 
-struct Exchange {
-  # Starts an exchange of views. `view` is a PushPull (gossip.capnp) that says what the sender knows
-  # about the members. The receiver merges this view into its own, and answers with its own view.
-  number @0 :UInt64;
-  view @1 :Data;
+  recoverShards @0 (shards :List(UInt32)) -> OperatorAnswer;
+  # Starts shards again that have lost all their copies (LOST). Their actors begin without state.
+  # An empty list means all LOST shards.
+
+  declareLost @1 (shards :List(UInt32)) -> OperatorAnswer;
+  # Gives up all copies of shards that have no primary. The shards become LOST.
+
+  newGeneration @2 () -> OperatorAnswer;
+  # Says that a majority of the voters is lost for good. The callee creates the next generation of
+  # the register from what the surviving nodes know.
+
+  end @3 () -> OperatorAnswer;
+  # Tells the callee to end, as SIGTERM does.
 }
 
 struct ExchangeAnswer {
-  number @0 :UInt64;
-  view @1 :Data;      # Empty if the exchange is refused.
-  refused @2 :Text;   # Why the exchange is refused, for example because the sender is of another
+  view @0 :Data;      # Empty if the exchange is refused.
+  refused @1 :Text;   # Why the exchange is refused, for example because the sender is of another
                       # cluster.
 }
 
-struct LinkProbe {
-  # Asks the process at the other end of the link for a sign of life. An open connection does not
-  # prove that a process runs, because the kernel accepts connections even for a stopped process.
-  # A probe and its answer are filled up to more than one packet (rpc/full_packet.h).
-  number @0 :UInt64;
-}
-
-struct LinkProbeAnswer {
-  number @0 :UInt64;
-  nonce @1 :Wire.Id128;    # Random id of the answering process. The asking node checks that it has
+struct ProbeAnswer {
+  nonce @0 :Wire.Id128;    # Random id of the answering process. The asking node checks that it has
                            # reached the right process.
-  reachesAsker @2 :Bool;   # True if the answering node has itself dialed a link to the asking
+  reachesAsker @1 :Bool;   # True if the answering node has itself dialed a link to the asking
                            # process. Then both directions work.
+  padding @2 :Data;
 }
 
 struct MapNews {
   # Announces a newly chosen cluster map. The node whose proposal was chosen sends the new map to
   # all other nodes at once. A receiver that has version `base` of the map applies the difference in
-  # `bytes`. Any other receiver with an older map sends a MapPull.
+  # `bytes`. Any other receiver with an older map calls pullMap.
   version @0 :UInt64;
   base @1 :UInt64;         # The version that the difference in `bytes` starts from. 0 if `bytes` is
                            # a whole map.
   bytes @2 :Data;
-}
-
-struct MapPull {
-  number @0 :UInt64;
-  have @1 :UInt64;         # The version of the sender's map. 0 if it has none.
-}
-
-struct MapAnswer {
-  # The newest cluster map that the answering node knows, in the same form as in MapNews. `bytes` is
-  # empty if the asking node has this map already.
-  number @0 :UInt64;
-  version @1 :UInt64;
-  base @2 :UInt64;
-  bytes @3 :Data;
 }
 
 struct Evidence {
@@ -123,92 +112,61 @@ struct Evidence {
 struct Founding {
   # Sent between the nodes that create a cluster together. One of these nodes, the founder, leads.
   # membership/service/founding.h says who may send what.
-  number @0 :UInt64;
-  expect @1 :UInt32;       # The sender's flag --expect. Only nodes with the same --expect create a
+  expect @0 :UInt32;       # The sender's flag --expect. Only nodes with the same --expect create a
                            # cluster together.
   union {
-    invite @2 :Void;       # Asks whether the receiver can take part in creating a cluster. The
+    invite @1 :Void;       # Asks whether the receiver can take part in creating a cluster. The
                            # receiver answers `candidate`, `refused` or `chosen`.
-    offer @3 :Data;        # The founding value: the first cluster map, with all nodes that create
+    offer @2 :Data;        # The founding value: the first cluster map, with all nodes that create
                            # the cluster. A receiver that accepts the founding value stores it on
                            # disk. From then on the receiver takes part in no other founding, until
                            # the founder withdraws the value or a listed node says that it will
                            # never accept the value.
-    ask @4 :Wire.Id128;    # Asks what became of the proposal to create the cluster with this id.
+    ask @3 :Wire.Id128;    # Asks what became of the proposal to create the cluster with this id.
                            # The receiver answers `accepted`, `chosen`, or, if it will never accept
                            # the proposal, `refused`.
-    withdraw @5 :Wire.Id128;  # Sent only by the node that proposed to create the cluster with
+    withdraw @4 :Wire.Id128;  # Sent only by the node that proposed to create the cluster with
                               # this id. Says that this cluster will never exist.
-    unfit @6 :Text;        # Sent by the founder to a candidate whose actor types do not fit those
+    unfit @5 :Text;        # Sent by the founder to a candidate whose actor types do not fit those
                            # of the other nodes. Gives the reason. The candidate's process then
                            # ends.
   }
 }
 
 struct FoundingAnswer {
-  number @0 :UInt64;
   union {
-    candidate @1 :Cluster.Node;  # Describes the answering node. boot, generation and state are
+    candidate @0 :Cluster.Node;  # Describes the answering node. boot, generation and state are
                                  # unused.
-    accepted @2 :Void;
-    refused @3 :Text;
-    chosen @4 :Data;             # The cluster map, if the answering node is in a cluster already.
+    accepted @1 :Void;
+    refused @2 :Text;
+    chosen @3 :Data;             # The cluster map, if the answering node is in a cluster already.
   }
-  types @5 :List(Cluster.HostedType);  # Set with `candidate`: the actor types that the answering
+  types @4 :List(Cluster.HostedType);  # Set with `candidate`: the actor types that the answering
                                        # node hosts.
 }
 
-struct Operator {
-  # A request that only an operator may decide on. Any node accepts such a request, and answers when
-  # the request is done or refused. A request that was carried out before is refused and changes
-  # nothing.
-  number @0 :UInt64;
-  shards @1 :List(UInt32);   # The shards to recover or to declare lost. With recoverShards, an
-                             # empty list means all LOST shards.
-  union {
-    recoverShards @2 :Void;  # Starts shards again that have lost all their copies (LOST). Their
-                             # actors begin without state.
-    declareLost @3 :Void;    # Gives up all copies of shards that have no primary. The shards become
-                             # LOST.
-    newGeneration @4 :Void;  # Says that a majority of the voters is lost for good. The receiver
-                             # creates the next generation of the register from what the surviving
-                             # nodes know.
-    end @5 :Void;            # Tells the receiver to end, as SIGTERM does.
-  }
-}
-
 struct OperatorAnswer {
-  number @0 :UInt64;
-  code @1 :UInt16;           # An absl::StatusCode. 0 if the request is done.
-  message @2 :Text;
-  shards @3 :List(UInt32);   # The shards that were recovered or declared lost. With newGeneration,
+  code @0 :UInt16;           # An absl::StatusCode. 0 if the request is done.
+  message @1 :Text;
+  shards @2 :List(UInt32);   # The shards that were recovered or declared lost. With newGeneration,
                              # the shards that are now LOST.
-  version @4 :UInt64;        # The version of the cluster map that shows the result.
-  generation @5 :UInt64;
-}
-
-struct Survey {
-  # Sent by a node that tries to recover the register, as a new generation, after most voters were
-  # lost. The node asks all members that seem alive. A node that has agreed to take part refuses
-  # the surveys of other nodes for a while.
-  number @0 :UInt64;
-  generation @1 :UInt64;     # The generation of the register that the node wants to create.
+  version @3 :UInt64;        # The version of the cluster map that shows the result.
+  generation @4 :UInt64;
 }
 
 struct SurveyAnswer {
-  number @0 :UInt64;
-  refused @1 :Text;          # Why the answering node refuses to take part in the recovery. Empty if
+  refused @0 :Text;          # Why the answering node refuses to take part in the recovery. Empty if
                              # it takes part.
-  nonce @2 :Wire.Id128;      # Random id of the answering process.
-  map @3 :Data;              # The newest cluster map of the answering node. Empty if it has none.
-  acceptor @4 :Data;         # The AcceptorState of the answering node, see register.capnp.
-  tried @5 :UInt64;          # The highest generation that any node is known to have tried to
+  nonce @1 :Wire.Id128;      # Random id of the answering process.
+  map @2 :Data;              # The newest cluster map of the answering node. Empty if it has none.
+  acceptor @3 :Data;         # The AcceptorState of the answering node, see register.capnp.
+  tried @4 :UInt64;          # The highest generation that any node is known to have tried to
                              # create. 0 if no try is known.
-  storage @6 :Wire.Id128;    # Id of the answering node's data directory. Zero if it has none, or if
+  storage @5 :Wire.Id128;    # Id of the answering node's data directory. Zero if it has none, or if
                              # its program is older.
-  copyOf @7 :Wire.Id128;     # If the data directory is a copy, the storage id of the original. Else
+  copyOf @6 :Wire.Id128;     # If the data directory is a copy, the storage id of the original. Else
                              # zero.
-  nonces @8 :List(Wire.Id128);  # If the data directory is a copy, the nonces of the processes that
+  nonces @7 :List(Wire.Id128);  # If the data directory is a copy, the nonces of the processes that
                                 # have used it (Identity.nonces).
 }
 

@@ -10,10 +10,11 @@
 
 namespace troupe {
 
+inline constexpr unsigned kFullPacketBytes = 1504;  // More than Ethernet carries.
+
 // Call this after the root was made. The added bytes are zero, and no field points to them.
 inline void FillPacket(capnp::MessageBuilder& message) {
-  constexpr unsigned kAboveEthernet = 1504;
-  (void)message.getOrphanage().newOrphan<capnp::Data>(kAboveEthernet);
+  (void)message.getOrphanage().newOrphan<capnp::Data>(kFullPacketBytes);
 }
 
 }  // namespace troupe

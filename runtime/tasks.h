@@ -26,4 +26,15 @@ class Tasks final : private kj::TaskSet::ErrorHandler, public kj::TaskSet {
   const std::string_view failed_;
 };
 
+// Lets `tasks` own `work`, which then goes on even if the returned promise is dropped.
+template <typename T>
+kj::Promise<T> RunIn(kj::TaskSet& tasks, kj::Promise<T> work) {
+  auto result = kj::newPromiseAndFulfiller<T>();
+  auto& to = *result.fulfiller;
+  auto told = work.then([&to](T&& value) { to.fulfill(kj::mv(value)); },
+                        [&to](kj::Exception&& e) { to.reject(kj::mv(e)); });
+  tasks.add(told.attach(kj::mv(result.fulfiller)));
+  return kj::mv(result.promise);
+}
+
 }  // namespace troupe

@@ -8,7 +8,9 @@ namespace {
 
 constexpr size_t kMessageBytesMax = 1024;
 
-absl::StatusOr<CommandBatch> ReadCommands(wire::CommandBatch::Reader in) {
+}  // namespace
+
+absl::StatusOr<CommandBatch> Read(wire::CommandBatch::Reader in) {
   auto list = in.getCommands();
   if (list.size() > kCommandsMax) return codec::TooMany("commands", list.size(), kCommandsMax);
   CommandBatch batch;
@@ -25,7 +27,7 @@ absl::StatusOr<CommandBatch> ReadCommands(wire::CommandBatch::Reader in) {
   return batch;
 }
 
-absl::StatusOr<std::vector<CommandAnswer>> ReadAnswers(wire::CommandReplies::Reader in) {
+absl::StatusOr<std::vector<CommandAnswer>> Read(wire::CommandReplies::Reader in) {
   auto list = in.getReplies();
   if (list.size() > kCommandsMax) return codec::TooMany("answers", list.size(), kCommandsMax);
   std::vector<CommandAnswer> answers;
@@ -44,26 +46,16 @@ absl::StatusOr<std::vector<CommandAnswer>> ReadAnswers(wire::CommandReplies::Rea
   return answers;
 }
 
-}  // namespace
-
-Bytes Encode(const std::vector<CommandItem>& items) {
-  capnp::MallocMessageBuilder builder;
-  auto list = builder.initRoot<wire::CommandBatch>().initCommands(items.size());
+void Write(std::span<const CommandItem> items, wire::CommandBatch::Builder out) {
+  auto list = out.initCommands(items.size());
   for (unsigned i = 0; i < items.size(); ++i) {
     list[i].setId(items[i].id);
     if (items[i].command) Write(*items[i].command, list[i].initCommand());
   }
-  return codec::ToBytes(builder);
 }
 
-absl::StatusOr<CommandBatch> DecodeCommands(std::span<const std::byte> bytes) {
-  return codec::Parse<wire::CommandBatch>(
-      bytes, [](wire::CommandBatch::Reader in) { return ReadCommands(in); });
-}
-
-Bytes Encode(const std::vector<CommandAnswer>& answers) {
-  capnp::MallocMessageBuilder builder;
-  auto list = builder.initRoot<wire::CommandReplies>().initReplies(answers.size());
+void Write(std::span<const CommandAnswer> answers, wire::CommandReplies::Builder out) {
+  auto list = out.initReplies(answers.size());
   for (unsigned i = 0; i < answers.size(); ++i) {
     list[i].setId(answers[i].id);
     list[i].setVersion(answers[i].version);
@@ -72,12 +64,6 @@ Bytes Encode(const std::vector<CommandAnswer>& answers) {
     message.resize(std::min(message.size(), kMessageBytesMax));
     list[i].setMessage(codec::AsText(message));
   }
-  return codec::ToBytes(builder);
-}
-
-absl::StatusOr<std::vector<CommandAnswer>> DecodeAnswers(std::span<const std::byte> bytes) {
-  return codec::Parse<wire::CommandReplies>(
-      bytes, [](wire::CommandReplies::Reader in) { return ReadAnswers(in); });
 }
 
 }  // namespace troupe

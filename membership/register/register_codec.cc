@@ -154,44 +154,32 @@ absl::StatusOr<StoredAcceptor> ReadStored(wire::AcceptorState::Reader in) {
 
 }  // namespace
 
-Bytes Encode(const AddressedRequest& message) {
-  capnp::MallocMessageBuilder builder;
-  auto out = builder.initRoot<wire::VoterRequest>();
+void Write(const AddressedRequest& message, wire::VoterRequest::Builder out) {
   WriteVoter(message.to, out.initTo());
   out.setGeneration(message.generation);
   std::visit([&](const auto& r) { WriteBallot(r.ballot, out.initBallot()); }, message.request);
   std::visit(RequestWriter{out}, message.request);
-  return ToBytes(builder);
 }
 
-absl::StatusOr<AddressedRequest> DecodeVoterRequest(std::span<const std::byte> bytes) {
-  return Parse<wire::VoterRequest>(
-      bytes, [](wire::VoterRequest::Reader in) -> absl::StatusOr<AddressedRequest> {
-        AddressedRequest message;
-        TROUPE_TAKE(message.to, ReadVoter(in.getTo()));
-        TROUPE_TAKE(message.request, ReadRequest(in));
-        message.generation = in.getGeneration();
-        return message;
-      });
+absl::StatusOr<AddressedRequest> Read(wire::VoterRequest::Reader in) {
+  AddressedRequest message;
+  TROUPE_TAKE(message.to, ReadVoter(in.getTo()));
+  TROUPE_TAKE(message.request, ReadRequest(in));
+  message.generation = in.getGeneration();
+  return message;
 }
 
-Bytes Encode(const AddressedReply& message) {
-  capnp::MallocMessageBuilder builder;
-  auto out = builder.initRoot<wire::VoterReply>();
+void Write(const AddressedReply& message, wire::VoterReply::Builder out) {
   WriteVoter(message.from, out.initFrom());
   std::visit([&](const auto& r) { WriteBallot(r.ballot, out.initBallot()); }, message.reply);
   std::visit(ReplyWriter{out}, message.reply);
-  return ToBytes(builder);
 }
 
-absl::StatusOr<AddressedReply> DecodeVoterReply(std::span<const std::byte> bytes) {
-  return Parse<wire::VoterReply>(bytes,
-                                 [](wire::VoterReply::Reader in) -> absl::StatusOr<AddressedReply> {
-                                   AddressedReply message;
-                                   TROUPE_TAKE(message.from, ReadVoter(in.getFrom()));
-                                   TROUPE_TAKE(message.reply, ReadReply(in));
-                                   return message;
-                                 });
+absl::StatusOr<AddressedReply> Read(wire::VoterReply::Reader in) {
+  AddressedReply message;
+  TROUPE_TAKE(message.from, ReadVoter(in.getFrom()));
+  TROUPE_TAKE(message.reply, ReadReply(in));
+  return message;
 }
 
 Bytes Encode(const StoredAcceptor& stored) {

@@ -1,13 +1,15 @@
 // Register codec: encodes the messages of the register, and a voter's state (register.capnp).
 //
 // Pure functions. Decoders check all limits, and the header of each value in a message. Errors:
-// InvalidArgument for malformed bytes; Unimplemented for an unknown kind of message.
+// InvalidArgument for malformed bytes; Unimplemented for an unknown kind of message. Read() throws
+// where Cap'n Proto's readers do.
 #pragma once
 
 #include <span>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "troupe/membership/register.capnp.h"
 #include "troupe/membership/register/coordinator.h"
 #include "troupe/membership/register/register_acceptor.h"
 #include "troupe/membership/register/register_types.h"
@@ -19,15 +21,15 @@ struct AddressedRequest {
   VoterRequest request;
   uint64_t generation = 0;  // The register's generation: rises when a cluster is recovered (P2.12).
 };
-Bytes Encode(const AddressedRequest& message);
-absl::StatusOr<AddressedRequest> DecodeVoterRequest(std::span<const std::byte> bytes);
+void Write(const AddressedRequest& message, wire::VoterRequest::Builder out);
+absl::StatusOr<AddressedRequest> Read(wire::VoterRequest::Reader in);
 
 struct AddressedReply {
   VoterId from;
   VoterReply reply;
 };
-Bytes Encode(const AddressedReply& message);
-absl::StatusOr<AddressedReply> DecodeVoterReply(std::span<const std::byte> bytes);
+void Write(const AddressedReply& message, wire::VoterReply::Builder out);
+absl::StatusOr<AddressedReply> Read(wire::VoterReply::Reader in);
 
 // A voter's state as the data directory stores it. A voter with another id must not use this state.
 struct StoredAcceptor {
@@ -44,9 +46,9 @@ struct CommandBatch {
   // know the command.
   std::vector<CommandAnswer> refusals;
 };
-Bytes Encode(const std::vector<CommandItem>& items);
-absl::StatusOr<CommandBatch> DecodeCommands(std::span<const std::byte> bytes);
-Bytes Encode(const std::vector<CommandAnswer>& answers);
-absl::StatusOr<std::vector<CommandAnswer>> DecodeAnswers(std::span<const std::byte> bytes);
+void Write(std::span<const CommandItem> items, wire::CommandBatch::Builder out);
+absl::StatusOr<CommandBatch> Read(wire::CommandBatch::Reader in);
+void Write(std::span<const CommandAnswer> answers, wire::CommandReplies::Builder out);
+absl::StatusOr<std::vector<CommandAnswer>> Read(wire::CommandReplies::Reader in);
 
 }  // namespace troupe

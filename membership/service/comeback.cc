@@ -3,15 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "troupe/membership/control.capnp.h"
 #include "troupe/membership/map/codec_parts.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
 
 namespace troupe {
 namespace {
-
-namespace control = wire::control;
 
 constexpr absl::Duration kComebackTick = absl::Milliseconds(200);
 constexpr absl::Duration kComebackAskLimit = absl::Seconds(2);
@@ -94,13 +91,8 @@ void Comeback::Probe() {
   if (up.empty()) return Ask();  // No other node is UP.
   for (const auto& [name, nonce] : up) {
     tasks_.add(links_.Probe(name, self_.options.times.answer)
-                   .then([nonce = nonce](kj::Own<Frame> frame) {
-                     auto answer = frame->header<control::LinkProbeAnswer>();
-                     return ReadId(answer.getNonce()) == nonce && answer.getReachesAsker();
-                   })
-                   .catch_([](kj::Exception&&) { return false; })
-                   .then([this, round](bool both_ways) {
-                     round->both_ways += both_ways ? 1 : 0;
+                   .then([this, round, nonce = nonce](ControlLinks::Probed probed) {
+                     round->both_ways += probed.nonce == nonce && probed.reaches_us ? 1 : 0;
                      ++round->answered;
                      Count(*round);
                    }));

@@ -5,9 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/control.capnp.h"
-#include "troupe/membership/service/alarm.h"
 #include "troupe/rpc/full_packet.h"
 #include "troupe/rpc/status.h"
+#include "troupe/rpc/wire_id.h"
 
 namespace troupe {
 namespace {
@@ -17,17 +17,10 @@ namespace control = wire::control;
 // How many links this node accepts. That is twice the largest number of nodes in a cluster, because
 // the old link of a restarted node may still be there.
 constexpr size_t kAcceptedMax = 8192;
-constexpr size_t kOperatorsMax = 64;  // How many links of clients this node accepts.
-// How many calls may wait for answers. Each ends within seconds.
-constexpr size_t kCallsMax = 16384;
+constexpr size_t kOperatorsMax = 64;        // How many links of clients this node accepts.
+constexpr uint32_t kOperatorCallsMax = 16;  // On one link. `troupe` makes one.
 
 bool IsNode(const Link& link) { return link.peer().role == Role::kNode; }
-
-bool IsNumberedAnswer(uint16_t kind) {
-  return kind == control::KIND_PUSH_PULL_ANSWER || kind == control::KIND_LINK_PROBE_ANSWER ||
-         kind == control::KIND_MAP_ANSWER || kind == control::KIND_FOUNDING_ANSWER ||
-         kind == control::KIND_SURVEY_ANSWER;
-}
 
 }  // namespace
 
@@ -39,11 +32,6 @@ ControlLinks::ControlLinks(Self& self, Watcher& watcher)
           static_cast<LinkPool::Watcher&>(*this), self.options.times.connect)) {}
 
 ControlLinks::~ControlLinks() noexcept(false) = default;
-
-void ControlLinks::Close() {
-  for (const auto& node : pool_->wanted()) Forget(node);
-  accepted_.clear();
-}
 
 // ---- Links that others dialed.
 
@@ -61,6 +49,8 @@ void ControlLinks::Accept(kj::Own<Link> link) {
   }
   Link& started = *link;
   accepted_[++last_link_] = kj::mv(link);
+  started.rpc().Serve(watcher_.ServerFor(last_link_, started.peer()),
+                      IsNode(started) ? kRpcCallsMax : kOperatorCallsMax);
   started.Start(*this);
   if (IsNode(started)) watcher_.OnPeer(started.peer());
 }
@@ -108,16 +98,12 @@ LinkNumber ControlLinks::NumberOf(const Link& link) const {
 }
 
 void ControlLinks::OnFrame(Link& link, kj::Own<Frame> frame) {
-  const LinkNumber number = NumberOf(link);
-  if (number == 0) return;
-  if (IsNode(link)) {
-    watcher_.OnTraffic(link.peer());
-  } else {
-    KJ_REQUIRE(frame->kind() == control::KIND_OPERATOR,
-               "a client may send only the requests of an operator on a control link",
-               frame->kind());
-  }
-  watcher_.OnRequest(number, link.peer(), *frame);
+  if (NumberOf(link) == 0) return;
+  if (IsNode(link)) watcher_.OnTraffic(link.peer());
+  if (frame->kind() == wire::KIND_RPC) return link.rpc().Take(kj::mv(frame));
+  KJ_REQUIRE(IsNode(link), "a client may send only the requests of an operator on a control link",
+             frame->kind());
+  watcher_.OnNotice(link.peer(), *frame);
 }
 
 void ControlLinks::OnEnd(Link& link, LinkEnd end, std::string detail) {
@@ -135,27 +121,16 @@ void ControlLinks::OnEnd(Link& link, LinkEnd end, std::string detail) {
   if (is_node) watcher_.OnLost(peer, end);
 }
 
-void ControlLinks::Answer(LinkNumber to, uint16_t kind, capnp::MessageBuilder& header) {
-  auto it = accepted_.find(to);
-  if (it != accepted_.end()) it->second->Send(kind, header);
-}
-
 // ---- Links that we dialed.
 
 void ControlLinks::Want(const std::string& node, const std::string& address, Boot boot) {
   pool_->Want(node, address, boot);
-  if (pool_->Find(node) == nullptr) Replaced(node);
+  if (pool_->Find(node) == nullptr) dialed_.erase(node);
 }
 
 void ControlLinks::Forget(const std::string& node) {
   pool_->Forget(node);
-  Replaced(node);
-}
-
-// Call this after this node has itself closed the link that it dialed to `node`. Fails the calls
-// that wait for answers on that link. Does not report the peer as lost.
-void ControlLinks::Replaced(const std::string& node) {
-  if (dialed_.erase(node) != 0) EndCallsTo(node);
+  dialed_.erase(node);
 }
 
 const Introduction* ControlLinks::PeerOf(const std::string& node) {
@@ -172,11 +147,13 @@ bool ControlLinks::HasLinkOf(const std::string& node, const Id128& nonce) {
   return false;
 }
 
-bool ControlLinks::Send(const std::string& node, uint16_t kind, capnp::MessageBuilder& header) {
-  Link* link = pool_->Find(node);
-  if (link == nullptr) return false;
-  link->Send(kind, header);
-  return true;
+void ControlLinks::Send(const std::string& node, uint16_t kind, capnp::MessageBuilder& header) {
+  if (Link* link = pool_->Find(node)) link->Send(kind, header);
+}
+
+control::Peer::Client ControlLinks::To(const std::string& node) {
+  if (Link* link = pool_->Find(node)) return link->rpc().Remote<control::Peer>();
+  return Disconnected(absl::StrCat("there is no control link to ", node));
 }
 
 void ControlLinks::OnLinkUp(const std::string& node, Link& link) {
@@ -185,19 +162,12 @@ void ControlLinks::OnLinkUp(const std::string& node, Link& link) {
   watcher_.OnDialedUp(node);
 }
 
-void ControlLinks::OnLinkFrame(const std::string& node, Link& link, kj::Own<Frame> frame) {
-  const Introduction peer = link.peer();
-  watcher_.OnTraffic(peer);
-  if (!IsNumberedAnswer(frame->kind())) return watcher_.OnAnswer(node, peer, *frame);
-  auto it = calls_.find(frame->header<control::Numbered>().getNumber());
-  if (it == calls_.end() || it->second.node != node) return;  // The call's time was up.
-  auto fulfiller = kj::mv(it->second.fulfiller);
-  calls_.erase(it);
-  fulfiller->fulfill(kj::mv(frame));
+void ControlLinks::OnLinkFrame(const std::string&, Link& link, kj::Own<Frame> frame) {
+  watcher_.OnTraffic(link.peer());
+  if (frame->kind() == wire::KIND_RPC) link.rpc().Take(kj::mv(frame));
 }
 
 void ControlLinks::OnLinkDown(const std::string& node, const LinkLoss& loss) {
-  EndCallsTo(node);
   if (loss.replaced) {
     dialed_.erase(node);
     return;
@@ -212,114 +182,21 @@ void ControlLinks::OnLinkDown(const std::string& node, const LinkLoss& loss) {
   watcher_.OnLost(peer, loss.end);
 }
 
-void ControlLinks::EndCallsTo(const std::string& node) {
-  for (auto it = calls_.begin(); it != calls_.end();) {
-    auto at = it++;
-    if (at->second.node != node) continue;
-    auto fulfiller = kj::mv(at->second.fulfiller);
-    calls_.erase(at);
-    fulfiller->reject(Disconnected(absl::StrCat("the control link to ", node, " broke")));
-  }
-}
-
-kj::Promise<kj::Own<Frame>> ControlLinks::Probe(const std::string& node, absl::Duration limit) {
-  capnp::MallocMessageBuilder message;
-  const uint64_t number = NextNumber();
-  message.initRoot<control::LinkProbe>().setNumber(number);
-  FillPacket(message);
-  return Call(node, control::KIND_LINK_PROBE, number, message, limit);
-}
-
-kj::Promise<kj::Own<Frame>> ControlLinks::Call(const std::string& node, uint16_t kind,
-                                               uint64_t number, capnp::MessageBuilder& header,
-                                               absl::Duration limit) {
-  if (calls_.size() >= kCallsMax) return Overloaded("too many control calls under way");
-  if (!Send(node, kind, header)) {
-    return Disconnected(absl::StrCat("there is no control link to ", node));
-  }
-  auto paf = kj::newPromiseAndFulfiller<kj::Own<Frame>>();
-  calls_[number] = {node, kj::mv(paf.fulfiller)};
-  auto late = self_.host.timer()
-                  .afterDelay(KjWait(limit))
-                  .then([node, limit]() -> kj::Promise<kj::Own<Frame>> {
-                    return Overloaded(
-                        absl::StrCat(node, " did not answer within ", absl::FormatDuration(limit)));
-                  });
-  return paf.promise.exclusiveJoin(kj::mv(late)).attach(kj::defer([this, number] {
-    calls_.erase(number);
-  }));
-}
-
-// ---- One call to an address.
-
-class ControlLinks::OneCall final : private Link::Receiver {
- public:
-  OneCall(kj::PromiseFulfiller<kj::Own<Frame>>& fulfiller, kj::Own<Link> link, uint16_t kind,
-          capnp::MessageBuilder& header)
-      : fulfiller_(fulfiller), link_(kj::mv(link)) {
-    link_->Send(kind, header);
-    link_->Start(*this);
-  }
-
- private:
-  void OnFrame(Link&, kj::Own<Frame> frame) override {
-    if (IsNumberedAnswer(frame->kind())) fulfiller_.fulfill(kj::mv(frame));
-  }
-  void OnEnd(Link& link, LinkEnd, std::string detail) override {
-    fulfiller_.reject(
-        Disconnected(absl::StrCat("node ", link.peer().node, " ended the link: ", detail)));
-  }
-
-  kj::PromiseFulfiller<kj::Own<Frame>>& fulfiller_;
-  kj::Own<Link> link_;
-};
-
-kj::Promise<ControlLinks::Visit> ControlLinks::ProbeAddress(const std::string& address,
-                                                            absl::Duration limit) {
-  auto message = kj::heap<capnp::MallocMessageBuilder>();
-  message->initRoot<control::LinkProbe>().setNumber(NextNumber());
-  return CallAddress(address, control::KIND_LINK_PROBE, kj::mv(message), limit);
-}
-
-kj::Promise<ControlLinks::Visit> ControlLinks::CallAddress(
-    const std::string& address, uint16_t kind, kj::Own<capnp::MallocMessageBuilder> header,
-    absl::Duration limit) {
-  return CallAddress(address, kind, kj::mv(header), limit, self_.Introduce());
-}
-
-kj::Promise<ControlLinks::Visit> ControlLinks::CallAddress(
-    const std::string& address, uint16_t kind, kj::Own<capnp::MallocMessageBuilder> header,
-    absl::Duration limit, Introduction as) {
-  auto call = [kind, header = kj::mv(header)](DialedLink&& dialed) mutable -> kj::Promise<Visit> {
-    Visit visit;
-    visit.dialed.outcome = dialed.outcome;
-    visit.dialed.refused = dialed.refused;
-    visit.problem = dialed.detail;
-    if (dialed.link.get() == nullptr) return kj::mv(visit);
-    visit.peer = dialed.link->peer();
-    return kj::newAdaptedPromise<kj::Own<Frame>, OneCall>(kj::mv(dialed.link), kind, *header)
-        .attach(kj::mv(header))
-        .then([visit = kj::mv(visit)](kj::Own<Frame> answer) mutable {
-          visit.answer = kj::mv(answer);
-          return kj::mv(visit);
-        });
-  };
-  auto late = self_.host.timer().afterDelay(KjWait(limit)).then([address, limit] {
-    Visit visit;
-    visit.dialed.outcome = DialOutcome::kTimedOut;
-    visit.problem =
-        absl::StrCat("no answer from ", address, " within ", absl::FormatDuration(limit));
-    return visit;
-  });
-  return DialLink(self_.host, address, LinkKind::kControl, 0, std::move(as), limit)
-      .then(kj::mv(call))
-      .catch_([](kj::Exception&& e) {
-        Visit visit;
-        visit.dialed.outcome = DialOutcome::kConnected;
-        visit.problem = Words(e);
-        return visit;
+kj::Promise<ControlLinks::Probed> ControlLinks::Probe(const std::string& node,
+                                                      absl::Duration limit) {
+  auto request = To(node).probeRequest();
+  request.initPadding(kFullPacketBytes);
+  return Call(node, request, limit)
+      .then([](auto&& in) {
+        return Probed{ReadId(in.getNonce()), in.getReachesAsker()};
       })
-      .exclusiveJoin(kj::mv(late));
+      .catch_([](kj::Exception&&) { return Probed(); });
+}
+
+kj::Promise<Visit> ControlLinks::ProbeAddress(const std::string& address, absl::Duration limit) {
+  return VisitAddress(self_.host, address, self_.Introduce(), limit, [](Link& link) {
+    return link.rpc().Remote<control::Peer>().probeRequest().send().ignoreResult();
+  });
 }
 
 }  // namespace troupe

@@ -18,8 +18,10 @@
 #include "absl/time/time.h"
 #include "capnp/message.h"
 #include "kj/async.h"
+#include "troupe/membership/control.capnp.h"
 #include "troupe/membership/service/self.h"
 #include "troupe/rpc/link_pool.h"
+#include "troupe/rpc/link_rpc.h"
 #include "troupe/runtime/destroy_later.h"
 
 namespace troupe {
@@ -30,12 +32,11 @@ class ControlLinks final : private LinkPool::Watcher, private Link::Receiver {
  public:
   class Watcher {
    public:
-    // Called when a request or notice has arrived from another node. An exception from this
-    // function ends the link.
-    virtual void OnRequest(LinkNumber from, const Introduction& peer, Frame& frame) = 0;
-    // Called when `node` has answered a message that this node sent with Send(). Answers to Call()
-    // are not passed on here.
-    virtual void OnAnswer(const std::string& node, const Introduction& peer, Frame& frame) = 0;
+    // Returns the object that `peer` may call on the accepted link `from`.
+    virtual kj::Own<capnp::Capability::Server> ServerFor(LinkNumber from,
+                                                         const Introduction& peer) = 0;
+    // Called when a notice has arrived from another node. An exception ends the link.
+    virtual void OnNotice(const Introduction& peer, Frame& frame) = 0;
     // Called when a process has said hello on a link in either direction, before any other message
     // of that link is passed on.
     virtual void OnPeer(const Introduction& peer) = 0;
@@ -69,34 +70,25 @@ class ControlLinks final : private LinkPool::Watcher, private Link::Receiver {
   // Returns true if there is a link in either direction to the process with this name and nonce.
   bool HasLinkOf(const std::string& node, const Id128& nonce);
 
-  // Sends a message to `node`. If there is no link, drops the message and returns false.
-  bool Send(const std::string& node, uint16_t kind, capnp::MessageBuilder& header);
-  // Sends an answer on an accepted link. Drops the answer if the link is gone.
-  void Answer(LinkNumber to, uint16_t kind, capnp::MessageBuilder& header);
+  bool IsOpen(LinkNumber link) const { return accepted_.contains(link); }
 
-  uint64_t NextNumber() { return ++last_number_; }
-  // Sends a request and waits for its answer. `header` must contain `number`; the answer has the
-  // same number.
-  kj::Promise<kj::Own<Frame>> Call(const std::string& node, uint16_t kind, uint64_t number,
-                                   capnp::MessageBuilder& header, absl::Duration limit);
-  // Calls `node` with a LinkProbe, which passes only a link that carries full packets.
-  kj::Promise<kj::Own<Frame>> Probe(const std::string& node, absl::Duration limit);
+  // Sends a notice to `node`. Drops it if there is no link.
+  void Send(const std::string& node, uint16_t kind, capnp::MessageBuilder& header);
+  // Makes requests for Call(). They fail with DISCONNECTED if there is no link to `node` now.
+  wire::control::Peer::Client To(const std::string& node);
+  template <typename Request>
+  auto Call(const std::string& node, Request& request, absl::Duration limit) {
+    return AnswerWithin(self_.host, node, request, limit);
+  }
 
-  // The result of CallAddress(). This node does not know in advance which process answers at an
-  // address, so each call of CallAddress() opens a new link.
-  struct Visit {
-    DialedLink dialed;  // Whether dialing worked. Its fields `link` and `detail` are not set.
-    Introduction peer;
-    kj::Own<Frame> answer;  // Null if no answer came. `problem` then says why.
-    std::string problem;
+  struct Probed {
+    Id128 nonce;  // Of the process that has answered. Zero if none has.
+    bool reaches_us = false;
   };
-  kj::Promise<Visit> CallAddress(const std::string& address, uint16_t kind,
-                                 kj::Own<capnp::MallocMessageBuilder> header, absl::Duration limit);
-  kj::Promise<Visit> CallAddress(const std::string& address, uint16_t kind,
-                                 kj::Own<capnp::MallocMessageBuilder> header, absl::Duration limit,
-                                 Introduction as);
-
-  // Asks the process at an address for a sign of life, with a LinkProbe.
+  // Asks `node` for a sign of life, which passes only a link that carries full packets. Never
+  // rejects.
+  kj::Promise<Probed> Probe(const std::string& node, absl::Duration limit);
+  // Asks the process at an address for a sign of life, on a new link.
   kj::Promise<Visit> ProbeAddress(const std::string& address, absl::Duration limit);
 
   // Closes the accepted links of processes whose node has since restarted according to `map`, and
@@ -104,15 +96,8 @@ class ControlLinks final : private LinkPool::Watcher, private Link::Receiver {
   // hello (the first message of a link). If it had no boot number yet at that time, its nonce is
   // looked up in `before`, the previous cluster map.
   void VoidReplaced(const ClusterState& before, const ClusterState& map);
-  void Close();  // Ends all links.
 
  private:
-  struct Waiting {
-    std::string node;
-    kj::Own<kj::PromiseFulfiller<kj::Own<Frame>>> fulfiller;
-  };
-  class OneCall;
-
   // Overrides of LinkPool::Watcher, for links that this node dialed.
   void OnLinkUp(const std::string& node, Link& link) override;
   void OnLinkFrame(const std::string& node, Link& link, kj::Own<Frame> frame) override;
@@ -124,15 +109,11 @@ class ControlLinks final : private LinkPool::Watcher, private Link::Receiver {
   void DropOlder(const Introduction& peer);
   void Retire(kj::Own<Link> link);
   LinkNumber NumberOf(const Link& link) const;
-  void Replaced(const std::string& node);
-  void EndCallsTo(const std::string& node);
 
   Self& self_;
   Watcher& watcher_;
   std::map<LinkNumber, kj::Own<Link>> accepted_;
   std::map<std::string, Introduction> dialed_;  // The peers of the links that this node dialed.
-  std::map<uint64_t, Waiting> calls_;
-  uint64_t last_number_ = 0;
   LinkNumber last_link_ = 0;
   std::unique_ptr<LinkPool> pool_;
   std::vector<kj::Own<Link>> retired_;  // Links to destroy later: one may be in use now.

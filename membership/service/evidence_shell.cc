@@ -190,10 +190,10 @@ void EvidenceShell::CheckLinks(const std::string& node, Boot boot, int dials) {
   const NodeEntry* entry = Current(node, boot) == 0 ? nullptr : maps_.map()->FindNode(node);
   if (entry == nullptr || entry->addresses.empty()) return (void)checking_links_.erase(node);
   auto probed = links_.ProbeAddress(entry->addresses.front(), self_.options.times.answer);
-  tasks_.add(probed.then([this, node, boot, dials](ControlLinks::Visit&& visit) {
+  tasks_.add(probed.then([this, node, boot, dials](Visit&& visit) {
     const auto member = gossip_.swim().Find(node);
-    const bool fails = visit.dialed.outcome == DialOutcome::kTimedOut && member &&
-                       member->state == MemberState::kAlive;
+    const bool fails =
+        visit.outcome == DialOutcome::kTimedOut && member && member->state == MemberState::kAlive;
     if (fails && dials > 1) return CheckLinks(node, boot, dials - 1);
     checking_links_.erase(node);
     if (fails) OnUnlinked(node, boot);
@@ -242,16 +242,10 @@ void EvidenceShell::OnDied(const std::string& node, Boot boot) {
   if (Current(node, boot) == 0) return;
   const Id128 nonce = maps_.map()->FindNode(node)->nonce;
   auto asked = links_.Probe(node, self_.options.times.probe);
-  tasks_.add(asked
-                 .then([nonce](kj::Own<Frame> frame) {
-                   auto answer = frame->header<control::LinkProbeAnswer>();
-                   return ReadId(answer.getNonce()) == nonce;
-                 })
-                 .catch_([](kj::Exception&&) { return false; })
-                 .then([this, node, boot, nonce](bool lives) {
-                   if (lives || Current(node, boot) == 0 || !IsAbsent(node, nonce)) return;
-                   Report(node, boot, Sighting::kDead);
-                 }));
+  tasks_.add(asked.then([this, node, boot, nonce](ControlLinks::Probed probed) {
+    if (probed.nonce == nonce || Current(node, boot) == 0 || !IsAbsent(node, nonce)) return;
+    Report(node, boot, Sighting::kDead);
+  }));
 }
 
 void EvidenceShell::OnSuspected(const std::string& node, const Id128& nonce) {
@@ -320,7 +314,7 @@ void EvidenceShell::Tell(const std::string& node, Boot boot, Sighting kind) {
   }
   for (const std::string& voter : voters) {
     if (voter != node && voter != self_.name()) {
-      (void)links_.Send(voter, control::KIND_EVIDENCE, message);
+      links_.Send(voter, control::KIND_EVIDENCE, message);
     }
   }
 }
@@ -432,11 +426,11 @@ kj::Promise<bool> EvidenceShell::Answers(const NodeEntry& node) {
   const bool lives = node.state == NodeState::kUp || node.state == NodeState::kDraining;
   if (!lives || node.addresses.empty() || node.addresses.front() == self_.address) return false;
   return links_.ProbeAddress(node.addresses.front(), self_.options.times.probe)
-      .then([this, node](ControlLinks::Visit&& visit) {
+      .then([this, node](Visit&& visit) {
         // A node refuses peers that have its own name, so this refusal is a sign of life.
-        const bool refuses = visit.dialed.refused == wire::Refusal::Reason::STALE;
+        const bool refuses = visit.refused == wire::Refusal::Reason::STALE;
         if (node.name == self_.name() && refuses) return true;
-        return visit.peer.nonce == node.nonce && visit.answer.get() != nullptr;
+        return visit.peer.nonce == node.nonce && visit.answered;
       });
 }
 
@@ -453,9 +447,9 @@ kj::Promise<std::vector<Command>> EvidenceShell::FenceIfDead(const NodeEntry& no
   if (verdict != EvidenceBoard::Verdict::kNothing || died) return kj::mv(dead);
   if (node.addresses.empty()) return std::vector<Command>();
   return links_.ProbeAddress(node.addresses.front(), self_.options.times.probe)
-      .then([this, dead = std::move(dead), node](ControlLinks::Visit&& visit) mutable {
+      .then([this, dead = std::move(dead), node](Visit&& visit) mutable {
         const bool another = !visit.peer.nonce.IsZero() && visit.peer.nonce != node.nonce;
-        if (another || visit.dialed.outcome == DialOutcome::kRefused) return std::move(dead);
+        if (another || visit.outcome == DialOutcome::kRefused) return std::move(dead);
         self_.log().Warning("a process wants the name of a running node",
                             {{"name", node.name}, {"boot", node.boot}});
         return std::vector<Command>();

@@ -210,14 +210,11 @@ void Founding::Release(const std::string& why) {
 
 kj::Promise<Founding::Said> Founding::Ask(const std::string& node,
                                           kj::Function<void(control::Founding::Builder)> fill) {
-  capnp::MallocMessageBuilder message;
-  auto out = message.initRoot<control::Founding>();
-  const uint64_t number = links_.NextNumber();
-  out.setNumber(number);
-  out.setExpect(self_.options.expect);
-  fill(out);
-  return links_.Call(node, control::KIND_FOUNDING, number, message, kFoundingAskLimit)
-      .then([](kj::Own<Frame> answer) { return Read(answer->header<control::FoundingAnswer>()); })
+  auto request = links_.To(node).foundRequest();
+  request.setExpect(self_.options.expect);
+  fill(request);
+  return links_.Call(node, request, kFoundingAskLimit)
+      .then([](auto&& answer) { return Read(answer); })
       .catch_([](kj::Exception&& e) {
         Said said;
         said.text = Words(e);
@@ -257,57 +254,40 @@ Founding::Said Founding::Read(control::FoundingAnswer::Reader in) {
   return said;
 }
 
-void Founding::Reply(LinkNumber to, uint64_t number,
-                     kj::Function<void(control::FoundingAnswer::Builder)> fill) {
-  capnp::MallocMessageBuilder message;
-  auto out = message.initRoot<control::FoundingAnswer>();
-  out.setNumber(number);
-  fill(out);
-  links_.Answer(to, control::KIND_FOUNDING_ANSWER, message);
-}
-
-void Founding::OnRequest(LinkNumber from, const Introduction& peer, Frame& frame) {
-  auto in = frame.header<control::Founding>();
-  const uint64_t number = in.getNumber();
+kj::Promise<void> Founding::OnRequest(const Introduction& peer, control::Founding::Reader in,
+                                      control::FoundingAnswer::Builder out) {
   if (in.isWithdraw()) {
     if (bound_ && bound_->cluster == ReadId(in.getWithdraw()) && peer.node == bound_->founder) {
       Release("withdrawn by its founder");
     }
-    return Reply(from, number, [](auto out) { out.setAccepted(); });
-  }
-  if (in.isUnfit()) {
-    Reply(from, number, [](auto out) { out.setAccepted(); });
+    out.setAccepted();
+  } else if (in.isUnfit()) {
+    out.setAccepted();
     if (maps_.map() == nullptr && !bound_) owner_.OnUnfit(in.getUnfit().cStr());
-    return;
-  }
-  if (in.isAsk()) {
-    const Id128 cluster = ReadId(in.getAsk());
-    return Reply(from, number, [&](auto out) { OnAsk(cluster, out); });
-  }
-  if (maps_.map() != nullptr) {
-    return Reply(from, number,
-                 [this](auto out) { out.setChosen(codec::AsKj(maps_.value()->contents)); });
-  }
-  if (in.getExpect() != self_.options.expect) {
-    const std::string why =
-        absl::StrCat("expects ", self_.options.expect, " nodes, not ", in.getExpect());
-    return Reply(from, number, [&](auto out) { out.setRefused(why.c_str()); });
-  }
-  if (in.isOffer()) return OnOffer(from, peer, in);
-  if (bound_ || attempt_) {
-    return Reply(from, number, [](auto out) { out.setRefused("takes part in another founding"); });
-  }
-  Reply(from, number, [this](auto out) {
+  } else if (in.isAsk()) {
+    OnAsk(ReadId(in.getAsk()), out);
+  } else if (maps_.map() != nullptr) {
+    out.setChosen(codec::AsKj(maps_.value()->contents));
+  } else if (in.getExpect() != self_.options.expect) {
+    out.setRefused(
+        absl::StrCat("expects ", self_.options.expect, " nodes, not ", in.getExpect()).c_str());
+  } else if (in.isOffer()) {
+    return OnOffer(peer, in, out);
+  } else if (bound_ || attempt_) {
+    out.setRefused("takes part in another founding");
+  } else {
     codec::WriteNode(self_.Entry(), out.initCandidate());
     const auto& types = self_.options.types;
     codec::WriteTypes(types, out.initTypes(static_cast<unsigned>(types.size())));
-  });
+  }
+  return kj::READY_NOW;
 }
 
-void Founding::OnOffer(LinkNumber from, const Introduction& peer, control::Founding::Reader in) {
-  const uint64_t number = in.getNumber();
-  auto refuse = [&](const std::string& why) {
-    Reply(from, number, [&](auto out) { out.setRefused(why.c_str()); });
+kj::Promise<void> Founding::OnOffer(const Introduction& peer, control::Founding::Reader in,
+                                    control::FoundingAnswer::Builder out) {
+  auto refuse = [&](const std::string& why) -> kj::Promise<void> {
+    out.setRefused(why.c_str());
+    return kj::READY_NOW;
   };
   auto value = ReadMap(in.getOffer());
   if (!value.ok()) return refuse(std::string(value.status().message()));
@@ -335,12 +315,16 @@ void Founding::OnOffer(LinkNumber from, const Introduction& peer, control::Found
     Bind(founder, state, *value);
   }
   auto accepted = shell_.voter().AcceptFounding(BallotOf(founder, state.cluster), *value);
-  tasks_.add(accepted.then([this, from, number, cluster = state.cluster](bool accepted) {
-    if (accepted) return Reply(from, number, [](auto out) { out.setAccepted(); });
+  // The outcome must be noted even if the link ends meanwhile.
+  auto noted = accepted.then([this, cluster = state.cluster](bool accepted) {
+    if (accepted) return true;
     Refuse(cluster);
     if (IsBoundTo(cluster)) bound_.reset();
-    Reply(from, number, [](auto out) { out.setRefused("has promised another founding"); });
-  }));
+    return false;
+  });
+  return RunIn(tasks_, kj::mv(noted)).then([out](bool accepted) mutable {
+    accepted ? out.setAccepted() : out.setRefused("has promised another founding");
+  });
 }
 
 // Answers what became of a founding value (the proposed first map of a cluster). "Refused" means

@@ -68,7 +68,8 @@ class Founding {
   std::string Trouble() const;
   bool bound() const { return bound_.has_value(); }
   bool IsBoundTo(const Id128& cluster) const { return bound_ && bound_->cluster == cluster; }
-  void OnRequest(LinkNumber from, const Introduction& peer, Frame& frame);
+  kj::Promise<void> OnRequest(const Introduction& peer, wire::control::Founding::Reader in,
+                              wire::control::FoundingAnswer::Builder out);
 
  private:
   // A founding value (the proposed first map of a cluster) that this node has accepted. This value
@@ -128,10 +129,9 @@ class Founding {
   kj::Promise<Said> Ask(const std::string& node,
                         kj::Function<void(wire::control::Founding::Builder)> fill);
   static Said Read(wire::control::FoundingAnswer::Reader in);
-  void OnOffer(LinkNumber from, const Introduction& peer, wire::control::Founding::Reader in);
+  kj::Promise<void> OnOffer(const Introduction& peer, wire::control::Founding::Reader in,
+                            wire::control::FoundingAnswer::Builder out);
   void OnAsk(const Id128& cluster, wire::control::FoundingAnswer::Builder out);
-  void Reply(LinkNumber to, uint64_t number,
-             kj::Function<void(wire::control::FoundingAnswer::Builder)> fill);
   void Refuse(const Id128& cluster);
 
   Self& self_;

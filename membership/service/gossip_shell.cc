@@ -156,12 +156,7 @@ void GossipShell::Perform(SwimActions actions) {
 // ---- Exchanges
 
 void GossipShell::PushPullWith(const SwimActions::StartPushPull& wanted) {
-  auto message = kj::heap<capnp::MallocMessageBuilder>();
-  const uint64_t number = links_.NextNumber();
-  auto out = message->initRoot<control::Exchange>();
-  out.setNumber(number);
-  out.setView(
-      AsKj(seal_->Seal(GossipSeal::Carrier::kExchange, swim_->MakePushPull(wanted.exchange))));
+  auto view = seal_->Seal(GossipSeal::Carrier::kExchange, swim_->MakePushPull(wanted.exchange));
   const absl::Duration limit = self_.options.swim.push_pull_timeout;
   const uint64_t exchange = wanted.exchange;
   auto failed = [this, exchange] {
@@ -170,51 +165,50 @@ void GossipShell::PushPullWith(const SwimActions::StartPushPull& wanted) {
     });
   };
   if (!wanted.name.empty() && links_.PeerOf(wanted.name) != nullptr) {
-    tasks_.add(
-        links_.Call(wanted.name, control::KIND_PUSH_PULL, number, *message, limit)
-            .then([this, exchange](kj::Own<Frame> answer) { Merge(exchange, kj::mv(answer)); })
-            .catch_([failed](kj::Exception&&) { failed(); }));
+    auto request = links_.To(wanted.name).exchangeRequest();
+    request.setView(AsKj(view));
+    tasks_.add(links_.Call(wanted.name, request, limit)
+                   .then([this, exchange](auto&& answer) { Merge(exchange, answer); })
+                   .catch_([failed](kj::Exception&&) { failed(); }));
     return;
   }
-  auto done = [this, exchange, failed, address = wanted.address](ControlLinks::Visit&& visit) {
-    if (visit.answer.get() != nullptr) {
-      owner_.OnSeedAnswer(address, visit.peer.node);
-      return Merge(exchange, kj::mv(visit.answer));
-    }
+  const std::string& address = wanted.address;
+  auto ask = [this, exchange, address, view = std::move(view)](Link& link) {
+    auto request = link.rpc().Remote<control::Peer>().exchangeRequest();
+    request.setView(AsKj(view));
+    return request.send().then([this, exchange, address, &link](auto&& answer) {
+      owner_.OnSeedAnswer(address, link.peer().node);
+      Merge(exchange, answer);
+    });
+  };
+  auto visited = VisitAddress(self_.host, address, self_.Introduce(), limit, kj::mv(ask));
+  tasks_.add(visited.then([this, failed, address](Visit&& visit) {
+    if (visit.answered) return;
     owner_.OnSeedProblem(address, visit);
     failed();
-  };
-  tasks_.add(links_.CallAddress(wanted.address, control::KIND_PUSH_PULL, kj::mv(message), limit)
-                 .then(kj::mv(done)));
+  }));
 }
 
-void GossipShell::Merge(uint64_t exchange, kj::Own<Frame> answer) {
+void GossipShell::Merge(uint64_t exchange, control::ExchangeAnswer::Reader answer) {
   absl::Status merged = absl::UnavailableError("refused");
-  auto reader = answer->header<control::ExchangeAnswer>();
-  auto view = reader.getView().size() == 0 ? std::nullopt
+  auto view = answer.getView().size() == 0 ? std::nullopt
                                            : Open(GossipSeal::Carrier::kExchange, "an exchange",
-                                                  codec::AsStd(reader.getView()));
+                                                  codec::AsStd(answer.getView()));
   Tell([&](Swim& swim, absl::Time now, SwimActions& actions) {
     if (!view) return swim.OnPushPullFailed(now, exchange, actions);
     merged = swim.MergePushPull(now, exchange, *view, actions);
   });
   if (!merged.ok()) {
     self_.log().Debug("exchange failed", {{"reason", merged.ToString()},
-                                          {"refused", std::string(reader.getRefused().cStr())}});
+                                          {"refused", std::string(answer.getRefused().cStr())}});
   }
 }
 
-void GossipShell::OnPushPull(LinkNumber from, const Introduction& peer, Frame& frame) {
-  auto request = frame.header<control::Exchange>();
-  capnp::MallocMessageBuilder message;
-  auto out = message.initRoot<control::ExchangeAnswer>();
-  out.setNumber(request.getNumber());
+void GossipShell::OnPushPull(const Introduction& peer, std::span<const std::byte> sealed,
+                             control::ExchangeAnswer::Builder out) {
   const auto carrier = GossipSeal::Carrier::kExchange;
-  auto view = Open(carrier, peer.address, codec::AsStd(request.getView()));
-  if (!view) {
-    out.setRefused("the gossip keys of the two nodes do not go together");
-    return links_.Answer(from, control::KIND_PUSH_PULL_ANSWER, message);
-  }
+  auto view = Open(carrier, peer.address, sealed);
+  if (!view) return out.setRefused("the gossip keys of the two nodes do not go together");
   Tell([&](Swim& swim, absl::Time now, SwimActions& actions) {
     auto answer = swim.AnswerPushPull(now, peer.address, *view, actions);
     if (answer.ok()) {
@@ -223,7 +217,6 @@ void GossipShell::OnPushPull(LinkNumber from, const Introduction& peer, Frame& f
       out.setRefused(std::string(answer.status().message()).c_str());
     }
   });
-  links_.Answer(from, control::KIND_PUSH_PULL_ANSWER, message);
 }
 
 // ---- Pings over links
@@ -231,19 +224,14 @@ void GossipShell::OnPushPull(LinkNumber from, const Introduction& peer, Frame& f
 void GossipShell::PingOverLink(const SwimActions::StartLinkPing& ping) {
   const uint64_t probe = ping.probe;
   const Id128 meant = ping.member.id.nonce;
-  auto tell = [this, probe](Swim::LinkPing outcome) {
+  auto tell = [this, probe, meant](ControlLinks::Probed probed) {
+    const auto outcome =
+        probed.nonce == meant ? Swim::LinkPing::kAnswered : Swim::LinkPing::kFailed;
     Tell([&](Swim& swim, absl::Time now, SwimActions& actions) {
       swim.OnLinkPing(now, probe, outcome, actions);
     });
   };
-  tasks_.add(links_.Probe(ping.member.id.name, ping.limit)
-                 .then([meant](kj::Own<Frame> answer) {
-                   const Id128 nonce =
-                       ReadId(answer->header<control::LinkProbeAnswer>().getNonce());
-                   return nonce == meant ? Swim::LinkPing::kAnswered : Swim::LinkPing::kFailed;
-                 })
-                 .catch_([](kj::Exception&&) { return Swim::LinkPing::kFailed; })
-                 .then(kj::mv(tell)));
+  tasks_.add(links_.Probe(ping.member.id.name, ping.limit).then(kj::mv(tell)));
 }
 
 }  // namespace troupe

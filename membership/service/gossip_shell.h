@@ -43,7 +43,7 @@ class GossipShell {
     virtual void OnSeedAnswer(const std::string& address, const std::string& node) = 0;
     // Called when an exchange of member lists with the node at `address`, usually a seed, has
     // failed.
-    virtual void OnSeedProblem(const std::string& address, const ControlLinks::Visit& visit) = 0;
+    virtual void OnSeedProblem(const std::string& address, const Visit& visit) = 0;
 
    protected:
     ~Owner() = default;
@@ -69,13 +69,14 @@ class GossipShell {
   std::string Trouble() const;
 
   // Answers a node that wants to exchange member lists over a control link.
-  void OnPushPull(LinkNumber from, const Introduction& peer, Frame& frame);
+  void OnPushPull(const Introduction& peer, std::span<const std::byte> sealed,
+                  wire::control::ExchangeAnswer::Builder out);
 
  private:
   kj::Promise<void> Receive();
   void Perform(SwimActions actions);
   void PushPullWith(const SwimActions::StartPushPull& wanted);
-  void Merge(uint64_t exchange, kj::Own<Frame> answer);
+  void Merge(uint64_t exchange, wire::control::ExchangeAnswer::Reader answer);
   std::optional<std::vector<std::byte>> Open(GossipSeal::Carrier carrier, std::string_view from,
                                              std::span<const std::byte> bytes);
   void PingOverLink(const SwimActions::StartLinkPing& ping);

@@ -63,9 +63,9 @@ void Joiner::OnNewMap() {
   comeback_.OnNewMap();  // Even the first map may show this process as FENCED (excluded).
 }
 
-void Joiner::OnSeedProblem(const std::string& address, const ControlLinks::Visit& visit) {
+void Joiner::OnSeedProblem(const std::string& address, const Visit& visit) {
   seeds_.OnProblem(address, visit);
-  if (visit.dialed.refused == wire::Refusal::Reason::GENERATION) {
+  if (visit.refused == wire::Refusal::Reason::GENERATION) {
     announcer_.OnOutdated(visit.problem);
   }
 }

@@ -64,14 +64,15 @@ class Joiner final : private Founding::Owner {
   // Call this when a process has said hello to this node.
   void OnHello(const Introduction& theirs) { lone_.OnHello(theirs); }
   // Handles a request of another node that is creating a cluster.
-  void OnFounding(LinkNumber from, const Introduction& peer, Frame& frame) {
-    founding_.OnRequest(from, peer, frame);
+  kj::Promise<void> OnFounding(const Introduction& peer, wire::control::Founding::Reader in,
+                               wire::control::FoundingAnswer::Builder out) {
+    return founding_.OnRequest(peer, in, out);
   }
   // Take the results of exchanges with seeds, as GossipShell reports them.
   void OnSeedAnswer(const std::string& address, const std::string& node) {
     seeds_.OnAnswer(address, node);
   }
-  void OnSeedProblem(const std::string& address, const ControlLinks::Visit& visit);
+  void OnSeedProblem(const std::string& address, const Visit& visit);
 
  private:
   void Begin();

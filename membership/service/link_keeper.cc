@@ -56,11 +56,9 @@ void LinkKeeper::Update() {
 void LinkKeeper::OnDialedUp(const std::string& node) {
   failed_.erase(node);
   const absl::Time sent = self_.Now();
-  tasks_.add(links_.Probe(node, kRoundTripLimit)
-                 .then([this, node, sent](kj::Own<Frame>) {
-                   shell_.SetRoundTrip(node, self_.Now() - sent);
-                 })
-                 .catch_([](kj::Exception&&) {}));
+  tasks_.add(links_.Probe(node, kRoundTripLimit).then([this, node, sent](auto probed) {
+    if (!probed.nonce.IsZero()) shell_.SetRoundTrip(node, self_.Now() - sent);
+  }));
 }
 
 // One dial is no evidence: it may have begun during a cut that has just ended. And the port of a
@@ -104,15 +102,11 @@ std::string LinkKeeper::Trouble() const {
                       "network between them");
 }
 
-void LinkKeeper::OnProbe(LinkNumber from, const Introduction& peer, Frame& frame) {
-  capnp::MallocMessageBuilder message;
-  auto out = message.initRoot<control::LinkProbeAnswer>();
-  out.setNumber(frame.header<control::LinkProbe>().getNumber());
+void LinkKeeper::OnProbe(const Introduction& peer, control::ProbeAnswer::Builder out) {
   WriteId(self_.nonce, out.initNonce());
   const Introduction* back = links_.PeerOf(peer.node);
   out.setReachesAsker(back != nullptr && back->nonce == peer.nonce);
-  FillPacket(message);
-  links_.Answer(from, control::KIND_LINK_PROBE_ANSWER, message);
+  out.initPadding(kFullPacketBytes);
 }
 
 void LinkKeeper::OnSilent(const std::string& node) {

@@ -33,8 +33,8 @@ class LinkKeeper {
   bool OnDialFailed(const std::string& node, DialOutcome outcome);
   // Returns true if datagrams of `node` arrive here, but dials to it time out.
   bool IsUnlinked(const std::string& node) const;
-  // Answers the LinkProbe of another node.
-  void OnProbe(LinkNumber from, const Introduction& peer, Frame& frame);
+  // Answers the probe of another node.
+  void OnProbe(const Introduction& peer, wire::control::ProbeAnswer::Builder out);
 
   // Call this when a control link or a data link to `node` was closed, because nothing arrived on
   // it any more.

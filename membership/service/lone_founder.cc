@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/control.capnp.h"
+#include "troupe/membership/map/codec_parts.h"
 
 namespace troupe {
 namespace {
@@ -36,8 +37,6 @@ void LoneFounder::OnHello(const Introduction& theirs) {
   if (!IsAlone() || asking_ || self_.Now() < not_before_ || theirs.address.empty()) return;
   asking_ = true;
   not_before_ = self_.Now() + kLoneAskAgain;
-  auto message = kj::heap<capnp::MallocMessageBuilder>();
-  message->initRoot<control::MapPull>().setNumber(links_.NextNumber());
   // Introduce this node as a member of no cluster. The other node belongs to a different cluster,
   // and would otherwise refuse the connection.
   Introduction stranger = self_.Introduce();
@@ -45,15 +44,16 @@ void LoneFounder::OnHello(const Introduction& theirs) {
   stranger.generation = 0;
   stranger.boot = 0;
   stranger.map_version = 0;
-  auto asked = links_.CallAddress(theirs.address, control::KIND_MAP_PULL, kj::mv(message),
-                                  kLoneAskLimit, std::move(stranger));
-  tasks_.add(asked.then([this, cluster = theirs.cluster](ControlLinks::Visit&& visit) {
-    asking_ = false;
-    if (visit.answer.get() == nullptr || !IsAlone()) return;
-    auto data = visit.answer->header<control::MapAnswer>().getBytes();
-    auto map = DecodeClusterState({reinterpret_cast<const std::byte*>(data.begin()), data.size()});
-    if (map.ok() && map->cluster == cluster) OnTheirMap(*map);
-  }));
+  auto ask = [this, cluster = theirs.cluster](Link& link) {
+    auto pulled = link.rpc().Remote<control::Peer>().pullMapRequest().send();
+    return pulled.then([this, cluster](auto&& news) {
+      auto map = DecodeClusterState(codec::AsStd(news.getBytes()));
+      if (IsAlone() && map.ok() && map->cluster == cluster) OnTheirMap(*map);
+    });
+  };
+  tasks_.add(
+      VisitAddress(self_.host, theirs.address, std::move(stranger), kLoneAskLimit, kj::mv(ask))
+          .then([this](Visit&&) { asking_ = false; }));
 }
 
 void LoneFounder::OnTheirMap(const ClusterState& theirs) {

@@ -30,25 +30,17 @@ MapSpread::MapSpread(Self& self, ControlLinks& links, MapStore& maps, Owner& own
       tasks_(self.log(), "spreading the map failed") {}
 
 void MapSpread::TellAll() {
-  const auto news = maps_.NewsFor(maps_.former_version());
   capnp::MallocMessageBuilder message;
-  auto out = message.initRoot<control::MapNews>();
-  out.setVersion(news.version);
-  out.setBase(news.base);
-  out.setBytes(codec::AsKj(news.bytes));
+  WriteNews(maps_.former_version(), message.initRoot<control::MapNews>());
   for (const std::string& node : links_.wanted()) {
-    (void)links_.Send(node, control::KIND_MAP_NEWS, message);
+    links_.Send(node, control::KIND_MAP_NEWS, message);
   }
 }
 
 void MapSpread::TellWhole(const std::string& node) {
-  const auto news = maps_.NewsFor(0);
   capnp::MallocMessageBuilder message;
-  auto out = message.initRoot<control::MapNews>();
-  out.setVersion(news.version);
-  out.setBase(news.base);
-  out.setBytes(codec::AsKj(news.bytes));
-  (void)links_.Send(node, control::KIND_MAP_NEWS, message);
+  WriteNews(0, message.initRoot<control::MapNews>());
+  links_.Send(node, control::KIND_MAP_NEWS, message);
 }
 
 void MapSpread::OnNews(const Introduction& peer, Frame& frame) {
@@ -97,14 +89,10 @@ void MapSpread::Pull() {
   asked_.insert(*from);
   ask_another_ = self_.Now() + self_.options.times.probe;
   alarm_.SetNoLaterThan(ask_another_);
-  capnp::MallocMessageBuilder message;
-  auto out = message.initRoot<control::MapPull>();
-  const uint64_t number = links_.NextNumber();
-  out.setNumber(number);
-  out.setHave(std::exchange(wants_whole_, false) ? 0 : maps_.version());
-  tasks_.add(links_.Call(*from, control::KIND_MAP_PULL, number, message, kPullLimit)
-                 .then([this](kj::Own<Frame> answer) {
-                   auto in = answer->header<control::MapAnswer>();
+  auto request = links_.To(*from).pullMapRequest();
+  request.setHave(std::exchange(wants_whole_, false) ? 0 : maps_.version());
+  tasks_.add(links_.Call(*from, request, kPullLimit)
+                 .then([this](auto&& in) {
                    if (in.getVersion() <= maps_.version() || in.getBytes().size() == 0) return;
                    // The answer may contain only the difference from the map that this node had
                    // when it asked. If this node has got another map since then, the difference is
@@ -125,16 +113,11 @@ void MapSpread::Pull() {
                  }));
 }
 
-void MapSpread::OnPull(LinkNumber from, Frame& frame) {
-  auto in = frame.header<control::MapPull>();
-  const auto news = maps_.NewsFor(in.getHave());
-  capnp::MallocMessageBuilder message;
-  auto out = message.initRoot<control::MapAnswer>();
-  out.setNumber(in.getNumber());
+void MapSpread::WriteNews(uint64_t have, control::MapNews::Builder out) {
+  const auto news = maps_.NewsFor(have);
   out.setVersion(news.version);
   out.setBase(news.base);
   out.setBytes(codec::AsKj(news.bytes));
-  links_.Answer(from, control::KIND_MAP_ANSWER, message);
 }
 
 }  // namespace troupe

@@ -48,7 +48,8 @@ class MapSpread {
   void OnDialedUp(const std::string& node);
 
   void OnNews(const Introduction& peer, Frame& frame);
-  void OnPull(LinkNumber from, Frame& frame);
+  // Writes the newest map for a node that has the version `have`.
+  void WriteNews(uint64_t have, wire::control::MapNews::Builder out);
 
  private:
   void Pull();

@@ -1,7 +1,9 @@
 // Passes events from links and gossip on to the parts of membership that need them.
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/control.capnp.h"
+#include "troupe/membership/map/codec_parts.h"
 #include "troupe/membership/service/membership_impl.h"
+#include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
@@ -30,36 +32,59 @@ std::optional<RefusalReason> Membership::Impl::JudgePeer(const Introduction& the
   return std::nullopt;
 }
 
-void Membership::Impl::OnRequest(LinkNumber from, const Introduction& peer, Frame& frame) {
-  switch (frame.kind()) {
-    case control::KIND_PUSH_PULL:
-      return gossip.OnPushPull(from, peer, frame);
-    case control::KIND_LINK_PROBE:
-      return link_keeper.OnProbe(from, peer, frame);
-    case control::KIND_VOTER_REQUEST:
-      return shell.OnVoterRequest(from, frame);
-    case control::KIND_COMMANDS:
-      return shell.OnCommands(from, peer, frame);
-    case control::KIND_MAP_NEWS:
-      return spread.OnNews(peer, frame);
-    case control::KIND_MAP_PULL:
-      return spread.OnPull(from, frame);
-    case control::KIND_EVIDENCE:
-      return evidence.OnReport(peer, frame);
-    case control::KIND_FOUNDING:
-      return joiner.OnFounding(from, peer, frame);
-    case control::KIND_OPERATOR:
-      return desk.OnRequest(from, peer, frame);
-    case control::KIND_SURVEY:
-      return desk.OnSurvey(from, peer, frame);
-    default:
-      return;  // The sender runs a newer program, with more kinds of messages.
+// Takes the calls of one node, on one link.
+class Membership::Impl::PeerServer final : public control::Peer::Server {
+ public:
+  PeerServer(Impl& node, LinkNumber link, const Introduction& peer)
+      : node_(node), link_(link), peer_(peer) {}
+
+ private:
+  // A call begins a moment after it was read. Its process may have been replaced meanwhile (P1.6).
+  Impl& node() {
+    if (!node_.links.IsOpen(link_)) kj::throwFatalException(Disconnected("the link has ended"));
+    return node_;
   }
+  kj::Promise<void> exchange(ExchangeContext call) override {
+    node().gossip.OnPushPull(peer_, codec::AsStd(call.getParams().getView()), call.getResults());
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> probe(ProbeContext call) override {
+    node().link_keeper.OnProbe(peer_, call.getResults());
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> vote(VoteContext call) override {
+    return node().shell.OnVoterRequest(call.getParams(), call.getResults());
+  }
+  kj::Promise<void> submit(SubmitContext call) override {
+    return node().shell.OnCommands(link_, call.getParams(), call.getResults());
+  }
+  kj::Promise<void> pullMap(PullMapContext call) override {
+    node().spread.WriteNews(call.getParams().getHave(), call.getResults());
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> found(FoundContext call) override {
+    return node().joiner.OnFounding(peer_, call.getParams(), call.getResults());
+  }
+  kj::Promise<void> survey(SurveyContext call) override {
+    node().desk.OnSurvey(peer_, call.getParams().getGeneration(), call.getResults());
+    return kj::READY_NOW;
+  }
+
+  Impl& node_;
+  const LinkNumber link_;
+  const Introduction& peer_;
+};
+
+kj::Own<capnp::Capability::Server> Membership::Impl::ServerFor(LinkNumber from,
+                                                               const Introduction& peer) {
+  if (peer.role == Role::kNode) return kj::heap<PeerServer>(*this, from, peer);
+  return ServeOperator(
+      [this, &peer](OperatorRequest request) { return desk.OnRequest(peer, std::move(request)); });
 }
 
-void Membership::Impl::OnAnswer(const std::string& node, const Introduction&, Frame& frame) {
-  if (frame.kind() == control::KIND_VOTER_REPLY) return shell.OnVoterReply(node, frame);
-  if (frame.kind() == control::KIND_COMMAND_REPLIES) return shell.OnCommandReplies(node, frame);
+void Membership::Impl::OnNotice(const Introduction& peer, Frame& frame) {
+  if (frame.kind() == control::KIND_MAP_NEWS) spread.OnNews(peer, frame);
+  if (frame.kind() == control::KIND_EVIDENCE) evidence.OnReport(peer, frame);
 }
 
 void Membership::Impl::OnPeer(const Introduction& peer) {

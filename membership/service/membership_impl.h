@@ -73,6 +73,8 @@ struct Membership::Impl final : private ControlLinks::Watcher,
   StrangerWarnings strangers;
 
  private:
+  class PeerServer;
+
   // ---- Functions for the start, and for what follows from a new map (in membership_impl.cc)
   void OnPrepared() override;
   void EverySecond();
@@ -85,8 +87,8 @@ struct Membership::Impl final : private ControlLinks::Watcher,
 
   // ---- Functions for events from links, gossip and the register (in membership_events.cc)
   // Overrides of ControlLinks::Watcher.
-  void OnRequest(LinkNumber from, const Introduction& peer, Frame& frame) override;
-  void OnAnswer(const std::string& node, const Introduction& peer, Frame& frame) override;
+  kj::Own<capnp::Capability::Server> ServerFor(LinkNumber from, const Introduction& peer) override;
+  void OnNotice(const Introduction& peer, Frame& frame) override;
   void OnPeer(const Introduction& peer) override;
   void OnTraffic(const Introduction& peer) override;
   void OnDialedUp(const std::string& node) override;
@@ -99,7 +101,7 @@ struct Membership::Impl final : private ControlLinks::Watcher,
   void OnSeedAnswer(const std::string& address, const std::string& node) override {
     joiner.OnSeedAnswer(address, node);
   }
-  void OnSeedProblem(const std::string& address, const ControlLinks::Visit& visit) override {
+  void OnSeedProblem(const std::string& address, const Visit& visit) override {
     joiner.OnSeedProblem(address, visit);
   }
   // Overrides of RegisterShell::Owner.

@@ -1,11 +1,11 @@
 #include "troupe/membership/service/operator_call.h"
 
+#include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/map/limits.h"
-#include "troupe/membership/service/alarm.h"
-#include "troupe/rpc/link.h"
+#include "troupe/rpc/link_rpc.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -17,79 +17,7 @@ void WriteShards(const std::vector<ShardId>& shards, capnp::List<uint32_t>::Buil
   for (unsigned i = 0; i < out.size(); ++i) out.set(i, shards[i]);
 }
 
-// Sends one request over a link of its own and waits for the reply.
-class Asking final : private Link::Receiver {
- public:
-  Asking(kj::PromiseFulfiller<OperatorReply>& fulfiller, kj::Own<Link> link,
-         const OperatorRequest& request)
-      : fulfiller_(fulfiller), link_(kj::mv(link)) {
-    capnp::MallocMessageBuilder message;
-    auto out = message.initRoot<control::Operator>();
-    out.setNumber(1);
-    Encode(request, out);
-    link_->Send(control::KIND_OPERATOR, message);
-    link_->Start(*this);
-  }
-
- private:
-  void OnFrame(Link&, kj::Own<Frame> frame) override {
-    if (frame->kind() != control::KIND_OPERATOR_ANSWER) return;
-    fulfiller_.fulfill(Decode(frame->header<control::OperatorAnswer>()));
-  }
-  void OnEnd(Link& link, LinkEnd, std::string detail) override {
-    fulfiller_.fulfill(Refusal(absl::UnavailableError(
-        absl::StrCat("node ", link.peer().node, " ended the link before it answered: ", detail))));
-  }
-
-  kj::PromiseFulfiller<OperatorReply>& fulfiller_;
-  kj::Own<Link> link_;
-};
-
-}  // namespace
-
-OperatorReply Refusal(absl::Status why) {
-  OperatorReply reply;
-  reply.status = std::move(why);
-  return reply;
-}
-
-void Encode(const OperatorRequest& request, control::Operator::Builder out) {
-  WriteShards(request.shards, out.initShards(static_cast<unsigned>(request.shards.size())));
-  switch (request.kind) {
-    case OperatorRequest::Kind::kRecoverShards:
-      return out.setRecoverShards();
-    case OperatorRequest::Kind::kDeclareLost:
-      return out.setDeclareLost();
-    case OperatorRequest::Kind::kNewGeneration:
-      return out.setNewGeneration();
-    case OperatorRequest::Kind::kEnd:
-      return out.setEnd();
-  }
-}
-
-absl::StatusOr<OperatorRequest> Decode(control::Operator::Reader in) {
-  OperatorRequest request;
-  switch (in.which()) {
-    case control::Operator::RECOVER_SHARDS:
-      request.kind = OperatorRequest::Kind::kRecoverShards;
-      break;
-    case control::Operator::DECLARE_LOST:
-      request.kind = OperatorRequest::Kind::kDeclareLost;
-      break;
-    case control::Operator::NEW_GENERATION:
-      request.kind = OperatorRequest::Kind::kNewGeneration;
-      break;
-    case control::Operator::END:
-      request.kind = OperatorRequest::Kind::kEnd;
-      break;
-    default:
-      return absl::UnimplementedError("this node does not know that command");
-  }
-  for (uint32_t shard : in.getShards()) request.shards.push_back(shard);
-  return request;
-}
-
-void Encode(const OperatorReply& reply, control::OperatorAnswer::Builder out) {
+void WriteOperatorReply(const OperatorReply& reply, control::OperatorAnswer::Builder out) {
   out.setCode(static_cast<uint16_t>(reply.status.code()));
   out.setMessage(std::string(reply.status.message()).c_str());
   WriteShards(reply.shards, out.initShards(static_cast<unsigned>(reply.shards.size())));
@@ -97,7 +25,7 @@ void Encode(const OperatorReply& reply, control::OperatorAnswer::Builder out) {
   out.setGeneration(reply.generation);
 }
 
-OperatorReply Decode(control::OperatorAnswer::Reader in) {
+OperatorReply ReadOperatorReply(control::OperatorAnswer::Reader in) {
   OperatorReply reply;
   if (in.getCode() != 0) {
     reply.status =
@@ -109,6 +37,65 @@ OperatorReply Decode(control::OperatorAnswer::Reader in) {
   return reply;
 }
 
+class OperatorServer final : public control::Operator::Server {
+ public:
+  explicit OperatorServer(PerformRequest perform) : perform_(kj::mv(perform)) {}
+
+ private:
+  using Kind = OperatorRequest::Kind;
+  kj::Promise<void> recoverShards(RecoverShardsContext call) override {
+    return Perform(Kind::kRecoverShards, call.getParams().getShards(), call.getResults());
+  }
+  kj::Promise<void> declareLost(DeclareLostContext call) override {
+    return Perform(Kind::kDeclareLost, call.getParams().getShards(), call.getResults());
+  }
+  kj::Promise<void> newGeneration(NewGenerationContext call) override {
+    return Perform(Kind::kNewGeneration, {}, call.getResults());
+  }
+  kj::Promise<void> end(EndContext call) override {
+    return Perform(Kind::kEnd, {}, call.getResults());
+  }
+  kj::Promise<void> Perform(Kind kind, capnp::List<uint32_t>::Reader shards,
+                            control::OperatorAnswer::Builder out) {
+    OperatorRequest request{kind, {}};
+    for (uint32_t shard : shards) request.shards.push_back(shard);
+    return perform_(std::move(request)).then([out](auto&& done) { WriteOperatorReply(done, out); });
+  }
+
+  PerformRequest perform_;
+};
+
+capnp::RemotePromise<control::OperatorAnswer> CallOperator(control::Operator::Client node,
+                                                           const OperatorRequest& request) {
+  const auto with_shards = [&](auto call) {
+    WriteShards(request.shards, call.initShards(static_cast<unsigned>(request.shards.size())));
+    return call.send();
+  };
+  switch (request.kind) {
+    case OperatorRequest::Kind::kRecoverShards:
+      return with_shards(node.recoverShardsRequest());
+    case OperatorRequest::Kind::kDeclareLost:
+      return with_shards(node.declareLostRequest());
+    case OperatorRequest::Kind::kNewGeneration:
+      return node.newGenerationRequest().send();
+    case OperatorRequest::Kind::kEnd:
+      return node.endRequest().send();
+  }
+  KJ_UNREACHABLE;
+}
+
+}  // namespace
+
+OperatorReply Refusal(absl::Status why) {
+  OperatorReply reply;
+  reply.status = std::move(why);
+  return reply;
+}
+
+kj::Own<capnp::Capability::Server> ServeOperator(PerformRequest perform) {
+  return kj::heap<OperatorServer>(kj::mv(perform));
+}
+
 kj::Promise<OperatorReply> AskNode(Host& host, std::string address, std::string cluster_name,
                                    OperatorRequest request, absl::Duration limit) {
   Introduction ours;
@@ -116,23 +103,21 @@ kj::Promise<OperatorReply> AskNode(Host& host, std::string address, std::string 
   ours.role = Role::kClient;
   ours.node = "troupe";
   ours.nonce = host.RandomId();
-  auto ask = [address,
-              request = std::move(request)](DialedLink&& dialed) -> kj::Promise<OperatorReply> {
-    if (dialed.link.get() == nullptr) {
-      return Refusal(absl::UnavailableError(
-          absl::StrCat("no node answers at ", address, ": ", dialed.detail)));
-    }
-    return kj::newAdaptedPromise<OperatorReply, Asking>(kj::mv(dialed.link), request);
+  auto reply = std::make_shared<std::optional<OperatorReply>>();  // Set once the request is sent.
+  auto ask = [reply, request = std::move(request)](Link& link) {
+    reply->emplace();
+    return CallOperator(link.rpc().Remote<control::Operator>(), request)
+        .then([reply](auto&& answer) { *reply = ReadOperatorReply(answer); });
   };
-  auto late = host.timer().afterDelay(KjWait(limit)).then([address, limit] {
+  auto visited = VisitAddress(host, address, std::move(ours), limit, kj::mv(ask));
+  return visited.then([reply, address](Visit&& visit) {
+    if (visit.answered) return **reply;
+    if (!*reply) visit.problem = absl::StrCat("no node answers at ", address, ": ", visit.problem);
+    if (!*reply || visit.outcome != DialOutcome::kTimedOut)
+      return Refusal(absl::UnavailableError(visit.problem));
     return Refusal(absl::DeadlineExceededError(
-        absl::StrCat("no answer from ", address, " within ", absl::FormatDuration(limit),
-                     "; it may still be done: see `troupe status`")));
+        absl::StrCat(visit.problem, "; it may still be done: see `troupe status`")));
   });
-  return DialLink(host, address, LinkKind::kControl, 0, std::move(ours), limit)
-      .then(kj::mv(ask))
-      .catch_([](kj::Exception&& e) { return Refusal(absl::UnavailableError(Words(e))); })
-      .exclusiveJoin(kj::mv(late));
 }
 
 }  // namespace troupe

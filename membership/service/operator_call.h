@@ -1,7 +1,7 @@
 // Operator calls: requests of an operator, a person who runs the cluster. The command-line program
 // `troupe` sends these requests to a node.
 //
-// This file has the request, the reply, their encoding and the call itself. Threads: any event
+// This file has the request, the reply, and both ends of the call. Threads: any event
 // loop. Message formats: control.capnp.
 #pragma once
 
@@ -36,10 +36,9 @@ struct OperatorReply {
 
 OperatorReply Refusal(absl::Status why);
 
-void Encode(const OperatorRequest& request, wire::control::Operator::Builder out);
-absl::StatusOr<OperatorRequest> Decode(wire::control::Operator::Reader in);
-void Encode(const OperatorReply& reply, wire::control::OperatorAnswer::Builder out);
-OperatorReply Decode(wire::control::OperatorAnswer::Reader in);
+// Returns an Operator (control.capnp) that passes each call to `perform`.
+using PerformRequest = kj::Function<kj::Promise<OperatorReply>(OperatorRequest)>;
+kj::Own<capnp::Capability::Server> ServeOperator(PerformRequest perform);
 
 // Sends a request to the node at `address`. Never rejects. Errors in the reply: Unavailable if no
 // node answers at `address`, DeadlineExceeded after `limit`.

@@ -77,31 +77,19 @@ OperatorDesk::OperatorDesk(Self& self, ControlLinks& links, GossipShell& gossip,
       owner_(owner),
       tasks_(self.log(), "an operator's request failed") {}
 
-void OperatorDesk::OnRequest(LinkNumber from, const Introduction& peer, Frame& frame) {
-  auto in = frame.header<control::Operator>();
-  const uint64_t number = in.getNumber();
-  auto request = Decode(in);
+kj::Promise<OperatorReply> OperatorDesk::OnRequest(const Introduction& peer,
+                                                   OperatorRequest request) {
   const auto& judge = self_.options.why_no_operator;
   const std::string refusal = judge ? judge(peer.certificate) : "";
-  if (!refusal.empty()) request = absl::PermissionDeniedError(refusal);
-  kj::Promise<OperatorReply> outcome = Refusal(request.status());
-  if (request.ok() && under_way_ >= kUnderWayMax) {
-    outcome = Refusal(absl::ResourceExhaustedError("too many requests of operators under way"));
-  } else if (request.ok()) {
-    ++under_way_;
-    outcome = Perform(*std::move(request))
-                  .catch_([](kj::Exception&& e) {
-                    return Refusal(absl::UnavailableError(troupe::Words(e)));
-                  })
-                  .attach(kj::defer([this] { --under_way_; }));
+  if (!refusal.empty()) return Refusal(absl::PermissionDeniedError(refusal));
+  if (under_way_ >= kUnderWayMax) {
+    return Refusal(absl::ResourceExhaustedError("too many requests of operators under way"));
   }
-  tasks_.add(outcome.then([this, from, number](OperatorReply&& reply) {
-    capnp::MallocMessageBuilder message;
-    auto out = message.initRoot<control::OperatorAnswer>();
-    out.setNumber(number);
-    Encode(reply, out);
-    links_.Answer(from, control::KIND_OPERATOR_ANSWER, message);
-  }));
+  auto outcome = Perform(std::move(request)).catch_([](kj::Exception&& e) {
+    return Refusal(absl::UnavailableError(troupe::Words(e)));
+  });
+  ++under_way_;
+  return RunIn(tasks_, outcome.attach(kj::defer([this] { --under_way_; })));
 }
 
 kj::Promise<OperatorReply> OperatorDesk::Perform(OperatorRequest request) {
@@ -274,14 +262,10 @@ kj::Promise<OperatorReply> OperatorDesk::Survey(Asker asker) {
 
 kj::Promise<absl::StatusOr<Remains>> OperatorDesk::AskSurvivor(std::string node,
                                                                uint64_t generation) {
-  capnp::MallocMessageBuilder message;
-  auto out = message.initRoot<control::Survey>();
-  const uint64_t number = links_.NextNumber();
-  out.setNumber(number);
-  out.setGeneration(generation);
-  return links_.Call(node, control::KIND_SURVEY, number, message, kSurveyLimit)
-      .then([this, node](kj::Own<Frame> frame) {
-        auto in = frame->header<control::SurveyAnswer>();
+  auto request = links_.To(node).surveyRequest();
+  request.setGeneration(generation);
+  return links_.Call(node, request, kSurveyLimit)
+      .then([this, node](auto&& in) {
         tried_ = std::max(tried_, in.getTried());  // The next attempt uses a higher generation.
         return ReadRemains(node, in);
       })
@@ -292,18 +276,15 @@ kj::Promise<absl::StatusOr<Remains>> OperatorDesk::AskSurvivor(std::string node,
       });
 }
 
-void OperatorDesk::OnSurvey(LinkNumber from, const Introduction& peer, Frame& frame) {
-  auto in = frame.header<control::Survey>();
-  capnp::MallocMessageBuilder message;
-  auto out = message.initRoot<control::SurveyAnswer>();
-  out.setNumber(in.getNumber());
+void OperatorDesk::OnSurvey(const Introduction& peer, uint64_t wanted,
+                            control::SurveyAnswer::Builder out) {
   const uint64_t generation = maps_.map() == nullptr ? 0 : maps_.map()->generation;
-  if (in.getGeneration() <= generation) {
+  if (wanted <= generation) {
     out.setRefused(absl::StrCat("the register is at generation ", generation, " here").c_str());
-  } else if (in.getGeneration() <= Tried()) {
+  } else if (wanted <= Tried()) {
     out.setTried(Tried());
     out.setRefused(absl::StrCat("generation ", Tried(), " was tried before: ask again").c_str());
-  } else if (!TakePart(peer.node, in.getGeneration())) {
+  } else if (!TakePart(peer.node, wanted)) {
     out.setRefused(
         absl::StrCat("it takes part in a new generation that ", takes_part_with_, " founds")
             .c_str());
@@ -318,7 +299,6 @@ void OperatorDesk::OnSurvey(LinkNumber from, const Introduction& peer, Frame& fr
     if (maps_.map() != nullptr) out.setMap(codec::AsKj(maps_.value()->contents));
     out.setAcceptor(codec::AsKj(Encode(StoredAcceptor{self_.voter(), shell_.voter().state()})));
   }
-  links_.Answer(from, control::KIND_SURVEY_ANSWER, message);
 }
 
 kj::Promise<OperatorReply> OperatorDesk::FoundFrom(std::vector<Remains> survivors,

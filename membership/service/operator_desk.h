@@ -40,8 +40,10 @@ class OperatorDesk {
                RegisterShell& shell, Owner& owner);
   KJ_DISALLOW_COPY(OperatorDesk);
 
-  void OnRequest(LinkNumber from, const Introduction& peer, Frame& frame);
-  void OnSurvey(LinkNumber from, const Introduction& peer, Frame& frame);
+  // The request goes on even if the promise is dropped.
+  kj::Promise<OperatorReply> OnRequest(const Introduction& peer, OperatorRequest request);
+  void OnSurvey(const Introduction& peer, uint64_t wanted,
+                wire::control::SurveyAnswer::Builder out);
 
   // Recovers the cluster without an operator if the data directories of all nodes were copied or
   // moved (P2.12). Such a cluster has no quorum, because a node on a copied directory may not vote

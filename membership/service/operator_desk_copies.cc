@@ -8,7 +8,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "troupe/membership/control.capnp.h"
 #include "troupe/membership/service/operator_desk.h"
 
 namespace troupe {
@@ -100,10 +99,10 @@ kj::Promise<absl::Status> OperatorDesk::CheckCopies(const ClusterState& newest,
 kj::Promise<bool> OperatorDesk::AnotherRuns(const NodeEntry& node, const Id128& known) {
   if (node.addresses.empty() || node.addresses.front() == self_.address) return false;
   return links_.ProbeAddress(node.addresses.front(), kRemainsAskLimit)
-      .then([this, name = node.name, known](ControlLinks::Visit&& visit) {
+      .then([this, name = node.name, known](Visit&& visit) {
         // A node refuses a peer that has the same name as itself. So if we dialed a node with our
         // own name and were refused, another process with that name is running.
-        const bool refuses = visit.dialed.refused == wire::Refusal::Reason::STALE;
+        const bool refuses = visit.refused == wire::Refusal::Reason::STALE;
         if (name == self_.name() && refuses) return true;
         return visit.peer.node == name && visit.peer.nonce != known;
       });

@@ -71,8 +71,8 @@ kj::Promise<RegisterGuard::Refusal> RegisterGuard::DialBack(const Register& comm
   if (command.addresses.empty()) return Refusal("it names no address");
   const std::string address = command.addresses.front();
   return links_.ProbeAddress(address, kDialBackLimit)
-      .then([this, address, nonce = command.nonce](ControlLinks::Visit&& visit) -> Refusal {
-        if (visit.answer.get() == nullptr) {
+      .then([this, address, nonce = command.nonce](Visit&& visit) -> Refusal {
+        if (!visit.answered) {
           return absl::StrCat("node ", self_.name(), " cannot dial ", address,
                               ", where this node says that it can be dialed (--advertise, or "
                               "--listen): ",

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/control.capnp.h"
+#include "troupe/membership/map/codec_parts.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/register/register_codec.h"
 #include "troupe/rpc/full_packet.h"
@@ -24,19 +25,16 @@ constexpr absl::Duration kPassOnLimit = absl::Seconds(1);
 // is for commands of this node itself. Links are numbered from 1 upwards, so none ever gets it.
 constexpr Coordinator::AskerId kOurselves = ~Coordinator::AskerId{0};
 
-// A relayed command gets an id that says where its answer must go, so the relay remembers nothing:
+// A relayed command gets an id that no other command on the relay's link has:
 // this bit, then the number of the sender's link, then the sender's own id in kRelayedIdBits bits.
 constexpr uint64_t kRelayed = uint64_t{1} << 63;
 constexpr int kRelayedIdBits = 39;
 constexpr uint64_t kRelayedIdMax = (uint64_t{1} << kRelayedIdBits) - 1;
 
-void SetBytes(const Bytes& bytes, control::Carried::Builder out) {
-  out.setBytes({reinterpret_cast<const kj::byte*>(bytes.data()), bytes.size()});
-}
-std::span<const std::byte> BytesOf(Frame& frame) {
-  auto data = frame.header<control::Carried>().getBytes();
-  return {reinterpret_cast<const std::byte*>(data.begin()), data.size()};
-}
+// The proposer and the dispatcher ask again long before this time, but still use a late answer.
+constexpr absl::Duration kLateAnswerLimit = absl::Seconds(30);
+// A call is answered as a whole, so its commands should fit into one proposal beside others.
+constexpr size_t kCommandsPerCall = 16;
 
 }  // namespace
 
@@ -59,28 +57,27 @@ bool RegisterShell::VotesIn(uint64_t generation) const {
          voter_.VotesIn(generation);
 }
 
-void RegisterShell::OnVoterRequest(LinkNumber from, Frame& frame) {
-  auto message = DecodeVoterRequest(BytesOf(frame));
+kj::Promise<void> RegisterShell::OnVoterRequest(wire::VoterRequest::Reader in,
+                                                control::Peer::VoteResults::Builder out) {
+  auto message = Read(in);
   if (!message.ok()) {
     self_.log().Warning("voter request not understood", {{"reason", message.status().ToString()}});
-    return;
+    return kj::READY_NOW;
   }
   const VoterId ours = self_.voter();
-  if (message->to != ours) return;  // Meant for an earlier process of this name.
-  if (!VotesIn(message->generation)) return;
+  if (message->to != ours) return kj::READY_NOW;  // Meant for an earlier process of this name.
+  if (!VotesIn(message->generation)) return kj::READY_NOW;
   voter_.Enter(message->generation);
-  voter_.Vote(message->request, [this, from, ours](VoterReply reply) {
-    capnp::MallocMessageBuilder out;
-    SetBytes(Encode(AddressedReply{ours, std::move(reply)}), out.initRoot<control::Carried>());
-    links_.Answer(from, control::KIND_VOTER_REPLY, out);
-  });
+  auto voted = kj::newPromiseAndFulfiller<VoterReply>();
+  auto fulfiller = std::make_shared<decltype(voted.fulfiller)>(kj::mv(voted.fulfiller));
+  voter_.Vote(message->request,
+              [fulfiller](VoterReply reply) { (*fulfiller)->fulfill(std::move(reply)); });
   if (coordinator_) Do(coordinator_->Overhear(self_.Now(), message->request));
-}
-
-void RegisterShell::OnVoterReply(const std::string& node, Frame& frame) {
-  auto message = DecodeVoterReply(BytesOf(frame));
-  if (!message.ok() || message->from.node != node) return;
-  if (coordinator_) Do(coordinator_->OnReply(self_.Now(), message->from, message->reply));
+  return voted.promise.then(
+      [ours, out](VoterReply&& reply) mutable {
+        Write({ours, std::move(reply)}, out.initReply());
+      },
+      [](kj::Exception&&) {});  // The voter gives no answer, and has dropped the fulfiller.
 }
 
 // ---- The proposer.
@@ -133,11 +130,18 @@ void RegisterShell::Send(const RegisterProposer::Send& send) {
     });
     return;
   }
-  capnp::MallocMessageBuilder out;
-  SetBytes(Encode(AddressedRequest{send.to, send.request, maps_.map()->generation}),
-           out.initRoot<control::Carried>());
-  // If sending fails, the proposer asks the voters again after a while.
-  (void)links_.Send(send.to.node, control::KIND_VOTER_REQUEST, out);
+  const std::string& node = send.to.node;
+  auto request = links_.To(node).voteRequest();
+  Write(AddressedRequest{send.to, send.request, maps_.map()->generation}, request);
+  auto take = [this, node](auto&& results) {
+    if (!results.hasReply()) return;
+    auto message = Read(results.getReply());
+    if (!message.ok() || message->from.node != node) return;
+    Do(coordinator_->OnReply(self_.Now(), message->from, message->reply));
+  };
+  // If the call fails, the proposer asks the voters again after a while.
+  tasks_.add(
+      links_.Call(node, request, kLateAnswerLimit).then(kj::mv(take), [](kj::Exception&&) {}));
 }
 
 // Runs `work` at once, or after the `work` that is running now. Used for messages of this node to
@@ -167,55 +171,73 @@ void RegisterShell::Do(Coordinator::Effects effects) {
   SetAlarm();
 }
 
-// Sends each node its answers in as few messages as possible, because a node looks at all its
-// unanswered commands after each message.
 void RegisterShell::AnswerAll(std::vector<Coordinator::Answer> answers) {
-  std::map<Coordinator::AskerId, std::vector<CommandAnswer>> by_asker;
+  Answers own;
   for (auto& [asker, answer] : answers) {
-    auto& gathered = by_asker[asker];
-    if (gathered.size() == kCommandsMax) Answer(asker, std::exchange(gathered, {}));
-    gathered.push_back(std::move(answer));
+    if (asker == kOurselves) {
+      own.push_back(std::move(answer));
+    } else if (auto waiting = undecided_.extract({asker, answer.id})) {
+      waiting.mapped()->fulfill({std::move(answer)});
+    }
   }
-  for (auto& [asker, gathered] : by_asker) Answer(asker, std::move(gathered));
-}
-
-void RegisterShell::Answer(Coordinator::AskerId asker, std::vector<CommandAnswer> answers) {
-  if (asker == kOurselves) {
-    Later([this, done = std::move(answers)] { OnDone(done, self_.name()); });
-    return;
-  }
-  capnp::MallocMessageBuilder out;
-  SetBytes(Encode(answers), out.initRoot<control::Carried>());
-  links_.Answer(asker, control::KIND_COMMAND_REPLIES, out);
+  if (!own.empty()) Later([this, own = std::move(own)] { OnDone(own, self_.name()); });
 }
 
 void RegisterShell::Refuse(Coordinator::AskerId asker, uint64_t id, const std::string& why) {
-  Answer(asker, {{id, 0, absl::UnavailableError(why)}});
+  AnswerAll({{asker, {id, 0, absl::UnavailableError(why)}}});
 }
 
-void RegisterShell::OnCommands(LinkNumber from, const Introduction&, Frame& frame) {
-  auto batch = DecodeCommands(BytesOf(frame));
+kj::Promise<void> RegisterShell::OnCommands(LinkNumber from, control::Peer::SubmitParams::Reader in,
+                                            wire::CommandReplies::Builder out) {
+  const size_t count = in.getBatch().getCommands().size();
+  auto batch = count > kCommandsPerCall ? codec::TooMany("commands", count, kCommandsPerCall)
+                                        : Read(in.getBatch());
   if (!batch.ok()) {
     self_.log().Warning("commands not understood", {{"reason", batch.status().ToString()}});
-    return;
+    return ToException(batch.status());
   }
-  if (!batch->refusals.empty()) Answer(from, std::move(batch->refusals));
-  if (frame.header<control::Carried>().getPassOn() && Relay(from, batch->items)) return;
-  TakeCommands(from, std::move(batch->items));
+  auto decided =
+      in.getPassOn() ? Relay(from, std::move(batch->items)) : Decide(from, std::move(batch->items));
+  return decided.then([out, refusals = std::move(batch->refusals)](Answers&& answers) {
+    answers.insert(answers.end(), refusals.begin(), refusals.end());
+    Write(answers, out);
+  });
+}
+
+kj::Promise<RegisterShell::Answers> RegisterShell::Decide(LinkNumber from,
+                                                          std::vector<CommandItem> items) {
+  kj::Vector<kj::Promise<Answers>> each;  // Of one answer, or none.
+  std::vector<CommandItem> fresh;
+  for (CommandItem& item : items) {
+    if (undecided_.contains({from, item.id})) continue;  // An earlier call gets the answer.
+    auto answer = kj::newPromiseAndFulfiller<Answers>();
+    undecided_[{from, item.id}] = kj::mv(answer.fulfiller);
+    each.add(kj::mv(answer.promise));
+    fresh.push_back(std::move(item));
+  }
+  TakeCommands(from, std::move(fresh));
+  return kj::joinPromises(each.releaseAsArray()).then([](kj::Array<Answers>&& parts) {
+    Answers all;
+    for (const Answers& part : parts) all.insert(all.end(), part.begin(), part.end());
+    return all;
+  });
 }
 
 // Sends the commands of a node that does not reach the coordinator to the proposer to which this
-// voter yields (P2.7). Returns false if there is no such proposer. Commands are relayed only once.
-bool RegisterShell::Relay(LinkNumber from, std::vector<CommandItem>& items) {
+// voter yields, if there is one (P2.7). Commands are relayed only once.
+kj::Promise<RegisterShell::Answers> RegisterShell::Relay(LinkNumber from,
+                                                         std::vector<CommandItem> items) {
   const std::string proposer = coordinator_ ? coordinator_->YieldsTo(self_.Now()) : "";
   const auto fits = [](const CommandItem& item) { return item.id <= kRelayedIdMax; };
-  if (links_.PeerOf(proposer) == nullptr || from >= kRelayed >> kRelayedIdBits) return false;
-  if (!std::ranges::all_of(items, fits)) return false;
+  if (links_.PeerOf(proposer) == nullptr || from >= kRelayed >> kRelayedIdBits ||
+      !std::ranges::all_of(items, fits)) {
+    return Decide(from, std::move(items));
+  }
   for (CommandItem& item : items) item.id |= kRelayed | from << kRelayedIdBits;
-  capnp::MallocMessageBuilder out;
-  SetBytes(Encode(items), out.initRoot<control::Carried>());
-  (void)links_.Send(proposer, control::KIND_COMMANDS, out);
-  return true;
+  return RunIn(tasks_, Submit(proposer, items, Route::kDirect)).then([](Answers&& answers) {
+    for (CommandAnswer& answer : answers) answer.id &= kRelayedIdMax;
+    return std::move(answers);
+  });
 }
 
 void RegisterShell::TakeCommands(Coordinator::AskerId asker, std::vector<CommandItem> items) {
@@ -243,8 +265,14 @@ void RegisterShell::TakeRegister(Coordinator::AskerId asker, CommandItem item) {
     return Refuse(asker, item.id, "too many nodes register at once");
   }
   const Id128 nonce = command.nonce;
-  if (!judging_.insert(nonce).second) return;
-  auto judged = owner_.JudgeRegister(command).then([this, asker, id = item.id](auto&& judgement) {
+  if (!judging_.insert(nonce).second) {
+    if (auto waiting = undecided_.extract({asker, item.id})) waiting.mapped()->fulfill({});
+    return;
+  }
+  auto judging = owner_.JudgeRegister(command).catch_([](kj::Exception&& e) {
+    return Judgement{{}, {}, Words(e)};
+  });
+  auto judged = judging.then([this, asker, id = item.id](auto&& judgement) {
     if (judgement.refusal) return Refuse(asker, id, *judgement.refusal);
     Propose(std::move(judgement.first));
     std::vector<CommandItem> items;
@@ -287,6 +315,7 @@ void RegisterShell::StopProposing() {
 
 void RegisterShell::OnLinkGone(LinkNumber link) {
   if (coordinator_) coordinator_->Forget(link);
+  undecided_.erase(undecided_.lower_bound({link, 0}), undecided_.lower_bound({link + 1, 0}));
 }
 
 // ---- Commands of this node.
@@ -326,17 +355,24 @@ void RegisterShell::OnVoterLost(const std::string& node) {
   }
 }
 
-void RegisterShell::OnCommandReplies(const std::string& node, Frame& frame) {
-  auto answers = DecodeAnswers(BytesOf(frame));
-  if (!answers.ok()) return;
-  std::vector<Coordinator::Answer> relayed;
-  for (CommandAnswer& answer : *answers) {
-    if ((answer.id & kRelayed) == 0) continue;
-    relayed.push_back({(answer.id & ~kRelayed) >> kRelayedIdBits,
-                       {answer.id & kRelayedIdMax, answer.version, answer.status}});
-  }
-  AnswerAll(std::move(relayed));
-  OnDone(*answers, node);  // Ignores the relayed answers, because no own command has their ids.
+// Calls a voter, and gives its answers to the dispatcher, which ignores those of relayed commands.
+// If the call fails, there are no answers, and the commands soon go to the next voter.
+kj::Promise<RegisterShell::Answers> RegisterShell::Submit(const std::string& node,
+                                                          std::span<const CommandItem> items,
+                                                          Route route) {
+  auto request = links_.To(node).submitRequest();
+  Write(items, request.initBatch());
+  request.setPassOn(route == Route::kMayBePassedOn);
+  // A request without a command shows that the voters can be reached, also with a full packet.
+  if (!items.empty() && !items.front().command) request.initPadding(kFullPacketBytes);
+  auto take = [this, node](auto&& replies) {
+    Answers answers = Read(replies).value_or(Answers());
+    if (!answers.empty()) OnDone(answers, node);
+    return answers;
+  };
+  return links_.Call(node, request, kLateAnswerLimit).then(kj::mv(take), [](kj::Exception&&) {
+    return Answers();
+  });
 }
 
 void RegisterShell::OnHeard(const std::string& node) {
@@ -351,14 +387,13 @@ void RegisterShell::Do(CommandDispatcher::Effects effects) {
       });
       continue;
     }
-    capnp::MallocMessageBuilder out;
-    auto carried = out.initRoot<control::Carried>();
-    SetBytes(Encode(send.items), carried);
-    // A request without a command shows that the voters can be reached, also with a full packet.
-    if (!send.items.front().command) FillPacket(out);
-    carried.setPassOn(!IsFirst() && self_.Now() - heard_first_ >= DispatcherOptions().retry_min);
-    // If sending fails, the dispatcher soon sends the commands to the next voter.
-    (void)links_.Send(send.to.node, control::KIND_COMMANDS, out);
+    const bool unheard = !IsFirst() && self_.Now() - heard_first_ >= DispatcherOptions().retry_min;
+    const Route route = unheard ? Route::kMayBePassedOn : Route::kDirect;
+    for (std::span rest(send.items); !rest.empty();) {
+      const size_t count = std::min(rest.size(), kCommandsPerCall);
+      tasks_.add(Submit(send.to.node, rest.first(count), route).ignoreResult());
+      rest = rest.subspan(count);
+    }
   }
   for (const CommandAnswer& done : effects.done) {
     auto it = waiters_.find(done.id);

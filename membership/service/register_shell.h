@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -88,12 +89,15 @@ class RegisterShell {
   void OnLinkGone(LinkNumber link);
   void SetRoundTrip(const std::string& node, absl::Duration round_trip);
 
-  void OnVoterRequest(LinkNumber from, Frame& frame);
-  void OnVoterReply(const std::string& node, Frame& frame);
-  void OnCommands(LinkNumber from, const Introduction& peer, Frame& frame);
-  void OnCommandReplies(const std::string& node, Frame& frame);
+  // The methods `vote` and `submit` of control.capnp.
+  kj::Promise<void> OnVoterRequest(wire::VoterRequest::Reader in,
+                                   wire::control::Peer::VoteResults::Builder out);
+  kj::Promise<void> OnCommands(LinkNumber from, wire::control::Peer::SubmitParams::Reader in,
+                               wire::CommandReplies::Builder out);
 
  private:
+  using Answers = std::vector<CommandAnswer>;
+  enum class Route { kDirect, kMayBePassedOn };
   struct Waiter {
     kj::Own<kj::PromiseFulfiller<absl::Status>> fulfiller;
     uint64_t version = 0;  // Set once there is an answer: the map version to wait for.
@@ -105,12 +109,14 @@ class RegisterShell {
   bool VotesIn(uint64_t generation) const;
   void Send(const RegisterProposer::Send& send);
   void AnswerAll(std::vector<Coordinator::Answer> answers);
-  void Answer(Coordinator::AskerId asker, std::vector<CommandAnswer> answers);
   void Refuse(Coordinator::AskerId asker, uint64_t id, const std::string& why);
   void TakeCommands(Coordinator::AskerId asker, std::vector<CommandItem> items);
   void TakeRegister(Coordinator::AskerId asker, CommandItem item);
   void PassOn(Command command);
-  bool Relay(LinkNumber from, std::vector<CommandItem>& items);
+  kj::Promise<Answers> Decide(LinkNumber from, std::vector<CommandItem> items);
+  kj::Promise<Answers> Relay(LinkNumber from, std::vector<CommandItem> items);
+  kj::Promise<Answers> Submit(const std::string& node, std::span<const CommandItem> items,
+                              Route route);
   void Later(kj::Function<void()> work);
   void Do(Coordinator::Effects effects);
   void Do(CommandDispatcher::Effects effects);
@@ -130,6 +136,8 @@ class RegisterShell {
   absl::Time heard_first_ = absl::InfinitePast();      // The last message of the coordinator.
   std::map<std::string, absl::Duration> round_trips_;  // To each node, by name.
   std::map<uint64_t, Waiter> waiters_;
+  // The commands of other nodes that are being judged or are with the Coordinator, by link and id.
+  std::map<std::pair<LinkNumber, uint64_t>, kj::Own<kj::PromiseFulfiller<Answers>>> undecided_;
   std::list<Command> passed_on_;  // Commands of Propose() that wait for other voters' answers.
   std::set<Id128> judging_;       // Nonces of processes whose Register command is being checked.
   // Messages from this node to itself that wait until the handling of the previous one is over.

@@ -76,9 +76,9 @@ void Seeds::OnAnswer(const std::string& address, const std::string& node) {
   if (addresses_.contains(address)) answered_by_[address] = node;
 }
 
-void Seeds::OnProblem(const std::string& address, const ControlLinks::Visit& visit) {
+void Seeds::OnProblem(const std::string& address, const Visit& visit) {
   using Reason = wire::Refusal::Reason;
-  const auto refused = visit.dialed.refused;
+  const auto refused = visit.refused;
   if (refused && *refused == Reason::OWN_ADDRESS) {
     ourselves_.insert(address);
     if (addresses_.erase(address) == 0) return;

@@ -36,7 +36,7 @@ class Seeds {
   // Returns all addresses in --join that are not this node's own.
   std::vector<SeedPlace> Others() const;
   void OnAnswer(const std::string& address, const std::string& node);
-  void OnProblem(const std::string& address, const ControlLinks::Visit& visit);
+  void OnProblem(const std::string& address, const Visit& visit);
 
  private:
   struct Problem {

@@ -3,6 +3,7 @@
 // differences between values. If a command and a value can be decoded, applying the command to the
 // value must not crash.
 #include "fuzz.h"
+#include "register_bytes.h"
 #include "troupe/membership/map/cluster_codec.h"
 #include "troupe/membership/register/register_acceptor.h"
 #include "troupe/membership/register/register_codec.h"

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "cluster_fixture.h"
+#include "fuzz/register_bytes.h"
 #include "gmock/gmock.h"
 #include "troupe/membership/map/apply.h"
 #include "troupe/membership/map/codec_parts.h"

@@ -5,6 +5,7 @@
 #include "gmock/gmock.h"
 #include "membership_world.h"
 #include "troupe/membership/control.capnp.h"
+#include "troupe/rpc/link_rpc.h"
 
 namespace troupe {
 namespace {
@@ -95,6 +96,29 @@ TEST_P(MembershipSim, AClientCannotHaveANodeExcluded) {
   for (const auto& end : deaf) EXPECT_TRUE(end->ended);
   EXPECT_EQ(CountFenced(*world["a"].map()), 0u);
   EXPECT_EQ(world["b"].boot(), boot);
+}
+
+TEST_P(MembershipSim, OnlyANodeCanCallTheMethodsForNodes) {
+  MembershipWorld world(seed());
+  FoundThree(world);
+  world.AddMachines({"stranger"});
+  auto& host = world.world().machine("stranger").control();
+  for (const Role role : {Role::kClient, Role::kNode}) {
+    Introduction ours;
+    ours.role = role;
+    ours.node = "stranger";
+    ours.nonce = host.RandomId();
+    std::optional<Visit> visit;
+    auto vote = [](Link& link) {
+      return link.rpc().Remote<wire::control::Peer>().voteRequest().send().ignoreResult();
+    };
+    auto visiting = VisitAddress(host, world.At("a"), ours, absl::Seconds(1), kj::mv(vote))
+                        .then([&](Visit&& done) { visit = std::move(done); })
+                        .eagerlyEvaluate(nullptr);
+    ASSERT_TRUE(world.Until([&] { return visit.has_value(); }, absl::Seconds(2)));
+    EXPECT_EQ(visit->outcome, DialOutcome::kConnected);
+    EXPECT_EQ(visit->answered, role == Role::kNode) << visit->problem;
+  }
 }
 
 TEST_P(MembershipSim, AMapComesFromAnotherNodeIfTheFirstThatIsAskedDoesNotAnswer) {

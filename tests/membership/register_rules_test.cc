@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "cluster_fixture.h"
+#include "fuzz/register_bytes.h"
 #include "gmock/gmock.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/register/register_acceptor.h"

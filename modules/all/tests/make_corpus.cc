@@ -8,6 +8,7 @@
 
 #include "capnp/rpc.capnp.h"
 #include "counter.capnp.h"
+#include "register_bytes.h"
 #include "three_nodes.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/disk.capnp.h"
@@ -351,6 +352,27 @@ Text StandardClient() {
   return Of(bootstrap) + Of(ask) + Of(add);
 }
 
+// The frames by which a dialer calls the first `methods` methods of `Interface`, without
+// parameters.
+template <typename Interface>
+Text RpcCalls(uint16_t methods) {
+  capnp::MallocMessageBuilder bootstrap;
+  bootstrap.initRoot<capnp::rpc::Message>().initBootstrap();
+  Text frames = Short(wire::KIND_RPC, Of(bootstrap));
+  for (uint16_t method = 0; method < methods; ++method) {
+    capnp::MallocMessageBuilder message, finish;
+    auto call = message.initRoot<capnp::rpc::Message>().initCall();
+    call.setQuestionId(method + 1);
+    call.initTarget().initPromisedAnswer();
+    call.setInterfaceId(capnp::typeId<Interface>());
+    call.setMethodId(method);
+    call.initParams().getContent().initAsAnyStruct(3, 4);  // Room for the fuzzer.
+    finish.initRoot<capnp::rpc::Message>().initFinish().setQuestionId(method + 1);
+    frames += Short(wire::KIND_RPC, Of(message)) + Short(wire::KIND_RPC, Of(finish));
+  }
+  return frames;
+}
+
 void WriteNodes(Corpus& corpus) {
   const Text other(1, '\0'), client(1, '\1'), operators(1, '\2'), node(1, '\3'), data(1, '\4');
   auto post = [](const Text& path, const Text& body) {
@@ -381,17 +403,13 @@ void WriteNodes(Corpus& corpus) {
       "node", "client_status",
       client + Short(wire::KIND_MAP_PULL, Of(pull)) + Short(wire::KIND_STATUS_PULL, Of(pull)));
 
-  capnp::MallocMessageBuilder recover, probe, evidence;
-  recover.initRoot<wire::control::Operator>().setRecoverShards();
-  probe.initRoot<wire::control::LinkProbe>().setNumber(1);
+  capnp::MallocMessageBuilder evidence;
   auto lost = evidence.initRoot<wire::control::Evidence>();
   lost.setSubject("a");
   lost.setBoot(1);
-  const Text requests = Short(wire::control::KIND_LINK_PROBE, Of(probe)) +
-                        Short(wire::control::KIND_OPERATOR, Of(recover)) +
-                        Short(wire::control::KIND_EVIDENCE, Of(evidence));
-  corpus.Write("node", "operator", operators + requests);
-  corpus.Write("node", "node", node + requests);
+  const Text notice = Short(wire::control::KIND_EVIDENCE, Of(evidence));
+  corpus.Write("node", "operator", operators + RpcCalls<wire::control::Operator>(3) + notice);
+  corpus.Write("node", "node", node + RpcCalls<wire::control::Peer>(7) + notice);
 }
 
 }  // namespace
