@@ -19,8 +19,6 @@ const kindMapPull :UInt16 = 50;   # Header: MapPull. Answered by kindMap, at onc
 const kindMap :UInt16 = 51;       # Header: MapFrame. Payload: ClusterState of
                                   # membership/cluster.capnp.
 # Kind 52 is kindReplica in replication.capnp.
-const kindStatusPull :UInt16 = 53;  # Header: StatusPull. Answered by kindStatus.
-const kindStatus :UInt16 = 54;      # Header: StatusFrame.
 const kindObserve :UInt16 = 55;     # Header: ObserveFrame.
 const kindFailedCalls :UInt16 = 63;  # Header: FailedCallsFrame.
 
@@ -188,8 +186,9 @@ struct MapFrame {
   version @0 :UInt64;
 }
 
-struct StatusPull {
-  number @0 :UInt64;
+interface Reporter {
+  # What a client can call on a data link by Cap'n Proto RPC (rpc/link_rpc.h).
+  status @0 () -> StatusFrame;
 }
 
 struct FailedCall {
@@ -207,22 +206,21 @@ struct FailedCallsFrame {
 
 struct StatusFrame {
   # A StatusFrame is the status of one node, for `troupe status`.
-  number @0 :UInt64;
-  node @1 :Text;
-  boot @2 :UInt64;
-  coordinator @3 :Text;
-  mapVersion @4 :UInt64;
-  members @5 :List(Member);
-  actors @6 :UInt64;         # How many actors are active on this node.
-  calls @7 :UInt64;          # How many calls the node has answered since its start.
-  storedActors @8 :UInt64;   # Number of actors of which the node has a copy.
-  notice @9 :Text;           # A message for the operator, or empty.
-  suspended @10 :UInt64;     # How many actors are suspended because they failed too often.
-  suspendedActors @11 :List(Text);  # Some suspended actors, as TYPE/KEY with the last error.
-  types @12 :List(Type);     # The types that this node hosts.
-  stalled @13 :List(Stalled);  # Shards that answer no calls although this node is their primary.
-  events @14 :List(Event);   # What has happened to the cluster lately, the oldest event first.
-  checkup @15 :Checkup;      # For `troupe doctor`.
+  node @0 :Text;
+  boot @1 :UInt64;
+  coordinator @2 :Text;
+  mapVersion @3 :UInt64;
+  members @4 :List(Member);
+  actors @5 :UInt64;         # How many actors are active on this node.
+  calls @6 :UInt64;          # How many calls the node has answered since its start.
+  storedActors @7 :UInt64;   # Number of actors of which the node has a copy.
+  notice @8 :Text;           # A message for the operator, or empty.
+  suspended @9 :UInt64;      # How many actors are suspended because they failed too often.
+  suspendedActors @10 :List(Text);  # Some suspended actors, as TYPE/KEY with the last error.
+  types @11 :List(Type);     # The types that this node hosts.
+  stalled @12 :List(Stalled);  # Shards that answer no calls although this node is their primary.
+  events @13 :List(Event);   # What has happened to the cluster lately, the oldest event first.
+  checkup @14 :Checkup;      # For `troupe doctor`.
 
   struct Checkup {
     # What a node knows about its computer and its settings. A number is 0 if it is not known.
@@ -246,10 +244,10 @@ struct StatusFrame {
     isTrouble @3 :Bool;
   }
 
-  callFigures @16 :List(CallFigures);  # The calls to actors on this node, by type.
-  blockedMs @17 :UInt64;     # How long event loops of the node have been blocked since its start.
-  longTurns @18 :List(LongTurn);  # Some methods that have been running for long.
-  failedCalls @19 :List(FailedCall);
+  callFigures @15 :List(CallFigures);  # The calls to actors on this node, by type.
+  blockedMs @16 :UInt64;     # How long event loops of the node have been blocked since its start.
+  longTurns @17 :List(LongTurn);  # Some methods that have been running for long.
+  failedCalls @18 :List(FailedCall);
 
   struct CallFigures {
     # All numbers count from the start of the node, except `unanswered`.

@@ -43,7 +43,7 @@ class NodeSelf {
   // Returns why this node should get no requests now, or an empty text.
   virtual std::string WhyNotReady() const = 0;
   // Resolves to the node's wire::StatusFrame, which repeats the `number` of the question.
-  virtual kj::Promise<Payload> CollectStatus(uint64_t number) = 0;
+  virtual kj::Promise<Payload> CollectStatus() = 0;
   virtual void Fail(std::string_view why) = 0;  // Ends the node.
 
  protected:

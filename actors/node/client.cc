@@ -9,6 +9,7 @@
 #include "troupe/actors/node/client_impl.h"
 #include "troupe/actors/schemas.capnp.h"
 #include "troupe/membership/map/cluster_codec.h"
+#include "troupe/rpc/link_rpc.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/work.h"
@@ -17,6 +18,7 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kAskForMapEvery = absl::Milliseconds(20);
+constexpr absl::Duration kLookForLinkEvery = absl::Milliseconds(5);
 // How many CallScopes of one client may be open at the same time. The number is limited, because
 // each is a separate caller, and actors keep records for each caller.
 constexpr size_t kScopesMax = 256;
@@ -123,7 +125,6 @@ Client::Impl::Impl(Host& host, ClientOptions options)
       router_(host, links_, *this, 0),
       sequence_(nonce_),
       caller_(router_),
-      questions_(host, links_, troubles_),
       observers_(host, links_, worker_),
       finder_(host, options_.nodes, links_, router_, troubles_,
               [this](SharedMap map) { OnChoice(std::move(map)); }) {
@@ -166,12 +167,42 @@ kj::Promise<void> Client::Impl::Connected(absl::Duration limit) {
   return paf.promise.exclusiveJoin(kj::mv(late));
 }
 
+kj::Promise<Payload> Client::Impl::Status(std::string node, absl::Duration limit) {
+  auto late = timer().afterDelay(ToKj(limit)).then([this, node, limit]() -> kj::Promise<Payload> {
+    auto text = absl::StrCat("node ", node, " did not tell its status within ",
+                             absl::FormatDuration(limit));
+    if (troubles_.contains(node)) absl::StrAppend(&text, "; ", troubles_.at(node));
+    return Overloaded(text);
+  });
+  return status_calls_.wrap(AskStatus(node).exclusiveJoin(kj::mv(late)));
+}
+
+// Waits for a link to `node`, and asks again if that link ends.
+kj::Promise<Payload> Client::Impl::AskStatus(const std::string& node) {
+  const auto again = [this, node] {
+    return timer().afterDelay(ToKj(kLookForLinkEvery)).then([this, node] {
+      return AskStatus(node);
+    });
+  };
+  Link* link = links_.Find(node);
+  if (link == nullptr) return again();
+  return link->rpc().Remote<wire::Reporter>().statusRequest().send().then(
+      [](auto&& status) -> kj::Promise<Payload> {
+        capnp::MallocMessageBuilder message;
+        message.setRoot(wire::StatusFrame::Reader(status));
+        return Payload::Of(message);
+      },
+      [again](kj::Exception&& e) -> kj::Promise<Payload> {
+        if (e.getType() == kj::Exception::Type::DISCONNECTED) return again();
+        return kj::mv(e);
+      });
+}
+
 void Client::Impl::OnLinkUp(const std::string& node, Link& link) {
   troubles_.erase(node);
   capnp::MallocMessageBuilder message;
   message.initRoot<wire::MapPull>().setHave(map() ? map()->version : 0);
   link.stream().Send(wire::KIND_MAP_PULL, message);
-  questions_.OnLinkUp(node, link);
   SendSchemas(link, schemas_);
   observers_.OnLinkUp(node, link, map());
   router_.OnLinkUp(node);
@@ -196,8 +227,8 @@ void Client::Impl::OnLinkFrame(const std::string& node, Link& link, kj::Own<Fram
       return TakeMap(node, *frame);
     case wire::KIND_SCHEMAS_PULL:
       return AnswerSchemasPull(link, schemas_, *frame);
-    case wire::KIND_STATUS:
-      return questions_.OnAnswer(kj::mv(frame));
+    case wire::KIND_RPC:
+      return link.rpc().Take(kj::mv(frame));
     default:
       return;
   }

@@ -4,7 +4,6 @@
 // Used on one event loop only. The parts around it:
 //   ClusterFinder    finds the cluster, and changes to another one when the cluster has ended
 //   ClientObservers  takes the calls to the client's observers
-//   StatusQuestions  asks nodes for their status
 #pragma once
 
 #include <map>
@@ -17,7 +16,6 @@
 #include "troupe/actors/client.h"
 #include "troupe/actors/node/client_observers.h"
 #include "troupe/actors/node/cluster_finder.h"
-#include "troupe/actors/node/status_questions.h"
 #include "troupe/actors/schemas/schema_outline.h"
 #include "troupe/rpc/link_pool.h"
 #include "troupe/runtime/host.h"
@@ -37,9 +35,7 @@ class Client::Impl final : private LinkPool::Watcher, private Router::Surroundin
     return observers_.Add(type, kj::mv(object), Origin(), map());
   }
   kj::Promise<void> Connected(absl::Duration limit);
-  kj::Promise<Payload> Status(std::string node, absl::Duration limit) {
-    return questions_.Ask(std::move(node), limit);
-  }
+  kj::Promise<Payload> Status(std::string node, absl::Duration limit);
   kj::Promise<void> Unsuspend(const ActorId& actor, absl::Duration limit);
   const SharedMap& map() const { return router_.map(); }
   void OnMapChange(kj::Function<void(const ClusterState&)> watcher) { on_map_ = kj::mv(watcher); }
@@ -62,6 +58,7 @@ class Client::Impl final : private LinkPool::Watcher, private Router::Surroundin
   std::string Troubles() const override;
   std::string TroubleWith(const std::string& node) const override;
   void TakeMap(const std::string& node, Frame& frame);
+  kj::Promise<Payload> AskStatus(const std::string& node);
   void OnChoice(SharedMap map);
   void UseMap(const SharedMap& fresh);
   Introduction Introduce() const;
@@ -78,7 +75,7 @@ class Client::Impl final : private LinkPool::Watcher, private Router::Surroundin
   kj::Function<void(const ClusterState&)> on_map_ = [](const ClusterState&) {};
   std::map<std::string, std::string> troubles_;  // For each unreachable node, the reason.
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> waiting_;
-  StatusQuestions questions_;
+  kj::Canceler status_calls_;  // They end with the client.
   absl::Time asked_ = absl::InfinitePast();
   // Counts the requests for a newer map. The requests go to the links in turn.
   size_t next_asked_ = 0;

@@ -9,6 +9,7 @@
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/schemas.capnp.h"
 #include "troupe/membership/map/cluster_codec.h"
+#include "troupe/rpc/link_rpc.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/destroy_later.h"
 
@@ -22,6 +23,22 @@ absl::Duration Margin(absl::Duration time_left) {
 }
 
 }  // namespace
+
+class InboundLinks::Reporter final : public wire::Reporter::Server {
+ public:
+  Reporter(InboundLinks& links, uint64_t session) : links_(links), session_(session) {}
+
+ private:
+  kj::Promise<void> status(StatusContext call) override {
+    return links_.StatusFor(session_).then([call](Payload&& status) mutable {
+      capnp::FlatArrayMessageReader reader(status.words());
+      call.setResults(reader.getRoot<wire::StatusFrame>());
+    });
+  }
+
+  InboundLinks& links_;
+  const uint64_t session_;
+};
 
 InboundLinks::InboundLinks(WorkerSelf& self, Owner& owner)
     : self_(self),
@@ -154,8 +171,11 @@ void InboundLinks::OnFrame(Link& link, kj::Own<Frame> frame) {
       return observers_.OnAnswer(id, kj::mv(frame));
     case wire::KIND_SCHEMAS:
       return OnSchemas(id, link, *frame);
-    case wire::KIND_STATUS_PULL:
-      return OnStatusPull(id, session, frame->header<wire::StatusPull>().getNumber());
+    case wire::KIND_RPC:
+      if (!link.rpc().serves()) {  // Few links ever need it.
+        link.rpc().Serve(kj::heap<Reporter>(*this, id), self_.options.limits.status_pulls);
+      }
+      return link.rpc().Take(kj::mv(frame));
     default:
       return;  // Only newer programs know this kind of frame.
   }
@@ -181,22 +201,17 @@ void InboundLinks::OnSchemas(uint64_t id, Link& link, Frame& frame) {
   link.stream().Send(wire::KIND_MISFIT, message);
 }
 
-void InboundLinks::OnStatusPull(uint64_t id, Session& session, uint64_t number) {
-  const size_t most = self_.options.limits.status_pulls;
-  if (session.status_pulls >= most) {  // The exception ends the link.
-    kj::throwFatalException(Overloaded(absl::StrCat(
-        session.status_pulls, " requests for the status are unanswered on this link; at most ",
-        most, " are allowed")));
-  }
-  ++session.status_pulls;
-  self_.control.Status(self_.options.index, number, [this, id](Payload status) {
-    auto it = sessions_.find(id);
-    if (it == sessions_.end()) return;
-    --it->second.status_pulls;
-    capnp::MallocMessageBuilder header;
-    header.initRoot<wire::MapFrame>();
-    it->second.link->stream().Send(wire::KIND_STATUS, header, status.words());
+kj::Promise<Payload> InboundLinks::StatusFor(uint64_t id) {
+  if (!sessions_.contains(id)) return Disconnected("the link has ended");
+  auto answer = kj::newPromiseAndFulfiller<Payload>();
+  sessions_.at(id).status_calls.push_back(kj::mv(answer.fulfiller));
+  self_.control.Status(self_.options.index, [this, id](Payload status) {
+    if (!sessions_.contains(id)) return;
+    auto& calls = sessions_.at(id).status_calls;
+    calls.front()->fulfill(std::move(status));
+    calls.pop_front();
   });
+  return kj::mv(answer.promise);
 }
 
 // ---- Calls

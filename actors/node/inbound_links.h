@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <list>
 #include <map>
 #include <optional>
 #include <string>
@@ -73,13 +74,15 @@ class InboundLinks final : private Link::Receiver {
   uint64_t answered() const { return answered_; }
 
  private:
+  class Reporter;
   struct Session {
     kj::Own<Link> link;
     ClientIdentity identity;  // Only set if the link is a client's.
     std::string address;      // For a client: its address, as CountedPart() returns it.
     bool wants_map = false;
-    size_t calls = 0;         // Unanswered calls.
-    size_t status_pulls = 0;  // Unanswered requests for the node's status.
+    size_t calls = 0;  // Unanswered calls.
+    // The calls that wait for the node's status. They stay here, as only this thread may drop them.
+    std::list<kj::Own<kj::PromiseFulfiller<Payload>>> status_calls;
   };
 
   // Implements Link::Receiver.
@@ -95,7 +98,7 @@ class InboundLinks final : private Link::Receiver {
   std::optional<std::string> NoRoomFor(const Session& session, size_t call_bytes) const;
   void Answer(uint64_t session, uint64_t number, CallOutcome&& outcome);
   void OnSchemas(uint64_t id, Link& link, Frame& frame);
-  void OnStatusPull(uint64_t id, Session& session, uint64_t number);
+  kj::Promise<Payload> StatusFor(uint64_t id);
   void SendMap(Session& session);
 
   WorkerSelf& self_;

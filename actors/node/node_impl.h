@@ -66,7 +66,7 @@ class Node::Impl final : private Membership::Watcher, private NodeSelf {
   NodeWorkers& workers() override { return workers_; }
   uint64_t boot() const override { return boot_; }
   void Fail(std::string_view why) override { outcome_.Fail(why); }
-  kj::Promise<Payload> CollectStatus(uint64_t number) override;
+  kj::Promise<Payload> CollectStatus() override;
   std::string WhyNotReady() const override;
 
   void PublishMap();

@@ -26,11 +26,10 @@ void WriteFigures(uint64_t type, const CallTotals& totals,
 
 }  // namespace
 
-kj::Promise<Payload> Node::Impl::CollectStatus(uint64_t number) {
-  return workers_.SumOfStatus().then([this, number](WorkerStatus&& sum) {
+kj::Promise<Payload> Node::Impl::CollectStatus() {
+  return workers_.SumOfStatus().then([this](WorkerStatus&& sum) {
     capnp::MallocMessageBuilder message;
     auto out = message.initRoot<wire::StatusFrame>();
-    out.setNumber(number);
     out.setNode(options_.membership.node.c_str());
     out.setBoot(boot_);
     out.setCoordinator(membership_->coordinator().c_str());

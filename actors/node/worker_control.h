@@ -38,7 +38,7 @@ class WorkerControl {
   // goes back to its caller, perhaps a little later, and the caller sends it again.
   [[nodiscard]] virtual bool Forward(size_t from, size_t to, kj::Own<InboundCall> call) = 0;
   // Passes the encoded StatusFrame of the whole node to `done`.
-  virtual void Status(size_t worker, uint64_t number, kj::Function<void(Payload)> done) = 0;
+  virtual void Status(size_t worker, kj::Function<void(Payload)> done) = 0;
   // Runs `work` on the control loop, and `done` when its promise has resolved.
   virtual void OnNode(size_t worker, kj::Function<kj::Promise<void>(NodeSelf&)> work,
                       kj::Function<void()> done) = 0;

@@ -112,10 +112,10 @@ bool WorkerRequests::Forward(size_t from, size_t to, kj::Own<InboundCall> call) 
   return workers_.Forward(from, to, kj::mv(call));
 }
 
-void WorkerRequests::Status(size_t worker, uint64_t number, kj::Function<void(Payload)> done) {
+void WorkerRequests::Status(size_t worker, kj::Function<void(Payload)> done) {
   auto status = std::make_shared<Payload>();
-  const auto collect = [number, status](NodeSelf& node) {
-    return node.CollectStatus(number).then([status](Payload&& got) { *status = std::move(got); });
+  const auto collect = [status](NodeSelf& node) {
+    return node.CollectStatus().then([status](Payload&& got) { *status = std::move(got); });
   };
   OnNode(worker, kj::cp(collect),
          [status, done = kj::mv(done)]() mutable { done(std::move(*status)); });

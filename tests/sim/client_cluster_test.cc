@@ -1,6 +1,7 @@
 // Tests that a client finds its cluster again at new addresses, and never splits its calls
 // between two clusters.
 #include "cluster_fixture.h"
+#include "troupe/actors/call.capnp.h"
 
 namespace troupe {
 namespace {
@@ -38,6 +39,17 @@ class ClientClusterTest : public ClusterFixture {
     return others;
   }
 };
+
+TEST_P(ClientClusterTest, AsksForTheStatusAgainOnANewLink) {
+  Start({"a"});
+  auto app = ClientOf("app", {cluster_->AddressOf("a")});
+  cluster_->Await(app->Status("a", absl::Seconds(5)));  // Asked before there is any link.
+  auto asked = app->Status("a", absl::Seconds(5));
+  cluster_->world().ResetConnections("app", "a");
+  const Payload status = cluster_->Await(kj::mv(asked));
+  capnp::FlatArrayMessageReader reader(status.words());
+  EXPECT_STREQ(reader.getRoot<wire::StatusFrame>().getNode().cStr(), "a");
+}
 
 TEST_P(ClientClusterTest, FollowsANameWhoseNodesAllHaveOtherAddresses) {
   Start({"a", "b", "c"});

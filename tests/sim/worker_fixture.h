@@ -45,7 +45,7 @@ class FakeControl final : public WorkerControl {
     kept_.push_back(kj::mv(call));
     return true;
   }
-  void Status(size_t, uint64_t, kj::Function<void(Payload)> done) override {
+  void Status(size_t, kj::Function<void(Payload)> done) override {
     statuses.push_back(kj::mv(done));
   }
   void OnNode(size_t, kj::Function<kj::Promise<void>(NodeSelf&)>, kj::Function<void()>) override {}

@@ -8,6 +8,7 @@
 #include "capnp/rpc-twoparty.h"
 #include "counter.h"
 #include "troupe/actors/gateway.capnp.h"
+#include "troupe/rpc/link_rpc.h"
 #include "troupe/rpc/status.h"
 #include "troupe/sim/sim_world.h"
 #include "worker_fixture.h"
@@ -273,7 +274,7 @@ class WorkerLimitsTest : public WorkerTest, private Link::Receiver {
     return push;
   }
   void OnFrame(Link& link, kj::Own<Frame> frame) override {
-    if (frame->kind() == wire::KIND_STATUS) ++statuses_;
+    if (frame->kind() == wire::KIND_RPC) return link.rpc().Take(kj::mv(frame));
     if (frame->kind() == wire::KIND_CALL) {
       ++pushes_[&link];
       if (answers_pushes_) {
@@ -480,21 +481,21 @@ TEST_F(WorkerLimitsTest, AClientThatCallsInAnActorsNameIsRefused) {
 TEST_F(WorkerLimitsTest, AStatusQuestionTooManyEndsTheLink) {
   auto dialed = DialAsClient();
   dialed.link->Start(receiver());
-  auto ask = [&](uint64_t number) {
-    capnp::MallocMessageBuilder message;
-    message.initRoot<wire::StatusPull>().setNumber(number);
-    dialed.link->stream().Send(wire::KIND_STATUS_PULL, message);
+  std::vector<kj::Promise<void>> calls;
+  auto ask = [&](int count) {
+    for (int i = 0; i < count; ++i) {
+      auto status = dialed.link->rpc().Remote<wire::Reporter>().statusRequest().send();
+      calls.push_back(status.then([this](auto&&) { ++statuses_; }).eagerlyEvaluate(nullptr));
+    }
     world_.RunFor(absl::Milliseconds(100));
   };
-  ask(1);
+  ask(2);
+  for (auto& done : std::exchange(control_.statuses, {})) done(By(1));
+  world_.RunFor(absl::Milliseconds(100));
+  EXPECT_EQ(statuses_, 2);
   ask(2);
   EXPECT_FALSE(ended_);
-  for (auto& done : std::exchange(control_.statuses, {})) done(By(1));
-  ask(3);
-  ask(4);
-  EXPECT_EQ(statuses_, 2);
-  EXPECT_FALSE(ended_);
-  ask(5);
+  ask(2);  // One more fits, under the id that the bootstrap had.
   EXPECT_TRUE(ended_);
 }
 

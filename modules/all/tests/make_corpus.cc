@@ -399,9 +399,8 @@ void WriteNodes(Corpus& corpus) {
   corpus.Write("node", "node_calls", data + calls);
   capnp::MallocMessageBuilder pull;
   pull.initRoot<wire::MapPull>();
-  corpus.Write(
-      "node", "client_status",
-      client + Short(wire::KIND_MAP_PULL, Of(pull)) + Short(wire::KIND_STATUS_PULL, Of(pull)));
+  corpus.Write("node", "client_status",
+               client + Short(wire::KIND_MAP_PULL, Of(pull)) + RpcCalls<wire::Reporter>(1));
 
   capnp::MallocMessageBuilder evidence;
   auto lost = evidence.initRoot<wire::control::Evidence>();
