@@ -4,7 +4,8 @@
 // A part keeps all that must last in the actor's rows (rows.h). It is made when the actor first
 // uses the module, or is activated with rows of its table, and it outlives the actor's objects.
 //
-// Used on the actor's event loop. Errors are thrown as kj::Exception. If a function of a part throws or crashes, this counts as a failure of its actor.
+// Used on the actor's event loop. Errors are thrown as kj::Exception. If a function of a part
+// throws or crashes, this counts as a failure of its actor.
 #pragma once
 
 #include <cstdint>
@@ -93,7 +94,8 @@ class ActorAccess {
   virtual void Require(Turn turn, std::string_view called) const = 0;
 
   // These two may be called only between turns, in ActorPart::Wake(). Commit() saves the rows that
-  // were written since, and replicates them.
+  // were written since, and replicates them. It throws OVERLOADED if they grow while memory is
+  // full.
   virtual void Commit() = 0;
   virtual void StartTurn(PartTurn turn) = 0;
 

@@ -64,7 +64,7 @@ void Activation::Load(const StoredActor* stored) {
   if (stored == nullptr) return;
   kept_.Load(*stored);
   if (kept_.agenda != nullptr) Parts().Load();
-  if (parts_ != nullptr && !parts_->unfit().empty()) return;  // It only refuses calls.
+  if (unfit()) return;  // It only refuses calls.
   if (kept_.begun != nullptr) QueueCutTurn(kept_, calls_, mailbox_);
   if (kept_.begun != nullptr || kept_.wakes_at_once()) RunReadySoon();
   resumer_.Schedule();
@@ -94,7 +94,7 @@ void Activation::Stop() {
 
 bool Activation::Deliver(kj::Own<InboundCall>& call) {
   if (self_.stopped) return false;
-  if (parts_ != nullptr && !parts_->unfit().empty()) {
+  if (unfit()) {
     call->Finish(
         Overloaded(absl::StrCat("actor ", self_.Name(), " cannot run: ", parts_->unfit())));
     return true;

@@ -184,6 +184,7 @@ class Activation final : private ActorTurns,
   void ReadInsideTurn();
   bool TooDeep() const;
   bool tentative() const { return kept_.savepoint != nullptr; }
+  bool unfit() const { return parts_ != nullptr && !parts_->unfit().empty(); }
   bool parts_wait() const { return parts_ != nullptr && parts_->waiting() > 0; }
   bool PauseForMemory();
   bool PauseAtEndOfSlice(TurnSlice::Actor past);

@@ -169,7 +169,7 @@ void Activation::StayAfterAll() {
 }
 
 bool Activation::HasUnfinishedWork() const {
-  return kept_.resume || !kept_.outbox.empty() || kept_.wakes_at_once();
+  return kept_.resume || !kept_.outbox.empty() || kept_.wakes_at_once() || unfit();
 }
 
 // Returns true if this activation runs no more calls from its mailbox. These calls then wait for

@@ -153,6 +153,7 @@ absl::Status Activation::Unsuspend() {
 }
 
 std::string Activation::WhySuspended() const {
+  if (unfit()) return absl::StrCat(self_.Name(), ": ", parts_->unfit());
   return absl::StrCat(self_.Name(), ": ", self_.supervisor ? self_.supervisor->last_error() : "");
 }
 

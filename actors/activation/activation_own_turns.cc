@@ -55,7 +55,10 @@ void Activation::Wake() {
 void Activation::WakePart(TableId table) {
   std::optional<PartTurn> turn = Parts().Wake(table);
   if (!turn) return AnnounceWake();
-  auto work = [this, work = kj::mv(turn->work)]() mutable { return work(*object_.get()); };
+  auto work = [this, work = kj::mv(turn->work)]() mutable {
+    turn_->has_run = true;
+    return work(*object_.get());
+  };
   StartOwn(TurnKind::kPart, DerivedId(turn->id, self_.id, 0, table, 0), kj::mv(work), table,
            turn->note);
 }
@@ -64,7 +67,7 @@ void Activation::WakePart(TableId table) {
 // follows a failure of the actor. An actor that wakes at once needs no such call.
 void Activation::AnnounceWake() {
   const WakeTime wake = kept_.agenda == nullptr ? WakeTime() : kept_.agenda->wake;
-  if (wake.never() || wake.at_once() || !parts_->unfit().empty()) {
+  if (wake.never() || wake.at_once() || unfit()) {
     return self_.shard.WakeAt(self_.id, absl::InfiniteFuture());
   }
   const absl::Time wall = self_.worker.WallNow();

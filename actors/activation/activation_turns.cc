@@ -333,6 +333,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   bool undo = failure != nullptr && (!keeps || turn_->checkpoint_failed);
   if (const TableId part = kept_.turn->part; part != 0) {
     using enum ActorPart::Changes;
+    undo |= !turn_->has_run;  // Even a type that keeps failed turns has this work still to do.
     KJ_IF_MAYBE (e, parts_->OnTurnEnd(part, undo ? kAreUndone : kStay)) {
       failure = kj::mv(*e);
       undo = true;

@@ -45,6 +45,15 @@ void ActorParts::ForEachDeep(Work work) const {
   }
 }
 
+ActorParts::~ActorParts() {
+  for (auto& entry : parts_) {
+    KJ_IF_MAYBE (e, RunHook([&entry] { delete entry.second.release(); })) {
+      self.host.log().Error("the destructor of a module's part has failed",
+                            {{"actor", Name()}, {"error", Words(*e)}});
+    }
+  }
+}
+
 void ActorParts::Load() {
   const auto load = [this] {
     kept.savepoint = Savepoint::Load(kept.Rows());
@@ -65,6 +74,7 @@ void ActorParts::Load() {
   KJ_IF_MAYBE (e, kj::runCatchingExceptions(load)) {
     unfit_ = Words(*e);
     parts_.clear();
+    self.shard.OnSuspended(self.id, true);
     self.host.log().Error("an actor cannot run", {{"actor", Name()}, {"why", unfit_}});
   }
 }
@@ -91,10 +101,10 @@ DeepPart* ActorParts::FindDeep(TableId table) {
 
 ActorPart& ActorParts::Part(TableId table, std::string_view module, std::string_view called) {
   if (ActorPart* part = Find(table)) return *part;
-  kj::throwFatalException(
-      Failed(absl::StrCat("actor ", Name(), " called ", std::string(called),
-                          ", but this program lacks the module: add ", "With<", std::string(module),
-                          ">() to its Main or Registry, or link troupe::all")));
+  kj::throwFatalException(Failed(absl::StrCat(
+      "actor ", Name(), " called ", std::string(called),
+      ", but this program lacks the module: add ", "With<", std::string(module),
+      ">() to its Main or Registry", table < kFirstOwnTable ? ", or link troupe::all" : "")));
 }
 
 void ActorParts::Require(Turn turn, std::string_view called) const {
@@ -243,12 +253,10 @@ std::optional<PartTurn> ActorParts::Wake(TableId table) {
     ActorPart& part = Part(table, "its module", "a module");
     // A call before the letter may have cancelled the work.
     if (cut || part.NextWake().Due(now) <= now) part.Wake(now, cut);
+    Commit();
   });
   asked_turn_ = nullptr;
-  if (failed_wake_ == nullptr) {
-    Commit();
-    return turn;
-  }
+  if (failed_wake_ == nullptr) return turn;
   // An empty turn carries the failure to the supervisor: see OnTurnEnd().
   kept.Rows().Undo();
   return PartTurn{{}, 0, [](ActorBase&) -> kj::Promise<void> { return kj::READY_NOW; }};
@@ -318,6 +326,12 @@ bool ActorParts::UpdateAgenda() {
 void ActorParts::Commit() {
   if (kept.open()) kj::throwFatalException(Failed("a module may call Commit() only between turns"));
   if (kept.rows == nullptr) return;
+  // Calls for parts are refused when they arrive, so only Wake() can grow without being asked.
+  if (asked_turn_ != nullptr && kept.rows->UnsavedGrowth() > 0) {
+    self.worker.memory().OnTaken(kept.rows->unsaved().bytes());
+    const std::string why = self.shard.WhyNoMemory(MemoryLevel::kFull);
+    if (!why.empty()) kj::throwFatalException(Overloaded(why));
+  }
   kept.rows->Save();
   if (NoteSavedRows()) kept.MarkDirty();
 }

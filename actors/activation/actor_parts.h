@@ -53,6 +53,7 @@ class ActorParts final : public ActorAccess {
         origins(origins),
         sender(sender),
         owner_(owner) {}
+  ~ActorParts();
   KJ_DISALLOW_COPY(ActorParts);
   static ActorParts& Of(ActorAccess& access) { return static_cast<ActorParts&>(access); }
 

@@ -21,6 +21,7 @@ struct Activation::Turn {
   // Used in turns that no call has started, such as the turn of a timer.
   kj::Function<kj::Promise<void>()> work;
   kj::Own<ActorTimer::Entry> timer;
+  bool has_run = false;  // For the turn of a part: `work` was called, and not put off.
 
   bool checkpointed = false;  // The method is marked $Troupe.checkpointed.
   bool persisted = false;     // Persist() has saved changes, which stay if the turn fails.

@@ -1,9 +1,10 @@
 // Groups: named lists of actors.
 //
-//   auto regulars = GetGroup<Guest>(client, "regulars");  // In an actor:
-//   troupe::GetGroup<Guest>(context(), ...) co_await regulars.Join(ann); auto members = co_await
-//   regulars.Members(); auto asked = CallAll(members, [](auto& guest) { return guest.Hear("hello");
-//   }); auto answers = co_await asked;
+//   auto regulars = GetGroup<Guest>(client, "regulars");  // An actor passes context().
+//   co_await regulars.Join(ann);
+//   auto members = co_await regulars.Members();
+//   auto asked = CallAll(members, [](auto& guest) { return guest.Hear("hello"); });
+//   auto answers = co_await asked;
 //
 // A group is only a list of refs. An actor does not notice that it is a member, and stays on the
 // list until Leave() is called for it. Each group is stored by an actor of the type troupe::Group,

@@ -1,10 +1,10 @@
 // Topics: a message that is published to a topic goes to all who have subscribed to it.
 //
-//   auto lobby = GetTopic<Guest>(client, "lobby");  // In an actor:
-//   troupe::GetTopic<Guest>(context(), "lobby") Subscription sub = co_await
-//   lobby.Subscribe(screen);  // An observer of this client. co_await lobby.Subscribe(guest); // An
-//   actor whose type is Guest. auto said = lobby.Publish([&](auto& all) { all.Said("ann", "hello");
-//   }); co_await said;
+//   auto lobby = GetTopic<Guest>(client, "lobby");        // An actor passes context().
+//   Subscription sub = co_await lobby.Subscribe(screen);  // An observer of this client.
+//   co_await lobby.Subscribe(guest);                      // An actor whose type is Guest.
+//   auto said = lobby.Publish([&](auto& all) { all.Said("ann", "hello"); });
+//   co_await said;
 //
 //   // In an actor, publishes only if the running method succeeds:
 //   troupe::GetTopic<Guest>(context(), "lobby").Tell([&](auto& all) { all.Said("ann", "hello"); });

@@ -19,6 +19,7 @@ struct AlarmPart final : ActorPart {
   AlarmPart(ActorAccess& actor, const OnHook& hook) : actor(actor), hook(hook) {
     hook("MakePart", actor);
   }
+  ~AlarmPart() noexcept(false) override { hook("~ActorPart", actor); }
   void Set(absl::Duration after) {
     rows.Write(kHeadRow, absl::StrCat(absl::ToUnixMillis(actor.WallNow() + after)));
   }
@@ -75,7 +76,10 @@ class ModuleTest : public ClusterFixture {
     without_ = registry_;
     registry_.With<Alarms>(hook_);
   }
-  void TearDown() override { cluster_ = nullptr; }
+  void TearDown() override {
+    hook_ = [](auto&&...) {};
+    cluster_ = nullptr;
+  }
 
   std::string Do(const std::string& key, std::function<void(AlarmPart&)> step) {
     step_ = std::move(step);
@@ -171,6 +175,24 @@ TEST_P(ModuleTest, AFunctionThatCrashesCostsOneNode) {
   }
 }
 
+TEST_P(ModuleTest, ADestructorThatCrashesSuspendsItsActor) {
+  RingWithABug("~ActorPart", [crashed = std::make_shared<bool>()] {
+    if (!std::exchange(*crashed, true)) SimCrash("SIGSEGV");
+  });
+  EXPECT_THAT(Read("{s}bad"), HasSubstr("is suspended"));
+}
+
+TEST_P(ModuleTest, WakingCannotGrowWhileMemoryIsFull) {
+  Start({"a"});
+  SetAlarm("x");
+  hook_ = [](const std::string& hook, ActorAccess& actor) {
+    if (hook == "Wake") actor.rows(kFirstOwnTable).Write(2, "more");
+  };
+  cluster_->world().SetMemory("a", 100'000'000, [] { return 83'000'000; });
+  cluster_->Run(absl::Seconds(30));
+  EXPECT_THAT(Read("x", 2), ::testing::ContainsRegex("is suspended.*memory of node a is full"));
+}
+
 TEST_P(ModuleTest, AProgramWithoutItSaysSoAndLeavesItsDataAlone) {
   const Registry with = registry_.OnDisk();
   Registry program = with;
@@ -185,6 +207,10 @@ TEST_P(ModuleTest, AProgramWithoutItSaysSoAndLeavesItsDataAlone) {
   };
   SetAlarm("x");
   run(without_.OnDisk());
+  const Payload status = cluster_->Await(client_->Status("a", absl::Seconds(2)));
+  EXPECT_EQ(
+      capnp::FlatArrayMessageReader(status.words()).getRoot<wire::StatusFrame>().getSuspended(),
+      1u);
   EXPECT_THAT(Read("x"), HasSubstr("it has data of the module with table 32"));
   EXPECT_THAT(Read("y"), HasSubstr("but this program lacks the module: add With<Alarms>()"));
   auto called = client_->Origin()->Call({capnp::typeId<Tinker>(), "y"}, kActivationInterface,

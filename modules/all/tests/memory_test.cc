@@ -54,7 +54,10 @@ class HoardActor final : public Hoard::Actor, public Reminded {
     SetReminder(context(), "fill", {.after = absl::Seconds(1)});
     co_return;
   }
-  Task<void> OnReminder(const DueReminder&) override { return Fill(later_); }
+  Task<void> OnReminder(const DueReminder&) override {
+    return context().key().starts_with("calling") ? CountAtAndFill("counter", later_)
+                                                  : Fill(later_);
+  }
   Task<void> TellFill(std::string other, uint32_t bytes) override {
     context().Tell<Hoard>(other).Fill(bytes);
     co_return;
@@ -233,6 +236,22 @@ TEST_P(MemoryTest, OnlyDelaysRemindersAndToldCallsThatGrow) {
   Use(10);
   cluster_->Run(absl::Seconds(30));
   for (const char* key : {"x", "y"}) EXPECT_EQ(SizeOf(key), 1000u);
+}
+
+TEST_P(MemoryTest, AReminderThatIsPutOffRunsLaterEvenIfFailedTurnsCount) {
+  registry_ = Registry();
+  registry_.Host<HoardActor>({.supervision = {.directive = Supervision::Directive::kResume}});
+  Start({"a"});
+  EXPECT_EQ(cluster_->Await(At("counter").Count()), 1u);
+  for (const char* key : {"calling1", "calling2"}) {
+    EXPECT_EQ(Try(At(key).FillByReminder(1000)), kFine);
+    cluster_->Run(absl::Milliseconds(100));
+  }
+  Use(83);
+  EXPECT_EQ(SizeOf("calling1"), 1000u);
+  EXPECT_EQ(SizeOf("calling2"), 0u) << "the first one has grown, so the second must wait";
+  Use(10);
+  EXPECT_EQ(SizeOf("calling2"), 1000u);
 }
 
 TEST_P(MemoryTest, NeverRepeatsTheCallsOfAToldCallThatGrows) {

@@ -193,7 +193,7 @@ inline std::vector<BrokenRule> AllMutations() {
                 "WatchTest.ThatIsEndedByTheNoticeOfAnEarlierOneIsFoundOut"),
       COPY_RULE(savepoint_outside_batch, "P6.15", FoundBy::kTrial,
                 "TransactionWithoutTest.ALockOutsideOfTheBatchIsFoundOut"),
-      COPY_RULE(grant_not_compared, "P6.15", FoundBy::kTrial,
+      COPY_RULE(grant_not_compared, "P6.15", FoundBy::kModel,
                 "TransactionWithoutTest.AGrantThatIsNotComparedIsFoundOut"),
       COPY_RULE(conflict_unrecorded, "P6.15", FoundBy::kModel,
                 "TransactionWithoutTest.AConflictThatIsNotRecordedIsFoundOut"),
