@@ -258,7 +258,7 @@ class StateMapWithoutTest : public StateMapFixture {};
 
 TEST_P(StateMapWithoutTest, PagesInALaterBatchAreFoundOut) {
   REQUIRE_MUTATIONS();
-  static constexpr ReplicaMutations kBroken{.rows_outside_batch = true};
+  static const ReplicaMutations kBroken{.rows_outside_batch = true};
   sim::ClusterOptions options = Options();
   options.node.replica.mutations = &kBroken;
   Start({"a", "b", "c"}, options);
