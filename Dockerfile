@@ -5,7 +5,6 @@
 #
 # The program runs as PID 1 and as user 65532, and writes only to /data.
 ARG BASE=debian:12-slim
-ARG PROGRAM=compiled
 
 FROM ${BASE} AS compiled
 COPY . /troupe
@@ -13,15 +12,9 @@ ARG SAMPLE=hello
 RUN /troupe/dev build release troupe-${SAMPLE}-static && mkdir -p /out/data && \
     cp /troupe/build/release/static/troupe-${SAMPLE} /out/node
 
-# For deploy/image.sh, which brings a program that is built already.
-FROM scratch AS given
-COPY . /out
-
-FROM ${PROGRAM} AS program
-
 FROM scratch
-COPY --from=program /out/node /node
-COPY --from=program --chown=65532:65532 /out/data /data
+COPY --from=compiled /out/node /node
+COPY --from=compiled --chown=65532:65532 /out/data /data
 USER 65532:65532
 # Each setting of a node can be an environment variable; `podman run IMAGE --help` lists them.
 # TROUPE_CERTS or TROUPE_INSECURE must be set, too.

@@ -9,5 +9,7 @@ folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 mkdir "$folder/data"  # Becomes /data.
 ln "$program" "$folder/node" 2>/dev/null || cp "$program" "$folder/node"
-"${engine[@]}" --file "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../Dockerfile" \
-  --build-arg PROGRAM=given --build-arg BASE=scratch --tag "$name" "$folder"
+# The program is built already, so only the last stage is needed.
+sed -n '/^FROM scratch/,$ { s/--from=compiled //; s#/out/##; p }' \
+  "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../Dockerfile" >"$folder/Dockerfile"
+"${engine[@]}" --tag "$name" "$folder"
