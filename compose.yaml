@@ -39,6 +39,9 @@ services:
     volumes: ["n3:/data"]
     networks: {default: {aliases: [nodes]}}
 
+networks:
+  default: {}
+
 volumes:
   n1:
   n2:
