@@ -15,7 +15,7 @@ x-node: &node
   stop_grace_period: 60s
   environment: &environment
     TROUPE_INSECURE: "true"
-    TROUPE_JOIN: dns:nodes  # All nodes have this name in the network of this file.
+    TROUPE_JOIN: n1:7100,n2:7100,n3:7100
     TROUPE_EXPECT: "3"
     TROUPE_DATA_DIR: /data
 
@@ -25,22 +25,16 @@ services:
     environment: {<<: *environment, TROUPE_NAME: n1}
     ports: ["127.0.0.1:7101:7100"]
     volumes: ["n1:/data"]
-    networks: {default: {aliases: [nodes]}}
   n2:
     <<: *node
     environment: {<<: *environment, TROUPE_NAME: n2}
     ports: ["127.0.0.1:7102:7100"]
     volumes: ["n2:/data"]
-    networks: {default: {aliases: [nodes]}}
   n3:
     <<: *node
     environment: {<<: *environment, TROUPE_NAME: n3}
     ports: ["127.0.0.1:7103:7100"]
     volumes: ["n3:/data"]
-    networks: {default: {aliases: [nodes]}}
-
-networks:
-  default: {}
 
 volumes:
   n1:
