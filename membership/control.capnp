@@ -10,7 +10,13 @@ using Cxx = import "/capnp/c++.capnp";
 using Wire = import "/troupe/rpc/wire.capnp";
 using Cluster = import "/troupe/membership/cluster.capnp";
 using Register = import "/troupe/membership/register.capnp";
+using Codec = import "/troupe/rpc/codec.capnp";
 $Cxx.namespace("troupe::wire::control");
+$Codec.include("troupe/membership/cluster.codec.h");
+$Codec.include("troupe/membership/register/recovery.h");
+$Codec.include("troupe/membership/service/operator_call.h");
+$Codec.include("troupe/membership/service/stored_identity.h");
+$Codec.textMax("kTextBytesMax");
 
 const kindMapNews :UInt16 = 24;   # The frame's header is a MapNews.
 const kindEvidence :UInt16 = 27;  # The frame's header is an Evidence.
@@ -135,49 +141,55 @@ struct Founding {
 
 struct FoundingAnswer {
   union {
-    candidate @0 :Cluster.Node;  # Describes the answering node. boot, generation and state are
-                                 # unused.
+    candidate @0 :Founder;       # Describes the answering node.
     accepted @1 :Void;
     refused @2 :Text;
     chosen @3 :Data;             # The cluster map, if the answering node is in a cluster already.
   }
-  types @4 :List(Cluster.HostedType);  # Set with `candidate`: the actor types that the answering
-                                       # node hosts.
 }
 
-struct OperatorAnswer {
-  code @0 :UInt16;           # An absl::StatusCode. 0 if the request is done.
-  message @1 :Text;
-  shards @2 :List(UInt32);   # The shards that were recovered or declared lost. With newGeneration,
-                             # the shards that are now LOST.
-  version @3 :UInt64;        # The version of the cluster map that shows the result.
-  generation @4 :UInt64;
+struct Founder $Codec.type("Founder") {
+  # Cluster.Node explains the fields.
+  name @0 :Text;
+  nonce @1 :Wire.Id128;
+  addresses @2 :List(Text) $Codec.max("kAddressesMax");
+  zone @3 :Text;
+  roles @4 :List(Text) $Codec.max("kRolesMax");
+  storage @5 :Wire.Id128;
+  types @6 :List(Cluster.HostedType) $Codec.max("kTypesMax");
 }
 
-struct SurveyAnswer {
-  refused @0 :Text;          # Why the answering node refuses to take part in the recovery. Empty if
-                             # it takes part.
+struct OperatorAnswer $Codec.type("OperatorReply") {
+  status @0 :Codec.Status;
+  shards @1 :List(UInt32) $Codec.max("kShardsMax");
+  # The shards that were recovered or declared lost. With newGeneration, the shards that are now
+  # LOST.
+  version @2 :UInt64;        # The version of the cluster map that shows the result.
+  generation @3 :UInt64;
+}
+
+struct SurveyAnswer $Codec.type("Remains") {
+  refused @0 :Text $Codec.byHand;
+  # Why the answering node refuses to take part in the recovery. Empty if it takes part.
   nonce @1 :Wire.Id128;      # Random id of the answering process.
-  map @2 :Data;              # The newest cluster map of the answering node. Empty if it has none.
-  acceptor @3 :Data;         # The AcceptorState of the answering node, see register.capnp.
-  tried @4 :UInt64;          # The highest generation that any node is known to have tried to
-                             # create. 0 if no try is known.
-  storage @5 :Wire.Id128;    # Id of the answering node's data directory. Zero if it has none, or if
-                             # its program is older.
+  map @2 :Data $Codec.byHand;  # The newest cluster map of the answering node. Empty if it has none.
+  acceptor @3 :Data $Codec.byHand;  # The AcceptorState of the answering node, see register.capnp.
+  tried @4 :UInt64 $Codec.byHand;
+  # The highest generation that any node is known to have tried to create. 0 if no try is known.
+  storage @5 :Wire.Id128;    # Id of the answering node's data directory. Zero if it has none.
   copyOf @6 :Wire.Id128;     # If the data directory is a copy, the storage id of the original. Else
                              # zero.
-  nonces @7 :List(Wire.Id128);  # If the data directory is a copy, the nonces of the processes that
-                                # have used it (Identity.nonces).
+  nonces @7 :List(Wire.Id128) $Codec.max("kNoncesMax");  # See Identity.nonces.
 }
 
 # ---- Records in the data directory.
 
-struct Identity {
+struct Identity $Codec.type("StoredIdentity") {
   # The record "identity": says which node the data directory belongs to.
   storage @0 :Wire.Id128;
   node @1 :Text;
-  nonces @2 :List(Wire.Id128);  # Nonces of all processes that may have registered with this storage
-                                # id, the oldest first.
+  nonces @2 :List(Wire.Id128) $Codec.max("kNoncesMax");
+  # Nonces of all processes that may have registered with this storage id, the oldest first.
   birth @3 :UInt64;             # When the data directory was created (runtime/data_directory.h). If
                                 # the directory that holds this record was created at another time,
                                 # it is a copy. 0 if the time is not known.

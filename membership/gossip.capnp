@@ -11,32 +11,30 @@
 @0x8b3cfd67f705b7f5;
 
 using Cxx = import "/capnp/c++.capnp";
+using Codec = import "/troupe/rpc/codec.capnp";
 $Cxx.namespace("troupe::wire::gossip");
+$Codec.include("troupe/membership/gossip/gossip_codec.h");
+$Codec.textMax("kNodeNameBytesMax");
 
-struct Header {
+struct Header $Codec.type("GossipHeader") {
   # Every datagram and push/pull has a Header, in which the sender describes itself.
 
   version @0 :UInt16;
-  oldest @1 :UInt16;
-  # `version` is the protocol version of the sender. `oldest` is the oldest protocol version that
-  # can read the sender's messages. A receiver drops a message if its own version is below `oldest`,
-  # or if `version` is too old for the receiver. Receivers count and report such messages. New
-  # fields do not raise `oldest`, because older nodes skip unknown fields.
+  # `version` is the protocol version of the sender. A receiver with another version drops, counts
+  # and reports the message.
 
-  clusterHi @2 :UInt64;
-  clusterLo @3 :UInt64;
-  # `clusterHi` and `clusterLo` are the id of the sender's cluster, or zero if the sender does not
-  # know its cluster yet. A receiver of another cluster drops, counts and reports the message. If
-  # the id is zero, every receiver accepts the message.
+  cluster :group { hi @1 :UInt64; lo @2 :UInt64; }
+  # `cluster` is the id of the sender's cluster. A receiver of another cluster drops, counts and
+  # reports the message. If the sender does not know its cluster yet, the id is zero, and every
+  # receiver accepts the message.
 
-  name @4 :Text;
-  nonceHi @5 :UInt64;
-  nonceLo @6 :UInt64;
-  boot @7 :UInt64;
-  # `name`, the nonce and `boot` identify the sending process. `boot` is zero until that process is
-  # registered.
+  sender :group $Codec.check("CheckMemberId") {
+    name @3 :Text;
+    nonce :group { hi @4 :UInt64; lo @5 :UInt64; }
+    boot @6 :UInt64;  # Zero until the process is registered.
+  }
 
-  mapVersion @8 :UInt64;
+  mapVersion @7 :UInt64;
   # `mapVersion` is the version of the sender's cluster map. Nodes with an older map ask the sender
   # for its map.
 }
@@ -48,7 +46,7 @@ enum State {
   left @3;     # The member has left the cluster. Only the member itself starts this rumour.
 }
 
-struct Update {
+struct Update $Codec.type("Member") $Codec.check("CheckUpdate") {
   # An Update is a rumour about one member. The entries of a push/pull have the same form.
   #
   # Two rumours about one process (name and nonce) are compared by boot number, then by incarnation;
@@ -61,10 +59,11 @@ struct Update {
   # member does not refute a rumour while it leaves, or if it has already announced a higher boot
   # number or incarnation than the rumour has.
 
-  name @0 :Text;
-  nonceHi @1 :UInt64;
-  nonceLo @2 :UInt64;
-  boot @3 :UInt64;
+  id :group $Codec.check("CheckMemberId") {
+    name @0 :Text;
+    nonce :group { hi @1 :UInt64; lo @2 :UInt64; }
+    boot @3 :UInt64;
+  }
   incarnation @4 :UInt64;
   # Only the member itself raises `incarnation`, and each process starts again at 0. If
   # `incarnation` is more than 2^20 above the last known one, receivers ignore the update, because
@@ -72,11 +71,9 @@ struct Update {
   # higher one left to refute a suspicion with.
 
   state @5 :State;
-  # If a receiver is too old to know the value of `state`, it ignores this update, but still reads
-  # the rest of the message.
 
-  rpcAddress @6 :Text;
-  gossipAddress @7 :Text;
+  rpcAddress @6 :Text $Codec.max("kAddressBytesMax");
+  gossipAddress @7 :Text $Codec.max("kAddressBytesMax");
   # `rpcAddress` and `gossipAddress` are "host:port". Datagrams contain the two addresses only if
   # `state` is `alive`.
 
@@ -88,59 +85,56 @@ struct Update {
   # `mapVersion` is the version of the member's cluster map. This version only rises. A rumour is
   # passed on even if only `mapVersion` is new.
 
-  metadata @10 :Data;
+  metadata @10 :Data $Codec.max("kMetadataBytesMax");
   # `metadata` is at most 512 bytes that the failure detector does not read. Datagrams contain
   # `metadata` only if `state` is `alive`.
 }
 
-struct Ping {
+struct Ping $Codec.type("Ping") {
   # A Ping asks a member for an Ack, which proves that the member is alive. A node sends a Ping for
   # itself, or for another node that has asked for help (PingReq).
 
   sequence @0 :UInt64;   # Chosen by the sender, new for every ping.
-  name @1 :Text;
-  nonceHi @2 :UInt64;
-  nonceLo @3 :UInt64;
+  name @1 :Text $Codec.check("CheckName");
+  nonce :group { hi @2 :UInt64; lo @3 :UInt64; }
   # `name` and the nonce say which process must answer. If another process has the address now, that
   # process does not answer.
 }
 
-struct Ack {
+struct Ack $Codec.type("PingAck") {
   # An Ack is the answer to a Ping. A node that has sent the Ping for another node (PingReq) passes
   # the Ack on to that node.
 
   sequence @0 :UInt64;   # The sequence of the ping or pingReq that is answered.
-  nonceHi @1 :UInt64;
-  nonceLo @2 :UInt64;
+  nonce :group { hi @1 :UInt64; lo @2 :UInt64; }
   # The nonce identifies the process that is alive. A receiver ignores an Ack from any process but
   # the one that it asked about.
 }
 
-struct PingReq {
+struct PingReq $Codec.type("PingReq") {
   # A PingReq asks a third node for help: "I cannot reach this member; can you?" The helper pings
   # the member at the address that the helper knows, and passes the Ack on. The helper sends a Nack
   # if no Ack comes within its own probe timeout, or if it does not know the member.
 
   sequence @0 :UInt64;
-  name @1 :Text;
-  nonceHi @2 :UInt64;
-  nonceLo @3 :UInt64;
+  name @1 :Text $Codec.check("CheckName");
+  nonce :group { hi @2 :UInt64; lo @3 :UInt64; }
 }
 
-struct Nack {
+struct Nack $Codec.type("Nack") {
   # A helper sends a Nack to say: "I am here, but I cannot reach the member either." If not even a
   # Nack comes, the node that asked for help must assume that its own network is bad.
 
   sequence @0 :UInt64;   # The sequence of the pingReq that is answered.
 }
 
-struct Datagram {
+struct Datagram $Codec.type("GossipDatagram") {
   header @0 :Header;
-  updates @1 :List(Update);
+  updates @1 :List(Update) $Codec.max("kUpdatesMax");
   # `updates` are rumours that travel with the message. The receiver handles `updates` before the
   # body of the message.
 
-  union {
+  body :union {
     gossip @2 :Void;  # A datagram with updates only.
     ping @3 :Ping;
     ack @4 :Ack;
@@ -149,7 +143,7 @@ struct Datagram {
   }
 }
 
-struct PushPull {
+struct PushPull $Codec.type("PushPull") $Codec.check("CheckBuckets") {
   # A PushPull contains the sender's view: the sender itself, the live members, and the members that
   # the sender remembers as dead or left. The receiver of a request answers with its own view, and
   # both nodes merge the two views. If the other view says that a member is dead, a node only
@@ -163,17 +157,17 @@ struct PushPull {
   # contains no members.
 
   header @0 :Header;
-  members @1 :List(Update);
+  members @1 :List(Update) $Codec.max("kPushPullMembersMax");
 
-  digests @2 :List(UInt64);
+  digests @2 :List(UInt64) $Codec.max("kDigestBuckets");
   # `digests` is empty or has 256 entries, one per bucket. The bucket of a member is
   # mix(fnv1a(name)) mod 256, with mix as in SplitMix64. The digest of a bucket is the sum, modulo
   # 2^64, of a hash h for each member in the bucket that is alive or suspect. The sender itself
   # counts as a member. To compute h, start with h = mix(fnv1a(name) + 1). Then set h = mix(h *
-  # 0x9E3779B97F4A7C15 + part) for each of the parts nonceHi, nonceLo, boot, incarnation and state,
-  # in this order.
+  # 0x9E3779B97F4A7C15 + part) for each of the parts nonce.hi, nonce.lo, boot, incarnation and
+  # state, in this order.
 
-  buckets @3 :List(UInt16);
+  buckets @3 :List(UInt16) $Codec.max("kDigestBuckets");
   # In the answer to a request with digests, `buckets` names the buckets whose digests differ. In
   # the second request, `buckets` names the buckets whose members the request contains.
 }

@@ -11,9 +11,13 @@
 using Cxx = import "/capnp/c++.capnp";
 using Wire = import "/troupe/rpc/wire.capnp";
 using Cluster = import "/troupe/membership/cluster.capnp";
+using Codec = import "/troupe/rpc/codec.capnp";
 $Cxx.namespace("troupe::wire");
+$Codec.include("troupe/membership/cluster.codec.h");
+$Codec.include("troupe/membership/register/register_codec.h");
+$Codec.textMax("kTextBytesMax");
 
-struct Ballot {
+struct Ballot $Codec.type("Ballot") {
   # The number of a proposal. Ballots are ordered by round, then node, then nonce. Round 0 means
   # that there is no ballot.
   round @0 :UInt64;
@@ -21,63 +25,78 @@ struct Ballot {
   nonce @2 :Wire.Id128;        # Random id of the proposer's process.
 }
 
-struct VoterRequest {
+struct VoterRequest $Codec.type("AddressedRequest") {
   # Sent by a proposer to a voter. The request may get lost or arrive twice without harm. A voter
   # answers only if `to` is its own id.
 
   to @0 :Cluster.Voter;
-  ballot @1 :Ballot;
-  known @2 :UInt64;            # Version of the newest value that the proposer knows to be chosen. A
-                               # voter that knows a newer chosen value answers `superseded` instead
-                               # of voting.
-  union {
-    prepare @3 :Void;          # Asks the voter to promise this ballot. The voter agrees only if it
+  generation @1 :UInt64;       # The register's generation. A voter of another generation does not
+                               # answer, because its promises belong to another register.
+  request :union {
+    # `known` is the version of the newest value that the proposer knows to be chosen. A voter that
+    # knows a newer chosen value answers `superseded` instead of voting.
+
+    prepare :group {           # Asks the voter to promise this ballot. The voter agrees only if it
                                # has promised no equal or higher ballot.
+      ballot @2 :Ballot $Codec.check("CheckProposal");
+      known @3 :UInt64;
+    }
     accept :group {            # Asks the voter to accept `value` and to promise the ballot `next`.
                                # The voter refuses if it has promised a higher ballot.
-      next @4 :Ballot;
-      value @5 :Data;
+      ballot @4 :Ballot $Codec.check("CheckProposal");
+      next @5 :Ballot $Codec.check("CheckRound");
+      value @6 :Data $Codec.max("kValueBytesMax") $Codec.check("CheckPresent");
+      known @7 :UInt64;
     }
-    chosen @6 :Data;           # Tells the voter the value that was chosen at this ballot. Empty if
-                               # it is the value that the voter itself accepted at this ballot.
-                               # Voters do not answer this message.
+    chosen :group {            # Tells the voter the value that was chosen. Voters do not answer.
+      ballot @8 :Ballot $Codec.check("CheckProposal");
+      value @9 :Data $Codec.max("kValueBytesMax");
+      # Empty if it is the value that the voter itself accepted at this ballot.
+    }
   }
-  generation @7 :UInt64;       # The register's generation. A voter of another generation does not
-                               # answer, because its promises belong to another register.
 }
 
-struct VoterReply {
+struct VoterReply $Codec.type("AddressedReply") {
   # Sent by a voter to a proposer. If the voter has a disk, the promise or acceptance in the reply
   # is on disk before the reply is sent.
 
   from @0 :Cluster.Voter;
-  ballot @1 :Ballot;           # The ballot of the request that the voter answers.
-  union {
-    promised :group {
-      accepted @2 :Ballot;     # The ballot of `value`. Round 0: the voter has accepted no value.
-      value @3 :Data;
+  reply :union {
+    # `ballot` is the ballot of the request that the voter answers.
+
+    promised :group $Codec.check("CheckAccepted") {
+      ballot @1 :Ballot $Codec.check("CheckRound");
+      accepted @2 :Ballot $Codec.check("CheckRound");  # The ballot of `value`. Round 0: no value.
+      value @3 :Data $Codec.max("kValueBytesMax");
     }
-    accepted @4 :Void;
-    rejected @5 :Ballot;       # The ballot that the voter has promised before. It is equal to or
-                               # higher than the ballot of the request, so the voter refuses.
-    superseded @6 :Data;       # A chosen value that is newer than the one that the proposer knows.
+    accepted :group {
+      ballot @4 :Ballot $Codec.check("CheckRound");
+    }
+    rejected :group {          # The voter has promised an equal or higher ballot before.
+      ballot @5 :Ballot $Codec.check("CheckRound");
+      promised @6 :Ballot $Codec.check("CheckRound");
+    }
+    superseded :group {        # A newer value is chosen than the one that the proposer knows.
+      ballot @7 :Ballot $Codec.check("CheckRound");
+      chosen @8 :Data $Codec.max("kValueBytesMax") $Codec.check("CheckPresent");
+    }
   }
 }
 
-struct AcceptorState {
+struct AcceptorState $Codec.type("StoredAcceptor") {
   # The record "acceptor" of the data directory: the state of this node's voter.
+  # Its ballots may have any round, because a voter must be able to read whatever it has stored.
 
-  promised @0 :Ballot;
-  accepted @1 :Ballot;
-  value @2 :Data;              # The value accepted last. Empty if there is none.
-  chosen @3 :Data;             # The newest value that the voter knows to be chosen. Empty if it
-                               # knows none, or if this value equals `value`. In the second case,
-                               # chosenIsValue is true.
-  chosenIsValue @4 :Bool;
+  state :group $Codec.check("CheckAccepted") {
+    promised @0 :Ballot;
+    accepted @1 :Ballot;
+    value @2 :Data $Codec.max("kValueBytesMax");   # The value accepted last, or empty.
+    chosen @3 :Data $Codec.max("kValueBytesMax");  # The newest value known to be chosen, or empty.
+    generation @6 :UInt64;     # The register's generation that this state belongs to, or 0.
+  }
+  chosenIsValue @4 :Bool $Codec.byHand;  # If true, `chosen` equals `value`, and is left out.
   voter @5 :Cluster.Voter;     # The id of the voter whose state this is. A voter with another id
                                # must not use this state.
-  generation @6 :UInt64;       # The register's generation that this state belongs to. 0 if there is
-                               # none.
 }
 
 struct CommandBatch {
@@ -86,24 +105,22 @@ struct CommandBatch {
 
   commands @0 :List(Item);
 
-  struct Item {
+  struct Item $Codec.type("CommandItem") {
     id @0 :UInt64;             # Chosen by the sending process. The reply has the same id.
-    command @1 :Cluster.Command;  # If absent, a quorum only confirms the cluster map, in a round
-                                  # that begins after this request.
+    command @1 :Cluster.Command $Codec.optional;
+    # If absent, a quorum only confirms the cluster map, in a round that begins after this request.
   }
 }
 
-struct CommandReplies {
+struct CommandReplies $Codec.type("CommandReplies") {
   # Answers to a CommandBatch. Sent after a quorum has accepted a value that shows these results.
 
-  replies @0 :List(Item);
+  replies @0 :List(Item) $Codec.max("kCommandsMax");
 
-  struct Item {
+  struct Item $Codec.type("CommandAnswer") {
     id @0 :UInt64;
     version @1 :UInt64;        # Version of the chosen map that shows the result. 0 if the result is
                                # not known: then ask again.
-    code @2 :UInt16;           # An absl::StatusCode. 0 if the map of `version` shows the
-                               # command's effect.
-    message @3 :Text;
+    status @2 :Codec.Status;   # Success if the map of `version` shows the command's effect.
   }
 }

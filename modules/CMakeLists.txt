@@ -4,13 +4,13 @@
 # MODULES are the other modules that it needs, and PACKAGES the names that pkg-config has for its
 # DEPENDS. Further arguments are those of troupe_layer().
 function(troupe_module name)
-  cmake_parse_arguments(ARG "" "" "MODULES;PACKAGES;DEPENDS;ROOMS;ACTORS;HEADERS" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "MODULES;PACKAGES;DEPENDS;ROOMS;ACTORS;CODECS;HEADERS" ${ARGN})
   troupe_add_modules(${ARG_MODULES})
   list(APPEND ARG_MODULES actors)
   list(TRANSFORM ARG_MODULES PREPEND troupe:: OUTPUT_VARIABLE libraries)
   list(TRANSFORM ARG_MODULES PREPEND troupe- OUTPUT_VARIABLE packages)
   troupe_layer(${name} DEPENDS ${libraries} ${ARG_DEPENDS} ROOMS ${ARG_ROOMS} ACTORS ${ARG_ACTORS}
-    HEADERS ${ARG_HEADERS})
+    CODECS ${ARG_CODECS} HEADERS ${ARG_HEADERS})
   set_property(TARGET troupe_${name} PROPERTY TROUPE_REQUIRES ${packages} ${ARG_PACKAGES})
   set_property(GLOBAL APPEND PROPERTY TROUPE_BUILT_MODULES ${name})
 endfunction()

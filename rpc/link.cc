@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/rpc/full_packet.h"
 #include "troupe/rpc/status.h"
+#include "troupe/rpc/wire_id.h"
 #include "troupe/runtime/certificates.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -20,22 +21,16 @@ kj::StringPtr Ptr(const std::string& s) { return kj::StringPtr(s.c_str(), s.size
 
 std::string Text(capnp::Text::Reader text) { return std::string(text.begin(), text.size()); }
 
-void EncodeId(const Id128& from, wire::Id128::Builder out) {
-  out.setHi(from.hi);
-  out.setLo(from.lo);
-}
-
 }  // namespace
 
 void Encode(const Introduction& from, wire::Hello::Builder out) {
-  out.setVersionMin(kProtocolVersionMin);
-  out.setVersionMax(kProtocolVersion);
+  out.setVersion(kProtocolVersion);
   out.setClusterName(Ptr(from.cluster_name));
-  EncodeId(from.cluster, out.initCluster());
+  WriteId(from.cluster, out.initCluster());
   out.setGeneration(from.generation);
   out.setRole(from.role == Role::kNode ? wire::Hello::Role::NODE : wire::Hello::Role::CLIENT);
   out.setNode(Ptr(from.node));
-  EncodeId(from.nonce, out.initNonce());
+  WriteId(from.nonce, out.initNonce());
   out.setBoot(from.boot);
   out.setAddress(Ptr(from.address));
   out.setTarget(Ptr(from.target));
@@ -50,11 +45,11 @@ void Encode(const Introduction& from, wire::Hello::Builder out) {
 Introduction Decode(wire::Hello::Reader in) {
   Introduction out;
   out.cluster_name = Text(in.getClusterName());
-  out.cluster = {in.getCluster().getHi(), in.getCluster().getLo()};
+  out.cluster = ReadId(in.getCluster());
   out.generation = in.getGeneration();
   out.role = in.getRole() == wire::Hello::Role::NODE ? Role::kNode : Role::kClient;
   out.node = Text(in.getNode());
-  out.nonce = {in.getNonce().getHi(), in.getNonce().getLo()};
+  out.nonce = ReadId(in.getNonce());
   out.boot = in.getBoot();
   out.address = Text(in.getAddress());
   out.target = Text(in.getTarget());
@@ -68,21 +63,19 @@ Introduction Decode(wire::Hello::Reader in) {
 namespace {
 
 std::optional<RefusalReason> JudgeVersion(const std::string& ours, const std::string& theirs,
-                                          uint16_t version_min, uint16_t version_max) {
-  if (version_max >= kProtocolVersionMin && version_min <= kProtocolVersion) return std::nullopt;
-  return RefusalReason{
-      wire::Refusal::Reason::VERSION,
-      absl::StrCat("node ", ours, " speaks protocol versions ", kProtocolVersionMin, " to ",
-                   kProtocolVersion, ", ", theirs, " speaks ", version_min, " to ", version_max,
-                   "; upgrade the older one")};
+                                          uint16_t version) {
+  if (version == kProtocolVersion) return std::nullopt;
+  return RefusalReason{wire::Refusal::Reason::VERSION,
+                       absl::StrCat("node ", ours, " speaks protocol version ", kProtocolVersion,
+                                    ", ", theirs, " speaks ", version, "; upgrade the older one")};
 }
 
 }  // namespace
 
 std::optional<RefusalReason> Judge(const Introduction& ours, const Introduction& theirs,
-                                   uint16_t version_min, uint16_t version_max) {
+                                   uint16_t version) {
   using Reason = wire::Refusal::Reason;
-  if (auto other = JudgeVersion(ours.node, theirs.node, version_min, version_max)) return other;
+  if (auto other = JudgeVersion(ours.node, theirs.node, version)) return other;
   if (theirs.cluster_name != ours.cluster_name) {
     return RefusalReason{Reason::CLUSTER_NAME,
                          absl::StrCat("node ", ours.node, " is of cluster \"", ours.cluster_name,
@@ -271,12 +264,11 @@ kj::Promise<kj::Own<Link>> AnswerHello(Host& host, Encrypted connection, Introdu
     auto theirs = Decode(hello);
     theirs.certificate = std::move(certificate);
     // `judge` acts on the hello, so it must not see one of another version.
-    auto refusal =
-        JudgeVersion(ours.node, theirs.node, hello.getVersionMin(), hello.getVersionMax());
+    auto refusal = JudgeVersion(ours.node, theirs.node, hello.getVersion());
     if (!refusal) refusal = JudgeCertificate(theirs, is_node);
     if (!refusal) {
       auto own_refusal = judge(theirs);
-      refusal = Judge(ours, theirs, hello.getVersionMin(), hello.getVersionMax());
+      refusal = Judge(ours, theirs, hello.getVersion());
       if (!refusal) refusal = std::move(own_refusal);
     }
     if (!refusal) {

@@ -19,9 +19,8 @@
 
 namespace troupe {
 
-// Until the first release, these are equal, and rise with each change of a message.
-inline constexpr uint16_t kProtocolVersion = 3;
-inline constexpr uint16_t kProtocolVersionMin = 3;
+// Rises with each change of a message. A peer with another version is refused.
+inline constexpr uint16_t kProtocolVersion = 4;
 // A connection is closed if the peer has not sent its hello within this time.
 inline constexpr absl::Duration kHelloLimit = absl::Seconds(5);
 inline constexpr size_t kHelloBytesMax = 64 << 10;  // The largest hello that is accepted.
@@ -59,10 +58,9 @@ struct RefusalReason {
   std::string detail;
 };
 // Checks whether a peer may connect to this node. Returns the reason to refuse it, or nullopt.
-// `ours` is this node's hello, and `theirs` is the peer's. The peer supports the protocol versions
-// from `version_min` to `version_max`.
+// `ours` is this node's hello, and `theirs` is the peer's. `version` is the peer's, too.
 std::optional<RefusalReason> Judge(const Introduction& ours, const Introduction& theirs,
-                                   uint16_t version_min, uint16_t version_max);
+                                   uint16_t version);
 
 // How a link ended. Some ends are stronger evidence than others that the peer is dead
 // (docs/protocol.md P5).

@@ -46,29 +46,28 @@ const kindRpc :UInt16 = 16;     # The header is a Message of Cap'n Proto RPC (ca
 struct Hello {
   # The first frame of each side. The acceptor's Hello is called the welcome. The acceptor must
   # refuse the dialer in these cases:
-  # - The version ranges do not overlap.
+  # - The versions differ.
   # - The cluster names differ.
   # - Both cluster ids are set, and differ.
   # - The dialer is a node, and its generation is older than the acceptor's.
   # - `target` is set, and is not the acceptor's name.
 
-  versionMin @0 :UInt16;  # The oldest and the newest protocol version that the sender supports.
-  versionMax @1 :UInt16;
-  clusterName @2 :Text;   # From --cluster; prevents joining another team's cluster by mistake.
-  cluster @3 :Id128;      # Id of the cluster; zero while the sender does not know it.
-  generation @4 :UInt64;  # The cluster's generation rises when `troupe recover --node` replaces
+  version @0 :UInt16;     # The sender's protocol version.
+  clusterName @1 :Text;   # From --cluster; prevents joining another team's cluster by mistake.
+  cluster @2 :Id128;      # Id of the cluster; zero while the sender does not know it.
+  generation @3 :UInt64;  # The cluster's generation rises when `troupe recover --node` replaces
                           # lost voters. Zero while the sender does not know the generation.
 
-  role @5 :Role;
-  node @6 :Text;          # The node's name; for a client, any text that describes it in logs.
-  nonce @7 :Id128;        # A random number, drawn when the process starts.
-  boot @8 :UInt64;        # Number of this run of the node; zero before the node has registered.
-  address @9 :Text;       # Where this node listens, as host:port; empty for clients.
-  target @10 :Text;       # Name of the wanted node; empty if the dialer knows only an address.
+  role @4 :Role;
+  node @5 :Text;          # The node's name; for a client, any text that describes it in logs.
+  nonce @6 :Id128;        # A random number, drawn when the process starts.
+  boot @7 :UInt64;        # Number of this run of the node; zero before the node has registered.
+  address @8 :Text;       # Where this node listens, as host:port; empty for clients.
+  target @9 :Text;        # Name of the wanted node; empty if the dialer knows only an address.
 
-  process @11 :Process;   # Lets a node on the same computer observe the end of this process
+  process @10 :Process;   # Lets a node on the same computer observe the end of this process
                           # (docs/protocol.md P5).
-  mapVersion @12 :UInt64; # Version of the sender's newest cluster map. The side with the older map
+  mapVersion @11 :UInt64; # Version of the sender's newest cluster map. The side with the older map
                           # asks for the newer map.
 
   enum Role { node @0; client @1; }

@@ -21,8 +21,6 @@
 namespace troupe {
 
 inline constexpr uint16_t kGossipVersion = 2;
-// The oldest version of the gossip messages that this program can read.
-inline constexpr uint16_t kOldestGossipVersion = 2;
 
 // With these limits, a datagram always has room for the header and one complete rumour about a live
 // member, with the member's name, addresses and metadata.
@@ -38,12 +36,11 @@ inline constexpr size_t kPushPullBytesMax = 32 << 20;
 
 struct GossipHeader {
   uint16_t version = kGossipVersion;
-  uint16_t oldest = kOldestGossipVersion;
   Id128 cluster;
   MemberId sender;
   uint64_t map_version = 0;
 
-  bool Readable() const { return oldest <= kGossipVersion && version >= kOldestGossipVersion; }
+  bool Readable() const { return version == kGossipVersion; }
   friend bool operator==(const GossipHeader&, const GossipHeader&) = default;
 };
 
@@ -105,5 +102,10 @@ absl::StatusOr<PushPull> DecodePushPull(std::span<const std::byte> bytes);
 absl::Status CheckName(std::string_view name);
 absl::Status CheckAddress(std::string_view address);
 absl::Status CheckMetadata(std::string_view metadata);
+
+// The other checks that gossip.capnp names.
+absl::Status CheckMemberId(const MemberId& id);
+absl::Status CheckUpdate(const Member& member);
+absl::Status CheckBuckets(const PushPull& push_pull);
 
 }  // namespace troupe

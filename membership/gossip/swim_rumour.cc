@@ -141,10 +141,8 @@ bool Swim::Admits(SwimTurn& turn, const GossipHeader& header, std::string_view f
     ++counters_.wrong_version;
     SwimNotice& notice = turn.Notify(SwimNotice::Kind::kWrongVersion, stranger);
     notice.address = std::string(from);
-    notice.detail =
-        absl::StrCat("it sends gossip version ", header.version, ", which nodes from version ",
-                     header.oldest, " on can read; this node has version ", kGossipVersion,
-                     " and reads versions from ", kOldestGossipVersion, " on");
+    notice.detail = absl::StrCat("it sends gossip version ", header.version,
+                                 ", but this node knows only ", kGossipVersion);
     return false;
   }
   if (header.cluster == view_.cluster || header.cluster.IsZero()) return true;

@@ -1,12 +1,14 @@
-// Cluster codec: encodes cluster maps, differences between two maps, and commands (cluster.capnp).
+// Cluster codec: encodes cluster maps, and differences between two maps (cluster.capnp).
 //
 // Pure functions. Decoders check the limits, and then the whole map, because the bytes come from
 // other nodes or from disk. The bytes are one Cap'n Proto message in standard framing. Errors:
-// InvalidArgument for malformed bytes; Unimplemented for another format or an unknown command.
+// InvalidArgument for malformed bytes; Unimplemented for another format.
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -20,9 +22,6 @@ using Bytes = std::vector<std::byte>;
 Bytes Encode(const ClusterState& state);
 absl::StatusOr<ClusterState> DecodeClusterState(std::span<const std::byte> bytes);
 
-Bytes Encode(const Command& command);
-absl::StatusOr<Command> DecodeCommand(std::span<const std::byte> bytes);
-
 // The fields of a cluster map that a voter needs.
 struct ClusterHeader {
   uint64_t version = 0;
@@ -33,6 +32,23 @@ struct ClusterHeader {
 };
 absl::StatusOr<ClusterHeader> DecodeClusterHeader(std::span<const std::byte> bytes);
 
+// cluster.capnp explains the fields.
+struct ClusterDifference {
+  struct Change {
+    ShardId id = 0;
+    ShardEntry shard;
+  };
+  uint64_t from_version = 0;
+  ClusterHeader header;
+  ClusterConfig config;
+  std::vector<NodeEntry> nodes;
+  std::vector<std::string> gone;
+  std::vector<Change> shards;
+  std::optional<std::vector<HostedType>> types;
+  std::optional<std::vector<RoleEntry>> roles;
+  std::optional<std::vector<Bug>> bugs;
+};
+
 // Encodes the difference between the map `from` and the newer map `to` of the same cluster.
 Bytes Diff(const ClusterState& from, const ClusterState& to);
 
@@ -40,10 +56,12 @@ Bytes Diff(const ClusterState& from, const ClusterState& to);
 // start from exactly this map. The caller then asks for the whole new map.
 absl::StatusOr<ClusterState> ApplyDiff(const ClusterState& base, std::span<const std::byte> diff);
 
-// Write and read a map or a command as part of a larger message.
+// Write and read a map as part of a larger message. Write() is generated.
 void Write(const ClusterState& state, wire::ClusterState::Builder out);
-void Write(const Command& command, wire::Command::Builder out);
 absl::StatusOr<ClusterState> Read(wire::ClusterState::Reader in);
-absl::StatusOr<Command> Read(wire::Command::Reader in);
+
+// The checks that cluster.capnp names.
+absl::Status CheckClusterFormat(uint32_t format);
+absl::Status CheckClusterHeader(const ClusterHeader& header);
 
 }  // namespace troupe

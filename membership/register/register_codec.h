@@ -1,8 +1,7 @@
-// Register codec: encodes the messages of the register, and a voter's state (register.capnp).
+// Register codec: the messages of the register, and a voter's state on disk (register.capnp).
 //
-// Pure functions. Decoders check all limits, and the header of each value in a message. Errors:
-// InvalidArgument for malformed bytes; Unimplemented for an unknown kind of message. Read() throws
-// where Cap'n Proto's readers do.
+// Pure functions, which complete the generated ones of register.codec.h. Decoders check all limits,
+// and the header of each value in a message. Errors: see rpc/codec.h.
 #pragma once
 
 #include <span>
@@ -21,15 +20,11 @@ struct AddressedRequest {
   VoterRequest request;
   uint64_t generation = 0;  // The register's generation: rises when a cluster is recovered (P2.12).
 };
-void Write(const AddressedRequest& message, wire::VoterRequest::Builder out);
-absl::StatusOr<AddressedRequest> Read(wire::VoterRequest::Reader in);
 
 struct AddressedReply {
   VoterId from;
   VoterReply reply;
 };
-void Write(const AddressedReply& message, wire::VoterReply::Builder out);
-absl::StatusOr<AddressedReply> Read(wire::VoterReply::Reader in);
 
 // A voter's state as the data directory stores it. A voter with another id must not use this state.
 struct StoredAcceptor {
@@ -42,13 +37,29 @@ absl::StatusOr<StoredAcceptor> DecodeStoredAcceptor(std::span<const std::byte> b
 // Commands that a node has sent to a voter.
 struct CommandBatch {
   std::vector<CommandItem> items;
-  // An answer with Unavailable for each command that this program does not know. Another voter may
-  // know the command.
+  // An answer with Unavailable for each command that is malformed or over a limit.
   std::vector<CommandAnswer> refusals;
 };
 void Write(std::span<const CommandItem> items, wire::CommandBatch::Builder out);
-absl::StatusOr<CommandBatch> Read(wire::CommandBatch::Reader in);
-void Write(std::span<const CommandAnswer> answers, wire::CommandReplies::Builder out);
-absl::StatusOr<std::vector<CommandAnswer>> Read(wire::CommandReplies::Reader in);
+void ReadInto(wire::CommandBatch::Reader in, CommandBatch& batch);
+
+struct CommandReplies {
+  std::vector<CommandAnswer> replies;
+};
+
+// A null value is sent as no bytes.
+capnp::Data::Reader ToData(const ValuePtr& value);
+void ReadInto(capnp::Data::Reader in, ValuePtr& value);
+
+// The checks that register.capnp names.
+absl::Status CheckRound(const Ballot& ballot);
+absl::Status CheckProposal(const Ballot& ballot);
+absl::Status CheckPresent(const ValuePtr& value);
+template <typename Vote>
+absl::Status CheckAccepted(const Vote& vote) {
+  if ((vote.accepted.round == 0) == (vote.value == nullptr)) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "a voter has a value without a ballot, or a ballot without a value");
+}
 
 }  // namespace troupe

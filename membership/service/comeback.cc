@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "troupe/membership/map/codec_parts.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
 

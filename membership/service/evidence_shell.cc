@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "troupe/membership/control.capnp.h"
-#include "troupe/membership/map/codec_parts.h"
 
 namespace troupe {
 namespace {
@@ -63,7 +62,7 @@ std::optional<Sighting> DecodeKind(control::Evidence::Kind kind) {
     case control::Evidence::Kind::EXITED:
       return Sighting::kExited;
   }
-  return std::nullopt;  // The sender runs a newer program, with more kinds of reports.
+  return std::nullopt;
 }
 
 const char* Name(Sighting kind) {

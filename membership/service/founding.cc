@@ -6,8 +6,9 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "troupe/membership/map/codec_parts.h"
+#include "troupe/membership/control.codec.h"
 #include "troupe/rpc/status.h"
+#include "troupe/rpc/wire_id.h"
 
 namespace troupe {
 namespace {
@@ -226,13 +227,10 @@ Founding::Said Founding::Read(control::FoundingAnswer::Reader in) {
   Said said;
   switch (in.which()) {
     case control::FoundingAnswer::CANDIDATE: {
-      auto node = codec::ReadNode(in.getCandidate());
-      auto types = codec::ReadTypes(in.getTypes());
-      if (!node.ok() || !types.ok()) break;
+      auto candidate = codec::Read<Founder>(in.getCandidate());
+      if (!candidate.ok()) break;
       said.kind = Said::Kind::kCandidate;
-      said.candidate = {
-          std::move(node->name),  node->nonce,   std::move(node->addresses), std::move(node->zone),
-          std::move(node->roles), node->storage, *std::move(types)};
+      said.candidate = *std::move(candidate);
       break;
     }
     case control::FoundingAnswer::ACCEPTED:
@@ -276,9 +274,7 @@ kj::Promise<void> Founding::OnRequest(const Introduction& peer, control::Foundin
   } else if (bound_ || attempt_) {
     out.setRefused("takes part in another founding");
   } else {
-    codec::WriteNode(self_.Entry(), out.initCandidate());
-    const auto& types = self_.options.types;
-    codec::WriteTypes(types, out.initTypes(static_cast<unsigned>(types.size())));
+    Write(self_.AsFounder(), out.initCandidate());
   }
   return kj::READY_NOW;
 }

@@ -4,10 +4,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "troupe/membership/map/codec_parts.h"
 #include "troupe/membership/map/hosted_types.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/membership/service/founding.h"
+#include "troupe/rpc/codec.h"
+#include "troupe/rpc/wire_id.h"
 
 namespace troupe {
 namespace {

@@ -2,9 +2,10 @@
 
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/membership/control.capnp.h"
-#include "troupe/membership/map/codec_parts.h"
+#include "troupe/rpc/codec.h"
 
 namespace troupe {
 namespace {
@@ -18,9 +19,6 @@ constexpr absl::Duration kNoDatagramsLong = absl::Seconds(5);
 constexpr absl::Duration kDropTold = absl::Seconds(10);
 constexpr absl::Duration kSayDropped = absl::Minutes(1);
 
-kj::ArrayPtr<const kj::byte> AsKj(std::span<const std::byte> bytes) {
-  return {reinterpret_cast<const kj::byte*>(bytes.data()), bytes.size()};
-}
 }  // namespace
 
 GossipShell::GossipShell(Self& self, ControlLinks& links, Owner& owner)
@@ -166,7 +164,7 @@ void GossipShell::PushPullWith(const SwimActions::StartPushPull& wanted) {
   };
   if (!wanted.name.empty() && links_.PeerOf(wanted.name) != nullptr) {
     auto request = links_.To(wanted.name).exchangeRequest();
-    request.setView(AsKj(view));
+    request.setView(codec::AsKj(view));
     tasks_.add(links_.Call(wanted.name, request, limit)
                    .then([this, exchange](auto&& answer) { Merge(exchange, answer); })
                    .catch_([failed](kj::Exception&&) { failed(); }));
@@ -175,7 +173,7 @@ void GossipShell::PushPullWith(const SwimActions::StartPushPull& wanted) {
   const std::string& address = wanted.address;
   auto ask = [this, exchange, address, view = std::move(view)](Link& link) {
     auto request = link.rpc().Remote<control::Peer>().exchangeRequest();
-    request.setView(AsKj(view));
+    request.setView(codec::AsKj(view));
     return request.send().then([this, exchange, address, &link](auto&& answer) {
       owner_.OnSeedAnswer(address, link.peer().node);
       Merge(exchange, answer);
@@ -212,7 +210,7 @@ void GossipShell::OnPushPull(const Introduction& peer, std::span<const std::byte
   Tell([&](Swim& swim, absl::Time now, SwimActions& actions) {
     auto answer = swim.AnswerPushPull(now, peer.address, *view, actions);
     if (answer.ok()) {
-      out.setView(AsKj(seal_->Seal(carrier, *answer)));
+      out.setView(codec::AsKj(seal_->Seal(carrier, *answer)));
     } else {
       out.setRefused(std::string(answer.status().message()).c_str());
     }

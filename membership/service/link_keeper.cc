@@ -7,8 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/membership/control.capnp.h"
-#include "troupe/membership/map/codec_parts.h"
 #include "troupe/rpc/full_packet.h"
+#include "troupe/rpc/wire_id.h"
 
 namespace troupe {
 namespace {

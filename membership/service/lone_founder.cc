@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/control.capnp.h"
-#include "troupe/membership/map/codec_parts.h"
+#include "troupe/rpc/codec.h"
 
 namespace troupe {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "troupe/membership/control.capnp.h"
-#include "troupe/membership/map/codec_parts.h"
+#include "troupe/rpc/codec.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {

@@ -1,8 +1,8 @@
 // Passes events from links and gossip on to the parts of membership that need them.
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/control.capnp.h"
-#include "troupe/membership/map/codec_parts.h"
 #include "troupe/membership/service/membership_impl.h"
+#include "troupe/rpc/codec.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/membership/map/limits.h"
+#include "troupe/membership/control.codec.h"
 #include "troupe/rpc/link_rpc.h"
 #include "troupe/rpc/status.h"
 
@@ -12,30 +12,6 @@ namespace troupe {
 namespace {
 
 namespace control = wire::control;
-
-void WriteShards(const std::vector<ShardId>& shards, capnp::List<uint32_t>::Builder out) {
-  for (unsigned i = 0; i < out.size(); ++i) out.set(i, shards[i]);
-}
-
-void WriteOperatorReply(const OperatorReply& reply, control::OperatorAnswer::Builder out) {
-  out.setCode(static_cast<uint16_t>(reply.status.code()));
-  out.setMessage(std::string(reply.status.message()).c_str());
-  WriteShards(reply.shards, out.initShards(static_cast<unsigned>(reply.shards.size())));
-  out.setVersion(reply.version);
-  out.setGeneration(reply.generation);
-}
-
-OperatorReply ReadOperatorReply(control::OperatorAnswer::Reader in) {
-  OperatorReply reply;
-  if (in.getCode() != 0) {
-    reply.status =
-        absl::Status(static_cast<absl::StatusCode>(in.getCode()), in.getMessage().cStr());
-  }
-  for (uint32_t shard : in.getShards()) reply.shards.push_back(shard);
-  reply.version = in.getVersion();
-  reply.generation = in.getGeneration();
-  return reply;
-}
 
 class OperatorServer final : public control::Operator::Server {
  public:
@@ -59,7 +35,7 @@ class OperatorServer final : public control::Operator::Server {
                             control::OperatorAnswer::Builder out) {
     OperatorRequest request{kind, {}};
     for (uint32_t shard : shards) request.shards.push_back(shard);
-    return perform_(std::move(request)).then([out](auto&& done) { WriteOperatorReply(done, out); });
+    return perform_(std::move(request)).then([out](auto&& done) { Write(done, out); });
   }
 
   PerformRequest perform_;
@@ -68,7 +44,7 @@ class OperatorServer final : public control::Operator::Server {
 capnp::RemotePromise<control::OperatorAnswer> CallOperator(control::Operator::Client node,
                                                            const OperatorRequest& request) {
   const auto with_shards = [&](auto call) {
-    WriteShards(request.shards, call.initShards(static_cast<unsigned>(request.shards.size())));
+    call.setShards(kj::arrayPtr(request.shards.data(), request.shards.size()));
     return call.send();
   };
   switch (request.kind) {
@@ -107,7 +83,10 @@ kj::Promise<OperatorReply> AskNode(Host& host, std::string address, std::string 
   auto ask = [reply, request = std::move(request)](Link& link) {
     reply->emplace();
     return CallOperator(link.rpc().Remote<control::Operator>(), request)
-        .then([reply](auto&& answer) { *reply = ReadOperatorReply(answer); });
+        .then([reply](auto&& answer) {
+          const auto read = codec::Read<OperatorReply>(answer);
+          *reply = read.ok() ? *read : Refusal(read.status());
+        });
   };
   auto visited = VisitAddress(host, address, std::move(ours), limit, kj::mv(ask));
   return visited.then([reply, address](Visit&& visit) {

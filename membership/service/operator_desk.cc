@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/membership/map/codec_parts.h"
+#include "troupe/membership/control.codec.h"
 #include "troupe/membership/register/register_codec.h"
 #include "troupe/membership/service/alarm.h"
 #include "troupe/rpc/status.h"
@@ -51,17 +51,17 @@ absl::StatusOr<Remains> ReadRemains(const std::string& node, control::SurveyAnsw
     return absl::FailedPreconditionError(
         absl::StrCat("node ", node, " refuses: ", in.getRefused().cStr()));
   }
-  Remains remains{node, ReadId(in.getNonce()), nullptr, {}, ReadId(in.getStorage())};
-  remains.copy_of = ReadId(in.getCopyOf());
-  for (auto nonce : in.getNonces()) remains.nonces.push_back(ReadId(nonce));
+  auto remains = codec::Read<Remains>(in);
+  if (!remains.ok()) return remains;
+  remains->node = node;
   if (in.getMap().size() > 0) {
     auto map = DecodeClusterState(codec::AsStd(in.getMap()));
     if (!map.ok()) return map.status();
-    remains.map = std::make_shared<const ClusterState>(*std::move(map));
+    remains->map = std::make_shared<const ClusterState>(*std::move(map));
   }
   auto stored = DecodeStoredAcceptor(codec::AsStd(in.getAcceptor()));
   if (!stored.ok()) return stored.status();
-  remains.acceptor = std::move(stored->state);
+  remains->acceptor = std::move(stored->state);
   return remains;
 }
 
@@ -289,13 +289,7 @@ void OperatorDesk::OnSurvey(const Introduction& peer, uint64_t wanted,
         absl::StrCat("it takes part in a new generation that ", takes_part_with_, " founds")
             .c_str());
   } else {
-    WriteId(self_.nonce, out.initNonce());
-    WriteId(self_.storage, out.initStorage());
-    if (!self_.copy_of.IsZero()) {
-      WriteId(self_.copy_of, out.initCopyOf());
-      auto nonces = out.initNonces(static_cast<unsigned>(self_.nonces.size()));
-      for (unsigned i = 0; i < nonces.size(); ++i) WriteId(self_.nonces[i], nonces[i]);
-    }
+    Write(OwnRemains(), out);
     if (maps_.map() != nullptr) out.setMap(codec::AsKj(maps_.value()->contents));
     out.setAcceptor(codec::AsKj(Encode(StoredAcceptor{self_.voter(), shell_.voter().state()})));
   }

@@ -5,9 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/control.capnp.h"
-#include "troupe/membership/map/codec_parts.h"
 #include "troupe/membership/map/limits.h"
-#include "troupe/membership/register/register_codec.h"
+#include "troupe/membership/register.codec.h"
 #include "troupe/rpc/full_packet.h"
 #include "troupe/rpc/status.h"
 
@@ -59,7 +58,7 @@ bool RegisterShell::VotesIn(uint64_t generation) const {
 
 kj::Promise<void> RegisterShell::OnVoterRequest(wire::VoterRequest::Reader in,
                                                 control::Peer::VoteResults::Builder out) {
-  auto message = Read(in);
+  auto message = codec::Read<AddressedRequest>(in);
   if (!message.ok()) {
     self_.log().Warning("voter request not understood", {{"reason", message.status().ToString()}});
     return kj::READY_NOW;
@@ -75,7 +74,7 @@ kj::Promise<void> RegisterShell::OnVoterRequest(wire::VoterRequest::Reader in,
   if (coordinator_) Do(coordinator_->Overhear(self_.Now(), message->request));
   return voted.promise.then(
       [ours, out](VoterReply&& reply) mutable {
-        Write({ours, std::move(reply)}, out.initReply());
+        Write(AddressedReply{ours, std::move(reply)}, out.initReply());
       },
       [](kj::Exception&&) {});  // The voter gives no answer, and has dropped the fulfiller.
 }
@@ -135,7 +134,7 @@ void RegisterShell::Send(const RegisterProposer::Send& send) {
   Write(AddressedRequest{send.to, send.request, maps_.map()->generation}, request);
   auto take = [this, node](auto&& results) {
     if (!results.hasReply()) return;
-    auto message = Read(results.getReply());
+    auto message = codec::Read<AddressedReply>(results.getReply());
     if (!message.ok() || message->from.node != node) return;
     Do(coordinator_->OnReply(self_.Now(), message->from, message->reply));
   };
@@ -191,7 +190,7 @@ kj::Promise<void> RegisterShell::OnCommands(LinkNumber from, control::Peer::Subm
                                             wire::CommandReplies::Builder out) {
   const size_t count = in.getBatch().getCommands().size();
   auto batch = count > kCommandsPerCall ? codec::TooMany("commands", count, kCommandsPerCall)
-                                        : Read(in.getBatch());
+                                        : codec::Read<CommandBatch>(in.getBatch());
   if (!batch.ok()) {
     self_.log().Warning("commands not understood", {{"reason", batch.status().ToString()}});
     return ToException(batch.status());
@@ -200,7 +199,7 @@ kj::Promise<void> RegisterShell::OnCommands(LinkNumber from, control::Peer::Subm
       in.getPassOn() ? Relay(from, std::move(batch->items)) : Decide(from, std::move(batch->items));
   return decided.then([out, refusals = std::move(batch->refusals)](Answers&& answers) {
     answers.insert(answers.end(), refusals.begin(), refusals.end());
-    Write(answers, out);
+    Write(CommandReplies{std::move(answers)}, out);
   });
 }
 
@@ -366,7 +365,7 @@ kj::Promise<RegisterShell::Answers> RegisterShell::Submit(const std::string& nod
   // A request without a command shows that the voters can be reached, also with a full packet.
   if (!items.empty() && !items.front().command) request.initPadding(kFullPacketBytes);
   auto take = [this, node](auto&& replies) {
-    Answers answers = Read(replies).value_or(Answers());
+    Answers answers = codec::Read<CommandReplies>(replies).value_or(CommandReplies()).replies;
     if (!answers.empty()) OnDone(answers, node);
     return answers;
   };

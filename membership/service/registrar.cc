@@ -4,9 +4,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/membership/control.capnp.h"
-#include "troupe/membership/map/codec_parts.h"
+#include "troupe/membership/control.codec.h"
+#include "troupe/membership/map/limits.h"
 #include "troupe/rpc/status.h"
+#include "troupe/rpc/wire_id.h"
 #include "troupe/runtime/backoff.h"
 
 namespace troupe {
@@ -15,10 +16,6 @@ namespace {
 namespace control = wire::control;
 
 constexpr char kIdentityRecord[] = "identity";
-// Each process of this node adds its nonce (a random id) to a list in the data directory. The list
-// keeps only this many of the newest nonces. If the cluster map names a process that is no longer
-// in the list, this node treats its data directory as a copy.
-constexpr size_t kNoncesMax = 1024;
 // Time limit of one try to register. The next try uses the node's new address, if the address has
 // changed.
 constexpr absl::Duration kTryLimit = absl::Seconds(2);
@@ -53,17 +50,12 @@ absl::Status Registrar::Load() {
     self_.storage = self_.host.RandomId();
     return absl::OkStatus();
   }
-  std::string node;
-  uint64_t birth = 0;
-  auto read = codec::Parse<control::Identity>(**record, [&](control::Identity::Reader in) {
-    self_.storage = ReadId(in.getStorage());
-    node = std::string(in.getNode().cStr());
-    birth = in.getBirth();
-    self_.copy_of = ReadId(in.getCopyOf());
-    for (auto nonce : in.getNonces()) self_.nonces.push_back(ReadId(nonce));
-    return absl::OkStatus();
-  });
-  if (!read.ok()) return Damaged(read);
+  const auto stored = codec::Decode<control::Identity, StoredIdentity>(**record, kValueBytesMax);
+  if (!stored.ok()) return Damaged(stored.status());
+  const auto& [storage, node, nonces, birth, copy_of] = *stored;
+  self_.storage = storage;
+  self_.nonces = nonces;
+  self_.copy_of = copy_of;
   if (self_.storage.IsZero()) return Damaged(absl::InvalidArgumentError("it has no storage id"));
   if (node != self_.name()) {
     return absl::FailedPreconditionError(
@@ -86,15 +78,9 @@ absl::Status Registrar::Load() {
 kj::Promise<void> Registrar::WriteIdentity() {
   auto* directory = self_.machine.data_directory();
   if (directory == nullptr) return kj::READY_NOW;
-  capnp::MallocMessageBuilder message;
-  auto out = message.initRoot<control::Identity>();
-  WriteId(self_.storage, out.initStorage());
-  out.setNode(self_.name().c_str());
-  out.setBirth(directory->Birth());
-  WriteId(self_.copy_of, out.initCopyOf());
-  auto list = out.initNonces(static_cast<unsigned>(self_.nonces.size()));
-  for (unsigned i = 0; i < list.size(); ++i) WriteId(self_.nonces[i], list[i]);
-  return directory->Write(kIdentityRecord, codec::ToBytes(message));
+  const StoredIdentity stored{self_.storage, self_.name(), self_.nonces, directory->Birth(),
+                              self_.copy_of};
+  return directory->Write(kIdentityRecord, codec::Encode<control::Identity>(stored));
 }
 
 kj::Promise<void> Registrar::Prepare() {

@@ -22,6 +22,7 @@ trap 'rm -rf "$out"' EXIT
 generate() {
   local root=$1
   shift
+  if [[ $1 == */codecs.capnp ]]; then local -x TROUPE_CODECS=1; fi
   TROUPE_SCHEMA_ROOT=$root "$capnp" compile "-o$plugin:$out" "--src-prefix=$root" "${imports[@]}" "$@"
 }
 

@@ -95,7 +95,7 @@ class HeaderReader final : public FrameSink {
     switch (frame->kind()) {
       case wire::KIND_HELLO: {
         const auto hello = Decode(frame->header<wire::Hello>());
-        Judge(Introduction(), hello, kProtocolVersionMin, kProtocolVersion);
+        Judge(Introduction(), hello, kProtocolVersion);
         break;
       }
       case wire::KIND_CALL: {

@@ -4,6 +4,7 @@
 
 #include "capnp/serialize.h"
 #include "cluster_fixture.h"
+#include "fuzz/register_bytes.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/runtime/random.h"
 

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "durable_fixture.h"
+#include "fuzz/register_bytes.h"
 #include "mutating.h"
 #include "troupe/membership/map/cluster_codec.h"
 #include "troupe/membership/map/hosted_types.h"

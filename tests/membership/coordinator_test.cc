@@ -10,10 +10,10 @@
 #include "fuzz/register_bytes.h"
 #include "gmock/gmock.h"
 #include "troupe/membership/map/apply.h"
-#include "troupe/membership/map/codec_parts.h"
 #include "troupe/membership/register.capnp.h"
 #include "troupe/membership/register/command_dispatcher.h"
 #include "troupe/membership/register/register_codec.h"
+#include "troupe/rpc/codec.h"
 
 namespace troupe {
 namespace {
@@ -519,7 +519,6 @@ class Cluster {
   bool forked_ = false;
 };
 
-// A newer program may send commands that this program does not know.
 TEST(CommandBatch, HasARefusalForACommandThatCannotBeReadAndKeepsTheOthers) {
   capnp::MallocMessageBuilder builder;
   auto list = builder.initRoot<wire::CommandBatch>().initCommands(3);

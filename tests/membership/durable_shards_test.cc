@@ -5,6 +5,7 @@
 
 #include "capnp/message.h"
 #include "durable_fixture.h"
+#include "fuzz/register_bytes.h"
 #include "gmock/gmock.h"
 #include "troupe/membership/map/cluster_codec.h"
 #include "troupe/membership/map/hosted_types.h"

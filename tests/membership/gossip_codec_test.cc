@@ -4,9 +4,8 @@
 #include <cstring>
 
 #include "capnp/message.h"
-#include "capnp/serialize.h"
 #include "swim_fixture.h"
-#include "troupe/membership/gossip.capnp.h"
+#include "troupe/membership/gossip.codec.h"
 
 namespace troupe {
 namespace {
@@ -30,13 +29,6 @@ Member LargestMember() {
 
 std::vector<GossipBody> AllBodies() {
   return {GossipOnly{}, Ping{1, "a", {5, 6}}, PingAck{2, {7, 8}}, PingReq{3, "b", {9, 1}}, Nack{4}};
-}
-
-std::vector<std::byte> Flat(capnp::MessageBuilder& message) {
-  auto words = capnp::messageToFlatArray(message);
-  std::vector<std::byte> bytes(words.asBytes().size());
-  std::memcpy(bytes.data(), words.begin(), bytes.size());
-  return bytes;
 }
 
 TEST(GossipCodec, EveryBodyComesBackAsItWas) {
@@ -153,38 +145,24 @@ TEST(GossipCodec, AnEmptyListOfMillionsIsRejected) {
 }
 
 TEST(GossipCodec, TooManyUpdatesAreRejected) {
-  std::vector<Member> many(kUpdatesMax + 1, Suspect("a", 1, "b"));
   capnp::MallocMessageBuilder message;
   auto datagram = message.initRoot<wire::gossip::Datagram>();
-  datagram.initHeader().setName("a");
-  datagram.getHeader().setNonceLo(1);
+  Write(SomeHeader(), datagram.initHeader());
   datagram.initUpdates(kUpdatesMax + 1);
-  EXPECT_FALSE(DecodeDatagram(Flat(message)).ok());
+  EXPECT_EQ(codec::Read<GossipDatagram>(datagram.asReader()).status().message(),
+            "expected at most 64 entries in Datagram.updates, got 65");
 }
 
-TEST(GossipCodec, AnUnknownStateDropsThatUpdateAlone) {
-  capnp::MallocMessageBuilder message;
-  auto datagram = message.initRoot<wire::gossip::Datagram>();
-  datagram.initHeader().setName("s");
-  datagram.getHeader().setNonceLo(1);
-  datagram.getHeader().setVersion(2);
-  datagram.getHeader().setOldest(1);
-  auto updates = datagram.initUpdates(2);
-  updates[0].setState(static_cast<wire::gossip::State>(9));
-  updates[1].setName("a");
-  updates[1].setNonceLo(5);
-  updates[1].setRpcAddress("a:1");
-  updates[1].setGossipAddress("a:2");
-  auto decoded = DecodeDatagram(Flat(message));
-  ASSERT_TRUE(decoded.ok()) << decoded.status();
-  ASSERT_EQ(decoded->updates.size(), 1u);
-  EXPECT_EQ(decoded->updates[0].id.name, "a");
+TEST(GossipCodec, AnUnknownStateIsRejected) {
+  GossipDatagram datagram{SomeHeader(), GossipOnly{}, {Alive("a")}};
+  datagram.updates[0].state = static_cast<MemberState>(4);
+  EXPECT_EQ(DecodeDatagram(Encode(datagram)).status().message(),
+            "Update.state is of kind 4, which this program does not know");
 }
 
 TEST(GossipCodec, OfAnUnreadableVersionOnlyTheHeaderIsRead) {
   GossipHeader header = SomeHeader();
   header.version = 9;
-  header.oldest = kGossipVersion + 1;
   auto decoded = DecodeDatagram(Encode(GossipDatagram{header, Ping{1, "a", {1, 1}}, {Alive("a")}}));
   ASSERT_TRUE(decoded.ok());
   EXPECT_FALSE(decoded->header.Readable());

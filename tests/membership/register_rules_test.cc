@@ -285,6 +285,24 @@ TEST(RegisterCodec, StoresAnAcceptor) {
   }
 }
 
+TEST(RegisterCodec, RefusesMissingBallotsAndValues) {
+  const Ballot ballot{2, "p", {1, 1}};
+  const ValuePtr value = ValueOf(MakeCluster(2, 2));
+  const auto request = [](VoterRequest one) {
+    return DecodeVoterRequest(Encode(AddressedRequest{{}, one})).ok();
+  };
+  const auto reply = [](VoterReply one) {
+    return DecodeVoterReply(Encode(AddressedReply{{}, one})).ok();
+  };
+  EXPECT_TRUE(request(ChosenNotice{ballot, nullptr}));
+  EXPECT_FALSE(request(ChosenNotice{{}, value}));
+  EXPECT_FALSE(request(AcceptRequest{ballot, ballot, nullptr}));
+  EXPECT_TRUE(reply(PromisedReply{ballot, {}, nullptr}));
+  EXPECT_FALSE(reply(PromisedReply{ballot, ballot, nullptr}));
+  EXPECT_FALSE(reply(PromisedReply{ballot, {}, value}));
+  EXPECT_FALSE(reply(SupersededReply{ballot, nullptr}));
+}
+
 TEST(RegisterCodec, SurvivesDamage) {
   Random random(3);
   ValuePtr value = ValueOf(MakeCluster(2, 2));

@@ -559,14 +559,13 @@ TEST_F(SwimStrangers, WhoTakeOurAddressForAnothersDoNotMakeUsTheirs) {
   EXPECT_FALSE(Knows("x"));
 }
 
-TEST_F(SwimStrangers, OfAnUnreadableVersionAreReportedAndOfANewerReadableOneUnderstood) {
+TEST_F(SwimStrangers, OfAnotherVersionAreReported) {
   GossipHeader header = HeaderOf("x");
   header.version = kGossipVersion + 2;
-  header.oldest = kGossipVersion + 1;
   Deliver({header, GossipOnly{}, {Alive("x")}});
   EXPECT_THAT(Noticed(Kind::kWrongVersion), ElementsAre("x"));
   EXPECT_FALSE(Knows("x"));
-  header.oldest = kGossipVersion;
+  header.version = kGossipVersion;
   Deliver({header, GossipOnly{}, {Alive("x")}});
   EXPECT_TRUE(Knows("x"));
 }

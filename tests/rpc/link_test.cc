@@ -80,11 +80,11 @@ TEST_F(LinkTest, ANodeThatDialsItselfIsTold) {
   EXPECT_EQ(Dial(Of("server", 1)).refused, wire::Refusal::Reason::OWN_ADDRESS);
 }
 
-TEST(Judge, VersionsThatDoNotOverlapAreRefused) {
-  const auto refusal = Judge(Of("a", 1), Of("b", 2), 7, 9);
+TEST(Judge, AnotherVersionIsRefused) {
+  const auto refusal = Judge(Of("a", 1), Of("b", 2), 99);
   ASSERT_TRUE(refusal.has_value());
   EXPECT_EQ(refusal->reason, wire::Refusal::Reason::VERSION);
-  EXPECT_THAT(refusal->detail, HasSubstr("7 to 9"));
+  EXPECT_THAT(refusal->detail, HasSubstr("b speaks 99"));
 }
 
 TEST_F(LinkTest, RandomBytesAreTakenForAnotherProtocolAndHarmNothing) {

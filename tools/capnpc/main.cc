@@ -9,7 +9,8 @@
 //
 // Environment: TROUPE_CAPNPC_CXX is the capnpc-c++ to run; by default it is found in PATH.
 // TROUPE_SCHEMA_ROOT is the directory that --src-prefix names. There, capnpc-troupe finds the
-// schema's text, which it needs for the line numbers in error messages.
+// schema's text, which it needs for the line numbers in error messages. If TROUPE_CODECS is set,
+// the program writes only bank.codec.h and bank.codec.c++ (rpc/codec.capnp).
 #include <signal.h>
 #include <spawn.h>
 #include <sys/wait.h>
@@ -26,6 +27,7 @@
 #include "analysis.h"
 #include "capnp/message.h"
 #include "capnp/serialize.h"
+#include "codec_text.h"
 #include "kj/exception.h"
 #include "kj/io.h"
 #include "order.h"
@@ -96,6 +98,25 @@ void RunCapnpcCxx(kj::ArrayPtr<const kj::byte> request) {
   if (status != 0) throw std::runtime_error(program + " failed");
 }
 
+// Returns true if there are any.
+bool PrintErrors(const Schema& schema) {
+  for (const auto& error : schema.errors()) std::fprintf(stderr, "%s\n", error.c_str());
+  return !schema.errors().empty();
+}
+
+int WriteCodecs(capnp::schema::CodeGeneratorRequest::Reader request) {
+  Schema schema(request, FindSource);
+  for (auto file : request.getRequestedFiles()) {
+    const std::string name = file.getFilename().cStr();
+    const auto base = name.substr(0, name.rfind(".capnp"));
+    const CodecText text = CodecsOf(schema, schema.Get(file.getId()), base);
+    if (PrintErrors(schema)) return 1;
+    WriteFile(base + ".codec.h", text.header);
+    WriteFile(base + ".codec.c++", text.source);
+  }
+  return 0;
+}
+
 int Run() {
   kj::FdInputStream in(STDIN_FILENO);
   const auto bytes = in.readAllBytes();
@@ -103,6 +124,7 @@ int Run() {
   std::memcpy(words.asBytes().begin(), bytes.begin(), words.asBytes().size());
   capnp::FlatArrayMessageReader message(words, {.traversalLimitInWords = uint64_t{1} << 40});
   auto request = message.getRoot<capnp::schema::CodeGeneratorRequest>();
+  if (std::getenv("TROUPE_CODECS") != nullptr) return WriteCodecs(request);
   // Changes names and the order of declarations in those cases in which capnpc-c++ would otherwise
   // write C++ code that does not compile.
   capnp::MallocMessageBuilder changed;
@@ -121,8 +143,7 @@ int Run() {
   Schema schema(request, FindSource);
   std::vector<File> files;
   for (auto file : request.getRequestedFiles()) files.push_back(Analysis(schema, file).Run());
-  for (const auto& error : schema.errors()) std::fprintf(stderr, "%s\n", error.c_str());
-  if (!schema.errors().empty()) return 1;
+  if (PrintErrors(schema)) return 1;
 
   RunCapnpcCxx(for_capnpc);
   for (const auto& file : files) {

@@ -90,6 +90,7 @@ endfunction()
 # troupe_layer(name DEPENDS ... [SOURCES ...] [ROOMS ...] [ACTORS ...]): builds the current
 # folder as a library. It has the schemas at the top of the folder, and all sources except those of
 # tests and samples, or only the SOURCES. ACTORS are schemas for troupe_schema(), and not installed.
+# CODECS are those schemas at the top that use the annotations of rpc/codec.capnp.
 # HEADERS lists the headers that users may include. By default, these are all at the top.
 #
 # Sources include the layer's headers as "troupe/<name>/x.h". Each layer has its own include
@@ -97,7 +98,7 @@ endfunction()
 # include headers of a higher layer. ROOMS lists the layer's sub-folders, and "." for the layer's
 # top folder. A folder may include headers only from folders that come before it in ROOMS.
 function(troupe_layer name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;ROOMS;ACTORS;DEPENDS;HEADERS" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "SOURCES;ROOMS;ACTORS;CODECS;DEPENDS;HEADERS" ${ARGN})
   if(NOT ARG_SOURCES)
     file(GLOB_RECURSE ARG_SOURCES CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
     list(FILTER ARG_SOURCES EXCLUDE REGEX "^(tests|samples)/")
@@ -121,6 +122,7 @@ function(troupe_layer name)
   if(schemas)
     troupe_schema_sources(troupe_${name} ${root}/troupe/${name} troupe/${name} ${schemas})
   endif()
+  troupe_codec_sources(troupe_${name} ${root}/troupe/${name} troupe/${name} ${ARG_CODECS})
   if(ARG_ACTORS)
     troupe_schema(troupe_${name} ${ARG_ACTORS})
   endif()
@@ -162,6 +164,28 @@ function(troupe_schema_sources target source_dir prefix)
     target_sources(${target} PRIVATE ${generated})
   endforeach()
   target_include_directories(${target} PUBLIC $<BUILD_INTERFACE:${out}>)
+endfunction()
+
+# Also generates "<prefix>/x.codec.h", for schemas that were passed to troupe_schema_sources().
+function(troupe_codec_sources target source_dir prefix)
+  get_property(imports GLOBAL PROPERTY TROUPE_IMPORT_ROOTS)
+  list(TRANSFORM imports PREPEND -I)
+  set(out ${PROJECT_BINARY_DIR}/schema/${target}/${prefix})
+  list(TRANSFORM ARGN PREPEND ${source_dir}/ OUTPUT_VARIABLE schemas)
+  foreach(schema ${schemas})
+    cmake_path(GET schema STEM base)
+    set(generated ${out}/${base}.codec.c++ ${out}/${base}.codec.h)
+    add_custom_command(
+      OUTPUT ${generated}
+      COMMAND ${CMAKE_COMMAND} -E make_directory ${out}
+      COMMAND ${CMAKE_COMMAND} -E env TROUPE_CODECS=1 TROUPE_SCHEMA_ROOT=${source_dir}
+              ${CAPNP_TOOL} compile -o$<TARGET_FILE:troupe::capnpc-troupe>:${out}
+              --src-prefix=${source_dir} ${imports} -I${CAPNP_INCLUDE_DIRECTORY} ${schema}
+      DEPENDS ${schemas} troupe::capnpc-troupe
+      COMMENT "Generating ${prefix}/${base}.codec.h"
+      VERBATIM)
+    target_sources(${target} PRIVATE ${generated})
+  endforeach()
 endfunction()
 
 # Lets the build generate the sources of `target` at its start. Otherwise, CMake generates them only

@@ -15,12 +15,12 @@
 #include "troupe/actors/registry.h"
 #include "troupe/membership/gossip/gossip_keys.h"
 #include "troupe/membership/map/hosted_types.h"
+#include "troupe/ops/ops.h"
 #include "troupe/reminders/reminders.h"
 #include "troupe/rpc/link.h"
 #include "troupe/rpc/status.h"
 #include "troupe/testing/harness.h"
 #include "troupe/testing/local_node.h"
-#include "troupe/ops/ops.h"
 
 namespace {
 
@@ -282,7 +282,8 @@ TEST(Errors, OfALocalNodeSayWhatIsAwaited) {
 
 std::string Complaint(Words flags, const std::string& file = "") {
   auto table = troupe::NodeSettingTable({"node-abc", 4});
-  troupe::SettingSources sources{std::move(flags), Words(), [&](const std::string&) { return file; }};
+  troupe::SettingSources sources{std::move(flags), Words(),
+                                 [&](const std::string&) { return file; }};
   troupe::Ops().AddSettings(table, sources);
   auto settings = troupe::Settings::Read(table, sources);
   if (!settings.ok()) return std::string(settings.status().message());
@@ -318,14 +319,15 @@ TEST(Errors, OfNodesThatDoNotBelongTogetherNameWhatDiffers) {
     return out;
   };
   auto ours = of("a", 1), theirs = of("b", 2);
-  auto told = [&](uint16_t version_min, uint16_t version_max) {
-    auto refusal = troupe::Judge(ours, theirs, version_min, version_max);
+  auto told = [&](uint16_t version) {
+    auto refusal = troupe::Judge(ours, theirs, version);
     return refusal ? refusal->detail : "none";
   };
-  EXPECT_THAT(told(7, 9), AllOf(HasSubstr("speaks protocol versions"), HasSubstr("7 to 9")));
+  EXPECT_THAT(told(99), AllOf(HasSubstr("speaks protocol version"), HasSubstr("b speaks 99")));
   ours.cluster = {1, 1};
   theirs.cluster = {2, 2};
-  EXPECT_THAT(told(1, 9), HasSubstr("has the data directory or the seeds of another cluster"));
+  EXPECT_THAT(told(troupe::kProtocolVersion),
+              HasSubstr("has the data directory or the seeds of another cluster"));
 }
 
 TEST(Errors, OfTypesThatDoNotFitNameTheTypeAndTheNode) {
