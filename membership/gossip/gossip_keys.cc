@@ -32,8 +32,6 @@ absl::StatusOr<GossipKey> DecodeKey(std::string_view text) {
   return key;
 }
 
-absl::Status Unknown() { return absl::InvalidArgumentError("the ring does not hold that key"); }
-
 }  // namespace
 
 absl::StatusOr<GossipKeys> GossipKeys::Parse(std::string_view file) {
@@ -67,23 +65,6 @@ absl::Status GossipKeys::Add(const GossipKey& key) {
     return absl::InvalidArgumentError("that key is there already");
   }
   keys_.push_back(key);
-  return absl::OkStatus();
-}
-
-absl::Status GossipKeys::Promote(const GossipKey& key) {
-  auto at = std::find(keys_.begin(), keys_.end(), key);
-  if (at == keys_.end()) return Unknown();
-  std::rotate(keys_.begin(), at, at + 1);
-  return absl::OkStatus();
-}
-
-absl::Status GossipKeys::Remove(const GossipKey& key) {
-  auto at = std::find(keys_.begin(), keys_.end(), key);
-  if (at == keys_.end()) return Unknown();
-  if (at == keys_.begin()) {
-    return absl::InvalidArgumentError("that key encrypts: promote another one first");
-  }
-  keys_.erase(at);
   return absl::OkStatus();
 }
 

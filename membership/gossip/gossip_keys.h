@@ -35,9 +35,7 @@ class GossipKeys {
   // are skipped. There must be at least one key.
   static absl::StatusOr<GossipKeys> Parse(std::string_view file);
 
-  absl::Status Add(const GossipKey& key);      // Adds the key at the end, to decrypt only.
-  absl::Status Promote(const GossipKey& key);  // Moves the key to the front, to encrypt.
-  absl::Status Remove(const GossipKey& key);   // Refuses to remove the key that encrypts.
+  absl::Status Add(const GossipKey& key);  // Adds the key at the end, to decrypt only.
 
   bool empty() const { return keys_.empty(); }
   const std::vector<GossipKey>& keys() const { return keys_; }

@@ -42,7 +42,6 @@ bool Prober::Accuses(SwimTurn& turn, const Probe& failed, MemberRecord& target) 
     turn.Notify(SwimNotice::Kind::kNoDatagrams, target.ToMember());
     return false;
   }
-  ++counters_.probes_failed;
   if (failed.urgent) turn.Notify(SwimNotice::Kind::kProbeFailed, target.ToMember());
   // This node has asked other members (the helpers) to ping the target. Helpers that cannot reach
   // the target say so with a Nack. If Nacks are missing, this node cannot reach the helpers either,
@@ -92,7 +91,6 @@ void Prober::StartProbe(SwimTurn& turn, const MemberRecord& target, Urgency urge
   probe.deadline = turn.now + (urgent ? 2 * options_.probe_timeout
                                       : awareness_.Stretch(options_.probe_interval));
   probe.urgent = urgent;
-  ++counters_.probes;
   gossip_.Send(turn, target.description->gossip_address, target.id(),
                Ping{probe.sequence, target.name(), target.id().nonce});
   Probe& added = probes_.AddProbe(std::move(probe));

@@ -82,7 +82,6 @@ SwimTurn Swim::Begin(absl::Time now, SwimActions& actions) {
 void Swim::OnDatagram(absl::Time now, std::string_view from, std::span<const std::byte> bytes,
                       SwimActions& actions) {
   SwimTurn turn = Begin(now, actions);
-  ++counters_.datagrams;
   absl::StatusOr<GossipDatagram> datagram = DecodeDatagram(bytes);
   if (!datagram.ok()) {
     ++counters_.malformed;

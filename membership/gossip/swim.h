@@ -104,9 +104,7 @@ class Swim {
 
   // ---- Evidence from links (connections between nodes). After a lost link, or a refused
   // connection or datagram, this node probes the member at once, directly and through helpers.
-  enum class LinkEnd { kEof, kReset };
-  void OnLinkLost(absl::Time now, std::string_view name, const Id128& nonce, LinkEnd end,
-                  SwimActions& actions);
+  void OnLinkLost(absl::Time now, std::string_view name, const Id128& nonce, SwimActions& actions);
   void OnPeerRefused(absl::Time now, std::string_view name, const Id128& nonce,
                      SwimActions& actions);
   void OnDatagramRefused(absl::Time now, std::string_view address, SwimActions& actions);

@@ -91,15 +91,12 @@ struct SwimActions {
 };
 
 struct SwimCounters {
-  uint64_t datagrams = 0;      // All datagrams that arrived.
   uint64_t malformed = 0;      // Dropped messages that were malformed or beyond a limit.
   uint64_t wrong_version = 0;  // Dropped messages of an unreadable protocol version.
   uint64_t wrong_cluster = 0;  // Dropped messages from nodes of another cluster.
   uint64_t not_for_us = 0;     // Pings meant for another process at this address.
   uint64_t stray_acks = 0;     // Acks that came late, or from a process that was not asked.
   uint64_t implausible = 0;    // Rumours that cannot be true.
-  uint64_t probes = 0;
-  uint64_t probes_failed = 0;
   uint64_t refutations = 0;
 };
 

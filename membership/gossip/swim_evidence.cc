@@ -7,7 +7,7 @@ void Swim::OnLinkPing(absl::Time, uint64_t probe, LinkPing outcome, SwimActions&
   if (outcome == LinkPing::kAnswered) prober_.OnAnswerOverLink(probe);
 }
 
-void Swim::OnLinkLost(absl::Time now, std::string_view name, const Id128& nonce, LinkEnd,
+void Swim::OnLinkLost(absl::Time now, std::string_view name, const Id128& nonce,
                       SwimActions& actions) {
   SwimTurn turn = Begin(now, actions);
   prober_.ProbeOnEvidence(turn, name, nonce);

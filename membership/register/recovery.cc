@@ -154,7 +154,7 @@ absl::StatusOr<ClusterState> NextGeneration(const ClusterState& newest, uint64_t
   return next;
 }
 
-Ballot BallotAbove(std::span<const Remains> remains, const NodeEntry& founder) {
+Ballot BallotAbove(std::span<const Remains> remains, const Founder& founder) {
   uint64_t round = 0;
   for (const Remains& one : remains) {
     round = std::max({round, one.acceptor.promised.round, one.acceptor.accepted.round});

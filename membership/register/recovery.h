@@ -53,6 +53,6 @@ absl::StatusOr<ClusterState> NextGeneration(const ClusterState& newest, uint64_t
                                             std::span<const Remains> survivors);
 
 // Returns a ballot that is higher than all ballots that the surviving voters have promised.
-Ballot BallotAbove(std::span<const Remains> remains, const NodeEntry& founder);
+Ballot BallotAbove(std::span<const Remains> remains, const Founder& founder);
 
 }  // namespace troupe

@@ -155,7 +155,7 @@ void EvidenceShell::OnPeer(const Introduction& peer) {
 void EvidenceShell::OnLost(const std::string& node, Boot boot, LinkEnd end) {
   if (Current(node, boot) == 0) return;
   const NodeEntry entry = *maps_.map()->FindNode(node);
-  Probe(node, entry.nonce, end);
+  Probe(node, entry.nonce);
   if (end == LinkEnd::kSilent) return;  // Lost packets say nothing about the process.
   // If another link to the process still works, the process is alive. If it dies later, all its
   // links end, and this node reports the end of the last one.
@@ -166,15 +166,14 @@ void EvidenceShell::OnLost(const std::string& node, Boot boot, LinkEnd end) {
 }
 
 // Probes a node at once, directly and through other nodes. One lost link is only weak evidence.
-void EvidenceShell::Probe(const std::string& node, const Id128& nonce, LinkEnd end) {
+void EvidenceShell::Probe(const std::string& node, const Id128& nonce) {
   gossip_.Tell([&](Swim& swim, absl::Time now, SwimActions& actions) {
-    swim.OnLinkLost(now, node, nonce,
-                    end == LinkEnd::kReset ? Swim::LinkEnd::kReset : Swim::LinkEnd::kEof, actions);
+    swim.OnLinkLost(now, node, nonce, actions);
   });
 }
 
 void EvidenceShell::OnUnreachable(const std::string& node, Boot boot) {
-  if (Current(node, boot) != 0) Probe(node, maps_.map()->FindNode(node)->nonce, LinkEnd::kReset);
+  if (Current(node, boot) != 0) Probe(node, maps_.map()->FindNode(node)->nonce);
 }
 
 void EvidenceShell::OnVanished(const std::string& node, Boot boot) {
@@ -272,7 +271,7 @@ void EvidenceShell::LookAround(const std::string& suspect) {
     return LastSign(a.name) < LastSign(b.name);
   });
   if (unheard.size() > kLookAroundMax) unheard.resize(kLookAroundMax);
-  for (const NodeEntry& node : unheard) Probe(node.name, node.nonce, LinkEnd::kReset);
+  for (const NodeEntry& node : unheard) Probe(node.name, node.nonce);
 }
 
 void EvidenceShell::OnAlive(const std::string& node, const Id128& nonce) {
@@ -417,21 +416,6 @@ void EvidenceShell::LookForAbsent() {
 }
 
 // ---- Processes that want a name which is in use.
-
-kj::Promise<bool> EvidenceShell::Answers(const NodeEntry& node) {
-  if (node.nonce == self_.nonce) return true;
-  // Probe `node` even if it is an older process with this node's own name. The older process may
-  // still run, if this process was started on a copy of the older process's data directory.
-  const bool lives = node.state == NodeState::kUp || node.state == NodeState::kDraining;
-  if (!lives || node.addresses.empty() || node.addresses.front() == self_.address) return false;
-  return links_.ProbeAddress(node.addresses.front(), self_.options.times.probe)
-      .then([this, node](Visit&& visit) {
-        // A node refuses peers that have its own name, so this refusal is a sign of life.
-        const bool refuses = visit.refused == wire::Refusal::Reason::STALE;
-        if (node.name == self_.name() && refuses) return true;
-        return visit.peer.nonce == node.nonce && visit.answered;
-      });
-}
 
 kj::Promise<std::vector<Command>> EvidenceShell::FenceIfDead(const NodeEntry& node) {
   const Fence fence{node.name, node.boot, node.generation, Fence::Grounds::kEvidence};

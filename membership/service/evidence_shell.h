@@ -64,11 +64,6 @@ class EvidenceShell {
   void OnNewMap();
   void OnNewOrder() { alarm_.SetNoLaterThan(board_.wake()); }
   bool IsGone(const std::string& node) const;
-  // Resolves to true if the process that `node` describes still answers at its address. This
-  // exposes a new process that claims to hold the lock of that process's data directory. A running
-  // process never releases the lock, so the new one can only have locked a copy of the directory
-  // (P1.5).
-  kj::Promise<bool> Answers(const NodeEntry& node);
   // Resolves to the command that fences `node` if that node is dead. Resolves to nothing if the
   // node is alive or cannot be judged. Probes the node if the present evidence is not enough
   // (P1.2).
@@ -89,7 +84,7 @@ class EvidenceShell {
   void LookForAbsent();
   void LookAround(const std::string& suspect);
   absl::Time LastSign(const std::string& node) const;
-  void Probe(const std::string& node, const Id128& nonce, LinkEnd end);
+  void Probe(const std::string& node, const Id128& nonce);
   EvidenceBoard::LastSign Signs() const;
 
   Self& self_;

@@ -319,7 +319,7 @@ kj::Promise<OperatorReply> OperatorDesk::Found(const ClusterState& newest,
   }
   ValuePtr value = ValueOf(*next);
   return shell_.voter()
-      .AcceptFounding(BallotAbove(survivors, self_.Entry()), value)
+      .AcceptFounding(BallotAbove(survivors, self_.AsFounder()), value)
       .then([this, value, lost = std::move(lost)](bool accepted) mutable {
         if (!accepted) return Refusal("a vote came in between: ask again");
         self_.log().Warning("a new generation of the register is founded",

@@ -35,8 +35,8 @@ kj::Promise<RegisterShell::Judgement> RegisterGuard::JudgeOld(Register command) 
   // The new process says that it has locked the old process's data directory. But a running process
   // keeps its directory locked. So if the old process still answers, the new process has only
   // locked a copy of the directory (P1.5).
-  auto answers = old != nullptr && command.holds_data_lock ? evidence_.Answers(*old)
-                                                           : kj::Promise<bool>(false);
+  auto answers =
+      old != nullptr && command.holds_data_lock ? Answers(*old) : kj::Promise<bool>(false);
   return answers.then([this, command](bool lives) mutable {
     if (lives) command.holds_data_lock = false;
     const NodeEntry* old = OldOf(command);
@@ -49,6 +49,21 @@ kj::Promise<RegisterShell::Judgement> RegisterGuard::JudgeOld(Register command) 
       return RegisterShell::Judgement{std::move(command), std::move(first), std::nullopt};
     });
   });
+}
+
+kj::Promise<bool> RegisterGuard::Answers(const NodeEntry& node) {
+  if (node.nonce == self_.nonce) return true;
+  // Probe `node` even if it is an older process with this node's own name. The older process may
+  // still run, if this process was started on a copy of the older process's data directory.
+  const bool lives = node.state == NodeState::kUp || node.state == NodeState::kDraining;
+  if (!lives || node.addresses.empty() || node.addresses.front() == self_.address) return false;
+  return links_.ProbeAddress(node.addresses.front(), self_.options.times.probe)
+      .then([this, node](Visit&& visit) {
+        // A node refuses peers that have its own name, so this refusal is a sign of life.
+        const bool refuses = visit.refused == wire::Refusal::Reason::STALE;
+        if (node.name == self_.name() && refuses) return true;
+        return visit.peer.nonce == node.nonce && visit.answered;
+      });
 }
 
 const NodeEntry* RegisterGuard::OldOf(const Register& command) const {

@@ -32,6 +32,8 @@ class RegisterGuard {
 
  private:
   kj::Promise<RegisterShell::Judgement> JudgeOld(Register command);
+  // Resolves to true if the process that `node` describes still answers at its address.
+  kj::Promise<bool> Answers(const NodeEntry& node);
   // Returns the entry of the process that the command would replace; null if there is none.
   const NodeEntry* OldOf(const Register& command) const;
   using Refusal = std::optional<std::string>;

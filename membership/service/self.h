@@ -45,19 +45,6 @@ struct Self {
   // state.
   VoterId voter() const { return {options.node, storage.IsZero() ? nonce : storage}; }
 
-  // Returns this process as a node entry for the cluster map. Does not set the boot number, which
-  // identifies this run of the node: the cluster assigns it when the process registers.
-  NodeEntry Entry() const {
-    NodeEntry node;
-    node.name = name();
-    node.nonce = nonce;
-    node.addresses = {address};
-    node.zone = options.zone;
-    node.roles = options.roles;
-    node.storage = storage;
-    node.types = IdsOf(options.types);
-    return node;
-  }
   // Returns this process as one of the founders of a cluster.
   Founder AsFounder() const {
     return {name(), nonce, {address}, options.zone, options.roles, storage, options.types};

@@ -193,16 +193,10 @@ TEST(GossipKeys, ErrorsNameTheLineAndNeverTheKey) {
   EXPECT_EQ(second.rfind("line 2:", 0), 0) << second;
 }
 
-TEST(GossipKeys, AreAddedPromotedAndRemoved) {
+TEST(GossipKeys, AreDistinctAndLimited) {
   GossipKeys ring = Ring({1, 2});
   EXPECT_FALSE(ring.Add(KeyOf(2)).ok());
-  EXPECT_FALSE(ring.Remove(KeyOf(1)).ok());  // Key 1 is in use for encryption.
-  EXPECT_FALSE(ring.Promote(KeyOf(3)).ok());
-  EXPECT_TRUE(ring.Promote(KeyOf(2)).ok());
-  EXPECT_EQ(ring, Ring({2, 1}));
-  EXPECT_TRUE(ring.Remove(KeyOf(1)).ok());
-  EXPECT_FALSE(ring.Remove(KeyOf(1)).ok());
-  EXPECT_EQ(ring.Ids().size(), 1);
+  EXPECT_EQ(ring.Ids().size(), 2);
   for (uint8_t i = 10; ring.keys().size() < kGossipKeysMax; ++i) {
     EXPECT_TRUE(ring.Add(KeyOf(i)).ok());
   }

@@ -84,7 +84,7 @@ TEST(NewestOf, TakesWhatMayHaveBeenChosenThoughNobodyLivesToTell) {
   auto newest = NewestOf(remains);
   ASSERT_TRUE(newest.ok()) << newest.status();
   EXPECT_EQ(*newest, accepted);
-  EXPECT_EQ(BallotAbove(remains, *known.FindNode("a")).round, 8u);
+  EXPECT_EQ(BallotAbove(remains, MakeFounder("a", 1)).round, 8u);
 }
 
 TEST(NewestOf, IsTheNewestMapAndNeedsOne) {

@@ -211,7 +211,7 @@ TEST_F(SwimProbe, HelpersThatMayHaveDiedWithTheTargetLeaveTheScore) {
   Know({"a", "b", "c", "d", "e", "f", "g", "h"});
   HearOnLink("h");
   SwimActions actions;
-  swim.OnLinkLost(now, "a", NonceOf("a"), Swim::LinkEnd::kEof, actions);
+  swim.OnLinkLost(now, "a", NonceOf("a"), actions);
   const auto to_h = std::ranges::find(actions.datagrams, "h:2", [](auto& one) { return one.to; });
   ASSERT_NE(to_h, actions.datagrams.end());
   HearBody("h", Nack{std::get<PingReq>(DecodeDatagram(to_h->bytes)->body).sequence});
@@ -336,7 +336,7 @@ TEST_F(SwimProbe, RelaysAreBounded) {
 TEST_F(SwimProbe, LostLinkProbesAtOnceDirectlyAndThroughHelpers) {
   Know({"a", "b", "c"});
   SwimActions actions;
-  swim.OnLinkLost(now, "a", NonceOf("a"), Swim::LinkEnd::kReset, actions);
+  swim.OnLinkLost(now, "a", NonceOf("a"), actions);
   EXPECT_EQ(actions.datagrams.size(), 3u);
   EXPECT_EQ(actions.link_pings.size(), 1u);
   EXPECT_EQ(StateOf("a"), MemberState::kAlive);
@@ -346,7 +346,7 @@ TEST_F(SwimProbe, LostLinkOfAMemberThatAnswersIsJustToldSo) {
   answering = {"b", "c"};
   Know({"a", "b", "c"});
   SwimActions actions;
-  swim.OnLinkLost(now, "a", NonceOf("a"), Swim::LinkEnd::kEof, actions);
+  swim.OnLinkLost(now, "a", NonceOf("a"), actions);
   uint64_t sequence = std::get<Ping>(DecodeDatagram(actions.datagrams.at(0).bytes)->body).sequence;
   now += absl::Milliseconds(3);
   HearBody("a", PingAck{sequence, NonceOf("a")});
@@ -358,7 +358,7 @@ TEST_F(SwimProbe, LostLinkOfASilentMemberIsSuspicionWithinTwoTimeouts) {
   answering = {"b", "c"};
   Know({"a", "b", "c"});
   SwimActions actions;
-  swim.OnLinkLost(now, "a", NonceOf("a"), Swim::LinkEnd::kEof, actions);
+  swim.OnLinkLost(now, "a", NonceOf("a"), actions);
   Run(2 * kTimeout + absl::Milliseconds(1));
   EXPECT_THAT(Noticed(Kind::kProbeFailed), ElementsAre("a"));
   EXPECT_EQ(StateOf("a"), MemberState::kSuspect);
@@ -368,17 +368,17 @@ TEST_F(SwimProbe, LostLinkOfASuspectProbesItAgain) {
   answering = {"b", "c"};
   Know({"a", "b", "c"});
   SwimActions first, second;
-  swim.OnLinkLost(now, "a", NonceOf("a"), Swim::LinkEnd::kEof, first);
+  swim.OnLinkLost(now, "a", NonceOf("a"), first);
   Run(2 * kTimeout + absl::Milliseconds(1));
   ASSERT_EQ(StateOf("a"), MemberState::kSuspect);
-  swim.OnLinkLost(now, "a", NonceOf("a"), Swim::LinkEnd::kEof, second);
+  swim.OnLinkLost(now, "a", NonceOf("a"), second);
   EXPECT_EQ(second.link_pings.size(), 1u);
 }
 
 TEST_F(SwimProbe, LostLinkOfAnEarlierProcessMeansNothing) {
   Know({"a"});
   SwimActions actions;
-  swim.OnLinkLost(now, "a", NonceOf("a", 1), Swim::LinkEnd::kEof, actions);
+  swim.OnLinkLost(now, "a", NonceOf("a", 1), actions);
   EXPECT_THAT(actions.datagrams, IsEmpty());
 }
 
@@ -386,7 +386,7 @@ TEST_F(SwimProbe, EvidenceInAStreamStartsOneProbe) {
   Know({"a"});
   SwimActions actions;
   for (int i = 0; i < 100; ++i) {
-    swim.OnLinkLost(now, "a", NonceOf("a"), Swim::LinkEnd::kEof, actions);
+    swim.OnLinkLost(now, "a", NonceOf("a"), actions);
     swim.OnDatagramRefused(now, "a:2", actions);
   }
   EXPECT_EQ(actions.datagrams.size(), 1u);
@@ -471,7 +471,7 @@ TEST_F(SwimProbe, TrafficBeforeTheLinkBrokeSparesNothing) {
   Know({"a"});
   HearOnLink("a");
   SwimActions actions;
-  swim.OnLinkLost(now, "a", NonceOf("a"), Swim::LinkEnd::kEof, actions);
+  swim.OnLinkLost(now, "a", NonceOf("a"), actions);
   EXPECT_EQ(actions.datagrams.size(), 1u);
 }
 
