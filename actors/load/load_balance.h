@@ -88,7 +88,7 @@ class LoadBalance {
   // Handles a message from a worker on the node `from`. The caller need not validate `message`.
   LoadEffects OnMessage(absl::Time now, const ClusterState& map, CopyId from,
                         const LoadMessage& message);
-  // Takes the moves of primaries that MovePlanner has planned for this node, without regard to
+  // Takes the moves of primaries that PlanMoves() has planned for this node, without regard to
   // load. Lets nearly idle shards move as planned. In place of a busier shard, picks the least busy
   // one that can move to the same node. The caller keeps passing the planned moves until the
   // cluster map shows that they are no longer needed.

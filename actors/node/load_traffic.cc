@@ -25,7 +25,7 @@ LoadTraffic::LoadTraffic(WorkerSelf& self, LinkPool& links, ShardCopies& copies)
       balance_(self.introduction.boot, self.options.index, self.options.count) {}
 
 // If the moves are switched off, balance_ gets no measurements. It then takes all shards for idle,
-// and lets them move as MovePlanner has planned.
+// and lets them move as PlanMoves() has planned.
 void LoadTraffic::OnMeasured(absl::Time now, const LoadMeasurement& measured) {
   if (!self_.options.move_busy_shards || !self_.map) return;
   Perform(balance_.OnMeasured(now, *self_.map, measured));

@@ -24,7 +24,7 @@ class LoadTraffic {
   LoadMeter& meter() { return meter_; }
   // Takes a LoadFrame from the node with the boot number `from`.
   void OnFrame(CopyId from, Frame& frame);
-  // Begins the moves that MovePlanner has planned, or moves of less busy shards in their place.
+  // Begins the moves that PlanMoves() has planned, or moves of less busy shards in their place.
   // Ignores moves of other workers' primaries.
   void MovePrimaries(const std::vector<WantedMove>& planned);
 

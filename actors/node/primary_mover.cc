@@ -1,16 +1,21 @@
 #include "troupe/actors/node/primary_mover.h"
 
+#include <algorithm>
+#include <utility>
 #include <vector>
 
 namespace troupe {
 namespace {
 
-// After a new map, a draining node waits this long before it plans moves, because several maps
-// often arrive shortly after each other.
-constexpr absl::Duration kDrainDelay = absl::Milliseconds(10);
-// After a new map, a node that is not draining waits this long before it plans moves that even out
-// the load. These moves are not urgent, because no call waits for them.
-constexpr absl::Duration kBalanceDelay = absl::Milliseconds(250);
+struct MovePace {
+  absl::Duration delay;  // From a new map to the plan, because maps come in bursts.
+  size_t one_in;         // This part of all shards moves at a time.
+  absl::Duration stuck;  // A move that takes longer lets one more begin.
+};
+constexpr MovePace kBalancePace{absl::Milliseconds(250), 64, absl::Seconds(2)};
+constexpr MovePace kDrainPace{absl::Milliseconds(10), 32, absl::Milliseconds(300)};
+constexpr size_t kMovesMin = 4;
+constexpr size_t kStuckMax = 64;
 constexpr absl::Duration kMovesAgain = absl::Milliseconds(250);
 
 }  // namespace
@@ -22,16 +27,27 @@ PrimaryMover::PrimaryMover(Host& control, NodeWorkers& workers, kj::Function<Nod
       alarm_(control, [this] { MoveNow(); }) {}
 
 void PrimaryMover::OnNewMap() {
-  alarm_.SetNoLaterThan(control_.clock().Now() + (node_().draining ? kDrainDelay : kBalanceDelay));
+  alarm_.SetNoLaterThan(control_.clock().Now() +
+                        (node_().draining ? kDrainPace : kBalancePace).delay);
 }
 
 void PrimaryMover::MoveNow() {
   const auto [map, boot, draining] = node_();
   if (!map || !workers_.running()) return;
   const absl::Time now = control_.clock().Now();
-  const std::vector<WantedMove> moves =
-      draining ? planner_.MovesOfDrain(*map, boot, now) : planner_.MovesOfBalance(*map, boot, now);
-  if (planner_.has_planned()) alarm_.SetNoLaterThan(now + kMovesAgain);
+  const MovePace& pace = draining ? kDrainPace : kBalancePace;
+  auto before = std::exchange(planned_, {});
+  const size_t stuck = std::ranges::count_if(
+      before, [&](const auto& move) { return now > move.second + pace.stuck; });
+  const size_t at_once =
+      std::max(kMovesMin, map->shards.size() / pace.one_in) + std::min(stuck, kStuckMax);
+  // All nodes that stay plan the same moves. Each makes those of its own primaries.
+  std::vector<WantedMove> moves;
+  for (const WantedMove& move : PlanMoves(*map, at_once, draining ? boot : 0)) {
+    planned_.insert(*before.try_emplace(move.shard, now).first);
+    if (move.from == boot) moves.push_back(move);
+  }
+  if (!planned_.empty()) alarm_.SetNoLaterThan(now + kMovesAgain);
   if (!moves.empty()) workers_.MovePrimaries(moves);
 }
 

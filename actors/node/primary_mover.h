@@ -1,11 +1,12 @@
-// PrimaryMover: asks a MovePlanner at the right times which primaries should move to other nodes,
-// and tells the workers to move them.
+// PrimaryMover: asks PlanMoves() at the right times which primaries should move to other nodes,
+// and tells the workers to move them (docs/protocol.md P3.20). Calls to a shard wait while it
+// moves, so only a few move at a time.
 //
 // Used on the control loop only.
 #pragma once
 
+#include <map>
 #include "kj/function.h"
-#include "troupe/actors/node/move_planner.h"
 #include "troupe/actors/node/node_workers.h"
 #include "troupe/membership/service/alarm.h"
 #include "troupe/runtime/host.h"
@@ -34,7 +35,7 @@ class PrimaryMover {
   NodeWorkers& workers_;
   kj::Function<NodeNow()> node_;
   Alarm alarm_;
-  MovePlanner planner_;
+  std::map<ShardId, absl::Time> planned_;  // When each move of the last plan was first planned.
 };
 
 }  // namespace troupe

@@ -315,8 +315,8 @@ struct WantedMove {
 // Plans moves of primaries: first away from draining nodes; then, if no shard lacks copies, away
 // from nodes with too many primaries. The new primary is an in-sync copy on a node that has fewer
 // primaries and hosts at least as many actor types (P3.16). The present primary proposes the
-// MovePrimary command itself.
-std::vector<WantedMove> PlanMoves(const ClusterState& state, size_t limit);
+// MovePrimary command itself. With a `leaver`, plans only the moves of all that node's primaries.
+std::vector<WantedMove> PlanMoves(const ClusterState& state, size_t limit, CopyId leaver = 0);
 
 std::string Describe(const Command& command);
 const char* Name(NodeState state);

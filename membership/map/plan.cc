@@ -146,7 +146,7 @@ std::vector<Command> PlanRepairs(const ClusterState& state, size_t limit) {
   return plan;
 }
 
-std::vector<WantedMove> PlanMoves(const ClusterState& state, size_t limit) {
+std::vector<WantedMove> PlanMoves(const ClusterState& state, size_t limit, CopyId leaver) {
   std::vector<WantedMove> moves;
   Copies copies(state);
   Load load(state, copies);
@@ -159,10 +159,11 @@ std::vector<WantedMove> PlanMoves(const ClusterState& state, size_t limit) {
   // Draining nodes hand over their primaries even if other shards lack copies.
   for (ShardId id = 0; id < state.shards.size() && moves.size() < limit; ++id) {
     const ShardEntry& shard = state.shards[id];
-    if (shard.primary == 0 || copies.IsUp(shard.primary)) continue;
+    const bool drains = shard.primary != 0 && !copies.IsUp(shard.primary);
+    if (leaver != 0 ? shard.primary != leaver : !drains) continue;
     if (CopyId to = load.Least(id, 0); to != 0) move(id, to);
   }
-  if (!FullyReplicated(state, copies)) return moves;
+  if (leaver != 0 || !FullyReplicated(state, copies)) return moves;
   // First move a primary between the nodes whose numbers of primaries differ most, so that few
   // moves have a large effect. The loop ends, because each move makes these numbers more even.
   while (moves.size() < limit) {

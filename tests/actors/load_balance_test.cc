@@ -11,7 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "seeds.h"
-#include "troupe/actors/node/move_planner.h"
 #include "troupe/runtime/random.h"
 
 namespace troupe {
@@ -93,7 +92,7 @@ class LoadedCluster {
     const ClusterState seen = map;
     if (PlanMoves(seen, 1).empty()) return;
     for (auto& [node, balance] : balances_) {
-      const auto planned = planners_[node].MovesOfBalance(seen, node, now_);
+      const auto planned = PlanMoves(seen, std::max<size_t>(4, seen.shards.size() / 64));
       Perform(node, balance.OnPlannedMoves(now_, seen, planned));
     }
     Deliver();
@@ -122,7 +121,6 @@ class LoadedCluster {
 
   absl::Time now_ = absl::UnixEpoch();
   std::map<CopyId, LoadBalance> balances_;
-  std::map<CopyId, MovePlanner> planners_;
   std::deque<std::tuple<CopyId, CopyId, LoadMessage>> under_way_;
 };
 

@@ -210,8 +210,10 @@ TEST(PlanMoves, WaitForFullReplicationButNotForADrain) {
   for (ShardEntry& shard : state.shards) shard.primary = 1;
   Do(state, AlterOf(state, 3, {1, 2}));
   EXPECT_THAT(PlanMoves(state, 100), IsEmpty());
+  EXPECT_EQ(PlanMoves(state, 100, /*leaver=*/1).size(), 30u);
   Do(state, Drain{"a", 1});
   EXPECT_EQ(PlanMoves(state, 100).size(), 30u);
+  EXPECT_THAT(PlanMoves(state, 100, /*leaver=*/2), IsEmpty());
 }
 
 }  // namespace
