@@ -81,8 +81,8 @@ class ActorContext {
   // Returns a ref to the pool of a type that keeps no state. The objects of a pool are
   // interchangeable: any of them may run a call. The call runs on this node if this node hosts the
   // type, else on another node that hosts it. If the node dies, the call runs again on another
-  // node, so a call may run more than once. Calls to a pool run in no particular order. See
-  // docs/guide/calls.md.
+  // node, so a call may run more than once. Calls to a pool run in no particular order. The nodes
+  // need the module Pools. See docs/guide/calls.md.
   template <typename Interface>
   RefOf<Interface> Pool(CallOptions options = {}) {
     return ReferTo<Interface>(Origin(), {capnp::typeId<Interface>(), PoolKey()}, options);

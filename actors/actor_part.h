@@ -42,7 +42,8 @@ class ActorPart {
   // written now are among them.
   enum class Changes : uint8_t { kStay, kAreUndone };
   virtual void OnTurnEnd(Changes) {}
-  // Names the turns of this part in errors and logs. Both texts must live as long as the program.
+  // Names the turns of this part in errors and logs. Is asked once. Both texts must live as long
+  // as the program.
   struct Names {
     const char* turn = "a module's turn";  // Such as "a reminder".
     const char* code = "a module";         // The user's function that runs, such as "OnReminder".

@@ -115,7 +115,7 @@ struct CallFrame {
   # Method 25 asks for the actor's state. Answered with the state struct, or with an empty message
   # if the actor has no state yet.
   #
-  # Methods 26 and 27: see export.capnp. Method 28: see trace.capnp.
+  # Methods 26 and 27: see export.capnp. Method 28: see trace.capnp. Both are in modules/ops.
 
   metadata @18 :List(Metadatum);
   # `metadata` is sorted by key and has at most 16 entries, with 4 KiB in all. While the callee runs

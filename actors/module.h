@@ -32,10 +32,12 @@ class Registry;
 class Settings;
 class ShardPart;
 class TextProtocol;
+class WorkerExtension;
 struct MachineDisk;
 struct NodeOptions;
 struct SettingInfo;
 struct SettingSources;
+struct WorkerParts;
 
 // What Main is about to start.
 struct ProgramSetup {
@@ -66,7 +68,10 @@ class Module {
   }
 
   // ---- For troupe's own modules, because the types are internal
+  // True for a module with a table below kFirstOwnTable. Its code is not blamed on actors.
+  virtual bool built_in() const { return false; }
   virtual const TextProtocol* protocol() const { return nullptr; }
+  virtual std::shared_ptr<WorkerExtension> StartWorker(const WorkerParts&) const { return nullptr; }
   // Called when this node begins to serve a shard. Returns the module's part of it, or null.
   virtual std::shared_ptr<ShardPart> StartShard(ActivationShard&) const { return nullptr; }
   // Takes a call of a method with the flag kWraps (calls/part_method.h), and returns the call

@@ -34,9 +34,6 @@ struct NodeOptions {
   // process has a lower limit, that limit applies.
   uint64_t memory_bytes = 0;
   ReplicaOptions replica;
-  // If true, busy shards move to less busy nodes (docs/protocol.md P3.23). They move only if this
-  // is true on all nodes.
-  bool move_busy_shards = true;
   // What clients may ask of the node's extensions (node_extension.h). Null if they may ask all.
   WhyNotAllowed why_not_allowed = nullptr;
   // Returns the reason why a caller with this metadata may not see the state of actors of this

@@ -8,7 +8,6 @@
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/calls/direct_read.h"
 #include "troupe/actors/calls/interception.h"
-#include "troupe/actors/load/load_meter.h"
 #include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
@@ -178,16 +177,6 @@ void Activation::NoteArrival() {
   RunReady();
 }
 
-// Returns why a call that may change the actor must not even run, or an empty string. Whether a
-// call grows is known only when it has run, except that the first call of an actor always does: it
-// leaves a record. A type without state grows by nothing else, so it is refused last (P3.26).
-std::string Activation::WhyNoRoom() const {
-  std::string why = self_.shard.WhyNoRoom();
-  const MemoryLevel level = self_.type.state ? MemoryLevel::kFull : MemoryLevel::kOverfull;
-  if (!why.empty() || kept_.changes > 0 || !self_.worker.memory().AnyAt(level)) return why;
-  return self_.shard.store().Has(self_.id) ? "" : self_.shard.WhyNoMemory(level);
-}
-
 void Activation::DeliverAskState(kj::Own<InboundCall> call) {
   const auto& state = tentative() ? kept_.savepoint->state : kept_.state;
   Payload out = state->empty() ? EmptyResults() : Payload::Own(CopyWords(*state));
@@ -292,7 +281,7 @@ bool Activation::RunTurns() {
       continue;
     }
     if (before == Pace::kPausing || PauseAtEndOfSlice(past)) return false;
-    self_.worker.load_meter().OnTurn(self_.shard.shard_id(), self_.worker.slice().asked());
+    self_.worker.OnTurn(self_.shard.shard_id());
     if (kept_.reads > 0 && (!object_.ready || resumer_.has_turns())) return false;
     if (Quarantined()) return false;
     if (PauseForMemory()) return false;
@@ -372,24 +361,6 @@ bool Activation::PauseAtEndOfSlice(TurnSlice::Actor past) {
     RunReady();
   }));
   return true;
-}
-
-// Returns true if the actor must wait before it loads or saves its state (P3.26). While there is
-// enough memory, only growth counts (ActorObject::Save()), and any turn that is no read may grow.
-bool Activation::PauseForMemory() {
-  // The limit for unanswered calls is enough to limit the copies of states of this size.
-  constexpr size_t kSmallStateBytes = 2 << 10;
-  // An object that was loaded for a call must not wait again, or all objects would wait at once.
-  if (object_.ready && std::exchange(loaded_in_pace_, false)) return false;
-  WorkerMemory& memory = self_.worker.memory();
-  const bool counts = memory.level() >= MemoryLevel::kLow && kept_.state->size() > kSmallStateBytes;
-  const InboundCall* next = mailbox_.FirstCall();
-  if (next != nullptr && self_.IsRead(*next) && (object_.ready || !counts)) return false;
-  const auto until =
-      memory.WaitToCopy(self_.worker.slice().asked(), counts ? kept_.state->size() : 0);
-  if (until) failures_.WakeAt(*until);
-  loaded_in_pace_ = counts && !until && !object_.ready;
-  return until.has_value();
 }
 
 // ---- Names of turns, for logs and errors

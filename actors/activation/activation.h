@@ -173,7 +173,6 @@ class Activation final : private ActorTurns,
   void KeepLooking() override;
   bool DeliverToPart(kj::Own<InboundCall>& call);
   void NoteArrival();
-  std::string WhyNoRoom() const;
   bool RunTurns();
   bool HasWork() const;
   std::optional<size_t> NextLetter() const;  // nullopt if no mailbox entry may run now.
@@ -186,7 +185,6 @@ class Activation final : private ActorTurns,
   bool tentative() const { return kept_.savepoint != nullptr; }
   bool unfit() const { return parts_ != nullptr && !parts_->unfit().empty(); }
   bool parts_wait() const { return parts_ != nullptr && parts_->waiting() > 0; }
-  bool PauseForMemory();
   bool PauseAtEndOfSlice(TurnSlice::Actor past);
   std::string Running() const;
   std::string WhoHolds() const;
@@ -204,14 +202,18 @@ class Activation final : private ActorTurns,
   void EndOwn(kj::Maybe<kj::Exception> failure);
   void RunInternalTurn();
   void TakeReturned();
-  bool IsRepeatedIfItFails() const;
-  std::unique_ptr<kj::Exception> WhyPutOff();
-  kj::Exception RefuseForMemory(const std::string& what, const std::string& why);
-  kj::Maybe<kj::Exception> SaveTurn();
   bool CloseTurn(kj::Maybe<kj::Exception>& failure);
   kj::Maybe<kj::Exception> Persist() override;
   void StageOpenTurn() override;
   void NoteBegun() override;
+
+  // ---- activation_memory.cc: refusals while memory is full
+  std::string WhyNoRoom() const;
+  bool PauseForMemory();
+  bool IsRepeatedIfItFails() const;
+  std::unique_ptr<kj::Exception> WhyPutOff();
+  kj::Exception RefuseForMemory(const std::string& what, const std::string& why);
+  kj::Maybe<kj::Exception> SaveTurn();
 
   // ---- activation_own_turns.cc: timers and parts
   void OnTimer(kj::Own<ActorTimer::Entry> entry) override;

@@ -25,12 +25,6 @@ bool IsMadeAgain(const CallId& id, const kj::Maybe<kj::Exception>& failure) {
   return false;
 }
 
-// A few told calls under way are no growth, so that an actor can still tell another one to erase.
-int64_t CountedBytes(const OutboxSnapshot& outbox) {
-  constexpr size_t kUncountedBytes = 2 << 10;
-  return std::max(outbox == nullptr ? 0 : outbox->bytes(), kUncountedBytes);
-}
-
 const char* PlaceOf(TurnKind kind) {
   switch (kind) {
     case TurnKind::kActivate:
@@ -274,54 +268,6 @@ void Activation::RunInternalTurn() {
 
 // ---- The end of a turn
 
-bool Activation::IsRepeatedIfItFails() const {
-  return kept_.turn->kind == TurnKind::kPart || turn_->insists;
-}
-
-kj::Exception Activation::RefuseForMemory(const std::string& what, const std::string& why) {
-  refused_for_memory_ = true;
-  return Overloaded(absl::StrCat("the turn of ", self_.Name(), what, ": ", why));
-}
-
-// Refuses a turn before it runs, if it is likely to grow and SaveTurn() could not refuse it. A turn
-// that a failover has interrupted must run, because it may have made calls already.
-std::unique_ptr<kj::Exception> Activation::WhyPutOff() {
-  const WorkerMemory::Code code{self_.id.type, kept_.turn->code.occasion().place};
-  if (!self_.worker.memory().HasOvergrown(code) || !IsRepeatedIfItFails() || kept_.begun != nullptr)
-    return nullptr;
-  const std::string why = self_.shard.WhyNoMemory(MemoryLevel::kOverfull);
-  return why.empty() ? nullptr
-                     : std::make_unique<kj::Exception>(RefuseForMemory(" is put off", why));
-}
-
-// Saves the actor's state for the running turn, unless that needs memory which a copy lacks
-// (P3.26). A call that has not waited is refused first, because undoing it leaves no trace. Other
-// turns may have had effects elsewhere, or have no caller who could give up.
-kj::Maybe<kj::Exception> Activation::SaveTurn() {
-  const auto admit = [this](int64_t growth_bytes) {
-    const KeptState::OpenTurn& turn = *kept_.turn;
-    growth_bytes += CountedBytes(kept_.outbox.snapshot()) - CountedBytes(turn.before.outbox);
-    const bool of_a_call = turn.kind == TurnKind::kCall;
-    // A told call that does not grow needs a record, but frees more in the caller's outbox.
-    if (growth_bytes < 0 || (growth_bytes == 0 && (!of_a_call || IsRepeatedIfItFails()))) return;
-    const MemoryLevel level = growth_bytes == 0            ? MemoryLevel::kExhausted
-                              : of_a_call && !turn_->waits ? MemoryLevel::kFull
-                                                           : MemoryLevel::kOverfull;
-    const std::string why = self_.shard.WhyNoMemory(level);
-    if (why.empty()) return;
-    // If this turn were undone, each repetition would make its calls once more.
-    if (IsRepeatedIfItFails() && !turn.frame.ordinals.empty() && turn.has_waited) {
-      return self_.worker.memory().NoteOvergrowth({self_.id.type, turn.code.occasion().place});
-    }
-    kj::throwFatalException(
-        RefuseForMemory(absl::StrCat(" has been undone, because it needs ",
-                                     growth_bytes == 0 ? "a call record"
-                                                       : absl::StrCat(growth_bytes, " more bytes")),
-                        why));
-  };
-  return object_.Save(turn_->state_before ? *turn_->state_before : *kept_.state, admit);
-}
-
 // Saves what the turn changed. If the turn failed, undoes the changes instead, unless the options
 // of the actor's type say that a failed turn keeps its changes. Returns true if all changes of the
 // turn are undone.
@@ -335,6 +281,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
     using enum ActorPart::Changes;
     undo |= !turn_->has_run;  // Even a type that keeps failed turns has this work still to do.
     KJ_IF_MAYBE (e, parts_->OnTurnEnd(part, undo ? kAreUndone : kStay)) {
+      refused_for_memory_ |= ErrorCodeOf(*e) == ErrorCode::kMemoryFull;
       failure = kj::mv(*e);
       undo = true;
     }

@@ -16,7 +16,6 @@
 
 namespace troupe {
 
-class LoadMeter;
 class Registry;
 class Router;
 
@@ -25,7 +24,7 @@ class ActivationWorker {
   virtual const Registry& registry() const = 0;
   virtual Router& router() = 0;
   virtual TurnSlice& slice() = 0;
-  virtual LoadMeter& load_meter() = 0;
+  virtual void OnTurn(ShardId shard) = 0;  // A turn of one of its actors begins.
   virtual const Quarantine& quarantine() const = 0;
   virtual WorkerMemory& memory() = 0;
   virtual LogThrottle& retry_warnings() = 0;      // For the warnings about repeated Tell() calls.

@@ -41,13 +41,13 @@ bool ActorParts::MayRunHooks() const {
 template <typename Work>
 void ActorParts::ForEachDeep(Work work) const {
   for (size_t i = 0; i < parts_.size(); ++i) {
-    if (DeepPart* part = parts_[i].second->deep()) work(*part);
+    if (DeepPart* part = parts_[i].deep) work(*part);
   }
 }
 
 ActorParts::~ActorParts() {
   for (auto& entry : parts_) {
-    KJ_IF_MAYBE (e, RunHook([&entry] { delete entry.second.release(); })) {
+    KJ_IF_MAYBE (e, RunHook([&entry] { delete entry.part.release(); })) {
       self.host.log().Error("the destructor of a module's part has failed",
                             {{"actor", Name()}, {"error", Words(*e)}});
     }
@@ -80,18 +80,17 @@ void ActorParts::Load() {
 }
 
 ActorPart::Names ActorParts::NamesOf(TableId table) const {
-  const auto found = std::ranges::find(parts_, table, [](const auto& part) { return part.first; });
-  return found == parts_.end() ? ActorPart::Names() : found->second->names();
+  const auto found = std::ranges::find(parts_, table, &Entry::table);
+  return found == parts_.end() ? ActorPart::Names() : found->names;
 }
 
 ActorPart* ActorParts::Find(TableId table) {
-  for (const auto& [of, part] : parts_) {
-    if (of == table) return part.get();
+  for (const Entry& entry : parts_) {
+    if (entry.table == table) return entry.part.get();
   }
   const Module* module = unfit_.empty() ? self.worker.registry().ModuleOf(table) : nullptr;
   if (module == nullptr) return nullptr;
-  auto part = module->MakePart(*this);
-  return parts_.emplace_back(table, std::move(part)).second.get();
+  return parts_.emplace_back(Entry{table, module->MakePart(*this)}).part.get();
 }
 
 DeepPart* ActorParts::FindDeep(TableId table) {
@@ -280,8 +279,8 @@ void ActorParts::OnErase() {
   const UserCode::Scope scope(kept.turn->code);
   ForEachTable(kept.Rows().tables(), [this](TableId table) { Find(table); });
   for (size_t i = 0; i < parts_.size(); ++i) {
-    parts_[i].second->OnErase();
-    rows(parts_[i].first).Delete(kHeadRow);
+    parts_[i].part->OnErase();
+    rows(parts_[i].table).Delete(kHeadRow);
   }
 }
 
@@ -330,7 +329,7 @@ void ActorParts::Commit() {
   if (asked_turn_ != nullptr && kept.rows->UnsavedGrowth() > 0) {
     self.worker.memory().OnTaken(kept.rows->unsaved().bytes());
     const std::string why = self.shard.WhyNoMemory(MemoryLevel::kFull);
-    if (!why.empty()) kj::throwFatalException(Overloaded(why));
+    if (!why.empty()) kj::throwFatalException(Overloaded(why, ErrorCode::kMemoryFull));
   }
   kept.rows->Save();
   if (NoteSavedRows()) kept.MarkDirty();

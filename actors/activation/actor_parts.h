@@ -127,7 +127,14 @@ class ActorParts final : public ActorAccess {
   void ForEachDeep(Work work) const;
 
   Owner& owner_;
-  std::vector<std::pair<TableId, std::unique_ptr<ActorPart>>> parts_;
+  struct Entry {
+    TableId table;
+    std::unique_ptr<ActorPart> part;
+    // Both are asked when the part is made, so that a user's code does not run for them later.
+    ActorPart::Names names = part->names();
+    DeepPart* deep = part->deep();
+  };
+  std::vector<Entry> parts_;
   Holder* holder_ = nullptr;
   std::optional<PartTurn>* asked_turn_ = nullptr;  // Set while a part's Wake() runs.
   kj::Maybe<kj::Exception> failed_wake_;

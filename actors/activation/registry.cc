@@ -88,7 +88,8 @@ void Registry::AddModule(std::shared_ptr<Module> module) {
     return typeid(other) == typeid(added);
   });
   if (same != modules_.end()) return same->swap(module);
-  if (added.table() >= kTablesMax || ModuleOf(added.table()) != nullptr) {
+  const bool reserved = added.table() != 0 && added.table() < kFirstOwnTable && !added.built_in();
+  if (reserved || added.table() >= kTablesMax || ModuleOf(added.table()) != nullptr) {
     kj::throwFatalException(Failed(absl::StrCat(
         "a module cannot have table ", added.table(), ": expected a number from ", kFirstOwnTable,
         " to ", kTablesMax - 1, " that no other module of the program has")));

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/ref_message.h"
-#include "troupe/actors/load.capnp.h"
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/schemas.capnp.h"
 #include "troupe/membership/map/cluster_codec.h"
@@ -147,9 +146,6 @@ void InboundLinks::OnFrame(Link& link, kj::Own<Frame> frame) {
         owner_.OnReplicaFrame(link, *frame);
       }
       return;
-    case wire::KIND_LOAD:
-      if (link.peer().role == Role::kNode) owner_.OnLoadFrame(link, *frame);
-      return;
     case wire::KIND_FAILED_CALLS:
       if (link.peer().role == Role::kNode) {
         self_.failed_calls.Read(frame->header<wire::FailedCallsFrame>().getCalls());
@@ -177,7 +173,7 @@ void InboundLinks::OnFrame(Link& link, kj::Own<Frame> frame) {
       }
       return link.rpc().Take(kj::mv(frame));
     default:
-      return;  // Only newer programs know this kind of frame.
+      if (link.peer().role == Role::kNode) owner_.OnOtherFrame(link, kj::mv(frame));
   }
 }
 

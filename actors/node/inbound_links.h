@@ -37,7 +37,7 @@ class InboundLinks final : private Link::Receiver {
     // Sends the call back to its caller, which then sends it again.
     virtual void SendBack(InboundCall& call, std::string why) = 0;
     virtual void OnReplicaFrame(Link& link, Frame& frame) = 0;
-    virtual void OnLoadFrame(Link& link, Frame& frame) = 0;
+    virtual void OnOtherFrame(Link& link, kj::Own<Frame> frame) = 0;  // From a node.
     // Returns false during the first second after the node starts. In that second, a schema
     // conflict may mean that this node has the wrong schemas and is about to shut down. So the node
     // does not fail conflicting calls yet, but returns them to the caller for a retry on another

@@ -116,8 +116,6 @@ std::string LocalShard::WhyNoMemory(MemoryLevel level) const {
   return "";
 }
 
-// Invalidates the cached time at which `replica_` next needs a tick, because that time may have
-// changed. The next tick asks `replica_` for it again.
 void LocalShard::ForgetDeadline() {
   deadline_ = absl::InfinitePast();
   worker_.MarkDue(shard_);
@@ -125,8 +123,7 @@ void LocalShard::ForgetDeadline() {
 
 void LocalShard::Tick(absl::Time now, absl::Duration stalled) {
   if (wakes_.due.size() > 0) WakeDue();
-  if (export_.paused() && now >= export_.paused_until()) EndPause();
-  if (tracer_.follows_any()) tracer_.ForgetUnasked();
+  if (paused_until_ && now >= *paused_until_) EndPause();
   if (admitting_ && now >= forgotten_ + kForgetEvery) ForgetErased(now);
   if (deadline_ == absl::InfinitePast()) deadline_ = replica_.NextDeadline();
   if (deadline_ > now) return;

@@ -18,10 +18,9 @@
 #include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/calls/lane_order.h"
 #include "troupe/actors/node/activations.h"
-#include "troupe/actors/node/call_tracer.h"
 #include "troupe/actors/node/shard_disk.h"
+#include "troupe/actors/node/worker_extension.h"
 #include "troupe/actors/registry.h"
-#include "troupe/actors/replication/shard_export.h"
 #include "troupe/actors/replication/shard_journal.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/state/due_heap.h"
@@ -51,6 +50,7 @@ class LocalShard final : private ActorSource, private Activation::Shard {
     // Makes the worker's next tick visit the copy, because NextWork() may have become earlier.
     virtual void MarkDue(ShardId shard) = 0;
     virtual uint64_t map_version() const = 0;
+    virtual const WorkerExtensions& extensions() const = 0;
     // Returns an error message which says that this node does not host the actor's type, and which
     // nodes do.
     virtual std::string WhyNotHosted(const ActorId& actor) const = 0;
@@ -123,6 +123,23 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   // Replaces `longest` if a call to this shard has waited longer.
   void NoteWaits(absl::Time now, LongestWait& longest) const;
 
+  // ---- For WorkerExtension::OnShardCall()
+
+  // Until then, or until EndPause(), timers, wake times and new calls of clients wait.
+  void Pause(absl::Time until);
+  void EndPause();
+  bool rests() const { return !Busy() && answers_.waiting.empty(); }
+  // Closes the shard, or opens it if `note` is empty. Answers `call` when the copies know it.
+  void WriteRestoreNote(std::string note, kj::Own<InboundCall> call);
+  const std::string& restore_note() const { return restore_note_; }
+  std::string WhyClosed() const;
+  bool Deactivate(const ActorId& actor);  // Begins to do so. Returns false if it was not active.
+  // Changes an actor that is not active. Answers `call` when the copies have all its changes.
+  void Store(const ActorId& actor, std::optional<ActorChange> change, kj::Own<InboundCall> call);
+  void SendBack(InboundCall& call, std::string why);  // The caller sends its lane again (P6.9).
+  std::string WhyNoMemory(MemoryLevel level) const override;
+  void ForgetDeadline();  // Call it when replica() may need its next tick earlier.
+
  private:
   // Implements ActorSource.
   std::optional<ActorChange> Encode(const ActorId& actor) override;
@@ -153,8 +170,7 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   ReadTicket StartRead() override;
   const ReplicaMutations& mutations() const override { return mutations_; }
   std::string WhyNoRoom() const override { return replica_.WhyNoRoom(); }
-  std::string WhyNoMemory(MemoryLevel level) const override;
-  bool paused() const override { return export_.paused() || closed(); }
+  bool paused() const override { return paused_until_ || closed(); }
   kj::Promise<void> PauseEnded() override { return activations_.PauseEnded(); }
   void LookAfter(Activation& activation) override {
     activations_.LookAfter(activation);
@@ -175,7 +191,6 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   void Begin(RestoredCopy restored);
   void ToDisk(const DiskWrite& write);
   void Perform(ReplicaEffects& effects);
-  void ForgetDeadline();
   bool InOrder(const CallLane& lane);
   void OnServing(const ServingChange& change);
   void OnSetBack(CopyId copy);
@@ -190,13 +205,9 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   bool HoldsUpAMove(const InboundCall& call) const;
   Activation& Activate(const ActorId& id, const ActorType& type);
   void Give(kj::Own<InboundCall> call, const ActorType& type);
+  void GiveToExtension(kj::Own<InboundCall> call);
   void Unsuspend(kj::Own<InboundCall> call);
-  void Export(kj::Own<InboundCall> call);
-  void EndPause();
-  std::string WhyClosed() const;
   void LoadRestoreNote();
-  void WriteRestoreNote(std::string note, kj::Own<InboundCall> call);
-  void Import(kj::Own<InboundCall> call);
   Activation* ActivateIfHosted(const ActorId& actor);
   void ListWakes();
   void WakeDue();
@@ -245,9 +256,8 @@ class LocalShard final : private ActorSource, private Activation::Shard {
     DueHeap due;                                             // Due times by the wall clock.
     absl::Duration wall_offset = -absl::InfiniteDuration();  // Wall clock minus steady clock.
   } wakes_;
-  CallTracer tracer_{host_.clock()};
-  ShardExport export_{replica_};
-  std::string restore_note_;                                           // See export.capnp.
+  std::optional<absl::Time> paused_until_;
+  std::string restore_note_;                                           // Empty unless closed.
   std::vector<std::pair<TableId, std::shared_ptr<ShardPart>>> parts_;  // While actors run.
   absl::Time forgotten_ = absl::InfinitePast();  // When erased actors were last removed.
   ShardDisk disk_;                               // Must stay last: its tasks use the other members.

@@ -71,7 +71,10 @@ bool LocalShard::IsReadOnly(const CallHeader& header) const {
 
 Activation* LocalShard::FindForDirectRead(const ActorId& actor, absl::Time now) {
   Activation* const activation = activations_.Find(actor);
-  if (activation == nullptr || !admitting_ || tracer_.follows(actor)) return nullptr;
+  if (activation == nullptr || !admitting_) return nullptr;
+  for (const auto& extension : worker_.extensions()) {
+    if (extension->Follows(actor)) return nullptr;
+  }
   return replica_.StartLocalRead(now) ? activation : nullptr;
 }
 
@@ -112,10 +115,7 @@ void LocalShard::Deliver(kj::Own<InboundCall> call) {
   if (replica_.serving() && parks) {
     if (parked_.calls.empty()) parked_.since = host_.clock().Now();
     if (parked_.calls.size() < kParkedMax) return parked_.calls.push_back(kj::mv(call));
-    lanes_.Refuse(header.lane);
-    return call->Finish(
-        Moved{worker_.map_version(),
-              closed() ? WhyClosed() : absl::StrCat("shard ", shard_, " is moving")});
+    return SendBack(*call, closed() ? WhyClosed() : absl::StrCat("shard ", shard_, " is moving"));
   }
   Take(kj::mv(call), *type);
 }
@@ -127,8 +127,7 @@ kj::Own<InboundCall> LocalShard::Unwrap(kj::Own<InboundCall> call) {
   std::string why_later;
   call = module->Unwrap(kj::mv(call), worker_.map(), why_later);
   if (why_later.empty()) return call;
-  lanes_.Refuse(call->header().lane);
-  call->Finish(Moved{worker_.map_version(), std::move(why_later)});
+  SendBack(*call, std::move(why_later));
   return {};
 }
 
@@ -166,16 +165,11 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
                     : read_only ? CallKind::kReadOnly
                                 : CallKind::kMutating;
   if (auto admitted = replica_.Admit(kind); !admitted.ok()) {
-    lanes_.Refuse(header.lane);
-    return call->Finish(Moved{worker_.map_version(), std::string(admitted.message())});
+    return SendBack(*call, std::string(admitted.message()));
   }
   if (to_actor) return Give(kj::mv(call), type);
   if (header.method_id == kUnsuspendMethod) return Unsuspend(kj::mv(call));
-  if (header.method_id == kExportMethod) return Export(kj::mv(call));
-  if (header.method_id == kImportMethod) return Import(kj::mv(call));
-  if (header.method_id == kTraceMethod) {
-    return call->Finish(tracer_.Answer(header.actor, call->params()));
-  }
+  if (IsOfRestore(header) || header.method_id == kTraceMethod) return GiveToExtension(kj::mv(call));
   if (header.method_id == kSendMarkMethod) {
     return Activate(header.actor, type).DeliverMark(kj::mv(call));
   }
@@ -217,20 +211,29 @@ bool LocalShard::TurnsNeed(const Mailbox& mailbox) const {
 }
 
 void LocalShard::Give(kj::Own<InboundCall> call, const ActorType& type) {
-  if (tracer_.follows(call->header().actor)) {
-    const auto* by = std::get_if<ActorCall>(&call->header().id);
-    call = tracer_.Follow(kj::mv(call), by != nullptr ? worker_.NameOf(by->caller) : "a client");
+  for (const auto& extension : worker_.extensions()) {
+    if (extension->Follows(call->header().actor)) extension->Follow(call);
   }
-  const auto lane = call->header().lane;
   if (Activate(call->header().actor, type).Deliver(call)) return;
-  lanes_.Refuse(lane);
   const bool held =
       call->method != nullptr &&
       worker_.quarantine().Holds(host_.clock().Now(), call->header().actor, call->method->name);
-  call->Finish(Moved{worker_.map_version(),
-                     held ? kHeldForRepair
-                          : "the actor has no room for more call records; earlier calls of this "
-                            "caller must be answered first"});
+  SendBack(*call, held ? kHeldForRepair
+                       : "the actor has no room for more call records; earlier calls of this "
+                         "caller must be answered first");
+}
+
+void LocalShard::GiveToExtension(kj::Own<InboundCall> call) {
+  for (const auto& extension : worker_.extensions()) {
+    extension->OnShardCall(*this, call);
+    if (call.get() == nullptr) return;
+  }
+  call->Finish(LacksModule(worker_.node(), "backups and traces", "troupe::Ops"));
+}
+
+void LocalShard::SendBack(InboundCall& call, std::string why) {
+  lanes_.Refuse(call.header().lane);
+  call.Finish(Moved{worker_.map_version(), std::move(why)});
 }
 
 void LocalShard::Unsuspend(kj::Own<InboundCall> call) {
@@ -238,8 +241,7 @@ void LocalShard::Unsuspend(kj::Own<InboundCall> call) {
   const auto commands = worker_.quarantine().Resume(call->header().actor);
   if (commands && !commands->empty()) {
     for (const Forgive& command : *commands) worker_.Propose(command);
-    lanes_.Refuse(call->header().lane);
-    return call->Finish(Moved{worker_.map_version(), "the voters have not agreed yet"});
+    return SendBack(*call, "the voters have not agreed yet");
   }
   auto* activation = activations_.Find(call->header().actor);
   const auto done = activation != nullptr

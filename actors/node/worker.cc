@@ -67,14 +67,16 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
       own_caller_(router_),
       copies_(self_, *this),
       traffic_(self_, links_, copies_),
-      load_(self_, links_, copies_),
       inbound_(self_, *this),
-      pool_(host, registry, router_, slice_, self_.quarantine, self_.introduction.node),
       ticker_(
           host, tasks_, [this](absl::Time now, absl::Duration late) { Tick(now, late); },
           [this](absl::Time now) { return NextWork(now); }),
       tasks_(*this) {
   for (const auto& [id, type] : registry.types()) times_.emplace(id, CallTimes(host.clock()));
+  const WorkerParts parts{self_, links_, router_, slice_, copies_};
+  for (const auto& module : registry.modules()) {
+    if (auto extension = module->StartWorker(parts)) extensions_.push_back(std::move(extension));
+  }
   ticker_.Start();
 }
 
@@ -82,7 +84,7 @@ Worker::~Worker() noexcept(false) {
   // Destroy the copies first. End the observers last, because calls to observers are answered
   // through the other members.
   copies_.Clear();
-  pool_.Stop();
+  std::exchange(extensions_, {}).clear();
   inbound_.observers().CloseAll();
 }
 
@@ -111,6 +113,15 @@ void Worker::OnMap(SharedMap map, Introduction introduction) {
 LocalShard* Worker::ServingCopyOf(const ActorId& actor) const {
   LocalShard* shard = IsPoolKey(actor.key) ? nullptr : copies_.Find(ShardOf(actor, *self_.map));
   return shard != nullptr && shard->replica().serving() ? shard : nullptr;
+}
+
+void Worker::MovePrimaries(std::vector<WantedMove> moves) {
+  if (!self_.map) return;
+  Wake();
+  for (const auto& extension : extensions_) extension->OnPlannedMoves(moves);
+  for (const WantedMove& move : moves) {
+    if (LocalShard* shard = copies_.Find(move.shard)) shard->BeginMove(move.to);
+  }
 }
 
 size_t Worker::SecureCheckpoints() {
@@ -188,6 +199,12 @@ void Worker::OnLinkDown(const std::string& node, const LinkLoss& loss) {
 
 void Worker::OnReplicaFrame(Link& link, Frame& frame) {
   traffic_.OnFrame(link, link.peer().boot, frame, /*answer=*/true);
+}
+
+void Worker::OnOtherFrame(Link& link, kj::Own<Frame> frame) {
+  for (const auto& extension : extensions_) {
+    if (self_.map && frame.get() != nullptr) extension->OnFrame(link.peer().boot, frame);
+  }
 }
 
 // ---- Calls
@@ -281,7 +298,11 @@ void Worker::CallPool(kj::Own<InboundCall> call) {
   if (self_.registry.Find(actor.type) == nullptr) {
     return call->Finish(Unimplemented(WhyNotHosted(actor)));
   }
-  pool_.Deliver(kj::mv(call));
+  for (const auto& extension : extensions_) {
+    extension->OnPoolCall(call);
+    if (call.get() == nullptr) return;
+  }
+  call->Finish(LacksModule(node(), "pools", "troupe::Pools"));
 }
 
 // ---- Time
@@ -299,7 +320,9 @@ void Worker::Tick(absl::Time now, absl::Duration late) {
   copies_.Look(now);
   inbound_.SendMaps(now);
   inbound_.observers().EndLate(now);
-  if (check) pool_.Tick(now);
+  for (const auto& extension : extensions_) {
+    if (check) extension->Tick(now);
+  }
   traffic_.SendHeartbeats(now);
   traffic_.JudgePeers(now, late);
   using Deadlines = ShardCopies::Deadlines;
@@ -308,7 +331,7 @@ void Worker::Tick(absl::Time now, absl::Duration late) {
 
 // Returns the time by which Tick() must next run. Only time-critical work counts.
 absl::Time Worker::NextWork(absl::Time now) const {
-  if (pool_.objects() > 0) return now;
+  if (std::ranges::any_of(extensions_, &WorkerExtension::has_deadlines)) return now;
   return std::min({traffic_.NextWork(), inbound_.observers().NextDeadline(), copies_.NextWork()});
 }
 
@@ -388,7 +411,6 @@ void WorkerStatus::Add(const WorkerStatus& more) {
 WorkerStatus Worker::status() const {
   WorkerStatus out;
   out.answered = inbound_.answered();
-  out.activations = pool_.objects();
   out.blocked = self_.stalled;
   out.refused_lately = CountRefused() - refused_.older;
   out.slow = traffic_.SlowNodes();
@@ -400,7 +422,7 @@ WorkerStatus Worker::status() const {
     out.suspended_actors.push_back(absl::StrCat(NameOf(actor), ": ", why));
   }
   const absl::Time now = self_.Now();
-  pool_.NoteWaits(now, out.longest_wait);
+  for (const auto& extension : extensions_) extension->AddStatus(out);
   for (const auto& shard_copy : copies_.all()) {
     if (!shard_copy) continue;
     const bool serves = shard_copy->replica().serving();

@@ -24,14 +24,12 @@
 #include "troupe/actors/calls/router.h"
 #include "troupe/actors/names/actor_query.h"
 #include "troupe/actors/node/inbound_links.h"
-#include "troupe/actors/node/load_traffic.h"
 #include "troupe/actors/node/local_shard.h"
 #include "troupe/actors/node/replica_traffic.h"
 #include "troupe/actors/node/shard_copies.h"
 #include "troupe/actors/node/ticker.h"
 #include "troupe/actors/node/worker_self.h"
 #include "troupe/actors/replication/stalled_shard.h"
-#include "troupe/actors/stateless/actor_pool.h"
 #include "troupe/rpc/link_pool.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/steady_wall.h"
@@ -98,12 +96,9 @@ class Worker final : public WorkerBody,
   }
   // Takes a call for a shard of this worker. Another worker of this node may have received it.
   void Deliver(kj::Own<InboundCall> call);
-  // Begins to hand over primaries to in-sync copies on other nodes. Ignores moves of other nodes'
-  // primaries.
-  void MovePrimaries(const std::vector<WantedMove>& moves) {
-    if (!moves.empty()) Wake();
-    load_.MovePrimaries(moves);
-  }
+  // Begins to hand over primaries to in-sync copies on other nodes. Ignores moves of other workers'
+  // shards.
+  void MovePrimaries(std::vector<WantedMove> moves);
 
   // Called when this node has been told to shut down. From then on, the changes of $checkpointed
   // methods are saved at once, instead of at the next checkpoint. Returns how many actors still
@@ -134,7 +129,7 @@ class Worker final : public WorkerBody,
   void OnCall(kj::Own<InboundCall> call) override { DispatchHere(kj::mv(call)); }
   void SendBack(InboundCall& call, std::string why) override;
   void OnReplicaFrame(Link& link, Frame& frame) override;
-  void OnLoadFrame(Link& link, Frame& frame) override { load_.OnFrame(link.peer().boot, frame); }
+  void OnOtherFrame(Link& link, kj::Own<Frame> frame) override;
   bool warmed_up() const override;
   // Implements LocalShard::Worker.
   void SendTo(CopyId copy, ReplicaMessage message) override {
@@ -153,7 +148,10 @@ class Worker final : public WorkerBody,
   Router& router() override { return router_; }
   TurnSlice& slice() override { return slice_; }
   CallTimes& TimesOf(uint64_t type) override { return times_.at(type); }
-  LoadMeter& load_meter() override { return load_.meter(); }
+  const WorkerExtensions& extensions() const override { return extensions_; }
+  void OnTurn(ShardId shard) override {
+    for (const auto& extension : extensions_) extension->OnTurn(shard, slice_.asked());
+  }
   const Quarantine& quarantine() const override { return self_.quarantine; }
   WorkerMemory& memory() override { return self_.memory; }
   LogThrottle& retry_warnings() override { return self_.retry_warnings; }
@@ -195,9 +193,8 @@ class Worker final : public WorkerBody,
   Router::Caller own_caller_;
   ShardCopies copies_;
   ReplicaTraffic traffic_;
-  LoadTraffic load_;
   InboundLinks inbound_;
-  ActorPool pool_;
+  WorkerExtensions extensions_;
   // Lanes with a call that was sent back. A lane is all calls of one caller to one actor.
   RefusedLanes refused_lanes_;
   Admission admission_ = Admission::kTakesCalls;

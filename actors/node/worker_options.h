@@ -42,7 +42,6 @@ struct WorkerOptions {
   uint64_t build = 0;  // See MembershipOptions.
   ReplicaOptions replica;
   WorkerLimits limits = {};
-  bool move_busy_shards = true;  // See NodeOptions.
   // Returns the reason why a client with this certificate may not run operator commands, or an
   // empty string if it may run them. Null if every client may run them. Thread-safe.
   std::function<std::string(const std::string& certificate)> why_no_operator = nullptr;

@@ -53,8 +53,6 @@ std::optional<uint64_t> ToMemoryBytes(const std::string& value) {
   return std::nullopt;
 }
 
-bool IsSwitch(const std::string& value) { return value == "true" || value == "false"; }
-
 bool IsLogLevel(const std::string& value) {
   return value == "debug" || value == "info" || value == "warning" || value == "error";
 }
@@ -219,10 +217,6 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        "The number of shards. Each shard holds a part of the actors and moves between nodes as a "
        "whole. Used only when a new cluster starts, and cannot be changed later.",
        [](const std::string& v) { return CountWithin(v, 1, kShardsMax); }},
-      {"move-busy-shards", kSwitch, "", "true", "true or false",
-       "Moves busy shards to less busy nodes. If any node has --move-busy-shards=false, no shard "
-       "of the cluster moves because of its load.",
-       IsSwitch},
       {"profile", kText, "NAME", "lan-fast", "lan-fast, lan, wan or ci",
        "How fast the cluster detects a failed or slow node. A process that stands still is "
        "excluded after about 1 s (lan-fast), 6 s (lan), 35 s (wan) "
@@ -301,7 +295,6 @@ absl::StatusOr<NodeSettings> ToNodeSettings(const Settings& settings) {
   }
   out.node.workers = Count(settings, "workers");
   out.node.memory_bytes = *ToMemoryBytes(settings.Text("memory"));
-  out.node.move_busy_shards = settings.On("move-busy-shards");
   if (!settings.Text("data-dir").empty()) out.disk = MachineDisk{settings.Text("data-dir")};
   out.log_format = settings.Text("log-format") == "json" ? LogFormat::kJson : LogFormat::kText;
   out.log_level = ToLogLevel(settings.Text("log-level"));

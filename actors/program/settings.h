@@ -27,6 +27,8 @@ enum class SettingKind : uint8_t {
   kSwitch,  // "true" or "false". A flag without a value means true.
 };
 
+inline bool IsSwitch(const std::string& value) { return value == "true" || value == "false"; }
+
 // One row of the table of settings.
 struct SettingInfo {
   // For example "data-dir". Then the flag is --data-dir, the environment variable is

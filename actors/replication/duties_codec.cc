@@ -11,7 +11,7 @@ namespace troupe::replica_codec {
 
 std::shared_ptr<const std::string> DecodeState(capnp::Data::Reader in) {
   if (in.size() > kStateBytesMax) throw Malformed{absl::StrCat("a state of ", in.size(), " bytes")};
-  return std::make_shared<const std::string>(Text(in));
+  return std::make_shared<const std::string>(TextOf(in));
 }
 
 namespace {

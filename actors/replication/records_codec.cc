@@ -35,7 +35,7 @@ uint16_t KeepSeconds(absl::Time until, absl::Time now) {
 void EncodeRecord(const CallRecord& from, absl::Time now, wire::Records::Record::Builder out) {
   out.setArgumentHash(from.argument_hash);
   out.setStatus(static_cast<wire::Records::Status>(from.status));
-  out.setResult(Bytes(*from.result));
+  out.setResult(DataOf(*from.result));
   out.setAgeMs(AgeMs(from.answered, now));
 }
 
@@ -47,7 +47,7 @@ CallRecord DecodeRecord(wire::Records::Record::Reader in, absl::Time now) {
   if (in.getStatus() > wire::Records::Status::BEGUN) throw Malformed{"an unknown record status"};
   out.argument_hash = in.getArgumentHash();
   out.status = static_cast<RecordStatus>(in.getStatus());
-  out.result = std::make_shared<const std::string>(Text(in.getResult()));
+  out.result = std::make_shared<const std::string>(TextOf(in.getResult()));
   if (out.status != RecordStatus::kBegun) out.answered = AgeAgo(in.getAgeMs(), now);
   return out;
 }

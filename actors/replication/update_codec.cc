@@ -19,7 +19,7 @@ void EncodePatch(const StatePatch& from, wire::StatePatch::Builder out) {
   auto runs = out.initRuns(Size(from.runs.size()));
   for (unsigned i = 0; i < runs.size(); ++i) {
     runs[i].setOffset(Size(from.runs[i].offset));
-    runs[i].setBytes(Bytes(from.runs[i].bytes));
+    runs[i].setBytes(DataOf(from.runs[i].bytes));
   }
 }
 
@@ -29,7 +29,7 @@ std::shared_ptr<const StatePatch> DecodePatch(wire::StatePatch::Reader in) {
     throw Malformed{absl::StrCat("a patch for a state of ", out->front + out->back, " bytes")};
   }
   CheckLength(in.getRuns(), kEntriesMax, "runs of a patch");
-  for (auto run : in.getRuns()) out->runs.push_back({run.getOffset(), Text(run.getBytes())});
+  for (auto run : in.getRuns()) out->runs.push_back({run.getOffset(), TextOf(run.getBytes())});
   return out;
 }
 
@@ -49,7 +49,7 @@ void EncodeUpdate(const ActorUpdate& from, absl::Time now, Patches patches,
       return;
     case ActorUpdate::Kind::kImage: {
       auto image = out.initImage();
-      if (from.state != nullptr) image.setState(Bytes(*from.state));
+      if (from.state != nullptr) image.setState(DataOf(*from.state));
       EncodeRecords(from.records, now, image.initRecords());
       return;
     }
@@ -60,7 +60,7 @@ void EncodeUpdate(const ActorUpdate& from, absl::Time now, Patches patches,
       if (from.patch != nullptr && patches == Patches::kYes) {
         EncodePatch(*from.patch, delta.initNewState().initPatch());
       } else if (from.state != nullptr) {
-        delta.initNewState().setBytes(Bytes(*from.state));
+        delta.initNewState().setBytes(DataOf(*from.state));
       }
       if (!from.records.empty()) EncodeRecords(from.records, now, delta.initChanges());
     }

@@ -14,15 +14,9 @@
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/replication/replica_message.h"
+#include "troupe/rpc/message_bytes.h"
 
 namespace troupe::replica_codec {
-
-inline kj::ArrayPtr<const kj::byte> Bytes(const std::string& text) {
-  return {reinterpret_cast<const kj::byte*>(text.data()), text.size()};
-}
-inline std::string Text(capnp::Data::Reader data) {
-  return std::string(reinterpret_cast<const char*>(data.begin()), data.size());
-}
 
 // Thrown if a received value is over its limit or of an unknown kind. The caller of the decoder
 // catches it.
@@ -35,12 +29,12 @@ ActorId GetActor(Reader in) {
   if (in.getKey().size() > (in.getType() == kRowType ? kRowKeyBytesMax : kKeyBytesMax)) {
     throw Malformed{absl::StrCat("a key of ", in.getKey().size(), " bytes")};
   }
-  return {in.getType(), Text(in.getKey())};
+  return {in.getType(), TextOf(in.getKey())};
 }
 template <typename Builder>
 void SetActor(const ActorId& from, Builder out) {
   out.setType(from.type);
-  out.setKey(Bytes(from.key));
+  out.setKey(DataOf(from.key));
 }
 
 inline unsigned Size(size_t n) { return static_cast<unsigned>(n); }

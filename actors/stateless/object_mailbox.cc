@@ -40,6 +40,14 @@ void ObjectMailbox::Deliver(kj::Own<InboundCall> call) {
   Proceed();
 }
 
+InboundCall* ObjectMailbox::oldest() {
+  if (open_.get() != nullptr) return open_.get();
+  for (Item& item : waiting_) {
+    if (item.call.get() != nullptr) return item.call.get();
+  }
+  return nullptr;
+}
+
 void ObjectMailbox::Run(Work work) {
   waiting_.push_back({{}, kj::mv(work)});
   Proceed();
@@ -73,6 +81,8 @@ Task<void> ObjectMailbox::RunAll() {
     past = TurnSlice::Actor::kHasRun;
     auto item = std::move(waiting_.front());
     waiting_.pop_front();
+    begun_ = host_.clock().Now();
+    KJ_DEFER(begun_ = absl::InfiniteFuture());
     if (item.call.get() == nullptr) {
       auto done = kj::evalNow([&] { return item.work(); });
       auto settled = co_await Settled(done);
@@ -80,16 +90,18 @@ Task<void> ObjectMailbox::RunAll() {
       continue;
     }
     waiting_bytes_ -= item.call->params().size_bytes();
-    if (item.call->deadline() <= host_.clock().Now()) {
+    if (item.call->deadline() <= begun_) {
       item.call->Finish(
           Overloaded(absl::StrCat("a call to ", name_, " waited for its turn past its deadline")));
       continue;
     }
     open_ = kj::mv(item.call);
+    open_->NoteBegin();
     auto one = RunOne(*open_, code_ && item.caller ? item.caller : code_);
     co_await one;
   }
   busy_ = false;
+  if (!ended_) owner_.OnIdle();
 }
 
 Task<void> ObjectMailbox::RunOne(InboundCall& call, const UserCode& code) {
@@ -115,6 +127,7 @@ Task<void> ObjectMailbox::RunOne(InboundCall& call, const UserCode& code) {
 void ObjectMailbox::Finish(CallOutcome&& outcome) {
   if (open_.get() == nullptr) return;  // End() has already answered the call.
   auto call = kj::mv(open_);
+  call->NoteEnd();
   if (const auto* failure = std::get_if<kj::Exception>(&outcome)) {
     const auto error = kj::cp(*failure);
     call->Finish(std::move(outcome));

@@ -1,5 +1,5 @@
-// ObjectMailbox: runs the calls to one observer (an object in a client program) or to one child (a
-// helper object of an actor). Runs one call at a time, in order of arrival.
+// ObjectMailbox: runs the calls to one object without stored state: an observer, a child, or an
+// object of a pool. Runs one call at a time, in order of arrival.
 //
 // Used on one event loop only. There are no call records and no retries. Each call is answered
 // once: by the object, or at once with an error if the object has ended or too many calls wait.
@@ -33,6 +33,7 @@ class ObjectMailbox final : public kj::Refcounted {
     // Called when a call to the object has failed, after its caller has got the error. Also called
     // when other work (see Run()) has failed; `call` is then null.
     virtual void OnError(const InboundCall* call, const kj::Exception& error) = 0;
+    virtual void OnIdle() {}  // Nothing runs or waits any more.
 
    protected:
     ~Owner() = default;
@@ -62,6 +63,9 @@ class ObjectMailbox final : public kj::Refcounted {
   // The call whose method is running. Null if no call is running.
   const InboundCall* running() const { return open_.get(); }
 
+  InboundCall* oldest();  // The running call, or else the next one, or null.
+  // When the running call or work has begun. InfiniteFuture if nothing runs.
+  absl::Time begun() const { return begun_; }
   // Answers all calls with `why`, also the running one. No calls may be delivered after End(). The
   // object stays until Drop().
   void End(const kj::Exception& why);
@@ -94,6 +98,7 @@ class ObjectMailbox final : public kj::Refcounted {
   std::deque<Item> waiting_;
   size_t waiting_bytes_ = 0;
   kj::Own<InboundCall> open_;
+  absl::Time begun_ = absl::InfiniteFuture();
   bool busy_ = false;  // RunAll() is running.
   bool ended_ = false;
   kj::Promise<void> running_ = nullptr;

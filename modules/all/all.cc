@@ -1,9 +1,11 @@
 // The library troupe::all: gives every Registry, and so every program, all of troupe's modules.
 #include "troupe/actors/registry.h"
+#include "troupe/balance/balance.h"
 #include "troupe/dashboard/dashboard.h"
 #include "troupe/disk/disk.h"
 #include "troupe/http/http.h"
 #include "troupe/ops/ops.h"
+#include "troupe/patterns/pools.h"
 #include "troupe/permissions/authorization.h"
 #include "troupe/permissions/narrow.h"
 #include "troupe/reminders/reminders.h"
@@ -22,7 +24,9 @@ void AddLinkedModules(Registry& registry) {
   registry.With<Disk>();
   registry.With<PermissionsFile>();
   registry.With<Ops>();  // After the permissions, so that refused calls are traced.
+  registry.With<LoadBalancing>();
   registry.With<NarrowRefs>();
+  registry.With<Pools>();
   registry.With<Reminders>();
   registry.With<StateMaps>();
   registry.With<Transactions>();

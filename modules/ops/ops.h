@@ -1,7 +1,7 @@
 // Ops: the module for those who run a cluster. A node with it reads its settings from a file
 // (--config), writes the spans of traced calls (--trace), and tells `troupe status` what has
-// happened to the cluster lately. The library also has what the `troupe` command needs to judge a
-// cluster's status and to make backups.
+// happened to the cluster lately. It also serves `troupe backup`, `restore` and `trace`. The
+// library has that command's side of status and backups, too.
 #pragma once
 
 #include <memory>
@@ -17,6 +17,7 @@ class Ops final : public Module {
   void AddSettings(std::vector<SettingInfo>& table, SettingSources& sources) const override;
   absl::Status Configure(const Settings& settings, ProgramSetup& setup) override;
   std::unique_ptr<NodeExtension> Extend(NodeSelf& node) const override;
+  std::shared_ptr<WorkerExtension> StartWorker(const WorkerParts& worker) const override;
 
  private:
   std::shared_ptr<SpanExport> spans_;  // Null if no collector gets the spans.

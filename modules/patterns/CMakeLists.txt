@@ -1,1 +1,1 @@
-troupe_module(patterns ROOMS . children topics)
+troupe_module(patterns ROOMS . objects children topics)

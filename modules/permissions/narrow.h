@@ -36,6 +36,7 @@ class NarrowRefs final : public Module {
  public:
   static constexpr TableId kTable = 5;
   TableId table() const override { return kTable; }
+  bool built_in() const override { return true; }
   std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
 };
 

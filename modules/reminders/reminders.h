@@ -87,6 +87,7 @@ class Reminders final : public Module {
  public:
   static constexpr TableId kTable = 2;
   TableId table() const override { return kTable; }
+  bool built_in() const override { return true; }
   std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
 };
 

@@ -51,6 +51,7 @@ class StateMaps final : public Module {
  public:
   static constexpr TableId kTable = 1;  // Each row is a page of a B+-tree.
   TableId table() const override { return kTable; }
+  bool built_in() const override { return true; }
   std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
 };
 

@@ -125,6 +125,7 @@ class Transactions final : public Module {
  public:
   static constexpr TableId kTable = 4;
   TableId table() const override { return kTable; }
+  bool built_in() const override { return true; }
   std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
   kj::Own<InboundCall> Unwrap(kj::Own<InboundCall> call, const ClusterState& map,
                               std::string& why_later) const override;

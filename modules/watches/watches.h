@@ -74,6 +74,7 @@ class Watches final : public Module {
  public:
   static constexpr TableId kTable = 3;
   TableId table() const override { return kTable; }
+  bool built_in() const override { return true; }
   std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
   std::shared_ptr<ShardPart> StartShard(ActivationShard& shard) const override;
 };

@@ -1,5 +1,5 @@
 // Fuzzes the frames that a peer sends after its hello. The target splits the stream into frames,
-// and decodes the header of each frame. Load reports also go to the LoadBalance of a busy worker.
+// and decodes the header of each frame.
 // The first byte of an input is the size of the portions in which the other bytes arrive; 0 means
 // all at once.
 #include <algorithm>
@@ -7,11 +7,9 @@
 #include <vector>
 
 #include "fuzz.h"
-#include "three_nodes.h"
 #include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/ref_message.h"
-#include "troupe/actors/load/load_codec.h"
 #include "troupe/actors/replication/replica_codec.h"
 #include "troupe/rpc/link.h"
 #include "troupe/rpc/status.h"
@@ -45,46 +43,6 @@ class FixedStream final : public kj::AsyncIoStream {
   size_t portion_;
 };
 
-// A worker that is so busy that it has asked the two other nodes for their loads.
-class BusyWorker {
- public:
-  BusyWorker() {
-    // A worker asks other nodes for their loads after kBusyPeriods busy measurements. We need one
-    // more, because the balancer uses the first measurement only to discover the other nodes.
-    for (int i = 0; i <= LoadBalance::kBusyPeriods; ++i) Measure();
-  }
-
-  // The messages come from the two other nodes in turn.
-  void OnMessage(const LoadMessage& message) {
-    const CopyId from = (self_ + messages_ % 2) % 3 + 1;
-    Check(balance_.OnMessage(now_, map_, from, message));
-    if (++messages_ % kMessagesPerPeriod == 0) Measure();
-  }
-
- private:
-  static constexpr size_t kMessagesPerPeriod = 8;
-
-  void Measure() {
-    now_ += kLoadPeriod;
-    const std::vector spent(map_.shards.size(), kLoadPeriod * 0.4);
-    Check(balance_.OnMeasured(now_, map_, {kLoadPeriod, spent}));
-  }
-  void Check(const LoadEffects& effects) const {
-    for (const auto& move : effects.moves_for_count) CheckMove(move.shard, move.to);
-    if (const auto& move = effects.move_for_load) CheckMove(move->shard, move->to);
-  }
-  void CheckMove(ShardId shard, CopyId to) const {
-    const bool own = shard < map_.shards.size() && map_.shards[shard].primary == self_;
-    fuzz::Require(own && to != self_ && map_.IsUp(to), "a worker moves its own shards to others");
-  }
-
-  const ClusterState map_ = fuzz::ThreeNodes(fuzz::kLoadShards);
-  const CopyId self_ = map_.shards[0].primary;
-  LoadBalance balance_{self_, /*worker=*/0, /*workers=*/1};
-  absl::Time now_ = absl::FromUnixSeconds(1000);
-  size_t messages_ = 0;
-};
-
 // Decodes the header of each frame. Throws if a header is malformed.
 class HeaderReader final : public FrameSink {
  public:
@@ -115,12 +73,6 @@ class HeaderReader final : public FrameSink {
           DecodeReplicaMessage(message, clock_.Now()).IgnoreError();
         }
         break;
-      case wire::KIND_LOAD:
-        if (!worker_) worker_.emplace();
-        if (const auto load = DecodeLoad(frame->header<wire::LoadFrame>())) {
-          worker_->OnMessage(*load);
-        }
-        break;
       default:
         frame->header<wire::Refusal>().getDetail();
     }
@@ -129,7 +81,6 @@ class HeaderReader final : public FrameSink {
 
  private:
   Clock& clock_;
-  std::optional<BusyWorker> worker_;
 };
 
 }  // namespace

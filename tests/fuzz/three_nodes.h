@@ -23,7 +23,7 @@ inline ClusterState ThreeNodes(uint32_t shards) {
   return Found({1, 1}, config, std::move(founders));
 }
 
-// In frame_fuzz.cc, load reports go to the primary of shard 0 in a map with this many shards.
+// In load_fuzz.cc, load reports go to the primary of shard 0 in a map with this many shards.
 inline constexpr uint32_t kLoadShards = 6;
 
 }  // namespace troupe::fuzz

@@ -3,7 +3,6 @@
 #include "mutating.h"
 #include "seeds.h"
 #include "troupe/actors/calls/call.h"
-#include "troupe/actors/trace.capnp.h"
 
 namespace troupe {
 namespace {
@@ -74,19 +73,6 @@ TEST_P(LifeTest, ANewObjectIsActivatedOnceBeforeItsFirstTurn) {
   EXPECT_EQ(Add("x"), 2u);
   EXPECT_EQ(office_.activated["x"], 1u);
   EXPECT_EQ(office_.deactivated["x"], 0u);
-}
-
-TEST_P(LifeTest, ATracedCallThatWaitsBehindDeactivateRunsInTheNextObject) {
-  HostClerks();
-  Start({"a", "b", "c"});
-  capnp::MallocMessageBuilder request;
-  request.initRoot<wire::TraceRequest>();
-  auto origin = client_->Origin();
-  cluster_->Await(
-      origin->Call(At("x").id(), kActivationInterface, kTraceMethod, Payload::Of(request), {}));
-  auto deactivated = At("x").Deactivate(1).AsPromise();
-  EXPECT_EQ(Add("x"), 2u);
-  EXPECT_EQ(office_.activated["x"], 2u);
 }
 
 TEST_P(LifeTest, ActivationsThatNeedEachOtherAreACycleAndFailAtOnce) {

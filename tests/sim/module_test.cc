@@ -37,6 +37,10 @@ struct AlarmPart final : ActorPart {
                        return kj::READY_NOW;
                      }});
   }
+  Names names() const override {
+    hook("names", actor);
+    return {};
+  }
   void OnTurnEnd(Changes) override {
     hook("OnTurnEnd", actor);
     rows.Write(kHeadRow, "0");
@@ -155,7 +159,7 @@ TEST_P(ModuleTest, APartDoesNotWakeForWhatARunningCallCancels) {
 }
 
 TEST_P(ModuleTest, AFunctionThatThrowsSuspendsOnlyItsActor) {
-  for (const char* hook : {"MakePart", "NextWake", "Wake", "OnTurnEnd"}) {
+  for (const char* hook : {"MakePart", "names", "NextWake", "Wake", "OnTurnEnd"}) {
     RingWithABug(hook, [] { throw std::runtime_error("a bug of the module"); });
     EXPECT_EQ(Read("{s}good"), "-x") << hook;
     EXPECT_THAT(Read("{s}bad"), ::testing::ContainsRegex("is suspended.*a bug of the module"))
@@ -164,7 +168,7 @@ TEST_P(ModuleTest, AFunctionThatThrowsSuspendsOnlyItsActor) {
 }
 
 TEST_P(ModuleTest, AFunctionThatCrashesCostsOneNode) {
-  for (const char* hook : {"MakePart", "NextWake", "Wake", "OnTurnEnd"}) {
+  for (const char* hook : {"MakePart", "names", "NextWake", "Wake", "OnTurnEnd"}) {
     RingWithABug(hook, [] { SimCrash("SIGSEGV"); });
     const auto lives = [this](const std::string& node) { return cluster_->has(node); };
     EXPECT_THAT(Read("{s}bad"), HasSubstr("is suspended")) << hook;
@@ -190,7 +194,10 @@ TEST_P(ModuleTest, WakingCannotGrowWhileMemoryIsFull) {
   };
   cluster_->world().SetMemory("a", 100'000'000, [] { return 83'000'000; });
   cluster_->Run(absl::Seconds(30));
-  EXPECT_THAT(Read("x", 2), ::testing::ContainsRegex("is suspended.*memory of node a is full"));
+  EXPECT_EQ(Read("x", 2), "-");
+  cluster_->world().SetMemory("a", 100'000'000, [] { return 1'000'000; });
+  cluster_->Run(absl::Seconds(30));
+  EXPECT_EQ(Read("x", 2), "more");
 }
 
 TEST_P(ModuleTest, AProgramWithoutItSaysSoAndLeavesItsDataAlone) {
@@ -218,6 +225,22 @@ TEST_P(ModuleTest, AProgramWithoutItSaysSoAndLeavesItsDataAlone) {
   EXPECT_THAT(ErrorOf(called.ignoreResult()), HasSubstr(", which its caller uses"));
   run(with);
   EXPECT_EQ(Read("x"), "-x");
+}
+
+TEST_P(ModuleTest, ACallForAMissingModuleOfTroupeNamesIt) {
+  Start({"a"});
+  EXPECT_THAT(ErrorOf(client_->Pool<Tinker>().Run().AsPromise()),
+              HasSubstr("the program of node a lacks the module for pools"));
+  auto asked = client_->Origin()->Call(CounterId("x"), kActivationInterface, kExportMethod,
+                                       EmptyResults(), {});
+  EXPECT_THAT(ErrorOf(asked.ignoreResult()), HasSubstr("add With<troupe::Ops>()"));
+}
+
+TEST_P(ModuleTest, AUsersModuleCannotTakeATableOfTroupe) {
+  struct Low : Module {
+    TableId table() const override { return kFirstOwnTable - 1; }
+  };
+  EXPECT_THROW(registry_.With<Low>(), kj::Exception);
 }
 
 TEST_P(ModuleTest, TwoModulesCannotShareATable) {

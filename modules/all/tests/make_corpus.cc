@@ -13,10 +13,10 @@
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/disk.capnp.h"
 #include "troupe/actors/gateway.capnp.h"
-#include "troupe/actors/load/load_codec.h"
 #include "troupe/actors/names/big_endian.h"
 #include "troupe/actors/replication/replica_codec.h"
 #include "troupe/actors/replication/update_codec.h"
+#include "troupe/balance/load/load_codec.h"
 #include "troupe/membership/control.capnp.h"
 #include "troupe/membership/gossip/gossip_codec.h"
 #include "troupe/membership/map/cluster_codec.h"
@@ -159,7 +159,7 @@ void WriteStreams(Corpus& corpus) {
   corpus.Write("frame", "answer", Text(1, '\0') + fuzz::FrameOf(wire::KIND_ANSWER, Of(answer)));
 }
 
-// Writes two sequences of load-balancing messages for frame_fuzz.cc. The first makes its busy
+// Writes two sequences of load-balancing messages for load_fuzz.cc. The first makes its busy
 // worker hand a shard over to another node. In the second, other nodes offer shards to the worker.
 void WriteLoads(Corpus& corpus) {
   using enum LoadMessage::Kind;
@@ -168,16 +168,16 @@ void WriteLoads(Corpus& corpus) {
     capnp::MallocMessageBuilder message;
     EncodeLoad({kind, load, shard, map.shards[shard].epoch, 100},
                message.initRoot<wire::LoadFrame>());
-    return fuzz::FrameOf(wire::KIND_LOAD, Of(message));
+    return Of(message);
   };
-  corpus.Write("frame", "load_move",
-               Text(1, '\0') + frame(kReport, 0, 0) + frame(kReport, 300, 0) +
-                   frame(kAcceptForLoad, 0, 0) + frame(kAcceptForCount, 0, 0));
-  Text offers(1, '\0');
+  corpus.Write("load", "move",
+               frame(kReport, 0, 0) + frame(kReport, 300, 0) + frame(kAcceptForLoad, 0, 0) +
+                   frame(kAcceptForCount, 0, 0));
+  Text offers;
   for (ShardId shard = 0; shard < fuzz::kLoadShards; ++shard) {
     offers += frame(kOfferForLoad, 2000, shard) + frame(kOfferForCount, 2000, shard);
   }
-  corpus.Write("frame", "load_offers", offers + frame(kQuestion, 900, 0));
+  corpus.Write("load", "offers", offers + frame(kQuestion, 900, 0));
 }
 
 // ---- Replication.

@@ -12,7 +12,7 @@
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/replication/batch_log.h"
-#include "troupe/actors/replication/shard_export.h"
+#include "troupe/ops/backup/shard_export.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 

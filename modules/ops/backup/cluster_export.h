@@ -15,9 +15,9 @@
 
 #include "kj/async.h"
 #include "troupe/actors/client.h"
-#include "troupe/actors/export.capnp.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/actors/replication/replica_message.h"
+#include "troupe/ops/export.capnp.h"
 #include "troupe/rpc/payload.h"
 #include "troupe/runtime/task.h"
 

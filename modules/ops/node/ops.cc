@@ -3,9 +3,11 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/node/status_of_node.h"
 #include "troupe/actors/registry.h"
+#include "troupe/ops/backup/shard_backups.h"
 #include "troupe/ops/config/settings_file.h"
 #include "troupe/ops/spans/span_export.h"
 #include "troupe/ops/status/cluster_log.h"
+#include "troupe/ops/trace/call_tracer.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -39,6 +41,33 @@ class OpsOfNode final : public NodeExtension {
   kj::Promise<void> sending_ = nullptr;
 };
 
+class OpsOfWorker final : public WorkerExtension {
+ public:
+  explicit OpsOfWorker(WorkerSelf& self)
+      : self_(self), backups_(self), tracer_(self.host.clock()) {}
+
+ private:
+  void OnShardCall(LocalShard& shard, kj::Own<InboundCall>& offered) override {
+    auto call = kj::mv(offered);
+    if (call->header().method_id == kExportMethod) return backups_.Export(shard, kj::mv(call));
+    if (call->header().method_id == kImportMethod) return backups_.Import(shard, kj::mv(call));
+    call->Finish(tracer_.Answer(call->header().actor, call->params()));
+  }
+  bool Follows(const ActorId& actor) const override { return tracer_.follows(actor); }
+  void Follow(kj::Own<InboundCall>& call) override {
+    const auto* by = std::get_if<ActorCall>(&call->header().id);
+    call = tracer_.Follow(kj::mv(call), by != nullptr ? self_.NameOf(by->caller) : "a client");
+  }
+  void Tick(absl::Time now) override {
+    backups_.ForgetUnused(now);
+    if (tracer_.follows_any()) tracer_.ForgetUnasked();
+  }
+
+  const WorkerSelf& self_;
+  ShardBackups backups_;
+  CallTracer tracer_;
+};
+
 }  // namespace
 
 void Ops::AddSettings(std::vector<SettingInfo>& table, SettingSources& sources) const {
@@ -70,6 +99,10 @@ absl::Status Ops::Configure(const Settings& settings, ProgramSetup& setup) {
 
 std::unique_ptr<NodeExtension> Ops::Extend(NodeSelf& node) const {
   return std::make_unique<OpsOfNode>(node, spans_.get());
+}
+
+std::shared_ptr<WorkerExtension> Ops::StartWorker(const WorkerParts& worker) const {
+  return std::make_shared<OpsOfWorker>(worker.self);
 }
 
 }  // namespace troupe

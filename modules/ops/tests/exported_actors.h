@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "troupe/actors/replication/shard_export.h"
 #include "troupe/ops/backup/cluster_export.h"
+#include "troupe/ops/backup/shard_export.h"
 #include "troupe/sim/cluster.h"
 
 namespace troupe {

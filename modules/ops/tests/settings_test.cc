@@ -103,11 +103,6 @@ TEST(Settings, SwitchNeedsNoValueAndTakesNone) {
   EXPECT_THAT(Complaint({"--trust-refused=perhaps"}), HasSubstr("expected true or false"));
 }
 
-TEST(Settings, BusyShardsMoveUnlessThatIsSwitchedOff) {
-  EXPECT_TRUE(NodeGiven({})->node.move_busy_shards);
-  EXPECT_FALSE(NodeGiven({"--move-busy-shards=false"})->node.move_busy_shards);
-}
-
 TEST(Settings, ListsAreSeparatedByCommasOrGivenInParts) {
   EXPECT_THAT(NodeGiven({"--join", "a:1, b:2,"})->node.membership.seeds, ElementsAre("a:1", "b:2"));
   EXPECT_THAT(NodeGiven({"--join", "a:1", "--join", "b:2"})->node.membership.seeds,

@@ -8,8 +8,8 @@
 
 #include "troupe/actors/actor_timer.h"
 #include "troupe/actors/stateless/object_mailbox.h"
-#include "troupe/actors/stateless/stateless_context.h"
 #include "troupe/patterns/children/child_set.h"
+#include "troupe/patterns/objects/stateless_context.h"
 
 namespace troupe {
 

@@ -122,8 +122,8 @@ WatchTable WatchTable::Decode(const std::string& row) {
   return WatchTable(std::make_shared<const WatchLists>(std::move(out)));
 }
 
-bool WatchTable::MoveTo(const ClusterState& map) {
-  if (lists_ == nullptr || lists_->cluster == map.cluster) return false;
+void WatchTable::MoveTo(const ClusterState& map) {
+  if (lists_ == nullptr || lists_->cluster == map.cluster) return;
   WatchLists lists = Copy();
   if (!std::exchange(lists.cluster, map.cluster).IsZero()) {
     for (Watched& watch : lists.watched) {
@@ -133,7 +133,6 @@ bool WatchTable::MoveTo(const ClusterState& map) {
     }
   }
   Take(std::move(lists));
-  return true;
 }
 
 absl::Status WatchTable::Watch(Watched watch) {

@@ -74,8 +74,8 @@ class WatchTable {
   std::string Encode() const;
   static WatchTable Decode(const std::string& row);
   // Lets the watches name shards and nodes of this cluster. They name others after a restore: the
-  // watched nodes are gone then, and the watched actors go on. Returns true if the table changed.
-  bool MoveTo(const ClusterState& map);
+  // watched nodes are gone then, and the watched actors go on.
+  void MoveTo(const ClusterState& map);
 
   // ---- The watcher's side
   // Adds a watch, or replaces the watch with the same target. Returns ResourceExhausted, naming the

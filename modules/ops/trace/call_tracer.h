@@ -1,6 +1,6 @@
 // CallTracer: records the latest calls to the actors that operators watch with `troupe trace`.
 //
-// Used by one shard, on its event loop. Records nothing while no operator watches an actor.
+// Used by one worker, on its event loop. Records nothing while no operator watches an actor.
 #pragma once
 
 #include <cstddef>

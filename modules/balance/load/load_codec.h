@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "troupe/actors/load.capnp.h"
-#include "troupe/actors/load/load_balance.h"
+#include "troupe/balance/load.capnp.h"
+#include "troupe/balance/load/load_balance.h"
 
 namespace troupe {
 

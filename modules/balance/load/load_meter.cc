@@ -1,4 +1,4 @@
-#include "troupe/actors/load/load_meter.h"
+#include "troupe/balance/load/load_meter.h"
 
 #include <utility>
 

@@ -1,10 +1,10 @@
-#include "troupe/actors/node/call_tracer.h"
+#include "troupe/ops/trace/call_tracer.h"
 
 #include <algorithm>
 #include <utility>
 #include <variant>
 
-#include "troupe/actors/trace.capnp.h"
+#include "troupe/ops/trace.capnp.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {

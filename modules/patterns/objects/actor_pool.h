@@ -22,6 +22,7 @@
 #include "troupe/actors/activation/turn_slice.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/router.h"
+#include "troupe/actors/node/worker_extension.h"
 #include "troupe/actors/registry.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/tasks.h"
@@ -31,30 +32,19 @@ namespace troupe {
 // How many calls may wait for the pool of one type. Further calls fail with OVERLOADED.
 inline constexpr size_t kPoolWaitingMax = 1024;
 
-class ActorPool {
+class ActorPool final : public WorkerExtension {
  public:
-  // All references must outlive the pool. `router` sends the calls that
-  // the pooled objects make.
-  ActorPool(Host& host, const Registry& registry, Router& router, TurnSlice& slice,
-            const Quarantine& quarantine, std::string node);
+  explicit ActorPool(const WorkerParts& worker);
+  // Unanswered calls go back to their callers, which send them to another node.
   ~ActorPool() noexcept(false);
   KJ_DISALLOW_COPY(ActorPool);
 
-  // Runs a call. This node must host the actor type of the call. Answers UNIMPLEMENTED if the type
-  // does not have the method.
-  void Deliver(kj::Own<InboundCall> call);
-
+  void OnPoolCall(kj::Own<InboundCall>& call) override { Deliver(kj::mv(call)); }
   // Answers calls whose deadline has passed. Destroys objects that have been idle for long, or
   // whose call has run for longer than the turn_limit of the type.
-  void Tick(absl::Time now);
-
-  // Destroys all objects. Unanswered calls go back to their callers, which send them to another
-  // node.
-  void Stop();
-
-  size_t objects() const;
-  // Replaces `longest` if a call has waited longer for a free object.
-  void NoteWaits(absl::Time now, LongestWait& longest) const;
+  void Tick(absl::Time now) override;
+  bool has_deadlines() const override { return objects() > 0; }
+  void AddStatus(WorkerStatus& status) const override;
 
  private:
   class Object;
@@ -64,6 +54,8 @@ class ActorPool {
     std::deque<kj::Own<InboundCall>> waiting;
   };
 
+  size_t objects() const;
+  void Deliver(kj::Own<InboundCall> call);
   UserCode CodeFor(const ActorType& type, const InboundCall& call);
   void Run(OfType& of_type);
   void OnDone(const ActorType& type);

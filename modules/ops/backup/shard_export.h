@@ -12,34 +12,23 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "troupe/actors/export.capnp.h"
 #include "troupe/actors/replication/shard_replica.h"
+#include "troupe/ops/export.capnp.h"
 #include "troupe/rpc/payload.h"
 
 namespace troupe {
 
 class ShardExport {
  public:
-  // `replica` must outlive this object.
-  explicit ShardExport(const ShardReplica& replica) : replica_(replica) {}
-
   // Makes an exported copy of the actors, as they are after the last batch. Returns the number of
   // the exported copy.
-  uint64_t Copy(absl::Time now);
+  uint64_t Copy(const ShardReplica& replica, absl::Time now);
   // Writes page `page` of the exported copy `number` to `out`. Returns NotFound if there is no such
   // exported copy or page.
   absl::Status GetPage(absl::Time now, uint64_t number, uint32_t page,
                        wire::ExportAnswer::Builder out);
-  // Returns true if all in-sync copies have all changes of the shard, and if no actor has an
-  // unanswered Tell() call or a savepoint.
-  bool IsQuiet() const;
-
-  // Pauses the shard: new client calls, timers and wake-ups wait until the pause ends. `troupe
-  // backup` uses this to get a moment in which no actor runs a method.
-  void Pause(absl::Time until) { paused_until_ = until; }
-  void EndPause() { paused_until_ = absl::InfinitePast(); }
-  bool paused() const { return paused_until_ != absl::InfinitePast(); }
-  absl::Time paused_until() const { return paused_until_; }
+  // Deletes the copies that nobody has read for a minute.
+  void ForgetUnused(absl::Time now);
 
  private:
   struct Export {
@@ -49,11 +38,13 @@ class ShardExport {
     absl::Time used;
   };
 
-  const ShardReplica& replica_;
   uint64_t begun_ = 0;
-  absl::Time paused_until_ = absl::InfinitePast();
   std::vector<Export> exports_;
 };
+
+// Returns true if all in-sync copies have all changes of the shard, and if no actor has an
+// unanswered Tell() call or a savepoint.
+bool IsQuiet(const ShardReplica& replica);
 
 // The contents of an ImportRequest.
 struct ActorImport {

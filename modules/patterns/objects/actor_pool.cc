@@ -1,4 +1,4 @@
-#include "troupe/actors/stateless/actor_pool.h"
+#include "troupe/patterns/objects/actor_pool.h"
 
 #include <algorithm>
 #include <map>
@@ -7,55 +7,65 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/interception.h"
 #include "troupe/actors/calls/late_calls.h"
-#include "troupe/actors/calls/method_context.h"
 #include "troupe/actors/names/pool_key.h"
-#include "troupe/actors/stateless/stateless_context.h"
+#include "troupe/actors/node/worker.h"
+#include "troupe/actors/stateless/object_mailbox.h"
+#include "troupe/patterns/objects/stateless_context.h"
+#include "troupe/patterns/pools.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
 
 // One object of a pool, and the call that it is running.
-class ActorPool::Object final : private StatelessContext {
+class ActorPool::Object final : private StatelessContext, private ObjectMailbox::Owner {
  public:
-  Object(ActorPool& pool, const ActorType& type)
+  Object(ActorPool& pool, const ActorType& type, const UserCode& code)
       : StatelessContext(pool.host_, type.extensions),
         pool_(pool),
         type_(type),
         id_{type.id, ""},
-        origin_(kj::refcounted<OfObject>(*this)) {}
+        origin_(kj::refcounted<OfObject>(*this)),
+        mailbox_(pool.host_, "the pool " + type.name, Origin(), *this, &pool.slice_, code) {}
   ~Object() noexcept(false) { origin_->Detach(); }
 
-  bool busy() const { return call_.get() != nullptr || running_; }
-  // Returns true if a call has failed or the object has called Deactivate(). Such an object runs no
-  // further calls.
-  bool spent() const { return spent_; }
+  bool free() const { return !mailbox_.busy() && !spent_; }
+  // Returns true after a call that has failed, or has called Deactivate().
+  bool spent() const { return !mailbox_.busy() && spent_; }
   absl::Time idle_since() const { return idle_since_; }
 
   void Begin(kj::Own<InboundCall> call) {
-    call_ = kj::mv(call);
-    call_->NoteBegin();
-    begun_at_ = pool_.host_.clock().Now();
-    running_ = true;
-    const UserCode::Scope scope(pool_.CodeFor(type_, *call_));
-    work_ = Run().AsPromise().eagerlyEvaluate([this](kj::Exception&& e) { OnError(kj::mv(e)); });
+    const UserCode code = pool_.CodeFor(type_, *call);
+    const UserCode::Scope scope(code);
+    fetched_.clear();
+    mailbox_.Deliver(kj::mv(call));
+    if (std::exchange(opened_, true)) return;
+    KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { Open(code); })) OnError(nullptr, *e);
   }
 
-  void EndIfLate(absl::Time now) {
-    if (call_.get() == nullptr || call_->deadline() > now) return;
-    call_->Finish(Late());
-  }
-
-  // Returns true if the call has run for longer than the turn_limit of the type. The object must
-  // then be destroyed: it probably waits for something that never comes. The caller gets an error.
-  bool EndIfOverLimit(absl::Time now) {
+  // Answers a late call. Returns true if it has run for longer than the turn_limit of the type. The
+  // object must then be destroyed: it probably waits for something that never comes.
+  bool EndIfLate(absl::Time now) {
+    InboundCall* call = mailbox_.oldest();
     const auto limit = type_.options.turn_limit;
-    if (call_.get() == nullptr || waits_for_slice_ || now < begun_at_ + limit) return false;
-    call_->Finish(Failed(
-        absl::StrCat(
-            Describe(), " has not ended within ", absl::FormatDuration(limit),
-            ", the turn_limit of its type: check what it waits for, or set a larger turn_limit"),
-        ErrorCode::kTurnLimit));
-    return true;
+    const bool over_limit = now >= mailbox_.begun() + limit;
+    if (call == nullptr || (call->deadline() > now && !over_limit)) return false;
+    const CallHeader& header = call->header();
+    const std::string what =
+        absl::StrCat(type_.methods.at({header.interface_id, header.method_id}).name,
+                     " of the pool ", type_.name);
+    if (over_limit) {
+      call->Finish(Failed(
+          absl::StrCat(
+              what, " has not ended within ", absl::FormatDuration(limit),
+              ", the turn_limit of its type: check what it waits for, or set a larger turn_limit"),
+          ErrorCode::kTurnLimit));
+    } else if (mailbox_.begun() == absl::InfiniteFuture()) {
+      call->Finish(
+          Overloaded(what + " did not begin before its deadline, because its worker was too busy"));
+    } else {
+      call->Finish(Overloaded(what + " is still running at its deadline"));
+    }
+    return over_limit;
   }
 
  private:
@@ -67,19 +77,19 @@ class ActorPool::Object final : private StatelessContext {
     void Detach() { object_ = nullptr; }
     kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                               Payload params, const CallOptions& options) override {
-      if (object_ == nullptr || !object_->running_) {
+      if (object_ == nullptr || !object_->mailbox_.busy()) {
         return Failed(
             "an actor of a pool made a call outside of its methods: wait for it in the method");
       }
       auto& pool = object_->pool_;
       CallHeader header{.actor = target, .interface_id = interface_id, .method_id = method_id};
       auto deadline = pool.host_.clock().Now() + std::min(options.TimeLimit(), kDeadlineMax);
-      if (object_->call_.get() != nullptr) {
+      if (const InboundCall* call = object_->mailbox_.oldest()) {
         // `chain` lists the actors that wait for the call that this object runs. They now also wait
         // for the new call that the object makes, so the new call gets the same list.
-        header.chain = object_->call_->header().chain;
-        header.metadata = object_->call_->header().metadata;
-        deadline = std::min(deadline, object_->call_->deadline());
+        header.chain = call->header().chain;
+        header.metadata = call->header().metadata;
+        deadline = std::min(deadline, call->deadline());
       }
       header.metadata = header.metadata.And(options.metadata);
       header.by_actor = true;
@@ -90,74 +100,27 @@ class ActorPool::Object final : private StatelessContext {
     Object* object_;
   };
 
-  std::string Describe() const {
-    const auto& header = call_->header();
-    return absl::StrCat(type_.methods.at({header.interface_id, header.method_id}).name,
-                        " of the pool ", type_.name);
-  }
-
-  kj::Exception Late() const {
-    const char* what = waits_for_slice_
-                           ? " did not begin before its deadline, because its worker was too busy"
-                           : " is still running at its deadline";
-    return Overloaded(absl::StrCat(Describe(), what));
-  }
-
-  Task<void> Run() {
-    // Continue in a later iteration of the event loop, not inside Deliver().
-    auto later = kj::evalLater([] {});
-    co_await later;
-    if (actor_.get() == nullptr) {
-      actor_ = UserCode::Current().For({place::kEnd}).Destroys(type_.make());
-      actor_->Attach(*this);
-      auto activated = actor_->OnActivate();
-      co_await activated;
-    }
-    // Nothing may wait between this check and the method. Otherwise all objects could pass the
-    // check before the first of them uses up the slice.
-    if (pool_.slice_.over()) {
-      waits_for_slice_ = true;
-      auto woken = pool_.slice_.NextLook(TurnSlice::Actor::kHasWaited);
-      co_await woken;
-      KJ_DEFER(waits_for_slice_ = false);
-      begun_at_ = pool_.host_.clock().Now();
-      if (call_->deadline() <= begun_at_) co_return Finish(Late());
-    }
-    const auto& header = call_->header();
-    auto context = kj::refcounted<MethodContext>(call_->params(), Origin());
-    fetched_.emplace();
-    auto done =
-        actor_->server()
-            .dispatchCall(header.interface_id, header.method_id,
-                          capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer>(*context))
-            .promise;
-    co_await done;
-    CallOutcome outcome;
-    KJ_IF_MAYBE (e, context->TakeResults([this] { return Describe(); }, outcome)) {
-      outcome.emplace<kj::Exception>(kj::mv(*e));
-    }
-    context = nullptr;
-    Finish(std::move(outcome));
+  // The first call is to blame for what the new object does, because its caller can give up.
+  void Open(const UserCode& code) {
+    auto object = code.For({place::kEnd}).Destroys(type_.make());
+    object->Attach(*this);
+    mailbox_.RunFirst([this, code] {
+      return RunAs(code, [this] { return mailbox_.object().OnActivate().AsPromise(); });
+    });
+    mailbox_.Open(kj::mv(object));
   }
 
   // An error may have left the object in any state, so the next call gets a new object.
-  void OnError(kj::Exception&& e) {
+  void OnError(const InboundCall*, const kj::Exception& error) override {
     spent_ = true;
-    Finish(kj::mv(e));
+    mailbox_.End(error);
+    OnIdle();
   }
 
-  void Finish(CallOutcome&& outcome) {
-    auto call = kj::mv(call_);
-    fetched_.reset();
-    call->NoteEnd();
+  void OnIdle() override {
     idle_since_ = pool_.host_.clock().Now();
-    // Call OnDone() later, because it may destroy this object, and with it the promise that is just
-    // ending.
-    pool_.tasks_.add(kj::evalLater([this, &pool = pool_, &type = type_] {
-      running_ = false;
-      pool.OnDone(type);
-    }));
-    call->Finish(std::move(outcome));
+    // OnDone() may destroy this object, and with it the promise that is just ending.
+    pool_.tasks_.add(kj::evalLater([&pool = pool_, &type = type_] { pool.OnDone(type); }));
   }
 
   kj::Exception Refusal(std::string_view asked) const override {
@@ -171,9 +134,9 @@ class ActorPool::Object final : private StatelessContext {
   const ActorId& id() const override { return id_; }
   void Deactivate() override { spent_ = true; }
   std::optional<Id128> TakeEffectId(const std::string& url) override {
-    if (!fetched_) return std::nullopt;
-    return DerivedId(InboundId(call_->header().id), {0, url}, kActivationInterface, 0,
-                     (*fetched_)[url]++);
+    if (mailbox_.running() == nullptr) return std::nullopt;
+    return DerivedId(InboundId(mailbox_.running()->header().id), {0, url}, kActivationInterface, 0,
+                     fetched_[url]++);
   }
   kj::Own<CallOrigin> Origin() override { return kj::addRef(*origin_); }
   ActorTimer AddTimer(TimerOptions, ActorTimer::Entry::Work) override { Refuse("StartTimer()"); }
@@ -183,31 +146,28 @@ class ActorPool::Object final : private StatelessContext {
   const ActorType& type_;
   const ActorId id_;  // The key is empty.
   kj::Own<OfObject> origin_;
-  kj::Own<ActorBase> actor_;
-  kj::Own<InboundCall> call_;
-  // While the method runs: how many requests it has sent to each URL.
-  std::optional<std::map<std::string, uint64_t>> fetched_;
-  bool running_ = false;
-  bool waits_for_slice_ = false;
+  std::map<std::string, uint64_t> fetched_;  // How many requests the call has sent to each URL.
+  bool opened_ = false;
   bool spent_ = false;
-  absl::Time begun_at_, idle_since_;
-  kj::Promise<void> work_ = nullptr;
+  absl::Time idle_since_;
+  ObjectMailbox mailbox_;
 };
 
-ActorPool::ActorPool(Host& host, const Registry& registry, Router& router, TurnSlice& slice,
-                     const Quarantine& quarantine, std::string node)
-    : host_(host),
-      registry_(registry),
-      slice_(slice),
-      quarantine_(quarantine),
-      node_(std::move(node)),
-      sequence_(host.RandomId()),
-      caller_(router),
-      tasks_(host.log(), "a pool's bookkeeping failed") {}
+std::shared_ptr<WorkerExtension> Pools::StartWorker(const WorkerParts& worker) const {
+  return std::make_shared<ActorPool>(worker);
+}
 
-ActorPool::~ActorPool() noexcept(false) { Stop(); }
+ActorPool::ActorPool(const WorkerParts& worker)
+    : host_(worker.self.host),
+      registry_(worker.self.registry),
+      slice_(worker.slice),
+      quarantine_(worker.self.quarantine),
+      node_(worker.self.introduction.node),
+      sequence_(host_.RandomId()),
+      caller_(worker.router),
+      tasks_(host_.log(), "a pool's bookkeeping failed") {}
 
-void ActorPool::Stop() { types_.clear(); }
+ActorPool::~ActorPool() noexcept(false) { types_.clear(); }
 
 // All objects of a pool count as one actor.
 UserCode ActorPool::CodeFor(const ActorType& type, const InboundCall& call) {
@@ -256,10 +216,10 @@ void ActorPool::Run(OfType& of_type) {
     auto& objects = of_type.objects;
     const ActorType& type = *registry_.Find(of_type.waiting.front()->header().actor.type);
     auto free = std::find_if(objects.begin(), objects.end(),
-                             [](const kj::Own<Object>& object) { return !object->busy(); });
+                             [](const kj::Own<Object>& object) { return object->free(); });
     if (free == objects.end()) {
       if (objects.size() >= type.options.pool_size) return;
-      free = objects.insert(objects.end(), kj::heap<Object>(*this, type));
+      free = objects.insert(objects.end(), kj::heap<Object>(*this, type, of_type.code));
     }
     auto call = kj::mv(of_type.waiting.front());
     of_type.waiting.pop_front();
@@ -269,8 +229,7 @@ void ActorPool::Run(OfType& of_type) {
 
 void ActorPool::OnDone(const ActorType& type) {
   auto& of_type = types_.at(type.id);
-  std::erase_if(of_type.objects,
-                [](const kj::Own<Object>& object) { return object->spent() && !object->busy(); });
+  std::erase_if(of_type.objects, [](const kj::Own<Object>& object) { return object->spent(); });
   Run(of_type);
 }
 
@@ -286,21 +245,22 @@ void ActorPool::Tick(absl::Time now) {
                        of_type.objects.size(), " actors here free before its deadline, as did ",
                        before - 1, " others; call again later, or give it a larger pool_size")));
     }
-    for (auto& object : of_type.objects) object->EndIfLate(now);
     std::erase_if(of_type.objects,
-                  [now](kj::Own<Object>& object) { return object->EndIfOverLimit(now); });
+                  [now](kj::Own<Object>& object) { return object->EndIfLate(now); });
     Run(of_type);
     if (type.idle_timeout == absl::ZeroDuration()) continue;
     std::erase_if(of_type.objects, [&](const kj::Own<Object>& object) {
-      return !object->busy() && now >= object->idle_since() + type.idle_timeout;
+      return object->free() && now >= object->idle_since() + type.idle_timeout;
     });
   }
 }
 
-void ActorPool::NoteWaits(absl::Time now, LongestWait& longest) const {
+void ActorPool::AddStatus(WorkerStatus& status) const {
+  status.activations += objects();
+  LongestWait& longest = status.longest_wait;
   for (const auto& [id, of_type] : types_) {
     if (of_type.waiting.empty()) continue;
-    const absl::Duration time = now - of_type.waiting.front()->arrived();
+    const absl::Duration time = host_.clock().Now() - of_type.waiting.front()->arrived();
     if (time <= longest.time) continue;
     longest = {time, absl::StrCat("with ", of_type.waiting.size() - 1, " others at the pool of ",
                                   registry_.Find(id)->name, ", whose actors are all busy")};

@@ -1,4 +1,4 @@
-#include "troupe/actors/replication/shard_export.h"
+#include "troupe/ops/backup/shard_export.h"
 
 #include <algorithm>
 #include <string>
@@ -48,11 +48,14 @@ auto Decoded(Decode decode) -> absl::StatusOr<decltype(decode())> {
 
 }  // namespace
 
-uint64_t ShardExport::Copy(absl::Time now) {
+void ShardExport::ForgetUnused(absl::Time now) {
   std::erase_if(exports_, [&](const Export& one) { return now - one.used > kExportKept; });
+}
+
+uint64_t ShardExport::Copy(const ShardReplica& replica, absl::Time now) {
   if (exports_.size() >= kExportsMax) exports_.erase(exports_.begin());
-  const ActorStore& store = replica_.store();
-  Export made{(replica_.epoch() << 20) + ++begun_, {}, {0}, now};
+  const ActorStore& store = replica.store();
+  Export made{(replica.epoch() << 20) + ++begun_, {}, {0}, now};
   size_t bytes = 0;
   for (const auto& entry : store.ListAll()) {
     const StoredActor* stored = store.Find(entry.actor);
@@ -90,12 +93,12 @@ absl::Status ShardExport::GetPage(absl::Time now, uint64_t number, uint32_t page
   return absl::OkStatus();
 }
 
-bool ShardExport::IsQuiet() const {
-  if (replica_.complete() < replica_.position()) return false;
-  for (const CopyId peer : replica_.Peers()) {
-    if (replica_.HasUnsent(peer)) return false;
+bool IsQuiet(const ShardReplica& replica) {
+  if (replica.complete() < replica.position()) return false;
+  for (const CopyId peer : replica.Peers()) {
+    if (replica.HasUnsent(peer)) return false;
   }
-  return !replica_.store().HasUnfinished();
+  return !replica.store().HasUnfinished();
 }
 
 Payload EncodeImport(const std::vector<SharedUpdate>& updates, absl::Time now) {

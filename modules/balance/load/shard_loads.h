@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "troupe/actors/load/load_meter.h"
+#include "troupe/balance/load/load_meter.h"
 #include "troupe/membership/map/cluster_state.h"
 
 namespace troupe {

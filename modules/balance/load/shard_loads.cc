@@ -1,4 +1,4 @@
-#include "troupe/actors/load/shard_loads.h"
+#include "troupe/balance/load/shard_loads.h"
 
 #include <algorithm>
 #include <cmath>

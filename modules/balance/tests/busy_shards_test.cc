@@ -6,6 +6,8 @@
 
 #include "cluster_fixture.h"
 #include "seeds.h"
+#include "troupe/actors/program/settings.h"
+#include "troupe/balance/balance.h"
 #include "troupe/storm/shard_keys.h"
 
 namespace troupe {
@@ -15,6 +17,8 @@ constexpr char kBusyShardMoves[] = "moving a busy shard to a less busy node";
 
 class BusyShardsTest : public ClusterFixture {
  protected:
+  BusyShardsTest() { registry_.With<LoadBalancing>(); }
+
   // Returns options with which each actor method takes 10 ms. A caller pauses for 10 ms between its
   // calls, so one caller keeps a worker busy for about a third of the time.
   sim::ClusterOptions SlowTurns() {
@@ -125,7 +129,12 @@ TEST_P(BusyShardsTest, OneBusyShardDoesNotWander) {
 
 TEST_P(BusyShardsTest, StayIfTheMovesAreSwitchedOff) {
   auto options = SlowTurns();
-  options.node.move_busy_shards = false;
+  Module& module = *registry_.modules().front();
+  std::vector<SettingInfo> table;
+  SettingSources sources{{"--move-busy-shards=false"}, {}, nullptr};
+  module.AddSettings(table, sources);
+  ProgramSetup setup{"test", registry_, options.node};
+  ASSERT_TRUE(module.Configure(Settings::Read(table, sources).value(), setup).ok());
   Start({"a", "b", "c"}, options);
   LoadNodeA(3);
   ExpectNoMovesFor(absl::Seconds(20));

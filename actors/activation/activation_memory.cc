@@ -1,0 +1,98 @@
+// Activation: refuses or delays the turns for which a copy of the shard has no memory (P3.26).
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/activation.h"
+#include "troupe/actors/activation/turn.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+// A few told calls under way are no growth, so that an actor can still tell another one to erase.
+int64_t CountedBytes(const OutboxSnapshot& outbox) {
+  constexpr size_t kUncountedBytes = 2 << 10;
+  return std::max(outbox == nullptr ? 0 : outbox->bytes(), kUncountedBytes);
+}
+
+}  // namespace
+
+// Returns why a call that may change the actor must not even run, or an empty string. Whether a
+// call grows is known only when it has run, except that the first call of an actor always does: it
+// leaves a record. A type without state grows by nothing else, so it is refused last (P3.26).
+std::string Activation::WhyNoRoom() const {
+  std::string why = self_.shard.WhyNoRoom();
+  const MemoryLevel level = self_.type.state ? MemoryLevel::kFull : MemoryLevel::kOverfull;
+  if (!why.empty() || kept_.changes > 0 || !self_.worker.memory().AnyAt(level)) return why;
+  return self_.shard.store().Has(self_.id) ? "" : self_.shard.WhyNoMemory(level);
+}
+
+// Returns true if the actor must wait before it loads or saves its state (P3.26). While there is
+// enough memory, only growth counts (ActorObject::Save()), and any turn that is no read may grow.
+bool Activation::PauseForMemory() {
+  // The limit for unanswered calls is enough to limit the copies of states of this size.
+  constexpr size_t kSmallStateBytes = 2 << 10;
+  // An object that was loaded for a call must not wait again, or all objects would wait at once.
+  if (object_.ready && std::exchange(loaded_in_pace_, false)) return false;
+  WorkerMemory& memory = self_.worker.memory();
+  const bool counts = memory.level() >= MemoryLevel::kLow && kept_.state->size() > kSmallStateBytes;
+  const InboundCall* next = mailbox_.FirstCall();
+  if (next != nullptr && self_.IsRead(*next) && (object_.ready || !counts)) return false;
+  const auto until =
+      memory.WaitToCopy(self_.worker.slice().asked(), counts ? kept_.state->size() : 0);
+  if (until) failures_.WakeAt(*until);
+  loaded_in_pace_ = counts && !until && !object_.ready;
+  return until.has_value();
+}
+
+bool Activation::IsRepeatedIfItFails() const {
+  return kept_.turn->kind == TurnKind::kPart || turn_->insists;
+}
+
+kj::Exception Activation::RefuseForMemory(const std::string& what, const std::string& why) {
+  refused_for_memory_ = true;
+  return Overloaded(absl::StrCat("the turn of ", self_.Name(), what, ": ", why),
+                    ErrorCode::kMemoryFull);
+}
+
+// Refuses a turn before it runs, if it is likely to grow and SaveTurn() could not refuse it. A turn
+// that a failover has interrupted must run, because it may have made calls already.
+std::unique_ptr<kj::Exception> Activation::WhyPutOff() {
+  const WorkerMemory::Code code{self_.id.type, kept_.turn->code.occasion().place};
+  if (!self_.worker.memory().HasOvergrown(code) || !IsRepeatedIfItFails() || kept_.begun != nullptr)
+    return nullptr;
+  const std::string why = self_.shard.WhyNoMemory(MemoryLevel::kOverfull);
+  return why.empty() ? nullptr
+                     : std::make_unique<kj::Exception>(RefuseForMemory(" is put off", why));
+}
+
+// Saves the actor's state for the running turn, unless that needs memory which a copy lacks
+// (P3.26). A call that has not waited is refused first, because undoing it leaves no trace. Other
+// turns may have had effects elsewhere, or have no caller who could give up.
+kj::Maybe<kj::Exception> Activation::SaveTurn() {
+  const auto admit = [this](int64_t growth_bytes) {
+    const KeptState::OpenTurn& turn = *kept_.turn;
+    growth_bytes += CountedBytes(kept_.outbox.snapshot()) - CountedBytes(turn.before.outbox);
+    const bool of_a_call = turn.kind == TurnKind::kCall;
+    // A told call that does not grow needs a record, but frees more in the caller's outbox.
+    if (growth_bytes < 0 || (growth_bytes == 0 && (!of_a_call || IsRepeatedIfItFails()))) return;
+    const MemoryLevel level = growth_bytes == 0            ? MemoryLevel::kExhausted
+                              : of_a_call && !turn_->waits ? MemoryLevel::kFull
+                                                           : MemoryLevel::kOverfull;
+    const std::string why = self_.shard.WhyNoMemory(level);
+    if (why.empty()) return;
+    // If this turn were undone, each repetition would make its calls once more.
+    if (IsRepeatedIfItFails() && !turn.frame.ordinals.empty() && turn.has_waited) {
+      return self_.worker.memory().NoteOvergrowth({self_.id.type, turn.code.occasion().place});
+    }
+    kj::throwFatalException(
+        RefuseForMemory(absl::StrCat(" has been undone, because it needs ",
+                                     growth_bytes == 0 ? "a call record"
+                                                       : absl::StrCat(growth_bytes, " more bytes")),
+                        why));
+  };
+  return object_.Save(turn_->state_before ? *turn_->state_before : *kept_.state, admit);
+}
+
+}  // namespace troupe

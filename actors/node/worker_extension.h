@@ -1,0 +1,70 @@
+// WorkerExtension: what one of troupe's own modules adds to each worker (Module::StartWorker()).
+//
+// Made, used and destroyed on the worker's event loop.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include <string>
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/call.h"
+#include "troupe/membership/map/cluster_state.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+
+class LinkPool;
+class LocalShard;
+class Router;
+class ShardCopies;
+class TurnSlice;
+struct WorkerSelf;
+struct WorkerStatus;
+
+// What an extension may use. All of these outlive it.
+struct WorkerParts {
+  WorkerSelf& self;
+  LinkPool& links;
+  Router& router;
+  TurnSlice& slice;
+  ShardCopies& copies;
+};
+
+class WorkerExtension {
+ public:
+  virtual ~WorkerExtension() noexcept(false) = default;
+
+  // ---- What the core does not serve itself. An extension takes it by leaving the argument empty.
+
+  virtual void OnPoolCall(kj::Own<InboundCall>&) {}  // This node hosts its type.
+  // A call of an operator for the shard, which serves here and has admitted the call.
+  virtual void OnShardCall(LocalShard&, kj::Own<InboundCall>&) {}
+  virtual void OnFrame(CopyId /*node*/, kj::Own<Frame>&) {}  // It is of a kind unknown to the core.
+  virtual void OnPlannedMoves(std::vector<WantedMove>&) {}
+
+  // ---- Looking on
+
+  virtual void OnTurn(ShardId, absl::Time /*now*/) {}  // A turn of one of its actors begins.
+  // If Follows() returns true, the actor's calls pass through Follow(), which may wrap them.
+  virtual bool Follows(const ActorId&) const { return false; }
+  virtual void Follow(kj::Own<InboundCall>&) {}
+
+  // ---- Time and status
+
+  // Called every 30 ms while has_deadlines() is true, and otherwise every 100 ms.
+  virtual void Tick(absl::Time) {}
+  virtual bool has_deadlines() const { return false; }
+  virtual void AddStatus(WorkerStatus&) const {}
+};
+
+using WorkerExtensions = std::vector<std::shared_ptr<WorkerExtension>>;
+
+// Returns the error for a call that no extension has taken.
+inline kj::Exception LacksModule(const std::string& node, const char* purpose, const char* module) {
+  return Failed(absl::StrCat("the program of node ", node, " lacks the module for ", purpose,
+                             ": link troupe::all, or add With<", module, ">()"),
+                ErrorCode::kNoSuchModule);
+}
+
+}  // namespace troupe

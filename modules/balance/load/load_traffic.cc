@@ -1,0 +1,111 @@
+// LoadTraffic: connects a worker's LoadMeter and LoadBalance with its links and its copies of
+// shards. Sends the messages of load.capnp, begins the moves of primaries, and logs why a busy
+// shard moves.
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/node/shard_copies.h"
+#include "troupe/actors/program/settings.h"
+#include "troupe/balance/balance.h"
+#include "troupe/balance/load/load_codec.h"
+#include "troupe/rpc/link_pool.h"
+
+namespace troupe {
+namespace {
+
+std::string ShareInPercent(WorkerShare load) {
+  return absl::StrCat((100 * load + kWholeWorker / 2) / kWholeWorker, "%");
+}
+
+class LoadTraffic final : public WorkerExtension {
+ public:
+  explicit LoadTraffic(const WorkerParts& worker)
+      : self_(worker.self),
+        links_(worker.links),
+        copies_(worker.copies),
+        meter_(self_.host.clock(), self_.tasks,
+               [this](absl::Time now, const LoadMeasurement& measured) {
+                 Perform(balance_.OnMeasured(now, *self_.map, measured));
+               }),
+        balance_(self_.introduction.boot, self_.options.index, self_.options.count) {}
+
+ private:
+  void OnTurn(ShardId shard, absl::Time now) override { meter_.OnTurn(shard, now); }
+  void OnFrame(CopyId from, kj::Own<Frame>& frame) override;
+  // Begins these moves, or moves of less busy shards in their place.
+  void OnPlannedMoves(std::vector<WantedMove>& planned) override;
+
+  void Perform(const LoadEffects& effects);
+  void Send(CopyId to, const LoadMessage& message);
+  bool BeginMove(ShardId shard, CopyId to);
+
+  WorkerSelf& self_;
+  LinkPool& links_;
+  ShardCopies& copies_;
+  LoadMeter meter_;
+  LoadBalance balance_;
+};
+
+void LoadTraffic::OnFrame(CopyId from, kj::Own<Frame>& frame) {
+  if (frame->kind() != wire::KIND_LOAD) return;
+  const auto message = DecodeLoad(std::exchange(frame, {})->header<wire::LoadFrame>());
+  if (!message) return;
+  const absl::Time now = self_.Now();
+  meter_.ReportIfDue(now);  // The last measurement is old if no turn has run since then.
+  Perform(balance_.OnMessage(now, *self_.map, from, *message));
+}
+
+void LoadTraffic::OnPlannedMoves(std::vector<WantedMove>& planned) {
+  const absl::Time now = self_.Now();
+  meter_.ReportIfDue(now);
+  Perform(balance_.OnPlannedMoves(now, *self_.map, std::exchange(planned, {})));
+}
+
+void LoadTraffic::Perform(const LoadEffects& effects) {
+  for (const auto& [to, message] : effects.send) Send(to, message);
+  for (const WantedMove& move : effects.moves_for_count) BeginMove(move.shard, move.to);
+  const auto& move = effects.move_for_load;
+  if (!move || !BeginMove(move->shard, move->to)) return;
+  self_.host.log().Info("moving a busy shard to a less busy node",
+                        {{"shard", move->shard},
+                         {"to", self_.map->FindBoot(move->to)->name},
+                         {"worker", self_.options.index},
+                         {"shard_load", ShareInPercent(move->shard_load)},
+                         {"load_here", ShareInPercent(move->load_here)},
+                         {"load_there", ShareInPercent(move->load_there)}});
+}
+
+void LoadTraffic::Send(CopyId to, const LoadMessage& message) {
+  const NodeEntry* node = self_.map->FindBoot(to);
+  Link* link = node == nullptr ? nullptr : links_.Find(node->name);
+  if (link == nullptr) return;
+  capnp::MallocMessageBuilder header(/*firstSegmentWords=*/8);
+  EncodeLoad(message, header.initRoot<wire::LoadFrame>());
+  link->stream().Send(wire::KIND_LOAD, header);
+}
+
+bool LoadTraffic::BeginMove(ShardId shard, CopyId to) {
+  LocalShard* shard_copy = copies_.Find(shard);
+  return shard_copy != nullptr && shard_copy->BeginMove(to);
+}
+
+}  // namespace
+
+void LoadBalancing::AddSettings(std::vector<SettingInfo>& table, SettingSources&) const {
+  table.push_back(
+      {"move-busy-shards", SettingKind::kSwitch, "", "true", "true or false",
+       "Moves busy shards to less busy nodes. If any node has --move-busy-shards=false, no shard "
+       "of the cluster moves because of its load.",
+       IsSwitch});
+}
+
+absl::Status LoadBalancing::Configure(const Settings& settings, ProgramSetup&) {
+  on_ = settings.On("move-busy-shards");
+  return absl::OkStatus();
+}
+
+std::shared_ptr<WorkerExtension> LoadBalancing::StartWorker(const WorkerParts& worker) const {
+  return on_ ? std::make_shared<LoadTraffic>(worker) : nullptr;
+}
+
+}  // namespace troupe
