@@ -67,8 +67,8 @@ function(troupe_join_sources target)
   endif()
 endfunction()
 
-# Lets a large `target` join only sources of the same folder, so that a new file makes the compiler repeat
-# its own folder and not all that follow.
+# Lets a large `target` join the sources of each folder, so that their templates are compiled once.
+# Further arguments name folders whose code no call passes. -O1 compiles them in 60 % of the time.
 function(troupe_join_by_folder target)
   get_target_property(sources ${target} SOURCES)
   list(FILTER sources INCLUDE REGEX "\\.(cc|c\\+\\+)$")
@@ -81,9 +81,12 @@ function(troupe_join_by_folder target)
     cmake_path(GET source PARENT_PATH folder)
     cmake_path(GET folder FILENAME folder)
     string(MAKE_C_IDENTIFIER "in_${folder}" folder)
-    math(EXPR part "(${count_${folder}} + 0) / 12")
-    math(EXPR count_${folder} "${count_${folder}} + 1")
-    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${folder}_${part})
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${folder})
+  endforeach()
+  foreach(folder ${ARGN})
+    set_source_files_properties(
+      ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_in_${folder}_cxx.cxx
+      PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O1>)
   endforeach()
 endfunction()
 
@@ -96,9 +99,10 @@ endfunction()
 # Sources include the layer's headers as "troupe/<name>/x.h". Each layer has its own include
 # directory, and sees only the directories of the layers that it depends on. So a layer cannot
 # include headers of a higher layer. ROOMS lists the layer's sub-folders, and "." for the layer's
-# top folder. A folder may include headers only from folders that come before it in ROOMS.
+# top folder. A folder may include headers only from folders that come before it in ROOMS. COLD
+# lists those of them that need not be fast.
 function(troupe_layer name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;ROOMS;ACTORS;CODECS;DEPENDS;HEADERS" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "SOURCES;ROOMS;COLD;ACTORS;CODECS;DEPENDS;HEADERS" ${ARGN})
   if(NOT ARG_SOURCES)
     file(GLOB_RECURSE ARG_SOURCES CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
     list(FILTER ARG_SOURCES EXCLUDE REGEX "^(tests|samples)/")
@@ -127,7 +131,7 @@ function(troupe_layer name)
     troupe_schema(troupe_${name} ${ARG_ACTORS})
   endif()
   troupe_generate_early(troupe_${name})
-  troupe_join_by_folder(troupe_${name})
+  troupe_join_by_folder(troupe_${name} ${ARG_COLD})
   if(TROUPE_INSTALL)
     troupe_install_layer(${name} ${root} "${ARG_HEADERS}" ${schemas})
   endif()
