@@ -92,7 +92,6 @@ class Router {
   void OnAnswer(kj::Own<Frame> frame);
 
   const SharedMap& map() const { return routes_.map(); }
-  const CallRoutes& routes() const { return routes_; }
   size_t outstanding() const { return deadlines_.size(); }
   size_t outstanding_bytes() const { return outstanding_bytes_; }  // Of their parameters.
   // Returns true if three quarters of the room for unanswered calls are in use. Calls that can wait

@@ -25,8 +25,7 @@ struct ExportRequest {
     pause @0 :Void;    # Answered with `position`. The pause ends after 2 s, or with `resume`.
     resume @1 :Void;
     copy @2 :Void;     # Makes an export. Answered with `position` and `export`. The export is
-                       # deleted after a minute without a request, and when another node takes over
-                       # the shard.
+                       # deleted when its worker has had no request for an hour, or by a newer one.
     page :group {      # Answered with one page of the export with the number `export`.
       export @3 :UInt64;
       number @4 :UInt32;

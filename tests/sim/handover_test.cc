@@ -217,6 +217,20 @@ TEST_P(HandoverTest, OfShardsWhoseSlowMethodsCallEachOtherEndsInTime) {
   }
 }
 
+// If these methods ran again on another node, they would have no time left for their calls.
+TEST_P(HandoverTest, LetsMethodsEndThatCouldNotRunTwiceBeforeTheirDeadline) {
+  Start({"a", "b", "c"});
+  kj::Vector<kj::Promise<void>> passed;
+  for (int i = 0; i < 30; ++i) {
+    auto from = client_->Get<Relay>(std::to_string(i)).WithDeadline(absl::Seconds(1.5));
+    passed.add(from.PassLater("to").AsPromise());
+  }
+  cluster_->Run(absl::Milliseconds(200));
+  LeaveB();
+  EXPECT_EQ(ErrorOf(kj::joinPromises(passed.releaseAsArray())), "no error");
+  EXPECT_EQ(cluster_->Await(client_->Get<Relay>("to").Value()), 30u);
+}
+
 TEST_P(HandoverTest, ToNodesThatJoinIsHardlyFelt) {
   auto options = Options();
   options.config.shards = 48;

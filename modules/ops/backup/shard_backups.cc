@@ -14,6 +14,8 @@ namespace {
 // How long the shard stays paused after each request for a pause. `troupe backup` repeats the
 // request. The time is short, so that the shard soon continues if the command is killed.
 constexpr absl::Duration kPause = absl::Seconds(2);
+// Exports keep old states in memory. But a slow backup may read those of other nodes for long.
+constexpr absl::Duration kUnaskedLimit = absl::Hours(1);
 
 // Returns true if the store already has everything that `imported` contains.
 bool IsImported(const ActorStore& store, const ActorId& actor, const ActorImport& imported) {
@@ -53,13 +55,13 @@ ActorChange ChangeOfImport(const ActorImport& imported, const StoredActor* store
 }  // namespace
 
 void ShardBackups::ForgetUnused(absl::Time now) {
-  if (now < forgotten_ + absl::Seconds(10)) return;
-  forgotten_ = now;
-  for (auto& [shard, exports] : exports_) exports.ForgetUnused(now);
+  if (now < asked_ + kUnaskedLimit) return;
+  asked_ = absl::InfiniteFuture();
+  for (auto& [shard, exports] : exports_) exports.Clear();
 }
 
 void ShardBackups::Export(LocalShard& shard, kj::Own<InboundCall> call) {
-  const absl::Time now = self_.Now();
+  const absl::Time now = asked_ = self_.Now();
   capnp::FlatArrayMessageReader reader(call->params().words());
   const auto request = reader.getRoot<wire::ExportRequest>();
   if (request.isWriteNote())

@@ -23,7 +23,7 @@ class ShardBackups {
  private:
   const WorkerSelf& self_;
   std::map<ShardId, ShardExport> exports_;
-  absl::Time forgotten_ = absl::InfinitePast();
+  absl::Time asked_ = absl::InfiniteFuture();  // The time of the last request.
 };
 
 }  // namespace troupe

@@ -48,11 +48,8 @@ auto Decoded(Decode decode) -> absl::StatusOr<decltype(decode())> {
 
 }  // namespace
 
-void ShardExport::ForgetUnused(absl::Time now) {
-  std::erase_if(exports_, [&](const Export& one) { return now - one.used > kExportKept; });
-}
-
 uint64_t ShardExport::Copy(const ShardReplica& replica, absl::Time now) {
+  std::erase_if(exports_, [&](const Export& one) { return now - one.used > kExportKept; });
   if (exports_.size() >= kExportsMax) exports_.erase(exports_.begin());
   const ActorStore& store = replica.store();
   Export made{(replica.epoch() << 20) + ++begun_, {}, {0}, now};

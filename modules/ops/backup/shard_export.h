@@ -27,8 +27,7 @@ class ShardExport {
   // exported copy or page.
   absl::Status GetPage(absl::Time now, uint64_t number, uint32_t page,
                        wire::ExportAnswer::Builder out);
-  // Deletes the copies that nobody has read for a minute.
-  void ForgetUnused(absl::Time now);
+  void Clear() { exports_.clear(); }  // Their numbers are not used again.
 
  private:
   struct Export {
