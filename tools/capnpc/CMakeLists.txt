@@ -1,7 +1,8 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 troupe_program(capnpc-troupe SOURCES ${sources} DEPENDS CapnProto::capnp CapnProto::kj-async)
 troupe_schema_sources(capnpc-troupe ${PROJECT_SOURCE_DIR}/actors troupe/actors troupe.capnp)
-troupe_join_sources(capnpc-troupe)
+set_target_properties(capnpc-troupe PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+target_compile_options(capnpc-troupe PRIVATE $<$<CONFIG:Release>:-O0>)  # Everything waits for it.
 troupe_generate_early(capnpc-troupe)
 # Without precompiled headers, a second core can compile this program while the first one compiles
 # these headers.
