@@ -255,6 +255,7 @@ class Search {
         candidates = std::move(step.candidates);
         next = step.next;
         path_.pop_back();
+        common_ = std::min(common_, path_.size());
         continue;
       }
       const size_t op = candidates[next++];
@@ -354,8 +355,8 @@ class Search {
     ++left_;
   }
   void Remember(const State& state, const std::vector<size_t>& candidates) {
-    best_.clear();
-    for (const Step& step : path_) best_.push_back(step.op);
+    best_.resize(path_.size());
+    for (; common_ < path_.size(); ++common_) best_[common_] = path_[common_].op;
     best_state_ = state;
     best_next_ = candidates;
   }
@@ -371,6 +372,7 @@ class Search {
   absl::flat_hash_set<std::pair<uint64_t, uint64_t>> seen_;
   uint64_t steps_ = 0;
   std::vector<size_t> best_;
+  size_t common_ = 0;  // `best_` and `path_` begin with this many equal operations.
   State best_state_{};
   std::vector<size_t> best_next_;
 };
