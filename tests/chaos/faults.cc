@@ -63,22 +63,24 @@ class Hogs {
 const std::vector<FaultKind>& FaultKinds() {
   static const std::vector<FaultKind> kinds = {
       {"kill", Harm::kNode, "SIGKILL, and started again at once or up to 4 s later"},
-      {"wipe", Harm::kNode, "the same, with an empty data directory"},
-      {"stop-short", Harm::kNode, "SIGSTOP for 0.1 to 0.5 s, shorter than suspicion"},
-      {"stop-long", Harm::kNode, "SIGSTOP for 3 to 6 s, longer than suspicion"},
+      {"wipe", Harm::kNode, "the same, with an empty data directory", "kill-erase"},
+      {"stop-short", Harm::kNode, "SIGSTOP for 0.1 to 0.5 s, shorter than suspicion", "pause"},
+      {"stop-long", Harm::kNode, "SIGSTOP for 3 to 6 s, longer than suspicion", "pause"},
       {"crash", Harm::kNode, "a call crashes its node, which is started again 0.5 to 4 s later"},
       {"block", Harm::kNode, "a call blocks its worker for 0.2 to 4 s"},
       {"spin", Harm::kNode, "a call never ends, and its node is restarted after 3 to 6 s"},
       {"delay", Harm::kNetwork, "5 to 100 ms on every link, and jitter"},
       {"loss", Harm::kNetwork, "5 to 30 % of all frames"},
       {"reorder", Harm::kNetwork, "10 to 40 % of all frames come up to 30 ms late, some twice"},
-      {"partition", Harm::kNetwork, "a minority of the nodes on one side"},
+      {"partition", Harm::kNetwork, "a minority of the nodes on one side", "split"},
       {"one-way", Harm::kNetwork, "nothing passes from some nodes to the others, or to them"},
-      {"cut-clients", Harm::kNetwork, "the clients do not reach some nodes, or not hear them"},
+      {"cut-clients", Harm::kNetwork, "the clients do not reach some nodes, or not hear them",
+       "cut-client"},
       {"mtu", Harm::kNetwork, "frames of more than 1,400 bytes from and to one node are lost"},
       {"disk-full", Harm::kNode, "not a byte fits into a node's data directory"},
       {"disk-slow", Harm::kNode, "each flush of a node's disk takes 0.1 to 2 s longer"},
-      {"memory", Harm::kNode, "a node's memory budget falls until it uses 70 to 100 % of it"},
+      {"memory", Harm::kNode, "a node's memory budget falls until it uses 70 to 100 % of it",
+       "memory-full"},
       {"fds", Harm::kNode, "a node cannot open a file or a connection, and 200 are asked of it"},
       {"cpu", Harm::kMachine, "other processes compute on every processor, four each"},
   };
@@ -86,13 +88,15 @@ const std::vector<FaultKind>& FaultKinds() {
 }
 
 absl::StatusOr<std::vector<std::string>> FaultDeck::Kinds(const std::vector<std::string>& wanted) {
-  std::vector<std::string> out = wanted;
+  std::vector<std::string> out;
   for (const auto& name : wanted) {
-    if (Find(name) != nullptr) continue;
+    const size_t before = out.size();
     std::string known;
     for (const auto& kind : FaultKinds()) {
       absl::StrAppend(&known, known.empty() ? "" : ", ", kind.name);
+      if (name == kind.name || (kind.also && name == kind.also)) out.emplace_back(kind.name);
     }
+    if (out.size() > before) continue;
     return absl::InvalidArgumentError(
         absl::StrCat("expected one of ", known, ", got \"", name, "\""));
   }

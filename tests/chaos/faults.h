@@ -34,10 +34,12 @@ enum class Harm : uint8_t {
   kMachine,  // The whole computer, which all nodes share.
 };
 
+// A fault that the simulator has, too, can be chosen by the same name (storm/nemesis.cc).
 struct FaultKind {
   const char* name;
   Harm harm;
   const char* help;
+  const char* also = nullptr;  // The name in the simulator, if it differs.
 };
 const std::vector<FaultKind>& FaultKinds();
 
