@@ -1,17 +1,8 @@
-# The actors whose histories `./dev chaos` checks.
+# An actor that burdens, blocks or crashes a real node.
 
 @0xd1f3a58b6c207e94;
 
 using Troupe = import "/troupe/actors/troupe.capnp";
-
-interface Cell {
-  read @0 () -> (value :Text) $Troupe.readOnly;
-  write @1 (value :Text) -> ();
-  cas @2 (expected :Text, value :Text) -> (done :Bool);
-  # cas() writes `value` if the cell holds `expected`.
-}
-
-struct CellState { value @0 :Text; }
 
 interface Tally {
   add @0 (by :Int64) -> (value :Int64);

@@ -15,11 +15,14 @@
 #include "absl/strings/str_join.h"
 #include "capnp/serialize.h"
 #include "chaos.capnp.h"
+#include "coverage.h"
+#include "hosted.h"
 #include "node_ending.h"
 #include "troupe/actors/call.capnp.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
+#include "troupe/storm/shard_keys.h"
 
 namespace troupe::chaos {
 namespace {
@@ -27,7 +30,8 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr absl::Duration kAnswerLimit = absl::Seconds(2);
-constexpr auto kLookPause = 50 * kj::MILLISECONDS;
+constexpr absl::Duration kLookPause = absl::Milliseconds(50);
+constexpr auto kPollPause = 5 * kj::MILLISECONDS;
 
 // If a node logs one of these texts, its program has an error, whatever faults have struck the
 // node.
@@ -50,24 +54,67 @@ std::string EndOf(int status) {
 
 }  // namespace
 
-ChaosCluster::ChaosCluster(Host& host, Ground& ground, std::string binary)
-    : host_(host), ground_(ground) {
+ChaosCluster::ChaosCluster(UvMachine& machine, Ground& ground, std::string binary, uint64_t seed,
+                           sim::Problem report)
+    : Testbed(std::move(report)),
+      host_(machine.control()),
+      scope_(machine.wait_scope()),
+      began_(host_.clock().Now()),
+      ground_(ground) {
   ClusterPlan plan;
   plan.binary = std::move(binary);
   plan.directory = ground.directory().path();
   plan.places = ground.places();
+  for (auto& place : plan.places)
+    place.environment.push_back(absl::StrCat(kSeedVariable, "=", seed));
   plan.arguments = {"--drain-limit", "5s"};
   processes_ = std::make_unique<ClusterProcesses>(std::move(plan));
   log_begin_.resize(size());
   log_seen_.resize(size());
   may_end_.resize(size());
-  watcher_ = std::make_unique<Client>(host, ClientOptions{.nodes = addresses(), .name = "watcher"});
+  watcher_ = &AddClient("watcher");
+  auto told = machine.OnSignal({SIGINT, SIGTERM}).then([this](int signal) { signal_ = signal; });
+  background_.push_back(told.eagerlyEvaluate(nullptr));
 }
 
-ChaosCluster::~ChaosCluster() {
-  misbehaving_.clear();
-  watcher_ = nullptr;
+// ---- Testbed
+
+bool ChaosCluster::RunUntil(std::function<bool()> done, absl::Duration limit) {
+  for (const absl::Time end = Now() + limit; !done();) {
+    if (Now() >= end) return false;
+    host_.timer().afterDelay(kPollPause).wait(scope_);
+    if (signal_ != 0) throw Interrupted{signal_};
+  }
+  return true;
 }
+
+void ChaosCluster::After(absl::Duration delay, std::function<void()> step) {
+  auto done = host_.timer().afterDelay(ToKj(delay)).then([step] { step(); });
+  background_.push_back(
+      done.eagerlyEvaluate([this](kj::Exception&& e) { problem("exception", Words(e)); }));
+}
+
+std::vector<std::string> ChaosCluster::names() {
+  std::vector<std::string> out;
+  for (const auto& node : processes_->nodes()) out.push_back(node.name);
+  return out;
+}
+
+SharedMap ChaosCluster::NewestMap() {
+  SharedMap newest;
+  for (const auto& [name, client] : clients_) {
+    const SharedMap& map = client->map();
+    if (map && (!newest || map->version > newest->version)) newest = map;
+  }
+  return newest;
+}
+
+Client& ChaosCluster::AddClient(const std::string& name) {
+  const ClientOptions options{.nodes = addresses(), .name = name};
+  return *(clients_[name] = std::make_unique<Client>(host_, options));
+}
+
+// ---- Faults
 
 void ChaosCluster::Start(size_t node) {
   std::error_code none_yet;
@@ -88,7 +135,7 @@ void ChaosCluster::Misbehave(size_t node, absl::Duration time) {
     auto request = watcher_->Get<Tally>(actor.key).misbehaveRequest();
     request.setNode(name(node).c_str());
     request.setMilliseconds(static_cast<uint64_t>(absl::ToInt64Milliseconds(time)));
-    return misbehaving_.push_back(
+    return background_.push_back(
         request.send().ignoreResult().eagerlyEvaluate([](kj::Exception&&) {}));
   }
 }
@@ -129,17 +176,14 @@ void ChaosCluster::LimitMemory(size_t node, uint64_t percent) {
   prlimit(pid(node), RLIMIT_RSS, &limit, nullptr);
 }
 
-std::vector<std::string> ChaosCluster::NewTroubles() {
-  LookForTroubles();
-  return std::exchange(troubles_, {});
-}
+// ---- Health
 
 void ChaosCluster::LookForTroubles() {
   for (size_t i = 0; i < size(); ++i) {
     if (auto status = processes_->Ended(i); status && !may_end_[i]) {
-      troubles_.push_back(absl::StrCat(name(i), " ", EndOf(*status), " by itself"));
+      problem("nodes", absl::StrCat(name(i), " ", EndOf(*status), " by itself"));
     }
-    if (auto said = LogTrouble(i); !said.empty()) troubles_.push_back(std::move(said));
+    if (auto said = LogTrouble(i); !said.empty()) problem("nodes", said);
   }
 }
 
@@ -201,39 +245,39 @@ Task<std::string> ChaosCluster::Trouble() {
   co_return std::string();
 }
 
-Task<std::string> ChaosCluster::Healthy(absl::Duration limit) {
-  const absl::Time deadline = host_.clock().Now() + limit;
-  for (;;) {
-    auto looked = Trouble();
-    std::string trouble = co_await looked;
-    if (trouble.empty() || host_.clock().Now() > deadline) co_return trouble;
-    auto pause = host_.timer().afterDelay(kLookPause);
-    co_await pause;
+std::string ChaosCluster::Healthy(absl::Duration limit) {
+  for (const absl::Time deadline = Now() + limit;; Run(kLookPause)) {
+    std::string trouble = Trouble().AsPromise().wait(scope_);
+    if (trouble.empty() || Now() > deadline) return trouble;
   }
 }
 
-Task<std::vector<std::string>> ChaosCluster::Stop(absl::Duration limit) {
-  std::vector<std::string> out;
+void ChaosCluster::AskEveryShard(absl::Duration limit) {
+  kj::Vector<kj::Promise<void>> asked;
+  for (const auto& [shard, key] :
+       sim::KeysOfAllShards(capnp::typeId<Tally>(), *NewestMap(), "asked-")) {
+    auto answer = watcher_->Get<Tally>(key, {.deadline = limit}).getRequest().send();
+    asked.add(answer.ignoreResult().catch_([this, shard = shard](kj::Exception&& e) {
+      problem("truth",
+              absl::StrCat("all seems well, but shard ", shard, " does not answer: ", Words(e)));
+    }));
+  }
+  kj::joinPromises(asked.releaseAsArray()).wait(scope_);
+}
+
+void ChaosCluster::Stop(absl::Duration limit) {
   for (size_t i = 0; i < size(); ++i) Signal(i, SIGTERM);
-  const absl::Time deadline = host_.clock().Now() + limit;
-  for (size_t left = size(); left > 0 && host_.clock().Now() < deadline;) {
-    auto pause = host_.timer().afterDelay(kLookPause);
-    co_await pause;
-    left = 0;
-    for (size_t i = 0; i < size(); ++i) {
-      auto status = processes_->Ended(i);
-      if (status && *status != 0) {
-        out.push_back(absl::StrCat(name(i), ", told to end, ", EndOf(*status)));
-      }
-      left += running(i);
+  const absl::Time deadline = Now() + limit;
+  for (size_t i = 0; i < size(); ++i) {
+    std::optional<int> status;
+    if (!RunUntil([&] { return (status = processes_->Ended(i)) || !running(i); },
+                  deadline - Now())) {
+      problem("nodes", absl::StrCat(name(i), " did not end within ", absl::FormatDuration(limit)));
+      Kill(i);
+    } else if (status.value_or(0) != 0) {
+      problem("nodes", absl::StrCat(name(i), ", told to end, ", EndOf(*status)));
     }
   }
-  for (size_t i = 0; i < size(); ++i) {
-    if (!running(i)) continue;
-    out.push_back(absl::StrCat(name(i), " did not end within ", absl::FormatDuration(limit)));
-    Kill(i);
-  }
-  co_return out;
 }
 
 size_t ChaosCluster::MemoryOf(size_t node) const {

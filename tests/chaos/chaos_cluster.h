@@ -1,7 +1,8 @@
-// ChaosCluster: manages the node processes of a run. It starts and stops nodes, causes faults in
+// ChaosCluster: the testbed of a real run. It starts and stops node processes, causes faults in
 // them, and checks their health.
 //
-// Threads: use a ChaosCluster only on the event loop of its Host.
+// Threads: use a ChaosCluster only on the event loop of its machine. Errors: after SIGINT or
+// SIGTERM, the functions that let time pass throw Interrupted.
 #pragma once
 
 #include <sys/types.h>
@@ -12,21 +13,36 @@
 #include <vector>
 
 #include "cluster_processes.h"
-#include "coverage.h"
 #include "ground.h"
-#include "troupe/actors/client.h"
-#include "troupe/runtime/host.h"
 #include "troupe/runtime/task.h"
+#include "troupe/runtime/uv_machine.h"
+#include "troupe/storm/testbed.h"
 
 namespace troupe::chaos {
 
-class ChaosCluster {
+struct Interrupted {
+  int signal;
+};
+
+class ChaosCluster final : public sim::Testbed {
  public:
-  // `host` and `ground` must outlive this object. `binary` is the node's program, which takes the
-  // flags of troupe::Main.
-  ChaosCluster(Host& host, Ground& ground, std::string binary);
-  ~ChaosCluster();
+  // `machine` and `ground` must outlive this object. `binary` is the node's program, which takes
+  // the flags of troupe::Main.
+  ChaosCluster(UvMachine& machine, Ground& ground, std::string binary, uint64_t seed,
+               sim::Problem report);
+  ~ChaosCluster() noexcept override {}
   KJ_DISALLOW_COPY(ChaosCluster);
+
+  absl::Time Now() override { return absl::UnixEpoch() + (host_.clock().Now() - began_); }
+  bool RunUntil(std::function<bool()> done, absl::Duration limit) override;
+  void After(absl::Duration delay, std::function<void()> step) override;
+  std::vector<std::string> names() override;
+  SharedMap NewestMap() override;  // Of those that the clients have.
+  Client& AddClient(const std::string& name) override;
+  Client& client(const std::string& name) override { return *clients_.at(name); }
+  void RemoveClient(const std::string& name) override { clients_.erase(name); }
+  Host& AddMachine(const std::string&) override { return host_; }
+  Client& AddClientOn(Host&, const std::string& name) override { return AddClient(name); }
 
   size_t size() const { return processes_->nodes().size(); }
   const std::string& name(size_t node) const { return processes_->nodes()[node].name; }
@@ -46,13 +62,10 @@ class ChaosCluster {
   // Lowers the node's memory budget so that it uses `percent` of it now. 0 removes the limit.
   void LimitMemory(size_t node, uint64_t percent);
 
-  // Returns one text for each node that has ended by itself, and for each log that shows a program
-  // error. Returns each text only once.
-  std::vector<std::string> NewTroubles();
-  // Reads the logs now. NewTroubles() will return what this function finds.
+  // Reports each node that has ended by itself, and each log that shows a new program error.
   void LookForTroubles();
-  // If `allowed` is true, the node may end by itself because its disk is full, and NewTroubles()
-  // does not report that. Call Start() to start the node again.
+  // If `allowed` is true, the node may end by itself because its disk is full, and
+  // LookForTroubles() does not report that. Call Start() to start the node again.
   void AllowEnd(size_t node, bool allowed) { may_end_[node] = allowed; }
 
   // Returns the first problem found in the cluster's health. Returns "" if all nodes run, are ready
@@ -60,10 +73,11 @@ class ChaosCluster {
   Task<std::string> Trouble();
   // Waits until the cluster is healthy, and returns "". If that takes longer than `limit`, returns
   // the last problem.
-  Task<std::string> Healthy(absl::Duration limit);
-  // Sends SIGTERM to all nodes. Returns a line for each node that did not end properly within
-  // `limit`.
-  Task<std::vector<std::string>> Stop(absl::Duration limit);
+  std::string Healthy(absl::Duration limit);
+  // Calls one actor in each shard, and reports the shards that do not answer within `limit`.
+  void AskEveryShard(absl::Duration limit);
+  // Sends SIGTERM to all nodes. Reports each node that does not end properly within `limit`.
+  void Stop(absl::Duration limit);
 
   // Returns the resident memory in bytes, or 0 if the node does not run.
   size_t MemoryOf(size_t node) const;
@@ -74,16 +88,19 @@ class ChaosCluster {
   std::string LogTrouble(size_t node);
 
   Host& host_;
+  kj::WaitScope& scope_;
+  const absl::Time began_;
+  int signal_ = 0;  // The signal that has interrupted the run.
   Ground& ground_;
   std::unique_ptr<ClusterProcesses> processes_;
-  std::unique_ptr<Client> watcher_;
-  std::vector<kj::Promise<void>> misbehaving_;
+  std::map<std::string, std::unique_ptr<Client>> clients_;
+  Client* watcher_;
+  std::vector<kj::Promise<void>> background_;
   // For each node, the byte position in the log file at which the log of the node's present process
   // begins.
   std::vector<size_t> log_begin_;
   std::vector<size_t> log_seen_;
   std::vector<bool> may_end_;
-  std::vector<std::string> troubles_;  // Found, but not returned yet.
 };
 
 }  // namespace troupe::chaos

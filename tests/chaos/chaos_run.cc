@@ -2,140 +2,119 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <cstdlib>
-#include <map>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "hosted.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
-#include "troupe/storm/linearizability.h"
 
 namespace troupe::chaos {
 namespace {
 
 constexpr absl::Duration kFoundingLimit = absl::Seconds(90);
 constexpr absl::Duration kStopLimit = absl::Seconds(40);
-constexpr absl::Duration kReadLimit = absl::Seconds(60);
 constexpr absl::Duration kSilenceMax = absl::Seconds(2);
 constexpr absl::Duration kListen = absl::Milliseconds(50);
 constexpr absl::Duration kCalm = absl::Milliseconds(500);
-// The summary lists at most this many violations, because people read only the first ones.
-constexpr size_t kViolationsMax = 20;
+// Only this many violations of each checker are shown, because people read only the first ones.
+constexpr size_t kViolationsMax = 5;
+// Some actors grow with each call. A longer run than this makes as many calls to them, more slowly.
+constexpr absl::Duration kFullSpeedFor = absl::Minutes(5);
 
 }  // namespace
 
-ChaosRun::ChaosRun(Host& host, Ground& ground, ChaosOptions options)
-    : host_(host),
-      ground_(ground),
+ChaosRun::ChaosRun(UvMachine& machine, Ground& ground, ChaosOptions options)
+    : host_(machine.control()),
       options_(std::move(options)),
-      began_(host.clock().Now()),
-      cluster_(host, ground, options_.binary),
-      workload_(host, {.nodes = cluster_.addresses(), .seed = options_.seed}),
+      cluster_(machine, ground, options_.binary, options_.seed,
+               std::bind_front(&ChaosRun::Violation, this)),
       deck_(cluster_, options_.kinds, options_.at_once, options_.soak ? 1 : 0,
             Random(options_.seed).Fork("faults")),
       random_(Random(options_.seed).Fork("run")) {}
 
-Task<void> ChaosRun::Run() {
-  auto found = Found();
-  co_await found;
-  auto watch = Watch().AsPromise();
-  workload_.Start();
-  auto listen = Listen().AsPromise();
-  served_since_ = host_.clock().Now();
-  auto suffered = Suffer().AsPromise().exclusiveJoin(kj::mv(watch)).exclusiveJoin(kj::mv(listen));
-  co_await suffered;
-  auto checked = Check();
-  co_await checked;
+void ChaosRun::Run() {
+  Drive();
+  if (options_.soak) JudgeGrowth();
+  cluster_.Stop(kStopLimit);
+  CheckNodes();
   findings_.seconds = Seconds();
 }
 
-Task<void> ChaosRun::Found() {
+bool ChaosRun::Found() {
   for (size_t i = 0; i < cluster_.size(); ++i) cluster_.Start(i);
-  auto connected = workload_.Connected(kFoundingLimit);
-  co_await connected;
-  auto healthy = cluster_.Healthy(kFoundingLimit);
-  const std::string trouble = co_await healthy;
-  if (!trouble.empty()) {
-    auto failure = Overloaded(absl::StrCat("the nodes did not form a cluster: ", trouble));
-    co_await Fail(kj::mv(failure));
+  if (const std::string trouble = cluster_.Healthy(kFoundingLimit); !trouble.empty()) {
+    kj::throwFatalException(Overloaded("the nodes did not form a cluster: " + trouble));
   }
   Say(absl::StrCat("founded: ", cluster_.size(), " nodes, ready"));
+  using namespace sim;
+  races_ = Add(std::make_unique<Races>(cluster_, random_.Fork("races")));
+  Add(std::make_unique<Cells>(cluster_, random_.Fork("cells")));
+  Add(std::make_unique<Ledgers>(cluster_, random_.Fork("ledgers"), LedgerOptions::Light()));
+  Add(std::make_unique<Crowd>(cluster_, random_.Fork("crowd"), kCrowd));
+  Registry of_nodes;
+  const double slowness = std::max(1.0, absl::FDivDuration(options_.length, kFullSpeedFor));
+  for (const auto& make : HostWorkloads(of_nodes, options_.seed, slowness)) Add(make(cluster_));
+  return findings_.healthy = true;
 }
 
-Task<void> ChaosRun::Suffer() {
-  const absl::Time until = host_.clock().Now() + options_.length;
-  findings_.healthy = true;
-  while (host_.clock().Now() < until && findings_.violations.empty()) {
-    auto calm = Sleep(kCalm + absl::Milliseconds(static_cast<int64_t>(random_.Below(1000))));
-    co_await calm;
-    auto faults = deck_.Next();
-    absl::Duration length = absl::ZeroDuration();
-    const size_t first = findings_.faults.size();
-    bool majority = true;
-    for (const auto& fault : faults) majority = majority && fault.leaves_majority;
-    served_since_ = majority ? host_.clock().Now() : absl::InfiniteFuture();
-    for (auto& fault : faults) {
-      length = std::max(length, fault.length);
-      Say(absl::StrFormat("fault %d: %s: %s, for %.1f s", findings_.faults.size() + 1, fault.kind,
-                          fault.what, absl::ToDoubleSeconds(fault.length)));
-      findings_.faults.push_back(
-          {Seconds(), fault.kind, fault.what, absl::ToDoubleSeconds(fault.length), -1});
-      fault.begin();
-    }
-    // All faults of this round end at the same time, so that they overlap.
-    auto lasting = Sleep(length);
-    co_await lasting;
-    for (auto& fault : faults) fault.end();
-    const absl::Time ended = served_since_ = host_.clock().Now();
-    auto healing = cluster_.Healthy(options_.health_limit);
-    const std::string trouble = co_await healing;
-    const double took = absl::ToDoubleSeconds(host_.clock().Now() - ended);
-    if (!trouble.empty()) {
-      findings_.healthy = false;
-      Violation(absl::StrCat("not healthy ", absl::FormatDuration(options_.health_limit),
-                             " after the fault: ", trouble));
-      co_return;
-    }
-    // At this point, `troupe status` says that all is well. So every shard must answer.
-    auto asked = workload_.AskEveryShard(kSilenceMax);
-    const std::string silent = co_await asked;
-    if (!silent.empty()) {
-      Violation(absl::StrCat(
-          "a shard does not answer, although `troupe status` says that all is well: ", silent));
-    }
-    for (size_t i = first; i < findings_.faults.size(); ++i) {
-      findings_.faults[i].healthy_after_seconds = took;
-    }
-    Say(absl::StrFormat("ended; healthy after %.1f s; %d calls answered, %d unknown", took,
-                        workload_.answered(), workload_.unknown()));
-  }
+void ChaosRun::Strike() {
+  served_since_ = host_.clock().Now();
+  const auto failed = [this](kj::Exception&& e) { Violation("exception", Words(e)); };
+  auto watching = Watch().AsPromise().exclusiveJoin(Listen().AsPromise()).eagerlyEvaluate(failed);
+  const absl::Time until = served_since_ + options_.length;
+  while (host_.clock().Now() < until && findings_.violations.empty()) Round();
 }
 
-Task<void> ChaosRun::Check() {
-  auto stopped = workload_.Stop();
-  co_await stopped;
-  if (findings_.healthy) {
-    auto read = workload_.ReadAll(kReadLimit);
-    co_await read;
+// Each round has ended its own faults.
+bool ChaosRun::Heal() {
+  for (const auto& workload : workloads_) workload->Stop();
+  return findings_.healthy;
+}
+
+void ChaosRun::Round() {
+  cluster_.Run(kCalm + absl::Milliseconds(static_cast<int64_t>(random_.Below(1000))));
+  auto faults = deck_.Next();
+  absl::Duration length = absl::ZeroDuration();
+  const size_t first = findings_.faults.size();
+  bool majority = true;
+  for (const auto& fault : faults) majority = majority && fault.leaves_majority;
+  served_since_ = majority ? host_.clock().Now() : absl::InfiniteFuture();
+  for (auto& fault : faults) {
+    length = std::max(length, fault.length);
+    Say(absl::StrFormat("fault %d: %s: %s, for %.1f s", findings_.faults.size() + 1, fault.kind,
+                        fault.what, absl::ToDoubleSeconds(fault.length)));
+    findings_.faults.push_back(
+        {Seconds(), fault.kind, fault.what, absl::ToDoubleSeconds(fault.length), -1});
+    fault.begin();
   }
-  LookForTroubles();
-  if (options_.soak) JudgeGrowth();
-  JudgeHistory();
-  if (findings_.healthy) CompareCounters();
-  for (const auto& [words, times] : workload_.wrong()) {
-    Violation(absl::StrCat("calls failed, ", times, " times: ", words));
+  // All faults of this round end at the same time, so that they overlap.
+  cluster_.Run(length);
+  for (auto& fault : faults) fault.end();
+  const absl::Time ended = served_since_ = host_.clock().Now();
+  const std::string trouble = cluster_.Healthy(options_.health_limit);
+  const double took = absl::ToDoubleSeconds(host_.clock().Now() - ended);
+  if (!trouble.empty()) {
+    findings_.healthy = false;
+    return Violation("healing",
+                     absl::StrCat("not healthy ", absl::FormatDuration(options_.health_limit),
+                                  " after the fault: ", trouble));
   }
-  auto ended = cluster_.Stop(kStopLimit);
-  for (const auto& trouble : co_await ended) Violation(trouble);
-  LookForTroubles();
+  // At this point, `troupe status` says that all is well. So every shard must answer.
+  cluster_.AskEveryShard(kSilenceMax);
+  for (size_t i = first; i < findings_.faults.size(); ++i) {
+    findings_.faults[i].healthy_after_seconds = took;
+  }
+  uint64_t answered = 0;
+  for (const auto& workload : workloads_) answered += workload->answered();
+  Say(absl::StrFormat("ended; healthy after %.1f s; %d calls answered", took, answered));
 }
 
 Task<void> ChaosRun::Watch() {
   for (;;) {
-    auto pause = Sleep(absl::Seconds(1));
+    auto pause = host_.timer().afterDelay(1 * kj::SECONDS);
     co_await pause;
-    LookForTroubles();
+    CheckNodes();
   }
 }
 
@@ -144,36 +123,33 @@ Task<void> ChaosRun::Listen() {
   uint64_t answers = 0;
   bool told = false;
   for (;;) {
-    auto pause = Sleep(kListen);
+    auto pause = host_.timer().afterDelay(ToKj(kListen));
     const absl::Time before = host_.clock().Now();
     co_await pause;
     const absl::Time now = host_.clock().Now();
     // If the sleep took far too long, this test process was stalled, and its clients could not
     // receive answers. That is not the cluster's fault, so the time without answers starts anew.
     if (now - before > 4 * kListen) answered = now;
-    if (std::exchange(answers, workload_.answered()) != workload_.answered()) {
+    if (std::exchange(answers, races_->answered()) != races_->answered()) {
       answered = now;
       told = false;
     }
     const absl::Duration silence = now - std::max(answered, served_since_);
     findings_.silent_seconds = std::max(findings_.silent_seconds, absl::ToDoubleSeconds(silence));
     if (silence <= kSilenceMax || std::exchange(told, true)) continue;
-    Violation(absl::StrCat("no call has been answered for ", absl::FormatDuration(silence),
+    Violation("liveness",
+              absl::StrCat("no call has been answered for ", absl::FormatDuration(silence),
                            " though most nodes reach each other and the clients"));
   }
 }
 
-Task<void> ChaosRun::Sleep(absl::Duration duration) {
-  auto slept = host_.timer().afterDelay(ToKj(duration));
-  co_await slept;
-}
-
-void ChaosRun::LookForTroubles() {
-  for (const auto& trouble : cluster_.NewTroubles()) Violation(trouble);
+void ChaosRun::CheckNodes() {
+  cluster_.LookForTroubles();
   for (size_t i = 0; i < cluster_.size(); ++i) {
     const size_t bytes = cluster_.MemoryOf(i);
     if (bytes > options_.memory_max && findings_.memory_bytes <= options_.memory_max) {
-      Violation(absl::StrCat(cluster_.name(i), " has ", bytes >> 20, " MiB resident; expected ",
+      Violation("memory",
+                absl::StrCat(cluster_.name(i), " has ", bytes >> 20, " MiB resident; expected ",
                              options_.memory_max >> 20, " at most"));
     }
     findings_.memory_bytes = std::max(findings_.memory_bytes, bytes);
@@ -199,62 +175,20 @@ void ChaosRun::JudgeGrowth() {
   Say(absl::StrFormat("memory of %s, which was never killed: %d MiB when warm, %d MiB at the end",
                       cluster_.name(0), warm >> 20, last >> 20));
   if (last > warm + warm / 5 + kSlack) {
-    Violation(absl::StrCat("the memory of ", cluster_.name(0), " grew from ", warm >> 20, " to ",
-                           last >> 20, " MiB"));
+    Violation("memory", absl::StrCat("the memory of ", cluster_.name(0), " grew from ", warm >> 20,
+                                     " to ", last >> 20, " MiB"));
   }
 }
 
-void ChaosRun::JudgeHistory() {
-  findings_.linearizable = true;
-  for (const auto& [object, operations] : workload_.history().ByObject()) {
-    const bool counter = object.rfind("counter", 0) == 0;
-    const auto judged =
-        sim::Judge(counter ? sim::Model::kCounter : sim::Model::kRegister, operations);
-    if (judged.verdict == sim::Verdict::kLinearizable) continue;
-    findings_.linearizable = false;
-    Violation(absl::StrCat(object,
-                           judged.verdict == sim::Verdict::kViolation ? " is not linearizable: "
-                                                                      : " could not be judged: ",
-                           judged.explanation));
-  }
-}
-
-// The last value of each counter must be at least the sum of the answered adds, and at most that
-// sum plus all adds with an unknown outcome.
-void ChaosRun::CompareCounters() {
-  struct Sum {
-    int64_t answered = 0, unknown = 0, last = 0;
-  };
-  std::map<std::string, Sum> sums;
-  for (const auto& operation : workload_.history().operations()) {
-    if (operation.object.rfind("counter", 0) != 0) continue;
-    Sum& sum = sums[operation.object];
-    if (operation.call == "add") {
-      const int64_t by = std::atoll(operation.arguments[0].c_str());
-      if (operation.outcome == sim::Outcome::kOk) sum.answered += by;
-      if (operation.outcome == sim::Outcome::kUnknown) sum.unknown += by;
-    } else if (operation.client == "last") {
-      sum.last = std::atoll(operation.result.c_str());
-    }
-  }
-  for (const auto& [object, sum] : sums) {
-    findings_.lost += sum.last < sum.answered;
-    findings_.doubled += sum.last > sum.answered + sum.unknown;
-  }
-  if (findings_.lost > 0) Violation(absl::StrCat(findings_.lost, " counters lost an answered add"));
-  if (findings_.doubled > 0) Violation(absl::StrCat(findings_.doubled, " counters added twice"));
-}
-
-void ChaosRun::Say(const std::string& text) const {
+void ChaosRun::Say(const std::string& text) {
   std::printf("%7.1f s  %s\n", Seconds(), text.c_str());
   std::fflush(stdout);
 }
 
-void ChaosRun::Violation(const std::string& text) {
-  Say(absl::StrCat("VIOLATION: ", text));
-  if (findings_.violations.size() < kViolationsMax) findings_.violations.push_back(text);
+void ChaosRun::Violation(const std::string& checker, const std::string& text) {
+  if (++findings_.counts[checker] > kViolationsMax) return;
+  findings_.violations.push_back(absl::StrCat(checker, ": ", text));
+  Say("VIOLATION: " + findings_.violations.back());
 }
-
-double ChaosRun::Seconds() const { return absl::ToDoubleSeconds(host_.clock().Now() - began_); }
 
 }  // namespace troupe::chaos

@@ -1,12 +1,12 @@
-// ChaosRun: runs a cluster and its clients while one fault after another strikes. At the end, it
-// checks the answers that the clients got.
+// ChaosRun: a storm of real processes. All workloads run while one fault after another strikes, and
+// the cluster must be healthy again after each.
 //
-// Threads: use a ChaosRun only on the event loop of its Host. Errors: if the cluster does not
-// start, Run() fails. Later errors are listed in ChaosFindings.
+// Threads: use a ChaosRun only on the event loop of its machine. Errors: if the cluster does not
+// start, Run() throws. Later errors are listed in ChaosFindings.
 #pragma once
 
 #include <cstdint>
-#include <optional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -16,7 +16,7 @@
 #include "ground.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/task.h"
-#include "workload.h"
+#include "troupe/storm/driver.h"
 
 namespace troupe::chaos {
 
@@ -46,12 +46,10 @@ struct FaultReport {
 
 struct ChaosFindings {
   std::vector<FaultReport> faults;
-  std::vector<std::string> violations;  // Empty if all is well.
-  bool linearizable = false;
-  bool healthy = false;     // True if the cluster was healthy after every fault.
-  uint64_t lost = 0;        // Number of counters that lack an answered call of add().
-  uint64_t doubled = 0;     // Number of counters that counted a call of add() twice.
-  size_t memory_bytes = 0;  // The highest memory use of any node.
+  std::vector<std::string> violations;   // Empty if all is well.
+  std::map<std::string, size_t> counts;  // How many violations each checker has found.
+  bool healthy = false;                  // True if the cluster was healthy after every fault.
+  size_t memory_bytes = 0;               // The highest memory use of any node.
   // The longest time in which no call was answered although a majority of the nodes could answer.
   double silent_seconds = 0;
   // The final memory of the node that is never killed, relative to its memory when warmed up.
@@ -59,37 +57,32 @@ struct ChaosFindings {
   double seconds = 0;
 };
 
-class ChaosRun {
+class ChaosRun final : public sim::Driver {
  public:
-  // `host` and `ground` must outlive this object.
-  ChaosRun(Host& host, Ground& ground, ChaosOptions options);
+  // `machine` and `ground` must outlive this object.
+  ChaosRun(UvMachine& machine, Ground& ground, ChaosOptions options);
+  ~ChaosRun() override { workloads_.clear(); }
 
-  Task<void> Run();
-
+  void Run();
   const ChaosFindings& findings() const { return findings_; }
-  const Workload& workload() const { return workload_; }
 
  private:
-  Task<void> Found();
-  Task<void> Suffer();
-  Task<void> Check();
-  Task<void> Watch();  // Looks for problems every second. Runs until cancelled.
-  Task<void> Sleep(absl::Duration duration);
-  void LookForTroubles();
+  bool Found() override;
+  void Strike() override;
+  bool Heal() override;
+  void CheckNodes() override;
+  void Round();
+  Task<void> Watch();   // Checks the nodes every second. Runs until cancelled.
   Task<void> Listen();  // Measures the longest time without an answered call. Runs until cancelled.
-  void JudgeHistory();
   void JudgeGrowth();
-  void CompareCounters();
-  void Say(const std::string& text) const;
-  void Violation(const std::string& text);
-  double Seconds() const;
+  void Say(const std::string& text);
+  void Violation(const std::string& checker, const std::string& text);
+  double Seconds() { return absl::ToDoubleSeconds(cluster_.Now() - absl::UnixEpoch()); }
 
   Host& host_;
-  Ground& ground_;
   const ChaosOptions options_;
-  const absl::Time began_;
   ChaosCluster cluster_;
-  Workload workload_;
+  sim::Workload* races_ = nullptr;  // Listen() counts its answers.
   FaultDeck deck_;
   Random random_;
   ChaosFindings findings_;

@@ -46,6 +46,7 @@ std::string Help(const Flags& flags) {
   std::string out = absl::StrCat(kUsage, flags.Help(), kExitCodes);
   for (const auto& kind : FaultKinds()) {
     absl::StrAppendFormat(&out, "  %-12s %s\n", kind.name, kind.help);
+    if (kind.also != nullptr) absl::StrAppendFormat(&out, "%15s(also: %s)\n", "", kind.also);
   }
   return out;
 }
@@ -90,9 +91,24 @@ std::optional<int> ReadCommand(int argc, char** argv, Command& out) {
   return std::nullopt;
 }
 
+// Counts the calls in the histories of all workloads.
+struct Calls {
+  explicit Calls(const ChaosRun& run) {
+    for (const auto& workload : run.workloads()) {
+      for (const auto& call : workload->history().operations()) {
+        ++all;
+        answered += call.outcome == sim::Outcome::kOk;
+        refused += call.outcome == sim::Outcome::kRefused;
+        unknown += call.outcome == sim::Outcome::kUnknown;
+      }
+    }
+  }
+  size_t all = 0, answered = 0, refused = 0, unknown = 0;
+};
+
 std::string ToJson(const Command& command, const Ground& ground, const ChaosRun& run) {
-  const auto& found = run.findings();
-  const auto& workload = run.workload();
+  ChaosFindings found = run.findings();
+  const Calls calls(run);
   std::vector<Json> faults;
   for (const auto& fault : found.faults) {
     faults.push_back(
@@ -107,15 +123,16 @@ std::string ToJson(const Command& command, const Ground& ground, const ChaosRun&
                        {"nodes", command.options.nodes},
                        {"ground", kind},
                        {"seconds", static_cast<int64_t>(found.seconds)},
-                       {"operations", workload.history().size()},
-                       {"answered", workload.answered()},
-                       {"refused", workload.refused()},
-                       {"unknown", workload.unknown()},
+                       {"operations", calls.all},
+                       {"answered", calls.answered},
+                       {"refused", calls.refused},
+                       {"unknown", calls.unknown},
                        {"faults", faults},
-                       {"linearizable", found.linearizable},
+                       {"linearizable", !found.counts.contains("linearizability")},
+                       {"undecided", run.undecided()},
                        {"healthy", found.healthy},
-                       {"lost", found.lost},
-                       {"doubled", found.doubled},
+                       {"lost", found.counts["lost write"]},
+                       {"doubled", found.counts["doubled write"]},
                        {"memory_mib", found.memory_bytes >> 20},
                        {"silent", found.silent_seconds},
                        {"growth", found.growth},
@@ -125,7 +142,7 @@ std::string ToJson(const Command& command, const Ground& ground, const ChaosRun&
 
 void WriteHistory(const std::string& path, const ChaosRun& run) {
   std::ofstream file(path, std::ios::binary);
-  file << run.workload().history().ToJsonLines();
+  for (const auto& workload : run.workloads()) file << workload->history().ToJsonLines();
   if (!file.flush()) std::fprintf(stderr, "chaos: cannot write %s\n", path.c_str());
 }
 
@@ -151,14 +168,17 @@ void TellGround(Command& command, const Ground& ground) {
 
 int Summarise(const Command& command, Ground& ground, const ChaosRun& run) {
   const auto& found = run.findings();
-  const auto& workload = run.workload();
+  const Calls calls(run);
   const bool well = found.violations.empty();
-  std::printf("\n%zu faults; %zu calls: %lu answered, %lu refused, %lu unknown\n",
-              found.faults.size(), workload.history().size(), workload.answered(),
-              workload.refused(), workload.unknown());
+  std::printf("\n%zu faults; %zu recorded calls: %lu answered, %lu refused, %lu unknown\n",
+              found.faults.size(), calls.all, calls.answered, calls.refused, calls.unknown);
+  for (const auto& workload : run.workloads()) {
+    std::printf("  %s: %lu answers\n", workload->name().c_str(), workload->answered());
+  }
+  if (run.undecided() > 0) std::printf("%zu histories were too hard to judge\n", run.undecided());
   std::printf("linearizable: %s; healthy after every fault: %s; most memory of a node: %zu MiB\n",
-              found.linearizable ? "yes" : "NO", found.healthy ? "yes" : "NO",
-              found.memory_bytes >> 20);
+              !found.counts.contains("linearizability") ? "yes" : "NO",
+              found.healthy ? "yes" : "NO", found.memory_bytes >> 20);
   for (const auto& violation : found.violations) std::printf("VIOLATION: %s\n", violation.c_str());
   if (!well) {
     ground.directory().Keep();
@@ -178,22 +198,17 @@ int Run(Command command) {
   TellGround(command, ground);
   auto machine = UvMachine::Create({.node = "chaos"});
   if (!machine.ok()) Refuse(std::string(machine.status().message()));
-  auto& scope = (*machine)->wait_scope();
-  auto told = (*machine)->OnSignal({SIGINT, SIGTERM});
-  ChaosRun run((*machine)->control(), ground, command.options);
-  int interrupted = 0;
+  ChaosRun run(**machine, ground, command.options);
   try {
-    auto running = run.Run().AsPromise().exclusiveJoin(told.then([&](int n) { interrupted = n; }));
-    running.wait(scope);
+    run.Run();
+  } catch (const Interrupted& by) {
+    std::fprintf(stderr, "chaos: ended by a signal; its files and namespaces are removed\n");
+    return 128 + by.signal;
   } catch (const kj::Exception& e) {
     ground.directory().Keep();
     std::fprintf(stderr, "chaos: %s; the logs of the nodes are in %s\n", Words(e).c_str(),
                  ground.directory().path().c_str());
     return 1;
-  }
-  if (interrupted != 0) {
-    std::fprintf(stderr, "chaos: ended by a signal; its files and namespaces are removed\n");
-    return 128 + interrupted;
   }
   return Summarise(command, ground, run);
 }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "chaos.capnp.h"
+#include "hosted.h"
 #include "troupe/actors/main.h"
 
 namespace {
@@ -18,26 +19,6 @@ void Compute(std::chrono::microseconds time) {
   while (std::chrono::steady_clock::now() < until) {
   }
 }
-
-class CellActor final : public troupe::Actor<Cell, CellState> {
-  kj::Promise<void> read(ReadContext call) override {
-    call.getResults().setValue(value_);
-    return kj::READY_NOW;
-  }
-  kj::Promise<void> write(WriteContext call) override {
-    value_ = call.getParams().getValue().cStr();
-    return kj::READY_NOW;
-  }
-  kj::Promise<void> cas(CasContext call) override {
-    const bool done = value_ == call.getParams().getExpected().cStr();
-    if (done) value_ = call.getParams().getValue().cStr();
-    call.getResults().setDone(done);
-    return kj::READY_NOW;
-  }
-  void Save(CellState::Builder out) const override { out.setValue(value_); }
-  void Load(CellState::Reader in) override { value_ = in.getValue().cStr(); }
-  std::string value_;
-};
 
 class TallyActor final : public troupe::Actor<Tally, TallyState> {
   kj::Promise<void> add(AddContext call) override {
@@ -91,5 +72,9 @@ int main(int argc, char** argv) {
   for (int i = 1; i + 1 < argc; ++i) {
     if (std::string_view(argv[i]) == "--name") own_name = argv[i + 1];
   }
-  return troupe::Main(argc, argv).Host<CellActor>().Host<TallyActor>().Run();
+  troupe::Registry registry;
+  if (const char* seed = std::getenv(troupe::chaos::kSeedVariable)) {
+    troupe::chaos::HostWorkloads(registry, std::stoull(seed));
+  }
+  return troupe::Main(argc, argv, std::move(registry)).Host<TallyActor>().Run();
 }

@@ -7,7 +7,7 @@
 #include "troupe/actors/activation/activation.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/membership/map/placement.h"
-#include "troupe/storm/workload.h"
+#include "troupe/storm/cells.h"
 
 namespace troupe {
 namespace {
@@ -503,7 +503,7 @@ TEST_P(ClusterTest, AFullMailboxIsSaid) {
 
 TEST_P(ClusterTest, AnUnknownActorTypeIsSaid) {
   Registry others;
-  sim::Workload::Register(others);
+  sim::Cells::Register(others);
   auto options = Options();
   options.nodes = {"a"};
   cluster_ = std::make_unique<sim::Cluster>(options, others);

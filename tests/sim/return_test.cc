@@ -7,6 +7,7 @@
 
 #include "seeds.h"
 #include "troupe/storm/crowd.h"
+#include "troupe/storm/sim_testbed.h"
 
 namespace troupe::sim {
 namespace {
@@ -26,10 +27,11 @@ class ReturnTest : public ::testing::TestWithParam<uint64_t> {
     options.world.work = SimWork::Typical(kSlowness);
     cluster_ = std::make_unique<Cluster>(options, registry_);
     ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
-    crowd_ = std::make_unique<Crowd>(*cluster_, Random(GetParam()).Fork("crowd"), crowd,
-                                     [](const std::string& checker, const std::string& what) {
-                                       ADD_FAILURE() << checker << ": " << what;
-                                     });
+    bed_ = std::make_unique<SimTestbed>(*cluster_,
+                                        [](const std::string& checker, const std::string& what) {
+                                          ADD_FAILURE() << checker << ": " << what;
+                                        });
+    crowd_ = std::make_unique<Crowd>(*bed_, Random(GetParam()).Fork("crowd"), crowd);
     crowd_->Start();
     ASSERT_TRUE(cluster_->RunUntil([&] { return crowd_->all_are_there(); }, absl::Seconds(60)));
     cluster_->Run(absl::Seconds(2));
@@ -46,6 +48,7 @@ class ReturnTest : public ::testing::TestWithParam<uint64_t> {
 
   Registry registry_;
   std::unique_ptr<Cluster> cluster_;
+  std::unique_ptr<SimTestbed> bed_;
   std::unique_ptr<Crowd> crowd_;
   double normal_ = 0;  // Average number of answers in 100 ms before the fault.
 };
@@ -62,7 +65,8 @@ TEST_P(ReturnTest, ANodeThatDiesAndReturnsStopsNobody) {
   ExpectAnswers("after the return", returned, absl::Milliseconds(500));
   EXPECT_EQ(crowd_->failed(), 0u) << crowd_->last_error();
   EXPECT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
-  crowd_->Finish([&](auto done, auto limit) { return cluster_->RunUntil(done, limit); });
+  crowd_->Stop();
+  crowd_->Check();
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ReturnTest, ::testing::ValuesIn(SeedsOr(1, 1)));

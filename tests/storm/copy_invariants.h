@@ -27,7 +27,6 @@ namespace troupe::sim {
 
 class CopyInvariants {
  public:
-  using Problem = Ledgers::Problem;
   // `ledgers` are test actors (ledger.h). The checks compare their copies with the answers that
   // clients got. If `ledgers` is null, there is no such comparison.
   CopyInvariants(Cluster& cluster, Ledgers* ledgers, Problem problem)

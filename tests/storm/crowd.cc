@@ -13,8 +13,6 @@
 namespace troupe::sim {
 namespace {
 
-const std::string kMachines[] = {"crowd1", "crowd2"};
-constexpr absl::Duration kCrowdAnswerLimit = absl::Seconds(60);
 constexpr size_t kReadsAtOnce = 200;
 
 std::string KeyOf(size_t player) { return absl::StrCat("player", player); }
@@ -78,38 +76,19 @@ void Crowd::Register(Registry& registry, const CrowdOptions& options) {
   registry.Host<BoardActor>();
 }
 
-Crowd::Crowd(Cluster& cluster, Random random, CrowdOptions options, Problem problem)
-    : cluster_(cluster),
-      random_(random),
-      options_(options),
-      problem_(std::move(problem)),
-      known_(options.players),
-      tasks_(errors_) {
-  AddClients();
-}
-
-Crowd::~Crowd() noexcept(false) = default;
-
-void Crowd::Errors::taskFailed(kj::Exception&& exception) {
-  crowd.problem_("crowd", absl::StrCat("the crowd itself failed: ", Words(exception)));
+Crowd::Crowd(Testbed& bed, Random random, CrowdOptions options)
+    : Workload("crowd", bed, random), options_(options), known_(options.players) {
+  // All clients on a machine share one event loop, like the clients of a single program.
+  Host* const machines[] = {&bed.AddMachine("crowd1"), &bed.AddMachine("crowd2")};
+  for (size_t i = 0; i < options_.clients; ++i) {
+    clients_.push_back(&bed.AddClientOn(*machines[i % 2], absl::StrCat("crowd", i)));
+  }
 }
 
 // ---- Calls
 
 void Crowd::Start() {
   for (size_t caller = 0; caller < options_.callers; ++caller) Next(caller);
-}
-
-// All clients on a machine share one event loop, like the clients of a single program.
-void Crowd::AddClients() {
-  for (const auto& name : kMachines) cluster_.world().AddMachine(name);
-  ClientOptions options;
-  for (const auto& name : cluster_.names()) options.nodes.push_back(cluster_.AddressOf(name));
-  for (size_t i = 0; i < options_.clients; ++i) {
-    auto& machine = cluster_.world().machine(kMachines[i % std::size(kMachines)]);
-    options.name = absl::StrCat("crowd", i);
-    clients_.push_back(std::make_unique<Client>(machine.control(), options));
-  }
 }
 
 Player::Client Crowd::Get(size_t caller, size_t player) {
@@ -153,13 +132,13 @@ void Crowd::Rest(size_t caller) {
 
 void Crowd::Answered(size_t player, uint64_t total, uint64_t least) {
   ++answered_;
-  const size_t bucket = Bucket(cluster_.world().Now());
+  const size_t bucket = Bucket(bed_.Now());
   if (buckets_.size() <= bucket) buckets_.resize(bucket + 1);
   ++buckets_[bucket];
   const uint64_t most = known_[player].asked;
   if (total >= least && total <= most) return;
-  problem_("crowd", absl::StrCat(KeyOf(player), " answered a total of ", total, "; at least ",
-                                 least, " and at most ", most, " points were scored"));
+  Report(absl::StrCat(KeyOf(player), " answered a total of ", total, "; at least ", least,
+                      " and at most ", most, " points were scored"));
 }
 
 void Crowd::Failed(size_t player, const kj::Exception& exception) {
@@ -175,7 +154,7 @@ size_t Crowd::Bucket(absl::Time time) const {
 
 absl::Duration Crowd::LongestBelow(uint64_t least, absl::Time since) const {
   absl::Duration longest, present;
-  for (size_t i = Bucket(since) + 1; i < Bucket(cluster_.world().Now()); ++i) {
+  for (size_t i = Bucket(since) + 1; i < Bucket(bed_.Now()); ++i) {
     const uint64_t answers = i < buckets_.size() ? buckets_[i] : 0;
     present = answers < least ? present + kBucket : absl::ZeroDuration();
     longest = std::max(longest, present);
@@ -192,33 +171,27 @@ double Crowd::Rate(absl::Time from, absl::Time to) const {
 
 // ---- Final checks
 
-void Crowd::Finish(const Until& until) {
-  Stop();
-  if (!until([this] { return idle(); }, kCrowdAnswerLimit)) {
-    return problem_("healing", absl::StrCat(open_, " calls of the crowd are open"));
-  }
+void Crowd::Check() {
+  if (!AwaitIdle()) return;
   size_t next = 0;
   const auto read = [&] {
     for (; open_ < kReadsAtOnce && next < options_.players; ++next) {
       ++open_;
-      tasks_.add(Get(next, next)
-                     .totalRequest()
-                     .send()
-                     .then(
-                         [this, player = next](auto&& reply) {
-                           --open_;
-                           Answered(player, reply.getTotal(), known_[player].answered);
-                         },
-                         [this, player = next](kj::Exception&& e) {
-                           --open_;
-                           problem_("healing",
-                                    absl::StrCat(KeyOf(player), " cannot be read: ", Words(e)));
-                         }));
+      auto sent = Get(next, next).totalRequest().send();
+      tasks_.add(sent.then(
+          [this, player = next](auto&& reply) {
+            --open_;
+            Answered(player, reply.getTotal(), known_[player].answered);
+          },
+          [this, player = next](kj::Exception&& e) {
+            --open_;
+            bed_.problem("healing", absl::StrCat(KeyOf(player), " cannot be read: ", Words(e)));
+          }));
     }
     return open_ == 0;
   };
-  if (!until(read, kCrowdAnswerLimit))
-    problem_("healing", "the crowd cannot be read after healing");
+  if (!bed_.RunUntil(read, kIdleLimit))
+    bed_.problem("healing", "the crowd cannot be read after healing");
 }
 
 }  // namespace troupe::sim

@@ -5,8 +5,6 @@
 // Crowd counts the answers over time, which shows for how long there were none or few. A player's
 // total must be at least the sum of the points of all answered calls. It may be higher if some
 // calls had an unknown outcome.
-//
-// Threads: use a Crowd only on the cluster's thread, and destroy it before the cluster.
 #pragma once
 
 #include <cstdint>
@@ -16,12 +14,8 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "kj/async.h"
-#include "troupe/actors/registry.h"
-#include "troupe/runtime/random.h"
-#include "troupe/sim/cluster.h"
 #include "troupe/storm/crowd.capnp.h"
-#include "troupe/storm/side_workload.h"
+#include "troupe/storm/workload.h"
 
 namespace troupe::sim {
 
@@ -37,24 +31,18 @@ struct CrowdOptions {
   absl::Duration deadline = absl::Seconds(30);
 };
 
-class Crowd final : public SideWorkload {
+class Crowd final : public Workload {
  public:
   static void Register(Registry& registry, const CrowdOptions& options);
 
   // Adds two machines to the cluster, on which the clients of the crowd run.
-  Crowd(Cluster& cluster, Random random, CrowdOptions options, Problem problem);
-  ~Crowd() noexcept(false);
+  Crowd(Testbed& bed, Random random, CrowdOptions options);
 
   // Calls each player once, and then random players.
   void Start() override;
   bool all_are_there() const { return answered_ >= options_.players; }
-  // Begins no more calls. Open calls continue.
-  void Stop() { stopped_ = true; }
-  bool idle() const { return open_ == 0; }
-  // Stops the calls and checks the totals of all players.
-  void Finish(const Until& until) override;
+  void Check() override;
 
-  uint64_t answered() const override { return answered_; }
   uint64_t failed() const { return failed_; }
   const std::string& last_error() const { return last_error_; }
 
@@ -71,7 +59,6 @@ class Crowd final : public SideWorkload {
     uint64_t asked = 0;
   };
 
-  void AddClients();
   Player::Client Get(size_t caller, size_t player);
   size_t Choose();
   void Next(size_t caller);
@@ -80,25 +67,13 @@ class Crowd final : public SideWorkload {
   void Failed(size_t player, const kj::Exception& exception);
   size_t Bucket(absl::Time time) const;
 
-  Cluster& cluster_;
-  Random random_;
   const CrowdOptions options_;
-  Problem problem_;
-  std::vector<std::unique_ptr<Client>> clients_;
+  std::vector<Client*> clients_;
   std::vector<Known> known_;  // What the clients know about each player, indexed by player.
   std::vector<uint64_t> buckets_;
   size_t first_calls_ = 0;
-  size_t open_ = 0;
-  uint64_t answered_ = 0;
   uint64_t failed_ = 0;
   std::string last_error_;
-  bool stopped_ = false;
-  struct Errors final : kj::TaskSet::ErrorHandler {
-    explicit Errors(Crowd& c) : crowd(c) {}
-    void taskFailed(kj::Exception&& exception) override;
-    Crowd& crowd;
-  } errors_{*this};
-  kj::TaskSet tasks_;
 };
 
 }  // namespace troupe::sim

@@ -34,7 +34,6 @@ namespace troupe::sim {
 
 class Invariants {
  public:
-  using Problem = Ledgers::Problem;
   // `ledgers` are test actors (ledger.h). The checks compare their copies with the answers that
   // clients got. If `ledgers` is null, there is no such comparison. `cluster` and `ledgers` must
   // outlive this object.

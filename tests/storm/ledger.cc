@@ -10,7 +10,6 @@
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
-#include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe::sim {
@@ -27,7 +26,7 @@ constexpr size_t kOpenAtOneMax = 6;
 
 class LedgerActor final : public Actor<Ledger, LedgerState> {
  public:
-  explicit LedgerActor(std::shared_ptr<Ledgers::Witness> witness) : witness_(std::move(witness)) {}
+  explicit LedgerActor(Ledgers::Witness witness) : witness_(std::move(witness)) {}
 
  private:
   kj::Promise<void> append(AppendContext call) override {
@@ -90,7 +89,7 @@ class LedgerActor final : public Actor<Ledger, LedgerState> {
     out.setOpen(open_);
   }
   void Tell(std::string_view key, const std::string& callee, uint64_t length, uint64_t hash) {
-    if (*witness_) (*witness_)(std::string(key), callee, length, hash);
+    if (witness_) witness_(std::string(key), callee, length, hash);
   }
   void Save(LedgerState::Builder out) const override {
     auto list = out.initEntries(static_cast<unsigned>(entries_.size()));
@@ -102,7 +101,7 @@ class LedgerActor final : public Actor<Ledger, LedgerState> {
     open_ = in.getOpen();
   }
 
-  const std::shared_ptr<Ledgers::Witness> witness_;
+  const Ledgers::Witness witness_;
   std::vector<uint64_t> entries_;
   uint64_t hash_ = 0;
   bool doubled_ = false;
@@ -115,7 +114,7 @@ std::string LedgerKey(int number) { return absl::StrCat("ledger", number); }
 
 uint64_t ExtendHash(uint64_t hash, uint64_t entry) { return Random(hash ^ (entry * 3)).Next(); }
 
-void Ledgers::Register(Registry& registry, std::shared_ptr<Witness> witness) {
+void Ledgers::Register(Registry& registry, Witness witness) {
   registry.Host<LedgerActor>([witness] { return kj::heap<LedgerActor>(witness); });
 }
 
@@ -124,35 +123,26 @@ void Ledgers::OnWitness(const std::string& key, const std::string& callee, uint6
   // Skips the check if the ledgers `key` and `callee` are in the same shard. A call to `callee`
   // does not wait for that shard's own state to be replicated (P6.24). So the call's answer does
   // not prove that the state of `key` is replicated.
-  const auto map = cluster_.NewestMap();
+  const auto map = bed_.NewestMap();
   if (ShardOf(IdOf(key), *map) == ShardOf(IdOf(callee), *map)) return;
   ++answered_;
   Fact("a call that left", key, length, hash);
   books_[key].newest = std::max(books_[key].newest, length);
 }
 
-Ledgers::Ledgers(Cluster& cluster, Random random, LedgerOptions options, Problem problem)
-    : cluster_(cluster),
-      random_(random),
-      options_(std::move(options)),
-      problem_(std::move(problem)),
-      tasks_(errors_) {
+Ledgers::Ledgers(Testbed& bed, Random random, LedgerOptions options)
+    : Workload("ledgers", bed, random), options_(std::move(options)) {
   for (int i = 0; i < options_.ledgers; ++i) books_[KeyOf(i)];
-  for (const auto& client : options_.clients) cluster_.AddClient(client);
-  cluster_.AddClient(options_.reader);
-}
-
-Ledgers::~Ledgers() noexcept(false) = default;
-
-void Ledgers::Errors::taskFailed(kj::Exception&& exception) {
-  ledgers.problem_("ledgers", absl::StrCat("the ledgers' client failed: ", Words(exception)));
+  for (const auto& client : options_.clients) bed_.AddClient(client);
+  bed_.AddClient(options_.reader);
 }
 
 void Ledgers::Start() {
   for (const auto& client : options_.clients) {
-    for (int i = 0; i < 3; ++i) Loop(client);
+    for (int i = 0; i < 3; ++i) Repeat(client, options_.pause, [this, client] { Next(client); });
   }
-  for (int i = 0; i < 4; ++i) Loop(options_.reader);
+  for (int i = 0; i < 4; ++i)
+    Repeat(options_.reader, options_.pause, [this] { Next(options_.reader); });
 }
 
 std::string Ledgers::KeyOf(int ledger) {
@@ -168,19 +158,9 @@ std::string Ledgers::AnyKey() {
   return KeyOf(static_cast<int>(random_.Below(static_cast<uint64_t>(options_.ledgers))));
 }
 
-void Ledgers::Loop(const std::string& client) {
-  if (stopped_) return;
-  const auto pause = options_.pause * (0.2 + 1.6 * random_.Unit());
-  auto& timer = cluster_.world().machine(client).control().timer();
-  tasks_.add(timer.afterDelay(ToKj(pause)).then([this, client] {
-    if (stopped_) return;
-    if (open_ < kOpenLedgersMax) Next(client);
-    Loop(client);
-  }));
-}
-
 // A ledger calls only ledgers with higher numbers, so that two ledgers never wait for each other.
 void Ledgers::Next(const std::string& client) {
+  if (open_ >= kOpenLedgersMax) return;
   const std::string key = AnyKey(), other = AnyKey();
   if (open_at_[{client, key}] >= kOpenAtOneMax) return;
   if (client == options_.reader || random_.Chance(options_.reads)) return Read(client, key);
@@ -214,15 +194,17 @@ void Ledgers::Relays(int count) {
   }
 }
 
-void Ledgers::ReadAll() {
+void Ledgers::Check() {
+  if (!AwaitIdle()) return;
   for (const auto& [key, book] : books_) Read(options_.clients.front(), key);
+  AwaitIdle();
 }
 
 // ---- Calls
 
 Ledger::Client Ledgers::Get(const std::string& client, const std::string& key) {
   const bool hasty = random_.Chance(0.1);
-  return cluster_.client(client).Get<Ledger>(
+  return bed_.client(client).Get<Ledger>(
       key, {.deadline = hasty ? options_.deadline / 20 : options_.deadline});
 }
 
@@ -236,8 +218,8 @@ Ledgers::Call Ledgers::Begin(const std::string& client, const std::string& key, 
   // For the linearizability checker, a ledger is a counter of its entries. A read is recorded as
   // get(), and an append as add(1), or as add(0) if the append is meant to fail.
   if (entry != 0) arguments.push_back(books_[key].failing.contains(entry) ? "0" : "1");
-  call.number = history_.Invoke(cluster_.world().Now(), client, key, entry == 0 ? "get" : "add",
-                                std::move(arguments));
+  call.number =
+      history_.Invoke(bed_.Now(), client, key, entry == 0 ? "get" : "add", std::move(arguments));
   ++open_;
   ++open_at_[{client, key}];
   return call;
@@ -268,13 +250,12 @@ void Ledgers::Read(const std::string& client, const std::string& key) {
 void Ledgers::Relay(const std::string& client, const std::string& key, const std::string& to) {
   auto call = Begin(client, key, next_entry_++);
   books_[to].asked.insert(call.entry | kRelayed);
-  const auto there = history_.Invoke(cluster_.world().Now(), client, to, "add", {"1"});
+  const auto there = history_.Invoke(bed_.Now(), client, to, "add", {"1"});
   auto request = Get(client, key).relayRequest();
   request.setEntry(call.entry);
   request.setTo(to);
   Watch(call, request.send().then([this, call, to, there](auto&& reply) {
-    history_.Return(cluster_.world().Now(), there, absl::StrCat(reply.getTheirs().getLength()));
-    books_[to].answered.insert(call.entry | kRelayed);
+    history_.Return(bed_.Now(), there, absl::StrCat(reply.getTheirs().getLength()));
     Shown(absl::StrCat("relay from ", call.key), to, reply.getTheirs());
     Returned(call, reply.getPage());
   }));
@@ -295,7 +276,7 @@ void Ledgers::Fail(const std::string& client, const std::string& key) {
   request.setEntry(call.entry);
   Watch(call, request.send().then([this, call](auto&&) {
     Close(call);
-    problem_("failed turn", absl::StrCat(call.key, ": a call that fails was answered"));
+    bed_.problem("failed turn", absl::StrCat(call.key, ": a call that fails was answered"));
   }));
 }
 
@@ -303,17 +284,13 @@ void Ledgers::Fail(const std::string& client, const std::string& key) {
 
 void Ledgers::Ended(const Call& call, const kj::Exception& exception) {
   if (books_[call.key].failing.contains(call.entry)) return;
-  const auto type = exception.getType();
-  if (type != kj::Exception::Type::FAILED && type != kj::Exception::Type::UNIMPLEMENTED) return;
+  if (!IsUnexplained(exception)) return;
   const std::string words = Words(exception);
-  // Ignores StateLost errors here, because the class Invariants checks whether state was really
-  // lost.
-  if (words.find("StateLost") != std::string::npos) return;
   // A ledger's method may fail because a call that the method made missed its deadline. That is no
   // problem.
   if (words.find("no answer from actor") != std::string::npos) return;
-  problem_("exactly once",
-           absl::StrCat(call.client, " at ", call.key, ", entry ", call.entry, ": ", words));
+  bed_.problem("exactly once",
+               absl::StrCat(call.client, " at ", call.key, ", entry ", call.entry, ": ", words));
 }
 
 void Ledgers::Close(const Call& call) {
@@ -323,22 +300,20 @@ void Ledgers::Close(const Call& call) {
 
 void Ledgers::Returned(const Call& call, Page::Reader page) {
   Close(call);
-  history_.Return(cluster_.world().Now(), call.number, absl::StrCat(page.getLength()));
+  history_.Return(bed_.Now(), call.number, absl::StrCat(page.getLength()));
   const std::string what = absl::StrCat(call.client, call.entry == 0 ? " read " : " append ",
                                         call.entry, " at ", call.key);
   Shown(what, call.key, page);
   if (page.getLength() < call.newest) {
-    problem_(call.entry == 0 ? "stale read" : "lost write",
-             absl::StrCat(what, " shows ", page.getLength(), " entries; ", call.newest,
-                          " were answered before it began"));
+    bed_.problem(call.entry == 0 ? "stale read" : "lost write",
+                 absl::StrCat(what, " shows ", page.getLength(), " entries; ", call.newest,
+                              " were answered before it began"));
   }
   if (call.entry == 0) return;
-  Book& book = books_[call.key];
-  book.answered.insert(call.entry);
   auto& [order, length] = in_order_[{call.client, call.key}];
   if ((call.order > order) != (page.getLength() > length)) {
-    problem_("order", absl::StrCat(what, " took effect as entry ", page.getLength(),
-                                   " but another call of this client as ", length));
+    bed_.problem("order", absl::StrCat(what, " took effect as entry ", page.getLength(),
+                                       " but another call of this client as ", length));
   }
   if (call.order > order) {
     order = call.order;
@@ -349,11 +324,12 @@ void Ledgers::Returned(const Call& call, Page::Reader page) {
 void Ledgers::Shown(const std::string& what, const std::string& key, Page::Reader page) {
   ++answered_;
   Book& book = books_[key];
-  if (page.getDoubled()) problem_("exactly once", absl::StrCat(what, ": an entry is there twice"));
-  if (page.getOpen()) problem_("open turn", absl::StrCat(what, ": shows an open turn"));
+  if (page.getDoubled())
+    bed_.problem("exactly once", absl::StrCat(what, ": an entry is there twice"));
+  if (page.getOpen()) bed_.problem("open turn", absl::StrCat(what, ": shows an open turn"));
   if (page.getLength() > book.asked.size()) {
-    problem_("exactly once", absl::StrCat(what, " shows ", page.getLength(), " entries, only ",
-                                          book.asked.size(), " were asked for"));
+    bed_.problem("exactly once", absl::StrCat(what, " shows ", page.getLength(), " entries, only ",
+                                              book.asked.size(), " were asked for"));
   }
   Fact(what, key, page.getLength(), page.getHash());
   book.newest = std::max(book.newest, page.getLength());
@@ -363,8 +339,8 @@ void Ledgers::Fact(const std::string& what, const std::string& key, uint64_t len
                    uint64_t hash) {
   auto [it, fresh] = books_[key].hashes.try_emplace(length, hash);
   if (fresh || it->second == hash) return;
-  problem_("one history", absl::StrCat(what, " shows other first ", length, " entries of ", key,
-                                       " than were shown before"));
+  bed_.problem("one history", absl::StrCat(what, " shows other first ", length, " entries of ", key,
+                                           " than were shown before"));
 }
 
 // ---- Checks of copies
@@ -380,24 +356,24 @@ void Ledgers::CheckState(const std::string& who, const std::string& key, const s
     const auto root = reader.getRoot<LedgerState>();
     for (uint64_t entry : root.getEntries()) entries.push_back(entry);
     if (root.getOpen()) {
-      problem_("open turn", absl::StrCat(who, " has the state of an open turn of ", key));
+      bed_.problem("open turn", absl::StrCat(who, " has the state of an open turn of ", key));
     }
   }
   if (entries.size() < book.newest) {
-    problem_("copies", absl::StrCat(who, " could be elected and has ", entries.size(),
-                                    " entries of ", key, "; ", book.newest, " were answered"));
+    bed_.problem("copies", absl::StrCat(who, " could be elected and has ", entries.size(),
+                                        " entries of ", key, "; ", book.newest, " were answered"));
     return;
   }
   auto sorted = entries;
   std::sort(sorted.begin(), sorted.end());
   if (std::adjacent_find(sorted.begin(), sorted.end()) != sorted.end()) {
-    problem_("exactly once", absl::StrCat(who, " has an entry of ", key, " twice"));
+    bed_.problem("exactly once", absl::StrCat(who, " has an entry of ", key, " twice"));
   }
   uint64_t hash = 0;
   for (size_t i = 0; i < book.newest; ++i) hash = ExtendHash(hash, entries[i]);
   const auto fact = book.hashes.find(book.newest);
   if (fact != book.hashes.end() && fact->second != hash) {
-    problem_("copies", absl::StrCat(who, " could be elected and has another history of ", key));
+    bed_.problem("copies", absl::StrCat(who, " could be elected and has another history of ", key));
   }
 }
 

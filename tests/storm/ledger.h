@@ -7,8 +7,6 @@
 // ledger twice, and entries of failed calls are not in it. Together, these checks show that the
 // ledger is linearizable. The class Invariants also compares the answers with the copies that could
 // become primary.
-//
-// Threads: use Ledgers only on the cluster's thread, and destroy them before the cluster.
 #pragma once
 
 #include <cstdint>
@@ -20,12 +18,8 @@
 #include <string>
 #include <vector>
 
-#include "kj/async.h"
-#include "troupe/actors/registry.h"
-#include "troupe/runtime/random.h"
-#include "troupe/sim/cluster.h"
-#include "troupe/storm/history.h"
 #include "troupe/storm/ledger.capnp.h"
+#include "troupe/storm/workload.h"
 
 namespace troupe::sim {
 
@@ -35,8 +29,7 @@ uint64_t ExtendHash(uint64_t hash, uint64_t entry);
 struct Book {
   // The hashes from all answers, by the number of entries that each hash covers.
   std::map<uint64_t, uint64_t> hashes = {{0, 0}};
-  uint64_t newest = 0;          // The greatest length of the ledger in any answer.
-  std::set<uint64_t> answered;  // Entries whose append() was answered.
+  uint64_t newest = 0;  // The greatest length of the ledger in any answer.
   std::set<uint64_t> asked;
   std::set<uint64_t> failing;  // Entries of calls that the test makes fail.
 };
@@ -54,45 +47,45 @@ struct LedgerOptions {
   // Deadline of a call. One call in ten gets a deadline that is 20 times shorter.
   absl::Duration deadline = absl::Seconds(20);
   double reads = 0.5, relays = 0.15, lingers = 0.1, failures = 0.05, bursts = 0.1;
+
+  // For ledgers that run beside the Cells.
+  static LedgerOptions Light() {
+    return {.ledgers = 3,
+            .entries_max = 80,
+            .clients = {"book1", "book2"},
+            .pause = absl::Milliseconds(60)};
+  }
 };
 
-class Ledgers {
+class Ledgers final : public Workload {
  public:
-  using Problem = std::function<void(const std::string& checker, const std::string& what)>;
-
   // Adds the clients named in `options` to the cluster.
-  Ledgers(Cluster& cluster, Random random, LedgerOptions options, Problem problem);
-  ~Ledgers() noexcept(false);
+  Ledgers(Testbed& bed, Random random, LedgerOptions options);
   // A callback for checking this rule: an actor's call is sent only after all state that the actor
   // has seen is replicated, except for state in the callee's own shard (P6.6, P6.24). A ledger (a
   // test actor with a list of entries) invokes the callback after one of its calls was answered.
   // `callee`: the ledger that was called.
   // `key`: the ledger whose state the caller had seen before the call. It may be the caller itself.
   // `length`, `hash`: the number of entries in that state, and their hash.
+  // Only simulated nodes can have a witness.
   using Witness = std::function<void(const std::string& key, const std::string& callee,
                                      uint64_t length, uint64_t hash)>;
-  static void Register(Registry& registry, std::shared_ptr<Witness> witness);
+  static void Register(Registry& registry, Witness witness = nullptr);
   void OnWitness(const std::string& key, const std::string& callee, uint64_t length, uint64_t hash);
 
-  void Start();
-  void Stop() { stopped_ = true; }
-  bool idle() const { return open_ == 0; }
+  void Start() override;
+  void Check() override;
   // Makes each client append one entry to each ledger and read each ledger once, all at the same
   // time.
   void Everyone();
   // Makes `count` calls that make one ledger call another.
   void Relays(int count);
-  // Reads each ledger. Call this when idle() is true.
-  void ReadAll();
 
   // Checks the state of a ledger that one copy of its shard has stored. `state` is null if the copy
   // has no state of the ledger.
   void CheckState(const std::string& who, const std::string& key, const std::string* state);
-  // Returns a number that rises with every answer. When the number has risen, the class Invariants
-  // compares the copies again.
-  uint64_t answered() const { return answered_; }
+  // The class Invariants compares these with the copies whenever answered() has risen.
   const std::map<std::string, Book>& books() const { return books_; }
-  const History& history() const { return history_; }
   static ActorId IdOf(const std::string& key) { return {capnp::typeId<Ledger>(), key}; }
 
  private:
@@ -104,7 +97,6 @@ class Ledgers {
     History::Number number = 0;
   };
 
-  void Loop(const std::string& client);
   void Next(const std::string& client);
   Ledger::Client Get(const std::string& client, const std::string& key);
   Call Begin(const std::string& client, const std::string& key, uint64_t entry);
@@ -124,11 +116,7 @@ class Ledgers {
   std::string KeyOf(int ledger);
   std::string AnyKey();
 
-  Cluster& cluster_;
-  Random random_;
   const LedgerOptions options_;
-  Problem problem_;
-  History history_;
   std::map<std::string, Book> books_;
   // For each slot (see KeyOf()): how often its ledger became full and was replaced by a new one.
   std::map<int, int> successors_;
@@ -138,17 +126,8 @@ class Ledgers {
   std::map<std::pair<std::string, std::string>, std::pair<uint64_t, uint64_t>> in_order_;
   uint64_t next_entry_ = 1;
   uint64_t next_order_ = 1;
-  uint64_t answered_ = 0;
-  size_t open_ = 0;
   // Number of open calls, by client and key.
   std::map<std::pair<std::string, std::string>, size_t> open_at_;
-  bool stopped_ = false;
-  struct Errors final : kj::TaskSet::ErrorHandler {
-    explicit Errors(Ledgers& l) : ledgers(l) {}
-    void taskFailed(kj::Exception&& exception) override;
-    Ledgers& ledgers;
-  } errors_{*this};
-  kj::TaskSet tasks_;
 };
 
 }  // namespace troupe::sim

@@ -9,7 +9,6 @@
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/storm/shard_keys.h"
-#include "troupe/storm/side_workload.h"
 
 namespace troupe::sim {
 namespace {
@@ -44,19 +43,14 @@ std::pair<std::string, std::string> Pair(const std::string& a, const std::string
 
 }  // namespace
 
-Liveness::Liveness(Cluster& cluster, Problem problem)
-    : cluster_(cluster), problem_(std::move(problem)), tasks_(errors_) {
-  ClientOptions options;
-  options.name = kMachine;
-  for (const auto& name : cluster_.names()) options.nodes.push_back(cluster_.AddressOf(name));
-  client_ = std::make_unique<Client>(cluster_.world().AddMachine(kMachine).control(), options);
+[[gnu::weak]] kj::Promise<std::string> StatusIfAllIsWell(Client&, absl::Duration) {
+  return std::string();
 }
 
-Liveness::~Liveness() noexcept(false) {}
-
-void Liveness::Errors::taskFailed(kj::Exception&& exception) {
-  liveness.problem_("liveness", absl::StrCat("its caller itself failed: ", Words(exception)));
-}
+Liveness::Liveness(SimTestbed& bed)
+    : Workload("liveness", bed, Random(0)),
+      cluster_(bed.cluster()),
+      client_(bed.AddClientOn(bed.AddMachine(kMachine), kMachine)) {}
 
 // ---- Calls
 
@@ -70,7 +64,7 @@ void Liveness::Start() {
 
 void Liveness::Call(ShardId shard) {
   auto request =
-      client_->Get<Cell>(shards_.at(shard).key, {.deadline = kPatientDeadline}).addRequest();
+      client_.Get<Cell>(shards_.at(shard).key, {.deadline = kPatientDeadline}).addRequest();
   request.setBy(1);
   ++open_;
   tasks_.add(request.send().then(
@@ -96,7 +90,7 @@ void Liveness::OnAnswer(ShardId shard) {
 void Liveness::Again(ShardId shard) {
   --open_;
   if (stopped_) return;
-  tasks_.add(client_->timer().afterDelay(ToKj(kPatientPause)).then([this, shard] {
+  tasks_.add(client_.timer().afterDelay(ToKj(kPatientPause)).then([this, shard] {
     if (!stopped_) Call(shard);
   }));
 }
@@ -285,12 +279,10 @@ void Liveness::Tell(ShardId id, const Names& majority) {
 void Liveness::EndOutage(ShardId id, Shard& shard) {
   if (shard.outage.empty()) return;
   const absl::Duration silence = cluster_.world().Now() - shard.silent_since;
-  problem_(
-      "liveness",
-      absl::StrCat("shard ", id, " has answered nobody for ", absl::FormatDuration(silence),
-                   std::exchange(shard.outage, ""), "; last error: ", shard.last_error, "\n    ",
-                   absl::StrJoin(shard.story, "\n    "), "\n  nodes and links:\n    ",
-                   absl::StrJoin(story_, "\n    "), "\n", cluster_.Describe()));
+  Report(absl::StrCat("shard ", id, " has answered nobody for ", absl::FormatDuration(silence),
+                      std::exchange(shard.outage, ""), "; last error: ", shard.last_error, "\n    ",
+                      absl::StrJoin(shard.story, "\n    "), "\n  nodes and links:\n    ",
+                      absl::StrJoin(story_, "\n    "), "\n", cluster_.Describe()));
 }
 
 void Liveness::Stop() {
@@ -299,17 +291,17 @@ void Liveness::Stop() {
 }
 
 void Liveness::AskForTruth(ShardId id) {
-  if (asking_ || client_->map() == nullptr) return;
+  if (asking_ || client_.map() == nullptr) return;
   asking_ = true;
   const absl::Time answered = shards_.at(id).answered;
   tasks_.add(
-      StatusIfAllIsWell(*client_, kStatusLimit).then([this, id, answered](std::string&& says) {
+      StatusIfAllIsWell(client_, kStatusLimit).then([this, id, answered](std::string&& says) {
         asking_ = false;
         const bool still = !stopped_ && shards_.at(id).answered == answered;
         if (!still || says.empty()) return;
-        problem_("truth", absl::StrCat("shard ", id, " has answered nobody since ",
-                                       absl::FormatDuration(answered - absl::UnixEpoch()),
-                                       ", and troupe status says:\n", says));
+        bed_.problem("truth", absl::StrCat("shard ", id, " has answered nobody since ",
+                                           absl::FormatDuration(answered - absl::UnixEpoch()),
+                                           ", and troupe status says:\n", says));
       }));
 }
 

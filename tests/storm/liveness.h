@@ -10,9 +10,8 @@
 //   kSilenceInAll without an answer, Liveness always reports a problem;
 // - `troupe status` says that all is well during such an outage of a shard.
 //
-// The called actors have the type Cell, which Workload::Register() hosts.
-//
-// Threads: use a Liveness only on the cluster's thread, and destroy it before the cluster.
+// The called actors have the type Cell, which Cells::Register() hosts. Liveness looks at links
+// and disks, so it needs the simulator.
 #pragma once
 
 #include <functional>
@@ -24,28 +23,30 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "kj/async.h"
-#include "troupe/sim/cluster.h"
+#include "troupe/storm/sim_testbed.h"
 #include "troupe/storm/workload.capnp.h"
+#include "troupe/storm/workload.h"
 
 namespace troupe::sim {
 
-class Liveness {
+// Resolves to what `troupe status` prints if it says that all is well, else to an empty text. The
+// text is always empty unless the program links the storm of the modules.
+kj::Promise<std::string> StatusIfAllIsWell(Client& client, absl::Duration limit);
+
+class Liveness final : public Workload {
  public:
-  using Problem = std::function<void(const std::string& checker, const std::string& what)>;
   static constexpr absl::Duration kSilence = absl::Seconds(2);
   static constexpr absl::Duration kSilenceInAll = absl::Seconds(6);
 
   // Adds a client on its own machine to the cluster. The nodes must already have a cluster map.
-  Liveness(Cluster& cluster, Problem problem);
-  ~Liveness() noexcept(false);
+  explicit Liveness(SimTestbed& bed);
 
-  void Start();
+  void Start() override;
   // Makes the checks. Call this after every simulated event, or at least regularly.
   void Step();
   // Begins no more calls, and reports the outages that still last.
-  void Stop();
-  bool idle() const { return open_ == 0; }
+  void Stop() override;
+  void Check() override {}
 
  private:
   struct Shard {
@@ -85,8 +86,7 @@ class Liveness {
   void AskForTruth(ShardId shard);
 
   Cluster& cluster_;
-  Problem problem_;
-  std::unique_ptr<Client> client_;
+  Client& client_;
   std::map<ShardId, Shard> shards_;
   // The time since which the two nodes of each pair have reached each other. The names in a pair
   // are sorted.
@@ -95,15 +95,7 @@ class Liveness {
   std::vector<std::string> story_;            // The last changes of nodes and links.
   std::map<std::string, absl::Time> struck_;  // When a fault last struck each node.
   absl::Time next_look_;
-  size_t open_ = 0;
   bool asking_ = false;
-  bool stopped_ = false;
-  struct Errors final : kj::TaskSet::ErrorHandler {
-    explicit Errors(Liveness& l) : liveness(l) {}
-    void taskFailed(kj::Exception&& exception) override;
-    Liveness& liveness;
-  } errors_{*this};
-  kj::TaskSet tasks_;
 };
 
 }  // namespace troupe::sim

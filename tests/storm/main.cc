@@ -133,6 +133,9 @@ Flags FlagsFor(Arguments& to) {
       OneOf(to.run.state, {{"memory", StateChoice::kInMemory}, {"disk", StateChoice::kOnDisk}}));
   add({"work", "WORD", "free", "free or costly", "Whether what a node does takes time."},
       OneOf(to.run.work, {{"free", WorkChoice::kTakesNoTime}, {"costly", WorkChoice::kTakesTime}}));
+  add({"workloads", "WORD", "some", "some or all",
+       "Whether the seed chooses among the workloads, or all run, as in ./dev chaos."},
+      OneOf(to.run.workloads, {{"some", WorkloadChoice::kBySeed}, {"all", WorkloadChoice::kAll}}));
   flags.Number("jobs", to.jobs, {0, 64}, "Processes. 0: only this one.");
   flags.Switch("trace", to.trace, "Writes the logs of the nodes to standard error.");
   flags.Switch("hash", to.hash, "Prints the trace hash of each seed.");

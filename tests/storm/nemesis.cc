@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/register/register_codec.h"
 #include "troupe/sim/sim_bugs.h"
-#include "troupe/storm/workload.h"
+#include "troupe/storm/cells.h"
 
 namespace troupe::sim {
 namespace {
@@ -75,7 +75,7 @@ Nemesis::End CallBuggyActor(Arena& arena, const PlantedBug& bug) {
   *arena.planted = [&]() -> kj::Promise<void> {
     return std::exchange(struck, true) ? kj::READY_NOW : bug();
   };
-  Client& client = arena.cluster.client(Workload::client_names().front());
+  Client& client = arena.cluster.client(Cells::client_names().front());
   auto sent =
       client.Get<Cell>(absl::StrCat("bug", arena.random.Below(1 << 30))).misbehaveRequest().send();
   auto call = std::make_shared<kj::Promise<void>>(

@@ -49,7 +49,7 @@ struct Arena {
   std::set<std::string> set_back = {};  // See IsSetBack().
   int joined = 0;
   // While a fault sets it, the code that Cell.misbehave runs. Null if the nodes do not host the
-  // type Cell of workload.h with this pointer; the faults of actors then do nothing.
+  // type Cell of cells.h with this pointer; the faults of actors then do nothing.
   std::shared_ptr<PlantedBug> planted = nullptr;
   SharedMap seen = nullptr;  // The newest map ever seen. The node that had it may be dead.
 

@@ -8,13 +8,11 @@
 #include "absl/strings/str_join.h"
 #include "kj/debug.h"
 #include "troupe/rpc/status.h"
+#include "troupe/storm/cells.h"
 #include "troupe/storm/crowd.h"
-#include "troupe/storm/invariants.h"
-#include "troupe/storm/ledger.h"
-#include "troupe/storm/linearizability.h"
 #include "troupe/storm/liveness.h"
-#include "troupe/storm/side_workload.h"
-#include "troupe/storm/workload.h"
+#include "troupe/storm/races.h"
+#include "troupe/storm/sim_run.h"
 
 namespace troupe::sim {
 namespace {
@@ -22,17 +20,13 @@ namespace {
 constexpr size_t kProblemsMax = 10;
 constexpr absl::Duration kFoundLimit = absl::Seconds(60);
 constexpr absl::Duration kStableLimit = absl::Seconds(120);
-constexpr absl::Duration kIdleLimit = absl::Seconds(60);
 // Clients continue to call for this long after all faults have ended.
 constexpr absl::Duration kCalm = absl::Seconds(1);
-constexpr absl::Duration kLookEvery = absl::Milliseconds(5);
-constexpr absl::Duration kLedgerPause = absl::Milliseconds(60);
-constexpr absl::Duration kCheckEvery = absl::Milliseconds(1);
 constexpr double kCrowds = 0.03;    // Share of seeds that also run a Crowd (crowd.h).
 constexpr double kLongRuns = 0.02;  // Share of seeds with two virtual minutes of faults.
+constexpr CrowdOptions kCrowd{.clients = 4, .callers = 20, .pause = absl::Milliseconds(60)};
 // Number of log lines in the report if the cluster does not recover.
 constexpr size_t kLogLines = 25;
-constexpr LinearizabilityLimits kJudgeLimits{2'000'000, 500'000};
 
 // How long a node distrusts a wall clock that has jumped. With the default of 30 s, the checks at
 // the end of a run would have to wait that long.
@@ -40,7 +34,6 @@ constexpr absl::Duration kWallPatience = absl::Seconds(2);
 
 ClusterOptions DrawCluster(const RunOptions& options, Random& random) {
   ClusterOptions cluster;
-  cluster.seed = options.seed;
   size_t nodes = random.Chance(0.6) ? 3 : 4 + random.Below(6);
   if (options.nodes != 0) nodes = options.nodes;
   cluster.nodes.clear();
@@ -60,13 +53,9 @@ ClusterOptions DrawCluster(const RunOptions& options, Random& random) {
     cluster.world.link.latency_min = absl::Milliseconds(5);
     cluster.world.link.latency_max = absl::Milliseconds(20);
   }
-  if (options.state == StateChoice::kOnDisk) cluster.diskless.clear();
-  DrawPace(options.seed, options.work, cluster.world);
   if (Random(options.seed).Fork("together").Chance(0.5)) {
     cluster.world.together = absl::Microseconds(100);
   }
-  cluster.node.replica.mutations = &options.replica;
-  cluster.node.membership.mutations = &options.membership;
   cluster.node.replica.wall_patience = kWallPatience;
   // Chooses how long a primary keeps renewing its read leases after a read (P4.6). With a short
   // time, the run tests that renewal stops and starts again. With InfiniteDuration(), the primary
@@ -75,14 +64,12 @@ ClusterOptions DrawCluster(const RunOptions& options, Random& random) {
                                        ReplicaOptions().leases_after_read,
                                        absl::InfiniteDuration()};
   cluster.node.replica.leases_after_read = after_read[Random(options.seed).Fork("leases").Below(4)];
-  if (options.adjust) options.adjust(cluster);
   return cluster;
 }
 
-class Runner {
+class StormRun final : public SimRun {
  public:
-  Runner(const RunOptions& options, RunResult& result)
-      : options_(options), result_(result), random_(Random(options.seed).Fork("run")) {
+  explicit StormRun(const RunOptions& options) : SimRun(options, "run") {
     auto drawn_nemeses = random_.Fork("nemeses");
     nemeses_ = options.choice == RunOptions::Choice::kBySeed ? DrawNemeses(drawn_nemeses)
                                                              : options.nemeses;
@@ -92,110 +79,108 @@ class Runner {
                          : (options.budget == BudgetChoice::kBeyond ? FaultBudget::kBeyond
                                                                     : FaultBudget::kWithin);
     for (const auto* nemesis : nemeses_) result_.nemeses.emplace_back(nemesis->name);
-    if (result_.budget == FaultBudget::kWithin) HostSideWorkloads();
-    Workload::Register(registry_, planted_);
-    Ledgers::Register(registry_, witness_);
-    if (options.state == StateChoice::kOnDisk) registry_ = registry_.OnDisk();
-  }
-
-  void Run() {
-    Cluster cluster(DrawCluster(options_, random_), registry_);
-    result_.nodes = cluster.names().size();
-    std::unique_ptr<Ledgers> ledgers = MakeLedgers(cluster);
-    Sides sides;
-    for (const auto& make : makers_) sides.push_back(make(cluster, Speaker(cluster)));
-    Invariants invariants(cluster, ledgers.get(), Speaker(cluster));
-    Watch(cluster, invariants);
-    try {
-      Play(cluster, ledgers.get(), sides);
-      if (result_.problems.empty()) invariants.CheckCopies();
-    } catch (const kj::Exception& e) {
-      Problem("exception", absl::StrCat("thrown: ", kj::str(e).cStr()));
-    }
-    cluster.OnStep([] {});
-    *witness_ = nullptr;
-    result_.virtual_time = cluster.world().Now() - absl::UnixEpoch();
-    result_.trace_hash = cluster.world().trace_hash();
-  }
-
-  void Problem(const std::string& checker, std::string text) {
-    if (result_.checker.empty()) result_.checker = checker;
-    if (result_.problems.size() < kProblemsMax) result_.problems.push_back(std::move(text));
   }
 
  private:
-  using Sides = std::vector<std::unique_ptr<SideWorkload>>;
+  void Play() override {
+    // Only the Cells can check actors that have lost their state.
+    const bool within = result_.budget == FaultBudget::kWithin;
+    const auto makers = within ? HostFurtherWorkloads() : std::vector<Workload::Maker>();
+    Cells::Register(registry_, planted_);
+    StartCluster(DrawCluster(options_, random_));
+    StartCheckers(within ? std::optional(LedgerOptions::Light()) : std::nullopt);
+    for (const auto& make : makers) further_.push_back(make(*bed_));
+    cluster_->OnStep([this] { Step(); });
+    Drive();
+    if (cells_ != nullptr) result_.unknown = cells_->unknown();
+    if (cluster_->world().log().Contains("task failed")) {
+      Note("exception", "a node's task failed: see its log");
+    }
+  }
 
-  void HostSideWorkloads() {
-    const uint64_t seed = options_.seed;
+  std::vector<Workload::Maker> HostFurtherWorkloads() {
+    const Random random(options_.seed);
     const bool jump = std::ranges::count(nemeses_, kClocksJump, &Nemesis::name) > 0;
-    makers_ =
-        HostWorkloadsOfModules(seed, jump ? WallClocks::kJumping : WallClocks::kSteady, registry_);
-    if (!Random(seed).Fork("crowd").Chance(kCrowds)) return;
-    const CrowdOptions crowd{.clients = 4, .callers = 20, .pause = absl::Milliseconds(60)};
-    Crowd::Register(registry_, crowd);
-    makers_.push_back([seed, crowd](Cluster& cluster, SideWorkload::Problem problem) {
-      return std::make_unique<Crowd>(cluster, Random(seed).Fork("players"), crowd, problem);
-    });
+    const bool all = options_.workloads == WorkloadChoice::kAll;
+    auto makers = HostWorkloadsOfModules({options_.seed, options_.workloads, jump}, registry_);
+    if (all || random.Fork("crowd").Chance(kCrowds)) {
+      Crowd::Register(registry_, kCrowd);
+      makers.push_back([random](Testbed& bed) {
+        return std::make_unique<Crowd>(bed, random.Fork("players"), kCrowd);
+      });
+    }
+    if (all) {
+      Races::Register(registry_);
+      makers.push_back(
+          [random](Testbed& bed) { return std::make_unique<Races>(bed, random.Fork("races")); });
+    }
+    return makers;
   }
 
-  // Returns a function that reports problems, but only the first one of each checker, because later
-  // problems follow from the first.
-  Ledgers::Problem Speaker(Cluster& cluster) {
-    return [this, &cluster, heard = std::make_shared<std::set<std::string>>()](
-               const std::string& checker, const std::string& what) {
-      if (!heard->insert(checker).second) return;
-      Problem(checker, absl::StrCat(checker, ", at ",
-                                    absl::FormatDuration(cluster.world().Now() - absl::UnixEpoch()),
-                                    ": ", what));
-    };
+  bool Found() override {
+    if (!cluster_->AwaitStable(kFoundLimit))
+      return Stuck("the nodes found no cluster", kFoundLimit);
+    auto cells = std::make_unique<Cells>(*bed_, random_.Fork("workload"));
+    liveness_ = Add(std::make_unique<Liveness>(*bed_));
+    cells_ = Add(std::move(cells));
+    for (auto& workload : further_) Add(std::move(workload));
+    return true;
   }
 
-  // Returns null if the faults of this run may destroy shards, because the class Ledgers cannot
-  // check actors that have lost their state.
-  std::unique_ptr<Ledgers> MakeLedgers(Cluster& cluster) {
-    if (result_.budget == FaultBudget::kBeyond) return nullptr;
-    LedgerOptions options;
-    options.ledgers = 3;
-    options.entries_max = 80;
-    options.clients = {"book1", "book2"};
-    options.pause = kLedgerPause;
-    auto ledgers =
-        std::make_unique<Ledgers>(cluster, random_.Fork("ledgers"), options, Speaker(cluster));
-    *witness_ = [at = ledgers.get()](const auto&... seen) { at->OnWitness(seen...); };
-    return ledgers;
+  void Strike() override {
+    Arena arena(*cluster_, random_.Fork("arena"), result_.budget);
+    arena.planted = planted_;
+    Storm storm(arena, nemeses_);
+    auto drawn = absl::Seconds(5 + random_.Below(20));
+    if (Random(options_.seed).Fork("length").Chance(kLongRuns)) drawn = absl::Minutes(2);
+    storm.Rage(options_.duration == absl::ZeroDuration() ? drawn : options_.duration);
+    storm.Heal();
+    result_.said = storm.said();
   }
 
-  void Watch(Cluster& cluster, Invariants& invariants) {
-    kj::Function<void()> look = [this, &cluster, &invariants, next = cluster.world().Now(),
-                                 check = cluster.world().Now(),
-                                 watch = std::function<void()>()]() mutable {
-      if (options_.watch && !watch) {
-        watch = options_.watch(cluster,
-                               [this](std::string text) { Problem("watcher", std::move(text)); });
-      }
-      if (watch) watch();
-      if (liveness_) liveness_->Step();
-      if (cluster.world().Now() >= check) {
-        check = cluster.world().Now() + kCheckEvery;
-        invariants.Step();
-      }
-      if (cluster.world().Now() < next) return;
-      next = cluster.world().Now() + kLookEvery;
-      NoteLost(cluster);
-    };
-    cluster.OnStep(kj::mv(look));
+  bool Heal() override {
+    if (!cluster_->AwaitStable(kStableLimit)) {
+      return Stuck("the cluster does not serve again\n" + cells_->DescribeOpen(), kStableLimit);
+    }
+    if (ledgers_ != nullptr) ledgers_->Stop();
+    if (!Calm()) return false;
+    const auto lost = LostShards();
+    return lost.empty() || Recover(lost);
+  }
+
+  // Lets clients call for a while, and then waits until no call is open.
+  bool Calm() {
+    cluster_->Run(kCalm);
+    liveness_->Stop();
+    cells_->Stop();
+    const auto idle = [this] { return cells_->idle() && liveness_->idle(); };
+    return cluster_->RunUntil(idle, Workload::kIdleLimit) ||
+           Stuck(cells_->DescribeOpen(), Workload::kIdleLimit);
+  }
+
+  // Runs after every simulated event.
+  void Step() {
+    if (options_.watch && !watch_) {
+      watch_ = options_.watch(*cluster_, [this](std::string text) { Note("watcher", text); });
+    }
+    if (watch_) watch_();
+    if (liveness_ != nullptr) liveness_->Step();
+    const absl::Time now = bed_->Now();
+    if (now < next_check_) return;
+    next_check_ = now + kCheckEvery;
+    invariants_->Step();
+    NoteLost();
   }
 
   // For the report: notes when a shard first lost its last copy, and the map at that time.
-  void NoteLost(Cluster& cluster) {
-    auto map = cluster.NewestMap();
+  void NoteLost() {
+    auto map = cluster_->NewestMap();
     if (!map || map == seen_) return;
     for (ShardId shard = 0; shard < map->shards.size() && first_loss_.empty(); ++shard) {
       if (map->shards[shard].state != ShardState::kLost) continue;
       first_loss_ = absl::StrCat("shard ", shard, " is lost at ",
-                                 absl::FormatDuration(cluster.world().Now() - absl::UnixEpoch()),
-                                 " with ", cluster.Describe());
+                                 absl::FormatDuration(cluster_->world().Now() - absl::UnixEpoch()),
+                                 " with ", cluster_->Describe());
       if (seen_) {
         absl::StrAppend(&first_loss_, "\n  before, at version ", seen_->version, ": isr {",
                         absl::StrJoin(seen_->shards[shard].isr, ","), "} elr {",
@@ -206,82 +191,9 @@ class Runner {
     seen_ = map;
   }
 
-  void Play(Cluster& cluster, Ledgers* ledgers, const Sides& sides) {
-    if (!cluster.AwaitStable(kFoundLimit))
-      return Stuck(cluster, "the nodes found no cluster", kFoundLimit);
-    Workload workload(cluster, random_.Fork("workload"), {},
-                      [this](std::string text) { Problem("workload", std::move(text)); });
-    Arena arena(cluster, random_.Fork("arena"), result_.budget);
-    arena.planted = planted_;
-    Storm storm(arena, nemeses_);
-    liveness_ = std::make_unique<Liveness>(cluster, Speaker(cluster));
-    KJ_DEFER(liveness_ = nullptr);
-    liveness_->Start();
-    workload.Start();
-    if (ledgers != nullptr) ledgers->Start();
-    for (const auto& side : sides) side->Start();
-    auto drawn = absl::Seconds(5 + random_.Below(20));
-    if (Random(options_.seed).Fork("length").Chance(kLongRuns)) drawn = absl::Minutes(2);
-    storm.Rage(options_.duration == absl::ZeroDuration() ? drawn : options_.duration);
-    storm.Heal();
-    Finish(cluster, workload, ledgers);
-    result_.answered = workload.answered() + (ledgers == nullptr ? 0 : ledgers->answered());
-    for (const auto& side : sides) {
-      if (result_.problems.empty()) Finish(cluster, *side);
-      result_.answered += side->answered();
-    }
-    result_.said = storm.said();
-    result_.unknown = workload.unknown();
-  }
-
-  void Finish(Cluster& cluster, Workload& workload, Ledgers* ledgers) {
-    if (!cluster.AwaitStable(kStableLimit)) {
-      Stuck(cluster, absl::StrCat("the cluster does not serve again\n", workload.DescribeOpen()),
-            kStableLimit);
-      return;
-    }
-    if (ledgers != nullptr) ledgers->Stop();
-    if (!Calm(cluster, workload)) return;
-    if (ledgers != nullptr && !ReadLedgers(cluster, *ledgers)) return;
-    if (auto lost = LostShards(cluster); !lost.empty() && !Recover(cluster, workload, lost)) return;
-    workload.Check();
-    Judge(workload);
-    if (cluster.world().log().Contains("task failed"))
-      Problem("exception", "a node's task failed: see its log");
-  }
-
-  // Lets clients call for a while, and then waits until no call is open.
-  bool Calm(Cluster& cluster, Workload& workload) {
-    cluster.Run(kCalm);
-    liveness_->Stop();
-    workload.Stop();
-    const auto idle = [&] { return workload.idle() && liveness_->idle(); };
-    if (cluster.RunUntil(idle, kIdleLimit)) return true;
-    Stuck(cluster, workload.DescribeOpen(), kIdleLimit);
-    return false;
-  }
-
-  bool ReadLedgers(Cluster& cluster, Ledgers& ledgers) {
-    const auto idle = [&] { return ledgers.idle(); };
-    const bool ended = cluster.RunUntil(idle, kIdleLimit);
-    if (ended) ledgers.ReadAll();
-    if (ended && cluster.RunUntil(idle, kIdleLimit)) return true;
-    Stuck(cluster, "calls of ledgers are open", kIdleLimit);
-    return false;
-  }
-
-  void Finish(Cluster& cluster, SideWorkload& side) {
-    side.Finish([&](auto done, auto limit) { return cluster.RunUntil(done, limit); });
-    if (side.counters() == nullptr) return;
-    const auto judgement = sim::Judge(Model::kCounter, *side.counters(), kJudgeLimits);
-    if (judgement.verdict != Verdict::kViolation) return;
-    Problem("linearizability",
-            absl::StrCat("the history of a counter is not linearizable: ", judgement.explanation));
-  }
-
-  static std::set<ShardId> LostShards(Cluster& cluster) {
+  std::set<ShardId> LostShards() {
     std::set<ShardId> lost;
-    auto map = cluster.NewestMap();
+    auto map = cluster_->NewestMap();
     for (ShardId shard = 0; shard < map->shards.size(); ++shard) {
       if (map->shards[shard].state == ShardState::kLost) lost.insert(shard);
     }
@@ -289,62 +201,48 @@ class Runner {
   }
 
   // Starts lost shards again with empty state, as an operator does when all copies are gone.
-  bool Recover(Cluster& cluster, Workload& workload, const std::set<ShardId>& lost) {
+  bool Recover(const std::set<ShardId>& lost) {
     result_.lost_shards = lost.size();
     if (result_.budget == FaultBudget::kWithin) {
-      Problem(
-          "lost copies",
-          absl::StrCat(lost.size(), " shards are lost, within the fault budget; ", first_loss_));
+      Note("lost copies",
+           absl::StrCat(lost.size(), " shards are lost, within the fault budget; ", first_loss_));
     }
-    auto& node = cluster.node(cluster.names().front());
+    auto& node = cluster_->node(cluster_->names().front());
     for (ShardId shard : lost) {
-      troupe::Recover command{shard, cluster.NewestMap()->shards[shard].lineage};
+      troupe::Recover command{shard, cluster_->NewestMap()->shards[shard].lineage};
       auto submitted = node.membership().Submit(command).then([] { return 0; });
-      cluster.Await(kj::mv(submitted));
+      cluster_->Await(kj::mv(submitted));
     }
-    if (!cluster.AwaitStable(kStableLimit)) {
-      Stuck(cluster, "the cluster does not serve after Recover", kStableLimit);
-      return false;
+    if (!cluster_->AwaitStable(kStableLimit)) {
+      return Stuck("the cluster does not serve after Recover", kStableLimit);
     }
-    workload.Forget(lost);
-    workload.Start();
-    return Calm(cluster, workload);
+    cells_->Forget(lost);
+    cells_->Start();
+    return Calm();
   }
 
-  void Judge(const Workload& workload) {
-    for (const auto& [object, operations] : workload.history().ByObject()) {
-      const bool is_register = object.starts_with("register");
-      if (!is_register && !object.starts_with("counter") && !object.starts_with("burst")) continue;
-      const auto judgement =
-          sim::Judge(is_register ? Model::kRegister : Model::kCounter, operations, kJudgeLimits);
-      if (judgement.verdict == Verdict::kViolation) {
-        Problem("linearizability",
-                absl::StrCat(object, " is not linearizable: ", judgement.explanation));
-      }
-    }
-  }
-
-  void Stuck(Cluster& cluster, const std::string& what, absl::Duration limit) {
+  // Reports that the cluster does not get on, and returns false.
+  bool Stuck(const std::string& what, absl::Duration limit) {
     std::string text = absl::StrCat("the run is stuck after ", absl::FormatDuration(limit), ": ",
-                                    what, "\n", cluster.Describe());
-    const auto& lines = cluster.world().log().lines();
+                                    what, "\n", cluster_->Describe());
+    const auto& lines = cluster_->world().log().lines();
     for (size_t i = lines.size() - std::min(lines.size(), kLogLines); i < lines.size(); ++i) {
       absl::StrAppend(&text, "\n  ", lines[i]);
     }
-    Problem("healing", std::move(text));
+    Note("healing", std::move(text));
+    return false;
   }
 
-  const RunOptions& options_;
-  RunResult& result_;
-  Random random_;
   std::vector<const Nemesis*> nemeses_;
-  Registry registry_;
-  const std::shared_ptr<Ledgers::Witness> witness_ = std::make_shared<Ledgers::Witness>();
   const std::shared_ptr<PlantedBug> planted_ = std::make_shared<PlantedBug>();
+  // Their clients connect while the nodes still look for each other. They are checked last.
+  std::vector<std::unique_ptr<Workload>> further_;
+  Cells* cells_ = nullptr;
+  Liveness* liveness_ = nullptr;
+  std::function<void()> watch_;
+  absl::Time next_check_;
   SharedMap seen_;
   std::string first_loss_;
-  std::unique_ptr<Liveness> liveness_;  // Set only while Play() runs.
-  std::vector<SideWorkload::Maker> makers_;
 };
 
 bool IsTrial(const RunOptions& options) {
@@ -354,37 +252,67 @@ bool IsTrial(const RunOptions& options) {
          options.duration == absl::ZeroDuration() && !options.adjust && !options.watch;
 }
 
-RunResult RunAsTrial(const RunOptions& options) {
-  TrialOptions trial{options.membership, options.replica, options.prefix, options.state,
-                     options.work};
-  const TrialResult found = RunTrial(options.seed, trial);
-  RunResult result;
-  result.seed = options.seed;
-  result.checker = found.checker;
-  result.prefix = found.prefix;
-  if (!found.checker.empty()) {
-    result.problems.push_back(absl::StrCat(found.checker, ", ", found.problem));
-  }
-  result.nodes = found.nodes;
-  result.virtual_time = found.virtual_time;
-  result.trace_hash = found.trace_hash;
-  result.answered = found.answered;
-  return result;
-}
-
 }  // namespace
 
 RunResult RunSeed(const RunOptions& options) {
-  if (IsTrial(options)) return RunAsTrial(options);
-  RunResult result;
-  result.seed = options.seed;
-  Runner runner(options, result);
+  return IsTrial(options) ? RunTrial(options) : StormRun(options).Run();
+}
+
+// ---- SimRun
+
+SimRun::~SimRun() {
+  ledgers_ = nullptr;
+  workloads_.clear();
+}
+
+RunResult SimRun::Run() {
+  result_.seed = options_.seed;
   try {
-    runner.Run();
+    Play();
   } catch (const kj::Exception& e) {
-    runner.Problem("exception", absl::StrCat("thrown: ", kj::str(e).cStr()));
+    Note("exception", absl::StrCat("thrown: ", kj::str(e).cStr()));
   }
-  return result;
+  if (cluster_ == nullptr) return result_;
+  cluster_->OnStep([] {});
+  for (const auto& workload : workloads_) result_.answered += workload->answered();
+  result_.virtual_time = bed_->Now() - absl::UnixEpoch();
+  result_.trace_hash = cluster_->world().trace_hash();
+  return result_;
+}
+
+void SimRun::StartCluster(ClusterOptions cluster) {
+  Ledgers::Register(registry_, [this](const auto&... seen) {
+    if (ledgers_ != nullptr) ledgers_->OnWitness(seen...);
+  });
+  if (options_.state == StateChoice::kOnDisk) {
+    registry_ = registry_.OnDisk();
+    cluster.diskless.clear();
+  }
+  cluster.seed = options_.seed;
+  DrawPace(options_.seed, options_.work, cluster.world);
+  cluster.node.replica.mutations = &options_.replica;
+  cluster.node.membership.mutations = &options_.membership;
+  if (options_.adjust) options_.adjust(cluster);
+  result_.nodes = cluster.nodes.size();
+  cluster_ = std::make_unique<Cluster>(std::move(cluster), registry_);
+  bed_ = std::make_unique<SimTestbed>(*cluster_, std::bind_front(&SimRun::Hear, this));
+}
+
+void SimRun::StartCheckers(const std::optional<LedgerOptions>& ledgers) {
+  if (ledgers) ledgers_ = Add(std::make_unique<Ledgers>(*bed_, random_.Fork("ledgers"), *ledgers));
+  invariants_ = std::make_unique<Invariants>(*cluster_, ledgers_, bed_->problem);
+}
+
+// Notes only the first problem of each checker, because later problems follow from the first.
+void SimRun::Hear(const std::string& checker, const std::string& what) {
+  if (!heard_.insert(checker).second) return;
+  const std::string time = absl::FormatDuration(bed_->Now() - absl::UnixEpoch());
+  Note(checker, absl::StrCat(checker, ", at ", time, ": ", what));
+}
+
+void SimRun::Note(const std::string& checker, std::string text) {
+  if (result_.checker.empty()) result_.checker = checker;
+  if (result_.problems.size() < kProblemsMax) result_.problems.push_back(std::move(text));
 }
 
 }  // namespace troupe::sim

@@ -1,9 +1,8 @@
 // Run: simulates one seed: a cluster under load is struck by faults, recovers, and is checked.
 //
-// Every second seed runs a trial (trial.h): a small cluster with extreme settings. All other seeds
-// run the clients of Workload and check the Invariants. If the faults of such a run stay within the
-// fault budget, Ledgers and SideWorkloads run, too. `./dev sim`
-// runs both kinds of seeds.
+// Every second seed runs a trial (see below): a small cluster with extreme settings. All other
+// seeds run the Cells and check the Invariants. If the faults of such a run stay within the fault
+// budget, Ledgers and the workloads of modules run, too. `./dev sim` runs both kinds of seeds.
 //
 // The options, including the seed, determine everything: equal options give equal results, with
 // equal trace hashes, in any build. A problem is a wrong answer, an invariant that does not hold, a
@@ -20,14 +19,18 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "troupe/actors/state/replica_mutations.h"
+#include "troupe/membership/map/membership_mutations.h"
 #include "troupe/sim/cluster.h"
 #include "troupe/storm/nemesis.h"
 #include "troupe/storm/pace.h"
-#include "troupe/storm/trial.h"
+#include "troupe/storm/workload.h"
 
 namespace troupe::sim {
 
 enum class BudgetChoice : uint8_t { kBySeed, kWithin, kBeyond };
+// Where actors keep their state in a run. With kOnDisk all types are durable.
+enum class StateChoice : uint8_t { kInMemory, kOnDisk };
 
 struct RunOptions {
   uint64_t seed = 1;
@@ -42,6 +45,7 @@ struct RunOptions {
   std::string prefix = {};
   StateChoice state = StateChoice::kInMemory;
   WorkChoice work = WorkChoice::kTakesNoTime;
+  WorkloadChoice workloads = WorkloadChoice::kBySeed;
   // May change the cluster's options before the start.
   std::function<void(ClusterOptions&)> adjust = nullptr;
   // For tests: these switch off single rules of the protocol. The checks must notice that.
@@ -72,5 +76,12 @@ struct RunResult {
 };
 
 RunResult RunSeed(const RunOptions& options);
+
+// Trials use small clusters with few shards, and extreme links, disks, clocks and time limits,
+// because errors that are rare in a large cluster are frequent there. With an even seed, a trial
+// begins with a prefix (prefixes.h): a script that causes a situation that random faults cause too
+// rarely. After that, each trial has random faults. The first problem ends the trial. It ignores
+// the options nodes, duration, nemeses, budget and watch.
+RunResult RunTrial(const RunOptions& options);
 
 }  // namespace troupe::sim

@@ -19,12 +19,12 @@
 
 #include "troupe/membership/register/register_acceptor.h"
 #include "troupe/sim/cluster.h"
+#include "troupe/storm/testbed.h"
 
 namespace troupe::sim {
 
 class VoterInvariants {
  public:
-  using Problem = std::function<void(const std::string& checker, const std::string& what)>;
   VoterInvariants(Cluster& cluster, Problem problem)
       : cluster_(cluster), problem_(std::move(problem)) {}
 

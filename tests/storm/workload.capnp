@@ -1,4 +1,4 @@
-# The actors that the simulator's workload calls.
+# The actors that the workloads in cells.h and races.h call.
 @0xc3b1a68e5d7f2094;
 
 using Cxx = import "/capnp/c++.capnp";
@@ -16,3 +16,12 @@ interface Cell {
 }
 
 struct CellState { value @0 :UInt64; }
+
+interface Slate {
+  read @0 () -> (value :Text) $Troupe.readOnly;
+  write @1 (value :Text) -> ();
+  cas @2 (expected :Text, value :Text) -> (done :Bool);
+  # cas() writes `value` if the slate holds `expected`.
+}
+
+struct SlateState { value @0 :Text; }

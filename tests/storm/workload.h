@@ -1,119 +1,78 @@
-// Workload: clients that call actors while faults happen, and check that nothing is lost, doubled,
-// stale or out of order.
+// Workload: clients that call test actors during a storm, and check the answers.
 //
-// There are counters with one writer each and several readers, registers with several writers,
-// calls from actor to actor, and bursts of calls by one caller. A call that gets no answer before
-// its deadline has an unknown outcome: it may take effect once, at any time after it was made, or
-// never. Every answer must agree with all earlier answers. Two of the clients have long deadlines,
-// one has short ones.
-//
-// Threads: use a Workload only on the cluster's thread, and destroy it before the cluster.
+// Destroy a workload before its testbed.
 #pragma once
 
-#include <cstdint>
-#include <functional>
-#include <map>
-#include <memory>
-#include <set>
-#include <string>
-#include <vector>
+#include <optional>
 
-#include "kj/async.h"
 #include "troupe/actors/registry.h"
-#include "troupe/runtime/random.h"
-#include "troupe/sim/cluster.h"
-#include "troupe/storm/history.h"
-#include "troupe/storm/nemesis.h"
-#include "troupe/storm/workload.capnp.h"
+#include "troupe/storm/linearizability.h"
+#include "troupe/storm/testbed.h"
 
 namespace troupe::sim {
 
-struct WorkloadOptions {
-  int counters = 5;
-  int registers = 3;
-  int pairs = 3;
-  absl::Duration pause = absl::Milliseconds(60);  // Average pause between two calls of one loop.
-};
-
-class Workload {
+class Workload : private kj::TaskSet::ErrorHandler {
  public:
-  // Adds the workload's clients to the cluster. Reports each problem to `problem`.
-  Workload(Cluster& cluster, Random random, WorkloadOptions options,
-           std::function<void(std::string)> problem);
-  ~Workload() noexcept(false);
+  using Maker = std::function<std::unique_ptr<Workload>(Testbed&)>;
+  // When no fault is left, all open calls must end within this time.
+  static constexpr absl::Duration kIdleLimit = absl::Seconds(60);
 
-  static void Register(Registry& registry, std::shared_ptr<PlantedBug> planted = nullptr);
+  virtual ~Workload() noexcept(false) = default;
 
-  void Start();
-  // Ends all loops: no more calls begin.
-  void Stop() { stopped_ = true; }
-  bool idle() const { return open_.empty() && loops_ == 0; }
-  // Checks that the actors' state agrees with the answers. Call this after all faults have ended,
-  // when idle() is true.
-  void Check();
-  // Tells the workload that these shards have lost their state and started again, empty. Earlier
-  // answers of actors in these shards are no longer checked. The history of calls records these
-  // actors under new names from now on, as if they were new actors. Call this when idle() is true.
-  void Forget(const std::set<ShardId>& shards);
+  virtual void Start() = 0;
+  virtual void Stop() { stopped_ = true; }  // Begins no more calls. Open calls continue.
+  // Reads the state of the actors and checks it. Call this after Stop(), when no fault is left.
+  virtual void Check() = 0;
+  // Reports each actor whose history is not linearizable. Returns for how many the search gave up.
+  virtual size_t JudgeHistory(const LinearizabilityLimits& limits);
 
-  static const std::vector<std::string>& client_names();
-  const History& history() const { return history_; }
+  const std::string& name() const { return name_; }
+  bool idle() const { return open_ == 0; }
+  virtual std::string DescribeOpen();
   uint64_t answered() const { return answered_; }
-  uint64_t unknown() const { return unknown_; }
-  // Describes at most 20 open calls, one per line, with the time since which each call waits.
-  std::string DescribeOpen();
+  const History& history() const { return history_; }
+
+ protected:
+  Workload(std::string name, Testbed& bed, Random random)
+      : name_(std::move(name)), bed_(bed), random_(random), tasks_(*this) {}
+
+  // Returns nullopt if the history does not have all calls to this actor.
+  virtual std::optional<Model> ModelOf(const std::string& /*key*/) const { return Model::kCounter; }
+  // Calls `step` until Stop(), after random pauses whose average is `pause`.
+  void Repeat(const std::string& client, absl::Duration pause, std::function<void()> step);
+  // Waits until no call is open. After kIdleLimit, reports a problem and returns false.
+  bool AwaitIdle();
+  void Report(const std::string& what) { bed_.problem(name_, what); }
+  // Returns true if neither a fault nor lack of time explains the error of a call. Lost state
+  // counts as explained, because other checkers know whether the faults could destroy it.
+  static bool IsUnexplained(const kj::Exception& error);
+
+  const std::string name_;
+  Testbed& bed_;
+  Random random_;
+  History history_;
+  size_t open_ = 0;  // Number of open calls.
+  uint64_t answered_ = 0;
+  bool stopped_ = false;
+  kj::TaskSet tasks_;
 
  private:
-  struct Counter {
-    uint64_t life = 0;  // How often the counter has lost its state and started again.
-    uint64_t asked = 0;
-    uint64_t newest = 0;  // The highest value in any answer.
-    uint64_t done = 0;    // Number of answered calls that add to the counter.
-  };
-  struct Open {
-    std::string client, object, call;
-    absl::Time since;
-    History::Number number;
-  };
-  using Done = std::function<void(const uint64_t* value)>;  // `value` is null if the call failed.
-
-  Cell::Client Get(const std::string& client, const std::string& key);
-  void Call(const std::string& client, const std::string& key, const std::string& call,
-            uint64_t argument, Done done);
-  kj::Promise<uint64_t> Send(const std::string& client, const std::string& key,
-                             const std::string& call, uint64_t argument);
-  void Returned(uint64_t id, uint64_t value, const Done& done);
-  void Failed(uint64_t id, const kj::Exception& exception, const Done& done);
-  void Later(const std::string& client, std::function<void()> next);
-
-  void CountLoop(const std::string& client, const std::string& key);
-  void ReadLoop(const std::string& key);
-  void RegisterLoop(const std::string& client, const std::string& key);
-  void PairLoop(int pair);
-  void BurstLoop(const std::string& client, const std::string& key);
-  void CheckCounter(const std::string& key, const Counter& counter);
-  uint64_t Read(const std::string& key);
-
-  Cluster& cluster_;
-  Random random_;
-  WorkloadOptions options_;
-  std::function<void(std::string)> problem_;
-  History history_;
-  std::map<std::string, Counter> counters_;  // What is known about each counter, by key.
-  std::map<uint64_t, Open> open_;
-  uint64_t next_call_ = 1;
-  uint64_t next_value_ = 1;  // The next value to write to a register. No value is written twice.
-  size_t loops_ = 0;
-  std::map<std::string, uint64_t> lives_;  // How often each actor has lost its state, by key.
-  bool stopped_ = false;
-  uint64_t answered_ = 0;
-  uint64_t unknown_ = 0;
-  struct Errors final : kj::TaskSet::ErrorHandler {
-    explicit Errors(Workload& w) : workload(w) {}
-    void taskFailed(kj::Exception&& exception) override;
-    Workload& workload;
-  } errors_{*this};
-  kj::TaskSet tasks_;
+  void taskFailed(kj::Exception&& exception) override;
 };
+
+enum class WorkloadChoice : uint8_t { kBySeed, kAll };
+
+// What modules must know about a run to add their workloads.
+struct WorkloadPlan {
+  uint64_t seed = 0;
+  WorkloadChoice choice = WorkloadChoice::kBySeed;
+  bool clocks_jump = false;  // The wall clocks of nodes may jump by minutes.
+  bool one_process = true;   // Actors can share memory with each other and with their checker.
+  double slowness = 1;       // Factor for the pauses of workloads whose actors grow with each call.
+};
+
+// Hosts the actors of the modules' workloads. Does nothing unless the program links the storm of
+// the modules (modules/all/tests/storm).
+std::vector<Workload::Maker> HostWorkloadsOfModules(const WorkloadPlan& plan, Registry& registry);
 
 }  // namespace troupe::sim

@@ -9,7 +9,9 @@ target_link_libraries(storm_of_modules PUBLIC troupe::storm troupe::all PRIVATE 
 target_include_directories(storm_of_modules PRIVATE storm)
 target_precompile_headers(storm_of_modules REUSE_FROM troupe_precompiled)
 troupe_join_sources(storm_of_modules)
-target_link_libraries(troupe-sim PRIVATE storm_of_modules)
+foreach(program troupe-sim troupe-chaos troupe-chaos-node)
+  target_link_libraries(${program} PRIVATE storm_of_modules)
+endforeach()
 
 troupe_test_actors(all_test_actors SCHEMAS buggy.capnp hoard.capnp
   DEPENDS troupe::all)

@@ -2,8 +2,6 @@
 // but quickly find a rule that is switched off.
 //
 // TROUPE_SEEDS=A..B runs other seeds than the few that every build runs. A failure prints its seed.
-#include "troupe/storm/trial.h"
-
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -14,6 +12,7 @@
 #include "mutating.h"
 #include "mutations.h"
 #include "seeds.h"
+#include "troupe/storm/run.h"
 
 namespace troupe::sim {
 namespace {
@@ -23,7 +22,7 @@ TEST(Trial, FindsNothingWrong) {
   absl::Duration time;
   const auto seeds = SeedsOr(1, ShortOrFull(10, 40));
   for (uint64_t seed : seeds) {
-    const auto result = RunTrial(seed);
+    const auto result = RunTrial({.seed = seed});
     if (std::getenv("TROUPE_VERBOSE")) {
       std::printf("seed %lu %s %s: %lu answers, %s\n", seed, result.prefix.c_str(),
                   result.checker.c_str(), result.answered,
@@ -31,7 +30,7 @@ TEST(Trial, FindsNothingWrong) {
       std::fflush(stdout);
     }
     EXPECT_EQ(result.checker, "") << "seed " << seed << ", prefix " << result.prefix << ": "
-                                  << result.problem;
+                                  << absl::StrJoin(result.problems, "\n");
     answered += result.answered;
     time += result.virtual_time;
   }
@@ -42,7 +41,7 @@ TEST(Trial, FindsNothingWrong) {
 
 TEST(Trial, OfOneSeedIsTheSameTwice) {
   for (uint64_t seed : {3, 7}) {
-    EXPECT_EQ(RunTrial(seed).trace_hash, RunTrial(seed).trace_hash) << seed;
+    EXPECT_EQ(RunTrial({.seed = seed}).trace_hash, RunTrial({.seed = seed}).trace_hash) << seed;
   }
 }
 

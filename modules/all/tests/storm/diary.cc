@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "diary_actor.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/kj_time.h"
 
 namespace troupe::sim {
 namespace {
@@ -46,42 +45,20 @@ void Diaries::Register(Registry& registry, std::shared_ptr<DiaryHabits> habits) 
   registry.Host<DiaryActor>([habits] { return kj::heap<DiaryActor>(habits); }, habits->options);
 }
 
-Diaries::Diaries(Cluster& cluster, Random random, std::shared_ptr<DiaryHabits> habits,
-                 Problem problem)
-    : cluster_(cluster),
-      random_(random),
-      habits_(std::move(habits)),
-      problem_(std::move(problem)),
-      tasks_(errors_) {
-  for (const char* client : kClients) cluster_.AddClient(client);
-}
-
-Diaries::~Diaries() noexcept(false) = default;
-
-void Diaries::Errors::taskFailed(kj::Exception&& exception) {
-  diaries.problem_("diaries", absl::StrCat("the diaries' client failed: ", Words(exception)));
+Diaries::Diaries(Testbed& bed, Random random, std::shared_ptr<DiaryHabits> habits)
+    : Workload("diaries", bed, random), habits_(std::move(habits)) {
+  for (const char* client : kClients) bed_.AddClient(client);
 }
 
 void Diaries::Start() {
   for (const char* client : kClients) {
-    for (int i = 0; i < 2; ++i) Loop(client);
+    for (int i = 0; i < 2; ++i) Repeat(client, kDiaryPause, [this, client] { Next(client); });
   }
 }
 
 void Diaries::Stop() {
   stopped_ = true;
   habits_->failures = 0;
-}
-
-void Diaries::Loop(const std::string& client) {
-  if (stopped_) return;
-  auto& timer = cluster_.world().machine(client).control().timer();
-  tasks_.add(
-      timer.afterDelay(ToKj(kDiaryPause * (0.2 + 1.6 * random_.Unit()))).then([this, client] {
-        if (stopped_) return;
-        if (open_ < kOpenDiariesMax) Next(client);
-        Loop(client);
-      }));
 }
 
 std::string Diaries::AnyKey() {
@@ -92,8 +69,9 @@ std::string Diaries::AnyKey() {
 }
 
 void Diaries::Next(const std::string& client) {
+  if (open_ >= kOpenDiariesMax) return;
   const std::string key = AnyKey();
-  auto diary = cluster_.client(client).Get<Diary>(
+  auto diary = bed_.client(client).Get<Diary>(
       key, {.deadline = random_.Chance(0.1) ? kHastyDiaryDeadline : kDiaryDeadline});
   const double kind = random_.Unit();
   const uint64_t by = 1 + random_.Below(1000);
@@ -108,7 +86,7 @@ void Diaries::Next(const std::string& client) {
     auto call = Begin(client, key, "erase", 0);
     Watch(call, diary.eraseRequest().send().then([this, call](auto&&) {
       --open_;
-      history_.Return(cluster_.world().Now(), call.number, "");
+      history_.Return(bed_.Now(), call.number, "");
     }));
   } else {
     auto call = Begin(client, key, "bump", by);
@@ -117,7 +95,7 @@ void Diaries::Next(const std::string& client) {
     request.setBy(by);
     Watch(call, request.send().then([this, call](auto&&) {
       --open_;
-      problem_("failed turn", absl::StrCat(call.key, ": a call that fails was answered"));
+      bed_.problem("failed turn", absl::StrCat(call.key, ": a call that fails was answered"));
     }));
   }
 }
@@ -144,8 +122,7 @@ Diaries::Call Diaries::Begin(const std::string& client, const std::string& key,
   std::vector<std::string> arguments;
   if (by != 0) arguments.push_back(absl::StrCat(by));
   ++open_;
-  return {client, key, false,
-          history_.Invoke(cluster_.world().Now(), client, key, call, std::move(arguments))};
+  return {client, key, false, history_.Invoke(bed_.Now(), client, key, call, std::move(arguments))};
 }
 
 void Diaries::Watch(const Call& call, kj::Promise<void> promise) {
@@ -154,20 +131,20 @@ void Diaries::Watch(const Call& call, kj::Promise<void> promise) {
 
 void Diaries::Returned(const Call& call, uint64_t value, kj::StringPtr wrong) {
   --open_;
-  history_.Return(cluster_.world().Now(), call.number, absl::StrCat(value));
+  history_.Return(bed_.Now(), call.number, absl::StrCat(value));
   Wrong(call.key, wrong);
 }
 
 void Diaries::Wrong(const std::string& key, kj::StringPtr wrong) {
   if (wrong.size() == 0) return;
-  problem_("diaries", absl::StrCat(key, ": ", wrong.cStr()));
+  Report(absl::StrCat(key, ": ", wrong.cStr()));
 }
 
 // Records in the history whether a failed call took effect, as far as the error shows that
 // (docs/semantics.md).
 void Diaries::Ended(const Call& call, const kj::Exception& exception) {
   --open_;
-  const absl::Time now = cluster_.world().Now();
+  const absl::Time now = bed_.Now();
   const std::string words = Words(exception);
   const auto says = [&words](const char* text) { return words.find(text) != std::string::npos; };
   using Directive = Supervision::Directive;
@@ -181,40 +158,32 @@ void Diaries::Ended(const Call& call, const kj::Exception& exception) {
                        says("did not get its turn") || says("waited for its turn") ||
                        says("mailbox of") || says("a later call of its caller has begun");
   if (nothing) return history_.Refuse(now, call.number);
-  if (exception.getType() != kj::Exception::Type::FAILED &&
-      exception.getType() != kj::Exception::Type::UNIMPLEMENTED) {
-    return;
-  }
-  // Ignores StateLost errors here, because the class Invariants checks whether state was really
-  // lost.
-  if (says("StateLost")) return;
-  problem_("exactly once", absl::StrCat(call.client, " at ", call.key, ": ", words));
+  if (!IsUnexplained(exception)) return;
+  bed_.problem("exactly once", absl::StrCat(call.client, " at ", call.key, ": ", words));
 }
 
 // ---- Final checks
 
-void Diaries::Finish(const Until& until) {
-  Stop();
-  const auto idle = [this] { return open_ == 0; };
+void Diaries::Check() {
   // Waits until no diary is suspended any more. troupe suspends an actor that fails too often.
-  until([] { return false; }, 2 * habits_->options.supervision.suspended_for);
+  bed_.Run(2 * habits_->options.supervision.suspended_for);
   for (int i = 1; i <= kDiaryLooksMax; ++i) {
-    if (!until(idle, absl::Seconds(60))) return problem_("healing", "calls of diaries are open");
+    if (!AwaitIdle()) return;
     told_.clear();
     for (const auto& key : keys_) Ask(key);
-    until(idle, absl::Seconds(60));
+    AwaitIdle();
     // For each reminder, a diary calls the actor "tower". Ask the tower last, so that it has
     // already received the calls for all reminders that the diaries have just reported.
     Ask(kTower);
-    if (!until(idle, absl::Seconds(60))) return problem_("healing", "calls of diaries are open");
+    if (!AwaitIdle()) return;
     if (Judge(i == kDiaryLooksMax)) return;
-    until([] { return false; }, absl::Seconds(2));
+    bed_.Run(absl::Seconds(2));
   }
 }
 
 void Diaries::Ask(const std::string& key) {
   ++open_;
-  auto request = cluster_.client(kClients[0]).Get<Diary>(key).tellRequest();
+  auto request = bed_.client(kClients[0]).Get<Diary>(key).tellRequest();
   tasks_.add(request.send().then(
       [this, key](auto&& reply) {
         --open_;
@@ -228,13 +197,13 @@ void Diaries::Ask(const std::string& key) {
       },
       [this, key](kj::Exception&& e) {
         --open_;
-        problem_("healing", absl::StrCat(key, " cannot be asked after healing: ", Words(e)));
+        bed_.problem("healing", absl::StrCat(key, " cannot be asked after healing: ", Words(e)));
       }));
 }
 
 bool Diaries::Judge(bool last) {
   // The client's wall clock is up to 50 ms off, which is much less than kLate.
-  auto& clock = cluster_.world().machine(kClients[0]).control().clock();
+  auto& clock = bed_.client(kClients[0]).host().clock();
   const int64_t late = absl::ToUnixNanos(clock.WallNow() - kLate);
   const auto& tower = told_[kTower].rung;
   const std::set<std::pair<std::string, int64_t>> rung(tower.begin(), tower.end());
@@ -247,14 +216,11 @@ bool Diaries::Judge(bool last) {
     const bool judged = !habits_->clocks_jump;
     if (judged && (told.served.empty() || told.served.back() < late)) {
       on_time = false;
-      if (last)
-        problem_("diaries",
-                 absl::StrCat(key, " has served no reminder, or has served reminders late"));
+      if (last) Report(absl::StrCat(key, " has served no reminder, or has served reminders late"));
     }
     for (int64_t due : told.served) {
       if (resumes || rung.contains({key, due})) continue;
-      problem_("diaries",
-               absl::StrCat(key, " has served ", due, ", but the tower got no call about it"));
+      Report(absl::StrCat(key, " has served ", due, ", but the tower got no call about it"));
     }
   }
   return on_time;

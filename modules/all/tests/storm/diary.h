@@ -8,7 +8,7 @@
 // one call to the tower. If the handling of a reminder fails, the reminder is repeated, and may
 // call the tower again.
 //
-// Threads: use Diaries only on the cluster's thread, and destroy them before the cluster.
+// Diaries need the simulator, because all their actors and the checker share one DiaryHabits.
 #pragma once
 
 #include <cstdint>
@@ -21,12 +21,7 @@
 #include <vector>
 
 #include "diary.capnp.h"
-#include "kj/async.h"
-#include "troupe/actors/registry.h"
-#include "troupe/runtime/random.h"
-#include "troupe/sim/cluster.h"
-#include "troupe/storm/history.h"
-#include "troupe/storm/side_workload.h"
+#include "troupe/storm/workload.h"
 
 namespace troupe::sim {
 
@@ -48,18 +43,16 @@ struct DiaryHabits {
   std::set<std::pair<std::string, int64_t>> failed;
 };
 
-class Diaries final : public SideWorkload {
+class Diaries final : public Workload {
  public:
   static void Register(Registry& registry, std::shared_ptr<DiaryHabits> habits);
 
   // Adds two clients to the cluster.
-  Diaries(Cluster& cluster, Random random, std::shared_ptr<DiaryHabits> habits, Problem problem);
-  ~Diaries() noexcept(false);
+  Diaries(Testbed& bed, Random random, std::shared_ptr<DiaryHabits> habits);
 
   void Start() override;
-  // Stops the calls, and checks all diaries until they handle their reminders on time.
-  void Finish(const Until& until) override;
-  const History* counters() const override { return &history_; }
+  // Checks all diaries until they handle their reminders on time.
+  void Check() override;
 
  private:
   struct Told {
@@ -75,11 +68,10 @@ class Diaries final : public SideWorkload {
   void Ask(const std::string& key);
   // Begins no more calls. From now on, the timers, reminders and activations of the diaries (test
   // actors) no longer fail on purpose.
-  void Stop();
+  void Stop() override;
   // Returns true if all diaries handle their reminders on time. Reports errors in the diaries'
   // state. If `last` is true, also reports late reminders.
   bool Judge(bool last);
-  void Loop(const std::string& client);
   void Next(const std::string& client);
   // Makes one or several calls of add() at once. One of these calls may also ask the diary to
   // deactivate itself.
@@ -92,24 +84,12 @@ class Diaries final : public SideWorkload {
   void Ended(const Call& call, const kj::Exception& exception);
   void Wrong(const std::string& key, kj::StringPtr wrong);
 
-  Cluster& cluster_;
-  Random random_;
   const std::shared_ptr<DiaryHabits> habits_;
-  Problem problem_;
-  History history_;
   // Number of calls to each diary. After kCallsMax calls, a new diary replaces the old one.
   std::map<int, int> calls_;
   std::set<std::string> keys_;
   std::map<std::string, Told> told_;
   uint64_t next_order_ = 1;
-  size_t open_ = 0;
-  bool stopped_ = false;
-  struct Errors final : kj::TaskSet::ErrorHandler {
-    explicit Errors(Diaries& d) : diaries(d) {}
-    void taskFailed(kj::Exception&& exception) override;
-    Diaries& diaries;
-  } errors_{*this};
-  kj::TaskSet tasks_;
 };
 
 }  // namespace troupe::sim

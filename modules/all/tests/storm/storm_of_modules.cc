@@ -1,27 +1,23 @@
-// What the modules add to each storm (side_workload.h).
+// What the modules add to each storm (workload.h, liveness.h).
 #include <algorithm>
 
 #include "diary.h"
 #include "traders.h"
 #include "troupe/ops/status/status_report.h"
+#include "troupe/storm/liveness.h"
 
 namespace troupe::sim {
 
-std::vector<SideWorkload::Maker> HostWorkloadsOfModules(uint64_t seed, WallClocks clocks,
-                                                        Registry& registry) {
-  const auto mix = std::make_shared<const TradeMix>(Random(seed).Fork("traders"));
-  Traders::Register(registry, *mix);
-  std::vector<SideWorkload::Maker> out;
-  out.push_back([seed, mix](Cluster& cluster, SideWorkload::Problem problem) {
-    return std::make_unique<Traders>(cluster, Random(seed).Fork("merchants"), mix, problem);
-  });
-  Random random = Random(seed).Fork("diaries");
-  if (!random.Chance(0.5)) return out;
+std::vector<Workload::Maker> HostWorkloadsOfModules(const WorkloadPlan& plan, Registry& registry) {
+  std::vector<Workload::Maker> out = {HostTraders(plan, registry)};
+  Random random = Random(plan.seed).Fork("diaries");
+  const bool chosen = random.Chance(0.5) || plan.choice == WorkloadChoice::kAll;
+  if (!chosen || !plan.one_process) return out;
   const auto habits = std::make_shared<DiaryHabits>(random);
-  habits->clocks_jump = clocks == WallClocks::kJumping;
+  habits->clocks_jump = plan.clocks_jump;
   Diaries::Register(registry, habits);
-  out.push_back([seed, habits](Cluster& cluster, SideWorkload::Problem problem) {
-    return std::make_unique<Diaries>(cluster, Random(seed).Fork("diarists"), habits, problem);
+  out.push_back([seed = plan.seed, habits](Testbed& bed) {
+    return std::make_unique<Diaries>(bed, Random(seed).Fork("diarists"), habits);
   });
   return out;
 }

@@ -17,24 +17,15 @@
 //   must get the items in the same order (P6.19). Subscribers are actors and observers;
 // - watches of actors and nodes: when an actor or node ends, each of its watchers must get exactly
 //   one notice. There must be no other notices (P6.16).
-//
-// Threads: use Traders only on the cluster's thread, and destroy them before the cluster.
 #pragma once
 
-#include <functional>
-#include <memory>
-#include <string>
-
-#include "troupe/actors/registry.h"
-#include "troupe/runtime/random.h"
-#include "troupe/sim/cluster.h"
-#include "troupe/storm/side_workload.h"
+#include "troupe/storm/workload.h"
 
 namespace troupe::sim {
 
 // Which kinds of work the traders of a run do, and how much of each. The seed decides this.
 struct TradeMix {
-  explicit TradeMix(Random random);
+  explicit TradeMix(const WorkloadPlan& plan);
 
   // The share of each kind of work. The shares add up to 1.
   double payments = 0, deals = 0, steps = 0, bulletins = 0, watches = 0;
@@ -43,26 +34,7 @@ struct TradeMix {
   ActorTypeOptions options;
 };
 
-class Traders final : public SideWorkload {
- public:
-  static void Register(Registry& registry, const TradeMix& mix);
-
-  // Adds two clients to the cluster.
-  Traders(Cluster& cluster, Random random, std::shared_ptr<const TradeMix> mix, Problem problem);
-  ~Traders() noexcept(false);
-
-  void Start() override;
-  // Begins no more calls. Open calls continue.
-  void Stop();
-  bool idle() const;
-  // Ends the traffic. Then reads the state of all traders again and again, until it no longer
-  // changes, and checks it.
-  void Finish(const Until& until) override;
-  uint64_t answered() const override;
-
- private:
-  struct Impl;
-  const std::unique_ptr<Impl> impl_;
-};
+// Hosts the traders, and returns their workload.
+Workload::Maker HostTraders(const WorkloadPlan& plan, Registry& registry);
 
 }  // namespace troupe::sim

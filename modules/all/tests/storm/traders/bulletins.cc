@@ -1,4 +1,4 @@
-// Bulletins: simulated load for topics. Clients and traders (test actors, see traders.h) publish
+// Bulletins: load for topics. Clients and traders (test actors, see traders.h) publish
 // items to a topic, and subscribers must get all of them in the same order.
 #include <algorithm>
 #include <map>
@@ -44,20 +44,20 @@ class Bulletins final : public Trade {
   }
   void Subscribe(const std::string& key) {
     const std::string& client = TradeFloor::clients().front();
-    Bulletin::Ref reader = floor_.cluster().client(client).Get<Trader>(key);
+    Bulletin::Ref reader = floor_.bed().client(client).Get<Trader>(key);
     floor_.Watch(absl::StrCat("subscribing ", key),
                  Topic(client).Subscribe(reader, {.from = 1}).AsPromise(),
                  [this, key](uint64_t) { readers_.insert(key); });
   }
   void Observe() {
     const std::string& client = TradeFloor::clients().back();
-    screen_ = floor_.cluster().client(client).Observe<Screen>();
+    screen_ = floor_.bed().client(client).Observe<Screen>();
     floor_.Watch("subscribing an observer",
                  Topic(client).Subscribe(screen_, {.from = 1}).AsPromise(),
                  [this](Subscription&& subscription) { reading_ = std::move(subscription); });
   }
   ClientTopic<Bulletin> Topic(const std::string& client) {
-    return GetTopic<Bulletin>(floor_.cluster().client(client), kTopic);
+    return GetTopic<Bulletin>(floor_.bed().client(client), kTopic);
   }
 
   void Next(const std::string& client) override {

@@ -1,4 +1,4 @@
-// Deals: simulated load for transactions. A deal moves money between several traders (test actors,
+// Deals: load for transactions. A deal moves money between several traders (test actors,
 // see traders.h).
 #include <algorithm>
 #include <map>
@@ -71,7 +71,7 @@ class Deals final : public Trade {
   }
   NamedTask<void> Transact(const std::string& client, uint64_t number) {
     return troupe::Transact(
-        floor_.cluster().client(client),
+        floor_.bed().client(client),
         [number, deal = deals_[number]](Transaction& tx) { return MoveAll(tx, number, deal); },
         floor_.ForDeals());
   }
@@ -120,26 +120,26 @@ class Deals final : public Trade {
   // unknown.
   void SendDealer() {
     const std::string name = absl::StrCat("dealer", ++dealers_);
-    auto& world = floor_.cluster().world();
+    auto& bed = floor_.bed();
     const auto life = kDealerLife * floor_.random().Unit();
-    world.After(absl::ZeroDuration(), [this, name, alive = std::weak_ptr(alive_)] {
+    bed.After(absl::ZeroDuration(), [this, name, alive = std::weak_ptr(alive_)] {
       if (alive.expired()) return;
-      floor_.cluster().AddClient(name);
+      floor_.bed().AddClient(name);
       for (int i = 0; i < 3; ++i) {
         auto ended = Transact(name, Add("")).AsPromise().catch_([](kj::Exception&&) {});
         of_dealers_[name].push_back(ended.eagerlyEvaluate(nullptr));
       }
     });
-    world.After(life + absl::Milliseconds(1), [this, name, alive = std::weak_ptr(alive_)] {
+    bed.After(life + absl::Milliseconds(1), [this, name, alive = std::weak_ptr(alive_)] {
       if (alive.expired()) return;
-      floor_.cluster().RemoveClient(name);
+      floor_.bed().RemoveClient(name);
       of_dealers_.erase(name);
     });
   }
 
   void Audit(const std::string& client) {
     auto audit = troupe::Transact(
-        floor_.cluster().client(client), [](Transaction& tx) { return ReadAll(tx); },
+        floor_.bed().client(client), [](Transaction& tx) { return ReadAll(tx); },
         floor_.ForDeals());
     std::set<uint64_t> before;
     for (const auto& [number, deal] : deals_) {

@@ -1,4 +1,4 @@
-// Payments: simulated load for Tell(). Traders (test actors, see traders.h) use it to send each
+// Payments: load for Tell(). Traders (test actors, see traders.h) use it to send each
 // other calls without waiting for the answers.
 #include <algorithm>
 

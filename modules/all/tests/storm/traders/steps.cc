@@ -1,4 +1,4 @@
-// Steps: simulated load for long methods of traders (test actors, see traders.h). step() saves its
+// Steps: load for long methods of traders (test actors, see traders.h). step() saves its
 // changes in the middle, and tour() causes a call back to the same trader (trader.capnp).
 #include <algorithm>
 #include <map>

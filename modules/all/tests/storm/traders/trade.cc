@@ -22,18 +22,9 @@ const std::vector<std::string> kBrokers = {"broker0", "broker1"};
 
 }  // namespace
 
-TradeFloor::TradeFloor(Cluster& cluster, Random random, std::shared_ptr<const TradeMix> mix,
-                       Traders::Problem problem)
-    : cluster_(cluster),
-      random_(random),
-      mix_(std::move(mix)),
-      problem_(std::move(problem)),
-      tasks_(errors_) {
-  for (const auto& client : clients()) cluster_.AddClient(client);
-}
-
-void TradeFloor::Errors::taskFailed(kj::Exception&& exception) {
-  floor.problem_("traders", absl::StrCat("the traders' client failed: ", Words(exception)));
+TradeFloor::TradeFloor(Testbed& bed, Random random, const TradeMix& mix)
+    : Workload("traders", bed, random), mix_(mix) {
+  for (const auto& client : clients()) bed_.AddClient(client);
 }
 
 const std::vector<std::string>& TradeFloor::clients() { return kMerchants; }
@@ -50,14 +41,14 @@ std::vector<std::string> TradeFloor::Everyone() {
 }
 
 Trader::Ref TradeFloor::At(const std::string& client, const std::string& key) {
-  return cluster_.client(client).Get<Trader>(
+  return bed_.client(client).Get<Trader>(
       key, {.deadline = random_.Chance(0.1) ? kHastyTradeDeadline : kTradeDeadline});
 }
 
-std::string TradeFloor::DescribeOpen() const {
-  std::string out = absl::StrCat(open_.size(), " calls of traders are open");
+std::string TradeFloor::DescribeOpen() {
+  std::string out = Workload::DescribeOpen();
   size_t said = 0;
-  for (const auto& [number, open] : open_) {
+  for (const auto& [number, open] : calls_) {
     if (++said > kDescribedTradesMax) break;
     absl::StrAppend(&out, "\n  ", open.what, ", since ", absl::FormatDuration(Now() - open.since));
   }
@@ -65,22 +56,14 @@ std::string TradeFloor::DescribeOpen() const {
 }
 
 TransactOptions TradeFloor::ForDeals() const {
-  return {.limit = mix_->hold_limit, .deadline = kDealDeadline};
+  return {.limit = mix_.hold_limit, .deadline = kDealDeadline};
 }
 
 Ended TradeFloor::Judge(const std::string& what, const kj::Exception& exception) {
   const std::string words = Words(exception);
   if (absl::StrContains(words, "Interrupted")) return Ended::kInterrupted;
   if (absl::StrContains(words, "told to fail")) return Ended::kUndone;
-  if (exception.getType() != kj::Exception::Type::FAILED &&
-      exception.getType() != kj::Exception::Type::UNIMPLEMENTED) {
-    return Ended::kUnknown;
-  }
-  // Ignores StateLost errors here, because the class Invariants checks whether state was really
-  // lost.
-  if (!absl::StrContains(words, "StateLost")) {
-    problem_("exactly once", absl::StrCat(what, " failed: ", words));
-  }
+  if (IsUnexplained(exception)) Problem("exactly once", absl::StrCat(what, " failed: ", words));
   return Ended::kUnknown;
 }
 

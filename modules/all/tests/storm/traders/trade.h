@@ -1,7 +1,5 @@
 // Trade: one kind of work of the traders (test actors, see traders.h), with the checks of its
 // results. TradeFloor: the clients, actors and open calls, which all kinds of work share.
-//
-// Threads: use both classes only on the cluster's thread.
 #pragma once
 
 #include <functional>
@@ -10,10 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "kj/async.h"
 #include "traders.h"
 #include "traders/trader_book.h"
-#include "troupe/sim/cluster.h"
+#include "troupe/storm/workload.h"
 #include "troupe/transactions/transaction.h"
 
 namespace troupe::sim {
@@ -29,16 +26,15 @@ enum class Ended : uint8_t {
   kUnknown,
 };
 
-class TradeFloor {
+class TradeFloor : public Workload {
  public:
-  TradeFloor(Cluster& cluster, Random random, std::shared_ptr<const TradeMix> mix,
-             Traders::Problem problem);
+  TradeFloor(Testbed& bed, Random random, const TradeMix& mix);
 
-  Cluster& cluster() { return cluster_; }
+  Testbed& bed() { return bed_; }
   Random& random() { return random_; }
-  const TradeMix& mix() const { return *mix_; }
-  absl::Time Now() const { return cluster_.world().Now(); }
-  void Problem(const std::string& checker, const std::string& what) { problem_(checker, what); }
+  const TradeMix& mix() const { return mix_; }
+  absl::Time Now() const { return bed_.Now(); }
+  void Problem(const std::string& checker, const std::string& what) { bed_.problem(checker, what); }
 
   static const std::vector<std::string>& clients();
   // Return the keys of the three groups of test actors. "Traders" do most of the work, "mortals"
@@ -61,15 +57,18 @@ class TradeFloor {
   void Watch(const std::string& what, kj::Promise<T> promise, Answered answered,
              std::function<void(Ended)> failed = nullptr) {
     const uint64_t number = next_++;
-    open_[number] = {what, Now()};
+    ++open_;
+    calls_[number] = {what, Now()};
     tasks_.add(promise.then(
         [this, number, answered](T&& value) {
-          open_.erase(number);
+          --open_;
+          calls_.erase(number);
           ++answered_;
           answered(kj::mv(value));
         },
         [this, number, failed](kj::Exception&& e) {
-          const Ended ended = Judge(open_.extract(number).mapped().what, e);
+          --open_;
+          const Ended ended = Judge(calls_.extract(number).mapped().what, e);
           if (failed) failed(ended);
         }));
   }
@@ -80,10 +79,7 @@ class TradeFloor {
         what, kj::mv(task).AsPromise().then([] { return true; }), [answered](bool) { answered(); },
         failed);
   }
-  size_t open() const { return open_.size(); }
-  std::string DescribeOpen() const;  // Lists the open calls with their start times.
-  uint64_t answered() const { return answered_; }
-  kj::TaskSet& tasks() { return tasks_; }
+  std::string DescribeOpen() override;  // Lists the open calls with their start times.
 
  private:
   struct Open {
@@ -93,19 +89,9 @@ class TradeFloor {
 
   Ended Judge(const std::string& what, const kj::Exception& exception);
 
-  Cluster& cluster_;
-  Random random_;
-  const std::shared_ptr<const TradeMix> mix_;
-  Traders::Problem problem_;
-  std::map<uint64_t, Open> open_;
+  const TradeMix mix_;
+  std::map<uint64_t, Open> calls_;
   uint64_t next_ = 1;
-  uint64_t answered_ = 0;
-  struct Errors final : kj::TaskSet::ErrorHandler {
-    explicit Errors(TradeFloor& f) : floor(f) {}
-    void taskFailed(kj::Exception&& exception) override;
-    TradeFloor& floor;
-  } errors_{*this};
-  kj::TaskSet tasks_;
 };
 
 using TraderBooks = std::map<std::string, TraderBook>;  // The key of the map is the actor's key.

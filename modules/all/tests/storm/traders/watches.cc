@@ -1,4 +1,4 @@
-// Watches: simulated load for watches. Traders (test actors, see traders.h) watch other actors and
+// Watches: load for watches. Traders (test actors, see traders.h) watch other actors and
 // nodes. Some of the watched actors end, and the traders that watch them must be told.
 #include <algorithm>
 #include <map>
@@ -31,7 +31,7 @@ class Watches final : public Trade {
   using Name = std::pair<std::string, uint64_t>;  // The watcher and the serial number of the watch.
 
   void Start() override {
-    if (const auto map = floor_.cluster().NewestMap()) {
+    if (const auto map = floor_.bed().NewestMap()) {
       for (const auto& node : map->nodes) first_runs_[node.name] = RunOf(node.name);
     }
   }
@@ -54,7 +54,7 @@ class Watches final : public Trade {
                  });
   }
   void WatchNode(const std::string& client, const std::string& watcher) {
-    const std::string node = floor_.AnyOf(floor_.cluster().names());
+    const std::string node = floor_.AnyOf(floor_.bed().names());
     floor_.Watch(absl::StrCat(watcher, " watching node ", node),
                  floor_.At(client, watcher).WatchNode(node).AsPromise(),
                  [this, watcher, node](Trader::WatchNodeReply&& reply) {
@@ -91,7 +91,7 @@ class Watches final : public Trade {
     friend bool operator==(const Run&, const Run&) = default;
   };
   Run RunOf(const std::string& node) {
-    const auto map = floor_.cluster().NewestMap();
+    const auto map = floor_.bed().NewestMap();
     const NodeEntry* entry = map ? map->FindNode(node) : nullptr;
     if (entry == nullptr) return {};
     return {entry->boot, entry->generation,
