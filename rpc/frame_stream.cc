@@ -214,6 +214,7 @@ kj::Own<Frame> FrameStream::NextFrame(size_t bytes_max) {
                          kj::arrayPtr(body + prefix.header_words, prefix.payload_words));
 }
 
+// At the end of the stream, resolves without raising bytes_read_.
 kj::Promise<void> FrameStream::ReadMore() {
   if (parsed_bytes_ == filled_bytes_ && !chunk_->isShared()) {
     parsed_bytes_ = filled_bytes_ = 0;  // No frame uses the chunk any more, so read into it again.
@@ -222,10 +223,7 @@ kj::Promise<void> FrameStream::ReadMore() {
   auto* base = reinterpret_cast<kj::byte*>(chunk_->words().begin());
   const size_t room = chunk_->words().size() * kWord - filled_bytes_;
   return stream_->tryRead(base + filled_bytes_, 1, room).then([this](size_t bytes) {
-    if (bytes == 0) {
-      KJ_REQUIRE(filled_bytes_ == parsed_bytes_, "the stream ended within a frame");
-      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "end of stream"));
-    }
+    KJ_REQUIRE(bytes > 0 || filled_bytes_ == parsed_bytes_, "the stream ended within a frame");
     filled_bytes_ += bytes;
     bytes_read_ += bytes;
   });
@@ -234,7 +232,10 @@ kj::Promise<void> FrameStream::ReadMore() {
 kj::Promise<kj::Own<Frame>> FrameStream::ReadOne(size_t bytes_max) {
   auto frame = NextFrame(bytes_max);
   if (frame.get() != nullptr) return kj::mv(frame);
-  return ReadMore().then([this, bytes_max] { return ReadOne(bytes_max); });
+  return ReadMore().then([this, bytes_max, before = bytes_read_]() -> kj::Promise<kj::Own<Frame>> {
+    if (bytes_read_ == before) return KJ_EXCEPTION(DISCONNECTED, "end of stream");
+    return ReadOne(bytes_max);
+  });
 }
 
 kj::Promise<void> FrameStream::ReadLoop(FrameSink& sink) {
@@ -243,7 +244,10 @@ kj::Promise<void> FrameStream::ReadLoop(FrameSink& sink) {
   for (int taken = 0; taken < kFramesAtOnce && MayRead(); ++taken) {
     auto frame = NextFrame(kFrameBytesMax);
     if (frame.get() == nullptr) {
-      return ReadMore().then([this, &sink] { return ReadLoop(sink); });
+      return ReadMore().then([this, &sink, before = bytes_read_]() -> kj::Promise<void> {
+        if (bytes_read_ == before) return kj::READY_NOW;
+        return ReadLoop(sink);
+      });
     }
     sink.OnFrame(kj::mv(frame));
     KJ_IF_MAYBE (pause, pause_) {
@@ -262,12 +266,7 @@ kj::Promise<void> FrameStream::Run(FrameSink& sink) {
     read = read.exclusiveJoin(counted_->ended.catch_(
         [](kj::Exception&& e) -> kj::Promise<void> { return Disconnected(Words(e)); }));
   }
-  return read.catch_([](kj::Exception&& e) -> kj::Promise<void> {
-    if (e.getType() == kj::Exception::Type::DISCONNECTED && e.getDescription() == "end of stream") {
-      return kj::READY_NOW;
-    }
-    return kj::mv(e);
-  });
+  return read;
 }
 
 }  // namespace troupe

@@ -50,7 +50,11 @@ class Counted {
 
 absl::Status NodeListener::Bind(const std::string& address) {
   auto listener = host_.network().Listen(address);
-  if (!listener.ok()) return listener.status();
+  if (absl::IsAlreadyExists(listener.status())) return listener.status();
+  if (!listener.ok()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(listener.status().message(), " (setting listen)"));
+  }
   listener_ = kj::mv(*listener);
   address_ = listener_->address();
   return absl::OkStatus();

@@ -54,7 +54,6 @@ std::string StartComplaint(const absl::Status& status) {
   if (absl::IsAlreadyExists(status)) {
     return absl::StrCat(text, "; another program has this port: choose another with --listen");
   }
-  if (text.starts_with("listen on ")) return absl::StrCat(text, " (setting listen)");
   if (absl::IsNotFound(status)) return absl::StrCat(text, " (setting roles)");
   if (absl::IsDataLoss(status) || absl::IsFailedPrecondition(status)) {
     return absl::StrCat(text, " (setting data-dir)");

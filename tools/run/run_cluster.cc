@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include <sys/wait.h>
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/compute/node/jobs.h"
@@ -76,7 +77,8 @@ Task<std::vector<std::string>> RunCluster::Start() {
   }
   std::vector<std::string> nodes_of_ranks = NodesOfRanks();
   if (ComputeNodes(*client_->map()).empty()) {
-    co_await Fail(absl::StrCat(options_.program, " is a node, but runs no teams: its roles must include the default one"));
+    co_await Fail(absl::StrCat(
+        options_.program, " is a node, but runs no teams: its roles must include the default one"));
   }
   formed_ = true;
   for (size_t i = 0; i < nodes_.size() && !options_.quiet; ++i) {
@@ -244,19 +246,19 @@ void RunCluster::OnMessage(size_t index, const KeeperMessage& message) {
     roster_.OnStarted(index);
     if (formed_) console_.Say(absl::StrCat(Named(index), " starts again: pid ", node.pid));
   } else if (message.kind == KeeperMessage::kDied) {
-    OnNodeEnded(index, message.field(0));
+    OnNodeEnded(index, std::atoi(message.field(0).c_str()));
   }
 }
 
-void RunCluster::OnNodeEnded(size_t index, const std::string& how) {
+void RunCluster::OnNodeEnded(size_t index, int status) {
   const Node& node = nodes_[index];
-  std::string what = absl::StrCat("(pid ", node.pid, ") died with ", how);
+  std::string what = absl::StrCat("(pid ", node.pid, ") died with ", DescribeEnd(status));
   // Once a node listens, it handles SIGTERM and SIGINT by exiting with code 0. So this exit code
   // also counts as a kill.
-  const bool killed = WasKilled(how) || (node.listens && how == "exit code 0");
+  const bool killed = WasKilled(status) || (node.listens && status == 0);
   if (!formed_) what += " while it started";
   if (!formed_ && !killed) {
-    what += how.starts_with("signal")
+    what += WIFSIGNALED(status)
                 ? absl::StrCat(": ", options_.program, " has crashed before any rank ran")
                 : absl::StrCat(": is ", options_.program,
                                " a troupe::Program, and does it accept its settings?");

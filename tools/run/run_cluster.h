@@ -78,7 +78,7 @@ class RunCluster {
   void StartNode(size_t node);
   void OnMessage(size_t node, const KeeperMessage& message);
   void OnClosed(size_t node, const std::string& why);
-  void OnNodeEnded(size_t node, const std::string& how);
+  void OnNodeEnded(size_t node, int status);
   void OnDeath(size_t node, const std::string& what, Cause cause = Cause::kOwnFault);
   void OnMap();
   std::string Named(size_t node) const;

@@ -177,7 +177,7 @@ class Keeper {
     if (signal.ssi_signo != SIGCHLD) {
       ending_ = true;
     } else if (node_ != 0 && HasEnded(node_)) {
-      Send({KeeperMessage::kDied, {EndNode()}});
+      Send({KeeperMessage::kDied, {std::to_string(EndNode())}});
     }
   }
 
@@ -235,8 +235,8 @@ class Keeper {
   }
 
   // Kills the node unless it has ended, and forwards its last output. Returns how it has ended.
-  std::string EndNode() {
-    const std::string how = EndProcess(std::exchange(node_, 0));
+  int EndNode() {
+    const int how = EndProcess(std::exchange(node_, 0));
     directory_.Remove();
     output_.Finish(Forward(KeeperMessage::kOutput));
     errors_.Finish(Forward(KeeperMessage::kErrors));

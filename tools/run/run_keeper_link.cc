@@ -72,7 +72,7 @@ void KeeperLink::ReadUntilEnd() {
   while (!given_up() && !HasEnded(process_.pid) && absl::Now() < limit) {
     absl::SleepFor(absl::Milliseconds(1));
   }
-  const std::string how = EndProcess(process_.pid);
+  const std::string how = DescribeEnd(EndProcess(process_.pid));
   noise.Finish(on_noise);
   events_.closed(absl::StrCat(how, noise_.empty() ? "" : ": ", noise_));
 }

@@ -35,7 +35,7 @@ struct KeeperMessage {
   static constexpr char kStarted[] = "started";      // PID.
   static constexpr char kOutput[] = "out";           // TEXT: from the node's standard output.
   static constexpr char kErrors[] = "err";           // TEXT: from the node's standard error.
-  static constexpr char kDied[] = "died";            // HOW: the node has ended.
+  static constexpr char kDied[] = "died";            // STATUS of waitpid(): the node has ended.
   static constexpr char kFailed[] = "failed";        // WHY: the keeper ends.
   static constexpr char kAlive[] = "alive";          // Makes TCP notice a broken connection.
 

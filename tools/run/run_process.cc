@@ -122,18 +122,22 @@ bool HasEnded(pid_t child) {
          info.si_pid != 0;
 }
 
-std::string EndProcess(pid_t child) {
+int EndProcess(pid_t child) {
   ::kill(-child, SIGKILL);
   int status = 0;
   while (::waitpid(child, &status, 0) < 0 && errno == EINTR) {
   }
+  return status;
+}
+
+std::string DescribeEnd(int status) {
   if (!WIFSIGNALED(status)) return absl::StrCat("exit code ", WEXITSTATUS(status));
   return absl::StrCat("signal ", WTERMSIG(status), " (", ::strsignal(WTERMSIG(status)), ")");
 }
 
-bool WasKilled(std::string_view how) {
-  return std::ranges::any_of(std::array{SIGKILL, SIGTERM, SIGINT, SIGHUP}, [how](int signal) {
-    return how.starts_with(absl::StrCat("signal ", signal, " "));
+bool WasKilled(int status) {
+  return std::ranges::any_of(std::array{SIGKILL, SIGTERM, SIGINT, SIGHUP}, [status](int signal) {
+    return WIFSIGNALED(status) && WTERMSIG(status) == signal;
   });
 }
 

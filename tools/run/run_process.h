@@ -57,12 +57,12 @@ absl::StatusOr<ChildProcess> StartProcess(const std::vector<std::string>& comman
                                           WithoutParent without_parent);
 // Returns true if the child has ended. It keeps its pid until EndProcess() is called.
 bool HasEnded(pid_t child);
-// Kills the child's process group, and waits for the child. Returns how the child has ended, as
-// "signal 11 (Segmentation fault)" or "exit code 1".
-std::string EndProcess(pid_t child);
-// Returns true if `how`, a result of EndProcess(), names a signal with which somebody else ends a
-// process, such as SIGKILL. A crash has other signals.
-bool WasKilled(std::string_view how);
+// Kills the child's process group, and waits for the child. Returns its status from waitpid().
+int EndProcess(pid_t child);
+std::string DescribeEnd(int status);  // Such as "signal 11 (Segmentation fault)" or "exit code 1".
+// Returns true for a signal with which somebody else ends a process, such as SIGKILL. A crash has
+// other signals.
+bool WasKilled(int status);
 
 // Returns false if not all bytes could be written, for example because the reader has ended.
 bool WriteAll(int fd, std::string_view bytes);

@@ -33,21 +33,18 @@ std::string Size(uint64_t bytes) {
                                      : absl::StrFormat("%.1f GB", static_cast<double>(bytes) / 1e9);
 }
 
-std::string Advice(const std::string& trouble) {
-  if (trouble.find("certificate") != std::string::npos) {
-    return "Look at the certificates: one has expired, or is of another authority. Run `troupe "
-           "certs` again, and copy the new files to the nodes";
-  }
-  return "Check that the node runs and is not blocked by a method (its log says so), and that no "
-         "firewall is in between";
-}
+constexpr char kIfItDoesNotAnswer[] =
+    "Check that the node runs and is not blocked by a method (its log says so), and that no "
+    "firewall "
+    "is in between. If a certificate has expired or is of another authority, run `troupe certs` "
+    "again";
 
 void CheckNodes(const StatusReport& report, Results& out) {
   for (const NodeRow& node : report.nodes) {
     if (node.state == "fenced" || node.answer.trouble.empty()) continue;
     out.push_back({Grade::kBad, "ports",
-                   absl::StrCat(node.name, " does not answer at ", node.address, " (TCP): ",
-                                node.answer.trouble, ". ", Advice(node.answer.trouble))});
+                   absl::StrCat(node.name, " does not answer at ", node.address,
+                                " (TCP): ", node.answer.trouble, ". ", kIfItDoesNotAnswer)});
   }
   // A node that answers this program is alive. If other nodes still take it for dead, its gossip
   // traffic is probably blocked.
@@ -59,8 +56,8 @@ void CheckNodes(const StatusReport& report, Results& out) {
                                 " by TCP and by UDP")});
   }
   for (const NodeRow* node : Answering(report)) {
-    if (node->answer.notice.find("(UDP)") == std::string::npos) continue;
-    out.push_back({Grade::kBad, "ports", absl::StrCat(node->name, ": ", node->answer.notice)});
+    if (node->answer.notice.empty()) continue;
+    out.push_back({Grade::kWarning, "nodes", absl::StrCat(node->name, ": ", node->answer.notice)});
   }
   if (out.empty()) {
     out.push_back(

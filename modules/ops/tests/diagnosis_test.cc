@@ -87,6 +87,13 @@ TEST(Diagnose, NamesCertificatesThatExpireSoon) {
   EXPECT_THAT(Wrong(report, Grade::kWarning), HasSubstr("a certificate of n1 expires in 2 days"));
 }
 
+TEST(Diagnose, RepeatsWhatEachNodeReportsWhateverItsWords) {
+  auto report = HealthyReport();
+  report.nodes[0].answer.notice = "its disk is slow";
+  report.nodes[1].answer.notice = "its datagrams are lost";
+  EXPECT_THAT(Wrong(report, Grade::kWarning), HasSubstr("n2: its datagrams are lost"));
+}
+
 TEST(Diagnose, NamesNodesOfAnotherVersion) {
   auto report = HealthyReport();
   report.nodes[2].answer.version = "1.1";
