@@ -256,7 +256,8 @@ void ChaosCluster::AskEveryShard(absl::Duration limit) {
   kj::Vector<kj::Promise<void>> asked;
   for (const auto& [shard, key] :
        sim::KeysOfAllShards(capnp::typeId<Tally>(), *NewestMap(), "asked-")) {
-    auto answer = watcher_->Get<Tally>(key, {.deadline = limit}).getRequest().send();
+    // Asks as a busy client, whose map and links nobody has waited for.
+    auto answer = client("racer0").Get<Tally>(key, {.deadline = limit}).getRequest().send();
     asked.add(answer.ignoreResult().catch_([this, shard = shard](kj::Exception&& e) {
       problem("truth",
               absl::StrCat("all seems well, but shard ", shard, " does not answer: ", Words(e)));

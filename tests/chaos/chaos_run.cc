@@ -34,7 +34,7 @@ ChaosRun::ChaosRun(UvMachine& machine, Ground& ground, ChaosOptions options)
       random_(Random(options_.seed).Fork("run")) {}
 
 void ChaosRun::Run() {
-  Drive();
+  Drive({});
   if (options_.soak) JudgeGrowth();
   cluster_.Stop(kStopLimit);
   CheckNodes();

@@ -177,7 +177,9 @@ int Summarise(const Command& command, Ground& ground, const ChaosRun& run) {
   }
   if (run.undecided() > 0) std::printf("%zu histories were too hard to judge\n", run.undecided());
   std::printf("linearizable: %s; healthy after every fault: %s; most memory of a node: %zu MiB\n",
-              !found.counts.contains("linearizability") ? "yes" : "NO",
+              found.counts.contains("linearizability") ? "NO"
+              : run.undecided() > 0                    ? "as far as judged"
+                                                       : "yes",
               found.healthy ? "yes" : "NO", found.memory_bytes >> 20);
   for (const auto& violation : found.violations) std::printf("VIOLATION: %s\n", violation.c_str());
   if (!well) {

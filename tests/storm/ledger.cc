@@ -196,8 +196,12 @@ void Ledgers::Relays(int count) {
 
 void Ledgers::Check() {
   if (!AwaitIdle()) return;
-  for (const auto& [key, book] : books_) Read(options_.clients.front(), key);
-  AwaitIdle();
+  for (int round = 0; round < 3; ++round) {  // Some calls have very short deadlines: see Get().
+    const uint64_t wanted = answered() + books_.size();
+    for (const auto& [key, book] : books_) Read(options_.clients.front(), key);
+    if (!AwaitIdle() || answered() >= wanted) return;
+  }
+  bed_.problem("healing", "not all ledgers can be read at the end");
 }
 
 // ---- Calls
