@@ -90,7 +90,7 @@ class ActorAccess {
   // Throws FAILED, naming the function `called`, unless this kind of turn is running.
   enum class Turn : uint8_t {
     kChanging,  // Any turn that may change the actor.
-    kFinal,     // Nor OnDeactivate(), nor a call that can still be undone after it has succeeded.
+    kFinal,     // Likewise, except OnDeactivate() and calls that can be undone after they succeed.
   };
   virtual void Require(Turn turn, std::string_view called) const = 0;
 

@@ -1,8 +1,8 @@
 // ActorTimer: a timer of an actor's object. ActorTimers: all timers of one object.
 //
 // For one event loop only. A timer ends when its handle, the actor object that started it, or the
-// node ends. For a timer that must continue after that, use a reminder (reminder.h). Timers use the
-// event loop's time, not the wall clock.
+// node ends. For a timer that must continue after that, use a reminder (reminders.h). Timers use
+// the event loop's time, not the wall clock.
 #pragma once
 
 #include <cstddef>

@@ -40,7 +40,7 @@ class ActorObject {
 
   std::string Encode() const;
   // Encodes the object's state, and puts it into KeptState if it differs from `before`. Also saves
-  // the changes of the actor's StateMaps. Returns an error, and saves nothing, if the state is too
+  // the changes of the actor's rows. Returns an error, and saves nothing, if the state is too
   // large, or if the actor's Save() or `admit` throws. `admit` gets the number of bytes by which
   // the actor would grow. It is asked only while the memory of some node is full, and not if
   // postponed steps would be lost (SaveLater()).

@@ -2,7 +2,7 @@
 //
 // A node with a data directory has them in its folder "blobs", where the next process finds them.
 // Other nodes use temporary files without names, which end with the process. The data goes through
-// the page cache. In simulation the files are in memory (sim/sim_blob_files.h).
+// the page cache. In simulation the files are in memory (os/sim_blob_files.h).
 //
 // Threads: any. The functions block, and so may the destructor of a BlobFile: use Host::Offload().
 // Errors: ResourceExhausted if the disk is full, DataLoss if a file is gone, too short or cannot be

@@ -1,6 +1,6 @@
 // Recent: a module that is not part of troupe. It gives actors a new kind of replicated state: a
-// list of texts, each of which deletes itself after some time. Adding one replicates only this
-// text.
+// queue of texts. Each is deleted when its time is over and all older ones are gone. Adding one
+// replicates only this text.
 #pragma once
 
 #include <string>

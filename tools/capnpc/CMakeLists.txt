@@ -11,6 +11,8 @@ set(TROUPE_GENERATOR "" CACHE FILEPATH "For cross-compiling: a capnpc-troupe tha
 if(TROUPE_GENERATOR)
   add_executable(troupe::capnpc-troupe IMPORTED GLOBAL)
   set_target_properties(troupe::capnpc-troupe PROPERTIES IMPORTED_LOCATION ${TROUPE_GENERATOR})
+elseif(CMAKE_CROSSCOMPILING)
+  message(FATAL_ERROR "Set TROUPE_GENERATOR to a capnpc-troupe of this version that runs on this computer")
 else()
   add_executable(troupe::capnpc-troupe ALIAS capnpc-troupe)
 endif()

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/any_ref.h"
-#include "troupe/actors/names/named_key.h"
+#include "troupe/patterns/topics/named_key.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "troupe/actors/names/named_key.h"
 #include "troupe/actors/ref.h"
+#include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_book.h"
 #include "troupe/rpc/status.h"
 

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "kj/common.h"
 #include "troupe/actors/credentials.h"
-#include "troupe/actors/names/named_key.h"
+#include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_book.h"
 #include "troupe/patterns/topics/topic_delivery.h"
 #include "troupe/rpc/status.h"

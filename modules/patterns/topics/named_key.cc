@@ -1,4 +1,4 @@
-#include "troupe/actors/names/named_key.h"
+#include "troupe/patterns/topics/named_key.h"
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
