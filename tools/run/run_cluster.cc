@@ -205,7 +205,7 @@ void RunCluster::StartKeeper(size_t node) {
   };
   KeeperLink::Events events{
       [=, this](KeeperMessage message) { post([=, this] { OnMessage(node, message); }); },
-      [=, this](std::string why) { post([=, this] { OnClosed(node, why); }); }};
+      [=, this](int status, std::string why) { post([=, this] { OnClosed(node, status, why); }); }};
   auto& link = nodes_[node].link;
   link =
       std::make_unique<KeeperLink>(*std::move(process), console_.output, console_.errors, events);
@@ -266,14 +266,14 @@ void RunCluster::OnNodeEnded(size_t index, int status) {
   OnDeath(index, what, killed ? Cause::kKilled : Cause::kOwnFault);
 }
 
-void RunCluster::OnClosed(size_t index, const std::string& why) {
+void RunCluster::OnClosed(size_t index, int status, const std::string& why) {
   Node& node = nodes_[index];
   node.link = nullptr;
   const bool was_ready = std::exchange(node.ready, false);
   if (!node.failure.empty()) return OnDeath(index, "failed: " + std::exchange(node.failure, ""));
   if (!was_ready) {
     return OnDeath(index, "cannot be reached: the command ended with " + why,
-                   WasKilled(why) ? Cause::kKilled : Cause::kOwnFault);
+                   WasKilled(status) ? Cause::kKilled : Cause::kOwnFault);
   }
   // The node's parent process (its keeper) has ended. If `resting` is set, the node had died before
   // and its restart is already scheduled, so there is no new death to report.

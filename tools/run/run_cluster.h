@@ -77,7 +77,7 @@ class RunCluster {
   void StartKeeper(size_t node);
   void StartNode(size_t node);
   void OnMessage(size_t node, const KeeperMessage& message);
-  void OnClosed(size_t node, const std::string& why);
+  void OnClosed(size_t node, int status, const std::string& why);
   void OnNodeEnded(size_t node, int status);
   void OnDeath(size_t node, const std::string& what, Cause cause = Cause::kOwnFault);
   void OnMap();

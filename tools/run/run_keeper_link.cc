@@ -72,9 +72,9 @@ void KeeperLink::ReadUntilEnd() {
   while (!given_up() && !HasEnded(process_.pid) && absl::Now() < limit) {
     absl::SleepFor(absl::Milliseconds(1));
   }
-  const std::string how = DescribeEnd(EndProcess(process_.pid));
+  const int status = EndProcess(process_.pid);
   noise.Finish(on_noise);
-  events_.closed(absl::StrCat(how, noise_.empty() ? "" : ": ", noise_));
+  events_.closed(status, absl::StrCat(DescribeEnd(status), noise_.empty() ? "" : ": ", noise_));
 }
 
 void KeeperLink::OnLine(std::string_view line) {

@@ -36,7 +36,7 @@ class KeeperLink {
   struct Events {
     std::function<void(KeeperMessage)> message;  // Gets all messages except the node's output.
     // The last event. `why` says how the process has ended, and has its last error messages.
-    std::function<void(std::string why)> closed;
+    std::function<void(int status, std::string why)> closed;
   };
 
   // `process` is the keeper, or the ssh or srun that starts it. The outputs must outlive the link.
