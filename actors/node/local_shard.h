@@ -51,6 +51,7 @@ class LocalShard final : private ActorSource, private Activation::Shard {
     virtual void MarkDue(ShardId shard) = 0;
     virtual uint64_t map_version() const = 0;
     virtual const WorkerExtensions& extensions() const = 0;
+    virtual WorkerExtension* FollowerOf(const ActorId& actor) const = 0;  // Mostly null.
     // Returns an error message which says that this node does not host the actor's type, and which
     // nodes do.
     virtual std::string WhyNotHosted(const ActorId& actor) const = 0;

@@ -71,10 +71,7 @@ bool LocalShard::IsReadOnly(const CallHeader& header) const {
 
 Activation* LocalShard::FindForDirectRead(const ActorId& actor, absl::Time now) {
   Activation* const activation = activations_.Find(actor);
-  if (activation == nullptr || !admitting_) return nullptr;
-  for (const auto& extension : worker_.extensions()) {
-    if (extension->Follows(actor)) return nullptr;
-  }
+  if (activation == nullptr || !admitting_ || worker_.FollowerOf(actor)) return nullptr;
   return replica_.StartLocalRead(now) ? activation : nullptr;
 }
 
@@ -211,9 +208,7 @@ bool LocalShard::TurnsNeed(const Mailbox& mailbox) const {
 }
 
 void LocalShard::Give(kj::Own<InboundCall> call, const ActorType& type) {
-  for (const auto& extension : worker_.extensions()) {
-    if (extension->Follows(call->header().actor)) extension->Follow(call);
-  }
+  if (auto* follower = worker_.FollowerOf(call->header().actor)) follower->Follow(call);
   if (Activate(call->header().actor, type).Deliver(call)) return;
   const bool held =
       call->method != nullptr &&

@@ -84,6 +84,7 @@ Worker::~Worker() noexcept(false) {
   // Destroy the copies first. End the observers last, because calls to observers are answered
   // through the other members.
   copies_.Clear();
+  self_.follower = nullptr;
   std::exchange(extensions_, {}).clear();
   inbound_.observers().CloseAll();
 }

@@ -149,6 +149,9 @@ class Worker final : public WorkerBody,
   TurnSlice& slice() override { return slice_; }
   CallTimes& TimesOf(uint64_t type) override { return times_.at(type); }
   const WorkerExtensions& extensions() const override { return extensions_; }
+  WorkerExtension* FollowerOf(const ActorId& actor) const override {
+    return self_.follower != nullptr && self_.follower->Follows(actor) ? self_.follower : nullptr;
+  }
   void OnTurn(ShardId shard) override {
     for (const auto& extension : extensions_) extension->OnTurn(shard, slice_.asked());
   }

@@ -46,7 +46,8 @@ class WorkerExtension {
   // ---- Looking on
 
   virtual void OnTurn(ShardId, absl::Time /*now*/) {}  // A turn of one of its actors begins.
-  // If Follows() returns true, the actor's calls pass through Follow(), which may wrap them.
+  // Called only for WorkerSelf::follower. If Follows() returns true, the actor's calls pass through
+  // Follow(), which may wrap them.
   virtual bool Follows(const ActorId&) const { return false; }
   virtual void Follow(kj::Own<InboundCall>&) {}
 

@@ -25,6 +25,8 @@
 
 namespace troupe {
 
+class WorkerExtension;
+
 struct WorkerSelf {
   Host& host;
   const Registry& registry;
@@ -41,6 +43,7 @@ struct WorkerSelf {
   WorkerMemory memory{*options.memory};
   PeerBuffers buffers{host.timer(), options.memory->buffers()};  // Of the worker's clients.
   FailedCalls failed_calls = {};                                 // Of all nodes.
+  WorkerExtension* follower = nullptr;  // Set by an extension while it follows the calls of actors.
 
   absl::Time Now() const { return host.clock().Now(); }
   uint64_t map_version() const { return map ? map->version : 0; }

@@ -4,5 +4,5 @@ project(wall LANGUAGES CXX)
 find_package(troupe REQUIRED)
 
 add_executable(wall wall.cc)
-target_link_libraries(wall PRIVATE troupe::actors)
+target_link_libraries(wall PRIVATE troupe::actors troupe::ops)  # ops only makes the backups.
 troupe_schema(wall wall.capnp)

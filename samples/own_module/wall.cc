@@ -1,5 +1,6 @@
 #include "recent.h"
 #include "troupe/actors/main.h"
+#include "troupe/ops/ops.h"
 #include "wall.troupe.h"
 
 class WallActor final : public Wall::Actor {
@@ -17,5 +18,5 @@ class WallActor final : public Wall::Actor {
 };
 
 int main(int argc, char** argv) {
-  return troupe::Main(argc, argv).With<RecentModule>().Host<WallActor>().Run();
+  return troupe::Main(argc, argv).With<RecentModule>().With<troupe::Ops>().Host<WallActor>().Run();
 }

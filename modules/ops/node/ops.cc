@@ -51,6 +51,7 @@ class OpsOfWorker final : public WorkerExtension {
     auto call = kj::mv(offered);
     if (call->header().method_id == kExportMethod) return backups_.Export(shard, kj::mv(call));
     if (call->header().method_id == kImportMethod) return backups_.Import(shard, kj::mv(call));
+    self_.follower = this;
     call->Finish(tracer_.Answer(call->header().actor, call->params()));
   }
   bool Follows(const ActorId& actor) const override { return tracer_.follows(actor); }
@@ -60,10 +61,12 @@ class OpsOfWorker final : public WorkerExtension {
   }
   void Tick(absl::Time now) override {
     backups_.ForgetUnused(now);
-    if (tracer_.follows_any()) tracer_.ForgetUnasked();
+    if (self_.follower != this) return;
+    tracer_.ForgetUnasked();
+    if (!tracer_.follows_any()) self_.follower = nullptr;
   }
 
-  const WorkerSelf& self_;
+  WorkerSelf& self_;
   ShardBackups backups_;
   CallTracer tracer_;
 };

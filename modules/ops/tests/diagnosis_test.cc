@@ -91,7 +91,8 @@ TEST(Diagnose, RepeatsWhatEachNodeReportsWhateverItsWords) {
   auto report = HealthyReport();
   report.nodes[0].answer.notice = "its disk is slow";
   report.nodes[1].answer.notice = "its datagrams are lost";
-  EXPECT_THAT(Wrong(report, Grade::kWarning), HasSubstr("n2: its datagrams are lost"));
+  EXPECT_THAT(Diagnose(report, kHere), ::testing::Contains(::testing::Field(
+                                           &CheckResult::text, "n2: its datagrams are lost")));
 }
 
 TEST(Diagnose, NamesNodesOfAnotherVersion) {

@@ -49,7 +49,7 @@ timeout 10 perl -MSocket -e '
   syswrite $node, $bytes;
   my $got = "";
   while (sysread $node, my $part, 65536) { $got .= $part; }
-  $got =~ /speaks protocol versions .* speaks 1 to 1/ && $got !~ /Hello, reader!/ or die "got: $got";
+  $got =~ /speaks protocol version .* speaks 1;/ && $got !~ /Hello, reader!/ or die "got: $got";
 ' "$here/call-0.1.0.bin" "$port" 6dbbe190d814abe676abcec166e713a6 "$cluster" || {
   echo "the client of an older format was not refused by name" >&2
   exit 1
