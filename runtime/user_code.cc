@@ -1,6 +1,8 @@
 #include "troupe/runtime/user_code.h"
 
 #include <mutex>
+#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/host.h"
 
 namespace troupe {
 
@@ -26,6 +28,15 @@ UserCode UserCode::Slot::Peek() const {
     owner = shared->owner;
   }
   return UserCode(std::move(owner)).For(occasion());
+}
+
+void UserCode::Destroy(kj::FunctionParam<void()> destructors) const {
+  const Scope scope(*this);
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { destructors(); })) {
+    owner().host->log().Error(
+        "a destructor has failed",
+        {{"type", owner().type_name}, {"key", owner().key}, {"error", Words(*e)}});
+  }
 }
 
 kj::Function<void()> UserCode::Carry(kj::Function<void()> work) const {

@@ -80,7 +80,10 @@ class UserCode {
 
   // Returns `work`, changed so that it runs as this code on any thread.
   kj::Function<void()> Carry(kj::Function<void()> work) const;
-  // Returns `object`, changed so that its destructor runs as this code.
+  // Runs `destructors` as this code, which must not be empty. Logs what they throw, because nobody
+  // is left to take the error.
+  void Destroy(kj::FunctionParam<void()> destructors) const;
+  // Returns `object`, changed so that its destructor runs in Destroy().
   template <typename T>
   kj::Own<T> Destroys(kj::Own<T> object) const;
 
@@ -171,8 +174,7 @@ template <typename T>
 kj::Own<T> UserCode::Destroys(kj::Own<T> object) const {
   kj::Own<T> borrowed(object.get(), kj::NullDisposer::instance);
   return borrowed.attach(kj::defer([code = *this, object = kj::mv(object)]() mutable {
-    const Scope scope(code);
-    object = nullptr;
+    code.Destroy([&object] { object = nullptr; });
   }));
 }
 

@@ -190,6 +190,12 @@ void Activation::ProceedToRetire() {
   }
   if (!Leaving() && NextLetter().has_value()) return;
   if (retirement_.awaiting_safe) return;
+  // Many actors become idle together, so a destructor that crashes would end one node after
+  // another.
+  if (retirement_.why != Retirement::Why::kForMove && object_.ready &&
+      self_.worker.quarantine().Holds(self_.Now(), self_.id, place::kEnd)) {
+    return;
+  }
   object_.Checkpoint();
   const absl::Time now = self_.Now();
   if (self_.mutations.passivated_early) {

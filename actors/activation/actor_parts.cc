@@ -47,10 +47,7 @@ void ActorParts::ForEachDeep(Work work) const {
 
 ActorParts::~ActorParts() {
   for (auto& entry : parts_) {
-    KJ_IF_MAYBE (e, RunHook([&entry] { delete entry.part.release(); })) {
-      self.host.log().Error("the destructor of a module's part has failed",
-                            {{"actor", Name()}, {"error", Words(*e)}});
-    }
+    self.CodeFor(kHookPlace).Destroy([&entry] { delete entry.part.release(); });
   }
 }
 
@@ -100,10 +97,12 @@ DeepPart* ActorParts::FindDeep(TableId table) {
 
 ActorPart& ActorParts::Part(TableId table, std::string_view module, std::string_view called) {
   if (ActorPart* part = Find(table)) return *part;
-  kj::throwFatalException(Failed(absl::StrCat(
-      "actor ", Name(), " called ", std::string(called),
-      ", but this program lacks the module: add ", "With<", std::string(module),
-      ">() to its Main or Registry", table < kFirstOwnTable ? ", or link troupe::all" : "")));
+  kj::throwFatalException(
+      Failed(absl::StrCat("actor ", Name(), " called ", std::string(called),
+                          ", but this program lacks the module: add ", "With<", std::string(module),
+                          ">() to its Main or Registry",
+                          table < kFirstOwnTable ? ", or link troupe::all" : ""),
+             ErrorCode::kNoSuchModule));
 }
 
 void ActorParts::Require(Turn turn, std::string_view called) const {

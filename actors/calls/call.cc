@@ -125,7 +125,8 @@ void InboundCall::NoteTime(const CallOutcome& outcome) {
   times_->OnEnd();
   if (std::holds_alternative<Moved>(outcome)) return;  // The call runs elsewhere or later.
   const auto* error = std::get_if<kj::Exception>(&outcome);
-  const bool failed = error != nullptr && error->getType() == kj::Exception::Type::FAILED;
+  const bool failed = error != nullptr && error->getType() == kj::Exception::Type::FAILED &&
+                      ErrorCodeOf(*error) != ErrorCode::kNoSuchModule;
   times_->Note(arrived_, error == nullptr ? Outcome::kResults
                          : failed         ? Outcome::kFailed
                                           : Outcome::kRefused);

@@ -234,6 +234,10 @@ TEST_P(ModuleTest, ACallForAMissingModuleOfTroupeNamesIt) {
   auto asked = client_->Origin()->Call(CounterId("x"), kActivationInterface, kExportMethod,
                                        EmptyResults(), {});
   EXPECT_THAT(ErrorOf(asked.ignoreResult()), HasSubstr("add With<troupe::Ops>()"));
+  const Payload status = cluster_->Await(client_->Status("a", absl::Seconds(2)));
+  EXPECT_THAT(
+      capnp::FlatArrayMessageReader(status.words()).getRoot<wire::StatusFrame>().getNotice().cStr(),
+      HasSubstr("calls that were refused"));
 }
 
 TEST_P(ModuleTest, AUsersModuleCannotTakeATableOfTroupe) {

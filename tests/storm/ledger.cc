@@ -196,12 +196,16 @@ void Ledgers::Relays(int count) {
 
 void Ledgers::Check() {
   if (!AwaitIdle()) return;
-  for (int round = 0; round < 3; ++round) {  // Some calls have very short deadlines: see Get().
-    const uint64_t wanted = answered() + books_.size();
-    for (const auto& [key, book] : books_) Read(options_.clients.front(), key);
-    if (!AwaitIdle() || answered() >= wanted) return;
+  for (const auto& [key, book] : books_) {
+    const Call call = Begin(options_.clients.front(), key, 0);
+    auto read = bed_.client(call.client).Get<Ledger>(key).readRequest().send();
+    tasks_.add(read.then([this, call](auto&& reply) { Returned(call, reply.getPage()); },
+                         [this, call](kj::Exception&& e) {
+                           Close(call);
+                           bed_.problem("healing", "a last read has failed: " + Words(e));
+                         }));
   }
-  bed_.problem("healing", "not all ledgers can be read at the end");
+  AwaitIdle();
 }
 
 // ---- Calls

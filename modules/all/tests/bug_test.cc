@@ -23,18 +23,20 @@ class BugTest : public ::testing::TestWithParam<uint64_t> {
  protected:
   static constexpr int kBystanders = 24;
 
-  // A bug is the name of a signal, or the milliseconds for which it blocks.
+  // A bug is the name of a signal, "throw", or the milliseconds for which it blocks.
   BugTest() {
     const CommitBug commit = [this](const std::string& bug) -> kj::Promise<void> {
-      if (bug.empty()) return kj::READY_NOW;
+      if (bug.empty() || !armed_) return kj::READY_NOW;
       ++committed_;
       if (int64_t ms = 0; absl::SimpleAtoi(bug, &ms)) return SimBlock(absl::Milliseconds(ms));
+      if (bug == "throw") throw std::runtime_error("told to throw");
       SimCrash(bug);
       return kj::READY_NOW;
     };
     BuggyActor::Register(buggy_, commit);
     buggy_.Intercept(std::make_shared<BuggyInterceptor>(commit));
     BuggyActor::Register(plain_, commit);
+    BuggyActor::Register(brief_, commit, {.idle_timeout = absl::Seconds(5)});
     BuggyActor::Register(patient_, commit, {.block_limit = absl::InfiniteDuration()});
     BuggyActor::Register(mended_, [](const std::string&) { return kj::READY_NOW; });
     durable_ = plain_.OnDisk();
@@ -102,8 +104,9 @@ class BugTest : public ::testing::TestWithParam<uint64_t> {
     return ToTable(cluster_->Await(AskForStatus(command, absl::Seconds(1))), Paint::kPlain);
   }
 
+  bool armed_ = true;
   int committed_ = 0, commands_ = 0;
-  Registry buggy_, plain_, patient_, mended_, durable_;
+  Registry buggy_, plain_, brief_, patient_, mended_, durable_;
   std::unique_ptr<sim::Cluster> cluster_;
   Client* client_ = nullptr;
 };
@@ -127,6 +130,37 @@ TEST_P(BugTest, ACrashCostsItsCallAndOneNode) {
     EXPECT_EQ(ErrorOfHit("bad", "method", ""), "no error");
     EXPECT_EQ(committed_, 1);
   }
+}
+
+TEST_P(BugTest, ADestructorOfAPoolThatCrashesCostsOneNode) {
+  Start(plain_);
+  EXPECT_THAT(ErrorOfHit("bad", "pool", "~SIGSEGV"), HasSubstr("so the call is given up"));
+  Repair();
+  EXPECT_EQ(committed_, 1);
+}
+
+TEST_P(BugTest, ADestructorThatThrowsIsOnlyLogged) {
+  Start(plain_);
+  EXPECT_EQ(ErrorOfHit("x", "destructor", "throw"), "no error");
+  EXPECT_EQ(ErrorOfHit("y", "pool", "~throw"), "no error");
+  EXPECT_EQ(ErrorOfHit("z", "child", "~throw"), "no error");
+  cluster_->Run(absl::Seconds(2));
+  EXPECT_THAT(cluster_->world().log().lines(),
+              ::testing::Contains(HasSubstr("a destructor has failed")).Times(3));
+}
+
+TEST_P(BugTest, IdleActorsWaitAfterOneOfTheirDestructorsHasCrashed) {
+  Start(brief_);
+  for (int i = 0; i < 8; ++i) {
+    EXPECT_EQ(ErrorOfHit(absl::StrCat("bad", i), "idle", "SIGSEGV"), "no error");
+    cluster_->Run(absl::Milliseconds(120));
+  }
+  ASSERT_TRUE(cluster_->RunUntil([this] { return !Down().empty(); }));
+  cluster_->Run(absl::Seconds(1.2));
+  EXPECT_EQ(Down().size(), 1u);
+  cluster_->Run(absl::Seconds(10));
+  EXPECT_LE(Down().size(), 2u);
+  armed_ = false;  // The last objects end with the test.
 }
 
 TEST_P(BugTest, ACrashOfAReadOrAnInterceptorCostsItsCall) {

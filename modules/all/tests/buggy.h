@@ -19,11 +19,19 @@ using CommitBug = std::function<kj::Promise<void>(const std::string& bug)>;
 class BuggyPartActor final : public BuggyPart::Actor {
  public:
   explicit BuggyPartActor(CommitBug commit) : commit_(std::move(commit)) {}
+  ~BuggyPartActor() noexcept(false) { (void)commit_(in_destructor_); }
 
  private:
-  Task<void> Hit(std::string bug) override { return commit_(bug); }
+  // A bug that begins with ~ is one of the destructor.
+  Task<void> Hit(std::string bug) override {
+    if (!bug.starts_with('~')) return commit_(bug);
+    in_destructor_ = bug.substr(1);
+    context().Deactivate();
+    return kj::READY_NOW;
+  }
 
   const CommitBug commit_;
+  std::string in_destructor_;
 };
 
 // Commits the bug that a call names in its metadata.
@@ -39,7 +47,7 @@ class BuggyInterceptor final : public Interceptor {
 class BuggyActor final : public Buggy::Actor, public Reminded {
  public:
   explicit BuggyActor(CommitBug commit) : commit_(std::move(commit)) {}
-  ~BuggyActor() noexcept(false) { (void)In("destructor"); }
+  ~BuggyActor() noexcept(false) { (void)In(place_ == "idle" ? "idle" : "destructor"); }
 
   static void Register(Registry& registry, const CommitBug& commit, ActorTypeOptions options = {}) {
     registry.Host<BuggyActor>([commit] { return kj::heap<BuggyActor>(commit); }, options);

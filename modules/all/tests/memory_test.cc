@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "cluster_fixture.h"
+#include "exported_actors.h"
 #include "hoard.troupe.h"
 #include "seeds.h"
 #include "troupe/ops/status/findings.h"
@@ -197,6 +198,19 @@ TEST_P(MemoryTest, OfOneBackupStopsTheGrowthOfItsShards) {
   EXPECT_THAT(Try(At("x").Fill(200)), HasSubstr("the memory of node " + backup + " is full"));
   Use(backup, 10);
   EXPECT_EQ(Try(At("x").Fill(200)), kFine);
+}
+
+TEST_P(MemoryTest, ThatIsLowOnlySlowsARestoreDown) {
+  const sim::ClusterOptions one_shard{.seed = GetParam(), .config = {.shards = 1}};
+  Start({"a"}, one_shard);
+  for (int i = 0; i < 64; ++i) ASSERT_EQ(Try(At(i).Fill(kActorBytes)), kFine);
+  ExportedActors backup;
+  cluster_->Await(ClusterExport(*client_, backup).Run());
+  cluster_ = nullptr;
+  Start({"a", "b", "c"}, one_shard);
+  Use(70);
+  backup.PutInto(*cluster_, *client_);
+  for (int i = 0; i < 64; ++i) EXPECT_EQ(cluster_->Await(At(i).Size()), kActorBytes);
 }
 
 TEST_P(MemoryTest, RefusesFirstWhatIsEasiestToUndo) {

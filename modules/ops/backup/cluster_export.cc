@@ -151,9 +151,10 @@ Task<void> ClusterExport::CopyAtOneMoment() {
     if (co_await checking) co_return;
   }
   never_quiet_ = true;
-  co_await Fail(Failed(absl::StrCat("within ", absl::FormatDuration(kPauseMax),
-                                    " there was no moment in which no method ran and no told call "
-                                    "was under way")));
+  co_await Fail(Failed(absl::StrCat(
+      "within ", absl::FormatDuration(kPauseMax),
+      " there was no moment in which no method ran and no told call "
+      "was under way; `troupe status` shows long methods, suspended actors and full memory")));
 }
 
 Task<void> ClusterExport::ReadShards() {
@@ -237,27 +238,37 @@ Task<void> ClusterRestore::WriteNotes(std::string note) {
 
 Task<void> ClusterRestore::ImportAll(const Backup& backup) {
   for (size_t part = 0; part < backup.parts; ++part) {
-    const std::vector<Actor> actors = SplitByActor(backup.read(part));
-    size_t next = 0;
+    std::vector<Actor> actors = SplitByActor(backup.read(part));
+    size_t running = 0;
     auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(kImportedAtOnce);
-    for (size_t i = 0; i < kImportedAtOnce; ++i) lanes.add(ImportSome(actors, next).AsPromise());
+    for (size_t i = 0; i < kImportedAtOnce; ++i) lanes.add(ImportSome(actors, running).AsPromise());
     auto importing = kj::joinPromises(lanes.finish());
     co_await importing;
   }
 }
 
-Task<void> ClusterRestore::ImportSome(const std::vector<Actor>& actors, size_t& next) {
-  while (next < actors.size()) {
-    auto importing = Import(actors[next++]);
+// One of several lanes. If the nodes cannot take that much at once, it leaves the rest to the
+// others.
+Task<void> ClusterRestore::ImportSome(std::vector<Actor>& left, size_t& lanes) {
+  ++lanes;
+  while (!left.empty()) {
+    const Actor actor = std::move(left.back());
+    left.pop_back();
+    const bool alone = lanes == 1;
+    auto importing = Import(actor);
     auto imported = co_await Settled(importing);
     if (imported.ok()) {
       ++outcome_.restored;
     } else if (imported.exception().getType() == kj::Exception::Type::FAILED) {
       outcome_.refused.push_back(Words(imported.exception()));
-    } else {
+    } else if (alone && lanes == 1) {
       co_await Fail(kj::mv(imported.exception()));
+    } else {
+      left.push_back(actor);
+      if (lanes > 1) break;
     }
   }
+  --lanes;
 }
 
 // Keeps only the records of calls that a Resume() may repeat. Lineages and epochs of the old

@@ -106,7 +106,7 @@ class ClusterRestore {
   kj::Promise<kj::Array<Payload>> AskAll(const std::function<void(wire::ExportRequest::Builder)>&);
   Task<void> WriteNotes(std::string note);
   Task<void> ImportAll(const Backup& backup);
-  Task<void> ImportSome(const std::vector<Actor>& actors, size_t& next);
+  Task<void> ImportSome(std::vector<Actor>& left, size_t& lanes);
   Task<void> Import(const Actor& actor);
   SharedUpdate ForThisCluster(const ActorUpdate& actor) const;
 

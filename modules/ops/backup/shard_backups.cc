@@ -112,6 +112,13 @@ void ShardBackups::Import(LocalShard& shard, kj::Own<InboundCall> call) {
   const ActorId actor = call->header().actor;
   const auto read = DecodeImport(actor, call->params(), self_.Now());
   if (!read.ok()) return call->Finish(Failed(std::string(read.status().message())));
+  const SharedAgenda agenda = read->actor == nullptr ? nullptr : read->actor->duties.agenda;
+  for (TableId table = 1; agenda != nullptr && table < kTablesMax; ++table) {
+    if ((agenda->tables & SetOf(table)) == 0 || self_.registry.ModuleOf(table) != nullptr) continue;
+    return call->Finish(
+        Failed(absl::StrCat(self_.NameOf(actor), " has data of the module with table ", table,
+                            ", which the program on node ", self_.introduction.node, " lacks")));
+  }
   const StoredActor* stored = shard.replica().store().Find(actor);
   // After a failover, the same import may be sent again, although the actor is stored already. So
   // an actor that has the same state is no error.

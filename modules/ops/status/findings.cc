@@ -205,11 +205,11 @@ void FindShards(const StatusReport& report, std::vector<Finding>& out) {
 
 void FindActors(const StatusReport& report, std::vector<Finding>& out) {
   if (report.suspended > 0) {
-    out.push_back(
-        {Grade::kWarning,
-         absl::StrCat(Count(report.suspended, "actor"), report.suspended == 1 ? " is" : " are",
-                      " suspended after crashes or repeated failures"),
-         "Correct their errors, then run `troupe resume TYPE/KEY`"});
+    out.push_back({Grade::kWarning,
+                   absl::StrCat(Count(report.suspended, "actor"),
+                                report.suspended == 1 ? " is" : " are", " suspended"),
+                   "`troupe status` lists the reasons. Deploy a corrected program, or run `troupe "
+                   "resume TYPE/KEY`"});
   }
   const LongTurn* longest = nullptr;
   for (const NodeRow& node : report.nodes) {

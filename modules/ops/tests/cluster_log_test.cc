@@ -211,7 +211,7 @@ TEST(Findings, NameActorsInTrouble) {
   const auto findings = FindingsOf(
       MakeStatusReport(ThreeNodes(), {a, AnswerWith("b", 2, 0, 0), AnswerWith("c", 3, 0, 0)}));
   ASSERT_EQ(findings.size(), 2u);
-  EXPECT_EQ(findings[0].text, "2 actors are suspended after crashes or repeated failures");
+  EXPECT_EQ(findings[0].text, "2 actors are suspended");
   EXPECT_EQ(findings[1].text, "add of Counter/y has been running for 9 s");
 }
 

@@ -65,6 +65,19 @@ class RestoreTest : public TopicTest {
   ExportedActors backup_;
 };
 
+TEST_P(RestoreTest, RefusesAnActorWhoseModuleTheNodesLack) {
+  Begin();
+  Connect(*client_);
+  auto actor = std::make_shared<ActorUpdate>();
+  actor->actor = CounterId("x");
+  actor->state = std::make_shared<const std::string>();
+  actor->records.whole = true;
+  actor->duties.agenda = std::make_shared<const Agenda>(Agenda{SetOf(40)});
+  const auto read = [&](size_t) { return std::vector<SharedUpdate>{actor}; };
+  EXPECT_THAT(cluster_->Await(ClusterRestore(*client_).Run({"the backup", 1, read})).refused,
+              ::testing::ElementsAre(HasSubstr("has data of the module with table 40")));
+}
+
 // The readers have got the items, but the topic has not noted that yet.
 TEST_P(RestoreTest, DeliversNoMessageTwice) {
   BeginWithReaders();

@@ -26,7 +26,15 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
         id_{type.id, ""},
         origin_(kj::refcounted<OfObject>(*this)),
         mailbox_(pool.host_, "the pool " + type.name, Origin(), *this, &pool.slice_, code) {}
-  ~Object() noexcept(false) { origin_->Detach(); }
+  // The last call is to blame for the destructor, too. Its answer may not have left yet, and no
+  // other node must run it again.
+  ~Object() noexcept(false) {
+    origin_->Detach();
+    code_.Destroy([this] { mailbox_.Drop(); });
+  }
+  bool MayEnd(absl::Time now) const {
+    return !pool_.quarantine_.Holds(now, {type_.id, PoolKey()}, code_.occasion().place);
+  }
 
   bool free() const { return !mailbox_.busy() && !spent_; }
   // Returns true after a call that has failed, or has called Deactivate().
@@ -34,12 +42,12 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
   absl::Time idle_since() const { return idle_since_; }
 
   void Begin(kj::Own<InboundCall> call) {
-    const UserCode code = pool_.CodeFor(type_, *call);
-    const UserCode::Scope scope(code);
+    const bool is_first = !std::exchange(code_, pool_.CodeFor(type_, *call));
+    const UserCode::Scope scope(code_);
     fetched_.clear();
     mailbox_.Deliver(kj::mv(call));
-    if (std::exchange(opened_, true)) return;
-    KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { Open(code); })) OnError(nullptr, *e);
+    if (!is_first) return;
+    KJ_IF_MAYBE (e, kj::runCatchingExceptions([this] { Open(); })) OnError(nullptr, *e);
   }
 
   // Answers a late call. Returns true if it has run for longer than the turn_limit of the type. The
@@ -101,11 +109,11 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
   };
 
   // The first call is to blame for what the new object does, because its caller can give up.
-  void Open(const UserCode& code) {
-    auto object = code.For({place::kEnd}).Destroys(type_.make());
+  void Open() {
+    auto object = type_.make();
     object->Attach(*this);
-    mailbox_.RunFirst([this, code] {
-      return RunAs(code, [this] { return mailbox_.object().OnActivate().AsPromise(); });
+    mailbox_.RunFirst([this] {
+      return RunAs(code_, [this] { return mailbox_.object().OnActivate().AsPromise(); });
     });
     mailbox_.Open(kj::mv(object));
   }
@@ -147,7 +155,7 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
   const ActorId id_;  // The key is empty.
   kj::Own<OfObject> origin_;
   std::map<std::string, uint64_t> fetched_;  // How many requests the call has sent to each URL.
-  bool opened_ = false;
+  UserCode code_;                            // Of the last call.
   bool spent_ = false;
   absl::Time idle_since_;
   ObjectMailbox mailbox_;
@@ -250,7 +258,8 @@ void ActorPool::Tick(absl::Time now) {
     Run(of_type);
     if (type.idle_timeout == absl::ZeroDuration()) continue;
     std::erase_if(of_type.objects, [&](const kj::Own<Object>& object) {
-      return object->free() && now >= object->idle_since() + type.idle_timeout;
+      return object->free() && now >= object->idle_since() + type.idle_timeout &&
+             object->MayEnd(now);
     });
   }
 }

@@ -54,6 +54,7 @@ class Watches final : public Trade {
                  });
   }
   void WatchNode(const std::string& client, const std::string& watcher) {
+    if (floor_.bed().names().empty()) return;  // All nodes have left, and start again soon.
     const std::string node = floor_.AnyOf(floor_.bed().names());
     floor_.Watch(absl::StrCat(watcher, " watching node ", node),
                  floor_.At(client, watcher).WatchNode(node).AsPromise(),
