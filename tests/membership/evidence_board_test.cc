@@ -65,6 +65,18 @@ TEST_F(EvidenceBoardTest, ANodeThatThreeCannotLinkToIsShownThoughItIsHeard) {
   EXPECT_EQ(Judge("e"), Verdict::kShown);
 }
 
+TEST_F(EvidenceBoardTest, AFencedNodeDecidesBetweenTheLastTwoIfTheyHaveNoLink) {
+  const auto fence = [&](const char* name) {
+    std::ranges::find(map_.nodes, name, &NodeEntry::name)->state = NodeState::kFenced;
+  };
+  for (const char* node : {"b", "c"}) fence(node);
+  for (const char* node : {"a", "b"}) Say(node, "e", Sighting::kUnlinked);
+  EXPECT_EQ(Judge("e"), Verdict::kNothing) << "d can still say who is right";
+  fence("d");
+  Say("b", "e", Sighting::kUnlinked);
+  EXPECT_EQ(Judge("e"), Verdict::kShown);
+}
+
 // Node a reaches both halves of a split network.
 TEST_F(EvidenceBoardTest, OfNodesThatAreCutOffFromEachOtherOnlyTheWorstIsChosen) {
   const auto chosen = [&] {
