@@ -86,19 +86,29 @@ void Coordination::Repair() {
   shell_.Propose(std::move(plan));
 }
 
+// The plan knows only the map, which does not say which of the FENCED voters live.
 void Coordination::KeepLiveVoters(std::vector<Command>& plan) {
+  const absl::Time since =
+      std::min(std::exchange(voters_kept_since_, absl::InfiniteFuture()), self_.Now());
+  auto* change = plan.empty() ? nullptr : std::get_if<SetPendingVoters>(&plan.front());
+  if (change == nullptr) return;
   const auto may_return = [this](const VoterId& voter) {
     const NodeEntry* node = maps_.map()->FindNode(voter.node);
     return node != nullptr && node->state == NodeState::kFenced && voters_.SeesAlive(voter);
   };
-  const auto drops_one = std::ranges::find_if(plan, [&](const Command& command) {
-    const auto* change = std::get_if<SetPendingVoters>(&command);
-    return change != nullptr && change->to.size() < change->from.size() &&
-           std::ranges::any_of(change->from, may_return);
-  });
-  if (drops_one == plan.end()) return (void)(voters_kept_since_ = absl::InfiniteFuture());
-  voters_kept_since_ = std::min(voters_kept_since_, self_.Now());
-  if (self_.Now() < voters_kept_since_ + kVoterMayReturn) plan.erase(drops_one);
+  const auto unlinked = [this](const VoterId& voter) {
+    return voter.node != self_.name() && links_.PeerOf(voter.node) == nullptr;
+  };
+  auto& [from, to] = *change;
+  for (const VoterId& voter : from) {
+    if (!may_return(voter) || unlinked(voter) || std::ranges::count(to, voter) > 0) continue;
+    if (const auto worse = std::ranges::find_if(to, unlinked); worse != to.end()) *worse = voter;
+  }
+  std::ranges::sort(to);
+  const bool shrinks_early = to.size() < from.size() && std::ranges::any_of(from, may_return);
+  if (shrinks_early) voters_kept_since_ = since;
+  if (to == from || (shrinks_early && self_.Now() < since + kVoterMayReturn))
+    plan.erase(plan.begin());
 }
 
 // Looks at the shards whose primary is on this node. If this node cannot reach enough copies of

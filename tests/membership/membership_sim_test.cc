@@ -148,6 +148,20 @@ TEST_P(MembershipSim, AFencedNodeIsHeldTheLongerTheOftenerItWasFenced) {
   }
 }
 
+TEST_P(MembershipSim, ADeadVoterIsReplacedBeforeAFencedOneThatLives) {
+  MembershipWorld world(seed());
+  FoundThree(world);
+  world.AddMachines({"d"});
+  world.Start("d", world.OptionsOf("d", {"a"}));
+  ASSERT_TRUE(world.Until([&] { return world.Formed({"a", "b", "c", "d"}); }, absl::Seconds(5)));
+  const SharedMap before = world["a"].map();
+  world.Kill("b");
+  auto fenced = world["a"]->Submit(Fence{"c", world["c"].boot(), 0}).eagerlyEvaluate(nullptr);
+  ASSERT_TRUE(
+      world.Until([&] { return world["a"].map()->voters != before->voters; }, absl::Seconds(2)));
+  EXPECT_EQ(std::ranges::count(world["a"].map()->voters, "b", &VoterId::node), 0) << world.Log();
+}
+
 TEST_P(MembershipSim, OneWithoutSeedsFoundsAlone) {
   MembershipWorld world(seed());
   world.AddMachines({"a"});
