@@ -239,7 +239,7 @@ Task<void> ClusterRestore::WriteNotes(std::string note) {
 Task<void> ClusterRestore::ImportAll(const Backup& backup) {
   for (size_t part = 0; part < backup.parts; ++part) {
     std::vector<Actor> actors = SplitByActor(backup.read(part));
-    size_t running = 0;
+    size_t running = kImportedAtOnce;
     auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(kImportedAtOnce);
     for (size_t i = 0; i < kImportedAtOnce; ++i) lanes.add(ImportSome(actors, running).AsPromise());
     auto importing = kj::joinPromises(lanes.finish());
@@ -250,7 +250,6 @@ Task<void> ClusterRestore::ImportAll(const Backup& backup) {
 // One of several lanes. If the nodes cannot take that much at once, it leaves the rest to the
 // others.
 Task<void> ClusterRestore::ImportSome(std::vector<Actor>& left, size_t& lanes) {
-  ++lanes;
   while (!left.empty()) {
     const Actor actor = std::move(left.back());
     left.pop_back();

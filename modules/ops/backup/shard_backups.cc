@@ -16,6 +16,9 @@ namespace {
 constexpr absl::Duration kPause = absl::Seconds(2);
 // Exports keep old states in memory. But a slow backup may read those of other nodes for long.
 constexpr absl::Duration kUnaskedLimit = absl::Hours(1);
+// A new backup drops the exports that are unused for this long, also of shards that have moved
+// away.
+constexpr absl::Duration kExportKept = absl::Minutes(1);
 
 // Returns true if the store already has everything that `imported` contains.
 bool IsImported(const ActorStore& store, const ActorId& actor, const ActorImport& imported) {
@@ -57,7 +60,7 @@ ActorChange ChangeOfImport(const ActorImport& imported, const StoredActor* store
 void ShardBackups::ForgetUnused(absl::Time now) {
   if (now < asked_ + kUnaskedLimit) return;
   asked_ = absl::InfiniteFuture();
-  for (auto& [shard, exports] : exports_) exports.Clear();
+  for (auto& [shard, exports] : exports_) exports.ForgetUnused(now);
 }
 
 void ShardBackups::Export(LocalShard& shard, kj::Own<InboundCall> call) {
@@ -81,6 +84,7 @@ void ShardBackups::Export(LocalShard& shard, kj::Own<InboundCall> call) {
       shard.EndPause();
       break;
     case wire::ExportRequest::COPY:
+      for (auto& [id, earlier] : exports_) earlier.ForgetUnused(now - kExportKept);
       out.setExport(exports.Copy(shard.replica(), now));
       shard.ForgetDeadline();  // The actors that Copy() has unpacked must be packed again.
       break;

@@ -13,7 +13,6 @@
 namespace troupe {
 namespace {
 
-constexpr absl::Duration kExportKept = absl::Minutes(1);
 constexpr size_t kExportsMax = 4;
 
 // Returns the data of an actor that goes into a backup. The records of clients' calls are left out,
@@ -48,8 +47,11 @@ auto Decoded(Decode decode) -> absl::StatusOr<decltype(decode())> {
 
 }  // namespace
 
+void ShardExport::ForgetUnused(absl::Time since) {
+  std::erase_if(exports_, [&](const Export& one) { return one.used < since; });
+}
+
 uint64_t ShardExport::Copy(const ShardReplica& replica, absl::Time now) {
-  std::erase_if(exports_, [&](const Export& one) { return now - one.used > kExportKept; });
   if (exports_.size() >= kExportsMax) exports_.erase(exports_.begin());
   const ActorStore& store = replica.store();
   Export made{(replica.epoch() << 20) + ++begun_, {}, {0}, now};

@@ -27,7 +27,8 @@ class ShardExport {
   // exported copy or page.
   absl::Status GetPage(absl::Time now, uint64_t number, uint32_t page,
                        wire::ExportAnswer::Builder out);
-  void Clear() { exports_.clear(); }  // Their numbers are not used again.
+  // Drops the exported copies that nobody has used since then. Their numbers are not used again.
+  void ForgetUnused(absl::Time since);
 
  private:
   struct Export {
