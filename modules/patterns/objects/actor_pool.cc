@@ -50,13 +50,16 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
     KJ_IF_MAYBE (e, kj::runCatchingExceptions([this] { Open(); })) OnError(nullptr, *e);
   }
 
-  // Answers a late call. Returns true if it has run for longer than the turn_limit of the type. The
-  // object must then be destroyed: it probably waits for something that never comes.
-  bool EndIfLate(absl::Time now) {
+  // Returns true if the call has run for longer than the turn_limit of the type. The object must
+  // then be destroyed: it probably waits for something that never comes.
+  bool IsOverLimit(absl::Time now) const {
+    return now >= mailbox_.begun() + type_.options.turn_limit;
+  }
+
+  void AnswerIfLate(absl::Time now) {
     InboundCall* call = mailbox_.oldest();
-    const auto limit = type_.options.turn_limit;
-    const bool over_limit = now >= mailbox_.begun() + limit;
-    if (call == nullptr || (call->deadline() > now && !over_limit)) return false;
+    const bool over_limit = IsOverLimit(now);
+    if (call == nullptr || call->answered() || (call->deadline() > now && !over_limit)) return;
     const CallHeader& header = call->header();
     const std::string what =
         absl::StrCat(type_.methods.at({header.interface_id, header.method_id}).name,
@@ -64,7 +67,7 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
     if (over_limit) {
       call->Finish(Failed(
           absl::StrCat(
-              what, " has not ended within ", absl::FormatDuration(limit),
+              what, " has not ended within ", absl::FormatDuration(type_.options.turn_limit),
               ", the turn_limit of its type: check what it waits for, or set a larger turn_limit"),
           ErrorCode::kTurnLimit));
     } else if (mailbox_.begun() == absl::InfiniteFuture()) {
@@ -73,7 +76,6 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
     } else {
       call->Finish(Overloaded(what + " is still running at its deadline"));
     }
-    return over_limit;
   }
 
  private:
@@ -253,8 +255,10 @@ void ActorPool::Tick(absl::Time now) {
                        of_type.objects.size(), " actors here free before its deadline, as did ",
                        before - 1, " others; call again later, or give it a larger pool_size")));
     }
+    // A caller may make its next call as soon as it has its answer, which adds an object.
+    for (size_t i = 0; i < of_type.objects.size(); ++i) of_type.objects[i]->AnswerIfLate(now);
     std::erase_if(of_type.objects,
-                  [now](kj::Own<Object>& object) { return object->EndIfLate(now); });
+                  [now](const kj::Own<Object>& object) { return object->IsOverLimit(now); });
     Run(of_type);
     if (type.idle_timeout == absl::ZeroDuration()) continue;
     std::erase_if(of_type.objects, [&](const kj::Own<Object>& object) {
