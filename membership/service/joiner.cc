@@ -21,7 +21,7 @@ Joiner::Joiner(Self& self, ControlLinks& links, GossipShell& gossip, MapStore& m
                });
                founding_.OnNewView();
              }),
-      lone_(self, links, maps, announcer),
+      lone_(self, maps, announcer),
       tasks_(self.log(), "membership task failed") {}
 
 void Joiner::Start() {

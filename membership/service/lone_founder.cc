@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/control.capnp.h"
 #include "troupe/rpc/codec.h"
+#include "troupe/rpc/link_rpc.h"
 
 namespace troupe {
 namespace {
@@ -17,9 +18,8 @@ constexpr absl::Duration kLoneAskAgain = absl::Seconds(2);
 
 }  // namespace
 
-LoneFounder::LoneFounder(Self& self, ControlLinks& links, MapStore& maps, Announcer& announcer)
+LoneFounder::LoneFounder(Self& self, MapStore& maps, Announcer& announcer)
     : self_(self),
-      links_(links),
       maps_(maps),
       announcer_(announcer),
       tasks_(self.log(), "asking another cluster failed") {}

@@ -12,7 +12,6 @@
 #include "kj/async.h"
 #include "troupe/membership/register/map_store.h"
 #include "troupe/membership/service/announcer.h"
-#include "troupe/membership/service/control_links.h"
 #include "troupe/membership/service/self.h"
 #include "troupe/runtime/tasks.h"
 
@@ -21,7 +20,7 @@ namespace troupe {
 class LoneFounder {
  public:
   // Tells `announcer` if this node belongs to another cluster.
-  LoneFounder(Self& self, ControlLinks& links, MapStore& maps, Announcer& announcer);
+  LoneFounder(Self& self, MapStore& maps, Announcer& announcer);
   KJ_DISALLOW_COPY(LoneFounder);
 
   // Call this when a process has said hello to this node. Processes of this node's own cluster are
@@ -33,7 +32,6 @@ class LoneFounder {
   void OnTheirMap(const ClusterState& theirs);
 
   Self& self_;
-  ControlLinks& links_;
   MapStore& maps_;
   Announcer& announcer_;
   bool asking_ = false;

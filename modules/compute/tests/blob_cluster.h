@@ -96,8 +96,10 @@ class BlobCluster : public NodePrograms, public sim::Cluster {
     for (const auto& [name, of_node] : files) count += has(name) ? of_node->Count() : 0;
     return count;
   }
-  void LoseFiles(const std::string& name) { files[name] = std::make_shared<SimBlobFiles>();
- registries[name].With<Compute>(std::make_shared<Functions>(), files[name]); }
+  void LoseFiles(const std::string& name) {
+    files[name] = std::make_shared<SimBlobFiles>();
+    registries[name].With<Compute>(std::make_shared<Functions>(), files[name]);
+  }
 
   Blobs blobs;
 };

@@ -57,9 +57,10 @@ TEST_P(FacetTest, WhoHoldsTheRefMayCallItsMethodsUntilItIsRevoked) {
 TEST_P(FacetTest, NobodyCanMakeOneForHimself) {
   Begin();
   for (const auto& [table, why] : {std::pair("00", "is not valid"), {"05", "has been revoked"}}) {
-  const TicketKey guessed{table + std::string(30, '0'), "main"};
-  const Kiosk::Ref kiosk(AnyRef(client_->Origin(), {capnp::typeId<Kiosk>(), guessed.Encode()}, {}));
-  EXPECT_THAT(Error(kiosk.Look()), HasSubstr(why));
+    const TicketKey guessed{table + std::string(30, '0'), "main"};
+    const Kiosk::Ref kiosk(
+        AnyRef(client_->Origin(), {capnp::typeId<Kiosk>(), guessed.Encode()}, {}));
+    EXPECT_THAT(Error(kiosk.Look()), HasSubstr(why));
   }
 }
 

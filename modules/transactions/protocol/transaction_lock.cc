@@ -348,7 +348,8 @@ void TransactionLock::AskFirst() {
                       .then([ended](Payload&& reply) { ended(DecodeDecision(reply)); })
                       .catch_([this, lock, ended](kj::Exception&& e) {
                         // Such an actor has neither a lock nor a commit to tell.
-                        if (ErrorCodeOf(e) == ErrorCode::kNoSuchModule) return ended(Decision::kAborted);
+                        if (ErrorCodeOf(e) == ErrorCode::kNoSuchModule)
+                          return ended(Decision::kAborted);
                         self_.host.log().Warning("the outcome of a transaction is not known yet",
                                                  {{"actor", self_.Name()},
                                                   {"asked", self_.worker.NameOf(lock->first)},
