@@ -1,6 +1,7 @@
 #include "troupe/rpc/frame_stream.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 #include <utility>
 
@@ -200,7 +201,10 @@ kj::Own<Frame> FrameStream::NextFrame(size_t bytes_max) {
              "the peer sent something that is not a frame, or a frame over the size limit",
              prefix.header_words, prefix.payload_words, bytes_max);
   if (available < kPrefixBytes + words * kWord) {
-    EnsureRoom(words + kPrefixBytes / kWord);
+    // An untrusted peer's buffer doubles with what has come. It could otherwise pin memory that is
+    // not counted, by only announcing a large frame.
+    const size_t earned = counted_ ? std::bit_ceil(std::max(available, kChunkBytes) + 1) : SIZE_MAX;
+    EnsureRoom(std::min<uint64_t>(words + kPrefixBytes / kWord, earned / kWord));
     if (counted_) counted_->in.Hold(available);
     return {};
   }

@@ -1,6 +1,10 @@
 #include "troupe/actors/node/gateway.h"
 
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -100,6 +104,13 @@ class NodeServer final : public gateway::Node::Server {
 
 namespace {
 
+// Gives the whole pages of an unfilled buffer back to the system. They may be resident from their
+// last use, and a peer could pin them by only announcing a large message.
+void ReleasePages(void* buffer, size_t bytes) {
+  const auto page = static_cast<size_t>(sysconf(_SC_PAGESIZE));
+  if (std::align(page, page, buffer, bytes)) madvise(buffer, bytes - bytes % page, MADV_DONTNEED);
+}
+
 // A stream that reads only while the peer reads the answers. So a peer that never reads cannot fill
 // this node's memory with answers. Counts unfinished messages and unread answers in PeerBuffers.
 class FairStream final : public kj::AsyncIoStream {
@@ -111,6 +122,7 @@ class FairStream final : public kj::AsyncIoStream {
   void Watch(capnp::TwoPartyVatNetwork& network) { network_ = &network; }
 
   kj::Promise<size_t> tryRead(void* buffer, size_t least, size_t most) override {
+    if (least > kReadAtOnceBytes) ReleasePages(buffer, least);
     if (!IsFull()) return ReadOn(static_cast<kj::byte*>(buffer), 0, least, most);
     if (network_->getOutgoingMessageWaitTime() > kUnreadLimit) {
       return Disconnected("the client does not read its answers");

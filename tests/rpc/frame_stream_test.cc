@@ -1,0 +1,63 @@
+// Tests of how much memory a peer can make a FrameStream take.
+#include "troupe/rpc/frame_stream.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <cstring>
+#include <numeric>
+
+#include "link_fixture.h"
+
+namespace troupe {
+namespace {
+
+// Delivers `numbers` in small parts, and expects that no buffer is far larger than what has come.
+class Trickle final : public kj::AsyncIoStream {
+ public:
+  explicit Trickle(const std::vector<uint32_t>& numbers)
+      : bytes_(kj::arrayPtr(numbers.data(), numbers.size()).asBytes()) {}
+
+  kj::Promise<size_t> tryRead(void* buffer, size_t, size_t most) override {
+    EXPECT_LT(most, done_ + 3 * PeerBuffers::kUncountedBytes);
+    const size_t part = std::min({most, bytes_.size() - done_, size_t{50'000}});
+    std::memcpy(buffer, bytes_.begin() + done_, part);
+    done_ += part;
+    return part;
+  }
+  kj::Promise<void> write(const void*, size_t) override { return kj::READY_NOW; }
+  kj::Promise<void> write(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>>) override {
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> whenWriteDisconnected() override { return kj::NEVER_DONE; }
+  void shutdownWrite() override {}
+
+ private:
+  kj::ArrayPtr<const kj::byte> bytes_;
+  size_t done_ = 0;
+};
+
+TEST(FrameStream, TakesMemoryOnlyForWhatAClientHasSent) {
+  constexpr uint32_t kWords = 100'000;
+  std::vector<uint32_t> sent = {1, kWords, kFirstNews, 0, 0, 0};  // A prefix, and an empty header.
+  const size_t payload = sent.size();
+  sent.resize(payload + 2 * kWords);
+  std::iota(sent.begin() + payload, sent.end(), 0);
+
+  SimWorld world(1);
+  Host& host = world.AddMachine("node").control();
+  PeerBuffers::Room room;
+  PeerBuffers buffers(host.timer(), room);
+  FrameStream stream(kj::heap<Trickle>(sent), host.clock(), ReadWhen::kAlways);
+  stream.CountIn(buffers);
+  kj::Own<Frame> frame;
+  auto reading = stream.ReadOne(kFrameBytesMax)
+                     .then([&](kj::Own<Frame> read) { frame = kj::mv(read); })
+                     .eagerlyEvaluate(nullptr);
+  ASSERT_TRUE(world.RunUntil([&] { return frame.get() != nullptr; }, absl::Seconds(1)));
+  ASSERT_EQ(frame->payload().size(), kWords);
+  EXPECT_EQ(std::memcmp(frame->payload().begin(), &sent[payload], kWords * sizeof(capnp::word)), 0);
+}
+
+}  // namespace
+}  // namespace troupe
