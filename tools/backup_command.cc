@@ -1,6 +1,10 @@
 #include "backup_command.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
@@ -12,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "connection.h"
+#include "kj/io.h"
 #include "operator_command.h"
 #include "troupe/actors/names/row_id.h"
 #include "troupe/ops/backup/cluster_export.h"
@@ -24,7 +29,7 @@
 namespace troupe {
 namespace {
 
-constexpr uint32_t kFormat = 3;
+constexpr uint32_t kFormat = 4;
 constexpr size_t kRefusedShown = 10;
 
 struct ShardFile {
@@ -55,7 +60,19 @@ std::optional<kj::Array<capnp::word>> ReadWords(const std::string& path) {
   return words;
 }
 
+// Returns the word that follows the message in the file `manifest`.
+std::string ChecksumOf(kj::ArrayPtr<const capnp::word> manifest) {
+  return absl::StrFormat("%08x", Crc32c(BytesOf(manifest)));
+}
+
 // ---- Backup
+
+// Returns when all that was written to the directory would survive a loss of power.
+void FlushToDisk(const std::string& directory) {
+  const kj::AutoCloseFd fd(open(directory.c_str(), O_RDONLY | O_CLOEXEC));
+  if (fd.get() >= 0 && syncfs(fd.get()) == 0) return;
+  throw Failed(absl::StrCat("cannot write ", directory, ": ", std::strerror(errno)));
+}
 
 class Backup final : private ClusterExport::Receiver {
  public:
@@ -90,6 +107,7 @@ class Backup final : private ClusterExport::Receiver {
     const auto bytes = words.asBytes();
     file.write(reinterpret_cast<const char*>(bytes.begin()),
                static_cast<std::streamsize>(bytes.size()));
+    file << ChecksumOf(words);
     file.close();
     if (!file) throw Failed(absl::StrCat("cannot write ", directory_, "/manifest"));
   }
@@ -149,6 +167,7 @@ int BackUp(const ClusterAccess& cluster, const std::string& directory) {
   Backup backup(connection.client, directory);
   backup.Run().Wait(connection.wait_scope());
   backup.WriteManifest();
+  FlushToDisk(directory);
   std::cout << directory << ": " << backup.Sum() << std::endl;
   return 0;
 }
@@ -179,6 +198,11 @@ class BackupFiles {
       throw Failed(absl::StrCat(directory_, " is a backup of format ", in.getFormat(),
                                 ", but this program reads only format ", kFormat,
                                 ": restore it with the version of troupe that made it"));
+    }
+    const auto checksum = kj::arrayPtr(reader.getEnd(), words->end()).asChars();
+    if (std::string(checksum.begin(), checksum.end()) !=
+        ChecksumOf({words->begin(), reader.getEnd()})) {
+      throw Failed(absl::StrCat(directory_, "/manifest is damaged: restore from another copy"));
     }
     name_ =
         absl::StrCat("made of cluster ", in.getCluster().cStr(), " at ",

@@ -60,5 +60,8 @@ total "$work/quiet" $((port + 4))
 total "$work/busy" $((port + 5))
 [[ $sum == $((accounts * 1000)) ]] || { echo "during transfers: $sum"; exit 1; }
 printf x >>"$work/quiet/shard-00000"
-! "$command" restore "$work/quiet" --nodes "$seeds" 2>"$work/damaged"
+! "$command" restore "$work/quiet" --nodes "$seeds" 2>"$work/damaged" || exit 1
 grep -q "shard-00000 is missing or damaged" "$work/damaged"
+printf x | dd of="$work/busy/manifest" bs=1 seek=31 conv=notrunc status=none  # Its time.
+! "$command" restore "$work/busy" --nodes "$seeds" 2>"$work/damaged" || exit 1
+grep -q "manifest is damaged" "$work/damaged"

@@ -47,5 +47,5 @@ echo "$lines calls, none lost"
 # Without n3, a restart would leave only one copy.
 touch "$work/end3"
 pkill -9 -f "$work/data3"
-! timeout 60 "$command" rolling-restart --nodes "$seeds" 2>"$work/refused"
+! timeout 60 "$command" rolling-restart --nodes "$seeds" 2>"$work/refused" || exit 1
 grep 'only 2 of 3 copies' "$work/refused"
