@@ -17,7 +17,7 @@ namespace control = wire::control;
 // How many links this node accepts. That is twice the largest number of nodes in a cluster, because
 // the old link of a restarted node may still be there.
 constexpr size_t kAcceptedMax = 8192;
-constexpr size_t kOperatorsMax = 64;        // How many links of clients this node accepts.
+constexpr size_t kOperatorsMax = 64;        // How many links of operators this node accepts.
 constexpr uint32_t kOperatorCallsMax = 16;  // On one link. `troupe` makes one.
 
 bool IsNode(const Link& link) { return link.peer().role == Role::kNode; }
@@ -40,10 +40,16 @@ void ControlLinks::Accept(kj::Own<Link> link) {
     self_.log().Warning("control link refused: too many", {{"links", accepted_.size()}});
     return;
   }
+  // Clients without the right are counted apart, so that they keep no operator out.
+  const auto operates = [&judge = self_.options.why_no_operator](const Link& one) {
+    return !judge || judge(one.peer().certificate).empty();
+  };
+  const auto competes = [&](const auto& entry) {
+    return !IsNode(*entry.second) && operates(*entry.second) == operates(*link);
+  };
   if (IsNode(*link)) {
     DropOlder(link->peer());
-  } else if (std::ranges::count_if(accepted_, [](auto& it) { return !IsNode(*it.second); }) >=
-             static_cast<ptrdiff_t>(kOperatorsMax)) {
+  } else if (std::ranges::count_if(accepted_, competes) >= static_cast<ptrdiff_t>(kOperatorsMax)) {
     self_.log().Warning("control link refused: too many clients", {{"limit", kOperatorsMax}});
     return;
   }

@@ -47,6 +47,11 @@ absl::Status Registrar::Load() {
   auto record = directory->Read(kIdentityRecord);
   if (!record.ok()) return record.status();
   if (!record->has_value()) {
+    if (const auto map = directory->Read("map"); map.ok() && map->has_value()) {
+      self_.log().Error(
+          "the data directory has lost its file \"identity\", so its vote and its copies no longer "
+          "count: if no other node has them, stop this one and put the file back");
+    }
     self_.storage = self_.host.RandomId();
     return absl::OkStatus();
   }
