@@ -91,6 +91,7 @@ PageTree::PageTree(Rows pages, std::string_view name, std::string_view types)
   const MapPage head(std::move(bytes));
   if (head.level() != 0 || !head.HasAt(0, "")) throw DamagedPage(kHeadRow);
   next_number_ = FromBigEndian(head.at(0).value);
+  if (next_number_ == kHeadRow || next_number_ > kRowNumberMax / 2) throw DamagedPage(kHeadRow);
   const size_t index = head.CountBelow(name);
   if (!head.HasAt(index, name)) return;
   const ListedMap listed(head.at(index).value);
