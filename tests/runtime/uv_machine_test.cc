@@ -157,9 +157,10 @@ TEST(UvMachine, StopsWhileEverybodyPostsToEverybody) {
         .wait(machine->wait_scope());
     for (size_t i = 0; i < 50; ++i)
       EXPECT_TRUE(machine->worker(i % 3).Post(Ball{machine.get(), &bounces, i % 3}));
-    machine->control().timer().afterDelay(2 * kj::MILLISECONDS).wait(machine->wait_scope());
+    for (int waits = 0; bounces <= 200 && waits < 5000; ++waits)
+      machine->control().timer().afterDelay(2 * kj::MILLISECONDS).wait(machine->wait_scope());
     machine->StopWorkers();
-    EXPECT_GT(bounces, 50);
+    EXPECT_GT(bounces, 200);
   }
 }
 
