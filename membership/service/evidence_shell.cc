@@ -98,8 +98,10 @@ EvidenceOptions OptionsOf(const Self& self) {
   options.wait_silent = self.options.swim.suspicion_mult * self.options.swim.probe_interval;
   // `stranded` is how long a node may be out of contact with a majority of the voters before it is
   // excluded. Let this time grow with the gossip timeouts: long timeouts are chosen for busy
-  // computers, on which the voters answer late.
-  options.stranded = std::max(options.stranded, options.wait_silent - options.stranded);
+  // computers, on which the voters answer late. With them, the node has also waited longer before
+  // it says so.
+  const absl::Duration waited = self.options.times.answer - FailureTimes().answer;
+  options.stranded = std::max(options.stranded, options.wait_silent - options.stranded - waited);
   return options;
 }
 
