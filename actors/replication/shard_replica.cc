@@ -35,6 +35,13 @@ struct ShardReplica::Impl {
     primary->Stop(next, out);
     primary.reset();
   }
+  // The map names this copy as primary, but some copy knows a higher epoch. Usually a newer map is
+  // on its way, and the command is refused. If voters were set back, none would ever come (P3.27).
+  void ResignIfOutdated(ReplicaEffects& out) const {
+    const ShardEntry& entry = copy.view.entry;
+    if (!copy.disk.has_value() || entry.epoch >= copy.promised) return;
+    out.propose.push_back(MovePrimary{copy.shard, entry.epoch, entry.isr_version, copy.self, 0});
+  }
   void OnMap(absl::Time now, const ShardView& view, ReplicaEffects& out);
   void FromPrimary(absl::Time now, CopyId from, const ReplicaMessage& message, ReplicaEffects& out);
   void ToPrimary(absl::Time now, CopyId from, const ReplicaMessage& message, ReplicaEffects& out);
@@ -118,6 +125,7 @@ void ShardReplica::Impl::OnMap(absl::Time now, const ShardView& view, ReplicaEff
     // even if it was elected again (P3.9).
     Stop(entry.primary, out);
   }
+  if (leader) ResignIfOutdated(out);
   if (!leader || entry.epoch < copy.promised || entry.epoch <= last_led) return;
   last_led = entry.epoch;
   primary.emplace(copy, source, now, out);
@@ -180,6 +188,7 @@ void ShardReplica::Impl::ToPrimary(absl::Time now, CopyId from, const ReplicaMes
     copy.promised = std::max(copy.promised, reject->promised);
     if (copy.mutations.rejected_goes_on) return;
     Stop(0, out);  // Stop at once (P3.2). The next map names the new primary.
+    ResignIfOutdated(out);
   }
 }
 

@@ -151,7 +151,7 @@ TEST_P(SetBackTest, SaysWhatIsLostIfTheOnlyWholeDiskComesTooLate) {
               HasSubstr("answered calls of"));
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, SetBackTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(3, 6))));
+INSTANTIATE_TEST_SUITE_P(Seeds, SetBackTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(4, 6))));
 
 }  // namespace
 }  // namespace troupe
