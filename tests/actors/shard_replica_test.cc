@@ -613,6 +613,60 @@ TEST(ShardReplica, ConfirmsReadsWhenOneElectableCopyHasNotGranted) {
   ExpectHeldUntilTheRegisterAnswers(cluster, token);
 }
 
+TEST(ShardReplica, CountsNoLeaseOfACopyWithANewerMap) {
+  for (const bool broken : MutationOffAndOn()) {
+    const ReplicaMutations mutations{.lease_on_old_map = broken};
+    ReplicaCluster cluster(3, 3, {.mutations = &mutations});
+    BeginToRead(cluster);
+    cluster.register_down = true;
+    ++cluster.state.version;
+    cluster.ShowMapTo(cluster.Backup());
+    cluster.Advance(absl::Milliseconds(500));
+    EXPECT_EQ(cluster.Released(cluster.primary(), cluster.Read(cluster.primary(), "a")), broken);
+  }
+}
+
+TEST(ShardReplica, AConfirmationServesNoReadThatCameAfterItsRequest) {
+  for (const bool broken : MutationOffAndOn()) {
+    const ReplicaMutations mutations{.confirmation_shared = broken};
+    ReplicaCluster cluster(3, 3, {.mutations = &mutations});
+    BeginToRead(cluster);
+    cluster.cut_off.insert(cluster.Backup());
+    cluster.Advance(absl::Milliseconds(250));
+    const HoldToken first = cluster.Read(cluster.primary(), "a");
+    const HoldToken second = cluster.Read(cluster.primary(), "a");
+    ASSERT_TRUE(cluster.Confirm());
+    EXPECT_TRUE(cluster.Released(cluster.primary(), first));
+    EXPECT_EQ(cluster.Released(cluster.primary(), second), broken);
+  }
+}
+
+TEST(ShardReplica, AppliesNoPartOfABatch) {
+  for (const bool broken : MutationOffAndOn()) {
+    const ReplicaMutations mutations{.part_of_batch = broken};
+    ReplicaCluster cluster(3, 3, {.mutations = &mutations});
+    cluster.Write(cluster.primary(), "a", "half", 1);
+    cluster.Collect();
+    const CopyId backup = cluster.network.at(0).to;
+    std::get<Batch>(cluster.network.at(0).message.body).chunks = 2;
+    cluster.DeliverOne();
+    EXPECT_EQ(cluster.Words(backup, "a"), broken ? "half" : "-");
+  }
+}
+
+TEST(ShardReplica, AnswersNoPrimaryBeforeItsMapListsItsProcess) {
+  for (const bool broken : MutationOffAndOn()) {
+    const ReplicaMutations mutations{.early_for_own_map = broken};
+    ReplicaCluster cluster(3, 3, {.mutations = &mutations});
+    cluster.Write(cluster.primary(), "a", "word", 1);
+    cluster.Collect();
+    cluster.network.resize(1);
+    cluster.AddCopy(cluster.network.front().to);  // It has seen no map.
+    cluster.DeliverOne();
+    EXPECT_EQ(cluster.network.empty(), !broken);
+  }
+}
+
 TEST(ShardReplica, LetsAReadWaitForTheStateItSaw) {
   ReplicaCluster cluster(3);
   BeginToRead(cluster);

@@ -4,6 +4,7 @@
 
 #include "gmock/gmock.h"
 #include "membership_world.h"
+#include "mutating.h"
 #include "troupe/membership/control.capnp.h"
 #include "troupe/rpc/link_rpc.h"
 
@@ -160,6 +161,23 @@ TEST_P(MembershipSim, ADeadVoterIsReplacedBeforeAFencedOneThatLives) {
   ASSERT_TRUE(
       world.Until([&] { return world["a"].map()->voters != before->voters; }, absl::Seconds(2)));
   EXPECT_EQ(std::ranges::count(world["a"].map()->voters, "b", &VoterId::node), 0) << world.Log();
+}
+
+TEST_P(MembershipSim, NobodyServesBeforeAllFoundersHaveAccepted) {
+  for (const bool broken : MutationOffAndOn()) {
+    const MembershipMutations mutations{.founding_without_all = broken};
+    MembershipWorld world(seed(), {}, Disks::kKept);
+    const Names names = {"a", "b", "c"};
+    world.AddMachines(names);
+    for (const char* name : {"c", "b", "a"}) {
+      auto options = world.OptionsOf(name, names, 3);
+      options.mutations = &mutations;
+      world.Start(name, options);
+      world.world().RunFor(absl::Seconds(1));
+      world.world().disk("c").Set(SimDiskFault::kStall);
+    }
+    EXPECT_EQ(world["a"].map() != nullptr, broken) << world.Log();
+  }
 }
 
 TEST_P(MembershipSim, OneWithoutSeedsFoundsAlone) {
