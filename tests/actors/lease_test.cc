@@ -36,6 +36,9 @@ TEST(GrantsGiven, ToWhoIsDeadOrHandedOverAreVoid) {
   EXPECT_EQ(grants.WaitUntil(kSelf), kLater);
   grants.Void(1, 6);
   EXPECT_EQ(grants.WaitUntil(kSelf), absl::InfinitePast());
+  grants.Note(kStart, 1, 7, kLater);
+  grants.Void(2, 8, {.wait_voided_by_any = kHasMutations});
+  EXPECT_EQ(grants.WaitUntil(kSelf) == kLater, !kHasMutations);
 }
 
 // Copy 1 was the primary until epoch 6, and got a new lease as the primary of epoch 8. A late
