@@ -518,6 +518,7 @@ Nemesis::End RestartAll(Arena& arena) {
   if (!arena.MayLoseAll()) return {};
   auto& cluster = arena.cluster;
   const Names names = Shuffled(arena);
+  if (names.empty()) return {};
   const bool in_order = arena.random.Chance(0.5), apart = arena.random.Chance(0.5);
   for (const auto& name : names) {
     if (apart) cluster.Run(arena.Within(absl::Milliseconds(500)));
