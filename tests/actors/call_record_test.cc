@@ -3,6 +3,7 @@
 #include "troupe/actors/state/call_record.h"
 
 #include "gtest/gtest.h"
+#include "mutating.h"
 #include "start_time.h"
 
 namespace troupe {
@@ -22,6 +23,15 @@ ActorCall Caller(uint64_t turn, uint64_t id, uint64_t oldest_repeatable = 0, Epo
 }
 Kind Meets(const RecordTable& table, const CallId& call, uint64_t hash = kHash) {
   return table.Lookup(call, hash).kind;
+}
+// Expects that `call` meets `kind`, and would run without the rule that `mutation` switches off.
+void ExpectStoppedBy(Mutation ReplicaMutations::*mutation, const RecordTable& table,
+                     const CallId& call, Kind kind) {
+  for (const bool broken : MutationOffAndOn()) {
+    ReplicaMutations mutations;
+    mutations.*mutation = broken;
+    EXPECT_EQ(table.Lookup(call, kHash, mutations).kind, broken ? Kind::kUnknown : kind);
+  }
 }
 void Answer(RecordTable& table, const CallId& call, absl::Time now = kStart,
             std::string result = "r") {
@@ -68,7 +78,7 @@ TEST(RecordTable, KeepsTheFloorWhenRecordsGo) {
   Answer(table, FromClient(4));
   Answer(table, FromClient(5, 5));  // Tells the table that the client has the answer of call 4.
   EXPECT_EQ(table.record_count(), 1u);
-  EXPECT_EQ(Meets(table, FromClient(4)), Kind::kStale);
+  ExpectStoppedBy(&ReplicaMutations::floor_forgotten, table, FromClient(4), Kind::kStale);
   EXPECT_EQ(Meets(table, FromClient(3)), Kind::kStale);
 }
 
@@ -209,8 +219,8 @@ TEST(RecordTable, HasRoomForVeryManyCallersThatHaveFinished) {
   copy.Replay(table.TakeChanges());
   EXPECT_EQ(copy.encoded_bytes(), table.encoded_bytes());
   for (const RecordTable* one : {&table, &copy}) {
-    EXPECT_EQ(Meets(*one, CallerIn4("77", 7)), Kind::kStale)
-        << "a duplicate of this call may still arrive";
+    // A duplicate of this call may still arrive.
+    ExpectStoppedBy(&ReplicaMutations::finished_forgotten, *one, CallerIn4("77", 7), Kind::kStale);
     EXPECT_EQ(Meets(*one, CallerIn4("77", 8)), Kind::kUnknown);
     EXPECT_EQ(Meets(*one, CallerIn4("new", 9, 0, 2)), Kind::kRefused)
         << "the caller's shard has a newer epoch";
@@ -253,7 +263,8 @@ TEST(RecordTable, RefusesALowerEpochOfTheCaller) {
   RecordTable table;
   Answer(table, Caller(10, 1, 0, 3));
   Answer(table, Caller(10, 2, 0, 4));
-  EXPECT_EQ(Meets(table, Caller(11, 3, 0, 3)), Kind::kRefused);
+  ExpectStoppedBy(&ReplicaMutations::lower_caller_epoch, table, Caller(11, 3, 0, 3),
+                  Kind::kRefused);
   EXPECT_EQ(Meets(table, Caller(10, 1, 0, 4)), Kind::kKnown)
       << "a turn that runs again uses the same call ids";
 }

@@ -48,6 +48,8 @@ TEST(GrantsGiven, ToWhomLedAgainSinceCount) {
   grants.Note(kStart, 1, 8, kLater);
   grants.Void(1, 6);
   EXPECT_EQ(grants.WaitUntil(kSelf), kLater);
+  grants.Void(1, 6, {.later_grants_void = kHasMutations});
+  EXPECT_EQ(grants.WaitUntil(kSelf) == kLater, !kHasMutations);
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 
 #include "cluster_fixture.h"
 #include "gmock/gmock.h"
+#include "mutating.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/map/shard_rules.h"
 
@@ -24,6 +25,17 @@ ClusterState OneShard(CopyId primary, size_t nodes = 3) {
   state.shards[0].isr = {1, 2, 3};
   state.shards[0].primary = primary;
   return state;
+}
+
+// Expects that `command` is refused, and that the reason is the rule which `mutation` switches off.
+void ExpectRefusedBy(Mutation MembershipMutations::*mutation, const ClusterState& state,
+                     const Command& command) {
+  for (const bool broken : MutationOffAndOn()) {
+    MembershipMutations mutations;
+    mutations.*mutation = broken;
+    EXPECT_EQ(Apply(state, command, mutations).status().code(),
+              broken ? absl::StatusCode::kOk : kRefused);
+  }
 }
 
 TEST(Found, SpreadsShardsEvenlyOverThreeNodes) {
@@ -77,7 +89,7 @@ TEST(Register, GivesTheNextVersionAsBootAndTheSameAnswerAgain) {
 TEST(Register, IsRefusedWhenItReplacesAnotherBootThanTheCurrent) {
   ClusterState state = MakeCluster(3);
   EXPECT_EQ(CodeOf(state, Rejoin("a", 40, 0)), kRefused);
-  EXPECT_EQ(CodeOf(state, Rejoin("a", 40, 2)), kRefused);
+  ExpectRefusedBy(&MembershipMutations::replaces_any_boot, state, Rejoin("a", 40, 2));
   EXPECT_EQ(CodeOf(state, Rejoin("new", 40, 9)), kRefused);
 }
 
@@ -151,7 +163,7 @@ TEST(Fence, OfAStaleBootOrGenerationIsRefused) {
   EXPECT_FALSE(Do(state, delayed));
   Do(state, UnfenceOf(state, "a"));
   EXPECT_EQ(state.FindNode("a")->generation, 1u);
-  EXPECT_EQ(CodeOf(state, delayed), kRefused);
+  ExpectRefusedBy(&MembershipMutations::fence_any_generation, state, delayed);
 }
 
 TEST(Fence, ByProofNamesTheBootForThatEpochAlone) {
@@ -274,7 +286,7 @@ TEST(AlterIsr, IsCompareAndSetOnEpochAndIsrVersion) {
 
 TEST(AlterIsr, AddsOnlyLearnersOnUpNodesAndKeepsThePrimary) {
   ClusterState state = OneShard(1, 4);
-  EXPECT_EQ(CodeOf(state, AlterOf(state, 0, {1, 2, 3, 4})), kRefused);
+  ExpectRefusedBy(&MembershipMutations::isr_takes_anyone, state, AlterOf(state, 0, {1, 2, 3, 4}));
   EXPECT_EQ(CodeOf(state, AlterOf(state, 0, {2, 3})), kInvalid);
   EXPECT_EQ(CodeOf(state, AlterOf(state, 0, {2, 1})), kInvalid);
   Do(state, AddLearner{0, 1, 4});
@@ -326,7 +338,7 @@ TEST(MovePrimary, NeedsAnElectableUpTarget) {
   ClusterState state = OneShard(1, 4);
   EXPECT_EQ(CodeOf(state, MovePrimary{0, 1, 1, 1, 4}), kRefused);
   EXPECT_EQ(CodeOf(state, MovePrimary{0, 1, 1, 1, 1}), kInvalid);
-  EXPECT_EQ(CodeOf(state, MovePrimary{0, 1, 7, 1, 2}), kRefused);
+  ExpectRefusedBy(&MembershipMutations::move_without_compare, state, MovePrimary{0, 1, 7, 1, 2});
   Do(state, Drain{"b", 2});
   EXPECT_EQ(CodeOf(state, MovePrimary{0, 1, 1, 1, 2}), kRefused);
 }

@@ -239,22 +239,32 @@ TEST_P(MembershipSim, AFounderThatDiesEarlyIsDoneWithout) {
 // another cluster. Here c loses its memory. Node c and the new nodes d and e reach each other, but
 // not a and b. Nodes c, d and e would be enough to create a cluster.
 TEST_P(MembershipSim, NewNodesFoundNothingWhileASeedIsSilent) {
-  MembershipWorld world(seed());
-  FoundThree(world);
-  const Names names = {"a", "b", "c"};
-  world.AddMachines({"d", "e"});
-  for (const char* one : {"a", "b"}) {
-    for (const char* other : {"c", "d", "e"}) world.world().Cut(one, other);
+  for (const bool broken : MutationOffAndOn()) {
+    const MembershipMutations mutations{.founding_without_seeds = broken};
+    MembershipWorld world(seed());
+    FoundThree(world);
+    const Names names = {"a", "b", "c"};
+    world.AddMachines({"d", "e"});
+    for (const char* one : {"a", "b"}) {
+      for (const char* other : {"c", "d", "e"}) world.world().Cut(one, other);
+    }
+    world.Kill("c");
+    const auto options_of = [&](const char* name) {
+      auto options = world.OptionsOf(name, names, 3);
+      options.mutations = &mutations;
+      return options;
+    };
+    world.Restart("c", options_of("c"));
+    for (const char* name : {"d", "e"}) world.Start(name, options_of(name));
+    world.world().RunFor(absl::Seconds(20));
+    for (const char* name : {"c", "d", "e"})
+      EXPECT_EQ(world[name].map() != nullptr, broken) << world.Log();
+    if (broken) continue;
+    EXPECT_THAT(world["d"]->notice(), testing::HasSubstr("waiting for " + world.At("a")));
+    world.world().HealAll();
+    const auto formed = [&] { return world.Formed({"a", "b", "c", "d", "e"}); };
+    EXPECT_TRUE(world.Until(formed, absl::Seconds(30))) << world.Log();
   }
-  world.Kill("c");
-  world.Restart("c");
-  for (const char* name : {"d", "e"}) world.Start(name, world.OptionsOf(name, names, 3));
-  world.world().RunFor(absl::Seconds(20));
-  for (const char* name : {"c", "d", "e"}) EXPECT_EQ(world[name].map(), nullptr) << world.Log();
-  EXPECT_THAT(world["d"]->notice(), testing::HasSubstr("waiting for " + world.At("a")));
-  world.world().HealAll();
-  const auto formed = [&] { return world.Formed({"a", "b", "c", "d", "e"}); };
-  EXPECT_TRUE(world.Until(formed, absl::Seconds(30))) << world.Log();
 }
 
 // Nodes a, b and c are enough to create a cluster, but their --join lists only x and y. So a, b and
@@ -323,25 +333,31 @@ TEST_P(MembershipSim, AFourthJoins) {
 // A node that cannot be dialed must not become a member. Otherwise two such nodes could become two
 // of three voters, and never vote.
 TEST_P(MembershipSim, WhoCannotBeDialedIsNoMemberAndSaysWhy) {
-  MembershipWorld world(seed());
-  world.AddMachines({"a", "b", "elsewhere"});
-  world.Start("a", world.OptionsOf("a", {}));
-  auto options = world.OptionsOf("b", {"a"});
-  options.advertise = world.At("elsewhere");
-  auto& b = world.Start("b", options);
-  world.world().RunFor(absl::Seconds(12));
-  EXPECT_EQ(world["a"].map()->FindNode("b"), nullptr);
-  EXPECT_THAT(b->notice(), HasSubstr("node a cannot dial " + options.advertise));
-  EXPECT_TRUE(world.world().log().Contains("not registered yet"));
-  // Now node b gets its correct address, as after a change in DNS.
-  b->SetAddress(world.At("b"));
-  EXPECT_TRUE(world.Until(
-      [&] {
-        return world.Formed({"a", "b"});
-      },
-      absl::Seconds(5)))
-      << world.Log();
-  EXPECT_EQ(world["a"].map()->FindNode("b")->addresses.front(), world.At("b"));
+  for (const bool broken : MutationOffAndOn()) {
+    const MembershipMutations mutations{.undialed_registers = broken};
+    MembershipWorld world(seed());
+    world.AddMachines({"a", "b", "elsewhere"});
+    auto options = world.OptionsOf("a", {});
+    options.mutations = &mutations;
+    world.Start("a", options);
+    options = world.OptionsOf("b", {"a"});
+    options.advertise = world.At("elsewhere");
+    auto& b = world.Start("b", options);
+    world.world().RunFor(absl::Seconds(12));
+    EXPECT_EQ(world["a"].map()->FindNode("b") != nullptr, broken);
+    if (broken) continue;
+    EXPECT_THAT(b->notice(), HasSubstr("node a cannot dial " + options.advertise));
+    EXPECT_TRUE(world.world().log().Contains("not registered yet"));
+    // Now node b gets its correct address, as after a change in DNS.
+    b->SetAddress(world.At("b"));
+    EXPECT_TRUE(world.Until(
+        [&] {
+          return world.Formed({"a", "b"});
+        },
+        absl::Seconds(5)))
+        << world.Log();
+    EXPECT_EQ(world["a"].map()->FindNode("b")->addresses.front(), world.At("b"));
+  }
 }
 
 TEST_P(MembershipSim, WhereAnotherProcessAnswersNobodyRegisters) {

@@ -160,9 +160,12 @@ class MembershipWorld {
     world_.Kill(machine, disk);
   }
   TestNode& Restart(const std::string& machine) {
+    return Restart(machine, last_options_.at(machine));
+  }
+  TestNode& Restart(const std::string& machine, MembershipOptions options) {
     world_.Restart(machine);
     diskless_.erase(machine);
-    return Start(machine, last_options_.at(machine));
+    return Start(machine, std::move(options));
   }
   TestNode& operator[](const std::string& machine) { return *nodes_.at(machine); }
   bool Has(const std::string& machine) {

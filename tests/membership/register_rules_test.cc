@@ -6,6 +6,7 @@
 #include "cluster_fixture.h"
 #include "fuzz/register_bytes.h"
 #include "gmock/gmock.h"
+#include "mutating.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/register/register_acceptor.h"
 #include "troupe/membership/register/register_codec.h"
@@ -171,8 +172,12 @@ TEST(RegisterProposer, ThatIsBehindLearnsFromAVoterThatLeft) {
   EXPECT_EQ((*adopted)->voters, std::vector<VoterId>{e});
   EXPECT_FALSE(proposer.keeps_ballot());  // After a change of voters, the old ballot is invalid.
 
-  auto effects = cluster.voter(state.voters[0]).Step(PrepareRequest{{99, "x", {1, 1}}, 5});
-  ASSERT_TRUE(std::holds_alternative<SupersededReply>(*effects.reply));
+  for (const bool broken : MutationOffAndOn()) {
+    const MembershipMutations mutations{.stale_proposer_served = broken};
+    RegisterAcceptor left(cluster.voter(state.voters[0]).state(), mutations);
+    auto effects = left.Step(PrepareRequest{{99, "x", {1, 1}}, 5});
+    ASSERT_EQ(std::holds_alternative<SupersededReply>(*effects.reply), !broken);
+  }
   auto done = cluster.Do(behind, Rejoin("f", 60, 0));
   ASSERT_TRUE(done.ok()) << done.status();
   EXPECT_EQ((*done)->version, (*adopted)->version + 1);

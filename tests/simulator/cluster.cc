@@ -53,7 +53,7 @@ absl::Status Cluster::StartNode(const std::string& name) {
   if (misplaced_.contains(name)) options.membership.advertise = world_.Ip(name) + ":9";
   options.membership.seeds = seeds_;
   // If all nodes that created the cluster have left, this node gets the addresses of some current
-  // nodes as seeds. An operator would do the same.
+  // nodes as seeds, and no --expect, as the guide tells operators.
   std::vector<std::string> others;
   const auto& founders = options_.nodes;
   bool founder_stays = false;
@@ -62,8 +62,11 @@ absl::Status Cluster::StartNode(const std::string& name) {
     founder_stays |= std::find(founders.begin(), founders.end(), other) != founders.end();
     if (others.size() < founders.size()) others.push_back(AddressOf(other));
   }
-  if (!founder_stays && !others.empty()) options.membership.seeds = std::move(others);
-  options.membership.expect = static_cast<uint32_t>(options_.nodes.size());
+  if (!founder_stays && !others.empty()) {
+    options.membership.seeds = std::move(others);
+  } else {
+    options.membership.expect = static_cast<uint32_t>(founders.size());
+  }
   options.membership.config = options_.config;
   if (auto zone = options_.zones.find(name); zone != options_.zones.end()) {
     options.membership.zone = zone->second;
