@@ -68,8 +68,21 @@ struct ReplicaMessage {
     # to all copies that could be elected as the next primary. A resting primary sends none (P3.24).
     # The copy answers `ack`, which may grant a read lease (P4.1).
 
-    batch @8 :Batch;
-    # The primary sends batches to in-sync copies, and to learners that have a complete snapshot.
+    batch :group {
+      # The primary sends batches to in-sync copies, and to learners that have a complete snapshot.
+      # The batch with seq 1 of an epoch is the reconciliation: it has the new primary's state of
+      # every actor on which the ISR members differ. A copy applies this first batch only if the
+      # copy has sent its report in the same epoch and is not a learner. Later batches are applied
+      # only by in-sync copies, and only in order. A batch in several chunks is applied in one step,
+      # when all chunks have arrived. If a batch comes again, the copy only acknowledges it again. A
+      # delta names the version of the actor that it changes. If the copy has another version, the
+      # copy is no longer in sync: its `ack` says `lost`.
+
+      seq @8 :UInt64;
+      chunk @16 :UInt32;
+      chunks @17 :UInt32;
+      updates @18 :Data;  # In the format of replication/actor_update.cc.
+    }
 
     reportRequest @9 :ReportRequest;
     # With reportRequest, the primary asks a copy for a list of its actors and their versions. The
@@ -79,8 +92,34 @@ struct ReplicaMessage {
     snapshot @10 :Snapshot;
     # The primary sends a snapshot to a learner whose report is complete.
 
-    ack @11 :Ack;
-    # The copy answers each heartbeat, batch and snapshot with `ack`.
+    ack :group {
+      # The copy answers each heartbeat, batch and snapshot with `ack`. An Ack without `noLease`
+      # also grants the primary a read lease of 250 ms. For the primary, the lease begins when it
+      # sent the message that is acknowledged (`echo`). For the copy, the lease begins when this
+      # message arrived (P4).
+
+      sync @11 :Sync;
+      seq @19 :UInt64;  # If synced: the copy has all batches up to this one.
+      request @20 :UInt64;  # Number of the last ReportRequest in this epoch, or 0.
+      nextChunk @21 :UInt32;  # The next chunk of the snapshot that the copy needs.
+      echo @22 :Int64;
+      mapVersion @23 :UInt64;
+      # Version of the copy's map. A primary with an older map must not use the lease.
+      taken @24 :UInt64;
+      # If synced: the copy has received all batches up to this one, but may not have written them
+      # to disk yet. These batches need not be sent again.
+      noRoom @25 :Bool;
+      # The copy's disk is full. The copy acknowledges further batches when there is room again.
+      owesMs @26 :UInt32;  # How long the copy's oldest unfinished write to disk has taken so far.
+      noLease @27 :Bool;
+      # This Ack grants no lease. A copy sets this field only if the acknowledged message says
+      # `noLease` (P4.6).
+      shortLease @28 :Bool;
+      # The lease lasts only 125 ms. A copy sets this field only if the acknowledged message says
+      # `shortLease` (P4.7).
+      positionEpoch @29 :UInt64;  # The last batch that the copy has, of whichever epoch (P3.27).
+      positionSeq @30 :UInt64;
+    }
 
     reject @12 :Reject;
     # The copy answers `reject` if it knows a higher epoch than that of the message. If the receiver
@@ -89,101 +128,6 @@ struct ReplicaMessage {
     report @13 :Report;
     # The copy answers a reportRequest with `report`, a list of its actors and their versions.
   }
-}
-
-struct Batch {
-  # The batch with seq 1 of an epoch is the reconciliation: it has the new primary's state of every
-  # actor on which the ISR members differ. A copy applies this first batch only if the copy has sent
-  # its report in the same epoch and is not a learner. Later batches are applied only by in-sync
-  # copies, and only in order. A batch in several chunks is applied in one step, when all chunks
-  # have arrived. If a batch comes again, the copy only acknowledges it again. A delta names the
-  # version of the actor that it changes. If the copy has another version, the copy is no longer in
-  # sync: its `ack` says `lost`.
-
-  seq @0 :UInt64;
-  chunk @1 :UInt32;
-  chunks @2 :UInt32;
-  updates @3 :List(Update);
-}
-
-struct Update {
-  # An Update has the state of an actor after the batch that last changed the actor, and the records
-  # of the calls that the actor has answered (P6.2).
-  #
-  # An Update with the type 0x7061676573 has one row of an actor as its state (P6.26,
-  # names/row_id.h).
-
-  type @0 :UInt64;
-  key @1 :Data;        # At most 1 KiB, and 16 bytes more for a row.
-  epoch @2 :UInt64;    # The actor's version: epoch and seq of the batch that last changed the
-                       # actor.
-  seq @3 :UInt64;
-  turn @4 :UInt64;             # Number of the actor's next turn. A turn is one run of a method.
-                               # Each call that a method makes carries the number of the method's
-                               # turn.
-  oldestRepeatable @5 :UInt64;  # The lowest turn whose calls to other actors may still be repeated.
-  resume @6 :Bool;             # True if the actor has asked for Resume(). A new primary then
-                               # activates the actor at once.
-
-  agenda @15 :Agenda;  # In a delta, missing if nothing has changed.
-
-  called @16 :Bool;
-  # `called` is true if the actor has called other actors. The callees may remember the numbers of
-  # the actor's turns. So the actor continues to count its turns from `turn`, even after it was
-  # erased.
-
-  outbox @17 :Outbox;
-  # `outbox` has the calls that the actor has made by Tell() and that are not answered yet (P6.6). A
-  # delta has only the changes of this list, or no `outbox` if nothing has changed.
-
-  begun @18 :BegunTurn;
-  # `begun` is the method that the actor is running, if this method has called other actors (P6.21).
-  # In a delta, `begun` is missing if nothing has changed, and has kind 0 if the method has ended.
-
-  union {
-    tombstone @7 :Void;  # The actor was deleted. The tombstone is kept until all in-sync copies
-                         # have it.
-    image :group {       # Replaces the actor's state and records.
-      state @8 :Data;    # At most 8 MiB.
-      records @9 :Records;
-    }
-    delta :group {       # Changes since the base version. A copy with another version of the actor
-                         # refuses the delta.
-      baseEpoch @10 :UInt64;
-      baseSeq @11 :UInt64;
-      newState :union {
-        same @12 :Void;
-        bytes @13 :Data;
-        patch @19 :StatePatch;  # Only in batches. If it does not fit, the copy is out of sync.
-      }
-      changes @14 :Records;
-    }
-  }
-}
-
-struct StatePatch {
-  # The difference between the state of the base version and the new state. The new state consists of
-  # the first `front` bytes and the last `back` bytes of the old state, together at most 8 MiB. If the
-  # old state is shorter than `front`, it is filled up with zeros. Then each run replaces a part of
-  # the first `front` bytes.
-
-  front @0 :UInt32;
-  back @1 :UInt32;
-  runs @2 :List(Run);
-
-  struct Run {
-    offset @0 :UInt32;
-    bytes @1 :Data;
-  }
-}
-
-struct Agenda {
-  # What a copy must know of an actor's rows without reading them. Times are wall-clock times, in
-  # nanoseconds since 1970.
-
-  tables @0 :UInt64;   # Bit n is set if the actor has rows in table n.
-  wakeAt @1 :Int64;    # When the actor wants to wake. The highest value: never. The lowest: at once.
-  reckoned @2 :Int64;  # See WakeTime in wake_time.h.
 }
 
 struct Savepoint {
@@ -204,109 +148,12 @@ struct BegunTurn {
   # A BegunTurn describes the method that an actor is running. After a failover, the new primary
   # runs this method first, without waiting until the caller repeats the call.
 
-  kind @0 :UInt8;           # What the actor is running. 0: nothing. 1: `call`. 2: a turn of the
+  kind @0 :UInt8;           # What the actor is running. 0: `call`. 1: a turn of the
                             # part with the table `table`.
   call @1 :Call.CallFrame;  # The call. Its fields `number` and `lane` are not used.
   params @2 :Data;          # The parameters, as a whole Cap'n Proto message.
   note @3 :Int64;           # See PartTurn in actor_part.h.
   table @4 :UInt8;
-}
-
-struct Outbox {
-  # The Outbox has the calls that an actor has made by Tell() and that are not answered yet. Each
-  # call is repeated until it is answered, always under the same id.
-
-  added @0 :List(Told);   # Sorted by (turn, index). At most 4096 calls, with at most 768 KiB
-                          # including their parameters.
-  done @1 :List(Number);  # In a delta: the numbers of the calls that were answered, in rising
-                          # order.
-
-  struct Number {
-    turn @0 :UInt64;   # The turn (run of a method) that made the call.
-    index @1 :UInt32;  # Place of the call among the Tell() calls of that turn.
-  }
-  struct Told {
-    number @0 :Number;
-    type @1 :UInt64;  # Type and key of the callee.
-    key @2 :Data;     # At most 1 KiB.
-    interface @3 :UInt64;
-    method @4 :UInt16;
-    idHi @5 :UInt64;
-    idLo @6 :UInt64;
-    params @7 :Data;  # The parameters, as a whole Cap'n Proto message.
-    metadata @8 :List(ToldMetadatum);  # The call's metadata.
-  }
-}
-
-struct ToldMetadatum {
-  key @0 :Text;
-  value @1 :Text;
-}
-
-struct Records {
-  # Records has an actor's records of answered calls. A delta has only the records that have
-  # changed. Instead of times, the records contain ages in milliseconds, because the clocks of two
-  # nodes cannot be compared.
-
-  clients @0 :List(Client);
-  callers @1 :List(Caller);
-  finished @2 :List(FinishedCaller);  # In a delta: only the changed entries of shards, no entries
-                                      # of actors.
-
-  struct FinishedCaller {
-    # When a calling actor will repeat none of its calls, this small entry replaces the records
-    # of these calls. Because of this entry, a call of that actor that arrives late does not run a
-    # second time. There is also an entry for each shard that has such calling actors.
-    key @0 :UInt64;      # A hash of the calling actor's type and key, or of the shard's number.
-    mark @1 :UInt64;     # For an actor: its calls from turns with a lower number never run again.
-                         # For a shard: its newest epoch.
-    lineage @2 :UInt32;
-    keepS @3 :UInt16;    # How many seconds this entry must still be kept. After that time, no old
-                         # call can arrive any more.
-  }
-  struct Client {
-    id @0 :Wire.Id128;
-    floor @1 :UInt64;    # Calls with a lower sequence number never run again, and their records are
-                         # dropped.
-    ageMs @2 :UInt64;    # Time since this client's entry last changed.
-    dropped @3 :Bool;    # Only in a delta: this client's entry was removed.
-    records @4 :List(ClientRecord);
-  }
-  struct ClientRecord {
-    sequence @0 :UInt64;
-    record @1 :Record;
-  }
-  struct Caller {        # An actor that has called this actor.
-    type @0 :UInt64;
-    key @1 :Data;
-    lineage @2 :UInt64;
-    epoch @3 :UInt64;    # The highest epoch of the caller's shard from which a call has come. Calls
-                         # from lower epochs are refused.
-    mark @4 :UInt64;     # Calls from turns of the caller with a lower number never run again, and
-                         # their records are dropped.
-    records @5 :List(CallerRecord);
-    ageMs @6 :UInt64;    # Time since this caller's entry last changed.
-    dropped @7 :Bool;    # Only in a delta: this caller's entry was removed.
-    keepS @8 :UInt16;    # If `dropped` and `mark` are set: how many seconds `mark` is still kept.
-  }
-  struct CallerRecord {
-    id @0 :Wire.Id128;
-    turn @1 :UInt64;
-    record @2 :Record;
-  }
-  struct Record {
-    argumentHash @0 :UInt64;
-    status @1 :Status;
-    result @2 :Data;     # At most 64 KiB.
-    ageMs @3 :UInt64;    # Time since the answer.
-  }
-  enum Status {
-    ok @0;
-    error @1;
-    tooLarge @2;  # The call was answered, but the result is not kept.
-    begun @3;     # When this record was written, the call was still running. It had called
-                  # Persisted() to replicate its first changes.
-  }
 }
 
 struct ReportRequest {
@@ -352,35 +199,10 @@ struct Snapshot {
   seq @1 :UInt64;
   chunk @2 :UInt32;
   last @3 :Bool;
-  updates @4 :List(Update);  # Contains no deltas.
+  updates @4 :Data;  # As in a batch, but without deltas.
 }
 
-struct Ack {
-  # An Ack without `noLease` also grants the primary a read lease of 250 ms. For the primary, the
-  # lease begins when it sent the message that is acknowledged (`echo`). For the copy, the lease
-  # begins when this message arrived (P4).
-
-  sync @0 :Sync;
-  seq @1 :UInt64;         # If synced: the copy has all batches up to this one.
-  request @2 :UInt64;     # Number of the last ReportRequest in this epoch, or 0.
-  nextChunk @3 :UInt32;   # The next chunk of the snapshot that the copy needs.
-  echo @4 :Int64;
-  mapVersion @5 :UInt64;  # Version of the copy's map. A primary with an older map must not use the
-                          # lease.
-  taken @6 :UInt64;       # If synced: the copy has received all batches up to this one, but may not
-                          # have written them to disk yet. These batches need not be sent again.
-  noRoom @7 :Bool;        # The copy's disk is full. The copy acknowledges further batches when
-                          # there is room again.
-  owesMs @8 :UInt32;      # How long the copy's oldest unfinished write to disk has taken so far.
-  noLease @9 :Bool;       # This Ack grants no lease. A copy sets this field only if the acknowledged
-                          # message says `noLease`, because an older primary would ignore it (P4.6).
-  shortLease @10 :Bool;   # The lease lasts only 125 ms. A copy sets this field only if the
-                          # acknowledged message says `shortLease` (P4.7).
-  positionEpoch @11 :UInt64;  # The last batch that the copy has, of whichever epoch. A new primary
-  positionSeq @12 :UInt64;    # of a durable shard compares it with its own (P3.27).
-
-  enum Sync { none @0; synced @1; lost @2; }
-}
+enum Sync { none @0; synced @1; lost @2; }
 
 struct Reject {
   promised @0 :UInt64;

@@ -29,7 +29,7 @@
 namespace troupe {
 namespace {
 
-constexpr uint32_t kFormat = 4;
+constexpr uint32_t kFormat = 5;
 constexpr size_t kRefusedShown = 10;
 
 struct ShardFile {
@@ -137,14 +137,16 @@ class Backup final : private ClusterExport::Receiver {
     file.close();
     if (!file) throw Failed(absl::StrCat("cannot write ", path));
     capnp::FlatArrayMessageReader reader(page.words(), {.traversalLimitInWords = 1 << 28});
-    const auto actors = reader.getRoot<wire::ExportAnswer>().getActors();
+    const auto actors = DecodeExport(reader.getRoot<wire::ExportAnswer>(), kBackupNow);
+    if (!actors.ok())
+      throw Failed(absl::StrCat(path, ": ", std::string(actors.status().message())));
     ShardFile& written = files_[shard];
     written.bytes += bytes.size();
     written.crc32c = Crc32c(bytes, written.crc32c);
-    for (auto actor : actors) {
-      if (actor.getType() == kRowType) continue;
+    for (const SharedExport& one : *actors) {
+      if (one->actor.type == kRowType) continue;
       ++written.actors;
-      types_.insert(actor.getType());
+      types_.insert(one->actor.type);
     }
   }
 
@@ -220,13 +222,13 @@ class BackupFiles {
     }
   }
 
-  std::vector<SharedUpdate> Read(ShardId shard, const ShardFile& file) const {
+  std::vector<SharedExport> Read(ShardId shard, const ShardFile& file) const {
     const std::string path = PathOf(directory_, shard);
     const auto words = ReadWords(path);
     if (!words || words->asBytes().size() != file.bytes || Crc32c(BytesOf(*words)) != file.crc32c) {
       throw Failed(absl::StrCat(path, " is missing or damaged: it is not the file of this backup"));
     }
-    std::vector<SharedUpdate> out;
+    std::vector<SharedExport> out;
     kj::ArrayPtr<const capnp::word> rest = *words;
     while (rest.size() > 0) {
       capnp::FlatArrayMessageReader reader(rest, {.traversalLimitInWords = 1 << 28});

@@ -61,7 +61,7 @@ Activation::~Activation() noexcept(false) {
 
 void Activation::Load(const StoredActor* stored) {
   if (stored == nullptr) return;
-  kept_.Load(*stored);
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { kept_.Load(*stored); })) Parts().SetUnfit(*e);
   if (kept_.agenda != nullptr) Parts().Load();
   if (unfit()) return;  // It only refuses calls.
   if (kept_.begun != nullptr) QueueCutTurn(kept_, calls_, mailbox_);

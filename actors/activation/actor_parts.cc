@@ -68,12 +68,14 @@ void ActorParts::Load() {
     holder_ = dynamic_cast<Holder*>(Find(kept.savepoint->holder));
     KJ_REQUIRE(holder_ != nullptr, "its savepoint belongs to no module");
   };
-  KJ_IF_MAYBE (e, kj::runCatchingExceptions(load)) {
-    unfit_ = Words(*e);
-    parts_.clear();
-    self.shard.OnSuspended(self.id, true);
-    self.host.log().Error("an actor cannot run", {{"actor", Name()}, {"why", unfit_}});
-  }
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions(load)) SetUnfit(*e);
+}
+
+void ActorParts::SetUnfit(const kj::Exception& why) {
+  unfit_ = Words(why);
+  parts_.clear();
+  self.shard.OnSuspended(self.id, true);
+  self.host.log().Error("an actor cannot run", {{"actor", Name()}, {"why", unfit_}});
 }
 
 ActorPart::Names ActorParts::NamesOf(TableId table) const {

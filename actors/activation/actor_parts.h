@@ -59,8 +59,9 @@ class ActorParts final : public ActorAccess {
 
   // Reads the savepoint, and checks that the program has the modules of the actor's rows.
   void Load();
-  // Says why the actor cannot run here: it has data that no module of this program knows.
+  // Says why the actor cannot run here: it has data that this program cannot read.
   const std::string& unfit() const { return unfit_; }
+  void SetUnfit(const kj::Exception& why);
   // Makes the part if necessary. Returns null if the program has no module with this table.
   ActorPart* Find(TableId table);
   DeepPart* FindDeep(TableId table);

@@ -54,16 +54,18 @@ void TurnFrame::Identify(const ActorId& self, Id128 id, const std::vector<ChainL
 KeptState::KeptState(ActorSelf& self) : state(std::make_shared<const std::string>()), self_(self) {}
 
 void KeptState::Load(const StoredActor& stored) {
-  moved.all_records = false;
-  if (!self_.mutations.records_forgotten) records = stored.records;
-  next_turn = std::max<uint64_t>(1, stored.turn);
-  has_called = stored.called;
-  resume = stored.resume;
-  resume_since = stored.oldest_repeatable;
   state = stored.state;
-  outbox = Outbox(stored.duties.outbox);
-  begun = stored.duties.begun;
-  agenda = stored.duties.agenda;
+  ActorBooks books = ActorBooks::Read(stored.books, stored.written);
+  if (!self_.mutations.records_forgotten) records = std::move(books.records);
+  records.Age(self_.Now());
+  const BooksSummary& summary = books.summary;
+  next_turn = std::max<uint64_t>(1, summary.turn);
+  has_called = summary.called;
+  resume = summary.resume;
+  resume_since = summary.oldest_repeatable;
+  outbox = Outbox(saved_outbox_ = books.outbox);
+  begun = books.begun;
+  if (summary.agenda != Agenda()) agenda = std::make_shared<const Agenda>(summary.agenda);
 }
 
 ActorRows& KeptState::Rows() {
@@ -261,31 +263,24 @@ void KeptState::MakeLocal(CallHeader& header) {
 }
 
 ActorChange KeptState::TakeChange() {
-  ActorChange change;
-  // If a turn is running, take only those of its changes that Persist() has saved.
-  const bool resumes = open() ? turn->before.resume : resume;
-  bool whole_table = moved.all_records;
-  if (const absl::Time now = self_.Now(); now >= next_aging_) {
-    whole_table |= records.Age(now);
+  const absl::Time now = self_.Now();
+  if (now >= next_aging_) {
+    moved.all_records |= records.Age(now);
     next_aging_ = now + kAgingInterval;
   }
-  change.records = whole_table ? records.TakeWhole() : records.TakeChanges();
-  if (moved.state || moved.all_records) change.state = state;
+  if (moved.all_records) writer_.StartOver();
+  // If a turn is running, take only those of its changes that Persist() has saved.
+  const bool resumes = open() ? turn->before.resume : resume;
+  if (unsent.outbox && !self_.mutations.told_outside_batch) saved_outbox_ = outbox.snapshot();
+  const BooksSummary summary{next_turn, resumes ? resume_since : next_turn, resumes, has_called,
+                             agenda == nullptr ? Agenda() : *agenda};
+  BooksWriter::Piece piece = writer_.Write(now, summary, records, saved_outbox_, begun);
+  ActorChange change{.state = moved.state ? state : nullptr, .books = std::move(piece.bytes)};
+  if (!piece.whole) change.books_form = ActorUpdate::BooksForm::kAppended;
   if (rows != nullptr) change.rows = rows->TakeChanges();
-  moved = {.all_records = false};
+  moved = {};
+  unsent = {};
   dirty = false;
-  change.turn = next_turn;
-  change.oldest_repeatable = resumes ? resume_since : next_turn;
-  change.called = has_called;
-  change.resume = resumes;
-  // In a change, null would mean "unchanged".
-  static const auto kNoCalls = std::make_shared<const OutboxList>();
-  const Unsent what = std::exchange(unsent, {});
-  if (what.outbox && !self_.mutations.told_outside_batch) {
-    change.duties.outbox = outbox.snapshot() != nullptr ? outbox.snapshot() : kNoCalls;
-  }
-  if (what.begun) change.duties.begun = begun != nullptr ? begun : NothingBegun();
-  if (what.agenda) change.duties.agenda = agenda;
   return change;
 }
 

@@ -20,7 +20,7 @@
 #include "troupe/actors/activation/savepoint.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/shard_replica.h"
-#include "troupe/actors/state/duties.h"
+#include "troupe/actors/state/actor_books.h"
 
 namespace troupe {
 
@@ -69,7 +69,7 @@ class KeptState {
   explicit KeptState(ActorSelf& self);
   KJ_DISALLOW_COPY(KeptState);
 
-  void Load(const StoredActor& stored);
+  void Load(const StoredActor& stored);  // Throws FAILED if its books are malformed.
 
   // The values that are restored if a turn fails. The encoded state is not needed here, because it
   // does not change before the turn succeeds or calls Persisted().
@@ -219,7 +219,7 @@ class KeptState {
   // must go into the next message to the copies.
   struct Moved {
     bool state = false;
-    bool all_records = true;  // All call records, not only changed ones.
+    bool all_records = false;  // All call records, not only changed ones.
   } moved;
   struct Unsent {
     bool outbox = false;
@@ -231,6 +231,8 @@ class KeptState {
 
  private:
   ActorSelf& self_;
+  BooksWriter writer_;
+  OutboxSnapshot saved_outbox_;  // Without the calls that the running turn may yet undo.
   absl::Time next_aging_ = absl::InfinitePast();
 };
 

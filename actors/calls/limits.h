@@ -7,8 +7,7 @@
 // messages, so update all programs before an actor returns or stores more.
 //
 // If you change one of these limits, change the number ("8 MiB") in docs/semantics.md and
-// docs/errors.md, too. The limit for states is also in docs/guide/state.md and
-// actors/replication.capnp.
+// docs/errors.md, too. The limit for states is also in docs/guide/state.md.
 #pragma once
 
 #include <cstddef>
@@ -55,13 +54,13 @@ static_assert(
     kCallBytesMax + kFrameRestBytes <= kFrameBytesMax,
     "The parameters or results of a call do not fit into a frame: raise kFrameBytesMax in "
     "rpc/limits.h");
-static_assert(kStateBytesMax + kRecordTableBytesMax + kFrameRestBytes < kFrameBytesMax,
-              "The state and the call records of one actor do not fit into a frame: lower one of "
-              "these limits, or raise kFrameBytesMax in rpc/limits.h");
-// The space in a frame that is left for an actor's "duties": its outbox and the like.
-// state/duties.h checks that they fit.
-inline constexpr size_t kDutiesBytesMax =
-    kFrameBytesMax - kStateBytesMax - kRecordTableBytesMax - kFrameRestBytes;
+// What a frame has left for the books of an actor (state/actor_books.h).
+inline constexpr size_t kBooksBytesMax = kFrameBytesMax - kStateBytesMax - kFrameRestBytes;
+static_assert(kStateBytesMax + kRecordTableBytesMax + kOutboxBytesMax + kBegunBytesMax +
+                      kFrameRestBytes <
+                  kFrameBytesMax,
+              "The state and the books of one actor do not fit into a frame: lower one of "
+              "their limits, or raise kFrameBytesMax in rpc/limits.h");
 static_assert(
     kRecordResultBytesMax <= kRecordResultsBytesMax &&
         kRecordResultsBytesMax <= kRecordTableBytesMax &&

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/late_calls.h"
+#include "troupe/actors/node/expired_books.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/work.h"
@@ -21,7 +22,7 @@ constexpr size_t kWokenAtOnce = 256;
 constexpr absl::Duration kSetBack = absl::Seconds(1);
 constexpr size_t kForgottenAtOnce = 1024;
 constexpr absl::Duration kYield = absl::Milliseconds(500);
-// How often erased actors are removed from the copies.
+// How often old records and erased actors are removed from the copies.
 constexpr absl::Duration kForgetEvery = absl::Minutes(1);
 
 }  // namespace
@@ -72,12 +73,12 @@ void LocalShard::OnMap(const ClusterState& map) {
   for (const auto& [table, part] : std::vector(parts_)) part->OnMap();
 }
 
-void LocalShard::OnMessage(CopyId from, const ReplicaMessage& message) {
+void LocalShard::OnMessage(absl::Time now, CopyId from, const ReplicaMessage& message) {
   if (restoring()) return;  // The message will be sent again.
   ReplicaEffects effects;
-  replica_.OnMessage(host_.clock().Now(), from, message, effects);
+  replica_.OnMessage(now, from, message, effects);
   Perform(effects);
-  worker_.Touch(shard_);
+  if (replica_.epoch() != 0) worker_.Touch(shard_);
 }
 
 void LocalShard::OnConfirmed(uint64_t id, const ClusterState& map) {
@@ -124,7 +125,7 @@ void LocalShard::ForgetDeadline() {
 void LocalShard::Tick(absl::Time now, absl::Duration stalled) {
   if (wakes_.due.size() > 0) WakeDue();
   if (paused_until_ && now >= *paused_until_) EndPause();
-  if (admitting_ && now >= forgotten_ + kForgetEvery) ForgetErased(now);
+  if (admitting_ && now >= forgotten_ + kForgetEvery) ForgetOld(now);
   if (deadline_ == absl::InfinitePast()) deadline_ = replica_.NextDeadline();
   if (deadline_ > now) return;
   ReplicaEffects effects;
@@ -273,7 +274,11 @@ void LocalShard::StartActors() {
       parts_.emplace_back(module->table(), std::move(part));
   }
   for (const auto& [table, part] : std::vector(parts_)) part->OnMap();
-  for (const auto& actor : replica_.store().ListToResume()) ActivateIfHosted(actor);
+  std::set<ActorId> due;
+  store().ForEach([&due](const ActorId& actor, const StoredActor& stored) {
+    if (BooksSummary::Of(stored.books).MustRun()) due.insert(actor);
+  });
+  for (const ActorId& actor : due) ActivateIfHosted(actor);
 }
 
 void LocalShard::StopServing() {
@@ -316,9 +321,10 @@ ActorParts* LocalShard::Nudge(const ActorId& actor) {
 void LocalShard::ListWakes() {
   wakes_.due.Clear();
   const absl::Time now = worker_.WallNow();
-  for (const auto& [actor, agenda] : replica_.store().ListAgendas()) {
-    if (!agenda.wake.at_once()) wakes_.due.Set(actor, agenda.wake.Due(now));
-  }
+  store().ForEach([&](const ActorId& actor, const StoredActor& stored) {
+    const WakeTime wake = BooksSummary::Of(stored.books).agenda.wake;
+    if (!wake.never() && !wake.at_once()) wakes_.due.Set(actor, wake.Due(now));
+  });
 }
 
 void LocalShard::WakeDue() {
@@ -335,18 +341,16 @@ void LocalShard::WakeDue() {
   }
 }
 
-// Removes erased actors from the copies of the shard, once these actors have no call records any
-// more.
-void LocalShard::ForgetErased(absl::Time now) {
+// Active actors drop their old records themselves.
+void LocalShard::ForgetOld(absl::Time now) {
   forgotten_ = now;
   size_t left = kForgottenAtOnce;
-  for (const ActorId& actor : replica_.store().ListEmpty()) {
-    if (left == 0) return;
-    if (activations_.Find(actor) != nullptr) continue;
-    --left;
-    ActorChange change;
-    change.removed = true;
-    Stage(actor, std::move(change));
+  for (const ActorId& actor : ListPerhapsExpired(now, store())) {
+    if (activations_.Find(actor) != nullptr || replica_.IsDirty(actor)) continue;
+    auto change = WithoutExpired(now, *store().Find(actor));
+    if (!change) continue;
+    Stage(actor, *std::move(change));
+    if (--left == 0) return;
   }
 }
 
@@ -377,7 +381,9 @@ void LocalShard::Retire(Activation& activation) {
   Unpark();
   // Activate the actor again if it still has something to do: it wants to wake at once, or has
   // made calls by Tell() that are not answered yet.
-  if (admitting_ && replica_.store().HasMessages(actor)) Activate(actor, type);
+  const StoredActor* stored = store().Find(actor);
+  if (admitting_ && stored != nullptr && BooksSummary::Of(stored->books).has_messages())
+    Activate(actor, type);
 }
 
 absl::Duration LocalShard::StalledFor(absl::Time now) const {
@@ -424,11 +430,12 @@ void LocalShard::NoteWaits(absl::Time now, LongestWait& longest) const {
 
 void LocalShard::Hold(const ActorId& actor, HoldKind kind, HoldScope scope, ReadTicket ticket,
                       Done done) {
-  if (answers_.waiting.empty()) answers_.went_on = host_.clock().Now();
+  const absl::Time now = host_.clock().Now();
+  if (answers_.waiting.empty()) answers_.went_on = now;
   const HoldToken token = answers_.next++;
   answers_.waiting[token] = kj::mv(done);
   ReplicaEffects effects;
-  replica_.Hold(host_.clock().Now(), token, actor, kind, ticket, effects, scope);
+  replica_.Hold(now, token, actor, kind, ticket, effects, scope);
   Perform(effects);
 }
 

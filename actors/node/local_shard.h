@@ -35,7 +35,7 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   // What a copy can ask of its worker. The worker outlives the copy.
   class Worker : public ActivationWorker, public ShardDisk::Worker {
    public:
-    virtual void SendTo(CopyId copy, ReplicaMessage message) = 0;
+    virtual void SendTo(CopyId copy, ReplicaMessage&& message) = 0;
     // Sends a command that changes the cluster map to the coordinator. The ShardReplica repeats the
     // command until the cluster map shows the result.
     virtual void Propose(Command command) = 0;
@@ -68,7 +68,7 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   ~LocalShard() noexcept override = default;
 
   void OnMap(const ClusterState& map);
-  void OnMessage(CopyId from, const ReplicaMessage& message);
+  void OnMessage(absl::Time now, CopyId from, const ReplicaMessage& message);
   void OnConfirmed(uint64_t id, const ClusterState& map);
   // Called while this copy serves, when the bugs of one of its actors have changed (P8.4).
   void OnQuarantine(const ActorId& actor);
@@ -213,7 +213,7 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   void ListWakes();
   void WakeDue();
   kj::Own<InboundCall> Unwrap(kj::Own<InboundCall> call);
-  void ForgetErased(absl::Time now);
+  void ForgetOld(absl::Time now);
 
   Host& host_;
   const Registry& registry_;
@@ -260,8 +260,8 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   std::optional<absl::Time> paused_until_;
   std::string restore_note_;                                           // Empty unless closed.
   std::vector<std::pair<TableId, std::shared_ptr<ShardPart>>> parts_;  // While actors run.
-  absl::Time forgotten_ = absl::InfinitePast();  // When erased actors were last removed.
-  ShardDisk disk_;                               // Must stay last: its tasks use the other members.
+  absl::Time forgotten_ = absl::InfinitePast();                        // When ForgetOld() last ran.
+  ShardDisk disk_;  // Must stay last: its tasks use the other members.
 };
 
 }  // namespace troupe

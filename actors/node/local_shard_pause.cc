@@ -49,7 +49,6 @@ void LocalShard::WriteRestoreNote(std::string note, kj::Own<InboundCall> call) {
   ActorChange change;
   change.removed = note.empty();
   change.state = std::make_shared<const std::string>(note);
-  change.records.whole = true;
   Store(NoteId(), std::move(change), kj::mv(call));
   // The actors may start at once: no batch with their changes comes before the one with the note.
   const bool opens = closed() && note.empty();

@@ -15,7 +15,7 @@ namespace troupe {
 namespace {
 
 constexpr size_t kReplicaFrameBytes = 4 << 20;
-constexpr size_t kFirstSegmentBytesMax = 8 << 10;  // Of the message that a frame is encoded in.
+constexpr size_t kFirstSegmentBytesMax = 64 << 10;  // Of the message that a frame is encoded in.
 // The size of a frame with snapshots for learners. Only one such frame at a time is under way to a
 // node. The event loops of both nodes need less than a millisecond for this frame, and can send
 // batches, calls and heartbeats before the next one.
@@ -29,11 +29,9 @@ constexpr uint64_t kHeartbeatBit = uint64_t{1} << 63;
 
 size_t BytesOf(const ReplicaMessage& message) {
   size_t bytes = 128;
-  auto add = [&bytes](const std::vector<SharedUpdate>& updates) {
-    for (const auto& update : updates) bytes += update->bytes();
-  };
-  if (const auto* batch = std::get_if<Batch>(&message.body)) add(batch->updates);
-  if (const auto* snapshot = std::get_if<Snapshot>(&message.body)) add(snapshot->updates);
+  if (const auto* batch = std::get_if<Batch>(&message.body)) bytes += batch->updates.bytes().size();
+  if (const auto* snapshot = std::get_if<Snapshot>(&message.body))
+    bytes += snapshot->updates.bytes().size();
   if (const auto* report = std::get_if<Report>(&message.body)) {
     for (const auto& entry : report->entries) bytes += 64 + entry.actor.key.size();
   }
@@ -181,7 +179,7 @@ absl::Time ReplicaTraffic::NextWork() const {
 // ---- Messages that this node sends
 
 void ReplicaTraffic::Touch(ShardId shard) {
-  touched_.insert(shard);
+  touched_.Insert(shard);
   EndTurnSoon();
 }
 
@@ -191,9 +189,9 @@ void ReplicaTraffic::EndTurnSoon() {
   self_.tasks.add(kj::evalLast([this] { EndTurn(); }));
 }
 
-void ReplicaTraffic::SendTo(CopyId copy, ReplicaMessage message) {
-  if (replies_ != nullptr && copy == replying_to_ && message.primary == copy) {
-    replies_->push_back(std::move(message));
+void ReplicaTraffic::SendTo(CopyId copy, ReplicaMessage&& message) {
+  if (copy == replying_to_ && message.primary == copy) {
+    replies_.push_back(std::move(message));
     return;
   }
   for (auto& [node, peer] : peers_) {
@@ -212,15 +210,17 @@ void ReplicaTraffic::EndTurn() {
   const absl::Time now = self_.Now();
   collecting_ = true;
   KJ_DEFER(collecting_ = false);
-  for (ShardId shard : std::exchange(touched_, {})) {
+  std::swap(touched_, ending_);
+  ending_.EraseIf([&](ShardId shard) {
     Spend(self_.host.clock(), Work::kShard);
     if (auto* shard_copy = copies_.Find(shard)) shard_copy->EndLoopTurn(now);
-    unsent_.insert(shard);
-  }
+    unsent_.Insert(shard);
+    return true;
+  });
   for (auto& [node, peer] : peers_) {
     const bool linked = links_.Find(node) != nullptr;
     if (peer.in_flight == 0 && linked) {
-      for (ShardId shard : unsent_) {
+      for (ShardId shard : unsent_.list()) {
         auto* shard_copy = copies_.Find(shard);
         if (shard_copy != nullptr && shard_copy->replica().HasUnsent(peer.copy)) {
           Spend(self_.host.clock(), Work::kShard);
@@ -231,19 +231,15 @@ void ReplicaTraffic::EndTurn() {
     Flush(node, peer);
     if (peer.snapshots_in_flight == 0 && linked) SendSnapshots(now, node, peer);
   }
-  std::erase_if(unsent_, [this](ShardId shard) {
-    auto* shard_copy = copies_.Find(shard);
-    if (shard_copy == nullptr) return true;
-    const auto peers = shard_copy->replica().Peers();
-    return std::none_of(peers.begin(), peers.end(), [&](CopyId copy) {
-      return shard_copy->replica().HasUnsent(copy) || shard_copy->replica().HasUnsentSnapshot(copy);
-    });
+  unsent_.EraseIf([this](ShardId shard) {
+    const auto* shard_copy = copies_.Find(shard);
+    return shard_copy == nullptr || !shard_copy->replica().HasAnythingUnsent();
   });
 }
 
 void ReplicaTraffic::SendSnapshots(absl::Time now, const std::string& node, Peer& peer) {
   size_t bytes = 0;
-  for (ShardId shard : unsent_) {
+  for (ShardId shard : unsent_.list()) {
     auto* shard_copy = copies_.Find(shard);
     if (shard_copy == nullptr || !shard_copy->replica().HasUnsentSnapshot(peer.copy)) continue;
     const size_t before = peer.queue.size();
@@ -252,16 +248,16 @@ void ReplicaTraffic::SendSnapshots(absl::Time now, const std::string& node, Peer
     if (bytes >= kSnapshotFrameBytes) break;
   }
   if (peer.queue.empty()) return;
-  auto queue = std::exchange(peer.queue, {});
+  KJ_DEFER(peer.queue.clear());
   peer.snapshots_in_flight = peer.next_number++;
   peer.snapshots_sent = now;
-  SendFrame(*links_.Find(node), queue, peer.snapshots_in_flight, 0);
+  SendFrame(*links_.Find(node), peer.queue, peer.snapshots_in_flight, 0);
 }
 
 void ReplicaTraffic::Flush(const std::string& node, Peer& peer) {
   const bool heartbeat = std::exchange(peer.heartbeat_due, false);
   if (peer.queue.empty() && !heartbeat) return;
-  auto queue = std::exchange(peer.queue, {});
+  KJ_DEFER(peer.queue.clear());
   const bool has_batch = std::exchange(peer.queue_has_batch, false);
   auto* link = links_.Find(node);
   if (link == nullptr) return;  // The copies send these messages again on a new link.
@@ -272,12 +268,11 @@ void ReplicaTraffic::Flush(const std::string& node, Peer& peer) {
   } else if (heartbeat) {
     number = kHeartbeatBit | static_cast<uint64_t>(absl::ToUnixNanos(self_.Now()));
   }
-  SendFrame(*link, queue, number, 0);
+  SendFrame(*link, peer.queue, number, 0);
 }
 
 void ReplicaTraffic::SendFrame(Link& link, std::vector<ReplicaMessage>& messages, uint64_t number,
                                uint64_t acknowledges) {
-  const absl::Time now = self_.Now();
   const HealthReport report = copies_.health().ReportFor(link.peer().boot);
   // If the messages need several frames, only the last frame has the `number` that the other node
   // acknowledges. This acknowledgement covers all these frames.
@@ -300,7 +295,7 @@ void ReplicaTraffic::SendFrame(Link& link, std::vector<ReplicaMessage>& messages
     auto list = frame.initMessages(static_cast<unsigned>(end - begin));
     Spend(self_.host.clock(), Work::kState, bytes);
     for (size_t i = begin; i < end; ++i) {
-      Encode(messages[i], now, list[static_cast<unsigned>(i - begin)]);
+      Encode(messages[i], list[static_cast<unsigned>(i - begin)]);
     }
     link.stream().Send(wire::KIND_REPLICA, message);
     if (last) return;
@@ -312,8 +307,9 @@ void ReplicaTraffic::SendFrame(Link& link, std::vector<ReplicaMessage>& messages
 
 void ReplicaTraffic::OnFrame(Link& link, CopyId from, Frame& frame, bool answer) {
   auto in = frame.header<wire::ReplicaFrame>();
-  std::vector<ReplicaMessage> replies;
-  HandleMessages(frame, from, answer ? &replies : nullptr);
+  replying_to_ = answer ? from : 0;
+  KJ_DEFER(replies_.clear(); replying_to_ = 0);  // Runs even if a malformed message throws.
+  HandleMessages(frame, from);
   for (auto& [node, peer] : peers_) {
     if (peer.copy != from) continue;
     const absl::Time now = self_.Now();
@@ -321,8 +317,8 @@ void ReplicaTraffic::OnFrame(Link& link, CopyId from, Frame& frame, bool answer)
     self_.memory.SetLevelOf(from, static_cast<MemoryLevel>(in.getMemory()));
     if (!answer) OnAnswer(now, peer, frame);
   }
-  const bool expected = !replies.empty() || in.getNumber() != 0;
-  if (answer && expected) SendFrame(link, replies, 0, in.getNumber());
+  const bool expected = !replies_.empty() || in.getNumber() != 0;
+  if (answer && expected) SendFrame(link, replies_, 0, in.getNumber());
 }
 
 // Handles the header of a frame that has come on a link which this worker has opened.
@@ -345,19 +341,14 @@ void ReplicaTraffic::OnAnswer(absl::Time now, Peer& peer, Frame& frame) {
   if (peer.in_flight != number) return;
   peer.in_flight = 0;
   health.OnFrameAnswered(peer.copy, now - peer.batches_sent);
-  if (!unsent_.empty()) Touch(*unsent_.begin());
+  if (!unsent_.list().empty()) EndTurnSoon();
 }
 
-// Passes each message of the frame to this worker's copy of the message's shard. Collects the
-// replies to `from` in `replies`, unless `replies` is null. Messages to other nodes are sent there
-// as usual.
-void ReplicaTraffic::HandleMessages(Frame& frame, CopyId from,
-                                    std::vector<ReplicaMessage>* replies) {
-  replies_ = replies;
-  replying_to_ = replies == nullptr ? 0 : from;
-  KJ_DEFER(replies_ = nullptr; replying_to_ = 0);  // Runs even if a malformed message throws.
+// Passes each message of the frame to this worker's copy of the message's shard.
+void ReplicaTraffic::HandleMessages(Frame& frame, CopyId from) {
+  const absl::Time arrived = self_.Now();
   for (auto encoded : frame.header<wire::ReplicaFrame>().getMessages()) {
-    auto message = DecodeReplicaMessage(encoded, self_.Now());
+    auto message = DecodeReplicaMessage(encoded);
     if (!message.ok()) {
       self_.host.log().Warning("replica message dropped",
                                {{"from", from}, {"error", message.status().ToString()}});
@@ -369,7 +360,9 @@ void ReplicaTraffic::HandleMessages(Frame& frame, CopyId from,
     auto* shard_copy = copies_.Find(message->shard);
     if (shard_copy == nullptr) continue;
     if (message->primary == from) copies_.HearFromPrimary(message->shard);
-    shard_copy->OnMessage(from, *message);
+    // A lease may be granted from any time after it was asked for, but it is relied on only by the
+    // present time (P4.1).
+    shard_copy->OnMessage(message->primary == from ? arrived : self_.Now(), from, *message);
   }
 }
 
@@ -386,7 +379,7 @@ void ReplicaTraffic::OnSnapshotsTaken(Peer& peer) {
     for (auto& [node, other] : peers_) {
       if (other.copy != copy || other.snapshots_in_flight != number) continue;
       other.snapshots_in_flight = 0;
-      if (!unsent_.empty()) Touch(*unsent_.begin());
+      if (!unsent_.list().empty()) EndTurnSoon();
     }
   }));
 }

@@ -35,7 +35,7 @@ class ReplicaTraffic {
   // Notes that the copy of `shard` may have messages to send. They are sent at the end of this turn
   // of the event loop.
   void Touch(ShardId shard);
-  void SendTo(CopyId copy, ReplicaMessage message);
+  void SendTo(CopyId copy, ReplicaMessage&& message);
 
   // Handles a frame of messages between copies. `answer` is true if the other node has opened the
   // link. The replies then go back on the same link.
@@ -57,6 +57,23 @@ class ReplicaTraffic {
   absl::Time NextWork() const;
 
  private:
+  // Keeps the order of insertion, and allocates only when it grows.
+  class ShardSet {
+   public:
+    const std::vector<ShardId>& list() const { return list_; }
+    void Insert(ShardId shard) {
+      if (shard >= listed_.size()) listed_.resize(shard + 1);
+      if (!std::exchange(listed_[shard], true)) list_.push_back(shard);
+    }
+    template <typename Goes>
+    void EraseIf(Goes goes) {
+      std::erase_if(list_, [&](ShardId shard) { return !(listed_[shard] = !goes(shard)); });
+    }
+
+   private:
+    std::vector<ShardId> list_;
+    std::vector<uint8_t> listed_;
+  };
   struct Peer {
     CopyId copy = 0;
     std::vector<ReplicaMessage> queue;
@@ -83,7 +100,7 @@ class ReplicaTraffic {
   void SendSnapshots(absl::Time now, const std::string& node, Peer& peer);
   void SendFrame(Link& link, std::vector<ReplicaMessage>& messages, uint64_t number,
                  uint64_t acknowledges);
-  void HandleMessages(Frame& frame, CopyId from, std::vector<ReplicaMessage>* replies);
+  void HandleMessages(Frame& frame, CopyId from);
   void OnSnapshotsTaken(Peer& peer);
 
   WorkerSelf& self_;
@@ -92,13 +109,14 @@ class ReplicaTraffic {
   std::map<std::string, Peer> peers_;  // Indexed by node name.
   // While this worker handles a frame on a link that another node has opened, `replying_to_` is the
   // sender of the frame, and `replies_` collects the replies, which go back on the same link.
-  // Otherwise 0 and null.
+  // Otherwise 0 and empty.
   CopyId replying_to_ = 0;
-  std::vector<ReplicaMessage>* replies_ = nullptr;
+  std::vector<ReplicaMessage> replies_;
   bool collecting_ = false;  // True while EndTurn() runs, which sends new messages itself.
-  std::set<ShardId> touched_;
+  ShardSet touched_;
+  ShardSet ending_;  // What `touched_` had when EndTurn() began.
   // Shards that may have messages for a node which is not ready for more.
-  std::set<ShardId> unsent_;
+  ShardSet unsent_;
   bool turn_end_scheduled_ = false;
   absl::Time next_heartbeats_ = absl::InfinitePast();
 };

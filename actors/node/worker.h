@@ -132,7 +132,7 @@ class Worker final : public WorkerBody,
   void OnOtherFrame(Link& link, kj::Own<Frame> frame) override;
   bool warmed_up() const override;
   // Implements LocalShard::Worker.
-  void SendTo(CopyId copy, ReplicaMessage message) override {
+  void SendTo(CopyId copy, ReplicaMessage&& message) override {
     traffic_.SendTo(copy, std::move(message));
   }
   void Propose(Command command) override { self_.control.Propose(std::move(command)); }

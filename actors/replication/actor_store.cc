@@ -1,111 +1,131 @@
 #include "troupe/actors/replication/actor_store.h"
 
 #include <algorithm>
-#include <optional>
 
+#include "troupe/actors/calls/limits.h"
 #include "troupe/actors/names/row_id.h"
+#include "troupe/actors/replication/state_patch.h"
 
 namespace troupe {
 namespace {
 
+using StateForm = ActorUpdate::StateForm;
+using BooksForm = ActorUpdate::BooksForm;
+
 bool ById(const Report::Entry& a, const Report::Entry& b) { return a.actor < b.actor; }
+
+size_t BytesOf(const StoredActor& actor) { return SizeOfRow(actor.state) + actor.books.size(); }
+
+ActorStore::Outcome Judge(const StoredActor* held, const ActorUpdate& update) {
+  using enum ActorStore::Outcome;
+  if (update.version <= (held == nullptr ? Version() : held->version)) return kOlder;
+  if (update.kind != ActorUpdate::Kind::kDelta) return kApplied;
+  if (held == nullptr || held->tombstone() || held->version != update.base) return kWrongBase;
+  const bool state_fits =
+      update.state_form != StateForm::kPatch || PatchFits(held->state->size(), update.state);
+  const bool books_fit = update.books_form == BooksForm::kWhole ||
+                         held->books.size() + update.books.size() <= kBooksBytesMax;
+  return state_fits && books_fit ? kApplied : kWrongBase;
+}
+
+void ChangeState(const ActorUpdate& update, StoredActor& held) {
+  if (update.state_form == StateForm::kSame) return;
+  if (update.state_form == StateForm::kPatch) {
+    held.state = std::make_shared<std::string>(ApplyPatch(*held.state, update.state));
+  } else if (held.state_is_own && held.state.use_count() == 1 &&
+             held.state->size() == update.state.size()) {
+    std::ranges::copy(update.state, const_cast<char*>(held.state->data()));
+  } else {
+    held.state = std::make_shared<std::string>(update.state);
+  }
+  held.state_is_own = true;
+}
+
+void ChangeBooks(const ActorUpdate& update, std::string& books) {
+  if (update.books_form == BooksForm::kAppended) {
+    books += update.books;
+  } else if (update.books.size() <= books.capacity() &&
+             books.capacity() / 2 <= update.books.size()) {
+    books = update.books;
+  } else {
+    std::string(update.books).swap(books);  // Takes no more memory than it needs.
+  }
+}
 
 }  // namespace
 
+ActorUpdate StoredActor::Whole(absl::Time now, ActorView actor) const {
+  if (tombstone())
+    return {.actor = actor, .kind = ActorUpdate::Kind::kTombstone, .version = version};
+  const int64_t age_ms =
+      std::clamp<int64_t>(absl::ToInt64Milliseconds(now - written), 0, UINT32_MAX);
+  return {.actor = actor,
+          .version = version,
+          .state = *state,
+          .books = books,
+          .age_ms = static_cast<uint32_t>(age_ms)};
+}
+
+const StoredActor* ActorStore::FindWithTombstones(ActorView actor) const {
+  const auto found = actors_.find(actor);
+  return found == actors_.end() ? nullptr : &found->second;
+}
+
 const StoredActor* ActorStore::Find(const ActorId& actor) const {
-  const StoredActor* held = actors_.Use(actor);
-  return held == nullptr || held->tombstone ? nullptr : held;
-}
-
-bool ActorStore::Has(const ActorId& actor) const {
-  const auto* entry = actors_.Peek(actor);
-  return entry != nullptr && !entry->tombstone();
-}
-
-bool ActorStore::HasMessages(const ActorId& actor) const {
-  const auto* entry = actors_.Peek(actor);
-  if (entry == nullptr || entry->packed || entry->tombstone()) return false;
-  const Duties& duties = entry->whole->duties;
-  return duties.outbox != nullptr || duties.wakes_at_once();
+  const StoredActor* held = FindWithTombstones(actor);
+  return held == nullptr || held->tombstone() ? nullptr : held;
 }
 
 Version ActorStore::VersionOf(const ActorId& actor) const {
-  const auto* entry = actors_.Peek(actor);
-  return entry == nullptr ? Version() : entry->version();
+  const StoredActor* held = FindWithTombstones(actor);
+  return held == nullptr ? Version() : held->version;
 }
 
 ActorStore::Outcome ActorStore::Check(const ActorUpdate& update) const {
-  const auto* entry = actors_.Peek(update.actor);
-  const Version held = entry == nullptr ? Version() : entry->version();
-  if (update.version <= held) return Outcome::kOlder;
-  if (update.kind != ActorUpdate::Kind::kDelta) return Outcome::kApplied;
-  const bool fits = update.base == held && entry != nullptr && !entry->tombstone();
-  return fits ? Outcome::kApplied : Outcome::kWrongBase;
+  return Judge(FindWithTombstones(update.actor), update);
 }
 
-StoredActor& ActorStore::Slot(const ActorId& actor, Version version) {
-  StoredActor* slot = actors_.Use(actor);
-  if (slot == nullptr) {
-    slot = &actors_.Add(actor);
+StoredActor& ActorStore::Stamp(Table::iterator found, ActorView actor, Version version) {
+  if (found == actors_.end()) {
+    found = actors_.try_emplace(static_cast<ActorId>(actor)).first;
     if (actor.type == kRowType) ++rows_;
   }
-  slot->version = version;
-  recent_[version].push_back(actor);
-  return *slot;
+  // RaiseMark() erases a tombstone at the entry with its version, so there must be only one.
+  if (std::exchange(found->second.version, version) != version)
+    recent_.emplace_back(version, &*found);
+  return found->second;
 }
 
-ActorStore::Outcome ActorStore::Apply(const ActorUpdate& update) {
-  static const auto kEmpty = std::make_shared<const std::string>();
-  Outcome outcome = Check(update);
+ActorStore::Outcome ActorStore::Apply(absl::Time now, const ActorUpdate& update, Row state) {
+  const auto found = actors_.find(update.actor);
+  const Outcome outcome = Judge(found == actors_.end() ? nullptr : &found->second, update);
   if (outcome != Outcome::kApplied) return outcome;
-  StoredActor& held = Slot(update.actor, update.version);
-  held.tombstone = update.kind == ActorUpdate::Kind::kTombstone;
-  if (update.kind != ActorUpdate::Kind::kDelta) {
-    held.state = kEmpty;
-    held.records = RecordTable();
-    held.duties = Duties();
+  StoredActor& held = Stamp(found, update.actor, update.version);
+  bytes_ -= BytesOf(held);
+  if (update.kind == ActorUpdate::Kind::kTombstone) {
+    held = {.version = update.version};
+    return outcome;
   }
-  if (update.state != nullptr) held.state = update.state;
-  troupe::Apply(update.duties, held.duties);
-  held.records.Replay(update.records);
-  held.turn = update.turn;
-  held.oldest_repeatable = update.oldest_repeatable;
-  held.resume = update.resume;
-  held.called = update.called;
+  if (state == nullptr) {
+    ChangeState(update, held);
+  } else {
+    held.state = std::move(state);
+    held.state_is_own = false;
+  }
+  ChangeBooks(update, held.books);
+  held.written = update.age_ms == 0 ? now : now - absl::Milliseconds(update.age_ms);
+  bytes_ += BytesOf(held);
   return outcome;
 }
 
-SharedUpdate ActorStore::Image(const ActorId& actor, Version stamp) const {
-  auto update = std::make_shared<ActorUpdate>();
-  update->actor = actor;
-  update->version = stamp;
-  const auto* entry = actors_.Peek(actor);
-  if (entry == nullptr || entry->tombstone()) {
-    update->kind = ActorUpdate::Kind::kTombstone;
-    return update;
-  }
-  // Unpacks only a temporary copy. A snapshot reads every actor, and unpacking them all in the
-  // store would cost much memory.
-  std::optional<StoredActor> unpacked;
-  if (entry->packed) unpacked = actors_.Unpack(*entry->packed);
-  const StoredActor* held = unpacked ? &*unpacked : entry->whole.get();
-  update->kind = ActorUpdate::Kind::kImage;
-  update->state = held->state;
-  update->records = held->records.Whole();
-  update->turn = held->turn;
-  update->oldest_repeatable = held->oldest_repeatable;
-  update->resume = held->resume;
-  update->called = held->called;
-  update->duties = Difference(Duties(), held->duties);
-  return update;
+const StoredActor& ActorStore::Restamp(const ActorId& actor, Version version) {
+  return Stamp(actors_.find(actor), actor, std::max(version, VersionOf(actor)));
 }
 
 std::vector<Report::Entry> ActorStore::ListAboveMark() const {
   std::vector<Report::Entry> out;
-  for (const auto& [version, actors] : recent_) {
-    for (const ActorId& actor : actors) {
-      if (VersionOf(actor) == version) out.push_back({actor, version});
-    }
+  for (const auto& [version, entry] : recent_) {
+    if (version > mark_ && entry->second.version == version) out.push_back({entry->first, version});
   }
   std::sort(out.begin(), out.end(), ById);
   return out;
@@ -114,7 +134,7 @@ std::vector<Report::Entry> ActorStore::ListAboveMark() const {
 std::vector<Report::Entry> ActorStore::ListAll() const {
   std::vector<Report::Entry> out;
   out.reserve(size());
-  for (const auto& [actor, entry] : actors_.entries()) out.push_back({actor, entry.version()});
+  for (const auto& [actor, held] : actors_) out.push_back({actor, held.version});
   std::sort(out.begin(), out.end(), ById);
   return out;
 }
@@ -124,40 +144,17 @@ void ActorStore::RaiseMark(Version mark) {
   // faulty.
   if (mark <= mark_ || mark.seq == 0) return;
   mark_ = mark;
-  auto end = recent_.upper_bound(mark);
-  for (auto it = recent_.begin(); it != end; ++it) {
-    for (const ActorId& actor : it->second) {
-      const auto* entry = actors_.Peek(actor);
-      if (entry == nullptr || !entry->tombstone() || entry->version() != it->first) continue;
-      if (actor.type == kRowType) --rows_;
-      actors_.Erase(actor);
-    }
+  // Snapshots and disks bring versions in any order. Some tombstones then stay a little longer.
+  for (; !recent_.empty() && recent_.front().first <= mark; recent_.pop_front()) {
+    const auto& [actor, held] = *recent_.front().second;
+    if (!held.tombstone() || held.version != recent_.front().first) continue;
+    if (actor.type == kRowType) --rows_;
+    actors_.erase(actors_.find(actor));
   }
-  recent_.erase(recent_.begin(), end);
-}
-
-std::vector<std::pair<ActorId, Agenda>> ActorStore::ListAgendas() const {
-  std::vector<std::pair<ActorId, Agenda>> out;
-  for (const auto& [actor, entry] : actors_.entries()) {
-    const auto& agenda = entry.whole ? entry.whole->duties.agenda : entry.packed->agenda();
-    if (agenda != nullptr && !entry.tombstone()) out.emplace_back(actor, *agenda);
-  }
-  return out;
-}
-
-// HasUnfinished(), ListEmpty() and ListToResume() can safely skip packed actors
-// (idle actors in a compact form): an actor that one of these functions looks for is never packed
-// (see PackedActor::Pack()).
-bool ActorStore::HasUnfinished() const {
-  return std::ranges::any_of(actors_.entries(), [](const auto& entry) {
-    if (entry.second.packed) return false;
-    const Duties& duties = entry.second.whole->duties;
-    return duties.outbox != nullptr || duties.has_savepoint();
-  });
 }
 
 void ActorStore::Find(const ActorQuery& query, size_t& left, FoundActors& found) const {
-  for (const auto& [actor, entry] : actors_.entries()) {
+  for (const auto& [actor, entry] : actors_) {
     if (left == 0 || found.actors.size() == ActorQuery::kFoundMax) {
       found.all = false;
       return;
@@ -168,33 +165,6 @@ void ActorStore::Find(const ActorQuery& query, size_t& left, FoundActors& found)
         text != query.texts.end() && actor.key.find(text->second) != std::string::npos;
     if (fits && !entry.tombstone()) found.actors.push_back(actor);
   }
-}
-
-std::vector<ActorId> ActorStore::ListEmpty() const {
-  std::vector<ActorId> out;
-  for (const auto& [actor, entry] : actors_.entries()) {
-    if (entry.packed) continue;
-    const auto& held = entry.whole;
-    const bool empty = held->state->empty() && held->records.empty() && held->duties.empty() &&
-                       !held->resume && !held->called;
-    if (!empty || held->tombstone) continue;
-    const auto row = RowId::Decode(actor);  // An actor's row may well be empty.
-    if (!row || row->owner.type == 0) out.push_back(actor);
-  }
-  std::sort(out.begin(), out.end());
-  return out;
-}
-
-std::vector<ActorId> ActorStore::ListToResume() const {
-  std::vector<ActorId> out;
-  for (const auto& [actor, entry] : actors_.entries()) {
-    if (entry.packed) continue;
-    const auto& held = entry.whole;
-    const bool due = held->resume || held->duties.MustRun();
-    if (due && !held->tombstone) out.push_back(actor);
-  }
-  std::sort(out.begin(), out.end());
-  return out;
 }
 
 }  // namespace troupe

@@ -14,92 +14,91 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
-#include <map>
+#include <deque>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "absl/container/node_hash_map.h"
 #include "absl/time/time.h"
 #include "troupe/actors/names/actor_query.h"
-#include "troupe/actors/replication/actor_table.h"
 #include "troupe/actors/replication/replica_message.h"
+#include "troupe/actors/rows.h"
 
 namespace troupe {
 
+struct StoredActor {
+  Version version = {};
+  Row state =
+      nullptr;  // Null in a tombstone. Its bytes do not change while anybody else holds them.
+  std::string books = {};
+  absl::Time written = {};    // When the books were written last, by the clock of this node.
+  bool state_is_own = false;  // The store has made the string `state`, and so may write to it.
+
+  bool tombstone() const { return state == nullptr; }
+  // Returns an image or a tombstone, which borrows from this object.
+  ActorUpdate Whole(absl::Time now, ActorView actor) const;
+};
+
 class ActorStore {
  public:
-  // Returns null if the store does not have the actor, or only its tombstone. The pointer is valid
-  // until the store changes or Pack() is called.
+  ActorStore() = default;
+  ActorStore(ActorStore&&) = default;
+  ActorStore& operator=(ActorStore&&) = default;
+
+  // Return null if the store does not have the actor. The pointer is valid until the store changes.
   const StoredActor* Find(const ActorId& actor) const;
-  // Returns true if Find() would find the actor. Does not unpack the actor.
-  bool Has(const ActorId& actor) const;
-  // Returns true if the actor wakes at once, or has an unanswered told call. Does not unpack it.
-  bool HasMessages(const ActorId& actor) const;
+  const StoredActor* FindWithTombstones(ActorView actor) const;
+  bool Has(const ActorId& actor) const { return Find(actor) != nullptr; }
   // Returns (0, 0) if the store knows nothing of the actor. A tombstone has a version, too.
   Version VersionOf(const ActorId& actor) const;
 
   enum class Outcome : uint8_t {
     kApplied,
     kOlder,      // The store already has this version or a newer one (P3.3).
-    kWrongBase,  // The update is a delta that builds on another version than the stored one.
+    kWrongBase,  // The update is a delta that does not fit what is stored.
   };
   Outcome Check(const ActorUpdate& update) const;  // Returns what Apply() would return.
-  Outcome Apply(const ActorUpdate& update);
-
-  // Returns an update that contains the whole stored actor and gives it the version `stamp`. If the
-  // store does not have the actor, returns a tombstone, which is an update that deletes the actor.
-  SharedUpdate Image(const ActorId& actor, Version stamp) const;
-  SharedUpdate Image(const ActorId& actor) const { return Image(actor, VersionOf(actor)); }
+  // A caller that has the resulting state passes it as `state`, and the store shares it.
+  Outcome Apply(absl::Time now, const ActorUpdate& update, Row state = nullptr);
+  // Gives the actor a higher version. If the store does not have it, makes a tombstone.
+  const StoredActor& Restamp(const ActorId& actor, Version version);
 
   // ListAboveMark() returns the actors with changes that some in-sync copy may lack. ListAll()
   // returns all actors. Both lists include tombstones and are sorted by actor.
   std::vector<Report::Entry> ListAboveMark() const;
   std::vector<Report::Entry> ListAll() const;
-
-  // Notes that all in-sync copies have every change up to the version `mark`. Does nothing if the
-  // stored mark is already higher. Also drops the tombstones (deletion markers) up to this version,
-  // because all in-sync copies have applied these deletions.
-  void RaiseMark(Version mark);
-  Version mark() const { return mark_; }
-
-  // Drops call records (the answers of earlier calls) that are too old to be needed (P6.4). Each
-  // copy does this by itself, because a record has the same age on all copies.
-  void AgeRecords(absl::Time now) { actors_.AgeRecords(now); }
-
-  // Packs some actors that nobody has used lately, so that they need less memory (actor_table.h).
-  // Should be called at NextPacking().
-  void Pack(absl::Time now, absl::Duration pause = kPackingPause) { actors_.Pack(now, pause); }
-  absl::Time NextPacking(absl::Duration pause = kPackingPause) const {
-    return actors_.NextPacking(pause);
+  // Calls visit(const ActorId&, const StoredActor&) for all but tombstones, in no certain order.
+  template <typename Visit>
+  void ForEach(Visit visit) const {
+    for (const auto& [actor, stored] : actors_) {
+      if (!stored.tombstone()) visit(actor, stored);
+    }
   }
-
-  size_t size() const { return actors_.entries().size(); }
-  size_t size_without_rows() const { return size() - rows_; }
   // Adds the actors that `query` asks for to `found`. Looks at no more than `left` actors, and
   // subtracts from `left` how many it has looked at.
   void Find(const ActorQuery& query, size_t& left, FoundActors& found) const;
-  // Returns the actors that a new primary activates without waiting for a call. Sorted.
-  std::vector<ActorId> ListToResume() const;
-  // Returns the actors that have rows or want to wake. Not sorted.
-  std::vector<std::pair<ActorId, Agenda>> ListAgendas() const;
-  // Returns true if an actor has a Tell() call that is not answered, or a savepoint.
-  bool HasUnfinished() const;
-  // Returns, sorted, the actors that can be deleted because they have no state, call records or
-  // anything else left. Actors that have called other actors are never listed. Their callees may
-  // remember their turn numbers (which count an actor's method runs), and after a deletion these
-  // numbers would start from 1 again.
-  std::vector<ActorId> ListEmpty() const;
+
+  // Notes that all in-sync copies have every change up to the version `mark`, unless the stored
+  // mark is higher. Tombstones up to this version are no longer needed.
+  void RaiseMark(Version mark);
+  Version mark() const { return mark_; }
+
+  size_t size() const { return actors_.size(); }
+  size_t size_without_rows() const { return size() - rows_; }
+  size_t bytes() const { return bytes_; }  // Of all states and books.
 
  private:
-  StoredActor& Slot(const ActorId& actor, Version version);
+  using Table = absl::node_hash_map<ActorId, StoredActor, ActorView::Hash, ActorView::Equal>;
+  StoredActor& Stamp(Table::iterator found, ActorView actor, Version version);
 
-  mutable ActorTable actors_;  // Mutable, because Find() unpacks the actor.
-  // The actors with changes after mark_, by the version of the change. An actor that has changed
-  // several times is listed under each of these versions.
-  std::map<Version, std::vector<ActorId>> recent_;
-  Version mark_;     // All in-sync copies have every change up to this version.
+  Table actors_;
+  // The changes that the mark has not passed yet, in the order of their arrival.
+  std::deque<std::pair<Version, Table::value_type*>> recent_;
+  Version mark_;
   size_t rows_ = 0;  // How many entries of actors_ are rows.
+  size_t bytes_ = 0;
 };
 
 }  // namespace troupe

@@ -1,7 +1,6 @@
 #include "troupe/actors/replication/backup.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "troupe/actors/replication/reconciliation.h"
@@ -13,14 +12,18 @@ void Backup::EnterEpoch(Epoch epoch) {
   mode_ = Mode::kIdle;
   seq_ = synced_at_ = said_ = request_ = assembling_ = 0;
   asked_.reset();
-  deferred_.clear();
+  std::string().swap(deferred_);
   next_chunk_ = 0;
 }
 
 void Backup::OnMessage(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out) {
   if (message.epoch > epoch_) EnterEpoch(message.epoch);
   if (message.epoch < epoch_) {  // Happens only in tests that switch off protocol rule P3.2.
-    if (const auto* batch = std::get_if<Batch>(&message.body)) ApplyOldBatch(message, *batch);
+    const auto* batch = std::get_if<Batch>(&message.body);
+    if (batch != nullptr && mode_ == Mode::kSynced && batch->seq == seq_ + 1 &&
+        batch->chunks == 1) {
+      Force(now, ++seq_, batch->updates);
+    }
     Acknowledge(now, message, out);
     return;
   }
@@ -28,8 +31,9 @@ void Backup::OnMessage(absl::Time now, const ReplicaMessage& message, ReplicaEff
     OnReportRequest(message, *request, out);
     return;
   }
-  if (const auto* batch = std::get_if<Batch>(&message.body)) OnBatch(*batch);
-  if (const auto* snapshot = std::get_if<Snapshot>(&message.body)) OnSnapshot(message, *snapshot);
+  if (const auto* batch = std::get_if<Batch>(&message.body)) OnBatch(now, *batch);
+  if (const auto* snapshot = std::get_if<Snapshot>(&message.body))
+    OnSnapshot(now, message, *snapshot);
   if (mode_ == Mode::kSynced) {
     copy_.store.RaiseMark({epoch_, std::min(message.mark, seq_)});
   }
@@ -55,7 +59,7 @@ void Backup::OnReportRequest(const ReplicaMessage& message, const ReportRequest&
     mode_ = Mode::kLearning;
     next_chunk_ = 0;
     assembling_ = 0;
-    deferred_.clear();
+    std::string().swap(deferred_);
   } else {
     // From now on, the data of this copy do not change until the primary's first batch arrives
     // (P3.9).
@@ -77,40 +81,21 @@ void Backup::OnReportRequest(const ReplicaMessage& message, const ReportRequest&
   }
 }
 
-void Backup::OnBatch(const Batch& batch) {
+void Backup::OnBatch(absl::Time now, const Batch& batch) {
   bool reconciliation = mode_ == Mode::kReported && batch.seq == 1;
   bool next = mode_ == Mode::kSynced && batch.seq == seq_ + 1;
   if (copy_.mutations.gap_accepted) next = mode_ == Mode::kSynced && batch.seq > seq_;
   if (copy_.DiskIsFull()) return;  // The primary will send the batch again.
-  if ((!reconciliation && !next) || !Assemble(batch)) return;
-  Batch whole{batch.seq, 0, 1, {}};
-  for (auto& [chunk, part] : parts_) {
-    whole.updates.insert(whole.updates.end(), part.begin(), part.end());
-  }
+  if (!reconciliation && !next) return;
+  if (batch.chunks == 1 && batch.chunk == 0) return Take(now, batch.seq, batch.updates);
+  if (!Assemble(batch)) return;
+  size_t bytes = 0;
+  for (const auto& [chunk, part] : parts_) bytes += part.size();
+  std::string whole;
+  whole.reserve(bytes);
+  for (; !parts_.empty(); parts_.erase(parts_.begin())) whole += parts_.begin()->second;
   assembling_ = 0;
-  parts_.clear();
-  if (ApplyPatches(whole)) {
-    Take(whole);
-  } else {
-    mode_ = Mode::kLost;
-  }
-}
-
-// Replaces each update that has only a patch by an update with the whole new state. Returns false
-// if a patch does not fit the state that this copy has, or if an actor has two patches.
-bool Backup::ApplyPatches(Batch& batch) const {
-  std::set<ActorId> patched;
-  for (SharedUpdate& update : batch.updates) {
-    if (update->patch == nullptr || update->state != nullptr) continue;
-    if (!patched.insert(update->actor).second) return false;
-    const StoredActor* held = copy_.store.Find(update->actor);
-    auto state = held == nullptr ? std::nullopt : ApplyPatch(*held->state, *update->patch);
-    if (!state) return false;
-    auto whole = std::make_shared<ActorUpdate>(*update);
-    whole->state = std::make_shared<const std::string>(std::move(*state));
-    update = std::move(whole);
-  }
-  return true;
+  Take(now, batch.seq, Updates(std::move(whole)));
 }
 
 // Keeps one chunk. Returns true if all chunks of the batch have arrived. The number of chunks has
@@ -123,39 +108,33 @@ bool Backup::Assemble(const Batch& batch) {
     chunks_ = batch.chunks;
     parts_.clear();
   }
-  parts_[batch.chunk] = batch.updates;
+  parts_[batch.chunk] = batch.updates.bytes();
   return parts_.size() == chunks_ || copy_.mutations.part_of_batch;
 }
 
 // Applies the whole batch or nothing: checks all updates before it applies the first (P3.3).
-void Backup::Take(const Batch& batch) {
-  Version version{epoch_, batch.seq};
-  for (const SharedUpdate& update : batch.updates) {
-    if (copy_.mutations.no_base_check || copy_.mutations.gap_accepted) break;
-    if (update->version == version && copy_.store.Check(*update) == ActorStore::Outcome::kApplied) {
-      continue;
+void Backup::Take(absl::Time now, uint64_t seq, const Updates& updates) {
+  const Version version{epoch_, seq};
+  if (copy_.mutations.no_base_check || copy_.mutations.gap_accepted) {
+    Force(now, seq, updates);
+  } else {
+    for (const ActorUpdate& update : updates) {
+      if (update.version == version && copy_.store.Check(update) == ActorStore::Outcome::kApplied)
+        continue;
+      mode_ = Mode::kLost;
+      return;
     }
-    mode_ = Mode::kLost;
-    return;
+    for (const ActorUpdate& update : updates) copy_.store.Apply(now, update);
   }
-  for (const SharedUpdate& update : batch.updates) {
-    if (copy_.mutations.no_base_check || copy_.mutations.gap_accepted) {
-      ActorUpdate forced = *update;
-      forced.base = copy_.store.VersionOf(update->actor);
-      copy_.store.Apply(forced);
-    } else {
-      copy_.store.Apply(*update);
-    }
-  }
-  if (mode_ != Mode::kSynced) synced_at_ = batch.seq;
+  if (mode_ != Mode::kSynced) synced_at_ = seq;
   mode_ = Mode::kSynced;
-  seq_ = batch.seq;
+  seq_ = seq;
   copy_.position = version;
   copy_.unchecked = false;
-  copy_.Keep(batch.updates);
+  copy_.Keep(now, updates);
 }
 
-void Backup::OnSnapshot(const ReplicaMessage& message, const Snapshot& snapshot) {
+void Backup::OnSnapshot(absl::Time now, const ReplicaMessage& message, const Snapshot& snapshot) {
   if (mode_ != Mode::kLearning || snapshot.request != request_ || snapshot.chunk != next_chunk_) {
     return;
   }
@@ -163,33 +142,34 @@ void Backup::OnSnapshot(const ReplicaMessage& message, const Snapshot& snapshot)
   // Do not delete this copy's old data when a snapshot begins: if all other copies fail while this
   // one is catching up, it may be elected primary and then needs that data. Instead, replace each
   // actor only when a newer version of it arrives.
-  std::vector<SharedUpdate> taken;
-  const auto take = [&](const SharedUpdate& update) {
-    if (copy_.store.Apply(*update) == ActorStore::Outcome::kApplied) taken.push_back(update);
+  std::string for_disk;
+  const auto take = [&](const ActorUpdate& update) {
+    const bool taken = copy_.store.Apply(now, update) == ActorStore::Outcome::kApplied;
+    if (taken && copy_.disk.has_value()) update.AppendTo(for_disk);
   };
   // This copy may be elected primary when it has only a part of the snapshot. It must then not have
   // one actor's change without another actor's change that caused it (P6.24). So changes that the
   // in-sync copies have not acknowledged yet are held back, and applied all at once with the last
   // chunk. A copy that has never received a batch cannot be elected, so it holds nothing back.
   const bool defers = copy_.position != Version() && !copy_.mutations.snapshot_in_parts;
-  for (const SharedUpdate& update : snapshot.updates) {
-    if (update->kind == ActorUpdate::Kind::kDelta) continue;
-    const bool acknowledged = message.mark > 0 && update->version <= Version{epoch_, message.mark};
+  for (const ActorUpdate& update : snapshot.updates) {
+    if (update.kind == ActorUpdate::Kind::kDelta) continue;
+    const bool acknowledged = message.mark > 0 && update.version <= Version{epoch_, message.mark};
     if (defers && !acknowledged) {
-      deferred_.push_back(update);
+      update.AppendTo(deferred_);
     } else {
       take(update);
     }
   }
   ++next_chunk_;
   if (snapshot.last) {
-    for (const SharedUpdate& update : std::exchange(deferred_, {})) take(update);
+    for (const ActorUpdate& update : Updates(std::exchange(deferred_, {}))) take(update);
     mode_ = Mode::kSynced;
     seq_ = synced_at_ = snapshot.seq;
     copy_.position = {epoch_, seq_};
     copy_.unchecked = false;
   }
-  copy_.Keep(taken);
+  copy_.Keep(now, Updates(std::move(for_disk)));
 }
 
 // Builds an acknowledgement, which tells the primary which batches this copy has. In a durable
@@ -243,16 +223,12 @@ void Backup::Acknowledge(absl::Time now, const ReplicaMessage& message, ReplicaE
   out.send.push_back({message.primary, std::move(reply)});
 }
 
-void Backup::ApplyOldBatch(const ReplicaMessage& message, const Batch& batch) {
-  if (mode_ != Mode::kSynced || batch.seq != seq_ + 1 || batch.chunks != 1) return;
-  for (const SharedUpdate& update : batch.updates) {
-    ActorUpdate forced = *update;
-    forced.base = copy_.store.VersionOf(update->actor);
-    forced.version = {epoch_, batch.seq};
-    copy_.store.Apply(forced);
+void Backup::Force(absl::Time now, uint64_t seq, const Updates& updates) {
+  for (ActorUpdate update : updates) {
+    update.base = copy_.store.VersionOf(static_cast<ActorId>(update.actor));
+    update.version = {epoch_, seq};
+    copy_.store.Apply(now, update);
   }
-  seq_ = batch.seq;
-  (void)message;
 }
 
 }  // namespace troupe

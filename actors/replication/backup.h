@@ -32,18 +32,16 @@ class Backup {
   enum class Mode : uint8_t { kIdle, kReported, kLearning, kSynced, kLost };
 
   void EnterEpoch(Epoch epoch);
-  void OnBatch(const Batch& batch);
+  void OnBatch(absl::Time now, const Batch& batch);
   void OnReportRequest(const ReplicaMessage& message, const ReportRequest& request,
                        ReplicaEffects& out);
-  void OnSnapshot(const ReplicaMessage& message, const Snapshot& snapshot);
+  void OnSnapshot(absl::Time now, const ReplicaMessage& message, const Snapshot& snapshot);
   bool Assemble(const Batch& batch);
-  bool ApplyPatches(Batch& batch) const;
-  void Take(const Batch& batch);
+  void Take(absl::Time now, uint64_t seq, const Updates& updates);
   void Acknowledge(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out);
   Ack WhatItHas(absl::Time now) const;
-  // Applies a batch of an earlier epoch, which rule P3.2 forbids. Called only in tests that turn
-  // this rule off.
-  void ApplyOldBatch(const ReplicaMessage& message, const Batch& batch);
+  // Applies updates whatever their epoch and base. Only for tests that turn P3.2 or P3.3 off.
+  void Force(absl::Time now, uint64_t seq, const Updates& updates);
 
   CopyState& copy_;
   Epoch epoch_ = 0;
@@ -58,10 +56,10 @@ class Backup {
   uint32_t next_chunk_ = 0;  // The snapshot chunk that a learner needs next.
   uint64_t assembling_ = 0;  // The batch whose chunks are collected in parts_, or 0.
   uint32_t chunks_ = 0;      // How many chunks that batch has.
-  std::map<uint32_t, std::vector<SharedUpdate>> parts_;
+  std::map<uint32_t, std::string> parts_;
   // While this copy catches up from a snapshot: the updates that are not acknowledged yet. They are
   // applied together, when the last chunk arrives (P6.24).
-  std::vector<SharedUpdate> deferred_;
+  std::string deferred_;
 };
 
 }  // namespace troupe

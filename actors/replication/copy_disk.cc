@@ -2,7 +2,7 @@
 
 namespace troupe {
 
-void CopyDisk::Record(const std::vector<SharedUpdate>& updates, const ActorStore& store,
+void CopyDisk::Record(absl::Time now, const Updates& updates, const ActorStore& store,
                       uint64_t lineage, Version position) {
   DiskWrite& write = unbegun_.emplace_back();
   write.number = ++last_number_;
@@ -10,8 +10,7 @@ void CopyDisk::Record(const std::vector<SharedUpdate>& updates, const ActorStore
   write.lineage = lineage;
   write.position = position;
   write.mark = store.mark();
-  for (const SharedUpdate& update : updates) write.puts.push_back(book_.Add(update, store));
-  write.erased = book_.Forget(store);
+  book_.Plan(now, updates, store, write);
 }
 
 void CopyDisk::BeginAnew() {
@@ -21,8 +20,7 @@ void CopyDisk::BeginAnew() {
 
 void CopyDisk::Take(absl::Duration now, std::vector<DiskWrite>& out) {
   for (DiskWrite& write : unbegun_) {
-    size_t bytes = 0;
-    for (const DiskWrite::Put& put : write.puts) bytes += put.update->bytes();
+    const size_t bytes = write.updates.bytes().size();
     waiting_bytes_ += bytes;
     begun_.push_back({write.number, write.position, bytes, now});
     out.push_back(std::move(write));

@@ -26,7 +26,7 @@ class CopyDisk {
   // Prepares a write of `updates`, which `store` has just applied. `position` is the last batch
   // that the copy has after these updates. `lineage` is a number that rises when the shard has lost
   // its state and starts again empty.
-  void Record(const std::vector<SharedUpdate>& updates, const ActorStore& store, uint64_t lineage,
+  void Record(absl::Time now, const Updates& updates, const ActorStore& store, uint64_t lineage,
               Version position);
   // Called when the shard has lost its state and starts again empty. The next write then first
   // erases the old records on disk.

@@ -78,8 +78,8 @@ struct CopyState {
 
   // Prepares the disk write of `updates`, if the shard is durable. The store must already have
   // applied the updates, and `position` must be up to date.
-  void Keep(const std::vector<SharedUpdate>& updates) {
-    if (disk.has_value()) disk->Record(updates, store, lineage, position);
+  void Keep(absl::Time now, const Updates& updates) {
+    if (disk.has_value()) disk->Record(now, updates, store, lineage, position);
   }
 
   // Returns the last batch of `epoch` that this copy may acknowledge, or 0 if there is none. For a
@@ -101,11 +101,6 @@ struct CopyState {
     if (options.memory == nullptr) return MemoryLevel::kEnough;
     return copy == self ? options.memory->level() : options.memory->LevelOf(copy);
   }
-  // Returns how long an actor of the store may be unused before it is packed.
-  absl::Duration PackingPause() const {
-    return MemoryOf(self) >= MemoryLevel::kFull ? kShortPackingPause : kPackingPause;
-  }
-
   // Returns for how long the oldest unfinished write has been under way, by the clock RunTime().
   absl::Duration DiskOwes(absl::Time now) const {
     if (!disk.has_value() || !disk->waiting_since().has_value()) return absl::ZeroDuration();

@@ -14,26 +14,17 @@
 namespace troupe {
 
 struct DiskWrite {
-  // Writes one update to the disk as a record. A full image or a tombstone replaces all earlier
-  // records of its actor. A delta is added to the earlier records.
-  struct Put {
-    SharedUpdate update;
-    uint32_t index = 0;   // Number of the delta, from 1, or 0 for an image or tombstone.
-    uint32_t erased = 0;  // An image or tombstone deletes the old deltas 1 to `erased`.
-  };
-  // Deletes all records of an actor: the image or tombstone, and the deltas 1 to `deltas`.
-  struct Erase {
-    ActorId actor;
-    uint32_t deltas = 0;
-  };
-
   uint64_t number = 0;  // Number of this write, counted from 1 in each process.
   bool anew = false;  // First delete the shard's old records on disk: the shard starts again empty.
   uint64_t lineage = 0;
   Version position;  // The last batch that the copy has after this write.
   Version mark;      // All in-sync copies have the batches up to this one.
-  std::vector<Put> puts;
-  std::vector<Erase> erased;
+  // The disk has an image of each actor, and a log of the updates since. A write with the index 0
+  // empties the log: `updates` replace the images of their actors, and those of `erased` are
+  // deleted. Any other write appends `updates` to the log, as the record with this index.
+  uint32_t index = 0;
+  Updates updates;
+  std::vector<ActorId> erased;
 };
 
 }  // namespace troupe

@@ -5,7 +5,7 @@
 namespace troupe {
 namespace {
 
-constexpr size_t kUpdateBytes = 256;  // The size of an update without its state and call records.
+constexpr size_t kUpdateBytes = 256;  // The size of an update without its state and books.
 
 }  // namespace
 
@@ -18,21 +18,14 @@ HeldAnswers::Dirty& HeldAnswers::Slot(const ActorId& actor) {
 void HeldAnswers::Stage(const ActorId& actor, ActorChange change) {
   Dirty& dirty = Slot(actor);
   if (dirty.staged.has_value()) {
-    // An earlier change of this actor is still waiting for the next batch. Merge the two changes:
-    // the newer state replaces the older one, and the changes of the call records are concatenated.
+    // An earlier change of this actor is still waiting for the next batch.
     ActorChange& older = *dirty.staged;
     if (change.state == nullptr) change.state = older.state;
-    change.duties.Merge(older.duties);
     change.rows.Merge(std::move(older.rows));
-    dirty.record_bytes += change.records.bytes();
-    older.records.Append(std::move(change.records));
-    change.records = std::move(older.records);
-    if (dirty.record_bytes > kRecordTableBytesMax) {
-      change.records.Compact();
-      dirty.record_bytes = change.records.bytes();
+    if (change.books_form == ActorUpdate::BooksForm::kAppended) {
+      change.books = std::move(older.books) + change.books;
+      change.books_form = older.books_form;
     }
-  } else {
-    dirty.record_bytes = change.records.bytes();
   }
   dirty.staged = std::move(change);
   dirty.live = false;
@@ -72,50 +65,32 @@ void HeldAnswers::Hold(Held held, const ActorId& actor, HoldKind kind, uint64_t 
   }
 }
 
-std::vector<std::pair<ActorId, ActorChange>> HeldAnswers::Cut(ActorSource& source, uint64_t seq,
-                                                              size_t bytes_max) {
-  std::vector<std::pair<ActorId, ActorChange>> out;
-  std::vector<ActorId> left;
+void HeldAnswers::Cut(ActorSource& source, uint64_t seq, size_t bytes_max, Take take) {
   size_t bytes = 0;
-  for (ActorId& actor : order_) {
-    Dirty& dirty = dirty_.find(actor)->second;
-    std::optional<ActorChange> change;
-    std::vector<Held> covered;
-    const bool fits = std::exchange(dirty.exposed_bytes, 0) > 0 || bytes < bytes_max;
-    if (fits && dirty.staged.has_value() && dirty.live) {
-      // The actor has changed again since `staged` was encoded. If the actor runs no method now,
-      // put both changes into this batch, so that the last answer does not wait for another batch.
-      if (auto newer = source.Encode(actor)) Stage(actor, std::move(*newer));
+  const auto add = [&](const ActorId& actor, ActorChange&& change, HeldList& covered) {
+    for (const Held& held : covered) waiting_.emplace_hint(waiting_.end(), seq, held);
+    covered.clear();
+    bytes += kUpdateBytes + change.books.size() + SizeOfRow(change.state) + change.rows.bytes();
+    take(actor, std::move(change));
+  };
+  std::erase_if(order_, [&](const ActorId& actor) {
+    const auto entry = dirty_.find(actor);
+    Dirty& dirty = entry->second;
+    if (std::exchange(dirty.exposed_bytes, 0) == 0 && bytes >= bytes_max) return false;
+    if (auto newer = dirty.live ? source.Encode(actor) : std::nullopt) {
+      dirty.live = false;
+      dirty.staged ? Stage(actor, *std::move(newer))
+                   : add(actor, *std::move(newer), dirty.for_live);
     }
-    if (fits && dirty.staged.has_value()) {
-      change = std::exchange(dirty.staged, std::nullopt);
-      covered = std::exchange(dirty.for_staged, {});
-    } else if (fits) {
-      change = source.Encode(actor);
-      if (change.has_value()) {
-        dirty.live = false;
-        covered = std::exchange(dirty.for_live, {});
-      }
-    }
-    if (change.has_value()) {
-      for (const Held& held : covered) waiting_.emplace(seq, held);
-      bytes += kUpdateBytes + change->records.bytes();
-      bytes += change->state == nullptr ? 0 : change->state->size();
-      bytes += change->rows.bytes();
-      out.emplace_back(actor, std::move(*change));
-    }
-    if (dirty.live || dirty.staged.has_value()) {
-      left.push_back(std::move(actor));
-    } else {
-      dirty_.erase(out.back().first);
-    }
-  }
-  order_ = std::move(left);
+    if (dirty.staged) add(actor, *std::exchange(dirty.staged, std::nullopt), dirty.for_staged);
+    if (dirty.live) return false;  // The actor runs a method.
+    dirty_.erase(entry);
+    return true;
+  });
   exposed_bytes_ = 0;
-  return out;
 }
 
-void HeldAnswers::Release(uint64_t complete, uint64_t confirmed, std::vector<HoldToken>& out) {
+void HeldAnswers::Release(uint64_t complete, uint64_t confirmed, HoldTokens& out) {
   auto end = waiting_.upper_bound(complete);
   for (auto it = waiting_.begin(); it != end; it = waiting_.erase(it)) {
     const Held& held = it->second;

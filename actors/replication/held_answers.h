@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "troupe/actors/replication/shard_replica.h"
 
 namespace troupe {
@@ -43,17 +44,17 @@ class HeldAnswers {
   // is a message sent by a running method, and waits only for the changes of earlier methods.
   void Hold(Held held, const ActorId& actor, HoldKind kind, uint64_t seq);
 
-  // Returns the changes for batch `seq`, about `bytes_max` bytes at most, in the order in which the
-  // actors changed. The answers that wait for these changes now wait for batch `seq`. The changes
-  // of a method that is still running wait for a later batch. Changes for which Expose() was called
-  // go into this batch even if the batch is then larger than `bytes_max`.
-  std::vector<std::pair<ActorId, ActorChange>> Cut(ActorSource& source, uint64_t seq,
-                                                   size_t bytes_max);
+  // Gives `take` the changes for batch `seq`, about `bytes_max` bytes at most, in the order in
+  // which the actors changed. The answers that wait for these changes now wait for batch `seq`. The
+  // changes of a method that is still running wait for a later batch. Changes for which Expose()
+  // was called go into this batch even if the batch is then larger than `bytes_max`.
+  using Take = absl::FunctionRef<void(const ActorId& actor, ActorChange&& change)>;
+  void Cut(ActorSource& source, uint64_t seq, size_t bytes_max, Take take);
 
   // Moves the answers that may be sent now to `out`. `complete` is the last batch that is fully
   // replicated. `confirmed` is the number of the latest confirmation that this copy is still the
   // primary, which some reads wait for.
-  void Release(uint64_t complete, uint64_t confirmed, std::vector<HoldToken>& out);
+  void Release(uint64_t complete, uint64_t confirmed, HoldTokens& out);
   // Removes and returns all held answers.
   std::vector<HoldToken> TakeAll();
 
@@ -62,15 +63,15 @@ class HeldAnswers {
   bool empty() const { return !dirty() && waiting_.empty() && unconfirmed_.empty(); }
 
  private:
+  using HeldList = absl::InlinedVector<Held, 1>;
   struct Dirty {
     // The actor has changed since `staged` was encoded or, if nothing is staged, since the last
     // batch.
     bool live = false;
     size_t exposed_bytes = 0;           // Not 0 if Expose() was called since the last batch.
-    std::vector<Held> for_live;         // Answers that wait for the changes after `staged`.
+    HeldList for_live;                  // Answers that wait for the changes after `staged`.
     std::optional<ActorChange> staged;  // The change that is already encoded for the next batch.
-    size_t record_bytes = 0;            // Size of the call records in `staged`.
-    std::vector<Held> for_staged;
+    HeldList for_staged;
   };
   Dirty& Slot(const ActorId& actor);
 

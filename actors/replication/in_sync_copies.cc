@@ -31,21 +31,17 @@ void InSyncCopies::OnMap(absl::Time now) {
   }
 }
 
-CopySet InSyncCopies::Needed() const {
-  CopySet needed = entry().isr;
-  if (alter_.has_value()) {
-    const CopySet& members = alter_->members;
-    if (copy_.mutations.released_by_shrink) {
-      std::erase_if(needed, [&](CopyId copy) { return !Contains(members, copy); });
-    }
-    if (!copy_.mutations.no_union && !copy_.mutations.released_by_shrink) {
-      needed = Union(needed, members);
-    }
+absl::InlinedVector<CopyId, 8> InSyncCopies::Needed() const {
+  absl::InlinedVector<CopyId, 8> needed;  // May name a copy twice.
+  for (CopyId copy : entry().isr) {
+    if (copy_.mutations.released_by_shrink && pending() && !Contains(proposed(), copy)) continue;
+    if (copy != copy_.self) needed.push_back(copy);
   }
-  if (admission_.has_value() && Follows(admission_->copy)) {
-    needed = Union(needed, {admission_->copy});
+  if (pending() && !copy_.mutations.no_union && !copy_.mutations.released_by_shrink) {
+    std::ranges::remove_copy(proposed(), std::back_inserter(needed), copy_.self);
   }
-  return Without(needed, copy_.self);
+  if (admission_.has_value() && Follows(admission_->copy)) needed.push_back(admission_->copy);
+  return needed;
 }
 
 // ---- Disks that were set back.

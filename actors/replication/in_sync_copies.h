@@ -40,7 +40,7 @@ class InSyncCopies {
   const CopySet& proposed() const { return alter_->members; }
 
   // Returns the other copies that must have a batch before the batch counts as complete.
-  CopySet Needed() const;
+  absl::InlinedVector<CopyId, 8> Needed() const;
   bool Enough() const { return entry().isr.size() >= copy_.view.min_isr; }
   // Returns true if there are enough in-sync copies with room on their disks. The shard can then
   // continue without the copies whose disks are full.

@@ -8,41 +8,46 @@ LearnerFeed::LearnerFeed(const ActorStore& store, uint64_t request, uint64_t seq
   for (ActorId& actor : actors) {
     // Save the tombstones of deleted actors now, because the store may drop them before they are
     // sent.
-    SharedUpdate image = store.Has(actor) ? nullptr : store.Image(actor);
+    auto image = store.Has(actor)
+                     ? nullptr
+                     : std::make_unique<StoredActor>(StoredActor{store.VersionOf(actor)});
     unread_images_.emplace(std::move(actor), std::move(image));
   }
 }
 
 void LearnerFeed::Preserve(const ActorStore& store, const ActorId& actor) {
   auto it = unread_images_.find(actor);
-  if (it != unread_images_.end() && it->second == nullptr) it->second = store.Image(actor);
+  if (it != unread_images_.end() && it->second == nullptr)
+    it->second = std::make_unique<StoredActor>(*store.Find(actor));
 }
 
-Snapshot LearnerFeed::NextChunk(const ActorStore& store) {
+Snapshot LearnerFeed::NextChunk(absl::Time now, const ActorStore& store) {
   Snapshot chunk;
   chunk.request = request_;
   chunk.seq = seq_;
   chunk.chunk = acknowledged_ + static_cast<uint32_t>(window_.size());
-  size_t bytes = 0;
-  while (!unread_.empty() && bytes < kChunkBytes) {
-    auto it = unread_images_.find(unread_.front());
-    SharedUpdate image = it->second != nullptr ? it->second : store.Image(unread_.front());
-    if (bytes > 0 && bytes + image->bytes() > kChunkBytes) break;
-    bytes += image->bytes();
-    chunk.updates.push_back(std::move(image));
+  std::string bytes;
+  while (!unread_.empty()) {
+    const auto it = unread_images_.find(unread_.front());
+    const auto& [actor, preserved] = *it;
+    const ActorUpdate image =
+        (preserved != nullptr ? *preserved : *store.Find(actor)).Whole(now, actor);
+    if (!bytes.empty() && bytes.size() + image.encoded_bytes() > kChunkBytes) break;
+    image.AppendTo(bytes);
     unread_images_.erase(it);
     unread_.pop_front();
   }
+  chunk.updates = Updates(std::move(bytes));
   chunk.last = complete_ = unread_.empty();
   return chunk;
 }
 
-std::vector<Snapshot> LearnerFeed::Collect(const ActorStore& store, size_t bytes) {
+std::vector<Snapshot> LearnerFeed::Collect(absl::Time now, const ActorStore& store, size_t bytes) {
   std::vector<Snapshot> out;
   for (size_t collected = 0; HasUnsent() && collected < bytes; ++sent_) {
-    if (sent_ == window_.size()) window_.push_back(NextChunk(store));
+    if (sent_ == window_.size()) window_.push_back(NextChunk(now, store));
     out.push_back(window_[sent_]);
-    for (const SharedUpdate& update : out.back().updates) collected += update->bytes();
+    collected += out.back().updates.bytes().size();
   }
   return out;
 }

@@ -29,7 +29,7 @@ class LearnerFeed {
     return sent_ < window_.size() || (!complete_ && window_.size() < kWindow);
   }
   // Returns the next chunks to send, about `bytes` in total. Returns at least one if HasUnsent().
-  std::vector<Snapshot> Collect(const ActorStore& store, size_t bytes);
+  std::vector<Snapshot> Collect(absl::Time now, const ActorStore& store, size_t bytes);
   // Notes that the learner has every chunk below `next_chunk`. Returns false if this was known
   // before.
   bool Acknowledge(uint32_t next_chunk);
@@ -42,14 +42,14 @@ class LearnerFeed {
 
  private:
   static constexpr size_t kWindow = 4;
-  Snapshot NextChunk(const ActorStore& store);
+  Snapshot NextChunk(absl::Time now, const ActorStore& store);
 
   uint64_t request_;
   uint64_t seq_;
   std::deque<ActorId> unread_;  // The actors that are not in a chunk yet.
   // For each actor in unread_: the version of the actor that the snapshot must contain. Null if the
   // store still has this version.
-  absl::flat_hash_map<ActorId, SharedUpdate> unread_images_;
+  absl::flat_hash_map<ActorId, std::unique_ptr<StoredActor>> unread_images_;
   // Chunks that are not acknowledged yet. The first has the number acknowledged_.
   std::deque<Snapshot> window_;
   size_t sent_ = 0;  // How many chunks of window_ have been sent.

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/row_id.h"
+#include "troupe/actors/replication/state_patch.h"
 
 namespace troupe {
 
@@ -53,16 +54,12 @@ void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
     if (copy_.mutations.no_collection) peer.report.Begin(0);
     reports.push_back(peer.report.report());
   }
-  Version version{led_.epoch, 1};
-  std::vector<SharedUpdate> updates;
+  std::string& batch = led_.log.Begin();
   for (const ActorId& actor : DifferingActors(copy_.store, reports)) {
-    updates.push_back(copy_.store.Image(actor, version));
-    copy_.store.Apply(*updates.back());
+    copy_.store.Restamp(actor, NextVersion()).Whole(now, actor).AppendTo(batch);
   }
-  led_.log.Append(updates);
-  copy_.position = version;
+  EndBatch(now);
   copy_.unchecked = false;
-  copy_.Keep(updates);
   led_.phase = LedEpoch::Phase::kReconciling;
   for (auto& [id, peer] : peers_) {
     if (peer.stage == Peer::Stage::kReported) peer.stage = Peer::Stage::kStreaming;
@@ -227,82 +224,74 @@ void Primary::Stop(CopyId next, ReplicaEffects& out) {
 
 // ---- Batches.
 
-SharedUpdate Primary::ApplyChange(const ActorId& actor, ActorChange change, Version version) {
-  auto update = std::make_shared<ActorUpdate>();
-  const StoredActor* held = copy_.store.Find(actor);
-  update->actor = actor;
-  update->version = version;
-  update->turn = change.turn;
-  update->oldest_repeatable = change.oldest_repeatable;
-  update->resume = change.resume;
-  update->called = change.called;
-  update->state = std::move(change.state);
-  update->records = std::move(change.records);
+// Keeps the present version of the actor for the snapshots that are being sent.
+void Primary::Preserve(const ActorId& actor) {
+  for (auto& [id, peer] : peers_) {
+    if (peer.feed.has_value()) peer.feed->Preserve(copy_.store, actor);
+  }
+}
+
+// Applies a change to the store, and appends it to `batch` if a copy or a disk will need that.
+void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
+                    std::string& batch) {
+  using StateForm = ActorUpdate::StateForm;
+  const bool needed = !peers_.empty() || copy_.disk.has_value();
+  ActorUpdate update{.actor = actor, .version = NextVersion(), .books = change.books};
+  if (change.state != nullptr) update.state = *change.state;
+  std::optional<std::string> patch;
   if (change.removed) {
-    update->kind = ActorUpdate::Kind::kTombstone;
-    update->state = nullptr;
-    update->records = RecordChanges();
-  } else if (held != nullptr && !update->records.whole) {
-    update->kind = ActorUpdate::Kind::kDelta;
-    update->base = held->version;
-    if (update->state != nullptr && !peers_.empty()) {
-      if (auto patch = MakePatch(*held->state, *update->state)) {
-        update->patch = std::make_shared<const StatePatch>(std::move(*patch));
-      }
-    }
-    update->duties = Difference(held->duties, change.duties);
-  } else {
-    update->kind = ActorUpdate::Kind::kImage;
-    if (update->state == nullptr && held != nullptr) update->state = held->state;
-    if (held != nullptr) change.duties.Merge(held->duties);
-    update->duties = Difference(Duties(), change.duties);
+    update = {.actor = actor, .kind = ActorUpdate::Kind::kTombstone, .version = update.version};
+  } else if (const StoredActor* held = copy_.store.Find(actor)) {
+    update.kind = ActorUpdate::Kind::kDelta;
+    update.base = held->version;
+    update.books_form = change.books_form;
+    if (needed) patch = MakePatch(*held->state, update.state);
+    if (patch) update.state = *patch;
+    update.state_form = patch          ? StateForm::kPatch
+                        : change.state ? StateForm::kWhole
+                                       : StateForm::kSame;
   }
-  copy_.store.Apply(*update);
-  if (copy_.mutations.record_outside_batch) {
-    auto bare = std::make_shared<ActorUpdate>(*update);
-    bare->records = RecordChanges();
-    update = bare;
-  }
-  return update;
+  Preserve(actor);
+  copy_.store.Apply(now, update, change.state);
+  if (copy_.mutations.record_outside_batch) update.books = {};
+  if (needed) update.AppendTo(batch);
 }
 
 // Makes the next batch, if there are changes. The batch also gives a new version to each actor in
 // `restamp`, even if the actor has not changed.
-void Primary::Cut(const std::vector<ActorId>& restamp) {
+void Primary::Cut(absl::Time now, const std::vector<ActorId>& restamp) {
   if (led_.collecting() || (!held_.dirty() && restamp.empty())) return;
-  Version version{led_.epoch, led_.log.newest() + 1};
-  auto preserve = [this](const ActorId& actor) {
-    for (auto& [id, peer] : peers_) {
-      if (peer.feed.has_value()) peer.feed->Preserve(copy_.store, actor);
-    }
-  };
-  std::vector<SharedUpdate> updates;
-  for (auto& [actor, change] : held_.Cut(source_, version.seq, kBatchBytesMax)) {
+  const Version version = NextVersion();
+  std::string& batch = led_.log.Begin();
+  bool awaited = !restamp.empty() || exposed_ >= version.seq;
+  std::vector<std::pair<ActorId, ActorChange>> left_out;
+  held_.Cut(source_, version.seq, kBatchBytesMax, [&](const ActorId& actor, ActorChange&& change) {
     // Each changed row is an update of its own, in the same batch as its actor (P6.26).
     for (const auto& [row_id, row] : change.rows.list()) {
       const ActorId id = RowId{actor, row_id}.Encode();
-      ActorChange whole{.removed = row == nullptr, .state = row, .records = {}};
-      whole.records.whole = true;
-      preserve(id);
+      ActorChange whole{.removed = row == nullptr, .state = row};
       if (copy_.mutations.rows_outside_batch) {
-        held_.Stage(id, std::move(whole));
+        left_out.emplace_back(id, std::move(whole));
       } else {
-        updates.push_back(ApplyChange(id, std::move(whole), version));
+        Write(now, id, std::move(whole), batch);
       }
     }
-    preserve(actor);
-    updates.push_back(ApplyChange(actor, std::move(change), version));
-  }
+    Write(now, actor, std::move(change), batch);
+    awaited = true;
+  });
+  for (auto& [id, change] : left_out) held_.Stage(id, std::move(change));
   for (const ActorId& actor : restamp) {
     if (copy_.store.VersionOf(actor) == version) continue;
-    preserve(actor);
-    updates.push_back(copy_.store.Image(actor, version));
-    copy_.store.Apply(*updates.back());
+    Preserve(actor);
+    copy_.store.Restamp(actor, version).Whole(now, actor).AppendTo(batch);
   }
-  if (updates.empty() && exposed_ < version.seq) return;
-  led_.log.Append(updates);
-  copy_.position = version;
-  copy_.Keep(updates);
+  if (awaited) EndBatch(now);
+}
+
+void Primary::EndBatch(absl::Time now) {
+  copy_.position = NextVersion();
+  led_.log.Append();
+  copy_.Keep(now, led_.log.At(led_.log.newest()));
 }
 
 void Primary::EndLoopTurn(absl::Time now, ReplicaEffects& out) {
@@ -312,7 +301,7 @@ void Primary::EndLoopTurn(absl::Time now, ReplicaEffects& out) {
     // copy has to acknowledge now, so make all batches at once.
     for (uint64_t before = 0; held_.dirty() && before != led_.log.newest();) {
       before = led_.log.newest();
-      Cut();
+      Cut(now);
     }
   }
   Progress(now, out);

@@ -69,6 +69,7 @@ class Primary {
   void MarkDirty(const ActorId& actor) { held_.MarkDirty(actor); }
   void Stage(const ActorId& actor, ActorChange change) { held_.Stage(actor, std::move(change)); }
   size_t StagedRowBytes(const ActorId& actor) const { return held_.StagedRowBytes(actor); }
+  bool IsDirty(const ActorId& actor) const { return held_.dirty(actor); }
   // Returns true if nothing delays an answer that depends on the changes of `actor`.
   bool IsAcknowledged(const ActorId& actor, HoldScope scope) const;
   void Expose(const ActorId& actor, TurnState turn, size_t bytes);
@@ -78,6 +79,7 @@ class Primary {
 
   void EndLoopTurn(absl::Time now, ReplicaEffects& out);
   bool HasUnsent(CopyId peer) const;
+  bool HasAnythingUnsent() const;
   void CollectFor(absl::Time now, CopyId peer, ReplicaEffects& out);
   bool HasUnsentSnapshot(CopyId peer) const;
   void CollectSnapshotFor(absl::Time now, CopyId peer, size_t bytes, ReplicaEffects& out);
@@ -101,8 +103,11 @@ class Primary {
   bool Leased(absl::Time now) const;
   uint64_t LastBatchOf(const ActorId& actor) const;
   uint64_t AwaitedBatch(const ActorId& actor, HoldScope scope) const;
-  void Cut(const std::vector<ActorId>& restamp = {});
-  SharedUpdate ApplyChange(const ActorId& actor, ActorChange change, Version version);
+  void Cut(absl::Time now, const std::vector<ActorId>& restamp = {});
+  Version NextVersion() const { return {led_.epoch, led_.log.newest() + 1}; }
+  void Preserve(const ActorId& actor);
+  void Write(absl::Time now, const ActorId& actor, ActorChange&& change, std::string& batch);
+  void EndBatch(absl::Time now);
   void PlanIsr(absl::Time now, ReplicaEffects& out);
   void PlanMove(absl::Time now, ReplicaEffects& out);
 

@@ -97,7 +97,7 @@ void Primary::OnReport(absl::Time now, CopyId from, const Report& report, Replic
 void Primary::StartLearner(absl::Time now, Peer& peer) {
   LearnerDifference difference = CompareLearner(copy_.store, peer.report.report().entries);
   if (!difference.restamp.empty() && !copy_.mutations.no_restamp) {
-    Cut(difference.restamp);
+    Cut(now, difference.restamp);
     difference = CompareLearner(copy_.store, peer.report.report().entries);
   }
   peer.report.Begin(0);
@@ -209,13 +209,13 @@ void Primary::OnPeerSilent(absl::Time now, CopyId copy, absl::Duration silence) 
 // learner that is too far behind starts again with a new snapshot.
 void Primary::TrimLog() {
   uint64_t keep = led_.log.newest();
-  const CopySet needed = in_sync_.Needed();
+  const auto needed = in_sync_.Needed();
   for (CopyId copy : needed) keep = std::min(keep, peers_.at(copy).acked);
   const bool no_memory = copy_.MemoryOf(copy_.self) >= MemoryLevel::kOverfull;
   const bool full = led_.log.bytes() >
                     (no_memory ? kLogOfFullNodeBytesMax : copy_.options.unacknowledged_bytes_max);
   for (auto& [id, peer] : peers_) {
-    if (Contains(needed, id) || Contains(entry().isr, id)) continue;
+    if (peer.in_isr || std::ranges::count(needed, id) > 0) continue;
     if (peer.stage != Peer::Stage::kStreaming && peer.stage != Peer::Stage::kSnapshot) continue;
     bool slow = led_.log.newest() - peer.acked > copy_.options.learner_lag_batches_max;
     bool far = peer.acked + 1 < led_.log.oldest();
@@ -320,11 +320,17 @@ bool Primary::HasUnsentSnapshot(CopyId copy) const {
          it->second.feed->HasUnsent() && HasMemoryToLearn(copy);
 }
 
+bool Primary::HasAnythingUnsent() const {
+  return std::ranges::any_of(peers_, [this](const auto& peer) {
+    return HasUnsent(peer.first) || HasUnsentSnapshot(peer.first);
+  });
+}
+
 void Primary::CollectSnapshotFor(absl::Time now, CopyId copy, size_t bytes, ReplicaEffects& out) {
   if (!HasUnsentSnapshot(copy)) return;
   Peer& peer = peers_.at(copy);
   if (!peer.awaited()) peer.progress = now;
-  for (Snapshot& chunk : peer.feed->Collect(copy_.store, bytes)) {
+  for (Snapshot& chunk : peer.feed->Collect(now, copy_.store, bytes)) {
     Send(now, copy, peer, std::move(chunk), out);
   }
 }
@@ -334,13 +340,21 @@ void Primary::CollectFor(absl::Time now, CopyId copy, ReplicaEffects& out) {
   if (it == peers_.end()) return;
   Peer& peer = it->second;
   if (peer.stage != Peer::Stage::kStreaming) return;
-  Cut();
+  Cut(now);
   if (!peer.awaited()) peer.progress = now;
   if (!peer.owes.has_value() && peer.sent < led_.log.newest()) peer.owes = copy_.RunTime(now);
   for (size_t bytes = 0; peer.sent < led_.log.newest() && bytes < kCollectBytesMax; ++peer.sent) {
     uint64_t seq = std::max(peer.sent + 1, led_.log.oldest());
-    bytes += led_.log.BytesOf(seq);
-    for (const Batch& chunk : led_.log.Chunks(seq)) Send(now, copy, peer, chunk, out);
+    Updates updates = led_.log.At(seq);
+    bytes += updates.bytes().size();
+    if (updates.bytes().size() <= kChunkBytes) {
+      Send(now, copy, peer, Batch{seq, 0, 1, std::move(updates)}, out);
+      continue;
+    }
+    const std::vector<Updates> chunks = updates.Split(kChunkBytes);
+    for (uint32_t i = 0; i < chunks.size(); ++i) {
+      Send(now, copy, peer, Batch{seq, i, static_cast<uint32_t>(chunks.size()), chunks[i]}, out);
+    }
   }
 }
 

@@ -4,25 +4,27 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/replication/update_codec.h"
+#include "troupe/rpc/message_bytes.h"
 
 namespace troupe {
 namespace {
 
-using replica_codec::CheckLength;
-using replica_codec::DecodeUpdates;
-using replica_codec::EncodeUpdates;
-using replica_codec::GetActor;
-using replica_codec::kEntriesMax;
-using replica_codec::Malformed;
-using replica_codec::Patches;
-using replica_codec::SetActor;
-using replica_codec::Size;
+// Even a small message can have a long list, because empty elements take no bytes.
+constexpr size_t kReportChunkEntriesMax = 65536;
+
+struct Unreadable {
+  const char* what;
+};
+
+Updates DecodeUpdates(capnp::Data::Reader in) {
+  auto updates = Updates::Check({in.asChars().begin(), in.size()});
+  if (!updates) throw Unreadable{"an update that is malformed or too large"};
+  return *std::move(updates);
+}
 
 // ---- Bodies
 
 struct BodyEncoder {
-  absl::Time now;
   wire::ReplicaMessage::Builder out;
 
   void operator()(const Heartbeat&) { out.setHeartbeat(); }
@@ -31,7 +33,7 @@ struct BodyEncoder {
     batch.setSeq(from.seq);
     batch.setChunk(from.chunk);
     batch.setChunks(from.chunks);
-    EncodeUpdates(from.updates, now, batch.initUpdates(Size(from.updates.size())), Patches::kYes);
+    batch.setUpdates(DataOf(from.updates.bytes()));
   }
   void operator()(const ReportRequest& from) {
     auto request = out.initReportRequest();
@@ -44,11 +46,11 @@ struct BodyEncoder {
     snapshot.setSeq(from.seq);
     snapshot.setChunk(from.chunk);
     snapshot.setLast(from.last);
-    EncodeUpdates(from.updates, now, snapshot.initUpdates(Size(from.updates.size())));
+    snapshot.setUpdates(DataOf(from.updates.bytes()));
   }
   void operator()(const Ack& from) {
     auto ack = out.initAck();
-    ack.setSync(static_cast<wire::Ack::Sync>(from.sync));
+    ack.setSync(static_cast<wire::Sync>(from.sync));
     ack.setSeq(from.seq);
     ack.setTaken(from.taken);
     ack.setRequest(from.request);
@@ -71,17 +73,18 @@ struct BodyEncoder {
     report.setLast(from.last);
     report.setMarkEpoch(from.mark.epoch);
     report.setMarkSeq(from.mark.seq);
-    auto entries = report.initEntries(Size(from.entries.size()));
+    auto entries = report.initEntries(static_cast<unsigned>(from.entries.size()));
     for (unsigned i = 0; i < entries.size(); ++i) {
-      SetActor(from.entries[i].actor, entries[i]);
+      entries[i].setType(from.entries[i].actor.type);
+      entries[i].setKey(DataOf(from.entries[i].actor.key));
       entries[i].setEpoch(from.entries[i].version.epoch);
       entries[i].setSeq(from.entries[i].version.seq);
     }
   }
 };
 
-Ack DecodeAck(wire::Ack::Reader in) {
-  if (in.getSync() > wire::Ack::Sync::LOST) throw Malformed{"an unknown state of sync"};
+Ack DecodeAck(wire::ReplicaMessage::Ack::Reader in) {
+  if (in.getSync() > wire::Sync::LOST) throw Unreadable{"an unknown state of sync"};
   return {static_cast<SyncState>(in.getSync()),
           in.getSeq(),
           in.getTaken(),
@@ -99,26 +102,28 @@ Ack DecodeAck(wire::Ack::Reader in) {
 Report DecodeReport(wire::Report::Reader in) {
   Report out{
       in.getRequest(), in.getChunk(), in.getLast(), {in.getMarkEpoch(), in.getMarkSeq()}, {}};
-  CheckLength(in.getEntries(), kEntriesMax, "entries");
+  if (in.getEntries().size() > kReportChunkEntriesMax) throw Unreadable{"too many entries"};
   for (auto entry : in.getEntries()) {
-    out.entries.push_back({GetActor(entry), {entry.getEpoch(), entry.getSeq()}});
+    out.entries.push_back(
+        {{entry.getType(), TextOf(entry.getKey())}, {entry.getEpoch(), entry.getSeq()}});
+    if (!IsStorable(out.entries.back().actor)) throw Unreadable{"a key that is too long"};
   }
   return out;
 }
 
-ReplicaBody DecodeBody(wire::ReplicaMessage::Reader in, absl::Time now) {
+ReplicaBody DecodeBody(wire::ReplicaMessage::Reader in) {
   switch (in.which()) {
     case wire::ReplicaMessage::HEARTBEAT:
       return Heartbeat{};
     case wire::ReplicaMessage::BATCH: {
       auto batch = in.getBatch();
       return Batch{batch.getSeq(), batch.getChunk(), batch.getChunks(),
-                   DecodeUpdates(batch.getUpdates(), now)};
+                   DecodeUpdates(batch.getUpdates())};
     }
     case wire::ReplicaMessage::REPORT_REQUEST: {
       auto request = in.getReportRequest();
       if (request.getScope() > wire::ReportRequest::Scope::ALL) {
-        throw Malformed{"an unknown scope of a report"};
+        throw Unreadable{"an unknown scope of a report"};
       }
       return ReportRequest{static_cast<ReportRequest::Scope>(request.getScope()),
                            request.getRequest()};
@@ -126,7 +131,7 @@ ReplicaBody DecodeBody(wire::ReplicaMessage::Reader in, absl::Time now) {
     case wire::ReplicaMessage::SNAPSHOT: {
       auto snapshot = in.getSnapshot();
       return Snapshot{snapshot.getRequest(), snapshot.getSeq(), snapshot.getChunk(),
-                      snapshot.getLast(), DecodeUpdates(snapshot.getUpdates(), now)};
+                      snapshot.getLast(), DecodeUpdates(snapshot.getUpdates())};
     }
     case wire::ReplicaMessage::ACK:
       return DecodeAck(in.getAck());
@@ -135,12 +140,12 @@ ReplicaBody DecodeBody(wire::ReplicaMessage::Reader in, absl::Time now) {
     case wire::ReplicaMessage::REPORT:
       return DecodeReport(in.getReport());
   }
-  throw Malformed{"an unknown kind of replica message"};
+  throw Unreadable{"an unknown kind of replica message"};
 }
 
 }  // namespace
 
-void Encode(const ReplicaMessage& from, absl::Time now, wire::ReplicaMessage::Builder out) {
+void Encode(const ReplicaMessage& from, wire::ReplicaMessage::Builder out) {
   out.setShard(from.shard);
   out.setLineage(from.lineage);
   out.setEpoch(from.epoch);
@@ -150,19 +155,18 @@ void Encode(const ReplicaMessage& from, absl::Time now, wire::ReplicaMessage::Bu
   out.setMark(from.mark);
   out.setNoLease(from.no_lease);
   out.setShortLease(from.short_lease);
-  std::visit(BodyEncoder{now, out}, from.body);
+  std::visit(BodyEncoder{out}, from.body);
 }
 
-absl::StatusOr<ReplicaMessage> DecodeReplicaMessage(wire::ReplicaMessage::Reader in,
-                                                    absl::Time now) {
+absl::StatusOr<ReplicaMessage> DecodeReplicaMessage(wire::ReplicaMessage::Reader in) {
   ReplicaMessage out{in.getShard(),   in.getLineage(),   in.getEpoch(), in.getPrimary(),
                      in.getTarget(),  in.getStamp(),     in.getMark(),  {},
                      in.getNoLease(), in.getShortLease()};
   try {
-    out.body = DecodeBody(in, now);
-  } catch (const Malformed& malformed) {
+    out.body = DecodeBody(in);
+  } catch (const Unreadable& unreadable) {
     return absl::InvalidArgumentError(
-        absl::StrCat("replica message of shard ", out.shard, " has ", malformed.what));
+        absl::StrCat("replica message of shard ", out.shard, " has ", unreadable.what));
   }
   return out;
 }

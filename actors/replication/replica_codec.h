@@ -1,7 +1,6 @@
 // Converts ReplicaMessage to its wire format (replication.capnp) and back.
 //
-// Messages carry ages instead of times, because the clocks of two nodes differ. So both functions
-// need the present time `now`. All sizes in a received message are checked before they are used.
+// All sizes in a received message are checked before they are used.
 #pragma once
 
 #include "absl/status/statusor.h"
@@ -11,11 +10,10 @@
 
 namespace troupe {
 
-void Encode(const ReplicaMessage& from, absl::Time now, wire::ReplicaMessage::Builder out);
+void Encode(const ReplicaMessage& from, wire::ReplicaMessage::Builder out);
 
 // Returns InvalidArgument if a part of the message is too large or of an unknown kind. The result
-// does not refer to `in`.
-absl::StatusOr<ReplicaMessage> DecodeReplicaMessage(wire::ReplicaMessage::Reader in,
-                                                    absl::Time now);
+// borrows its updates from `in`.
+absl::StatusOr<ReplicaMessage> DecodeReplicaMessage(wire::ReplicaMessage::Reader in);
 
 }  // namespace troupe

@@ -9,7 +9,7 @@ namespace {
 std::string DescribeBody(const Heartbeat&) { return "heartbeat"; }
 std::string DescribeBody(const Batch& batch) {
   return absl::StrCat("batch ", batch.seq, " chunk ", batch.chunk, "/", batch.chunks, " of ",
-                      batch.updates.size(), " updates");
+                      batch.updates.bytes().size(), " bytes");
 }
 std::string DescribeBody(const ReportRequest& request) {
   bool all = request.scope == ReportRequest::Scope::kAll;
@@ -34,11 +34,6 @@ std::string DescribeBody(const Report& report) {
 }
 
 }  // namespace
-
-size_t ActorUpdate::bytes() const {
-  return 128 + actor.key.size() + (state == nullptr ? 0 : state->size()) + records.bytes() +
-         duties.bytes();
-}
 
 std::string Describe(const ReplicaMessage& message) {
   return absl::StrCat(

@@ -1,7 +1,7 @@
 // ReplicaMessage: the messages between the copies of a shard, as C++ values.
 //
 // replication.capnp specifies each message and its wire format. replica_codec.h converts messages
-// to this format and back. Updates never change and are shared by all messages that carry them.
+// to this format and back.
 #pragma once
 
 #include <compare>
@@ -15,9 +15,7 @@
 #include "absl/time/time.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/names/actor_id.h"
-#include "troupe/actors/replication/state_patch.h"
-#include "troupe/actors/state/call_record.h"
-#include "troupe/actors/state/duties.h"
+#include "troupe/actors/replication/actor_update.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/runtime/ids.h"
 
@@ -29,52 +27,6 @@ inline constexpr size_t kChunkBytes = 256 << 10;
 // The approximate size limit for one batch. Further changes go into the next batch.
 inline constexpr size_t kBatchBytesMax = 1 << 20;
 
-struct BegunTurn;  // Defined in begun_turn.h.
-
-// The number of a batch. The version of an actor is the number of the batch that last changed the
-// actor. The position of a copy is the number of its last batch. Versions are ordered by epoch,
-// then by seq. (0, 0) stands for no batch.
-struct Version {
-  Epoch epoch = 0;
-  uint64_t seq = 0;
-  friend auto operator<=>(const Version&, const Version&) = default;
-};
-
-// The change of one actor in one batch.
-struct ActorUpdate {
-  enum class Kind : uint8_t {
-    kImage,  // The whole actor. Replaces the old state and call records.
-    // The changes since version `base`: the new state, if it has changed, and the changed call
-    // records.
-    kDelta,
-    kTombstone,  // The actor was deleted.
-  };
-  ActorId actor;
-  Kind kind = Kind::kImage;
-  Version version;  // The actor's version after this update.
-  Version base;     // In a kDelta, the version that the receiver must have.
-  std::shared_ptr<const std::string> state;  // In a kDelta, null if unchanged.
-  RecordChanges records;
-  uint64_t turn = 0;  // Number of the actor's next turn, that is, run of a method (P6.5).
-  // The number of this actor's oldest turn (run of a method) that may have to run again after a
-  // failover. Such a turn repeats its calls to other actors (P6.5).
-  uint64_t oldest_repeatable = 0;
-  bool resume = false;  // A new primary activates the actor without waiting for a call.
-  // True if this actor has ever called another actor. Callees remember the caller's turn number
-  // (which counts its method runs), so this actor must never reuse a turn number (P6.5).
-  bool called = false;
-  // Work that the actor still has to do. In a kImage, a null member means
-  // that the actor has no work of this kind. In a kDelta, a null member means that this kind of
-  // work has not changed. The outbox of a kDelta has only the calls that were added or answered.
-  DutyChanges duties = {};
-  // In a kDelta: the difference between the state of version `base` and the new state, or null. The
-  // primary has both `state` and `patch`. A backup may receive only the patch.
-  std::shared_ptr<const StatePatch> patch = nullptr;
-
-  size_t bytes() const;  // The approximate size, by which updates are split into chunks.
-};
-using SharedUpdate = std::shared_ptr<const ActorUpdate>;
-
 // ---- Messages from the primary.
 
 struct Heartbeat {};  // Asks for an Ack, which may grant a read lease.
@@ -85,7 +37,7 @@ struct Batch {
   uint64_t seq = 0;
   uint32_t chunk = 0;
   uint32_t chunks = 1;
-  std::vector<SharedUpdate> updates;
+  Updates updates;
 };
 
 struct ReportRequest {
@@ -100,7 +52,7 @@ struct Snapshot {
   uint64_t seq = 0;      // The snapshot shows the state after this batch of the message's epoch.
   uint32_t chunk = 0;
   bool last = false;
-  std::vector<SharedUpdate> updates;
+  Updates updates;
 };
 
 // ---- Messages to the primary.

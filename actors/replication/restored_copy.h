@@ -14,6 +14,17 @@ struct RestoredCopy {
   Version position;
   ActorStore store;
   DiskBook book;
+
+  // Takes images (with index 0), and after all of them the records of the log. Returns false if
+  // they do not follow what came before.
+  bool Take(absl::Time now, uint32_t index, const Updates& updates) {
+    if (index != 0 && index != book.next_index()) return false;
+    for (const ActorUpdate& update : updates) {
+      if (store.Apply(now, update) != ActorStore::Outcome::kApplied) return false;
+    }
+    book.Know(index, updates, store);
+    return true;
+  }
 };
 
 }  // namespace troupe

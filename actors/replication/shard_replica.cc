@@ -22,10 +22,6 @@ void ReportLongWrite(const CopyState& copy, absl::Time now) {
 
 }  // namespace
 
-namespace {
-constexpr absl::Duration kAgeEvery = absl::Minutes(1);
-}
-
 struct ShardReplica::Impl {
   Impl(ShardId shard, CopyId self, ReplicaOptions options, ActorSource& source_)
       : copy(shard, self, options), source(source_), backup(copy) {}
@@ -56,7 +52,6 @@ struct ShardReplica::Impl {
   std::optional<Primary> primary;
   // The last epoch in which this copy was primary. The copy never begins the same epoch twice.
   Epoch last_led = 0;
-  absl::Time aged = absl::InfinitePast();
 };
 
 ShardReplica::ShardReplica(ShardId shard, CopyId self, ReplicaOptions options, ActorSource& source)
@@ -199,19 +194,12 @@ void ShardReplica::OnStalled(absl::Duration stalled) {
 void ShardReplica::Tick(absl::Time now, absl::Duration stalled, ReplicaEffects& out) {
   OnStalled(stalled);
   ReportLongWrite(impl_->copy, now);
-  if (now >= impl_->aged + kAgeEvery) {
-    impl_->copy.store.AgeRecords(now);
-    impl_->aged = now;
-  }
-  impl_->copy.store.Pack(now, impl_->copy.PackingPause());
   if (impl_->primary.has_value()) impl_->primary->Tick(now, out);
   impl_->ToDisk(now, out);
 }
 
 absl::Time ShardReplica::NextDeadline() const {
-  absl::Time next =
-      std::min(impl_->aged + kAgeEvery, impl_->copy.store.NextPacking(impl_->copy.PackingPause()));
-  return impl_->primary.has_value() ? std::min(next, impl_->primary->NextDeadline()) : next;
+  return impl_->primary.has_value() ? impl_->primary->NextDeadline() : absl::InfiniteFuture();
 }
 
 void ShardReplica::OnPeerConnected(CopyId peer) {
@@ -263,6 +251,10 @@ size_t ShardReplica::StagedRowBytes(const ActorId& actor) const {
   return serving() ? impl_->primary->StagedRowBytes(actor) : 0;
 }
 
+bool ShardReplica::IsDirty(const ActorId& actor) const {
+  return serving() && impl_->primary->IsDirty(actor);
+}
+
 void ShardReplica::Expose(const ActorId& actor, TurnState turn, size_t bytes) {
   if (serving()) impl_->primary->Expose(actor, turn, bytes);
 }
@@ -294,6 +286,10 @@ void ShardReplica::EndLoopTurn(absl::Time now, ReplicaEffects& out) {
 
 bool ShardReplica::HasUnsent(CopyId peer) const {
   return impl_->primary.has_value() && impl_->primary->HasUnsent(peer);
+}
+
+bool ShardReplica::HasAnythingUnsent() const {
+  return impl_->primary.has_value() && impl_->primary->HasAnythingUnsent();
 }
 
 void ShardReplica::CollectFor(absl::Time now, CopyId peer, ReplicaEffects& out) {

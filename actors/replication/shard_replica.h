@@ -24,6 +24,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "troupe/actors/names/actor_id.h"
@@ -31,7 +32,6 @@
 #include "troupe/actors/replication/disk_write.h"
 #include "troupe/actors/replication/replica_message.h"
 #include "troupe/actors/replication/shard_view.h"
-#include "troupe/actors/state/call_record.h"
 #include "troupe/actors/state/row_changes.h"
 #include "troupe/membership/map/cluster_state.h"
 
@@ -45,15 +45,10 @@ struct ReplicaMutations;  // Defined in replica_mutations.h: switches rules off 
 
 // What has changed in an actor since its last ActorChange.
 struct ActorChange {
-  bool removed = false;                      // The actor has no state and no call records left.
-  std::shared_ptr<const std::string> state;  // Null if unchanged.
-  RecordChanges records;  // The changed call records. The first ActorChange has all records.
-  uint64_t turn = 0;
-  uint64_t oldest_repeatable = 0;
-  bool resume = false;
-  bool called = false;
-  // A null member means that this kind of work has not changed.
-  Duties duties = {};
+  bool removed = false;  // Nothing is left of the actor.
+  Row state = nullptr;   // Null if unchanged.
+  std::string books = {};
+  ActorUpdate::BooksForm books_form = ActorUpdate::BooksForm::kWhole;
   RowChanges rows = {};
 };
 
@@ -75,6 +70,7 @@ class ActorSource {
 // Identifies an answer that waits until the other copies have the changes. The actor layer chooses
 // the number.
 using HoldToken = uint64_t;
+using HoldTokens = absl::InlinedVector<HoldToken, 4>;
 
 enum class HoldKind : uint8_t {
   // The answer of a call that has run or was found in the call records. Waits until all in-sync
@@ -133,10 +129,10 @@ struct ReplicaEffects {
     CopyId to;
     ReplicaMessage message;
   };
-  std::vector<Outgoing> send;
+  absl::InlinedVector<Outgoing, 1> send;
   // Write these in order. Call OnWritten() when a write would survive a loss of power.
   std::vector<DiskWrite> write;
-  std::vector<HoldToken> released;  // These answers may be sent now.
+  HoldTokens released;  // These answers may be sent now.
   std::vector<std::pair<HoldToken, HoldFailure>> failed;
   std::vector<ServingChange> serving;
   // Send these to the coordinator. The replica repeats them until their outcome is known.
@@ -221,6 +217,7 @@ class ShardReplica {
   // Returns the size of the actor's changed rows that were passed to Stage(), but are not
   // in a batch yet.
   size_t StagedRowBytes(const ActorId& actor) const;
+  bool IsDirty(const ActorId& actor) const;  // True if store() lacks a change of the actor.
   // Called before another actor of this shard sees changes of `actor` that are not replicated yet
   // (P6.24). Puts the changes of all finished methods of `actor` into the next batch at the latest.
   // So no copy gets the other actor's reaction without the changes that caused it. `bytes` is the
@@ -245,6 +242,7 @@ class ShardReplica {
   // copy to wait for.
   void EndLoopTurn(absl::Time now, ReplicaEffects& out);
   bool HasUnsent(CopyId peer) const;
+  bool HasAnythingUnsent() const;  // A batch or a part of a snapshot, for any copy.
   // Makes a batch if anything has changed, and appends all batches that were not sent to `peer`
   // yet.
   void CollectFor(absl::Time now, CopyId peer, ReplicaEffects& out);

@@ -1,6 +1,9 @@
 #include "troupe/actors/replication/state_patch.h"
 
 #include <algorithm>
+#include <vector>
+#include "troupe/actors/calls/limits.h"
+#include "troupe/rpc/flat_bytes.h"
 
 namespace troupe {
 namespace {
@@ -10,6 +13,21 @@ constexpr size_t kPatchedFrom = 1024;  // Bytes. A smaller state is sent as a wh
 // in small blocks, which keeps the patch small.
 constexpr size_t kLargeBlock = 4096;
 constexpr size_t kSmallBlock = 128;
+
+// A patch is this head and any number of runs. The new state is the first `front` bytes of the old
+// one, padded with zeros and overwritten by the runs, and then its last `back` bytes.
+struct PatchHead {
+  uint32_t front;
+  uint32_t back;
+};
+struct PatchRun {  // Its bytes follow.
+  uint32_t offset;
+  uint32_t size;
+};
+
+bool TakeRun(std::string_view& patch, PatchRun& run, std::string_view& bytes) {
+  return TakeFlat(patch, run) && TakeBytes(patch, run.size, bytes);
+}
 
 // Returns how many bytes at the ends of `a` and `b` are equal, in whole small blocks.
 size_t EqualAtEnd(std::string_view a, std::string_view b) {
@@ -25,48 +43,61 @@ size_t EqualAtEnd(std::string_view a, std::string_view b) {
 
 }  // namespace
 
-std::optional<StatePatch> MakePatch(std::string_view before, std::string_view after) {
+std::optional<std::string> MakePatch(std::string_view before, std::string_view after) {
   if (after.size() < kPatchedFrom) return std::nullopt;
-  StatePatch patch;
-  patch.back = before.size() == after.size() ? 0 : EqualAtEnd(before, after);
-  patch.front = after.size() - patch.back;
-  before.remove_suffix(patch.back);  // ApplyPatch() uses each byte of the old state only once.
-  const std::string_view front = after.substr(0, patch.front);
+  PatchHead head;
+  head.back = before.size() == after.size() ? 0 : EqualAtEnd(before, after);
+  head.front = after.size() - head.back;
+  before.remove_suffix(head.back);  // ApplyPatch() uses each byte of the old state only once.
+  const std::string_view front = after.substr(0, head.front);
   const auto is_unchanged = [&](size_t at, size_t block) {
     const std::string_view part = front.substr(at, block);
     return at < before.size() && before.substr(at, part.size()) == part;
   };
+  std::vector<PatchRun> runs;
   size_t bytes = 0;
   for (size_t large = 0; large < front.size(); large += kLargeBlock) {
     if (is_unchanged(large, kLargeBlock)) continue;
     for (size_t at = large; at < std::min(large + kLargeBlock, front.size()); at += kSmallBlock) {
       if (is_unchanged(at, kSmallBlock)) continue;
-      const auto* last = patch.runs.empty() ? nullptr : &patch.runs.back();
-      if (last == nullptr || last->offset + last->bytes.size() != at)
-        patch.runs.push_back({at, {}});
-      patch.runs.back().bytes += front.substr(at, kSmallBlock);
+      if (runs.empty() || runs.back().offset + runs.back().size != at)
+        runs.push_back({static_cast<uint32_t>(at), 0});
+      runs.back().size += front.substr(at, kSmallBlock).size();
       bytes += kSmallBlock;
     }
     if (bytes > after.size() / 2) return std::nullopt;
   }
+  std::string patch;
+  AppendFlat(head, patch);
+  for (const PatchRun& run : runs) {
+    AppendFlat(run, patch);
+    patch += front.substr(run.offset, run.size);
+  }
   return patch;
 }
 
-std::optional<std::string> ApplyPatch(std::string_view before, const StatePatch& patch) {
-  // Reject a patch that would grow the state by more bytes than the patch itself contains.
-  // Otherwise a small malicious patch could cause a huge allocation.
-  size_t known = before.size();
-  for (const auto& run : patch.runs) known += run.bytes.size();
-  if (patch.back > before.size() || patch.front > known - patch.back) return std::nullopt;
-  std::string out;
-  out.reserve(patch.front + patch.back);
-  out += before.substr(0, patch.front);
-  out.resize(patch.front);
-  for (const auto& [offset, bytes] : patch.runs) {
-    if (offset > patch.front || bytes.size() > patch.front - offset) return std::nullopt;
-    out.replace(offset, bytes.size(), bytes);
+bool PatchFits(size_t before_bytes, std::string_view patch) {
+  PatchHead head;
+  if (!TakeFlat(patch, head) || head.back > before_bytes) return false;
+  // The state grows by at most the bytes of the runs, so a small patch cannot take much memory.
+  size_t known = before_bytes;
+  for (std::string_view bytes; !patch.empty(); known += bytes.size()) {
+    PatchRun run;
+    if (!TakeRun(patch, run, bytes) || run.offset + bytes.size() > head.front) return false;
   }
-  out += before.substr(before.size() - patch.back);
+  return size_t{head.front} + head.back <= std::min(known, kStateBytesMax);
+}
+
+std::string ApplyPatch(std::string_view before, std::string_view patch) {
+  PatchHead head{};
+  TakeFlat(patch, head);
+  std::string out;
+  out.reserve(head.front + head.back);
+  out += before.substr(0, head.front);
+  out.resize(head.front);
+  std::string_view bytes;
+  for (PatchRun run; TakeRun(patch, run, bytes);) out.replace(run.offset, run.size, bytes);
+  out += before.substr(before.size() - head.back);
   return out;
 }
 

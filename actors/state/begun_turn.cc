@@ -2,8 +2,9 @@
 
 #include <utility>
 
+#include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/rows.h"
-#include "troupe/rpc/words.h"
+#include "troupe/rpc/message_bytes.h"
 
 namespace troupe {
 
@@ -16,36 +17,34 @@ size_t BegunTurn::bytes() const {
   return out;
 }
 
-SharedBegun NothingBegun() {
-  static const auto kNothing = std::make_shared<const BegunTurn>();
-  return kNothing;
+std::string EncodeBegun(const BegunTurn& from, absl::Time now) {
+  MessageOut<wire::BegunTurn> out;
+  out->setKind(static_cast<uint8_t>(from.kind));
+  out->setTable(from.table);
+  out->setNote(from.note);
+  if (from.kind != BegunTurn::Kind::kCall) return out.ToBytes();
+  EncodeCall(0, from.header, from.deadline - now, out->initCall());
+  out->setParams(from.params.words().asBytes());
+  return out.ToBytes();
 }
 
-void EncodeBegun(const BegunTurn& from, absl::Time now, wire::BegunTurn::Builder out) {
-  out.setKind(static_cast<uint8_t>(from.kind));
-  out.setTable(from.table);
-  out.setNote(from.note);
-  if (from.kind != BegunTurn::Kind::kCall) return;
-  EncodeCall(0, from.header, from.deadline - now, out.initCall());
-  out.setParams(from.params.words().asBytes());
-}
-
-SharedBegun DecodeBegun(wire::BegunTurn::Reader in, absl::Time now) {
+SharedBegun DecodeBegun(std::string_view bytes, absl::Time now) {
+  const MessageIn<wire::BegunTurn> in(bytes);
   auto out = std::make_shared<BegunTurn>();
-  KJ_REQUIRE(in.getKind() <= static_cast<uint8_t>(BegunTurn::Kind::kPart),
-             "a begun turn has an unknown kind", in.getKind());
-  out->kind = static_cast<BegunTurn::Kind>(in.getKind());
-  out->table = in.getTable();
+  KJ_REQUIRE(in->getKind() <= static_cast<uint8_t>(BegunTurn::Kind::kPart),
+             "a begun turn has an unknown kind", in->getKind());
+  out->kind = static_cast<BegunTurn::Kind>(in->getKind());
+  out->table = in->getTable();
   KJ_REQUIRE(out->kind != BegunTurn::Kind::kPart || (out->table > 0 && out->table < kTablesMax),
              "a begun turn has an unknown table");
-  out->note = in.getNote();
+  out->note = in->getNote();
   if (out->kind != BegunTurn::Kind::kCall) return out;
-  const auto params = in.getParams();
+  const auto params = in->getParams();
   KJ_REQUIRE(params.size() <= kBegunBytesMax && params.size() % sizeof(capnp::word) == 0,
              "the parameters of a begun turn have a wrong size", params.size());
-  out->header = DecodeCall(in.getCall());
+  out->header = DecodeCall(in->getCall());
   out->params = Payload::Own(CopyWords(params));
-  out->deadline = now + absl::Milliseconds(in.getCall().getTimeLeftMs());
+  out->deadline = now + absl::Milliseconds(in->getCall().getTimeLeftMs());
   return out;
 }
 

@@ -12,18 +12,16 @@
 
 #include "absl/time/time.h"
 #include "troupe/actors/calls/call.h"
-#include "troupe/actors/replication.capnp.h"
 #include "troupe/rpc/payload.h"
 
 namespace troupe {
 
 struct BegunTurn {
   enum class Kind : uint8_t {
-    kNone,  // No turn is running, or the running turn has made no call.
     kCall,  // Runs a call of another actor or a client.
     kPart,  // Was started by a part of the actor (actor_part.h).
   };
-  Kind kind = Kind::kNone;
+  Kind kind = Kind::kCall;
   CallHeader header = {};
   Payload params = {};
   absl::Time deadline = absl::InfinitePast();
@@ -34,10 +32,8 @@ struct BegunTurn {
 };
 using SharedBegun = std::shared_ptr<const BegunTurn>;
 
-SharedBegun NothingBegun();
-
-void EncodeBegun(const BegunTurn& from, absl::Time now, wire::BegunTurn::Builder out);
-// Throws kj::Exception if `in` is malformed, or has parameters that are too large.
-SharedBegun DecodeBegun(wire::BegunTurn::Reader in, absl::Time now);
+std::string EncodeBegun(const BegunTurn& from, absl::Time now);
+// Throws kj::Exception if `bytes` are malformed, or have parameters that are too large.
+SharedBegun DecodeBegun(std::string_view bytes, absl::Time now);
 
 }  // namespace troupe

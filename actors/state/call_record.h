@@ -124,13 +124,6 @@ struct RecordChanges {
   std::vector<FinishedCallers::Entry> finished;
 
   bool empty() const { return !whole && clients.empty() && callers.empty() && finished.empty(); }
-  size_t bytes() const;  // An estimate, never less than the encoded size.
-
-  // Appends later changes of the same table.
-  void Append(RecordChanges&& later);
-  // Drops changes that later changes have overwritten. After that, the changes are not larger than
-  // the table.
-  void Compact();
 };
 
 class RecordTable {
@@ -229,12 +222,6 @@ class RecordTable {
   size_t encoded_bytes() const;  // An estimate for the whole table, never too low.
   size_t finished_count() const { return finished_.size(); }
   bool empty() const { return clients_.empty() && callers_.empty() && finished_.empty(); }
-  // Returns a hash of all data that decides how a call is answered. Checks use the hash to compare
-  // copies. Callers that will not repeat any calls are left out, because the copies do not all
-  // forget such a caller at the same time.
-  uint64_t Fingerprint() const;
-  // Returns the time at which Age() must be called next, because a record reaches kRecordAge.
-  absl::Time NextAging() const;
 
  private:
   struct Client {

@@ -35,12 +35,6 @@ bool operator==(const Told& a, const Told& b) {
          a.params.words().asBytes() == b.params.words().asBytes();
 }
 
-size_t OutboxChanges::bytes() const {
-  size_t out = 16 * done.size();
-  for (const auto& told : added) out += told->bytes();
-  return out;
-}
-
 // ---- OutboxList
 
 bool operator==(const OutboxList& a, const OutboxList& b) {
@@ -200,13 +194,10 @@ OutboxList& Outbox::Own() {
 OutboxChanges Difference(const OutboxSnapshot& before, const OutboxSnapshot& after) {
   const OutboxList& old = ListOf(before);
   const OutboxList& now = ListOf(after);
-  return {now.ListAfter(old.last()), old.ListMissingIn(now), after};
+  return {now.ListAfter(old.last()), old.ListMissingIn(now)};
 }
 
 OutboxSnapshot Apply(const OutboxSnapshot& before, const OutboxChanges& changes) {
-  // On the primary, `changes.later` is the resulting list. Reuse it instead of building a new one:
-  // it shares memory with the actor's outbox, which makes the next Difference() fast.
-  if (changes.later != nullptr) return changes.later->size() == 0 ? nullptr : changes.later;
   auto list = std::make_shared<OutboxList>(ListOf(before));
   for (const ToldNumber number : changes.done) list->Remove(number);
   for (const SharedTold& told : changes.added) {

@@ -95,9 +95,6 @@ using OutboxSnapshot = std::shared_ptr<const OutboxList>;  // Null or empty if n
 struct OutboxChanges {
   std::vector<SharedTold> added;
   std::vector<ToldNumber> done;  // The removed calls, in rising order.
-  // The whole list after these changes. Set only in the process that has computed the changes.
-  OutboxSnapshot later;
-  size_t bytes() const;
 };
 
 class Outbox {

@@ -130,21 +130,4 @@ std::string RecordTable::DescribeUndone(absl::Time now) const {
                       absl::FormatDuration(absl::Ceil(until - now, absl::Seconds(1))));
 }
 
-absl::Time RecordTable::NextAging() const {
-  absl::Time next = absl::InfiniteFuture();
-  for (const auto& [id, client] : clients_) {
-    if (client.records.empty()) next = std::min(next, client.moved + kRecordAge);
-    for (const auto& [sequence, record] : client.records) {
-      next = std::min(next, record.answered + kRecordAge);
-    }
-  }
-  for (const auto& [id, caller] : callers_) {
-    if (caller.records.empty()) next = std::min(next, caller.moved + kRecordAge);
-    for (const auto& [call, record] : caller.records) {
-      if (record.turn & kPerhapsUndone) next = std::min(next, record.answered + kRecordAge);
-    }
-  }
-  return next;
-}
-
 }  // namespace troupe

@@ -17,7 +17,6 @@
 @0xd9a16c3be5f80274;
 
 using Cxx = import "/capnp/c++.capnp";
-using Replication = import "/troupe/actors/replication.capnp";
 $Cxx.namespace("troupe::wire");
 
 struct ExportRequest {
@@ -45,7 +44,7 @@ struct ExportAnswer {
   }
   export @3 :UInt64;   # Number of the export.
   isLast @4 :Bool;     # This is the last page.
-  actors @5 :List(Replication.Update);
+  actors @5 :Data;     # In the format of actors/replication/actor_update.cc.
   # Each update has the whole state of one actor, its agenda, and its records of calls by other
   # actors. Each row of an actor is an update of its own (names/row_id.h).
   note @6 :Text;       # The note of a restore. Empty if the shard is open.
@@ -53,7 +52,7 @@ struct ExportAnswer {
 
 struct ImportRequest {
   # Refused if the actor has another state already, or if the shard is open.
-  actors @0 :List(Replication.Update);
+  actors @0 :Data;
   # The called actor, rows of it, or both. The rows of a large actor are sent in several requests.
   # The last request has the actor, without whose agenda no row is found.
 }

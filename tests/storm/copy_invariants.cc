@@ -5,7 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/replication/actor_store.h"
-#include "troupe/actors/state/begun_turn.h"
 #include "troupe/membership/map/placement.h"
 
 namespace troupe::sim {
@@ -21,10 +20,7 @@ std::string Say(Version v) { return absl::StrCat("(", v.epoch, ", ", v.seq, ")")
 // they are equal.
 std::string Difference(const StoredActor& a, const StoredActor& b) {
   if (*a.state != *b.state) return "state";
-  if (a.turn != b.turn || a.oldest_repeatable != b.oldest_repeatable) return "turn";
-  if (a.resume != b.resume || a.called != b.called) return "marks";
-  if (auto part = DifferentPart(a.duties, b.duties); !part.empty()) return part;
-  return a.records.Fingerprint() == b.records.Fingerprint() ? "" : "records";
+  return a.books == b.books ? "" : "books";
 }
 
 }  // namespace

@@ -30,7 +30,7 @@ namespace {
 // This file names the format of the store. RocksDB ignores the file. The number in kFormat changes
 // when older programs can no longer read the store.
 constexpr const char* kFormatFile = "FORMAT";
-constexpr const char* kFormat = "troupe records 3";
+constexpr const char* kFormat = "troupe records 4";
 
 constexpr size_t kWriteBufferBytes = 16 * 1024 * 1024;
 constexpr size_t kCacheBytes = 16 * 1024 * 1024;

@@ -11,7 +11,6 @@
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/names/shard_of.h"
-#include "troupe/actors/replication/batch_log.h"
 #include "troupe/ops/backup/shard_export.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -182,14 +181,14 @@ Task<void> ClusterExport::ReadPages(const Shard& shard) {
 
 // An actor in a backup, with its rows.
 struct ClusterRestore::Actor {
-  SharedUpdate actor;
-  std::vector<SharedUpdate> rows;
+  SharedExport actor;
+  std::vector<SharedExport> rows;
 };
 
 Task<ClusterRestore::Outcome> ClusterRestore::Run(Backup backup) {
   for (size_t part = 0; part < backup.parts; ++part) {
-    for (const SharedUpdate& update : backup.read(part)) {
-      if (update->resume) resuming_.insert(update->actor);
+    for (const SharedExport& update : backup.read(part)) {
+      if (update->summary.resume) resuming_.insert(update->actor);
     }
   }
   // No shard is opened before all shards have the note `complete`. So if a shard has this note, all
@@ -260,7 +259,7 @@ Task<void> ClusterRestore::ImportSome(std::vector<Actor>& left, size_t& lanes) {
       ++outcome_.restored;
     } else if (imported.exception().getType() == kj::Exception::Type::FAILED) {
       outcome_.refused.push_back(Words(imported.exception()));
-    } else if (alone && lanes == 1) {
+    } else if (alone) {
       co_await Fail(kj::mv(imported.exception()));
     } else {
       left.push_back(actor);
@@ -273,13 +272,13 @@ Task<void> ClusterRestore::ImportSome(std::vector<Actor>& left, size_t& lanes) {
 // Keeps only the records of calls that a Resume() may repeat. Lineages and epochs of the old
 // cluster mean nothing here. With lineage 0, the callee treats the next call as that of a caller
 // whose shard has started again: it keeps the records, and accepts any epoch and turn (P6.5).
-SharedUpdate ClusterRestore::ForThisCluster(const ActorUpdate& actor) const {
-  auto out = std::make_shared<ActorUpdate>(actor);
-  std::erase_if(out->records.callers, [this](const RecordChanges::Caller& one) {
+SharedExport ClusterRestore::ForThisCluster(const ExportedActor& actor) const {
+  auto out = std::make_shared<ExportedActor>(actor);
+  std::erase_if(out->callers, [this](const RecordChanges::Caller& one) {
     return !resuming_.contains(one.caller) && !resuming_.contains(OwnerOfSequence(one.caller));
   });
   const SharedMap map = client_.map();
-  for (RecordChanges::Caller& one : out->records.callers) {
+  for (RecordChanges::Caller& one : out->callers) {
     if (!resuming_.contains(one.caller)) {
       // The id of a call in a sequence contains the caller's lineage: see ResumeRunner::Call().
       const uint64_t lineage = map->shards[ShardOf(OwnerOfSequence(one.caller), *map)].lineage;
@@ -295,9 +294,9 @@ SharedUpdate ClusterRestore::ForThisCluster(const ActorUpdate& actor) const {
 }
 
 std::vector<ClusterRestore::Actor> ClusterRestore::SplitByActor(
-    const std::vector<SharedUpdate>& updates) {
+    const std::vector<SharedExport>& updates) {
   std::map<ActorId, Actor> by_id;
-  for (const SharedUpdate& update : updates) {
+  for (const SharedExport& update : updates) {
     if (const auto row = RowId::Decode(update->actor)) {
       by_id[row->owner].rows.push_back(update);
     } else {
@@ -308,10 +307,10 @@ std::vector<ClusterRestore::Actor> ClusterRestore::SplitByActor(
   for (auto& [id, exported] : by_id) {
     if (exported.actor == nullptr) continue;
     // Rows of a table that the actor does not use are left over from an unfinished restore.
-    const SharedAgenda& agenda = exported.actor->duties.agenda;
-    std::erase_if(exported.rows, [&](const SharedUpdate& row) {
+    const TableSet tables = exported.actor->summary.agenda.tables;
+    std::erase_if(exported.rows, [&](const SharedExport& row) {
       const TableSet table = SetOf(TableOfRow(RowId::Decode(row->actor)->id));
-      return agenda == nullptr || (agenda->tables & table) == 0;
+      return (tables & table) == 0;
     });
     out.push_back(std::move(exported));
   }
@@ -321,12 +320,12 @@ std::vector<ClusterRestore::Actor> ClusterRestore::SplitByActor(
 // Sends the rows first. The last request has the actor, whose agenda makes them visible. So the
 // actor never sees some of its rows only, even if the restore is interrupted (P6.26).
 Task<void> ClusterRestore::Import(const Actor& actor) {
-  std::vector<std::vector<SharedUpdate>> requests;
-  if (!actor.rows.empty()) requests = InChunks(actor.rows);
-  requests.emplace_back(1, ForThisCluster(*actor.actor));
-  for (const auto& updates : requests) {
-    auto importing = origin_->Call(actor.actor->actor, kActivationInterface, kImportMethod,
-                                   EncodeImport(updates, kBackupNow), {});
+  std::vector<SharedExport> all = actor.rows;
+  all.push_back(ForThisCluster(*actor.actor));
+  const std::vector<Payload> requests = EncodeImports(all, kBackupNow);
+  for (const Payload& request : requests) {
+    auto importing =
+        origin_->Call(actor.actor->actor, kActivationInterface, kImportMethod, request, {});
     co_await importing;
   }
 }

@@ -17,6 +17,7 @@
 #include "troupe/actors/client.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/actors/replication/replica_message.h"
+#include "troupe/ops/backup/shard_export.h"
 #include "troupe/ops/export.capnp.h"
 #include "troupe/rpc/payload.h"
 #include "troupe/runtime/task.h"
@@ -85,7 +86,7 @@ class ClusterRestore {
     std::string name;  // Tells this backup from others.
     size_t parts = 0;
     // Returns all updates that one shard has exported. May throw. Is called twice for each part.
-    std::function<std::vector<SharedUpdate>(size_t part)> read;
+    std::function<std::vector<SharedExport>(size_t part)> read;
   };
   struct Outcome {
     uint64_t restored = 0;
@@ -102,13 +103,13 @@ class ClusterRestore {
 
  private:
   struct Actor;
-  static std::vector<Actor> SplitByActor(const std::vector<SharedUpdate>& updates);
+  static std::vector<Actor> SplitByActor(const std::vector<SharedExport>& updates);
   kj::Promise<kj::Array<Payload>> AskAll(const std::function<void(wire::ExportRequest::Builder)>&);
   Task<void> WriteNotes(std::string note);
   Task<void> ImportAll(const Backup& backup);
   Task<void> ImportSome(std::vector<Actor>& left, size_t& lanes);
   Task<void> Import(const Actor& actor);
-  SharedUpdate ForThisCluster(const ActorUpdate& actor) const;
+  SharedExport ForThisCluster(const ExportedActor& actor) const;
 
   Client& client_;
   kj::Own<CallOrigin> origin_;

@@ -28,30 +28,26 @@ bool IsImported(const ActorStore& store, const ActorId& actor, const ActorImport
   }
   if (imported.actor == nullptr) return true;
   const StoredActor* stored = store.Find(actor);
-  const auto tables = [](const SharedAgenda& agenda) { return agenda ? agenda->tables : 0; };
   return stored != nullptr && *stored->state == *imported.actor->state &&
-         tables(stored->duties.agenda) == tables(imported.actor->duties.agenda);
+         BooksSummary::Of(stored->books).agenda.tables == imported.actor->summary.agenda.tables;
 }
 
 // Converts an actor from a backup into a change that the shard can replicate. `stored` is the
 // actor's present data in the shard, or null.
-ActorChange ChangeOfImport(const ActorImport& imported, const StoredActor* stored) {
+ActorChange ChangeOfImport(absl::Time now, const ActorImport& imported, const StoredActor* stored) {
   ActorChange change;
   change.rows = imported.rows;
   if (imported.actor == nullptr) {
     // This request has only rows, and the actor's state comes in a later request. Set the
     // flag `called` only so that the shard does not delete the actor as empty in the meantime.
-    change.turn = change.oldest_repeatable = stored == nullptr ? 0 : stored->turn;
-    change.called = true;
+    ActorBooks books =
+        stored == nullptr ? ActorBooks() : ActorBooks::Read(stored->books, stored->written);
+    books.summary.called = true;
+    change.books = std::move(books).Encode(now);
     return change;
   }
-  const ActorUpdate& update = *imported.actor;
-  change.state = update.state;
-  change.records = update.records;
-  change.turn = change.oldest_repeatable = update.turn;
-  change.resume = update.resume;
-  change.called = update.called;
-  change.duties.agenda = update.duties.agenda;
+  change.state = imported.actor->state;
+  change.books = imported.actor->EncodeBooks(now);
   return change;
 }
 
@@ -116,9 +112,9 @@ void ShardBackups::Import(LocalShard& shard, kj::Own<InboundCall> call) {
   const ActorId actor = call->header().actor;
   const auto read = DecodeImport(actor, call->params(), self_.Now());
   if (!read.ok()) return call->Finish(Failed(std::string(read.status().message())));
-  const SharedAgenda agenda = read->actor == nullptr ? nullptr : read->actor->duties.agenda;
-  for (TableId table = 1; agenda != nullptr && table < kTablesMax; ++table) {
-    if ((agenda->tables & SetOf(table)) == 0 || self_.registry.ModuleOf(table) != nullptr) continue;
+  const TableSet tables = read->actor == nullptr ? 0 : read->actor->summary.agenda.tables;
+  for (TableId table = 1; table < kTablesMax; ++table) {
+    if ((tables & SetOf(table)) == 0 || self_.registry.ModuleOf(table) != nullptr) continue;
     return call->Finish(
         Failed(absl::StrCat(self_.NameOf(actor), " has data of the module with table ", table,
                             ", which the program on node ", self_.introduction.node, " lacks")));
@@ -140,7 +136,8 @@ void ShardBackups::Import(LocalShard& shard, kj::Own<InboundCall> call) {
   if (const std::string why = shard.WhyNoMemory(MemoryLevel::kOverfull); !same && !why.empty()) {
     return call->Finish(Overloaded(absl::StrCat(self_.NameOf(actor), ": ", why)));
   }
-  shard.Store(actor, same ? std::nullopt : std::optional(ChangeOfImport(*read, stored)),
+  shard.Store(actor,
+              same ? std::nullopt : std::optional(ChangeOfImport(self_.Now(), *read, stored)),
               kj::mv(call));
 }
 

@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication/actor_store.h"
-#include "troupe/actors/replication/update_codec.h"
+#include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -15,22 +15,29 @@ namespace {
 
 constexpr size_t kExportsMax = 4;
 
-// Returns the data of an actor that goes into a backup. The records of clients' calls are left out,
-// because nobody will repeat these calls in the restored cluster. But a restored actor's Resume()
-// repeats its calls. Pending Tell() calls and savepoints are left out, because `troupe backup`
-// keeps an export only if there were none.
-SharedUpdate Exported(const ActorId& id, const StoredActor& stored) {
-  auto out = std::make_shared<ActorUpdate>();
-  out->actor = id;
-  out->version = stored.version;
-  out->state = stored.state;
-  out->records.whole = true;
-  out->records.callers = stored.records.Whole().callers;
-  std::erase_if(out->records.callers, [](const auto& caller) { return caller.records.empty(); });
-  out->turn = stored.turn;
-  out->resume = stored.resume;
-  out->called = stored.called;
-  out->duties.agenda = stored.duties.agenda;
+// Leaves out told calls, because `troupe backup` keeps an export only if there were none.
+ExportedActor Exported(ActorId id, Row state, const ActorBooks& books) {
+  ExportedActor out{std::move(id), std::move(state), books.summary, books.records.Whole().callers};
+  out.summary.oldest_repeatable = out.summary.turn;
+  std::erase_if(out.callers, [](const auto& caller) { return caller.records.empty(); });
+  return out;
+}
+
+void AppendActor(const ExportedActor& one, absl::Time now, std::string& out) {
+  ActorUpdate{.actor = one.actor, .state = *one.state, .books = one.EncodeBooks(now)}.AppendTo(out);
+}
+
+std::vector<SharedExport> DecodeActors(capnp::Data::Reader bytes, absl::Time now) {
+  const auto updates = Updates::Check({bytes.asChars().begin(), bytes.size()});
+  if (!updates) kj::throwFatalException(Failed("an actor is malformed or too large"));
+  std::vector<SharedExport> out;
+  for (const ActorUpdate& update : *updates) {
+    if (update.kind != ActorUpdate::Kind::kImage)
+      kj::throwFatalException(Failed("expected the whole state of an actor"));
+    out.push_back(std::make_shared<ExportedActor>(
+        Exported(static_cast<ActorId>(update.actor), std::make_shared<std::string>(update.state),
+                 ActorBooks::Read(update.books, now))));
+  }
   return out;
 }
 
@@ -38,14 +45,21 @@ template <typename Decode>
 auto Decoded(Decode decode) -> absl::StatusOr<decltype(decode())> {
   try {
     return decode();
-  } catch (const replica_codec::Malformed& malformed) {
-    return absl::InvalidArgumentError(malformed.what);
   } catch (const kj::Exception& e) {
     return absl::InvalidArgumentError(Words(e));
   }
 }
 
 }  // namespace
+
+std::string ExportedActor::EncodeBooks(absl::Time now) const {
+  if (actor.type == kRowType) return "";
+  ActorBooks books{summary};
+  RecordChanges records;
+  records.callers = callers;
+  books.records.Replay(records);
+  return std::move(books).Encode(now);
+}
 
 void ShardExport::ForgetUnused(absl::Time since) {
   std::erase_if(exports_, [&](const Export& one) { return one.used < since; });
@@ -59,16 +73,13 @@ uint64_t ShardExport::Copy(const ShardReplica& replica, absl::Time now) {
   for (const auto& entry : store.ListAll()) {
     const StoredActor* stored = store.Find(entry.actor);
     if (stored == nullptr) continue;
-    SharedUpdate actor = Exported(entry.actor, *stored);
-    const size_t first = made.pages.back();
-    const bool full = bytes + actor->bytes() > kChunkBytes ||
-                      made.actors.size() - first >= replica_codec::kEntriesMax;
-    if (full && made.actors.size() > first) {
+    const size_t more = stored->Whole(now, entry.actor).encoded_bytes();
+    if (bytes > 0 && bytes + more > kChunkBytes) {
       made.pages.push_back(made.actors.size());
       bytes = 0;
     }
-    bytes += actor->bytes();
-    made.actors.push_back(std::move(actor));
+    bytes += more;
+    made.actors.emplace_back(entry.actor, *stored);
   }
   exports_.push_back(std::move(made));
   return exports_.back().number;
@@ -82,13 +93,19 @@ absl::Status ShardExport::GetPage(absl::Time now, uint64_t number, uint32_t page
   }
   at->used = now;
   const bool last = page + 1 == at->pages.size();
-  const auto begin = at->actors.begin();
-  const std::vector<SharedUpdate> actors(
-      begin + static_cast<ptrdiff_t>(at->pages[page]),
-      last ? at->actors.end() : begin + static_cast<ptrdiff_t>(at->pages[page + 1]));
+  const auto bytes = Decoded([&] {
+    std::string all;
+    for (size_t i = at->pages[page]; i < (last ? at->actors.size() : at->pages[page + 1]); ++i) {
+      const auto& [id, stored] = at->actors[i];
+      AppendActor(Exported(id, stored.state, ActorBooks::Read(stored.books, stored.written)), now,
+                  all);
+    }
+    return all;
+  });
+  if (!bytes.ok()) return bytes.status();
   out.setExport(number);
   out.setIsLast(last);
-  replica_codec::EncodeUpdates(actors, now, out.initActors(replica_codec::Size(actors.size())));
+  out.setActors(DataOf(*bytes));
   return absl::OkStatus();
 }
 
@@ -97,14 +114,24 @@ bool IsQuiet(const ShardReplica& replica) {
   for (const CopyId peer : replica.Peers()) {
     if (replica.HasUnsent(peer)) return false;
   }
-  return !replica.store().HasUnfinished();
+  bool quiet = true;
+  replica.store().ForEach([&quiet](const ActorId&, const StoredActor& stored) {
+    const BooksSummary summary = BooksSummary::Of(stored.books);
+    quiet &= !summary.has_told && !summary.agenda.has_savepoint();
+  });
+  return quiet;
 }
 
-Payload EncodeImport(const std::vector<SharedUpdate>& updates, absl::Time now) {
-  capnp::MallocMessageBuilder message;
-  auto out = message.initRoot<wire::ImportRequest>();
-  replica_codec::EncodeUpdates(updates, now, out.initActors(replica_codec::Size(updates.size())));
-  return Payload::Of(message);
+std::vector<Payload> EncodeImports(const std::vector<SharedExport>& actors, absl::Time now) {
+  std::vector<Payload> requests;
+  std::string bytes;
+  for (const SharedExport& actor : actors) AppendActor(*actor, now, bytes);
+  for (const Updates& part : Updates(std::move(bytes)).Split(kChunkBytes)) {
+    capnp::MallocMessageBuilder message;
+    message.initRoot<wire::ImportRequest>().setActors(DataOf(part.bytes()));
+    requests.push_back(Payload::Of(message));
+  }
+  return requests;
 }
 
 absl::StatusOr<ActorImport> DecodeImport(const ActorId& to, const Payload& request,
@@ -112,11 +139,11 @@ absl::StatusOr<ActorImport> DecodeImport(const ActorId& to, const Payload& reque
   return Decoded([&] {
     capnp::FlatArrayMessageReader reader(request.words());
     ActorImport out;
-    for (SharedUpdate& update :
-         replica_codec::DecodeUpdates(reader.getRoot<wire::ImportRequest>().getActors(), now)) {
+    for (SharedExport& update :
+         DecodeActors(reader.getRoot<wire::ImportRequest>().getActors(), now)) {
       const auto row = RowId::Decode(update->actor);
-      if (update->kind != ActorUpdate::Kind::kImage || (row ? row->owner : update->actor) != to) {
-        throw replica_codec::Malformed{"expected the whole state of the called actor"};
+      if ((row ? row->owner : update->actor) != to) {
+        kj::throwFatalException(Failed("expected the whole state of the called actor"));
       }
       if (row) {
         out.rows.Set(row->id, update->state);
@@ -125,15 +152,15 @@ absl::StatusOr<ActorImport> DecodeImport(const ActorId& to, const Payload& reque
       }
     }
     if (out.actor == nullptr && out.rows.empty()) {
-      throw replica_codec::Malformed{"expected an actor, or rows of it"};
+      kj::throwFatalException(Failed("expected an actor, or rows of it"));
     }
     return out;
   });
 }
 
-absl::StatusOr<std::vector<SharedUpdate>> DecodeExport(wire::ExportAnswer::Reader page,
+absl::StatusOr<std::vector<SharedExport>> DecodeExport(wire::ExportAnswer::Reader page,
                                                        absl::Time now) {
-  return Decoded([&] { return replica_codec::DecodeUpdates(page.getActors(), now); });
+  return Decoded([&] { return DecodeActors(page.getActors(), now); });
 }
 
 }  // namespace troupe

@@ -12,11 +12,26 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/shard_replica.h"
+#include "troupe/actors/state/actor_books.h"
 #include "troupe/ops/export.capnp.h"
 #include "troupe/rpc/payload.h"
 
 namespace troupe {
+
+// An actor or a row, as a backup has it.
+struct ExportedActor {
+  ActorId actor;
+  Row state;
+  BooksSummary summary = {};
+  // Only the records of actors' calls, because a restored Resume() repeats its calls, but no client
+  // does.
+  std::vector<RecordChanges::Caller> callers = {};
+
+  std::string EncodeBooks(absl::Time now) const;
+};
+using SharedExport = std::shared_ptr<const ExportedActor>;
 
 class ShardExport {
  public:
@@ -24,7 +39,7 @@ class ShardExport {
   // the exported copy.
   uint64_t Copy(const ShardReplica& replica, absl::Time now);
   // Writes page `page` of the exported copy `number` to `out`. Returns NotFound if there is no such
-  // exported copy or page.
+  // exported copy or page, and InvalidArgument if the books of an actor are malformed.
   absl::Status GetPage(absl::Time now, uint64_t number, uint32_t page,
                        wire::ExportAnswer::Builder out);
   // Drops the exported copies that nobody has used since then. Their numbers are not used again.
@@ -33,7 +48,7 @@ class ShardExport {
  private:
   struct Export {
     uint64_t number = 0;
-    std::vector<SharedUpdate> actors;
+    std::vector<std::pair<ActorId, StoredActor>> actors;
     std::vector<size_t> pages;  // The index of the first actor of each page.
     absl::Time used;
   };
@@ -48,17 +63,17 @@ bool IsQuiet(const ShardReplica& replica);
 
 // The contents of an ImportRequest.
 struct ActorImport {
-  SharedUpdate actor;  // Null if the request has only rows.
+  SharedExport actor;  // Null if the request has only rows.
   RowChanges rows;
 };
 
-// Encodes and decodes an ImportRequest for the actor `to`. The decoder returns InvalidArgument if
-// the request is malformed.
-Payload EncodeImport(const std::vector<SharedUpdate>& updates, absl::Time now);
+// Encodes as many ImportRequests as `actors` need, and decodes one for the actor `to`. The decoder
+// returns InvalidArgument if the request is malformed.
+std::vector<Payload> EncodeImports(const std::vector<SharedExport>& actors, absl::Time now);
 absl::StatusOr<ActorImport> DecodeImport(const ActorId& to, const Payload& request, absl::Time now);
 
 // Decodes the actors of a page. Errors: InvalidArgument.
-absl::StatusOr<std::vector<SharedUpdate>> DecodeExport(wire::ExportAnswer::Reader page,
+absl::StatusOr<std::vector<SharedExport>> DecodeExport(wire::ExportAnswer::Reader page,
                                                        absl::Time now);
 
 }  // namespace troupe

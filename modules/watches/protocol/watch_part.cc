@@ -317,16 +317,16 @@ void WatchPart::OnTurnEnd(Changes changes) {
 // ---- The shard
 
 ShardWatches::ShardWatches(ActivationShard& shard) : shard_(shard) {
-  for (const auto& [actor, agenda] : shard.store().ListAgendas()) {
-    if ((agenda.tables & SetOf(Watches::kTable)) == 0) continue;
+  shard.store().ForEach([&](const ActorId& actor, const StoredActor& stored) {
+    if ((BooksSummary::Of(stored.books).agenda.tables & SetOf(Watches::kTable)) == 0) return;
     // An actor with a malformed row is reported when it is activated.
-    (void)kj::runCatchingExceptions([&, &actor = actor] {
+    (void)kj::runCatchingExceptions([&] {
       const WatchSnapshot lists = StoredWatches(shard.store(), actor).snapshot();
       if (lists == nullptr || lists->watched.empty()) return;
       if (lists->cluster == shard.worker().map().cluster) return index.Set(actor, lists);
       restored_.insert(actor);
     });
-  }
+  });
 }
 
 void ShardWatches::OnMap() {

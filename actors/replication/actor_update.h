@@ -1,0 +1,99 @@
+// ActorUpdate: the change of one actor in one batch. Updates: any number of them, as bytes.
+//
+// The primary encodes a batch once. The same bytes go to each copy and to each disk, and the copies
+// apply them where they lie. To replication, an actor is two strings whose meaning it does not
+// know: the *state*, which is replaced or patched, and the *books*, which are replaced or appended
+// to.
+#pragma once
+
+#include <cstdint>
+#include <iterator>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "troupe/actors/names/actor_view.h"
+#include "troupe/runtime/ids.h"
+
+namespace troupe {
+
+// The number of a batch. The version of an actor is the number of the batch that last changed the
+// actor. The position of a copy is the number of its last batch. Versions are ordered by epoch,
+// then by seq. (0, 0) stands for no batch.
+struct Version {
+  Epoch epoch = 0;
+  uint64_t seq = 0;
+  friend auto operator<=>(const Version&, const Version&) = default;
+};
+
+// Borrows all its bytes.
+struct ActorUpdate {
+  enum class Kind : uint8_t {
+    kImage,      // The whole actor.
+    kDelta,      // The changes since version `base`, which the receiver must have.
+    kTombstone,  // The actor was deleted.
+  };
+  // Only a delta has other forms than kWhole.
+  enum class StateForm : uint8_t { kWhole, kSame, kPatch };  // See state_patch.h.
+  enum class BooksForm : uint8_t { kWhole, kAppended };
+
+  ActorView actor;
+  Kind kind = Kind::kImage;
+  Version version = {};  // The actor's version after this update.
+  Version base = {};
+  StateForm state_form = StateForm::kWhole;
+  std::string_view state = {};
+  BooksForm books_form = BooksForm::kWhole;
+  std::string_view books = {};
+  uint32_t age_ms = 0;  // Since the books were written. The clocks of two nodes cannot be compared.
+
+  size_t encoded_bytes() const;
+  void AppendTo(std::string& out) const;
+};
+
+class Updates {
+ public:
+  Updates() = default;
+  // These two take what ActorUpdate::AppendTo() has written. Copies of the object share the bytes.
+  explicit Updates(std::shared_ptr<const std::string> bytes)
+      : bytes_(*bytes), owner_(std::move(bytes)) {}
+  explicit Updates(std::string bytes)
+      : Updates(std::make_shared<const std::string>(std::move(bytes))) {}
+  // Returns nothing if `bytes` are malformed or over a limit. The result only borrows them.
+  static std::optional<Updates> Check(std::string_view bytes);
+  Updates Owned() const { return owner_ != nullptr ? *this : Updates(std::string(bytes_)); }
+
+  std::string_view bytes() const { return bytes_; }
+  bool empty() const { return bytes_.empty(); }
+  // Returns at least one part. A part is larger than `bytes_max` only if it has a single update.
+  std::vector<Updates> Split(size_t bytes_max) const;
+
+  class Iterator {
+   public:
+    explicit Iterator(std::string_view bytes) : rest_(bytes) { ++*this; }
+    const ActorUpdate& operator*() const { return update_; }
+    void operator++() { valid_ = Take(rest_, update_); }
+    bool operator==(std::default_sentinel_t) const { return !valid_; }
+
+   private:
+    std::string_view rest_;
+    ActorUpdate update_;
+    bool valid_;
+  };
+  Iterator begin() const { return Iterator(bytes_); }
+  std::default_sentinel_t end() const { return {}; }
+
+ private:
+  static bool Take(std::string_view& in, ActorUpdate& update);
+
+  std::string_view bytes_;
+  std::shared_ptr<const std::string> owner_;  // Null if the bytes are borrowed.
+};
+
+// Returns true if the key is short enough for an actor, or for a row if it is one.
+bool IsStorable(ActorView actor);
+
+}  // namespace troupe
