@@ -4,40 +4,55 @@
 #include <utility>
 
 #include "kj/debug.h"
+#include "troupe/runtime/os/batching_stream.h"
 
 namespace troupe {
 namespace {
+
+// Smaller writes gain little from a batch.
+constexpr size_t kBatchedWriteBytesMin = 16 << 10;
 
 // An encrypted stream that gives access to the descriptor of its socket, so that the kernel can be
 // asked about the connection.
 class TlsStream final : public kj::AsyncIoStream {
  public:
-  TlsStream(kj::Own<kj::AsyncIoStream> stream, kj::Maybe<int> fd)
-      : stream_(kj::mv(stream)), fd_(fd) {}
+  // `stream` owns `socket`.
+  TlsStream(kj::Own<kj::AsyncIoStream> stream, BatchingStream& socket)
+      : stream_(kj::mv(stream)), socket_(socket) {}
 
   kj::Promise<size_t> tryRead(void* buffer, size_t min_bytes, size_t max_bytes) override {
     return stream_->tryRead(buffer, min_bytes, max_bytes);
   }
   kj::Promise<void> write(const void* buffer, size_t size) override {
-    return stream_->write(buffer, size);
+    return Batched(size, [&] { return stream_->write(buffer, size); });
   }
   kj::Promise<void> write(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces) override {
-    return stream_->write(pieces);
+    size_t size = 0;
+    for (const auto piece : pieces) size += piece.size();
+    return Batched(size, [&] { return stream_->write(pieces); });
   }
   kj::Promise<void> whenWriteDisconnected() override { return stream_->whenWriteDisconnected(); }
   void shutdownWrite() override { stream_->shutdownWrite(); }
   void abortRead() override { stream_->abortRead(); }
-  kj::Maybe<int> getFd() const override { return fd_; }
+  kj::Maybe<int> getFd() const override { return socket_.getFd(); }
 
  private:
+  // Encryption only adds bytes, so the socket gets at least `size` of them.
+  kj::Promise<void> Batched(size_t size, auto write) {
+    if (size < kBatchedWriteBytesMin) return write();
+    auto sent = socket_.Expect(size);
+    return write().then([sent = kj::mv(sent)]() mutable { return kj::mv(sent); });
+  }
+
   kj::Own<kj::AsyncIoStream> stream_;
-  const kj::Maybe<int> fd_;
+  BatchingStream& socket_;
 };
 
-Encrypted Identified(kj::AuthenticatedStream&& stream, kj::Maybe<int> fd) {
+Encrypted Identified(kj::AuthenticatedStream&& stream, BatchingStream& socket) {
   auto& identity = kj::downcast<kj::TlsPeerIdentity>(*stream.peerIdentity);
   const std::string name = identity.getCommonName().cStr();
-  return {kj::heap<TlsStream>(kj::mv(stream.stream), fd), name, name == kNodeCertificateName};
+  socket.ReadAhead();  // Only now, so that a stranger gets no buffer.
+  return {kj::heap<TlsStream>(kj::mv(stream.stream), socket), name, name == kNodeCertificateName};
 }
 
 }  // namespace
@@ -64,12 +79,13 @@ kj::TlsContext& Encryption::Context() {
 }
 
 kj::Promise<Encrypted> Encryption::Encrypt(kj::Own<kj::AsyncIoStream> stream, Side side) {
-  const kj::Maybe<int> fd = stream->getFd();
-  kj::AuthenticatedStream plain{kj::mv(stream), kj::UnknownPeerIdentity::newInstance()};
+  auto batching = kj::heap<BatchingStream>(kj::mv(stream));
+  auto& socket = *batching;
+  kj::AuthenticatedStream plain{kj::mv(batching), kj::UnknownPeerIdentity::newInstance()};
   auto encrypted = side == Side::kDialed ? Context().wrapClient(kj::mv(plain), kNodeCertificateName)
                                          : Context().wrapServer(kj::mv(plain));
   return encrypted.then(
-      [fd](kj::AuthenticatedStream&& stream) { return Identified(kj::mv(stream), fd); });
+      [&socket](kj::AuthenticatedStream&& stream) { return Identified(kj::mv(stream), socket); });
 }
 
 kj::Promise<kj::Own<kj::AsyncIoStream>> Encryption::EncryptToService(
