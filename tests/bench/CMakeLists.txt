@@ -1,6 +1,6 @@
 troupe_program(troupe-bench-node
-  SOURCES node.cc inside_actors.cc SCHEMAS bench.capnp DEPENDS troupe::all)
-troupe_schema(troupe-bench-node inside.capnp)
+  SOURCES node.cc inside_actors.cc savina_actors.cc SCHEMAS bench.capnp DEPENDS troupe::all)
+troupe_schema(troupe-bench-node inside.capnp savina.capnp)
 troupe_program(troupe-bench-league SOURCES league_node.cc DEPENDS troupe::all)
 troupe_schema(troupe-bench-league league.capnp)
 troupe_program(troupe-bench-peer
@@ -13,10 +13,11 @@ troupe_program(troupe-bench
           peers/troupe_echo.cc peers/capnp_echo.cc peers/libuv_echo.cc
           bench_cluster.cc actor_pair.cc inside_bench.cc idle_node.cc
           growth_bench.cc growth_of_clusters.cc
-          instructions_bench.cc peers/libuv_sink.cc peers/peer_programs.cc
+          instructions_bench.cc peers/libuv_sink.cc
+          peers_bench.cc peers/clerk_cluster.cc peers/savina_peer.cc peers/redis_peer.cc
   SCHEMAS bench.capnp
   DEPENDS troupe_lab troupe::all CapnProto::capnp-rpc PkgConfig::UV)
-troupe_schema(troupe-bench league.capnp inside.capnp)
+troupe_schema(troupe-bench league.capnp inside.capnp savina.capnp)
 target_compile_definitions(troupe-bench PRIVATE BENCH_SOURCE_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
 target_include_directories(troupe-bench PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 add_library(troupe-bench-slow-clock MODULE slow_clock.cc)
@@ -29,25 +30,18 @@ add_dependencies(troupe-bench
 # they may be installed after CMake has run.
 set(peers ${CMAKE_CURRENT_SOURCE_DIR}/peers)
 set(bin ${PROJECT_BINARY_DIR}/bin)
-add_custom_command(OUTPUT echo.pb.cc echo.grpc.pb.cc DEPENDS peers/echo.proto VERBATIM
-  COMMAND protoc -I${peers} --cpp_out=. --grpc_out=.
-          --plugin=protoc-gen-grpc=/usr/bin/grpc_cpp_plugin echo.proto)
 add_custom_command(OUTPUT ${bin}/erlang_peer.beam DEPENDS peers/erlang_peer.erl VERBATIM
   COMMAND erlc -o ${bin} ${peers}/erlang_peer.erl)
 # Debian's package redis-server would start a service. The package redis-tools has the same program
 # under another name, and the program is a server if its name is redis-server.
 add_custom_target(troupe-bench-peers DEPENDS ${bin}/erlang_peer.beam VERBATIM
   COMMAND ${CMAKE_COMMAND} -E create_symlink /usr/bin/redis-check-rdb ${bin}/redis-server)
-foreach(peer caf grpc redis)
-  add_executable(troupe-bench-${peer} EXCLUDE_FROM_ALL peers/${peer}_peer.cc)
-  target_include_directories(troupe-bench-${peer} PRIVATE . ${CMAKE_CURRENT_BINARY_DIR})
-  target_compile_definitions(troupe-bench-${peer} PRIVATE NDEBUG)
-  set_target_properties(troupe-bench-${peer} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${bin} CXX_STANDARD 17)
-  add_dependencies(troupe-bench-peers troupe-bench-${peer})
-endforeach()
-target_link_libraries(troupe-bench-caf PRIVATE caf_io caf_core Threads::Threads)
-target_sources(troupe-bench-grpc PRIVATE echo.pb.cc echo.grpc.pb.cc)
-target_link_libraries(troupe-bench-grpc PRIVATE grpc++ grpc gpr protobuf absl::synchronization absl::cord)
+add_executable(troupe-bench-caf EXCLUDE_FROM_ALL peers/caf_peer.cc)
+target_include_directories(troupe-bench-caf PRIVATE .)
+target_compile_definitions(troupe-bench-caf PRIVATE NDEBUG)
+target_link_libraries(troupe-bench-caf PRIVATE caf_core Threads::Threads)
+set_target_properties(troupe-bench-caf PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${bin} CXX_STANDARD 17)
+add_dependencies(troupe-bench-peers troupe-bench-caf troupe)
 
 # The programs of `./dev bench field`, which only this command builds. The second needs Open MPI.
 file(GLOB sources CONFIGURE_DEPENDS field/*.cc)

@@ -13,8 +13,7 @@ ActorPair::ActorPair(BenchCluster& cluster, Distance distance)
   };
   std::string there = here;
   while (distance != Distance::kSameShard && shard_of(there) == shard_of(here)) {
-    there = cluster.NewAffinity(distance == Distance::kOtherNode ? 1 : 0,
-                                distance == Distance::kOtherWorker ? 1 : 0);
+    there = cluster.NewAffinity();
   }
   driver_ = cluster.client().Get<Driver>(here, {.deadline = troupe::kDeadlineMax});
   target_ = cluster.client().Get<Target>(there, {.deadline = troupe::kDeadlineMax});

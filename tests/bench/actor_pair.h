@@ -11,8 +11,8 @@
 #include "bench_cluster.h"
 #include "inside.troupe.h"
 
-// Where the target is. The driver is always on the first worker of the first node.
-enum class Distance { kSameShard, kOtherShard, kOtherWorker, kOtherNode };
+// Where the target is. The driver is always on the first node.
+enum class Distance { kSameShard, kOtherShard };
 
 class ActorPair {
  public:
@@ -27,6 +27,7 @@ class ActorPair {
   // Throws unless the target actor's counter equals the total that the functions above have added.
   void Check();
 
+  troupe::Client& client() { return cluster_.client(); }
   Driver::Ref& driver() { return driver_; }
   Target::Ref& target() { return target_; }
 

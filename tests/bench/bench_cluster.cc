@@ -48,13 +48,18 @@ std::vector<NodePlace> PinnedPlaces(int count) {
 
 BenchCluster::BenchCluster(const BenchSettings& settings, std::vector<NodePlace> places,
                            std::vector<std::string> arguments, std::string binary)
-    : processes_(PlanOf(settings, std::move(places), std::move(arguments), binary)),
-      machine_(troupe::UvMachine::Create({.node = "bench"}).value()) {
+    : BenchCluster(PlanOf(settings, std::move(places), std::move(arguments), binary)) {}
+
+BenchCluster::BenchCluster(ClusterPlan plan, std::optional<troupe::Certificates> certificates)
+    : processes_(std::move(plan)), certificates_(std::move(certificates)) {
   processes_.StartAll();
   Connect();
 }
 
 void BenchCluster::Connect() {
+  if (machine_.get() == nullptr) {
+    machine_ = troupe::UvMachine::Create({.node = "bench", .certificates = certificates_}).value();
+  }
   auto& host = machine_->control();
   const absl::Time deadline = host.clock().Now() + kStartLimit;
   for (;;) {
@@ -68,16 +73,19 @@ void BenchCluster::Connect() {
   }
 }
 
-std::string BenchCluster::NewAffinity(size_t node, size_t worker) {
+void BenchCluster::Disconnect() {
+  client_.reset();
+  machine_ = nullptr;
+}
+
+std::string BenchCluster::NewAffinity() {
   constexpr int kTries = 100000;
   const auto& map = *client_->map();
   for (int i = 0; i < kTries; ++i) {
     const std::string affinity = absl::StrCat("{", ++affinities_, "}");
     const auto shard = troupe::ShardOf({0, affinity}, map);
     const auto* primary = map.FindBoot(map.shards[shard].primary);
-    if (primary != nullptr && primary->name == nodes()[node].name && shard % 2 == worker) {
-      return affinity;
-    }
+    if (primary != nullptr && primary->name == nodes()[0].name) return affinity;
   }
-  KJ_FAIL_REQUIRE("the node leads no such shard", node, worker);
+  KJ_FAIL_REQUIRE("the first node leads no shard");
 }

@@ -1,7 +1,7 @@
 // BenchCluster: node processes on this computer, and a client that is connected to them.
 //
-// A BenchCluster has an event loop, so a thread can have only one BenchCluster at a time. Errors
-// are thrown.
+// A BenchCluster has an event loop, so a thread can have only one connected BenchCluster at a time.
+// Errors are thrown.
 #pragma once
 
 #include <optional>
@@ -28,11 +28,12 @@ class BenchCluster {
   // unless `arguments` say otherwise. Without `binary`, the nodes run troupe-bench-node.
   BenchCluster(const BenchSettings& settings, std::vector<NodePlace> places,
                std::vector<std::string> arguments = {}, std::string binary = {});
+  // Starts the nodes exactly as `plan` says. `certificates` are those of the client.
+  explicit BenchCluster(ClusterPlan plan, std::optional<troupe::Certificates> certificates = {});
 
   // Returns a new tag in braces, for use in actor keys. All actors whose keys contain the tag are
-  // in the same shard, and the primary of this shard is on the node with the index `node`. If that
-  // node has two worker threads, `worker` selects the one that owns the shard.
-  std::string NewAffinity(size_t node = 0, size_t worker = 0);
+  // in the same shard, and the primary of this shard is on the first node.
+  std::string NewAffinity();
 
   troupe::Client& client() { return *client_; }
   kj::WaitScope& scope() { return machine_->wait_scope(); }
@@ -40,10 +41,11 @@ class BenchCluster {
 
   // Replaces the client by a new one, and waits until every shard has all its copies.
   void Connect();
-  void Disconnect() { client_.reset(); }
+  void Disconnect();  // Also ends the event loop.
 
  private:
   ClusterProcesses processes_;
+  const std::optional<troupe::Certificates> certificates_;
   kj::Own<troupe::UvMachine> machine_;
   std::optional<troupe::Client> client_;
   uint64_t affinities_ = 0;

@@ -1,4 +1,4 @@
-# Actors that call each other, for the benchmarks inside, peers, growth and instructions. The
+# Actors that call each other, for the benchmarks inside, growth and instructions. The
 # client calls a Driver, and the Driver calls a Target many times.
 
 @0xe1f7a3b2c4d59681;

@@ -1,9 +1,7 @@
-// InsideBench: measures calls between actors, changes of a large state, large calls, and idle
-// nodes. PeersBench measures the same calls beside CAF, Erlang, gRPC and Redis.
+// InsideBench: measures changes of a large state, large calls, and idle nodes.
 #pragma once
 
 #include "report.h"
 #include "settings.h"
 
 void RunInsideBench(const BenchSettings& settings, Report& report);
-void RunPeersBench(const BenchSettings& settings, Report& report);

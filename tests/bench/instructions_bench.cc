@@ -13,6 +13,7 @@
 #include "actor_pair.h"
 #include "bench_cluster.h"
 #include "figures.h"
+#include "peers/clerk_cluster.h"
 #include "sizes.h"
 
 namespace {
@@ -32,6 +33,7 @@ constexpr char kNoRepeatPrefix[] =
 constexpr uint64_t kBursts = 4;
 constexpr uint64_t kBurstCalls = 256;
 constexpr uint64_t kSingleCalls = 200;
+constexpr uint64_t kRingClerks = 100;
 
 // Reads the lines "NAME NUMBER" of a file, and ignores all other lines.
 std::map<std::string, double> ReadNumbers(const std::string& path) {
@@ -133,6 +135,11 @@ troupe::Task<void> ReadBursts(ActorPair& pair) {
   }
 }
 
+// Each call is a turn of its own, and most calls go to another shard.
+troupe::Task<void> TellAroundRing(ActorPair& pair) {
+  return RunJobs(pair.client(), "ring", {JobKind::RING, kRingClerks, kCallsPerTurn});
+}
+
 troupe::Task<void> AddOneByOne(ActorPair& pair) {
   for (uint64_t i = 0; i < kSingleCalls; ++i) co_await pair.AddFromClient();
 }
@@ -172,6 +179,7 @@ void RunInstructionsBench(const BenchSettings& settings, Report& report) {
     add("told_in_shard",
         one.Count(kCallsPerTurn, [](auto& pair) { return pair.Tells(kCallsPerTurn); }));
     add("remote_read", one.Count(kBursts * kBurstCalls, ReadBursts));
+    add("told_hashed", one.Count(kCallsPerTurn, TellAroundRing));
   }
   // Use only one backup, so that the count is stable. With two backups, the primary would run a
   // tenth fewer instructions whenever their answers happen to arrive together.

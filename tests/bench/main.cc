@@ -18,6 +18,7 @@
 #include "instructions_bench.h"
 #include "kj/exception.h"
 #include "memory_bench.h"
+#include "peers_bench.h"
 #include "replicated_bench.h"
 #include "report.h"
 #include "rpc_bench.h"
@@ -34,15 +35,14 @@ constexpr char kUsage[] =
     "Measures, prints a table, and exits with 1 if a target was missed. NAME is one of\n"
     "  rpc           calls between two processes, beside plain Cap'n Proto and a raw echo\n"
     "  replicated    calls that change an actor on three nodes, in round trips\n"
-    "  inside        calls between actors, large state, large calls, and idle nodes\n"
+    "  inside        large state, large calls, and idle nodes\n"
     "  growth        whether the cost of an item stays the same from 10 to 100,000 items\n"
     "  failover      kills and returns of nodes under load: how long callers wait\n"
     "  scale-out     three nodes become six and three again under load; what six do more\n"
     "  memory        bytes of an actor that is active, idle, and reminded\n"
     "Without a name all of these are run. The following run only if you name them:\n"
-    "  peers         calls beside CAF, Erlang, gRPC and Redis; `./dev bench --setup` installs "
-    "them\n"
-    "  instructions  instructions of five hot paths under valgrind, beside "
+    "  peers         calls beside CAF, Erlang and Redis; `./dev bench --setup` installs them\n"
+    "  instructions  instructions of six hot paths under valgrind, beside "
     "tests/bench/instructions.txt\n"
     "`./dev bench field` measures teams, blobs, bags and MapReduce, and has a --help of its own.\n"
     "\n";
@@ -83,7 +83,7 @@ std::optional<int> ReadCommand(int argc, char** argv, Command& out) {
       "Makes the benchmark instructions write its counts to tests/bench/instructions.txt.");
   flags.Number("kills", out.settings.kills, {1}, "How many nodes the failover benchmark kills.");
   flags.Text("only", "TEXT", out.settings.only,
-             "Makes the benchmark growth measure only the results with this text in their name.");
+             "Makes growth and peers measure only the results with this text in their name.");
   flags.Number("seed", out.settings.seed, {0},
                "Chooses whom to kill, and when. If it is not given, the clock is the seed.");
   flags.Words("there is no benchmark", [&out](const std::string& word) {
@@ -112,9 +112,9 @@ int main(int argc, char** argv) {
   command.settings.programs = std::filesystem::canonical("/proc/self/exe").parent_path().string();
   signal(SIGPIPE, SIG_IGN);
   troupe::SetStandardErrorLogLevel(troupe::LogLevel::kError);
-  char directory[] = "/tmp/troupe-bench-XXXXXX";
-  if (mkdtemp(directory) == nullptr) {
-    std::fprintf(stderr, "bench: cannot make a directory in /tmp for the logs\n");
+  std::string directory = std::filesystem::temp_directory_path() / "troupe-bench-XXXXXX";
+  if (mkdtemp(directory.data()) == nullptr) {
+    std::fprintf(stderr, "bench: cannot make the directory %s for the logs\n", directory.c_str());
     return 2;
   }
   command.settings.directory = directory;
@@ -129,7 +129,7 @@ int main(int argc, char** argv) {
   }
   if (!failure.empty()) {
     std::fprintf(stderr, "bench: %s; the logs of the nodes are in %s\n", failure.c_str(),
-                 directory);
+                 directory.c_str());
     return 1;
   }
   std::filesystem::remove_all(directory);

@@ -1,6 +1,7 @@
 // bench node: hosts the actors that the benchmarks call.
 #include "bench.capnp.h"
 #include "inside_actors.h"
+#include "savina_actors.h"
 #include "troupe/actors/main.h"
 
 namespace {
@@ -41,5 +42,6 @@ class CounterActor final : public troupe::Actor<Counter, CounterState> {
 int main(int argc, char** argv) {
   troupe::Main main(argc, argv);
   HostInsideActors(main);
+  HostSavinaActors(main);
   return main.Host<EchoActor>().Host<CounterActor>().Run();
 }

@@ -16,8 +16,8 @@
 
 ChildProcess::ChildProcess(std::vector<std::string> command, int cpu)
     : command_(absl::StrJoin(command, " ")) {
-  int out[2];
-  if (pipe2(out, O_CLOEXEC) != 0) throw std::runtime_error("no pipe");
+  int in[2], out[2];
+  if (pipe2(in, O_CLOEXEC) != 0 || pipe2(out, O_CLOEXEC) != 0) throw std::runtime_error("no pipe");
   std::vector<char*> argv;
   for (auto& word : command) argv.push_back(word.data());
   argv.push_back(nullptr);
@@ -25,19 +25,30 @@ ChildProcess::ChildProcess(std::vector<std::string> command, int cpu)
   if (pid_ == 0) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     PinTo(cpu);
+    dup2(in[0], 0);
     dup2(out[1], 1);
     execvp(argv[0], argv.data());
     _exit(127);
   }
+  close(in[0]);
   close(out[1]);
+  input_ = in[1];
   output_ = out[0];
 }
 
 ChildProcess::~ChildProcess() {
+  if (pid_ > 0) {
+    kill(pid_, SIGKILL);
+    waitpid(pid_, nullptr, 0);
+  }
+  close(input_);
   close(output_);
-  if (pid_ <= 0) return;
-  kill(pid_, SIGKILL);
-  waitpid(pid_, nullptr, 0);
+}
+
+void ChildProcess::WriteLine(std::string line) {
+  line += '\n';
+  if (write(input_, line.data(), line.size()) == std::ssize(line)) return;
+  throw std::runtime_error("cannot write to `" + command_ + "`");
 }
 
 double ChildProcess::ReadNumber() {

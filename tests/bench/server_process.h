@@ -15,6 +15,7 @@ class ChildProcess {
   ChildProcess(const ChildProcess&) = delete;
   ChildProcess& operator=(const ChildProcess&) = delete;
 
+  void WriteLine(std::string line);  // To the standard input of the program.
   // Waits until the program has printed a line, and returns the number in this line. Throws
   // std::runtime_error unless that is a positive number.
   double ReadNumber();
@@ -24,6 +25,7 @@ class ChildProcess {
  private:
   const std::string command_;
   pid_t pid_ = 0;
+  int input_ = -1;
   int output_ = -1;
 };
 

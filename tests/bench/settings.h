@@ -11,8 +11,8 @@ struct BenchSettings {
   Length length = Length::kFull;
   bool rewrite = false;  // If true, the benchmark `instructions` stores its counts.
   int kills = 50;
-  std::string only;   // The benchmark `growth` measures only the results with this in their name.
-  uint64_t seed = 0;  // The random seed that decides which nodes are killed, and when.
+  std::string only;       // `growth` and `peers` measure only the results with this in their name.
+  uint64_t seed = 0;      // The random seed that decides which nodes are killed, and when.
   std::string programs;   // The folder with the compiled programs.
   std::string directory;  // A directory for logs, which is removed at the end.
 };

@@ -15,6 +15,5 @@ inline constexpr double kRoundSeconds = 0.3;
 inline constexpr int kQuickRounds = 3;
 inline constexpr double kQuickSeconds = 0.1;
 
-// How many calls an actor makes in one turn, in the benchmarks `inside`, `peers` and
-// `instructions`.
+// How many calls an actor makes in one turn, in the benchmark `instructions`.
 inline constexpr uint64_t kCallsPerTurn = 1000;

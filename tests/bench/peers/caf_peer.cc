@@ -1,76 +1,89 @@
-// The peer program for the C++ Actor Framework 0.17. Its workloads:
-//   request      An actor asks another actor to add 1, and waits for the answer. One worker.
-//   two-workers  Like request, but with 64 open requests and two workers.
-//   call         An actor sends echo requests to the server.
+// The jobs `ring` and `fork` of savina.capnp in the C++ Actor Framework 0.17. savina_peer.h
+// describes the input and the output. The arguments are settings of CAF.
+#include <unistd.h>
+
 #include <cstdint>
+#include <iostream>
 #include <string>
+#include <vector>
 
 #include "caf/all.hpp"
-#include "caf/io/all.hpp"
-#include "peer_meter.h"
+#include "stopwatch.h"
 
 namespace {
 
-using Self = caf::event_based_actor*;
+using Start = caf::atom_constant<caf::atom("start")>;
+using Finished = caf::atom_constant<caf::atom("finished")>;
+using Hop = caf::atom_constant<caf::atom("hop")>;
+using Take = caf::atom_constant<caf::atom("take")>;
+using Collect = caf::atom_constant<caf::atom("collect")>;
 
-caf::behavior Adder(caf::stateful_actor<uint64_t>* self) {
-  self->state = 0;
-  return {[self](uint64_t by) { return self->state += by; }};
-}
+// Does not change while jobs run.
+struct Work {
+  std::string kind;
+  uint64_t size = 0, calls = 0, width = 0, jobs = 0;
+  std::vector<caf::actor> clerks;
+  caf::actor boss;
+};
 
-caf::behavior Echo() {
-  return {[](std::string& data) { return std::move(data); }};
-}
+struct BossState {
+  uint64_t left = 0, open = 0;
+};
 
-void AddForever(Self self, const caf::actor& adder, PeerMeter& meter) {
-  self->request(adder, caf::infinite, uint64_t{1}).then([self, &adder, &meter](uint64_t) {
-    meter.Count();
-    AddForever(self, adder, meter);
-  });
-}
-
-void EchoForever(Self self, const caf::actor& echo, PeerMeter& meter) {
-  self->request(echo, caf::infinite, std::string(kPeerCallBytes, 'x'))
-      .then(
-          [self, &echo, &meter](const std::string& data) {
-            if (data.size() != kPeerCallBytes) FailPeer("a wrong echo came back");
-            meter.Count();
-            EchoForever(self, echo, meter);
+caf::behavior Boss(caf::stateful_actor<BossState>* self, const Work* work, const caf::actor& bell) {
+  const auto start_job = [self, work] {
+    ++self->state.open;
+    const auto& clerk = work->clerks[--self->state.left % work->size];
+    if (work->kind == "ring") return self->send(clerk, Hop::value, work->size, work->calls - 1);
+    for (uint64_t left = work->calls; left > 0;) self->send(clerk, Take::value, --left);
+  };
+  return {[self, start_job, bell](Finished) {
+            --self->state.open;
+            if (self->state.left > 0) start_job();
+            if (self->state.open == 0) self->send(bell, Finished::value);
           },
-          [](const caf::error&) { FailPeer("a request of CAF failed"); });
+          [self, start_job, work](Start) {
+            self->state.left = work->jobs;
+            while (self->state.open < work->width && self->state.left > 0) start_job();
+          }};
+}
+
+caf::behavior Clerk(caf::stateful_actor<uint64_t>* self, const Work* work, uint64_t number) {
+  self->state = 0;
+  const auto count = [self, work](uint64_t left) {
+    ++self->state;
+    if (left == 0) self->send(work->boss, Finished::value);
+    return left > 0;
+  };
+  return {[count](Take, uint64_t left) { count(left); },
+          [self, work, count, number](Hop, uint64_t size, uint64_t left) {
+            if (!count(left)) return;
+            self->send(work->clerks[(number + 1) % size], Hop::value, size, left - 1);
+          },
+          [self](Collect) { return std::exchange(self->state, 0); }};
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  const std::string workload = argc > 1 ? argv[1] : "";
-  const bool remote = workload == "serve" || workload == "call";
   caf::actor_system_config config;
-  config.set("scheduler.max-threads", size_t{workload == "two-workers" ? 2u : 1u});
-  if (remote) config.load<caf::io::middleman>();
+  if (config.parse(argc, argv)) return 2;
   caf::actor_system system(config);
-  PeerMeter meter(argc > 2 ? atof(argv[2]) : 0);
-  caf::actor callee;
-  if (workload == "serve") {
-    callee = system.spawn(Echo);
-    const auto port = system.middleman().publish(callee, 0, "127.0.0.1");
-    if (!port) FailPeer("CAF cannot listen");
-    PrintNumber(*port);
-  } else if (workload == "call" && argc == 4) {
-    const auto found =
-        system.middleman().remote_actor("127.0.0.1", static_cast<uint16_t>(atoi(argv[3])));
-    if (!found) FailPeer("CAF cannot reach its server");
-    callee = *found;
-    system.spawn([&](Self self) {
-      for (int i = 0; i < kPeerOpenCalls; ++i) EchoForever(self, callee, meter);
-    });
-  } else if (workload == "request" || workload == "two-workers") {
-    callee = system.spawn(Adder);
-    system.spawn([&](Self self) {
-      for (int i = workload == "request" ? 1 : 64; i > 0; --i) AddForever(self, callee, meter);
-    });
-  } else {
-    FailPeer("expected serve, call SECONDS PORT, request SECONDS or two-workers SECONDS");
+  const caf::scoped_actor self(system);
+  Work work;
+  work.boss = system.spawn(Boss, &work, caf::actor_cast<caf::actor>(self));
+  while (std::cin >> work.kind >> work.size >> work.calls >> work.width >> work.jobs) {
+    while (work.clerks.size() < work.size) {
+      work.clerks.push_back(system.spawn(Clerk, &work, work.clerks.size()));
+    }
+    const Stopwatch watch;
+    self->send(work.boss, Start::value);
+    self->receive([](Finished) {});
+    std::cout << watch.seconds() << '\n';
+    uint64_t sum = 0;
+    for (const auto& clerk : work.clerks) self->send(clerk, Collect::value);
+    for (size_t i = 0; i < work.clerks.size(); ++i) self->receive([&](uint64_t n) { sum += n; });
+    std::cout << sum << std::endl;
   }
-  for (;;) pause();
+  _exit(0);  // The destructor of `system` would wait for the actors.
 }

@@ -1,60 +1,64 @@
-%% The peer program for Erlang (see peer_programs.h). Its workloads:
-%%   send  A process sends numbers to another process, which adds them up. As with troupe, a batch
-%%         has 1000 messages, and at most three batches are unconfirmed.
-%%   call  A process keeps 256 echo requests of 16 bytes open at the server.
+%% The jobs of savina.capnp on three Erlang nodes, without copies. savina_peer.h describes the input
+%% and the output.
 -module(erlang_peer).
--export([main/1]).
+-export([ready/0, main/1, clerk/2]).
 
--define(BATCH, 1000).
--define(OPEN_BATCHES, 3).
--define(OPEN_CALLS, 256).
--define(DATA, <<"0123456789abcdef">>).
--define(WARM_UP_SECONDS, 0.05).
+ready() -> io:format("1~n").
 
-main(["serve", Port]) ->
-    register(echo, self()),
-    io:format("~s~n", [Port]),
-    echo();
-main(["send", Seconds]) ->
-    Adder = spawn_link(fun() -> add(0) end),
-    [send_batch(Adder, ?BATCH) || _ <- lists:seq(1, ?OPEN_BATCHES)],
-    measure(Seconds, fun() -> receive {sum, _} -> send_batch(Adder, ?BATCH) end end);
-main(["call", Seconds]) ->
-    true = net_kernel:connect_node('server@127.0.0.1'),
-    Echo = {echo, 'server@127.0.0.1'},
-    [Echo ! {self(), I, ?DATA} || I <- lists:seq(1, ?OPEN_CALLS)],
-    measure(Seconds, fun() -> call_batch(Echo, ?BATCH) end).
+%% This process is the boss. The clerks are on all nodes, but the first one is not on this node.
+main([Size | Others]) ->
+    Nodes = [list_to_atom(Name) || Name <- Others] ++ [node()],
+    Place = fun(0) -> hd(Nodes); (I) -> lists:nth(erlang:phash2(I, length(Nodes)) + 1, Nodes) end,
+    Clerks = [spawn_link(Place(I), ?MODULE, clerk, [I, 0])
+              || I <- lists:seq(0, list_to_integer(Size) - 1)],
+    {_, []} = rpc:multicall(persistent_term, put, [clerks, list_to_tuple(Clerks)]),
+    {_, []} = rpc:multicall(persistent_term, put, [boss, self()]),
+    serve(Clerks).
 
-echo() ->
-    receive {From, Id, Data} -> From ! {Id, Data} end,
-    echo().
+serve(Clerks) ->
+    {ok, [Kind, Size, Calls, Width, Jobs]} = io:fread("", "~a ~d ~d ~d ~d"),
+    StartJob = fun(Job) -> start_job(Kind, Size, Calls, Job) end,
+    {Micros, ok} = timer:tc(fun() -> boss(StartJob, Width, Jobs, 0) end),
+    [Clerk ! collect || Clerk <- Clerks],
+    Sum = lists:sum([receive {count, Count} -> Count end || _ <- Clerks]),
+    io:format("~f~n~b~n", [Micros / 1.0e6, Sum]),
+    serve(Clerks).
 
-add(Sum) ->
+boss(_, _, 0, 0) -> ok;
+boss(StartJob, Width, Left, Open) when Left > 0, Open < Width ->
+    StartJob(Left - 1),
+    boss(StartJob, Width, Left - 1, Open + 1);
+boss(StartJob, Width, Left, Open) ->
+    receive finished -> boss(StartJob, Width, Left, Open - 1) end.
+
+start_job(ring, Size, Calls, Job) -> to(Job rem Size) ! {hop, Size, Calls - 1};
+start_job(big, Size, Calls, Job) -> to(Job rem Size) ! {pong, Size, Calls - 1};
+start_job(fork, Size, Calls, Job) ->
+    Clerk = to(Job rem Size),
+    [Clerk ! {take, Left} || Left <- lists:seq(Calls - 1, 0, -1)];
+start_job(bank, Size, _, Job) ->
+    From = erlang:phash2(Job, Size * 4 div 5),
+    to(From) ! {transfer, From + 1 + erlang:phash2(-Job, Size - From - 1)}.
+
+clerk(Me, Count) ->
     receive
-        {confirm, From} -> From ! {sum, Sum}, add(Sum);
-        By -> add(Sum + By)
+        collect -> persistent_term:get(boss) ! {count, Count}, clerk(Me, 0);
+        Call -> run(Me, Count, Call), clerk(Me, Count + 1)
     end.
 
-send_batch(Adder, 0) -> Adder ! {confirm, self()};
-send_batch(Adder, Left) -> Adder ! 1, send_batch(Adder, Left - 1).
+run(_, _, {take, Left}) -> goes_on(Left);
+run(Me, _, {hop, Size, Left}) ->
+    goes_on(Left) andalso (to((Me + 1) rem Size) ! {hop, Size, Left - 1});
+run(_, _, {ping, From, Size, Left}) -> goes_on(Left) andalso (to(From) ! {pong, Size, Left - 1});
+run(Me, _, {pong, Size, Left}) ->
+    goes_on(Left) andalso (to(erlang:phash2(Left * Size + Me, Size)) ! {ping, Me, Size, Left - 1});
+run(_, Count, {add, From, Ref}) -> From ! {Ref, Count + 1};
+run(_, _, {transfer, To}) ->
+    Ref = make_ref(),
+    to(To) ! {add, self(), Ref},
+    receive {Ref, _} -> goes_on(0) end.
 
-call_batch(_, 0) -> ok;
-call_batch(Echo, Left) ->
-    receive {Id, ?DATA} -> Echo ! {self(), Id, ?DATA} after 10000 -> exit(no_echo) end,
-    call_batch(Echo, Left - 1).
+goes_on(0) -> persistent_term:get(boss) ! finished, false;
+goes_on(_) -> true.
 
-%% Prints the microseconds per operation, and ends the program. Batch() does ?BATCH operations.
-measure(Text, Batch) ->
-    {Seconds, _} = string:to_float(Text),
-    repeat(Batch, ?WARM_UP_SECONDS, now_us(), 1),
-    io:format("~f~n", [repeat(Batch, Seconds, now_us(), 1)]),
-    halt().
-
-repeat(Batch, Seconds, Began, Batches) ->
-    Batch(),
-    case now_us() - Began of
-        Us when Us >= Seconds * 1.0e6 -> Us / (Batches * ?BATCH);
-        _ -> repeat(Batch, Seconds, Began, Batches + 1)
-    end.
-
-now_us() -> erlang:monotonic_time(microsecond).
+to(Number) -> element(Number + 1, persistent_term:get(clerks)).
