@@ -78,7 +78,7 @@ void Founding::Start() {
 }
 
 void Founding::Tick() {
-  if (maps_.map() != nullptr) return;
+  if (!started() || maps_.map() != nullptr) return;
   alarm_.Set(self_.Now() + kTick);
   if (bound_) return AskAround();
   if (!self_.cluster.IsZero() || self_.leaving) return;  // There is a cluster: join it.
@@ -254,6 +254,7 @@ Founding::Said Founding::Read(control::FoundingAnswer::Reader in) {
 
 kj::Promise<void> Founding::OnRequest(const Introduction& peer, control::Founding::Reader in,
                                       control::FoundingAnswer::Builder out) {
+  if (!started() && maps_.map() == nullptr) return Overloaded("it waits for its data directory");
   if (in.isWithdraw()) {
     if (bound_ && bound_->cluster == ReadId(in.getWithdraw()) && peer.node == bound_->founder) {
       Release("withdrawn by its founder");

@@ -103,6 +103,9 @@ class Founding {
   static constexpr absl::Duration kTick = absl::Milliseconds(100);
 
   static Ballot BallotOf(const std::string& founder, const Id128& cluster);
+  // Other nodes can reach this one before Start(), when it knows neither its seeds nor what it has
+  // accepted.
+  bool started() const { return started_ != absl::InfiniteFuture(); }
   void Tick();
   void FoundAlone();
   void Accepted(ValuePtr value);

@@ -235,6 +235,18 @@ TEST_P(MembershipSim, AFounderThatDiesEarlyIsDoneWithout) {
   EXPECT_TRUE(world.Until([&] { return world.Formed(names); }, absl::Seconds(20))) << world.Log();
 }
 
+TEST_P(MembershipSim, ANodeThatWaitsForItsDiskFoundsNothingWhenItIsDialed) {
+  MembershipWorld world(seed(), {}, Disks::kKept);
+  world.AddMachines({"a", "b", "c"});
+  world.world().disk("b").Set(SimDiskFault::kStall);
+  world.Start("b", world.OptionsOf("b", {"a"}));
+  world.Start("c", world.OptionsOf("c", {"b"}));
+  world.world().RunFor(absl::Seconds(2));
+  world.world().disk("b").Clear(SimDiskFault::kStall);
+  world.world().RunFor(absl::Seconds(5));
+  EXPECT_EQ(world["b"].map(), nullptr) << "its seed may be in a cluster" << world.Log();
+}
+
 // A node in the --join list that does not answer may be in a cluster, so new nodes must not create
 // another cluster. Here c loses its memory. Node c and the new nodes d and e reach each other, but
 // not a and b. Nodes c, d and e would be enough to create a cluster.

@@ -530,6 +530,10 @@ Nemesis::End RestartAll(Arena& arena) {
     return std::none_of(names.begin(), names.end(), [&](const auto& n) { return cluster.has(n); });
   };
   cluster.RunUntil(ended, absl::Seconds(15));
+  // A node that ended later would never be started again.
+  for (const auto& name : names) {
+    if (cluster.has(name)) arena.Kill(name, SimDiskAfter::kKeep);
+  }
   const bool one_is_late = arena.random.Chance(0.4);
   for (size_t i = 0; i + (one_is_late ? 1 : 0) < names.size(); ++i) {
     cluster.Run(arena.Within(absl::Seconds(1)));
