@@ -5,9 +5,14 @@
 namespace troupe {
 namespace {
 
-bool HasSameRoutes(const ClusterState& a, const ClusterState& b) {
+bool HasSamePrimary(const ShardEntry& a, const ShardEntry& b) {
+  return a.primary == b.primary && a.state == b.state;
+}
+
+// Returns true if the nodes at which the map `a` points still answer, or send calls back.
+bool StillWorks(const ClusterState& a, const ClusterState& b) {
   auto same = [](const ShardEntry& x, const ShardEntry& y) {
-    return x.primary == y.primary && x.state == y.state;
+    return HasSamePrimary(x, y) || (x.primary != 0 && y.no_wait == x.primary && x.state == y.state);
   };
   return a.generation == b.generation && a.cluster == b.cluster && a.nodes == b.nodes &&
          a.types == b.types && a.roles == b.roles &&
@@ -18,13 +23,17 @@ bool HasSameRoutes(const ClusterState& a, const ClusterState& b) {
 
 void ClientMaps::OnMap(const ClusterState* before, const ClusterState& map) {
   interval_ = std::min(interval_, kOtherInterval);
-  if (before != nullptr && HasSameRoutes(*before, map)) return;
-  interval_ = kRouteInterval;
-  routes_version_ = map.version;
+  changed_.reset();
+  const bool works = before != nullptr && StillWorks(*before, map);
+  if (!works) interval_ = kRouteInterval;
+  if (!works || !std::ranges::equal(before->shards, map.shards, HasSamePrimary))
+    routes_version_ = map.version;
 }
 
 bool ClientMaps::TakeDue(absl::Time now) {
-  if (now < sent_ + interval_) return false;
+  if (interval_ == absl::InfiniteDuration()) return false;
+  if (!changed_) changed_ = now;
+  if (now < std::min(sent_ + interval_, *changed_ + kPause)) return false;
   interval_ = absl::InfiniteDuration();
   sent_ = now;
   return true;

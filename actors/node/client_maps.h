@@ -1,15 +1,13 @@
 // ClientMaps: decides when a worker sends a newer map to its clients.
 //
-// Does no I/O and reads no clock. Not thread-safe. A client uses its map to find out where to send
-// a call. Most new versions of the map only change which copies are in sync. They do not change the
-// routes, that is, to which nodes calls must go. There are hundreds of such versions when a node
-// comes back. If every node sent each version to every client, clients would have no time for
-// anything else. So a worker waits for at least kRouteInterval after it has sent a map, before it
-// sends a map with a changed route. If no route has changed, it waits for kOtherInterval. If a node
-// sends a call back because the client's map is old, the client asks for the newest routes, and
-// gets them at once.
+// Does no I/O and reads no clock. Not thread-safe. A node that joins or comes back
+// causes hundreds of versions. If every node sent each to every client, clients would have no time
+// for anything else. So a map goes out soon only if a client could otherwise wait for a node that
+// does not answer. Other maps wait until the changes pause. If a primary has handed over, it sends
+// calls back, and the client then asks one node for the newest routes, and gets them at once.
 #pragma once
 
+#include <optional>
 #include "absl/time/time.h"
 #include "troupe/membership/map/cluster_state.h"
 
@@ -18,7 +16,8 @@ namespace troupe {
 class ClientMaps {
  public:
   static constexpr absl::Duration kRouteInterval = absl::Milliseconds(100);
-  static constexpr absl::Duration kOtherInterval = absl::Milliseconds(500);
+  static constexpr absl::Duration kPause = absl::Milliseconds(500);
+  static constexpr absl::Duration kOtherInterval = absl::Seconds(5);  // If there is no pause.
 
   // Takes a newer map. `before` is the previous map, or null if `map` is the first one.
   void OnMap(const ClusterState* before, const ClusterState& map);
@@ -34,6 +33,7 @@ class ClientMaps {
   // sent already.
   absl::Duration interval_ = absl::InfiniteDuration();
   absl::Time sent_ = absl::UnixEpoch();  // When the last map was sent.
+  std::optional<absl::Time> changed_;    // When TakeDue() first saw the newest map.
 };
 
 }  // namespace troupe

@@ -48,7 +48,6 @@ LocalShard::LocalShard(Host& host, const Registry& registry, Worker& worker, Sha
 void LocalShard::Begin(RestoredCopy restored) {
   replica_.Restore(host_.clock().Now(), std::move(restored));
   OnMap(worker_.map());
-  worker_.Touch(shard_);
 }
 
 void LocalShard::ToDisk(const DiskWrite& write) {
@@ -63,13 +62,17 @@ void LocalShard::ToDisk(const DiskWrite& write) {
 
 // ---- Maps, messages and time
 
-void LocalShard::OnMap(const ClusterState& map) {
+void LocalShard::OnMap(const ClusterState& map, const ClusterState* before) {
   const bool leads = map.shards[shard_].primary == self_;
   if (!std::exchange(answers_.leads, leads) && leads) answers_.went_on = host_.clock().Now();
   if (restoring()) return;  // Begin() calls OnMap() again.
-  ReplicaEffects effects;
-  replica_.OnMap(host_.clock().Now(), ViewOf(map, shard_, self_), effects);
-  Perform(effects);
+  const bool same = before != nullptr && before->shards[shard_] == map.shards[shard_];
+  if (!same || !replica_.OnSameView(before->version, map.version)) {
+    ReplicaEffects effects;
+    replica_.OnMap(host_.clock().Now(), ViewOf(map, shard_, self_), effects);
+    Perform(effects);
+    worker_.Touch(shard_);
+  }
   for (const auto& [table, part] : std::vector(parts_)) part->OnMap();
 }
 

@@ -67,7 +67,8 @@ class LocalShard final : private ActorSource, private Activation::Shard {
              const ReplicaOptions& options, std::unique_ptr<ShardJournal> journal = nullptr);
   ~LocalShard() noexcept override = default;
 
-  void OnMap(const ClusterState& map);
+  // `before` is the previous map if it has the same nodes and shard sets, or else null.
+  void OnMap(const ClusterState& map, const ClusterState* before = nullptr);
   void OnMessage(absl::Time now, CopyId from, const ReplicaMessage& message);
   void OnConfirmed(uint64_t id, const ClusterState& map);
   // Called while this copy serves, when the bugs of one of its actors have changed (P8.4).

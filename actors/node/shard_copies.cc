@@ -43,7 +43,9 @@ LocalShard* ShardCopies::Find(ShardId shard) const {
   return shard < shards_.size() ? shards_[shard].get() : nullptr;
 }
 
-void ShardCopies::OnMap() {
+void ShardCopies::OnMap(const ClusterState* before) {
+  const bool alike =
+      before != nullptr && before->nodes == self_.map->nodes && before->roles == self_.map->roles;
   const auto& shards = self_.map->shards;
   const size_t count = self_.options.count;
   shards_.resize(std::max(shards_.size(), shards.size()));
@@ -51,7 +53,7 @@ void ShardCopies::OnMap() {
   Spend(self_.host.clock(), Work::kShard, shards.size() / count);
   CountPrimaries();
   for (size_t shard = self_.options.index; shard < shards.size(); shard += count) {
-    TakeShard(static_cast<ShardId>(shard));
+    TakeShard(static_cast<ShardId>(shard), alike ? before : nullptr);
   }
 }
 
@@ -77,7 +79,7 @@ void ShardCopies::CountPrimaries() {
       {{"worker", self_.options.index}, {"primaries", primaries}});
 }
 
-void ShardCopies::TakeShard(ShardId shard) {
+void ShardCopies::TakeShard(ShardId shard, const ClusterState* before) {
   const auto& map = *self_.map;
   RecordStore* const records = self_.options.records;
   const bool durable = map.IsDurable(shard) && records != nullptr;
@@ -114,8 +116,7 @@ void ShardCopies::TakeShard(ShardId shard) {
   }
   if (!slot) return;
   slot->replica().SetPace(pace_);
-  slot->OnMap(map);
-  worker_.Touch(shard);
+  slot->OnMap(map, before);
 }
 
 // ---- Time

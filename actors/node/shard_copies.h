@@ -30,7 +30,7 @@ class ShardCopies {
   const std::vector<std::unique_ptr<LocalShard>>& all() const { return shards_; }
   LocalShard* Find(ShardId shard) const;  // Null if this worker has no copy.
 
-  void OnMap();
+  void OnMap(const ClusterState* before);  // Null at the first map.
   // Ticks the copies that have something to do. With kCheck, they also check the deadlines of
   // their calls.
   enum class Deadlines : uint8_t { kSkip, kCheck };
@@ -59,7 +59,7 @@ class ShardCopies {
 
  private:
   void CountPrimaries();
-  void TakeShard(ShardId shard);
+  void TakeShard(ShardId shard, const ClusterState* before = nullptr);
   void TickSoon(ShardId shard);
   void LookAtDisk(absl::Time now);
   void Drop(ShardId shard);

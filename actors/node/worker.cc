@@ -103,7 +103,7 @@ void Worker::OnMap(SharedMap map, Introduction introduction) {
   Wake();
   traffic_.OnMap();
   inbound_.OnMap(before.get());
-  copies_.OnMap();
+  copies_.OnMap(before.get());
   router_.OnMap(std::move(map));
   for (const ActorId& actor : blamed) {
     if (LocalShard* shard = ServingCopyOf(actor)) shard->OnQuarantine(actor);

@@ -21,6 +21,22 @@ constexpr int kExchangesMax = 4;
 // After a write, a busy proposer begins its next one within two round trips and this time.
 constexpr absl::Duration kNextWriteMargin = absl::Milliseconds(10);
 
+// Returns true if the command changes the copies of a shard whose calls do not wait for that. Only
+// the coordinator itself removes a copy that answers.
+bool IsAboutSpareCopies(const CommandQueue::Waiting& waiting, const ClusterState& map) {
+  if (!waiting.item.command) return false;
+  const auto has_enough = [&map](ShardId shard) {
+    return shard < map.shards.size() && map.shards[shard].isr.size() >= map.min_isr(shard);
+  };
+  if (const auto* add = std::get_if<AddLearner>(&*waiting.item.command))
+    return has_enough(add->shard);
+  const auto* alter = std::get_if<AlterIsr>(&*waiting.item.command);
+  if (alter == nullptr || !has_enough(alter->shard)) return false;
+  const auto& isr = map.shards[alter->shard].isr;
+  return waiting.asker == CommandQueue::kNobody ||
+         (alter->isr != isr && std::ranges::includes(alter->isr, isr));
+}
+
 absl::Status Drains() { return absl::UnavailableError("this node drains: ask another voter"); }
 absl::Status Yields() { return absl::UnavailableError("another voter is changing the map"); }
 
@@ -65,15 +81,13 @@ Coordinator::Effects Coordinator::OnCommands(absl::Time now, AskerId asker,
     Waiting waiting{asker, std::move(item)};
     if (IsRepeated(waiting)) continue;  // One answer is enough.
     if (const absl::Status admitted = Admit(now, waiting.item); admitted.ok()) {
+      pressing_ |= map_ == nullptr || !IsAboutSpareCopies(waiting, *map_);
       queue_.Add(std::move(waiting));
     } else {
       Refuse({std::move(waiting)}, admitted, out);
     }
   }
-  if (!queue_.empty() && !proposer_.busy() && gather_until_ == absl::InfiniteFuture()) {
-    gather_until_ = now + std::min(options_.gather, absl::Milliseconds(10));
-  }
-  if (now >= gather_until_) StartBatch(now, out);
+  StartBatch(now, out);
   return out;
 }
 
@@ -81,10 +95,16 @@ absl::Duration Coordinator::ProposalTime(absl::Time now) const {
   return kExchangesMax * proposer_.timer().Allowance(now);
 }
 
+absl::Time Coordinator::NextBatch() const {
+  if (proposer_.busy() || queue_.empty()) return absl::InfiniteFuture();
+  return pressing_ || queue_.size() >= options_.batch_max ? absl::InfinitePast() : gather_until_;
+}
+
 void Coordinator::StartBatch(absl::Time now, Effects& out) {
-  gather_until_ = absl::InfiniteFuture();
-  if (proposer_.busy() || queue_.empty()) return;
+  if (now < NextBatch()) return;
+  gather_until_ = now + options_.gather;
   batch_ = queue_.Take(options_.batch_max);
+  pressing_ &= !queue_.empty();
   verdicts_.clear();
   auto reads = [](const Waiting& waiting) { return !waiting.item.command; };
   if (options_.mutations->read_without_quorum && std::all_of(batch_.begin(), batch_.end(), reads)) {
@@ -169,11 +189,11 @@ void Coordinator::OnVoterLost(const std::string& node) {
 Coordinator::Effects Coordinator::Tick(absl::Time now) {
   Effects out;
   if (proposer_.busy() && now >= proposer_.wake()) Perform(now, proposer_.Tick(now), out);
-  if (now >= gather_until_) StartBatch(now, out);
+  StartBatch(now, out);
   return out;
 }
 
-absl::Time Coordinator::wake() const { return std::min(gather_until_, proposer_.wake()); }
+absl::Time Coordinator::wake() const { return std::min(NextBatch(), proposer_.wake()); }
 
 void Coordinator::Perform(absl::Time now, RegisterProposer::Effects effects, Effects& out) {
   std::move(effects.send.begin(), effects.send.end(), std::back_inserter(out.send));
@@ -202,6 +222,7 @@ void Coordinator::EndBatch(const absl::StatusOr<ValuePtr>& outcome, Effects& out
     Refuse(batch, unknown, out);
     return RefuseQueue(unknown, out);
   }
+  pressing_ |= batch.size() > verdicts_.size();
   for (; batch.size() > verdicts_.size(); batch.pop_back()) queue_.PutBack(std::move(batch.back()));
   for (size_t i = 0; i < batch.size(); ++i) {
     if (batch[i].asker == kNobody) continue;
@@ -228,7 +249,6 @@ void Coordinator::Forget(AskerId asker) {
 Coordinator::Effects Coordinator::StopProposing(absl::Time) {
   Effects out;
   stopped_ = true;
-  gather_until_ = absl::InfiniteFuture();
   RefuseQueue(Drains(), out);
   return out;
 }

@@ -8,7 +8,7 @@
 // while it hears that another proposer is at work.
 //
 // Commands that arrive during a proposal form the next batch. An idle coordinator starts a proposal
-// as soon as a command arrives, or waits for the time `gather` to collect more commands.
+// as soon as a command arrives that some call may be waiting for.
 #pragma once
 
 #include <memory>
@@ -23,8 +23,10 @@
 namespace troupe {
 
 struct CoordinatorOptions {
-  // How long the first command of a batch waits for further commands; at most 10 ms.
-  absl::Duration gather = absl::ZeroDuration();
+  // Commands that only add or remove spare copies wait this long after the last proposal, because
+  // each new map is work for all nodes. It is well below the time after which their senders ask
+  // elsewhere.
+  absl::Duration gather = absl::Milliseconds(50);
   // Time limit of a proposal, unless the voters are slow. After this time, the senders of all
   // waiting commands get an error.
   absl::Duration patience = absl::Seconds(2);
@@ -108,6 +110,7 @@ class Coordinator {
   bool MustYield(absl::Time now) const;
   void Refuse(const std::vector<Waiting>& refused, const absl::Status& why, Effects& out);
   void RefuseQueue(const absl::Status& why, Effects& out);
+  absl::Time NextBatch() const;
   void StartBatch(absl::Time now, Effects& out);
   ValuePtr Judge(const ValuePtr& base);
   void Perform(absl::Time now, RegisterProposer::Effects effects, Effects& out);
@@ -123,7 +126,8 @@ class Coordinator {
   // The results of the commands in batch_, in the same order. If there are fewer results, the last
   // commands wait for the next batch.
   std::vector<absl::Status> verdicts_;
-  absl::Time gather_until_ = absl::InfiniteFuture();
+  absl::Time gather_until_ = absl::InfinitePast();
+  bool pressing_ = false;  // The queue may have a command that cannot wait until then.
   bool stopped_ = false;
   bool reaches_quorum_ = true;
   // The newest known map. Null if this program cannot decode it.

@@ -78,7 +78,12 @@ class ExitOp final : public FdWatcher::Observer {
 }  // namespace
 
 ProcessIdentity OwnProcess() {
-  return {::getpid(), StartTime(::getpid()), OwnPidNamespace(), HashOfBootId()};
+  thread_local ProcessIdentity
+      own;  // Is asked for with each map, and takes three files to find out.
+  if (own.pid != ::getpid() || own.start_time == 0 || own.boot_id_hash == 0) {
+    own = {::getpid(), StartTime(::getpid()), OwnPidNamespace(), HashOfBootId()};
+  }
+  return own;
 }
 
 std::optional<kj::Promise<void>> WatchProcessExit(UvEventPort& port,

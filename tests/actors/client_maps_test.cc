@@ -35,7 +35,7 @@ TEST(ClientMaps, SendHundredsOfVersionsThatChangeNoRouteAsAFew) {
   auto before = MapOf(1);
   maps.OnMap(nullptr, before);
   int sent = 0;
-  for (int ms = 0; ms < 2000; ++ms) {
+  for (int ms = 0; ms < 12'000; ++ms) {
     auto next = before;
     ++next.version;
     next.shards[0].isr = {1, static_cast<CopyId>(2 + ms)};
@@ -45,6 +45,21 @@ TEST(ClientMaps, SendHundredsOfVersionsThatChangeNoRouteAsAFew) {
   }
   EXPECT_LE(sent, 5);
   EXPECT_GE(sent, 3) << "clients also need maps in which only the copies have changed";
+}
+
+TEST(ClientMaps, SendAHandoverWhenTheChangesPauseButAFailoverSoon) {
+  for (const bool handed_over : {false, true}) {
+    ClientMaps maps;
+    auto first = MapOf(1), moved = MapOf(2);
+    maps.OnMap(nullptr, first);
+    ASSERT_TRUE(maps.TakeDue(kStart));
+    moved.shards[1].primary = 2;
+    moved.shards[1].no_wait = handed_over ? 1 : 0;
+    maps.OnMap(&first, moved);
+    EXPECT_TRUE(maps.IsNewsFor(1));
+    EXPECT_EQ(maps.TakeDue(kStart + absl::Seconds(1)), !handed_over);
+    EXPECT_EQ(maps.TakeDue(kStart + absl::Seconds(1) + ClientMaps::kPause), handed_over);
+  }
 }
 
 TEST(ClientMaps, AnswerClientsThatAskForRoutesTheyDoNotKnow) {

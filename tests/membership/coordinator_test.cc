@@ -69,6 +69,30 @@ class Bench {
 
 CommandItem Item(uint64_t id, Command command) { return {id, std::move(command)}; }
 
+TEST(Coordinator, GathersCommandsAboutSpareCopiesButNoneThatCallsWaitFor) {
+  Bench bench;
+  bench.Run(bench->OnCommands(kNow, 5, {Item(1, Rejoin("d", 40, 0))}));
+  const Boot d = bench.map->FindNode("d")->boot;
+  const auto add = [&](uint64_t id, ShardId shard) {
+    bench.Run(bench->OnCommands(kNow, 5, {Item(id, AddLearner{shard, 1, d})}));
+  };
+  add(2, 0);
+  add(3, 1);
+  EXPECT_THAT(bench.answers, SizeIs(1));
+
+  const ShardEntry shard = bench.map->shards[2];
+  const AlterIsr shrink{2, shard.primary, shard.epoch, shard.isr_version, {shard.primary}};
+  bench.Run(bench->OnCommands(kNow, 5, {Item(4, shrink)}));
+  EXPECT_THAT(bench.answers, SizeIs(4));
+  add(5, 2);
+  EXPECT_THAT(bench.answers, SizeIs(5)) << "the shard has too few copies to answer";
+
+  add(6, 3);
+  EXPECT_EQ(bench->wake(), kNow + CoordinatorOptions().gather);
+  bench.Run(bench->Tick(bench->wake()));
+  EXPECT_THAT(bench.answers, SizeIs(6));
+}
+
 TEST(Coordinator, AnswersEachCommandOfABatchWithTheVersionThatShowsIt) {
   Bench bench;
   bench.Run(bench->OnCommands(kNow, 5,
