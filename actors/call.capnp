@@ -178,7 +178,7 @@ struct ObserveFrame {
 struct MapPull {
   # A client sends a MapPull to ask for the map. The node sends its map at once if a change since
   # version `have` affects where calls must go. From then on, the node sends the map again after
-  # each change: at once if the change affects where calls must go, else a little later.
+  # each change: at once if a node may have failed, else later (node/client_maps.h).
   have @0 :UInt64;
 }
 

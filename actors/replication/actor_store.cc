@@ -91,8 +91,9 @@ StoredActor& ActorStore::Stamp(Table::iterator found, ActorView actor, Version v
     if (actor.type == kRowType) ++rows_;
   }
   // RaiseMark() erases a tombstone at the entry with its version, so there must be only one.
-  if (std::exchange(found->second.version, version) != version)
-    recent_.emplace_back(version, &*found);
+  if (std::exchange(found->second.version, version) == version) return found->second;
+  sorted_ &= recent_.empty() || recent_.back().first <= version;
+  recent_.emplace_back(version, &*found);
   return found->second;
 }
 
@@ -144,7 +145,8 @@ void ActorStore::RaiseMark(Version mark) {
   // faulty.
   if (mark <= mark_ || mark.seq == 0) return;
   mark_ = mark;
-  // Snapshots and disks bring versions in any order. Some tombstones then stay a little longer.
+  if (!std::exchange(sorted_, true))
+    std::ranges::sort(recent_, {}, [](const auto& change) { return change.first; });
   for (; !recent_.empty() && recent_.front().first <= mark; recent_.pop_front()) {
     const auto& [actor, held] = *recent_.front().second;
     if (!held.tombstone() || held.version != recent_.front().first) continue;

@@ -94,8 +94,9 @@ class ActorStore {
   StoredActor& Stamp(Table::iterator found, ActorView actor, Version version);
 
   Table actors_;
-  // The changes that the mark has not passed yet, in the order of their arrival.
+  // The changes that the mark has not passed yet.
   std::deque<std::pair<Version, Table::value_type*>> recent_;
+  bool sorted_ = true;  // By version. Snapshots and disks bring versions in any order.
   Version mark_;
   size_t rows_ = 0;  // How many entries of actors_ are rows.
   size_t bytes_ = 0;

@@ -7,6 +7,9 @@ namespace troupe {
 namespace {
 
 constexpr size_t kDiskRecordBytes = 96;  // What a record costs beside its contents.
+// A restart copies the whole state for each patch in the log, so a patch counts as this fraction of
+// it.
+constexpr size_t kLoggedPatchesMax = 256;
 
 }  // namespace
 
@@ -20,6 +23,8 @@ void DiskBook::Know(uint32_t index, const Updates& updates, const ActorStore& st
     const size_t bytes = held == nullptr || held->tombstone()
                              ? 0
                              : kDiskRecordBytes + held->state->size() + held->books.size();
+    if (update.state_form == ActorUpdate::StateForm::kPatch)
+      log_bytes_ += bytes / kLoggedPatchesMax;
     changed_bytes_ += bytes - std::exchange(changed_[update.actor], bytes);
   }
 }

@@ -2,8 +2,8 @@
 // (disk_write.h).
 //
 // Does no I/O and reads no clock. They do when they are no larger than what they make needless. So
-// the disk writes about twice the size of the changes, and a restart reads about twice that of the
-// state.
+// the disk writes about twice the size of the changes (more for tiny patches), and a restart reads
+// about twice that of the state.
 #pragma once
 
 #include <cstddef>

@@ -103,6 +103,13 @@ void ShardReplica::OnMap(absl::Time now, const ShardView& view, ReplicaEffects& 
   impl_->ToDisk(now, out);
 }
 
+bool ShardReplica::OnSameView(uint64_t before, uint64_t map_version) {
+  ShardView& view = impl_->copy.view;
+  if (view.map_version != before || (view.entry.primary == self() && !serving())) return false;
+  view.map_version = map_version;
+  return true;
+}
+
 void ShardReplica::Impl::OnMap(absl::Time now, const ShardView& view, ReplicaEffects& out) {
   if (view.map_version <= copy.view.map_version) return;
   copy.view = view;

@@ -182,6 +182,9 @@ class ShardReplica {
 
   // ---- Maps, messages, time. A map that is older than the newest one seen is ignored.
   void OnMap(absl::Time now, const ShardView& view, ReplicaEffects& out);
+  // A cheaper OnMap(), for a map that gives the same view as version `before`. Returns false if
+  // OnMap() must be called after all.
+  bool OnSameView(uint64_t before, uint64_t map_version);
   void OnMessage(absl::Time now, CopyId from, const ReplicaMessage& message, ReplicaEffects& out);
   // `stalled` is the total time for which the event loop has been blocked since the start. Only
   // blocks of more than 50 ms count. This time does not count as silence of other copies (P3.10).

@@ -38,7 +38,11 @@ void Members(IsA<CallRecord> auto& x, auto& io) {
   io(x.status, x.result, x.answered, x.turn);
   io.Expect(x.status <= RecordStatus::kBegun && x.result->size() <= kRecordResultBytesMax);
 }
-void Members(IsA<OutboxChanges> auto& x, auto& io) { io(x.added, x.done); }
+void Members(IsA<OutboxChanges> auto& x, auto& io) {
+  io(x.added, x.done);
+  for (size_t i = 1; i < x.added.size(); ++i)
+    io.Expect(x.added[i - 1]->number < x.added[i]->number);
+}
 void Members(IsA<ToldNumber> auto& x, auto& io) { io(x.turn, x.index); }
 void Members(IsA<Told> auto& x, auto& io) {
   io.Fixed(x.interface_id);
@@ -212,8 +216,10 @@ ActorBooks ActorBooks::Read(std::string_view bytes, absl::Time written) {
     OutboxChanges told;
     BegunChange change;
     in(records, told, change);
+    in.Expect(change <= BegunChange::kFollows);
     books.records.Replay(records);
     if (!told.added.empty() || !told.done.empty()) books.outbox = Apply(books.outbox, told);
+    in.Expect(books.outbox == nullptr || books.outbox->size() <= kOutboxMax);
     if (change == BegunChange::kEnded) books.begun = nullptr;
     if (change == BegunChange::kFollows) {
       absl::Time then;

@@ -63,8 +63,7 @@ class ActorRows {
   RowChanges unsaved_;
   RowChanges saved_;
   std::vector<uint64_t> unchecked_;  // Of unsaved_.
-  // The rows that were read or saved. The bytes are shared with the shard's store, unless the store
-  // has since converted the row to its compact form.
+  // The rows that were read or saved. The bytes are shared with the shard's store.
   absl::flat_hash_map<uint64_t, Known> known_;
   size_t forget_at_ = 0;  // The size of known_ at which ForgetDeleted() is due.
   uint64_t writes_ = 0;

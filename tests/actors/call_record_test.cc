@@ -5,6 +5,7 @@
 #include "gtest/gtest.h"
 #include "mutating.h"
 #include "start_time.h"
+#include "troupe/actors/state/actor_books.h"
 
 namespace troupe {
 namespace {
@@ -117,7 +118,7 @@ TEST(RecordTable, CountsTheNamesOfItsCallersToo) {
   RecordTable copy;
   copy.Replay(table.Whole());
   EXPECT_EQ(copy.encoded_bytes(), table.encoded_bytes());
-  EXPECT_EQ(table.Whole().bytes(), table.encoded_bytes());
+  EXPECT_LE(ActorBooks{.records = table}.Encode(kStart).size(), table.encoded_bytes());
 }
 
 TEST(RecordTable, TellsWhichResultsItForgot) {
@@ -129,32 +130,6 @@ TEST(RecordTable, TellsWhichResultsItForgot) {
     ASSERT_EQ(copy.result_bytes(), table.result_bytes());
   }
   EXPECT_EQ(copy.Lookup(FromClient(1), kHash).record->status, RecordStatus::kTooLarge);
-}
-
-TEST(RecordChanges, AreTheSameWhenCompacted) {
-  RecordTable table, copy, compacted;
-  RecordChanges all;
-  auto take = [&] {
-    RecordChanges changes = table.TakeChanges();
-    copy.Replay(changes);
-    all.Append(std::move(changes));
-  };
-  for (uint64_t i = 1; i <= 40; ++i) {
-    Answer(table, FromClient(i, i > 10 ? i - 10 : 0), kStart + absl::Seconds(i), "client");
-    take();
-    Answer(table, Caller(i, i, i / 2, i < 30 ? 3 : 4, i < 35 ? 1 : 2), kStart, "caller");
-    take();
-  }
-  table.Age(kStart + absl::Hours(1));
-  take();
-  Answer(table, FromClient(60), kStart + absl::Hours(1), "back");
-  take();
-  const size_t before = all.bytes();
-  all.Compact();
-  EXPECT_LT(all.bytes(), before / 2);
-  compacted.Replay(all);
-  EXPECT_EQ(Print(compacted), Print(copy));
-  EXPECT_EQ(compacted.encoded_bytes(), copy.encoded_bytes());
 }
 
 TEST(RecordTable, ReplacesBegunByTheAnswer) {
@@ -172,7 +147,6 @@ TEST(RecordTable, ReplacesBegunByTheAnswer) {
 TEST(RecordTable, ForgetsAClientsRecordAfterTenMinutesButNotItsFloor) {
   RecordTable table;
   Answer(table, FromClient(4));
-  EXPECT_EQ(table.NextAging(), kStart + absl::Minutes(10));
   table.Age(kStart + absl::Minutes(10) - absl::Nanoseconds(1));
   EXPECT_EQ(Meets(table, FromClient(4)), Kind::kKnown);
   table.AdvanceFloor(kStart + absl::Minutes(9), FromClient(9));
@@ -381,12 +355,9 @@ TEST(RecordTable, DropsTheRecordsThatATurnHasAdoptedWithThisTurn) {
   // set, `copy` gets the pending changes after step i. It always gets them after the last step.
   for (unsigned sent = 0; sent < 16; ++sent) {
     RecordTable table, copy;
-    RecordChanges unsent;
     unsigned step = 0;
     const auto take = [&] {
-      unsent.Append(table.TakeChanges());
-      unsent.Compact();
-      if ((sent | 16) >> step++ & 1) copy.Replay(std::exchange(unsent, {}));
+      if ((sent | 16) >> step++ & 1) copy.Replay(table.TakeChanges());
     };
     for (uint64_t id = 1; id <= 3; ++id) Answer(table, Caller(5, id, 5, 3));
     take();

@@ -3,83 +3,155 @@
 #include "troupe/actors/replication/disk_book.h"
 
 #include "gtest/gtest.h"
+#include "some_updates.h"
 #include "troupe/actors/replication/copy_disk.h"
+#include "troupe/actors/replication/shard_journal.h"
+#include "troupe/actors/replication/state_patch.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/random.h"
+#include "troupe/sim/sim_world.h"
 
 namespace troupe {
 namespace {
 
-const ActorId kActor{7, "x"};
-
-SharedUpdate Make(ActorUpdate::Kind kind, uint64_t seq, size_t bytes = 0) {
-  auto update = std::make_shared<ActorUpdate>();
-  update->actor = kActor;
-  update->kind = kind;
-  update->version = {1, seq};
-  update->base = {1, seq - 1};
-  update->state = std::make_shared<const std::string>(bytes, 's');
-  return update;
-}
-
-class DiskBookTest : public ::testing::Test {
+// A store whose updates go through a real ShardJournal. The fixture is the disk.
+class DiskBookTest : public ::testing::Test, private RecordStore {
  protected:
-  DiskWrite::Put Add(ActorUpdate::Kind kind, uint64_t seq, size_t bytes = 0) {
-    const auto update = Make(kind, seq, bytes);
-    EXPECT_EQ(store_.Apply(*update), ActorStore::Outcome::kApplied);
-    return book_.Add(update, store_);
+  void Keep(const ActorUpdate& update) {
+    ASSERT_EQ(store_.Apply({}, update), ActorStore::Outcome::kApplied);
+    disk_.Record({}, UpdatesOf(update), store_, 1, {1, seq_});
+    std::vector<DiskWrite> writes;
+    disk_.Take({}, writes);
+    (void)journal_.Write(writes.at(0));
   }
+  void Set(uint64_t key, const std::string& state) {
+    const ActorId actor{key, "x"};
+    ActorUpdate update{.actor = actor, .version = {1, ++seq_}, .state = state, .books = "b"};
+    std::optional<std::string> patch;
+    if (const StoredActor* held = store_.Find(actor)) {
+      update.kind = ActorUpdate::Kind::kDelta;
+      update.base = held->version;
+      update.books_form = ActorUpdate::BooksForm::kAppended;
+      patch = MakePatch(*held->state, state);
+      if (patch) update.state = *patch, update.state_form = ActorUpdate::StateForm::kPatch;
+    }
+    Keep(update);
+  }
+  void Erase(uint64_t key, uint64_t seq) {
+    Keep({ActorId{key, "x"}, ActorUpdate::Kind::kTombstone, {1, seq}});
+  }
+  static std::map<ActorId, std::string> Contents(const ActorStore& store) {
+    std::map<ActorId, std::string> out;
+    store.ForEach([&](const ActorId& actor, const StoredActor& held) {
+      held.Whole(held.written, actor).AppendTo(out[actor]);
+    });
+    for (const auto& [actor, version] : store.ListAboveMark())
+      out[actor] += std::to_string(version.seq);
+    return out;
+  }
+  // Expects that the disk has what the store has, and goes on from the disk. Returns any error.
+  std::string Restart() {
+    std::optional<std::string> error;
+    const auto take = [&](RestoredCopy&& copy) {
+      EXPECT_TRUE(Contents(copy.store) == Contents(store_)) << seq_;
+      EXPECT_EQ(copy.store.mark(), store_.mark());
+      EXPECT_EQ(copy.position, (Version{1, seq_}));
+      store_ = std::move(copy.store);
+      disk_ = CopyDisk(std::move(copy.book), copy.position);
+      error = "";
+    };
+    auto loading =
+        journal_.Load().then(take).eagerlyEvaluate([&](kj::Exception&& e) { error = Words(e); });
+    EXPECT_TRUE(world_->RunUntil([&] { return error.has_value(); }, absl::Seconds(10)));
+    return error.value();
+  }
+
+  ~DiskBookTest() noexcept override {}
+
+  std::unique_ptr<SimWorld> world_ = std::make_unique<SimWorld>(1);
+  ShardJournal journal_{world_->AddMachine("a").control(), *this, 0, {5, 5}};
   ActorStore store_;
-  DiskBook book_;
+  CopyDisk disk_;
+  uint64_t seq_ = 0;
+  std::map<std::string, std::string> records_;
+  size_t written_bytes_ = 0;
+
+ private:
+  kj::Promise<void> Write(Host&, std::vector<RecordChange> changes) override {
+    for (const RecordChange& change : changes) {
+      if (const auto* put = std::get_if<PutRecord>(&change))
+        written_bytes_ += (records_[put->key] = put->value).size();
+      if (const auto* one = std::get_if<EraseRecord>(&change)) records_.erase(one->key);
+      if (const auto* all = std::get_if<EraseRecords>(&change))
+        records_.erase(records_.lower_bound(all->begin), records_.lower_bound(all->end));
+    }
+    return kj::READY_NOW;
+  }
+  absl::Status Scan(std::string_view, std::string_view,
+                    const std::function<void(std::string_view, std::string_view)>& show) override {
+    for (const auto& [key, value] : records_) show(key, value);
+    return absl::OkStatus();
+  }
 };
 
-constexpr auto kImage = ActorUpdate::Kind::kImage;
-constexpr auto kDelta = ActorUpdate::Kind::kDelta;
-constexpr auto kTombstone = ActorUpdate::Kind::kTombstone;
-
-TEST_F(DiskBookTest, NumbersDeltasBehindTheirImage) {
-  EXPECT_EQ(Add(kImage, 1).index, 0u);
-  EXPECT_EQ(Add(kDelta, 2).index, 1u);
-  EXPECT_EQ(Add(kDelta, 3).index, 2u);
-  const auto image = Add(kImage, 4);
-  EXPECT_EQ(image.index, 0u);
-  EXPECT_EQ(image.erased, 2u);
-  EXPECT_EQ(Add(kDelta, 5).index, 1u);
+TEST_F(DiskBookTest, ARestartFindsWhatTheStoreHad) {
+  Random random(1);
+  for (int i = 0; i < 3000; ++i) {
+    if (random.Chance(0.2)) store_.RaiseMark({1, seq_ - std::min(seq_, random.Below(9))});
+    const uint64_t key = 100 + random.Below(20);
+    random.Chance(0.2) ? Erase(key, ++seq_)
+                       : Set(key, std::string(random.Below(4000), 's') + std::to_string(i));
+    if (random.Chance(0.03)) {
+      ASSERT_EQ(Restart(), "") << i;
+    }
+  }
 }
 
-TEST_F(DiskBookTest, WritesAnImageOnceDeltasAreLongerThanIt) {
-  Add(kImage, 1, 10'000);
-  EXPECT_EQ(Add(kDelta, 2, 6'000).index, 1u);
-  const auto put = Add(kDelta, 3, 6'000);
-  EXPECT_EQ(put.index, 0u);
-  EXPECT_EQ(put.erased, 1u);
-  EXPECT_EQ(put.update->kind, kImage);
-  EXPECT_EQ(put.update->version, (Version{1, 3}));
-}
-
-TEST_F(DiskBookTest, ErasesTombstonesThatTheStoreForgot) {
-  Add(kImage, 1);
-  Add(kDelta, 2);
-  EXPECT_EQ(Add(kTombstone, 3).erased, 1u);
-  EXPECT_TRUE(book_.Forget(store_).empty());
-  store_.RaiseMark({1, 3});
-  const auto erased = book_.Forget(store_);
-  ASSERT_EQ(erased.size(), 1u);
-  EXPECT_EQ(erased[0].actor, kActor);
-  EXPECT_EQ(erased[0].deltas, 0u);
-  EXPECT_TRUE(book_.Forget(store_).empty());
-}
-
-TEST_F(DiskBookTest, KeepsAnActorThatBeganAgainAfterItsTombstone) {
-  Add(kTombstone, 1);
-  Add(kImage, 2);
+TEST_F(DiskBookTest, ARestartAcceptsADroppedTombstoneThatASnapshotBroughtAgain) {
+  Set(100, "");
+  Erase(101, ++seq_);
+  while (records_.rbegin()->first[5] == 'L') Set(100, "");  // Until both actors have images.
   store_.RaiseMark({1, 2});
-  EXPECT_TRUE(book_.Forget(store_).empty());
-  EXPECT_EQ(Add(kDelta, 3).index, 1u);
+  Erase(101, 2);
+  EXPECT_EQ(Restart(), "");
+}
+
+TEST_F(DiskBookTest, WritesAboutTwiceTheChangesAndKeepsAboutTwiceTheState) {
+  for (int i = 0; i < 2000; ++i) {
+    Set(100 + i % 100, std::string(1000, 's'));
+    ASSERT_LE(records_.size(), 210u);
+  }
+  EXPECT_LE(written_bytes_, 2000u * 2200);
+}
+
+TEST_F(DiskBookTest, KeepsFewPatchesOfALargeStateAndSeldomWritesItWhole) {
+  for (int i = 1000; i < 1600; ++i) {
+    Set(100, std::string(200'000, 's') + std::to_string(i));
+    ASSERT_LE(records_.size(), 258u);
+  }
+  EXPECT_LE(written_bytes_, 5u * 200'000);
+}
+
+TEST_F(DiskBookTest, ErasedActorsFreeTheDisk) {
+  for (uint64_t key = 100; key < 120; ++key) Set(key, std::string(50'000, 's'));
+  for (uint64_t key = 100; key < 120; ++key) Erase(key, ++seq_);
+  for (const auto& [key, value] : records_) EXPECT_LT(value.size(), 1000u);
+  store_.RaiseMark({1, seq_});
+  Set(100, std::string(50'000, 's'));
+  EXPECT_EQ(records_.size(), 2u) << "the tombstones go with the next images";
+  EXPECT_EQ(Restart(), "");
+}
+
+TEST_F(DiskBookTest, ARestartRefusesAGapInTheLog) {
+  for (uint64_t key = 100; key < 104; ++key) Set(key, "s");
+  records_.erase(std::prev(records_.end(), 2));
+  EXPECT_NE(Restart().find("does not follow the one before it"), std::string::npos);
 }
 
 TEST(CopyDisk, CountsWhatIsWrittenUpToTheNumberThatIsDone) {
   ActorStore store;
   CopyDisk disk;
-  for (uint64_t seq = 1; seq <= 3; ++seq) disk.Record({}, store, 1, {1, seq});
+  for (uint64_t seq = 1; seq <= 3; ++seq) disk.Record({}, {}, store, 1, {1, seq});
   std::vector<DiskWrite> writes;
   disk.Take(absl::Seconds(5), writes);
   ASSERT_EQ(writes.size(), 3u);
@@ -94,10 +166,10 @@ TEST(CopyDisk, CountsWhatIsWrittenUpToTheNumberThatIsDone) {
 TEST(CopyDisk, OfANewLineageErasesWhatThereIsWithItsFirstWrite) {
   ActorStore store;
   CopyDisk disk;
-  disk.Record({}, store, 1, {1, 1});
+  disk.Record({}, {}, store, 1, {1, 1});
   disk.BeginAnew();
-  disk.Record({}, store, 2, {2, 1});
-  disk.Record({}, store, 2, {2, 2});
+  disk.Record({}, {}, store, 2, {2, 1});
+  disk.Record({}, {}, store, 2, {2, 2});
   std::vector<DiskWrite> writes;
   disk.Take(absl::ZeroDuration(), writes);
   ASSERT_EQ(writes.size(), 3u);

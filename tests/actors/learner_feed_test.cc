@@ -17,12 +17,10 @@ constexpr Version kVersion{1, 1};
 std::vector<ActorId> Fill(ActorStore& store, int actors, size_t state_bytes) {
   std::vector<ActorId> out;
   for (int i = 0; i < actors; ++i) {
-    ActorUpdate update;
-    update.actor = {1, absl::StrCat("a", i)};
-    update.version = kVersion;
-    update.state = std::make_shared<const std::string>(state_bytes, 'x');
-    EXPECT_EQ(store.Apply(update), ActorStore::Outcome::kApplied);
-    out.push_back(update.actor);
+    out.push_back({1, absl::StrCat("a", i)});
+    const std::string state(state_bytes, 'x');
+    EXPECT_EQ(store.Apply({}, {.actor = out.back(), .version = kVersion, .state = state}),
+              ActorStore::Outcome::kApplied);
   }
   return out;
 }
@@ -32,10 +30,10 @@ TEST(LearnerFeed, GivesNoMoreAtOnceThanAskedForButForOneChunk) {
   LearnerFeed feed(store, 1, 1, Fill(store, 1000, 2000));
   size_t chunks = 0, updates = 0;
   for (bool last = false; !last;) {
-    const auto some = feed.Collect(store, 1);
+    const auto some = feed.Collect({}, store, 1);
     ASSERT_EQ(some.size(), 1u);
     EXPECT_EQ(some[0].chunk, chunks++);
-    updates += some[0].updates.size();
+    for (const ActorUpdate& update : some[0].updates) updates += update.state.size() == 2000;
     last = some[0].last;
     feed.Acknowledge(static_cast<uint32_t>(chunks));
   }
@@ -47,13 +45,13 @@ TEST(LearnerFeed, GivesNoMoreAtOnceThanAskedForButForOneChunk) {
 TEST(LearnerFeed, SendsTheSameChunksAgainAfterALostLink) {
   ActorStore store;
   LearnerFeed feed(store, 1, 1, Fill(store, 300, 2000));
-  const auto before = feed.Collect(store, 10 << 20);
+  const auto before = feed.Collect({}, store, 10 << 20);
   feed.Rewind();
-  const auto after = feed.Collect(store, 10 << 20);
+  const auto after = feed.Collect({}, store, 10 << 20);
   ASSERT_EQ(before.size(), after.size());
   for (size_t i = 0; i < before.size(); ++i) {
     EXPECT_EQ(before[i].chunk, after[i].chunk);
-    EXPECT_EQ(before[i].updates, after[i].updates);
+    EXPECT_EQ(before[i].updates.bytes(), after[i].updates.bytes());
   }
 }
 

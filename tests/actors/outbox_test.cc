@@ -25,12 +25,6 @@ std::vector<uint64_t> Turns(const OutboxSnapshot& list) {
   return out;
 }
 
-// Returns the changes as another copy gets them.
-OutboxChanges AsSent(OutboxChanges changes) {
-  changes.later = nullptr;
-  return changes;
-}
-
 TEST(Outbox, KeepsWhatIsToldUntilItIsAnswered) {
   Outbox box;
   EXPECT_TRUE(box.empty());
@@ -87,12 +81,12 @@ TEST(Outbox, ADifferenceMakesTheLaterOfTheEarlierList) {
   const auto before = box.snapshot();
   box.Remove({{2, 0}});
   ASSERT_TRUE(box.Add(ToldCall(6)).ok());
-  const auto changes = AsSent(Difference(before, box.snapshot()));
+  const auto changes = Difference(before, box.snapshot());
   EXPECT_THAT(changes.done, ElementsAre(ToldNumber{2, 0}));
   EXPECT_EQ(changes.added.size(), 1u);
   EXPECT_EQ(*Apply(before, changes), *box.snapshot());
 
-  const auto all = AsSent(Difference(nullptr, box.snapshot()));
+  const auto all = Difference(nullptr, box.snapshot());
   EXPECT_EQ(*Apply(nullptr, all), *box.snapshot());
   EXPECT_EQ(Apply(box.snapshot(), Difference(box.snapshot(), nullptr)), nullptr);
 }
@@ -117,7 +111,7 @@ TEST(Outbox, AndItsCopyFollowRandomChangesOfALongList) {
       turns.erase(turns.begin() + static_cast<ptrdiff_t>(at));
       at += random.Chance(0.1);
     }
-    copy = Apply(copy, AsSent(Difference(before, box.snapshot())));
+    copy = Apply(copy, Difference(before, box.snapshot()));
     ASSERT_EQ(Turns(box.snapshot()), turns) << round;
     ASSERT_EQ(Turns(copy), turns) << round;
     if (turns.size() < 2) continue;

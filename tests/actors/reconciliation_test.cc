@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
+#include "some_updates.h"
 #include "troupe/actors/replication/backup.h"
 
 namespace troupe {
@@ -14,12 +15,8 @@ ActorId Named(const std::string& key) { return {7, key}; }
 
 void Put(ActorStore& store, const std::string& key, Version version,
          ActorUpdate::Kind kind = ActorUpdate::Kind::kImage) {
-  ActorUpdate update;
-  update.actor = Named(key);
-  update.version = version;
-  update.kind = kind;
-  if (kind == ActorUpdate::Kind::kImage) update.state = std::make_shared<const std::string>(key);
-  ASSERT_EQ(store.Apply(update), ActorStore::Outcome::kApplied);
+  ASSERT_EQ(store.Apply({}, {.actor = Named(key), .kind = kind, .version = version, .state = key}),
+            ActorStore::Outcome::kApplied);
 }
 
 // Returns the report that a copy with this store sends to a new primary.
@@ -111,11 +108,9 @@ TEST_F(Reconciliation, ACopyTakesABatchWithAnyNumberOfChunksOnlyAsAWhole) {
   constexpr uint32_t kChunks = 5000;
   for (uint32_t chunk = 0; chunk < kChunks; ++chunk) {
     ASSERT_EQ(copy.store.size(), 0u);
-    auto update = std::make_shared<ActorUpdate>();
-    update->actor = {7, std::to_string(chunk)};
-    update->version = {1, 1};
-    send(Batch{1, chunk, kChunks, {update}});
-    send(Batch{1, chunk, kChunks, {update}});  // A repeated chunk does not count twice.
+    const Updates update = UpdatesOf({.actor = Named(std::to_string(chunk)), .version = {1, 1}});
+    send(Batch{1, chunk, kChunks, update});
+    send(Batch{1, chunk, kChunks, update});  // A repeated chunk does not count twice.
   }
   EXPECT_EQ(copy.store.size(), kChunks);
 }

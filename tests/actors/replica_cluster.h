@@ -15,6 +15,7 @@
 
 #include "capnp/message.h"
 #include "gtest/gtest.h"
+#include "some_updates.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/replica_codec.h"
 #include "troupe/actors/replication/shard_replica.h"
@@ -28,7 +29,7 @@ class WordActors : public ActorSource {
   struct Live {
     std::string words;
     RecordTable records;
-    bool fresh = true;
+    BooksWriter writer = {};
     bool mid_turn = false;
     bool gone = false;
   };
@@ -36,7 +37,8 @@ class WordActors : public ActorSource {
   Live& Get(const ShardReplica& replica, const ActorId& id) {
     auto [it, fresh] = live_.try_emplace(id);
     const StoredActor* stored = fresh ? replica.store().Find(id) : nullptr;
-    if (stored != nullptr) it->second = {*stored->state, stored->records, false, false, false};
+    if (stored != nullptr)
+      it->second = {*stored->state, ActorBooks::Read(stored->books, absl::UnixEpoch()).records};
     return it->second;
   }
   std::optional<ActorChange> Encode(const ActorId& id) override {
@@ -45,11 +47,9 @@ class WordActors : public ActorSource {
     return Take(actor);
   }
   static ActorChange Take(Live& actor) {
-    ActorChange change;
+    ActorChange change = NextChange(actor.words, actor.records, actor.writer);
     change.removed = actor.gone;
-    change.state = std::make_shared<const std::string>(actor.words);
-    change.records = actor.fresh ? actor.records.TakeWhole() : actor.records.TakeChanges();
-    actor.fresh = actor.gone;
+    if (actor.gone) actor.writer.StartOver();
     return change;
   }
   bool Busy() const override { return busy; }
@@ -189,8 +189,8 @@ class ReplicaCluster {
     ++delivered;
     capnp::MallocMessageBuilder builder;
     auto root = builder.initRoot<wire::ReplicaMessage>();
-    Encode(message, now, root);
-    auto decoded = DecodeReplicaMessage(root.asReader(), now);
+    Encode(message, root);
+    auto decoded = DecodeReplicaMessage(root.asReader());
     ASSERT_TRUE(decoded.ok()) << decoded.status();
     ReplicaEffects out;
     copies.at(to).replica->OnMessage(now, from, *decoded, out);

@@ -147,15 +147,14 @@ TEST(ShardReplica, TakesAnActorOverWithAllThatIsKnownOfIt) {
   change.state = std::make_shared<const std::string>("w");
   RecordTable records;
   records.Add(cluster.now, ClientCall{{8, 8}, 1, 0}, 1, RecordStatus::kOk, "");
-  change.records = records.TakeWhole();
   Outbox outbox;
   ASSERT_TRUE(outbox.Add(Told{{1, 0}, {7, "b"}, 1, 1, {4, 1}, Payload()}).ok());
-  change.duties.outbox = outbox.snapshot();
-  change.duties.agenda = std::make_shared<const Agenda>(Agenda{SetOf(kSavepointTable)});
   auto begun = std::make_shared<BegunTurn>();
   begun->kind = BegunTurn::Kind::kPart;
   begun->table = 3;
-  change.duties.begun = begun;
+  change.books =
+      ActorBooks{{.agenda = {SetOf(kSavepointTable)}}, records, outbox.snapshot(), begun}.Encode(
+          cluster.now);
   cluster.Leader().replica->Stage(actor, std::move(change));
   cluster.Run();
   // Makes the copies differ, so that the new primary must send the whole actor.
@@ -166,8 +165,9 @@ TEST(ShardReplica, TakesAnActorOverWithAllThatIsKnownOfIt) {
   for (CopyId copy : cluster.entry().isr) {
     const StoredActor& held = *cluster.copies.at(copy).replica->store().Find(actor);
     EXPECT_EQ(*held.state, "w");
-    EXPECT_EQ(held.records.record_count(), 1u);
-    EXPECT_TRUE(held.duties.outbox && held.duties.has_savepoint() && held.duties.begun);
+    const ActorBooks books = ActorBooks::Read(held.books, held.written);
+    EXPECT_EQ(books.records.record_count(), 1u);
+    EXPECT_TRUE(books.outbox && books.summary.agenda.has_savepoint() && books.begun);
   }
 }
 

@@ -122,7 +122,8 @@ class ShardWalk {
     uint64_t lineage = 0;
     Version position;
     Version mark;
-    std::map<ActorId, std::map<uint32_t, SharedUpdate>> actors;
+    std::map<ActorId, Updates> images;
+    std::vector<DiskWrite> log;
     std::deque<DiskWrite> waiting;
 
     void Do(const DiskWrite& write);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "shard_walk.h"
+#include "some_updates.h"
 
 namespace troupe {
 
@@ -16,6 +17,7 @@ class ShardWalk::Actors final : public ActorSource {
   struct Live {
     std::string calls;  // The numbers of all calls applied so far, one byte each.
     RecordTable records;
+    BooksWriter writer;
     // True if the store does not have the actor yet. The next update must then contain the whole
     // state of the actor.
     bool fresh = true;
@@ -31,7 +33,7 @@ class ShardWalk::Actors final : public ActorSource {
     const StoredActor* stored = fresh ? replica.store().Find(id) : nullptr;
     if (stored != nullptr) {
       it->second.calls = *stored->state;
-      it->second.records = stored->records;
+      it->second.records = ActorBooks::Read(stored->books, absl::UnixEpoch()).records;
       it->second.fresh = false;
     }
     return it->second;
@@ -46,10 +48,9 @@ class ShardWalk::Actors final : public ActorSource {
   }
 
   static ActorChange Take(Live& actor) {
-    ActorChange change;
+    ActorChange change = NextChange(actor.calls, actor.records, actor.writer);
     change.removed = actor.gone;
-    change.state = std::make_shared<const std::string>(actor.calls);
-    change.records = actor.fresh ? actor.records.TakeWhole() : actor.records.TakeChanges();
+    if (actor.gone) actor.writer.StartOver();
     actor.fresh = actor.gone;
     actor.dirty = false;
     return change;
@@ -232,7 +233,7 @@ inline void ShardWalk::CheckStore(int node) {
     const StoredActor* actor = store.Find(entry.actor);
     std::string content = actor == nullptr ? "tombstone" : "has " + *actor->state;
     if (actor != nullptr && !mutations_.record_outside_batch) {
-      content += " and " + std::to_string(actor->records.record_count());
+      content += " and " + actor->books;
     }
     auto [it, fresh] = contents_.try_emplace({entry.actor, entry.version}, content);
     if (!fresh && it->second != content) Fail("one version has two contents");

@@ -68,15 +68,13 @@ inline void ShardWalk::Boots(int node, Boot boot) {
 // ---- Simulated disks
 
 inline void ShardWalk::Disk::Do(const DiskWrite& write) {
-  if (write.anew) actors.clear();
-  for (const DiskWrite::Put& put : write.puts) {
-    auto& records = actors[put.update->actor];
-    for (uint32_t i = 1; i <= put.erased; ++i) records.erase(i);
-    records[put.index] = put.update;
-  }
-  for (const DiskWrite::Erase& gone : write.erased) actors.erase(gone.actor);
-  lineage = write.lineage;
   position = write.position;
+  if (write.index != 0) return log.push_back(write);
+  log.clear();
+  if (write.anew) images.clear();
+  for (const ActorUpdate& image : write.updates) images[ActorId(image.actor)] = UpdatesOf(image);
+  for (const ActorId& gone : write.erased) images.erase(gone);
+  lineage = write.lineage;
   mark = write.mark;
 }
 
@@ -84,14 +82,13 @@ inline RestoredCopy ShardWalk::Disk::Read(absl::Time now) const {
   RestoredCopy out;
   out.lineage = lineage;
   out.position = position;
-  for (const auto& [actor, records] : actors) {
-    for (const auto& [index, update] : records) {
-      if (out.store.Apply(*update) != ActorStore::Outcome::kApplied) std::abort();
-      out.book.Know(*update, index);
-    }
+  out.Take(now, 0, {});
+  for (const auto& [actor, image] : images) KJ_REQUIRE(out.Take(now, 0, image));
+  for (const DiskWrite& write : log) {
+    out.store.RaiseMark(write.mark);
+    KJ_REQUIRE(out.Take(now, write.index, write.updates));
   }
   out.store.RaiseMark(mark);
-  out.store.AgeRecords(now);
   return out;
 }
 
@@ -192,7 +189,7 @@ inline void ShardWalk::Crash(int node, uint32_t r) {
     disk.waiting.clear();
     if (r / 16 % 16 == 0) {
       Say("node " + std::to_string(node) + " loses its disk");
-      disk = Disk{disk.id + 1, 0, {}, {}, {}, {}};
+      disk = Disk{disk.id + 1, 0, {}, {}, {}, {}, {}};
     }
   }
   Node fresh;

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "replica_cluster.h"
+#include "troupe/rpc/flat_bytes.h"
 #include "troupe/runtime/random.h"
 
 namespace troupe {
@@ -12,6 +13,13 @@ std::string NoiseOf(Random& random, size_t size) {
   std::string out(size, '\0');
   for (char& c : out) c = static_cast<char>(random.Next());
   return out;
+}
+
+// `numbers` are the sizes of the front and the back, and then the offset and size of a run.
+std::string PatchOf(std::initializer_list<uint32_t> numbers, const char* run = "") {
+  std::string out;
+  for (const uint32_t number : numbers) AppendFlat(number, out);
+  return out + run;
 }
 
 TEST(StatePatch, MakesTheLaterStateOfTheEarlierOne) {
@@ -26,6 +34,7 @@ TEST(StatePatch, MakesTheLaterStateOfTheEarlierOne) {
       after.replace(random.Below(after.size() + 1), removed, NoiseOf(random, added));
     }
     if (const auto patch = MakePatch(before, after)) {
+      ASSERT_TRUE(PatchFits(before.size(), *patch)) << i;
       ASSERT_EQ(ApplyPatch(before, *patch), after) << i;
       ++patches;
     }
@@ -42,16 +51,18 @@ TEST(StatePatch, IsNotMadeForASmallOrAWhollyNewState) {
 }
 
 TEST(StatePatch, ThatDoesNotFitIsRefused) {
-  EXPECT_FALSE(ApplyPatch("abc", {0, 4, {}}));
-  EXPECT_FALSE(ApplyPatch("abc", {3, 0, {{2, "xy"}}}));
-  EXPECT_FALSE(ApplyPatch("abc", {3, 0, {{4, ""}}}));
+  EXPECT_TRUE(PatchFits(3, PatchOf({3, 0, 1, 2}, "xy")));
+  EXPECT_FALSE(PatchFits(3, PatchOf({3, 0, 1, 2}, "x")));
+  EXPECT_FALSE(PatchFits(3, PatchOf({0, 4})));
+  EXPECT_FALSE(PatchFits(3, PatchOf({3, 0, 2, 2}, "xy")));
+  EXPECT_FALSE(PatchFits(3, PatchOf({3, 0, 4, 0})));
 }
 
 TEST(StatePatch, CannotAddMoreBytesThanItHas) {
-  EXPECT_FALSE(ApplyPatch("abc", {3, 3, {}}));
+  EXPECT_FALSE(PatchFits(3, PatchOf({3, 3})));
   const std::string before(8192, '\0'), after(9000, '\0');
   const auto patch = MakePatch(before, after);
-  ASSERT_TRUE(patch);
+  ASSERT_TRUE(patch && PatchFits(before.size(), *patch));
   EXPECT_EQ(ApplyPatch(before, *patch), after);
 }
 
@@ -62,7 +73,7 @@ TEST(StatePatch, GoesToTheCopiesInPlaceOfTheState) {
   cluster.Write(cluster.primary(), "a", "y", 2);
   cluster.Collect();
   capnp::MallocMessageBuilder message;
-  Encode(cluster.network.front().message, cluster.now, message.initRoot<wire::ReplicaMessage>());
+  Encode(cluster.network.front().message, message.initRoot<wire::ReplicaMessage>());
   EXPECT_LT(capnp::computeSerializedSizeInWords(message) * sizeof(capnp::word), 1000u);
   cluster.Run();
   EXPECT_EQ(cluster.Words(cluster.Backup(), "a"), std::string(100'000, 'x') + "y");

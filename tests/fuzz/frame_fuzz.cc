@@ -46,8 +46,6 @@ class FixedStream final : public kj::AsyncIoStream {
 // Decodes the header of each frame. Throws if a header is malformed.
 class HeaderReader final : public FrameSink {
  public:
-  explicit HeaderReader(Clock& clock) : clock_(clock) {}
-
   void OnFrame(kj::Own<Frame> frame) override {
     ++frames;
     switch (frame->kind()) {
@@ -70,7 +68,7 @@ class HeaderReader final : public FrameSink {
       }
       case wire::KIND_REPLICA:
         for (auto message : frame->header<wire::ReplicaFrame>().getMessages()) {
-          DecodeReplicaMessage(message, clock_.Now()).IgnoreError();
+          DecodeReplicaMessage(message).IgnoreError();
         }
         break;
       default:
@@ -78,9 +76,6 @@ class HeaderReader final : public FrameSink {
     }
   }
   size_t frames = 0;
-
- private:
-  Clock& clock_;
 };
 
 }  // namespace
@@ -91,7 +86,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size == 0) return 0;
   static auto* world = new SimWorld(1);
   static Host& host = world->AddMachine("a").control();
-  HeaderReader reader(host.clock());
+  HeaderReader reader;
   FrameStream stream(
       kj::heap<FixedStream>(kj::arrayPtr(data + 1, size - 1), data[0] == 0 ? size : data[0]),
       host.clock(), ReadWhen::kAlways);

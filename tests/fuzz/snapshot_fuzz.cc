@@ -7,6 +7,8 @@
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/replica_codec.h"
 #include "troupe/actors/replication/shard_replica.h"
+#include "troupe/actors/replication/state_patch.h"
+#include "troupe/actors/state/actor_books.h"
 #include "troupe/rpc/words.h"
 
 namespace troupe {
@@ -19,44 +21,64 @@ class NoActors final : public ActorSource {
 };
 
 // Returns nullopt if the bytes cannot be decoded.
-std::optional<ReplicaMessage> Read(std::span<const std::byte> bytes, absl::Time now) {
+std::optional<ReplicaMessage> Read(std::span<const std::byte> bytes) {
   if (bytes.empty()) return std::nullopt;
   const auto words = CopyWords(bytes);
   std::optional<ReplicaMessage> out;
   kj::runCatchingExceptions([&] {
     capnp::FlatArrayMessageReader reader(words, {.traversalLimitInWords = 8 * words.size() + 1024});
-    auto message = DecodeReplicaMessage(reader.getRoot<wire::ReplicaMessage>(), now);
-    if (message.ok()) out = *std::move(message);
+    auto message = DecodeReplicaMessage(reader.getRoot<wire::ReplicaMessage>());
+    if (!message.ok()) return;
+    if (auto* batch = std::get_if<Batch>(&message->body)) batch->updates = batch->updates.Owned();
+    if (auto* part = std::get_if<Snapshot>(&message->body)) part->updates = part->updates.Owned();
+    out = *std::move(message);
   });
   return out;
 }
 
-void EncodeAgain(const ReplicaMessage& message, absl::Time now) {
+void EncodeAgain(const ReplicaMessage& message) {
   capnp::MallocMessageBuilder out;
-  Encode(message, now, out.initRoot<wire::ReplicaMessage>());
+  Encode(message, out.initRoot<wire::ReplicaMessage>());
   const auto words = capnp::messageToFlatArray(out);
   fuzz::Require(
-      Read({reinterpret_cast<const std::byte*>(words.begin()), words.asBytes().size()}, now)
-          .has_value(),
+      Read({reinterpret_cast<const std::byte*>(words.begin()), words.asBytes().size()}).has_value(),
       "a message survives encoding");
 }
 
 // Applies a received patch to `before`, even if the patch was made for another version. Then checks
 // that MakePatch() for the same change gives a patch with the same result.
-void TryPatch(const std::string& before, const StatePatch& patch) {
-  const auto after = ApplyPatch(before, patch);
-  if (!after) return;
-  fuzz::Require(after->size() == patch.front + patch.back, "a state has the size of its patch");
-  const auto own = MakePatch(before, *after);
-  fuzz::Require(!own || ApplyPatch(before, *own) == after, "a patch yields the new state");
+void TryPatch(const std::string& before, std::string_view patch) {
+  if (!PatchFits(before.size(), patch)) return;
+  const std::string after = ApplyPatch(before, patch);
+  fuzz::Require(after.size() <= before.size() + patch.size(), "a patch adds at most its own size");
+  const auto own = MakePatch(before, after);
+  fuzz::Require(!own || (PatchFits(before.size(), *own) && ApplyPatch(before, *own) == after),
+                "a patch yields the new state");
 }
 
-void Store(ActorStore& store, const std::vector<SharedUpdate>& updates) {
-  for (const auto& update : updates) {
-    const StoredActor* held = store.Find(update->actor);
-    if (held != nullptr && update->patch != nullptr) TryPatch(*held->state, *update->patch);
-    store.Apply(*update);
-    store.Image(update->actor);
+// Books are either refused, or can be written and read again.
+void TryBooks(const StoredActor& held) {
+  BooksSummary::Of(held.books);
+  ActorBooks books;
+  const auto read = [&] { books = ActorBooks::Read(held.books, held.written); };
+  if (kj::runCatchingExceptions(read) != nullptr) return;
+  books.records.Age(held.written);
+  ActorBooks::Read(std::move(books).Encode(held.written), held.written);
+}
+
+void Store(ActorStore& store, const Updates& updates) {
+  for (const ActorUpdate& update : updates) {
+    const ActorId actor(update.actor);
+    const StoredActor* held = store.Find(actor);
+    if (held != nullptr && update.state_form == ActorUpdate::StateForm::kPatch)
+      TryPatch(*held->state, update.state);
+    store.Apply({}, update);
+    held = store.Find(actor);
+    if (held == nullptr) continue;
+    std::string image;
+    held->Whole({}, actor).AppendTo(image);
+    fuzz::Require(Updates::Check(image).has_value(), "a stored actor can be sent on");
+    TryBooks(*held);
   }
 }
 
@@ -86,10 +108,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ThreeCopies copies(now);
   ActorStore store;
   while (!input.empty()) {
-    const auto message = Read(fuzz::TakePiece(input), now);
+    const auto message = Read(fuzz::TakePiece(input));
     now += absl::Milliseconds(60);
     if (message) {
-      EncodeAgain(*message, now);
+      EncodeAgain(*message);
       if (auto* batch = std::get_if<Batch>(&message->body)) Store(store, batch->updates);
       if (auto* part = std::get_if<Snapshot>(&message->body)) Store(store, part->updates);
       for (CopyId to = 1; to <= 3; ++to) {

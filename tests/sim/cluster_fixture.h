@@ -8,6 +8,7 @@
 #include "counter.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/shard_replica.h"
+#include "troupe/actors/state/actor_books.h"
 #include "troupe/rpc/status.h"
 #include "troupe/sim/cluster.h"
 
@@ -43,13 +44,15 @@ class ClusterFixture : public ::testing::TestWithParam<uint64_t> {
   }
 
   // Returns the table in which the primary records the calls to `actor`, to detect repeated calls.
-  const RecordTable& RecordsOf(const ActorId& actor) {
-    const RecordTable* records = nullptr;
+  // Its times count from its last change, which is at absl::UnixEpoch().
+  RecordTable RecordsOf(const ActorId& actor) {
+    std::optional<RecordTable> records;
     cluster_->node(cluster_->PrimaryOf(actor)).ForEachReplica([&](const ShardReplica& replica) {
       if (!replica.serving()) return;
-      if (const auto* stored = replica.store().Find(actor)) records = &stored->records;
+      if (const auto* stored = replica.store().Find(actor))
+        records = ActorBooks::Read(stored->books, absl::UnixEpoch()).records;
     });
-    return *records;
+    return std::move(records).value();
   }
 
   // Calls that run in the background of a test. Only one caller adds to each counter, so the

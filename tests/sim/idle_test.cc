@@ -92,11 +92,22 @@ TEST_P(IdleTest, ACallToAnIdleNodeGetsTheNodesErrorBeforeItsDeadline) {
   }
 }
 
-TEST_P(IdleTest, ActorsThatWerePackedSurviveFailovers) {
+TEST_P(IdleTest, AnActorWithMalformedBooksRefusesCallsWhileItsNeighboursAnswer) {
+  Start({"a"});
+  cluster_->node("a").ForEachReplica([](const ShardReplica& replica) {
+    const_cast<ActorStore&>(replica.store())
+        .Apply({}, {.actor = CounterId("{s}bad"), .version = {1, 1}, .books = "junk"});
+  });
+  EXPECT_THAT(ErrorOf(client_->Get<Counter>("{s}bad").addRequest().send().ignoreResult()),
+              ::testing::HasSubstr("its call records or told calls are malformed"));
+  EXPECT_EQ(Add("{s}good"), 1u);
+}
+
+TEST_P(IdleTest, ActorsThatHaveRestedSurviveFailovers) {
   Start({"a", "b", "c"});
   for (int i = 0; i < 30; ++i) Add("k" + std::to_string(i), i);
   for (const char* node : {"a", "b", "c"}) {
-    cluster_->Run(3 * kPackingPause);
+    cluster_->Run(absl::Seconds(15));
     cluster_->Kill(node);
     cluster_->Run(absl::Seconds(1));
     cluster_->Restart(node);

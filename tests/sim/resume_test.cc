@@ -10,6 +10,7 @@
 #include "transfers.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/shard_replica.h"
+#include "troupe/actors/state/actor_books.h"
 #include "troupe/rpc/status.h"
 #include "troupe/sim/cluster.h"
 
@@ -97,9 +98,9 @@ TEST_P(ResumeTest, TheTurnThatAskedForItStaysRepeatableThroughAFailover) {
       if (!cluster.has(name)) continue;
       cluster.node(name).ForEachReplica([&](const ShardReplica& replica) {
         const auto* stored = replica.store().Find(payer);
-        if (stored == nullptr || !stored->resume) return;
+        if (stored == nullptr || !BooksSummary::Of(stored->books).resume) return;
         if (stored->version.epoch != epoch || stored->version.seq == 1) return;
-        repeatable.push_back(stored->oldest_repeatable);
+        repeatable.push_back(BooksSummary::Of(stored->books).oldest_repeatable);
       });
     }
     return repeatable;

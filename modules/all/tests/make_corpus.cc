@@ -15,12 +15,14 @@
 #include "troupe/actors/gateway.capnp.h"
 #include "troupe/actors/names/big_endian.h"
 #include "troupe/actors/replication/replica_codec.h"
-#include "troupe/actors/replication/update_codec.h"
+#include "troupe/actors/replication/state_patch.h"
+#include "troupe/actors/state/actor_books.h"
 #include "troupe/balance/load/load_codec.h"
 #include "troupe/membership/control.capnp.h"
 #include "troupe/membership/gossip/gossip_codec.h"
 #include "troupe/membership/map/cluster_codec.h"
 #include "troupe/membership/register/register_codec.h"
+#include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/link.h"
 #include "troupe/rpc/wire.capnp.h"
 #include "troupe/state_map/tree/map_page.h"
@@ -182,23 +184,30 @@ void WriteLoads(Corpus& corpus) {
 
 // ---- Replication.
 
-SharedUpdate Update(ActorUpdate::Kind kind) {
-  ActorUpdate update;
-  update.actor = {0x1234, "key"};
-  update.kind = kind;
-  update.version = {2, 2};
-  update.base = {2, 1};
-  update.state = std::make_shared<const Text>("state of eight bytes....");
+Updates UpdatesOf(const ActorUpdate& update) {
+  Text bytes;
+  update.AppendTo(bytes);
+  return Updates(std::move(bytes));
+}
+
+Updates Update(ActorUpdate::Kind kind, Version version = {2, 2}) {
   RecordTable records;
   records.Add(absl::FromUnixSeconds(1000), ClientCall{{1, 2}, 3, 1}, 7, RecordStatus::kOk, "yes");
   records.Add(absl::FromUnixSeconds(1000), ActorCall{{0x1234, "other"}, 1, 1, 4, 2, {5, 6}}, 7,
               RecordStatus::kError, "no");
-  update.records = records.TakeWhole();
-  return std::make_shared<const ActorUpdate>(std::move(update));
+  Outbox outbox;
+  outbox.Add({{4, 0}, {0x1234, "other"}, 1, 2, {3, 4}, Payload()}).IgnoreError();
+  auto begun = std::make_shared<BegunTurn>(BegunTurn{.kind = BegunTurn::Kind::kPart, .table = 2});
+  ActorBooks books{{.turn = 5, .agenda = {SetOf(2)}}, records, outbox.snapshot(), begun};
+  return UpdatesOf({.actor = ActorId{0x1234, "key"},
+                    .kind = kind,
+                    .version = version,
+                    .base = {2, 1},
+                    .state = "state of eight bytes....",
+                    .books = std::move(books).Encode(absl::FromUnixSeconds(1000))});
 }
 
 void WriteSnapshots(Corpus& corpus) {
-  const absl::Time now = absl::FromUnixSeconds(1000);
   auto write = [&](const Text& name, ReplicaBody body) {
     ReplicaMessage message;
     message.lineage = 1;
@@ -207,19 +216,19 @@ void WriteSnapshots(Corpus& corpus) {
     message.target = 2;
     message.body = std::move(body);
     capnp::MallocMessageBuilder out;
-    Encode(message, now, out.initRoot<wire::ReplicaMessage>());
+    Encode(message, out.initRoot<wire::ReplicaMessage>());
     corpus.Write("snapshot", name, Piece(Of(out)));
     capnp::MallocMessageBuilder frame;
-    Encode(message, now, frame.initRoot<wire::ReplicaFrame>().initMessages(1)[0]);
+    Encode(message, frame.initRoot<wire::ReplicaFrame>().initMessages(1)[0]);
     corpus.Write("frame", "replica_" + name,
                  Text(1, '\0') + fuzz::FrameOf(wire::KIND_REPLICA, Of(frame)));
   };
   write("heartbeat", Heartbeat{});
-  write("batch", Batch{2, 0, 1, {Update(ActorUpdate::Kind::kImage)}});
-  write("delta", Batch{3, 0, 1, {Update(ActorUpdate::Kind::kDelta)}});
-  write("tombstone", Batch{1, 0, 1, {Update(ActorUpdate::Kind::kTombstone)}});
+  write("batch", Batch{2, 0, 1, Update(ActorUpdate::Kind::kImage)});
+  write("delta", Batch{3, 0, 1, Update(ActorUpdate::Kind::kDelta)});
+  write("tombstone", Batch{1, 0, 1, Update(ActorUpdate::Kind::kTombstone)});
   write("report_request", ReportRequest{ReportRequest::Scope::kAll, 1});
-  write("snapshot", Snapshot{1, 2, 0, true, {Update(ActorUpdate::Kind::kImage)}});
+  write("snapshot", Snapshot{1, 2, 0, true, Update(ActorUpdate::Kind::kImage)});
   write("ack", Ack{SyncState::kSynced, 1, 0, 0, 5, 1});
   write("reject", Reject{2});
   write("report", Report{1, 0, true, {1, 1}, {{{0x1234, "key"}, {1, 1}}}});
@@ -235,21 +244,22 @@ void WritePatches(Corpus& corpus) {
                                  .target = shard.primary % 3 + 1,
                                  .body = std::move(body)};
     capnp::MallocMessageBuilder out;
-    Encode(message, absl::FromUnixSeconds(1000), out.initRoot<wire::ReplicaMessage>());
+    Encode(message, out.initRoot<wire::ReplicaMessage>());
     return Piece(Of(out));
   };
   const Text before = Text(512, 'a') + Text(512, 'b');
   auto write = [&](const Text& name, const Text& after) {
-    auto image = std::make_shared<ActorUpdate>(), delta = std::make_shared<ActorUpdate>();
-    image->actor = delta->actor = {0x1234, "key"};
-    image->version = delta->base = {shard.epoch, 1};
-    image->state = std::make_shared<const Text>(before);
-    delta->kind = ActorUpdate::Kind::kDelta;
-    delta->version = {shard.epoch, 2};
-    delta->patch = std::make_shared<const StatePatch>(MakePatch(before, after).value());
+    const ActorId actor{0x1234, "key"};
+    const Updates image = UpdatesOf({.actor = actor, .version = {shard.epoch, 1}, .state = before});
+    const Updates delta = UpdatesOf({actor,
+                                     ActorUpdate::Kind::kDelta,
+                                     {shard.epoch, 2},
+                                     {shard.epoch, 1},
+                                     ActorUpdate::StateForm::kPatch,
+                                     MakePatch(before, after).value()});
     corpus.Write("snapshot", name,
                  piece(ReportRequest{ReportRequest::Scope::kAboveMark, 1}) +
-                     piece(Batch{1, 0, 1, {image}}) + piece(Batch{2, 0, 1, {delta}}));
+                     piece(Batch{1, 0, 1, image}) + piece(Batch{2, 0, 1, delta}));
   };
   write("patch_in_place", Text(before).replace(0, 1, "x").replace(700, 1, "y"));
   write("patch_grows", Text(before).insert(512, "inserted"));
@@ -288,26 +298,21 @@ void WritePages(Corpus& corpus) {
 void WriteDisk(Corpus& corpus) {
   capnp::MallocMessageBuilder meta;
   auto shard = meta.initRoot<wire::DiskShard>();
-  shard.setFormat(1);
+  shard.setFormat(2);
   shard.setClusterHi(5);
   shard.setClusterLo(5);
   shard.setLineage(1);
   shard.setEpoch(2);
   shard.setSeq(2);
-  auto record = [](const SharedUpdate& update) {
-    capnp::MallocMessageBuilder message;
-    replica_codec::EncodeUpdates({update}, absl::FromUnixSeconds(1000),
-                                 message.initRoot<wire::DiskUpdates>().initUpdates(1));
-    return Piece(Of(message));
-  };
-  ActorUpdate older = *Update(ActorUpdate::Kind::kImage);
-  older.version = {2, 1};  // The delta changes this version.
-  const Text image =
-      Piece(Text("a\0\0\0\0", 5)) + record(std::make_shared<const ActorUpdate>(std::move(older)));
-  const Text delta = Piece(Text("a\0\0\0\1", 5)) + record(Update(ActorUpdate::Kind::kDelta));
-  const Text whole = Piece("m") + Piece(Of(meta));
-  corpus.Write("disk", "image", image + whole);
-  corpus.Write("disk", "delta", image + delta + whole);
+  const Text image = Piece("I") + Piece(Text(Update(ActorUpdate::Kind::kImage, {2, 1}).bytes()));
+  Text logged;
+  AppendFlat(Version{2, 2}, logged);  // The position.
+  AppendFlat(Version{2, 1}, logged);  // The mark.
+  logged += Update(ActorUpdate::Kind::kDelta).bytes();
+  const Text delta = Piece(Text("L\0\0\0\1", 5)) + Piece(logged);
+  const Text whole = Piece("D") + Piece(Of(meta));
+  corpus.Write("disk", "image", whole + image);
+  corpus.Write("disk", "delta", whole + image + delta);
   corpus.Write("disk", "no_meta", image);
 }
 

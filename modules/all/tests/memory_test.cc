@@ -130,10 +130,8 @@ class MemoryTest : public ClusterFixture {
     uint64_t bytes = 0;
     if (!cluster_->has(node)) return bytes;
     cluster_->node(node).ForEachReplica([&bytes](const ShardReplica& copy) {
-      for (const auto& entry : copy.store().ListAll()) {
-        const auto state = copy.store().Image(entry.actor)->state;
-        if (state != nullptr) bytes += state->size();
-      }
+      copy.store().ForEach(
+          [&](const ActorId&, const StoredActor& held) { bytes += held.state->size(); });
     });
     most_stored_ = std::max(most_stored_, bytes);
     return bytes;

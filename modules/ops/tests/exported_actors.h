@@ -18,7 +18,7 @@ class ExportedActors final : public ClusterExport::Receiver {
   void Take(ShardId shard, const Payload& page) override {
     capnp::FlatArrayMessageReader reader(page.words());
     auto actors = DecodeExport(reader.getRoot<wire::ExportAnswer>(), kBackupNow);
-    for (const SharedUpdate& actor : actors.value()) of_shard_[shard].push_back(actor);
+    for (const SharedExport& actor : actors.value()) of_shard_[shard].push_back(actor);
   }
   ClusterRestore::Backup backup(std::string name = "the backup") const {
     return {std::move(name), of_shard_.size(), [this](size_t part) {
@@ -34,7 +34,7 @@ class ExportedActors final : public ClusterExport::Receiver {
   }
 
  private:
-  std::map<ShardId, std::vector<SharedUpdate>> of_shard_;
+  std::map<ShardId, std::vector<SharedExport>> of_shard_;
 };
 
 }  // namespace troupe

@@ -42,7 +42,7 @@ class RestoreTest : public TopicTest {
     auto backup = backup_.backup();
     backup.read = [reads = size_t{0}, parts = backup.parts](size_t) mutable {
       KJ_REQUIRE(reads++ < parts, "interrupted");
-      return std::vector<SharedUpdate>();
+      return std::vector<SharedExport>();
     };
     ClusterRestore restore(*client_);
     EXPECT_THAT(ErrorOf(restore.Run(backup).AsPromise().ignoreResult()), HasSubstr("interrupted"));
@@ -68,12 +68,11 @@ class RestoreTest : public TopicTest {
 TEST_P(RestoreTest, RefusesAnActorWhoseModuleTheNodesLack) {
   Begin();
   Connect(*client_);
-  auto actor = std::make_shared<ActorUpdate>();
+  auto actor = std::make_shared<ExportedActor>();
   actor->actor = CounterId("x");
   actor->state = std::make_shared<const std::string>();
-  actor->records.whole = true;
-  actor->duties.agenda = std::make_shared<const Agenda>(Agenda{SetOf(40)});
-  const auto read = [&](size_t) { return std::vector<SharedUpdate>{actor}; };
+  actor->summary.agenda.tables = SetOf(40);
+  const auto read = [&](size_t) { return std::vector<SharedExport>{actor}; };
   EXPECT_THAT(cluster_->Await(ClusterRestore(*client_).Run({"the backup", 1, read})).refused,
               ::testing::ElementsAre(HasSubstr("has data of the module with table 40")));
 }

@@ -10,6 +10,7 @@
 #include "seeds.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/shard_replica.h"
+#include "troupe/actors/state/actor_books.h"
 
 namespace troupe {
 namespace {
@@ -104,7 +105,7 @@ TEST_P(LeagueTest, ATurnThatHasBegunGoesOnThoughNobodyCallsAgain) {
     for (const auto& name : cluster_->names()) {
       cluster_->node(name).ForEachReplica([&](const ShardReplica& replica) {
         const auto* stored = replica.store().Find(ann);
-        copies += stored != nullptr && stored->duties.begun != nullptr;
+        copies += stored != nullptr && BooksSummary::Of(stored->books).has_begun;
       });
     }
     return copies == cluster_->names().size();
@@ -143,12 +144,12 @@ TEST_P(LeagueTest, OneActorIsCalledByManyMoreThanItRemembers) {
   EXPECT_EQ(failed, 0u) << last;
   EXPECT_TRUE(cluster_->RunUntil([&] { return LookAt("all").sum == kPlayers; }));
   cluster_->Run(absl::Seconds(10));
-  const auto& records = RecordsOf({capnp::typeId<Board>(), "all"});
+  RecordTable records = RecordsOf({capnp::typeId<Board>(), "all"});
   EXPECT_EQ(records.record_count(), 0u)
       << "all callers have confirmed their answers, so no record is needed";
   EXPECT_LE(records.encoded_bytes(), kPlayers * 30);
-  cluster_->Run(absl::Minutes(2));
-  EXPECT_LE(RecordsOf({capnp::typeId<Board>(), "all"}).finished_count(), 16u)
+  records.Age(absl::UnixEpoch() + absl::Minutes(2));
+  EXPECT_LE(records.finished_count(), 16u)
       << "only the entries for the callers' shards may be left";
 }
 

@@ -8,6 +8,7 @@
 #include "seeds.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/shard_replica.h"
+#include "troupe/actors/state/actor_books.h"
 #include "troupe/reminders/reminders.h"
 
 namespace troupe {
@@ -87,14 +88,14 @@ class TimeTest : public ClerkFixture {
     uint64_t differ = 0, looked = 0;
     for (const auto& name : cluster_->names()) {
       cluster_->node(name).ForEachReplica([&](const ShardReplica& replica) {
-        for (const auto& [actor, agenda] : replica.store().ListAgendas()) {
-          const auto& held = *replica.store().Find(actor);
+        replica.store().ForEach([&](const ActorId& actor, const StoredActor& held) {
+          if (BooksSummary::Of(held.books).agenda == Agenda()) return;
           const RowId id{actor, IdOfRow(Reminders::kTable, kHeadRow)};
           const std::string row = *replica.store().Find(id.Encode())->state;
           auto [it, fresh] = first.try_emplace({actor, held.version}, row);
           differ += it->second != row;
           ++looked;
-        }
+        });
       });
     }
     EXPECT_GT(looked, first.size());

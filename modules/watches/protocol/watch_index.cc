@@ -1,6 +1,7 @@
 #include "troupe/watches/protocol/watch_index.h"
 
 #include <algorithm>
+#include "troupe/actors/names/row_id.h"
 
 namespace troupe {
 
