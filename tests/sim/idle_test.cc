@@ -94,13 +94,14 @@ TEST_P(IdleTest, ACallToAnIdleNodeGetsTheNodesErrorBeforeItsDeadline) {
 
 TEST_P(IdleTest, AnActorWithMalformedBooksRefusesCallsWhileItsNeighboursAnswer) {
   Start({"a"});
+  Add("{s}good");  // The shard is served now.
   cluster_->node("a").ForEachReplica([](const ShardReplica& replica) {
     const_cast<ActorStore&>(replica.store())
         .Apply({}, {.actor = CounterId("{s}bad"), .version = {1, 1}, .books = "junk"});
   });
   EXPECT_THAT(ErrorOf(client_->Get<Counter>("{s}bad").addRequest().send().ignoreResult()),
               ::testing::HasSubstr("its call records or told calls are malformed"));
-  EXPECT_EQ(Add("{s}good"), 1u);
+  EXPECT_EQ(Add("{s}good"), 2u);
 }
 
 TEST_P(IdleTest, ActorsThatHaveRestedSurviveFailovers) {
