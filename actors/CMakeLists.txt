@@ -1,6 +1,7 @@
 file(GLOB headers CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.h)
 troupe_layer(actors DEPENDS troupe::membership
-  ROOMS names schemas . calls state replication activation stateless node program COLD schemas program
+  ROOMS names schemas . calls state replication channels activation stateless node program
+  COLD schemas program
   HEADERS ${headers} gateway.capnp.h troupe.capnp.h
           calls/any_capability.h calls/generated.h  # For generated code.
           names/ticket_key.h program/settings.h)    # For users' modules.

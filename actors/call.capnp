@@ -19,6 +19,7 @@ const kindMapPull :UInt16 = 50;   # Header: MapPull. Answered by kindMap, at onc
 const kindMap :UInt16 = 51;       # Header: MapFrame. Payload: ClusterState of
                                   # membership/cluster.capnp.
 # Kind 52 is kindReplica in replication.capnp.
+const kindParcels :UInt16 = 53;     # Header: ParcelsFrame.
 const kindObserve :UInt16 = 55;     # Header: ObserveFrame.
 const kindFailedCalls :UInt16 = 63;  # Header: FailedCallsFrame.
 
@@ -79,11 +80,7 @@ struct CallFrame {
       repeats @21 :Bool;   # True if the caller repeats the call until the answer is results or
                            # FAILED, although the call was not made by Tell().
       callerShard @20 :UInt32;  # Number of the caller's shard, plus one. 0: not known.
-      predecessor @22 :Wire.Id128;  # Set if the caller has sent this Tell() call before it had the
-                                    # answer to its previous one: the id of the previous call. If
-                                    # the callee has no record of that call, this call does not run
-                                    # and ends OVERLOADED (P6.25).
-      predecessorTurn @23 :UInt64;  # The `turn` of the predecessor.
+      relay @22 :UInt64;   # See ActorCall::relay in calls/call_id.h.
     }
   }
 
@@ -163,6 +160,13 @@ struct AnswerFrame {
     text @1 :Text;          # Why the call did not run. If the call's deadline passes, the error
                             # message contains this text.
   }
+}
+
+struct ParcelsFrame {
+  # Told calls between shards, and their confirmations. Only nodes send it, and nothing answers it.
+
+  worker @0 :UInt16;  # The worker of the receiving node that has these shards.
+  parcels @1 :Data;   # In the format of channels/parcel.h.
 }
 
 struct ObserveFrame {

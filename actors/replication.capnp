@@ -132,7 +132,8 @@ struct ReplicaMessage {
 
 struct Savepoint {
   # The head row of table 0: what the actor goes back to if a module undoes its tentative calls. Row
-  # 1 has the state. The old value of another row has that row's id with the highest bit set.
+  # 1 has the state, and row 2 the letters that are held back. The old value of another row has that
+  # row's id with the highest bit set.
 
   holder @0 :UInt8;  # The table of the module.
   claim @1 :Wire.Id128;

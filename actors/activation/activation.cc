@@ -21,9 +21,7 @@ constexpr size_t kLocalDepthMax = 64;
 
 // Returns how many calls may wait at an actor before `call` is refused.
 size_t MailboxLimitFor(const InboundCall& call) {
-  if (!IsFromActor(call)) return kMailboxMax;
-  const auto* id = std::get_if<ActorCall>(&call.header().id);
-  return id == nullptr || id->predecessor.IsZero() ? kMailboxOfActorsMax : kMailboxOfFollowersMax;
+  return IsFromActor(call) ? kMailboxOfActorsMax : kMailboxMax;
 }
 
 // Runs the interceptors for a call. Returns false if an interceptor has refused the call. Skips the
@@ -41,7 +39,6 @@ Activation::Activation(Host& host, Shard& shard, ActorId id, const ActorType& ty
       kept_(self_),
       calls_(self_, kept_),
       origins_(self_, kept_),
-      sender_(self_, kept_, origins_.callees()),
       timers_(host.timer(), *this),
       context_(self_, kept_, origins_, timers_),
       object_(self_, kept_),
@@ -64,10 +61,9 @@ void Activation::Load(const StoredActor* stored) {
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { kept_.Load(*stored); })) Parts().SetUnfit(*e);
   if (kept_.agenda != nullptr) Parts().Load();
   if (unfit()) return;  // It only refuses calls.
-  if (kept_.begun != nullptr) QueueCutTurn(kept_, calls_, mailbox_);
+  if (kept_.begun != nullptr) QueueCutTurn(self_, kept_, calls_, mailbox_);
   if (kept_.begun != nullptr || kept_.wakes_at_once()) RunReadySoon();
   resumer_.Schedule();
-  if (!kept_.outbox.empty()) sender_.Proceed();
 }
 
 void Activation::Stop() {
@@ -216,14 +212,14 @@ void Activation::KeepLooking() {
 
 bool Activation::HasWork() const {
   if (parts_ != nullptr && parts_->has_urgent()) return true;
-  if (tentative()) return NextLetter().has_value();
+  if (tentative()) return NextEntry().has_value();
   return resumer_.has_turns() || object_.restart_due || resumer_.due() ||
-         (NextLetter().has_value() && !Leaving());
+         (NextEntry().has_value() && !Leaving());
 }
 
 // Returns the index of the mailbox entry that may run next. While the actor has a savepoint,
 // only calls with its claim may run.
-std::optional<size_t> Activation::NextLetter() const {
+std::optional<size_t> Activation::NextEntry() const {
   if (tentative()) {
     if (!mailbox_.HasClaim(kept_.savepoint->claim)) return std::nullopt;
     return mailbox_.Find([this](const InboundCall& call) { return kept_.IsOfSavepoint(call); });
@@ -242,13 +238,12 @@ std::optional<size_t> Activation::NextLetter() const {
 bool Activation::HoldsBackForMove() const { return self_.shard.moving() && !kept_.begins_anew; }
 
 void Activation::BetweenTurns() {
-  sender_.ForgetAnswered();
   origins_.callees().SendMarksToBusy();
   if (parts_ == nullptr || self_.stopped) return;
   const bool was_tentative = tentative();
   parts_->BetweenTurns();
   if (was_tentative && !tentative()) return BetweenTurns();  // Some work has waited for this.
-  if (kept_.wakes_at_once()) parts_->PutDueLetters(self_.worker.WallNow());
+  if (kept_.wakes_at_once()) parts_->PutDueWakes(self_.worker.WallNow());
 }
 
 void Activation::RunReadySoon() {
@@ -296,7 +291,7 @@ bool Activation::RunTurns() {
       resumer_.StartDue();
     } else if (!anew && !tentative() && resumer_.has_turns()) {
       RunInternalTurn();
-    } else if (auto next = NextLetter()) {
+    } else if (auto next = NextEntry()) {
       const InboundCall* call = mailbox_.at(*next).call.get();
       const bool read_only = call != nullptr && self_.IsRead(*call);
       if (read_only ? kept_.reads >= kReadersMax : kept_.reads > 0) return false;
@@ -307,25 +302,24 @@ bool Activation::RunTurns() {
         next = tentative() ? std::nullopt : calls_.room().FindPassingCall(mailbox_);
         if (!next) return false;
       }
-      RunLetter(*next);
+      RunEntry(*next);
       if (anew) StopWaitingForCutTurn(self_, kept_);
     }
   }
   return true;
 }
 
-void Activation::RunLetter(size_t index) {
-  auto letter = mailbox_.Take(index);
-  if (letter.call.get() != nullptr) return RunCall(kj::mv(letter.call));
-  if (letter.timer.get() != nullptr) return StartTimerTurn(kj::mv(letter.timer));
-  WakePart(letter.part);
+void Activation::RunEntry(size_t index) {
+  auto entry = mailbox_.Take(index);
+  if (entry.call.get() != nullptr) return RunCall(kj::mv(entry.call));
+  if (entry.timer.get() != nullptr) return StartTimerTurn(kj::mv(entry.timer));
+  WakePart(entry.part);
 }
 
 void Activation::RunCall(kj::Own<InboundCall> call) {
   // The call may have waited since before the bug was known, or be one that a failover has cut
   // short.
   if (auto refusal = Refusal(*call)) return Refuse(*call, *refusal);
-  if (calls_.room().RefuseFollower(call)) return;
   if (calls_.WaitedInVain(call, self_.worker.slice().asked())) return;
   if (self_.IsRead(*call)) {
     reads_.Start(kj::mv(call));
@@ -343,8 +337,8 @@ void Activation::RunCall(kj::Own<InboundCall> call) {
 void Activation::ReadInsideTurn() {
   while (turn_ != nullptr && object_.ready && mailbox_.FirstCall() != nullptr &&
          self_.IsRead(*mailbox_.FirstCall())) {
-    auto letter = mailbox_.Take(0);
-    reads_.Start(kj::mv(letter.call));
+    auto entry = mailbox_.Take(0);
+    reads_.Start(kj::mv(entry.call));
   }
 }
 

@@ -54,10 +54,6 @@ inline constexpr size_t kMailboxMax = 1024;
 // answer, and an error would leave its work half done.
 inline constexpr size_t kMailboxOfActorsMax = 1 << 16;
 
-// A lower mailbox limit for pipelined Tell() calls: those that an actor sends while its previous
-// Tell() call to this actor is still unanswered (P6.25). The limit keeps a flood of such calls from
-// delaying the calls of clients.
-inline constexpr size_t kMailboxOfFollowersMax = kMailboxMax / 2;
 // How many $readOnly methods of one actor may run at the same time. Further $readOnly calls wait.
 inline constexpr size_t kReadersMax = 1024;
 
@@ -175,10 +171,10 @@ class Activation final : private ActorTurns,
   void NoteArrival();
   bool RunTurns();
   bool HasWork() const;
-  std::optional<size_t> NextLetter() const;  // nullopt if no mailbox entry may run now.
+  std::optional<size_t> NextEntry() const;  // nullopt if no mailbox entry may run now.
   bool HoldsBackForMove() const;
   void BetweenTurns();
-  void RunLetter(size_t index);
+  void RunEntry(size_t index);
   void RunCall(kj::Own<InboundCall> call);
   void ReadInsideTurn();
   bool TooDeep() const;
@@ -270,7 +266,6 @@ class Activation final : private ActorTurns,
   KeptState kept_;
   CallBook calls_;
   CallOrigins origins_;
-  OutboxSender sender_;
   std::unique_ptr<ActorParts> parts_;  // Null while the actor uses no module.
   ActorTimers timers_;
   TurnContext context_;
@@ -286,7 +281,8 @@ class Activation final : private ActorTurns,
     kBusy,     // A function of this object will start the next turn before it returns.
     kPausing,  // No turn begins until the TurnSlice wakes this actor.
   } pace_ = Pace::kFree;
-  // True if the present or last turn was refused because memory is full. The actor is not to blame.
+  // True if the present or last turn was refused for lack of memory or room. The actor is not to
+  // blame.
   bool refused_for_memory_ = false;
   bool loaded_in_pace_ = false;  // See PauseForMemory().
   Router::Caller caller_;

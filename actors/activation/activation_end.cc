@@ -169,7 +169,7 @@ void Activation::StayAfterAll() {
 }
 
 bool Activation::HasUnfinishedWork() const {
-  return kept_.resume || !kept_.outbox.empty() || kept_.wakes_at_once() || unfit();
+  return kept_.resume || kept_.wakes_at_once() || unfit();
 }
 
 // Returns true if this activation runs no more calls from its mailbox. These calls then wait for
@@ -188,7 +188,7 @@ void Activation::ProceedToRetire() {
     if (retirement_.why != Retirement::Why::kAsked) retirement_.why = Retirement::Why::kNone;
     return;
   }
-  if (!Leaving() && NextLetter().has_value()) return;
+  if (!Leaving() && NextEntry().has_value()) return;
   if (retirement_.awaiting_safe) return;
   // Many actors become idle together, so a destructor that crashes would end one node after
   // another.
@@ -249,8 +249,8 @@ std::vector<kj::Own<InboundCall>> Activation::TakeWaiting() {
     for (auto& repeat : repeats) out.push_back(kj::mv(repeat));
   };
   for (auto& call : parts_wait() ? parts_->TakeUrgent() : ActorParts::Queue()) take(kj::mv(call));
-  for (auto& letter : mailbox_.TakeAll()) {
-    if (letter.call.get() != nullptr) take(kj::mv(letter.call));
+  for (auto& entry : mailbox_.TakeAll()) {
+    if (entry.call.get() != nullptr) take(kj::mv(entry.call));
   }
   for (auto& call : parts_wait() ? parts_->TakeOthers() : ActorParts::Queue()) take(kj::mv(call));
   return out;

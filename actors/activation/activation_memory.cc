@@ -10,10 +10,12 @@
 namespace troupe {
 namespace {
 
-// A few told calls under way are no growth, so that an actor can still tell another one to erase.
-int64_t CountedBytes(const OutboxSnapshot& outbox) {
+// A few told calls are no growth, so that an actor can still tell another one to erase. But letters
+// must not multiply where they already wait.
+size_t GrowthByLetters(const KeptState::OpenTurn& turn) {
   constexpr size_t kUncountedBytes = 2 << 10;
-  return std::max(outbox == nullptr ? 0 : outbox->bytes(), kUncountedBytes);
+  if (turn.met_congestion && turn.letters.size() > 1) return turn.letter_bytes;
+  return std::max(turn.letter_bytes, kUncountedBytes) - kUncountedBytes;
 }
 
 }  // namespace
@@ -73,9 +75,9 @@ std::unique_ptr<kj::Exception> Activation::WhyPutOff() {
 kj::Maybe<kj::Exception> Activation::SaveTurn() {
   const auto admit = [this](int64_t growth_bytes) {
     const KeptState::OpenTurn& turn = *kept_.turn;
-    growth_bytes += CountedBytes(kept_.outbox.snapshot()) - CountedBytes(turn.before.outbox);
+    growth_bytes += GrowthByLetters(turn);
     const bool of_a_call = turn.kind == TurnKind::kCall;
-    // A told call that does not grow needs a record, but frees more in the caller's outbox.
+    // A told call that does not grow frees its letter.
     if (growth_bytes < 0 || (growth_bytes == 0 && (!of_a_call || IsRepeatedIfItFails()))) return;
     const MemoryLevel level = growth_bytes == 0            ? MemoryLevel::kExhausted
                               : of_a_call && !turn_->waits ? MemoryLevel::kFull

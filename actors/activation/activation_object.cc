@@ -65,7 +65,6 @@ void Activation::OnNewerState(uint32_t version) {
 void Activation::OnSavepointEnd(ActorPart::Changes changes) {
   if (changes == ActorPart::Changes::kStay) {
     resumer_.OnTurnOver();
-    sender_.Proceed();
     return resumer_.Schedule();
   }
   // The actor's object is dropped, because it has the state that was undone. This also ends the
@@ -74,7 +73,6 @@ void Activation::OnSavepointEnd(ActorPart::Changes changes) {
   DropObject();
   resumer_.BeginAnew();
   AnnounceWake();
-  sender_.Proceed();
 }
 
 // ---- Failures
@@ -134,8 +132,8 @@ void Activation::OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, Ta
 void Activation::RefuseWaiting(const kj::Exception& why) {
   // Take all entries out of the mailbox before answering any call. A caller on this worker may send
   // its next call as soon as it gets its answer, and this loop must not refuse that call, too.
-  for (auto& letter : mailbox_.TakeAll()) {
-    if (letter.call.get() != nullptr) Refuse(*letter.call, why);
+  for (auto& entry : mailbox_.TakeAll()) {
+    if (entry.call.get() != nullptr) Refuse(*entry.call, why);
   }
 }
 
@@ -191,7 +189,7 @@ const char* Activation::NextPlace() const {
   if (!object_.ready) return place::kLoad;
   if (resumer_.due()) return place::kResume;
   if (mailbox_.empty()) return "";
-  const Mailbox::Letter& first = mailbox_.at(0);
+  const Mailbox::Entry& first = mailbox_.at(0);
   if (first.part != 0 && parts_ != nullptr) return NamesOf(first.part).code;
   return first.timer.get() != nullptr ? place::kTimer : "";
 }

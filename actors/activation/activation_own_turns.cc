@@ -35,7 +35,7 @@ void Activation::StartTimerTurn(kj::Own<ActorTimer::Entry> entry) {
 ActorParts& Activation::Parts() {
   if (parts_ == nullptr) {
     ActorParts::Owner& owner = *this;
-    parts_ = std::make_unique<ActorParts>(self_, kept_, calls_, mailbox_, origins_, sender_, owner);
+    parts_ = std::make_unique<ActorParts>(self_, kept_, calls_, mailbox_, origins_, owner);
     self_.parts = parts_.get();
   }
   return *parts_;
@@ -48,7 +48,7 @@ ActorParts& Activation::Nudge() {
 
 void Activation::Wake() {
   if (self_.stopped) return;
-  Parts().PutDueLetters(self_.worker.WallNow()) ? RunReady() : AnnounceWake();
+  Parts().PutDueWakes(self_.worker.WallNow()) ? RunReady() : AnnounceWake();
 }
 
 // If more work is due afterwards, the shard calls Wake() again at once.

@@ -17,6 +17,8 @@ namespace troupe {
 
 class Activation;
 class ActorParts;
+class InboundCall;
+class Letter;
 class Mailbox;
 class ShardPart;
 struct CallHeader;
@@ -47,6 +49,12 @@ class ActivationShard {
   // Called before `actor` calls or answers another actor of this shard, which thereby sees changes
   // that are not replicated yet. See ShardReplica::Expose().
   virtual void Expose(const ActorId& actor, TurnState turn, size_t bytes) = 0;
+  // The next two change the shard's channels in the next batch. So the actor must Expose() the
+  // change that causes this, before the event loop goes on. The same holds if it finishes a letter.
+  virtual void Post(Letter letter) = 0;
+  virtual void NoteInterrupted(const CallHeader& letter) = 0;  // Its method has called Persisted().
+  // Returns the call of a letter whose turn a failover has cut short, or null if that is gone.
+  virtual kj::Own<InboundCall> Reopen(const CallHeader& letter) = 0;
   // Returns true if `actor` belongs to this shard.
   virtual bool Has(const ActorId& actor) const = 0;
   // Returns true if the call is for a $readOnly method of a type that this node hosts.

@@ -58,7 +58,6 @@ void Activation::BeginTurn(TurnKind kind, UserCode code, absl::Time deadline) {
 
 void Activation::BeginOwnTurn(TurnKind kind, const char* place, Id128 id,
                               const std::vector<ChainLink>& callers, absl::Time deadline) {
-  sender_.ForgetAnswered();
   object_.Checkpoint();
   if (kept_.dirty) kept_.Stage();
   BeginTurn(kind, self_.CodeFor(place), deadline);
@@ -80,7 +79,8 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
   turn_->insists = Insists(header.id);
   kept_.turn->unread_call = &header;
   kept_.turn->earlier_unstaged = unstaged;
-  kept_.records.AdvanceFloor(self_.worker.slice().asked(), header.id, self_.mutations);
+  if (!IsLetter(header.id))
+    kept_.records.AdvanceFloor(self_.worker.slice().asked(), header.id, self_.mutations);
   turn_->argument_hash = calls_.HashOf(header.id);
   if (header.claim != nullptr) {
     // If the actor was to be deactivated because its shard is moving, cancel that. OnDeactivate()
@@ -137,7 +137,7 @@ bool Activation::NeedsRecord(const InboundCall& call) const {
   if (!self_.InfoOf(call).idempotent || !std::holds_alternative<ClientCall>(call.header().id))
     return true;
   return call.header().claim != nullptr || turn_->persisted ||
-         !kept_.turn->frame.ordinals.empty() || turn_->nested.have_called();
+         !kept_.turn->frame.ordinals.empty() || kept_.turn->told > 0 || turn_->nested.have_called();
 }
 
 // Closes the turn of a call, and answers the call.
@@ -176,7 +176,6 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
                                                                   : Recorded::kYes;
   calls_.Answer(kj::mv(call), hash, std::move(outcome), recorded);
   KJ_IF_MAYBE (e, failure) OnFailedCall(*e);
-  sender_.Proceed();
   resumer_.Schedule();
 }
 
@@ -243,7 +242,6 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
     if (self_.supervisor) self_.supervisor->OnActivated();
   }
   if (part != 0) AnnounceWake();
-  sender_.Proceed();
   resumer_.Schedule();
   RunReady();
 }
@@ -258,7 +256,6 @@ void Activation::RunInternalTurn() {
   });
   CloseTurn(failure);
   kept_.MarkDirty();
-  sender_.Proceed();
   KJ_IF_MAYBE (e, failure) {
     turn.done->reject(kj::mv(*e));
   } else {
@@ -272,6 +269,10 @@ void Activation::RunInternalTurn() {
 // of the actor's type say that a failed turn keeps its changes. Returns true if all changes of the
 // turn are undone.
 bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
+  KJ_IF_MAYBE (e, failure) {
+    refused_for_memory_ |=
+        kept_.turn->met_congestion && e->getType() == kj::Exception::Type::OVERLOADED;
+  }
   const bool keeps = kept_.KeepsFailures();
   if (failure == nullptr && !keeps) {
     KJ_IF_MAYBE (e, turn_->nested.spoiled()) failure = kj::cp(*e);
@@ -311,7 +312,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
     (void)object_.Save(*kept_.state);
   } else if (undo) {
     DropObject();  // The next turn creates a new object.
-    kept_.GoBack(closed->before);
+    kept_.GoBack(*closed);
   }
   if (undo) resumer_.BeginAnew();
   if (undo) origins_.callees().ForgetBusy();
@@ -325,7 +326,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
     retirement_.why = Retirement::Why::kAsked;
     retirement_.since = self_.Now();
   }
-  const bool moved = kept_.NoteMoved(closed->before);
+  const bool moved = kept_.NoteMoved(*closed);
   const bool changed = moved || kept_.resume != closed->before.resume ||
                        !closed->frame.ordinals.empty() || retired->nested.have_called() ||
                        kept_.moved.state;  // True if this turn has changed the state.
@@ -367,12 +368,15 @@ kj::Maybe<kj::Exception> Activation::Persist() {
   turn_->checkpoint_failed = false;
   turn_->state_before = std::nullopt;
   const InboundCall* call = turn_->call.get();
-  if (call != nullptr) {
+  if (call != nullptr && IsLetter(call->header().id)) {
+    self_.shard.NoteInterrupted(call->header());
+    kept_.TieToChannels();
+  } else if (call != nullptr) {
     kept_.records.Add(self_.Now(), call->header().id, turn_->argument_hash, RecordStatus::kBegun,
                       "");
   }
   turn_->nested.RecordBegun();
-  kept_.NoteMoved(kept_.turn->before);
+  kept_.NoteMoved(*kept_.turn);
   kept_.turn->before = kept_.TakeSnapshot();
   turn_->persisted = true;
   // Some changes are now saved, so only a $resumable method runs again from the beginning after a
@@ -396,7 +400,6 @@ void Activation::StageOpenTurn() {
   // have the changes that Persist() has just saved.
   kept_.turn->noted = false;
   kept_.Stage();
-  sender_.Proceed();
 }
 
 }  // namespace troupe

@@ -9,6 +9,7 @@
 #include "troupe/actors/activation/quarantine.h"
 #include "troupe/actors/activation/turn_slice.h"
 #include "troupe/actors/calls/call_times.h"
+#include "troupe/actors/channels/congestion.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/actors/state/memory_budget.h"
 #include "troupe/membership/map/cluster_state.h"
@@ -27,6 +28,7 @@ class ActivationWorker {
   virtual void OnTurn(ShardId shard) = 0;  // A turn of one of its actors begins.
   virtual const Quarantine& quarantine() const = 0;
   virtual WorkerMemory& memory() = 0;
+  virtual Congestion& congestion() = 0;
   virtual LogThrottle& retry_warnings() = 0;      // For the warnings about repeated Tell() calls.
   virtual CallTimes& TimesOf(uint64_t type) = 0;  // `type` must be hosted by this node.
   // Returns the wall-clock time, which decides when actors wake.

@@ -127,11 +127,7 @@ bool ActorParts::Deliver(kj::Own<InboundCall>& call, size_t waiting_max,
     const auto why =
         absl::StrCat("the program that hosts ", Name(), " lacks the module with table ",
                      TableOf(header), ", which its caller uses");
-    const auto of_module = [&](const SharedTold& told) {
-      return TableOf(*told) == TableOf(header);
-    };
-    const bool once_had = std::ranges::any_of(kept.outbox.List(), of_module);
-    return refuse(once_had ? Overloaded(why) : Failed(why, ErrorCode::kNoSuchModule));
+    return refuse(Failed(why, ErrorCode::kNoSuchModule));
   }
   // The flags of a method are part of its number, so they are believed only from here on.
   if (!part->Has(header.method_id)) {
@@ -173,6 +169,7 @@ void ActorParts::RunFirst(Queue& queue) {
     outcome.emplace<kj::Exception>(kj::mv(*e));
   }
   Commit();
+  if (IsLetter(header.id)) return calls.FinishLetter(*call, std::move(outcome));
   if (!HasFlag(header, kRecorded)) {
     // The caller relies on the changes that the answer reports, so a failover must not undo them.
     return calls.FinishWhenSafe(HoldKind::kAnswer, kj::mv(call), std::move(outcome));
@@ -220,7 +217,7 @@ WakeTime ActorParts::NextWakeOf(TableId table) {
   return wake;
 }
 
-bool ActorParts::PutDueLetters(absl::Time wall_now) {
+bool ActorParts::PutDueWakes(absl::Time wall_now) {
   if (!unfit_.empty() || kept.agenda == nullptr) return false;
   const auto later = [&] { self.shard.WakeAt(self.id, wall_now + kAskQuarantineAgain); };
   const Quarantine& quarantine = self.worker.quarantine();
@@ -251,7 +248,7 @@ std::optional<PartTurn> ActorParts::Wake(TableId table) {
   asked_turn_ = &turn;
   failed_wake_ = RunHook([&, now = WallNow()] {
     ActorPart& part = Part(table, "its module", "a module");
-    // A call before the letter may have cancelled the work.
+    // A call before the entry may have cancelled the work.
     if (cut || part.NextWake().Due(now) <= now) part.Wake(now, cut);
     Commit();
   });
@@ -287,15 +284,6 @@ void ActorParts::OnErase() {
 
 void ActorParts::OnEnd(ActorEnd end, const std::string& why) {
   ForEachDeep([&](DeepPart& part) { part.OnEnd(end, why); });
-}
-
-OutboxReserve ActorParts::reserve() const {
-  OutboxReserve all;
-  ForEachDeep([&all](const DeepPart& part) {
-    const OutboxReserve one = part.reserve();
-    all = {all.entries + one.entries, all.bytes + one.bytes};
-  });
-  return all;
 }
 
 bool ActorParts::NoteSavedRows() {
@@ -349,16 +337,16 @@ void ActorParts::TakeSavepoint(const Claim& claim, std::string note) {
   NoteSavedRows();
 }
 
+void ActorParts::Release() {
+  for (Letter& letter : kept.savepoint->ListLetters()) kept.Post(std::move(letter));
+  EndSavepoint(ActorPart::Changes::kStay);
+}
+
 void ActorParts::RollBack() {
   const Savepoint& savepoint = *kept.savepoint;
   kept.state = savepoint.state;
   kept.moved.state = true;
   savepoint.PutRowsBack(kept.Rows());
-  kept.outbox.RemoveSince(savepoint.turn, [this](const Told& told) {
-    const DeepPart* part = FindDeep(TableOf(told));
-    return part != nullptr && part->IsFinal(told);
-  });
-  kept.unsent.outbox = true;
   kept.resume = savepoint.resume;
   kept.resume_since = savepoint.resume_since;
   EndSavepoint(ActorPart::Changes::kAreUndone);

@@ -18,7 +18,6 @@
 #include "troupe/actors/activation/deep_part.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/activation/mailbox.h"
-#include "troupe/actors/activation/outbox_sender.h"
 #include "troupe/actors/calls/part_method.h"
 
 namespace troupe {
@@ -42,17 +41,10 @@ class ActorParts final : public ActorAccess {
   CallBook& calls;
   Mailbox& mailbox;
   CallOrigins& origins;
-  OutboxSender& sender;
 
   ActorParts(ActorSelf& self, KeptState& kept, CallBook& calls, Mailbox& mailbox,
-             CallOrigins& origins, OutboxSender& sender, Owner& owner)
-      : self(self),
-        kept(kept),
-        calls(calls),
-        mailbox(mailbox),
-        origins(origins),
-        sender(sender),
-        owner_(owner) {}
+             CallOrigins& origins, Owner& owner)
+      : self(self), kept(kept), calls(calls), mailbox(mailbox), origins(origins), owner_(owner) {}
   ~ActorParts();
   KJ_DISALLOW_COPY(ActorParts);
   static ActorParts& Of(ActorAccess& access) { return static_cast<ActorParts&>(access); }
@@ -84,8 +76,8 @@ class ActorParts final : public ActorAccess {
   bool PassTicket(InboundCall& call);
 
   // ---- Waking
-  // Puts a letter into the mailbox for each part that is due. Returns false if none is.
-  bool PutDueLetters(absl::Time wall_now);
+  // Puts an entry into the mailbox for each part that is due. Returns false if none is.
+  bool PutDueWakes(absl::Time wall_now);
   std::optional<PartTurn> Wake(TableId table);  // Returns the turn that must start now.
   // Called at the end of that turn. If it returns a failure, the turn must be undone.
   kj::Maybe<kj::Exception> OnTurnEnd(TableId table, ActorPart::Changes changes);
@@ -93,13 +85,12 @@ class ActorParts final : public ActorAccess {
   // ---- Told to all parts
   void OnErase();
   void OnEnd(ActorEnd end, const std::string& why);
-  OutboxReserve reserve() const;
   // Updates the agenda if rows were saved since the last call, and returns true then.
   bool NoteSavedRows();
 
   // ---- For the Holder. The last two are called between turns.
   void TakeSavepoint(const Claim& claim, std::string note);
-  void Release() { EndSavepoint(ActorPart::Changes::kStay); }
+  void Release();
   void RollBack();
 
   // Implements ActorAccess.

@@ -12,12 +12,6 @@
 namespace troupe {
 namespace {
 
-// An actor may send a Tell() call before its previous one is answered. If such a call has waited
-// this long in the receiver's mailbox, the receiver refuses it, and the sender sends it again
-// later. Otherwise many slow Tell() calls would fill the mailbox, miss their deadlines there, and
-// delay all other calls.
-constexpr absl::Duration kFollowerWaitMax = absl::Milliseconds(100);
-
 std::string ToBytes(kj::ArrayPtr<const capnp::word> words) {
   const auto bytes = words.asBytes();
   return std::string(reinterpret_cast<const char*>(bytes.begin()), bytes.size());
@@ -48,6 +42,7 @@ CallBook::CallKey CallBook::KeyOf(const CallId& id) {
 // ---- Calls that arrive
 
 uint64_t CallBook::HashArguments(const CallHeader& header, const Payload& params) const {
+  if (IsLetter(header.id)) return 0;
   // Mix the id of the claim into the hash. So if a call id comes again with another claim, the
   // call is treated as if its arguments differed.
   const uint64_t salt = header.claim != nullptr ? header.claim->id.lo : 0;
@@ -70,12 +65,17 @@ bool CallBook::MayRunAgain(const InboundCall& call, const RecordLookup& found) c
 
 bool CallBook::WasInterrupted(const InboundCall& call) const {
   const auto& id = call.header().id;
+  if (IsLetter(id)) return ByLetterOf(id) == ActorCall::ByLetter::kInterrupted;
   return self_.InfoOf(call).resumable &&
          kept_.records.Lookup(id, HashOf(id), self_.mutations).record != nullptr;
 }
 
 bool CallBook::AnswerIfKnown(kj::Own<InboundCall>& call, uint64_t argument_hash) {
   const auto& id = call->header().id;
+  if (IsLetter(id)) {
+    if (WasInterrupted(*call) && !self_.InfoOf(*call).resumable) call->Finish(Interrupted(*call));
+    return call->answered();
+  }
   auto mismatch = [&] {
     call->Finish(
         Failed(absl::StrCat("RetryMismatch: ", self_.Describe(*call),
@@ -137,6 +137,14 @@ bool CallBook::IsOvertaken(const CallId& id) const {
   return actor == ActorId{} && caller == client->client;
 }
 
+kj::Exception CallBook::Interrupted(const InboundCall& call) const {
+  return Failed(absl::StrCat("Interrupted: ", self_.Describe(call),
+                             " had begun when its node was lost, and only its changes up to its "
+                             "last call of Persisted() are kept: check the state of the actor, or "
+                             "make the method $Troupe.resumable"),
+                ErrorCode::kInterrupted);
+}
+
 void CallBook::AnswerRecorded(kj::Own<InboundCall> call, const CallRecord& record) {
   CallOutcome outcome;
   switch (record.status) {
@@ -155,12 +163,7 @@ void CallBook::AnswerRecorded(kj::Own<InboundCall> call, const CallRecord& recor
                  ErrorCode::kResultGone));
       break;
     case RecordStatus::kBegun:
-      outcome.emplace<kj::Exception>(
-          Failed(absl::StrCat("Interrupted: ", self_.Describe(*call),
-                              " had begun when its node was lost, and only its changes up to its "
-                              "last call of Persisted() are kept: check the state of the actor, or "
-                              "make the method $Troupe.resumable"),
-                 ErrorCode::kInterrupted));
+      outcome.emplace<kj::Exception>(Interrupted(*call));
       break;
   }
   if (self_.mutations.repeat_answered_early) return call->Finish(std::move(outcome));
@@ -173,35 +176,19 @@ void CallBook::AnswerRecorded(kj::Own<InboundCall> call, const CallRecord& recor
 // ---- Calls whose turn has come
 
 bool CallBook::WaitedInVain(kj::Own<InboundCall>& call, absl::Time now) {
+  if (IsLetter(call->header().id)) return false;
   PassOn(call, now);
   if (call->deadline() <= now) {
     const auto why = absl::StrCat(self_.Describe(*call), " waited for its turn past its deadline");
     EndLate(kj::mv(call), why);
     return true;
   }
-  if (self_.IsRead(*call) || !IsOutdated(*call) || PassOnOutdated(call, now)) {
-    if (MayFollow(*call, now)) return false;
-    const auto why = absl::StrCat(self_.Describe(*call),
-                                  " did not run, because the told call before it has not run, or "
-                                  "has taken long; call again");
-    EndLate(kj::mv(call), why);
-    return true;
-  }
+  if (self_.IsRead(*call) || !IsOutdated(*call) || PassOnOutdated(call, now)) return false;
   const auto stale =
       Failed(absl::StrCat("Stale: the caller of ", self_.Describe(*call), " has moved on"));
   FinishRepeats(call->header().id, kj::cp(stale));
   call->Finish(kj::cp(stale));
   return true;
-}
-
-// Checks a Tell() call that was sent before the caller's previous one was answered (P6.25). Returns
-// false if the call must be refused: the previous call has not run, this call has waited too long,
-// or the shard is moving. Returns true for all other calls.
-bool CallBook::MayFollow(const InboundCall& call, absl::Time now) const {
-  const ActorCall* told = ToldCall(call.header().id);
-  if (told == nullptr || told->predecessor.IsZero()) return true;
-  if (now > call.arrived() + kFollowerWaitMax || self_.shard.moving()) return false;
-  return self_.mutations.predecessor_ignored || kept_.records.HasPredecessorOf(*told);
 }
 
 // Returns true if the call must not run any more. While the call waited, a newer call of the same
@@ -264,6 +251,7 @@ void CallBook::EndLate(kj::Own<InboundCall> call, const std::string& why) {
 void CallBook::Answer(kj::Own<InboundCall> call, uint64_t hash, CallOutcome outcome,
                       Recorded recorded) {
   const auto& id = call->header().id;
+  if (IsLetter(id)) return FinishLetter(*call, std::move(outcome));
   kept_.MarkDirty();
   if (recorded == Recorded::kNo) {
     FinishRepeats(id, outcome);
@@ -281,6 +269,12 @@ void CallBook::Answer(kj::Own<InboundCall> call, uint64_t hash, CallOutcome outc
     return FinishLocally(*call, std::move(outcome));
   }
   FinishWhenSafe(HoldKind::kAnswer, kj::mv(call), std::move(outcome));
+}
+
+void CallBook::FinishLetter(InboundCall& call, CallOutcome&& outcome) {
+  kept_.TieToChannels();
+  kept_.MarkDirty();
+  call.Finish(std::move(outcome));
 }
 
 void CallBook::FinishLocally(InboundCall& call, CallOutcome&& outcome) {

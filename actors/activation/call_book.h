@@ -2,7 +2,8 @@
 // has answered. If a call arrives again, CallBook makes sure that the call is answered but does not
 // run twice (docs/protocol.md P6.3, P6.9).
 //
-// Used on one event loop only. The records themselves are part of KeptState.
+// Used on one event loop only. The records themselves are part of KeptState. Letters need
+// none of this, because their shard hands each over once.
 #pragma once
 
 #include <cstdint>
@@ -40,12 +41,16 @@ class CallBook {
   // $resumable and was interrupted.
   bool AnswerIfKnown(kj::Own<InboundCall>& call, uint64_t argument_hash);
   // Notes that the call waits or runs at this actor.
-  void Open(const CallId& id, uint64_t argument_hash) { open_[KeyOf(id)] = {argument_hash, {}}; }
-  uint64_t HashOf(const CallId& id) const { return open_.at(KeyOf(id)).argument_hash; }
+  void Open(const CallId& id, uint64_t argument_hash) {
+    if (!IsLetter(id)) open_[KeyOf(id)] = {argument_hash, {}};
+  }
+  uint64_t HashOf(const CallId& id) const {
+    return IsLetter(id) ? 0 : open_.at(KeyOf(id)).argument_hash;
+  }
 
   // ---- Calls whose turn has come
-  // Drops a queued call if its deadline has passed, if its caller has given it up, or if it would
-  // overtake an earlier Tell() call. Returns true if the call was dropped.
+  // Drops a queued call if its deadline has passed, or if its caller has given it up.
+  // Returns true if the call was dropped.
   bool WaitedInVain(kj::Own<InboundCall>& call, absl::Time now);
   // If the deadline of a queued call has passed, gives its place in the mailbox to a repeat of the
   // call that has time left.
@@ -81,6 +86,8 @@ class CallBook {
 
   // Answers a call from an actor of the same shard, without waiting for replication (P6.24).
   void FinishLocally(InboundCall& call, CallOutcome&& outcome);
+  // Ends a letter, in one batch with the changes that it has made.
+  void FinishLetter(InboundCall& call, CallOutcome&& outcome);
   // Removes and returns the repeats of a call.
   std::vector<kj::Own<InboundCall>> TakeRepeats(const CallId& id);
   void Clear() { open_.clear(); }
@@ -96,7 +103,7 @@ class CallBook {
   static CallKey KeyOf(const CallId& id);
   bool MayRunAgain(const InboundCall& call, const RecordLookup& found) const;
   bool RunsFrom(const InboundCall& call, const RecordLookup& found) const;
-  bool MayFollow(const InboundCall& call, absl::Time now) const;
+  kj::Exception Interrupted(const InboundCall& call) const;
   bool IsOutdated(const InboundCall& call) const;
   bool IsOvertaken(const CallId& id) const;
   bool PassOnOutdated(kj::Own<InboundCall>& place, absl::Time now);

@@ -52,8 +52,9 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
     if (self.mutations.ordinal_forgotten) frame.inbound.lo += self.shard.epoch();
     const Id128 derived = frame.TakeId(target, interface_id, method_id);
     header.id =
-        self.CallOf(kept.turn->number, kept.OldestRepeatable(target), options.id.value_or(derived));
+        self.CallOf(kept.turn->number, kept.OldestRepeatable(), options.id.value_or(derived));
     std::get<ActorCall>(header.id).repeats = options.id.has_value();
+    std::get<ActorCall>(header.id).relay = frame.relay;
     calls_->callees_.Note(target, kept.turn->number, now);
     if (!local) return Send(calls_->SafeToCall(), std::move(header), std::move(params), deadline);
     self.turns.NoteBegun();
@@ -108,8 +109,7 @@ class CallOrigins::ResumeOrigin final : public CallOrigin {
     // Attribute this call to the turn that requested Resume(). The callee then keeps its record of
     // the call until Resume() is done. So if Resume() restarts and repeats the call, the callee
     // does not run it twice.
-    const uint64_t oldest = std::min(kept.resume_since, kept.outbox.OldestTurnFor(target));
-    header.id = self.CallOf(kept.resume_since, oldest, options.id.value_or(Id128()));
+    header.id = self.CallOf(kept.resume_since, kept.resume_since, options.id.value_or(Id128()));
     std::get<ActorCall>(header.id).repeats = true;
     header.metadata = options.metadata;
     turns_->calls()->callees_.Note(target, kept.resume_since, self.Now());
@@ -121,7 +121,7 @@ class CallOrigins::ResumeOrigin final : public CallOrigin {
   kj::Own<TurnOrigin> turns_;
 };
 
-// Writes calls made by Tell() into the outbox. If that fails, throws the error into the turn that
+// Makes letters of calls made by Tell(). If that fails, throws the error into the turn that
 // calls Tell().
 class CallOrigins::ToldOrigin final : public CallOrigin {
  public:
@@ -130,7 +130,7 @@ class CallOrigins::ToldOrigin final : public CallOrigin {
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
     kept_.RequireTurnThatGoesOn("Tell()");
-    kept_.Tell({{}, target, interface_id, method_id, {}, std::move(params), options.metadata});
+    kept_.Tell(target, interface_id, method_id, params, options.metadata);
     return kj::NEVER_DONE;  // Tell() drops this promise.
   }
   kj::Promise<Payload> Refuse(kj::Exception&& why) override {

@@ -32,7 +32,7 @@ class CallOrigins {
   kj::Own<CallOrigin> OfTurns();
   // Returns the CallOrigin for refs that Resume() uses outside of turns.
   kj::Own<CallOrigin> OfResume() { return kj::addRef(*of_resume_); }
-  // Returns the CallOrigin for Tell(), which writes calls to the outbox instead of sending them.
+  // Returns the CallOrigin for Tell(), which adds the calls to the turn instead of sending them.
   kj::Own<CallOrigin> Told() { return kj::addRef(*told_); }
   // Resolves when the running turn may send calls to other actors, and HTTP requests. Before that,
   // all in-sync copies must have the changes of the actor's earlier turns (P6.6), and must know

@@ -42,8 +42,7 @@ void Callees::Note(const ActorId& callee, uint64_t turn, absl::Time now) {
   it->second.turn = std::max(it->second.turn, turn);
   it->second.at = now;
   // Make sure that the shard keeps running this actor's periodic check (Look()), which later tells
-  // the callee to drop its call records. The checks may have stopped already, because a Tell() call
-  // is sent only after its turn has ended.
+  // the callee to drop its call records.
   if (!self_.stopped) self_.turns.KeepLooking();
 }
 
@@ -62,7 +61,7 @@ void Callees::SendMarks(absl::Time now) {
   next_look_ = now + kSendMarkAfter;
   for (auto& [callee, called] : called_) {
     if (called.sending_mark || now < called.at + kSendMarkAfter) continue;
-    const uint64_t mark = kept_.OldestRepeatable(callee);
+    const uint64_t mark = kept_.OldestRepeatable();
     if (called.turn >= mark) continue;
     called.sending_mark = true;
     self_.tasks.add(kept_.EarlierSafe().then(
@@ -75,7 +74,7 @@ void Callees::SendMarksToListed() {
   std::erase_if(busy_, [this](const ActorId& callee) {
     const auto it = called_.find(callee);
     if (it == called_.end()) return true;
-    const uint64_t mark = kept_.OldestRepeatable(callee);
+    const uint64_t mark = kept_.OldestRepeatable();
     if (it->second.sending_mark || it->second.turn >= mark) return false;
     it->second.sending_mark = true;
     auto tell = [this, callee, mark]() -> kj::Promise<void> {

@@ -14,13 +14,11 @@ void NoteBegunTurn(const ActorSelf& self, KeptState& kept, const InboundCall* ca
     begun->table = kept.turn->part;
     begun->note = kept.turn->note;
   } else if (kind == TurnKind::kCall && call != nullptr) {
-    begun->kind = BegunTurn::Kind::kCall;
+    const bool letter = IsLetter(call->header().id);
+    begun->kind = letter ? BegunTurn::Kind::kLetter : BegunTurn::Kind::kCall;
     begun->header = call->header();
-    // `local_epoch` and `predecessor` are conditions for starting the call. The call has started,
-    // so clear both: they must not keep it from running again after a failover.
-    begun->header.local_epoch = 0;
-    if (auto* by = std::get_if<ActorCall>(&begun->header.id)) by->predecessor = {};
-    begun->params = call->params();
+    begun->header.local_epoch = 0;  // It must not keep the call from running in the next epoch.
+    if (!letter) begun->params = call->params();
     begun->deadline = call->deadline();
     if (begun->bytes() > kBegunBytesMax) return;
   } else {
@@ -37,10 +35,13 @@ void ForgetBegunTurn(KeptState& kept) {
   kept.unsent.begun = true;
 }
 
-void QueueCutTurn(KeptState& kept, CallBook& calls, Mailbox& mailbox) {
+void QueueCutTurn(const ActorSelf& self, KeptState& kept, CallBook& calls, Mailbox& mailbox) {
   const BegunTurn& begun = *kept.begun;
   if (begun.kind == BegunTurn::Kind::kPart) {
     mailbox.PutWake(begun.table);
+  } else if (begun.kind == BegunTurn::Kind::kLetter) {
+    if (auto call = self.shard.Reopen(begun.header); call.get() != nullptr)
+      mailbox.Put(kj::mv(call));
   } else {
     const auto& header = begun.header;
     calls.Open(header.id, calls.HashArguments(header, begun.params));

@@ -25,7 +25,7 @@ void ForgetBegunTurn(KeptState& kept);
 
 // Puts the turn that was cut short into the mailbox, which must be empty. Another turn could change
 // the state from which this turn must start.
-void QueueCutTurn(KeptState& kept, CallBook& calls, Mailbox& mailbox);
+void QueueCutTurn(const ActorSelf& self, KeptState& kept, CallBook& calls, Mailbox& mailbox);
 // Returns true if the turn that was cut short is still first in the mailbox. Otherwise that turn
 // was refused, or its deadline has passed.
 bool CutTurnIsNext(const KeptState& kept, const Mailbox& mailbox);

@@ -2,7 +2,7 @@
 // also undo the actor's calls after they have succeeded. ShardPart: what such a module keeps for a
 // whole shard.
 //
-// For troupe's own modules, because they use call records and the outbox (ActorParts). Used on one
+// For troupe's own modules, because they use call records and letters (ActorParts). Used on one
 // event loop only.
 #pragma once
 
@@ -12,7 +12,6 @@
 
 #include "troupe/actors/actor_part.h"
 #include "troupe/actors/calls/call.h"
-#include "troupe/actors/state/outbox.h"
 
 namespace troupe {
 
@@ -27,15 +26,6 @@ class DeepPart : public ActorPart {
   virtual Payload Handle(InboundCall& call) = 0;
   virtual bool Has(uint16_t method) const = 0;  // Each of its methods is kRecorded or kUrgent.
   virtual const char* NameOfCalls() const = 0;  // For errors, such as "a watch".
-
-  // Takes the last answer to a call that this part has told. Rows that it writes are replicated
-  // together with the removal of the call from the outbox.
-  virtual void OnAnswer(const Told&, const CallOutcome&) {}
-  // Returns true if it is useless to repeat the call, although its error says that it may be.
-  virtual bool IsInVain(const Told&) const { return false; }
-  // Returns true if the call was told between turns, so that a rollback must not undo it.
-  virtual bool IsFinal(const Told&) const { return false; }
-  virtual OutboxReserve reserve() const { return {}; }
 
   virtual void BetweenTurns() {}
   virtual void OnEnd(ActorEnd, const std::string& /*why*/) {}  // Called between turns.

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
-#include "troupe/actors/names/child_key.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -17,12 +16,6 @@ constexpr absl::Duration kAgingInterval = absl::Seconds(30);
 constexpr uint64_t kSpent = UINT64_MAX;  // In TurnFrame::ordinals.
 
 }  // namespace
-
-Id128 TurnFrame::NextId(const ActorId& callee, uint64_t interface_id, uint16_t method_id) const {
-  const auto ordinal = ordinals.find({callee, interface_id, method_id});
-  return DerivedId(inbound, callee, interface_id, method_id,
-                   ordinal == ordinals.end() ? 0 : ordinal->second);
-}
 
 Id128 TurnFrame::TakeId(const ActorId& callee, uint64_t interface_id, uint16_t method_id) {
   uint64_t& ordinal = ordinals[{callee, interface_id, method_id}];
@@ -63,7 +56,6 @@ void KeptState::Load(const StoredActor& stored) {
   has_called = summary.called;
   resume = summary.resume;
   resume_since = summary.oldest_repeatable;
-  outbox = Outbox(saved_outbox_ = books.outbox);
   begun = books.begun;
   if (summary.agenda != Agenda()) agenda = std::make_shared<const Agenda>(summary.agenda);
 }
@@ -85,6 +77,9 @@ ActorRows& KeptState::Rows() {
 TurnFrame& KeptState::Frame() {
   if (const CallHeader* call = std::exchange(turn->unread_call, nullptr)) {
     turn->frame.Identify(self_.id, InboundId(call->id), call->chain);
+    if (const auto* by = std::get_if<ActorCall>(&call->id))
+      turn->frame.relay =
+          IsLetter(call->id) ? Congestion::OfMethod(self_.id, call->method_id) : by->relay;
   }
   return turn->frame;
 }
@@ -97,12 +92,12 @@ bool KeptState::HasRepeatableIds() const {
 }
 
 KeptState::Snapshot KeptState::TakeSnapshot() const {
-  return {outbox.snapshot(), resume, rows == nullptr ? 0 : rows->writes()};
+  return {open() ? turn->told : 0, resume, rows == nullptr ? 0 : rows->writes()};
 }
 
-void KeptState::GoBack(const Snapshot& before) {
-  resume = before.resume;
-  if (outbox.snapshot() != before.outbox) outbox = Outbox(before.outbox);
+void KeptState::GoBack(OpenTurn& failed) {
+  resume = failed.before.resume;
+  failed.letters.clear();
   if (rows != nullptr) rows->Undo();
 }
 
@@ -125,9 +120,16 @@ void KeptState::SaveRows() {
   rows->Save();
 }
 
-bool KeptState::NoteMoved(const Snapshot& before) {
-  const bool told = outbox.snapshot() != before.outbox;
-  unsent.outbox |= told;
+bool KeptState::NoteMoved(OpenTurn& saved) {
+  const bool told = !saved.letters.empty();
+  if (told && savepoint != nullptr && !self_.mutations.told_before_commit) {
+    savepoint->HoldBack(saved.letters, Rows());
+    rows->Save();
+  } else {
+    for (Letter& letter : saved.letters) Post(std::move(letter));
+  }
+  saved.letters.clear();
+  saved.letter_bytes = 0;
   return (self_.parts != nullptr && self_.parts->NoteSavedRows()) || told;
 }
 
@@ -156,47 +158,15 @@ bool KeptState::KeepsFailures() const {
          turn->kind != TurnKind::kActivate;
 }
 
-void KeptState::Tell(Told told) {
-  if (told.target.type == 0) {
-    kj::throwFatalException(
-        Failed("Tell() was called with an empty ref, for example of a parameter that was not set"));
-  }
-  if (IsChildKey(told.target.key)) {
-    kj::throwFatalException(
-        Failed(absl::StrCat("actor ", self_.Name(), " cannot use Tell() for its child ",
-                            std::string(NameOfChildKey(told.target.key)),
-                            ", because the child may end before the call is sent: make an ordinary "
-                            "call, and wait for the answer or drop the promise")));
-  }
-  told.id = Frame().TakeId(told.target, told.interface_id, told.method_id);
-  told.number = {turn->number, turn->told++};
-  // Add the turn's metadata, except to troupe's internal calls. The outbox reserves space for those
-  // calls in advance, and that space does not include metadata.
-  if (told.interface_id != kActivationInterface) {
-    told.metadata = turn->frame.metadata.And(told.metadata);
-  }
-  const OutboxReserve reserve = self_.parts == nullptr ? OutboxReserve() : self_.parts->reserve();
-  const auto added = outbox.Add(std::move(told), reserve);
-  if (!added.ok()) {
-    kj::throwFatalException(Overloaded(
-        absl::StrCat("actor ", self_.Name(), " cannot make another told call: ", added.message())));
-  }
-  has_called = true;
-}
-
 Id128 KeptState::OwnTurnId() const {
   return DerivedId({self_.shard.lineage(), self_.shard.epoch()}, self_.id, 0, 0, next_turn);
-}
-
-uint64_t KeptState::OldestRepeatable(const ActorId& callee) const {
-  if (open() && self_.mutations.caller_mark_ahead) return turn->number + 1;
-  return std::min(OldestOpen(), outbox.OldestTurnFor(callee));
 }
 
 // Returns the oldest turn that may still repeat its calls. That is the running turn, or an earlier
 // turn that has requested Resume(), as long as Resume() is not done. Other earlier turns never run
 // again, because all in-sync copies have their changes before a call of the running turn is sent.
-uint64_t KeptState::OldestOpen() const {
+uint64_t KeptState::OldestRepeatable() const {
+  if (open() && self_.mutations.caller_mark_ahead) return turn->number + 1;
   const bool resumes = open() ? turn->before.resume : resume;
   uint64_t oldest = resumes ? resume_since : open() ? turn->number : next_turn;
   // If a tentative turn has cancelled Resume(), a rollback undoes the cancellation. So the turn
@@ -211,11 +181,13 @@ void KeptState::MarkDirty() {
   dirty = true;
   ++changes;
   self_.shard.Dirty(self_.id);
+  if (std::exchange(tied_to_channels_, false)) PutIntoNextBatch();
 }
 
 void KeptState::Stage() {
   ++changes;
   self_.shard.Stage(self_.id, TakeChange());
+  if (std::exchange(tied_to_channels_, false)) PutIntoNextBatch();
 }
 
 bool KeptState::StageUnlessSimple() {
@@ -223,7 +195,7 @@ bool KeptState::StageUnlessSimple() {
   // Queuing the changes for replication can wait if only the encoded state and the call records
   // have changed. Any other changed data must be queued now. The next turn modifies such data in
   // place, so queuing it later would also replicate that turn's unfinished changes.
-  if (!unsent.outbox && !unsent.begun && !unsent.agenda) return true;
+  if (!unsent.begun && !unsent.agenda) return true;
   Stage();
   return false;
 }
@@ -251,6 +223,10 @@ void KeptState::Hold(HoldKind kind, ReadTicket ticket, ActivationShard::Done don
 void KeptState::Expose() {
   has_local_calls = true;
   StageEarlier();
+  PutIntoNextBatch();
+}
+
+void KeptState::PutIntoNextBatch() {
   const size_t bytes =
       (moved.state ? state->size() : 0) + (rows == nullptr ? 0 : rows->saved().bytes());
   self_.shard.Expose(self_.id, open() ? TurnState::kOpen : TurnState::kClosed, bytes);
@@ -271,10 +247,9 @@ ActorChange KeptState::TakeChange() {
   if (moved.all_records) writer_.StartOver();
   // If a turn is running, take only those of its changes that Persist() has saved.
   const bool resumes = open() ? turn->before.resume : resume;
-  if (unsent.outbox && !self_.mutations.told_outside_batch) saved_outbox_ = outbox.snapshot();
   const BooksSummary summary{next_turn, resumes ? resume_since : next_turn, resumes, has_called,
                              agenda == nullptr ? Agenda() : *agenda};
-  BooksWriter::Piece piece = writer_.Write(now, summary, records, saved_outbox_, begun);
+  BooksWriter::Piece piece = writer_.Write(now, summary, records, begun);
   ActorChange change{.state = moved.state ? state : nullptr, .books = std::move(piece.bytes)};
   if (!piece.whole) change.books_form = ActorUpdate::BooksForm::kAppended;
   if (rows != nullptr) change.rows = rows->TakeChanges();

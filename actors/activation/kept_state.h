@@ -14,10 +14,12 @@
 #include <tuple>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/actor_self.h"
 #include "troupe/actors/activation/savepoint.h"
+#include "troupe/actors/channels/letter.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/state/actor_books.h"
@@ -45,14 +47,13 @@ struct TurnFrame {
   bool interrupted = false;
   bool resumable = false;  // The method may run again after Persisted().
   CallMetadata metadata = {};
+  uint64_t relay = 0;      // See ActorCall::relay.
   bool read_only = false;  // True for a $readOnly method that runs within the turn.
   // How many calls the running method has made so far to each method of each callee.
   std::map<std::tuple<ActorId, uint64_t, uint16_t>, uint64_t> ordinals = {};
 
-  // Return the id for the running method's next call to the given method of `callee`. If the
-  // running method is repeated after a failover, this call gets the same id. TakeId() also counts
-  // the call, so that the next call gets another id.
-  Id128 NextId(const ActorId& callee, uint64_t interface_id, uint16_t method_id) const;
+  // Returns the id for the running method's next call to the given method of `callee`. If the
+  // running method is repeated after a failover, this call gets the same id.
   Id128 TakeId(const ActorId& callee, uint64_t interface_id, uint16_t method_id);
   // A second run of a $resumable method may skip what came before Persisted(). A later call to the
   // same method of the same callee would then get the id of an earlier one. So Persisted() spends
@@ -74,20 +75,21 @@ class KeptState {
   // The values that are restored if a turn fails. The encoded state is not needed here, because it
   // does not change before the turn succeeds or calls Persisted().
   struct Snapshot {
-    OutboxSnapshot outbox;
+    uint32_t told = 0;
     bool resume = false;
     uint64_t row_writes = 0;  // Only shows whether a row has changed since.
     friend bool operator==(const Snapshot&, const Snapshot&) = default;
   };
   Snapshot TakeSnapshot() const;
-  void GoBack(const Snapshot& before);
+  struct OpenTurn;
+  void GoBack(OpenTurn& failed);
   // Deletes the state and the rows, and cancels Resume(). Call records stay.
   void Erase();
   // Saves the rows that the running turn has written. Throws FAILED if the savepoint has no room.
   void SaveRows();
-  // Flags what the turn has changed since `before`, so that it is replicated with the actor's next
-  // change. Returns true if it has changed the outbox or rows.
-  bool NoteMoved(const Snapshot& before);
+  // Called when the changes of `saved` so far stay. Posts its letters, or holds them back in the
+  // savepoint. Returns true if it has told calls or changed rows.
+  bool NoteMoved(OpenTurn& saved);
 
   // A running turn that may change the actor. An actor has at most one such turn.
   struct OpenTurn {
@@ -102,7 +104,10 @@ class KeptState {
     const CallHeader* unread_call = nullptr;
     // True if the changes of earlier turns are not yet queued for replication: see StageEarlier().
     bool earlier_unstaged = false;
-    uint32_t told = 0;         // How many calls the turn has written to the outbox.
+    absl::InlinedVector<Letter, 1> letters;  // Told since the turn began or was saved.
+    size_t letter_bytes = 0;
+    uint32_t told = 0;  // How many calls the turn has told in all.
+    bool met_congestion = false;
     bool tentative = false;    // The call has a claim, so it may be undone after its end.
     bool has_waited = false;   // The code of the turn has not ended at once.
     bool erases = false;       // Erase() was called.
@@ -137,10 +142,15 @@ class KeptState {
   // kResume).
   bool KeepsFailures() const;
 
-  // Gives an id to a call that the running turn makes by Tell(), and writes the call to the outbox.
-  // Throws OVERLOADED, naming the limit, if the outbox is full.
-  void Tell(Told told);
-
+  // Tells a call of the user's code, as a part of the running turn. Throws FAILED if it is wrong or
+  // too large, and OVERLOADED if it is new work for a congested place (docs/channels.md C5).
+  void Tell(const ActorId& target, uint64_t interface_id, uint16_t method_id, const Payload& params,
+            const CallMetadata& metadata);
+  // Tells a call to a part of `target`. It cannot fail. Between turns, nothing undoes it.
+  void TellPart(const ActorId& target, uint16_t method_id, const Payload& params);
+  void Post(Letter letter);
+  // Makes the actor's next change go into the next batch, as those of the shard's channels do (C1).
+  void TieToChannels() { tied_to_channels_ = true; }
   // Returns an id for a turn that no call has started. The id differs from the ids of all calls and
   // of all earlier turns. (But if a turn has changed nothing and made no calls, the next turn may
   // get its id.)
@@ -180,11 +190,8 @@ class KeptState {
   bool has_local_calls = false;
   HoldScope scope() const { return has_local_calls ? HoldScope::kExposed : HoldScope::kActor; }
 
-  // Return the number of the oldest turn whose calls may still be repeated (P6.5). OldestOpen()
-  // looks at turns that may run again. OldestRepeatable() also looks at unanswered Tell() calls to
-  // `callee`, because such a call may be repeated without its turn.
-  uint64_t OldestOpen() const;
-  uint64_t OldestRepeatable(const ActorId& callee) const;
+  // Returns the number of the oldest turn whose calls may still be repeated (P6.5).
+  uint64_t OldestRepeatable() const;
 
   // Returns true if the call has the claim for which the savepoint was taken.
   bool IsOfSavepoint(const InboundCall& call) const {
@@ -196,7 +203,6 @@ class KeptState {
   ActorRows& Rows();  // Makes `rows` if it is null.
 
   RecordTable records;
-  Outbox outbox;
   SharedBegun begun;                     // The running turn, if the copies know of it, or null.
   SharedAgenda agenda;                   // According to the saved rows. May be null.
   std::unique_ptr<ActorRows> rows;       // Null while the actor uses no module.
@@ -222,7 +228,6 @@ class KeptState {
     bool all_records = false;  // All call records, not only changed ones.
   } moved;
   struct Unsent {
-    bool outbox = false;
     bool begun = false;
     bool agenda = false;
   } unsent;
@@ -230,9 +235,13 @@ class KeptState {
   uint64_t changes = 0;  // Rises with each change of the actor.
 
  private:
+  void CheckCongestion(const ActorId& target, uint16_t method_id);
+  void AddToTurn(Letter letter);
+  void PutIntoNextBatch();
+
   ActorSelf& self_;
   BooksWriter writer_;
-  OutboxSnapshot saved_outbox_;  // Without the calls that the running turn may yet undo.
+  bool tied_to_channels_ = false;
   absl::Time next_aging_ = absl::InfinitePast();
 };
 

@@ -7,7 +7,7 @@
 namespace troupe {
 
 const InboundCall* Mailbox::FirstCall() const {
-  return letters_.empty() ? nullptr : letters_.front().call.get();
+  return entries_.empty() ? nullptr : entries_.front().call.get();
 }
 
 void Mailbox::CountIn(const InboundCall& call) {
@@ -31,34 +31,34 @@ void Mailbox::Put(kj::Own<InboundCall> call) {
   first_deadline_ = std::min(first_deadline_, call->deadline());
   has_returned_ |= self_.OwnLink(*call) != nullptr;
   CountIn(*call);
-  letters_.push_back({kj::mv(call), {}});
+  entries_.push_back({kj::mv(call), {}});
 }
 
 bool Mailbox::PutWake(TableId part) {
   if ((waking_ & SetOf(part)) != 0) return false;
   waking_ |= SetOf(part);
-  letters_.push_back({{}, {}, part});
+  entries_.push_back({{}, {}, part});
   return true;
 }
 
-Mailbox::Letter Mailbox::Take(size_t index) {
-  auto letter = kj::mv(letters_[index]);
-  letters_.erase(letters_.begin() + static_cast<ptrdiff_t>(index));
-  if (letter.call.get() != nullptr) CountOut(*letter.call);
+Mailbox::Entry Mailbox::Take(size_t index) {
+  auto entry = kj::mv(entries_[index]);
+  entries_.erase(entries_.begin() + static_cast<ptrdiff_t>(index));
+  if (entry.call.get() != nullptr) CountOut(*entry.call);
   if (index < last_match_) --last_match_;
-  waking_ &= ~SetOf(letter.part);
+  waking_ &= ~SetOf(entry.part);
   if (index < skipped()) {
-    if (const ActorCall* by = letter.by_actor()) {
+    if (const ActorCall* by = entry.by_actor()) {
       if (--skipped_->by_caller.at(by->caller) == 0) skipped_->by_caller.erase(by->caller);
     }
     if (--skipped_->count == 0) RestartSearch();
   }
-  return letter;
+  return entry;
 }
 
 void Mailbox::Skip() {
   if (skipped_ == nullptr) skipped_ = std::make_unique<Skipped>();
-  if (const ActorCall* by = letters_[skipped_->count++].by_actor()) {
+  if (const ActorCall* by = entries_[skipped_->count++].by_actor()) {
     ++skipped_->by_caller[by->caller];
   }
 }
@@ -68,14 +68,14 @@ bool Mailbox::HasSkippedCallOf(const ActorId& caller) const {
 }
 
 std::optional<size_t> Mailbox::Find(Matches matches) const {
-  for (size_t i = 0; i < letters_.size(); ++i) {
-    if (letters_[i].call.get() != nullptr && matches(*letters_[i].call)) return i;
+  for (size_t i = 0; i < entries_.size(); ++i) {
+    if (entries_[i].call.get() != nullptr && matches(*entries_[i].call)) return i;
   }
   return std::nullopt;
 }
 
 bool Mailbox::Contains(Matches matches) const {
-  const InboundCall* last = last_match_ < size() ? letters_[last_match_].call.get() : nullptr;
+  const InboundCall* last = last_match_ < size() ? entries_[last_match_].call.get() : nullptr;
   if (last != nullptr && matches(*last)) return true;
   const std::optional<size_t> found = Find(kj::mv(matches));
   last_match_ = found.value_or(0);
@@ -84,10 +84,10 @@ bool Mailbox::Contains(Matches matches) const {
 
 std::vector<kj::Own<InboundCall>> Mailbox::TakeCalls(Matches matches) {
   std::vector<kj::Own<InboundCall>> out;
-  std::erase_if(letters_, [&](Letter& letter) {
-    if (letter.call.get() == nullptr || !matches(*letter.call)) return false;
-    CountOut(*letter.call);
-    out.push_back(kj::mv(letter.call));
+  std::erase_if(entries_, [&](Entry& entry) {
+    if (entry.call.get() == nullptr || !matches(*entry.call)) return false;
+    CountOut(*entry.call);
+    out.push_back(kj::mv(entry.call));
     return true;
   });
   if (!out.empty()) RestartSearch();
@@ -109,8 +109,8 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeLate(
     absl::Time now, kj::Function<void(kj::Own<InboundCall>&)> pass_on) {
   std::vector<kj::Own<InboundCall>> late;
   first_deadline_ = absl::InfiniteFuture();
-  std::erase_if(letters_, [&](Letter& letter) {
-    auto& call = letter.call;
+  std::erase_if(entries_, [&](Entry& entry) {
+    auto& call = entry.call;
     if (call.get() == nullptr) return false;
     if (call->deadline() <= now) {
       CountOut(*call);
@@ -128,12 +128,12 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeLate(
   return late;
 }
 
-std::deque<Mailbox::Letter> Mailbox::TakeAll() {
+std::deque<Mailbox::Entry> Mailbox::TakeAll() {
   waking_ = 0;
   calls_of_clients_ = 0;
   by_claim_ = nullptr;
   RestartSearch();
-  return std::exchange(letters_, {});
+  return std::exchange(entries_, {});
 }
 
 }  // namespace troupe

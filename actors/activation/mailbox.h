@@ -17,6 +17,7 @@
 #include "kj/function.h"
 #include "troupe/actors/activation/actor_self.h"
 #include "troupe/actors/actor_timer.h"
+#include "troupe/actors/names/row_id.h"
 
 namespace troupe {
 
@@ -29,7 +30,7 @@ inline bool IsFromActor(const InboundCall& call) {
 
 class Mailbox {
  public:
-  struct Letter {
+  struct Entry {
     kj::Own<InboundCall> call;         // Null if the entry is no call.
     kj::Own<ActorTimer::Entry> timer;  // Null if the entry is no timer.
     TableId part = 0;                  // 0 if the entry wakes no part.
@@ -41,19 +42,19 @@ class Mailbox {
 
   explicit Mailbox(const ActorSelf& self) : self_(self) {}
 
-  bool empty() const { return letters_.empty(); }
-  size_t size() const { return letters_.size(); }
+  bool empty() const { return entries_.empty(); }
+  size_t size() const { return entries_.size(); }
   size_t calls_of_clients() const { return calls_of_clients_; }
-  const Letter& at(size_t index) const { return letters_[index]; }
+  const Entry& at(size_t index) const { return entries_[index]; }
   // Returns the call in the first entry. Returns null if the first entry is not a call, or if the
   // mailbox is empty.
   const InboundCall* FirstCall() const;
 
   void Put(kj::Own<InboundCall> call);
-  void Put(kj::Own<ActorTimer::Entry> timer) { letters_.push_back({{}, kj::mv(timer)}); }
+  void Put(kj::Own<ActorTimer::Entry> timer) { entries_.push_back({{}, kj::mv(timer)}); }
   bool PutWake(TableId part);  // Returns false if the mailbox already has this entry.
 
-  Letter Take(size_t index);
+  Entry Take(size_t index);
 
   using Matches = kj::Function<bool(const InboundCall& call)>;
   // Returns the index of the first call that matches.
@@ -86,7 +87,7 @@ class Mailbox {
   std::vector<kj::Own<InboundCall>> TakeLate(absl::Time now,
                                              kj::Function<void(kj::Own<InboundCall>&)> pass_on);
   // Removes and returns all entries.
-  std::deque<Letter> TakeAll();
+  std::deque<Entry> TakeAll();
 
  private:
   struct Skipped {
@@ -99,7 +100,7 @@ class Mailbox {
   void CountOut(const InboundCall& call);
 
   const ActorSelf& self_;
-  std::deque<Letter> letters_;
+  std::deque<Entry> entries_;
   // The number of waiting calls with each claim. Null if there are none.
   std::unique_ptr<absl::flat_hash_map<Id128, size_t>> by_claim_;
   mutable size_t last_match_ = 0;  // The index at which Contains() has found a call last time.

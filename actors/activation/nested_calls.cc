@@ -62,6 +62,7 @@ void NestedCalls::Start(kj::Own<InboundCall> call) {
   frame.deadline = call->deadline();
   frame.metadata = header.metadata;
   frame.read_only = run.read_only;
+  frame.relay = kept.Frame().relay;
   call->NoteBegin();
   if (!run.read_only) {
     kept.records.AdvanceFloor(self.Now(), id, self.mutations);

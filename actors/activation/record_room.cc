@@ -26,60 +26,26 @@ constexpr size_t kAskedAtOnce = 1000;
 // only the first call is checked, and the others are checked after kMakeRoomEvery.
 constexpr size_t kSearchAgainFrom = 64;
 
-static_assert(kRecordsToldReserve >= kOutboxMax, "All told calls of one turn must find room");
-
-bool NamesPredecessor(const InboundCall& call) {
-  const ActorCall* told = ToldCall(call.header().id);
-  return told != nullptr && !told->predecessor.IsZero();
-}
-
 }  // namespace
 
 bool RecordRoom::MustWait(const InboundCall& call) {
   full_ = kept_.records.Excess() > 0;
-  return full_ && !HasRoomFor(call) && !IsFilledByCallerOf(call) && !NamesPredecessor(call);
+  return full_ && !HasRoomFor(call) && !IsFilledByCallerOf(call);
 }
 
 bool RecordRoom::HasRoomFor(const InboundCall& call) const {
-  if (kept_.records.Admits(call.header().id)) return true;
-  // The table of call records can get so full that Admits() refuses every caller, for example if
-  // turns make more than kRecordsReserve calls. Ordinary calls then fail at their deadlines, but
-  // one-way Tell() calls would be retried for ever. To avoid that, let the Tell() calls of one
-  // caller exceed the limit by kRecordsToldReserve: the caller with the most records.
-  const ActorCall* told = ToldCall(call.header().id);
-  return told != nullptr && IsLargestCaller(told->caller) &&
-         kept_.records.Excess() <= kRecordsReserve + kRecordsToldReserve;
-}
-
-// Returns true if `caller` had the most call records at the last periodic check (Look()), and its
-// number of records has not dropped since.
-bool RecordRoom::IsLargestCaller(const ActorId& caller) const {
-  return largest_count_ > 0 && kept_.records.CountOf(caller) >= largest_count_ &&
-         ActorKeyHash(caller) == largest_;
+  return IsLetter(call.header().id) || kept_.records.Admits(call.header().id);
 }
 
 std::optional<size_t> RecordRoom::FindPassingCall(Mailbox& mailbox) {
   if (std::exchange(search_again_, false)) mailbox.RestartSearch();
   for (; mailbox.skipped() < mailbox.size(); mailbox.Skip()) {
-    const Mailbox::Letter& letter = mailbox.at(mailbox.skipped());
-    const ActorCall* by = letter.by_actor();
+    const Mailbox::Entry& entry = mailbox.at(mailbox.skipped());
+    const ActorCall* by = entry.by_actor();
     if (by == nullptr) continue;
-    // If there is room for the call's record, the call may go ahead, unless an earlier call of the
-    // same caller still waits. If there is no room, pick it only if it is a pipelined Tell() call.
-    // RefuseFollower() then rejects that call, which frees its place in the mailbox.
-    const bool passes = HasRoomFor(*letter.call) ? !mailbox.HasSkippedCallOf(by->caller)
-                                                 : NamesPredecessor(*letter.call);
-    if (passes) return mailbox.skipped();
+    if (HasRoomFor(*entry.call) && !mailbox.HasSkippedCallOf(by->caller)) return mailbox.skipped();
   }
   return std::nullopt;
-}
-
-bool RecordRoom::RefuseFollower(kj::Own<InboundCall>& call) {
-  if (!full_ || !NamesPredecessor(*call) || HasRoomFor(*call)) return false;
-  const auto why = absl::StrCat(
-      self_.Describe(*call), " did not run, because the actor has no room for more call records");
-  calls_.EndLate(kj::mv(call), why);
-  return true;
 }
 
 bool RecordRoom::IsFilledByCallerOf(const InboundCall& call) const {
@@ -128,6 +94,7 @@ std::string RecordRoom::WhyFull() const {
 }
 
 void RecordRoom::HearOf(const CallId& id) {
+  if (IsLetter(id)) return;
   // Ignore a caller that has no records here. There is nothing to drop, and AdvanceFloor() would
   // add an entry for this caller to a table that is already full.
   const auto* by = std::get_if<ActorCall>(&id);
@@ -151,10 +118,6 @@ void RecordRoom::Look(absl::Time now) {
     kept_.records.Relieve(now);
     if (kept_.records.Excess() < excess) kept_.MarkDirty();
     full_ = kept_.records.Excess() > 0;
-    const ActorId* largest = full_ ? kept_.records.FindLargestCaller() : nullptr;
-    largest_ = largest == nullptr ? 0 : ActorKeyHash(*largest);
-    largest_count_ =
-        largest == nullptr ? 0 : static_cast<uint32_t>(kept_.records.CountOf(*largest));
     search_again_ = true;
     self_.turns.RunReady();
   }
@@ -197,7 +160,7 @@ void RecordRoom::AskSilentCallers(absl::Time now) {
 void RecordRoom::AskMark(const ActorId& caller) {
   CallHeader header{
       .actor = caller, .interface_id = kActivationInterface, .method_id = kAskMarkMethod};
-  header.id = self_.CallOf(kept_.next_turn, kept_.OldestOpen(), Id128());
+  header.id = self_.CallOf(kept_.next_turn, kept_.OldestRepeatable(), Id128());
   auto take_mark = [this, caller](Payload&& reply) {
     if (self_.stopped) return;
     IncomingMessage message(reply, {});
@@ -222,7 +185,7 @@ void RecordRoom::DeliverAskMark(kj::Own<InboundCall> call) {
   auto results = message.initRoot<wire::MarkResults>();
   results.setLineage(self_.shard.lineage());
   results.setEpoch(self_.shard.epoch());
-  results.setMark(kept_.OldestRepeatable(asking->caller));
+  results.setMark(kept_.OldestRepeatable());
   calls_.FinishWhenSafe(kept_.open() ? HoldKind::kOutgoing : HoldKind::kAnswer, kj::mv(call),
                         Payload::Of(message));
 }

@@ -31,10 +31,6 @@ class RecordRoom {
   // Called when the first call in the mailbox must wait. Returns the index of a later call that
   // need not wait, and that overtakes no call of the same caller.
   std::optional<size_t> FindPassingCall(Mailbox& mailbox);
-  // Applies to a Tell() call that was sent before the caller's previous one was answered (P6.25).
-  // If there is no room for the call's record, refuses the call and returns true. If such calls
-  // waited instead, they would fill the mailbox and lock out callers whose records still fit.
-  bool RefuseFollower(kj::Own<InboundCall>& call);
   // Answers the call with an error, and returns true, if there is no room for its record and most
   // records are of calls by the caller's present turn. Waiting could deadlock: these records stay
   // until that turn ends, and that turn may be waiting for this call.
@@ -63,7 +59,6 @@ class RecordRoom {
   };
 
   bool HasRoomFor(const InboundCall& call) const;
-  bool IsLargestCaller(const ActorId& caller) const;
   bool IsFilledByCallerOf(const InboundCall& call) const;
   const std::string& DescribeUndone();
   void NoteDropped(size_t count_before);
@@ -76,10 +71,6 @@ class RecordRoom {
   CallBook& calls_;
   bool full_ = false;          // True if the table had no room when the last call's turn came.
   bool search_again_ = false;  // Calls that FindPassingCall() has skipped may have room now.
-  // The calling actor that had the most records when Look() last found the table full: the number
-  // of its records, and the hash of its name.
-  uint32_t largest_count_ = 0;
-  uint64_t largest_ = 0;
   absl::Time made_room_ = absl::InfinitePast();
   absl::Time asked_ = absl::InfinitePast();
   std::unique_ptr<Description> undone_;  // The last result of DescribeUndone(), or null.

@@ -11,6 +11,7 @@ namespace {
 
 constexpr uint64_t kSavepointHead = IdOfRow(kSavepointTable, kHeadRow);
 constexpr uint64_t kSavedState = IdOfRow(kSavepointTable, 1);
+constexpr uint64_t kHeldLetters = IdOfRow(kSavepointTable, 2);
 constexpr uint64_t OldValueOf(uint64_t id) { return id | uint64_t{1} << 63; }
 
 }  // namespace
@@ -25,6 +26,8 @@ std::unique_ptr<Savepoint> Savepoint::Load(ActorRows& rows) {
   if (out->state == nullptr) out->state = std::make_shared<const std::string>();
   for (const uint64_t id : in->getChanged()) out->changed.insert(id);
   out->bytes = in->getBytes();
+  out->letters = rows.Read(kHeldLetters);
+  for (const Letter& letter : out->ListLetters()) letter.Check();
   return out;
 }
 
@@ -67,6 +70,19 @@ bool Savepoint::Cover(ActorRows& rows) {
   return true;
 }
 
+void Savepoint::HoldBack(std::span<const Letter> told, ActorRows& rows) {
+  std::string all = letters == nullptr ? "" : *letters;
+  for (const Letter& letter : told) all += letter.bytes();
+  rows.Set(kHeldLetters, letters = std::make_shared<const std::string>(std::move(all)));
+}
+
+std::vector<Letter> Savepoint::ListLetters() const {
+  std::vector<Letter> out;
+  if (letters == nullptr) return out;
+  for (std::string_view in = *letters; !in.empty();) out.push_back(Letter::Take(in).Copy());
+  return out;
+}
+
 void Savepoint::PutRowsBack(ActorRows& rows) const {
   for (const uint64_t id : changed) {
     rows.Set(id, rows.Saved(OldValueOf(id)), ActorRows::Trust::kUnchecked);
@@ -76,6 +92,7 @@ void Savepoint::PutRowsBack(ActorRows& rows) const {
 void Savepoint::Delete(ActorRows& rows) const {
   for (const uint64_t id : changed) rows.Set(OldValueOf(id), nullptr);
   rows.Set(kSavedState, nullptr);
+  if (letters != nullptr) rows.Set(kHeldLetters, nullptr);
   rows.Set(kSavepointHead, nullptr);
 }
 

@@ -9,8 +9,11 @@
 #include <cstdint>
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
+#include <vector>
 
+#include "troupe/actors/channels/letter.h"
 #include "troupe/actors/state/actor_rows.h"
 #include "troupe/runtime/ids.h"
 
@@ -19,6 +22,9 @@ namespace troupe {
 // An undo puts all old rows back in one batch, so a savepoint has the limit of a turn.
 inline constexpr size_t kSavepointRowsMax = 1 << 16;
 inline constexpr size_t kSavepointBytesMax = kTurnRowBytesMax;
+
+// The letters of tentative turns share one row.
+inline constexpr size_t kSavepointLetterBytesMax = 4 << 20;
 
 struct Savepoint {
   TableId holder = 0;  // The table of the module that decides.
@@ -30,14 +36,17 @@ struct Savepoint {
   uint64_t resume_since = 0;
   std::set<uint64_t> changed = {};  // The ids of the rows that tentative turns have changed.
   size_t bytes = 0;                 // The size of their old values.
+  Row letters = nullptr;            // What tentative turns have told.
 
   // Returns null if the actor has no savepoint. Throws kj::Exception if it is malformed.
   static std::unique_ptr<Savepoint> Load(ActorRows& rows);
 
+  std::vector<Letter> ListLetters() const;
   // The caller must save the rows that these functions write.
   void Write(ActorRows& rows) const;
   // Keeps the old values of the unsaved rows. Returns false, and changes nothing, beyond a limit.
   bool Cover(ActorRows& rows);
+  void HoldBack(std::span<const Letter> told, ActorRows& rows);
   void PutRowsBack(ActorRows& rows) const;
   void Delete(ActorRows& rows) const;
 

@@ -62,8 +62,7 @@ void EncodeCall(uint64_t number, const CallHeader& header, absl::Duration time_l
     EncodeId(call.id, id.initId());
     id.setTold(call.told);
     id.setRepeats(call.repeats);
-    if (!call.predecessor.IsZero()) EncodeId(call.predecessor, id.initPredecessor());
-    id.setPredecessorTurn(call.predecessor_turn);
+    id.setRelay(call.relay);
     if (call.shard) id.setCallerShard(*call.shard + 1);
   }
   auto lane = out.initLane();
@@ -98,8 +97,7 @@ CallHeader DecodeCall(wire::CallFrame::Reader in) {
         DecodeActor(id.getCaller()), id.getLineage(), id.getEpoch(), id.getTurn(), id.getMark(),
         DecodeId(id.getId()),        id.getTold()};
     call.repeats = id.getRepeats();
-    call.predecessor_turn = id.getPredecessorTurn();
-    if (id.hasPredecessor()) call.predecessor = DecodeId(id.getPredecessor());
+    call.relay = id.getRelay();
     if (id.getCallerShard() > 0) call.shard = id.getCallerShard() - 1;
     out.id = std::move(call);
   }

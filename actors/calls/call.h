@@ -136,6 +136,7 @@ class InboundCall {
   }
 
   void SetMetadata(CallMetadata metadata) { header_.metadata = std::move(metadata); }
+  void MakeLocal(Epoch epoch) { header_.local_epoch = epoch; }
   void SetHook(std::unique_ptr<CallHook> hook) { hook_ = std::move(hook); }
   bool hooked() const { return hook_ != nullptr; }
   void TakeHook(InboundCall& other) {

@@ -34,10 +34,15 @@ struct ActorCall {
   std::optional<uint32_t> shard = std::nullopt;  // The caller's shard.
   bool repeats = false;  // True if the caller repeats the call after any error but FAILED.
   absl::Time deadline = absl::InfiniteFuture();  // Set by the receiver.
-  // The id of the Tell() call that must have run before this call, or zero (P6.25), and the turn
-  // that has made that call.
-  Id128 predecessor = {};
-  uint64_t predecessor_turn = 0;
+  // If the turn of a letter waits for this call: Congestion::OfMethod() of that letter. Else 0.
+  uint64_t relay = 0;
+  // Set by the shard that holds the call as a letter, and never sent. Such a call needs no record.
+  enum class ByLetter : uint8_t {
+    kNo,
+    kYes,
+    kInterrupted,  // An earlier run of its method has called Persisted().
+    kReturned,     // The called actor has told it to `caller`, where it has failed.
+  } by_letter = ByLetter::kNo;
 };
 using CallId = std::variant<ClientCall, ActorCall>;
 
@@ -46,5 +51,11 @@ inline const ActorCall* ToldCall(const CallId& id) {
   const auto* call = std::get_if<ActorCall>(&id);
   return call != nullptr && call->told ? call : nullptr;
 }
+
+inline ActorCall::ByLetter ByLetterOf(const CallId& id) {
+  const auto* call = std::get_if<ActorCall>(&id);
+  return call == nullptr ? ActorCall::ByLetter::kNo : call->by_letter;
+}
+inline bool IsLetter(const CallId& id) { return ByLetterOf(id) != ActorCall::ByLetter::kNo; }
 
 }  // namespace troupe

@@ -21,6 +21,10 @@ namespace troupe {
 inline constexpr size_t kChainMax = 64;           // Depth of nested calls. More must be a mistake.
 inline constexpr size_t kCallBytesMax = 8 << 20;  // Limit for the parameters, and for the results.
 
+// Limits for the parameters of one told call, and for all told calls of one turn.
+inline constexpr size_t kToldCallBytesMax = 4 << 20;
+inline constexpr size_t kToldBytesMax = 64 << 20;
+
 // ---- Limits for the data that the copies keep for one actor. A new copy gets it in one frame.
 
 // Limit for the state of an actor, and for each of its rows.
@@ -35,8 +39,6 @@ inline constexpr size_t kRecordTableBytesMax = 6 << 20;
 // Limit for everything in an actor's table of call records except the results. If the table reaches
 // this limit, new calls to the actor wait.
 inline constexpr size_t kRecordFixedBytesMax = 5 << 20;
-// Limit for the calls made by Tell() that are not answered yet.
-inline constexpr size_t kOutboxBytesMax = 768 << 10;
 // Size limit for the running call (header and parameters) that is replicated so that the next
 // primary can repeat it first after a failover. A larger call is not replicated in this way, so
 // after a failover other calls may run before it is repeated.
@@ -56,8 +58,7 @@ static_assert(
     "rpc/limits.h");
 // What a frame has left for the books of an actor (state/actor_books.h).
 inline constexpr size_t kBooksBytesMax = kFrameBytesMax - kStateBytesMax - kFrameRestBytes;
-static_assert(kStateBytesMax + kRecordTableBytesMax + kOutboxBytesMax + kBegunBytesMax +
-                      kFrameRestBytes <
+static_assert(kStateBytesMax + kRecordTableBytesMax + kBegunBytesMax + kFrameRestBytes <
                   kFrameBytesMax,
               "The state and the books of one actor do not fit into a frame: lower one of "
               "their limits, or raise kFrameBytesMax in rpc/limits.h");

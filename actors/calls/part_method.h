@@ -12,6 +12,8 @@
 namespace troupe {
 
 enum PartMethodFlags : uint8_t {
+  // If the call is told and fails, it goes back to the part that has told it.
+  kReturns = 1 << 3,
   // The call gets a call record, so that it runs once.
   kRecorded = 1 << 4,
   // The call ends a claim. It runs while the actor has a savepoint, needs no room, and if it is
@@ -21,12 +23,12 @@ enum PartMethodFlags : uint8_t {
   kWraps = 1 << 7,       // The call contains one of the actor's own methods: see Module::Unwrap().
 };
 
-// `number` is below 16.
+// `number` is below 8.
 constexpr uint16_t PartMethod(TableId table, uint8_t number, unsigned flags) {
   return static_cast<uint16_t>(table << 8 | flags | number);
 }
 
-// These take a CallHeader or a Told. TableOf() returns 0 unless the call is for a part.
+// These take a CallHeader or a Letter::Content. TableOf() returns 0 unless the call is for a part.
 template <typename Call>
 TableId TableOf(const Call& call) {
   return call.interface_id == kActivationInterface ? static_cast<TableId>(call.method_id >> 8) : 0;

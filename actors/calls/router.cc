@@ -301,11 +301,10 @@ void Router::Complete(kj::Own<Outgoing> call, CallOutcome&& outcome) {
 }
 
 // Reports a told call that is not made again (P6.6). Observers are left out, because they may miss
-// calls anyway. So are troupe's own calls, whose errors troupe handles, unless they are urgent.
+// calls anyway.
 void Router::NoteFailure(const CallHeader& header, const kj::Exception& error) {
   if (ToldCall(header.id) == nullptr || error.getType() != kj::Exception::Type::FAILED) return;
   if (IsObserverKey(header.actor.key)) return;
-  if (header.interface_id == kActivationInterface && !HasFlag(header, kUrgent)) return;
   surroundings_.OnToldCallFailed(header, error);
 }
 

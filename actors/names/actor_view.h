@@ -11,6 +11,7 @@ namespace troupe {
 
 struct ActorView {
   ActorView() = default;
+  ActorView(uint64_t type, std::string_view key) : type(type), key(key) {}
   ActorView(const ActorId& id) : type(id.type), key(id.key) {}
   explicit operator ActorId() const { return {type, std::string(key)}; }
 

@@ -19,11 +19,11 @@ bool HasOnlyRecords(const StoredActor& stored) {
 
 std::set<ActorId> ListPerhapsExpired(absl::Time now, const ActorStore& store) {
   std::set<ActorId> out;
-  store.ForEach([&, long_ago = now - kRecordAge](const ActorId& actor, const StoredActor& stored) {
-    if (actor.type == kRowType) return;  // A row may well be empty.
-    const bool old = stored.books.size() > kFreedBytesMin && stored.written < long_ago;
-    if (old || HasOnlyRecords(stored)) out.insert(actor);
-  });
+  store.ForEachWithoutRows(
+      [&, long_ago = now - kRecordAge](const ActorId& actor, const StoredActor& stored) {
+        const bool old = stored.books.size() > kFreedBytesMin && stored.written < long_ago;
+        if (old || HasOnlyRecords(stored)) out.insert(actor);
+      });
   return out;
 }
 

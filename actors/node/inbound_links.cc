@@ -5,10 +5,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/channels/parcel.h"
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/schemas.capnp.h"
 #include "troupe/membership/map/cluster_codec.h"
 #include "troupe/rpc/link_rpc.h"
+#include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/destroy_later.h"
 
@@ -146,6 +148,9 @@ void InboundLinks::OnFrame(Link& link, kj::Own<Frame> frame) {
         owner_.OnReplicaFrame(link, *frame);
       }
       return;
+    case wire::KIND_PARCELS:
+      if (link.peer().role == Role::kNode) OnParcels(id, *frame);
+      return;
     case wire::KIND_FAILED_CALLS:
       if (link.peer().role == Role::kNode) {
         self_.failed_calls.Read(frame->header<wire::FailedCallsFrame>().getCalls());
@@ -211,6 +216,23 @@ kj::Promise<Payload> InboundLinks::StatusFor(uint64_t id) {
 }
 
 // ---- Calls
+
+// Throws if a letter is malformed. Drops the frame while the two nodes disagree about a schema.
+void InboundLinks::OnParcels(uint64_t id, Frame& frame) {
+  const auto in = frame.header<wire::ParcelsFrame>();
+  std::string parcels = TextOf(in.getParcels());
+  bool fits = true;
+  ForEachParcel(parcels, [&](const Parcel& parcel, std::string_view body) {
+    while (parcel.kind == Parcel::Kind::kLetters && !body.empty()) {
+      const Letter letter = Letter::Take(body);
+      letter.Check();
+      KJ_REQUIRE(letter.postmark().from == parcel.from && letter.postmark().to == parcel.to,
+                 "a told call is on the wrong channel");
+      fits &= schemas_.Judge(id, letter.target().type).kind == SchemaLinks::Verdict::Kind::kFits;
+    }
+  });
+  if (fits) owner_.OnParcels(in.getWorker(), std::move(parcels));
+}
 
 void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> frame) {
   auto in = frame->header<wire::CallFrame>();

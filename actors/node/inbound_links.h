@@ -37,6 +37,7 @@ class InboundLinks final : private Link::Receiver {
     // Sends the call back to its caller, which then sends it again.
     virtual void SendBack(InboundCall& call, std::string why) = 0;
     virtual void OnReplicaFrame(Link& link, Frame& frame) = 0;
+    virtual void OnParcels(size_t worker, std::string parcels) = 0;
     virtual void OnOtherFrame(Link& link, kj::Own<Frame> frame) = 0;  // From a node.
     // Returns false during the first second after the node starts. In that second, a schema
     // conflict may mean that this node has the wrong schemas and is about to shut down. So the node
@@ -97,6 +98,7 @@ class InboundLinks final : private Link::Receiver {
   void OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> frame);
   std::optional<std::string> NoRoomFor(const Session& session, size_t call_bytes) const;
   void Answer(uint64_t session, uint64_t number, CallOutcome&& outcome);
+  void OnParcels(uint64_t id, Frame& frame);
   void OnSchemas(uint64_t id, Link& link, Frame& frame);
   kj::Promise<Payload> StatusFor(uint64_t id);
   void SendMap(Session& session);

@@ -43,6 +43,16 @@ LocalShard::LocalShard(Host& host, const Registry& registry, Worker& worker, Sha
                 [this](RestoredCopy restored) { Begin(std::move(restored)); });
 }
 
+LocalShard::~LocalShard() noexcept {
+  if (channels_ != nullptr) channels_->Stop();
+}
+
+ShardChannels& LocalShard::channels() {
+  if (channels_ == nullptr)
+    channels_ = std::make_unique<ShardChannels>(host_, worker_, static_cast<Shard&>(*this));
+  return *channels_;
+}
+
 // ---- The disk
 
 void LocalShard::Begin(RestoredCopy restored) {
@@ -73,6 +83,7 @@ void LocalShard::OnMap(const ClusterState& map, const ClusterState* before) {
     Perform(effects);
     worker_.Touch(shard_);
   }
+  if (channels_ != nullptr) channels_->OnMap();
   for (const auto& [table, part] : std::vector(parts_)) part->OnMap();
 }
 
@@ -127,6 +138,7 @@ void LocalShard::ForgetDeadline() {
 
 void LocalShard::Tick(absl::Time now, absl::Duration stalled) {
   if (wakes_.due.size() > 0) WakeDue();
+  if (channels_ != nullptr) channels_->Tick(now);
   if (paused_until_ && now >= *paused_until_) EndPause();
   if (admitting_ && now >= forgotten_ + kForgetEvery) ForgetOld(now);
   if (deadline_ == absl::InfinitePast()) deadline_ = replica_.NextDeadline();
@@ -152,8 +164,9 @@ absl::Time LocalShard::NextWork(absl::Time now) const {
   const bool starts_or_moves = restoring() || (replica_.epoch() != 0 && !admitting_);
   if (starts_or_moves || !parked_.calls.empty() || paused()) return now;
   const absl::Time next =
-      std::min(deadline_ == absl::InfinitePast() ? replica_.NextDeadline() : deadline_,
-               activations_.NextLook());
+      std::min({deadline_ == absl::InfinitePast() ? replica_.NextDeadline() : deadline_,
+                activations_.NextLook(),
+                channels_ == nullptr ? absl::InfiniteFuture() : channels_->next_tick()});
   if (wakes_.due.size() == 0) return next;
   return std::min(next, now + (wakes_.due.next() - worker_.WallNow()));
 }
@@ -216,6 +229,7 @@ void LocalShard::Perform(ReplicaEffects& effects) {
   for (HoldToken token : effects.released) finish(token, true);
   for (auto& [token, failure] : effects.failed) finish(token, false);
   for (const auto& change : effects.serving) OnServing(change);
+  if (channels_ != nullptr && channels_->epoch() == epoch()) channels_->OnSafe(replica_.released());
 }
 
 void LocalShard::OnServing(const ServingChange& change) {
@@ -270,6 +284,9 @@ void LocalShard::StartServing() {
 
 // Starts all work that actors do without being called.
 void LocalShard::StartActors() {
+  if (!std::exchange(runs_actors_, true)) {
+    if (const auto log = ChannelLog::Find(store()); !log.empty()) channels().Load(log);
+  }
   ListWakes();
   parts_.clear();
   for (const auto& module : registry_.modules()) {
@@ -278,18 +295,21 @@ void LocalShard::StartActors() {
   }
   for (const auto& [table, part] : std::vector(parts_)) part->OnMap();
   std::set<ActorId> due;
-  store().ForEach([&due](const ActorId& actor, const StoredActor& stored) {
+  store().ForEachWithoutRows([&due](const ActorId& actor, const StoredActor& stored) {
     if (BooksSummary::Of(stored.books).MustRun()) due.insert(actor);
   });
   for (const ActorId& actor : due) ActivateIfHosted(actor);
 }
 
 void LocalShard::StopServing() {
+  runs_actors_ = false;
+  if (channels_ != nullptr) channels_->Stop();
   parked_.calls.clear();  // Dropped calls go back to their callers, which send them again.
   restore_note_.clear();
   wakes_.due.Clear();
   parts_.clear();
   activations_.StopAll();
+  channels_ = nullptr;
 }
 
 Activation& LocalShard::Activate(const ActorId& id, const ActorType& type) {
@@ -324,7 +344,7 @@ ActorParts* LocalShard::Nudge(const ActorId& actor) {
 void LocalShard::ListWakes() {
   wakes_.due.Clear();
   const absl::Time now = worker_.WallNow();
-  store().ForEach([&](const ActorId& actor, const StoredActor& stored) {
+  store().ForEachWithoutRows([&](const ActorId& actor, const StoredActor& stored) {
     const WakeTime wake = BooksSummary::Of(stored.books).agenda.wake;
     if (!wake.never() && !wake.at_once()) wakes_.due.Set(actor, wake.Due(now));
   });
@@ -382,10 +402,9 @@ void LocalShard::Retire(Activation& activation) {
   parked_.calls.insert(parked_.calls.begin(), std::make_move_iterator(waiting->begin()),
                        std::make_move_iterator(waiting->end()));
   Unpark();
-  // Activate the actor again if it still has something to do: it wants to wake at once, or has
-  // made calls by Tell() that are not answered yet.
+  // Activate the actor again if it wants to wake at once.
   const StoredActor* stored = store().Find(actor);
-  if (admitting_ && stored != nullptr && BooksSummary::Of(stored->books).has_messages())
+  if (admitting_ && stored != nullptr && BooksSummary::Of(stored->books).agenda.wake.at_once())
     Activate(actor, type);
 }
 

@@ -18,6 +18,7 @@
 #include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/calls/lane_order.h"
 #include "troupe/actors/node/activations.h"
+#include "troupe/actors/node/shard_channels.h"
 #include "troupe/actors/node/shard_disk.h"
 #include "troupe/actors/node/worker_extension.h"
 #include "troupe/actors/registry.h"
@@ -30,10 +31,10 @@
 
 namespace troupe {
 
-class LocalShard final : private ActorSource, private Activation::Shard {
+class LocalShard final : private ActorSource, private ShardChannels::Shard {
  public:
   // What a copy can ask of its worker. The worker outlives the copy.
-  class Worker : public ActivationWorker, public ShardDisk::Worker {
+  class Worker : public ActivationWorker, public ShardDisk::Worker, public ShardChannels::Worker {
    public:
     virtual void SendTo(CopyId copy, ReplicaMessage&& message) = 0;
     // Sends a command that changes the cluster map to the coordinator. The ShardReplica repeats the
@@ -50,6 +51,7 @@ class LocalShard final : private ActorSource, private Activation::Shard {
     // Makes the worker's next tick visit the copy, because NextWork() may have become earlier.
     virtual void MarkDue(ShardId shard) = 0;
     virtual uint64_t map_version() const = 0;
+    virtual void Measure(InboundCall& call, absl::Time now) = 0;
     virtual const WorkerExtensions& extensions() const = 0;
     virtual WorkerExtension* FollowerOf(const ActorId& actor) const = 0;  // Mostly null.
     // Returns an error message which says that this node does not host the actor's type, and which
@@ -65,7 +67,7 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   // done, the copy ignores messages and sends none.
   LocalShard(Host& host, const Registry& registry, Worker& worker, ShardId shard, CopyId self,
              const ReplicaOptions& options, std::unique_ptr<ShardJournal> journal = nullptr);
-  ~LocalShard() noexcept override = default;
+  ~LocalShard() noexcept override;
 
   // `before` is the previous map if it has the same nodes and shard sets, or else null.
   void OnMap(const ClusterState& map, const ClusterState* before = nullptr);
@@ -92,6 +94,12 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   // Takes a call to an actor of this shard. The call is answered now or later.
   void Deliver(kj::Own<InboundCall> call);
 
+  bool runs_actors() const { return runs_actors_; }  // It serves, and its actors have started.
+  ShardChannels& channels();                         // Only if runs_actors().
+  void DeliverLetters() {
+    if (channels_ != nullptr) channels_->Deliver();
+  }
+  std::string WhyLettersWait() const { return channels_ == nullptr ? "" : channels_->trouble(); }
   // Begins to hand the shard over to the in-sync copy `to`. Returns false if this is not possible
   // now.
   bool BeginMove(CopyId to);
@@ -130,7 +138,10 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   // Until then, or until EndPause(), timers, wake times and new calls of clients wait.
   void Pause(absl::Time until);
   void EndPause();
-  bool rests() const { return !Busy() && answers_.waiting.empty(); }
+  bool rests() const {
+    return !Busy() && answers_.waiting.empty() &&
+           (channels_ == nullptr || !channels_->has_letters());
+  }
   // Closes the shard, or opens it if `note` is empty. Answers `call` when the copies know it.
   void WriteRestoreNote(std::string note, kj::Own<InboundCall> call);
   const std::string& restore_note() const { return restore_note_; }
@@ -145,9 +156,33 @@ class LocalShard final : private ActorSource, private Activation::Shard {
  private:
   // Implements ActorSource.
   std::optional<ActorChange> Encode(const ActorId& actor) override;
+  void EncodeOwnRows(uint64_t batch, ActorSource::Take take) override {
+    if (channels_ != nullptr) channels_->Write(batch, take);
+  }
   bool Busy() const override;
   bool HasTurnSince(absl::Time time) const override { return activations_.AnyTurnSince(time); }
+  // Implements ShardChannels::Shard.
+  void OnChannelsDirty() override {
+    replica_.MarkOwnRowsDirty();
+    worker_.Touch(shard_);
+  }
+  void OnEarlierTick() override {
+    worker_.MarkDue(shard_);
+    worker_.Wake();
+  }
+  bool AdmitsLetters() const override {
+    return admitting_ && !closed() && replica_.Admit(CallKind::kMutating).ok();
+  }
+  bool DeliverLetter(kj::Own<InboundCall>& call) override;
+
   // Implements Activation::Shard.
+  void Post(Letter letter) override {
+    if (runs_actors_) channels().Post(std::move(letter));
+  }
+  void NoteInterrupted(const CallHeader& letter) override { channels().NoteInterrupted(letter); }
+  kj::Own<InboundCall> Reopen(const CallHeader& letter) override {
+    return channels().Reopen(letter);
+  }
   ActivationWorker& worker() override { return worker_; }
   ShardId shard_id() const override { return shard_; }
   uint64_t lineage() const override { return replica_.view().entry.lineage; }
@@ -194,6 +229,7 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   void ToDisk(const DiskWrite& write);
   void Perform(ReplicaEffects& effects);
   bool InOrder(const CallLane& lane);
+  bool FindMethod(InboundCall& call, const ActorType* type) const;
   void OnServing(const ServingChange& change);
   void OnSetBack(CopyId copy);
   void LogMoveGivenUp();
@@ -226,6 +262,9 @@ class LocalShard final : private ActorSource, private Activation::Shard {
   // When `replica_` next needs a Tick(). InfinitePast if this time is not known, and `replica_`
   // must be asked for it.
   absl::Time deadline_ = absl::InfinitePast();
+  bool runs_actors_ = false;
+  // Null until the shard has to do with letters. It outlives the members that hold calls.
+  std::unique_ptr<ShardChannels> channels_;
   Activations activations_;
 
   // Answers to calls, and calls that actors make. They wait here until all in-sync copies have the

@@ -81,6 +81,33 @@ bool LocalShard::Has(const ActorId& actor) const {
   return ShardOf(actor, worker_.map()) == shard_;
 }
 
+// Returns false, and answers the call, if this node lacks its type or its method.
+bool LocalShard::FindMethod(InboundCall& call, const ActorType* type) const {
+  const CallHeader& header = call.header();
+  if (type == nullptr) {
+    call.Finish(Unimplemented(worker_.WhyNotHosted(header.actor)));
+  } else if (const auto method = type->methods.find({header.interface_id, header.method_id});
+             method != type->methods.end()) {
+    call.method = &method->second;
+  } else if (!IsForActivation(header)) {
+    call.Finish(Unimplemented(absl::StrCat("actor type ", type->name, " has no interface ",
+                                           absl::Hex(header.interface_id), " with a method ",
+                                           header.method_id, "; is its schema older here?")));
+  }
+  return !call.answered();
+}
+
+bool LocalShard::DeliverLetter(kj::Own<InboundCall>& call) {
+  const ActorId& actor = call->header().actor;
+  const ActorType* type = registry_.Find(actor.type);
+  const bool known = type != nullptr || worker_.map().FindType(actor.type) != nullptr;
+  if (known && activations_.Find(actor) == nullptr && ShardOf(actor, worker_.map()) != shard_)
+    return false;
+  worker_.Measure(*call, host_.clock().Now());
+  if (FindMethod(*call, type)) Give(kj::mv(call), *type);
+  return true;
+}
+
 void LocalShard::Deliver(kj::Own<InboundCall> call) {
   if (const Epoch local = call->header().local_epoch; local != 0 && local != epoch()) {
     return call->Finish(Disconnected("the calling actor has been deactivated"));
@@ -89,17 +116,7 @@ void LocalShard::Deliver(kj::Own<InboundCall> call) {
   if (call.get() == nullptr) return;
   const auto& header = call->header();
   const auto* type = registry_.Find(header.actor.type);
-  if (type == nullptr) {
-    return call->Finish(Unimplemented(worker_.WhyNotHosted(header.actor)));
-  }
-  const bool to_activation = IsForActivation(header);
-  auto method = type->methods.find({header.interface_id, header.method_id});
-  if (!to_activation && method == type->methods.end()) {
-    return call->Finish(Unimplemented(absl::StrCat(
-        "actor type ", type->name, " has no interface ", absl::Hex(header.interface_id),
-        " with a method ", header.method_id, "; is its schema older here?")));
-  }
-  if (!to_activation) call->method = &method->second;
+  if (!FindMethod(*call, type)) return;
   if (!InOrder(header.lane)) {
     return call->Finish(Moved{worker_.map_version(), kBehindARefusedOne});
   }
@@ -227,7 +244,7 @@ void LocalShard::GiveToExtension(kj::Own<InboundCall> call) {
 }
 
 void LocalShard::SendBack(InboundCall& call, std::string why) {
-  lanes_.Refuse(call.header().lane);
+  if (!IsLetter(call.header().id)) lanes_.Refuse(call.header().lane);
   call.Finish(Moved{worker_.map_version(), std::move(why)});
 }
 

@@ -92,6 +92,13 @@ bool NodeWorkers::Forward(size_t from, size_t to, kj::Own<InboundCall> call) {
   });
 }
 
+void NodeWorkers::ForwardParcels(size_t to, std::string parcels) {
+  (void)machine_.worker(to).Post(
+      [target = workers_[to], to, parcels = std::move(parcels)]() mutable {
+        target->OnParcels(to, std::move(parcels));
+      });
+}
+
 // Calls `ask` on the event loop of each worker, and returns the sum of the results.
 template <typename Sum>
 kj::Promise<Sum> NodeWorkers::AddUp(std::function<Sum(Worker&)> ask, Blocked blocked) {

@@ -1,7 +1,7 @@
 // NodeWorkers: the workers of a node. Starts and stops them, and runs functions on their event
 // loops.
 //
-// Used on the control loop, except Forward(), which the workers call on their own event loops.
+// Used on the control loop, except for forwarding, which the workers do on their own event loops.
 #pragma once
 
 #include <cstddef>
@@ -51,6 +51,7 @@ class NodeWorkers {
   // Passes a call from worker `from` to worker `to`. Returns false if the inbox of `to` is full.
   // See WorkerControl::Forward().
   bool Forward(size_t from, size_t to, kj::Own<InboundCall> call);
+  void ForwardParcels(size_t to, std::string parcels);
 
   // Returns the sum of the status of all workers. If `admission` is given, each worker first starts
   // or stops taking calls, as `admission` says. Otherwise, blocked workers are left out.

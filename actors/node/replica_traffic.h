@@ -18,6 +18,7 @@
 
 #include "absl/time/time.h"
 #include "troupe/actors/node/shard_copies.h"
+#include "troupe/actors/node/shard_list.h"
 #include "troupe/actors/node/worker_self.h"
 #include "troupe/actors/replication/replica_message.h"
 #include "troupe/rpc/link_pool.h"
@@ -57,23 +58,6 @@ class ReplicaTraffic {
   absl::Time NextWork() const;
 
  private:
-  // Keeps the order of insertion, and allocates only when it grows.
-  class ShardSet {
-   public:
-    const std::vector<ShardId>& list() const { return list_; }
-    void Insert(ShardId shard) {
-      if (shard >= listed_.size()) listed_.resize(shard + 1);
-      if (!std::exchange(listed_[shard], true)) list_.push_back(shard);
-    }
-    template <typename Goes>
-    void EraseIf(Goes goes) {
-      std::erase_if(list_, [&](ShardId shard) { return !(listed_[shard] = !goes(shard)); });
-    }
-
-   private:
-    std::vector<ShardId> list_;
-    std::vector<uint8_t> listed_;
-  };
   struct Peer {
     CopyId copy = 0;
     std::vector<ReplicaMessage> queue;
@@ -113,10 +97,10 @@ class ReplicaTraffic {
   CopyId replying_to_ = 0;
   std::vector<ReplicaMessage> replies_;
   bool collecting_ = false;  // True while EndTurn() runs, which sends new messages itself.
-  ShardSet touched_;
-  ShardSet ending_;  // What `touched_` had when EndTurn() began.
+  ShardList touched_;
+  ShardList ending_;  // What `touched_` had when EndTurn() began.
   // Shards that may have messages for a node which is not ready for more.
-  ShardSet unsent_;
+  ShardList unsent_;
   bool turn_end_scheduled_ = false;
   absl::Time next_heartbeats_ = absl::InfinitePast();
 };

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/schemas.capnp.h"
 #include "troupe/actors/schemas/encode_schema.h"
@@ -67,6 +68,7 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
       own_caller_(router_),
       copies_(self_, *this),
       traffic_(self_, links_, copies_),
+      channels_(self_, links_, copies_),
       inbound_(self_, *this),
       ticker_(
           host, tasks_, [this](absl::Time now, absl::Duration late) { Tick(now, late); },
@@ -143,10 +145,11 @@ static void SendFailedCalls(Link& link, const FailedCalls& calls) {
   link.stream().Send(wire::KIND_FAILED_CALLS, message);
 }
 
-// The other nodes get the call before the batch that removes it from the caller's outbox.
+// The other nodes get the call before the batch that removes its letter.
 void Worker::OnToldCallFailed(const CallHeader& header, const kj::Exception& error) {
   std::string method = header.interface_id == kActivationInterface
-                           ? "the decision on its tentative changes"
+                           ? (HasFlag(header, kUrgent) ? "the decision on its tentative changes"
+                                                       : "a call of a module")
                            : absl::StrCat("method ", header.method_id);
   if (const ActorType* type = self_.registry.Find(header.actor.type)) {
     const auto known = type->methods.find({header.interface_id, header.method_id});
@@ -324,6 +327,7 @@ void Worker::Tick(absl::Time now, absl::Duration late) {
   for (const auto& extension : extensions_) {
     if (check) extension->Tick(now);
   }
+  channels_.Tick(now);
   traffic_.SendHeartbeats(now);
   traffic_.JudgePeers(now, late);
   using Deadlines = ShardCopies::Deadlines;
@@ -363,6 +367,7 @@ std::vector<std::string> WorkerStatus::Notices() const {
                                    absl::ToInt64Milliseconds(longest_wait.time), " ms ",
                                    longest_wait.where));
   }
+  if (!stuck_letters.empty()) notices.push_back(stuck_letters);
   if (refused_lately > 0) {
     notices.push_back(absl::StrCat(
         "calls that were refused or missed their deadlines in the last 2 s: ", refused_lately));
@@ -386,6 +391,7 @@ std::vector<std::string> WorkerStatus::Notices() const {
 
 void WorkerStatus::Add(const WorkerStatus& more) {
   if (more.longest_wait.time > longest_wait.time) longest_wait = more.longest_wait;
+  if (stuck_letters.empty()) stuck_letters = more.stuck_letters;
   refused_lately += more.refused_lately;
   activations += more.activations;
   stored_actors += more.stored_actors;
@@ -431,6 +437,7 @@ WorkerStatus Worker::status() const {
         since >= (serves ? kStalled : kStartsSlowly)) {
       out.stalled.push_back({shard_copy->replica().shard(), since});
     }
+    if (out.stuck_letters.empty()) out.stuck_letters = shard_copy->WhyLettersWait();
     shard_copy->NoteWaits(now, out.longest_wait);
     shard_copy->AddLongTurns(now, out.long_turns, kLongTurnsShown);
     out.activations += shard_copy->activation_count();

@@ -9,7 +9,7 @@
 //   InboundLinks   reads it from a link, and sends its answer back
 //   Worker         finds the copy of its shard, or forwards it to the worker that owns the shard
 //   LocalShard     admits it if this copy is the primary, and gives it to the actor's Activation
-// Calls that actors make are sent by the Router.
+// Calls that actors make are sent by the Router, and told calls by ShardChannels.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +23,7 @@
 #include "troupe/actors/calls/refused_lanes.h"
 #include "troupe/actors/calls/router.h"
 #include "troupe/actors/names/actor_query.h"
+#include "troupe/actors/node/channel_traffic.h"
 #include "troupe/actors/node/inbound_links.h"
 #include "troupe/actors/node/local_shard.h"
 #include "troupe/actors/node/replica_traffic.h"
@@ -53,7 +54,8 @@ struct WorkerStatus {
   std::map<uint64_t, CallTotals> calls = {};  // The calls to actors of each type.
   std::vector<LongTurn> long_turns = {};      // At most kLongTurnsShown for each worker.
   LongestWait longest_wait = {};
-  uint64_t refused_lately = 0;  // Calls that got an error which is not the actor's answer.
+  std::string stuck_letters = {};  // See ShardChannels::trouble().
+  uint64_t refused_lately = 0;     // Calls that got an error which is not the actor's answer.
   std::map<std::string, std::string> slow = {};  // Why other nodes are slow, by their names.
   FailedCalls failed_calls = {};
   uint64_t told_failures = 0;  // How many told calls of this worker have failed for good.
@@ -96,6 +98,10 @@ class Worker final : public WorkerBody,
   }
   // Takes a call for a shard of this worker. Another worker of this node may have received it.
   void Deliver(kj::Own<InboundCall> call);
+  void OnParcels(size_t worker, std::string parcels) override {
+    Wake();
+    channels_.Take(worker, std::move(parcels));
+  }
   // Begins to hand over primaries to in-sync copies on other nodes. Ignores moves of other workers'
   // shards.
   void MovePrimaries(std::vector<WantedMove> moves);
@@ -142,6 +148,10 @@ class Worker final : public WorkerBody,
   }
   void OnDiskFailure(std::string why) override { self_.control.OnDiskFailure(std::move(why)); }
   void Touch(ShardId shard) override { traffic_.Touch(shard); }
+  void Measure(InboundCall& call, absl::Time now) override;
+  ParcelSink& parcels() override { return channels_; }
+  void DeliverSoon(ShardId shard) override { channels_.DeliverSoon(shard); }
+  Congestion& congestion() override { return channels_.congestion(); }
   void Wake() override { ticker_.Wake(); }
   void MarkDue(ShardId shard) override { copies_.MarkDue(shard); }
   const Registry& registry() const override { return self_.registry; }
@@ -178,7 +188,6 @@ class Worker final : public WorkerBody,
   void AnswerSchema(InboundCall& call) const;
   void CallPool(kj::Own<InboundCall> call);
   void Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard);
-  void Measure(InboundCall& call, absl::Time now);
   uint64_t CountRefused() const;
   void Tick(absl::Time now, absl::Duration late);
   absl::Time NextWork(absl::Time now) const;
@@ -196,6 +205,7 @@ class Worker final : public WorkerBody,
   Router::Caller own_caller_;
   ShardCopies copies_;
   ReplicaTraffic traffic_;
+  ChannelTraffic channels_;
   InboundLinks inbound_;
   WorkerExtensions extensions_;
   // Lanes with a call that was sent back. A lane is all calls of one caller to one actor.

@@ -37,6 +37,8 @@ class WorkerControl {
   // answered on the event loop of `from`. Returns false if the inbox of `to` is full. The call then
   // goes back to its caller, perhaps a little later, and the caller sends it again.
   [[nodiscard]] virtual bool Forward(size_t from, size_t to, kj::Own<InboundCall> call) = 0;
+  // Passes parcels to the worker that has their shards. They are lost if its inbox is full.
+  virtual void ForwardParcels(size_t to, std::string parcels) = 0;
   // Passes the encoded StatusFrame of the whole node to `done`.
   virtual void Status(size_t worker, kj::Function<void(Payload)> done) = 0;
   // Runs `work` on the control loop, and `done` when its promise has resolved.

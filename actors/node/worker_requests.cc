@@ -112,6 +112,10 @@ bool WorkerRequests::Forward(size_t from, size_t to, kj::Own<InboundCall> call) 
   return workers_.Forward(from, to, kj::mv(call));
 }
 
+void WorkerRequests::ForwardParcels(size_t to, std::string parcels) {
+  workers_.ForwardParcels(to, std::move(parcels));
+}
+
 void WorkerRequests::Status(size_t worker, kj::Function<void(Payload)> done) {
   auto status = std::make_shared<Payload>();
   const auto collect = [status](NodeSelf& node) {

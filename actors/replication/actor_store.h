@@ -23,6 +23,7 @@
 #include "absl/container/node_hash_map.h"
 #include "absl/time/time.h"
 #include "troupe/actors/names/actor_query.h"
+#include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication/replica_message.h"
 #include "troupe/actors/rows.h"
 
@@ -75,6 +76,12 @@ class ActorStore {
     for (const auto& [actor, stored] : actors_) {
       if (!stored.tombstone()) visit(actor, stored);
     }
+  }
+  template <typename Visit>
+  void ForEachWithoutRows(Visit visit) const {
+    ForEach([&visit](const ActorId& actor, const StoredActor& stored) {
+      if (actor.type != kRowType) visit(actor, stored);
+    });
   }
   // Adds the actors that `query` asks for to `found`. Looks at no more than `left` actors, and
   // subtracts from `left` how many it has looked at.

@@ -65,7 +65,7 @@ void HeldAnswers::Hold(Held held, const ActorId& actor, HoldKind kind, uint64_t 
   }
 }
 
-void HeldAnswers::Cut(ActorSource& source, uint64_t seq, size_t bytes_max, Take take) {
+void HeldAnswers::Cut(ActorSource& source, uint64_t seq, size_t bytes_max, ActorSource::Take take) {
   size_t bytes = 0;
   const auto add = [&](const ActorId& actor, ActorChange&& change, HeldList& covered) {
     for (const Held& held : covered) waiting_.emplace_hint(waiting_.end(), seq, held);
@@ -88,6 +88,8 @@ void HeldAnswers::Cut(ActorSource& source, uint64_t seq, size_t bytes_max, Take 
     return true;
   });
   exposed_bytes_ = 0;
+  own_rows_dirty_ = false;
+  source.EncodeOwnRows(seq, take);
 }
 
 void HeldAnswers::Release(uint64_t complete, uint64_t confirmed, HoldTokens& out) {

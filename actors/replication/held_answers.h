@@ -29,6 +29,7 @@ class HeldAnswers {
   };
 
   void MarkDirty(const ActorId& actor) { Slot(actor).live = true; }
+  void MarkOwnRowsDirty() { own_rows_dirty_ = true; }
   void Stage(const ActorId& actor, ActorChange change);
   size_t StagedRowBytes(const ActorId& actor) const;
 
@@ -48,8 +49,7 @@ class HeldAnswers {
   // which the actors changed. The answers that wait for these changes now wait for batch `seq`. The
   // changes of a method that is still running wait for a later batch. Changes for which Expose()
   // was called go into this batch even if the batch is then larger than `bytes_max`.
-  using Take = absl::FunctionRef<void(const ActorId& actor, ActorChange&& change)>;
-  void Cut(ActorSource& source, uint64_t seq, size_t bytes_max, Take take);
+  void Cut(ActorSource& source, uint64_t seq, size_t bytes_max, ActorSource::Take take);
 
   // Moves the answers that may be sent now to `out`. `complete` is the last batch that is fully
   // replicated. `confirmed` is the number of the latest confirmation that this copy is still the
@@ -58,7 +58,7 @@ class HeldAnswers {
   // Removes and returns all held answers.
   std::vector<HoldToken> TakeAll();
 
-  bool dirty() const { return !order_.empty(); }
+  bool dirty() const { return own_rows_dirty_ || !order_.empty(); }
   bool dirty(const ActorId& actor) const { return dirty() && dirty_.contains(actor); }
   bool empty() const { return !dirty() && waiting_.empty() && unconfirmed_.empty(); }
 
@@ -77,6 +77,7 @@ class HeldAnswers {
 
   absl::flat_hash_map<ActorId, Dirty> dirty_;
   std::vector<ActorId> order_;  // The actors in dirty_, in the order in which they changed.
+  bool own_rows_dirty_ = false;
   size_t exposed_bytes_ = 0;
   std::multimap<uint64_t, Held> waiting_;  // Answers that wait for a batch, by its number.
   // Reads that wait only until the voters have confirmed that this copy is still the primary. The

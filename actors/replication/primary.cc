@@ -91,8 +91,9 @@ void Primary::Progress(absl::Time now, ReplicaEffects& out) {
     led_.phase = LedEpoch::Phase::kServing;
     out.serving.push_back({ServingChange::Kind::kStart, led_.epoch, 0});
   }
-  if (serving() && confirmations_.MayAnswer(now))
-    held_.Release(led_.complete, confirmations_.confirmed(), out.released);
+  if (!serving() || !confirmations_.MayAnswer(now)) return;
+  released_ = led_.complete;
+  held_.Release(led_.complete, confirmations_.confirmed(), out.released);
 }
 
 // Returns true if this primary has a read lease from every copy that could be elected (P4.2).

@@ -67,6 +67,8 @@ class Primary {
   }
   ReadTicket StartRead(absl::Time now, ReplicaEffects& out);
   void MarkDirty(const ActorId& actor) { held_.MarkDirty(actor); }
+  void MarkOwnRowsDirty() { held_.MarkOwnRowsDirty(); }
+  uint64_t released() const { return released_; }
   void Stage(const ActorId& actor, ActorChange change) { held_.Stage(actor, std::move(change)); }
   size_t StagedRowBytes(const ActorId& actor) const { return held_.StagedRowBytes(actor); }
   bool IsDirty(const ActorId& actor) const { return held_.dirty(actor); }
@@ -134,6 +136,7 @@ class Primary {
   // The newest batch with changes that an actor has shown to another actor of this shard before
   // they were acknowledged (P6.24). This may be the next batch, which is not made yet.
   uint64_t exposed_ = 0;
+  uint64_t released_ = 0;
   HeldAnswers held_;
   InSyncCopies in_sync_;
   Handover handover_;

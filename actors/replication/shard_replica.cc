@@ -250,6 +250,10 @@ void ShardReplica::MarkDirty(const ActorId& actor) {
   if (serving()) impl_->primary->MarkDirty(actor);
 }
 
+void ShardReplica::MarkOwnRowsDirty() {
+  if (serving()) impl_->primary->MarkOwnRowsDirty();
+}
+
 void ShardReplica::Stage(const ActorId& actor, ActorChange change) {
   if (serving()) impl_->primary->Stage(actor, std::move(change));
 }
@@ -333,6 +337,8 @@ bool ShardReplica::unchecked() const { return impl_->copy.unchecked; }
 Version ShardReplica::complete() const {
   return impl_->primary.has_value() ? impl_->primary->complete() : Version();
 }
+uint64_t ShardReplica::released() const { return serving() ? impl_->primary->released() : 0; }
+
 bool ShardReplica::MayReadLocally(absl::Time now) const {
   return serving() && impl_->primary->MayReadLocally(now);
 }

@@ -25,6 +25,7 @@
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "troupe/actors/names/actor_id.h"
@@ -60,6 +61,10 @@ class ActorSource {
   // the actor runs a method that may change it. The replica then calls Encode() again for the next
   // batch.
   virtual std::optional<ActorChange> Encode(const ActorId& actor) = 0;
+  // Gives `take` the changes of the rows that belong to no actor. Called for each batch, which is
+  // only made if anything has changed.
+  using Take = absl::FunctionRef<void(const ActorId& actor, ActorChange&& change)>;
+  virtual void EncodeOwnRows(uint64_t /*batch*/, Take) {}
   // Returns true if an actor of the shard runs a method or, unless the shard is closed for a move,
   // has a call in its queue. A move of the shard to another primary waits until this is false.
   virtual bool Busy() const = 0;
@@ -213,6 +218,7 @@ class ShardReplica {
   // confirmation. Otherwise StartRead() must be called.
   bool StartLocalRead(absl::Time now);
   void MarkDirty(const ActorId& actor);
+  void MarkOwnRowsDirty();
   // Passes in the changes of an actor, for the next batch. Must be called before the actor runs its
   // next method, because the batch must not contain changes of a method that is still running
   // (P6.8).
@@ -271,6 +277,7 @@ class ShardReplica {
   // can be answered without asking the voters whether this copy is still the primary.
   Version complete() const;
   bool MayReadLocally(absl::Time now) const;
+  uint64_t released() const;  // The last batch of this epoch whose answers may leave.
 
  private:
   struct Impl;

@@ -11,7 +11,7 @@
 namespace troupe {
 namespace {
 
-// A piece has the changes of the records, those of the outbox, a BegunChange, the summary, and one
+// A piece has the changes of the records, a BegunChange, the summary, and one
 // byte with the summary's size. Numbers are varints, as in Protocol Buffers.
 enum class BegunChange : uint8_t { kSame, kEnded, kFollows };
 
@@ -38,16 +38,6 @@ void Members(IsA<CallRecord> auto& x, auto& io) {
   io(x.status, x.result, x.answered, x.turn);
   io.Expect(x.status <= RecordStatus::kBegun && x.result->size() <= kRecordResultBytesMax);
 }
-void Members(IsA<OutboxChanges> auto& x, auto& io) {
-  io(x.added, x.done);
-  for (size_t i = 1; i < x.added.size(); ++i)
-    io.Expect(x.added[i - 1]->number < x.added[i]->number);
-}
-void Members(IsA<ToldNumber> auto& x, auto& io) { io(x.turn, x.index); }
-void Members(IsA<Told> auto& x, auto& io) {
-  io.Fixed(x.interface_id);
-  io(x.number, x.target, x.method_id, x.id, x.params, x.metadata);
-}
 void Members(IsA<Id128> auto& x, auto& io) { io.Fixed(x); }
 void Members(IsA<ActorId> auto& x, auto& io) {
   io.Fixed(x.type);
@@ -55,7 +45,7 @@ void Members(IsA<ActorId> auto& x, auto& io) {
 }
 void Members(IsA<BooksSummary> auto& x, auto& io) {
   bool has_agenda = x.agenda != Agenda();
-  io(x.turn, x.oldest_repeatable, x.resume, x.called, x.has_told, x.has_begun, has_agenda);
+  io(x.turn, x.oldest_repeatable, x.resume, x.called, x.has_begun, has_agenda);
   if (!has_agenda) return;
   io(x.agenda.tables);
   io.Wall(x.agenda.wake.at);
@@ -93,10 +83,6 @@ class BooksOut {
     out_ += text;
   }
   void Put(const std::string& text) { Put(std::string_view(text)); }
-  void Put(const Payload& params) {
-    Put(std::string_view(params.words().asChars().begin(), params.size_bytes()));
-  }
-  void Put(const CallMetadata& metadata) { Put(metadata.entries()); }
   template <typename A, typename B>
   void Put(const std::pair<A, B>& pair) {
     (*this)(pair.first, pair.second);
@@ -130,7 +116,7 @@ class BooksIn {
                                 : absl::FromUnixNanos(nanos);
   }
   static void Expect(bool holds) {
-    if (!holds) kj::throwFatalException(Failed("its call records or told calls are malformed"));
+    if (!holds) kj::throwFatalException(Failed("its call records are malformed"));
   }
 
  private:
@@ -162,12 +148,6 @@ class BooksIn {
     time = number % 2 == 1 ? origin_ - span : origin_ + span;
   }
   void Get(std::string& text) { text = Bytes(); }
-  void Get(Payload& params) { params = Payload::Own(CopyWords(Bytes())); }
-  void Get(CallMetadata& metadata) {
-    std::vector<CallMetadata::Entry> entries;
-    Get(entries);
-    for (const auto& [key, value] : entries) metadata = metadata.With(key, value);
-  }
   template <typename A, typename B>
   void Get(std::pair<A, B>& pair) {
     (*this)(pair.first, pair.second);
@@ -213,13 +193,10 @@ ActorBooks ActorBooks::Read(std::string_view bytes, absl::Time written) {
   ActorBooks books{summary};
   for (BooksIn in(bytes, written - span); !in.done();) {
     RecordChanges records;
-    OutboxChanges told;
     BegunChange change;
-    in(records, told, change);
+    in(records, change);
     in.Expect(change <= BegunChange::kFollows);
     books.records.Replay(records);
-    if (!told.added.empty() || !told.done.empty()) books.outbox = Apply(books.outbox, told);
-    in.Expect(books.outbox == nullptr || books.outbox->size() <= kOutboxMax);
     if (change == BegunChange::kEnded) books.begun = nullptr;
     if (change == BegunChange::kFollows) {
       absl::Time then;
@@ -235,15 +212,13 @@ ActorBooks ActorBooks::Read(std::string_view bytes, absl::Time written) {
 }
 
 std::string ActorBooks::Encode(absl::Time now) && {
-  return BooksWriter().Write(now, summary, records, outbox, begun).bytes;
+  return BooksWriter().Write(now, summary, records, begun).bytes;
 }
 
 BooksWriter::Piece BooksWriter::Write(absl::Time now, BooksSummary summary, RecordTable& records,
-                                      OutboxSnapshot outbox, SharedBegun begun) {
-  summary.has_told = outbox != nullptr && outbox->size() > 0;
+                                      SharedBegun begun) {
   summary.has_begun = begun != nullptr;
-  const size_t whole_bytes_max =
-      records.encoded_bytes() + (outbox ? outbox->bytes() : 0) + (begun ? begun->bytes() : 0);
+  const size_t whole_bytes_max = records.encoded_bytes() + (begun ? begun->bytes() : 0);
   Piece piece{{},
               first_bytes_ <= kAlwaysWholeBytes ||
                   all_bytes_ >= 2 * std::min<size_t>(first_bytes_, whole_bytes_max)};
@@ -254,7 +229,6 @@ BooksWriter::Piece BooksWriter::Write(absl::Time now, BooksSummary summary, Reco
   piece.bytes.reserve(kAlwaysWholeBytes);
   BooksOut out(piece.bytes, first_written_);
   out(piece.whole ? records.TakeWhole() : records.TakeChanges());
-  out(outbox == outbox_ ? OutboxChanges() : Difference(outbox_, outbox));
   if (begun == begun_ || begun == nullptr) {
     out(begun == begun_ ? BegunChange::kSame : BegunChange::kEnded);
   } else {
@@ -263,13 +237,12 @@ BooksWriter::Piece BooksWriter::Write(absl::Time now, BooksSummary summary, Reco
   const size_t summary_at = piece.bytes.size();
   out(summary, absl::ToInt64Milliseconds(now - first_written_));
   out(piece.bytes.size() - summary_at);
-  outbox_ = std::move(outbox);
   begun_ = std::move(begun);
   all_bytes_ += piece.bytes.size();
   if (piece.whole) first_bytes_ = all_bytes_;
   if (piece.whole || all_bytes_ <= kBooksBytesMax) return piece;
   StartOver();
-  return Write(now, summary, records, outbox_, begun_);
+  return Write(now, summary, records, begun_);
 }
 
 }  // namespace troupe

@@ -1,4 +1,4 @@
-// ActorBooks: all that troupe itself keeps for an actor: call records, the outbox, the begun turn
+// ActorBooks: all that troupe itself keeps for an actor: call records, the begun turn
 // and the agenda. BooksWriter turns them into the bytes that the copies of the shard store unread.
 //
 // Does no I/O and reads no clock. The bytes are a sequence of pieces. The first has the whole
@@ -15,7 +15,6 @@
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/state/begun_turn.h"
 #include "troupe/actors/state/call_record.h"
-#include "troupe/actors/state/outbox.h"
 #include "troupe/actors/wake_time.h"
 
 namespace troupe {
@@ -37,20 +36,19 @@ struct BooksSummary {
   bool resume = false;             // It has asked for Resume().
   bool called = false;  // It has called other actors, so it must never use a turn number again.
   Agenda agenda = {};
-  bool has_told = false;  // BooksWriter sets these two.
-  bool has_begun = false;
+  bool has_begun = false;  // BooksWriter sets this.
 
   // Returns the defaults if `books` are empty or malformed.
   static BooksSummary Of(std::string_view books);
-  bool has_messages() const { return has_told || agenda.wake.at_once(); }
   // Returns true if the actor must be active, even if nobody calls it.
-  bool MustRun() const { return resume || has_messages() || has_begun || agenda.has_savepoint(); }
+  bool MustRun() const {
+    return resume || agenda.wake.at_once() || has_begun || agenda.has_savepoint();
+  }
 };
 
 struct ActorBooks {
   BooksSummary summary = {};
   RecordTable records = {};
-  OutboxSnapshot outbox = nullptr;
   SharedBegun begun = nullptr;
 
   // `written` is the time of the last piece, by this node's clock. Throws FAILED if the bytes are
@@ -67,16 +65,14 @@ class BooksWriter {
   };
   // Returns what has changed since the last call, and clears the changes of `records`. Returns the
   // whole books the first time, and whenever that costs no more than the changes before it.
-  Piece Write(absl::Time now, BooksSummary summary, RecordTable& records, OutboxSnapshot outbox,
-              SharedBegun begun);
+  Piece Write(absl::Time now, BooksSummary summary, RecordTable& records, SharedBegun begun);
   void StartOver() { first_bytes_ = 0; }  // The next piece has the whole books.
 
  private:
   absl::Time first_written_;
   uint32_t first_bytes_ = 0;
   uint32_t all_bytes_ = 0;
-  OutboxSnapshot outbox_;  // As of the last piece.
-  SharedBegun begun_;
+  SharedBegun begun_;  // As of the last piece.
 };
 
 }  // namespace troupe

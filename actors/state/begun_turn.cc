@@ -9,7 +9,7 @@
 namespace troupe {
 
 size_t BegunTurn::bytes() const {
-  if (kind != Kind::kCall) return 64;
+  if (kind == Kind::kPart) return 64;
   size_t out = 512 + header.actor.key.size() + params.size_bytes() + header.metadata.bytes() +
                48 * header.metadata.entries().size();
   if (const auto* call = std::get_if<ActorCall>(&header.id)) out += call->caller.key.size();
@@ -22,7 +22,7 @@ std::string EncodeBegun(const BegunTurn& from, absl::Time now) {
   out->setKind(static_cast<uint8_t>(from.kind));
   out->setTable(from.table);
   out->setNote(from.note);
-  if (from.kind != BegunTurn::Kind::kCall) return out.ToBytes();
+  if (from.kind == BegunTurn::Kind::kPart) return out.ToBytes();
   EncodeCall(0, from.header, from.deadline - now, out->initCall());
   out->setParams(from.params.words().asBytes());
   return out.ToBytes();
@@ -31,14 +31,14 @@ std::string EncodeBegun(const BegunTurn& from, absl::Time now) {
 SharedBegun DecodeBegun(std::string_view bytes, absl::Time now) {
   const MessageIn<wire::BegunTurn> in(bytes);
   auto out = std::make_shared<BegunTurn>();
-  KJ_REQUIRE(in->getKind() <= static_cast<uint8_t>(BegunTurn::Kind::kPart),
+  KJ_REQUIRE(in->getKind() <= static_cast<uint8_t>(BegunTurn::Kind::kLetter),
              "a begun turn has an unknown kind", in->getKind());
   out->kind = static_cast<BegunTurn::Kind>(in->getKind());
   out->table = in->getTable();
   KJ_REQUIRE(out->kind != BegunTurn::Kind::kPart || (out->table > 0 && out->table < kTablesMax),
              "a begun turn has an unknown table");
   out->note = in->getNote();
-  if (out->kind != BegunTurn::Kind::kCall) return out;
+  if (out->kind == BegunTurn::Kind::kPart) return out;
   const auto params = in->getParams();
   KJ_REQUIRE(params.size() <= kBegunBytesMax && params.size() % sizeof(capnp::word) == 0,
              "the parameters of a begun turn have a wrong size", params.size());

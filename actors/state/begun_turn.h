@@ -18,8 +18,9 @@ namespace troupe {
 
 struct BegunTurn {
   enum class Kind : uint8_t {
-    kCall,  // Runs a call of another actor or a client.
-    kPart,  // Was started by a part of the actor (actor_part.h).
+    kCall,    // Runs a call of another actor or a client.
+    kPart,    // Was started by a part of the actor (actor_part.h).
+    kLetter,  // Runs a letter, whose parameters the shard has.
   };
   Kind kind = Kind::kCall;
   CallHeader header = {};

@@ -62,18 +62,6 @@ RecordLookup RecordTable::Lookup(const CallId& call, uint64_t argument_hash,
   return Judge(record != seen.records.end() ? &record->second : nullptr, argument_hash);
 }
 
-bool RecordTable::HasPredecessorOf(const ActorCall& call) const {
-  const auto seen = callers_.find(call.caller);
-  if (seen == callers_.end()) return false;
-  const auto found = seen->second.records.find(call.predecessor);
-  if (found == seen->second.records.end()) return false;
-  // Compare the turn as well as the id. A $resumable method that runs again can reuse the id of an
-  // earlier call, and the record of that earlier call proves nothing about the new one.
-  const CallRecord& record = found->second;
-  return record.status != RecordStatus::kBegun &&
-         (record.turn & ~kPerhapsUndone) == call.predecessor_turn;
-}
-
 size_t RecordTable::CountOfTurn(const ActorCall& call) const {
   const auto seen = callers_.find(call.caller);
   if (seen == callers_.end()) return 0;
@@ -84,12 +72,6 @@ size_t RecordTable::CountOfTurn(const ActorCall& call) const {
 size_t RecordTable::CountOf(const ActorId& caller) const {
   const auto seen = callers_.find(caller);
   return seen == callers_.end() ? 0 : seen->second.records.size();
-}
-
-const ActorId* RecordTable::FindLargestCaller() const {
-  const auto largest = std::ranges::max_element(
-      callers_, {}, [](const auto& entry) { return entry.second.records.size(); });
-  return largest == callers_.end() ? nullptr : &largest->first;
 }
 
 RecordTable::Client& RecordTable::Touch(absl::Time now, const ClientCall& call) {
@@ -231,7 +213,7 @@ void RecordTable::AdvanceFloor(absl::Time now, const CallId& call,
 
 void RecordTable::Adopt(absl::Time now, const ActorCall& call) {
   const auto seen = callers_.find(call.caller);
-  if (call.told || seen == callers_.end()) return;
+  if (seen == callers_.end()) return;
   Caller& caller = seen->second;
   const auto found = caller.records.find(call.id);
   if (found == caller.records.end() || call.epoch < caller.epoch) return;

@@ -40,9 +40,6 @@ inline constexpr size_t kRecordsMax = 65536;
 // Without this reserve, half-finished turns could fill the table and deadlock (P6.5). A turn with
 // at most this many calls can always finish.
 inline constexpr size_t kRecordsReserve = 8192;
-// Room for further records in a full table, beyond kRecordsReserve. Only for one-way calls
-// (Tell()), and enough for all such calls that one run of a method can make.
-inline constexpr size_t kRecordsToldReserve = 4096;
 // Safety margin: how long after its deadline a call may still arrive and be accepted. A call
 // carries its remaining time, from which the receiver subtracts the transit time. But the receiver
 // can only measure the delay relative to the link's fastest frame. So it underestimates the transit
@@ -133,22 +130,15 @@ class RecordTable {
   RecordLookup Lookup(const CallId& call, uint64_t argument_hash,
                       const ReplicaMutations& mutations = kNoMutations) const;
 
-  // Returns true if the table has the answer to `call.predecessor`, the Tell() call that must run
-  // before `call` (P6.25).
-  bool HasPredecessorOf(const ActorCall& call) const;
-
   // Returns how many records belong to the same turn (run of a method) of the caller as `call`.
   // Returns 0 if the table also has records of earlier turns of this caller.
   size_t CountOfTurn(const ActorCall& call) const;
   size_t CountOf(const ActorId& caller) const;  // Returns how many records the caller has here.
   bool HasClient(const Id128& client) const { return clients_.contains(client); }
-  // Returns the calling actor with the most records, or null. Slow, because it checks all callers.
-  const ActorId* FindLargestCaller() const;
 
   // Called when a repeated `call` is answered from its record. A record from before a failover of
   // the caller would normally stay for kRecordAge. Adopt() assigns it to the caller's present turn
   // (run of a method), so that it is dropped sooner, with the other records of this turn (P6.5).
-  // Does nothing for Tell() calls, because HasPredecessorOf() needs their original turn number.
   void Adopt(absl::Time now, const ActorCall& call);
 
   // Drops records that nobody needs any more. Each call says which earlier calls its caller will

@@ -13,10 +13,9 @@ constexpr size_t kCallerBytes = 104;
 constexpr size_t kRecordBytes = 80;
 constexpr size_t kFinishedCallerBytes = 24;
 
-static_assert(kRecordFixedBytesMax + (kRecordsReserve + kRecordsToldReserve) * kRecordBytes +
-                      kRecordResultBytesMax <=
+static_assert(kRecordFixedBytesMax + kRecordsReserve * kRecordBytes + kRecordResultBytesMax <=
                   kRecordTableBytesMax,
-              "The reserves of a full table of call records must fit into kRecordTableBytesMax");
+              "The reserve of a full table of call records must fit into kRecordTableBytesMax");
 
 // Sorts `ids` and removes duplicates.
 template <typename Id>

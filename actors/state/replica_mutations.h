@@ -157,13 +157,17 @@ struct ReplicaMutations {
   // If true, an actor forgets a caller as soon as the last record of this caller's calls is
   // dropped. This breaks rule P6.5.
   Mutation finished_forgotten = false;
-  // If true, a Tell() call is sent before all in-sync copies have it. This breaks rule P6.6.
+  // If true, a letter leaves before all in-sync copies have it. This breaks rule C2.
   Mutation told_early = false;
-  // If true, the copies do not get the Tell() calls of an actor. This breaks rule P6.6.
+  // If true, the copies do not get the letters for other shards, those that wait for their actors,
+  // or the numbers that the shard has taken. Each breaks rule C1.
   Mutation told_outside_batch = false;
-  // If true, an actor tells its callees too early that they can drop the records of its Tell()
-  // calls, while the actor may still repeat these calls. This breaks rules P6.5 and P6.6.
-  Mutation told_record_dropped = false;
+  Mutation mailbox_outside_batch = false;
+  Mutation taken_outside_batch = false;
+  // If true, a shard takes letters although it lacks an earlier one. This breaks rule C3.
+  Mutation gap_ignored = false;
+  // If true, a shard confirms letters before all in-sync copies have them. This breaks rule C4.
+  Mutation confirmed_early = false;
   // If true, when a $reentrant call within a turn ends, its changes are not saved. This breaks rule
   // P6.17.
   Mutation nested_not_kept = false;
@@ -211,18 +215,12 @@ struct ReplicaMutations {
   // If true, Tell() calls that are part of a transaction are sent before the transaction commits.
   // This breaks rule P6.15.
   Mutation told_before_commit = false;
-  // If true, an actor that is asked for the outcome of a committed transaction says that the
-  // transaction was aborted. This breaks rule P6.15.
-  Mutation ask_forgets_outbox = false;
-  // If true, an actor tells the outcome of a transaction before its in-sync copies have the
-  // outcome. This breaks rule P6.15.
-  Mutation ask_answered_early = false;
+  // If true, an actor says that a transaction is over which it may yet commit. This breaks rule
+  // P6.15.
+  Mutation over_too_soon = false;
   // If true, every participant of a transaction undoes its own changes at the time limit, without
   // asking for the outcome. This breaks rule P6.15.
   Mutation lock_ends_by_itself = false;
-  // If true, a participant confirms that its transaction lock has ended before the in-sync copies
-  // know it. This breaks rule P6.15.
-  Mutation finish_answered_early = false;
   // If true, an actor sends answers and calls out of its shard although they depend on changes of
   // other actors that are not acknowledged yet. This breaks rule P6.24.
   Mutation exposed_not_awaited = false;
@@ -233,8 +231,8 @@ struct ReplicaMutations {
   // acknowledged yet. This breaks rule P6.24.
   Mutation snapshot_in_parts = false;
   // If true, a Tell() call runs although the Tell() call before it has failed and will be repeated.
-  // This breaks rule P6.25.
-  Mutation predecessor_ignored = false;
+  // This breaks rule C5.
+  Mutation repeat_overtaken = false;
 };
 
 inline constexpr ReplicaMutations kNoMutations;

@@ -155,8 +155,8 @@ void ObserverLinks::OnAnswer(uint64_t session, kj::Own<Frame> frame) {
   Take(number)->Finish(std::move(outcome));
 }
 
-// Answers a call made with Tell() in place of a slow client, so that the caller does not have to
-// keep the call in its outbox. The call still counts as unanswered until the client answers it.
+// Answers a call made with Tell() in place of a slow client, so that its shard does not have to
+// keep the letter. The call still counts as unanswered until the client answers it.
 void ObserverLinks::LetGo(uint64_t number) {
   auto& sent = calls_.at(number);
   due_.erase({sent.due, number});

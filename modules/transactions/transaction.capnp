@@ -30,7 +30,7 @@ struct Grant {
 }
 
 struct TransactedCall {
-  # TransactedCall is method 16: a call that is part of a transaction, sent by the client or actor
+  # TransactedCall is a call that is part of a transaction, sent by the client or actor
   # that began the transaction. The receiver runs the call as a turn that may change the actor.
   # After that, the transaction keeps the actor locked until the actor learns the outcome.
 
@@ -76,7 +76,7 @@ struct Participant {
 }
 
 struct CommitRequest {
-  # CommitRequest is method 17. Once all calls of the transaction are answered, it is sent to the
+  # Once all calls of the transaction are answered, it is sent to the
   # first participant, which decides about the commit. If this participant still has the transaction
   # lock with this id and grant, the transaction is committed. A single change of the participant
   # then makes its tentative state final, and puts a Finish message for each other participant into
@@ -95,28 +95,19 @@ struct CommitReply {
 struct LockName {
   # A LockName names a transaction lock. The parameters of the following methods are a LockName:
   #
-  # Method 18, Release, is sent by the client or actor that began the transaction: this run is given
+  # Release is sent by the client or actor that began the transaction: this run is given
   # up, and its changes must be undone. The grant is not set. Only sent if no CommitRequest was
   # sent. No results.
   #
-  # Method 19, Finish, is a Tell() call of the first participant: the transaction is committed. No
+  # Finish is a Tell() call of the first participant: the transaction is committed. No
   # results.
   #
-  # Method 20, Ask, asks the first participant for the outcome. It is sent by another participant
-  # whose time limit for the lock has passed. Answered with a Decision.
+  # Ask asks the first participant for the outcome. It is sent by another participant
+  # whose time limit for the lock has passed. It is told, and so are its answers:
+  #
+  # Undecided: the first participant is still locked by the transaction. Ask again.
+  #
+  # Over: it is not. If it had committed, Finish would have come first. So the lock is undone.
   id @0 :Wire.Id128;
   grant @1 :Grant;
-}
-
-struct Decision {
-  # A Decision is the first participant's answer to Ask. It is sent once all in-sync copies have all
-  # changes of this participant.
-  state @0 :State;
-  enum State {
-    undecided @0;  # The first participant is still locked by the transaction: ask again.
-    committed @1;  # The transaction is committed. The first participant is still sending Finish for
-                   # this lock.
-    aborted @2;    # The transaction has ended without a commit. An actor that has already answered
-                   # Finish also gets this value, but ignores it, because its lock has ended.
-  }
 }

@@ -21,8 +21,8 @@ struct Watches {
     idHi @2 :UInt64;  # Id of this watch.
     idLo @3 :UInt64;
     shard @4 :UInt32;
-    since @5 :UInt64; # Lineage (see ReplicaMessage) of the watched actor's shard, or 0 while the
-                      # watched actor has not confirmed the watch. For a node: its boot number.
+    since @5 :UInt64; # Lineage (see ReplicaMessage) of the watched actor's shard.
+                      # For a node: its boot number.
     ended @6 :UInt8;  # 0: the watched actor or node has not ended. Else the notice is due, and this
                       # is 1 + Notice::Why.
     text @7 :Data;    # Text of the notice, at most 160 bytes.
@@ -37,12 +37,6 @@ struct Watches {
 
 struct WatchParams {
   id @0 :Wire.Id128;   # Id of this watch.
-}
-
-struct WatchResults {  # Says in which shard the watched actor is. If the map later shows that this
-                       # shard has lost its state, the watched actor has ended.
-  shard @0 :UInt32;
-  lineage @1 :UInt64;
 }
 
 struct NoticeParams {

@@ -11,16 +11,6 @@ namespace troupe {
 namespace {
 
 ClientCall BookedCall(uint64_t sequence) { return {{1, 2}, sequence, 0}; }
-Told BookedTold(uint64_t turn) {
-  return {{turn, 1},
-          {6, "callee"},
-          12,
-          3,
-          {4, turn},
-          Payload::Own(CopyWords(std::string_view("8 bytes.", turn % 2 * 8))),
-          CallMetadata().With("k", "v")};
-}
-
 // The books of an active actor, and the bytes that its copies have.
 struct LiveBooks : ActorBooks {
   void Answer(absl::Time now, const CallId& call, size_t result_bytes) {
@@ -28,7 +18,7 @@ struct LiveBooks : ActorBooks {
     records.Add(now, call, 77, RecordStatus::kError, std::string(result_bytes, 'r'));
   }
   size_t Write(absl::Time now) {
-    const auto piece = writer.Write(now, summary, records, outbox, begun);
+    const auto piece = writer.Write(now, summary, records, begun);
     if (piece.whole) bytes.clear();
     bytes += piece.bytes;
     return piece.bytes.size();
@@ -59,7 +49,6 @@ std::string WithoutTimes(const RecordTable& table) {
 TEST(ActorBooks, AreTheSameWhenReadFromTheirPieces) {
   Random random(1);
   LiveBooks live;
-  Outbox outbox;
   for (uint64_t i = 20; i < 600; ++i) {
     const absl::Time now = kStart + absl::Seconds(i);
     live.Answer(now, ClientCall{{1, random.Below(4)}, i, i - random.Below(20)}, random.Below(40));
@@ -67,9 +56,6 @@ TEST(ActorBooks, AreTheSameWhenReadFromTheirPieces) {
                    i - random.Below(3),        {8, i}};
     call.shard = 4;
     random.Chance(0.3) ? (void)live.records.TakeMark(now, call) : live.Answer(now, call, 5);
-    ASSERT_TRUE(outbox.Add(BookedTold(i)).ok());
-    outbox.Remove({{i - 19, 1}, {i - 1 - random.Below(9), 1}});
-    live.outbox = outbox.snapshot();
     if (random.Chance(0.2)) live.begun = nullptr;
     if (random.Chance(0.2))
       live.begun = std::make_shared<BegunTurn>(
@@ -79,7 +65,6 @@ TEST(ActorBooks, AreTheSameWhenReadFromTheirPieces) {
     live.Write(now);
     const ActorBooks read = ActorBooks::Read(live.bytes, now);
     ASSERT_EQ(WithoutTimes(read.records), WithoutTimes(live.records)) << i;
-    ASSERT_EQ(*read.outbox, *live.outbox) << i;
     ASSERT_EQ(read.begun ? read.begun->note : 0, live.begun ? live.begun->note : 0) << i;
     const BooksSummary& s = read.summary;
     ASSERT_EQ(std::tuple(s.turn, s.oldest_repeatable, s.resume, s.called),
@@ -115,11 +100,8 @@ TEST(ActorBooks, SayInTheirSummaryWhetherWorkIsLeft) {
   const auto must_run = [](ActorBooks books) {
     return BooksSummary::Of(std::move(books).Encode(kStart)).MustRun();
   };
-  Outbox outbox;
-  ASSERT_TRUE(outbox.Add(BookedTold(1)).ok());
   EXPECT_FALSE(must_run({}));
   EXPECT_TRUE(must_run({.summary = {.resume = true}}));
-  EXPECT_TRUE(must_run({.outbox = outbox.snapshot()}));
   EXPECT_TRUE(must_run({.begun = std::make_shared<BegunTurn>()}));
 }
 
@@ -142,10 +124,6 @@ TEST(ActorBooks, ThatAreMalformedAreRefused) {
   for (size_t size = live.Write(kStart) - 1; size > 0; --size) {
     EXPECT_THROW(ActorBooks::Read(live.bytes.substr(0, size), kStart), kj::Exception) << size;
   }
-  auto disordered = std::make_shared<OutboxList>();
-  for (uint64_t turn : {9, 8}) disordered->Append(std::make_shared<Told>(BookedTold(turn)));
-  EXPECT_THROW(ActorBooks::Read(ActorBooks{.outbox = disordered}.Encode(kStart), kStart),
-               kj::Exception);
   RecordChanges large = live.records.Whole();
   large.clients[0].records[0].second.result =
       std::make_shared<std::string>(kRecordResultBytesMax + 1, 'r');

@@ -82,21 +82,13 @@ TEST(ReplicaCodec, FitsTheLargestActorIntoAFrame) {
       table.Add(kHere, call, 77, RecordStatus::kOk, result);
     }
   }
-  Outbox outbox;
-  for (uint32_t i = 0;; ++i) {
-    auto words = kj::heapArray<capnp::word>(2);
-    Told told{{1, i}, {6, std::string(3, 't')}, 1, 2, {3, i}, Payload::Own(kj::mv(words))};
-    if (!outbox.Add(std::move(told)).ok()) break;
-  }
-  ASSERT_GT(outbox.snapshot()->bytes(), kOutboxBytesMax / 2);
   auto begun = std::make_shared<BegunTurn>();
   begun->kind = BegunTurn::Kind::kCall;
   begun->params = Payload::Own(kj::heapArray<capnp::word>((kBegunBytesMax - 512) / 8));
   ASSERT_EQ(begun->bytes(), kBegunBytesMax);
   const ActorId actor{5, std::string(kKeyBytesMax, 'k')};
   const std::string state(kStateBytesMax, 's');
-  const std::string books =
-      ActorBooks{{.agenda = {~TableSet{0}}}, table, outbox.snapshot(), begun}.Encode(kHere);
+  const std::string books = ActorBooks{{.agenda = {~TableSet{0}}}, table, begun}.Encode(kHere);
   const ActorUpdate image{.actor = actor, .version = {7, 9}, .state = state, .books = books};
   ASSERT_GT(table.encoded_bytes(), kRecordTableBytesMax / 2);
   capnp::MallocMessageBuilder builder;

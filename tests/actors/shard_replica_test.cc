@@ -147,14 +147,11 @@ TEST(ShardReplica, TakesAnActorOverWithAllThatIsKnownOfIt) {
   change.state = std::make_shared<const std::string>("w");
   RecordTable records;
   records.Add(cluster.now, ClientCall{{8, 8}, 1, 0}, 1, RecordStatus::kOk, "");
-  Outbox outbox;
-  ASSERT_TRUE(outbox.Add(Told{{1, 0}, {7, "b"}, 1, 1, {4, 1}, Payload()}).ok());
   auto begun = std::make_shared<BegunTurn>();
   begun->kind = BegunTurn::Kind::kPart;
   begun->table = 3;
   change.books =
-      ActorBooks{{.agenda = {SetOf(kSavepointTable)}}, records, outbox.snapshot(), begun}.Encode(
-          cluster.now);
+      ActorBooks{{.agenda = {SetOf(kSavepointTable)}}, records, begun}.Encode(cluster.now);
   cluster.Leader().replica->Stage(actor, std::move(change));
   cluster.Run();
   // Makes the copies differ, so that the new primary must send the whole actor.
@@ -167,7 +164,7 @@ TEST(ShardReplica, TakesAnActorOverWithAllThatIsKnownOfIt) {
     EXPECT_EQ(*held.state, "w");
     const ActorBooks books = ActorBooks::Read(held.books, held.written);
     EXPECT_EQ(books.records.record_count(), 1u);
-    EXPECT_TRUE(books.outbox && books.summary.agenda.has_savepoint() && books.begun);
+    EXPECT_TRUE(books.summary.agenda.has_savepoint() && books.begun);
   }
 }
 

@@ -198,7 +198,6 @@ struct Slope {
   const char* bound = nullptr;
 };
 
-constexpr char kOutboxBound[] = "told calls have no answer yet";
 constexpr char kRecordsBound[] = "no room for more call records";
 constexpr char kCallsBound[] = "calls are unanswered";
 constexpr Slope kSlopes[] = {
@@ -206,9 +205,9 @@ constexpr Slope kSlopes[] = {
     {"changes_in_turn", ChangesInTurn, Distance::kSameShard, kRecordsBound},
     {"changes_other_shard", ChangesInTurn, Distance::kOtherShard, kRecordsBound},
     {"changes_at_once", ChangesAtOnce, Distance::kOtherShard, kRecordsBound},
-    {"told_in_turn", ToldInTurn, Distance::kSameShard, kOutboxBound},
-    {"told_other_shard", ToldInTurn, Distance::kOtherShard, kOutboxBound},
-    {"told_with_backlog", ToldWithBacklog, Distance::kOtherShard, kOutboxBound},
+    {"told_in_turn", ToldInTurn, Distance::kSameShard},
+    {"told_other_shard", ToldInTurn, Distance::kOtherShard},
+    {"told_with_backlog", ToldWithBacklog, Distance::kOtherShard},
     {"watchers", WatchersOfOne, Distance::kSameShard, "is watched by at most"},
     {"subscribers", SubscribersOfOne, Distance::kSameShard, "and no more can"},
     {"children", ChildrenOfOne, Distance::kSameShard, "would be one too many"},

@@ -234,9 +234,9 @@ TEST_P(LocalCallTest, ToldCallsWithinAShardStayInOrderThoughSomeAreRefused) {
   EXPECT_EQ(DisorderAfterRefusals("{s}b", kNoMutations), 0u);
 }
 
-TEST_P(LocalCallTest, AToldCallThatIgnoresItsPredecessorIsFoundOut) {
+TEST_P(LocalCallTest, AToldCallThatOvertakesARepeatIsFoundOut) {
   REQUIRE_MUTATIONS();
-  EXPECT_GT(DisorderAfterRefusals("elsewhere", {.predecessor_ignored = true}), 0u);
+  EXPECT_GT(DisorderAfterRefusals("elsewhere", {.repeat_overtaken = true}), 0u);
 }
 
 TEST_P(LocalCallTest, SlowToldCallsDoNotKeepAClientWaiting) {

@@ -5,7 +5,6 @@
 #include "mutating.h"
 #include "seeds.h"
 #include "troupe/actors/names/shard_of.h"
-#include "troupe/actors/state/outbox.h"
 #include "troupe/actors/state/replica_mutations.h"
 
 namespace troupe {
@@ -156,10 +155,10 @@ TEST_P(TellTest, ThatIsNotPartOfTheBatchIsFoundOut) {
   EXPECT_GT(WrongThroughKills(mutations, 16), 0u);
 }
 
-TEST_P(TellTest, ThatCountsAsFinishedBeforeItIsAnsweredIsFoundOut) {
+TEST_P(TellTest, WhoseNumberIsForgottenIsFoundOut) {
   REQUIRE_MUTATIONS();
   ReplicaMutations mutations;
-  mutations.told_record_dropped = true;
+  mutations.taken_outside_batch = true;
   EXPECT_GT(WrongThroughKills(mutations, 16), 0u);
 }
 
@@ -215,16 +214,6 @@ TEST_P(TellTest, OutlivesWhoHasToldAndGoes) {
   EXPECT_EQ(Look("erased").paid, 0u);
   cluster_->Restart("b");
   ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
-}
-
-TEST_P(TellTest, BeyondItsBoundFailsTheTurnThatTells) {
-  Start({"a", "b", "c"});
-  const std::vector<std::string> many(kOutboxMax + 1, "y");
-  EXPECT_THAT(
-      ErrorOf(Pay("x", many).AsPromise().ignoreResult()),
-      HasSubstr("actor Giro/x cannot make another told call: 4096 told calls have no answer yet"));
-  EXPECT_EQ(Look("x").paid, 0u);
-  EXPECT_EQ(Look("y").balance, 0);
 }
 
 // ---- Tests of Persisted()

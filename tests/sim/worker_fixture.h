@@ -22,6 +22,7 @@ class FakeControl final : public WorkerControl {
   void OnTraffic(std::string, Boot) override {}
   void OnMisfit(std::string) override {}
   void OnDiskFailure(std::string why) override { ADD_FAILURE() << why; }
+  void ForwardParcels(size_t, std::string) override {}
   bool Forward(size_t, size_t, kj::Own<InboundCall> call) override {
     if (throw_next) {
       throw_next = false;

@@ -195,10 +195,8 @@ Updates Update(ActorUpdate::Kind kind, Version version = {2, 2}) {
   records.Add(absl::FromUnixSeconds(1000), ClientCall{{1, 2}, 3, 1}, 7, RecordStatus::kOk, "yes");
   records.Add(absl::FromUnixSeconds(1000), ActorCall{{0x1234, "other"}, 1, 1, 4, 2, {5, 6}}, 7,
               RecordStatus::kError, "no");
-  Outbox outbox;
-  outbox.Add({{4, 0}, {0x1234, "other"}, 1, 2, {3, 4}, Payload()}).IgnoreError();
   auto begun = std::make_shared<BegunTurn>(BegunTurn{.kind = BegunTurn::Kind::kPart, .table = 2});
-  ActorBooks books{{.turn = 5, .agenda = {SetOf(2)}}, records, outbox.snapshot(), begun};
+  ActorBooks books{{.turn = 5, .agenda = {SetOf(2)}}, records, begun};
   return UpdatesOf({.actor = ActorId{0x1234, "key"},
                     .kind = kind,
                     .version = version,

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/channels/channel_log.h"
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/rpc/message_bytes.h"
@@ -15,7 +16,6 @@ namespace {
 
 constexpr size_t kExportsMax = 4;
 
-// Leaves out told calls, because `troupe backup` keeps an export only if there were none.
 ExportedActor Exported(ActorId id, Row state, const ActorBooks& books) {
   ExportedActor out{std::move(id), std::move(state), books.summary, books.records.Whole().callers};
   out.summary.oldest_repeatable = out.summary.turn;
@@ -72,7 +72,8 @@ uint64_t ShardExport::Copy(const ShardReplica& replica, absl::Time now) {
   size_t bytes = 0;
   for (const auto& entry : store.ListAll()) {
     const StoredActor* stored = store.Find(entry.actor);
-    if (stored == nullptr) continue;
+    // `troupe backup` keeps an export only if no letter was under way.
+    if (stored == nullptr || ChannelLog::IsSegment(entry.actor)) continue;
     const size_t more = stored->Whole(now, entry.actor).encoded_bytes();
     if (bytes > 0 && bytes + more > kChunkBytes) {
       made.pages.push_back(made.actors.size());
@@ -115,9 +116,8 @@ bool IsQuiet(const ShardReplica& replica) {
     if (replica.HasUnsent(peer)) return false;
   }
   bool quiet = true;
-  replica.store().ForEach([&quiet](const ActorId&, const StoredActor& stored) {
-    const BooksSummary summary = BooksSummary::Of(stored.books);
-    quiet &= !summary.has_told && !summary.agenda.has_savepoint();
+  replica.store().ForEachWithoutRows([&quiet](const ActorId&, const StoredActor& stored) {
+    quiet &= !BooksSummary::Of(stored.books).agenda.has_savepoint();
   });
   return quiet;
 }

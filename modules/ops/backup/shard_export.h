@@ -57,8 +57,8 @@ class ShardExport {
   std::vector<Export> exports_;
 };
 
-// Returns true if all in-sync copies have all changes of the shard, and if no actor has an
-// unanswered Tell() call or a savepoint.
+// Returns true if all in-sync copies have all changes of the shard, and if no actor has a
+// savepoint.
 bool IsQuiet(const ShardReplica& replica);
 
 // The contents of an ImportRequest.

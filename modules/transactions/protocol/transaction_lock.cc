@@ -15,6 +15,7 @@
 #include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/backoff.h"
 #include "troupe/transactions/protocol/transaction_message.h"
 #include "troupe/transactions/transaction.capnp.h"
 
@@ -22,19 +23,21 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kAskAgain = absl::Seconds(1);
-constexpr absl::Duration kAskLimit = absl::Seconds(5);
+// A question is only lost with the state of the asked shard.
+constexpr Backoff kAskLimit{absl::Seconds(5), absl::Minutes(1)};
 
 std::string Short(const Id128& id) { return id.ToString().substr(0, 8); }
+
+bool IsActorKey(const std::string& key) {
+  return !IsObserverKey(key) && !IsPoolKey(key) && !IsChildKey(key) && !TicketKey::Decode(key);
+}
 
 // Returns the reason why `first`, the first participant of a transaction, cannot decide whether the
 // transaction is committed. Returns an empty string if it can. Without this check, an actor that
 // takes part in the transaction would stay locked for ever, because it would ask in vain whether
 // the transaction was committed.
 std::string WhyCannotDecide(const ActorId& first, const ClusterState& map) {
-  if (IsObserverKey(first.key) || IsPoolKey(first.key) || IsChildKey(first.key) ||
-      TicketKey::Decode(first.key)) {
-    return "its first participant is no actor";
-  }
+  if (!IsActorKey(first.key)) return "its first participant is no actor";
   const bool hosted = std::ranges::any_of(map.nodes, [&first](const NodeEntry& node) {
     const bool serves = node.state == NodeState::kUp || node.state == NodeState::kDraining;
     return serves && std::ranges::binary_search(node.types, first.type);
@@ -58,17 +61,17 @@ class TransactionLock final : public Holder {
   Payload Handle(InboundCall& call) override;
   bool Has(uint16_t method) const override {
     return method == kCommitMethod || method == kReleaseMethod || method == kFinishMethod ||
-           method == kAskMethod;
+           method == kAskMethod || method == kUndecidedMethod || method == kOverMethod;
   }
   const char* NameOfCalls() const override { return "the outcome of a transaction"; }
-  void BetweenTurns() override;
 
   bool locked() const { return lock_ != nullptr; }
+  bool asking() const { return patience_ > absl::ZeroDuration(); }
   void Begin(ActorLock lock);
   Payload Perform(const InboundCall& call);
   CommitReply Commit(const InboundCall& call);
   void Release(const InboundCall& call, const LockName& name);
-  Decision DecisionFor(const InboundCall& call, const LockName& name) const;
+  void Hear(const ActorCall& letter, uint16_t method, const LockName& name);
   void Keep();
   void RollBack(std::string_view why);
   void AskFirst();
@@ -81,8 +84,7 @@ class TransactionLock final : public Holder {
   std::shared_ptr<const ActorLock> lock_;  // Null if the actor is not locked.
   absl::Time since_;
   absl::Time until_;  // When the lock reaches its time limit, or when to ask for the outcome again.
-  bool asking_ = false;
-  std::optional<Decision> decided_;  // The outcome, if the first participant has reported it.
+  absl::Duration patience_;  // How long the open question may take. Zero if none is open.
 };
 
 // Takes over a lock that the previous primary had.
@@ -99,8 +101,7 @@ void TransactionLock::Begin(ActorLock lock) {
   if (self_.mutations.grant_not_compared) lock.grant.turn = 1;
   since_ = self_.Now();
   until_ = since_ + lock.limit;
-  asking_ = false;
-  decided_ = std::nullopt;
+  patience_ = absl::ZeroDuration();
   lock_ = std::make_shared<const ActorLock>(std::move(lock));
 }
 
@@ -191,22 +192,11 @@ Payload TransactionLock::Wrap(const CallOutcome& outcome) const {
 
 // ---- The outcome of a transaction
 
-void TransactionLock::BetweenTurns() {
-  if (!locked() || !decided_) return;
-  if (*decided_ == Decision::kCommitted) return Keep();
-  RollBack("its first participant says that it was aborted");
-}
-
 Payload TransactionLock::Handle(InboundCall& call) {
   Payload results;
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { results = Perform(call); })) {
     kj::throwFatalException(
         Failed(absl::StrCat("the outcome of a transaction could not be read: ", Words(*e))));
-  }
-  const uint16_t method = call.header().method_id;
-  if ((method == kAskMethod && self_.mutations.ask_answered_early) ||
-      (method == kFinishMethod && self_.mutations.finish_answered_early)) {
-    call.Finish(Payload(results));
   }
   return results;
 }
@@ -215,14 +205,10 @@ Payload TransactionLock::Perform(const InboundCall& call) {
   const auto method = call.header().method_id;
   if (method == kCommitMethod) return Encode(Commit(call));
   const LockName name = DecodeLockName(call.params());
-  if (method == kAskMethod) return Encode(DecisionFor(call, name));
-  if (method == kFinishMethod) {
-    const auto* told = ToldCall(call.header().id);
-    const bool ours = told != nullptr && locked() && told->caller == lock_->first &&
-                      name.id == lock_->id && name.grant == lock_->grant;
-    if (ours) Keep();
-  } else {
+  if (method == kReleaseMethod) {
     Release(call, name);
+  } else if (IsLetter(call.header().id)) {
+    Hear(std::get<ActorCall>(call.header().id), method, name);
   }
   return EmptyResults();
 }
@@ -234,25 +220,11 @@ CommitReply TransactionLock::Commit(const InboundCall& call) {
   if (!locked() || lock_->id != request.id || lock_->grant != request.grant) {
     return {false, absl::StrCat("its lock on ", self_.Name(), " has ended", WhoHolds())};
   }
-  const auto before = kept_.outbox.snapshot();
-  ToldNumber number{kept_.next_turn, 0};
   for (const auto& other : request.others) {
-    auto added = kept_.outbox.Add(
-        {number, other.actor, kActivationInterface, kFinishMethod,
-         DerivedId(request.id, other.actor, kActivationInterface, kFinishMethod, 0),
-         Encode(LockName{request.id, other.grant})},
-        actor_.reserve());
-    ++number.index;
-    if (!added.ok()) {
-      kept_.outbox = Outbox(before);
-      return {false,
-              absl::StrCat(self_.Name(), " cannot tell the other participants: ", added.message())};
-    }
+    if (!IsActorKey(other.actor.key)) return {false, "one of its participants is no actor"};
   }
-  if (!request.others.empty()) {
-    ++kept_.next_turn;
-    kept_.has_called = true;
-    kept_.unsent.outbox = true;
+  for (const auto& other : request.others) {
+    kept_.TellPart(other.actor, kFinishMethod, Encode(LockName{request.id, other.grant}));
   }
   Keep();
   return {true, ""};
@@ -268,7 +240,7 @@ void TransactionLock::Release(const InboundCall& call, const LockName& name) {
     const bool by_actor = std::holds_alternative<ActorCall>(call.header().id);
     if (!by_actor || lock_->first == self_.id) {
       RollBack("it was given up");
-    } else if (!asking_) {
+    } else if (!asking()) {
       AskFirst();
     }
   }
@@ -286,18 +258,21 @@ void TransactionLock::Release(const InboundCall& call, const LockName& name) {
   }
 }
 
-Decision TransactionLock::DecisionFor(const InboundCall& call, const LockName& name) const {
-  if (locked() && lock_->id == name.id) return Decision::kUndecided;
-  const auto* asking = std::get_if<ActorCall>(&call.header().id);
-  if (asking == nullptr || self_.mutations.ask_forgets_outbox) return Decision::kAborted;
-  for (const auto& told : kept_.outbox.List()) {
-    const bool finish = told->interface_id == kActivationInterface &&
-                        told->method_id == kFinishMethod && told->target == asking->caller;
-    if (!finish) continue;
-    const auto known = DecodeLockName(told->params);
-    if (known.id == name.id && known.grant == name.grant) return Decision::kCommitted;
+// Takes a letter of another participant. All of them are urgent, so they stay in their order.
+void TransactionLock::Hear(const ActorCall& letter, uint16_t method, const LockName& name) {
+  const bool returned = letter.by_letter == ActorCall::ByLetter::kReturned;
+  const bool same = locked() && lock_->id == name.id;
+  if (method == kAskMethod && !returned) {
+    const bool undecided = same && !self_.mutations.over_too_soon;
+    return kept_.TellPart(letter.caller, undecided ? kUndecidedMethod : kOverMethod, Encode(name));
   }
-  return Decision::kAborted;
+  if (!same || letter.caller != lock_->first || name.grant != lock_->grant) return;
+  if (method == kFinishMethod) return Keep();
+  // An actor that cannot even be asked has neither a lock nor a commit to tell.
+  if (method == kOverMethod || returned)
+    return RollBack("its first participant says that it was aborted");
+  patience_ = absl::ZeroDuration();
+  until_ = self_.Now() + std::min(kAskAgain, lock_->limit);
 }
 
 // ---- The end of the lock
@@ -323,39 +298,19 @@ void TransactionLock::Look(absl::Time now) {
     RollBack("it took longer than its limit");
     return self_.turns.RunReady();
   }
-  if (!asking_) AskFirst();
+  AskFirst();
 }
 
 // Asks the first participant, which decides, for the outcome of the transaction.
 void TransactionLock::AskFirst() {
-  asking_ = true;
-  const auto lock = lock_;
-  CallHeader header{
-      .actor = lock->first, .interface_id = kActivationInterface, .method_id = kAskMethod};
-  header.id = self_.CallOf(kept_.next_turn, kept_.OldestRepeatable(lock->first), lock->id);
-  auto ended = [this, lock](Decision decision) {
-    if (self_.stopped || lock_ != lock) return;
-    asking_ = false;
-    until_ = self_.Now() + std::min(kAskAgain, lock->limit);
-    self_.turns.KeepLooking();
-    if (decision == Decision::kUndecided) return;
-    decided_ = decision;
-    self_.turns.RunReady();
-  };
-  self_.tasks.add(self_.caller
-                      .Call(std::move(header), Encode(LockName{lock->id, lock->grant}),
-                            self_.Now() + kAskLimit, nullptr)
-                      .then([ended](Payload&& reply) { ended(DecodeDecision(reply)); })
-                      .catch_([this, lock, ended](kj::Exception&& e) {
-                        // Such an actor has neither a lock nor a commit to tell.
-                        if (ErrorCodeOf(e) == ErrorCode::kNoSuchModule)
-                          return ended(Decision::kAborted);
-                        self_.host.log().Warning("the outcome of a transaction is not known yet",
-                                                 {{"actor", self_.Name()},
-                                                  {"asked", self_.worker.NameOf(lock->first)},
-                                                  {"error", Words(e)}});
-                        ended(Decision::kUndecided);
-                      }));
+  if (asking()) {
+    self_.host.log().Warning(
+        "the outcome of a transaction is not known yet",
+        {{"actor", self_.Name()}, {"asked", self_.worker.NameOf(lock_->first)}});
+  }
+  patience_ = kAskLimit.Next(patience_);
+  until_ = self_.Now() + patience_;
+  kept_.TellPart(lock_->first, kAskMethod, Encode(LockName{lock_->id, lock_->grant}));
 }
 
 }  // namespace

@@ -162,20 +162,6 @@ LockName DecodeLockName(const Payload& payload) {
   return {ReadId(in.getId()), GetGrant(in.getGrant())};
 }
 
-Payload Encode(Decision from) {
-  capnp::MallocMessageBuilder message;
-  message.initRoot<wire::Decision>().setState(static_cast<wire::Decision::State>(from));
-  return Payload::Of(message);
-}
-
-// Decodes a Decision. A value that only newer programs know counts as undecided.
-Decision DecodeDecision(const Payload& payload) {
-  capnp::FlatArrayMessageReader reader(payload.words());
-  const auto state = reader.getRoot<wire::Decision>().getState();
-  return state > wire::Decision::State::ABORTED ? Decision::kUndecided
-                                                : static_cast<Decision>(state);
-}
-
 kj::Own<InboundCall> UnwrapTransacted(kj::Own<InboundCall> call) {
   TransactedCall inner;
   KJ_IF_MAYBE (e,

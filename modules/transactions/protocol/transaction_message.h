@@ -26,7 +26,9 @@ inline constexpr uint16_t kCommitMethod =
 inline constexpr uint16_t kReleaseMethod =
     PartMethod(Transactions::kTable, 2, kUrgent | kForClients);
 inline constexpr uint16_t kFinishMethod = PartMethod(Transactions::kTable, 3, kUrgent);
-inline constexpr uint16_t kAskMethod = PartMethod(Transactions::kTable, 4, kUrgent);
+inline constexpr uint16_t kAskMethod = PartMethod(Transactions::kTable, 4, kUrgent | kReturns);
+inline constexpr uint16_t kUndecidedMethod = PartMethod(Transactions::kTable, 5, kUrgent);
+inline constexpr uint16_t kOverMethod = PartMethod(Transactions::kTable, 6, kUrgent);
 
 struct TransactedCall {
   TransactionStamp stamp;
@@ -70,21 +72,17 @@ struct LockName {
   Grant grant;
 };
 
-enum class Decision : uint8_t { kUndecided, kCommitted, kAborted };
-
 Payload Encode(const TransactedCall& from);
 Payload Encode(const TransactedAnswer& from);
 Payload Encode(const CommitRequest& from);
 Payload Encode(const CommitReply& from);
 Payload Encode(const LockName& from);
-Payload Encode(Decision from);
 
 TransactedCall DecodeTransactedCall(const Payload& in);
 TransactedAnswer DecodeTransactedAnswer(const Payload& in);
 CommitRequest DecodeCommitRequest(const Payload& in);
 CommitReply DecodeCommitReply(const Payload& in);
 LockName DecodeLockName(const Payload& in);
-Decision DecodeDecision(const Payload& in);
 
 // `call` belongs to a transaction, and contains the call of an actor's method. Returns this inner
 // call, together with the data of its transaction. The answer to the inner call also answers

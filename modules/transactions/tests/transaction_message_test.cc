@@ -72,19 +72,12 @@ TEST(TransactionMessage, CarriesTheOutcome) {
   EXPECT_EQ(commit.others[0].grant, (Grant{6, 7}));
   EXPECT_EQ(DecodeCommitReply(Encode(CommitReply{false, "why"})).trouble, "why");
   EXPECT_EQ(DecodeLockName(Encode(LockName{{1, 2}, {3, 4}})).grant, (Grant{3, 4}));
-  EXPECT_EQ(DecodeDecision(Encode(Decision::kCommitted)), Decision::kCommitted);
 }
 
 TEST(TransactionMessage, RefusesMoreParticipantsThanThereMayBe) {
   CommitRequest request{{1, 2}, {3, 4}, {}};
   request.others.resize(kParticipantsMax, {{5, "b"}, {6, 7}});
   EXPECT_ANY_THROW(DecodeCommitRequest(Encode(request)));
-}
-
-TEST(TransactionMessage, AnUnknownDecisionSaysNothing) {
-  capnp::MallocMessageBuilder message;
-  message.initRoot<wire::Decision>().setState(static_cast<wire::Decision::State>(9));
-  EXPECT_EQ(DecodeDecision(Payload::Of(message)), Decision::kUndecided);
 }
 
 TEST(TransactionMessage, IsUnwrappedToTheCallWithinAndAnsweredAsTheOneThatCame) {

@@ -170,18 +170,18 @@ TEST_P(TransactionWithoutTest, ALockThatEndsByItselfIsFoundOut) {
   EXPECT_TRUE(IsFoundOut(mutations));
 }
 
-TEST_P(TransactionWithoutTest, AnAnswerThatForgetsTheOutboxIsFoundOut) {
+TEST_P(TransactionWithoutTest, AnAnswerBeforeTheDecisionIsFoundOut) {
   REQUIRE_MUTATIONS();
   ReplicaMutations mutations;
-  mutations.ask_forgets_outbox = true;
+  mutations.over_too_soon = true;
   EXPECT_TRUE(IsFoundOut(mutations));
 }
 
-TEST_P(TransactionWithoutTest, AFinishThatIsAnsweredBeforeItIsSafeIsFoundOut) {
+TEST_P(TransactionWithoutTest, AFinishThatIsConfirmedBeforeItIsSafeIsFoundOut) {
   REQUIRE_MUTATIONS();
   if (ShortOrFull(0, 1) == 0) GTEST_SKIP() << "needs hundreds of seeds: TEST_SIZE=full";
   ReplicaMutations mutations;
-  mutations.finish_answered_early = true;
+  mutations.confirmed_early = true;
   EXPECT_TRUE(IsFoundOut(mutations));
 }
 
@@ -214,7 +214,7 @@ TEST_P(TransactionWithoutTest, AGrantThatIsNotComparedIsFoundOut) {
 TEST_P(TransactionWithoutTest, AnAnswerThatIsNotSafeIsFoundOut) {
   for (const bool without : MutationOffAndOn()) {
     ReplicaMutations mutations;
-    mutations.ask_answered_early = without;
+    mutations.told_early = without;
     cluster_.reset();
     auto options = Options();
     options.node.replica.mutations = &mutations;

@@ -7,8 +7,8 @@
 
 namespace troupe {
 
-// "I watch you", with WatchParams and WatchResults. "I no longer watch you", with WatchParams.
-inline constexpr uint16_t kWatchMethod = PartMethod(Watches::kTable, 0, kRecorded);
+// "I watch you" and "I no longer watch you", with WatchParams.
+inline constexpr uint16_t kWatchMethod = PartMethod(Watches::kTable, 0, kRecorded | kReturns);
 inline constexpr uint16_t kUnwatchMethod = PartMethod(Watches::kTable, 1, kRecorded);
 // "I have ended", with NoticeParams. Has no effect unless it names a watch by its id, which nobody
 // can guess.

@@ -11,6 +11,7 @@
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/wire_id.h"
 #include "troupe/watches/protocol/watch_index.h"
@@ -76,11 +77,7 @@ class WatchPart final : public DeepPart {
   bool Has(uint16_t method) const override {
     return method == kWatchMethod || method == kUnwatchMethod || method == kNoticeMethod;
   }
-  bool IsFinal(const Told& told) const override { return told.method_id == kNoticeMethod; }
   const char* NameOfCalls() const override { return "a watch"; }
-  void OnAnswer(const Told& told, const CallOutcome& outcome) override;
-  bool IsInVain(const Told& told) const override;
-  OutboxReserve reserve() const override { return row_.Get().reserve(); }
   void BetweenTurns() override;
   void OnEnd(ActorEnd end, const std::string& why) override {
     TellWatchers(end == ActorEnd::kStopped ? Notice::Why::kStopped : Notice::Why::kSuspended, why);
@@ -102,7 +99,7 @@ class WatchPart final : public DeepPart {
   void Add(Watched watch);
   void AddWatcher(const ActorCall& caller, Id128 watch);
   void TellWatched(const ActorId& target, uint16_t method, Id128 watch) {
-    kept_.Tell({{}, target, kActivationInterface, method, {}, WatchMessage(watch)});
+    kept_.TellPart(target, method, WatchMessage(watch));
   }
   void TellWatchers(Notice::Why why, const std::string& text);
 
@@ -125,13 +122,18 @@ void WatchPart::Watch(const ActorId& target) {
                      ": only actors can be watched; a call to an observer that has ended fails "
                      "with DISCONNECTED")));
   }
+  if (target.key.size() > kKeyBytesMax || TicketKey::Decode(target.key)) {
+    kj::throwFatalException(Failed(absl::StrCat(
+        "actor ", self_.Name(), " cannot watch a ref for some methods only, or a key of more than ",
+        kKeyBytesMax, " bytes")));
+  }
   if (IsWatched(target)) return;
   Watched watch;
   watch.target = target;
-  const Id128 id = watch.id = kept_.Frame().NextId(target, kActivationInterface, kWatchMethod);
-  const WatchTable before = row_.Get();
+  const Id128 id = watch.id = kept_.Frame().TakeId(target, kActivationInterface, kWatchMethod);
+  watch.shard = ShardOf(target, self_.worker.map());
+  watch.since = self_.worker.map().shards[watch.shard].lineage;
   Add(std::move(watch));
-  KJ_ON_SCOPE_FAILURE(row_.Set(before));
   TellWatched(target, kWatchMethod, id);
 }
 
@@ -188,14 +190,13 @@ Payload WatchPart::Handle(InboundCall& call) {
   const Id128 id = ReadId(params.root().getAs<wire::WatchParams>().getId());
   if (method == kUnwatchMethod) {
     Change([&](WatchTable& table) { table.RemoveWatcher({caller->caller, id}); });
-    return EmptyResults();
+  } else if (caller->by_letter == ActorCall::ByLetter::kReturned) {
+    const std::string_view why = call.header().metadata.Find(kWhyReturned);
+    Change([&](WatchTable& table) { table.End(id, Notice::Why::kRefused, why); });
+  } else {
+    AddWatcher(*caller, id);
   }
-  AddWatcher(*caller, id);
-  capnp::MallocMessageBuilder message;
-  auto results = message.initRoot<wire::WatchResults>();
-  results.setShard(ShardOf(self_.id, self_.worker.map()));
-  results.setLineage(self_.shard.lineage());
-  return Payload::Of(message);
+  return EmptyResults();
 }
 
 void WatchPart::AddWatcher(const ActorCall& caller, Id128 watch) {
@@ -204,10 +205,6 @@ void WatchPart::AddWatcher(const ActorCall& caller, Id128 watch) {
       kj::throwFatalException(
           Failed(absl::StrCat("actor ", self_.Name(), " cannot be watched: ", added.message())));
     }
-    if (kept_.outbox.HasRoom(table.reserve())) return;
-    kj::throwFatalException(Overloaded(absl::StrCat(
-        "actor ", self_.Name(),
-        " cannot be watched now: its outbox is full of told calls without an answer")));
   });
   if (self_.suspended()) TellWatchers(Notice::Why::kSuspended, self_.supervisor->last_error());
 }
@@ -221,29 +218,9 @@ void WatchPart::TellWatchers(Notice::Why why, const std::string& text) {
   std::vector<Watcher> watchers;
   Change([&](WatchTable& table) { watchers = table.TakeWatchers(); });
   const std::string words = NoticeText(text);
-  const uint64_t turn = kept_.open() ? kept_.turn->number : kept_.next_turn++;
-  uint32_t index = kept_.open() ? kept_.turn->told : 0;
-  for (const auto& watcher : watchers) {
-    // Derive the id of the notice from the id of the watch. That is unique, because each watch gets
-    // only one notice.
-    const Id128 id = DerivedId(watcher.id, watcher.actor, kActivationInterface, kNoticeMethod, 0);
-    auto told = kept_.outbox.Add({{turn, index++},
-                                  watcher.actor,
-                                  kActivationInterface,
-                                  kNoticeMethod,
-                                  id,
-                                  NoticeMessage(watcher.id, why, words)});
-    KJ_ASSERT(told.ok(), "the outbox must have room for all notices",
-              std::string(told.message()).c_str());
-  }
-  kept_.has_called = true;
-  if (kept_.open()) {
-    kept_.turn->told = index;
-    return;  // The notices are saved and sent when the turn ends.
-  }
-  kept_.unsent.outbox = true;
-  actor_.Commit();
-  actor_.sender.Proceed();
+  for (const auto& watcher : watchers)
+    kept_.TellPart(watcher.actor, kNoticeMethod, NoticeMessage(watcher.id, why, words));
+  if (!kept_.open()) actor_.Commit();
 }
 
 void WatchPart::OnErase() {
@@ -256,29 +233,6 @@ void WatchPart::OnErase() {
 }
 
 // ---- The end of actors and nodes that this actor watches
-
-void WatchPart::OnAnswer(const Told& told, const CallOutcome& outcome) {
-  if (told.method_id != kWatchMethod) return;
-  IncomingMessage params(told.params, {});
-  const Id128 id = ReadId(params.root().getAs<wire::WatchParams>().getId());
-  if (const auto* error = std::get_if<kj::Exception>(&outcome)) {
-    const bool lost = error->getType() != kj::Exception::Type::FAILED || IsInVain(told);
-    const auto why = lost ? Notice::Why::kStateLost : Notice::Why::kRefused;
-    return Change([&](WatchTable& table) { table.End(id, why, Words(*error)); });
-  }
-  if (std::get<Payload>(outcome).empty()) return;
-  IncomingMessage message(std::get<Payload>(outcome), {});
-  auto answer = message.root().getAs<wire::WatchResults>();
-  Change([&](WatchTable& table) { table.Registered(id, answer.getShard(), answer.getLineage()); });
-}
-
-// Returns true if `told` asks to watch an actor whose shard is lost. The watcher then gets its
-// notice at once, instead of waiting until an operator recovers the shard.
-bool WatchPart::IsInVain(const Told& told) const {
-  const ClusterState& map = self_.worker.map();
-  return told.method_id == kWatchMethod &&
-         map.shards[ShardOf(told.target, map)].state == ShardState::kLost;
-}
 
 void WatchPart::BetweenTurns() {
   if (compared_ == row_.Get().snapshot()) return;
@@ -317,7 +271,7 @@ void WatchPart::OnTurnEnd(Changes changes) {
 // ---- The shard
 
 ShardWatches::ShardWatches(ActivationShard& shard) : shard_(shard) {
-  shard.store().ForEach([&](const ActorId& actor, const StoredActor& stored) {
+  shard.store().ForEachWithoutRows([&](const ActorId& actor, const StoredActor& stored) {
     if ((BooksSummary::Of(stored.books).agenda.tables & SetOf(Watches::kTable)) == 0) return;
     // An actor with a malformed row is reported when it is activated.
     (void)kj::runCatchingExceptions([&] {

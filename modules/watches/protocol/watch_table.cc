@@ -12,11 +12,6 @@
 namespace troupe {
 namespace {
 
-// Sizes of an Unwatch call and a Notice call in an outbox, without the key of the callee: see
-// Told::bytes() and watches.capnp.
-constexpr size_t kUnwatchBytes = 96 + 64;
-constexpr size_t kNoticeBytes = 96 + 96 + kNoticeTextMax;
-
 template <typename List, typename Matches>
 auto FindIf(List& list, Matches matches) {
   return std::find_if(list.begin(), list.end(), matches);
@@ -175,15 +170,6 @@ const Watched* WatchTable::FindDue() const {
   return at == lists_->watched.end() ? nullptr : &*at;
 }
 
-void WatchTable::Registered(Id128 id, ShardId shard, uint64_t lineage) {
-  WatchLists lists = Copy();
-  auto at = FindIf(lists.watched, [&](const auto& watch) { return watch.id == id; });
-  if (at == lists.watched.end() || at->ended) return;
-  at->shard = shard;
-  at->since = lineage;
-  Take(std::move(lists));
-}
-
 bool WatchTable::End(Id128 id, Notice::Why why, std::string_view text) {
   WatchLists lists = Copy();
   auto at = FindIf(lists.watched, [&](const auto& watch) { return watch.id == id; });
@@ -264,21 +250,6 @@ std::vector<Watched> WatchTable::TakeWatched() {
   WatchLists lists = Copy();
   auto out = std::exchange(lists.watched, {});
   Take(std::move(lists));
-  return out;
-}
-
-OutboxReserve WatchTable::reserve() const {
-  OutboxReserve out;
-  if (lists_ == nullptr) return out;
-  for (const auto& watch : lists_->watched) {
-    if (watch.is_node() || watch.ended) continue;
-    ++out.entries;
-    out.bytes += kUnwatchBytes + watch.target.key.size();
-  }
-  for (const auto& watcher : lists_->watchers) {
-    ++out.entries;
-    out.bytes += kNoticeBytes + watcher.actor.key.size();
-  }
   return out;
 }
 

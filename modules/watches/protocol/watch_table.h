@@ -18,7 +18,6 @@
 
 #include "absl/status/status.h"
 #include "troupe/actors/names/actor_id.h"
-#include "troupe/actors/state/outbox.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/watches/watches.h"
 
@@ -32,10 +31,10 @@ inline constexpr size_t kWatchesBytesMax = 160 << 10;
 struct Watched {
   ActorId target;
   Id128 id;  // Unique among the watches between the two actors.
-  // The shard of the watched actor. Set when the watched actor has confirmed the watch.
+  // The shard of the watched actor.
   ShardId shard = 0;
   // Identifies the watched incarnation. For an actor, it is the lineage of its shard (a number that
-  // rises when the shard loses its state), or 0 until the actor has confirmed the watch. For a
+  // rises when the shard loses its state). For a
   // node, it is the boot number, which changes when the node restarts.
   uint64_t since = 0;
   std::optional<Notice::Why> ended;  // Set once the target has ended.
@@ -85,10 +84,6 @@ class WatchTable {
   std::optional<Watched> Unwatch(const ActorId& target);
   const Watched* Find(const ActorId& target) const;  // Null if not watched.
   const Watched* FindDue() const;                    // Null if no notice is due.
-  // Called when the watched actor has confirmed the watch. Stores the shard of the watched actor,
-  // and `lineage`, a number that rises when this shard loses its state. Does nothing if there is no
-  // watch with this id, or if the watched actor has already ended.
-  void Registered(Id128 id, ShardId shard, uint64_t lineage);
   // Notes that the target of a watch has ended. The watching actor must then get a notice. Returns
   // false if there is no watch with this id, or if its end was already noted.
   bool End(Id128 id, Notice::Why why, std::string_view text);
@@ -109,10 +104,6 @@ class WatchTable {
 
   bool empty() const { return lists_ == nullptr || lists_->empty(); }
   bool HasDue() const { return lists_ != nullptr && lists_->HasDue(); }
-  // Returns how much room must stay free in the actor's outbox. When the actor ends, it must be
-  // able to send a call to all its watchers and all watched actors at once.
-  OutboxReserve reserve() const;
-
   // Returns the present lists, or null if both are empty. The returned lists never change, because
   // the table makes a copy for each change.
   const WatchSnapshot& snapshot() const { return lists_; }

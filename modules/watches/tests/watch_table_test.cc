@@ -115,7 +115,10 @@ TEST(WatchTable, OfAnActorEndsWithItsShardOnlyOnceItKnowsThatItIsWatched) {
   auto map = Map();
   map.shards[1].lineage = 3;
   EXPECT_FALSE(table.EndByMap(map));
-  table.Registered({0, 1}, 1, 3);
+  Watched watch = Of(kX, 1);
+  watch.shard = 1;
+  watch.since = 3;
+  ASSERT_TRUE(table.Watch(watch).ok());
   EXPECT_FALSE(table.EndByMap(map));
   map.shards[1].lineage = 2;  // An older map, from before the shard last lost its state.
   EXPECT_FALSE(table.EndByMap(map));
@@ -148,14 +151,6 @@ TEST(WatchTable, IsBounded) {
     EXPECT_TRUE(table.End({0, i}, Why::kErased, std::string(1000, 't')));
   }
   EXPECT_LE(table.snapshot()->bytes(), kWatchesBytesMax);
-  EXPECT_LE(table.reserve().entries, kOutboxMax / 2);
-}
-
-TEST(WatchTable, KeepsRoomToTellAllThatItMayHaveTo) {
-  WatchTable table;
-  std::string key(90, 'k');
-  for (size_t i = 0; table.AddWatcher({{7, key + std::to_string(i)}, {0, i}}).ok();) ++i;
-  EXPECT_LT(table.reserve().bytes, kOutboxBytesMax * 3 / 4);
 }
 
 TEST(NoticeText, IsCutBetweenLetters) {

@@ -65,14 +65,15 @@ class WatchTest : public ClusterFixture {
     });
     return out;
   }
-  // Waits until the actor `watcher` has the confirmation that the watched actor `who` has
-  // registered the watch. Returns false if this takes more than 20 s.
+  // Waits until both actors have the watch. Returns false if this takes more than 20 s.
   bool Registered(const std::string& watcher, const std::string& who) {
     return cluster_->RunUntil(
         [&] {
           const auto lists = Held(watcher);
           const auto* watch = lists ? WatchTable(lists).Find(IdOf(who)) : nullptr;
-          return watch != nullptr && watch->since != 0;
+          const auto other = Held(who);
+          return watch != nullptr && other != nullptr &&
+                 std::ranges::count(other->watchers, watch->id, &Watcher::id) > 0;
         },
         absl::Seconds(20));
   }
@@ -384,24 +385,15 @@ TEST_P(WatchTest, HasAsManyWatchersAsItMayAndSaysSoToTheNext) {
   EXPECT_EQ(refused, 1u);
 }
 
-TEST_P(WatchTest, KeepsRoomInTheOutboxForEachWatcher) {
+TEST_P(WatchTest, AnActorWhoseToldCallsAreStuckStillNotifies) {
   Host();
   Start({"a", "b", "c"});
   office_.holds = true;
   Watch("w", {"x"});
-  EXPECT_THAT(ErrorOf(At("x").Say(At("y"), kOutboxMax).AsPromise()),
-              HasSubstr("room for 1 more is reserved for notices to the actors that watch it"));
-  cluster_->Await(At("x").Say(At("y"), kOutboxMax - 1));
-  cluster_->Await(StartWatch("v", {"x"}));
-  const std::string refusal = "cannot be watched now: its outbox is full of told calls";
-  EXPECT_TRUE(cluster_->RunUntil([&] { return cluster_->world().log().Contains(refusal); }));
-  EXPECT_EQ(WatchersOf("x"), 1u);
-  // Succeeds although the outbox of x (its unanswered one-way calls) is full, because x has kept
-  // room there for the notice to w.
+  cluster_->Await(At("x").Say(At("y"), 50'000));
+  cluster_->Run(absl::Seconds(1));
   cluster_->Await(At("x").Erase());
   ASSERT_TRUE(Hears("w", 1));
-  office_.holds = false;
-  ASSERT_TRUE(Registered("v", "x"));
 }
 
 TEST_P(WatchTest, BeyondItsBoundFailsTheTurn) {

@@ -1,0 +1,76 @@
+// KeptState: turns the calls that an actor tells into letters.
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/kept_state.h"
+#include "troupe/actors/calls/limits.h"
+#include "troupe/actors/names/child_key.h"
+#include "troupe/actors/names/shard_of.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+
+void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t method_id,
+                     const Payload& params, const CallMetadata& metadata) {
+  if (target.type == 0) {
+    kj::throwFatalException(
+        Failed("Tell() was called with an empty ref, for example of a parameter that was not set"));
+  }
+  if (IsChildKey(target.key)) {
+    kj::throwFatalException(
+        Failed(absl::StrCat("actor ", self_.Name(), " cannot use Tell() for its child ",
+                            std::string(NameOfChildKey(target.key)),
+                            ", because the child may end before the call is sent: make an ordinary "
+                            "call, and wait for the answer or drop the promise")));
+  }
+  const auto limit = [this](const char* what, size_t bytes, size_t most) {
+    if (bytes <= most) return;
+    kj::throwFatalException(
+        Failed(absl::StrCat("actor ", self_.Name(), " cannot make this told call: ", what,
+                            " would take ", bytes, " bytes; at most ", most, " are allowed")));
+  };
+  limit("the key of the called actor", target.key.size(), kKeyBytesMax);
+  limit("its parameters", params.size_bytes(), kToldCallBytesMax);
+  if (!self_.worker.congestion().empty()) CheckCongestion(target, method_id);
+  Letter letter({self_.id, target, interface_id, method_id, params.words(),
+                 turn->frame.metadata.And(metadata)});
+  const size_t bytes = turn->letter_bytes + letter.bytes().size();
+  limit("the told calls of this turn", bytes, kToldBytesMax);
+  if (savepoint != nullptr)
+    limit("the told calls that can still be undone", bytes + SizeOfRow(savepoint->letters),
+          kSavepointLetterBytesMax);
+  AddToTurn(std::move(letter));
+}
+
+// A turn on which letters wait must go on, or two congested actors could wait for each other.
+void KeptState::CheckCongestion(const ActorId& target, uint16_t method_id) {
+  Congestion& congestion = self_.worker.congestion();
+  const auto place = congestion.Find(self_.shard.shard_id(), ShardOf(target, self_.worker.map()),
+                                     target, method_id);
+  if (!place) return;
+  turn->met_congestion = true;
+  if (Frame().relay != 0) return congestion.NoteFeeder(Frame().relay, *place);
+  if (turn->kind == TurnKind::kActivate) return;
+  kj::throwFatalException(Overloaded(absl::StrCat(
+      "actor ", self_.Name(), " cannot make another told call now: too many wait for ",
+      self_.worker.NameOf(target), ", or for an actor that it tells; call again later")));
+}
+
+void KeptState::TellPart(const ActorId& target, uint16_t method_id, const Payload& params) {
+  Letter letter({self_.id, target, kActivationInterface, method_id, params.words()});
+  if (open()) return AddToTurn(std::move(letter));
+  Post(std::move(letter));
+  MarkDirty();
+}
+
+void KeptState::AddToTurn(Letter letter) {
+  ++turn->told;
+  turn->letter_bytes += letter.bytes().size();
+  turn->letters.push_back(std::move(letter));
+}
+
+void KeptState::Post(Letter letter) {
+  self_.worker.memory().OnTaken(letter.bytes().size());
+  self_.shard.Post(std::move(letter));
+  TieToChannels();
+}
+
+}  // namespace troupe

@@ -1,0 +1,213 @@
+#include "troupe/actors/channels/channel_log.h"
+
+#include <kj/debug.h>
+
+#include "troupe/actors/calls/limits.h"
+#include "troupe/actors/names/row_id.h"
+#include "troupe/actors/replication/actor_store.h"
+#include "troupe/rpc/flat_bytes.h"
+
+namespace troupe {
+
+// An entry is a LogEntryHead and a body.
+enum class ChannelLog::EntryKind : uint32_t {
+  kSender,       // Begins each segment. The key is this shard's SenderId.
+  kLetter,       // The key is the serial, and the body the letter.
+  kInterrupted,  // Likewise.
+  kRemoved,      // The key is the serial.
+  kTaken,        // The key is a SenderId, and the body a LetterNumber.
+};
+
+namespace {
+
+struct LogEntryHead {
+  uint32_t kind;
+  uint32_t body_bytes;
+  uint64_t key;
+};
+
+constexpr size_t kSegmentBytes = 64 << 10;  // The entry that reaches this size is the last.
+static_assert(kSegmentBytes + kToldCallBytesMax + kFrameRestBytes <= kBooksBytesMax);
+constexpr size_t kOutdatedBytesKept = 2 << 10;  // So few are not worth a new segment.
+constexpr std::string_view kOwnerOfSegments = "channels";
+
+ActorId RowOfSegment(uint64_t number) {
+  return RowId{{0, std::string(kOwnerOfSegments)}, number}.Encode();
+}
+
+size_t EntryBytes(const Letter& letter) { return sizeof(LogEntryHead) + letter.bytes().size(); }
+
+}  // namespace
+
+// ---- Reading
+
+bool ChannelLog::IsSegment(const ActorId& row) {
+  if (row.type != kRowType || !row.key.ends_with(kOwnerOfSegments)) return false;
+  const auto id = RowId::Decode(row);
+  return id && id->id > 0 && row == RowOfSegment(id->id);
+}
+
+ChannelLog::Segments ChannelLog::Find(const ActorStore& store) {
+  Segments out;
+  store.ForEach([&out](const ActorId& row, const StoredActor& stored) {
+    if (IsSegment(row)) out.emplace(row, stored.books);
+  });
+  return out;
+}
+
+ChannelLog::Loaded ChannelLog::Load(const Segments& segments) {
+  Loaded out;
+  std::map<uint64_t, HeldLetter*> letters;
+  for (const auto& segment : segments) {
+    segments_.push_back({RowId::Decode(segment.first)->id, segment.first, segment.second.size()});
+    bytes_ += segment.second.size();
+    out.malformed |= kj::runCatchingExceptions([&] { Replay(segment.second, letters); }) != nullptr;
+  }
+  if (out.malformed) BeginSegment();  // Nobody could read what follows the malformed entry.
+  for (const auto& [serial, letter] : letters) out.letters.push_back(letter);
+  return out;
+}
+
+void ChannelLog::Replay(std::string_view bytes, std::map<uint64_t, HeldLetter*>& letters) {
+  using enum EntryKind;
+  const uint64_t segment = segments_.back().number;
+  while (!bytes.empty()) {
+    LogEntryHead head;
+    std::string_view body;
+    KJ_REQUIRE(TakeFlat(bytes, head) && head.body_bytes % sizeof(capnp::word) == 0 &&
+               TakeBytes(bytes, head.body_bytes, body));
+    const EntryKind kind{head.kind};
+    if (kind == kSender) {
+      sender_ = head.key;
+    } else if (LetterNumber number; kind == kTaken) {
+      KJ_REQUIRE(TakeFlat(body, number));
+      taken_[head.key] = {number, segment};
+    } else {
+      serials_ = std::max(serials_, head.key);
+      if (auto earlier = letters.extract(head.key)) Forget(*earlier.mapped());
+      if (kind == kRemoved) continue;
+      const Letter read = Letter::Take(body);
+      read.Check();
+      HeldLetter& letter = *(letters[head.key] = &logged_.emplace_back(read.Copy()));
+      letter.place_ = std::prev(logged_.end());
+      letter.serial_ = head.key;
+      letter.segment_ = segment;
+      letter.interrupted_ = kind == kInterrupted;
+      letter_bytes_ += EntryBytes(letter);
+    }
+  }
+}
+
+// ---- Changes
+
+HeldLetter& ChannelLog::Add(Letter letter) {
+  HeldLetter& held = fresh_.emplace_back(std::move(letter));
+  held.place_ = std::prev(fresh_.end());
+  held.serial_ = ++serials_;
+  return held;
+}
+
+void ChannelLog::NoteInterrupted(HeldLetter& letter) {
+  if (!std::exchange(letter.interrupted_, true) && letter.segment_ != 0) Append(letter);
+}
+
+void ChannelLog::Remove(HeldLetter& letter) {
+  if (letter.segment_ == 0) return (void)fresh_.erase(letter.place_);
+  Append(EntryKind::kRemoved, letter.serial_);
+  Forget(letter);
+}
+
+void ChannelLog::Forget(HeldLetter& letter) {
+  letter_bytes_ -= EntryBytes(letter);
+  logged_.erase(letter.place_);
+}
+
+LetterNumber ChannelLog::TakenFrom(SenderId sender) const {
+  const auto found = taken_.find(sender);
+  return found == taken_.end() ? LetterNumber() : found->second.number;
+}
+
+void ChannelLog::SetTaken(SenderId sender, LetterNumber number) {
+  const auto [at, is_new] = taken_.try_emplace(sender);
+  if (is_new || at->second.segment != 0) newly_taken_.push_back(sender);
+  at->second = {number};
+}
+
+// ---- Writing
+
+void ChannelLog::BeginSegment() {
+  const uint64_t number = segments_.empty() ? 1 : segments_.back().number + 1;
+  segments_.push_back({number, RowOfSegment(number)});
+  Append(EntryKind::kSender, sender_);
+}
+
+// Returns the number of the segment.
+uint64_t ChannelLog::Append(EntryKind kind, uint64_t key, std::string_view body) {
+  constexpr size_t kUsualBatchBytes = 256;
+  if (segments_.empty() || segments_.back().bytes >= kSegmentBytes) BeginSegment();
+  Segment& segment = segments_.back();
+  if (segment.unwritten.empty()) segment.unwritten.reserve(kUsualBatchBytes);
+  AppendFlat(LogEntryHead{static_cast<uint32_t>(kind), static_cast<uint32_t>(body.size()), key},
+             segment.unwritten);
+  segment.unwritten += body;
+  for (size_t* sum : {&segment.bytes, &bytes_, &unwritten_})
+    *sum += sizeof(LogEntryHead) + body.size();
+  return segment.number;
+}
+
+void ChannelLog::Append(HeldLetter& letter) {
+  using enum EntryKind;
+  if (letter.segment_ == 0) letter_bytes_ += EntryBytes(letter);
+  logged_.splice(logged_.end(), letter.segment_ == 0 ? fresh_ : logged_, letter.place_);
+  const bool left_out = letter.postmark().to == shard_ ? mutations_.mailbox_outside_batch
+                                                       : mutations_.told_outside_batch;
+  const EntryKind kind = letter.interrupted_ ? kInterrupted : kLetter;
+  letter.segment_ = Append(left_out ? kRemoved : kind, letter.serial_, letter.bytes());
+}
+
+void ChannelLog::Append(SenderId sender, Taken& taken) {
+  const LetterNumber number = mutations_.taken_outside_batch ? LetterNumber() : taken.number;
+  taken.segment =
+      Append(EntryKind::kTaken, sender, {reinterpret_cast<const char*>(&number), sizeof number});
+}
+
+bool ChannelLog::IsMostlyOutdated() const {
+  const size_t taken_bytes = taken_.size() * (sizeof(LogEntryHead) + sizeof(LetterNumber));
+  return bytes_ > 2 * (letter_bytes_ + taken_bytes) + kOutdatedBytesKept;
+}
+
+void ChannelLog::DropOldest(ActorSource::Take take) {
+  if (segments_.size() == 1) BeginSegment();
+  const Segment& oldest = segments_.front();
+  while (!logged_.empty() && logged_.front().segment_ == oldest.number) Append(logged_.front());
+  for (auto& [sender, taken] : taken_) {
+    if (taken.segment == oldest.number) Append(sender, taken);
+  }
+  take(oldest.row, {.removed = true});
+  bytes_ -= oldest.bytes;
+  segments_.pop_front();
+}
+
+bool ChannelLog::Write(ActorSource::Take take) {
+  while (!fresh_.empty()) {
+    // A letter that stays must not keep all others in memory that have arrived with it.
+    Letter& letter = fresh_.front();
+    if (letter.postmark().from != shard_) letter = letter.Copy();
+    Append(fresh_.front());
+  }
+  for (const SenderId sender : newly_taken_) Append(sender, taken_.at(sender));
+  newly_taken_.clear();
+  if (!IsUntidy()) return false;
+  // Cleans faster than the log grows, but keeps the batch in proportion to its news.
+  for (const size_t most = 3 * unwritten_ + kBatchBytesMax;
+       IsMostlyOutdated() && unwritten_ < most;)
+    DropOldest(take);
+  for (auto at = segments_.rbegin(); at != segments_.rend() && !at->unwritten.empty(); ++at) {
+    take(at->row, {.books = std::exchange(at->unwritten, {}),
+                   .books_form = ActorUpdate::BooksForm::kAppended});
+  }
+  unwritten_ = 0;
+  return true;
+}
+
+}  // namespace troupe

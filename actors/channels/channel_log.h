@@ -1,0 +1,91 @@
+// ChannelLog: all that a shard must not forget of its channels: the letters that it holds, and the
+// last number that it has taken from each sender (docs/channels.md C1).
+//
+// Does no I/O and reads no clock. The copies keep a log of the changes, in rows that belong to no
+// actor, the *segments*. A batch appends to the newest one. A letter that comes and goes between
+// two batches is never written. If more than half of the log is outdated, the oldest segment is
+// deleted, and what still counts in it is appended again. Source: Rosenblum and Ousterhout, "The
+// Design and Implementation of a Log-Structured File System", 1992.
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/container/btree_map.h"
+#include "troupe/actors/channels/held_letter.h"
+#include "troupe/actors/replication/shard_replica.h"
+#include "troupe/actors/state/replica_mutations.h"
+
+namespace troupe {
+
+class ChannelLog {
+ public:
+  // `sender` counts unless Load() finds another. `mutations` outlives the log.
+  ChannelLog(ShardId shard, SenderId sender, const ReplicaMutations& mutations)
+      : shard_(shard), sender_(sender), mutations_(mutations) {}
+  KJ_DISALLOW_COPY(ChannelLog);
+
+  static bool IsSegment(const ActorId& row);
+  using Segments = std::map<ActorId, std::string_view>;
+  static Segments Find(const ActorStore& store);
+  struct Loaded {
+    std::vector<HeldLetter*> letters;  // In the order in which they were added.
+    bool malformed = false;            // Then a part of the log was skipped.
+  };
+  Loaded Load(const Segments& segments);  // Must be called first, if at all.
+
+  SenderId sender() const { return sender_; }
+  bool has_letters() const { return !fresh_.empty() || !logged_.empty(); }
+
+  HeldLetter& Add(Letter letter);
+  void NoteInterrupted(HeldLetter& letter);
+  void Remove(HeldLetter& letter);  // Destroys it.
+
+  LetterNumber TakenFrom(SenderId sender) const;
+  void SetTaken(SenderId sender, LetterNumber number);
+
+  // Gives `take` the changes of the segments for one batch. Returns false if there are none.
+  bool Write(ActorSource::Take take);
+  // Returns true if the copies keep letters that are gone, or too much of the log.
+  bool IsUntidy() const { return unwritten_ || IsMostlyOutdated(); }
+
+ private:
+  enum class EntryKind : uint32_t;
+  struct Segment {
+    uint64_t number = 0;
+    ActorId row;
+    size_t bytes = 0;
+    std::string unwritten = {};  // Its last bytes.
+  };
+  struct Taken {
+    LetterNumber number;
+    uint64_t segment = 0;  // 0 if the log lacks this number.
+  };
+
+  void Replay(std::string_view bytes, std::map<uint64_t, HeldLetter*>& letters);
+  void Forget(HeldLetter& letter);
+  void BeginSegment();
+  uint64_t Append(EntryKind kind, uint64_t key, std::string_view body = {});
+  void Append(HeldLetter& letter);
+  void Append(SenderId sender, Taken& taken);
+  bool IsMostlyOutdated() const;
+  void DropOldest(ActorSource::Take take);
+
+  const ShardId shard_;
+  SenderId sender_;
+  const ReplicaMutations& mutations_;
+  std::list<HeldLetter> fresh_;   // Added since the last batch.
+  std::list<HeldLetter> logged_;  // In the order of the log.
+  uint64_t serials_ = 0;
+  absl::btree_map<SenderId, Taken> taken_;
+  std::vector<SenderId> newly_taken_;
+  std::list<Segment> segments_;
+  size_t bytes_ = 0;         // Of all segments.
+  size_t letter_bytes_ = 0;  // Of the entries of logged_.
+  size_t unwritten_ = 0;     // The bytes that were appended since the last batch.
+};
+
+}  // namespace troupe

@@ -1,0 +1,67 @@
+// HeldLetter: a letter for which a shard is responsible. LetterQueue: such letters in order.
+//
+// The shard's ChannelLog owns the letters. Each is in at most one queue.
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <utility>
+
+#include "troupe/actors/channels/letter.h"
+
+namespace troupe {
+
+class HeldLetter : public Letter {
+ public:
+  explicit HeldLetter(Letter letter) : Letter(std::move(letter)) {}
+
+  // Its method has saved some changes by Persisted(), and has not ended (P6.8).
+  bool interrupted() const { return interrupted_; }
+
+ private:
+  friend class ChannelLog;
+  friend class LetterQueue;
+
+  HeldLetter* next_ = nullptr;
+  std::list<HeldLetter>::iterator place_;
+  uint64_t serial_ = 0;   // Rises in the order in which the shard has got its letters.
+  uint64_t segment_ = 0;  // Of the log. 0 if the letter is not in the log yet.
+  bool interrupted_ = false;
+};
+
+class LetterQueue {
+ public:
+  bool empty() const { return first_ == nullptr; }
+  size_t bytes() const { return bytes_; }
+  HeldLetter& front() const { return *first_; }
+  HeldLetter& back() const { return *last_; }
+
+  void Push(HeldLetter& letter) {
+    letter.next_ = nullptr;
+    (empty() ? first_ : last_->next_) = &letter;
+    last_ = &letter;
+    bytes_ += letter.bytes().size();
+  }
+  HeldLetter& Pop() {
+    bytes_ -= first_->bytes().size();
+    return *std::exchange(first_, first_->next_);
+  }
+  void PushFront(HeldLetter& letter) {
+    if (empty()) last_ = &letter;
+    letter.next_ = std::exchange(first_, &letter);
+    bytes_ += letter.bytes().size();
+  }
+  void PushFront(LetterQueue earlier) {
+    if (earlier.empty()) return;
+    if (empty()) last_ = earlier.last_;
+    earlier.last_->next_ = std::exchange(first_, earlier.first_);
+    bytes_ += earlier.bytes_;
+  }
+
+ private:
+  HeldLetter* first_ = nullptr;
+  HeldLetter* last_ = nullptr;
+  size_t bytes_ = 0;
+};
+
+}  // namespace troupe

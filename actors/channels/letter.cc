@@ -1,0 +1,138 @@
+#include "troupe/actors/channels/letter.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <new>
+
+#include "troupe/actors/calls/limits.h"
+#include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/calls/ref_message.h"
+#include "troupe/rpc/flat_bytes.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+constexpr size_t kWord = sizeof(capnp::word);
+
+void ExpectOfLetter(bool holds) {
+  if (!holds) kj::throwFatalException(Failed("a told call is malformed"));
+}
+
+std::string EncodeEntries(const CallMetadata& metadata) {
+  std::string out;
+  if (metadata.empty()) return out;
+  for (const auto& [key, value] : metadata.entries()) {
+    for (const std::string* text : {&key, &value}) {
+      AppendFlat(static_cast<uint16_t>(text->size()), out);
+      out += *text;
+    }
+  }
+  return out;
+}
+
+CallMetadata DecodeEntries(std::string_view in) {
+  CallMetadata out;
+  for (std::string_view key, value; !in.empty(); out = out.With(key, value)) {
+    for (uint16_t size; std::string_view * text : {&key, &value})
+      ExpectOfLetter(TakeFlat(in, size) && TakeBytes(in, size, *text));
+  }
+  return out;
+}
+
+}  // namespace
+
+size_t Letter::Head::letter_bytes() const {
+  static_assert(Flat<Head>);
+  const size_t names = size_t{target_bytes} + caller_bytes + metadata_bytes;
+  return sizeof(Head) + (names + kWord - 1) / kWord * kWord + params_bytes;
+}
+
+char* Letter::Allocate(size_t bytes) {
+  auto words = std::make_shared<uint64_t[]>(bytes / kWord);
+  char* const begin = reinterpret_cast<char*>(words.get());
+  bytes_ = {begin, bytes};
+  owner_ = std::move(words);
+  return begin;
+}
+
+Letter::Letter(const Content& content) {
+  const std::string metadata = EncodeEntries(content.metadata);
+  const auto params = content.params.asChars();
+  const Head head{.postmark = {},
+                  .interface_id = content.interface_id,
+                  .params_bytes = static_cast<uint32_t>(params.size()),
+                  .method_id = content.method_id,
+                  .metadata_bytes = static_cast<uint16_t>(metadata.size()),
+                  .unused = 0,
+                  .kind = content.kind,
+                  .urgent = HasFlag(content, kUrgent),
+                  .target_bytes = static_cast<uint16_t>(content.target.key.size()),
+                  .caller_bytes = static_cast<uint16_t>(content.caller.key.size()),
+                  .target_type = content.target.type,
+                  .caller_type = content.caller.type};
+  char* const begin = Allocate(head.letter_bytes());
+  new (begin) Head(head);
+  char* at = begin + sizeof head;
+  for (const std::string_view text : {content.target.key, content.caller.key, {metadata}})
+    at = std::copy(text.begin(), text.end(), at);
+  std::copy(params.begin(), params.end(), begin + bytes_.size() - params.size());
+}
+
+Letter Letter::Take(std::string_view& in, std::shared_ptr<const void> owner) {
+  Letter out;
+  out.owner_ = std::move(owner);
+  out.bytes_ = in;
+  ExpectOfLetter(in.size() >= sizeof(Head));
+  const Head& head = out.head();
+  ExpectOfLetter(head.kind <= Kind::kHasRun && head.params_bytes % kWord == 0 &&
+                 head.params_bytes <= kToldCallBytesMax &&
+                 std::max(head.target_bytes, head.caller_bytes) <= kKeyBytesMax &&
+                 TakeBytes(in, head.letter_bytes(), out.bytes_));
+  return out;
+}
+
+void Letter::Check() const {
+  const auto params = content().params;
+  if (kind() != Kind::kHasRun) return CheckMessage(params);
+  ExpectOfLetter(params.asBytes().size() == sizeof(LetterNumber));
+}
+
+Letter Letter::Copy() const {
+  Letter out;
+  std::ranges::copy(bytes_, out.Allocate(bytes_.size()));
+  return out;
+}
+
+void Letter::Stamp(const Postmark& postmark) { const_cast<Head&>(head()).postmark = postmark; }
+
+Id128 Letter::id() const { return {postmark().sender + number().epoch, number().seq}; }
+
+ActorView Letter::target() const {
+  return {head().target_type, {bytes_.data() + sizeof(Head), head().target_bytes}};
+}
+
+kj::ArrayPtr<const capnp::word> Letter::words() const {
+  const auto* const end = reinterpret_cast<const capnp::word*>(bytes_.data() + bytes_.size());
+  return {end - head().params_bytes / kWord, end};
+}
+
+Letter::Content Letter::content() const {
+  const Head& in = head();
+  const char* const caller = bytes_.data() + sizeof in + in.target_bytes;
+  return {{in.caller_type, {caller, in.caller_bytes}},
+          target(),
+          in.interface_id,
+          in.method_id,
+          words(),
+          DecodeEntries({caller + in.caller_bytes, in.metadata_bytes}),
+          in.kind};
+}
+
+std::string_view Letter::lane() const {
+  constexpr size_t kBegin = offsetof(Head, urgent);
+  return {bytes_.data() + kBegin,
+          sizeof(Head) - kBegin + head().target_bytes + head().caller_bytes};
+}
+
+}  // namespace troupe

@@ -1,0 +1,97 @@
+// Letter: a told call as bytes, which are the same in memory, on the wire and on the copies.
+//
+// A plain value. Copies share the bytes. Rules: docs/channels.md.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "troupe/actors/call_metadata.h"
+#include "troupe/actors/replication/actor_update.h"
+#include "troupe/rpc/payload.h"
+
+namespace troupe {
+
+// The epoch in which the sender has numbered a letter, and a counter within that epoch (C2).
+using LetterNumber = Version;
+// Names a shard for as long as it keeps its letters. Random, so it is new after a loss (C2).
+using SenderId = uint64_t;
+
+class Letter {
+ public:
+  enum class Kind : uint8_t {
+    kCall,
+    kReturned,  // A call of a part that has failed, on its way back. See kWhyReturned.
+    kHasRun,    // For a shard, not an actor. Its parameters are the number of a letter (C18).
+  };
+  // Written by the shard that sends the letter.
+  struct Postmark {
+    SenderId sender = 0;
+    LetterNumber number = {};
+    ShardId from = 0;
+    ShardId to = 0;
+  };
+  struct Content {
+    ActorView caller = {};
+    ActorView target = {};
+    uint64_t interface_id = 0;
+    uint16_t method_id = 0;
+    kj::ArrayPtr<const capnp::word> params = nullptr;
+    CallMetadata metadata = {};
+    Kind kind = Kind::kCall;
+  };
+
+  explicit Letter(const Content& content);  // The keys must be within their limit.
+  // Removes one letter from `in`, which is aligned to words and kept alive by `owner`. Throws
+  // FAILED if its sizes do not fit.
+  static Letter Take(std::string_view& in, std::shared_ptr<const void> owner = nullptr);
+  void Check() const;   // Throws kj::Exception if the parameters or the metadata are malformed.
+  Letter Copy() const;  // Returns a letter with bytes of its own.
+  void Stamp(const Postmark& postmark);  // Only for a letter with bytes of its own.
+
+  std::string_view bytes() const { return bytes_; }
+  const Postmark& postmark() const { return head().postmark; }
+  LetterNumber number() const { return postmark().number; }
+  Id128 id() const;  // No other letter has it.
+  Kind kind() const { return head().kind; }
+  ActorView target() const;
+  Content content() const;  // Borrows from this letter.
+  Payload params() const { return {owner_, words()}; }
+  // Letters run in order if these bytes are equal: they have one caller, target and urgency.
+  std::string_view lane() const;
+
+ private:
+  // After the head come the key of the target, that of the caller, the metadata, zeros up to a
+  // whole word, and the parameters.
+  struct Head {
+    Postmark postmark;
+    uint64_t interface_id;
+    uint32_t params_bytes;
+    uint16_t method_id;
+    uint16_t metadata_bytes;
+    uint16_t unused;
+    Kind kind;
+    uint8_t urgent;  // lane() begins here.
+    uint16_t target_bytes;
+    uint16_t caller_bytes;
+    uint64_t target_type;
+    uint64_t caller_type;
+
+    size_t letter_bytes() const;
+  };
+
+  Letter() = default;
+  char* Allocate(size_t bytes);
+  kj::ArrayPtr<const capnp::word> words() const;  // Of the parameters.
+  const Head& head() const { return *reinterpret_cast<const Head*>(bytes_.data()); }
+
+  std::shared_ptr<const void> owner_;
+  std::string_view bytes_;
+};
+
+// The only key in the metadata of a returned letter. Its value is the text of the error.
+inline constexpr std::string_view kWhyReturned = "error";
+
+}  // namespace troupe

@@ -1,0 +1,133 @@
+#include "troupe/actors/channels/outbox.h"
+
+#include <algorithm>
+
+#include "absl/container/inlined_vector.h"
+
+namespace troupe {
+namespace {
+
+// The pause between two probes is half of the time since the last progress, within these limits.
+constexpr absl::Duration kProbePauseMin = absl::Milliseconds(40);
+constexpr absl::Duration kProbePauseMax = absl::Milliseconds(500);
+
+}  // namespace
+
+void Outbox::Add(absl::Time now, const ClusterState& map, HeldLetter& letter) {
+  const ShardId to = letter.postmark().to;
+  const auto [at, is_new] = channels_.try_emplace(to);
+  Channel& channel = at->second;
+  if (is_new) {
+    channel.to = to;
+    channel.attempt = ++attempts_;
+    channel.holds_until_run = HoldsUntilRun(map, shard_, to);
+    channel.lineage = map.shards[to].lineage;
+    channel.epoch = map.shards[to].epoch;
+  }
+  if (channel.unsent.empty()) {
+    if (channel.sent.empty()) NoteProgress(now, channel);
+    to_flush_.push_back(&channel);
+  }
+  channel.unsent.Push(letter);
+}
+
+void Outbox::Flush() {
+  for (Channel* channel : to_flush_) GoOn(*channel);
+  to_flush_.clear();
+}
+
+Parcel Outbox::NextParcel(const Channel& channel) const {
+  return {.attempt = channel.attempt,
+          .from = shard_,
+          .to = channel.to,
+          .from_lineage = lineage_,
+          .to_lineage = channel.lineage,
+          .sender = log_.sender(),
+          .number = channel.sent.empty() ? LetterNumber() : channel.sent.back().number()};
+}
+
+// Sends what fits into the window. Destroys the channel if it is empty.
+void Outbox::GoOn(Channel& channel) {
+  Parcel parcel = NextParcel(channel);
+  absl::InlinedVector<std::string_view, 8> letters;
+  while (!channel.unsent.empty() && channel.sent.bytes() < kChannelWindowBytes) {
+    channel.sent.Push(channel.unsent.Pop());
+    parcel.body_bytes += letters.emplace_back(channel.sent.back().bytes()).size();
+  }
+  parcel.hurry = channel.sent.bytes() >= kChannelWindowBytes / 4;
+  if (std::string* out = letters.empty() ? nullptr : sink_.Send(parcel)) {
+    for (const std::string_view letter : letters) *out += letter;
+  }
+  if (channel.sent.empty() && channel.not_run.empty()) channels_.erase(parcel.to);
+}
+
+void Outbox::GoBack(Channel& channel) {
+  channel.attempt = ++attempts_;
+  channel.unsent.PushFront(std::exchange(channel.sent, {}));
+}
+
+void Outbox::NoteProgress(absl::Time now, Channel& channel) {
+  channel.progress = now;
+  channel.next_probe = now + kProbePauseMin;
+}
+
+void Outbox::Discard(absl::Time now, Channel& channel, LetterNumber confirmed) {
+  const size_t before = channel.sent.bytes();
+  for (LetterQueue* queue : {&channel.sent, &channel.unsent}) {
+    while (!queue->empty() && queue->front().number() <= confirmed) {
+      HeldLetter& letter = queue->Pop();
+      if (channel.holds_until_run) {
+        channel.not_run.emplace(letter.number(), &letter);
+      } else {
+        log_.Remove(letter);
+      }
+    }
+  }
+  if (channel.sent.bytes() < before) NoteProgress(now, channel);
+}
+
+Outbox::Channel* Outbox::ChannelOf(const Parcel& from_receiver) {
+  const auto at = channels_.find(from_receiver.from);
+  const bool fits = at != channels_.end() && at->second.lineage == from_receiver.from_lineage;
+  return fits ? &at->second : nullptr;
+}
+
+void Outbox::OnReply(absl::Time now, const Parcel& reply) {
+  Channel* const channel = ChannelOf(reply);
+  if (channel == nullptr || reply.sender != log_.sender()) return;
+  if (reply.kind == Parcel::Kind::kConfirmation) Discard(now, *channel, reply.number);
+  if (reply.kind == Parcel::Kind::kGap && reply.attempt == channel->attempt) GoBack(*channel);
+  GoOn(*channel);
+}
+
+void Outbox::OnHasRun(absl::Time now, const Parcel& parcel, LetterNumber number) {
+  Channel* const channel = ChannelOf(parcel);
+  if (channel == nullptr) return;
+  Discard(now, *channel, number);
+  if (auto run = channel->not_run.extract(number)) log_.Remove(*run.mapped());
+  GoOn(*channel);
+}
+
+void Outbox::OnMap(absl::Time now, const ClusterState& map) {
+  for (auto& [to, channel] : channels_) {
+    const ShardEntry& receiver = map.shards[to];
+    const bool lost = std::exchange(channel.lineage, receiver.lineage) != receiver.lineage;
+    if (std::exchange(channel.epoch, receiver.epoch) == receiver.epoch && !lost) continue;
+    GoBack(channel);
+    while (lost && !channel.not_run.empty())
+      channel.unsent.PushFront(*channel.not_run.extract(std::prev(channel.not_run.end())).mapped());
+    NoteProgress(now, channel);
+    GoOn(channel);
+  }
+}
+
+void Outbox::Probe(absl::Time now) {
+  for (auto& [to, channel] : channels_) {
+    if (channel.sent.empty() || now < channel.next_probe) continue;
+    channel.next_probe =
+        now + std::clamp((now - channel.progress) / 2, kProbePauseMin, kProbePauseMax);
+    sink_.Send(NextParcel(channel));
+  }
+}
+
+}  // namespace troupe

@@ -1,0 +1,62 @@
+// Parcel: one message on a channel. This struct is its head as it is sent, and a body follows.
+//
+// Parcels may be lost or repeated. Rules: docs/channels.md C3 to C5.
+#pragma once
+
+#include <kj/debug.h>
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "troupe/actors/channels/letter.h"
+#include "troupe/rpc/flat_bytes.h"
+
+namespace troupe {
+
+struct Parcel {
+  enum class Kind : uint8_t {
+    kLetters,       // The body has the letters that follow `number`. Without any, it is a probe.
+    kConfirmation,  // The letters up to `number` are safe at their receiver.
+    kGap,           // The receiver lacks a letter that was sent in `attempt`.
+    kCongestion,    // For a worker, not a shard. The body is from Congestion::Announce().
+  };
+
+  Kind kind = Kind::kLetters;
+  uint8_t hurry = false;  // The confirmation must not wait for other traffic.
+  uint16_t attempt = 0;
+  uint32_t body_bytes = 0;
+  ShardId from = 0;
+  ShardId to = 0;
+  uint64_t from_lineage = 0;
+  uint64_t to_lineage = 0;
+  SenderId sender = 0;  // Of the letters, also in a reply.
+  LetterNumber number = {};
+
+  Parcel Reply(Kind its_kind, LetterNumber taken = {}) const {
+    return {its_kind, hurry, attempt, 0, to, from, to_lineage, from_lineage, sender, taken};
+  }
+};
+
+class ParcelSink {
+ public:
+  // Sends a parcel to the primary of the shard `parcel.to`, and returns the string to which the
+  // caller must append the body. Returns null if the parcel is lost.
+  virtual std::string* Send(const Parcel& parcel) = 0;
+
+ protected:
+  ~ParcelSink() = default;
+};
+
+// Calls visit(const Parcel&, std::string_view body). Throws kj::Exception if `in` is malformed.
+template <typename Visit>
+void ForEachParcel(std::string_view in, Visit visit) {
+  Parcel parcel;
+  for (std::string_view body; !in.empty(); visit(parcel, body)) {
+    KJ_REQUIRE(TakeFlat(in, parcel) && parcel.body_bytes % sizeof(capnp::word) == 0 &&
+                   TakeBytes(in, parcel.body_bytes, body),
+               "a parcel is cut short");
+  }
+}
+
+}  // namespace troupe

@@ -1,0 +1,60 @@
+// ChannelTraffic: carries parcels between the shards of this worker and all others.
+//
+// Used on one event loop only. All parcels for one worker from the same turn of the event loop go
+// into one frame. A confirmation waits for other parcels, or for the next tick. What cannot be sent
+// now is dropped, because its shard sends it again.
+#pragma once
+
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "troupe/actors/channels/congestion.h"
+#include "troupe/actors/channels/parcel.h"
+#include "troupe/actors/node/shard_copies.h"
+#include "troupe/actors/node/shard_list.h"
+#include "troupe/rpc/link_pool.h"
+
+namespace troupe {
+
+class ChannelTraffic final : public ParcelSink {
+ public:
+  ChannelTraffic(WorkerSelf& self, LinkPool& links, ShardCopies& copies)
+      : self_(self), links_(links), copies_(copies) {}
+  KJ_DISALLOW_COPY(ChannelTraffic);
+
+  std::string* Send(const Parcel& parcel) override;
+  void DeliverSoon(ShardId shard);
+
+  // Takes parcels for any worker of this node. They must be well-formed.
+  void Take(size_t worker, std::string parcels);
+  void Tick(absl::Time now);
+  bool has_parcels() const { return !bundles_.empty(); }
+  Congestion& congestion() { return congestion_; }
+
+ private:
+  using Address = std::pair<Boot, size_t>;  // A process, and one of its workers.
+  struct Bundle {
+    std::vector<std::string> frames;
+    bool due = false;
+  };
+
+  std::string& Append(const Address& to, const Parcel& parcel);
+  void RunSoon();
+  void Run();
+  void Transmit(const Address& to, std::string parcels);
+  void AnnounceCongestion(absl::Time now);
+
+  WorkerSelf& self_;
+  LinkPool& links_;
+  ShardCopies& copies_;
+  std::map<Address, Bundle> bundles_;
+  ShardList to_deliver_;
+  ShardList delivering_;
+  bool runs_soon_ = false;
+  Congestion congestion_;
+  absl::Time next_announcement_ = absl::InfinitePast();
+};
+
+}  // namespace troupe

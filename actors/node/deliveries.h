@@ -1,0 +1,95 @@
+// Deliveries: the letters that wait in a shard for their actors, or for pools and observers. Hands
+// them over in order, and again after a pause if they are refused (docs/channels.md C5, C13, C17).
+//
+// Used on one event loop only. The letters of one caller for one target form a *lane*. Only the
+// first letter of a lane is in the actor's mailbox, so a flood keeps no other caller waiting.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "absl/container/flat_hash_map.h"
+#include "troupe/actors/activation/activation_worker.h"
+#include "troupe/actors/calls/router.h"
+#include "troupe/actors/channels/held_letter.h"
+#include "troupe/actors/state/replica_mutations.h"
+
+namespace troupe {
+
+// Returns true for a pool or an observer, which belong to no shard.
+bool IsOutsideOfShards(ActorView target);
+
+class Deliveries {
+ public:
+  class Owner {
+   public:
+    virtual void DeliverSoon() = 0;  // Asks for a call of Run().
+    virtual void TickAt(absl::Time time) = 0;
+    virtual bool AdmitsLetters() const = 0;
+    // Gives the call to its actor, which finishes it in the same change as its effect.
+    virtual void Deliver(const Letter& letter, kj::Own<InboundCall> call) = 0;
+    virtual void OnDone(HeldLetter& letter, const kj::Exception* failure) = 0;
+
+   protected:
+    ~Owner() = default;
+  };
+
+  // All arguments outlive this object. It must outlive the calls that it makes.
+  Deliveries(Host& host, ActivationWorker& worker, Owner& owner, const ReplicaMutations& mutations);
+
+  static CallHeader HeaderOf(const HeldLetter& letter);
+
+  void Add(HeldLetter& letter);
+  bool HasLaneOf(const Letter& letter) const { return lanes_.contains(letter.lane()); }
+  bool has_ready() const { return !ready_.empty() && !running_; }
+  size_t bytes() const { return bytes_; }
+
+  void Run();
+  void Tick(absl::Time now);
+  void Stop();  // From now on, nothing happens.
+
+  HeldLetter& Running(const CallHeader& call) const { return *LaneOf(call)->running; }
+  // Returns the call of the letter whose turn a failover has cut short, or null if it is not next.
+  kj::Own<InboundCall> Reopen(CallHeader cut);
+  // Returns one letter of each target for which at least `bytes` wait, and their sum, by its place.
+  std::map<Congestion::Place, std::pair<const Letter*, size_t>> FindBacklogs(size_t bytes) const;
+
+ private:
+  struct Lane {
+    std::string name;
+    LetterQueue waiting;
+    HeldLetter* running = nullptr;
+    uint8_t room = 1;     // How many more letters may be handed over.
+    uint8_t open = 0;     // How many are.
+    bool listed = false;  // In ready_ or paused_.
+    absl::Duration pause;
+    Congestion::Place target = 0;            // 0 until it is needed.
+    std::unique_ptr<Router::Caller> caller;  // Only for a pool or an observer.
+  };
+
+  Lane& MakeLane(const Letter& letter);
+  Lane* LaneOf(const CallHeader& call) const;
+  void GoOn(Lane& lane);
+  HeldLetter& Open(Lane& lane);
+  kj::Own<InboundCall> CallOf(Lane& lane, CallHeader&& header);
+  void CallOutside(Lane& lane);
+  void End(Lane& lane, HeldLetter& letter, const CallOutcome& outcome);
+  void Pause(Lane& lane, const kj::Exception* error);
+
+  Host& host_;
+  ActivationWorker& worker_;
+  Owner& owner_;
+  const ReplicaMutations& mutations_;
+  absl::flat_hash_map<std::string_view, std::unique_ptr<Lane>> lanes_;
+  std::unique_ptr<Lane> spare_;  // Most lanes end before the next begins.
+  std::deque<Lane*> ready_;
+  std::multimap<absl::Time, Lane*> paused_;
+  size_t bytes_ = 0;
+  bool running_ = false;  // Run() is under way, or waits for the next slice.
+  bool stopped_ = false;
+  Tasks tasks_;
+};
+
+}  // namespace troupe

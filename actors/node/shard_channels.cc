@@ -1,0 +1,225 @@
+#include "troupe/actors/node/shard_channels.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/registry.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+constexpr absl::Duration kChannelsTick = absl::Milliseconds(20);
+// If no other batch tells the copies of discarded letters within this time, one is made for them.
+constexpr absl::Duration kTidyAfter = absl::Milliseconds(500);
+constexpr absl::Duration kChannelStuck = absl::Seconds(2);
+constexpr size_t kWhyReturnedBytesMax = 1024;
+
+}  // namespace
+
+ShardChannels::ShardChannels(Host& host, Worker& worker, Shard& shard)
+    : host_(host),
+      worker_(worker),
+      shard_(shard),
+      log_(id_, host.RandomId().lo, mutations_),
+      outbox_(id_, lineage_, log_, worker.parcels()),
+      deliveries_(host, actors_, *this, mutations_) {}
+
+// All is safe, because the primary has reconciled its copies (P3.9).
+void ShardChannels::Load(const ChannelLog::Segments& segments) {
+  ChannelLog::Loaded loaded = log_.Load(segments);
+  Held safe;
+  for (HeldLetter* letter : loaded.letters) {
+    const bool fits =
+        std::max(letter->postmark().from, letter->postmark().to) < map().shards.size();
+    fits ? safe.letters.Push(*letter) : log_.Remove(*letter);
+    loaded.malformed |= !fits;
+  }
+  if (loaded.malformed) {
+    host_.log().Error("told calls may be lost or run twice: the shard's log of them is malformed",
+                      {{"shard", id_}});
+  }
+  has_strays_ = true;
+  Release(safe);
+  TickAt(absl::InfinitePast());
+}
+
+// ---- Letters that leave
+
+// The shard of an actor is known only once some node hosts its type. Until then its letters wait
+// here, and so do later ones that would overtake them.
+void ShardChannels::Post(Letter letter) {
+  const ActorView target = letter.target();
+  const bool known = map().FindType(target.type) || actors_.registry().Find(target.type);
+  has_strays_ |= !known;
+  const bool stays =
+      !known || IsOutsideOfShards(target) || (has_strays_ && deliveries_.HasLaneOf(letter));
+  const ShardId to = stays ? id_ : ShardOf(ActorId(target), map());
+  PostTo(to, std::move(letter));
+}
+
+void ShardChannels::PostTo(ShardId to, Letter letter) {
+  ++last_.seq;
+  letter.Stamp({log_.sender(), last_, id_, to});
+  HeldLetter& held = log_.Add(std::move(letter));
+  MarkDirty();
+  if (to == id_ && !IsOutsideOfShards(held.target())) return deliveries_.Add(held);
+  next_.letters.Push(held);
+  if (!mutations_.told_early) return;
+  Held early{.letters = std::exchange(next_.letters, {}), .confirmations = {}};
+  Release(early);
+}
+
+void ShardChannels::MarkDirty() {
+  if (std::exchange(dirty_, true)) return;
+  shard_.OnChannelsDirty();
+  if (next_tick_ == absl::InfiniteFuture()) TickAt(absl::InfinitePast());
+}
+
+void ShardChannels::Write(uint64_t batch, ActorSource::Take take) {
+  dirty_ = false;
+  tidy_at_ = absl::InfiniteFuture();
+  next_.batch = log_.Write(take) ? batch : batch - 1;
+  if (!next_.letters.empty() || !next_.confirmations.empty())
+    held_.push_back(std::exchange(next_, {}));
+}
+
+void ShardChannels::OnSafe(uint64_t batch) {
+  auto end = held_.begin();
+  for (; end != held_.end() && end->batch <= batch; ++end) Release(*end);
+  held_.erase(held_.begin(), end);
+  if (deliveries_.has_ready()) DeliverSoon();
+}
+
+void ShardChannels::Release(Held& held) {
+  for (const Parcel& confirmation : held.confirmations) worker_.parcels().Send(confirmation);
+  if (held.letters.empty()) return;
+  const absl::Time now = host_.clock().Now();
+  while (!held.letters.empty()) {
+    HeldLetter& letter = held.letters.Pop();
+    letter.postmark().to == id_ ? deliveries_.Add(letter) : outbox_.Add(now, map(), letter);
+  }
+  outbox_.Flush();
+  TickAt(now + kChannelsTick);
+}
+
+// ---- Letters that arrive
+
+void ShardChannels::OnParcel(absl::Time now, const Parcel& parcel, std::string_view body,
+                             const std::shared_ptr<const void>& owner) {
+  if (parcel.to_lineage != lineage_ || parcel.from >= map().shards.size()) return;
+  if (parcel.from_lineage != map().shards[parcel.from].lineage) return;
+  if (parcel.kind != Parcel::Kind::kLetters) return outbox_.OnReply(now, parcel);
+  if (!AdmitsLetters() || !shard_.WhyNoRoom().empty()) return;  // The sender will probe.
+  const LetterNumber before = log_.TakenFrom(parcel.sender);
+  if (parcel.number > before && (!mutations_.gap_ignored || body.empty()))
+    return (void)worker_.parcels().Send(parcel.Reply(Parcel::Kind::kGap));
+  LetterNumber taken = before;
+  while (!body.empty()) {
+    Letter letter = Letter::Take(body, owner);
+    if (letter.number() <= taken) continue;
+    taken = letter.number();
+    Take(now, parcel, std::move(letter));
+  }
+  if (taken > before) log_.SetTaken(parcel.sender, taken);
+  MarkDirty();
+  next_.confirmations.push_back(parcel.Reply(Parcel::Kind::kConfirmation, taken));
+  if (mutations_.confirmed_early) worker_.parcels().Send(next_.confirmations.back());
+}
+
+void ShardChannels::Take(absl::Time now, const Parcel& parcel, Letter letter) {
+  if (letter.kind() != Letter::Kind::kHasRun) return deliveries_.Add(log_.Add(std::move(letter)));
+  LetterNumber number;
+  const auto params = letter.content().params.asChars();
+  std::string_view in(params.begin(), params.size());
+  if (TakeFlat(in, number)) outbox_.OnHasRun(now, parcel, number);
+}
+
+void ShardChannels::Deliver(const Letter& letter, kj::Own<InboundCall> call) {
+  if (letter.postmark().from == id_) call->MakeLocal(last_.epoch);
+  if (shard_.DeliverLetter(call)) return;
+  PostTo(ShardOf(call->header().actor, map()), letter.Copy());
+  call->Finish(Payload());
+}
+
+void ShardChannels::NoteInterrupted(const CallHeader& call) {
+  log_.NoteInterrupted(deliveries_.Running(call));
+  MarkDirty();
+}
+
+void ShardChannels::OnDone(HeldLetter& letter, const kj::Exception* failure) {
+  if (failure != nullptr) OnFailure(letter, *failure);
+  if (const Letter::Postmark& postmark = letter.postmark();
+      HoldsUntilRun(map(), postmark.from, id_)) {
+    const kj::ArrayPtr<const capnp::word> number(
+        reinterpret_cast<const capnp::word*>(&postmark.number),
+        sizeof postmark.number / sizeof(capnp::word));
+    PostTo(postmark.from, Letter({.params = number, .kind = Letter::Kind::kHasRun}));
+  }
+  log_.Remove(letter);
+  MarkDirty();
+}
+
+void ShardChannels::OnFailure(const HeldLetter& letter, const kj::Exception& failure) {
+  Letter::Content content = letter.content();
+  host_.log().Warning("a told call has failed, and is not sent again",
+                      {{"actor", actors_.NameOf(ActorId(content.caller))},
+                       {"to", actors_.NameOf(ActorId(content.target))},
+                       {"error", Words(failure)}});
+  if (IsOutsideOfShards(content.target)) return;  // The router has reported it.
+  if (!HasFlag(content, kReturns) || content.kind == Letter::Kind::kReturned)
+    return worker_.OnToldCallFailed(Deliveries::HeaderOf(letter), failure);
+  std::swap(content.caller, content.target);
+  content.kind = Letter::Kind::kReturned;
+  content.metadata = {{kWhyReturned, Words(failure).substr(0, kWhyReturnedBytesMax)}};
+  Post(Letter(content));
+}
+
+// ---- Time
+
+void ShardChannels::TickAt(absl::Time time) {
+  if (time >= next_tick_) return;
+  next_tick_ = time;
+  shard_.OnEarlierTick();
+}
+
+void ShardChannels::Tick(absl::Time now) {
+  if (now < next_tick_) return;
+  if (now >= next_look_ || !has_letters()) LookForCongestion(now);
+  outbox_.Probe(now);
+  has_strays_ &= deliveries_.bytes() > 0;
+  if (log_.IsUntidy()) tidy_at_ = std::min(tidy_at_, now + kTidyAfter);
+  if (now >= tidy_at_ && AdmitsLetters()) MarkDirty();
+  next_tick_ = !outbox_.empty()                   ? now + kChannelsTick
+               : has_letters() || log_.IsUntidy() ? next_look_
+                                                  : absl::InfiniteFuture();
+  deliveries_.Tick(now);
+}
+
+void ShardChannels::LookForCongestion(absl::Time now) {
+  next_look_ = now + kCongestionEvery;
+  trouble_.clear();
+  if (!has_letters()) return;
+  Congestion& congestion = actors_.congestion();
+  const bool has_memory = shard_.WhyNoMemory(MemoryLevel::kFull).empty();
+  const size_t limit = has_memory ? kCongestedBytes : kCongestedBytesWithoutMemory;
+  outbox_.ForEachWaiting([&](const Letter& oldest, size_t bytes, absl::Time progress) {
+    const ShardId to = oldest.postmark().to;
+    if (bytes >= limit) congestion.Note(now, Congestion::OfChannel(id_, to));
+    if (now - progress < kChannelStuck || !trouble_.empty()) return;
+    trouble_ = absl::StrCat("shard ", to, " has taken no told calls of shard ", id_, " for ",
+                            absl::ToInt64Seconds(now - progress), " s");
+  });
+  if (!has_memory && deliveries_.bytes() >= limit) congestion.Note(now, Congestion::OfShard(id_));
+  for (const auto& [place, backlog] : deliveries_.FindBacklogs(kCongestedBytes)) {
+    congestion.Note(now, place);
+    trouble_ = absl::StrCat(backlog.second >> 20, " MiB of told calls wait for ",
+                            actors_.NameOf(ActorId(backlog.first->target())),
+                            ", so new work that would add to them is refused");
+  }
+}
+
+}  // namespace troupe

@@ -1,0 +1,119 @@
+// ShardChannels: the channels of a primary, for one epoch. Numbers the letters that its actors
+// tell, takes those of other shards, and lets letters and confirmations leave when they are safe
+// (docs/channels.md C2 to C4).
+//
+// Used on one event loop only. A letter passes through these parts:
+//   ChannelLog      owns it in each of the two shards, and replicates it
+//   Outbox          sends it until it is confirmed
+//   ChannelTraffic  carries it to the worker of its receiver
+//   Deliveries      hands it to its actor
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/container/inlined_vector.h"
+#include "troupe/actors/activation/activation_shard.h"
+#include "troupe/actors/channels/outbox.h"
+#include "troupe/actors/node/deliveries.h"
+
+namespace troupe {
+
+class ShardChannels final : private Deliveries::Owner {
+ public:
+  class Worker {
+   public:
+    virtual ParcelSink& parcels() = 0;
+    virtual void DeliverSoon(ShardId shard) = 0;  // Asks for a call of Deliver().
+    virtual void OnToldCallFailed(const CallHeader& header, const kj::Exception& error) = 0;
+
+   protected:
+    ~Worker() = default;
+  };
+  class Shard : public ActivationShard {
+   public:
+    virtual void OnChannelsDirty() = 0;  // Asks for a batch.
+    virtual void OnEarlierTick() = 0;    // next_tick() has changed.
+    virtual bool AdmitsLetters() const = 0;
+    // Returns false, and leaves `call` as it is, if its actor belongs to another shard.
+    virtual bool DeliverLetter(kj::Own<InboundCall>& call) = 0;
+
+   protected:
+    ~Shard() = default;
+  };
+
+  // The references outlive this object. It must outlive the calls that it gives to `shard`.
+  ShardChannels(Host& host, Worker& worker, Shard& shard);
+  void Load(const ChannelLog::Segments& segments);  // Takes over what an earlier primary has left.
+  void Stop() { deliveries_.Stop(); }
+
+  // ---- For the actors: see ActivationShard.
+
+  void Post(Letter letter);
+  void NoteInterrupted(const CallHeader& call);
+  kj::Own<InboundCall> Reopen(const CallHeader& cut) { return deliveries_.Reopen(cut); }
+
+  // ---- For replication
+
+  void Write(uint64_t batch, ActorSource::Take take);
+  void OnSafe(uint64_t batch);  // Also called whenever the shard may admit letters again.
+
+  // ---- For the worker
+
+  // `owner` keeps `body` alive, whose letters are checked.
+  void OnParcel(absl::Time now, const Parcel& parcel, std::string_view body,
+                const std::shared_ptr<const void>& owner);
+  void Deliver() { deliveries_.Run(); }
+  void OnMap() { outbox_.OnMap(host_.clock().Now(), map()); }
+  void Tick(absl::Time now);
+  Epoch epoch() const { return last_.epoch; }
+  absl::Time next_tick() const { return next_tick_; }
+  bool has_letters() const { return log_.has_letters(); }
+  // Says where letters are stuck, as a sentence without a full stop. Empty if none are.
+  const std::string& trouble() const { return trouble_; }
+
+ private:
+  // What may leave when a batch is safe.
+  struct Held {
+    uint64_t batch = 0;
+    LetterQueue letters;
+    absl::InlinedVector<Parcel, 1> confirmations;
+  };
+
+  void DeliverSoon() override { worker_.DeliverSoon(id_); }
+  void TickAt(absl::Time time) override;
+  bool AdmitsLetters() const override { return shard_.AdmitsLetters(); }
+  void Deliver(const Letter& letter, kj::Own<InboundCall> call) override;
+  void OnDone(HeldLetter& letter, const kj::Exception* failure) override;
+
+  const ClusterState& map() const { return actors_.map(); }
+  void MarkDirty();
+  void PostTo(ShardId to, Letter letter);
+  void Release(Held& held);
+  void Take(absl::Time now, const Parcel& parcel, Letter letter);
+  void OnFailure(const HeldLetter& letter, const kj::Exception& failure);
+  void LookForCongestion(absl::Time now);
+
+  Host& host_;
+  Worker& worker_;
+  Shard& shard_;
+  ActivationWorker& actors_ = shard_.worker();
+  const ReplicaMutations& mutations_ = shard_.mutations();
+  const ShardId id_ = shard_.shard_id();
+  const uint64_t lineage_ = shard_.lineage();
+  LetterNumber last_{shard_.epoch(), 0};
+  ChannelLog log_;
+  Outbox outbox_;
+  Held next_;  // Waits for the batch that is not made yet.
+  std::vector<Held> held_;
+  bool dirty_ = false;
+  bool has_strays_ = false;  // Letters may wait here because the shard of their target was unknown.
+  absl::Time next_tick_ = absl::InfiniteFuture();
+  absl::Time next_look_ = absl::InfinitePast();  // For congestion.
+  absl::Time tidy_at_ = absl::InfiniteFuture();
+  std::string trouble_;
+  Deliveries deliveries_;
+};
+
+}  // namespace troupe
