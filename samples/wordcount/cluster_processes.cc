@@ -139,12 +139,14 @@ void ClusterProcesses::Start(size_t index) {
   if (pid < 0) throw std::runtime_error("cannot start " + plan_.binary + ": " + strerror(errno));
   if (pid == 0) Become(node, plan_, argv.data(), envp.data());
   node.pid = pid;
+  node.told_to_end = false;
 }
 
 void ClusterProcesses::Kill(size_t index, int signal) {
   auto& node = nodes_[index];
   if (node.pid == 0) return;
   kill(node.pid, signal);
+  node.told_to_end |= signal == SIGTERM;
   if (signal != SIGKILL) return;
   waitpid(node.pid, nullptr, 0);
   node.pid = 0;

@@ -33,7 +33,8 @@ struct NodeProcess {
   std::string address;
   std::string log_file;
   NodePlace place;
-  pid_t pid = 0;  // The process id, or 0 if the node does not run.
+  pid_t pid = 0;             // The process id, or 0 if the node does not run.
+  bool told_to_end = false;  // This process has got SIGTERM. A second one ends it at once.
 };
 
 // What happens to the nodes when this process ends.

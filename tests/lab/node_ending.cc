@@ -45,7 +45,9 @@ bool IsSanitizerReport(const std::string& line) {
 
 std::vector<std::string> EndNodes(ClusterProcesses& cluster) {
   const auto deadline = Clock::now() + kLimit;
-  for (size_t i = 0; i < cluster.nodes().size(); ++i) cluster.Kill(i, SIGTERM);
+  for (size_t i = 0; i < cluster.nodes().size(); ++i) {
+    if (!cluster.nodes()[i].told_to_end) cluster.Kill(i, SIGTERM);
+  }
   std::vector<std::string> out;
   for (size_t i = 0; i < cluster.nodes().size(); ++i) {
     if (auto trouble = EndOf(cluster, i, deadline); !trouble.empty()) out.push_back(trouble);
