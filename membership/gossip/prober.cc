@@ -45,10 +45,11 @@ bool Prober::Accuses(SwimTurn& turn, const Probe& failed, MemberRecord& target) 
   if (failed.urgent) turn.Notify(SwimNotice::Kind::kProbeFailed, target.ToMember());
   // This node has asked other members (the helpers) to ping the target. Helpers that cannot reach
   // the target say so with a Nack. If Nacks are missing, this node cannot reach the helpers either,
-  // so its own network is probably at fault.
-  bool sick = awareness_.score() >= options_.sick_score;
+  // so its own network is probably at fault. If all have come, it works, whatever the score says.
   const auto missing =
       static_cast<int>(failed.nacks_due - std::min(failed.nacks_due, failed.nacked.size()));
+  const bool sick =
+      awareness_.score() >= options_.sick_score && (failed.helpers.empty() || missing > 0);
   awareness_.Apply(failed.helpers.empty() ? 1 : missing);
   return ++target.failed_probes >= options_.sick_patience || !sick;
 }

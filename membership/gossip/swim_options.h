@@ -90,7 +90,8 @@ struct SwimOptions {
 
   // The worst health score. At this score, the probe interval is health_max + 1 times as long.
   int health_max = 7;
-  // From this health score on, one failed probe is not enough for this node to suspect a member.
+  // From this health score on, one failed probe is not enough for this node to suspect a member,
+  // unless its helpers have answered.
   int sick_score = 5;
   // After this many failed probes in a row, a node suspects the member even if its own health score
   // is bad. In a cluster of two, nobody else could find out that the member is dead.

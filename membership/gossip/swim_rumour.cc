@@ -60,6 +60,10 @@ void Swim::Act(SwimTurn& turn, const Merged& merged, const Member& rumour, Heard
       break;
     case Change::kSuspected:
       turn.Notify(Kind::kSuspected, member);
+      // An earlier fault has slowed this node's probes, and few others could confirm in its place.
+      if (rumour.accuser != view_.self.id.name && prober_.health() > 0 &&
+          std::cmp_less_equal(view_.members().here(), options_.indirect_checks + 1))
+        prober_.ProbeOnEvidence(turn, name, member.id.nonce);
       break;
     case Change::kDied:
     case Change::kLeft:

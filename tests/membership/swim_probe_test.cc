@@ -263,6 +263,17 @@ TEST_F(SwimProbe, OfASickObserverAccusesNobodyOnOneFailureButOnThreeInARow) {
   EXPECT_NE(StateOf("a"), MemberState::kAlive);
 }
 
+TEST_F(SwimProbe, ASickObserverWhoseHelperAnswersConfirmsASuspicionAtOnce) {
+  answering = {"b"};
+  Know({"a", "b"});
+  Raise(7);
+  Hear({Suspect("a", 0, "b")});
+  ASSERT_THAT(Helpers(), ElementsAre("b:2"));
+  HearBody("b", Nack{SentBodies<PingReq>()[0].second.sequence});
+  Run(absl::Milliseconds(700));
+  EXPECT_EQ(StateOf("a"), MemberState::kDead);
+}
+
 TEST_F(SwimProbe, ALocalSendFailureAccusesNobodyHoweverOftenItComes) {
   Know({"a"});
   for (int i = 0; i < 200; ++i) {

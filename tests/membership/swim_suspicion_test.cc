@@ -157,6 +157,7 @@ TEST_F(SwimSuspicion, IsNotDecidedByAStallOfOurOwn) {
   Know({"a", "b", "c"});
   Hear({Suspect("a", 0, "b"), Suspect("a", 0, "c")});
   now += absl::Seconds(30);
+  answering.clear();
   Hear({Suspect("b", 0, "c")});  // After the pause, the node reads datagrams before its timers run.
   EXPECT_EQ(StateOf("a"), MemberState::kSuspect);
   EXPECT_GT(swim.health(), 0);
