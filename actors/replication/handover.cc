@@ -82,7 +82,12 @@ void Handover::Proceed(absl::Time now, ReplicaEffects& out) {
     move_->endless_turn =
         !leisurely && source_.HasTurnSince(std::min(move_->since, now - kDelaysMove));
     if (move_->endless_turn && now < move_->since + copy_.options.move_limit) return;
-    if (move_->endless_turn) drain_closed_ = std::min(drain_closed_, kDrainClosed.max);
+    if (move_->endless_turn) {
+      drain_closed_ = std::min(drain_closed_, kDrainClosed.max);
+    } else if (!leisurely) {
+      // The methods that run now will need about as long as those that it has just waited for.
+      drain_closed_ = std::clamp(2 * (now - move_->since), drain_closed_, kDrainClosedOfSlow.max);
+    }
     move_->stage = Move::Stage::kDraining;
     move_->since = now;
     out.serving.push_back({ServingChange::Kind::kStopAdmit, led_.epoch, to});

@@ -194,6 +194,19 @@ TEST_P(HandoverTest, OfANodeWithOneLongTurnAfterAnotherEndsInTime) {
   EXPECT_LT(LeaveB(), absl::Seconds(20));
   StopPassing();
   EXPECT_THAT(cluster_->world().log().lines(),
+              ::testing::Each(::testing::Not(::testing::HasSubstr("given up for now"))));
+}
+
+TEST_P(HandoverTest, ThatIsGivenUpNamesTheMethodInTheWay) {
+  Start({"a", "b", "c"});
+  for (int i = 0; i < 20; ++i) {
+    const std::string key = "slow" + std::to_string(i);
+    KeepAdding(key, [this, key] { return client_->Get<Relay>(key).AddLater(10'000); });
+  }
+  cluster_->Run(absl::Seconds(1));
+  cluster_->Leave("b");
+  cluster_->Run(absl::Seconds(8));
+  EXPECT_THAT(cluster_->world().log().lines(),
               ::testing::Contains(
                   ::testing::AllOf(::testing::HasSubstr("the move of a shard is given up for now"),
                                    ::testing::HasSubstr("addLater"))));
