@@ -97,8 +97,9 @@ class ActorContext {
   // Returns an object for one-way calls: nobody waits for their answers, and errors of the callee
   // are logged. A one-way call is sent once the changes of this turn are replicated, and never if
   // the turn fails. The call takes effect exactly once, even if nodes die meanwhile. Several
-  // one-way calls to one callee run one after another, in the order in which they were made. If too
-  // many earlier one-way calls are still unanswered, a new one throws OVERLOADED, naming the limit.
+  // one-way calls to one callee run one after another, in the order in which they were made. Throws
+  // FAILED above 4 MiB for a call or 64 MiB for a turn. Throws OVERLOADED if too many calls wait
+  // for the callee, unless a one-way call has caused this turn.
   //
   //   context().Tell<Account>("bob").Deposit(5);
   //   context().Tell(ref).Deposit(5);

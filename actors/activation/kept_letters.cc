@@ -47,8 +47,10 @@ void KeptState::CheckCongestion(const ActorId& target, uint16_t method_id) {
                                      target, method_id);
   if (!place) return;
   turn->met_congestion = true;
-  if (Frame().relay != 0) return congestion.NoteFeeder(Frame().relay, *place);
-  if (turn->kind == TurnKind::kActivate) return;
+  const Congestion::Place relay = Frame().relay;
+  const bool floods = congestion.Has(Congestion::OfFlood(Congestion::OfActor(target))) &&
+                      (std::exchange(turn->met_flood, true) || relay == Congestion::kUnknownMethod);
+  if (relay != 0 && !floods) return congestion.NoteFeeder(relay, *place);
   kj::throwFatalException(Overloaded(absl::StrCat(
       "actor ", self_.Name(), " cannot make another told call now: too many wait for ",
       self_.worker.NameOf(target), ", or for an actor that it tells; call again later")));

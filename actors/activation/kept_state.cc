@@ -80,7 +80,11 @@ TurnFrame& KeptState::Frame() {
     if (const auto* by = std::get_if<ActorCall>(&call->id))
       turn->frame.relay =
           IsLetter(call->id) ? Congestion::OfMethod(self_.id, call->method_id) : by->relay;
+    if (call->by_actor) turn->frame.relay = Congestion::kUnknownMethod;
   }
+  // All letters of an actor wait for its activation.
+  if (turn->kind == TurnKind::kActivate)
+    turn->frame.relay = Congestion::OfMethod(self_.id, UINT16_MAX);
   return turn->frame;
 }
 

@@ -108,6 +108,7 @@ class KeptState {
     size_t letter_bytes = 0;
     uint32_t told = 0;  // How many calls the turn has told in all.
     bool met_congestion = false;
+    bool met_flood = false;
     bool tentative = false;    // The call has a claim, so it may be undone after its end.
     bool has_waited = false;   // The code of the turn has not ended at once.
     bool erases = false;       // Erase() was called.

@@ -27,6 +27,11 @@ void EncodeRefs(Table table, wire::RefTable::Builder out) {
             Failed("a capability that is not a ref of an actor cannot be sent or kept: parameters, "
                    "results and state outlive the process that it lives in"));
       }
+      if (actor->key.size() > kKeyBytesMax) {
+        kj::throwFatalException(
+            Failed(absl::StrCat("a ref cannot be sent or kept: its key has ", actor->key.size(),
+                                " bytes; at most ", kKeyBytesMax, " are allowed")));
+      }
       EncodeActor(*actor, refs[i]);
     }
   }

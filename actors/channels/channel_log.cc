@@ -104,6 +104,7 @@ HeldLetter& ChannelLog::Add(Letter letter) {
   HeldLetter& held = fresh_.emplace_back(std::move(letter));
   held.place_ = std::prev(fresh_.end());
   held.serial_ = ++serials_;
+  fresh_bytes_ += held.bytes().size();
   return held;
 }
 
@@ -112,7 +113,10 @@ void ChannelLog::NoteInterrupted(HeldLetter& letter) {
 }
 
 void ChannelLog::Remove(HeldLetter& letter) {
-  if (letter.segment_ == 0) return (void)fresh_.erase(letter.place_);
+  if (letter.segment_ == 0) {
+    fresh_bytes_ -= letter.bytes().size();
+    return (void)fresh_.erase(letter.place_);
+  }
   Append(EntryKind::kRemoved, letter.serial_);
   Forget(letter);
 }
@@ -195,6 +199,7 @@ bool ChannelLog::Write(ActorSource::Take take) {
     if (letter.postmark().from != shard_) letter = letter.Copy();
     Append(fresh_.front());
   }
+  fresh_bytes_ = 0;
   for (const SenderId sender : newly_taken_) Append(sender, taken_.at(sender));
   newly_taken_.clear();
   if (!IsUntidy()) return false;

@@ -40,6 +40,7 @@ class ChannelLog {
   SenderId sender() const { return sender_; }
   bool has_letters() const { return !fresh_.empty() || !logged_.empty(); }
 
+  size_t fresh_bytes() const { return fresh_bytes_; }  // Of the letters for the next batch.
   HeldLetter& Add(Letter letter);
   void NoteInterrupted(HeldLetter& letter);
   void Remove(HeldLetter& letter);  // Destroys it.
@@ -79,6 +80,7 @@ class ChannelLog {
   const ReplicaMutations& mutations_;
   std::list<HeldLetter> fresh_;   // Added since the last batch.
   std::list<HeldLetter> logged_;  // In the order of the log.
+  size_t fresh_bytes_ = 0;
   uint64_t serials_ = 0;
   absl::btree_map<SenderId, Taken> taken_;
   std::vector<SenderId> newly_taken_;

@@ -56,6 +56,7 @@ class Letter {
   LetterNumber number() const { return postmark().number; }
   Id128 id() const;  // No other letter has it.
   Kind kind() const { return head().kind; }
+  bool urgent() const { return head().urgent || kind() == Kind::kHasRun; }  // See kUrgent.
   ActorView target() const;
   Content content() const;  // Borrows from this letter.
   Payload params() const { return {owner_, words()}; }

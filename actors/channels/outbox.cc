@@ -95,7 +95,12 @@ Outbox::Channel* Outbox::ChannelOf(const Parcel& from_receiver) {
 void Outbox::OnReply(absl::Time now, const Parcel& reply) {
   Channel* const channel = ChannelOf(reply);
   if (channel == nullptr || reply.sender != log_.sender()) return;
-  if (reply.kind == Parcel::Kind::kConfirmation) Discard(now, *channel, reply.number);
+  const bool all_run = reply.kind == Parcel::Kind::kAllRun;
+  if (all_run || reply.kind == Parcel::Kind::kConfirmation) Discard(now, *channel, reply.number);
+  // A sender whose disk was set back (P3.27) has forgotten some letters of the kind kHasRun.
+  for (auto& held = channel->not_run;
+       all_run && !held.empty() && held.begin()->first <= reply.number;)
+    log_.Remove(*held.extract(held.begin()).mapped());
   if (reply.kind == Parcel::Kind::kGap && reply.attempt == channel->attempt) GoBack(*channel);
   GoOn(*channel);
 }
@@ -123,7 +128,7 @@ void Outbox::OnMap(absl::Time now, const ClusterState& map) {
 
 void Outbox::Probe(absl::Time now) {
   for (auto& [to, channel] : channels_) {
-    if (channel.sent.empty() || now < channel.next_probe) continue;
+    if (now < channel.next_probe) continue;
     channel.next_probe =
         now + std::clamp((now - channel.progress) / 2, kProbePauseMin, kProbePauseMax);
     sink_.Send(NextParcel(channel));

@@ -18,6 +18,7 @@ struct Parcel {
   enum class Kind : uint8_t {
     kLetters,       // The body has the letters that follow `number`. Without any, it is a probe.
     kConfirmation,  // The letters up to `number` are safe at their receiver.
+    kAllRun,        // Likewise, and they have run.
     kGap,           // The receiver lacks a letter that was sent in `attempt`.
     kCongestion,    // For a worker, not a shard. The body is from Congestion::Announce().
   };

@@ -85,7 +85,7 @@ void ChannelTraffic::Take(size_t worker, std::string parcels) {
 void ChannelTraffic::Tick(absl::Time now) {
   if (!congestion_.empty() && now >= next_announcement_) AnnounceCongestion(now);
   for (auto& [to, bundle] : bundles_) bundle.due = true;
-  if (has_parcels()) RunSoon();
+  if (!bundles_.empty()) RunSoon();
 }
 
 void ChannelTraffic::AnnounceCongestion(absl::Time now) {

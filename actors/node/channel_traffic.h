@@ -30,7 +30,6 @@ class ChannelTraffic final : public ParcelSink {
   // Takes parcels for any worker of this node. They must be well-formed.
   void Take(size_t worker, std::string parcels);
   void Tick(absl::Time now);
-  bool has_parcels() const { return !bundles_.empty(); }
   Congestion& congestion() { return congestion_; }
 
  private:

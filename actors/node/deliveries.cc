@@ -90,12 +90,24 @@ void Deliveries::Run() {
       GoOn(lane);
     } else if (lane.caller != nullptr) {
       CallOutside(lane);
-    } else {
+    } else if (worker_.congestion().empty() || !SlowDown(lane)) {
       const HeldLetter& letter = Open(lane);
       owner_.Deliver(letter, CallOf(lane, HeaderOf(letter)));
     }
   }
   running_ = false;
+}
+
+// Returns true if the lane pauses. It never stops, because the congestion may wait for it.
+bool Deliveries::SlowDown(Lane& lane) {
+  if (std::exchange(lane.slowed, false)) return false;
+  const Letter& letter = lane.waiting.front();
+  if (!worker_.congestion().SlowsDown(letter.postmark().to, ActorId(letter.target()),
+                                      letter.content().method_id))
+    return false;
+  lane.slowed = lane.listed = true;
+  owner_.TickAt(paused_.emplace(host_.clock().Now() + kCongestionEvery, &lane)->first);
+  return true;
 }
 
 HeldLetter& Deliveries::Open(Lane& lane) {

@@ -64,6 +64,7 @@ class Deliveries {
     uint8_t room = 1;     // How many more letters may be handed over.
     uint8_t open = 0;     // How many are.
     bool listed = false;  // In ready_ or paused_.
+    bool slowed = false;  // Its next letter has waited because of a congestion.
     absl::Duration pause;
     Congestion::Place target = 0;            // 0 until it is needed.
     std::unique_ptr<Router::Caller> caller;  // Only for a pool or an observer.
@@ -72,6 +73,7 @@ class Deliveries {
   Lane& MakeLane(const Letter& letter);
   Lane* LaneOf(const CallHeader& call) const;
   void GoOn(Lane& lane);
+  bool SlowDown(Lane& lane);
   HeldLetter& Open(Lane& lane);
   kj::Own<InboundCall> CallOf(Lane& lane, CallHeader&& header);
   void CallOutside(Lane& lane);

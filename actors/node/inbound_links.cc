@@ -217,21 +217,25 @@ kj::Promise<Payload> InboundLinks::StatusFor(uint64_t id) {
 
 // ---- Calls
 
-// Throws if a letter is malformed. Drops the frame while the two nodes disagree about a schema.
+// Throws if a letter is malformed. Drops a parcel while the two nodes disagree about its schemas.
 void InboundLinks::OnParcels(uint64_t id, Frame& frame) {
   const auto in = frame.header<wire::ParcelsFrame>();
-  std::string parcels = TextOf(in.getParcels());
-  bool fits = true;
-  ForEachParcel(parcels, [&](const Parcel& parcel, std::string_view body) {
-    while (parcel.kind == Parcel::Kind::kLetters && !body.empty()) {
-      const Letter letter = Letter::Take(body);
+  const auto all = in.getParcels().asChars();
+  std::string parcels;
+  parcels.reserve(all.size());
+  ForEachParcel({all.begin(), all.size()}, [&](const Parcel& parcel, std::string_view body) {
+    for (auto rest = body; parcel.kind == Parcel::Kind::kLetters && !rest.empty();) {
+      const Letter letter = Letter::Take(rest);
       letter.Check();
       KJ_REQUIRE(letter.postmark().from == parcel.from && letter.postmark().to == parcel.to,
                  "a told call is on the wrong channel");
-      fits &= schemas_.Judge(id, letter.target().type).kind == SchemaLinks::Verdict::Kind::kFits;
+      if (schemas_.Judge(id, letter.target().type).kind != SchemaLinks::Verdict::Kind::kFits)
+        return;
     }
+    AppendFlat(parcel, parcels);
+    parcels += body;
   });
-  if (fits) owner_.OnParcels(in.getWorker(), std::move(parcels));
+  owner_.OnParcels(in.getWorker(), std::move(parcels));
 }
 
 void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> frame) {

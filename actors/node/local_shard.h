@@ -159,6 +159,9 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void EncodeOwnRows(uint64_t batch, ActorSource::Take take) override {
     if (channels_ != nullptr) channels_->Write(batch, take);
   }
+  size_t OwnRowBytes() const override {
+    return channels_ == nullptr ? 0 : channels_->fresh_bytes();
+  }
   bool Busy() const override;
   bool HasTurnSince(absl::Time time) const override { return activations_.AnyTurnSince(time); }
   // Implements ShardChannels::Shard.

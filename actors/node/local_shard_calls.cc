@@ -151,9 +151,12 @@ kj::Own<InboundCall> LocalShard::Unwrap(kj::Own<InboundCall> call) {
 void LocalShard::Unpark() {
   if (std::exchange(parked_.emptying, true)) return;
   KJ_DEFER(parked_.emptying = false);
-  while (admitting_ && !paused() && !parked_.calls.empty()) {
-    auto call = kj::mv(parked_.calls.front());
-    parked_.calls.pop_front();
+  const auto may_run = [this](const auto& call) { return !paused() || IsFromActor(*call); };
+  while (admitting_ && !closed()) {
+    const auto next = std::ranges::find_if(parked_.calls, may_run);
+    if (next == parked_.calls.end()) break;
+    auto call = kj::mv(*next);
+    parked_.calls.erase(next);
     if (InOrder(call->header().lane)) {
       const ActorType& type = *registry_.Find(call->header().actor.type);
       Take(kj::mv(call), type);

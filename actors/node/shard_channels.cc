@@ -16,6 +16,8 @@ constexpr absl::Duration kChannelsTick = absl::Milliseconds(20);
 // If no other batch tells the copies of discarded letters within this time, one is made for them.
 constexpr absl::Duration kTidyAfter = absl::Milliseconds(500);
 constexpr absl::Duration kChannelStuck = absl::Seconds(2);
+// On full disks, a shard still takes so many bytes, because an urgent letter may be behind them.
+constexpr size_t kHeldBytesWithoutRoom = 16 << 10;
 constexpr size_t kWhyReturnedBytesMax = 1024;
 
 }  // namespace
@@ -113,20 +115,26 @@ void ShardChannels::OnParcel(absl::Time now, const Parcel& parcel, std::string_v
   if (parcel.to_lineage != lineage_ || parcel.from >= map().shards.size()) return;
   if (parcel.from_lineage != map().shards[parcel.from].lineage) return;
   if (parcel.kind != Parcel::Kind::kLetters) return outbox_.OnReply(now, parcel);
-  if (!AdmitsLetters() || !shard_.WhyNoRoom().empty()) return;  // The sender will probe.
+  if (!AdmitsLetters()) return;  // The sender will probe.
   const LetterNumber before = log_.TakenFrom(parcel.sender);
   if (parcel.number > before && (!mutations_.gap_ignored || body.empty()))
     return (void)worker_.parcels().Send(parcel.Reply(Parcel::Kind::kGap));
+  const bool disks_full = !shard_.WhyNoRoom().empty();
   LetterNumber taken = before;
   while (!body.empty()) {
     Letter letter = Letter::Take(body, owner);
     if (letter.number() <= taken) continue;
+    if (disks_full && !letter.urgent() &&
+        deliveries_.bytes() + letter.bytes().size() > kHeldBytesWithoutRoom)
+      break;
     taken = letter.number();
     Take(now, parcel, std::move(letter));
   }
   if (taken > before) log_.SetTaken(parcel.sender, taken);
   MarkDirty();
-  next_.confirmations.push_back(parcel.Reply(Parcel::Kind::kConfirmation, taken));
+  const bool all_run = parcel.body_bytes == 0 && deliveries_.bytes() == 0;
+  next_.confirmations.push_back(
+      parcel.Reply(all_run ? Parcel::Kind::kAllRun : Parcel::Kind::kConfirmation, taken));
   if (mutations_.confirmed_early) worker_.parcels().Send(next_.confirmations.back());
 }
 
@@ -216,6 +224,7 @@ void ShardChannels::LookForCongestion(absl::Time now) {
   if (!has_memory && deliveries_.bytes() >= limit) congestion.Note(now, Congestion::OfShard(id_));
   for (const auto& [place, backlog] : deliveries_.FindBacklogs(kCongestedBytes)) {
     congestion.Note(now, place);
+    if (backlog.second >= kFloodedBytes) congestion.Note(now, Congestion::OfFlood(place));
     trouble_ = absl::StrCat(backlog.second >> 20, " MiB of told calls wait for ",
                             actors_.NameOf(ActorId(backlog.first->target())),
                             ", so new work that would add to them is refused");

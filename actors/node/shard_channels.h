@@ -57,6 +57,7 @@ class ShardChannels final : private Deliveries::Owner {
   // ---- For replication
 
   void Write(uint64_t batch, ActorSource::Take take);
+  size_t fresh_bytes() const { return log_.fresh_bytes(); }
   void OnSafe(uint64_t batch);  // Also called whenever the shard may admit letters again.
 
   // ---- For the worker

@@ -137,7 +137,7 @@ absl::Status Primary::Admit(CallKind kind) const {
         absl::StrCat("NotEnoughCopies: shard ", copy_.shard, " has ", entry().isr.size(),
                      " copies in sync, needs ", copy_.view.min_isr));
   }
-  if (held_.exposed_bytes() >= kExposedBytesMax) {
+  if (held_.exposed_bytes() + source_.OwnRowBytes() >= kExposedBytesMax) {
     return absl::ResourceExhaustedError(
         absl::StrCat("the next batch of shard ", copy_.shard, " is full"));
   }

@@ -65,6 +65,7 @@ class ActorSource {
   // only made if anything has changed.
   using Take = absl::FunctionRef<void(const ActorId& actor, ActorChange&& change)>;
   virtual void EncodeOwnRows(uint64_t /*batch*/, Take) {}
+  virtual size_t OwnRowBytes() const { return 0; }  // About what that would add to the next batch.
   // Returns true if an actor of the shard runs a method or, unless the shard is closed for a move,
   // has a call in its queue. A move of the shard to another primary waits until this is false.
   virtual bool Busy() const = 0;

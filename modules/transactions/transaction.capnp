@@ -79,8 +79,7 @@ struct CommitRequest {
   # Once all calls of the transaction are answered, it is sent to the
   # first participant, which decides about the commit. If this participant still has the transaction
   # lock with this id and grant, the transaction is committed. A single change of the participant
-  # then makes its tentative state final, and puts a Finish message for each other participant into
-  # its outbox.
+  # then makes its tentative state final, and tells each other participant Finish.
   id @0 :Wire.Id128;
   grant @1 :Grant;
   others @2 :List(Participant);  # All participants except the first one. At most 63.

@@ -14,7 +14,7 @@ inline Updates UpdatesOf(const ActorUpdate& update) {
 
 // For tests in which no record gets old.
 inline ActorChange NextChange(const std::string& state, RecordTable& records, BooksWriter& writer) {
-  auto [bytes, whole] = writer.Write(absl::UnixEpoch(), {}, records, nullptr, nullptr);
+  auto [bytes, whole] = writer.Write(absl::UnixEpoch(), {}, records, nullptr);
   using enum ActorUpdate::BooksForm;
   return {.state = std::make_shared<const std::string>(state),
           .books = std::move(bytes),

@@ -1,5 +1,5 @@
 // Tests of calls between actors of one shard, which do not wait for replication to the backups
-// (docs/protocol.md P6.24). Also tests several one-way calls (Tell()) in flight at once (P6.25).
+// (docs/protocol.md P6.24). Also tests several one-way calls (Tell()) in flight at once (C5).
 #include "mutating.h"
 #include "neighbor_fixture.h"
 #include "seeds.h"

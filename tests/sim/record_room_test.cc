@@ -49,10 +49,7 @@ TEST_P(RecordRoomTest, TurnsThatFillTheTableTogetherAllFinish) {
   EXPECT_EQ(ValueOf("hub"), kCallers * kCallsOfEach);
 }
 
-// One method fills the hub's table of call records, and then makes one-way calls to the hub. The
-// hub can drop this method's records only after these one-way calls have run. So the hub must
-// accept them although its table is full, or they would deadlock.
-TEST_P(RecordRoomTest, ToldCallsOfTheLargestCallerArriveThoughTheReserveIsUsedUp) {
+TEST_P(RecordRoomTest, ToldCallsArriveThoughTheTableIsFull) {
   constexpr uint64_t kHeld = kRecordsMax + kRecordsReserve - kOverHalf - kCallsOfEach / 2;
   StartWith({"a", "b", "c"}, kNoMutations);
   log_.add_many_waits = absl::Minutes(5);
@@ -65,10 +62,7 @@ TEST_P(RecordRoomTest, ToldCallsOfTheLargestCallerArriveThoughTheReserveIsUsedUp
   EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == kCallsOfEach; })) << log_.taken;
 }
 
-// The senders fail over while the hub's table of call records is full. The hub keeps their old
-// records for ten minutes, so new calls to the hub must wait that long. docs/semantics.md states
-// this limit.
-TEST_P(RecordRoomTest, ToldCallsArriveOnceButLateIfTheirSendersFailOverWhileTheTableIsFull) {
+TEST_P(RecordRoomTest, ToldCallsTakeNoRoomThoughTheirSendersFailOver) {
   StartWith({"a", "b", "c", "d"}, kNoMutations);
   const std::string hub = FarFrom("{s}caller0");
   std::vector<kj::Promise<void>> open;
@@ -78,15 +72,8 @@ TEST_P(RecordRoomTest, ToldCallsArriveOnceButLateIfTheirSendersFailOverWhileTheT
   ASSERT_TRUE(cluster_->RunUntil([&] { return log_.taken >= kRecordsMax; }));
   cluster_->Kill(cluster_->PrimaryOf(IdOf("{s}caller0")));
   cluster_->Run(absl::Seconds(5));
-  EXPECT_THAT(ErrorOf(At(hub).WithDeadline(absl::Seconds(1)).Add(0).AsPromise().ignoreResult()),
-              ::testing::HasSubstr("records are from before a failover of their callers"));
-  // A one-way call from a new sender must also wait, because the hub's table is still full.
-  cluster_->Await(CallerAt(kCallers).TellMany(hub, 1));
-  cluster_->Run(absl::Seconds(5));
-  EXPECT_LE(log_.taken, kCallers * kCallsOfEach);
-  if (ShortOrFull(0, 1) == 0) return;  // Ten minutes with a full table take long to simulate.
-  ASSERT_TRUE(cluster_->RunUntil([&] { return log_.taken > kCallers * kCallsOfEach; }, kRecordAge));
-  EXPECT_EQ(cluster_->Await(At(hub).Add(0)), kCallers * kCallsOfEach + 1);
+  EXPECT_EQ(cluster_->Await(At(hub).WithDeadline(absl::Seconds(1)).Add(0)),
+            kCallers * kCallsOfEach);
 }
 
 // The caller fails over and repeats add(), while its earlier call reportSlowly() still runs at the

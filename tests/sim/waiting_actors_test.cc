@@ -43,8 +43,8 @@ TEST_P(WaitingActorsTest, AreLookedAtOncePerSecond) {
   }
   cluster_->Run(absl::Seconds(1));
   const size_t looks = LooksIn(absl::Seconds(10));
-  EXPECT_GE(looks, 9u * 300);
-  EXPECT_LE(looks, 11u * 301);
+  EXPECT_GE(looks, 9u * 200);  // The tellers do not wait.
+  EXPECT_LE(looks, 11u * 201);
 }
 
 // When a call reaches its deadline, the node sends an error with more detail than the client's own

@@ -11,6 +11,8 @@
 #include "register_bytes.h"
 #include "three_nodes.h"
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/channels/channel_log.h"
+#include "troupe/actors/channels/parcel.h"
 #include "troupe/actors/disk.capnp.h"
 #include "troupe/actors/gateway.capnp.h"
 #include "troupe/actors/names/big_endian.h"
@@ -27,6 +29,7 @@
 #include "troupe/rpc/wire.capnp.h"
 #include "troupe/state_map/tree/map_page.h"
 #include "wire_text.h"
+#include "troupe/rpc/message_bytes.h"
 
 namespace troupe {
 namespace {
@@ -376,6 +379,33 @@ Text RpcCalls(uint16_t methods) {
   return frames;
 }
 
+void WriteLetters(Corpus& corpus) {
+  const uint64_t type = capnp::typeId<Counter>();
+  Letter letter({{type, "from"}, {type, "key"}, type, 0, EmptyResults().words(), {{"a", "b"}}});
+  letter.Stamp({.sender = 7, .number = {1, 1}, .from = 0, .to = 1});
+
+  ChannelLog log(0, 7, kNoMutations);
+  log.Add(letter);
+  log.NoteInterrupted(log.Add(letter));
+  log.SetTaken(8, {1, 2});
+  log.Write([&](const ActorId&, ActorChange&& segment) {
+    corpus.Write("channel_log", "letters", Piece(segment.books) + Piece(segment.books));
+  });
+
+  const Parcel parcel{.body_bytes = static_cast<uint32_t>(letter.bytes().size()),
+                      .to = 1,
+                      .from_lineage = 1,
+                      .to_lineage = 1,
+                      .sender = 7};
+  Text parcels;
+  AppendFlat(parcel.Reply(Parcel::Kind::kConfirmation), parcels);
+  AppendFlat(parcel, parcels);
+  parcels += letter.bytes();
+  capnp::MallocMessageBuilder frame;
+  frame.initRoot<wire::ParcelsFrame>().setParcels(DataOf(parcels));
+  corpus.Write("node", "parcels", "\4" + Short(wire::KIND_PARCELS, Of(frame)));
+}
+
 void WriteNodes(Corpus& corpus) {
   const Text other(1, '\0'), client(1, '\1'), operators(1, '\2'), node(1, '\3'), data(1, '\4');
   auto post = [](const Text& path, const Text& body) {
@@ -431,5 +461,6 @@ int main(int argc, char** argv) {
   troupe::WritePatches(corpus);
   troupe::WritePages(corpus);
   troupe::WriteDisk(corpus);
+  troupe::WriteLetters(corpus);
   troupe::WriteNodes(corpus);
 }

@@ -1,8 +1,9 @@
-// Tests of what the status and a backup know about pools and checkpointed methods.
+// Tests of what the status and a backup know about pools, checkpoints and waiting letters.
 #include "exported_actors.h"
 #include "mill.h"
 #include "neighbor_fixture.h"
 #include "seeds.h"
+#include "sluice.h"
 #include "troupe/ops/status/status_report.h"
 
 namespace troupe {
@@ -44,6 +45,35 @@ TEST_P(CheckpointedTest, IsInABackup) {
   EXPECT_EQ(ValueOf("x"), 3u);
 }
 
+class LettersTest : public ClusterFixture {
+ protected:
+  LettersTest() {
+    registry_.Host<SluiceActor>([this] { return kj::heap<SluiceActor>(works_); });
+    Start({"a", "b", "c"});
+  }
+  ~LettersTest() noexcept override { cluster_ = nullptr; }
+  Waterworks works_;
+};
+
+TEST_P(LettersTest, ForAnActorThatComesAndGoesRunDuringABackup) {
+  works_.fickle = {"sink"};
+  for (const char* from : {"x", "y"})
+    cluster_->Await(client_->Get<Sluice>(from).Pour("sink", 20, 0));
+  ExportedActors actors;
+  const absl::Time began = cluster_->world().Now();
+  cluster_->Await(ClusterExport(*client_, actors).Run());
+  EXPECT_LT(cluster_->world().Now() - began, absl::Seconds(2));
+}
+
+TEST_P(LettersTest, ThatPileUpAreInTheStatus) {
+  works_.closed = {"sink"};
+  cluster_->Await(client_->Get<Sluice>("x").Pour("sink", 6, 1 << 20));
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_THAT(ToTable(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))), Paint::kPlain),
+              HasSubstr("6 MiB of told calls wait for Sluice/sink"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, LettersTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 INSTANTIATE_TEST_SUITE_P(Seeds, PoolTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 INSTANTIATE_TEST_SUITE_P(Seeds, CheckpointedTest,
                          ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
