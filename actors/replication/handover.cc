@@ -24,6 +24,7 @@ constexpr Backoff kDrainClosedOfSlow{kDrainClosed.min, absl::Milliseconds(1500)}
 // If no method runs any more, the shard stays closed for up to this time, so that busy copies can
 // confirm the last changes.
 constexpr absl::Duration kMoveFlush = absl::Seconds(1);
+constexpr absl::Duration kMoveFlushMin = absl::Milliseconds(200);  // After the limit for methods.
 // If a method has already run for this long, a node that is leaving the cluster first waits for the
 // method (up to move_limit), and only then closes the shard for new calls.
 constexpr absl::Duration kDelaysMove = absl::Milliseconds(100);
@@ -94,7 +95,7 @@ void Handover::Proceed(absl::Time now, ReplicaEffects& out) {
   }
   const absl::Duration limit = leisurely ? kMoveClosed : drain_closed_;
   if (now < move_->since + limit) return;
-  if (now < move_->since + kMoveFlush && !source_.Busy()) return;
+  if (now < move_->since + std::max(kMoveFlush, limit + kMoveFlushMin) && !source_.Busy()) return;
   if (leisurely) {
     next_move_ = now + move_pause_;
     move_pause_ = kMovePause.Next(move_pause_);

@@ -26,10 +26,10 @@
 #include "troupe/membership/register/register_codec.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/link.h"
+#include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/wire.capnp.h"
 #include "troupe/state_map/tree/map_page.h"
 #include "wire_text.h"
-#include "troupe/rpc/message_bytes.h"
 
 namespace troupe {
 namespace {
