@@ -111,6 +111,7 @@ void Coordinator::StartBatch(absl::Time now, Effects& out) {
     verdicts_.assign(batch_.size(), absl::OkStatus());
     return EndBatch(proposer_.known(), out);
   }
+  overdue_ = now + std::max(options_.patience / 4, ProposalTime(now));
   const auto patience = std::max(options_.patience, ProposalTime(now));
   Perform(
       now,

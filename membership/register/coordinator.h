@@ -94,6 +94,8 @@ class Coordinator {
   // Returns false if the last proposal of this node has failed, because no quorum of the voters
   // answered it in time.
   bool reaches_quorum() const { return reaches_quorum_; }
+  // Returns true if the running proposal has taken much longer than usual.
+  bool IsOverdue(absl::Time now) const { return proposer_.busy() && now >= overdue_; }
   const std::shared_ptr<const ClusterState>& map() const { return map_; }
 
  private:
@@ -130,6 +132,7 @@ class Coordinator {
   bool pressing_ = false;  // The queue may have a command that cannot wait until then.
   bool stopped_ = false;
   bool reaches_quorum_ = true;
+  absl::Time overdue_;
   // The newest known map. Null if this program cannot decode it.
   std::shared_ptr<const ClusterState> map_;
   // The value that was proposed last, and its decoded form. So the value need not be decoded again

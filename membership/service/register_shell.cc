@@ -283,7 +283,7 @@ void RegisterShell::TakeRegister(Coordinator::AskerId asker, CommandItem item) {
 
 void RegisterShell::Propose(std::vector<Command> commands) {
   if (!coordinator_ || commands.empty()) return;
-  if (!coordinator_->reaches_quorum()) {
+  if (!coordinator_->reaches_quorum() || coordinator_->IsOverdue(self_.Now())) {
     // This node's recent proposals have reached no quorum, but another voter may be able to reach
     // one. So use Execute(), which tries this node first, and then the other voters.
     for (Command& command : commands) PassOn(std::move(command));

@@ -252,6 +252,18 @@ TEST_P(ClusterTest, APrimaryThatReachesNoMajorityIsReplacedThoughAnotherReachesI
   EXPECT_EQ(Add(key), 2u);
 }
 
+TEST_P(ClusterTest, ACoordinatorWithoutAMajorityLetsOthersExcludeASilentNode) {
+  Start({"a", "b", "c", "d", "e"});
+  cluster_->Run(absl::Seconds(2));
+  ASSERT_EQ(cluster_->Coordinator(), "a");
+  cluster_->Partition({{"a", "b"}, {"d", "e"}});
+  cluster_->Run(absl::Milliseconds(700));
+  cluster_->Pause("b");
+  EXPECT_TRUE(cluster_->RunUntil(
+      [&] { return cluster_->NewestMap()->FindNode("b")->state == NodeState::kFenced; },
+      absl::Seconds(2)));
+}
+
 // On a busy computer, a node may get no answer from the voters for a second or two. With slower
 // failure detection (LanProfile()), the node must tolerate such a gap.
 TEST_P(ClusterTest, ASlowerProfileGivesANodeThatReachesNoMajorityMoreTime) {
