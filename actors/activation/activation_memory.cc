@@ -5,6 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/activation.h"
 #include "troupe/actors/activation/turn.h"
+#include "troupe/actors/channels/congestion.h"
+#include "troupe/actors/channels/held_letter.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -18,6 +20,12 @@ size_t GrowthByLetters(const KeptState::OpenTurn& turn) {
   return std::max(turn.letter_bytes, kUncountedBytes) - kUncountedBytes;
 }
 
+// Such an actor may grow by as much as its letters free, or they would keep the memory full.
+bool IsCongested(const ActorSelf& self) {
+  const Congestion& congestion = self.worker.congestion();
+  return !congestion.empty() && congestion.Has(Congestion::OfActor(self.id));
+}
+
 }  // namespace
 
 // Returns why a call that may change the actor must not even run, or an empty string. Whether a
@@ -27,7 +35,8 @@ std::string Activation::WhyNoRoom() const {
   std::string why = self_.shard.WhyNoRoom();
   const MemoryLevel level = self_.type.state ? MemoryLevel::kFull : MemoryLevel::kOverfull;
   if (!why.empty() || kept_.changes > 0 || !self_.worker.memory().AnyAt(level)) return why;
-  return self_.shard.store().Has(self_.id) ? "" : self_.shard.WhyNoMemory(level);
+  return self_.shard.store().Has(self_.id) || IsCongested(self_) ? ""
+                                                                 : self_.shard.WhyNoMemory(level);
 }
 
 // Returns true if the actor must wait before it loads or saves its state (P3.26). While there is
@@ -77,6 +86,9 @@ kj::Maybe<kj::Exception> Activation::SaveTurn() {
     const KeptState::OpenTurn& turn = *kept_.turn;
     growth_bytes += GrowthByLetters(turn);
     const bool of_a_call = turn.kind == TurnKind::kCall;
+    if (const InboundCall* call = turn_->call.get();
+        call != nullptr && IsLetter(call->header().id) && IsCongested(self_))
+      growth_bytes -= sizeof(HeldLetter) + call->params().size_bytes();
     // A told call that does not grow frees its letter.
     if (growth_bytes < 0 || (growth_bytes == 0 && (!of_a_call || IsRepeatedIfItFails()))) return;
     const MemoryLevel level = growth_bytes == 0            ? MemoryLevel::kExhausted

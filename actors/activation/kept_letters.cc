@@ -1,4 +1,5 @@
 // KeptState: turns the calls that an actor tells into letters.
+#include <bit>
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/calls/limits.h"
@@ -30,8 +31,11 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
   limit("the key of the called actor", target.key.size(), kKeyBytesMax);
   limit("its parameters", params.size_bytes(), kToldCallBytesMax);
   if (!self_.worker.congestion().empty()) CheckCongestion(target, method_id);
+  const uint64_t call = turn->code.occasion().call;
+  const uint64_t parent = call != 0 ? call : Frame().inbound.lo;
+  const uint64_t descent = (std::rotl(parent, 29) + turn->told + 1) * 0xBF58476D1CE4E5B9;
   Letter letter({self_.id, target, interface_id, method_id, params.words(),
-                 turn->frame.metadata.And(metadata)});
+                 turn->frame.metadata.And(metadata), Letter::Kind::kCall, descent});
   const size_t bytes = turn->letter_bytes + letter.bytes().size();
   limit("the told calls of this turn", bytes, kToldBytesMax);
   if (savepoint != nullptr)

@@ -23,6 +23,8 @@ constexpr absl::Duration kFirstNodeWaits = absl::Milliseconds(1300);
 constexpr absl::Duration kNextNodeWaits = absl::Milliseconds(200);
 constexpr int kWaitStepsMax = 2;
 constexpr absl::Duration kWaitWhileRepairing = absl::Seconds(5);  // If all nodes are back.
+// A node that was killed while it was blocked never says that it has ended.
+constexpr absl::Duration kBlockedNodeEnds = absl::Minutes(2);
 
 constexpr uint64_t kNotInMap = UINT64_MAX;  // As Bug::version.
 
@@ -51,9 +53,10 @@ UserCode::Occasion OccasionOf(const CallHeader& call, const MethodInfo& method) 
   constexpr uint64_t kOdd = 0x9E3779B97F4A7C15;
   const uint64_t hash = (id.hi * kOdd + id.lo) * kOdd + (of_client ? of_client->sequence : 0);
   // A pool cannot be suspended, so its told calls fail like others.
-  const bool told = ToldCall(call.id) != nullptr && !IsPoolKey(call.actor.key);
+  const ActorCall* letter = ToldCall(call.id);
+  const bool told = letter != nullptr && !IsPoolKey(call.actor.key);
   const bool anonymous = method.read_only || (of_client != nullptr && call.by_actor);
-  return {method.name.c_str(), hash,
+  return {method.name.c_str(), told && letter->descent != 0 ? letter->descent : hash,
           told        ? Caller::kNone
           : anonymous ? Caller::kAnonymous
                       : Caller::kKnown};
@@ -134,7 +137,7 @@ std::optional<kj::Exception> Quarantine::Refusal(absl::Time now, const UserCode&
     for (const auto& [bug, since] : bugs->second) {
       // A told call waits while its actor is suspended, so that a new build can run it. If it has
       // only blocked, and then ended, it runs again with more patience (Watchdog).
-      if (bug.caller == Caller::kNone && !(bug.forgiven && bug.is_crash())) continue;
+      if (bug.caller == Caller::kNone && !(bug.forgiven && !bug.cause.empty())) continue;
       const bool alike = bug.caller == Caller::kAnonymous && bug.place == AsInBug(call.place) &&
                          now < since + kAnonymousRepeats;
       if (alike || (bug.call != 0 && bug.call == call.call)) return GivenUp(bug, *map_);
@@ -197,6 +200,18 @@ std::map<ActorId, std::string> Quarantine::Suspended() const {
     if (const Bug* bug = Suspending(actor)) out[actor] = Describe(*bug, *map_);
   }
   return out;
+}
+
+std::optional<kj::Exception> Quarantine::WhyNotResume(absl::Time now, const ActorId& actor) const {
+  const auto bugs = by_actor_.find(actor);
+  if (bugs == by_actor_.end()) return std::nullopt;
+  const auto& [bug, since] = bugs->second.back();
+  if (bug.is_crash() || bug.forgiven || map_->FindBoot(bug.boot) == nullptr ||
+      now >= since + kBlockedNodeEnds)
+    return std::nullopt;
+  return Failed(absl::StrCat(Describe(bug, *map_),
+                             ", and would block the next node, too: wait until that code has "
+                             "ended, or its node is restarted"));
 }
 
 std::optional<std::vector<Forgive>> Quarantine::Resume(const ActorId& actor) const {

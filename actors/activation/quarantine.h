@@ -68,6 +68,8 @@ class Quarantine {
   std::optional<kj::Exception> Suspension(const ActorId& actor) const;
   // Returns each suspended actor with the reason.
   std::map<ActorId, std::string> Suspended() const;
+  // Returns an error while the code of the actor still blocks a node.
+  std::optional<kj::Exception> WhyNotResume(absl::Time now, const ActorId& actor) const;
   // Returns the commands that resume the actor. Empty if they are done, nullopt if it has no bugs.
   std::optional<std::vector<Forgive>> Resume(const ActorId& actor) const;
 

@@ -36,6 +36,7 @@ struct ActorCall {
   absl::Time deadline = absl::InfiniteFuture();  // Set by the receiver.
   // If the turn of a letter waits for this call: Congestion::OfMethod() of that letter. Else 0.
   uint64_t relay = 0;
+  uint64_t descent = 0;  // Of a letter: see Letter::Content. Never sent.
   // Set by the shard that holds the call as a letter, and never sent. Such a call needs no record.
   enum class ByLetter : uint8_t {
     kNo,

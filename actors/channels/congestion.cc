@@ -20,6 +20,13 @@ std::optional<Congestion::Place> Congestion::Find(ShardId from, ShardId to, cons
   return std::nullopt;
 }
 
+Congestion::Pace Congestion::PaceOf(ShardId shard, const ActorId& target, uint16_t method) const {
+  const auto feeder = places_.find(OfMethod(target, method));
+  if (feeder == places_.end() || Has(OfActor(target))) return Pace::kFull;
+  if (Has(OfFlood(feeder->second.cause))) return Pace::kStop;
+  return Has(OfShard(shard)) ? Pace::kFull : Pace::kSlow;
+}
+
 void Congestion::Note(absl::Time now, Place congested) {
   places_[congested] = {congested, now + kCongestionLasts, true};
 }

@@ -20,7 +20,7 @@ namespace troupe {
 inline constexpr size_t kCongestedBytes = 4 << 20;
 // A whole shard is congested by so many while the memory of one of its copies is full.
 inline constexpr size_t kCongestedBytesWithoutMemory = 16 << 10;
-// An actor is flooded by so many. Then not even a letter may cause two more for it.
+// An actor or a channel is flooded by so many, or by kCongestedBytes if memory is low.
 inline constexpr size_t kFloodedBytes = 64 << 20;
 inline constexpr absl::Duration kCongestionEvery = absl::Milliseconds(200);
 
@@ -33,16 +33,15 @@ class Congestion {
   }
   // Pools, children and reads do not say whether a letter waits for their calls.
   static constexpr Place kUnknownMethod = UINT64_MAX;
-  static Place OfFlood(Place actor) { return actor - 1; }
+  static Place OfFlood(Place congested) { return ~congested; }
   static Place OfChannel(ShardId from, ShardId to) { return Place{from} << 32 | to; }
   static Place OfShard(ShardId shard) { return OfChannel(shard, shard); }
 
   bool empty() const { return places_.empty(); }
   bool Has(Place place) const { return places_.contains(place); }
-  // Returns true if a letter would feed a congestion, and there is room for it to wait.
-  bool SlowsDown(ShardId shard, const ActorId& target, uint16_t method) const {
-    return Has(OfMethod(target, method)) && !Has(OfActor(target)) && !Has(OfShard(shard));
-  }
+  // A letter is held back if it would feed a congestion, and there is room for it to wait.
+  enum class Pace { kFull, kSlow, kStop };
+  Pace PaceOf(ShardId shard, const ActorId& target, uint16_t method) const;
   // Returns the congested place to which a letter would add, itself or by the letters that it
   // causes.
   std::optional<Place> Find(ShardId from, ShardId to, const ActorId& target, uint16_t method) const;

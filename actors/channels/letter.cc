@@ -60,6 +60,7 @@ Letter::Letter(const Content& content) {
   const std::string metadata = EncodeEntries(content.metadata);
   const auto params = content.params.asChars();
   const Head head{.postmark = {},
+                  .descent = content.descent,
                   .interface_id = content.interface_id,
                   .params_bytes = static_cast<uint32_t>(params.size()),
                   .method_id = content.method_id,
@@ -126,7 +127,8 @@ Letter::Content Letter::content() const {
           in.method_id,
           words(),
           DecodeEntries({caller + in.caller_bytes, in.metadata_bytes}),
-          in.kind};
+          in.kind,
+          in.descent};
 }
 
 std::string_view Letter::lane() const {

@@ -41,6 +41,8 @@ class Letter {
     kj::ArrayPtr<const capnp::word> params = nullptr;
     CallMetadata metadata = {};
     Kind kind = Kind::kCall;
+    // Unlike id(), stays the same if a crash undoes the telling turn, and that runs again (P8.4).
+    uint64_t descent = 0;
   };
 
   explicit Letter(const Content& content);  // The keys must be within their limit.
@@ -68,6 +70,7 @@ class Letter {
   // whole word, and the parameters.
   struct Head {
     Postmark postmark;
+    uint64_t descent;
     uint64_t interface_id;
     uint32_t params_bytes;
     uint16_t method_id;

@@ -98,13 +98,13 @@ void Deliveries::Run() {
   running_ = false;
 }
 
-// Returns true if the lane pauses. It never stops, because the congestion may wait for it.
+// Returns true if the lane pauses. Only a flood stops it, because a congestion may wait for it.
 bool Deliveries::SlowDown(Lane& lane) {
-  if (std::exchange(lane.slowed, false)) return false;
+  using enum Congestion::Pace;
   const Letter& letter = lane.waiting.front();
-  if (!worker_.congestion().SlowsDown(letter.postmark().to, ActorId(letter.target()),
-                                      letter.content().method_id))
-    return false;
+  const auto pace = worker_.congestion().PaceOf(letter.postmark().to, ActorId(letter.target()),
+                                                letter.content().method_id);
+  if (pace == kFull || (pace == kSlow && std::exchange(lane.slowed, false))) return false;
   lane.slowed = lane.listed = true;
   owner_.TickAt(paused_.emplace(host_.clock().Now() + kCongestionEvery, &lane)->first);
   return true;
@@ -128,6 +128,7 @@ CallHeader Deliveries::HeaderOf(const HeldLetter& letter) {
                           .turn = letter.number().seq,
                           .id = letter.id(),
                           .told = true,
+                          .descent = content.descent,
                           .by_letter = content.kind == Letter::Kind::kReturned ? kReturned
                                        : letter.interrupted()                  ? kInterrupted
                                                                                : kYes},
@@ -202,6 +203,12 @@ void Deliveries::Tick(absl::Time now) {
     ready_.push_back(paused_.extract(paused_.begin()).mapped());
   if (has_ready()) owner_.DeliverSoon();
   if (!paused_.empty()) owner_.TickAt(paused_.begin()->first);
+}
+
+const Letter* Deliveries::FindRefused() const {
+  const Lane* lane = paused_.empty() ? nullptr : paused_.rbegin()->second;
+  const bool for_long = lane != nullptr && lane->pause == kTellAgain.max && !lane->waiting.empty();
+  return for_long ? &lane->waiting.front() : nullptr;
 }
 
 std::map<Congestion::Place, std::pair<const Letter*, size_t>> Deliveries::FindBacklogs(

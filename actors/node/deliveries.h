@@ -53,6 +53,7 @@ class Deliveries {
   HeldLetter& Running(const CallHeader& call) const { return *LaneOf(call)->running; }
   // Returns the call of the letter whose turn a failover has cut short, or null if it is not next.
   kj::Own<InboundCall> Reopen(CallHeader cut);
+  const Letter* FindRefused() const;  // Returns one that has been refused for seconds, or null.
   // Returns one letter of each target for which at least `bytes` wait, and their sum, by its place.
   std::map<Congestion::Place, std::pair<const Letter*, size_t>> FindBacklogs(size_t bytes) const;
 

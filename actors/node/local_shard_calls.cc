@@ -252,6 +252,8 @@ void LocalShard::SendBack(InboundCall& call, std::string why) {
 }
 
 void LocalShard::Unsuspend(kj::Own<InboundCall> call) {
+  if (auto why = worker_.quarantine().WhyNotResume(host_.clock().Now(), call->header().actor))
+    return call->Finish(kj::mv(*why));
   // The caller sends the call again until the map shows that the actor's bugs are forgiven.
   const auto commands = worker_.quarantine().Resume(call->header().actor);
   if (commands && !commands->empty()) {

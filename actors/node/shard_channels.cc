@@ -214,20 +214,33 @@ void ShardChannels::LookForCongestion(absl::Time now) {
   Congestion& congestion = actors_.congestion();
   const bool has_memory = shard_.WhyNoMemory(MemoryLevel::kFull).empty();
   const size_t limit = has_memory ? kCongestedBytes : kCongestedBytesWithoutMemory;
+  const size_t flood =
+      shard_.WhyNoMemory(MemoryLevel::kLow).empty() ? kFloodedBytes : kCongestedBytes;
+  const auto note = [&](Congestion::Place place, size_t bytes) {
+    congestion.Note(now, place);
+    if (bytes >= flood) congestion.Note(now, Congestion::OfFlood(place));
+  };
+  if (const Letter* refused = deliveries_.FindRefused()) {
+    trouble_ = absl::StrCat("a told call to ", actors_.NameOf(ActorId(refused->target())),
+                            " is refused again and again: the log says why");
+  }
   outbox_.ForEachWaiting([&](const Letter& oldest, size_t bytes, absl::Time progress) {
     const ShardId to = oldest.postmark().to;
-    if (bytes >= limit) congestion.Note(now, Congestion::OfChannel(id_, to));
+    if (bytes >= limit) note(Congestion::OfChannel(id_, to), bytes);
     if (now - progress < kChannelStuck || !trouble_.empty()) return;
     trouble_ = absl::StrCat("shard ", to, " has taken no told calls of shard ", id_, " for ",
                             absl::ToInt64Seconds(now - progress), " s");
   });
-  if (!has_memory && deliveries_.bytes() >= limit) congestion.Note(now, Congestion::OfShard(id_));
+  if (!has_memory && deliveries_.bytes() >= limit) {
+    congestion.Note(now, Congestion::OfShard(id_));
+    trouble_ = absl::StrCat("memory is full, and shard ", id_, " alone holds ",
+                            deliveries_.bytes() >> 10, " KiB of told calls");
+  }
   for (const auto& [place, backlog] : deliveries_.FindBacklogs(kCongestedBytes)) {
-    congestion.Note(now, place);
-    if (backlog.second >= kFloodedBytes) congestion.Note(now, Congestion::OfFlood(place));
+    note(place, backlog.second);
     trouble_ = absl::StrCat(backlog.second >> 20, " MiB of told calls wait for ",
                             actors_.NameOf(ActorId(backlog.first->target())),
-                            ", so new work that would add to them is refused");
+                            ", so new work that would add to them is refused or slowed down");
   }
 }
 

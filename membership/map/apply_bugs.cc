@@ -110,8 +110,10 @@ Result Change::FenceForBug(const Fence& c) {
 
 Result Change::operator()(const Forgive& c) {
   Bug* bug = FindBug(after_, c.boot, c.number);
-  return bug == nullptr || std::exchange(bug->forgiven, true) ? Outcome::kAlreadySo
-                                                              : Outcome::kChanged;
+  if (bug == nullptr || std::exchange(bug->forgiven, true)) return Outcome::kAlreadySo;
+  // A process forgives its own blocks when they end. So this one has cost the process.
+  if (!bug->is_crash() && after_.FindBoot(c.boot) == nullptr) bug->cause = "endless";
+  return Outcome::kChanged;
 }
 
 bool IsBlocked(const ClusterState& state, Boot boot) {

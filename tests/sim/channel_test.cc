@@ -253,6 +253,27 @@ TEST_P(ChannelTest, AnActorThatTellsItselfToGoOnIsSlowedDown) {
   EXPECT_TRUE(cluster_->RunUntil([&] { return Look().taken > slowed + 500; }));
 }
 
+TEST_P(ChannelTest, ABacklogStopsGrowingWhenMemoryIsLowAndDrainsWhenItIsFull) {
+  Begin();
+  const auto use = [&](uint64_t percent) {
+    for (const auto& node : cluster_->names())
+      cluster_->world().SetMemory(node, 100 << 24, [percent] { return percent << 24; });
+    cluster_->Run(absl::Seconds(2));
+  };
+  works_.next = {{sink_, "dam"}};
+  works_.echoes = {{sink_, 1}};
+  works_.closed = {"dam"};
+  Pour(1, 32 << 10);
+  use(70);
+  const uint64_t made = Look().taken;
+  cluster_->Run(absl::Seconds(2));
+  EXPECT_EQ(Look().taken, made);
+  use(85);
+  works_ = {};
+  sink_ = "dam";
+  EXPECT_TRUE(Gets(made));
+}
+
 TEST_P(ChannelTest, AnActorThatDoublesItsLettersIsStopped) {
   Begin();
   works_.fickle = {sink_};

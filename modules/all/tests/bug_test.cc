@@ -239,6 +239,15 @@ TEST_P(BugTest, AToldCallThatHasCrashedFailsWhenAnOperatorResumesItsActor) {
   EXPECT_EQ(committed_, 1);
 }
 
+TEST_P(BugTest, AToldCallIsGivenUpThoughItsCrashHasUndoneTheTurnThatToldIt) {
+  Start(plain_);
+  (void)ErrorOfHit("teller", "told twice", "SIGSEGV");
+  Repair();
+  Resume("bad");
+  cluster_->Run(absl::Seconds(5));
+  EXPECT_EQ(committed_, 1);
+}
+
 TEST_P(BugTest, DeathsByOneKeyAfterAnotherDoNotOutrunTheRepair) {
   Start(plain_);
   EXPECT_THAT(ErrorOfHit("bad0", "method", "SIGFPE"), HasSubstr("given up"));
@@ -340,6 +349,18 @@ TEST_P(BugTest, AMethodThatStillBlocksOneNodeDoesNotRunOnAnother) {
   auto again = Hit("bad", "method", "999999999");
   cluster_->Run(absl::Seconds(3));
   ExpectBystandersAnswerBy(Now() + absl::Seconds(1));
+  EXPECT_EQ(committed_, 1);
+}
+
+TEST_P(BugTest, AnActorIsResumedOnlyWhenItBlocksNoNodeAnyMore) {
+  Start(plain_);
+  (void)ErrorOfHit("bad", "told", "999999999");
+  cluster_->Run(absl::Seconds(3));
+  EXPECT_THROW(Resume("bad"), kj::Exception);
+  ASSERT_TRUE(cluster_->RunUntil([&] { return !Down().empty(); }, absl::Seconds(35)));
+  Repair();
+  Resume("bad");
+  cluster_->Run(absl::Seconds(5));
   EXPECT_EQ(committed_, 1);
 }
 

@@ -83,6 +83,7 @@ class BuggyActor final : public Buggy::Actor, public Reminded {
       return children_->Start<BuggyPartActor>("part", commit_).Hit(bug);
     }
     if (place == "told") context().Tell<Buggy>("bad").Hit("method", bug);
+    if (place == "told twice") context().Tell<Buggy>("bad").Hit("told", bug);
     if (place == "reminder") SetReminder(context(), "bug", {.after = absl::Milliseconds(200)});
     if (place == "timer") StartTimer();
     if (place == "resume") context().RequestResume();
