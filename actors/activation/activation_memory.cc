@@ -6,7 +6,6 @@
 #include "troupe/actors/activation/activation.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/channels/congestion.h"
-#include "troupe/actors/channels/held_letter.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -86,9 +85,7 @@ kj::Maybe<kj::Exception> Activation::SaveTurn() {
     const KeptState::OpenTurn& turn = *kept_.turn;
     growth_bytes += GrowthByLetters(turn);
     const bool of_a_call = turn.kind == TurnKind::kCall;
-    if (const InboundCall* call = turn_->call.get();
-        call != nullptr && IsLetter(call->header().id) && IsCongested(self_))
-      growth_bytes -= sizeof(HeldLetter) + call->params().size_bytes();
+    if (IsCongested(self_)) growth_bytes -= turn_->frees_bytes;
     // A told call that does not grow frees its letter.
     if (growth_bytes < 0 || (growth_bytes == 0 && (!of_a_call || IsRepeatedIfItFails()))) return;
     const MemoryLevel level = growth_bytes == 0            ? MemoryLevel::kExhausted

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/cut_turn.h"
 #include "troupe/actors/activation/turn.h"
+#include "troupe/actors/channels/held_letter.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/destroy_later.h"
 
@@ -155,6 +156,8 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   const bool needs_record = NeedsRecord(*call);
   const bool resumes = turn_->persisted && self_.InfoOf(*call).resumable && !kept_.KeepsFailures();
   const bool traceless = !turn_->waits && call->header().claim == nullptr;
+  if (IsLetter(call->header().id))
+    turn_->frees_bytes = static_cast<uint32_t>(sizeof(HeldLetter) + call->params().size_bytes());
   const bool undone = CloseTurn(failure);
   const bool refused = undone && refused_for_memory_;
   const bool made_again = IsMadeAgain(call->header().id, failure);

@@ -29,7 +29,8 @@ struct Activation::Turn {
   // checkpoint). If the turn then fails, the actor returns to its last saved state, even if its
   // type normally keeps the changes of failed turns (kResume, P6.28).
   bool checkpoint_failed = false;
-  bool insists = false;  // troupe makes the turn's call again, unless it fails for good.
+  bool insists = false;      // troupe makes the turn's call again, unless it fails for good.
+  uint32_t frees_bytes = 0;  // By ending its letter, if its call is one.
   // The encoded state before the turn. If it is not set, KeptState::state is that state.
   std::optional<std::string> state_before;
   absl::Time seen = absl::InfiniteFuture();  // When Look(), the regular check, first saw the turn.

@@ -271,7 +271,7 @@ TEST_P(ChannelTest, ABacklogStopsGrowingWhenMemoryIsLowAndDrainsWhenItIsFull) {
   use(85);
   works_ = {};
   sink_ = "dam";
-  EXPECT_TRUE(Gets(made));
+  EXPECT_TRUE(Gets(made)) << Look().taken << " of " << made;
 }
 
 TEST_P(ChannelTest, AnActorThatDoublesItsLettersIsStopped) {
