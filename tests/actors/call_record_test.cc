@@ -79,8 +79,9 @@ TEST(RecordTable, KeepsTheFloorWhenRecordsGo) {
   Answer(table, FromClient(4));
   Answer(table, FromClient(5, 5));  // Tells the table that the client has the answer of call 4.
   EXPECT_EQ(table.record_count(), 1u);
-  ExpectStoppedBy(&ReplicaMutations::floor_forgotten, table, FromClient(4), Kind::kStale);
   EXPECT_EQ(Meets(table, FromClient(3)), Kind::kStale);
+  table.AdvanceFloor(kStart, FromClient(6, 6));
+  ExpectStoppedBy(&ReplicaMutations::floor_forgotten, table, FromClient(4), Kind::kStale);
 }
 
 TEST(RecordTable, RemembersThatATooLargeResultWasDone) {

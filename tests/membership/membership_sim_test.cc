@@ -268,9 +268,11 @@ TEST_P(MembershipSim, NewNodesFoundNothingWhileASeedIsSilent) {
     };
     world.Restart("c", options_of("c"));
     for (const char* name : {"d", "e"}) world.Start(name, options_of(name));
-    world.world().RunFor(absl::Seconds(20));
-    for (const char* name : {"c", "d", "e"})
-      EXPECT_EQ(world[name].map() != nullptr, broken) << world.Log();
+    for (const char* name : {"c", "d", "e"}) {
+      if (broken) world[name].on_map = [](const SharedMap&) {};  // The two clusters will differ.
+    }
+    const auto founded = [&] { return world["c"].map() || world["d"].map() || world["e"].map(); };
+    EXPECT_EQ(world.Until(founded, absl::Seconds(20)), broken) << world.Log();
     if (broken) continue;
     EXPECT_THAT(world["d"]->notice(), testing::HasSubstr("waiting for " + world.At("a")));
     world.world().HealAll();

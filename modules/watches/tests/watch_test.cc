@@ -187,7 +187,7 @@ TEST_P(WatchTest, ThatIsNotPartOfTheBatchIsFoundOut) {
   REQUIRE_MUTATIONS();
   ReplicaMutations mutations;
   mutations.rows_outside_batch = true;
-  EXPECT_GT(WrongThroughKills(mutations), 0u);
+  EXPECT_GT(WrongThroughKills(mutations, 40), 0u);  // A kill must fall between two batches.
 }
 
 TEST_P(WatchTest, BeginsAnewThoughTheNoticeOfAnEarlierOneIsUnderWay) {
