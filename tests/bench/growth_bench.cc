@@ -207,7 +207,7 @@ constexpr Slope kSlopes[] = {
     {"changes_at_once", ChangesAtOnce, Distance::kOtherShard, kRecordsBound},
     {"told_in_turn", ToldInTurn, Distance::kSameShard},
     {"told_other_shard", ToldInTurn, Distance::kOtherShard},
-    {"told_with_backlog", ToldWithBacklog, Distance::kOtherShard},
+    {"told_with_backlog", ToldWithBacklog, Distance::kOtherShard, "too many wait for"},
     {"watchers", WatchersOfOne, Distance::kSameShard, "is watched by at most"},
     {"subscribers", SubscribersOfOne, Distance::kSameShard, "and no more can"},
     {"children", ChildrenOfOne, Distance::kSameShard, "would be one too many"},
