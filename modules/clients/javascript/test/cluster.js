@@ -13,17 +13,21 @@ export const needsNodes = {
   skip: !programs && "set NODE_BIN to the directory with troupe-bank and the other samples",
 };
 
+// Returns a server on this port, or null if another has it.
+function listen(port) {
+  const server = createServer().listen(port, "127.0.0.1").unref();
+  return once(server, "listening").then(
+    () => server,
+    () => null,
+  );
+}
+
 // Returns a port that no program uses. The system gives other programs only ports above 32768.
+// This process keeps the next port as a lock, so that no other node of these tests gets the same.
 async function freePort() {
-  for (;;) {
-    const port = 22_000 + Math.floor(Math.random() * 1_000);
-    const server = createServer().listen(port, "127.0.0.1");
-    const free = await once(server, "listening").then(
-      () => true,
-      () => false,
-    );
-    server.close();
-    if (free) return port;
+  for (let port = 22_000; ; port += 2) {
+    const probe = (await listen(port + 1)) && (await listen(port));
+    if (probe) return once(probe.close(), "close").then(() => port);
   }
 }
 
