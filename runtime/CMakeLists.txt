@@ -5,7 +5,7 @@ troupe_layer(runtime ROOMS . os
   HEADERS certificates.h flags.h kj_time.h log.h task.h tasks.h uv_machine.h version.h
   DEPENDS CapnProto::kj-async CapnProto::kj absl::status absl::statusor absl::strings absl::time
           absl::flat_hash_map absl::flat_hash_set absl::hash absl::synchronization absl::symbolize
-          PkgConfig::UV Threads::Threads CapnProto::kj-tls OpenSSL::Crypto)
+          PkgConfig::UV Threads::Threads CapnProto::kj-tls OpenSSL::SSL OpenSSL::Crypto)
 # A program keeps only the functions of troupe that it uses.
 target_link_options(troupe_runtime INTERFACE -Wl,--gc-sections)
 if(TROUPE_COMPAT)

@@ -1,6 +1,8 @@
-// Encryption: encrypts the connections of one event loop with TLS 1.3 (RFC 8446), by KJ's TLS
-// library, which uses OpenSSL. Use it only on that event loop.
+// Encryption: encrypts the connections of one event loop with TLS 1.3 (RFC 8446), by OpenSSL.
+// Use it only on that event loop.
 #pragma once
+
+#include <openssl/ssl.h>
 
 #include <memory>
 
@@ -25,11 +27,11 @@ class Encryption {
                                                            std::string name);
 
  private:
-  kj::TlsContext& Context();
+  SSL_CTX& Context();
 
   const CertificateStore& certificates_;
   std::shared_ptr<const Certificates> used_;  // The certificates that `context_` has.
-  kj::Own<kj::TlsContext> context_;
+  std::shared_ptr<SSL_CTX> context_;
   kj::Own<kj::TlsContext> outside_;  // For services outside the cluster. Null before the first one.
 };
 

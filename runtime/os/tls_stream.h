@@ -1,0 +1,54 @@
+// TlsStream: a stream that OpenSSL encrypts, over any other stream.
+//
+// KJ's own TLS moves 8 KiB at a time through two more buffers. This one moves many records with one
+// system call, and has large buffers only while bytes are in them. Used on one event loop only. One
+// read and one write may be under way; after cancelling either, destroy the stream. Errors:
+// DISCONNECTED if the connection breaks or is cut short, FAILED if the peer does not keep to TLS.
+#pragma once
+
+#include <openssl/ssl.h>
+
+#include <memory>
+
+#include "kj/async-io.h"
+#include "kj/vector.h"
+
+namespace troupe {
+
+class TlsStream final : public kj::AsyncIoStream {
+ public:
+  TlsStream(SSL_CTX& context, kj::Own<kj::AsyncIoStream> socket);
+  KJ_DISALLOW_COPY(TlsStream);
+
+  SSL* ssl() { return ssl_.get(); }
+  kj::Promise<void> Handshake();  // Must succeed before anything is read or written.
+
+  kj::Promise<size_t> tryRead(void* buffer, size_t min_bytes, size_t max_bytes) override;
+  kj::Promise<void> write(const void* buffer, size_t size) override;
+  kj::Promise<void> write(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces) override;
+  kj::Promise<void> whenWriteDisconnected() override { return socket_->whenWriteDisconnected(); }
+  void shutdownWrite() override;
+  void abortRead() override { socket_->abortRead(); }
+  kj::Maybe<int> getFd() const override { return socket_->getFd(); }
+
+ private:
+  using Bytes = kj::ArrayPtr<const kj::byte>;
+
+  static const BIO_METHOD* BufferMethods();
+  kj::Exception TakeError();
+  kj::Promise<void> Receive();
+  kj::Promise<void> Flush();
+  kj::Promise<size_t> Read(kj::ArrayPtr<kj::byte> buffer, size_t have, size_t min_bytes);
+  kj::Promise<void> Write(Bytes first, kj::ArrayPtr<const Bytes> rest);
+
+  kj::Own<kj::AsyncIoStream> socket_;
+  std::unique_ptr<SSL, decltype(&SSL_free)> ssl_;
+  kj::Array<kj::byte> received_;
+  Bytes unread_;          // A part of `received_`.
+  bool flowing_ = false;  // The last read of the socket suggests that more bytes wait.
+  kj::Maybe<kj::Exception> read_error_;
+  kj::Vector<kj::byte> unsent_;
+  kj::Maybe<kj::Promise<void>> shutdown_;
+};
+
+}  // namespace troupe
