@@ -177,7 +177,7 @@ class ActorContext {
   // its state. Waiting and later calls run in a new object. May only be called within a turn.
   virtual void Deactivate() = 0;
   // Like Deactivate(), but also deletes the actor's state and all that modules keep for it, such as
-  // its reminders. The next call starts with empty state. Records of answered calls are kept as
+  // its reminders. The next call starts with empty state. The answers for clients are kept as
   // long as usual, so that retries still get their answers.
   virtual void Erase() = 0;
 
@@ -251,6 +251,10 @@ class ResumeContext {
   virtual kj::Promise<void> InTurn(kj::Function<void()> work) = 0;
 
   virtual kj::Promise<void> Pause(absl::Duration time) = 0;
+
+  // Says that the calls with the ids from `first` to `last` are never made again, according to the
+  // state of the actor. Otherwise their answers are kept until CancelResume().
+  virtual void Forget(Id128 first, Id128 last) = 0;
 
   // Sends the call once all turns that have begun so far have ended, and their changes are
   // replicated. Resolves to the results, or rejects, as any call does.

@@ -17,7 +17,7 @@ namespace troupe {
 struct Supervision {
   enum class Directive : uint8_t {
     kRestart,  // Undo the turn. The actor continues from its last saved state, in a new object.
-    kResume,   // Keep the changes of the turn, and replicate them with the record of the error.
+    kResume,   // Keep the changes of the turn, and replicate them with the error.
     // Undo the turn and end the actor: waiting calls fail. The next call or reminder starts the
     // actor again.
     kStop,
@@ -79,6 +79,9 @@ struct ActorTypeOptions {
   // Keeps the state on disk, as $Troupe.durable does. For types whose schema is not yours, such as
   // topics. Must be the same on all nodes.
   bool durable = false;
+  // How long after its answer a call with the same Idempotency-Key, or CallOptions::id of a client,
+  // gets that answer instead of running. A key takes about 1 kB of the cluster's memory.
+  absl::Duration keys_kept = absl::Minutes(10);
 };
 
 }  // namespace troupe

@@ -46,47 +46,34 @@ struct RefTable {
 
 struct CallFrame {
   # A CallFrame is one call. The receiver must answer by the deadline, with results, a failure or a
-  # redirection (`moved`). If the receiver knows the call's id, it does not run the call again, but
-  # returns the recorded answer (docs/protocol.md P6).
+  # redirection (`moved`). Changing calls of actors to actors are letters instead (ParcelsFrame).
 
-  number @0 :UInt64;   # Number of the call on this link. The answer repeats it.
+  number @0 :UInt64;   # Rises with each frame of one sender. The answer repeats it.
   actor @1 :ActorName;
   interface @2 :UInt64;
   method @3 :UInt16;
   timeLeftMs @4 :UInt32;  # Time from sending the frame to the deadline. The receiver subtracts the
                           # transit time. At most 300,000.
 
-  id :union {
-    client :group {        # The caller is a client object.
-      client @5 :Wire.Id128;
-      sequence @6 :UInt64;         # Rises with each call of the client. If the actor has run a
-                                   # later call, but not this one, it refuses this one (P6.9).
-      firstIncomplete @7 :UInt64;  # All calls of this client with a lower sequence are answered.
+  id :union {              # See calls/call_id.h.
+    client :group {
+      sequence @5 :UInt64;
     }
-    actor :group {         # The caller is a turn of an actor. A client that sends this gets the
-                           # answer FAILED.
-      caller @8 :ActorName;
-      lineage @9 :UInt64;  # Rises when the caller's shard loses its state.
-      epoch @10 :UInt64;   # Rises when the caller's shard gets a new primary. If the callee has
-                           # seen a higher epoch or lineage, an old primary has sent this call, and
-                           # the callee refuses it.
-      turn @11 :UInt64;    # Number of the turn that makes the call.
-      mark @12 :UInt64;    # Number of the caller's oldest turn whose calls may still be repeated.
-      id @13 :Wire.Id128;  # Id of this call. It is the same if the calling turn runs again, because
-                           # it is derived from the call that the turn runs.
-      told @16 :Bool;      # True for a call made by Tell(). The caller repeats it until the answer
-                           # is results or FAILED. If the callee's turn ends with another error, the
-                           # turn is undone and leaves no call record (P6.6).
-      repeats @21 :Bool;   # True if the caller repeats the call until the answer is results or
-                           # FAILED, although the call was not made by Tell().
-      callerShard @20 :UInt32;  # Number of the caller's shard, plus one. 0: not known.
-      relay @22 :UInt64;   # See ActorCall::relay in calls/call_id.h.
+    actor :group {         # A client that sends this gets the answer FAILED.
+      caller @6 :ActorName;
+      told @7 :Bool;
+      repeats @8 :Bool;
+      era @9 :UInt64;
+      number @10 :UInt64;
+      relay @11 :UInt64;
     }
   }
+  idHi @12 :UInt64;
+  idLo @13 :UInt64;
 
   chain @14 :List(ActorName);  # The actors that wait for the answer to this call, the outermost
                                # caller first. At most 64.
-  chainTurns @17 :List(UInt64);
+  chainTurns @15 :List(UInt64);
   # `chainTurns` has an entry for each actor in `chain`: the turn of this actor that waits (LinkOf
   # in actors/calls/call.h), or 0 if it is not known. If one of these actors is called again, and
   # the method is `$reentrant`, the call runs within the waiting turn (P6.17). If the turn is not
@@ -94,16 +81,8 @@ struct CallFrame {
 
   # Calls with interface 0 are for the framework: they run no method of the actor.
   #
-  # Method 0, from an actor: says that the caller will not repeat any calls of turns below `mark`,
-  # so the callee can drop the records of these calls (P6.5). Method 0 is sent in order with the
-  # other calls of the caller.
-  #
   # Method 1, from a client: lets a suspended actor run again at once. FAILED if it is not
   # suspended.
-  #
-  # Method 2, from actor A to actor B: asks B for its oldest turn that may still repeat calls to A.
-  # Answered with MarkResults. A can then drop its records of the calls that earlier turns of B have
-  # made.
   #
   # Methods from 256 on belong to modules: see calls/part_method.h.
   #
@@ -114,35 +93,39 @@ struct CallFrame {
   #
   # Methods 26 and 27: see export.capnp. Method 28: see trace.capnp. Both are in modules/ops.
 
-  metadata @18 :List(Metadatum);
+  metadata @16 :List(Metadatum);
   # `metadata` is sorted by key and has at most 16 entries, with 4 KiB in all. While the callee runs
   # this call, it passes the metadata on with all calls that it makes.
 
-  byActor @19 :Bool;
+  byActor @17 :Bool;
   # `byActor` is true if an actor's object makes the call, but under a client's id. `$readOnly`
   # methods, objects of pools, and children make such calls. Ignored if a client sets it.
 
-  lane @15 :Lane;
-  struct Lane {
-    # A lane consists of the calls of one caller to one actor, in order. If a call of a lane is
-    # answered `moved`, all later calls of the same attempt are answered `moved`, too. The caller
-    # then sends all of these calls again, in order, as the next attempt.
-    origin @0 :UInt64;
-    number @1 :UInt64;
-    attempt @2 :UInt32;
+  sending :group {
+    # Lets a shard run the call once and in order (docs/channels.md C7, C8). Not set for pools,
+    # observers, and the methods of interface 0 below 256.
+    senderHi @18 :UInt64;   # A random secret of the sending client or worker.
+    senderLo @19 :UInt64;
+    sequence @20 :UInt64;   # Rises with each call of the sender, and stays if it is sent again.
+    lane @21 :UInt64;       # Is the same for the calls of one caller to one actor.
+    previous @22 :UInt64;   # The sequence of the last unanswered one of these, or 0.
+    firstOpen @23 :UInt64;  # The sender will not send calls with a lower sequence again,
+    ended @24 :List(UInt64);  # nor these. At most 1024.
   }
+
+  patience @25 :Patience;
+}
+
+enum Patience {
+  # What an overloaded worker does with a client's call (docs/channels.md C20).
+  willWait @0;   # Sends it back, and says when its turn will come.
+  hasWaited @1;  # Admits it.
+  failFast @2;   # Refuses it.
 }
 
 struct Metadatum {
   key @0 :Text;    # 1 to 64 bytes.
   value @1 :Text;
-}
-
-struct MarkResults {
-  lineage @0 :UInt64;  # Rises when the shard of the asked actor loses its state.
-  epoch @1 :UInt64;    # Rises when the shard of the asked actor gets a new primary.
-  mark @2 :UInt64;     # The lowest turn of the asked actor that may still repeat calls to the
-                       # asking actor.
 }
 
 struct AnswerFrame {
@@ -159,11 +142,12 @@ struct AnswerFrame {
                             # caller asks for a newer one.
     text @1 :Text;          # Why the call did not run. If the call's deadline passes, the error
                             # message contains this text.
+    comeBackInMs @2 :UInt32;  # Not 0 if the worker is overloaded.
   }
 }
 
 struct ParcelsFrame {
-  # Told calls between shards, and their confirmations. Only nodes send it, and nothing answers it.
+  # Letters between shards, and their confirmations. Only nodes send it, and nothing answers it.
 
   worker @0 :UInt16;  # The worker of the receiving node that has these shards.
   parcels @1 :Data;   # In the format of channels/parcel.h.

@@ -26,14 +26,20 @@ struct CallOptions {
   // by the deadline of that other call.
   std::optional<absl::Duration> deadline = std::nullopt;
 
-  // The id of a call that an actor makes. Set it for calls that Resume() makes (see ResumeContext),
-  // and for no others. For other calls of an actor, troupe derives the id from the turn that makes
-  // the call.
+  // Calls of clients with the same id take effect once, for ActorTypeOptions::keys_kept. Actors set
+  // it only for the calls of Resume(): see ResumeContext.
   std::optional<Id128> id = std::nullopt;
 
   // Metadata for this call. If an actor makes the call while it runs another call, the metadata of
   // that other call is sent, too. If both contain the same key, the value from here is used.
   CallMetadata metadata = {};
+
+  // An overloaded node refuses a client's call, and says when to come back. If this is false, the
+  // client then sends it again. If it is true, the call fails at once, with ErrorCode::kBusy.
+  bool fail_fast = false;
+
+  // For modules whose parameters change if a call is repeated: a hash of what must not change.
+  std::optional<uint64_t> checksum = std::nullopt;
 
   absl::Duration TimeLimit() const { return deadline.value_or(kDeadlineDefault); }
 };

@@ -21,6 +21,8 @@ class CallScope : public CallOrigin {
   // Returns the actor that began the scope. If a client began it, the type is 0.
   virtual const ActorId& self() const = 0;
   virtual absl::Time latest() const = 0;  // The time by which the scope must end.
+  // Says that none of its calls has an effect any more, so a further attempt makes them anew.
+  virtual void NoteUndone() {}
 };
 
 }  // namespace troupe

@@ -45,6 +45,7 @@ struct ClientOptions {
   // Metadata that is sent with each call of this client. If a ref has metadata with the same key,
   // the ref's value is used.
   CallMetadata metadata = {};
+  bool fail_fast = false;  // For all calls: see CallOptions.
 };
 
 class Client final {

@@ -9,7 +9,7 @@
 //
 // All calls to actors and pools are intercepted, whoever makes them. There are three exceptions:
 // calls to observers and children, calls of the framework itself (such as `troupe resume`), and
-// repeated calls that are answered from a call record. If a node dies while an actor runs a call
+// repeated calls that get a stored answer. If a node dies while an actor runs a call
 // and has already called other actors, another node runs the call again. That node does not call
 // Before() again, but uses the metadata that Before() has set on the first node.
 //

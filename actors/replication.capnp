@@ -140,9 +140,8 @@ struct Savepoint {
   note @2 :Data;     # Only the module reads this.
   turn @3 :UInt64;   # The first tentative turn.
   resume @4 :Bool;
-  resumeSince @5 :UInt64;
-  changed @6 :List(UInt64);  # The ids of the rows that were changed since.
-  bytes @7 :UInt64;          # The size of their old values.
+  changed @5 :List(UInt64);  # The ids of the rows that were changed since.
+  bytes @6 :UInt64;          # The size of their old values.
 }
 
 struct BegunTurn {

@@ -34,7 +34,7 @@ struct ActorOptions {
 
 annotation readOnly @0xc0f8a7b2d3e41596 (method) :Void;
 # A readOnly method does not change the actor. Several calls of readOnly methods may run at the same
-# time. These calls are answered without replication, and leave no call record, so a retry may run
+# time. These calls are answered without replication, and leave no trace, so a retry may run
 # the method again.
 
 annotation resumable @0xd4b1907c6ae3f582 (method) :Void;

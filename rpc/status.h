@@ -33,6 +33,7 @@ enum class ErrorCode : uint16_t {
   kNeedsToken = 8,     // Like kNotAllowed, but the caller has not said who it is.
   kNoSuchModule = 9,   // The program of the called actor lacks a module that the call needs.
   kMemoryFull = 10,  // A turn was undone or put off, because a copy has no memory for its changes.
+  kBusy = 11,        // The call did not run, because its worker has more work than it can do.
 };
 // An error keeps its code when a method passes it on to its own caller.
 ErrorCode ErrorCodeOf(const kj::Exception& error);

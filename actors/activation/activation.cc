@@ -32,6 +32,14 @@ bool Intercepted(const ActorSelf& self, InboundCall& call, bool by_ticket) {
   return Intercept(call, self.type, self.CodeFor(call), self.worker.node(), by_ticket);
 }
 
+kj::Exception WasInterrupted(const ActorSelf& self, const InboundCall& call) {
+  return Failed(absl::StrCat("Interrupted: ", self.Describe(call),
+                             " had begun when its node was lost, and only its changes up to its "
+                             "last call of Persisted() are kept: check the state of the actor, or "
+                             "make the method $Troupe.resumable"),
+                ErrorCode::kInterrupted);
+}
+
 }  // namespace
 
 Activation::Activation(Host& host, Shard& shard, ActorId id, const ActorType& type)
@@ -61,7 +69,7 @@ void Activation::Load(const StoredActor* stored) {
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { kept_.Load(*stored); })) Parts().SetUnfit(*e);
   if (kept_.agenda != nullptr) Parts().Load();
   if (unfit()) return;  // It only refuses calls.
-  if (kept_.begun != nullptr) QueueCutTurn(self_, kept_, calls_, mailbox_);
+  if (kept_.begun != nullptr) QueueCutTurn(self_, kept_, mailbox_);
   if (kept_.begun != nullptr || kept_.wakes_at_once()) RunReadySoon();
   resumer_.Schedule();
 }
@@ -77,7 +85,6 @@ void Activation::Stop() {
     for (auto& call : parts_->TakeOthers()) call = nullptr;
     for (auto& call : parts_->TakeUrgent()) call = nullptr;
   }
-  calls_.Clear();
   if (turn_) {
     turn_->call = {};
     turn_->nested.Abandon();
@@ -95,7 +102,12 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
     return true;
   }
   if (call->header().local_epoch != 0) kept_.has_local_calls = true;
-  if (call->header().interface_id == kActivationInterface) return DeliverToPart(call);
+  if (call->header().interface_id == kActivationInterface) {
+    const size_t limit = MailboxLimitFor(*call);
+    Parts().Deliver(kj::mv(call), limit, WhyNoRoom());
+    NoteArrival();
+    return true;
+  }
   const Claim* const claim = call->header().claim.get();
   const ChainLink* link = self_.OwnLink(*call);
   const bool leaves = kept_.open() && kept_.turn->kind == TurnKind::kDeactivate;
@@ -106,10 +118,9 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
   }
   const bool nested = link != nullptr && Waits(*link);
   const bool read_only = self_.IsRead(*call);
-  uint64_t hash = 0;
-  if (!read_only) {
-    hash = calls_.HashArguments(call->header(), call->params());
-    if (calls_.AnswerIfKnown(call, hash)) return true;
+  if (call->header().interrupted && !self_.InfoOf(*call).resumable) {
+    call->Finish(WasInterrupted(self_, *call));
+    return true;
   }
   // This comes before the interceptors, because one of them may be what has crashed.
   if (self_.worker.quarantine().Concerns(self_.id)) {
@@ -121,10 +132,10 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
       return false;
     }
   }
+  if (self_.worker.slice().saturated() && RefusesAsOverload(*call)) return true;
   const size_t waiting = nested               ? turn_->nested.waiting()
                          : IsFromActor(*call) ? mailbox_.size()
                                               : mailbox_.calls_of_clients();
-  if (!read_only && calls_.room().full()) calls_.room().HearOf(call->header().id);
   const bool by_ticket = !call->header().metadata.Find(kTicket).empty();
   if (by_ticket && !Parts().PassTicket(*call)) return true;
   if (!Intercepted(self_, *call, by_ticket)) return true;
@@ -134,7 +145,7 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
     call->Finish(failures_.SuspendedError());
     return true;
   }
-  if (claim != nullptr && Parts().HolderOf(*claim).Refuses(call, hash)) return true;
+  if (claim != nullptr && Parts().HolderOf(*claim).Refuses(call)) return true;
   const std::string full = read_only ? "" : WhyNoRoom();
   if (!full.empty()) {
     call->Finish(Overloaded(absl::StrCat(self_.Describe(*call), ": ", full)));
@@ -146,7 +157,6 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
                                          "); call again later")));
     return true;
   }
-  if (!read_only) calls_.Open(call->header().id, hash);
   if (nested) {
     KeepLooking();
     turn_->nested.Add(kj::mv(call));
@@ -158,9 +168,25 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
   return true;
 }
 
-bool Activation::DeliverToPart(kj::Own<InboundCall>& call) {
-  if (!Parts().Deliver(call, MailboxLimitFor(*call), WhyNoRoom())) return false;
-  NoteArrival();
+bool Activation::RefusesAsOverload(InboundCall& call) {
+  const CallHeader& header = call.header();
+  if (IsFromActor(call) || header.claim != nullptr || header.interrupted ||
+      header.patience == wire::Patience::HAS_WAITED)
+    return false;
+  // The waiting actors take turns. To wait for one actor alone is no overload.
+  TurnSlice& slice = self_.worker.slice();
+  const bool waits = pace_ == Pace::kPausing && slice.waiting() > 0;
+  const size_t turns = waits ? (slice.waiting() - 1) * (mailbox_.size() + 1) : slice.waiting();
+  const absl::Time now = self_.Now();
+  const absl::Duration patience =
+      header.patience == wire::Patience::FAIL_FAST ? absl::ZeroDuration() : call.deadline() - now;
+  const auto away = slice.overload().Judge(now, turns, patience);
+  if (!away) return false;
+  const int64_t ms = absl::ToInt64Milliseconds(*away) + 1;
+  std::string why = absl::StrCat(self_.Describe(call), " did not run: node ", self_.worker.node(),
+                                 " has more work than it can do; call again in ", ms, " ms");
+  *away < patience ? call.Finish(Moved{0, std::move(why), absl::Milliseconds(ms)})
+                   : call.Finish(Overloaded(why, ErrorCode::kBusy));
   return true;
 }
 
@@ -238,7 +264,6 @@ std::optional<size_t> Activation::NextEntry() const {
 bool Activation::HoldsBackForMove() const { return self_.shard.moving() && !kept_.begins_anew; }
 
 void Activation::BetweenTurns() {
-  origins_.callees().SendMarksToBusy();
   if (parts_ == nullptr || self_.stopped) return;
   const bool was_tentative = tentative();
   parts_->BetweenTurns();
@@ -295,13 +320,6 @@ bool Activation::RunTurns() {
       const InboundCall* call = mailbox_.at(*next).call.get();
       const bool read_only = call != nullptr && self_.IsRead(*call);
       if (read_only ? kept_.reads >= kReadersMax : kept_.reads > 0) return false;
-      // A call waits if the actor has no room to record its answer, and a later call may then run
-      // first. This does not apply to a call that runs again after a failover (`anew`): it had room
-      // the first time, and must run before all other calls.
-      if (!read_only && call != nullptr && calls_.room().MustWait(*call) && !anew) {
-        next = tentative() ? std::nullopt : calls_.room().FindPassingCall(mailbox_);
-        if (!next) return false;
-      }
       RunEntry(*next);
       if (anew) StopWaitingForCutTurn(self_, kept_);
     }
@@ -319,15 +337,12 @@ void Activation::RunEntry(size_t index) {
 void Activation::RunCall(kj::Own<InboundCall> call) {
   // The call may have waited since before the bug was known, or be one that a failover has cut
   // short.
-  if (auto refusal = Refusal(*call)) return Refuse(*call, *refusal);
-  if (calls_.WaitedInVain(call, self_.worker.slice().asked())) return;
+  if (auto refusal = Refusal(*call)) return call->Finish(*std::move(refusal));
+  if (calls_.WaitedInVain(*call, self_.worker.slice().asked())) return;
   if (self_.IsRead(*call)) {
     reads_.Start(kj::mv(call));
-  } else if (calls_.room().RefuseIfFilled(call)) {
-    return;
   } else if (const Claim* claim = call->header().claim.get();
-             claim == nullptr ||
-             !Parts().HolderOf(*claim).Refuses(call, calls_.HashOf(call->header().id))) {
+             claim == nullptr || !Parts().HolderOf(*claim).Refuses(call)) {
     StartMutating(kj::mv(call));
   }
 }

@@ -11,12 +11,12 @@
 // many.
 //
 // A call passes through these parts:
-//   Deliver()     CallBook answers a repeated call; a new call goes to the Mailbox
+//   Deliver()     refuses the call, or puts it into the Mailbox
 //   RunReady()    picks what runs next
 //   ReadTurns     runs a $readOnly method
 //   Turn          runs any other method on the ActorObject; CallOrigins sends the calls it makes
 //   CloseTurn()   saves the changes of the turn in KeptState, or undoes them
-//   CallBook      records the answer, and sends it when all in-sync copies have the record
+//   CallAnswers   sends the answer when all in-sync copies have these changes
 // All that modules add to the actor is behind ActorParts.
 #pragma once
 
@@ -33,7 +33,7 @@
 #include "troupe/actors/activation/actor_object.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/activation/actor_self.h"
-#include "troupe/actors/activation/call_book.h"
+#include "troupe/actors/activation/call_answers.h"
 #include "troupe/actors/activation/call_origins.h"
 #include "troupe/actors/activation/failures.h"
 #include "troupe/actors/activation/kept_state.h"
@@ -78,7 +78,7 @@ class Activation final : private ActorTurns,
   void Load(const StoredActor* stored);
 
   // Takes a call: runs, queues, answers or refuses it. Returns false, and leaves `call` as it is,
-  // if the activation has ended, has no room for a record of the call, or if the Quarantine holds
+  // if the activation has ended, or if the Quarantine holds
   // the method. The call must then be sent again later.
   bool Deliver(kj::Own<InboundCall>& call);
   // A direct read is a $readOnly call from the same shard that skips the mailbox. MayReadDirectly()
@@ -89,12 +89,6 @@ class Activation final : private ActorTurns,
   // Each call carries a list of the turns that wait for its answer. `link` is an entry of such a
   // list, and names a turn of this actor. Returns true if that turn is still running.
   bool Waits(const ChainLink& link) const;
-  // An actor keeps a record of each call that it has answered, so that a repeated call does not run
-  // twice (P6.5). A "mark" is a message in which a caller says which of its calls it will never
-  // repeat. DeliverMark() receives a mark, and drops the records of these calls. DeliverAskMark()
-  // receives a request for this actor's own mark, from an actor that it has called, and replies.
-  void DeliverMark(kj::Own<InboundCall> call) { calls_.room().DeliverMark(kj::mv(call)); }
-  void DeliverAskMark(kj::Own<InboundCall> call) { calls_.room().DeliverAskMark(kj::mv(call)); }
   // Answers a call that asks for the actor's state. The answer is the state that was saved last,
   // without tentative changes.
   void DeliverAskState(kj::Own<InboundCall> call);
@@ -167,7 +161,7 @@ class Activation final : private ActorTurns,
   void RunReady() override;
   void RunReadySoon();
   void KeepLooking() override;
-  bool DeliverToPart(kj::Own<InboundCall>& call);
+  bool RefusesAsOverload(InboundCall& call);
   void NoteArrival();
   bool RunTurns();
   bool HasWork() const;
@@ -191,7 +185,7 @@ class Activation final : private ActorTurns,
                     const std::vector<ChainLink>& callers, absl::Time deadline);
   void StartMutating(kj::Own<InboundCall> call);
   void EndMutating(kj::Maybe<kj::Exception> failure);
-  bool NeedsRecord(const InboundCall& call) const;
+  bool MayRunTwice(const InboundCall& call) const;
   void AnswerTurn(kj::Maybe<kj::Exception> failure);
   void StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise<void>()> work,
                 TableId part = 0, int64_t note = 0);
@@ -206,7 +200,6 @@ class Activation final : private ActorTurns,
   // ---- activation_memory.cc: refusals while memory is full
   std::string WhyNoRoom() const;
   bool PauseForMemory();
-  bool IsRepeatedIfItFails() const;
   std::unique_ptr<kj::Exception> WhyPutOff();
   kj::Exception RefuseForMemory(const std::string& what, const std::string& why);
   kj::Maybe<kj::Exception> SaveTurn();
@@ -231,10 +224,9 @@ class Activation final : private ActorTurns,
   void OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, TableId part = 0);
   void TellOfEnd(ActorEnd end, const kj::Exception& why);
   void RefuseWaiting(const kj::Exception& why);
-  void Refuse(InboundCall& call, const kj::Exception& why);
   std::optional<kj::Exception> Refusal(const InboundCall& call) const;
   ActorBase* ReadyObject() override;
-  kj::Own<CallOrigin> ResumeOrigin() override { return origins_.OfResume(); }
+  CallOrigins& origins() override { return origins_; }
   void OnSavepointEnd(ActorPart::Changes changes) override;
 
   // ---- activation_end.cc: deadlines, and the end of the activation
@@ -251,7 +243,6 @@ class Activation final : private ActorTurns,
 
   struct Retirement {
     enum class Why : uint8_t { kNone, kIdle, kAsked, kForMove } why = Why::kNone;
-    absl::Time since;
     bool deactivated = false;    // OnDeactivate() has begun or is not needed. No turn follows.
     bool awaiting_safe = false;  // The activation ends once all in-sync copies have its changes.
     // The number of changes that are known to be on all in-sync copies. KeptState::changes counts
@@ -264,7 +255,7 @@ class Activation final : private ActorTurns,
   // destroyed, and the object is destroyed before the parts that its destructor may use.
   ActorSelf self_;
   KeptState kept_;
-  CallBook calls_;
+  CallAnswers calls_;
   CallOrigins origins_;
   std::unique_ptr<ActorParts> parts_;  // Null while the actor uses no module.
   ActorTimers timers_;

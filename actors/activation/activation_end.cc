@@ -12,11 +12,6 @@
 namespace troupe {
 namespace {
 
-// Before an activation ends, it tells the actors that it has called to drop their records of its
-// calls (P6.5). These constants limit how long it waits for their answers. The first applies after
-// Deactivate(), the second if the activation ends because the actor is idle.
-constexpr absl::Duration kSendMarksLimit = absl::Seconds(1);
-constexpr absl::Duration kSendMarksOfIdleLimit = absl::Minutes(1);
 // The longest time between two deadline checks (Look()) of an actor that only waits for answers.
 constexpr absl::Duration kLookPauseMax = absl::Seconds(1);
 
@@ -29,8 +24,6 @@ absl::Time Activation::Look(absl::Time now) {
     EndWhatNeverEnds(now);
   }
   if (parts_ != nullptr && parts_->holder() != nullptr) parts_->holder()->Look(now);
-  calls_.room().Look(now);
-  origins_.callees().SendMarks(now);
   // While the shard moves, queued calls run only if a running turn may be waiting for them. Such a
   // turn may have begun since the last check, so check the mailbox again.
   if (!mailbox_.empty() && HoldsBackForMove()) RunReady();
@@ -51,21 +44,15 @@ absl::Time Activation::Look(absl::Time now) {
 // when thousands of actors wait for one busy actor.
 absl::Time Activation::NextLook(absl::Time now) const {
   if (leaving()) return now;
-  const Callees& callees = origins_.callees();
   const Holder* holder = parts_ == nullptr ? nullptr : parts_->holder();
-  const absl::Time next =
-      std::min({now + kLookPauseMax, callees.NextMarks(),
-                holder == nullptr ? absl::InfiniteFuture() : holder->NextLook()});
-  if (idle()) {
-    const bool gives_up = now >= retirement_.active_at + kSendMarksOfIdleLimit;
-    const bool done = !tentative() && (callees.all_marks_sent() || gives_up);
-    return done ? absl::InfiniteFuture() : next;
-  }
+  const absl::Time next = std::min(
+      {now + kLookPauseMax, holder == nullptr ? absl::InfiniteFuture() : holder->NextLook()});
+  if (idle()) return tentative() ? next : absl::InfiniteFuture();
   const absl::Time seen = TurnSeen();
   const bool only_waits =
       running() ? seen != absl::InfiniteFuture() : pace_ == Pace::kPausing || tentative();
   const bool has_nested = turn_ != nullptr && (!turn_->nested.empty() || turn_->nested.waiting());
-  if (!only_waits || has_nested || calls_.room().full()) return now;
+  if (!only_waits || has_nested) return now;
   const InboundCall* call = turn_ != nullptr ? turn_->call.get() : nullptr;
   const absl::Time deadline = call != nullptr && call->deadline() > now ? call->deadline() : next;
   return std::min(
@@ -82,7 +69,7 @@ void Activation::CheckDeadlines(absl::Time now) {
   }
   if (turn_ && turn_->call.get() && turn_->call->deadline() <= now) {
     if (self_.mutations.cancel_ends_turn) return EndMutating(Failed("cancelled"));
-    turn_->call->Finish(StillRunning(self_, *turn_->call));
+    SayStillRunning(self_, *turn_->call);
   }
   if (turn_) turn_->nested.CheckDeadlines(now, [this] { return Running(); });
 }
@@ -145,7 +132,6 @@ void Activation::RetireIfIdle(absl::Time now, Timers timers) {
   object_.Checkpoint();
   if (object_.has_checkpoint_error()) return;  // The activation stays to tell the next caller.
   retirement_.why = Retirement::Why::kIdle;
-  retirement_.since = now;
   ProceedToRetire();
 }
 
@@ -153,7 +139,6 @@ void Activation::RetireForMove() {
   if (turn_ == nullptr) object_.Checkpoint();
   if (!self_.type.deactivates || !object_.ready || retirement_.deactivated || tentative()) return;
   retirement_.why = Retirement::Why::kForMove;
-  retirement_.since = self_.Now();
   ProceedToRetire();
 }
 
@@ -197,7 +182,6 @@ void Activation::ProceedToRetire() {
     return;
   }
   object_.Checkpoint();
-  const absl::Time now = self_.Now();
   if (self_.mutations.passivated_early) {
     if (kept_.dirty) kept_.Stage();
     return self_.shard.Retire(*this);
@@ -213,11 +197,6 @@ void Activation::ProceedToRetire() {
         },
         [](kj::Exception&&) {}));
     return;
-  }
-  auto& callees = origins_.callees();
-  if (retirement_.why == Retirement::Why::kAsked && !callees.all_marks_sent() &&
-      now < retirement_.since + kSendMarksLimit) {
-    return callees.SendAllMarks(now, retirement_.since);  // Look() calls this function again.
   }
   if (!std::exchange(retirement_.deactivated, true) && self_.type.deactivates && object_.ready) {
     LimitDeactivation();
@@ -236,23 +215,20 @@ void Activation::LimitDeactivation() {
     self_.host.log().Warning("OnDeactivate() has not ended in time; its changes are undone",
                              {{"actor", self_.Name()}});
     AnnounceWake();
-    if (kept_.dirty) kept_.Stage();  // Saves changed call records.
+    if (kept_.dirty) kept_.Stage();
     self_.shard.Retire(*this);
   }));
 }
 
 std::vector<kj::Own<InboundCall>> Activation::TakeWaiting() {
   std::vector<kj::Own<InboundCall>> out;
-  auto take = [&](kj::Own<InboundCall> call) {
-    auto repeats = calls_.TakeRepeats(call->header().id);
+  for (auto& call : parts_wait() ? parts_->TakeUrgent() : ActorParts::Queue())
     out.push_back(kj::mv(call));
-    for (auto& repeat : repeats) out.push_back(kj::mv(repeat));
-  };
-  for (auto& call : parts_wait() ? parts_->TakeUrgent() : ActorParts::Queue()) take(kj::mv(call));
   for (auto& entry : mailbox_.TakeAll()) {
-    if (entry.call.get() != nullptr) take(kj::mv(entry.call));
+    if (entry.call.get() != nullptr) out.push_back(kj::mv(entry.call));
   }
-  for (auto& call : parts_wait() ? parts_->TakeOthers() : ActorParts::Queue()) take(kj::mv(call));
+  for (auto& call : parts_wait() ? parts_->TakeOthers() : ActorParts::Queue())
+    out.push_back(kj::mv(call));
   return out;
 }
 

@@ -29,7 +29,7 @@ bool IsCongested(const ActorSelf& self) {
 
 // Returns why a call that may change the actor must not even run, or an empty string. Whether a
 // call grows is known only when it has run, except that the first call of an actor always does: it
-// leaves a record. A type without state grows by nothing else, so it is refused last (P3.26).
+// stores the actor. A type without state grows by nothing else, so it is refused last (P3.26).
 std::string Activation::WhyNoRoom() const {
   std::string why = self_.shard.WhyNoRoom();
   const MemoryLevel level = self_.type.state ? MemoryLevel::kFull : MemoryLevel::kOverfull;
@@ -56,10 +56,6 @@ bool Activation::PauseForMemory() {
   return until.has_value();
 }
 
-bool Activation::IsRepeatedIfItFails() const {
-  return kept_.turn->kind == TurnKind::kPart || turn_->insists;
-}
-
 kj::Exception Activation::RefuseForMemory(const std::string& what, const std::string& why) {
   refused_for_memory_ = true;
   return Overloaded(absl::StrCat("the turn of ", self_.Name(), what, ": ", why),
@@ -70,7 +66,7 @@ kj::Exception Activation::RefuseForMemory(const std::string& what, const std::st
 // that a failover has interrupted must run, because it may have made calls already.
 std::unique_ptr<kj::Exception> Activation::WhyPutOff() {
   const WorkerMemory::Code code{self_.id.type, kept_.turn->code.occasion().place};
-  if (!self_.worker.memory().HasOvergrown(code) || !IsRepeatedIfItFails() || kept_.begun != nullptr)
+  if (!self_.worker.memory().HasOvergrown(code) || !kept_.turn->insists || kept_.begun != nullptr)
     return nullptr;
   const std::string why = self_.shard.WhyNoMemory(MemoryLevel::kOverfull);
   return why.empty() ? nullptr
@@ -87,19 +83,19 @@ kj::Maybe<kj::Exception> Activation::SaveTurn() {
     const bool of_a_call = turn.kind == TurnKind::kCall;
     if (IsCongested(self_)) growth_bytes -= turn_->frees_bytes;
     // A told call that does not grow frees its letter.
-    if (growth_bytes < 0 || (growth_bytes == 0 && (!of_a_call || IsRepeatedIfItFails()))) return;
+    if (growth_bytes < 0 || (growth_bytes == 0 && (!of_a_call || kept_.turn->insists))) return;
     const MemoryLevel level = growth_bytes == 0            ? MemoryLevel::kExhausted
                               : of_a_call && !turn_->waits ? MemoryLevel::kFull
                                                            : MemoryLevel::kOverfull;
     const std::string why = self_.shard.WhyNoMemory(level);
     if (why.empty()) return;
     // If this turn were undone, each repetition would make its calls once more.
-    if (IsRepeatedIfItFails() && !turn.frame.ordinals.empty() && turn.has_waited) {
+    if (kept_.turn->insists && !turn.frame.ordinals.empty() && turn.has_waited) {
       return self_.worker.memory().NoteOvergrowth({self_.id.type, turn.code.occasion().place});
     }
     kj::throwFatalException(
         RefuseForMemory(absl::StrCat(" has been undone, because it needs ",
-                                     growth_bytes == 0 ? "a call record"
+                                     growth_bytes == 0 ? "room for its answer"
                                                        : absl::StrCat(growth_bytes, " more bytes")),
                         why));
   };

@@ -133,14 +133,8 @@ void Activation::RefuseWaiting(const kj::Exception& why) {
   // Take all entries out of the mailbox before answering any call. A caller on this worker may send
   // its next call as soon as it gets its answer, and this loop must not refuse that call, too.
   for (auto& entry : mailbox_.TakeAll()) {
-    if (entry.call.get() != nullptr) Refuse(*entry.call, why);
+    if (entry.call.get() != nullptr) entry.call->Finish(kj::cp(why));
   }
-}
-
-// Answers a call that was in the mailbox, and its repeats.
-void Activation::Refuse(InboundCall& call, const kj::Exception& why) {
-  if (!self_.IsRead(call)) calls_.FinishRepeats(call.header().id, kj::cp(why));
-  call.Finish(kj::cp(why));
 }
 
 absl::Status Activation::Unsuspend() {

@@ -9,6 +9,7 @@
 #include "absl/time/time.h"
 #include "kj/function.h"
 #include "troupe/actors/activation/activation_worker.h"
+#include "troupe/actors/calls/call.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/membership/map/cluster_state.h"
@@ -17,17 +18,15 @@ namespace troupe {
 
 class Activation;
 class ActorParts;
-class InboundCall;
+class Journals;
 class Letter;
 class Mailbox;
 class ShardPart;
-struct CallHeader;
+struct BegunTurn;
 
 class ActivationShard {
  public:
   virtual ActivationWorker& worker() = 0;
-  // The shard's number, its lineage (which rises when the shard has lost its state) and its epoch
-  // (which rises with each new primary) are part of the ids of the calls that its actors make.
   virtual ShardId shard_id() const = 0;
   virtual uint64_t lineage() const = 0;
   virtual Epoch epoch() const = 0;
@@ -49,12 +48,14 @@ class ActivationShard {
   // Called before `actor` calls or answers another actor of this shard, which thereby sees changes
   // that are not replicated yet. See ShardReplica::Expose().
   virtual void Expose(const ActorId& actor, TurnState turn, size_t bytes) = 0;
-  // The next two change the shard's channels in the next batch. So the actor must Expose() the
+  // The next three change the shard's channels in the next batch. So the actor must Expose() the
   // change that causes this, before the event loop goes on. The same holds if it finishes a letter.
   virtual void Post(Letter letter) = 0;
-  virtual void NoteInterrupted(const CallHeader& letter) = 0;  // Its method has called Persisted().
-  // Returns the call of a letter whose turn a failover has cut short, or null if that is gone.
-  virtual kj::Own<InboundCall> Reopen(const CallHeader& letter) = 0;
+  virtual Journals& journals() = 0;  // Not for an activation that has stopped.
+  virtual void StoreOutcome(const CallHeader& call, const CallOutcome* outcome,
+                            absl::Duration keys_kept) = 0;  // See CallAnswers::Store().
+  // Returns the call whose turn a failover has cut short, or null if that is gone.
+  virtual kj::Own<InboundCall> Reopen(const BegunTurn& cut) = 0;
   // Returns true if `actor` belongs to this shard.
   virtual bool Has(const ActorId& actor) const = 0;
   // Returns true if the call is for a $readOnly method of a type that this node hosts.

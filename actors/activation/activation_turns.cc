@@ -19,7 +19,7 @@ bool Insists(const CallId& id) {
 }
 
 // Returns true if the caller will repeat the failed call under the same id. The error of such a
-// call must not be recorded, because the repeated call would then get the recorded error instead of
+// call must not be final, because the repeated call would then get this error instead of
 // running (P6.6).
 bool IsMadeAgain(const CallId& id, const kj::Maybe<kj::Exception>& failure) {
   KJ_IF_MAYBE (e, failure) return Insists(id) && e->getType() != kj::Exception::Type::FAILED;
@@ -77,12 +77,9 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
   const bool unstaged = kept_.StageUnlessSimple();
   BeginTurn(TurnKind::kCall, self_.CodeFor(*call), call->deadline());
   turn_->checkpointed = checkpointed;
-  turn_->insists = Insists(header.id);
+  kept_.turn->insists = Insists(header.id);
   kept_.turn->unread_call = &header;
   kept_.turn->earlier_unstaged = unstaged;
-  if (!IsLetter(header.id))
-    kept_.records.AdvanceFloor(self_.worker.slice().asked(), header.id, self_.mutations);
-  turn_->argument_hash = calls_.HashOf(header.id);
   if (header.claim != nullptr) {
     // If the actor was to be deactivated because its shard is moving, cancel that. OnDeactivate()
     // could not run before the savepoint ends, and the move need not wait that long, because the
@@ -95,7 +92,7 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
     kept_.turn->tentative = true;
   }
   kept_.turn->frame.resumable = self_.InfoOf(*call).resumable;
-  kept_.turn->frame.interrupted = kept_.turn->frame.resumable && calls_.WasInterrupted(*call);
+  kept_.turn->frame.interrupted = header.interrupted;
   turn_->context = kj::refcounted<MethodContext>(call->params(), origins_.OfTurns());
   kept_.turn->frame.metadata = header.metadata;
   call->NoteBegin();
@@ -133,12 +130,12 @@ void Activation::EndMutating(kj::Maybe<kj::Exception> failure) {
   if (!self_.stopped) RunReady();
 }
 
-// Returns false if the call of the running turn may simply run again when it is repeated (P6.27).
-bool Activation::NeedsRecord(const InboundCall& call) const {
-  if (!self_.InfoOf(call).idempotent || !std::holds_alternative<ClientCall>(call.header().id))
-    return true;
-  return call.header().claim != nullptr || turn_->persisted ||
-         !kept_.turn->frame.ordinals.empty() || kept_.turn->told > 0 || turn_->nested.have_called();
+// Returns true if the call of the running turn may simply run again when it is repeated (P6.27).
+bool Activation::MayRunTwice(const InboundCall& call) const {
+  return self_.InfoOf(call).idempotent && !IsLetter(call.header().id) &&
+         call.header().claim == nullptr && !turn_->persisted && !call.header().interrupted &&
+         kept_.turn->frame.ordinals.empty() && kept_.turn->told == 0 &&
+         !turn_->nested.have_called();
 }
 
 // Closes the turn of a call, and answers the call.
@@ -147,25 +144,25 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   if (self_.stopped) return;
   kept_.turn->tentative = false;
   call->NoteEnd();
-  const uint64_t hash = turn_->argument_hash;
   auto context = kj::mv(turn_->context);
   CallOutcome outcome;
   if (failure == nullptr) {
     failure = context->TakeResults([&] { return self_.Describe(*call); }, outcome);
   }
-  const bool needs_record = NeedsRecord(*call);
+  const bool may_run_twice = MayRunTwice(*call);
+  const auto run = kept_.turn->frame.RunWithSteps();
   const bool resumes = turn_->persisted && self_.InfoOf(*call).resumable && !kept_.KeepsFailures();
   const bool traceless = !turn_->waits && call->header().claim == nullptr;
-  if (IsLetter(call->header().id))
+  if (IsToldLetter(call->header().id))
     turn_->frees_bytes = static_cast<uint32_t>(sizeof(HeldLetter) + call->params().size_bytes());
   const bool undone = CloseTurn(failure);
   const bool refused = undone && refused_for_memory_;
   const bool made_again = IsMadeAgain(call->header().id, failure);
   const bool again = made_again && (undone || resumes);
   if (made_again && !again && call->header().claim == nullptr) {
-    // The turn has failed, but some of its changes stay, so the error is recorded and the call
+    // The turn has failed, but some of its changes stay, so the error is final and the call
     // never runs again. The caller retries after any error except FAILED, and would get the
-    // recorded error for ever. So turn the error into FAILED.
+    // same error for ever. So turn the error into FAILED.
     failure = Failed(absl::StrCat("Interrupted: ", self_.Describe(*call),
                                   " has failed, and some of its changes stay: ",
                                   Words(KJ_ASSERT_NONNULL(failure))),
@@ -173,11 +170,11 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   }
   KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::cp(*e));
   if (call->header().claim != nullptr) outcome.emplace<Payload>(parts_->holder()->Wrap(outcome));
-  using Recorded = CallBook::Recorded;
-  const Recorded recorded = again || (refused && traceless)       ? Recorded::kNo
-                            : !needs_record && failure == nullptr ? Recorded::kNotNeeded
-                                                                  : Recorded::kYes;
-  calls_.Answer(kj::mv(call), hash, std::move(outcome), recorded);
+  if (run) kept_.EndRun(*run, again ? KeptState::Attempt::kNotLast : KeptState::Attempt::kLast);
+  using enum CallAnswers::Repeat;
+  const bool runs_again =
+      again || (refused && traceless && !run) || (may_run_twice && failure == nullptr);
+  calls_.Answer(kj::mv(call), std::move(outcome), runs_again ? kRunsAgain : kGetsThisAnswer);
   KJ_IF_MAYBE (e, failure) OnFailedCall(*e);
   resumer_.Schedule();
 }
@@ -205,6 +202,7 @@ void Activation::StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise
   const char* const place = part != 0 ? NamesOf(part).code : PlaceOf(kind);
   BeginOwnTurn(kind, place, inbound, chain, absl::InfiniteFuture());
   kept_.turn->part = part;
+  kept_.turn->insists = part != 0;
   kept_.turn->note = note;
   turn_->work = kj::mv(work);
   turn_->waits = true;
@@ -235,7 +233,12 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
   const TurnKind kind = kept_.turn->kind;
   const TableId part = kept_.turn->part;
   auto timer = kj::mv(turn_->timer);
-  CloseTurn(failure);
+  const auto run = kept_.turn->frame.RunWithSteps();
+  const bool keeps = kept_.KeepsFailures();
+  const bool again = CloseTurn(failure) || (failure != nullptr && !keeps);
+  if (run)
+    kept_.EndRun(*run,
+                 again && part != 0 ? KeptState::Attempt::kNotLast : KeptState::Attempt::kLast);
   if (kept_.dirty) kept_.MarkDirty();
   if (timer.get() != nullptr) timers_.Ended(*timer);
   KJ_IF_MAYBE (e, failure) {
@@ -318,7 +321,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
     kept_.GoBack(*closed);
   }
   if (undo) resumer_.BeginAnew();
-  if (undo) origins_.callees().ForgetBusy();
+  if (closed->before.resume) kept_.EndResumeIfDone();
   // Delete the replicated note that tells the next primary which turn to repeat after a failover.
   // Keep the note if `begins_anew` is set: then only OnActivate() has just ended, and the turn that
   // the note names has yet to be repeated.
@@ -327,7 +330,6 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   if (!undo && (closed->deactivates || closed->erases) &&
       retirement_.why != Retirement::Why::kForMove) {
     retirement_.why = Retirement::Why::kAsked;
-    retirement_.since = self_.Now();
   }
   const bool moved = kept_.NoteMoved(*closed);
   const bool changed = moved || kept_.resume != closed->before.resume ||
@@ -371,16 +373,10 @@ kj::Maybe<kj::Exception> Activation::Persist() {
   turn_->checkpoint_failed = false;
   turn_->state_before = std::nullopt;
   const InboundCall* call = turn_->call.get();
-  if (call != nullptr && IsLetter(call->header().id)) {
-    self_.shard.NoteInterrupted(call->header());
-    kept_.TieToChannels();
-  } else if (call != nullptr) {
-    kept_.records.Add(self_.Now(), call->header().id, turn_->argument_hash, RecordStatus::kBegun,
-                      "");
-  }
+  if (call != nullptr) calls_.Store(*call, nullptr);
   turn_->nested.RecordBegun();
   kept_.NoteMoved(*kept_.turn);
-  kept_.turn->before = kept_.TakeSnapshot();
+  if (std::exchange(kept_.turn->before, kept_.TakeSnapshot()).resume) kept_.EndResumeIfDone();
   turn_->persisted = true;
   // Some changes are now saved, so only a $resumable method runs again from the beginning after a
   // failover. For any other method, delete the note that says which turn is running. If a failover

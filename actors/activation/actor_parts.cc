@@ -115,13 +115,10 @@ void ActorParts::Require(Turn turn, std::string_view called) const {
 
 // ---- Calls for parts
 
-bool ActorParts::Deliver(kj::Own<InboundCall>& call, size_t waiting_max,
+void ActorParts::Deliver(kj::Own<InboundCall> call, size_t waiting_max,
                          const std::string& no_room) {
   const CallHeader& header = call->header();
-  const auto refuse = [&call](kj::Exception why) {
-    call->Finish(std::move(why));
-    return true;
-  };
+  const auto refuse = [&call](kj::Exception why) { call->Finish(std::move(why)); };
   const DeepPart* part = FindDeep(TableOf(header));
   if (part == nullptr) {
     const auto why =
@@ -134,31 +131,22 @@ bool ActorParts::Deliver(kj::Own<InboundCall>& call, size_t waiting_max,
     return refuse(
         Failed(absl::StrCat(self.Describe(*call), ": there is no method ", header.method_id)));
   }
-  const bool recorded = HasFlag(header, kRecorded), urgent = HasFlag(header, kUrgent);
-  const uint64_t hash = recorded ? calls.HashArguments(header, call->params()) : 0;
-  if (recorded && calls.AnswerIfKnown(call, hash)) return true;
+  const bool urgent = HasFlag(header, kUrgent);
   Queue& queue = urgent ? urgent_ : others_;
   if (queue.size() >= waiting_max) {
     return refuse(Overloaded(absl::StrCat(self.Describe(*call), ": ", queue.size(),
                                           " such calls wait already; call again later")));
   }
-  if (urgent) {
-    if (recorded && !kept.records.Admits(header.id)) return false;
-  } else {
-    if (calls.room().full()) calls.room().HearOf(header.id);
-    if (!no_room.empty())
-      return refuse(Overloaded(absl::StrCat(self.Describe(*call), ": ", no_room)));
-  }
-  if (recorded) calls.Open(header.id, hash);
+  if (!urgent && !no_room.empty())
+    return refuse(Overloaded(absl::StrCat(self.Describe(*call), ": ", no_room)));
   queue.push_back(kj::mv(call));
-  return true;
 }
 
 // A call never runs within a turn, because a failure of the turn would undo its changes.
 void ActorParts::RunFirst(Queue& queue) {
   auto call = kj::mv(queue.front());
   queue.pop_front();
-  if (!HasFlag(call->header(), kUrgent) && calls.WaitedInVain(call, self.Now())) return;
+  if (!HasFlag(call->header(), kUrgent) && calls.WaitedInVain(*call, self.Now())) return;
   const CallHeader& header = call->header();
   CallOutcome outcome;
   bool again = false;
@@ -169,15 +157,12 @@ void ActorParts::RunFirst(Queue& queue) {
     outcome.emplace<kj::Exception>(kj::mv(*e));
   }
   Commit();
-  if (IsLetter(header.id)) return calls.FinishLetter(*call, std::move(outcome));
-  if (!HasFlag(header, kRecorded)) {
+  if (!IsLetter(header.id) && !HasFlag(header, kRecorded)) {
     // The caller relies on the changes that the answer reports, so a failover must not undo them.
     return calls.FinishWhenSafe(HoldKind::kAnswer, kj::mv(call), std::move(outcome));
   }
-  const uint64_t hash = calls.HashOf(header.id);
-  kept.records.AdvanceFloor(self.Now(), header.id, self.mutations);
-  using Recorded = CallBook::Recorded;
-  calls.Answer(kj::mv(call), hash, std::move(outcome), again ? Recorded::kNo : Recorded::kYes);
+  using enum CallAnswers::Repeat;
+  calls.Answer(kj::mv(call), std::move(outcome), again ? kRunsAgain : kGetsThisAnswer);
 }
 
 void ActorParts::BetweenTurns() {
@@ -327,9 +312,8 @@ void ActorParts::Commit() {
 // ---- The savepoint
 
 void ActorParts::TakeSavepoint(const Claim& claim, std::string note) {
-  kept.savepoint = std::make_unique<Savepoint>(Savepoint{claim.table, claim.id, std::move(note),
-                                                         kept.turn->number, kept.state, kept.resume,
-                                                         kept.resume_since});
+  kept.savepoint = std::make_unique<Savepoint>(Savepoint{
+      claim.table, claim.id, std::move(note), kept.turn->number, kept.state, kept.resume});
   holder_ = &HolderOf(claim);
   if (self.mutations.savepoint_outside_batch) return;
   kept.savepoint->Write(kept.Rows());
@@ -348,13 +332,13 @@ void ActorParts::RollBack() {
   kept.moved.state = true;
   savepoint.PutRowsBack(kept.Rows());
   kept.resume = savepoint.resume;
-  kept.resume_since = savepoint.resume_since;
   EndSavepoint(ActorPart::Changes::kAreUndone);
 }
 
 void ActorParts::EndSavepoint(ActorPart::Changes changes) {
   std::exchange(kept.savepoint, nullptr)->Delete(kept.Rows());
   holder_ = nullptr;
+  kept.EndResumeIfDone();
   kept.rows->Save();
   NoteSavedRows();
   kept.MarkDirty();

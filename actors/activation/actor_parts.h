@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "troupe/actors/activation/actor_self.h"
-#include "troupe/actors/activation/call_book.h"
+#include "troupe/actors/activation/call_answers.h"
 #include "troupe/actors/activation/call_origins.h"
 #include "troupe/actors/activation/deep_part.h"
 #include "troupe/actors/activation/kept_state.h"
@@ -38,11 +38,11 @@ class ActorParts final : public ActorAccess {
   // What a DeepPart may use, too.
   ActorSelf& self;
   KeptState& kept;
-  CallBook& calls;
+  CallAnswers& calls;
   Mailbox& mailbox;
   CallOrigins& origins;
 
-  ActorParts(ActorSelf& self, KeptState& kept, CallBook& calls, Mailbox& mailbox,
+  ActorParts(ActorSelf& self, KeptState& kept, CallAnswers& calls, Mailbox& mailbox,
              CallOrigins& origins, Owner& owner)
       : self(self), kept(kept), calls(calls), mailbox(mailbox), origins(origins), owner_(owner) {}
   ~ActorParts();
@@ -62,9 +62,8 @@ class ActorParts final : public ActorAccess {
   Holder* holder() const { return holder_; }  // Of the savepoint, or null.
 
   // ---- Calls for parts
-  // Queues or answers the call. `no_room` says why the actor must not grow, or is empty. Returns
-  // false if the call must be sent again.
-  bool Deliver(kj::Own<InboundCall>& call, size_t waiting_max, const std::string& no_room);
+  // Queues or answers the call. `no_room` says why the actor must not grow, or is empty.
+  void Deliver(kj::Own<InboundCall> call, size_t waiting_max, const std::string& no_room);
   size_t waiting() const { return urgent_.size() + others_.size(); }
   bool has_urgent() const { return !urgent_.empty(); }
   void RunUrgent() { RunFirst(urgent_); }

@@ -33,12 +33,6 @@ const ChainLink* ActorSelf::OwnLink(const InboundCall& call) const {
   return found == chain.rend() ? nullptr : &*found;
 }
 
-ActorCall ActorSelf::CallOf(uint64_t turn, uint64_t oldest_repeatable, const Id128& call_id) const {
-  ActorCall call{id, shard.lineage(), shard.epoch(), turn, oldest_repeatable, call_id};
-  call.shard = shard.shard_id();
-  return call;
-}
-
 void ActorSelf::OnBug(kj::Exception&& exception) const {
   host.log().Error("turn bookkeeping failed", {{"error", Words(exception)}});
 }

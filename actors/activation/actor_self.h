@@ -78,10 +78,6 @@ struct ActorSelf {
   // wait for it, returns the one that began last.
   const ChainLink* OwnLink(const InboundCall& call) const;
 
-  // Returns the id for a call that this actor makes in the turn `turn` (P6.5). `oldest_repeatable`
-  // is the number of the actor's oldest turn that may still repeat its calls to the callee.
-  ActorCall CallOf(uint64_t turn, uint64_t oldest_repeatable, const Id128& id) const;
-
   // Logs an unexpected error in the framework itself.
   void OnBug(kj::Exception&& exception) const;
 };

@@ -6,15 +6,17 @@
 // with DISCONNECTED.
 #pragma once
 
+#include <map>
 #include <memory>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/actor_self.h"
-#include "troupe/actors/activation/callees.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/call_origin.h"
 #include "troupe/actors/call_scope.h"
+#include "troupe/actors/channels/journals.h"
 
 namespace troupe {
 
@@ -24,9 +26,6 @@ class CallOrigins {
   ~CallOrigins() noexcept(false);
   KJ_DISALLOW_COPY(CallOrigins);
 
-  Callees& callees() { return callees_; }
-  const Callees& callees() const { return callees_; }
-
   // Returns the CallOrigin for the refs that the methods of the actor use. Each call belongs to the
   // turn that is running when the call is made.
   kj::Own<CallOrigin> OfTurns();
@@ -34,9 +33,9 @@ class CallOrigins {
   kj::Own<CallOrigin> OfResume() { return kj::addRef(*of_resume_); }
   // Returns the CallOrigin for Tell(), which adds the calls to the turn instead of sending them.
   kj::Own<CallOrigin> Told() { return kj::addRef(*told_); }
-  // Resolves when the running turn may send calls to other actors, and HTTP requests. Before that,
-  // all in-sync copies must have the changes of the actor's earlier turns (P6.6), and must know
-  // that this turn has begun (P6.21).
+  // Resolves when the running turn may send what is no letter, such as a read or an HTTP request.
+  // Before that, all in-sync copies must have the changes of the actor's earlier turns (P6.6), and
+  // must know that this turn has begun (P6.21).
   kj::Promise<void> SafeToCall();
   // See ActorContext::BeginScope().
   kj::Own<CallScope> BeginScope(std::string_view called);
@@ -45,6 +44,8 @@ class CallOrigins {
   // objects (children.h). These callers run outside the turns that may change the actor. The call
   // gets an id like that of a client's call, so the callee does not learn which actor made it.
   kj::Promise<Payload> CallWithoutTurn(CallHeader header, Payload params, absl::Time deadline);
+
+  kj::Promise<Payload> CallOfResume(Ask ask);
 
   void Detach();
 
@@ -55,15 +56,22 @@ class CallOrigins {
   class TurnScope;
 
   bool MayBeLocal(const CallHeader& header) const;
+  kj::Promise<Payload> Send(Ask&& ask, const CallOptions& options);
+  kj::Promise<Payload> Route(Ask&& ask);
+  kj::Promise<Payload> Post(Ask&& ask);
+  void EndRead(const ActorId& callee);
 
   ActorSelf& self_;
   KeptState& kept_;
-  Callees callees_;
   kj::Own<TurnOrigin> of_turns_;
   kj::Own<CallOrigin> of_resume_;
   kj::Own<CallOrigin> told_;
-  // Numbers the calls of CallWithoutTurn(). Null before the first such call.
-  std::unique_ptr<ClientSequence> sequence_;
+  // The open reads of turns, by their callee, and the letters that must not overtake them.
+  struct Reads {
+    size_t open = 0;
+    std::vector<std::pair<Ask, kj::Own<kj::PromiseFulfiller<kj::Promise<Payload>>>>> behind;
+  };
+  std::map<ActorId, Reads> reads_;
 };
 
 }  // namespace troupe

@@ -18,6 +18,8 @@ void NoteBegunTurn(const ActorSelf& self, KeptState& kept, const InboundCall* ca
     begun->kind = letter ? BegunTurn::Kind::kLetter : BegunTurn::Kind::kCall;
     begun->header = call->header();
     begun->header.local_epoch = 0;  // It must not keep the call from running in the next epoch.
+    begun->header.sending.ended.clear();
+    if (letter) begun->header.chain.clear();
     if (!letter) begun->params = call->params();
     begun->deadline = call->deadline();
     if (begun->bytes() > kBegunBytesMax) return;
@@ -35,19 +37,12 @@ void ForgetBegunTurn(KeptState& kept) {
   kept.unsent.begun = true;
 }
 
-void QueueCutTurn(const ActorSelf& self, KeptState& kept, CallBook& calls, Mailbox& mailbox) {
+void QueueCutTurn(const ActorSelf& self, KeptState& kept, Mailbox& mailbox) {
   const BegunTurn& begun = *kept.begun;
   if (begun.kind == BegunTurn::Kind::kPart) {
     mailbox.PutWake(begun.table);
-  } else if (begun.kind == BegunTurn::Kind::kLetter) {
-    if (auto call = self.shard.Reopen(begun.header); call.get() != nullptr)
-      mailbox.Put(kj::mv(call));
-  } else {
-    const auto& header = begun.header;
-    calls.Open(header.id, calls.HashArguments(header, begun.params));
-    // The answer of this run goes to nobody. The caller sends the call again, and then gets the
-    // recorded answer.
-    mailbox.Put(kj::heap<InboundCall>(header, begun.params, begun.deadline, [](CallOutcome&&) {}));
+  } else if (auto call = self.shard.Reopen(begun); call.get() != nullptr) {
+    mailbox.Put(kj::mv(call));
   }
   kept.begins_anew = true;
 }
@@ -58,7 +53,7 @@ bool CutTurnIsNext(const KeptState& kept, const Mailbox& mailbox) {
   const auto& first = mailbox.at(0);
   if (kept.begun->kind == Kind::kPart) return first.part == kept.begun->table;
   return first.call.get() != nullptr &&
-         CallBook::IsSame(first.call->header().id, kept.begun->header.id);
+         InboundId(first.call->header().id) == InboundId(kept.begun->header.id);
 }
 
 void StopWaitingForCutTurn(const ActorSelf& self, KeptState& kept) {

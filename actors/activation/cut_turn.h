@@ -5,7 +5,6 @@
 // state as the first time, and repeats its calls with the same arguments. For one event loop only.
 #pragma once
 
-#include "troupe/actors/activation/call_book.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/activation/mailbox.h"
 
@@ -25,7 +24,7 @@ void ForgetBegunTurn(KeptState& kept);
 
 // Puts the turn that was cut short into the mailbox, which must be empty. Another turn could change
 // the state from which this turn must start.
-void QueueCutTurn(const ActorSelf& self, KeptState& kept, CallBook& calls, Mailbox& mailbox);
+void QueueCutTurn(const ActorSelf& self, KeptState& kept, Mailbox& mailbox);
 // Returns true if the turn that was cut short is still first in the mailbox. Otherwise that turn
 // was refused, or its deadline has passed.
 bool CutTurnIsNext(const KeptState& kept, const Mailbox& mailbox);

@@ -2,7 +2,7 @@
 // also undo the actor's calls after they have succeeded. ShardPart: what such a module keeps for a
 // whole shard.
 //
-// For troupe's own modules, because they use call records and letters (ActorParts). Used on one
+// For troupe's own modules, because they use letters (ActorParts). Used on one
 // event loop only.
 #pragma once
 
@@ -34,7 +34,7 @@ class DeepPart : public ActorPart {
 class Holder : public DeepPart {
  public:
   // Answers a call with a claim of this module if it may neither run nor wait. Returns true then.
-  virtual bool Refuses(kj::Own<InboundCall>& call, uint64_t argument_hash) = 0;
+  virtual bool Refuses(kj::Own<InboundCall>& call) = 0;
   // Called when the turn of such a call begins. Must take a savepoint if the actor has none.
   virtual void OnTurn(const Claim& claim) = 0;
   virtual Payload Wrap(const CallOutcome& outcome) const = 0;  // Returns the answer to the call.

@@ -5,14 +5,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/channels/journals.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
 
-// How often an actor looks for call records that are old enough to be dropped. Each search checks
-// all call records of the actor, so it is not done more often.
-constexpr absl::Duration kAgingInterval = absl::Seconds(30);
 constexpr uint64_t kSpent = UINT64_MAX;  // In TurnFrame::ordinals.
 
 }  // namespace
@@ -49,15 +47,15 @@ KeptState::KeptState(ActorSelf& self) : state(std::make_shared<const std::string
 void KeptState::Load(const StoredActor& stored) {
   state = stored.state;
   ActorBooks books = ActorBooks::Read(stored.books, stored.written);
-  if (!self_.mutations.records_forgotten) records = std::move(books.records);
-  records.Age(self_.Now());
   const BooksSummary& summary = books.summary;
   next_turn = std::max<uint64_t>(1, summary.turn);
-  has_called = summary.called;
   resume = summary.resume;
-  resume_since = summary.oldest_repeatable;
   begun = books.begun;
   if (summary.agenda != Agenda()) agenda = std::make_shared<const Agenda>(summary.agenda);
+  if (books.journal.empty()) return;
+  self_.shard.journals().Import(self_.id, books.journal);
+  TieToChannels();
+  MarkDirty();
 }
 
 ActorRows& KeptState::Rows() {
@@ -79,7 +77,7 @@ TurnFrame& KeptState::Frame() {
     turn->frame.Identify(self_.id, InboundId(call->id), call->chain);
     if (const auto* by = std::get_if<ActorCall>(&call->id))
       turn->frame.relay =
-          IsLetter(call->id) ? Congestion::OfMethod(self_.id, call->method_id) : by->relay;
+          IsToldLetter(call->id) ? Congestion::OfMethod(self_.id, call->method_id) : by->relay;
     if (call->by_actor) turn->frame.relay = Congestion::kUnknownMethod;
   }
   // All letters of an actor wait for its activation.
@@ -166,17 +164,18 @@ Id128 KeptState::OwnTurnId() const {
   return DerivedId({self_.shard.lineage(), self_.shard.epoch()}, self_.id, 0, 0, next_turn);
 }
 
-// Returns the oldest turn that may still repeat its calls. That is the running turn, or an earlier
-// turn that has requested Resume(), as long as Resume() is not done. Other earlier turns never run
-// again, because all in-sync copies have their changes before a call of the running turn is sent.
-uint64_t KeptState::OldestRepeatable() const {
-  if (open() && self_.mutations.caller_mark_ahead) return turn->number + 1;
-  const bool resumes = open() ? turn->before.resume : resume;
-  uint64_t oldest = resumes ? resume_since : open() ? turn->number : next_turn;
-  // If a tentative turn has cancelled Resume(), a rollback undoes the cancellation. So the turn
-  // that had requested Resume() may still repeat its calls.
-  if (savepoint != nullptr && savepoint->resume) oldest = std::min(oldest, savepoint->resume_since);
-  return oldest;
+void KeptState::EndRun(Id128 run, Attempt attempt) {
+  if (self_.stopped) return;
+  Journals& journals = self_.shard.journals();
+  attempt == Attempt::kLast || self_.mutations.attempt_forgotten ? journals.Forget(self_.id, run)
+                                                                 : journals.Suspend(self_.id, run);
+  TieToChannels();
+}
+
+// The end of a turn or of a savepoint may still bring the request back.
+void KeptState::EndResumeIfDone() {
+  if (resume || (open() && turn->before.resume) || (savepoint && savepoint->resume)) return;
+  EndRun(kRunOfResume, Attempt::kLast);
 }
 
 // ---- Changes that go to the copies
@@ -196,8 +195,8 @@ void KeptState::Stage() {
 
 bool KeptState::StageUnlessSimple() {
   if (!dirty) return false;
-  // Queuing the changes for replication can wait if only the encoded state and the call records
-  // have changed. Any other changed data must be queued now. The next turn modifies such data in
+  // Queuing the changes for replication can wait if only the encoded state has
+  // changed. Any other changed data must be queued now. The next turn modifies such data in
   // place, so queuing it later would also replicate that turn's unfinished changes.
   if (!unsent.begun && !unsent.agenda) return true;
   Stage();
@@ -226,6 +225,10 @@ void KeptState::Hold(HoldKind kind, ReadTicket ticket, ActivationShard::Done don
 
 void KeptState::Expose() {
   has_local_calls = true;
+  PutEarlierIntoNextBatch();
+}
+
+void KeptState::PutEarlierIntoNextBatch() {
   StageEarlier();
   PutIntoNextBatch();
 }
@@ -243,19 +246,11 @@ void KeptState::MakeLocal(CallHeader& header) {
 }
 
 ActorChange KeptState::TakeChange() {
-  const absl::Time now = self_.Now();
-  if (now >= next_aging_) {
-    moved.all_records |= records.Age(now);
-    next_aging_ = now + kAgingInterval;
-  }
-  if (moved.all_records) writer_.StartOver();
   // If a turn is running, take only those of its changes that Persist() has saved.
   const bool resumes = open() ? turn->before.resume : resume;
-  const BooksSummary summary{next_turn, resumes ? resume_since : next_turn, resumes, has_called,
-                             agenda == nullptr ? Agenda() : *agenda};
-  BooksWriter::Piece piece = writer_.Write(now, summary, records, begun);
-  ActorChange change{.state = moved.state ? state : nullptr, .books = std::move(piece.bytes)};
-  if (!piece.whole) change.books_form = ActorUpdate::BooksForm::kAppended;
+  const ActorBooks books{{next_turn, resumes, agenda == nullptr ? Agenda() : *agenda}, begun};
+  ActorChange change{.state = moved.state ? state : nullptr,
+                     .books = books.Encode(begun == nullptr ? absl::Time() : self_.Now())};
   if (rows != nullptr) change.rows = rows->TakeChanges();
   moved = {};
   unsent = {};

@@ -37,7 +37,7 @@ enum class TurnKind : uint8_t {
 
 // What a running method passes on to the calls that it makes.
 struct TurnFrame {
-  // Id of the call that runs. The ids of the calls that it makes are derived from this id.
+  // Names the run, whose steps are named after it.
   Id128 inbound;
   // The actors that wait for this method, the first caller first. The running actor itself is last.
   std::vector<ChainLink> chain;
@@ -60,6 +60,9 @@ struct TurnFrame {
   // the ids of all that the method has called, and TakeId() throws FAILED for these (P6.8).
   void SpendIds();
   bool IsSpent(const ActorId& callee, uint64_t interface_id, uint16_t method_id) const;
+  std::optional<Id128> RunWithSteps() const {
+    return ordinals.empty() ? std::nullopt : std::optional(inbound);
+  }
   // Sets `inbound` and `chain` for the call `id` to the actor `self`. `callers` are the actors that
   // are waiting for this call.
   void Identify(const ActorId& self, Id128 id, const std::vector<ChainLink>& callers);
@@ -83,7 +86,7 @@ class KeptState {
   Snapshot TakeSnapshot() const;
   struct OpenTurn;
   void GoBack(OpenTurn& failed);
-  // Deletes the state and the rows, and cancels Resume(). Call records stay.
+  // Deletes the state and the rows, and cancels Resume().
   void Erase();
   // Saves the rows that the running turn has written. Throws FAILED if the savepoint has no room.
   void SaveRows();
@@ -106,7 +109,8 @@ class KeptState {
     bool earlier_unstaged = false;
     absl::InlinedVector<Letter, 1> letters;  // Told since the turn began or was saved.
     size_t letter_bytes = 0;
-    uint32_t told = 0;  // How many calls the turn has told in all.
+    uint32_t told = 0;     // How many calls the turn has told in all.
+    bool insists = false;  // troupe attempts the run again, unless it fails for good.
     bool met_congestion = false;
     bool met_flood = false;
     bool tentative = false;    // The call has a claim, so it may be undone after its end.
@@ -191,8 +195,12 @@ class KeptState {
   bool has_local_calls = false;
   HoldScope scope() const { return has_local_calls ? HoldScope::kExposed : HoldScope::kActor; }
 
-  // Returns the number of the oldest turn whose calls may still be repeated (P6.5).
-  uint64_t OldestRepeatable() const;
+  // Like Expose(), for a letter to another shard.
+  void PutEarlierIntoNextBatch();
+  // These end journals. MarkDirty() or Stage() must follow if the cause is in no batch yet.
+  enum class Attempt : uint8_t { kLast, kNotLast };
+  void EndRun(Id128 run, Attempt attempt);
+  void EndResumeIfDone();
 
   // Returns true if the call has the claim for which the savepoint was taken.
   bool IsOfSavepoint(const InboundCall& call) const {
@@ -203,7 +211,6 @@ class KeptState {
   bool has_unsaved_rows() const { return rows != nullptr && !rows->unsaved().empty(); }
   ActorRows& Rows();  // Makes `rows` if it is null.
 
-  RecordTable records;
   SharedBegun begun;                     // The running turn, if the copies know of it, or null.
   SharedAgenda agenda;                   // According to the saved rows. May be null.
   std::unique_ptr<ActorRows> rows;       // Null while the actor uses no module.
@@ -215,18 +222,12 @@ class KeptState {
   // restarted yet. It must run before all other turns.
   bool begins_anew = false;
   bool resume = false;  // RequestResume() was called, and CancelResume() was not.
-  // Number of the turn that called RequestResume(). The called actors keep their records of this
-  // turn's calls until Resume() is done, because Resume() may repeat calls.
-  uint64_t resume_since = 0;
   uint64_t next_turn = 1;
-  // True if the actor has called other actors, which may still have records of these calls.
-  bool has_called = false;
 
   // Flags for the parts of the actor that have changed since they were last replicated, and that
   // must go into the next message to the copies.
   struct Moved {
     bool state = false;
-    bool all_records = false;  // All call records, not only changed ones.
   } moved;
   struct Unsent {
     bool begun = false;
@@ -241,9 +242,7 @@ class KeptState {
   void PutIntoNextBatch();
 
   ActorSelf& self_;
-  BooksWriter writer_;
   bool tied_to_channels_ = false;
-  absl::Time next_aging_ = absl::InfinitePast();
 };
 
 }  // namespace troupe

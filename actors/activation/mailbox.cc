@@ -43,28 +43,12 @@ bool Mailbox::PutWake(TableId part) {
 
 Mailbox::Entry Mailbox::Take(size_t index) {
   auto entry = kj::mv(entries_[index]);
-  entries_.erase(entries_.begin() + static_cast<ptrdiff_t>(index));
+  index == 0 ? entries_.pop_front()
+             : (void)entries_.erase(entries_.begin() + static_cast<ptrdiff_t>(index));
   if (entry.call.get() != nullptr) CountOut(*entry.call);
   if (index < last_match_) --last_match_;
   waking_ &= ~SetOf(entry.part);
-  if (index < skipped()) {
-    if (const ActorCall* by = entry.by_actor()) {
-      if (--skipped_->by_caller.at(by->caller) == 0) skipped_->by_caller.erase(by->caller);
-    }
-    if (--skipped_->count == 0) RestartSearch();
-  }
   return entry;
-}
-
-void Mailbox::Skip() {
-  if (skipped_ == nullptr) skipped_ = std::make_unique<Skipped>();
-  if (const ActorCall* by = entries_[skipped_->count++].by_actor()) {
-    ++skipped_->by_caller[by->caller];
-  }
-}
-
-bool Mailbox::HasSkippedCallOf(const ActorId& caller) const {
-  return skipped_ != nullptr && skipped_->by_caller.contains(caller);
 }
 
 std::optional<size_t> Mailbox::Find(Matches matches) const {
@@ -90,7 +74,6 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeCalls(Matches matches) {
     out.push_back(kj::mv(entry.call));
     return true;
   });
-  if (!out.empty()) RestartSearch();
   return out;
 }
 
@@ -105,34 +88,18 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeReturned(
   });
 }
 
-std::vector<kj::Own<InboundCall>> Mailbox::TakeLate(
-    absl::Time now, kj::Function<void(kj::Own<InboundCall>&)> pass_on) {
-  std::vector<kj::Own<InboundCall>> late;
+std::vector<kj::Own<InboundCall>> Mailbox::TakeLate(absl::Time now) {
   first_deadline_ = absl::InfiniteFuture();
-  std::erase_if(entries_, [&](Entry& entry) {
-    auto& call = entry.call;
-    if (call.get() == nullptr) return false;
-    if (call->deadline() <= now) {
-      CountOut(*call);
-      pass_on(call);
-      if (call->deadline() <= now) {
-        late.push_back(kj::mv(call));
-        return true;
-      }
-      CountIn(*call);
-    }
-    first_deadline_ = std::min(first_deadline_, call->deadline());
-    return false;
+  return TakeCalls([&](const InboundCall& call) {
+    if (call.deadline() > now) first_deadline_ = std::min(first_deadline_, call.deadline());
+    return call.deadline() <= now;
   });
-  if (!late.empty()) RestartSearch();
-  return late;
 }
 
 std::deque<Mailbox::Entry> Mailbox::TakeAll() {
   waking_ = 0;
   calls_of_clients_ = 0;
   by_claim_ = nullptr;
-  RestartSearch();
   return std::exchange(entries_, {});
 }
 

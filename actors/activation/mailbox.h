@@ -6,7 +6,6 @@
 
 #include <cstddef>
 #include <deque>
-#include <map>
 #include <memory>
 #include <optional>
 #include <variant>
@@ -34,10 +33,6 @@ class Mailbox {
     kj::Own<InboundCall> call;         // Null if the entry is no call.
     kj::Own<ActorTimer::Entry> timer;  // Null if the entry is no timer.
     TableId part = 0;                  // 0 if the entry wakes no part.
-    // Returns null unless the entry is a call that a turn of an actor has made.
-    const ActorCall* by_actor() const {
-      return call.get() == nullptr ? nullptr : std::get_if<ActorCall>(&call->header().id);
-    }
   };
 
   explicit Mailbox(const ActorSelf& self) : self_(self) {}
@@ -71,30 +66,14 @@ class Mailbox {
   // another actor, which now calls this actor back. `is_open` says whether a turn is still running.
   std::vector<kj::Own<InboundCall>> TakeReturned(kj::Function<bool(const ChainLink&)> is_open);
 
-  // If the actor has no room to record the answer of the first call, that call waits, and later
-  // calls from other actors may run first (P6.5). skipped() returns how many entries the search for
-  // such a later call has already rejected. The next search continues there, instead of reading the
-  // whole mailbox again. Removing several entries at once restarts the search.
-  size_t skipped() const { return skipped_ == nullptr ? 0 : skipped_->count; }
-  void Skip();  // Skips the entry with the index skipped().
-  bool HasSkippedCallOf(const ActorId& caller) const;
-  void RestartSearch() { skipped_.reset(); }
-
   // No waiting call has a deadline before this time.
   absl::Time first_deadline() const { return first_deadline_; }
-  // Removes and returns the calls whose deadline has passed. Before that, passes each of them to
-  // `pass_on`, which may replace it by a repeat of the same call with a later deadline.
-  std::vector<kj::Own<InboundCall>> TakeLate(absl::Time now,
-                                             kj::Function<void(kj::Own<InboundCall>&)> pass_on);
+  // Removes and returns the calls whose deadline has passed.
+  std::vector<kj::Own<InboundCall>> TakeLate(absl::Time now);
   // Removes and returns all entries.
   std::deque<Entry> TakeAll();
 
  private:
-  struct Skipped {
-    size_t count = 0;
-    std::map<ActorId, size_t> by_caller;  // How many of the entries are calls by each actor.
-  };
-
   // Update the counts below when a call enters or leaves the mailbox.
   void CountIn(const InboundCall& call);
   void CountOut(const InboundCall& call);
@@ -105,7 +84,6 @@ class Mailbox {
   std::unique_ptr<absl::flat_hash_map<Id128, size_t>> by_claim_;
   mutable size_t last_match_ = 0;  // The index at which Contains() has found a call last time.
   size_t calls_of_clients_ = 0;
-  std::unique_ptr<Skipped> skipped_;  // Null if no entry is skipped.
   absl::Time first_deadline_ = absl::InfiniteFuture();
   bool has_returned_ = false;  // True if a running turn perhaps waits for a call in this mailbox.
   TableSet waking_ = 0;        // The parts that have an entry.

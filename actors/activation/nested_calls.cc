@@ -10,10 +10,12 @@
 
 namespace troupe {
 
-kj::Exception StillRunning(const ActorSelf& self, const InboundCall& call) {
-  return Overloaded(absl::StrCat(self.Describe(call),
-                                 " is still running at its deadline; it goes on, and a retry under "
-                                 "the same id would get its answer"));
+void SayStillRunning(const ActorSelf& self, InboundCall& call) {
+  if (IsLetter(call.header().id) || call.answered()) return;
+  call.Finish(
+      Overloaded(absl::StrCat(self.Describe(call),
+                              " is still running at its deadline; it goes on, and a retry under "
+                              "the same id would get its answer")));
 }
 
 kj::Exception CallCycle(const ActorSelf& self, const InboundCall& call) {
@@ -45,7 +47,7 @@ void NestedCalls::Run() {
     if (next == waiting_.end()) return;
     auto call = kj::mv(*next);
     waiting_.erase(next);
-    if (!parts_.calls.WaitedInVain(call, parts_.self.Now())) Start(kj::mv(call));
+    if (!parts_.calls.WaitedInVain(*call, parts_.self.Now())) Start(kj::mv(call));
   }
 }
 
@@ -64,12 +66,8 @@ void NestedCalls::Start(kj::Own<InboundCall> call) {
   frame.read_only = run.read_only;
   frame.relay = kept.Frame().relay;
   call->NoteBegin();
-  if (!run.read_only) {
-    kept.records.AdvanceFloor(self.Now(), id, self.mutations);
-    run.argument_hash = calls.HashOf(id);
-    frame.resumable = self.InfoOf(*call).resumable;
-    frame.interrupted = calls.WasInterrupted(*call);
-  }
+  frame.resumable = self.InfoOf(*call).resumable;
+  frame.interrupted = header.interrupted;
   run.before = kept.TakeSnapshot();
   run.outer = std::exchange(kept.turn->frame, std::move(frame));
   run.context = kj::refcounted<MethodContext>(call->params(), origins.OfTurns());
@@ -118,6 +116,7 @@ void NestedCalls::End(NestedRun& run) {
   call->NoteEnd();
   auto& frame = parts_.kept.turn->frame;
   have_called_ |= !frame.ordinals.empty();
+  if (const auto id = frame.RunWithSteps()) parts_.kept.EndRun(*id, KeptState::Attempt::kLast);
   frame = std::move(run.outer);
   CallOutcome outcome;
   auto failure = kj::mv(run.failure);
@@ -125,9 +124,8 @@ void NestedCalls::End(NestedRun& run) {
     failure = run.context->TakeResults([&] { return parts_.self.Describe(*call); }, outcome);
   }
   if (!run.read_only) {
-    const auto& id = call->header().id;
-    Keep(run, failure, outcome, id);
-    parts_.calls.AnswerRepeats(id, run.argument_hash);
+    Keep(run, failure, outcome, *call);
+    if (IsLetter(call->header().id)) return call->Finish(std::move(outcome));
   } else KJ_IF_MAYBE (e, failure) {
     outcome.emplace<kj::Exception>(kj::mv(*e));
   }
@@ -141,7 +139,7 @@ void NestedCalls::End(NestedRun& run) {
 // the nested call has changed the actor and then failed, makes the whole turn fail, because the
 // changes of one nested call cannot be undone alone.
 void NestedCalls::Keep(NestedRun& run, kj::Maybe<kj::Exception>& failure, CallOutcome& outcome,
-                       const CallId& id) {
+                       const InboundCall& call) {
   const auto& self = parts_.self;
   bool changed = true;
   auto unsaved = kj::runCatchingExceptions([&] { changed = HasChanged(run); });
@@ -158,7 +156,7 @@ void NestedCalls::Keep(NestedRun& run, kj::Maybe<kj::Exception>& failure, CallOu
     }
     outcome.emplace<kj::Exception>(kj::cp(*e));
   }
-  parts_.calls.Record(id, run.argument_hash, outcome);
+  parts_.calls.Store(call, &outcome);
   self.turns.StageOpenTurn();
 }
 
@@ -169,9 +167,7 @@ bool NestedCalls::HasChanged(const NestedRun& run) const {
 
 void NestedCalls::RecordBegun() {
   for (const auto& run : runs_) {
-    if (run->read_only) continue;
-    parts_.kept.records.Add(parts_.self.Now(), run->call->header().id, run->argument_hash,
-                            RecordStatus::kBegun, "");
+    if (!run->read_only) parts_.calls.Store(*run->call, nullptr);
   }
 }
 
@@ -186,17 +182,16 @@ void NestedCalls::CutShort(const kj::Exception& why) {
 }
 
 void NestedCalls::CheckDeadlines(absl::Time now, const std::function<std::string()>& running) {
-  for (auto& call : waiting_) parts_.calls.PassOn(call, now);
   for (auto& call : TakeLateCalls(waiting_, now)) {
     const auto why = absl::StrCat(parts_.self.Describe(*call),
                                   " did not get its turn before its deadline: ", running(),
                                   " runs, and another call runs within it");
-    parts_.calls.EndLate(kj::mv(call), why);
+    call->Finish(Overloaded(why));
   }
   if (closed_) return;
   for (auto& run : runs_) {
     if (run->call.get() == nullptr || run->call->deadline() > now) continue;
-    run->call->Finish(StillRunning(parts_.self, *run->call));
+    SayStillRunning(parts_.self, *run->call);
   }
 }
 

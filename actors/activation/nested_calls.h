@@ -16,7 +16,7 @@
 #include "kj/async.h"
 #include "troupe/actors/activation/actor_object.h"
 #include "troupe/actors/activation/actor_self.h"
-#include "troupe/actors/activation/call_book.h"
+#include "troupe/actors/activation/call_answers.h"
 #include "troupe/actors/activation/call_origins.h"
 #include "troupe/actors/activation/kept_state.h"
 
@@ -28,7 +28,7 @@ class NestedCalls {
   struct Parts {
     ActorSelf& self;
     KeptState& kept;
-    CallBook& calls;
+    CallAnswers& calls;
     CallOrigins& origins;
     ActorObject& object;
   };
@@ -75,7 +75,6 @@ class NestedCalls {
   // turn.
   struct NestedRun {
     kj::Own<InboundCall> call;
-    uint64_t argument_hash = 0;
     bool read_only = false;
     kj::Own<MethodContext> context;
     TurnFrame outer;  // KeptState::turn->frame as it was before this call.
@@ -90,7 +89,7 @@ class NestedCalls {
   void EndThoseOver();
   void End(NestedRun& run);
   void Keep(NestedRun& run, kj::Maybe<kj::Exception>& failure, CallOutcome& outcome,
-            const CallId& id);
+            const InboundCall& call);
   bool HasChanged(const NestedRun& run) const;
 
   const Parts parts_;
@@ -103,8 +102,8 @@ class NestedCalls {
   kj::Maybe<kj::Exception> spoiled_;
 };
 
-// Returns the error for a call that is still running at its deadline.
-kj::Exception StillRunning(const ActorSelf& self, const InboundCall& call);
+// Answers a call that still runs at its deadline. A letter keeps its real answer for the journal.
+void SayStillRunning(const ActorSelf& self, InboundCall& call);
 
 // Returns the error for a call that would never be answered: the actor's running turn waits for
 // this call, and the call would have to wait for the end of this turn.

@@ -13,14 +13,14 @@
 #include "kj/async.h"
 #include "troupe/actors/activation/actor_object.h"
 #include "troupe/actors/activation/actor_self.h"
-#include "troupe/actors/activation/call_book.h"
+#include "troupe/actors/activation/call_answers.h"
 #include "troupe/actors/activation/call_origins.h"
 
 namespace troupe {
 
 class ReadTurns {
  public:
-  ReadTurns(ActorSelf& self, KeptState& kept, CallBook& calls, CallOrigins& origins,
+  ReadTurns(ActorSelf& self, KeptState& kept, CallAnswers& calls, CallOrigins& origins,
             ActorObject& object)
       : self_(self), kept_(kept), calls_(calls), origins_(origins), object_(object) {}
   KJ_DISALLOW_COPY(ReadTurns);
@@ -54,7 +54,7 @@ class ReadTurns {
 
   ActorSelf& self_;
   KeptState& kept_;
-  CallBook& calls_;
+  CallAnswers& calls_;
   CallOrigins& origins_;
   ActorObject& object_;
   std::map<uint64_t, std::unique_ptr<Read>> reads_;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/names/observer_key.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
 #include "troupe/runtime/destroy_later.h"
@@ -73,11 +74,13 @@ void ResumeRunner::End(kj::Maybe<kj::Exception> failure) {
       log.Debug("Resume() failed, and will be tried again", fields);
     }
   }
+  kept_.EndResumeIfDone();  // It may have made calls after CancelResume().
   pause_ = failure == nullptr ? absl::ZeroDuration() : pause_;
   BeginAnew();
 }
 
 void ResumeRunner::Drop() {
+  ++run_;
   KJ_IF_MAYBE (running, running_) {
     DestroyLater(self_.tasks, kj::mv(*running));
     running_ = nullptr;
@@ -134,26 +137,42 @@ kj::Promise<void> ResumeRunner::Pause(absl::Duration time) {
   return self_.host.timer().afterDelay(ToKj(time));
 }
 
-// Sends one call of a sequence, for example the messages of a topic to one subscriber. To callees,
-// each sequence looks like a separate caller with a name of its own (P6.19).
+void ResumeRunner::Forget(Id128 first, Id128 last) {
+  auto forget = [this, first, last, run = run_] {
+    if (self_.stopped || run != run_) return;  // The turn was undone.
+    kept_.PutEarlierIntoNextBatch();
+    self_.shard.journals().Forget(self_.id, kRunOfResume, first, last);
+  };
+  self_.tasks.add(TurnOver().then(kj::mv(forget), [](kj::Exception&&) {}));
+}
+
 kj::Promise<Payload> ResumeRunner::Call(NumberedCall call) {
-  CallHeader header{
-      .actor = call.target, .interface_id = call.interface_id, .method_id = call.method_id};
-  auto id = self_.CallOf(call.number, call.oldest,
-                         Id128{self_.shard.lineage() << 1 | (call.part & 1), call.number});
-  id.caller = {self_.id.type, absl::StrCat(self_.id.key, "\n", call.sequence)};
-  id.told = call.told;
-  id.repeats = true;
-  header.id = std::move(id);
-  header.metadata = std::move(call.metadata);
+  const Id128 step = NumberedCall::IdOf(call.sequence, call.number, call.part);
+  const uint64_t lineage = self_.shard.lineage();
+  ActorCall id{self_.id, {step.hi ^ lineage << 48, step.lo}, call.told, true, lineage, call.number};
+  if (IsObserverKey(call.target.key)) {
+    absl::StrAppend(&id.caller.key, "\n", call.sequence);  // It keeps one number for each caller.
+  } else if (call.oldest > 0) {
+    Forget(NumberedCall::IdOf(call.sequence, 0, 0),
+           NumberedCall::IdOf(call.sequence, call.oldest - 1, 1));
+  }
+  Ask ask{{.actor = call.target,
+           .interface_id = call.interface_id,
+           .method_id = call.method_id,
+           .id = std::move(id),
+           .metadata = std::move(call.metadata)},
+          std::move(call.params),
+          {},
+          kRunOfResume,
+          step};
   // Wait for the end of the turn that is running now, but not for turns that begin later.
-  auto safe = TurnOver().then([this] { return kept_.EarlierSafe(); });
-  return safe.then([this, header = std::move(header),
-                    params = std::move(call.params)]() mutable -> kj::Promise<Payload> {
-    if (self_.stopped) return Disconnected("the calling actor has been deactivated");
-    return self_.caller.Call(std::move(header), std::move(params), self_.Now() + kDeadlineDefault,
-                             nullptr);
-  });
+  return TurnOver().then(
+      [this, ask = std::move(ask), run = run_]() mutable -> kj::Promise<Payload> {
+        if (self_.stopped || run != run_)
+          return Disconnected("the calling actor has been deactivated");
+        ask.deadline = self_.Now() + kDeadlineDefault;
+        return owner_.origins().CallOfResume(std::move(ask));
+      });
 }
 
 }  // namespace troupe

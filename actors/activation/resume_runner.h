@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/actor_self.h"
+#include "troupe/actors/activation/call_origins.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/calls/numbered_call.h"
@@ -24,7 +25,7 @@ class ResumeRunner final : private ResumeContext {
   class Owner {
    public:
     virtual ActorBase* ReadyObject() = 0;  // Null if no object is ready.
-    virtual kj::Own<CallOrigin> ResumeOrigin() = 0;
+    virtual CallOrigins& origins() = 0;
 
    protected:
     ~Owner() = default;
@@ -69,12 +70,14 @@ class ResumeRunner final : private ResumeContext {
   // Implements ResumeContext.
   kj::Promise<void> InTurn(kj::Function<void()> work) override;
   kj::Promise<void> Pause(absl::Duration time) override;
+  void Forget(Id128 first, Id128 last) override;
   kj::Promise<Payload> Call(NumberedCall call) override;
-  kj::Own<CallOrigin> ResumeOrigin() override { return owner_.ResumeOrigin(); }
+  kj::Own<CallOrigin> ResumeOrigin() override { return owner_.origins().OfResume(); }
 
   ActorSelf& self_;
   KeptState& kept_;
   Owner& owner_;
+  uint32_t run_ = 0;        // Rises whenever a Resume() is dropped.
   bool scheduled_ = false;  // Resume() is about to start, or runs.
   bool due_ = false;
   std::list<InternalTurn> turns_;

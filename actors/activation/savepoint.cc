@@ -20,9 +20,9 @@ std::unique_ptr<Savepoint> Savepoint::Load(ActorRows& rows) {
   const Row head = rows.Read(kSavepointHead);
   if (head == nullptr) return nullptr;
   MessageIn<wire::Savepoint> in(*head);
-  auto out = std::make_unique<Savepoint>(
-      Savepoint{in->getHolder(), ReadId(in->getClaim()), TextOf(in->getNote()), in->getTurn(),
-                rows.Read(kSavedState), in->getResume(), in->getResumeSince()});
+  auto out = std::make_unique<Savepoint>(Savepoint{in->getHolder(), ReadId(in->getClaim()),
+                                                   TextOf(in->getNote()), in->getTurn(),
+                                                   rows.Read(kSavedState), in->getResume()});
   if (out->state == nullptr) out->state = std::make_shared<const std::string>();
   for (const uint64_t id : in->getChanged()) out->changed.insert(id);
   out->bytes = in->getBytes();
@@ -43,7 +43,6 @@ void Savepoint::WriteHead(ActorRows& rows) const {
   out->setNote(DataOf(note));
   out->setTurn(turn);
   out->setResume(resume);
-  out->setResumeSince(resume_since);
   auto ids = out->initChanged(static_cast<unsigned>(changed.size()));
   for (unsigned i = 0; const uint64_t id : changed) ids.set(i++, id);
   out->setBytes(bytes);

@@ -33,7 +33,6 @@ struct Savepoint {
   uint64_t turn = 0;  // The first tentative turn.
   Row state;
   bool resume = false;
-  uint64_t resume_since = 0;
   std::set<uint64_t> changed = {};  // The ids of the rows that tentative turns have changed.
   size_t bytes = 0;                 // The size of their old values.
   Row letters = nullptr;            // What tentative turns have told.

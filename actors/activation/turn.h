@@ -15,7 +15,6 @@ struct Activation::Turn {
 
   // Used in turns that run a call. `call` is null in other turns, and when the method has ended.
   kj::Own<InboundCall> call;
-  uint64_t argument_hash = 0;
   kj::Own<MethodContext> context;
 
   // Used in turns that no call has started, such as the turn of a timer.
@@ -29,7 +28,6 @@ struct Activation::Turn {
   // checkpoint). If the turn then fails, the actor returns to its last saved state, even if its
   // type normally keeps the changes of failed turns (kResume, P6.28).
   bool checkpoint_failed = false;
-  bool insists = false;      // troupe makes the turn's call again, unless it fails for good.
   uint32_t frees_bytes = 0;  // By ending its letter, if its call is one.
   // The encoded state before the turn. If it is not set, KeptState::state is that state.
   std::optional<std::string> state_before;

@@ -93,7 +93,6 @@ bool TurnContext::Interrupted() const { return kept_.open() && kept_.turn->frame
 
 void TurnContext::RequestResume() {
   kept_.RequireTurnThatGoesOn("RequestResume()");
-  if (!kept_.resume && !kept_.turn->before.resume) kept_.resume_since = kept_.turn->number;
   kept_.resume = true;
 }
 

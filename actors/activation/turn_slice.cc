@@ -7,7 +7,10 @@ namespace troupe {
 kj::Promise<void> TurnSlice::NextLook(Actor actor) {
   auto wake = kj::newPromiseAndFulfiller<void>();
   (actor == Actor::kHasRun ? have_run_ : arrived_).push_back(kj::mv(wake.fulfiller));
-  if (!std::exchange(waking_, true)) WakeInNextSlice();
+  if (!std::exchange(waking_, true)) {
+    overload_.OnSaturated(asked_);
+    WakeInNextSlice();
+  }
   return kj::mv(wake.promise);
 }
 

@@ -16,6 +16,7 @@
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "kj/timer.h"
+#include "troupe/actors/activation/overload.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/tasks.h"
 
@@ -59,6 +60,13 @@ class TurnSlice {
   enum class Actor : uint8_t { kHasWaited, kHasRun };
   kj::Promise<void> NextLook(Actor actor);
 
+  void OnTurn() {
+    if (waking_) overload_.OnTurn(asked_);
+  }
+  size_t waiting() const { return due_.size() + arrived_.size() + have_run_.size(); }  // Actors.
+  bool saturated() const { return waking_; }
+  Overload& overload() { return overload_; }
+
  private:
   using Waiter = kj::Own<kj::PromiseFulfiller<void>>;
 
@@ -79,6 +87,7 @@ class TurnSlice {
   // The actor that was just woken gets a turn, even if the slice ends at this moment. Otherwise it
   // would lose its place in the queue.
   bool turn_promised_ = false;
+  Overload overload_;
   Tasks tasks_;
 };
 

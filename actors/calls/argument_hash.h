@@ -1,5 +1,5 @@
-// ArgumentHash(): a hash of the method and the parameters of a call. It is part of the call's
-// record, so that an actor notices if an id comes again with other arguments (P6.3).
+// ArgumentHash(): a hash of the method and the parameters of a call. By it, a shard notices
+// if a step or a key comes again with other arguments (docs/channels.md C11, C19).
 //
 // Pure. It finds mistakes, and does not resist attacks. Source: the mixing step of Wang Yi, wyhash.
 #pragma once

@@ -18,12 +18,28 @@ Id128 HashId(const HashInput& input) {
   return {input.Hash(kIdKey[0], kIdKey[1]), input.Hash(kIdKey[1], kIdKey[0])};
 }
 
-void EncodeId(const Id128& from, wire::Id128::Builder out) {
-  out.setHi(from.hi);
-  out.setLo(from.lo);
+void EncodeSending(const Sending& from, wire::CallFrame::Sending::Builder out) {
+  out.setSenderHi(from.sender.hi);
+  out.setSenderLo(from.sender.lo);
+  out.setSequence(from.sequence);
+  out.setLane(from.lane);
+  out.setPrevious(from.previous);
+  out.setFirstOpen(from.first_open);
+  if (!from.ended.empty()) out.setEnded(kj::arrayPtr(from.ended.data(), from.ended.size()));
 }
 
-Id128 DecodeId(wire::Id128::Reader in) { return {in.getHi(), in.getLo()}; }
+Sending DecodeSending(uint64_t number, wire::CallFrame::Sending::Reader in) {
+  Sending out{{in.getSenderHi(), in.getSenderLo()},
+              number,
+              in.getSequence(),
+              in.getLane(),
+              in.getPrevious(),
+              in.getFirstOpen()};
+  if (!in.hasEnded()) return out;
+  KJ_REQUIRE(in.getEnded().size() <= kEndedCallsMax, "a call names too many calls that have ended");
+  for (const uint64_t sequence : in.getEnded()) out.ended.push_back(sequence);
+  return out;
+}
 
 }  // namespace
 
@@ -46,29 +62,24 @@ void EncodeCall(uint64_t number, const CallHeader& header, absl::Duration time_l
   out.setMethod(header.method_id);
   out.setTimeLeftMs(static_cast<uint32_t>(std::clamp<int64_t>(
       absl::ToInt64Milliseconds(time_left), 0, absl::ToInt64Milliseconds(kDeadlineMax))));
-  if (const auto* client = std::get_if<ClientCall>(&header.id)) {
-    auto id = out.initId().initClient();
-    EncodeId(client->client, id.initClient());
-    id.setSequence(client->sequence);
-    id.setFirstIncomplete(client->first_incomplete);
+  const auto* client = std::get_if<ClientCall>(&header.id);
+  const Id128& name = client != nullptr ? client->client : std::get<ActorCall>(header.id).id;
+  out.setIdHi(name.hi);
+  out.setIdLo(name.lo);
+  if (client != nullptr) {
+    out.getId().initClient().setSequence(client->sequence);
   } else {
     const auto& call = std::get<ActorCall>(header.id);
-    auto id = out.initId().initActor();
+    auto id = out.getId().initActor();
     EncodeActor(call.caller, id.initCaller());
-    id.setLineage(call.lineage);
-    id.setEpoch(call.epoch);
-    id.setTurn(call.turn);
-    id.setMark(call.oldest_repeatable);
-    EncodeId(call.id, id.initId());
     id.setTold(call.told);
     id.setRepeats(call.repeats);
+    id.setEra(call.era);
+    id.setNumber(call.number);
     id.setRelay(call.relay);
-    if (call.shard) id.setCallerShard(*call.shard + 1);
   }
-  auto lane = out.initLane();
-  lane.setOrigin(header.lane.origin);
-  lane.setNumber(header.lane.number);
-  lane.setAttempt(header.lane.attempt);
+  EncodeSending(header.sending, out.getSending());
+  out.setPatience(header.patience);
   out.setByActor(header.by_actor);
   if (!header.metadata.empty()) {
     EncodeMetadata(header.metadata,
@@ -88,22 +99,24 @@ CallHeader DecodeCall(wire::CallFrame::Reader in) {
   out.actor = DecodeActor(in.getActor());
   out.interface_id = in.getInterface();
   out.method_id = in.getMethod();
+  const Id128 name{in.getIdHi(), in.getIdLo()};
   if (in.getId().isClient()) {
-    auto id = in.getId().getClient();
-    out.id = ClientCall{DecodeId(id.getClient()), id.getSequence(), id.getFirstIncomplete()};
+    out.id = ClientCall{name, in.getId().getClient().getSequence()};
   } else {
     auto id = in.getId().getActor();
-    ActorCall call{
-        DecodeActor(id.getCaller()), id.getLineage(), id.getEpoch(), id.getTurn(), id.getMark(),
-        DecodeId(id.getId()),        id.getTold()};
-    call.repeats = id.getRepeats();
-    call.relay = id.getRelay();
-    if (id.getCallerShard() > 0) call.shard = id.getCallerShard() - 1;
-    out.id = std::move(call);
+    out.id = ActorCall{DecodeActor(id.getCaller()),
+                       name,
+                       id.getTold(),
+                       id.getRepeats(),
+                       id.getEra(),
+                       id.getNumber(),
+                       id.getRelay()};
   }
-  out.lane = {in.getLane().getOrigin(), in.getLane().getNumber(), in.getLane().getAttempt()};
+  out.sending = DecodeSending(in.getNumber(), in.getSending());
+  out.patience = in.getPatience();
   out.by_actor = in.getByActor();
   if (in.hasMetadata()) out.metadata = DecodeMetadata(in.getMetadata());
+  if (!in.hasChain()) return out;
   KJ_REQUIRE(in.getChain().size() <= kChainMax, "the chain of calls within calls is too long");
   for (auto actor : in.getChain()) out.chain.push_back({DecodeActor(actor), 0});
   const auto turns = in.getChainTurns();
@@ -116,6 +129,24 @@ CallHeader DecodeCall(wire::CallFrame::Reader in) {
 kj::Exception ResultsTooLarge(const std::string& what, size_t bytes) {
   return Failed(absl::StrCat("the results of ", what, " are ", bytes, " bytes; at most ",
                              kCallBytesMax, " can be sent"));
+}
+
+kj::Exception RetryMismatch(const std::string& what) {
+  return Failed(absl::StrCat("RetryMismatch: ", what,
+                             " came again under the same id with other arguments: a turn that ran "
+                             "again made other calls than before, or two calls have the same id"),
+                ErrorCode::kRetryMismatch);
+}
+
+kj::Exception ArrivedLate(const std::string& actor) {
+  return Overloaded(absl::StrCat("the call to ", actor, " arrived after its deadline"),
+                    ErrorCode::kArrivedLate);
+}
+
+absl::Time DeadlineHere(absl::Time now, absl::Duration time_left) {
+  const int64_t micros =
+      absl::ToInt64Microseconds(std::clamp(time_left, -kDeadlineMax, kDeadlineMax));
+  return now + absl::Microseconds(micros - std::min<int64_t>(micros / 20, 100'000));
 }
 
 void InboundCall::NoteTime(const CallOutcome& outcome) {
@@ -150,6 +181,7 @@ void SendAnswer(FrameStream& stream, uint64_t number, CallOutcome&& outcome, uin
     const auto& moved = std::get<Moved>(outcome);
     auto out = answer.initMoved();
     out.setMapVersion(std::max(moved.map_version, map_version));
+    out.setComeBackInMs(static_cast<uint32_t>(absl::ToInt64Milliseconds(moved.come_back_in)));
     out.setText(kj::StringPtr(moved.text.c_str(), moved.text.size()));
   }
   stream.Send(wire::KIND_ANSWER, message);
@@ -166,7 +198,8 @@ CallOutcome ReadAnswer(kj::Own<Frame> frame) {
       break;
   }
   auto moved = answer.getMoved();
-  return Moved{moved.getMapVersion(), std::string(moved.getText().begin(), moved.getText().size())};
+  return Moved{moved.getMapVersion(), std::string(moved.getText().begin(), moved.getText().size()),
+               absl::Milliseconds(moved.getComeBackInMs())};
 }
 
 Id128 DerivedId(const Id128& inbound, const ActorId& callee, uint64_t interface_id,

@@ -6,6 +6,7 @@
 // deadline is sent instead.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -29,15 +30,6 @@ class Frame;
 class FrameStream;
 struct MethodInfo;
 
-// Identifies the lane of a call. A lane consists of the calls of one caller to one actor, in order
-// (P6.9). If the receiver refuses a call, it also refuses the lane's later calls that have the same
-// `attempt`. The caller then raises `attempt`, and sends all of these calls again, in order.
-struct CallLane {
-  uint64_t origin = 0;  // Random number of the caller's router.
-  uint64_t number = 0;
-  uint32_t attempt = 0;
-};
-
 // An actor that waits for the answer to a call. `turn` identifies which running method of this
 // actor waits (see LinkOf()). It is 0 if this is not known.
 struct ChainLink {
@@ -60,13 +52,15 @@ struct CallHeader {
   CallId id = {};
   // The actors that wait for the answer to this call, the outermost caller first.
   std::vector<ChainLink> chain = {};
-  CallLane lane = {};
+  Sending sending = {};
   std::shared_ptr<const Claim> claim = nullptr;  // Set by Module::Unwrap(), and never sent.
   CallMetadata metadata = {};
   // True if the call comes from actor code, although `id` has the form of a client's call. This is
   // the case for calls from `$readOnly` methods, from stateless pool objects, and from an actor's
   // helper objects (children.h).
   bool by_actor = false;
+  wire::Patience patience = wire::Patience::WILL_WAIT;
+  bool interrupted = false;  // An earlier run of its method has called Persisted(). Never sent.
   // Not 0 for a local call: a call between two actors of one shard that does not wait for
   // replication (P6.24). The value is the shard's epoch. The call may depend on changes that only
   // this primary has, so it never leaves the process, and does not run in another epoch.
@@ -79,6 +73,7 @@ struct CallHeader {
 struct Moved {
   uint64_t map_version = 0;
   std::string text;
+  absl::Duration come_back_in = absl::ZeroDuration();  // Not zero if the worker is overloaded.
 };
 
 using CallOutcome = std::variant<Payload, kj::Exception, Moved>;
@@ -98,17 +93,23 @@ class CallHook {
 class InboundCall {
  public:
   using Answer = kj::Function<void(CallOutcome&&)>;
+  class Watcher {
+   public:
+    virtual void OnClosed(InboundCall& call) = 0;  // It is being destroyed.
+
+   protected:
+    ~Watcher() = default;
+  };
 
   template <typename Header>
   InboundCall(Header&& header, Payload params, absl::Time deadline, Answer answer)
       : header_(std::forward<Header>(header)),
         params_(std::move(params)),
         deadline_(deadline),
-        answer_(kj::mv(answer)) {
-    std::visit([deadline](auto& id) { id.deadline = deadline; }, header_.id);
-  }
+        answer_(kj::mv(answer)) {}
   ~InboundCall() noexcept(false) {
     if (!answered_) Finish(Moved{0, "the node stopped serving before the call ran"});
+    if (watcher != nullptr) watcher->OnClosed(*this);
   }
   KJ_DISALLOW_COPY(InboundCall);
 
@@ -117,12 +118,14 @@ class InboundCall {
   absl::Time deadline() const { return deadline_; }
   absl::Time arrived() const { return arrived_; }  // Set by Measure().
   bool answered() const { return answered_; }
+  bool sent_back() const { return sent_back_; }  // The answer was Moved.
 
   // Answers the call. Does nothing if the call was already answered, for example because its
   // deadline has passed.
   void Finish(CallOutcome&& outcome) {
     if (answered_) return;
     answered_ = true;
+    sent_back_ = std::holds_alternative<Moved>(outcome);
     if (times_ != nullptr) NoteTime(outcome);
     if (hook_) hook_->OnFinish(outcome);
     answer_(std::move(outcome));
@@ -136,13 +139,10 @@ class InboundCall {
   }
 
   void SetMetadata(CallMetadata metadata) { header_.metadata = std::move(metadata); }
-  void MakeLocal(Epoch epoch) { header_.local_epoch = epoch; }
+  void ExtendDeadline(absl::Time deadline) { deadline_ = std::max(deadline_, deadline); }
+  CallHeader& ChangeHeader() { return header_; }
   void SetHook(std::unique_ptr<CallHook> hook) { hook_ = std::move(hook); }
   bool hooked() const { return hook_ != nullptr; }
-  void TakeHook(InboundCall& other) {
-    std::swap(hook_, other.hook_);
-    std::swap(header_.metadata, other.header_.metadata);
-  }
   void NoteBegin() {
     if (hook_) hook_->OnBegin();
   }
@@ -152,6 +152,7 @@ class InboundCall {
 
   // The called method, once the node has looked it up. Null before that.
   mutable const MethodInfo* method = nullptr;
+  Watcher* watcher = nullptr;
 
   // Drops the call without an answer, because the event loop of its caller has ended.
   void Abandon() { answered_ = true; }
@@ -167,15 +168,14 @@ class InboundCall {
   CallTimes* times_ = nullptr;      // Null if the call is not measured.
   absl::Time arrived_;
   bool answered_ = false;
+  bool sent_back_ = false;
 };
 
 // Calls with this interface id are handled by troupe itself, not by a method of the actor
 // (call.capnp, CallFrame). No actor has an interface with this id. For its methods from 256 on, see
 // part_method.h.
 inline constexpr uint64_t kActivationInterface = 0;
-inline constexpr uint16_t kSendMarkMethod = 0;
 inline constexpr uint16_t kUnsuspendMethod = 1;
-inline constexpr uint16_t kAskMarkMethod = 2;
 // Methods for programs that know an actor's schema only at run time (schemas.capnp).
 // kSchemaMethod returns the schema of the actor's type. kStateMethod returns the actor's state, or
 // an empty message if it has none.
@@ -198,8 +198,14 @@ CallHeader DecodeCall(wire::CallFrame::Reader in);
 // Returns an empty message, for calls whose results nobody reads.
 Payload EmptyResults();
 
-// Returns the error for results that are too large. `what` names the call.
+// Errors of calls. `what` names the call.
 kj::Exception ResultsTooLarge(const std::string& what, size_t bytes);
+kj::Exception RetryMismatch(const std::string& what);
+kj::Exception ArrivedLate(const std::string& actor);
+
+// Returns when a node ends a call that has arrived. That is a little earlier than the caller's
+// deadline, so that the caller gets the error of this node, which says more than its own.
+absl::Time DeadlineHere(absl::Time now, absl::Duration time_left);
 
 // Sends the answer frame. `map_version` is the version of this node's cluster map. It is only sent
 // if `outcome` is Moved, so that the caller can ask for a newer map.
@@ -207,9 +213,8 @@ void SendAnswer(FrameStream& stream, uint64_t number, CallOutcome&& outcome, uin
 // Decodes an answer frame.
 CallOutcome ReadAnswer(kj::Own<Frame> frame);
 
-// Returns the id for a call that an actor makes while it runs the call `inbound` (docs/protocol.md
-// P6.5). If the inbound call runs again and makes its calls in the same order, the ids are the
-// same.
+// Returns the name of a step of the run `inbound` (docs/channels.md C11), or of anything else that
+// must be the same when the run is repeated.
 Id128 DerivedId(const Id128& inbound, const ActorId& callee, uint64_t interface_id,
                 uint16_t method_id, uint64_t ordinal);
 // Returns the id of an inbound call as one value, whether a client or an actor made the call.

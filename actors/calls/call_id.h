@@ -1,49 +1,43 @@
-// CallId: identifies a call, so that the callee recognizes the call when it is sent again.
+// CallId: says who makes a call, and stays the same when the call is made again. Sending: numbers
+// one journey of a call that is no letter.
 //
-// Plain values. Rules: docs/protocol.md P6.1 to P6.6.
+// Plain values. Rules: docs/channels.md C7 to C9.
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <variant>
+#include <vector>
 
-#include "absl/time/time.h"
 #include "troupe/actors/call_origin.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/runtime/ids.h"
 
 namespace troupe {
 
+class HeldLetter;
+
 struct ClientCall {
-  Id128 client;
-  uint64_t sequence = 0;
-  uint64_t first_incomplete = 0;  // All calls with a lower sequence number are answered.
-  // The call's deadline. The receiver of the call sets it, on its own clock.
-  absl::Time deadline = absl::InfiniteFuture();
+  Id128 client;           // Zero until the Router numbers the call.
+  uint64_t sequence = 0;  // kChosenId if `client` is an id that the user has chosen, a *key*.
 };
+inline constexpr uint64_t kChosenId = UINT64_MAX;
+
 struct ActorCall {
   ActorId caller;
-  uint64_t lineage = 0;  // Rises when the caller's shard has lost its state.
-  Epoch epoch = 0;
-  uint64_t turn = 0;
-  // The number of the caller's oldest turn that may have to run again, and would then repeat its
-  // calls.
-  uint64_t oldest_repeatable = 0;
-  Id128 id;                                      // The call's id. P6.5 says how it is made.
-  bool told = false;                             // True if the call was made by Tell() (P6.6).
-  std::optional<uint32_t> shard = std::nullopt;  // The caller's shard.
-  bool repeats = false;  // True if the caller repeats the call after any error but FAILED.
-  absl::Time deadline = absl::InfiniteFuture();  // Set by the receiver.
-  // If the turn of a letter waits for this call: Congestion::OfMethod() of that letter. Else 0.
+  Id128 id = {};
+  bool told = false;     // No user's code sees its error.
+  bool repeats = false;  // The caller makes the call again after any error but FAILED.
+  // An observer recognizes repeats of told calls by this pair, which never falls.
+  uint64_t era = 0;
+  uint64_t number = 0;
+  // If the turn of a told letter waits for this call: Congestion::OfMethod() of that letter.
   uint64_t relay = 0;
-  uint64_t descent = 0;  // Of a letter: see Letter::Content. Never sent.
-  // Set by the shard that holds the call as a letter, and never sent. Such a call needs no record.
-  enum class ByLetter : uint8_t {
-    kNo,
-    kYes,
-    kInterrupted,  // An earlier run of its method has called Persisted().
-    kReturned,     // The called actor has told it to `caller`, where it has failed.
-  } by_letter = ByLetter::kNo;
+
+  // The shard that holds the call as a letter sets the rest, which is never sent.
+  HeldLetter* letter = nullptr;  // Valid until the call is answered.
+  uint64_t descent = 0;          // See Letter::Content.
+  bool awaited = false;
+  bool returned = false;  // The called actor has told it to `caller`, where it has failed.
 };
 using CallId = std::variant<ClientCall, ActorCall>;
 
@@ -52,11 +46,25 @@ inline const ActorCall* ToldCall(const CallId& id) {
   const auto* call = std::get_if<ActorCall>(&id);
   return call != nullptr && call->told ? call : nullptr;
 }
-
-inline ActorCall::ByLetter ByLetterOf(const CallId& id) {
+inline bool IsLetter(const CallId& id) {
   const auto* call = std::get_if<ActorCall>(&id);
-  return call == nullptr ? ActorCall::ByLetter::kNo : call->by_letter;
+  return call != nullptr && call->letter != nullptr;
 }
-inline bool IsLetter(const CallId& id) { return ByLetterOf(id) != ActorCall::ByLetter::kNo; }
+inline bool IsToldLetter(const CallId& id) {
+  return IsLetter(id) && !std::get<ActorCall>(id).awaited;
+}
+
+// CallFrame in call.capnp explains the fields.
+struct Sending {
+  Id128 sender = {};
+  uint64_t number = 0;
+  uint64_t sequence = 0;
+  uint64_t lane = 0;
+  uint64_t previous = 0;
+  uint64_t first_open = 0;
+  std::vector<uint64_t> ended = {};
+  bool taken = false;  // The shard has admitted this sending. Never sent.
+};
+inline constexpr size_t kEndedCallsMax = 1024;  // In one Sending.
 
 }  // namespace troupe

@@ -5,9 +5,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/names/ticket_key.h"
+#include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
@@ -20,7 +23,70 @@ size_t Spread(uint64_t number, size_t count) {
   return static_cast<size_t>(((number * kGoldenRatio) >> 32) * count >> 32);
 }
 
+std::string WhatWasAsked(const CallHeader& header) {
+  if (header.interface_id != kActivationInterface) return absl::StrCat("method ", header.method_id);
+  if (header.method_id == kSchemaMethod) return "asked for the schema of its type";
+  if (header.method_id == kStateMethod) return "asked for its state";
+  return absl::StrCat("troupe's own method ", header.method_id);
+}
+
 }  // namespace
+
+std::optional<kj::Exception> WhyNotCallable(const CallHeader& header, const Payload& params,
+                                            const ClusterState* map) {
+  if (header.actor.key.size() > kKeyBytesMax) {
+    return Failed(absl::StrCat("the actor's key has ", header.actor.key.size(), " bytes; at most ",
+                               kKeyBytesMax, " are allowed"));
+  }
+  if (IsObserverKey(header.actor.key) && !ObserverKey::Decode(header.actor.key)) {
+    return Failed(
+        absl::StrCat("the key of ", NameOf(header.actor, map),
+                     " begins with bytes that are reserved for observers: use another key"));
+  }
+  if (IsPoolKey(header.actor.key) && !NumberOfPoolKey(header.actor.key)) {
+    return Failed(absl::StrCat("the key of ", NameOf(header.actor, map),
+                               " begins with bytes that are reserved for pools: use another key"));
+  }
+  if (TicketKey::Decode(header.actor.key)) {
+    return Failed(absl::StrCat(NameOf(header.actor, map),
+                               " is a ref for some methods only: it can be called, but not be "
+                               "watched or subscribed, and not be part of a transaction"));
+  }
+  if (IsChildKey(header.actor.key)) {
+    return Failed(
+        absl::StrCat("child ", std::string(NameOfChildKey(header.actor.key)),
+                     " is called from outside: only its parent's object and the other children of "
+                     "that object can call it; do not store or send its ref"));
+  }
+  if (params.size_bytes() > kCallBytesMax) {
+    return Failed(absl::StrCat("the parameters of the call to ", NameOf(header.actor, map), " are ",
+                               params.size_bytes(), " bytes; at most ", kCallBytesMax,
+                               " can be sent"));
+  }
+  if (header.chain.size() > kChainMax) {
+    return Failed(absl::StrCat("calls within calls are ", header.chain.size(), " deep at ",
+                               NameOf(header.actor, map), "; at most ", kChainMax, " are allowed"));
+  }
+  return std::nullopt;
+}
+
+kj::Exception StateLost(ShardId shard, const ClusterState& map) {
+  return Overloaded(
+      map.shards[shard].state == ShardState::kLost
+          ? absl::StrCat("StateLost: no copy of shard ", shard,
+                         " is left: start the nodes that had copies, or see `troupe recover`")
+          : absl::StrCat(
+                "StateLost: shard ", shard,
+                " has begun anew during the call, so it is not known whether the call ran"),
+      ErrorCode::kStateLost);
+}
+
+kj::Exception NoAnswer(const CallHeader& header, const ClusterState* map, absl::Duration spent,
+                       const std::string& detail) {
+  return Overloaded(absl::StrCat(
+      "no answer from actor ", NameOf(header.actor, map), ", ", WhatWasAsked(header), ", within ",
+      absl::FormatDuration(absl::Floor(spent, absl::Milliseconds(1))), " (", detail, ")"));
+}
 
 void CallRoutes::SetMap(SharedMap map) {
   hosting_nodes_.clear();
@@ -39,24 +105,20 @@ CallRoutes::Route CallRoutes::Find(const ActorId& actor, const std::string& befo
 CallRoutes::Route CallRoutes::FindPrimary(const ActorId& actor) {
   const ShardId shard = ShardOf(actor, *map_);
   const auto& entry = map_->shards[shard];
-  if (entry.state == ShardState::kLost) {
-    return {Place::kLost, "",
-            absl::StrCat("StateLost: no copy of shard ", shard,
-                         " is left: start the nodes that had copies, or see `troupe recover`")};
-  }
+  if (entry.state == ShardState::kLost) return {Place::kLost, "", Words(StateLost(shard, *map_))};
   const NodeEntry* primary = entry.primary == 0 ? nullptr : map_->FindBoot(entry.primary);
   if (primary == nullptr) {
     return {Place::kNowhere, "",
             absl::StrCat("shard ", shard, " has no primary in map ", map_->version)};
   }
-  if (primary->boot == self_) return {Place::kHere};
+  if (primary->boot == self_) return {.place = Place::kHere, .shard = shard};
   const std::string& node = primary->name;
   if (links_.Find(node) == nullptr) {
     links_.Want(node, primary->addresses.empty() ? "" : primary->addresses.front(), primary->boot);
     return {Place::kNowhere, "",
             absl::StrCat("no connection to node ", node, surroundings_.TroubleWith(node))};
   }
-  return {Place::kNode, node};
+  return {.place = Place::kNode, .node = node, .shard = shard};
 }
 
 // Finds the route to an observer, which is an object in a client. If this process is a node, it

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,16 @@
 #include "troupe/rpc/link_pool.h"
 
 namespace troupe {
+
+// A call waits so long for a lost shard, which begins anew if none of its types has state (P3.21).
+inline constexpr absl::Duration kBeginsAnew = absl::Seconds(1);
+
+// The errors of calls that do not reach their actors. A `map` that is a pointer may be null.
+std::optional<kj::Exception> WhyNotCallable(const CallHeader& header, const Payload& params,
+                                            const ClusterState* map);
+kj::Exception StateLost(ShardId shard, const ClusterState& map);
+kj::Exception NoAnswer(const CallHeader& header, const ClusterState* map, absl::Duration spent,
+                       const std::string& detail);
 
 class CallRoutes {
  public:
@@ -30,6 +41,7 @@ class CallRoutes {
     Place place;
     std::string node = {};
     std::string why = {};  // For kNowhere and kLost: the reason, for error texts.
+    std::optional<ShardId> shard = std::nullopt;
   };
   // `before` is the node to which the caller's last call to this actor went. `attempts` says how
   // often this call has been sent.

@@ -25,20 +25,18 @@ inline constexpr size_t kCallBytesMax = 8 << 20;  // Limit for the parameters, a
 inline constexpr size_t kToldCallBytesMax = 4 << 20;
 inline constexpr size_t kToldBytesMax = 64 << 20;
 
+// Larger results are not stored for a client's repeat: one result, and all of one client in a
+// shard.
+inline constexpr size_t kStoredResultBytesMax = 64 << 10;
+inline constexpr size_t kStoredResultsBytesMax = 4 << 20;
+// Limits for the calls of one method, and for the results that its journal keeps.
+inline constexpr size_t kStepsMax = 1 << 18;
+inline constexpr size_t kJournalBytesMax = 64 << 20;
+
 // ---- Limits for the data that the copies keep for one actor. A new copy gets it in one frame.
 
 // Limit for the state of an actor, and for each of its rows.
 inline constexpr size_t kStateBytesMax = 8 << 20;
-// Limit for one result in the call records (state/call_record.h). Larger results are not kept.
-inline constexpr size_t kRecordResultBytesMax = 64 << 10;
-// Limits for all results in an actor's call records together, and for the whole encoded table of
-// records. If either limit is exceeded, the oldest results are dropped, until the rest takes three
-// quarters of the limit.
-inline constexpr size_t kRecordResultsBytesMax = 4 << 20;
-inline constexpr size_t kRecordTableBytesMax = 6 << 20;
-// Limit for everything in an actor's table of call records except the results. If the table reaches
-// this limit, new calls to the actor wait.
-inline constexpr size_t kRecordFixedBytesMax = 5 << 20;
 // Size limit for the running call (header and parameters) that is replicated so that the next
 // primary can repeat it first after a failover. A larger call is not replicated in this way, so
 // after a failover other calls may run before it is repeated.
@@ -56,16 +54,10 @@ static_assert(
     kCallBytesMax + kFrameRestBytes <= kFrameBytesMax,
     "The parameters or results of a call do not fit into a frame: raise kFrameBytesMax in "
     "rpc/limits.h");
-// What a frame has left for the books of an actor (state/actor_books.h).
-inline constexpr size_t kBooksBytesMax = kFrameBytesMax - kStateBytesMax - kFrameRestBytes;
-static_assert(kStateBytesMax + kRecordTableBytesMax + kBegunBytesMax + kFrameRestBytes <
-                  kFrameBytesMax,
+// Limit for the state and the books (state/actor_books.h) of an actor or a row together.
+inline constexpr size_t kStoredBytesMax = kFrameBytesMax - kFrameRestBytes;
+static_assert(kStateBytesMax + kBegunBytesMax < kStoredBytesMax,
               "The state and the books of one actor do not fit into a frame: lower one of "
               "their limits, or raise kFrameBytesMax in rpc/limits.h");
-static_assert(
-    kRecordResultBytesMax <= kRecordResultsBytesMax &&
-        kRecordResultsBytesMax <= kRecordTableBytesMax &&
-        kRecordFixedBytesMax <= kRecordTableBytesMax,
-    "One recorded result must fit among all results, and these into the table of records");
 
 }  // namespace troupe

@@ -1,10 +1,8 @@
 // NumberedCall: one of a numbered sequence of calls from an actor to one callee.
 //
 // Used by actors of troupe itself that call many other actors, such as topics. Such an actor stores
-// for each callee up to which number its calls are answered. To its callee, each sequence looks
-// like a calling actor of its own. A callee must keep the records of a caller's calls from the
-// caller's oldest unanswered call on. So if one callee does not answer, the other callees can still
-// drop their records (docs/protocol.md P6.19).
+// for each callee up to which number its calls are answered. The journal forgets the calls below
+// that number (docs/protocol.md P6.19).
 #pragma once
 
 #include <cstdint>
@@ -34,6 +32,11 @@ struct NumberedCall {
   // counts as answered when the observer's client has received it.
   bool told = true;
   CallMetadata metadata = {};
+
+  // The id for ResumeContext::Forget().
+  static Id128 IdOf(uint64_t sequence, uint64_t number, uint64_t part) {
+    return {sequence, number << 1 | part};
+  }
 };
 
 }  // namespace troupe

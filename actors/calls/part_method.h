@@ -14,7 +14,7 @@ namespace troupe {
 enum PartMethodFlags : uint8_t {
   // If the call is told and fails, it goes back to the part that has told it.
   kReturns = 1 << 3,
-  // The call gets a call record, so that it runs once.
+  // The call runs once, even if a client repeats it.
   kRecorded = 1 << 4,
   // The call ends a claim. It runs while the actor has a savepoint, needs no room, and if it is
   // told, overtakes other told calls.
@@ -36,6 +36,11 @@ TableId TableOf(const Call& call) {
 template <typename Call>
 bool HasFlag(const Call& call, PartMethodFlags flag) {
   return TableOf(call) != 0 && (call.method_id & flag) != 0;
+}
+
+// Returns false for a method of the framework itself, which may run twice and in any order.
+inline bool IsOrdered(const CallHeader& call) {
+  return call.interface_id != kActivationInterface || TableOf(call) != 0;
 }
 
 }  // namespace troupe

@@ -7,11 +7,9 @@
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/calls/router_lane.h"
 #include "troupe/actors/names/actor_name.h"
-#include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
-#include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/small_message.h"
 #include "troupe/rpc/status.h"
 
@@ -25,26 +23,13 @@ constexpr size_t kOutstandingBytesMax = 256 << 20;
 
 }  // namespace
 
-ClientCall ClientSequence::Next() {
-  complete_.push_back(false);
-  return {client_, first_ + complete_.size() - 1, first_};
-}
-
-void ClientSequence::Complete(uint64_t sequence) {
-  complete_[sequence - first_] = true;
-  while (!complete_.empty() && complete_.front()) {
-    complete_.pop_front();
-    ++first_;
-  }
-}
-
 Router::Router(Host& host, LinkPool& links, Surroundings& surroundings, Boot self)
     : host_(host),
       links_(links),
       surroundings_(surroundings),
       routes_(links, surroundings, self),
       next_pooled_(host.RandomId().lo),
-      origin_(host.RandomId().lo),
+      id_(host.RandomId()),
       tasks_(host.log(), "routing task failed") {}
 
 Router::~Router() noexcept(false) = default;
@@ -64,6 +49,7 @@ Router::Caller::~Caller() noexcept(false) {
     }
     for (auto& [serial, call] : lane->waiting) end(*call);
     router_.stalled_.erase(lane->number);
+    router_.EndRest(*lane);
   }
 }
 
@@ -78,11 +64,8 @@ void Router::Caller::SweepIdleLanes() {
   sweep_at_ = std::max<size_t>(1024, 2 * lanes_.size());
 }
 
-kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, absl::Time deadline,
-                                          ClientSequence* sequence) {
-  if (sequence != nullptr) header.id = sequence->Next();
+kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, absl::Time deadline) {
   if (auto refusal = router_.Refuse(header, params); refusal != nullptr) {
-    if (sequence != nullptr) sequence->Complete(std::get<ClientCall>(header.id).sequence);
     router_.NoteFailure(header, KJ_ASSERT_NONNULL(refusal));
     return kj::mv(KJ_ASSERT_NONNULL(refusal));
   }
@@ -91,18 +74,21 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, abs
   auto& lane = lanes_[header.actor];
   if (!lane) lane = std::make_unique<Lane>(router_.next_lane_++, IsObserverKey(header.actor.key));
   if (lane->to_observer && lane->in_flight + lane->waiting.size() >= kLaneWindow) {
-    auto full = Overloaded(absl::StrCat(kLaneWindow, " calls of this caller to observer ",
-                                        NameOf(header.actor, router_.map().get()),
-                                        " are unanswered; call it later"));
-    if (sequence != nullptr) sequence->Complete(std::get<ClientCall>(header.id).sequence);
-    return full;
+    return Overloaded(absl::StrCat(kLaneWindow, " calls of this caller to observer ",
+                                   NameOf(header.actor, router_.map().get()),
+                                   " are unanswered; call it later"));
   }
-  Outgoing call{.serial = router_.next_serial_++,
+  const uint64_t serial = router_.first_open_ + router_.has_ended_.size();
+  router_.has_ended_.push_back(false);
+  // The client of an observer must not learn the id, with which it could call in this one's name.
+  if (auto* id = std::get_if<ClientCall>(&header.id); id && id->sequence == 0 && !lane->to_observer)
+    *id = {router_.id_, serial};
+  Outgoing call{.serial = serial,
                 .lane = lane.get(),
                 .header = std::move(header),
                 .params = std::move(params),
-                .deadline = deadline,
-                .sequence = sequence};
+                .deadline = deadline};
+  if (call.header.local_epoch != 0) call.shard = call.header.local_shard;
   if (call.header.local_epoch != 0 && lane->idle()) return router_.CallAtOnce(std::move(call));
   auto& waiting = lane->waiting[call.serial];
   waiting = kj::heap<Outgoing>(std::move(call));
@@ -127,9 +113,7 @@ kj::Promise<Payload> Router::CallAtOnce(Outgoing&& call) {
     DispatchHere(call);
   }
   if (auto* results = delivery.outcome ? std::get_if<Payload>(&*delivery.outcome) : nullptr) {
-    if (call.sequence != nullptr) {
-      call.sequence->Complete(std::get<ClientCall>(call.header.id).sequence);
-    }
+    NoteEnd(call);
     if (!lane.waiting.empty() || lane.stalled) GoOn(lane);
     return std::move(*results);
   }
@@ -140,40 +124,7 @@ kj::Promise<Payload> Router::CallAtOnce(Outgoing&& call) {
 
 kj::Maybe<kj::Exception> Router::Refuse(const CallHeader& header, const Payload& params) const {
   if (!refusal_.empty()) return Failed(refusal_);
-  if (header.actor.key.size() > kKeyBytesMax) {
-    return Failed(absl::StrCat("the actor's key has ", header.actor.key.size(), " bytes; at most ",
-                               kKeyBytesMax, " are allowed"));
-  }
-  if (IsObserverKey(header.actor.key) && !ObserverKey::Decode(header.actor.key)) {
-    return Failed(
-        absl::StrCat("the key of ", NameOf(header.actor, map().get()),
-                     " begins with bytes that are reserved for observers: use another key"));
-  }
-  if (IsPoolKey(header.actor.key) && !NumberOfPoolKey(header.actor.key)) {
-    return Failed(absl::StrCat("the key of ", NameOf(header.actor, map().get()),
-                               " begins with bytes that are reserved for pools: use another key"));
-  }
-  if (TicketKey::Decode(header.actor.key)) {
-    return Failed(absl::StrCat(NameOf(header.actor, map().get()),
-                               " is a ref for some methods only: it can be called, but not be "
-                               "watched or subscribed, and not be part of a transaction"));
-  }
-  if (IsChildKey(header.actor.key)) {
-    return Failed(
-        absl::StrCat("child ", std::string(NameOfChildKey(header.actor.key)),
-                     " is called from outside: only its parent's object and the other children of "
-                     "that object can call it; do not store or send its ref"));
-  }
-  if (params.size_bytes() > kCallBytesMax) {
-    return Failed(absl::StrCat("the parameters of the call to ", NameOf(header.actor, map().get()),
-                               " are ", params.size_bytes(), " bytes; at most ", kCallBytesMax,
-                               " can be sent"));
-  }
-  if (header.chain.size() > kChainMax) {
-    return Failed(absl::StrCat("calls within calls are ", header.chain.size(), " deep at ",
-                               NameOf(header.actor, map().get()), "; at most ", kChainMax,
-                               " are allowed"));
-  }
+  if (auto why = WhyNotCallable(header, params, map().get())) return *std::move(why);
   if (outstanding() >= kOutstandingMax) {
     return Overloaded(absl::StrCat("more than ", kOutstandingMax, " calls are unanswered; call ",
                                    NameOf(header.actor, map().get()), " later"));
@@ -208,9 +159,20 @@ kj::Promise<Payload> Router::Open(Outgoing& call) {
 void Router::Number(Outgoing& call) {
   call.number = next_number_++;
   ++call.attempts;
-  call.header.lane = {origin_, call.lane->number, call.lane->attempt};
-  if (call.sequence != nullptr) {
-    std::get<ClientCall>(call.header.id).first_incomplete = call.sequence->first_incomplete();
+  if (!call.shard || !IsOrdered(call.header)) return;
+  Sending& sending = call.header.sending;
+  sending = {id_, call.number, call.serial, call.lane->number, 0, first_open_};
+  const auto& sent = call.lane->sent;
+  for (auto at = sent.rbegin();
+       call.lane->in_flight > 0 && at != sent.rend() && sending.previous == 0; ++at) {
+    if (const auto open = in_flight_.find(*at); open != in_flight_.end())
+      sending.previous = open->second->header.sending.sequence;
+  }
+  const auto unreported = unreported_.find(*call.shard);
+  if (unreported == unreported_.end()) return;
+  for (auto& ended = unreported->second; !ended.empty() && sending.ended.size() < kEndedCallsMax;
+       ended.pop_back()) {
+    if (ended.back() >= first_open_) sending.ended.push_back(ended.back());
   }
 }
 
@@ -260,6 +222,7 @@ void Router::OnOutcome(uint64_t number, CallOutcome&& outcome) {
   --lane.in_flight;
   if (auto* moved = std::get_if<Moved>(&outcome)) {
     if (map() && moved->map_version > map()->version) surroundings_.NeedNewerMap(map()->version);
+    if (moved->come_back_in > absl::ZeroDuration()) Rest(lane, moved->come_back_in);
     Retract(kj::mv(call), std::move(moved->text));
     return;
   }
@@ -279,15 +242,22 @@ void Router::AddTrouble(const Outgoing& call, CallOutcome& outcome) {
       absl::StrCat(Words(*error), "; before that: ", call.trouble), ErrorCode::kArrivedLate));
 }
 
-// Removes a call that has ended from the lists of open calls. Also marks the call's number as
-// complete. Otherwise, the callees would have to keep the records of all later calls of this
-// client.
+// Removes a call that has ended from the lists of open calls.
 void Router::Forget(const Outgoing& call) {
   deadlines_.erase({call.deadline, call.serial});
   outstanding_bytes_ -= call.params.size_bytes();
-  if (call.sequence != nullptr) {
-    call.sequence->Complete(std::get<ClientCall>(call.header.id).sequence);
-  }
+  NoteEnd(call);
+}
+
+// The next call to the same shard lets that drop the stored answer (C7).
+void Router::NoteEnd(const Outgoing& call) {
+  has_ended_[call.serial - first_open_] = true;
+  for (; !has_ended_.empty() && has_ended_.front(); ++first_open_) has_ended_.pop_front();
+  // By this answer, the shard sees that an earlier call which comes again was overtaken (C8).
+  if (const auto& back = call.lane->waiting; !back.empty() && back.begin()->first < call.serial)
+    return;
+  if (call.serial > first_open_ && call.header.sending.sequence != 0)
+    unreported_[*call.shard].push_back(call.serial);
 }
 
 void Router::Complete(kj::Own<Outgoing> call, CallOutcome&& outcome) {
@@ -365,6 +335,7 @@ void Router::RetractWhere(kj::Function<bool(const Outgoing&)> matches, const std
                                                   NameOf(call.header.actor, map().get()),
                                                   " may not have reached it: ", why)));
     } else {
+      it->second->may_have_run = true;
       OnOutcome(number, Moved{0, why});
     }
   }

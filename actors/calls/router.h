@@ -4,9 +4,9 @@
 // Each worker and each client has one Router, for its event loop only. The calls of one caller to
 // one actor form a Lane, and run in order (docs/protocol.md P6.9). At any time, all calls of a lane
 // go to the same node. If this node fails or the actor moves, all unanswered calls are sent again
-// to the new node, in order, and new calls follow them. A call to an observer (P6.14) has no call
-// record, so it is not sent again if it may have run. Calls to a pool (P6.18) have neither records
-// nor an order, and are sent again to another node.
+// to the new node, in order, and new calls follow them. A call to an observer (P6.14) is not sent
+// again if it may have run. Calls to a pool (P6.18) have no order, and are sent again to another
+// node.
 #pragma once
 
 #include <deque>
@@ -30,20 +30,6 @@
 
 namespace troupe {
 
-// Numbers a client's calls, and remembers the lowest number whose call is not answered yet (P6.1).
-class ClientSequence {
- public:
-  explicit ClientSequence(Id128 client) : client_(client) {}
-  ClientCall Next();
-  void Complete(uint64_t sequence);
-  uint64_t first_incomplete() const { return first_; }
-
- private:
-  Id128 client_;
-  uint64_t first_ = 1;
-  std::deque<bool> complete_;  // For each call from first_ on: true if it is answered.
-};
-
 class Router {
  public:
   using Surroundings = RouterSurroundings;
@@ -64,10 +50,8 @@ class Router {
     ~Caller() noexcept(false);
     KJ_DISALLOW_COPY(Caller);
 
-    // Sends a call. For a client's call, takes its id from `sequence`, and tells `sequence` when
-    // the call has ended. For an actor's call, `header` has the id, and `sequence` is null.
-    kj::Promise<Payload> Call(CallHeader header, Payload params, absl::Time deadline,
-                              ClientSequence* sequence);
+    // Sends a call. Gives it an id, unless `header` has one.
+    kj::Promise<Payload> Call(CallHeader header, Payload params, absl::Time deadline);
     bool IsIdle(const ActorId& actor) const;  // True if no call to `actor` is unanswered.
 
    private:
@@ -117,7 +101,10 @@ class Router {
   void Retract(kj::Own<Outgoing> call, std::string why);
   void RetractWhere(kj::Function<bool(const Outgoing&)> matches, const std::string& why);
   void Stall(Lane& lane);
+  void Rest(Lane& lane, absl::Duration time);
+  void EndRest(Lane& lane);
   void Forget(const Outgoing& call);
+  void NoteEnd(const Outgoing& call);
   static void AddTrouble(const Outgoing& call, CallOutcome& outcome);
   void Complete(kj::Own<Outgoing> call, CallOutcome&& outcome);
   void NoteFailure(const CallHeader& header, const kj::Exception& error);
@@ -133,20 +120,22 @@ class Router {
   Surroundings& surroundings_;
   CallRoutes routes_;
   std::string refusal_;
-  uint64_t next_serial_ = 1;
   uint64_t next_number_ = 1;
   uint64_t next_lane_ = 1;
   // Number of the next call to a pool. Starts at random, so that clients begin at different nodes.
   uint64_t next_pooled_;
-  // A random number, which is sent with each call. It distinguishes the lanes of this Router from
-  // the lanes of other Routers.
-  const uint64_t origin_;
+  const Id128 id_;
+  uint64_t first_open_ = 1;
+  std::deque<bool> has_ended_;  // For each serial from first_open_ on.
+  // The calls that have ended before an older one, and of which their shards know nothing yet.
+  absl::flat_hash_map<ShardId, std::vector<uint64_t>> unreported_;
   absl::flat_hash_map<uint64_t, kj::Own<Outgoing>> in_flight_;      // Calls that were sent, by
                                                                     // Outgoing::number.
   std::map<std::pair<absl::Time, uint64_t>, Outgoing*> deadlines_;  // All open calls, by deadline
                                                                     // and serial.
   size_t outstanding_bytes_ = 0;       // Size of the parameters of all open calls.
   std::map<uint64_t, Lane*> stalled_;  // Lanes to try again, by number.
+  std::map<std::pair<absl::Time, uint64_t>, Lane*> resting_;  // By rests_until and number.
   // The innermost local call that CallAtOnce() is delivering now, or null.
   struct AtOnce {
     uint64_t number;

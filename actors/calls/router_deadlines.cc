@@ -12,13 +12,6 @@ namespace {
 
 constexpr absl::Duration kDeadlineCheck = absl::Milliseconds(20);
 
-std::string WhatWasAsked(const CallHeader& header) {
-  if (header.interface_id != kActivationInterface) return absl::StrCat("method ", header.method_id);
-  if (header.method_id == kSchemaMethod) return "asked for the schema of its type";
-  if (header.method_id == kStateMethod) return "asked for its state";
-  return absl::StrCat("troupe's own method ", header.method_id);
-}
-
 }  // namespace
 
 void Router::WatchDeadlines() {
@@ -38,7 +31,15 @@ void Router::Expire() {
   const absl::Time now = host_.clock().Now();
   while (!deadlines_.empty() && deadlines_.begin()->first.first <= now) {
     auto& call = *deadlines_.begin()->second;
-    End(call, Overloaded(Explain(call)));
+    End(call, NoAnswer(call.header, map().get(), now - call.started, Explain(call)));
+  }
+  while (!resting_.empty() && resting_.begin()->first.first <= now) {
+    Lane& lane = *resting_.begin()->second;
+    EndRest(lane);
+    size_t left = kLaneWindow;
+    for (auto at = lane.waiting.begin(); at != lane.waiting.end() && left-- > 0; ++at)
+      at->second->header.patience = wire::Patience::HAS_WAITED;
+    GoOn(lane);
   }
 }
 
@@ -60,14 +61,11 @@ void Router::End(Outgoing& call, kj::Exception&& error) {
 }
 
 std::string Router::Explain(const Outgoing& call) const {
-  const auto spent =
-      absl::FormatDuration(absl::Floor(host_.clock().Now() - call.started, absl::Milliseconds(1)));
   const std::string where = call.number == 0    ? std::string("not sent")
                             : call.node.empty() ? std::string("waiting at this node")
                                                 : absl::StrCat("sent to node ", call.node);
-  return absl::StrCat("no answer from actor ", NameOf(call.header.actor, map().get()), ", ",
-                      WhatWasAsked(call.header), ", within ", spent, " (", where, ", attempt ",
-                      call.attempts, call.trouble.empty() ? "" : "; ", call.trouble, ")");
+  return absl::StrCat(where, ", attempt ", call.attempts, call.trouble.empty() ? "" : "; ",
+                      call.trouble);
 }
 
 }  // namespace troupe

@@ -29,10 +29,10 @@ class Router::Lane {
   const bool to_observer;
   size_t in_flight = 0;
   std::vector<uint64_t> sent;  // The numbers of the calls in flight, and of some that have ended.
-  uint32_t attempt = 0;
   // If true, the lane sends no calls until all calls in flight have ended. Then it sends the
   // unanswered calls again.
   bool stalled = false;
+  std::optional<absl::Time> rests_until;  // An overloaded worker has asked for this pause.
   bool pumping = false;  // True while Pump() runs for this lane. Prevents a recursive Pump().
   Place place = Place::kNowhere;
   std::string node;
@@ -50,7 +50,9 @@ struct Router::Outgoing {
   absl::Time started = {};
   absl::Time deadline;
   kj::Own<kj::PromiseFulfiller<Payload>> fulfiller = {};
-  ClientSequence* sequence = nullptr;
+  std::optional<ShardId> shard = std::nullopt;  // To which it was sent.
+  uint64_t lineage = 0;                         // Of that shard.
+  bool may_have_run = false;                    // A sending has got no answer.
   int attempts = 0;
   std::string trouble = {};  // For error texts: why the call is not answered yet.
 };

@@ -16,7 +16,6 @@ namespace {
 constexpr absl::Duration kRetryPause = absl::Milliseconds(5);
 // With many stalled lanes, the pause is longer, so that the attempts leave time for other work.
 constexpr absl::Duration kRetryPausePerLane = absl::Microseconds(5);
-constexpr absl::Duration kBeginsAnew = absl::Seconds(1);
 
 }  // namespace
 
@@ -30,7 +29,7 @@ void Router::GoOn(Lane& lane) {
 void Router::Pump(Lane& lane) {
   if (std::exchange(lane.pumping, true)) return;
   KJ_DEFER(lane.pumping = false);
-  SendWaiting(lane);
+  if (!lane.rests_until) SendWaiting(lane);
   if (lane.stalled && lane.idle()) Stall(lane);
 }
 
@@ -45,9 +44,9 @@ void Router::SendWaiting(Lane& lane) {
   while (!lane.waiting.empty() && lane.in_flight < kLaneWindow) {
     auto first = lane.waiting.begin();
     const auto& next = *first->second;
-    const auto [place, node, why] = next.header.local_epoch != 0
-                                        ? CallRoutes::Route{Place::kHere}
-                                        : routes_.Find(next.header.actor, lane.node, next.attempts);
+    const auto [place, node, why, shard] =
+        next.header.local_epoch != 0 ? CallRoutes::Route{Place::kHere}
+                                     : routes_.Find(next.header.actor, lane.node, next.attempts);
     const bool same_path = place == lane.place && node == lane.node;
     if (lane.in_flight > 0 && (lane.stalled || !same_path)) {
       lane.stalled = true;  // First wait for the answers of the old node.
@@ -64,7 +63,15 @@ void Router::SendWaiting(Lane& lane) {
       Complete(kj::mv(lost), pooled ? Unimplemented(why) : Overloaded(why, ErrorCode::kStateLost));
       continue;
     }
-    if (lane.stalled) ++lane.attempt;
+    if (shard) {
+      // A shard that has begun anew does not know the call, nor the calls that its method has made.
+      const uint64_t lineage = map()->shards[*shard].lineage;
+      if (std::exchange(first->second->lineage, lineage) != lineage && next.may_have_run) {
+        Complete(kj::mv(lane.waiting.extract(first).mapped()), StateLost(*shard, *map()));
+        continue;
+      }
+      first->second->shard = shard;
+    }
     lane.stalled = false;
     stalled_.erase(lane.number);
     lane.place = place;
@@ -96,12 +103,24 @@ void Router::Stall(Lane& lane) {
   if (lane.in_flight > 0) return;
   if (lane.waiting.empty()) {  // There is no call to send again.
     lane.stalled = false;
-    ++lane.attempt;
     stalled_.erase(lane.number);
-    return;
+    return EndRest(lane);
   }
+  if (lane.rests_until) return;
   stalled_[lane.number] = &lane;
   RetryLater();
+}
+
+// Expire() lets the lane go on.
+void Router::Rest(Lane& lane, absl::Duration time) {
+  if (lane.rests_until) return;
+  lane.rests_until = host_.clock().Now() + time;
+  resting_[{*lane.rests_until, lane.number}] = &lane;
+}
+
+void Router::EndRest(Lane& lane) {
+  if (const auto until = std::exchange(lane.rests_until, std::nullopt))
+    resting_.erase({*until, lane.number});
 }
 
 void Router::PumpStalled() {

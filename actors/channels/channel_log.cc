@@ -16,6 +16,7 @@ enum class ChannelLog::EntryKind : uint32_t {
   kInterrupted,  // Likewise.
   kRemoved,      // The key is the serial.
   kTaken,        // The key is a SenderId, and the body a LetterNumber.
+  kClock,        // Ends a batch while letters are timed. The key is the time in milliseconds.
 };
 
 namespace {
@@ -27,8 +28,8 @@ struct LogEntryHead {
 };
 
 constexpr size_t kSegmentBytes = 64 << 10;  // The entry that reaches this size is the last.
-static_assert(kSegmentBytes + kToldCallBytesMax + kFrameRestBytes <= kBooksBytesMax);
-constexpr size_t kOutdatedBytesKept = 2 << 10;  // So few are not worth a new segment.
+static_assert(kSegmentBytes + kCallBytesMax + 4 * kFrameRestBytes <= kStoredBytesMax);
+constexpr size_t kOutdatedBytesKept = 8 << 10;  // So few are not worth a new segment.
 constexpr std::string_view kOwnerOfSegments = "channels";
 
 ActorId RowOfSegment(uint64_t number) {
@@ -55,7 +56,7 @@ ChannelLog::Segments ChannelLog::Find(const ActorStore& store) {
   return out;
 }
 
-ChannelLog::Loaded ChannelLog::Load(const Segments& segments) {
+ChannelLog::Loaded ChannelLog::Load(const Segments& segments, absl::Time written) {
   Loaded out;
   std::map<uint64_t, HeldLetter*> letters;
   for (const auto& segment : segments) {
@@ -64,7 +65,12 @@ ChannelLog::Loaded ChannelLog::Load(const Segments& segments) {
     out.malformed |= kj::runCatchingExceptions([&] { Replay(segment.second, letters); }) != nullptr;
   }
   if (out.malformed) BeginSegment();  // Nobody could read what follows the malformed entry.
-  for (const auto& [serial, letter] : letters) out.letters.push_back(letter);
+  origin_ += written - absl::Time();
+  for (const auto& [serial, letter] : letters) {
+    if (letter->timed()) letter->deadline = origin_ + letter->time();
+    Count(*letter, 1);
+    out.letters.push_back(letter);
+  }
   return out;
 }
 
@@ -79,6 +85,8 @@ void ChannelLog::Replay(std::string_view bytes, std::map<uint64_t, HeldLetter*>&
     const EntryKind kind{head.kind};
     if (kind == kSender) {
       sender_ = head.key;
+    } else if (kind == kClock) {
+      origin_ = absl::Time() - absl::Milliseconds(static_cast<int64_t>(head.key));
     } else if (LetterNumber number; kind == kTaken) {
       KJ_REQUIRE(TakeFlat(body, number));
       taken_[head.key] = {number, segment};
@@ -100,7 +108,13 @@ void ChannelLog::Replay(std::string_view bytes, std::map<uint64_t, HeldLetter*>&
 
 // ---- Changes
 
+void ChannelLog::Count(const Letter& letter, int change) {
+  if (letter.travels()) travelling_ += change;
+  if (letter.timed()) timed_ += change;
+}
+
 HeldLetter& ChannelLog::Add(Letter letter) {
+  Count(letter, 1);
   HeldLetter& held = fresh_.emplace_back(std::move(letter));
   held.place_ = std::prev(fresh_.end());
   held.serial_ = ++serials_;
@@ -113,6 +127,7 @@ void ChannelLog::NoteInterrupted(HeldLetter& letter) {
 }
 
 void ChannelLog::Remove(HeldLetter& letter) {
+  Count(letter, -1);
   if (letter.segment_ == 0) {
     fresh_bytes_ -= letter.bytes().size();
     return (void)fresh_.erase(letter.place_);
@@ -163,10 +178,13 @@ void ChannelLog::Append(HeldLetter& letter) {
   using enum EntryKind;
   if (letter.segment_ == 0) letter_bytes_ += EntryBytes(letter);
   logged_.splice(logged_.end(), letter.segment_ == 0 ? fresh_ : logged_, letter.place_);
-  const bool left_out = letter.postmark().to == shard_ ? mutations_.mailbox_outside_batch
-                                                       : mutations_.told_outside_batch;
+  const bool left_out = letter.kind() == Letter::Kind::kStep ? mutations_.journal_outside_batch
+                        : !letter.travels()                  ? mutations_.answer_outside_batch
+                        : letter.postmark().to == shard_     ? mutations_.mailbox_outside_batch
+                                                             : mutations_.told_outside_batch;
   const EntryKind kind = letter.interrupted_ ? kInterrupted : kLetter;
   letter.segment_ = Append(left_out ? kRemoved : kind, letter.serial_, letter.bytes());
+  if (letter.timed()) letter.SetTimeInCopy(letter.deadline - origin_, segments_.back().unwritten);
 }
 
 void ChannelLog::Append(SenderId sender, Taken& taken) {
@@ -192,21 +210,24 @@ void ChannelLog::DropOldest(ActorSource::Take take) {
   segments_.pop_front();
 }
 
-bool ChannelLog::Write(ActorSource::Take take) {
+bool ChannelLog::Write(ActorSource::Take take, absl::Time now) {
   while (!fresh_.empty()) {
     // A letter that stays must not keep all others in memory that have arrived with it.
     Letter& letter = fresh_.front();
-    if (letter.postmark().from != shard_) letter = letter.Copy();
+    if (letter.travels() && letter.postmark().from != shard_) letter = letter.Copy();
     Append(fresh_.front());
   }
   fresh_bytes_ = 0;
-  for (const SenderId sender : newly_taken_) Append(sender, taken_.at(sender));
+  for (const SenderId sender : newly_taken_) {
+    if (const auto at = taken_.find(sender); at != taken_.end()) Append(sender, at->second);
+  }
   newly_taken_.clear();
   if (!IsUntidy()) return false;
   // Cleans faster than the log grows, but keeps the batch in proportion to its news.
   for (const size_t most = 3 * unwritten_ + kBatchBytesMax;
        IsMostlyOutdated() && unwritten_ < most;)
     DropOldest(take);
+  if (timed_ > 0) Append(EntryKind::kClock, absl::ToInt64Milliseconds(now - origin_));
   for (auto at = segments_.rbegin(); at != segments_.rend() && !at->unwritten.empty(); ++at) {
     take(at->row, {.books = std::exchange(at->unwritten, {}),
                    .books_form = ActorUpdate::BooksForm::kAppended});

@@ -1,5 +1,6 @@
-// ChannelLog: all that a shard must not forget of its channels: the letters that it holds, and the
-// last number that it has taken from each sender (docs/channels.md C1).
+// ChannelLog: all that a shard must not forget of its channels: the letters that it holds, among
+// them journals and stored answers, and the last number that it has taken from each sender
+// (docs/channels.md C1).
 //
 // Does no I/O and reads no clock. The copies keep a log of the changes, in rows that belong to no
 // actor, the *segments*. A batch appends to the newest one. A letter that comes and goes between
@@ -25,7 +26,7 @@ class ChannelLog {
  public:
   // `sender` counts unless Load() finds another. `mutations` outlives the log.
   ChannelLog(ShardId shard, SenderId sender, const ReplicaMutations& mutations)
-      : shard_(shard), sender_(sender), mutations_(mutations) {}
+      : shard_(shard), sender_(sender & ~kClientBit), mutations_(mutations) {}
   KJ_DISALLOW_COPY(ChannelLog);
 
   static bool IsSegment(const ActorId& row);
@@ -35,10 +36,13 @@ class ChannelLog {
     std::vector<HeldLetter*> letters;  // In the order in which they were added.
     bool malformed = false;            // Then a part of the log was skipped.
   };
-  Loaded Load(const Segments& segments);  // Must be called first, if at all.
+  // Must be called first, if at all. `written` is the time of the last Write(), by this clock.
+  Loaded Load(const Segments& segments, absl::Time written = {});
 
   SenderId sender() const { return sender_; }
-  bool has_letters() const { return !fresh_.empty() || !logged_.empty(); }
+  const ReplicaMutations& mutations() const { return mutations_; }
+  bool has_letters() const { return travelling_ > 0; }
+  bool has_timed() const { return timed_ > 0; }  // Otherwise Write() needs no time.
 
   size_t fresh_bytes() const { return fresh_bytes_; }  // Of the letters for the next batch.
   HeldLetter& Add(Letter letter);
@@ -47,9 +51,15 @@ class ChannelLog {
 
   LetterNumber TakenFrom(SenderId sender) const;
   void SetTaken(SenderId sender, LetterNumber number);
+  void ForgetTaken(SenderId sender) { taken_.erase(sender); }  // Load() may find it again.
+  template <typename Visit>
+  void ForEachClient(Visit visit) const {
+    for (auto at = taken_.lower_bound(kClientBit); at != taken_.end(); ++at)
+      visit(at->first, at->second.number);
+  }
 
   // Gives `take` the changes of the segments for one batch. Returns false if there are none.
-  bool Write(ActorSource::Take take);
+  bool Write(ActorSource::Take take, absl::Time now = {});
   // Returns true if the copies keep letters that are gone, or too much of the log.
   bool IsUntidy() const { return unwritten_ || IsMostlyOutdated(); }
 
@@ -67,6 +77,7 @@ class ChannelLog {
   };
 
   void Replay(std::string_view bytes, std::map<uint64_t, HeldLetter*>& letters);
+  void Count(const Letter& letter, int change);
   void Forget(HeldLetter& letter);
   void BeginSegment();
   uint64_t Append(EntryKind kind, uint64_t key, std::string_view body = {});
@@ -82,6 +93,10 @@ class ChannelLog {
   std::list<HeldLetter> logged_;  // In the order of the log.
   size_t fresh_bytes_ = 0;
   uint64_t serials_ = 0;
+  size_t travelling_ = 0;  // How many letters travel(), and how many are timed().
+  size_t timed_ = 0;
+  // The log has a clock of its own, which goes on through failovers. This is when it showed zero.
+  absl::Time origin_;
   absl::btree_map<SenderId, Taken> taken_;
   std::vector<SenderId> newly_taken_;
   std::list<Segment> segments_;

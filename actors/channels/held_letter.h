@@ -18,6 +18,9 @@ class HeldLetter : public Letter {
   // Its method has saved some changes by Persisted(), and has not ended (P6.8).
   bool interrupted() const { return interrupted_; }
 
+  absl::Time deadline = absl::InfiniteFuture();  // If it is timed(), by the clock of this node.
+  bool has_run = false;                          // For good: its error is no refusal.
+
  private:
   friend class ChannelLog;
   friend class LetterQueue;
@@ -50,6 +53,13 @@ class LetterQueue {
     if (empty()) last_ = &letter;
     letter.next_ = std::exchange(first_, &letter);
     bytes_ += letter.bytes().size();
+  }
+  // Puts a letter back among those that the shard has got before and after it.
+  void Insert(HeldLetter& letter) {
+    LetterQueue earlier;
+    while (!empty() && first_->serial_ < letter.serial_) earlier.Push(Pop());
+    earlier.Push(letter);
+    PushFront(earlier);
   }
   void PushFront(LetterQueue earlier) {
     if (earlier.empty()) return;

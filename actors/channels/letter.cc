@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstring>
 #include <new>
 
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/channels/notes.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/status.h"
 
@@ -16,7 +18,7 @@ namespace {
 constexpr size_t kWord = sizeof(capnp::word);
 
 void ExpectOfLetter(bool holds) {
-  if (!holds) kj::throwFatalException(Failed("a told call is malformed"));
+  if (!holds) kj::throwFatalException(Failed("a letter is malformed"));
 }
 
 std::string EncodeEntries(const CallMetadata& metadata) {
@@ -45,7 +47,7 @@ CallMetadata DecodeEntries(std::string_view in) {
 size_t Letter::Head::letter_bytes() const {
   static_assert(Flat<Head>);
   const size_t names = size_t{target_bytes} + caller_bytes + metadata_bytes;
-  return sizeof(Head) + (names + kWord - 1) / kWord * kWord + params_bytes;
+  return sizeof(Head) + (names + kWord - 1) / kWord * kWord + note_words * kWord + params_bytes;
 }
 
 char* Letter::Allocate(size_t bytes) {
@@ -65,9 +67,10 @@ Letter::Letter(const Content& content) {
                   .params_bytes = static_cast<uint32_t>(params.size()),
                   .method_id = content.method_id,
                   .metadata_bytes = static_cast<uint16_t>(metadata.size()),
-                  .unused = 0,
+                  .note_words = static_cast<uint16_t>((content.note.size() + kWord - 1) / kWord),
                   .kind = content.kind,
-                  .urgent = HasFlag(content, kUrgent),
+                  .lane = static_cast<uint8_t>(HasFlag(content, kUrgent) * kUrgentLane |
+                                               (content.kind == Kind::kAsk) * kAwaitedLane),
                   .target_bytes = static_cast<uint16_t>(content.target.key.size()),
                   .caller_bytes = static_cast<uint16_t>(content.caller.key.size()),
                   .target_type = content.target.type,
@@ -77,7 +80,9 @@ Letter::Letter(const Content& content) {
   char* at = begin + sizeof head;
   for (const std::string_view text : {content.target.key, content.caller.key, {metadata}})
     at = std::copy(text.begin(), text.end(), at);
-  std::copy(params.begin(), params.end(), begin + bytes_.size() - params.size());
+  at = begin + bytes_.size() - params.size();
+  std::copy(content.note.begin(), content.note.end(), at - head.note_words * kWord);
+  std::copy(params.begin(), params.end(), at);
 }
 
 Letter Letter::Take(std::string_view& in, std::shared_ptr<const void> owner) {
@@ -86,17 +91,30 @@ Letter Letter::Take(std::string_view& in, std::shared_ptr<const void> owner) {
   out.bytes_ = in;
   ExpectOfLetter(in.size() >= sizeof(Head));
   const Head& head = out.head();
-  ExpectOfLetter(head.kind <= Kind::kHasRun && head.params_bytes % kWord == 0 &&
-                 head.params_bytes <= kToldCallBytesMax &&
+  ExpectOfLetter(head.kind <= Kind::kKey && head.params_bytes % kWord == 0 &&
+                 head.params_bytes <= kCallBytesMax + kFrameRestBytes &&
                  std::max(head.target_bytes, head.caller_bytes) <= kKeyBytesMax &&
                  TakeBytes(in, head.letter_bytes(), out.bytes_));
   return out;
 }
 
 void Letter::Check() const {
-  const auto params = content().params;
-  if (kind() != Kind::kHasRun) return CheckMessage(params);
-  ExpectOfLetter(params.asBytes().size() == sizeof(LetterNumber));
+  const Content in = content();
+  const bool asks = kind() == Kind::kAsk;
+  const size_t note_bytes = told()                  ? 0
+                            : asks                  ? sizeof(AskNote)
+                            : kind() <= Kind::kStep ? sizeof(StepNote)
+                                                    : sizeof(StoredNote);
+  ExpectOfLetter(in.note.size() >= note_bytes && asks == ((head().lane & kAwaitedLane) != 0));
+  if (kind() == Kind::kHasRun) return ExpectOfLetter(params_bytes() == sizeof(LetterNumber));
+  if (asks) HeaderOf(*this);
+  if (travels() || params_bytes() > 0) CheckMessage(in.params);
+}
+
+void Letter::SetTimeInCopy(absl::Duration time, std::string& ends_with_copy) const {
+  const int64_t ms = absl::ToInt64Milliseconds(time);
+  const size_t at = ends_with_copy.size() - params_bytes() - head().note_words * kWord;
+  std::memcpy(&ends_with_copy[at], &ms, sizeof ms);
 }
 
 Letter Letter::Copy() const {
@@ -128,11 +146,12 @@ Letter::Content Letter::content() const {
           words(),
           DecodeEntries({caller + in.caller_bytes, in.metadata_bytes}),
           in.kind,
-          in.descent};
+          in.descent,
+          {&note<char>(), in.note_words * kWord}};
 }
 
 std::string_view Letter::lane() const {
-  constexpr size_t kBegin = offsetof(Head, urgent);
+  constexpr size_t kBegin = offsetof(Head, lane);
   return {bytes_.data() + kBegin,
           sizeof(Head) - kBegin + head().target_bytes + head().caller_bytes};
 }

@@ -1,4 +1,5 @@
-// Letter: a told call as bytes, which are the same in memory, on the wire and on the copies.
+// Letter: a call or an answer as bytes, which are the same in memory, on the wire and on the
+// copies.
 //
 // A plain value. Copies share the bytes. Rules: docs/channels.md.
 #pragma once
@@ -18,13 +19,21 @@ namespace troupe {
 using LetterNumber = Version;
 // Names a shard for as long as it keeps its letters. Random, so it is new after a loss (C2).
 using SenderId = uint64_t;
+inline constexpr SenderId kClientBit = SenderId{1} << 63;  // Is set in the ids of clients only.
 
 class Letter {
  public:
   enum class Kind : uint8_t {
-    kCall,
+    kCall,      // A told call.
     kReturned,  // A call of a part that has failed, on its way back. See kWhyReturned.
     kHasRun,    // For a shard, not an actor. Its parameters are the number of a letter (C18).
+    // The others have a note (notes.h).
+    kAsk,  // A call whose caller waits.
+    kAnswer,
+    // These never leave their shard.
+    kStep,    // Of a journal.
+    kStored,  // The answer for a client.
+    kKey,     // The answer to a call with an id that its user has chosen.
   };
   // Written by the shard that sends the letter.
   struct Postmark {
@@ -43,14 +52,15 @@ class Letter {
     Kind kind = Kind::kCall;
     // Unlike id(), stays the same if a crash undoes the telling turn, and that runs again (P8.4).
     uint64_t descent = 0;
+    std::string_view note = {};
   };
 
   explicit Letter(const Content& content);  // The keys must be within their limit.
   // Removes one letter from `in`, which is aligned to words and kept alive by `owner`. Throws
   // FAILED if its sizes do not fit.
   static Letter Take(std::string_view& in, std::shared_ptr<const void> owner = nullptr);
-  void Check() const;   // Throws kj::Exception if the parameters or the metadata are malformed.
-  Letter Copy() const;  // Returns a letter with bytes of its own.
+  void Check() const;                    // Throws kj::Exception if any part is malformed.
+  Letter Copy() const;                   // Returns a letter with bytes of its own.
   void Stamp(const Postmark& postmark);  // Only for a letter with bytes of its own.
 
   std::string_view bytes() const { return bytes_; }
@@ -58,16 +68,32 @@ class Letter {
   LetterNumber number() const { return postmark().number; }
   Id128 id() const;  // No other letter has it.
   Kind kind() const { return head().kind; }
-  bool urgent() const { return head().urgent || kind() == Kind::kHasRun; }  // See kUrgent.
+  bool told() const { return kind() < Kind::kAsk; }
+  bool travels() const { return kind() < Kind::kStep; }
+  bool urgent() const {  // See kUrgent.
+    return (head().lane & kUrgentLane) != 0 || kind() == Kind::kHasRun || kind() == Kind::kAnswer;
+  }
+  template <typename Note>
+  const Note& note() const {
+    return *reinterpret_cast<const Note*>(words().begin() - head().note_words);
+  }
+  // True if the note begins with a deadline in milliseconds. In a parcel they count from the
+  // sending, and in a ChannelLog by its clock.
+  bool timed() const { return kind() == Kind::kAsk || kind() == Kind::kKey; }
+  absl::Duration time() const { return absl::Milliseconds(note<int64_t>()); }
+  void SetTimeInCopy(absl::Duration time, std::string& ends_with_copy) const;
+  size_t params_bytes() const { return head().params_bytes; }
   ActorView target() const;
   Content content() const;  // Borrows from this letter.
   Payload params() const { return {owner_, words()}; }
-  // Letters run in order if these bytes are equal: they have one caller, target and urgency.
+  // Letters run in order if these bytes are equal: they have one caller, target and urgency, and
+  // are all told or all awaited.
   std::string_view lane() const;
 
  private:
+  static constexpr uint8_t kUrgentLane = 1, kAwaitedLane = 2;
   // After the head come the key of the target, that of the caller, the metadata, zeros up to a
-  // whole word, and the parameters.
+  // whole word, the note, and the parameters.
   struct Head {
     Postmark postmark;
     uint64_t descent;
@@ -75,9 +101,9 @@ class Letter {
     uint32_t params_bytes;
     uint16_t method_id;
     uint16_t metadata_bytes;
-    uint16_t unused;
+    uint16_t note_words;
     Kind kind;
-    uint8_t urgent;  // lane() begins here.
+    uint8_t lane;  // lane() begins here.
     uint16_t target_bytes;
     uint16_t caller_bytes;
     uint64_t target_type;

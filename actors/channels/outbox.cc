@@ -31,8 +31,13 @@ void Outbox::Add(absl::Time now, const ClusterState& map, HeldLetter& letter) {
   channel.unsent.Push(letter);
 }
 
-void Outbox::Flush() {
-  for (Channel* channel : to_flush_) GoOn(*channel);
+size_t Outbox::BytesFor(ShardId to) const {
+  const auto at = channels_.find(to);
+  return at == channels_.end() ? 0 : at->second.sent.bytes() + at->second.unsent.bytes();
+}
+
+void Outbox::Flush(absl::Time now) {
+  for (Channel* channel : to_flush_) GoOn(now, *channel);
   to_flush_.clear();
 }
 
@@ -47,16 +52,19 @@ Parcel Outbox::NextParcel(const Channel& channel) const {
 }
 
 // Sends what fits into the window. Destroys the channel if it is empty.
-void Outbox::GoOn(Channel& channel) {
+void Outbox::GoOn(absl::Time now, Channel& channel) {
   Parcel parcel = NextParcel(channel);
-  absl::InlinedVector<std::string_view, 8> letters;
+  absl::InlinedVector<const HeldLetter*, 8> letters;
   while (!channel.unsent.empty() && channel.sent.bytes() < kChannelWindowBytes) {
     channel.sent.Push(channel.unsent.Pop());
-    parcel.body_bytes += letters.emplace_back(channel.sent.back().bytes()).size();
+    parcel.body_bytes += letters.emplace_back(&channel.sent.back())->bytes().size();
   }
   parcel.hurry = channel.sent.bytes() >= kChannelWindowBytes / 4;
   if (std::string* out = letters.empty() ? nullptr : sink_.Send(parcel)) {
-    for (const std::string_view letter : letters) *out += letter;
+    for (const HeldLetter* letter : letters) {
+      *out += letter->bytes();
+      if (letter->timed()) letter->SetTimeInCopy(letter->deadline - now, *out);
+    }
   }
   if (channel.sent.empty() && channel.not_run.empty()) channels_.erase(parcel.to);
 }
@@ -76,7 +84,7 @@ void Outbox::Discard(absl::Time now, Channel& channel, LetterNumber confirmed) {
   for (LetterQueue* queue : {&channel.sent, &channel.unsent}) {
     while (!queue->empty() && queue->front().number() <= confirmed) {
       HeldLetter& letter = queue->Pop();
-      if (channel.holds_until_run) {
+      if (channel.holds_until_run && letter.told()) {
         channel.not_run.emplace(letter.number(), &letter);
       } else {
         log_.Remove(letter);
@@ -102,7 +110,7 @@ void Outbox::OnReply(absl::Time now, const Parcel& reply) {
        all_run && !held.empty() && held.begin()->first <= reply.number;)
     log_.Remove(*held.extract(held.begin()).mapped());
   if (reply.kind == Parcel::Kind::kGap && reply.attempt == channel->attempt) GoBack(*channel);
-  GoOn(*channel);
+  GoOn(now, *channel);
 }
 
 void Outbox::OnHasRun(absl::Time now, const Parcel& parcel, LetterNumber number) {
@@ -110,7 +118,7 @@ void Outbox::OnHasRun(absl::Time now, const Parcel& parcel, LetterNumber number)
   if (channel == nullptr) return;
   Discard(now, *channel, number);
   if (auto run = channel->not_run.extract(number)) log_.Remove(*run.mapped());
-  GoOn(*channel);
+  GoOn(now, *channel);
 }
 
 void Outbox::OnMap(absl::Time now, const ClusterState& map) {
@@ -122,7 +130,7 @@ void Outbox::OnMap(absl::Time now, const ClusterState& map) {
     while (lost && !channel.not_run.empty())
       channel.unsent.PushFront(*channel.not_run.extract(std::prev(channel.not_run.end())).mapped());
     NoteProgress(now, channel);
-    GoOn(channel);
+    GoOn(now, channel);
   }
 }
 

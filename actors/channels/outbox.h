@@ -18,7 +18,8 @@ namespace troupe {
 // How many bytes a channel sends without a confirmation. One letter may go beyond that.
 inline constexpr size_t kChannelWindowBytes = 256 << 10;
 
-// Returns true if the sender holds its letters until they have run, not only until they are taken.
+// Returns true if the sender holds its told calls until they have run, not only until they are
+// taken.
 inline bool HoldsUntilRun(const ClusterState& map, ShardId from, ShardId to) {
   return map.IsDurable(from) && !map.IsDurable(to);
 }
@@ -32,7 +33,8 @@ class Outbox {
   bool empty() const { return channels_.empty(); }
   // Takes letters in the order of their numbers. They leave with the next Flush().
   void Add(absl::Time now, const ClusterState& map, HeldLetter& letter);
-  void Flush();
+  void Flush(absl::Time now);
+  size_t BytesFor(ShardId to) const;
 
   void OnReply(absl::Time now, const Parcel& reply);
   void OnHasRun(absl::Time now, const Parcel& parcel, LetterNumber number);
@@ -68,7 +70,7 @@ class Outbox {
   static void NoteProgress(absl::Time now, Channel& channel);
   void Discard(absl::Time now, Channel& channel, LetterNumber confirmed);
   void GoBack(Channel& channel);
-  void GoOn(Channel& channel);
+  void GoOn(absl::Time now, Channel& channel);
   Parcel NextParcel(const Channel& channel) const;
 
   const ShardId shard_;

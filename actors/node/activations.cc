@@ -22,7 +22,9 @@ constexpr absl::Duration kStatelessTimeout = absl::Seconds(5);
 }  // namespace
 
 Activations::~Activations() noexcept {
-  for (auto& [id, activation] : by_actor_) activation->Stop();
+  const auto all = List();
+  for (Activation* activation : all) activation->Stop();
+  for (Activation* activation : all) by_actor_.extract(activation->id());
 }
 
 Activation* Activations::Find(const ActorId& actor) const {
@@ -42,6 +44,7 @@ std::vector<Activation*> Activations::List() const {
   for (const auto& [id, activation] : by_actor_) {
     out.push_back(const_cast<Activation*>(activation.get()));
   }
+  std::ranges::sort(out, {}, &Activation::id);
   return out;
 }
 
@@ -140,10 +143,11 @@ void Activations::StopAll() {
   std::fill(looked_after_.begin(), looked_after_.end(), Looked());
   idle_.Clear();
   suspended_.clear();
+  const auto all = List();
   auto stopped = std::exchange(by_actor_, {});
-  for (auto& [id, activation] : stopped) activation->Stop();
-  for (auto& [id, activation] : stopped) {
-    removed_.push_back(kj::mv(activation));
+  for (Activation* activation : all) activation->Stop();
+  for (Activation* activation : all) {
+    removed_.push_back(kj::mv(stopped.at(activation->id())));
     sweep_.Request();
   }
 }
@@ -168,7 +172,7 @@ void Activations::SetSuspended(const ActorId& actor, bool suspended) {
 
 size_t Activations::SecureCheckpoints() {
   size_t open = 0;
-  for (auto& [id, activation] : by_actor_) open += !activation->SecureCheckpoint();
+  for (Activation* activation : List()) open += !activation->SecureCheckpoint();
   return open;
 }
 

@@ -7,13 +7,13 @@
 
 #include <cstddef>
 #include <functional>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/activation.h"
@@ -31,7 +31,7 @@ class Activations {
   Activation* Find(const ActorId& actor) const;  // Null if the actor is not active.
   Activation& Add(kj::Own<Activation> activation);
   size_t size() const { return by_actor_.size(); }
-  std::vector<Activation*> List() const;
+  std::vector<Activation*> List() const;  // In the order of their ids.
 
   void LookAfter(Activation& activation);
   // Must be called regularly. Answers the calls whose deadlines have passed. Ends activations that
@@ -78,7 +78,8 @@ class Activations {
   void DropRemovedEntries();
   void RetireIdle(absl::Time now);
 
-  std::map<ActorId, kj::Own<Activation>> by_actor_;
+  // Its order differs from run to run, so whatever has an effect goes by List().
+  absl::flat_hash_map<ActorId, kj::Own<Activation>, ActorView::Hash, ActorView::Equal> by_actor_;
   std::vector<Looked> looked_after_;  // The activations that may have unfinished work.
   // When each idle activation reaches its idle timeout.
   DueHeap idle_;

@@ -19,8 +19,7 @@ namespace {
 
 constexpr absl::Duration kAskForMapEvery = absl::Milliseconds(20);
 constexpr absl::Duration kLookForLinkEvery = absl::Milliseconds(5);
-// How many CallScopes of one client may be open at the same time. The number is limited, because
-// each is a separate caller, and actors keep records for each caller.
+// How many CallScopes of one client may be open at the same time.
 constexpr size_t kScopesMax = 256;
 
 }  // namespace
@@ -32,11 +31,12 @@ class Client::Impl::ClientOrigin final : public CallOrigin {
                             Payload params, const CallOptions& options) override {
     CallHeader header{.actor = target, .interface_id = interface_id, .method_id = method_id};
     header.metadata = client_.options_.metadata.And(options.metadata);
-    if (options.id) header.id = ClientCall{*options.id, 1, 1};
+    if (options.fail_fast || client_.options_.fail_fast)
+      header.patience = wire::Patience::FAIL_FAST;
+    if (options.id) header.id = ClientCall{*options.id, kChosenId};
     const absl::Time deadline =
         client_.host_.clock().Now() + std::min(options.TimeLimit(), kDeadlineMax);
-    return client_.caller_.Call(std::move(header), std::move(params), deadline,
-                                options.id ? nullptr : &client_.sequence_);
+    return client_.caller_.Call(std::move(header), std::move(params), deadline);
   }
 
  private:
@@ -50,9 +50,7 @@ class Client::Impl::ScopeCaller final : public kj::Refcounted {
  public:
   class Scope;
   explicit ScopeCaller(Impl& client)
-      : client_(&client),
-        sequence_(client.host_.RandomId()),
-        caller_(kj::heap<Router::Caller>(client.router_)) {}
+      : client_(&client), caller_(kj::heap<Router::Caller>(client.router_)) {}
 
   // Called when the client is destroyed. Later calls of an open scope then fail.
   void End() {
@@ -63,7 +61,6 @@ class Client::Impl::ScopeCaller final : public kj::Refcounted {
 
  private:
   Impl* client_;
-  ClientSequence sequence_;
   kj::Own<Router::Caller> caller_;
   bool busy_ = false;
 };
@@ -82,8 +79,7 @@ class Client::Impl::ScopeCaller::Scope final : public CallScope {
     CallHeader header{.actor = target, .interface_id = interface_id, .method_id = method_id};
     header.metadata = caller_->client_->options_.metadata.And(options.metadata);
     const absl::Time deadline = host()->clock().Now() + std::min(options.TimeLimit(), kDeadlineMax);
-    return caller_->caller_->Call(std::move(header), std::move(params), deadline,
-                                  &caller_->sequence_);
+    return caller_->caller_->Call(std::move(header), std::move(params), deadline);
   }
   Host* host() override { return caller_->client_ == nullptr ? nullptr : &caller_->client_->host_; }
   Id128 id() const override { return id_; }
@@ -98,8 +94,7 @@ class Client::Impl::ScopeCaller::Scope final : public CallScope {
   const Id128 id_;
 };
 
-// If possible, reuses a ScopeCaller whose scope has ended. So there are few callers for
-// which actors must keep call records.
+// If possible, reuses a ScopeCaller whose scope has ended.
 kj::Own<CallScope> Client::Impl::BeginScope(std::string_view what) {
   for (auto& caller : scopes_) {
     if (!caller->busy()) {
@@ -123,7 +118,6 @@ Client::Impl::Impl(Host& host, ClientOptions options)
       links_(
           host, LinkKind::kData, worker_, [this] { return Introduce(); }, *this),
       router_(host, links_, *this, 0),
-      sequence_(nonce_),
       caller_(router_),
       observers_(host, links_, worker_),
       finder_(host, options_.nodes, links_, router_, troubles_,
@@ -316,7 +310,7 @@ void Client::Impl::NeedNewerMap(uint64_t) {
 kj::Promise<void> Client::Impl::Unsuspend(const ActorId& actor, absl::Duration limit) {
   CallHeader header{
       .actor = actor, .interface_id = kActivationInterface, .method_id = kUnsuspendMethod};
-  return caller_.Call(std::move(header), EmptyResults(), host_.clock().Now() + limit, &sequence_)
+  return caller_.Call(std::move(header), EmptyResults(), host_.clock().Now() + limit)
       .ignoreResult();
 }
 

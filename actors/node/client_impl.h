@@ -69,7 +69,6 @@ class Client::Impl final : private LinkPool::Watcher, private Router::Surroundin
   const uint16_t worker_;  // On each node, the client's links go to the worker with this number.
   LinkPool links_;
   Router router_;
-  ClientSequence sequence_;
   Router::Caller caller_;
   Outlines schemas_;
   kj::Function<void(const ClusterState&)> on_map_ = [](const ClusterState&) {};

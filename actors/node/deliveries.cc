@@ -1,5 +1,7 @@
 #include "troupe/actors/node/deliveries.h"
 
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/channels/notes.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/rpc/status.h"
@@ -11,6 +13,8 @@ namespace {
 constexpr Backoff kTellAgain{absl::Milliseconds(20), absl::Seconds(2)};
 // Calls to an observer are never repeated, so several can be under way and stay in order (P6.14).
 constexpr uint8_t kToldToObserverMax = 16;
+constexpr uint16_t kAwaitedAtOnceMax = 256;
+constexpr Backoff kHandOverAgain{absl::Milliseconds(5), absl::Milliseconds(40)};
 constexpr int kDeliveriesPerLookAtSlice = 16;
 
 }  // namespace
@@ -34,7 +38,7 @@ void Deliveries::Stop() { stopped_ = true; }
 void Deliveries::Add(HeldLetter& letter) {
   const auto found = lanes_.empty() ? lanes_.end() : lanes_.find(letter.lane());
   Lane& lane = found == lanes_.end() ? MakeLane(letter) : *found->second;
-  bytes_ += letter.bytes().size();
+  if (letter.told()) bytes_ += letter.bytes().size();
   lane.waiting.Push(letter);
   GoOn(lane);
 }
@@ -43,7 +47,10 @@ Deliveries::Lane& Deliveries::MakeLane(const Letter& letter) {
   auto lane = spare_ != nullptr ? std::move(spare_) : std::make_unique<Lane>();
   lane->name = letter.lane();
   lane->target = 0;
-  if (IsOutsideOfShards(letter.target())) {
+  lane->kind = letter.told() ? LaneKind::kTold : LaneKind::kAwaited;
+  lane->room = letter.told() ? 1 : kAwaitedAtOnceMax;
+  lane->trouble.clear();
+  if (letter.told() && IsOutsideOfShards(letter.target())) {
     lane->caller = std::make_unique<Router::Caller>(worker_.router());
     if (IsObserverKey(letter.target().key)) lane->room = kToldToObserverMax;
   }
@@ -51,11 +58,17 @@ Deliveries::Lane& Deliveries::MakeLane(const Letter& letter) {
   return *lanes_.emplace(name, std::move(lane)).first->second;
 }
 
-Deliveries::Lane* Deliveries::LaneOf(const CallHeader& call) const {
-  const auto* id = std::get_if<ActorCall>(&call.id);
-  if (id == nullptr) return nullptr;
-  const auto found = lanes_.find(Letter({id->caller, call.actor}).lane());
-  return found == lanes_.end() ? nullptr : found->second.get();
+void Deliveries::MakeReady(Lane& lane) {
+  (lane.kind == LaneKind::kTold ? ready_told_ : ready_awaited_).push_back(&lane);
+}
+
+Deliveries::Lane* Deliveries::TakeReady(LaneKind kind) {
+  auto& ready = kind == LaneKind::kTold ? ready_told_ : ready_awaited_;
+  if (ready.empty() || stopped_ || !owner_.AdmitsLetters(kind)) return nullptr;
+  Lane* const lane = ready.front();
+  ready.pop_front();
+  lane->listed = false;
+  return lane;
 }
 
 // Lists the lane if its next letter may be handed over. Destroys it if it is empty.
@@ -63,7 +76,7 @@ void Deliveries::GoOn(Lane& lane) {
   if (lane.listed || lane.room == 0) return;
   if (!lane.waiting.empty()) {
     lane.listed = true;
-    ready_.push_back(&lane);
+    MakeReady(lane);
     if (!running_) owner_.DeliverSoon();
   } else if (lane.open == 0) {
     auto ended = lanes_.extract(std::string_view(lane.name));
@@ -76,26 +89,48 @@ void Deliveries::GoOn(Lane& lane) {
 void Deliveries::Run() {
   if (std::exchange(running_, true)) return;
   KJ_ON_SCOPE_FAILURE(running_ = false);
-  for (int count = 1; !ready_.empty() && !stopped_ && owner_.AdmitsLetters(); ++count) {
+  for (int count = 1; true; ++count) {
     if (count % kDeliveriesPerLookAtSlice == 0 && worker_.slice().over()) {
       return tasks_.add(worker_.slice().NextLook(TurnSlice::Actor::kHasRun).then([this] {
         running_ = false;
         Run();
       }));
     }
-    Lane& lane = *ready_.front();
-    ready_.pop_front();
-    lane.listed = false;
-    if (lane.room == 0 || lane.waiting.empty()) {  // Reopen() has taken its letter.
-      GoOn(lane);
-    } else if (lane.caller != nullptr) {
-      CallOutside(lane);
-    } else if (worker_.congestion().empty() || !SlowDown(lane)) {
-      const HeldLetter& letter = Open(lane);
-      owner_.Deliver(letter, CallOf(lane, HeaderOf(letter)));
-    }
+    Lane* const awaited = TakeReady(LaneKind::kAwaited);
+    if (awaited != nullptr) HandOver(*awaited);
+    Lane* const told = TakeReady(LaneKind::kTold);
+    if (told != nullptr) HandOver(*told);
+    if (awaited == nullptr && told == nullptr) break;
   }
   running_ = false;
+}
+
+void Deliveries::HandOver(Lane& lane) {
+  if (lane.room == 0 || lane.waiting.empty()) return GoOn(lane);  // Reopen() has taken its letter.
+  if (lane.caller != nullptr) return CallOutside(lane);
+  if (lane.kind == LaneKind::kTold) {
+    if (!worker_.congestion().empty() && SlowDown(lane)) return;
+    HeldLetter& letter = Open(lane);
+    return owner_.Deliver(letter, CallOf(lane, letter));
+  }
+  const size_t held_bytes = open_awaited_bytes_;
+  HeldLetter& letter = Open(lane);
+  auto call = CallOf(lane, letter);
+  ++lane.open;  // Keeps the lane alive.
+  if (!lane.trouble.empty() && letter.deadline <= host_.clock().Now()) {
+    call->Finish(
+        Overloaded(absl::StrCat("no answer to a call to ", worker_.NameOf(call->header().actor),
+                                " before its deadline: ", lane.trouble)));
+  } else if (held_bytes >= worker_.memory().budget().HeldCallBytesMax(letter.bytes().size()) &&
+             !letter.urgent()) {
+    call->Finish(Overloaded(absl::StrCat("too many calls are unanswered: they take ", held_bytes,
+                                         " bytes of memory of node ", worker_.node(),
+                                         "; call again later")));
+  } else {
+    owner_.Deliver(letter, kj::mv(call));
+  }
+  --lane.open;
+  if (!stopped_) GoOn(lane);
 }
 
 // Returns true if the lane pauses. Only a flood stops it, because a congestion may wait for it.
@@ -113,40 +148,38 @@ bool Deliveries::SlowDown(Lane& lane) {
 HeldLetter& Deliveries::Open(Lane& lane) {
   --lane.room;
   ++lane.open;
-  return *(lane.running = &lane.waiting.Pop());
+  if (lane.kind == LaneKind::kAwaited) open_awaited_bytes_ += lane.waiting.front().bytes().size();
+  return lane.waiting.Pop();
 }
 
-CallHeader Deliveries::HeaderOf(const HeldLetter& letter) {
-  Letter::Content content = letter.content();
-  using enum ActorCall::ByLetter;
-  // An observer recognizes repeats by `lineage` and `turn`.
-  return {.actor = ActorId(content.target),
-          .interface_id = content.interface_id,
-          .method_id = content.method_id,
-          .id = ActorCall{.caller = ActorId(content.caller),
-                          .lineage = letter.number().epoch,
-                          .turn = letter.number().seq,
-                          .id = letter.id(),
-                          .told = true,
-                          .descent = content.descent,
-                          .by_letter = content.kind == Letter::Kind::kReturned ? kReturned
-                                       : letter.interrupted()                  ? kInterrupted
-                                                                               : kYes},
-          .metadata = std::move(content.metadata)};
-}
-
-kj::Own<InboundCall> Deliveries::CallOf(Lane& lane, CallHeader&& header) {
-  return kj::heap<InboundCall>(
-      std::move(header), lane.running->params(), absl::InfiniteFuture(),
-      [this, &lane](CallOutcome&& outcome) { End(lane, *lane.running, outcome); });
+kj::Own<InboundCall> Deliveries::CallOf(Lane& lane, HeldLetter& letter) {
+  auto call = kj::heap<InboundCall>(
+      HeaderOf(letter), letter.params(), letter.deadline,
+      [this, &lane, &letter](CallOutcome&& outcome) { End(lane, letter, outcome); });
+  std::get<ActorCall>(call->ChangeHeader().id).letter = &letter;
+  call->ChangeHeader().interrupted |= letter.interrupted();
+  return call;
 }
 
 kj::Own<InboundCall> Deliveries::Reopen(CallHeader cut) {
-  Lane* const lane = LaneOf(cut);
-  if (lane == nullptr || lane->room == 0 || lane->waiting.empty()) return {};
-  if (lane->waiting.front().id() != std::get<ActorCall>(cut.id).id) return {};
-  cut.id = HeaderOf(Open(*lane)).id;
-  return CallOf(*lane, std::move(cut));
+  const auto* id = std::get_if<ActorCall>(&cut.id);
+  if (id == nullptr) return {};
+  for (const auto kind : {Letter::Kind::kAsk, Letter::Kind::kCall}) {
+    const auto found =
+        lanes_.find(Letter({.caller = id->caller, .target = cut.actor, .kind = kind}).lane());
+    if (found == lanes_.end() || found->second->room == 0) continue;
+    Lane& lane = *found->second;
+    LetterQueue earlier;
+    KJ_DEFER(lane.waiting.PushFront(earlier));
+    for (; !lane.waiting.empty(); earlier.Push(lane.waiting.Pop())) {
+      const Letter& letter = lane.waiting.front();
+      if ((letter.told() ? letter.id() : letter.note<AskNote>().id) != id->id) continue;
+      auto call = CallOf(lane, Open(lane));
+      call->SetMetadata(std::move(cut.metadata));  // As the interceptors have left it.
+      return call;
+    }
+  }
+  return {};
 }
 
 void Deliveries::CallOutside(Lane& lane) {
@@ -155,7 +188,7 @@ void Deliveries::CallOutside(Lane& lane) {
   HeldLetter& letter = Open(lane);
   const auto end = [this, &lane, &letter](auto&& outcome) { End(lane, letter, kj::mv(outcome)); };
   const absl::Time deadline = host_.clock().Now() + kDeadlineDefault;
-  tasks_.add(lane.caller->Call(HeaderOf(letter), letter.params(), deadline, nullptr)
+  tasks_.add(lane.caller->Call(HeaderOf(letter), letter.params(), deadline)
                  .then([end](Payload&& results) { end(results); },
                        [end](kj::Exception&& error) { end(error); }));
   GoOn(lane);
@@ -169,20 +202,26 @@ void Deliveries::End(Lane& lane, HeldLetter& letter, const CallOutcome& outcome)
   --lane.open;
   const auto* error = std::get_if<kj::Exception>(&outcome);
   const bool failed = error != nullptr && error->getType() == kj::Exception::Type::FAILED;
-  if (!std::holds_alternative<Payload>(outcome) && !failed && !IsObserverKey(letter.target().key)) {
-    mutations_.repeat_overtaken ? lane.waiting.Push(letter) : lane.waiting.PushFront(letter);
-    return Pause(lane, error);
+  const auto* moved = std::get_if<Moved>(&outcome);
+  const bool told_again = letter.told() && error != nullptr && !failed;
+  if (!letter.told()) open_awaited_bytes_ -= letter.bytes().size();
+  if (moved != nullptr || (told_again && !IsObserverKey(letter.target().key))) {
+    mutations_.repeat_overtaken ? lane.waiting.Push(letter) : lane.waiting.Insert(letter);
+    if (moved != nullptr) lane.trouble = moved->text;
+    // Without a reason, it is only the activation that has ended.
+    return moved != nullptr && moved->text.empty() ? GoOn(lane) : Pause(lane, error);
   }
   lane.pause = absl::ZeroDuration();
-  bytes_ -= letter.bytes().size();
+  if (letter.told()) bytes_ -= letter.bytes().size();
   GoOn(lane);
-  owner_.OnDone(letter, failed ? error : nullptr);
+  owner_.OnDone(letter, outcome);
 }
 
 // Logs the first error, and that with which the pause reaches its maximum.
 void Deliveries::Pause(Lane& lane, const kj::Exception* error) {
   const absl::Time now = host_.clock().Now();
-  const auto before = std::exchange(lane.pause, kTellAgain.Next(lane.pause));
+  const Backoff& backoff = lane.kind == LaneKind::kTold ? kTellAgain : kHandOverAgain;
+  const auto before = std::exchange(lane.pause, backoff.Next(lane.pause));
   if (!std::exchange(lane.listed, true)) paused_.emplace(now + lane.pause, &lane);
   owner_.TickAt(now + lane.pause);
   const bool notable =
@@ -200,7 +239,7 @@ void Deliveries::Pause(Lane& lane, const kj::Exception* error) {
 
 void Deliveries::Tick(absl::Time now) {
   while (!paused_.empty() && paused_.begin()->first <= now)
-    ready_.push_back(paused_.extract(paused_.begin()).mapped());
+    MakeReady(*paused_.extract(paused_.begin()).mapped());
   if (has_ready()) owner_.DeliverSoon();
   if (!paused_.empty()) owner_.TickAt(paused_.begin()->first);
 }
@@ -216,7 +255,7 @@ std::map<Congestion::Place, std::pair<const Letter*, size_t>> Deliveries::FindBa
   std::map<Congestion::Place, std::pair<const Letter*, size_t>> out;
   if (bytes_ < bytes) return out;
   for (const auto& [name, lane] : lanes_) {
-    if (lane->waiting.empty()) continue;
+    if (lane->waiting.empty() || lane->kind == LaneKind::kAwaited) continue;
     const Letter& letter = lane->waiting.front();
     if (lane->target == 0) lane->target = Congestion::OfActor(ActorId(letter.target()));
     out.try_emplace(lane->target, &letter, 0).first->second.second += lane->waiting.bytes();

@@ -1,8 +1,8 @@
 // Deliveries: the letters that wait in a shard for their actors, or for pools and observers. Hands
-// them over in order, and again after a pause if they are refused (docs/channels.md C5, C13, C17).
+// them over in order, and again after a pause if they are refused (docs/channels.md C5, C9, C13).
 //
 // Used on one event loop only. The letters of one caller for one target form a *lane*. Only the
-// first letter of a lane is in the actor's mailbox, so a flood keeps no other caller waiting.
+// first told letter of a lane is in the actor's mailbox, so a flood keeps no other caller waiting.
 #pragma once
 
 #include <deque>
@@ -21,16 +21,18 @@ namespace troupe {
 // Returns true for a pool or an observer, which belong to no shard.
 bool IsOutsideOfShards(ActorView target);
 
+enum class LaneKind : uint8_t { kTold, kAwaited };
+
 class Deliveries {
  public:
   class Owner {
    public:
     virtual void DeliverSoon() = 0;  // Asks for a call of Run().
     virtual void TickAt(absl::Time time) = 0;
-    virtual bool AdmitsLetters() const = 0;
+    virtual bool AdmitsLetters(LaneKind kind) const = 0;
     // Gives the call to its actor, which finishes it in the same change as its effect.
     virtual void Deliver(const Letter& letter, kj::Own<InboundCall> call) = 0;
-    virtual void OnDone(HeldLetter& letter, const kj::Exception* failure) = 0;
+    virtual void OnDone(HeldLetter& letter, const CallOutcome& outcome) = 0;
 
    protected:
     ~Owner() = default;
@@ -39,19 +41,16 @@ class Deliveries {
   // All arguments outlive this object. It must outlive the calls that it makes.
   Deliveries(Host& host, ActivationWorker& worker, Owner& owner, const ReplicaMutations& mutations);
 
-  static CallHeader HeaderOf(const HeldLetter& letter);
-
   void Add(HeldLetter& letter);
   bool HasLaneOf(const Letter& letter) const { return lanes_.contains(letter.lane()); }
-  bool has_ready() const { return !ready_.empty() && !running_; }
-  size_t bytes() const { return bytes_; }
+  bool has_ready() const { return !(ready_told_.empty() && ready_awaited_.empty()) && !running_; }
+  size_t bytes() const { return bytes_; }  // Of the told letters.
 
   void Run();
   void Tick(absl::Time now);
   void Stop();  // From now on, nothing happens.
 
-  HeldLetter& Running(const CallHeader& call) const { return *LaneOf(call)->running; }
-  // Returns the call of the letter whose turn a failover has cut short, or null if it is not next.
+  // Returns the call of the letter whose turn a failover has cut short, or null if it is gone.
   kj::Own<InboundCall> Reopen(CallHeader cut);
   const Letter* FindRefused() const;  // Returns one that has been refused for seconds, or null.
   // Returns one letter of each target for which at least `bytes` wait, and their sum, by its place.
@@ -61,22 +60,25 @@ class Deliveries {
   struct Lane {
     std::string name;
     LetterQueue waiting;
-    HeldLetter* running = nullptr;
-    uint8_t room = 1;     // How many more letters may be handed over.
-    uint8_t open = 0;     // How many are.
-    bool listed = false;  // In ready_ or paused_.
+    LaneKind kind = LaneKind::kTold;
+    uint16_t room = 1;    // How many more letters may be handed over.
+    uint16_t open = 0;    // How many are.
+    bool listed = false;  // Ready or paused.
     bool slowed = false;  // Its next letter has waited because of a congestion.
     absl::Duration pause;
+    std::string trouble;                     // Why an awaited letter was last sent back.
     Congestion::Place target = 0;            // 0 until it is needed.
     std::unique_ptr<Router::Caller> caller;  // Only for a pool or an observer.
   };
 
   Lane& MakeLane(const Letter& letter);
-  Lane* LaneOf(const CallHeader& call) const;
+  void MakeReady(Lane& lane);
+  Lane* TakeReady(LaneKind kind);
+  void HandOver(Lane& lane);
   void GoOn(Lane& lane);
   bool SlowDown(Lane& lane);
   HeldLetter& Open(Lane& lane);
-  kj::Own<InboundCall> CallOf(Lane& lane, CallHeader&& header);
+  kj::Own<InboundCall> CallOf(Lane& lane, HeldLetter& letter);
   void CallOutside(Lane& lane);
   void End(Lane& lane, HeldLetter& letter, const CallOutcome& outcome);
   void Pause(Lane& lane, const kj::Exception* error);
@@ -87,9 +89,10 @@ class Deliveries {
   const ReplicaMutations& mutations_;
   absl::flat_hash_map<std::string_view, std::unique_ptr<Lane>> lanes_;
   std::unique_ptr<Lane> spare_;  // Most lanes end before the next begins.
-  std::deque<Lane*> ready_;
+  std::deque<Lane*> ready_told_, ready_awaited_;
   std::multimap<absl::Time, Lane*> paused_;
   size_t bytes_ = 0;
+  size_t open_awaited_bytes_ = 0;
   bool running_ = false;  // Run() is under way, or waits for the next slice.
   bool stopped_ = false;
   Tasks tasks_;

@@ -34,9 +34,9 @@ constexpr auto kUnreadLimit = 30 * kj::SECONDS;
 
 // Makes the calls of one client. Adds the client's credentials to each call, also to calls through
 // refs that the client has received in results.
-class ClientCalls final : public CallOrigin {
+class GatewayCalls final : public CallOrigin {
  public:
-  ClientCalls(kj::Own<CallOrigin> origin, CallMetadata credentials)
+  GatewayCalls(kj::Own<CallOrigin> origin, CallMetadata credentials)
       : origin_(kj::mv(origin)), credentials_(std::move(credentials)) {}
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
@@ -55,7 +55,7 @@ class ClientCalls final : public CallOrigin {
 class NodeServer final : public gateway::Node::Server {
  public:
   NodeServer(kj::Own<CallOrigin> origin, CallMetadata credentials, kj::Function<SharedMap()> map)
-      : origin_(kj::refcounted<ClientCalls>(kj::mv(origin), std::move(credentials))),
+      : origin_(kj::refcounted<GatewayCalls>(kj::mv(origin), std::move(credentials))),
         map_(kj::mv(map)) {}
 
   kj::Promise<void> actor(ActorContext call) override {

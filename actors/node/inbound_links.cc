@@ -15,15 +15,6 @@
 #include "troupe/runtime/destroy_later.h"
 
 namespace troupe {
-namespace {
-
-// Returns how much earlier than the caller's deadline this node ends a call. So the caller gets the
-// error of this node, which says more than the caller's own time-out error.
-absl::Duration Margin(absl::Duration time_left) {
-  return std::min(time_left / 20, absl::Milliseconds(100));
-}
-
-}  // namespace
 
 class InboundLinks::Reporter final : public wire::Reporter::Server {
  public:
@@ -224,15 +215,19 @@ void InboundLinks::OnParcels(uint64_t id, Frame& frame) {
   std::string parcels;
   parcels.reserve(all.size());
   ForEachParcel({all.begin(), all.size()}, [&](const Parcel& parcel, std::string_view body) {
-    for (auto rest = body; parcel.kind == Parcel::Kind::kLetters && !rest.empty();) {
-      const Letter letter = Letter::Take(rest);
-      letter.Check();
-      KJ_REQUIRE(letter.postmark().from == parcel.from && letter.postmark().to == parcel.to,
-                 "a told call is on the wrong channel");
-      if (schemas_.Judge(id, letter.target().type).kind != SchemaLinks::Verdict::Kind::kFits)
-        return;
-    }
+    const size_t before = parcels.size();
     AppendFlat(parcel, parcels);
+    while (parcel.kind == Parcel::Kind::kLetters && !body.empty()) {
+      const Letter letter = Letter::Take(body);
+      letter.Check();
+      KJ_REQUIRE(letter.travels() && parcel.sender < kClientBit &&
+                     letter.postmark().from == parcel.from && letter.postmark().to == parcel.to,
+                 "a letter is on the wrong channel");
+      if (schemas_.Judge(id, letter.target().type).kind != SchemaLinks::Verdict::Kind::kFits)
+        return parcels.resize(before);
+      parcels += letter.bytes();
+      if (letter.timed()) letter.SetTimeInCopy(letter.time() - frame.transit(), parcels);
+    }
     parcels += body;
   });
   owner_.OnParcels(in.getWorker(), std::move(parcels));
@@ -273,9 +268,8 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
   // Throws if the payload is not a valid message. So actors never get a message that cannot be
   // read.
   CheckMessage(frame->payload());
-  const auto time_left =
-      std::min(absl::Milliseconds(in.getTimeLeftMs()), kDeadlineMax) - frame->transit();
-  const absl::Time deadline = self_.Now() + time_left - Margin(time_left);
+  const absl::Time deadline =
+      DeadlineHere(self_.Now(), absl::Milliseconds(in.getTimeLeftMs()) - frame->transit());
   held_call_bytes_ += bytes;
   self_.memory.OnTaken(bytes);
   // A frame keeps the whole buffer that it was read into, which may be much more than is counted.
@@ -286,7 +280,7 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
                                       held_call_bytes_ -= bytes;
                                       Answer(id, number, std::move(outcome));
                                     });
-  if (schema.kind != Agreement::kFits) {
+  if (schema.kind != Agreement::kFits && !IsObserverKey(call->header().actor.key)) {
     return owner_.SendBack(*call, "it is not known yet whether the schemas of caller and node fit");
   }
   owner_.OnCall(kj::mv(call));

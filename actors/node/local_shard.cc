@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/late_calls.h"
-#include "troupe/actors/node/expired_books.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/work.h"
@@ -22,7 +21,9 @@ constexpr size_t kWokenAtOnce = 256;
 constexpr absl::Duration kSetBack = absl::Seconds(1);
 constexpr size_t kForgottenAtOnce = 1024;
 constexpr absl::Duration kYield = absl::Milliseconds(500);
-// How often old records and erased actors are removed from the copies.
+// An actor that has nothing but its turn number is removed from the copies after this time, by
+// which no call can refer to that number any more.
+constexpr absl::Duration kEmptyActorKept = absl::Minutes(10);
 constexpr absl::Duration kForgetEvery = absl::Minutes(1);
 
 }  // namespace
@@ -103,7 +104,7 @@ void LocalShard::OnConfirmed(uint64_t id, const ClusterState& map) {
 
 void LocalShard::OnQuarantine(const ActorId& actor) {
   const ActorType* type = registry_.Find(actor.type);
-  if (type != nullptr) Activate(actor, *type).OnQuarantine();
+  if (type != nullptr && runs_actors_) Activate(actor, *type).OnQuarantine();
 }
 
 void LocalShard::OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence) {
@@ -140,7 +141,7 @@ void LocalShard::Tick(absl::Time now, absl::Duration stalled) {
   if (wakes_.due.size() > 0) WakeDue();
   if (channels_ != nullptr) channels_->Tick(now);
   if (paused_until_ && now >= *paused_until_) EndPause();
-  if (admitting_ && now >= forgotten_ + kForgetEvery) ForgetOld(now);
+  if (admitting_ && !closed() && now >= forgotten_ + kForgetEvery) ForgetOld(now);
   if (deadline_ == absl::InfinitePast()) deadline_ = replica_.NextDeadline();
   if (deadline_ > now) return;
   ReplicaEffects effects;
@@ -277,7 +278,6 @@ void LocalShard::LogMoveGivenUp() {
 
 void LocalShard::StartServing() {
   admitting_ = true;
-  lanes_.BeginAnew();
   LoadRestoreNote();
   if (!closed()) StartActors();
 }
@@ -364,15 +364,18 @@ void LocalShard::WakeDue() {
   }
 }
 
-// Active actors drop their old records themselves.
 void LocalShard::ForgetOld(absl::Time now) {
   forgotten_ = now;
+  std::set<ActorId> empty;
+  store().ForEachWithoutRows([&](const ActorId& actor, const StoredActor& stored) {
+    if (!stored.state->empty() || stored.written + kEmptyActorKept > now) return;
+    const BooksSummary summary = BooksSummary::Of(stored.books);
+    if (!summary.MustRun() && summary.agenda == Agenda()) empty.insert(actor);
+  });
   size_t left = kForgottenAtOnce;
-  for (const ActorId& actor : ListPerhapsExpired(now, store())) {
+  for (const ActorId& actor : empty) {
     if (activations_.Find(actor) != nullptr || replica_.IsDirty(actor)) continue;
-    auto change = WithoutExpired(now, *store().Find(actor));
-    if (!change) continue;
-    Stage(actor, *std::move(change));
+    Stage(actor, {.removed = true});
     if (--left == 0) return;
   }
 }
@@ -395,9 +398,10 @@ void LocalShard::Retire(Activation& activation) {
   // If the shard must move to another primary, it may have waited only for the end of this
   // activation. Touch() lets it continue the move.
   worker_.Touch(shard_);
-  if (std::ranges::any_of(*waiting, [](const auto& call) { return IsFromActor(*call); })) {
-    parked_.yields_until = absl::InfinitePast();  // Later calls must not overtake the waiting ones.
+  for (auto call = waiting->rbegin(); call != waiting->rend(); ++call) {
+    if (IsLetter((*call)->header().id)) (*call)->Finish(Moved());
   }
+  std::erase_if(*waiting, [](const auto& call) { return call->answered(); });
   if (!waiting->empty() && parked_.calls.empty()) parked_.since = host_.clock().Now();
   parked_.calls.insert(parked_.calls.begin(), std::make_move_iterator(waiting->begin()),
                        std::make_move_iterator(waiting->end()));

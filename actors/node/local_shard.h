@@ -16,7 +16,6 @@
 #include "absl/container/flat_hash_map.h"
 #include "troupe/actors/activation/activation.h"
 #include "troupe/actors/activation/long_turn.h"
-#include "troupe/actors/calls/lane_order.h"
 #include "troupe/actors/node/activations.h"
 #include "troupe/actors/node/shard_channels.h"
 #include "troupe/actors/node/shard_disk.h"
@@ -149,7 +148,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   bool Deactivate(const ActorId& actor);  // Begins to do so. Returns false if it was not active.
   // Changes an actor that is not active. Answers `call` when the copies have all its changes.
   void Store(const ActorId& actor, std::optional<ActorChange> change, kj::Own<InboundCall> call);
-  void SendBack(InboundCall& call, std::string why);  // The caller sends its lane again (P6.9).
+  void SendBack(InboundCall& call, std::string why);  // The caller sends the call again.
   std::string WhyNoMemory(MemoryLevel level) const override;
   void ForgetDeadline();  // Call it when replica() may need its next tick earlier.
 
@@ -173,19 +172,19 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     worker_.MarkDue(shard_);
     worker_.Wake();
   }
-  bool AdmitsLetters() const override {
-    return admitting_ && !closed() && replica_.Admit(CallKind::kMutating).ok();
-  }
+  bool AdmitsLetters(LaneKind kind) const override;
   bool DeliverLetter(kj::Own<InboundCall>& call) override;
 
   // Implements Activation::Shard.
   void Post(Letter letter) override {
     if (runs_actors_) channels().Post(std::move(letter));
   }
-  void NoteInterrupted(const CallHeader& letter) override { channels().NoteInterrupted(letter); }
-  kj::Own<InboundCall> Reopen(const CallHeader& letter) override {
-    return channels().Reopen(letter);
+  Journals& journals() override { return channels().journals(); }
+  void StoreOutcome(const CallHeader& call, const CallOutcome* outcome,
+                    absl::Duration keys_kept) override {
+    channels().StoreOutcome(call, outcome, keys_kept);
   }
+  kj::Own<InboundCall> Reopen(const BegunTurn& cut) override { return channels().Reopen(cut); }
   ActivationWorker& worker() override { return worker_; }
   ShardId shard_id() const override { return shard_; }
   uint64_t lineage() const override { return replica_.view().entry.lineage; }
@@ -231,7 +230,6 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void Begin(RestoredCopy restored);
   void ToDisk(const DiskWrite& write);
   void Perform(ReplicaEffects& effects);
-  bool InOrder(const CallLane& lane);
   bool FindMethod(InboundCall& call, const ActorType* type) const;
   void OnServing(const ServingChange& change);
   void OnSetBack(CopyId copy);
@@ -266,7 +264,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   // must be asked for it.
   absl::Time deadline_ = absl::InfinitePast();
   bool runs_actors_ = false;
-  // Null until the shard has to do with letters. It outlives the members that hold calls.
+  // Null until the shard has calls. It outlives the members that hold calls.
   std::unique_ptr<ShardChannels> channels_;
   Activations activations_;
 
@@ -281,7 +279,6 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   } answers_;
 
   bool lost_calls_ = false;
-  LaneOrder lanes_;
   bool admitting_ = false;  // Calls may run. False while the shard moves.
   // Calls that wait while the shard moves to another primary, and later calls that must not
   // overtake them.

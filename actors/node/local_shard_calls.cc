@@ -1,11 +1,9 @@
-// LocalShard: takes the calls for a shard, and passes them to their actors. The calls of one lane,
-// that is, of one caller to one actor, stay in their order (docs/protocol.md P6.9).
+// LocalShard: takes the calls for a shard, and passes them to their actors.
 #include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "troupe/actors/calls/refused_lanes.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
@@ -36,8 +34,7 @@ bool IsOfRestore(const CallHeader& header) {
 
 bool IsForActivation(const CallHeader& header) {
   if (header.interface_id != kActivationInterface) return false;
-  return TableOf(header) != 0 || header.method_id == kSendMarkMethod ||
-         header.method_id == kUnsuspendMethod || header.method_id == kAskMarkMethod ||
+  return TableOf(header) != 0 || header.method_id == kUnsuspendMethod ||
          header.method_id == kStateMethod || header.method_id == kExportMethod ||
          header.method_id == kImportMethod || header.method_id == kTraceMethod;
 }
@@ -52,12 +49,11 @@ bool DelaysDrain(const CallHeader& header, const ClusterState& map) {
   });
 }
 
-// Returns true if `parked` has a call that must run before the call with `header` (P6.9).
-bool IsBehindParked(const CallHeader& header, const std::deque<kj::Own<InboundCall>>& parked) {
-  return std::ranges::any_of(parked, [&lane = header.lane](const auto& call) {
-    const CallLane& other = call->header().lane;
-    return other.origin == lane.origin && other.number == lane.number;
-  });
+ClientCalls::Effect EffectOf(const InboundCall& call) {
+  using enum ClientCalls::Effect;
+  if (call.method == nullptr) return HasFlag(call.header(), kRecorded) ? kOnce : kNone;
+  if (call.header().claim != nullptr) return kOnce;
+  return call.method->read_only ? kNone : call.method->idempotent ? kIdempotent : kOnce;
 }
 
 }  // namespace
@@ -97,6 +93,14 @@ bool LocalShard::FindMethod(InboundCall& call, const ActorType* type) const {
   return !call.answered();
 }
 
+// A shard that moves goes on for as long as its methods may wait for calls and answers (P3.14).
+bool LocalShard::AdmitsLetters(LaneKind kind) const {
+  if (closed()) return false;
+  if (admitting_) return replica_.Admit(CallKind::kMutating).ok();
+  return kind == LaneKind::kAwaited && replica_.Admit(CallKind::kAwaited).ok() &&
+         activations_.AnyRunning();
+}
+
 bool LocalShard::DeliverLetter(kj::Own<InboundCall>& call) {
   const ActorId& actor = call->header().actor;
   const ActorType* type = registry_.Find(actor.type);
@@ -104,7 +108,13 @@ bool LocalShard::DeliverLetter(kj::Own<InboundCall>& call) {
   if (known && activations_.Find(actor) == nullptr && ShardOf(actor, worker_.map()) != shard_)
     return false;
   worker_.Measure(*call, host_.clock().Now());
-  if (FindMethod(*call, type)) Give(kj::mv(call), *type);
+  if (HasFlag(call->header(), kWraps)) call = Unwrap(kj::mv(call));
+  if (call.get() == nullptr || !FindMethod(*call, type)) return true;
+  if (admitting_ || HoldsUpAMove(*call)) {
+    Give(kj::mv(call), *type);
+  } else {
+    SendBack(*call, absl::StrCat("shard ", shard_, " is moving"));
+  }
   return true;
 }
 
@@ -117,14 +127,10 @@ void LocalShard::Deliver(kj::Own<InboundCall> call) {
   const auto& header = call->header();
   const auto* type = registry_.Find(header.actor.type);
   if (!FindMethod(*call, type)) return;
-  if (!InOrder(header.lane)) {
-    return call->Finish(Moved{worker_.map_version(), kBehindARefusedOne});
-  }
   // While the shard moves to another node, new calls wait in parked_. The exception is a call that
   // a running method is waiting for: no shard can move until its methods have ended. While `troupe
   // backup` pauses the shard, only new calls from clients wait. During a restore, all calls wait.
-  const bool waits = (!admitting_ || parked_.emptying) && !Awaited(*call) &&
-                     (!DelaysDrain(header, worker_.map()) || IsBehindParked(header, parked_.calls));
+  const bool waits = (!admitting_ || parked_.emptying) && !HoldsUpAMove(*call);
   const bool parks = closed() ? !IsOfRestore(header) : waits || (paused() && BeginsWork(*call));
   if (replica_.serving() && parks) {
     if (parked_.calls.empty()) parked_.since = host_.clock().Now();
@@ -157,12 +163,8 @@ void LocalShard::Unpark() {
     if (next == parked_.calls.end()) break;
     auto call = kj::mv(*next);
     parked_.calls.erase(next);
-    if (InOrder(call->header().lane)) {
-      const ActorType& type = *registry_.Find(call->header().actor.type);
-      Take(kj::mv(call), type);
-    } else {
-      call->Finish(Moved{worker_.map_version(), kBehindARefusedOne});
-    }
+    const ActorType& type = *registry_.Find(call->header().actor.type);
+    Take(kj::mv(call), type);
   }
 }
 
@@ -184,19 +186,13 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
   if (auto admitted = replica_.Admit(kind); !admitted.ok()) {
     return SendBack(*call, std::string(admitted.message()));
   }
-  if (to_actor) return Give(kj::mv(call), type);
+  if (IsOrdered(header)) {
+    if (channels().clients().Admit(call, EffectOf(*call))) Give(kj::mv(call), type);
+    return;
+  }
   if (header.method_id == kUnsuspendMethod) return Unsuspend(kj::mv(call));
   if (IsOfRestore(header) || header.method_id == kTraceMethod) return GiveToExtension(kj::mv(call));
-  if (header.method_id == kSendMarkMethod) {
-    return Activate(header.actor, type).DeliverMark(kj::mv(call));
-  }
-  if (header.method_id == kAskMarkMethod) {
-    return Activate(header.actor, type).DeliverAskMark(kj::mv(call));
-  }
-  if (header.method_id == kStateMethod) {
-    return Activate(header.actor, type).DeliverAskState(kj::mv(call));
-  }
-  Give(kj::mv(call), type);
+  Activate(header.actor, type).DeliverAskState(kj::mv(call));
 }
 
 // Returns true if a running method of an actor waits for the answer of `call`. Usually only methods
@@ -229,13 +225,7 @@ bool LocalShard::TurnsNeed(const Mailbox& mailbox) const {
 
 void LocalShard::Give(kj::Own<InboundCall> call, const ActorType& type) {
   if (auto* follower = worker_.FollowerOf(call->header().actor)) follower->Follow(call);
-  if (Activate(call->header().actor, type).Deliver(call)) return;
-  const bool held =
-      call->method != nullptr &&
-      worker_.quarantine().Holds(host_.clock().Now(), call->header().actor, call->method->name);
-  SendBack(*call, held ? kHeldForRepair
-                       : "the actor has no room for more call records; earlier calls of this "
-                         "caller must be answered first");
+  if (!Activate(call->header().actor, type).Deliver(call)) SendBack(*call, kHeldForRepair);
 }
 
 void LocalShard::GiveToExtension(kj::Own<InboundCall> call) {
@@ -247,7 +237,6 @@ void LocalShard::GiveToExtension(kj::Own<InboundCall> call) {
 }
 
 void LocalShard::SendBack(InboundCall& call, std::string why) {
-  if (!IsLetter(call.header().id)) lanes_.Refuse(call.header().lane);
   call.Finish(Moved{worker_.map_version(), std::move(why)});
 }
 
@@ -266,12 +255,6 @@ void LocalShard::Unsuspend(kj::Own<InboundCall> call) {
                         : absl::FailedPreconditionError("the actor is not suspended");
   if (!done.ok() && !commands) return call->Finish(Failed(std::string(done.message())));
   call->Finish(EmptyResults());
-}
-
-// Returns false if an earlier call of the same lane, that is, of the same caller to the same actor,
-// was refused. A later call must not run before the refused one (P6.9).
-bool LocalShard::InOrder(const CallLane& lane) {
-  return mutations_.overtaking || lanes_.MayRun(lane);
 }
 
 }  // namespace troupe

@@ -1,4 +1,5 @@
 #include "troupe/actors/node/node_workers.h"
+#include "troupe/actors/names/observer_key.h"
 
 #include <algorithm>
 #include <memory>
@@ -73,8 +74,9 @@ void NodeWorkers::MovePrimaries(const std::vector<WantedMove>& moves) {
   }
 }
 
-bool NodeWorkers::Forward(size_t from, size_t to, kj::Own<InboundCall> call) {
+void NodeWorkers::Forward(size_t from, size_t to, kj::Own<InboundCall> call) {
   auto header = call->header();
+  const bool to_observer = IsObserverKey(header.actor.key);
   auto params = call->params();
   const auto deadline = call->deadline();
   auto answer = [&origin = machine_.worker(from),
@@ -85,11 +87,13 @@ bool NodeWorkers::Forward(size_t from, size_t to, kj::Own<InboundCall> call) {
   };
   auto forwarded =
       kj::heap<InboundCall>(std::move(header), std::move(params), deadline, kj::mv(answer));
-  // If the inbox of the other worker is full, `forwarded` is destroyed. Its destructor sends the
-  // call back to the caller, which sends the call again a little later.
-  return machine_.worker(to).Post([target = workers_[to], forwarded = kj::mv(forwarded)]() mutable {
+  auto deliver = [target = workers_[to], forwarded = kj::mv(forwarded)]() mutable {
     target->Deliver(kj::mv(forwarded));
-  });
+  };
+  // A full inbox destroys `forwarded`, which sends the call back. Calls to observers would lose
+  // their order by that, so only the limits of their senders bound them.
+  if (to_observer) return (void)machine_.worker(to).PostControl(kj::mv(deliver));
+  (void)machine_.worker(to).Post(kj::mv(deliver));
 }
 
 void NodeWorkers::ForwardParcels(size_t to, std::string parcels) {

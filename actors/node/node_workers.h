@@ -48,9 +48,8 @@ class NodeWorkers {
   void OnMap(const SharedMap& map, const Introduction& introduction);
   void OnCrash(const Bug& bug);
   void MovePrimaries(const std::vector<WantedMove>& moves);
-  // Passes a call from worker `from` to worker `to`. Returns false if the inbox of `to` is full.
   // See WorkerControl::Forward().
-  bool Forward(size_t from, size_t to, kj::Own<InboundCall> call);
+  void Forward(size_t from, size_t to, kj::Own<InboundCall> call);
   void ForwardParcels(size_t to, std::string parcels);
 
   // Returns the sum of the status of all workers. If `admission` is given, each worker first starts

@@ -7,6 +7,8 @@
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/registry.h"
+#include "troupe/actors/replication/actor_store.h"
+#include "troupe/actors/state/begun_turn.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -28,22 +30,31 @@ ShardChannels::ShardChannels(Host& host, Worker& worker, Shard& shard)
       shard_(shard),
       log_(id_, host.RandomId().lo, mutations_),
       outbox_(id_, lineage_, log_, worker.parcels()),
+      journals_(host, log_, *this),
+      clients_(host.clock(), log_, worker.quotas(), *this),
       deliveries_(host, actors_, *this, mutations_) {}
 
 // All is safe, because the primary has reconciled its copies (P3.9).
 void ShardChannels::Load(const ChannelLog::Segments& segments) {
-  ChannelLog::Loaded loaded = log_.Load(segments);
+  ChannelLog::Loaded loaded =
+      log_.Load(segments, shard_.store().Find(segments.rbegin()->first)->written);
   Held safe;
   for (HeldLetter* letter : loaded.letters) {
+    if (!letter->travels()) {
+      letter->kind() == Letter::Kind::kStep ? journals_.Load(*letter) : clients_.Load(*letter);
+      continue;
+    }
     const bool fits =
+        (letter->kind() != Letter::Kind::kAnswer || letter->postmark().to != id_) &&
         std::max(letter->postmark().from, letter->postmark().to) < map().shards.size();
     fits ? safe.letters.Push(*letter) : log_.Remove(*letter);
     loaded.malformed |= !fits;
   }
   if (loaded.malformed) {
-    host_.log().Error("told calls may be lost or run twice: the shard's log of them is malformed",
+    host_.log().Error("calls may be lost or run twice: the shard's log of them is malformed",
                       {{"shard", id_}});
   }
+  clients_.LoadSenders();
   has_strays_ = true;
   Release(safe);
   TickAt(absl::InfinitePast());
@@ -63,28 +74,32 @@ void ShardChannels::Post(Letter letter) {
   PostTo(to, std::move(letter));
 }
 
-void ShardChannels::PostTo(ShardId to, Letter letter) {
+Id128 ShardChannels::PostTo(ShardId to, Letter letter, absl::Time deadline) {
   ++last_.seq;
   letter.Stamp({log_.sender(), last_, id_, to});
   HeldLetter& held = log_.Add(std::move(letter));
+  held.deadline = deadline;
   MarkDirty();
-  if (to == id_ && !IsOutsideOfShards(held.target())) return deliveries_.Add(held);
-  next_.letters.Push(held);
-  if (!mutations_.told_early) return;
-  Held early{.letters = std::exchange(next_.letters, {}), .confirmations = {}};
-  Release(early);
+  to == id_ && !IsOutsideOfShards(held.target()) ? deliveries_.Add(held) : next_.letters.Push(held);
+  if (held.told() ? mutations_.told_early : mutations_.outgoing_early) {
+    Held early{.letters = std::exchange(next_.letters, {}), .confirmations = {}};
+    Release(early);
+  }
+  return held.id();
 }
 
 void ShardChannels::MarkDirty() {
   if (std::exchange(dirty_, true)) return;
   shard_.OnChannelsDirty();
-  if (next_tick_ == absl::InfiniteFuture()) TickAt(absl::InfinitePast());
+  TickAt(next_look_);
 }
 
 void ShardChannels::Write(uint64_t batch, ActorSource::Take take) {
   dirty_ = false;
   tidy_at_ = absl::InfiniteFuture();
-  next_.batch = log_.Write(take) ? batch : batch - 1;
+  journals_.Write();
+  next_.batch =
+      log_.Write(take, log_.has_timed() ? host_.clock().Now() : absl::Time()) ? batch : batch - 1;
   if (!next_.letters.empty() || !next_.confirmations.empty())
     held_.push_back(std::exchange(next_, {}));
 }
@@ -104,7 +119,7 @@ void ShardChannels::Release(Held& held) {
     HeldLetter& letter = held.letters.Pop();
     letter.postmark().to == id_ ? deliveries_.Add(letter) : outbox_.Add(now, map(), letter);
   }
-  outbox_.Flush();
+  outbox_.Flush(now);
   TickAt(now + kChannelsTick);
 }
 
@@ -115,7 +130,7 @@ void ShardChannels::OnParcel(absl::Time now, const Parcel& parcel, std::string_v
   if (parcel.to_lineage != lineage_ || parcel.from >= map().shards.size()) return;
   if (parcel.from_lineage != map().shards[parcel.from].lineage) return;
   if (parcel.kind != Parcel::Kind::kLetters) return outbox_.OnReply(now, parcel);
-  if (!AdmitsLetters()) return;  // The sender will probe.
+  if (!AdmitsLetters(LaneKind::kAwaited)) return;  // The sender will probe.
   const LetterNumber before = log_.TakenFrom(parcel.sender);
   if (parcel.number > before && (!mutations_.gap_ignored || body.empty()))
     return (void)worker_.parcels().Send(parcel.Reply(Parcel::Kind::kGap));
@@ -139,6 +154,15 @@ void ShardChannels::OnParcel(absl::Time now, const Parcel& parcel, std::string_v
 }
 
 void ShardChannels::Take(absl::Time now, const Parcel& parcel, Letter letter) {
+  if (letter.kind() == Letter::Kind::kAnswer)
+    return journals_.Hear(letter.target(), letter.content().caller, letter.note<StepNote>(),
+                          letter.params());
+  if (letter.kind() == Letter::Kind::kAsk) {
+    if (letter.note<AskNote>().lineage != lineage_) return;  // Its sender sees that in the map.
+    HeldLetter& ask = log_.Add(std::move(letter));
+    ask.deadline = DeadlineHere(now, ask.time());
+    return deliveries_.Add(ask);
+  }
   if (letter.kind() != Letter::Kind::kHasRun) return deliveries_.Add(log_.Add(std::move(letter)));
   LetterNumber number;
   const auto params = letter.content().params.asChars();
@@ -147,21 +171,76 @@ void ShardChannels::Take(absl::Time now, const Parcel& parcel, Letter letter) {
 }
 
 void ShardChannels::Deliver(const Letter& letter, kj::Own<InboundCall> call) {
-  if (letter.postmark().from == id_) call->MakeLocal(last_.epoch);
+  if (letter.postmark().from == id_) call->ChangeHeader().local_epoch = last_.epoch;
   if (shard_.DeliverLetter(call)) return;
+  if (!letter.told()) {
+    return call->Finish(
+        Overloaded(absl::StrCat(Describe(*call), " came before its type was hosted; call again")));
+  }
   PostTo(ShardOf(call->header().actor, map()), letter.Copy());
   call->Finish(Payload());
 }
 
-void ShardChannels::NoteInterrupted(const CallHeader& call) {
-  log_.NoteInterrupted(deliveries_.Running(call));
+std::string ShardChannels::Describe(const InboundCall& call) const {
+  return absl::StrCat(call.method != nullptr ? call.method->name : "a call", " on ",
+                      actors_.NameOf(call.header().actor));
+}
+
+kj::Own<InboundCall> ShardChannels::Reopen(const BegunTurn& cut) {
+  if (cut.kind == BegunTurn::Kind::kLetter) return deliveries_.Reopen(cut.header);
+  // The answer goes to nobody. The client sends the call again, and gets the stored one.
+  auto call = kj::heap<InboundCall>(cut.header, cut.params, cut.deadline, [](CallOutcome&&) {});
+  clients_.Reopen(*call);
+  return call;
+}
+
+// ---- Calls that end
+
+void ShardChannels::StoreOutcome(const CallHeader& call, const CallOutcome* outcome,
+                                 absl::Duration keys_kept) {
+  if (IsLetter(call.id)) {
+    HeldLetter& letter = *std::get<ActorCall>(call.id).letter;
+    letter.has_run = outcome != nullptr;
+    if (outcome == nullptr) log_.NoteInterrupted(letter);
+  } else if (call.local_epoch == 0 || outcome == nullptr) {  // Nobody repeats a local call.
+    clients_.Store(call, outcome, keys_kept);
+  }
   MarkDirty();
 }
 
-void ShardChannels::OnDone(HeldLetter& letter, const kj::Exception* failure) {
-  if (failure != nullptr) OnFailure(letter, *failure);
+void ShardChannels::Answer(const HeldLetter& ask, const CallOutcome& outcome) {
+  const auto& asked = ask.note<AskNote>();
+  const auto* error = std::get_if<kj::Exception>(&outcome);
+  if (asked.told && error != nullptr && error->getType() == kj::Exception::Type::FAILED)
+    worker_.OnToldCallFailed(HeaderOf(ask), *error);
+  const StepNote note{asked.run,
+                      asked.step,
+                      ask.id(),
+                      error == nullptr ? Ending::kResults
+                      : ask.has_run    ? Ending::kError
+                                       : Ending::kRefusal,
+                      asked.interrupted || ask.interrupted(),
+                      /*undone=*/!ask.has_run};
+  Payload params = EncodeOutcome(outcome);
+  const ActorView caller = ask.content().caller;
+  if (ask.postmark().from == id_)
+    return journals_.Hear(caller, ask.target(), note, std::move(params));
+  PostTo(ask.postmark().from, Letter({.caller = ask.target(),
+                                      .target = caller,
+                                      .params = params.words(),
+                                      .kind = Letter::Kind::kAnswer,
+                                      .note = BytesOfNote(note)}));
+}
+
+void ShardChannels::OnDone(HeldLetter& letter, const CallOutcome& outcome) {
+  const auto* error = std::get_if<kj::Exception>(&outcome);
+  if (!letter.told()) {
+    Answer(letter, outcome);
+  } else if (error != nullptr && error->getType() == kj::Exception::Type::FAILED) {
+    OnFailure(letter, *error);
+  }
   if (const Letter::Postmark& postmark = letter.postmark();
-      HoldsUntilRun(map(), postmark.from, id_)) {
+      letter.told() && HoldsUntilRun(map(), postmark.from, id_)) {
     const kj::ArrayPtr<const capnp::word> number(
         reinterpret_cast<const capnp::word*>(&postmark.number),
         sizeof postmark.number / sizeof(capnp::word));
@@ -179,7 +258,7 @@ void ShardChannels::OnFailure(const HeldLetter& letter, const kj::Exception& fai
                        {"error", Words(failure)}});
   if (IsOutsideOfShards(content.target)) return;  // The router has reported it.
   if (!HasFlag(content, kReturns) || content.kind == Letter::Kind::kReturned)
-    return worker_.OnToldCallFailed(Deliveries::HeaderOf(letter), failure);
+    return worker_.OnToldCallFailed(HeaderOf(letter), failure);
   std::swap(content.caller, content.target);
   content.kind = Letter::Kind::kReturned;
   content.metadata = {{kWhyReturned, Words(failure).substr(0, kWhyReturnedBytesMax)}};
@@ -194,16 +273,25 @@ void ShardChannels::TickAt(absl::Time time) {
   shard_.OnEarlierTick();
 }
 
+void ShardChannels::OnMap() {
+  const absl::Time now = host_.clock().Now();
+  outbox_.OnMap(now, map());
+  journals_.OnMap(now);
+}
+
 void ShardChannels::Tick(absl::Time now) {
-  if (now < next_tick_) return;
+  clients_.Expire(now);
+  const absl::Time deadline = journals_.Tick(now);
+  if (now < next_tick_ && !(log_.IsUntidy() && tidy_at_ == absl::InfiniteFuture())) return;
   if (now >= next_look_ || !has_letters()) LookForCongestion(now);
   outbox_.Probe(now);
   has_strays_ &= deliveries_.bytes() > 0;
   if (log_.IsUntidy()) tidy_at_ = std::min(tidy_at_, now + kTidyAfter);
-  if (now >= tidy_at_ && AdmitsLetters()) MarkDirty();
+  if (now >= tidy_at_ && AdmitsLetters(LaneKind::kTold)) MarkDirty();
   next_tick_ = !outbox_.empty()                   ? now + kChannelsTick
                : has_letters() || log_.IsUntidy() ? next_look_
                                                   : absl::InfiniteFuture();
+  next_tick_ = std::min(next_tick_, deadline);
   deliveries_.Tick(now);
 }
 
@@ -228,7 +316,7 @@ void ShardChannels::LookForCongestion(absl::Time now) {
     const ShardId to = oldest.postmark().to;
     if (bytes >= limit) note(Congestion::OfChannel(id_, to), bytes);
     if (now - progress < kChannelStuck || !trouble_.empty()) return;
-    trouble_ = absl::StrCat("shard ", to, " has taken no told calls of shard ", id_, " for ",
+    trouble_ = absl::StrCat("shard ", to, " has taken no calls of shard ", id_, " for ",
                             absl::ToInt64Seconds(now - progress), " s");
   });
   if (!has_memory && deliveries_.bytes() >= limit) {

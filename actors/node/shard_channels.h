@@ -1,5 +1,5 @@
 // ShardChannels: the channels of a primary, for one epoch. Numbers the letters that its actors
-// tell, takes those of other shards, and lets letters and confirmations leave when they are safe
+// send, takes those of other shards, and lets letters and confirmations leave when they are safe
 // (docs/channels.md C2 to C4).
 //
 // Used on one event loop only. A letter passes through these parts:
@@ -7,6 +7,8 @@
 //   Outbox          sends it until it is confirmed
 //   ChannelTraffic  carries it to the worker of its receiver
 //   Deliveries      hands it to its actor
+//   Journals        takes its answer, if its caller waits
+// The calls of clients pass through ClientCalls instead.
 #pragma once
 
 #include <memory>
@@ -15,16 +17,21 @@
 
 #include "absl/container/inlined_vector.h"
 #include "troupe/actors/activation/activation_shard.h"
+#include "troupe/actors/channels/client_calls.h"
+#include "troupe/actors/channels/journals.h"
 #include "troupe/actors/channels/outbox.h"
 #include "troupe/actors/node/deliveries.h"
 
 namespace troupe {
 
-class ShardChannels final : private Deliveries::Owner {
+class ShardChannels final : private Deliveries::Owner,
+                            private Journals::Owner,
+                            private ClientCalls::Owner {
  public:
   class Worker {
    public:
     virtual ParcelSink& parcels() = 0;
+    virtual Quotas& quotas() = 0;
     virtual void DeliverSoon(ShardId shard) = 0;  // Asks for a call of Deliver().
     virtual void OnToldCallFailed(const CallHeader& header, const kj::Exception& error) = 0;
 
@@ -35,7 +42,7 @@ class ShardChannels final : private Deliveries::Owner {
    public:
     virtual void OnChannelsDirty() = 0;  // Asks for a batch.
     virtual void OnEarlierTick() = 0;    // next_tick() has changed.
-    virtual bool AdmitsLetters() const = 0;
+    virtual bool AdmitsLetters(LaneKind kind) const = 0;
     // Returns false, and leaves `call` as it is, if its actor belongs to another shard.
     virtual bool DeliverLetter(kj::Own<InboundCall>& call) = 0;
 
@@ -45,19 +52,22 @@ class ShardChannels final : private Deliveries::Owner {
 
   // The references outlive this object. It must outlive the calls that it gives to `shard`.
   ShardChannels(Host& host, Worker& worker, Shard& shard);
-  void Load(const ChannelLog::Segments& segments);  // Takes over what an earlier primary has left.
+  // Takes over what an earlier primary has left.
+  void Load(const ChannelLog::Segments& segments);
   void Stop() { deliveries_.Stop(); }
 
   // ---- For the actors: see ActivationShard.
 
   void Post(Letter letter);
-  void NoteInterrupted(const CallHeader& call);
-  kj::Own<InboundCall> Reopen(const CallHeader& cut) { return deliveries_.Reopen(cut); }
+  Journals& journals() { return journals_; }
+  ClientCalls& clients() { return clients_; }
+  void StoreOutcome(const CallHeader& call, const CallOutcome* outcome, absl::Duration keys_kept);
+  kj::Own<InboundCall> Reopen(const BegunTurn& cut);
 
   // ---- For replication
 
   void Write(uint64_t batch, ActorSource::Take take);
-  size_t fresh_bytes() const { return log_.fresh_bytes(); }
+  size_t fresh_bytes() const { return log_.fresh_bytes() + journals_.unwritten_bytes(); }
   void OnSafe(uint64_t batch);  // Also called whenever the shard may admit letters again.
 
   // ---- For the worker
@@ -66,7 +76,7 @@ class ShardChannels final : private Deliveries::Owner {
   void OnParcel(absl::Time now, const Parcel& parcel, std::string_view body,
                 const std::shared_ptr<const void>& owner);
   void Deliver() { deliveries_.Run(); }
-  void OnMap() { outbox_.OnMap(host_.clock().Now(), map()); }
+  void OnMap();
   void Tick(absl::Time now);
   Epoch epoch() const { return last_.epoch; }
   absl::Time next_tick() const { return next_tick_; }
@@ -84,13 +94,17 @@ class ShardChannels final : private Deliveries::Owner {
 
   void DeliverSoon() override { worker_.DeliverSoon(id_); }
   void TickAt(absl::Time time) override;
-  bool AdmitsLetters() const override { return shard_.AdmitsLetters(); }
+  bool AdmitsLetters(LaneKind kind) const override { return shard_.AdmitsLetters(kind); }
   void Deliver(const Letter& letter, kj::Own<InboundCall> call) override;
-  void OnDone(HeldLetter& letter, const kj::Exception* failure) override;
+  void OnDone(HeldLetter& letter, const CallOutcome& outcome) override;
+  const ClusterState& map() const override { return actors_.map(); }
+  void MarkDirty() override;
+  size_t BytesWaitingFor(ShardId to) const override { return outbox_.BytesFor(to); }
+  Id128 PostTo(ShardId to, Letter letter, absl::Time deadline = absl::InfiniteFuture()) override;
+  bool serves() const override { return shard_.epoch() == epoch(); }
+  std::string Describe(const InboundCall& call) const override;
 
-  const ClusterState& map() const { return actors_.map(); }
-  void MarkDirty();
-  void PostTo(ShardId to, Letter letter);
+  void Answer(const HeldLetter& ask, const CallOutcome& outcome);
   void Release(Held& held);
   void Take(absl::Time now, const Parcel& parcel, Letter letter);
   void OnFailure(const HeldLetter& letter, const kj::Exception& failure);
@@ -114,6 +128,8 @@ class ShardChannels final : private Deliveries::Owner {
   absl::Time next_look_ = absl::InfinitePast();  // For congestion.
   absl::Time tidy_at_ = absl::InfiniteFuture();
   std::string trouble_;
+  Journals journals_;
+  ClientCalls clients_;
   Deliveries deliveries_;
 };
 

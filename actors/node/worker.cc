@@ -41,14 +41,9 @@ class Worker::OwnOrigin final : public CallOrigin {
     CallHeader header{.actor = target, .interface_id = interface_id, .method_id = method_id};
     header.metadata = options.metadata;
     const absl::Time deadline = worker_.self_.Now() + std::min(options.TimeLimit(), kDeadlineMax);
-    if (options.id) {
-      // The client has chosen the id of the call. If the client repeats the call with the same id,
-      // perhaps through another node, the call still takes effect only once.
-      header.id = ClientCall{*options.id, 1, 1};
-      return worker_.own_caller_.Call(std::move(header), std::move(params), deadline, nullptr);
-    }
-    return worker_.own_caller_.Call(std::move(header), std::move(params), deadline,
-                                    &worker_.own_calls_);
+    if (options.fail_fast) header.patience = wire::Patience::FAIL_FAST;
+    if (options.id) header.id = ClientCall{*options.id, kChosenId};
+    return worker_.own_caller_.Call(std::move(header), std::move(params), deadline);
   }
 
  private:
@@ -64,7 +59,6 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
           host, LinkKind::kData, static_cast<uint16_t>(options.index),
           [this] { return self_.introduction; }, *this, options.replica.times.connect),
       router_(host, links_, *this, self_.introduction.boot),
-      own_calls_(host.RandomId()),
       own_caller_(router_),
       copies_(self_, *this),
       traffic_(self_, links_, copies_),
@@ -234,16 +228,12 @@ void Worker::DispatchHere(kj::Own<InboundCall> call) {
   const auto shard = ShardFor(call->header());
   const size_t owner = shard ? *shard % self_.options.count : OwnerOf(call->header().actor);
   if (owner == self_.options.index) return Deliver(kj::mv(call), shard);
-  const CallLane lane = call->header().lane;
-  if (refused_lanes_.Refuses(lane)) return SendBack(*call, kBehindARefusedOne);
-  if (!self_.control.Forward(self_.options.index, owner, kj::mv(call))) refused_lanes_.Refuse(lane);
+  self_.control.Forward(self_.options.index, owner, kj::mv(call));
 }
 
-// Sends a call back to its caller, which sends it again elsewhere. Later calls of the same lane,
-// that is, of the same caller to the same actor, are sent back, too, until the caller sends all of
-// them again (P6.9).
+// The caller sends the call again. But nothing would keep later calls to an observer behind it.
 void Worker::SendBack(InboundCall& call, std::string why) {
-  refused_lanes_.Refuse(call.header().lane);
+  if (IsObserverKey(call.header().actor.key)) return call.Finish(Disconnected(why));
   call.Finish(Moved{map_version(), std::move(why)});
 }
 
@@ -257,12 +247,7 @@ void Worker::Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard) {
   const ActorId& actor = call->header().actor;
   const absl::Time now = self_.Now();
   Wake();
-  if (call->deadline() <= now) {
-    return call->Finish(
-        Overloaded(absl::StrCat("the call to ", NameOf(actor), " arrived after its deadline"),
-                   ErrorCode::kArrivedLate));
-  }
-  if (refused_lanes_.Refuses(call->header().lane)) return SendBack(*call, kBehindARefusedOne);
+  if (call->deadline() <= now) return call->Finish(ArrivedLate(NameOf(actor)));
   const bool asks_schema = call->header().interface_id == kActivationInterface &&
                            call->header().method_id == kSchemaMethod;
   if (asks_schema) return AnswerSchema(*call);

@@ -9,7 +9,7 @@
 //   InboundLinks   reads it from a link, and sends its answer back
 //   Worker         finds the copy of its shard, or forwards it to the worker that owns the shard
 //   LocalShard     admits it if this copy is the primary, and gives it to the actor's Activation
-// Calls that actors make are sent by the Router, and told calls by ShardChannels.
+// The reads of actors are sent by the Router, and their other calls by ShardChannels.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,6 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "kj/async.h"
-#include "troupe/actors/calls/refused_lanes.h"
 #include "troupe/actors/calls/router.h"
 #include "troupe/actors/names/actor_query.h"
 #include "troupe/actors/node/channel_traffic.h"
@@ -150,6 +149,7 @@ class Worker final : public WorkerBody,
   void Touch(ShardId shard) override { traffic_.Touch(shard); }
   void Measure(InboundCall& call, absl::Time now) override;
   ParcelSink& parcels() override { return channels_; }
+  Quotas& quotas() override { return quotas_; }
   void DeliverSoon(ShardId shard) override { channels_.DeliverSoon(shard); }
   Congestion& congestion() override { return channels_.congestion(); }
   void Wake() override { ticker_.Wake(); }
@@ -163,6 +163,7 @@ class Worker final : public WorkerBody,
     return self_.follower != nullptr && self_.follower->Follows(actor) ? self_.follower : nullptr;
   }
   void OnTurn(ShardId shard) override {
+    slice_.OnTurn();
     for (const auto& extension : extensions_) extension->OnTurn(shard, slice_.asked());
   }
   const Quarantine& quarantine() const override { return self_.quarantine; }
@@ -201,15 +202,13 @@ class Worker final : public WorkerBody,
   mutable SteadyWall wall_;
   LinkPool links_;
   Router router_;
-  ClientSequence own_calls_;
+  Quotas quotas_{*self_.options.memory};
   Router::Caller own_caller_;
   ShardCopies copies_;
   ReplicaTraffic traffic_;
   ChannelTraffic channels_;
   InboundLinks inbound_;
   WorkerExtensions extensions_;
-  // Lanes with a call that was sent back. A lane is all calls of one caller to one actor.
-  RefusedLanes refused_lanes_;
   Admission admission_ = Admission::kTakesCalls;
   bool draining_ = false;
   // CountRefused() at the beginnings of the last two seconds.

@@ -34,9 +34,9 @@ class WorkerControl {
   // the cluster earlier. This node must then shut down.
   virtual void OnMisfit(std::string why) = 0;
   // Passes a call from worker `from` to worker `to`, which owns the shard of the call. The call is
-  // answered on the event loop of `from`. Returns false if the inbox of `to` is full. The call then
+  // answered on the event loop of `from`. If the inbox of `to` is full, the call
   // goes back to its caller, perhaps a little later, and the caller sends it again.
-  [[nodiscard]] virtual bool Forward(size_t from, size_t to, kj::Own<InboundCall> call) = 0;
+  virtual void Forward(size_t from, size_t to, kj::Own<InboundCall> call) = 0;
   // Passes parcels to the worker that has their shards. They are lost if its inbox is full.
   virtual void ForwardParcels(size_t to, std::string parcels) = 0;
   // Passes the encoded StatusFrame of the whole node to `done`.

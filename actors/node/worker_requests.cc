@@ -108,8 +108,8 @@ void WorkerRequests::OnMisfit(std::string why) {
   ToControl([why = std::move(why)](WorkerRequests& self) { self.owner_.Fail(why); });
 }
 
-bool WorkerRequests::Forward(size_t from, size_t to, kj::Own<InboundCall> call) {
-  return workers_.Forward(from, to, kj::mv(call));
+void WorkerRequests::Forward(size_t from, size_t to, kj::Own<InboundCall> call) {
+  workers_.Forward(from, to, kj::mv(call));
 }
 
 void WorkerRequests::ForwardParcels(size_t to, std::string parcels) {

@@ -38,7 +38,7 @@ class WorkerRequests final : public WorkerControl {
   void OnTraffic(std::string node, Boot boot) override;
   void OnDiskFailure(std::string why) override;
   void OnMisfit(std::string why) override;
-  bool Forward(size_t from, size_t to, kj::Own<InboundCall> call) override;
+  void Forward(size_t from, size_t to, kj::Own<InboundCall> call) override;
   void ForwardParcels(size_t to, std::string parcels) override;
   void Status(size_t worker, kj::Function<void(Payload)> done) override;
   void OnNode(size_t worker, kj::Function<kj::Promise<void>(NodeSelf&)> work,

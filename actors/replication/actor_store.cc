@@ -24,7 +24,7 @@ ActorStore::Outcome Judge(const StoredActor* held, const ActorUpdate& update) {
   const bool state_fits =
       update.state_form != StateForm::kPatch || PatchFits(held->state->size(), update.state);
   const bool books_fit = update.books_form == BooksForm::kWhole ||
-                         held->books.size() + update.books.size() <= kBooksBytesMax;
+                         BytesOf(*held) + update.books.size() <= kStoredBytesMax;
   return state_fits && books_fit ? kApplied : kWrongBase;
 }
 

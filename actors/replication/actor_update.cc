@@ -23,7 +23,9 @@ struct UpdateHead {
 bool IsWellFormed(const ActorUpdate& update) {
   using Kind = ActorUpdate::Kind;
   if (!IsStorable(update.actor)) return false;
-  if (update.state.size() > kStateBytesMax || update.books.size() > kBooksBytesMax) return false;
+  if (update.state.size() > kStateBytesMax ||
+      update.state.size() + update.books.size() > kStoredBytesMax)
+    return false;
   if (update.kind == Kind::kDelta) return update.state_form <= ActorUpdate::StateForm::kPatch;
   return update.kind <= Kind::kTombstone && update.state_form == ActorUpdate::StateForm::kWhole &&
          update.books_form == ActorUpdate::BooksForm::kWhole;

@@ -14,7 +14,7 @@
 //     this frame, from each shard for which HasUnsent() is true. Snapshots for learners
 //     (CollectSnapshotFor()) go in separate frames, so that batches never wait for them.
 //   - The actor layer calls Admit() before it runs a call, and MarkDirty() when a method has
-//     changed an actor or its call records. It passes each answer to Hold(), and sends the answer
+//     changed an actor or its books. It passes each answer to Hold(), and sends the answer
 //     when the effects say that its token is released.
 #pragma once
 
@@ -79,7 +79,7 @@ using HoldToken = uint64_t;
 using HoldTokens = absl::InlinedVector<HoldToken, 4>;
 
 enum class HoldKind : uint8_t {
-  // The answer of a call that has run or was found in the call records. Waits until all in-sync
+  // The answer of a call that has run and may have changed the actor. Waits until all in-sync
   // copies have all changes of the actor.
   kAnswer,
   // The answer of a $readOnly call. Waits for the same changes as kAnswer and, if read leases are
@@ -212,7 +212,7 @@ class ShardReplica {
   // ---- Calls by the actor layer. Only while this copy serves.
   // Returns OK, or why the call may not run now: Unavailable (not the primary, not serving yet,
   // moving), FailedPrecondition (NotEnoughCopies), ResourceExhausted (too much is unacknowledged).
-  // After each of these errors, the call can be retried, because it has left no call record.
+  // After each of these errors, the call can be retried, because it has not run.
   absl::Status Admit(CallKind kind) const;
   ReadTicket StartRead(absl::Time now, ReplicaEffects& out);
   // A faster form of StartRead() for the usual case. Returns true if the read needs no

@@ -4,7 +4,7 @@ namespace troupe {
 
 void DueHeap::Place(size_t at, Entry entry) {
   heap_[at] = entry;
-  where_.find(*entry.actor)->second = at;
+  entry.where->second = at;
 }
 
 void DueHeap::Up(size_t at) {
@@ -30,19 +30,19 @@ void DueHeap::Down(size_t at) {
 
 void DueHeap::RemoveAt(size_t at) {
   const Entry last = heap_.back();
-  where_.erase(*heap_[at].actor);
+  where_.erase(heap_[at].where->first);
   heap_.pop_back();
   if (at == heap_.size()) return;
   Place(at, last);
   Down(at);
-  Up(where_.find(*last.actor)->second);
+  Up(last.where->second);
 }
 
 void DueHeap::Set(const ActorId& actor, absl::Time due) {
   if (due == absl::InfiniteFuture()) return Erase(actor);
   auto [it, fresh] = where_.try_emplace(actor, heap_.size());
   if (fresh) {
-    heap_.push_back({due, &it->first});
+    heap_.push_back({due, &*it});
   } else {
     heap_[it->second].due = due;
     Down(it->second);
@@ -67,7 +67,7 @@ absl::Time DueHeap::next() const {
 std::vector<ActorId> DueHeap::TakeDue(absl::Time now, size_t most) {
   std::vector<ActorId> out;
   while (out.size() < most && next() <= now && !heap_.empty()) {
-    out.push_back(*heap_.front().actor);
+    out.push_back(heap_.front().where->first);
     RemoveAt(0);
   }
   return out;

@@ -29,10 +29,10 @@ class DueHeap {
  private:
   struct Entry {
     absl::Time due;
-    const ActorId* actor;  // Points to the key in where_. That key never moves.
+    std::pair<const ActorId, size_t>* where;  // In where_, whose entries never move.
   };
   static bool Before(const Entry& a, const Entry& b) {
-    return a.due != b.due ? a.due < b.due : *a.actor < *b.actor;
+    return a.due != b.due ? a.due < b.due : a.where->first < b.where->first;
   }
   void Place(size_t at, Entry entry);
   void Up(size_t at);

@@ -27,7 +27,7 @@ enum class MemoryLevel : uint8_t {
   kLow,   // The node warns, and drops idle objects.
   kFull,  // New actors are refused, and so are calls that grow and can be undone without a trace.
   kOverfull,   // Every turn that grows is refused. The node takes no spare copies of shards.
-  kExhausted,  // Every call that does not shrink is refused, because its record needs memory.
+  kExhausted,  // Every call that does not shrink is refused, because its answer needs memory.
 };
 
 // Thread-safe, except for Look().
@@ -59,6 +59,8 @@ class MemoryBudget {
   // Returns how many bytes of unanswered calls a worker may hold before it refuses a call of
   // `call_bytes`, at the present level.
   size_t HeldCallBytesMax(size_t call_bytes) const;
+  // Returns the limit for each account in the Quotas of a worker: its part of a quarter of all.
+  size_t QuotaBytes() const { return limit_ == 0 ? SIZE_MAX : limit_ / 4 / workers_; }
   PeerBuffers::Room& buffers() { return buffers_; }
 
  private:

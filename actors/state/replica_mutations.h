@@ -22,8 +22,8 @@ struct ReplicaMutations {
   // If true, a new primary adds copies to the in-sync set before the leases of earlier primaries
   // have ended. This breaks rule P3.9.
   Mutation grow_in_lease_wait = false;
-  // If true, the copies get the effects of calls, but not the records of these calls. This breaks
-  // rule P6.2.
+  // If true, the copies get the states of actors, but no books and no log of letters. This breaks
+  // rule C1.
   Mutation record_outside_batch = false;
   // If true, answers do not wait for copies that are being added to the in-sync set. This breaks
   // rule P3.5.
@@ -125,38 +125,31 @@ struct ReplicaMutations {
   // rule P3.19.
   Mutation synced_unwritten = false;
 
-  // ---- Rules of calls and call records (P6)
+  // ---- Rules of calls (P6, and docs/channels.md)
 
-  // If true, a call that arrives again runs again, although it was answered before. This breaks
-  // rule P6.3.
+  // If true, a client's call that arrives again runs again, or gets an answer that is not safe yet.
+  // Each breaks rule C7.
   Mutation repeat_runs_again = false;
-  // If true, a repeated call is answered from its record before all in-sync copies have the record.
-  // This breaks rule P6.3.
   Mutation repeat_answered_early = false;
-  // If true, an actor that is activated again starts without its call records. This breaks rule
-  // P6.2.
-  Mutation records_forgotten = false;
-  // If true, a call may run although its client has given it up. This breaks rule P6.4.
-  Mutation floor_forgotten = false;
-  // If true, an actor drops records of calls that a client may still repeat. This breaks rule P6.4.
-  Mutation floor_too_high = false;
-  // If true, an actor tells its callees too early that they can drop the records of its calls,
-  // while the actor may still repeat these calls. This breaks rule P6.5.
-  Mutation caller_mark_ahead = false;
-  // If true, an actor runs late calls that a replaced primary of the caller's shard has sent. This
-  // breaks rule P6.5.
-  Mutation lower_caller_epoch = false;
-  // If true, a turn that runs again after a failover makes its calls under other ids. This breaks
-  // rule P6.5.
+  // If true, the copies do not get the answers for clients and their keys. This breaks rule C7.
+  Mutation answer_outside_batch = false;
+  // If true, a shard takes a sending after a later one, or drops answers that their client lacks.
+  // Each breaks rule C7.
+  Mutation late_sending_taken = false;
+  Mutation released_early = false;
+  // If true, the copies do not get the journals. This breaks rule C9.
+  Mutation journal_outside_batch = false;
+  // If true, a method that runs again hears its answers in another order. This breaks rule C10.
+  Mutation replay_unordered = false;
+  // If true, a method that runs again does not recognize its steps. This breaks rule C11.
   Mutation ordinal_forgotten = false;
+  // If true, a told call or reminder loses its journal when it fails. This breaks rule C13.
+  Mutation attempt_forgotten = false;
   // If true, an actor's call is sent before all in-sync copies have the changes of the actor's
   // earlier turns. This breaks rule P6.6.
   Mutation outgoing_early = false;
   // If true, the copies do not learn which turn an actor is running. This breaks rule P6.21.
   Mutation begun_outside_batch = false;
-  // If true, an actor forgets a caller as soon as the last record of this caller's calls is
-  // dropped. This breaks rule P6.5.
-  Mutation finished_forgotten = false;
   // If true, a letter leaves before all in-sync copies have it. This breaks rule C2.
   Mutation told_early = false;
   // If true, the copies do not get the letters for other shards, those that wait for their actors,
@@ -180,9 +173,6 @@ struct ReplicaMutations {
   // If true, after a call was refused, the actor runs later calls of the same caller before this
   // call is repeated. This breaks rule P6.9.
   Mutation overtaking = false;
-  // If true, a call loses its place in the mailbox when its first deadline passes, although the
-  // caller has repeated the call with a later deadline. This breaks rule P6.9.
-  Mutation place_of_first_arrival = false;
   // If true, a call that was refused and is then repeated may run, although later calls of the same
   // client have already run. This breaks rule P6.9.
   Mutation overtaken_runs = false;
@@ -209,9 +199,6 @@ struct ReplicaMutations {
   // If true, an actor does not notice that the lock on which a transaction's call relies has ended.
   // This breaks rule P6.15.
   Mutation grant_not_compared = false;
-  // If true, an actor that refuses a call because of a transaction conflict keeps no record of the
-  // refusal. This breaks rule P6.15.
-  Mutation conflict_unrecorded = false;
   // If true, Tell() calls that are part of a transaction are sent before the transaction commits.
   // This breaks rule P6.15.
   Mutation told_before_commit = false;

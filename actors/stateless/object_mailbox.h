@@ -1,7 +1,7 @@
 // ObjectMailbox: runs the calls to one object without stored state: an observer, a child, or an
 // object of a pool. Runs one call at a time, in order of arrival.
 //
-// Used on one event loop only. There are no call records and no retries. Each call is answered
+// Used on one event loop only. There are no stored answers and no retries. Each call is answered
 // once: by the object, or at once with an error if the object has ended or too many calls wait.
 // Calls that arrive before Open() wait for the object.
 #pragma once

@@ -12,7 +12,7 @@ bool ToldSeen::Take(const ActorCall& call) {
     last_.erase(by_age_.begin()->second);
     by_age_.erase(by_age_.begin());
   }
-  const TurnNumber turn{call.lineage, call.turn};
+  const TurnNumber turn{call.era, call.number};
   if (turn < last.turn) return false;
   if (turn > last.turn) {
     last.turn = turn;

@@ -14,7 +14,7 @@
 #include <map>
 #include <set>
 
-#include "troupe/actors/state/call_record.h"
+#include "troupe/actors/calls/call_id.h"
 
 namespace troupe {
 

@@ -45,8 +45,8 @@ struct ExportAnswer {
   export @3 :UInt64;   # Number of the export.
   isLast @4 :Bool;     # This is the last page.
   actors @5 :Data;     # In the format of actors/replication/actor_update.cc.
-  # Each update has the whole state of one actor, its agenda, and its records of calls by other
-  # actors. Each row of an actor is an update of its own (names/row_id.h).
+  # Each update has the whole state of one actor, its agenda, and the journal of its Resume().
+  # Each row of an actor is an update of its own (names/row_id.h).
   note @6 :Text;       # The note of a restore. Empty if the shard is open.
 }
 

@@ -10,7 +10,7 @@
 //   co_await feed_.Next();
 //
 // A child implements an interface without state ($Troupe.actor()), and runs on its parent's event
-// loop. A child is not replicated, keeps no call records, and ends with its parent's object. It
+// loop. A child is not replicated, stores no answers, and ends with its parent's object. It
 // runs one call at a time, in order, and each call at most once. Only the parent and the siblings
 // of a child can call it, by its ref. When a child calls other actors, they see it as a separate
 // client.

@@ -85,6 +85,7 @@ Task<void> Saga::DoSteps() {
       seen_ = progress_;
     });
     co_await noted;
+    work_.Forget(IdOf(step, Way::kDo), IdOf(step, Way::kDo));
   }
 }
 
@@ -105,6 +106,7 @@ Task<void> Saga::UndoSteps() {
       seen_ = progress_;
     });
     co_await noted;
+    work_.Forget(IdOf(step, Way::kUndo), IdOf(step, Way::kUndo));
   }
 }
 

@@ -73,15 +73,12 @@ class Topic final : public Actor<schema::Topic, schema::TopicState> {
   void BeginTurn();
   void Proceed();
   void OnQuiet();
-  void WakeAfter(absl::Duration time);
 
   const std::unique_ptr<TopicBook> book_;
   TopicDelivery* delivery_ = nullptr;  // Owned by the running Resume(), else null.
   ActorContext* context_of_delivery_ = nullptr;
-  // Fires after deliveries, to store in the topic's state what was delivered. Fires again when no
-  // message has come for a while, to tell subscribers that they may drop their call records.
+  // Fires after deliveries, to store in the topic's state what was delivered.
   ActorTimer quiet_;
-  bool marks_next_ = false;  // True while `quiet_` measures how long no message has come.
 };
 
 }  // namespace troupe

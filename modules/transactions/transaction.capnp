@@ -50,7 +50,7 @@ struct TransactedCall {
 }
 
 struct TransactedAnswer {
-  # A TransactedAnswer is the answer to a TransactedCall. It is kept in the call record, so that a
+  # A TransactedAnswer is the answer to a TransactedCall. It is kept like any answer, so that a
   # repeated call gets the same answer.
   union {
     done :group {
@@ -86,7 +86,7 @@ struct CommitRequest {
 }
 
 struct CommitReply {
-  # A CommitReply is the answer to a CommitRequest. It is kept in the call record.
+  # A CommitReply is the answer to a CommitRequest. It is kept like any answer.
   committed @0 :Bool;
   trouble @1 :Text;      # Why the transaction was not committed.
 }

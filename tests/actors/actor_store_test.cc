@@ -43,14 +43,14 @@ TEST(ActorStore, AppendsToBooksOnlyUpToTheirLimit) {
   ActorStore store;
   store.Apply(
       kStart,
-      {.actor = kStoredId, .version = {1, 1}, .books = std::string(kBooksBytesMax - 1, 'b')});
+      {.actor = kStoredId, .version = {1, 1}, .books = std::string(kStoredBytesMax - 1, 'b')});
   ActorUpdate delta{kStoredId, ActorUpdate::Kind::kDelta, {1, 2}, {1, 1}};
   delta.books_form = ActorUpdate::BooksForm::kAppended;
   delta.books = "xy";
   EXPECT_EQ(store.Apply(kStart, delta), ActorStore::Outcome::kWrongBase);
   delta.books = "x";
   EXPECT_EQ(store.Apply(kStart, delta), ActorStore::Outcome::kApplied);
-  EXPECT_EQ(store.bytes(), kBooksBytesMax);
+  EXPECT_EQ(store.bytes(), kStoredBytesMax);
 }
 
 }  // namespace

@@ -49,7 +49,7 @@ TEST(CallMetadata, IsBounded) {
 
 TEST(CallMetadata, TravelsWithACallAndCostsNothingWhereThereIsNone) {
   CallHeader header{
-      .actor = {1, "x"}, .interface_id = 2, .method_id = 3, .id = ClientCall{{4, 5}, 6, 1}};
+      .actor = {1, "x"}, .interface_id = 2, .method_id = 3, .id = ClientCall{{4, 5}, 6}};
   capnp::MallocMessageBuilder bare;
   EncodeCall(1, header, absl::Seconds(1), bare.initRoot<wire::CallFrame>());
   EXPECT_TRUE(DecodeCall(bare.getRoot<wire::CallFrame>()).metadata.empty());

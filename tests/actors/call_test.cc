@@ -13,22 +13,15 @@ const ActorId kAlice{1, "alice"};
 const ActorId kBob{1, "bob"};
 
 CallId Numbered(const ActorId& caller, uint64_t number) {
-  return ActorCall{caller, 1, 1, 1, 1, Id128{0, number}};
+  return ActorCall{caller, Id128{0, number}};
 }
 
 TEST(InboundId, OfTwoCallersWhoUseOneNumberDiffers) {
   EXPECT_NE(InboundId(Numbered(kAlice, 7)), InboundId(Numbered(kBob, 7)));
   EXPECT_NE(InboundId(Numbered({2, "alice"}, 7)), InboundId(Numbered(kAlice, 7)));
   EXPECT_NE(InboundId(Numbered(kAlice, 8)), InboundId(Numbered(kAlice, 7)));
-  EXPECT_NE(InboundId(ClientCall{{1, 1}, 7, 1}), InboundId(ClientCall{{1, 2}, 7, 1}));
-  EXPECT_NE(InboundId(ClientCall{{1, 1}, 7, 1}), InboundId(ClientCall{{1, 1}, 8, 1}));
-}
-
-TEST(InboundId, IsTheSameWhenTheCallComesAgain) {
-  // A call that an actor repeats after a failover carries a new epoch and new turn numbers (a turn
-  // is one run of a method). InboundId() must ignore these fields.
-  EXPECT_EQ(InboundId(ActorCall{kAlice, 1, 2, 9, 4, Id128{0, 7}}), InboundId(Numbered(kAlice, 7)));
-  EXPECT_EQ(InboundId(ClientCall{{1, 1}, 7, 1}), InboundId(ClientCall{{1, 1}, 7, 5}));
+  EXPECT_NE(InboundId(ClientCall{{1, 1}, 7}), InboundId(ClientCall{{1, 2}, 7}));
+  EXPECT_NE(InboundId(ClientCall{{1, 1}, 7}), InboundId(ClientCall{{1, 1}, 8}));
 }
 
 // When an actor makes a call, the id is derived from four things: the incoming call that the actor

@@ -3,7 +3,7 @@
 // map.
 //
 // The test also advances the time. Messages are encoded and decoded as in production. The state of
-// an actor is a text. A write appends a word to this text, and leaves a call record.
+// an actor is a text. A write appends a word to this text, and stores its answer.
 #pragma once
 
 #include <deque>
@@ -28,8 +28,7 @@ class WordActors : public ActorSource {
  public:
   struct Live {
     std::string words;
-    RecordTable records;
-    BooksWriter writer = {};
+    SomeAnswers answers;
     bool mid_turn = false;
     bool gone = false;
   };
@@ -37,8 +36,7 @@ class WordActors : public ActorSource {
   Live& Get(const ShardReplica& replica, const ActorId& id) {
     auto [it, fresh] = live_.try_emplace(id);
     const StoredActor* stored = fresh ? replica.store().Find(id) : nullptr;
-    if (stored != nullptr)
-      it->second = {*stored->state, ActorBooks::Read(stored->books, absl::UnixEpoch()).records};
+    if (stored != nullptr) it->second = {*stored->state, SomeAnswers(stored->books)};
     return it->second;
   }
   std::optional<ActorChange> Encode(const ActorId& id) override {
@@ -46,12 +44,7 @@ class WordActors : public ActorSource {
     if (actor.mid_turn) return std::nullopt;
     return Take(actor);
   }
-  static ActorChange Take(Live& actor) {
-    ActorChange change = NextChange(actor.words, actor.records, actor.writer);
-    change.removed = actor.gone;
-    if (actor.gone) actor.writer.StartOver();
-    return change;
-  }
+  static ActorChange Take(Live& actor) { return actor.answers.NextChange(actor.words, actor.gone); }
   bool Busy() const override { return busy; }
   void Drop() { live_.clear(); }
   bool busy = false;
@@ -205,10 +198,9 @@ class ReplicaCluster {
     EXPECT_TRUE(copy.replica->Admit(CallKind::kMutating).ok());
     ActorId id{7, key};
     auto& actor = copy.actors->Get(*copy.replica, id);
-    ClientCall call{{9, 9}, sequence, 0};
-    if (actor.records.Lookup(call, 1).kind == RecordLookup::Kind::kUnknown) {
+    if (!actor.answers.Find(sequence)) {
       actor.words += word;
-      actor.records.Add(now, call, 1, RecordStatus::kOk, actor.words);
+      actor.answers.Add(sequence, "done");
       copy.replica->MarkDirty(id);
     }
     return Hold(at, id, HoldKind::kAnswer, {});

@@ -66,31 +66,18 @@ TEST(ReplicaCodec, RefusesWhatIsOverItsBound) {
   };
   EXPECT_TRUE(refuses({.actor = ActorId{5, std::string(kKeyBytesMax + 1, 'k')}}));
   EXPECT_TRUE(refuses({.actor = kCarriedId, .state = std::string(kStateBytesMax + 1, 's')}));
-  EXPECT_TRUE(refuses({.actor = kCarriedId, .books = std::string(kBooksBytesMax + 1, 'b')}));
+  EXPECT_TRUE(refuses({.actor = kCarriedId, .books = std::string(kStoredBytesMax + 1, 'b')}));
 }
 
 TEST(ReplicaCodec, FitsTheLargestActorIntoAFrame) {
-  RecordTable table;
-  for (uint64_t i = 0; table.CheckRoom(1).ok(); ++i) {
-    const std::string result(i % 4 * 800 + 7, 'r');
-    if (i % 2 == 0) {
-      const ClientCall call{{1, i % 8190}, i, 0};
-      table.Add(kHere, call, 77, RecordStatus::kOk, result);
-    } else {
-      ActorCall call{{6, std::to_string(i % 8190)}, 1, 2, 3, 0, {8, i}};
-      call.caller.key.resize(kKeyBytesMax - 5, 'k');
-      table.Add(kHere, call, 77, RecordStatus::kOk, result);
-    }
-  }
   auto begun = std::make_shared<BegunTurn>();
   begun->kind = BegunTurn::Kind::kCall;
   begun->params = Payload::Own(kj::heapArray<capnp::word>((kBegunBytesMax - 512) / 8));
   ASSERT_EQ(begun->bytes(), kBegunBytesMax);
   const ActorId actor{5, std::string(kKeyBytesMax, 'k')};
   const std::string state(kStateBytesMax, 's');
-  const std::string books = ActorBooks{{.agenda = {~TableSet{0}}}, table, begun}.Encode(kHere);
+  const std::string books = ActorBooks{{.agenda = {~TableSet{0}}}, begun}.Encode(kHere);
   const ActorUpdate image{.actor = actor, .version = {7, 9}, .state = state, .books = books};
-  ASSERT_GT(table.encoded_bytes(), kRecordTableBytesMax / 2);
   capnp::MallocMessageBuilder builder;
   auto root = builder.initRoot<wire::ReplicaFrame>();
   Encode(BatchOf(image), root.initMessages(1)[0]);

@@ -48,7 +48,7 @@ class RouterTest : public ::testing::Test, private LinkPool::Watcher, private Ro
     auto& outcome = *outcomes_.emplace_back(std::make_unique<Outcome>());
     CallHeader header{.actor = {kType, std::move(key)}, .interface_id = 1};
     const absl::Time deadline = host_.clock().Now() + limit;
-    outcome.waiting = caller_.Call(std::move(header), EmptyResults(), deadline, &sequence_)
+    outcome.waiting = caller_.Call(std::move(header), EmptyResults(), deadline)
                           .then([&](Payload&&) { outcome.text = "answered"; },
                                 [&](kj::Exception&& e) { outcome.text = Words(e); })
                           .eagerlyEvaluate(nullptr);
@@ -79,7 +79,6 @@ class RouterTest : public ::testing::Test, private LinkPool::Watcher, private Ro
   std::vector<kj::Own<InboundCall>> arrived_;
   LinkPool links_{host_, LinkKind::kData, 0, [] { return Introduction(); }, *this};
   Router router_{host_, links_, *this, kThisNode};
-  ClientSequence sequence_{{1, 2}};
   Router::Caller caller_{router_};
   std::vector<std::unique_ptr<Outcome>> outcomes_;
 };
@@ -161,11 +160,10 @@ TEST_F(RouterTest, SendsAnyNumberOfCallsThatAreRefusedAtOnce) {
   std::vector<kj::Promise<void>> calls;
   for (int i = 0; i < 60'000; ++i) {
     CallHeader header{.actor = {kType, "k"}, .interface_id = 1};
-    calls.push_back(caller_
-                        .Call(std::move(header), EmptyResults(),
-                              host_.clock().Now() + absl::Minutes(1), &sequence_)
-                        .ignoreResult()
-                        .catch_([](kj::Exception&&) {}));
+    calls.push_back(
+        caller_.Call(std::move(header), EmptyResults(), host_.clock().Now() + absl::Minutes(1))
+            .ignoreResult()
+            .catch_([](kj::Exception&&) {}));
   }
   refuses_at_once_ = true;
   MoveTo(kThisNode);
@@ -178,8 +176,8 @@ TEST_F(RouterTest, TriesManyStalledLanesLessOftenButAtOnceWithANewMap) {
   std::vector<kj::Promise<Payload>> calls;
   for (int i = 0; i < 10'000; ++i) {
     CallHeader header{.actor = {kType, std::to_string(i)}, .interface_id = 1};
-    calls.push_back(caller_.Call(std::move(header), EmptyResults(),
-                                 host_.clock().Now() + absl::Minutes(1), &sequence_));
+    calls.push_back(
+        caller_.Call(std::move(header), EmptyResults(), host_.clock().Now() + absl::Minutes(1)));
   }
   world_.RunFor(absl::Milliseconds(500));
   EXPECT_GE(map_pulls_, 5);  // The router asks for a newer map once per attempt.

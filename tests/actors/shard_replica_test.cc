@@ -138,20 +138,17 @@ TEST(ShardReplica, ComparesItselfWithEveryCopyInSync) {
   }
 }
 
-// The new primary takes over everything that is stored for an actor: its state, its call records,
+// The new primary takes over everything that is stored for an actor: its state, its books,
 // its unanswered one-way calls (Tell), its savepoint, and the method run that had begun.
 TEST(ShardReplica, TakesAnActorOverWithAllThatIsKnownOfIt) {
   ReplicaCluster cluster(4, 4);
   const ActorId actor{7, "a"};
   ActorChange change;
   change.state = std::make_shared<const std::string>("w");
-  RecordTable records;
-  records.Add(cluster.now, ClientCall{{8, 8}, 1, 0}, 1, RecordStatus::kOk, "");
   auto begun = std::make_shared<BegunTurn>();
   begun->kind = BegunTurn::Kind::kPart;
   begun->table = 3;
-  change.books =
-      ActorBooks{{.agenda = {SetOf(kSavepointTable)}}, records, begun}.Encode(cluster.now);
+  change.books = ActorBooks{{.agenda = {SetOf(kSavepointTable)}}, begun}.Encode(cluster.now);
   cluster.Leader().replica->Stage(actor, std::move(change));
   cluster.Run();
   // Makes the copies differ, so that the new primary must send the whole actor.
@@ -163,7 +160,6 @@ TEST(ShardReplica, TakesAnActorOverWithAllThatIsKnownOfIt) {
     const StoredActor& held = *cluster.copies.at(copy).replica->store().Find(actor);
     EXPECT_EQ(*held.state, "w");
     const ActorBooks books = ActorBooks::Read(held.books, held.written);
-    EXPECT_EQ(books.records.record_count(), 1u);
     EXPECT_TRUE(books.summary.agenda.has_savepoint() && books.begun);
   }
 }

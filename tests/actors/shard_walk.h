@@ -104,7 +104,6 @@ class ShardWalk {
   struct Request {
     int node = 0;
     int call = 0;
-    uint64_t first_incomplete = 0;
   };
   struct Sent {
     CopyId from = 0;

@@ -16,8 +16,7 @@ class ShardWalk::Actors final : public ActorSource {
   enum class Turn : uint8_t { kNone, kReading, kWriting };
   struct Live {
     std::string calls;  // The numbers of all calls applied so far, one byte each.
-    RecordTable records;
-    BooksWriter writer;
+    SomeAnswers answers;
     // True if the store does not have the actor yet. The next update must then contain the whole
     // state of the actor.
     bool fresh = true;
@@ -33,7 +32,7 @@ class ShardWalk::Actors final : public ActorSource {
     const StoredActor* stored = fresh ? replica.store().Find(id) : nullptr;
     if (stored != nullptr) {
       it->second.calls = *stored->state;
-      it->second.records = ActorBooks::Read(stored->books, absl::UnixEpoch()).records;
+      it->second.answers = SomeAnswers(stored->books);
       it->second.fresh = false;
     }
     return it->second;
@@ -48,9 +47,7 @@ class ShardWalk::Actors final : public ActorSource {
   }
 
   static ActorChange Take(Live& actor) {
-    ActorChange change = NextChange(actor.calls, actor.records, actor.writer);
-    change.removed = actor.gone;
-    if (actor.gone) actor.writer.StartOver();
+    ActorChange change = actor.answers.NextChange(actor.calls, actor.gone);
     actor.fresh = actor.gone;
     actor.dirty = false;
     return change;
@@ -83,19 +80,12 @@ inline void ShardWalk::CallSomewhere(const Step& step) {
   if (calls_.empty()) return;
   size_t last = calls_.size() - 1;
   int index = static_cast<int>(c % 4 ? last : (c >> 2) % calls_.size());
-  Request request{static_cast<int>((c >> 8) % static_cast<uint32_t>(count_)), index, 0};
+  Request request{static_cast<int>((c >> 8) % static_cast<uint32_t>(count_)), index};
   uint32_t luck = c >> 12;
   int current = ActingPrimary(false);
   int old = ActingPrimary(true);
   if (luck % 8 && current >= 0) request.node = current;
   if (luck % 3 == 0 && old >= 0) request.node = old;
-  const Call& call = calls_[index];
-  request.first_incomplete = call.sequence;
-  for (const Call& other : calls_) {
-    if (other.client == call.client && !other.answered) {
-      request.first_incomplete = std::min(request.first_incomplete, other.sequence);
-    }
-  }
   if (b & 64) Post({0, {}, request});
   if ((b & 128) && Runs(request.node)) {
     Serve(request.node, request, b & 256 && b & 512);
@@ -129,13 +119,8 @@ inline void ShardWalk::Serve(int node, const Request& request, bool waits) {
     if (!waits) FinishTurn(node, call.actor);
     return;
   }
-  ClientCall name{{7, static_cast<uint64_t>(call.client)}, call.sequence, request.first_incomplete};
-  RecordLookup found = actor.records.Lookup(name, static_cast<uint64_t>(request.call));
-  if (found.kind == RecordLookup::Kind::kKnown) {
-    return Hold(node, request.call, HoldKind::kAnswer, {}, *found.record->result);
-  }
-  if (found.kind == RecordLookup::Kind::kMismatch) return Fail("a record has other arguments");
-  if (found.kind != RecordLookup::Kind::kUnknown) return;
+  if (const auto answer = actor.answers.Find(request.call))
+    return Hold(node, request.call, HoldKind::kAnswer, {}, *answer);
   actor.turn = Actors::Turn::kWriting;
   if (!waits) return FinishTurn(node, call.actor);
   if (actor.dirty) n.replica->Stage(id, Actors::Take(actor));
@@ -149,14 +134,9 @@ inline void ShardWalk::FinishTurn(int node, int which) {
   if (it == n.actors->all().end() || it->second.turn == Actors::Turn::kNone) return;
   Actors::Live& actor = it->second;
   bool reading = std::exchange(actor.turn, Actors::Turn::kNone) == Actors::Turn::kReading;
-  const Call& call = calls_[actor.request.call];
   if (reading) return Hold(node, actor.request.call, HoldKind::kRead, actor.ticket, actor.calls);
-  ClientCall name{
-      {7, static_cast<uint64_t>(call.client)}, call.sequence, actor.request.first_incomplete};
   actor.calls += static_cast<char>(actor.request.call);
-  actor.records.AdvanceFloor(Clock(node), name);
-  actor.records.Add(Clock(node), name, static_cast<uint64_t>(actor.request.call), RecordStatus::kOk,
-                    actor.calls);
+  actor.answers.Add(actor.request.call, actor.calls);
   actor.dirty = true;
   n.replica->MarkDirty(id);
   Say("write " + std::to_string(actor.request.call) + " runs at node " + std::to_string(node));

@@ -361,7 +361,7 @@ inline void ShardWalk::Heal() {
     }
     if (calls_.empty() || calls_.back().write) continue;
     uint64_t before = answers;
-    Serve(primary, {primary, static_cast<int>(calls_.size()) - 1, 0}, false);
+    Serve(primary, {primary, static_cast<int>(calls_.size()) - 1}, false);
     if (answers > before) return;
   }
   if (violation_.empty()) Fail("does not serve after healing");
@@ -568,7 +568,7 @@ inline void ShardWalk::Do(const Step& step) {
         if (answered_[i].size() > (held == nullptr ? 0 : held->state->size())) actor = i;
       }
       int call = NewCall(false, actor, static_cast<int>(c % 2));
-      if (call >= 0) Serve(old, {old, call, 0}, c % 5 == 0);
+      if (call >= 0) Serve(old, {old, call}, c % 5 == 0);
       return;
     }
     case Act::kFinishTurn:

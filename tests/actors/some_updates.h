@@ -1,8 +1,11 @@
 // Helpers that make the bytes which the copies of a shard store and exchange.
 #pragma once
 
+#include <bit>
+
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/state/actor_books.h"
+#include "troupe/rpc/flat_bytes.h"
 
 namespace troupe {
 
@@ -12,13 +15,39 @@ inline Updates UpdatesOf(const ActorUpdate& update) {
   return Updates(std::move(bytes));
 }
 
-// For tests in which no record gets old.
-inline ActorChange NextChange(const std::string& state, RecordTable& records, BooksWriter& writer) {
-  auto [bytes, whole] = writer.Write(absl::UnixEpoch(), {}, records, nullptr);
-  using enum ActorUpdate::BooksForm;
-  return {.state = std::make_shared<const std::string>(state),
-          .books = std::move(bytes),
-          .books_form = whole ? kWhole : kAppended};
-}
+// Stands in for a shard's stored answers. Keeps them in books, which are appended to, and now and
+// then written whole.
+class SomeAnswers {
+ public:
+  explicit SomeAnswers(std::string books = "") : books_(std::move(books)) {}
+
+  std::optional<std::string> Find(uint64_t call) const {
+    std::string_view in = books_, answer;
+    for (uint64_t id, size;
+         TakeFlat(in, id) && TakeFlat(in, size) && TakeBytes(in, size, answer);) {
+      if (id == call) return std::string(answer);
+    }
+    return std::nullopt;
+  }
+  void Add(uint64_t call, std::string_view answer) {
+    AppendFlat(call, books_);
+    AppendFlat(uint64_t{answer.size()}, books_);
+    books_ += answer;
+  }
+  ActorChange NextChange(const std::string& state, bool removed) {
+    using enum ActorUpdate::BooksForm;
+    const size_t from = std::has_single_bit(++changes_) ? 0 : written_;
+    written_ = removed ? 0 : books_.size();
+    return {.removed = removed,
+            .state = std::make_shared<const std::string>(state),
+            .books = books_.substr(from),
+            .books_form = from == 0 ? kWhole : kAppended};
+  }
+
+ private:
+  std::string books_;
+  size_t written_ = 0;
+  size_t changes_ = 0;
+};
 
 }  // namespace troupe

@@ -9,7 +9,7 @@ namespace troupe {
 namespace {
 
 ActorCall ToldBy(const std::string& caller, uint64_t turn, uint64_t id, uint64_t lineage = 1) {
-  return {{1, caller}, lineage, /*epoch=*/1, turn, 0, Id128{0, id}, /*told=*/true};
+  return {.caller = {1, caller}, .id = {0, id}, .told = true, .era = lineage, .number = turn};
 }
 
 TEST(ToldSeen, TakesEachCallOfATurnOnce) {

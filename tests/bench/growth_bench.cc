@@ -198,13 +198,13 @@ struct Slope {
   const char* bound = nullptr;
 };
 
-constexpr char kRecordsBound[] = "no room for more call records";
+constexpr char kJournalBound[] = "its journal is full";
 constexpr char kCallsBound[] = "calls are unanswered";
 constexpr Slope kSlopes[] = {
     {"reads_in_turn", ReadsInTurn},
-    {"changes_in_turn", ChangesInTurn, Distance::kSameShard, kRecordsBound},
-    {"changes_other_shard", ChangesInTurn, Distance::kOtherShard, kRecordsBound},
-    {"changes_at_once", ChangesAtOnce, Distance::kOtherShard, kRecordsBound},
+    {"changes_in_turn", ChangesInTurn, Distance::kSameShard, kJournalBound},
+    {"changes_other_shard", ChangesInTurn, Distance::kOtherShard, kJournalBound},
+    {"changes_at_once", ChangesAtOnce, Distance::kOtherShard, kCallsBound},
     {"told_in_turn", ToldInTurn, Distance::kSameShard},
     {"told_other_shard", ToldInTurn, Distance::kOtherShard},
     {"told_with_backlog", ToldWithBacklog, Distance::kOtherShard, "too many wait for"},

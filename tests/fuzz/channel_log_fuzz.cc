@@ -18,7 +18,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     change.removed ? (void)rows.erase(row) : (void)(rows[row] += change.books);
   });
   const auto again = second.Load({rows.begin(), rows.end()}).letters;
-  fuzz::Require(std::ranges::equal(found, again, {}, &Letter::bytes, &Letter::bytes),
+  const auto name = [](const Letter* one) { return one->timed() ? one->lane() : one->bytes(); };
+  fuzz::Require(std::ranges::equal(found, again, {}, name, name),
                 "the next primary finds the same letters");
   return 0;
 }

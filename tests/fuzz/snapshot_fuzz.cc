@@ -62,7 +62,6 @@ void TryBooks(const StoredActor& held) {
   ActorBooks books;
   const auto read = [&] { books = ActorBooks::Read(held.books, held.written); };
   if (kj::runCatchingExceptions(read) != nullptr) return;
-  books.records.Age(held.written);
   ActorBooks::Read(std::move(books).Encode(held.written), held.written);
 }
 

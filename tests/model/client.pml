@@ -1,50 +1,60 @@
-// A client's call runs at most once, although a shard refuses calls without storing anything, and
-// the client then makes the call again under a new number (docs/channels.md C8). Each sending
-// arrives at most once, at any later time and at any primary.
+// Two calls of a client to one actor run at most once and in order, and no answered call is lost,
+// although the shard forgets answers (docs/channels.md C7, C8). Each sending arrives at most once,
+// at any later time and at any primary, or never.
 //
-// Rules: refusal_always_final skipped_told_early answer_outside_batch serves_unreconciled
+// Rules: late_sending_taken taken_outside_batch answer_outside_batch previous_ignored
+// Rules: answered_early serves_unreconciled
 
 #define FAILOVERS 2
+#define SENDINGS 4
 
-// The call is letter 1 at first. Letter 2 is the blank that passes it, and letter 3 the call again.
-typedef Data { byte taken; byte effects; byte answered }
-#define Copy(a, b) b.taken = a.taken; b.effects = a.effects; b.answered = a.answered
-#define Same(a, b) (a.taken == b.taken && a.effects == b.effects && a.answered == b.answered)
+// The calls are the bits 1 and 2.
+typedef Data { byte taken; byte effects; byte stored }
+#define Copy(a, b) b.taken = a.taken; b.effects = a.effects; b.stored = a.stored
+#define Same(a, b) (a.taken == b.taken && a.effects == b.effects && a.stored == b.stored)
 #include "copies.inc"
 
 Shard shard;
-byte number = 1;       // Of the call.
-byte sendings;         // Of letter 1.
-byte under_way[4];
-bool refused, skipped; // What the shard has said about letter 1.
-bool passing;          // The client has decided to pass letter 1.
+byte taken, admitted;  // Only in the memory of the primary.
+byte sent, ended;      // Of the client.
+byte call[SENDINGS + 1], reported[SENDINGS + 1];
 
-#define Skips(state) (state.taken > 1 && state.answered != 1)
+#define SEND(c)                                                                                \
+  :: d_step { sent < SENDINGS && !(ended & c) -> sent++; call[sent] = c; reported[sent] = ended }
+#define ANSWER(c)                                                                              \
+  :: d_step { Serves(shard) && (admitted & c) &&                                               \
+              ((answered_early -> shard.live.effects : shard.safe.effects) & c) ->             \
+              ended = ended | c }
 #define ARRIVE(n)                                                                              \
-  :: d_step { Serves(shard) && under_way[n] > 0 -> under_way[n]--;                             \
-              if                                                                               \
-              :: n > shard.live.taken && n == 2 -> shard.live.taken = n                        \
-              :: n > shard.live.taken && n != 2 ->                                             \
-                 shard.live.taken = n; shard.live.effects++; shard.live.answered = n           \
-              :: else                                                                          \
-              fi }
+  :: d_step { Serves(shard) && call[n] != 0 && (n > taken || late_sending_taken) ->            \
+              taken = n; Release(reported[n]); Admit(call[n], reported[n]);                    \
+              call[n] = 0; reported[n] = 0 }
 
-inline OnBatch() { shard.batch.answered = (answer_outside_batch -> 0 : shard.batch.answered) }
+inline Release(calls) {
+  shard.live.taken = ((shard.live.stored & calls) && !taken_outside_batch -> taken : shard.live.taken);
+  shard.live.stored = shard.live.stored & ~calls
+}
+
+inline Admit(c, done) {
+  if
+  :: c == 2 && !((admitted | done) & 1) && !previous_ignored -> skip
+  :: else ->
+     admitted = admitted | c;
+     assert((shard.live.stored & c) || shard.live.effects == c - 1);
+     shard.live.effects = shard.live.effects | c;
+     shard.live.stored = shard.live.stored | c
+  fi
+}
+
+inline OnBatch() { shard.batch.stored = (answer_outside_batch -> 0 : shard.batch.stored) }
+inline OnNewPrimary() { taken = shard.live.taken; admitted = 0 }
 
 active proctype World() {
   do
-  :: d_step { number == 1 && sendings < 3 -> sendings++; under_way[1]++ }
-  :: d_step { passing -> under_way[2] = 1 }
-  :: d_step { number == 3 -> under_way[3] = 1 }
-  ARRIVE(1) ARRIVE(2) ARRIVE(3)
-  // Any node may refuse, also one that does not know what was taken.
-  :: d_step { under_way[1] > 0 -> under_way[1]--; refused = true }
-  :: d_step { Serves(shard) && (skipped_told_early -> Skips(shard.live) : Skips(shard.safe)) ->
-              skipped = true }
-  :: d_step { refused && sendings > 1 -> passing = true }
-  :: d_step { skipped || (refused && (sendings == 1 || refusal_always_final)) -> number = 3 }
-  REPLICATE(shard, OnBatch(), skip)
-  :: assert(shard.live.effects <= 1)
-  :: assert(!(goal && passing && shard.safe.answered == 3 && failovers == FAILOVERS))
+  SEND(1) SEND(2) ANSWER(1) ANSWER(2)
+  ARRIVE(1) ARRIVE(2) ARRIVE(3) ARRIVE(4)
+  REPLICATE(shard, OnBatch(), OnNewPrimary())
+  :: assert((shard.live.effects & ended) == ended)
+  :: assert(!(goal && ended == 3 && shard.safe.stored == 2 && failovers == FAILOVERS))
   od
 }

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "counter.h"
+#include "troupe/actors/channels/channel_log.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/state/actor_books.h"
@@ -43,16 +44,19 @@ class ClusterFixture : public ::testing::TestWithParam<uint64_t> {
     return text;
   }
 
-  // Returns the table in which the primary records the calls to `actor`, to detect repeated calls.
-  // Its times count from its last change, which is at absl::UnixEpoch().
-  RecordTable RecordsOf(const ActorId& actor) {
-    std::optional<RecordTable> records;
-    cluster_->node(cluster_->PrimaryOf(actor)).ForEachReplica([&](const ShardReplica& replica) {
-      if (!replica.serving()) return;
-      if (const auto* stored = replica.store().Find(actor))
-        records = ActorBooks::Read(stored->books, absl::UnixEpoch()).records;
-    });
-    return std::move(records).value();
+  // Returns how many letters of this kind the logs of all shards have.
+  size_t Logged(Letter::Kind kind) {
+    size_t count = 0;
+    for (const auto& name : cluster_->names()) {
+      if (!cluster_->has(name)) continue;
+      cluster_->node(name).ForEachReplica([&](const ShardReplica& replica) {
+        if (!replica.serving()) return;
+        ChannelLog log(replica.shard(), 0, kNoMutations);
+        count += std::ranges::count(log.Load(ChannelLog::Find(replica.store())).letters, kind,
+                                    &Letter::kind);
+      });
+    }
+    return count;
   }
 
   // Calls that run in the background of a test. Only one caller adds to each counter, so the

@@ -453,8 +453,7 @@ TEST_P(ClusterTest, AStateThatIsTooLargeUndoesItsTurnAndSaysSo) {
 
 TEST_P(ClusterTest, AnActorWithManyLargeResultsStillReachesANewCopy) {
   Start({"a", "b", "c"});
-  // This call never ends. Actors drop a client's call records only up to its oldest open call, so
-  // they must keep the records, and the large results, of all the calls below.
+  // This call never ends. It must not make the shard keep the large results of the calls below.
   auto never = client_->Get<Counter>("y").neverRequest().send();
   for (int i = 0; i < 300; ++i) {
     auto request = client_->Get<Counter>("x").bigRequest();

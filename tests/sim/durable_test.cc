@@ -147,6 +147,7 @@ TEST_P(DiskTest, TypesWithoutStateGoOnAfterALossOfPower) {
   EXPECT_EQ(grind("m"), 42u);
   EXPECT_EQ(Deposit("disk", 1), 1u);
   const std::vector<std::string> names = cluster_->names();
+  auto open = client_->Get<Mill>("m").Grind(21, 0).AsPromise();
   for (const auto& name : names) cluster_->PowerOff(name, SimDiskAfter::kKeep);
   for (const auto& name : names) cluster_->Restart(name);
   ASSERT_TRUE(cluster_->RunUntil([&] {
@@ -154,6 +155,12 @@ TEST_P(DiskTest, TypesWithoutStateGoOnAfterALossOfPower) {
     return cluster_->stable() && std::none_of(map->shards.begin(), map->shards.end(),
                                               [](auto& s) { return s.state == ShardState::kLost; });
   })) << cluster_->Describe();
+  EXPECT_THAT(ErrorOf(open.ignoreResult()),
+              ::testing::AnyOf(
+                  ::testing::HasSubstr(
+                      "has begun anew during the call, so it is not known whether the call ran"),
+                  ::testing::HasSubstr("StateLost: no copy")));
+  cluster_->Run(absl::Seconds(30));  // Until the client has replaced all its old links.
   for (int i = 0; i < 20; ++i) EXPECT_EQ(grind("m" + std::to_string(i)), 42u);
   EXPECT_EQ(Deposit("disk", 1), 2u);
   cluster_ = nullptr;  // Ends the actors before `yard`, which they use.

@@ -100,7 +100,7 @@ TEST_P(IdleTest, AnActorWithMalformedBooksRefusesCallsWhileItsNeighboursAnswer) 
         .Apply({}, {.actor = CounterId("{s}bad"), .version = {1, 1}, .books = "junk"});
   });
   EXPECT_THAT(ErrorOf(client_->Get<Counter>("{s}bad").addRequest().send().ignoreResult()),
-              ::testing::HasSubstr("its call records are malformed"));
+              ::testing::HasSubstr("its books are malformed"));
   EXPECT_EQ(Add("{s}good"), 2u);
 }
 

@@ -14,7 +14,7 @@ class IdempotentTest : public NeighborFixture {};
 TEST_P(IdempotentTest, LeavesNoRecordButItsChangeSurvivesAKill) {
   StartWith({"a", "b", "c"}, kNoMutations);
   cluster_->Await(At("x").Set(5, 1000));
-  EXPECT_EQ(RecordsOf(IdOf("x")).record_count(), 0u);
+  EXPECT_EQ(Logged(Letter::Kind::kStored), 0u);
   cluster_->Kill(cluster_->PrimaryOf(IdOf("x")));
   EXPECT_EQ(ValueOf("x"), 5u);
 }

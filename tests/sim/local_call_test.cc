@@ -148,11 +148,11 @@ TEST_P(LocalCallTest, ThatReadsDoesNotOvertakeAChange) {
   for (uint64_t i = 1; i <= 3; ++i) EXPECT_EQ(cluster_->Await(At("{s}a").AddAndLook("{s}b")), i);
 }
 
-TEST_P(LocalCallTest, ATurnWithMoreCallsThanRecordsFailsAtOnce) {
+TEST_P(LocalCallTest, ATurnWithMoreCallsThanItsJournalTakesFails) {
   StartWith({"a"}, kNoMutations);
-  EXPECT_THAT(
-      ErrorOf(At("{s}a").AddMany("{s}b", 70'000).AsPromise().ignoreResult(), absl::Seconds(1)),
-      HasSubstr("calls that change this actor, and the actor has no room for more call records"));
+  EXPECT_THAT(ErrorOf(At("{s}a").AddMany("{s}b", kStepsMax + 1).AsPromise().ignoreResult(),
+                      absl::Seconds(1)),
+              HasSubstr("its journal is full"));
   const uint64_t value = cluster_->Await(At("{s}a").AddMany("{s}b", 1));
   EXPECT_EQ(ValueOf("{s}b"), value);
 }

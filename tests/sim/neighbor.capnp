@@ -38,6 +38,10 @@ interface Neighbor $Troupe.actor(state = "NeighborState") {
   # reportSlowly() adds the actor's value to `to`. It waits for a second before and after this call.
   addAndReport @18 (to :Text, report :Text) -> ();
   # addAndReport() adds 1 to `to`, waits for 3 s, and then calls reportSlowly(report) of `to`.
+  race @19 (slow :Text, fast :Text, report :Text) -> ();
+  # race() calls slowAdd() of `slow` and add() of `fast`. It adds 1 to `report` if `slow` answers
+  # first, else 2. Then it waits for a second.
+  lookAndAdd @20 (to :Text) -> (value :UInt64);  # Makes both calls before it waits for look().
 }
 
 struct NeighborState {

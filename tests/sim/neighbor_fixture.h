@@ -21,9 +21,9 @@ struct NeighborLog {
   absl::Duration take_lasts;         // How long take() waits.
   bool take_persists = false;        // take() begins with Persisted().
   absl::Duration add_many_waits;     // How long addMany() waits after its calls.
-  uint64_t add_many_tells = 0;       // How often addMany() tells take() after its calls.
   bool tells_steps = false;          // tellMany() tells step() instead of take().
   bool save_fails = false;           // Save() throws.
+  std::string take_adds_to;          // take() begins with a call of add() of this actor.
   uint64_t filled = 0;
   uint64_t bounces = 0;
   uint64_t saves = 0;
@@ -50,7 +50,6 @@ class NeighborActor final : public Neighbor::Actor {
     const auto other = At(to);
     uint64_t value = 0;
     for (uint64_t i = 0; i < times; ++i) value = co_await other.Add(1);
-    for (uint64_t i = 0; i < log_.add_many_tells; ++i) context().Tell<Neighbor>(to).Take(i);
     if (log_.add_many_waits > absl::ZeroDuration()) co_await context().Sleep(log_.add_many_waits);
     value_ += times;
     co_return value;
@@ -97,6 +96,7 @@ class NeighborActor final : public Neighbor::Actor {
     co_return;
   }
   Task<void> Take(uint64_t number) override {
+    if (!log_.take_adds_to.empty()) co_await At(log_.take_adds_to).Add(1);
     if (log_.take_persists) co_await context().Persisted();
     if (log_.take_lasts > absl::ZeroDuration()) co_await context().Sleep(log_.take_lasts);
     if (log_.refusals[number]-- > 0) co_await Fail(kj::Exception::Type::OVERLOADED, "not now");
@@ -148,6 +148,18 @@ class NeighborActor final : public Neighbor::Actor {
     co_await At(to).Add(1);
     co_await context().Sleep(absl::Seconds(3));
     co_await At(to).ReportSlowly(report);
+  }
+  Task<void> Race(std::string slow, std::string fast, std::string report) override {
+    auto first = At(slow).SlowAdd().AsPromise().then([] { return 1; });
+    auto either = first.exclusiveJoin(At(fast).Add(1).AsPromise().then([](auto) { return 2; }));
+    const int winner = co_await either;
+    co_await At(report).Add(winner);
+    co_await context().Sleep(absl::Seconds(1));
+  }
+  Task<uint64_t> LookAndAdd(std::string to) override {
+    auto looked = At(to).Look("");
+    co_await At(to).Add(1);
+    co_return co_await looked;
   }
 
   void Save(NeighborState::Builder out) const override {

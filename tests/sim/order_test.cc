@@ -130,21 +130,6 @@ TEST_P(OrderTest, ACallThatWasSentAgainKeepsItsPlaceWhenTheTimeOfItsFirstArrival
   EXPECT_EQ(late_, "111");
 }
 
-TEST_P(OrderTest, APlaceThatGoesWithTheFirstArrivalIsFoundOut) {
-  REQUIRE_MUTATIONS();
-  ReplicaMutations mutations;
-  mutations.place_of_first_arrival = true;
-  CallThree(mutations);
-  RunUntilLeft(absl::Seconds(1));
-  BreakLink();
-  RunUntilLeft(absl::Milliseconds(60));
-  door_.Open();
-  ExpectAnswered(late_);
-  ExpectAnswered(early_);
-  EXPECT_EQ(late_, "101");
-  EXPECT_THAT(early_, HasSubstr("a later call of its caller has begun"));
-}
-
 // The second of three calls times out at the node, but the client does not get this error, because
 // the link breaks. When the client sends the second call again, the third call has already run, so
 // the second call must be refused.

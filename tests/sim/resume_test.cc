@@ -78,42 +78,6 @@ TEST_P(ResumeTest, PayersWhoUseTheSameNumberAreAllHeard) {
   EXPECT_EQ(sums.balance, (kAccounts - 1) * 13u);
 }
 
-// After a failover, the payer may repeat the calls that it made in Resume(). The payees recognize
-// such repeats by their call records. They keep these records as long as the payer reports that the
-// method that requested Resume() may still be repeated. So the payer's next primary must go on
-// reporting this.
-TEST_P(ResumeTest, TheTurnThatAskedForItStaysRepeatableThroughAFailover) {
-  sim::Cluster cluster({.seed = GetParam()}, registry_);
-  auto& teller = cluster.AddClient("teller");
-  ASSERT_TRUE(cluster.AwaitStable()) << cluster.Describe();
-  cluster.Await(At(teller, 0).Deposit(13));
-  const ActorId payer{capnp::typeId<Courier>(), Name(0)};
-  // Returns the payer's `oldest_repeatable` from each replica of its shard. This is the number of
-  // the payer's oldest method run whose calls may still be repeated. Includes only replicas on
-  // which the payer has a Resume() pending and was last changed in `epoch`. The first batch of an
-  // epoch (seq 1) is no such change: in it, a new primary only resends older changes.
-  auto resuming = [&](Epoch epoch) {
-    std::vector<uint64_t> repeatable;
-    for (const auto& name : cluster.names()) {
-      if (!cluster.has(name)) continue;
-      cluster.node(name).ForEachReplica([&](const ShardReplica& replica) {
-        const auto* stored = replica.store().Find(payer);
-        if (stored == nullptr || !BooksSummary::Of(stored->books).resume) return;
-        if (stored->version.epoch != epoch || stored->version.seq == 1) return;
-        repeatable.push_back(BooksSummary::Of(stored->books).oldest_repeatable);
-      });
-    }
-    return repeatable;
-  };
-  auto paid = At(teller, 0).Transfer(At(teller, 1), 13).AsPromise().eagerlyEvaluate(nullptr);
-  ASSERT_TRUE(cluster.RunUntil([&] { return resuming(1).size() == 3; }));
-  const uint64_t asked = resuming(1).front();
-  cluster.Kill(cluster.PrimaryOf(payer));
-  ASSERT_TRUE(cluster.RunUntil([&] { return !resuming(2).empty(); }));
-  EXPECT_EQ(resuming(2).front(), asked);
-  cluster.Await(kj::mv(paid));
-}
-
 INSTANTIATE_TEST_SUITE_P(Seeds, ResumeTest, ::testing::ValuesIn(SeedsOr(1, 10)));
 
 }  // namespace

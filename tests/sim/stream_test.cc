@@ -307,10 +307,8 @@ TEST_P(StreamTest, AnObserverThatGoesEndsIt) {
   EXPECT_THAT(cluster_->Await(kj::mv(read)), HasSubstr("has been dropped by its client"));
 }
 
-// A primary hashes large parameters with SipHash while it has no link to one of its copies, and
-// with XXH3 otherwise (P6.3). Here each call arrives twice. In between, the link to a backup breaks
-// or comes back, so the hash function changes. The primary must still recognize the repeated call.
-TEST_P(StreamTest, ALargeCallIsRecognizedThoughTheHashFunctionHasChanged) {
+// Each call arrives twice. In between, the link to a backup breaks or comes back.
+TEST_P(StreamTest, ALargeCallIsRecognizedThoughLinksBreak) {
   Begin();
   const std::string primary = cluster_->PrimaryOf({capnp::typeId<Upload>(), "file"});
   const std::string backup = primary == "a" ? "b" : "a";

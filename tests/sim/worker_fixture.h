@@ -23,28 +23,15 @@ class FakeControl final : public WorkerControl {
   void OnMisfit(std::string) override {}
   void OnDiskFailure(std::string why) override { ADD_FAILURE() << why; }
   void ForwardParcels(size_t, std::string) override {}
-  bool Forward(size_t, size_t, kj::Own<InboundCall> call) override {
+  void Forward(size_t, size_t, kj::Own<InboundCall> call) override {
     if (throw_next) {
       throw_next = false;
       kj::throwFatalException(Failed("told to throw"));
     }
-    if (call->header().interface_id == kActivationInterface) {
-      marks.push_back(std::get<ActorCall>(call->header().id).oldest_repeatable);
-      call->Finish(Payload(call->params()));
-      return true;
-    }
     capnp::FlatArrayMessageReader reader(call->params().words());
     const uint64_t by = reader.getRoot<Counter::AddParams>().getBy();
-    if (refuse_next) {
-      refuse_next = false;
-      refused.push_back(by);
-      // Drops the refused call only after 2 ms, so that other calls can arrive before.
-      world_.After(absl::Milliseconds(2), [call = kj::mv(call)]() mutable { call = {}; });
-      return false;
-    }
     forwarded.push_back(by);
     kept_.push_back(kj::mv(call));
-    return true;
   }
   void Status(size_t, kj::Function<void(Payload)> done) override {
     statuses.push_back(kj::mv(done));
@@ -67,8 +54,7 @@ class FakeControl final : public WorkerControl {
 
   SharedMap map;
   bool throw_next = false;
-  bool refuse_next = false;
-  std::vector<uint64_t> refused, forwarded, marks;
+  std::vector<uint64_t> forwarded;
   std::vector<kj::Function<void(Payload)>> statuses;
 
  private:
@@ -133,50 +119,15 @@ class WorkerTest : public ::testing::Test {
                     ->Call(CounterId(key), capnp::typeId<Counter>(), kAdd, By(by), {})
                     .ignoreResult());
   }
-  // Delivers a call of addTo() to the first counter of shard 0, as if another actor had made the
-  // call.
-  void DeliverAddTo(ActorCall id, std::string& outcome) {
-    DeliverByActor(capnp::typeId<Counter>(), 3, id, outcome);
-  }
-  void DeliverMark(ActorCall id, std::string& outcome) {
-    DeliverByActor(kActivationInterface, 0, id, outcome);
-  }
-  void DeliverByActor(uint64_t interface_id, uint16_t method, ActorCall id, std::string& outcome) {
-    capnp::MallocMessageBuilder message;
-    auto params = message.initRoot<Counter::AddToParams>();
-    params.setOther(KeyIn(1).c_str());
-    params.setBy(5);
-    DeliverByActor(interface_id, method, Payload::Of(message), id, outcome);
-  }
-  void DeliverByActor(uint64_t interface_id, uint16_t method, Payload params, ActorCall id,
-                      std::string& outcome) {
-    CallHeader header{.actor = CounterId(KeyIn(0)),
-                      .interface_id = interface_id,
-                      .method_id = method,
-                      .id = id,
-                      .lane = {9, 1, 1}};
-    worker_->Deliver(
-        kj::heap<InboundCall>(header, std::move(params), host_.clock().Now() + absl::Seconds(10),
-                              [this, &outcome, method](CallOutcome&& got) {
-                                if (auto* results = std::get_if<Payload>(&got)) {
-                                  outcome = NameOf(method, *results);
-                                } else if (auto* error = std::get_if<kj::Exception>(&got)) {
-                                  outcome = Words(*error);
-                                } else {
-                                  outcome = "moved";
-                                }
-                              }));
-    world_.RunFor(absl::Milliseconds(100));
-  }
-  virtual const char* NameOf(uint16_t /*method*/, const Payload&) { return "results"; }
   // Delivers a call as if it came from another process. Sets `outcome` once the call has ended.
-  void Deliver(const std::string& key, uint16_t method, CallLane lane, std::string& outcome,
-               absl::Duration limit = absl::Seconds(10)) {
-    CallHeader header{.actor = CounterId(key),
-                      .interface_id = capnp::typeId<Counter>(),
-                      .method_id = method,
-                      .id = ClientCall{{7, 7}, ++sequence_, 0},
-                      .lane = lane};
+  void Deliver(const std::string& key, uint16_t method, uint64_t sequence, uint64_t previous,
+               std::string& outcome, absl::Duration limit = absl::Seconds(10)) {
+    CallHeader header{
+        .actor = CounterId(key),
+        .interface_id = capnp::typeId<Counter>(),
+        .method_id = method,
+        .id = ClientCall{{7, 7}, sequence},
+        .sending = {{7, 7}, ++sendings_, sequence, ActorKeyHash(CounterId(key)), previous}};
     worker_->Deliver(kj::heap<InboundCall>(
         header, By(1), host_.clock().Now() + limit, [&outcome](CallOutcome&& got) {
           outcome = std::holds_alternative<Payload>(got) ? "results"
@@ -197,7 +148,7 @@ class WorkerTest : public ::testing::Test {
   Errors errors_;
   SharedMap first_;
   Introduction introduction_;
-  uint64_t sequence_ = 0;
+  uint64_t sendings_ = 0;
   kj::Own<Worker> worker_;
   std::unique_ptr<kj::TaskSet> tasks_;
 };

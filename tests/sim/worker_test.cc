@@ -22,7 +22,7 @@ TEST_F(WorkerTest, ServesTheShardsOfItsIndex) {
   GiveMap();
   world_.RunFor(absl::Seconds(1));
   std::string outcome;
-  Deliver(KeyIn(0), kAdd, {9, 1, 1}, outcome);
+  Deliver(KeyIn(0), kAdd, 1, 0, outcome);
   world_.RunFor(absl::Seconds(1));
   EXPECT_EQ(outcome, "results");
 }
@@ -33,15 +33,15 @@ TEST_F(WorkerTest, GoesOnWhenOneTickThrows) {
   CallHeader header{.actor = CounterId(KeyIn(0)),
                     .interface_id = capnp::typeId<Counter>(),
                     .method_id = kNever,
-                    .id = ClientCall{{8, 8}, 1, 0},
-                    .lane = {8, 1, 1}};
+                    .id = ClientCall{{8, 8}, 1},
+                    .sending = {{8, 8}, 1, 1}};
   worker_->Deliver(kj::heap<InboundCall>(
       header, By(1), host_.clock().Now() + absl::Seconds(1),
       [](CallOutcome&&) { kj::throwFatalException(Failed("told to throw")); }));
   // When the call's deadline passes, the worker calls the lambda above, which throws.
   world_.RunFor(absl::Seconds(2));
   std::string outcome;
-  Deliver(KeyIn(0, 1000), kNever, {9, 1, 1}, outcome, absl::Seconds(1));
+  Deliver(KeyIn(0, 1000), kNever, 1, 0, outcome, absl::Seconds(1));
   world_.RunFor(absl::Seconds(2));
   EXPECT_THAT(outcome, ::testing::HasSubstr("is still running at its deadline"));
 }
@@ -58,20 +58,11 @@ TEST_F(WorkerTest, SendsTheOtherLanesWhenOneCannotBeSent) {
   EXPECT_THAT(control_.forwarded, ElementsAre(2, 1));
 }
 
-TEST_F(WorkerTest, SendsNoCallBeforeOneThatFoundAFullInbox) {
-  GiveMap();
-  control_.refuse_next = true;
-  for (uint64_t by = 1; by <= 3; ++by) Call(KeyIn(1), by);
-  world_.RunFor(absl::Milliseconds(100));
-  EXPECT_THAT(control_.refused, ElementsAre(1));
-  EXPECT_THAT(control_.forwarded, ElementsAre(1, 2, 3));
-}
-
 TEST_F(WorkerTest, RunsNoCallBehindOneThatFoundNoCopy) {
   auto without = Next(first_, [](ClusterState& map) { map.shards[0] = WithoutPrimary(1); });
   worker_->OnMap(without, introduction_);
   std::string first, second, other, again;
-  Deliver(KeyIn(0), kAdd, {9, 1, 1}, first);
+  Deliver(KeyIn(0), kAdd, 1, 0, first);
   EXPECT_EQ(first, "moved");
   worker_->OnMap(Next(without,
                       [this](ClusterState& map) {
@@ -80,83 +71,13 @@ TEST_F(WorkerTest, RunsNoCallBehindOneThatFoundNoCopy) {
                       }),
                  introduction_);
   world_.RunFor(absl::Seconds(1));
-  Deliver(KeyIn(0), kAdd, {9, 1, 1}, second);
-  Deliver(KeyIn(0), kAdd, {9, 2, 1}, other);
+  Deliver(KeyIn(0), kAdd, 2, 1, second);
+  Deliver(KeyIn(0, 1000), kAdd, 3, 0, other);
   world_.RunFor(absl::Milliseconds(100));
   EXPECT_EQ(second, "moved") << "the call was sent after the first one in the same lane";
   EXPECT_EQ(other, "results") << "a call in another lane must not be refused";
-  Deliver(KeyIn(0), kAdd, {9, 1, 2}, again);
+  Deliver(KeyIn(0), kAdd, 1, 0, again);
   world_.RunFor(absl::Milliseconds(100));
-  EXPECT_EQ(again, "results");
-}
-
-TEST_F(WorkerTest, AnActorTellsItsMarkToWhomItHasCalled) {
-  GiveMap();
-  world_.RunFor(absl::Seconds(1));
-  auto request = worker_->origin();
-  capnp::MallocMessageBuilder message;
-  auto params = message.initRoot<Counter::AddToParams>();
-  params.setOther(KeyIn(1).c_str());
-  params.setBy(5);
-  bool answered = false;
-  auto call =
-      request->Call(CounterId(KeyIn(0)), capnp::typeId<Counter>(), 3, Payload::Of(message), {})
-          .then([&](Payload&&) { answered = true; })
-          .eagerlyEvaluate(nullptr);
-  world_.RunFor(absl::Seconds(3));
-  EXPECT_THAT(control_.forwarded, ElementsAre(5));
-  EXPECT_THAT(control_.marks, ElementsAre()) << "the turn of the call is still open";
-  control_.AnswerAll();
-  world_.RunFor(absl::Seconds(3));
-  EXPECT_TRUE(answered);
-  EXPECT_THAT(control_.marks, ElementsAre(2));
-  world_.RunFor(absl::Seconds(30));
-  EXPECT_THAT(control_.marks, ElementsAre(2)) << "once";
-}
-
-TEST_F(WorkerTest, AnswersWhoAsksAgainForACallThatAMarkPassesWhileItRuns) {
-  GiveMap();
-  world_.RunFor(absl::Seconds(1));
-  const ActorId caller{CounterId("x").type, "caller"};
-  std::string first, again, mark_answer, later;
-  DeliverAddTo({caller, 1, 1, 7, 7, {1, 1}}, first);
-  DeliverAddTo({caller, 1, 1, 7, 7, {1, 1}}, again);
-  DeliverMark({caller, 1, 2, 8, 8, {0, 8}}, mark_answer);
-  ASSERT_THAT(control_.forwarded, ElementsAre(5));
-  control_.AnswerAll();
-  world_.RunFor(absl::Seconds(1));
-  EXPECT_EQ(first, "results");
-  EXPECT_EQ(mark_answer, "results");
-  EXPECT_THAT(again, ::testing::HasSubstr("Stale: the caller of"));
-  // Suppose that a failover of the caller has rolled back the method that made the call. The
-  // caller's new primary (a later epoch) now makes the same call again.
-  DeliverAddTo({caller, 1, 2, 9, 9, {1, 1}}, later);
-  EXPECT_EQ(later, "results");
-  EXPECT_THAT(control_.forwarded, ElementsAre(5)) << "the call must run only once";
-}
-
-// A call waits in the mailbox. Meanwhile the caller's node dies. On its next node, the caller makes
-// the same call again.
-TEST_F(WorkerTest, RunsAWaitingCallThatALaterEpochOfItsCallerHasMadeAgain) {
-  GiveMap();
-  world_.RunFor(absl::Seconds(1));
-  const ActorId other{CounterId("x").type, "other"}, caller{CounterId("x").type, "caller"};
-  std::string earlier, running, first, again, mark_answer;
-  DeliverAddTo({caller, 1, 1, 6, 6, {1, 1}}, earlier);
-  control_.AnswerAll();
-  world_.RunFor(absl::Seconds(1));
-  DeliverAddTo({other, 1, 1, 1, 1, {1, 1}}, running);
-  DeliverAddTo({caller, 1, 1, 7, 7, {2, 2}}, first);
-  DeliverAddTo({caller, 1, 2, 9, 7, {2, 2}}, again);
-  DeliverMark({caller, 1, 2, 9, 8, {0, 9}}, mark_answer);
-  ASSERT_THAT(control_.forwarded, ElementsAre(5, 5)) << "one call runs and the others wait";
-  control_.AnswerAll();
-  world_.RunFor(absl::Seconds(1));
-  EXPECT_THAT(control_.forwarded, ElementsAre(5, 5, 5));
-  control_.AnswerAll();
-  world_.RunFor(absl::Seconds(1));
-  EXPECT_EQ(running, "results");
-  EXPECT_THAT(first, ::testing::HasSubstr("Stale: the caller of"));
   EXPECT_EQ(again, "results");
 }
 
@@ -164,7 +85,7 @@ TEST_F(WorkerTest, DropsACopyThatTheMapHasTakenAway) {
   GiveMap();
   world_.RunFor(absl::Seconds(1));
   std::string outcome;
-  Deliver(KeyIn(0), kAdd, {9, 1, 1}, outcome);
+  Deliver(KeyIn(0), kAdd, 1, 0, outcome);
   world_.RunFor(absl::Seconds(1));
   EXPECT_EQ(worker_->status().stored_actors, 1u);
   worker_->OnMap(Next(first_, [](ClusterState& map) { map.shards[0] = WithoutPrimary(2); }),
@@ -238,8 +159,8 @@ class WorkerLimitsTest : public WorkerTest, private Link::Receiver {
     CallHeader header{.actor = CounterId(KeyIn(shard)),
                       .interface_id = capnp::typeId<Counter>(),
                       .method_id = method,
-                      .id = ClientCall{{7, 7}, number, 0},
-                      .lane = {9, number, 1}};
+                      .id = ClientCall{{7, 7}, number},
+                      .sending = {{7, 7}, number, number, number}};
     EncodeCall(number, header, absl::Seconds(20), message.initRoot<wire::CallFrame>());
     link.stream().Send(wire::KIND_CALL, message, By(number).words());
   }
@@ -465,8 +386,7 @@ TEST_F(WorkerLimitsTest, AClientThatCallsInAnActorsNameIsRefused) {
     CallHeader header{.actor = CounterId(KeyIn(1)),
                       .interface_id = interface_id,
                       .method_id = kAdd,
-                      .id = ActorCall{CounterId("victim"), 1, 99, 99, 99, {3, 3}},
-                      .lane = {9, interface_id, 1}};
+                      .id = ActorCall{CounterId("victim"), {3, 3}}};
     EncodeCall(1, header, absl::Seconds(20), message.initRoot<wire::CallFrame>());
     dialed.link->stream().Send(wire::KIND_CALL, message, By(1).words());
   }
@@ -474,7 +394,6 @@ TEST_F(WorkerLimitsTest, AClientThatCallsInAnActorsNameIsRefused) {
   EXPECT_THAT(failures_, ::testing::ElementsAre(::testing::HasSubstr("only nodes send those"),
                                                 ::testing::HasSubstr("only nodes send those")));
   EXPECT_THAT(control_.forwarded, ::testing::IsEmpty());
-  EXPECT_THAT(control_.marks, ::testing::IsEmpty());
   EXPECT_FALSE(ended_);
 }
 
@@ -520,35 +439,6 @@ TEST_F(WorkerLimitsTest, ConnectionsWithoutAHelloAreClosedInTime) {
   world_.RunFor(kHelloLimit + absl::Seconds(1));
   EXPECT_TRUE(ended(2));
   EXPECT_NE(DialAsClient().link.get(), nullptr);
-}
-
-TEST(RefusedLanes, RefuseUntilTheNextAttempt) {
-  RefusedLanes lanes;
-  EXPECT_FALSE(lanes.Refuses({1, 2, 3}));
-  lanes.Refuse({1, 2, 3});
-  EXPECT_TRUE(lanes.Refuses({1, 2, 3}));
-  EXPECT_TRUE(lanes.Refuses({1, 2, 2}));
-  EXPECT_FALSE(lanes.Refuses({1, 3, 3}));
-  EXPECT_FALSE(lanes.Refuses({1, 2, 4}));
-  EXPECT_FALSE(lanes.Refuses({1, 2, 4}));
-}
-
-TEST(RefusedLanes, ForgiveNothingForWhatIsLeftOfAnEarlierAttempt) {
-  RefusedLanes lanes;
-  lanes.Refuse({1, 2, 3});
-  lanes.Refuse({1, 2, 1});
-  EXPECT_TRUE(lanes.Refuses({1, 2, 3}));
-}
-
-TEST(RefusedLanes, ForgetTheOldestFirst) {
-  RefusedLanes lanes;
-  for (uint64_t i = 0; i < 3 * kRefusedLanesMax; ++i) {
-    lanes.Refuse({1, i, 1});
-    if (i >= kRefusedLanesMax - 1) {
-      ASSERT_TRUE(lanes.Refuses({1, i - kRefusedLanesMax + 1, 1}));
-    }
-  }
-  EXPECT_FALSE(lanes.Refuses({1, 0, 1}));
 }
 
 }  // namespace

@@ -5,7 +5,7 @@
 //   never goes back to an earlier batch. In each epoch of a shard, at most one copy is the primary.
 // - Every copy that could become primary (in the ISR or ELR of the newest map) has the changes of
 //   all answered calls, and all changes that a primary counts as stored by all in-sync copies.
-// - An in-sync copy has the same versions, states and call records as the primary, up to the last
+// - An in-sync copy has the same versions, states and books as the primary, up to the last
 //   batch that the copy has.
 // - No copy may answer reads on its own while another copy is the primary of a later epoch.
 // - No copy stores the changes of a method that is still running, and no copy has the same change

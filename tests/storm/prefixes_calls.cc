@@ -1,4 +1,4 @@
-// Scripts of faults (prefixes.h) that test the rules about calls and call records.
+// Scripts of faults (prefixes.h) that test the rules about calls and their answers.
 #include <algorithm>
 
 #include "troupe/storm/prefix_scripts.h"

@@ -26,7 +26,7 @@ inline constexpr uint64_t kCxxName = 0xf264a779fef191ceull;
 }  // namespace annotation
 
 inline constexpr uint64_t kStreamResult = 0x995f9a3377c0b16eull;  // Defined in capnp/stream.capnp.
-inline constexpr uint32_t kDeadlineMaxMs = 300'000;  // Same as in actors/state/call_record.h.
+inline constexpr uint32_t kDeadlineMaxMs = 300'000;  // Same as in actors/call_origin.h.
 
 // Returns the name given by the annotation $Cxx.name, or `name` if there is no such annotation.
 inline std::string NameOrRenamed(std::string name, Annotations annotations) {

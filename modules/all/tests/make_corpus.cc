@@ -141,7 +141,7 @@ Text Hello() {
 
 Text Call() {
   CallHeader header;
-  header.id = ClientCall{{1, 2}, 3, 1};
+  header.id = ClientCall{{1, 2}, 3};
   header.actor = {0x1234, "key"};
   header.interface_id = 0x1234;
   capnp::MallocMessageBuilder message;
@@ -194,12 +194,8 @@ Updates UpdatesOf(const ActorUpdate& update) {
 }
 
 Updates Update(ActorUpdate::Kind kind, Version version = {2, 2}) {
-  RecordTable records;
-  records.Add(absl::FromUnixSeconds(1000), ClientCall{{1, 2}, 3, 1}, 7, RecordStatus::kOk, "yes");
-  records.Add(absl::FromUnixSeconds(1000), ActorCall{{0x1234, "other"}, 1, 1, 4, 2, {5, 6}}, 7,
-              RecordStatus::kError, "no");
   auto begun = std::make_shared<BegunTurn>(BegunTurn{.kind = BegunTurn::Kind::kPart, .table = 2});
-  ActorBooks books{{.turn = 5, .agenda = {SetOf(2)}}, records, begun};
+  ActorBooks books{{.turn = 5, .agenda = {SetOf(2)}}, begun};
   return UpdatesOf({.actor = ActorId{0x1234, "key"},
                     .kind = kind,
                     .version = version,
@@ -327,7 +323,8 @@ Text Short(uint16_t kind, const Text& header, const Text& payload = "") {
 
 Text CallOf(uint64_t number, uint64_t type, uint16_t method, capnp::MessageBuilder& params) {
   CallHeader header;
-  header.id = ClientCall{{1, 2}, number, 1};
+  header.id = ClientCall{{1, 2}, number};
+  header.sending = {{1, 2}, number, number, 1, number - 1, 1, {1}};
   header.actor = {type, "key"};
   header.interface_id = type;
   header.method_id = method;

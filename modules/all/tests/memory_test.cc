@@ -226,7 +226,7 @@ TEST_P(MemoryTest, RefusesFirstWhatIsEasiestToUndo) {
   EXPECT_THAT(Try(At("x").FillAfterWait(400)), HasSubstr(kFull));
   EXPECT_EQ(Try(At("x").Count()), kFine);
   Use(95);
-  EXPECT_THAT(Try(At("x").Count()), HasSubstr("a call record"));
+  EXPECT_THAT(Try(At("x").Count()), HasSubstr("room for its answer"));
   EXPECT_EQ(SizeOf("x"), 300u);
   EXPECT_EQ(Try(At("x").Put("k1", 0)), kFine);
   EXPECT_EQ(Try(At("x").Fill(8)), kFine);

@@ -51,9 +51,9 @@ TEST(Trial, OfOneSeedIsTheSameTwice) {
 TEST(Trial, FindsMutationsOfEachLayer) {
   REQUIRE_MUTATIONS();
   const std::map<std::string_view, uint64_t> first_seeds = {
-      {"entry_by_node", 6},      {"answer_early", 2},           {"reads_without_lease", 3},
-      {"records_forgotten", 2},  {"answer_before_quorum", 2},   {"told_outside_batch", 7},
-      {"told_before_commit", 5}, {"savepoint_outside_batch", 6}};
+      {"entry_by_node", 6},        {"answer_early", 2},           {"reads_without_lease", 3},
+      {"answer_outside_batch", 2}, {"answer_before_quorum", 2},   {"told_outside_batch", 7},
+      {"told_before_commit", 5},   {"savepoint_outside_batch", 6}};
   size_t rules = 0;
   for (const BrokenRule& mutation : AllMutations()) {
     const auto first = first_seeds.find(mutation.name);

@@ -123,6 +123,7 @@ export class Client {
     const { fetch = globalThis.fetch } = this.#options;
     const headers = { ...request.headers, ...(token && { Authorization: `Bearer ${token}` }) };
     const start = performance.now();
+    let refused = false;
     for (let delay = 25, tries = 1; ; delay = Math.min(2 * delay, 1_000), ++tries) {
       if (this.#cluster === undefined || this.#doubted !== undefined) {
         const left = Math.max(end - performance.now(), 1);
@@ -143,7 +144,8 @@ export class Client {
       const left = Math.max(end - now, 1);
       const wait = Math.min(Math.max(now - start, shortestWait), longestWait, left + answerDelay);
       headers["Troupe-Cluster"] = this.#cluster;
-      if (timeout !== undefined) {
+      // With this header, an overloaded node keeps a place in its queue for the call.
+      if (timeout !== undefined || refused) {
         headers["Request-Timeout"] = `${Math.min(left, longestNodeTimeout) / 1_000}`;
       }
       const connection = new AbortController();
@@ -164,6 +166,7 @@ export class Client {
         const error = cause instanceof TroupeError ? cause : lostConnection(node, cause);
         // Without `timeout`, status 504 means that the deadline in the schema has passed.
         const final = error.status < 502 || (error.status === 504 && timeout === undefined);
+        refused ||= error.kind === "overloaded";
         if (error.status === 421) this.#doubted ??= performance.now();
         if ((final && error.status !== 421) || performance.now() + delay > end) throw error;
       } finally {

@@ -39,7 +39,8 @@ CallOptions OptionsOf(const HttpRequest& request, const Identify& identify) {
   CallMetadata metadata;
   if (!request.token.empty()) metadata = metadata.With(kAuthorization, request.token);
   if (!request.traceparent.empty()) metadata = metadata.With(kTraceparent, request.traceparent);
-  CallOptions options{.deadline = request.timeout, .metadata = identify(metadata)};
+  CallOptions options{
+      .deadline = request.timeout, .metadata = identify(metadata), .fail_fast = !request.timeout};
   if (request.idempotency_key.size() > kIdempotencyKeyBytesMax) {
     kj::throwFatalException(Failed(absl::StrCat("header Idempotency-Key: expected at most ",
                                                 kIdempotencyKeyBytesMax, " bytes")));

@@ -22,7 +22,7 @@ std::string AddressHere(const std::string& listen) {
   return listen.starts_with("[::]:") ? absl::StrCat("[::1]", port) : listen;
 }
 
-Task<bool> Ask(Host& host, std::string address, std::string page) {
+Task<bool> AskPage(Host& host, std::string address, std::string page) {
   auto dialing = host.network().Dial(address, kProbeLimit);
   auto dialed = co_await dialing;
   if (dialed.outcome != DialOutcome::kConnected) co_await Fail(Failed(dialed.detail));
@@ -49,7 +49,7 @@ Task<bool> Ask(Host& host, std::string address, std::string page) {
 kj::Promise<bool> Probe(Host& host, std::string listen, std::string page) {
   const std::string address = AddressHere(listen);
   return host.timer()
-      .timeoutAfter(ToKj(kProbeLimit), Ask(host, address, std::move(page)).AsPromise())
+      .timeoutAfter(ToKj(kProbeLimit), AskPage(host, address, std::move(page)).AsPromise())
       .catch_([address](kj::Exception&& e) {
         std::cerr << "the node at " << address << " does not answer: " << Words(e) << std::endl;
         return false;

@@ -66,12 +66,6 @@ std::map<ShardId, ActorId> ShardsToCall(const ClusterState& map) {
   return out;
 }
 
-// Returns the actor that has made the calls of `caller`. A sequence of calls, such as the messages
-// of a topic to one subscriber, has a name of its own (P6.19).
-ActorId OwnerOfSequence(const ActorId& caller) {
-  return {caller.type, caller.key.substr(0, caller.key.rfind('\n'))};
-}
-
 }  // namespace
 
 ClusterExport::ClusterExport(Client& client, Receiver& receiver)
@@ -186,11 +180,8 @@ struct ClusterRestore::Actor {
 };
 
 Task<ClusterRestore::Outcome> ClusterRestore::Run(Backup backup) {
-  for (size_t part = 0; part < backup.parts; ++part) {
-    for (const SharedExport& update : backup.read(part)) {
-      if (update->summary.resume) resuming_.insert(update->actor);
-    }
-  }
+  // A malformed backup must fail before any shard is closed.
+  for (size_t part = 0; part < backup.parts; ++part) backup.read(part);
   // No shard is opened before all shards have the note `complete`. So if a shard has this note, all
   // actors are in, and some of them may have run since.
   const std::string begun = backup.name, complete = backup.name + ", complete";
@@ -269,30 +260,6 @@ Task<void> ClusterRestore::ImportSome(std::vector<Actor>& left, size_t& lanes) {
   --lanes;
 }
 
-// Keeps only the records of calls that a Resume() may repeat. Lineages and epochs of the old
-// cluster mean nothing here. With lineage 0, the callee treats the next call as that of a caller
-// whose shard has started again: it keeps the records, and accepts any epoch and turn (P6.5).
-SharedExport ClusterRestore::ForThisCluster(const ExportedActor& actor) const {
-  auto out = std::make_shared<ExportedActor>(actor);
-  std::erase_if(out->callers, [this](const RecordChanges::Caller& one) {
-    return !resuming_.contains(one.caller) && !resuming_.contains(OwnerOfSequence(one.caller));
-  });
-  const SharedMap map = client_.map();
-  for (RecordChanges::Caller& one : out->callers) {
-    if (!resuming_.contains(one.caller)) {
-      // The id of a call in a sequence contains the caller's lineage: see ResumeRunner::Call().
-      const uint64_t lineage = map->shards[ShardOf(OwnerOfSequence(one.caller), *map)].lineage;
-      // With lineage 0, an earlier restore has chosen the records, and no call has come since.
-      std::erase_if(one.records, [&](auto& record) {
-        return one.lineage != 0 && record.first.hi >> 1 != one.lineage;
-      });
-      for (auto& [id, record] : one.records) id.hi = lineage << 1 | (id.hi & 1);
-    }
-    one.lineage = one.epoch = one.mark = 0;
-  }
-  return out;
-}
-
 std::vector<ClusterRestore::Actor> ClusterRestore::SplitByActor(
     const std::vector<SharedExport>& updates) {
   std::map<ActorId, Actor> by_id;
@@ -321,7 +288,7 @@ std::vector<ClusterRestore::Actor> ClusterRestore::SplitByActor(
 // actor never sees some of its rows only, even if the restore is interrupted (P6.26).
 Task<void> ClusterRestore::Import(const Actor& actor) {
   std::vector<SharedExport> all = actor.rows;
-  all.push_back(ForThisCluster(*actor.actor));
+  all.push_back(actor.actor);
   const std::vector<Payload> requests = EncodeImports(all, kBackupNow);
   for (const Payload& request : requests) {
     auto importing =

@@ -109,11 +109,9 @@ class ClusterRestore {
   Task<void> ImportAll(const Backup& backup);
   Task<void> ImportSome(std::vector<Actor>& left, size_t& lanes);
   Task<void> Import(const Actor& actor);
-  SharedExport ForThisCluster(const ExportedActor& actor) const;
 
   Client& client_;
   kj::Own<CallOrigin> origin_;
-  std::set<ActorId> resuming_;  // The actors of the backup whose Resume() is not done.
   Outcome outcome_;
 };
 

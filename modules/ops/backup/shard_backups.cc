@@ -38,12 +38,8 @@ ActorChange ChangeOfImport(absl::Time now, const ActorImport& imported, const St
   ActorChange change;
   change.rows = imported.rows;
   if (imported.actor == nullptr) {
-    // This request has only rows, and the actor's state comes in a later request. Set the
-    // flag `called` only so that the shard does not delete the actor as empty in the meantime.
-    ActorBooks books =
-        stored == nullptr ? ActorBooks() : ActorBooks::Read(stored->books, stored->written);
-    books.summary.called = true;
-    change.books = std::move(books).Encode(now);
+    // This request has only rows, and the actor's state comes in a later request.
+    if (stored != nullptr) change.books = stored->books;
     return change;
   }
   change.state = imported.actor->state;
@@ -81,7 +77,8 @@ void ShardBackups::Export(LocalShard& shard, kj::Own<InboundCall> call) {
       break;
     case wire::ExportRequest::COPY:
       for (auto& [id, earlier] : exports_) earlier.ForgetUnused(now - kExportKept);
-      out.setExport(exports.Copy(shard.replica(), now));
+      out.setExport(exports.Copy(
+          shard.replica(), shard.runs_actors() ? &shard.channels().journals() : nullptr, now));
       shard.ForgetDeadline();  // The actors that Copy() has unpacked must be packed again.
       break;
     case wire::ExportRequest::PAGE:

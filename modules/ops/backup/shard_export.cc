@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/channels/channel_log.h"
+#include "troupe/actors/channels/journals.h"
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/rpc/message_bytes.h"
@@ -17,10 +18,7 @@ namespace {
 constexpr size_t kExportsMax = 4;
 
 ExportedActor Exported(ActorId id, Row state, const ActorBooks& books) {
-  ExportedActor out{std::move(id), std::move(state), books.summary, books.records.Whole().callers};
-  out.summary.oldest_repeatable = out.summary.turn;
-  std::erase_if(out.callers, [](const auto& caller) { return caller.records.empty(); });
-  return out;
+  return {std::move(id), std::move(state), books.summary, books.journal};
 }
 
 void AppendActor(const ExportedActor& one, absl::Time now, std::string& out) {
@@ -54,18 +52,14 @@ auto Decoded(Decode decode) -> absl::StatusOr<decltype(decode())> {
 
 std::string ExportedActor::EncodeBooks(absl::Time now) const {
   if (actor.type == kRowType) return "";
-  ActorBooks books{summary};
-  RecordChanges records;
-  records.callers = callers;
-  books.records.Replay(records);
-  return std::move(books).Encode(now);
+  return ActorBooks{summary, nullptr, journal}.Encode(now);
 }
 
 void ShardExport::ForgetUnused(absl::Time since) {
   std::erase_if(exports_, [&](const Export& one) { return one.used < since; });
 }
 
-uint64_t ShardExport::Copy(const ShardReplica& replica, absl::Time now) {
+uint64_t ShardExport::Copy(const ShardReplica& replica, const Journals* journals, absl::Time now) {
   if (exports_.size() >= kExportsMax) exports_.erase(exports_.begin());
   const ActorStore& store = replica.store();
   Export made{(replica.epoch() << 20) + ++begun_, {}, {0}, now};
@@ -74,13 +68,17 @@ uint64_t ShardExport::Copy(const ShardReplica& replica, absl::Time now) {
     const StoredActor* stored = store.Find(entry.actor);
     // `troupe backup` keeps an export only if no letter was under way.
     if (stored == nullptr || ChannelLog::IsSegment(entry.actor)) continue;
-    const size_t more = stored->Whole(now, entry.actor).encoded_bytes();
+    StoredActor copy = *stored;
+    // The journal is the last part of the books.
+    if (journals != nullptr && BooksSummary::Of(copy.books).resume)
+      copy.books += journals->Export(entry.actor);
+    const size_t more = copy.Whole(now, entry.actor).encoded_bytes();
     if (bytes > 0 && bytes + more > kChunkBytes) {
       made.pages.push_back(made.actors.size());
       bytes = 0;
     }
     bytes += more;
-    made.actors.emplace_back(entry.actor, *stored);
+    made.actors.emplace_back(entry.actor, std::move(copy));
   }
   exports_.push_back(std::move(made));
   return exports_.back().number;
@@ -98,6 +96,12 @@ absl::Status ShardExport::GetPage(absl::Time now, uint64_t number, uint32_t page
     std::string all;
     for (size_t i = at->pages[page]; i < (last ? at->actors.size() : at->pages[page + 1]); ++i) {
       const auto& [id, stored] = at->actors[i];
+      if (stored.state->size() + stored.books.size() >
+          std::max(kCallBytesMax, stored.state->size() + kBegunBytesMax)) {
+        kj::throwFatalException(
+            Failed(absl::StrCat("the Resume() of actor ", id.ToString(),
+                                " keeps too many answers for a backup: let it call Forget()")));
+      }
       AppendActor(Exported(id, stored.state, ActorBooks::Read(stored.books, stored.written)), now,
                   all);
     }

@@ -20,14 +20,14 @@
 
 namespace troupe {
 
+class Journals;
+
 // An actor or a row, as a backup has it.
 struct ExportedActor {
   ActorId actor;
   Row state;
   BooksSummary summary = {};
-  // Only the records of actors' calls, because a restored Resume() repeats its calls, but no client
-  // does.
-  std::vector<RecordChanges::Caller> callers = {};
+  std::string journal = {};  // Of its Resume(), which repeats its calls after a restore.
 
   std::string EncodeBooks(absl::Time now) const;
 };
@@ -36,8 +36,8 @@ using SharedExport = std::shared_ptr<const ExportedActor>;
 class ShardExport {
  public:
   // Makes an exported copy of the actors, as they are after the last batch. Returns the number of
-  // the exported copy.
-  uint64_t Copy(const ShardReplica& replica, absl::Time now);
+  // the exported copy. `journals` is null if the shard runs no actors.
+  uint64_t Copy(const ShardReplica& replica, const Journals* journals, absl::Time now);
   // Writes page `page` of the exported copy `number` to `out`. Returns NotFound if there is no such
   // exported copy or page, and InvalidArgument if the books of an actor are malformed.
   absl::Status GetPage(absl::Time now, uint64_t number, uint32_t page,

@@ -47,9 +47,12 @@ class RestoreTest : public TopicTest {
     ClusterRestore restore(*client_);
     EXPECT_THAT(ErrorOf(restore.Run(backup).AsPromise().ignoreResult()), HasSubstr("interrupted"));
   }
-  // The test actors have no StateMaps, so the only page of a shard is the note of a restore.
+  // The test actors have no StateMaps, so beside its log, the only row of a shard is the note of a
+  // restore.
   size_t ClosedShards() {
-    return Sum([](const ActorStore& store) { return store.size() - store.size_without_rows(); });
+    return Sum([](const ActorStore& store) {
+      return store.size() - store.size_without_rows() - ChannelLog::Find(store).size();
+    });
   }
   size_t StoredActors() {
     return Sum([](const ActorStore& store) { return store.size_without_rows(); });

@@ -103,7 +103,7 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
       }
       header.metadata = header.metadata.And(options.metadata);
       header.by_actor = true;
-      return pool.caller_.Call(std::move(header), std::move(params), deadline, &pool.sequence_);
+      return pool.caller_.Call(std::move(header), std::move(params), deadline);
     }
 
    private:
@@ -173,7 +173,6 @@ ActorPool::ActorPool(const WorkerParts& worker)
       slice_(worker.slice),
       quarantine_(worker.self.quarantine),
       node_(worker.self.introduction.node),
-      sequence_(host_.RandomId()),
       caller_(worker.router),
       tasks_(host_.log(), "a pool's bookkeeping failed") {}
 

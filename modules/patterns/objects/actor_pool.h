@@ -2,7 +2,7 @@
 //
 // A pool consists of interchangeable objects of one actor type. Any idle object takes the next
 // call. If all objects are busy, a new one is created, up to ActorTypeOptions::pool_size. After
-// that, calls wait. The objects keep no state and no call records, and do not belong to a shard. A
+// that, calls wait. The objects keep no state and no answers, and do not belong to a shard. A
 // call may run more than once, also on another node, and its answer may come from any of these
 // runs.
 //
@@ -65,7 +65,6 @@ class ActorPool final : public WorkerExtension {
   TurnSlice& slice_;
   const Quarantine& quarantine_;
   const std::string node_;
-  ClientSequence sequence_;
   Router::Caller caller_;
   std::map<uint64_t, OfType> types_;
   Tasks tasks_;

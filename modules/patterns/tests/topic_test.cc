@@ -372,10 +372,8 @@ TEST_P(TopicTest, SubscribersRememberNothingOfWhatTheyHaveTaken) {
     Publish();
     ASSERT_TRUE(Comes("ann", i));
   }
-  const ActorId ann{capnp::typeId<Reader>(), "ann"};
-  // ann may still have one call record, for the client's call that made her follow the topic.
-  EXPECT_TRUE(cluster_->RunUntil([&] { return RecordsOf(ann).record_count() <= 1; }))
-      << RecordsOf(ann).record_count();
+  cluster_->Run(absl::Seconds(5));
+  EXPECT_EQ(Logged(Letter::Kind::kStep), 0u);
 }
 
 // These seeds also apply to the tests in topic_observer_test.cc, which use the same fixture.

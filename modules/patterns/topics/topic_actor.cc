@@ -19,9 +19,6 @@ namespace {
 // How long after a delivery the topic saves in its state which messages have been delivered. After
 // a failover, deliveries that were not saved are repeated, and subscribers recognize them.
 constexpr absl::Duration kNoteAfter = absl::Milliseconds(50);
-// When the topic has had nothing to deliver for this time, it tells its subscribers that they can
-// drop their records of its calls.
-constexpr absl::Duration kTopicSendsMarksAfter = absl::Seconds(5);
 constexpr size_t kReadBytes = 256 << 10;  // How many bytes of messages read() returns, about.
 
 }  // namespace
@@ -101,7 +98,7 @@ kj::Promise<void> Topic::subscribe(SubscribeContext call) {
   }
   call.getResults().setNext(*next);
   if (before && delivery_ != nullptr && book_->Find(before->serial) == nullptr) {
-    delivery_->SendLastMark(*before);
+    delivery_->Forget(*before);
   }
   Proceed();
   return kj::READY_NOW;
@@ -111,7 +108,7 @@ kj::Promise<void> Topic::unsubscribe(UnsubscribeContext call) {
   BeginTurn();
   const auto gone = book_->Unsubscribe(ReadActor(call.getParams().getSubscriber()));
   call.getResults().setWas(gone.has_value());
-  if (gone && delivery_ != nullptr) delivery_->SendLastMark(*gone);
+  if (gone && delivery_ != nullptr) delivery_->Forget(*gone);
   return kj::READY_NOW;
 }
 
@@ -163,13 +160,8 @@ Task<void> Topic::Resume(ResumeContext& work) {
 }
 
 void Topic::OnProgress() {
-  if (quiet_.running() && !marks_next_) return;
-  marks_next_ = false;
-  WakeAfter(kNoteAfter);
-}
-
-void Topic::WakeAfter(absl::Duration time) {
-  quiet_ = context_of_delivery_->StartTimer({.after = time, .keeps_active = true},
+  if (quiet_.running()) return;
+  quiet_ = context_of_delivery_->StartTimer({.after = kNoteAfter, .keeps_active = true},
                                             [this] { OnQuiet(); });
 }
 
@@ -180,12 +172,6 @@ void Topic::OnQuiet() {
     return;
   }
   context().CancelResume();
-  if (marks_next_) {
-    if (delivery_ != nullptr) delivery_->SendMarks();
-    return;
-  }
-  marks_next_ = true;
-  WakeAfter(kTopicSendsMarksAfter);
 }
 
 }  // namespace troupe

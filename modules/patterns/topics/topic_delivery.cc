@@ -198,30 +198,9 @@ void TopicDelivery::NoteInBook() {
   }
 }
 
-void TopicDelivery::SendMarks() {
-  for (const auto& [serial, subscriber] : book_.subscribers()) {
-    auto& sending = sending_[serial];
-    const uint64_t mark = subscriber.oldest();
-    if (subscriber.is_observer() || sending.sent_mark >= mark) continue;
-    sending.sent_mark = mark;
-    SendMark(subscriber.id, serial, mark);
-  }
-}
-
-void TopicDelivery::SendLastMark(const TopicSubscriber& left) {
-  if (left.is_observer()) return;
-  // Tell the former subscriber to refuse all calls below a certain number. Choose this number above
-  // that of any call that may still be in flight, so that no late delivery runs.
-  SendMark(left.id, left.serial, std::max(book_.next(), left.oldest()) + 1);
-}
-
-// Tells a subscriber to drop its records of the calls with numbers below `mark`. If this message is
-// lost, the subscriber merely keeps some records until a later message arrives.
-void TopicDelivery::SendMark(const ActorId& to, uint64_t serial, uint64_t mark) {
-  NumberedCall call{
-      to,  kActivationInterface, kSendMarkMethod, EmptyResults(), serial, mark, /*part=*/kNotice,
-      mark};
-  tasks_.add(work_.Call(std::move(call)).then([](Payload&&) {}, [](kj::Exception&&) {}));
+void TopicDelivery::Forget(const TopicSubscriber& left) {
+  work_.Forget(NumberedCall::IdOf(left.serial, 0, 0),
+               NumberedCall::IdOf(left.serial, UINT64_MAX, 1));
 }
 
 }  // namespace troupe

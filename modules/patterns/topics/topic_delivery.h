@@ -49,19 +49,13 @@ class TopicDelivery {
   void Proceed();
   // Notes in the TopicBook what has been delivered. Must be called in a turn.
   void NoteInBook();
-  // Tells subscribers that they can drop their records of all earlier calls. Call this only when
-  // nothing is left to deliver.
-  void SendMarks();
-  // Tells a subscriber that has unsubscribed that it can drop its records of all earlier calls.
-  // `left` is the subscriber's last entry in the TopicBook.
-  void SendLastMark(const TopicSubscriber& left);
+  void Forget(const TopicSubscriber& left);  // Drops the answers of one that has unsubscribed.
 
  private:
   struct Sending {
     bool busy = false;
     uint64_t delivered = 0;  // The last delivered message. The TopicBook may lag behind.
     bool noticed = false;    // The notice is delivered, but the TopicBook does not show this yet.
-    uint64_t sent_mark = 0;  // The subscriber was told to drop records of calls below this number.
     absl::Duration pause = absl::ZeroDuration();
     // Sum of all pauses since the subscriber was last reached.
     absl::Duration unreached = absl::ZeroDuration();
@@ -77,7 +71,6 @@ class TopicDelivery {
   void OnDelivered(const TopicSubscriber& to, Sending& sending, uint64_t delivers,
                    const Payload* results);
   bool GivesUp(const TopicSubscriber& to, const Sending& sending) const;
-  void SendMark(const ActorId& to, uint64_t serial, uint64_t mark);
 
   const std::string topic_;
   TopicBook& book_;

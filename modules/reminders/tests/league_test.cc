@@ -144,13 +144,7 @@ TEST_P(LeagueTest, OneActorIsCalledByManyMoreThanItRemembers) {
   EXPECT_EQ(failed, 0u) << last;
   EXPECT_TRUE(cluster_->RunUntil([&] { return LookAt("all").sum == kPlayers; }));
   cluster_->Run(absl::Seconds(10));
-  RecordTable records = RecordsOf({capnp::typeId<Board>(), "all"});
-  EXPECT_EQ(records.record_count(), 0u)
-      << "all callers have confirmed their answers, so no record is needed";
-  EXPECT_LE(records.encoded_bytes(), kPlayers * 30);
-  records.Age(absl::UnixEpoch() + absl::Minutes(2));
-  EXPECT_LE(records.finished_count(), 16u)
-      << "only the entries for the callers' shards may be left";
+  EXPECT_EQ(Logged(Letter::Kind::kStep) + Logged(Letter::Kind::kAnswer), 0u);
 }
 
 // A player makes a one-way call to an actor whose shard has lost all its copies. This call must not
@@ -183,7 +177,7 @@ TEST_P(LeagueTest, WhatIsToldALostShardWaitsAndKeepsNoRecordsElsewhere) {
   cluster_->Await(player.Send("gone", 1));
   for (int i = 0; i < 20; ++i) cluster_->Await(player.Give(board, 1));
   cluster_->Run(absl::Seconds(5));
-  EXPECT_EQ(RecordsOf({capnp::typeId<Board>(), board}).record_count(), 0u);
+  EXPECT_EQ(Logged(Letter::Kind::kAnswer), 0u);
   ASSERT_TRUE(Ask(other, OperatorRequest::Kind::kRecoverShards).status.ok());
   cluster_->Run(absl::Seconds(1));  // Gives the client time to get the new cluster map.
   EXPECT_TRUE(cluster_->RunUntil([&] { return LookAt("gone").sum == 1; }));

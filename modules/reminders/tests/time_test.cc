@@ -435,8 +435,7 @@ TEST_P(TimeTest, AnErasedActorThatCallsOthersIsNotTakenForItsPast) {
     cluster_->Run(absl::Seconds(5));
     EXPECT_EQ(Look("x").served.size(), 3u);
     cluster_->Await(At("x").Erase());
-    // After 13 minutes, x has dropped the records of the calls that it got. But the counter that x
-    // has called still has records of the calls from x.
+    // After 13 minutes, nothing is left of x.
     cluster_->Run(round == 0 ? absl::Seconds(1) : absl::Minutes(13));
   }
   EXPECT_EQ(Get("x"), 9u);

@@ -115,7 +115,8 @@ class StateMapFixture : public ClusterFixture {
     cluster_->node(node).ForEachReplica([&](const ShardReplica& replica) {
       for (const auto& [id, version] : replica.store().ListAll()) {
         const StoredActor* page = replica.store().Find(id);
-        if (page != nullptr && id.type == kRowType) out[id] = {version, page->state->size()};
+        if (page != nullptr && id.type == kRowType && !ChannelLog::IsSegment(id))
+          out[id] = {version, page->state->size()};
       }
     });
     return out;
@@ -280,6 +281,8 @@ TEST_P(StateMapTest, RefusesChangesOnlyWhileTooManyPagesWaitForABatch) {
   std::vector<kj::Promise<uint64_t>> calls;
   for (int64_t call = 0; call < 7; ++call) {
     const uint32_t step = AsyncStep([call](DepotActor& depot) -> Task<uint64_t> {
+      // Lets the other calls into the mailbox. Otherwise the shard would slow them down.
+      if (call == 0) co_await depot.context().Sleep(absl::Seconds(1));
       for (int64_t key = 0; key < 15; ++key)
         depot.goods.Put(call * 15 + key, std::string(1'000'000, 'v'));
       co_return 0;
@@ -354,7 +357,7 @@ TEST_P(StateMapTest, IsNotCountedAsActorsAndOutlivesAnIdleObject) {
   cluster_->node("a").ForEachReplica(
       [&](const ShardReplica& replica) { actors += replica.store().size_without_rows(); });
   EXPECT_EQ(actors, 1u);
-  cluster_->Run(absl::Minutes(12));  // The object and the call records are gone by then.
+  cluster_->Run(absl::Minutes(12));  // The object and the stored answers are gone by then.
   EXPECT_EQ(Digest(), DigestOfDepot(model_));
 }
 

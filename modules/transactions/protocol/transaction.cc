@@ -133,6 +133,7 @@ Task<void> TransactionRun::Run() {
     co_await released;
     stage_ = Stage::kOver;
     if (!again) {
+      scope_->NoteUndone();
       KJ_IF_MAYBE (e, failure) {
         const bool late = run > 0 && e->getType() == kj::Exception::Type::OVERLOADED;
         if (late) co_await Fail(TooLate(run + 1, absl::StrCat("; then ", Words(*e))));
@@ -140,7 +141,10 @@ Task<void> TransactionRun::Run() {
       }
     }
     const auto pause = Pause(run);
-    if (host().clock().Now() + pause >= deadline_) co_await Fail(TooLate(run + 1, ""));
+    if (host().clock().Now() + pause >= deadline_) {
+      scope_->NoteUndone();
+      co_await Fail(TooLate(run + 1, ""));
+    }
     auto later = host().timer().afterDelay(ToKj(pause));
     co_await later;
   }

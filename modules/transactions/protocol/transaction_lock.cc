@@ -50,7 +50,7 @@ class TransactionLock final : public Holder {
   explicit TransactionLock(ActorParts& actor);
 
  private:
-  bool Refuses(kj::Own<InboundCall>& call, uint64_t argument_hash) override;
+  bool Refuses(kj::Own<InboundCall>& call) override;
   void OnTurn(const Claim& claim) override;
   Payload Wrap(const CallOutcome& outcome) const override;
   void Look(absl::Time now) override;
@@ -79,7 +79,7 @@ class TransactionLock final : public Holder {
   ActorParts& actor_;
   ActorSelf& self_ = actor_.self;
   KeptState& kept_ = actor_.kept;
-  CallBook& calls_ = actor_.calls;
+  CallAnswers& calls_ = actor_.calls;
   Mailbox& mailbox_ = actor_.mailbox;
   std::shared_ptr<const ActorLock> lock_;  // Null if the actor is not locked.
   absl::Time since_;
@@ -128,10 +128,8 @@ std::string TransactionLock::WhoHolds() const {
 
 // ---- Calls
 
-// Refuses a call if its transaction may neither run nor wait at this actor. The refusal is
-// recorded, because the calling turn may run again on another node. It then makes the same call
-// again, and must get the same answer.
-bool TransactionLock::Refuses(kj::Own<InboundCall>& call, uint64_t argument_hash) {
+// Refuses a call if its transaction may neither run nor wait at this actor.
+bool TransactionLock::Refuses(kj::Own<InboundCall>& call) {
   auto stamp = StampOf(*call->header().claim);
   if (self_.mutations.grant_not_compared) stamp.grant = {};
   const auto verdict = Judge(lock_.get(), stamp);
@@ -144,12 +142,7 @@ bool TransactionLock::Refuses(kj::Own<InboundCall>& call, uint64_t argument_hash
   } else {
     return false;
   }
-  if (self_.mutations.conflict_unrecorded) {
-    calls_.FinishRepeats(call->header().id, Moved{});
-    call->Finish(Encode(answer));
-    return true;
-  }
-  calls_.AnswerAtOnce(kj::mv(call), argument_hash, Encode(answer));
+  calls_.Answer(kj::mv(call), Encode(answer));
   return true;
 }
 
@@ -172,10 +165,7 @@ void TransactionLock::OnTurn(const Claim& claim) {
     return call.header().claim != nullptr &&
            Judge(lock_.get(), StampOf(*call.header().claim)) == LockVerdict::kConflict;
   });
-  for (auto& call : waiting) {
-    const uint64_t hash = calls_.HashOf(call->header().id);
-    Refuses(call, hash);
-  }
+  for (auto& call : waiting) Refuses(call);
 }
 
 // Returns the answer to a call of the transaction. The answer is also this actor's vote to commit.
@@ -248,19 +238,16 @@ void TransactionLock::Release(const InboundCall& call, const LockName& name) {
   auto waiting = mailbox_.TakeCalls([&name](const InboundCall& call) {
     return call.header().claim != nullptr && call.header().claim->id == name.id;
   });
-  // Record these refusals. The turn that made the calls may run again on another node, and must
-  // then get the same answers.
   for (auto& call : waiting) {
-    const uint64_t hash = calls_.HashOf(call->header().id);
     TransactedAnswer gone{
         TransactedAnswer::Gone{absl::StrCat("it was given up at ", self_.Name())}};
-    calls_.AnswerAtOnce(kj::mv(call), hash, Encode(gone));
+    calls_.Answer(kj::mv(call), Encode(gone));
   }
 }
 
 // Takes a letter of another participant. All of them are urgent, so they stay in their order.
 void TransactionLock::Hear(const ActorCall& letter, uint16_t method, const LockName& name) {
-  const bool returned = letter.by_letter == ActorCall::ByLetter::kReturned;
+  const bool returned = letter.returned;
   const bool same = locked() && lock_->id == name.id;
   if (method == kAskMethod && !returned) {
     const bool undecided = same && !self_.mutations.over_too_soon;

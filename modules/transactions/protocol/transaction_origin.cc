@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/rpc/status.h"
@@ -118,6 +119,7 @@ kj::Promise<Payload> TransactionOrigin::Send(const ActorId& target, TransactedCa
   call.stamp.grant = members_[target].grant;
   auto options = Until(deadline, id);
   options.metadata = std::move(metadata);
+  options.checksum = ArgumentHash(call.interface_id, call.method_id, call.params);
   return scope_->Call(target, kActivationInterface, kTransactedMethod, Encode(call), options);
 }
 

@@ -6,7 +6,22 @@ namespace troupe {
 namespace {
 
 class ParticipantTest : public WorkerTest {
-  const char* NameOf(uint16_t method, const Payload& results) override {
+ protected:
+  // Calls the first counter of shard 0 as an actor does. The same `sequence` repeats a call.
+  void DeliverByActor(uint16_t method, Payload params, uint64_t sequence, std::string& outcome) {
+    CallHeader header{.actor = CounterId(KeyIn(0)),
+                      .method_id = method,
+                      .id = ActorCall{CounterId("caller"), {0, sequence}},
+                      .sending = {{8, 8}, ++sendings_, sequence, sequence}};
+    worker_->Deliver(kj::heap<InboundCall>(
+        header, std::move(params), host_.clock().Now() + absl::Seconds(10),
+        [&outcome, method](CallOutcome&& got) {
+          const auto* results = std::get_if<Payload>(&got);
+          outcome = results != nullptr ? NameOf(method, *results) : "no results";
+        }));
+    world_.RunFor(absl::Milliseconds(100));
+  }
+  static const char* NameOf(uint16_t method, const Payload& results) {
     static const char* const kNames[] = {"done", "conflict", "gone"};
     return method == kTransactedMethod ? kNames[DecodeTransactedAnswer(results).body.index()]
                                        : "results";
@@ -14,33 +29,28 @@ class ParticipantTest : public WorkerTest {
 };
 
 // A transaction is given up while one of its calls waits for a lock. The waiting call must fail,
-// and so must the same call if the caller makes it again in a later epoch.
+// and so must the same call if the caller makes it again.
 TEST_F(ParticipantTest, ACallOfATransactionThatIsGivenUpWhileItWaitsIsGoneForGood) {
   GiveMap();
   world_.RunFor(absl::Seconds(1));
-  const ActorId type = CounterId("x");
-  const auto transacted = [&](const char* caller, Id128 id, int64_t age, uint64_t epoch,
-                              std::string& outcome) {
+  const auto transacted = [&](Id128 id, int64_t age, std::string& outcome) {
     TransactedCall call{{id, age, absl::Seconds(30), CounterId(KeyIn(0)), {}},
                         capnp::typeId<Counter>(),
                         kAdd,
                         By(1)};
-    DeliverByActor(kActivationInterface, kTransactedMethod, Encode(call),
-                   {{type.type, caller}, 1, epoch, epoch, epoch, {id.lo, 1}}, outcome);
+    DeliverByActor(kTransactedMethod, Encode(call), id.lo, outcome);
   };
   std::string held, waits, given_up, again;
-  transacted("young", {1, 1}, 9, 1, held);
+  transacted({1, 1}, 9, held);
   EXPECT_EQ(held, "done");
-  transacted("old", {2, 2}, 3, 1, waits);
+  transacted({2, 2}, 3, waits);
   EXPECT_EQ(waits, "");
-  DeliverByActor(kActivationInterface, kReleaseMethod, Encode(LockName{{2, 2}, {}}),
-                 {{type.type, "old"}, 1, 1, 1, 1, {5, 5}}, given_up);
+  DeliverByActor(kReleaseMethod, Encode(LockName{{2, 2}, {}}), 5, given_up);
   EXPECT_EQ(given_up, "results");
   EXPECT_EQ(waits, "gone");
   std::string freed;
-  DeliverByActor(kActivationInterface, kReleaseMethod, Encode(LockName{{1, 1}, {}}),
-                 {{type.type, "young"}, 1, 1, 1, 1, {6, 6}}, freed);
-  transacted("old", {2, 2}, 3, 2, again);
+  DeliverByActor(kReleaseMethod, Encode(LockName{{1, 1}, {}}), 6, freed);
+  transacted({2, 2}, 3, again);
   EXPECT_EQ(again, "gone") << "the refusal must be recorded";
 }
 
@@ -56,13 +66,11 @@ TEST_F(ParticipantTest, AParticipantAsksForTheOutcomeWhenAnActorGivesUpItsTransa
     ++run;
     std::string locked, released, next;
     TransactedCall call{{{run, run}, 9, absl::Seconds(30), first, {}}, type, kAdd, By(1)};
-    DeliverByActor(kActivationInterface, kTransactedMethod, Encode(call),
-                   {{type, "broker"}, run, 1, run, run, {run, 1}}, locked);
+    DeliverByActor(kTransactedMethod, Encode(call), 2 * run + 1, locked);
     EXPECT_EQ(locked, "done");
-    DeliverByActor(kActivationInterface, kReleaseMethod, Encode(LockName{{run, run}, {}}),
-                   {{type, "broker"}, run, 1, run, run, {run, 2}}, released);
+    DeliverByActor(kReleaseMethod, Encode(LockName{{run, run}, {}}), 2 * run + 2, released);
     EXPECT_EQ(released, "results");
-    Deliver(KeyIn(0), kAdd, {9, 1, 1}, next, absl::Seconds(3));
+    Deliver(KeyIn(0), kAdd, run, 0, next, absl::Seconds(3));
     world_.RunFor(absl::Seconds(2));
     const bool ran = next == "results";
     world_.RunFor(absl::Seconds(2));  // A call that still waits must end while `next` exists.

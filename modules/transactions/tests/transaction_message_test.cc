@@ -22,7 +22,7 @@ kj::Own<InboundCall> Inbound(Payload params, std::optional<CallOutcome>& out) {
   CallHeader header{.actor = {5, "first"},
                     .interface_id = kActivationInterface,
                     .method_id = kTransactedMethod,
-                    .id = ClientCall{{3, 3}, 1, 1}};
+                    .id = ClientCall{{3, 3}, 1}};
   return kj::heap<InboundCall>(std::move(header), std::move(params), absl::InfiniteFuture(),
                                [&out](CallOutcome&& outcome) { out.emplace(std::move(outcome)); });
 }

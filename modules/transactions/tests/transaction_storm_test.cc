@@ -263,10 +263,10 @@ TEST_P(TransactionWithoutTest, AnAnswerThatIsNotSafeIsFoundOut) {
 // commits. The node dies before the method ends, so the method is replayed on another node. In the
 // replay, attempt 1 must fail with the same conflict although the lock is now free. Otherwise the
 // transaction would commit twice.
-TEST_P(TransactionWithoutTest, AConflictThatIsNotRecordedIsFoundOut) {
+TEST_P(TransactionWithoutTest, AConflictThatIsInNoJournalIsFoundOut) {
   for (const bool without : MutationOffAndOn()) {
     ReplicaMutations mutations;
-    mutations.conflict_unrecorded = without;
+    mutations.journal_outside_batch = without;
     uint64_t wrong = 0;
     for (int64_t step = 0; step < 400 && wrong == 0; ++step) {
       // Both transactions are equally old, so their ids decide which one must give way in the

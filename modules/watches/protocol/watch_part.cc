@@ -190,7 +190,7 @@ Payload WatchPart::Handle(InboundCall& call) {
   const Id128 id = ReadId(params.root().getAs<wire::WatchParams>().getId());
   if (method == kUnwatchMethod) {
     Change([&](WatchTable& table) { table.RemoveWatcher({caller->caller, id}); });
-  } else if (caller->by_letter == ActorCall::ByLetter::kReturned) {
+  } else if (caller->returned) {
     const std::string_view why = call.header().metadata.Find(kWhyReturned);
     Change([&](WatchTable& table) { table.End(id, Notice::Why::kRefused, why); });
   } else {

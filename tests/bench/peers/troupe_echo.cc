@@ -20,8 +20,6 @@ class ActorEcho final : public EchoPeer {
     auto& scope = (*machine)->wait_scope();
     troupe::Client client((*machine)->control(), {.nodes = {address_}, .name = "bench"});
     client.Connected(kConnectLimit).wait(scope);
-    // Calls a new actor in each measurement, because an actor keeps the call records of earlier
-    // clients for a while and has room for only a limited number of records.
     auto echo = client.Get<Echo>(absl::StrCat("echo-", ++measurements_));
     const size_t bytes = shape.bytes;
     auto call = [this, &echo, bytes](uint64_t sequence) {

@@ -1,0 +1,58 @@
+#include "troupe/actors/activation/call_answers.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+
+bool CallAnswers::WaitedInVain(InboundCall& call, absl::Time now) {
+  if (call.deadline() > now) return false;
+  call.Finish(
+      Overloaded(absl::StrCat(self_.Describe(call), " waited for its turn past its deadline")));
+  return true;
+}
+
+void CallAnswers::EndLateCalls(Mailbox& mailbox, absl::Time now,
+                               kj::Function<std::string()> blocker) {
+  const size_t waiting = mailbox.size();
+  for (auto& call : mailbox.TakeLate(now)) {
+    call->Finish(Overloaded(absl::StrCat(self_.Describe(*call),
+                                         " did not get its turn before its deadline: ", waiting,
+                                         " calls wait", blocker())));
+  }
+}
+
+void CallAnswers::Store(const InboundCall& call, const CallOutcome* outcome) {
+  self_.shard.StoreOutcome(call.header(), outcome, self_.type.options.keys_kept);
+  kept_.TieToChannels();
+}
+
+void CallAnswers::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome, Repeat repeat) {
+  const bool letter = IsLetter(call->header().id);
+  if (repeat == Repeat::kGetsThisAnswer) Store(*call, &outcome);
+  if (letter) kept_.TieToChannels();
+  kept_.MarkDirty();
+  if (letter) return call->Finish(std::move(outcome));  // Its answer is a letter, too.
+  if (call->header().local_epoch != 0 && !kept_.open())
+    return FinishLocally(*call, std::move(outcome));
+  FinishWhenSafe(HoldKind::kAnswer, kj::mv(call), std::move(outcome));
+}
+
+void CallAnswers::FinishLocally(InboundCall& call, CallOutcome&& outcome) {
+  kept_.Expose();
+  call.Finish(std::move(outcome));
+}
+
+void CallAnswers::FinishWhenSafe(HoldKind kind, kj::Own<InboundCall> call, CallOutcome outcome,
+                                 ReadTicket ticket) {
+  if (kind == HoldKind::kRead && self_.shard.MayAnswerRead(self_.id, kept_.scope(), ticket)) {
+    return call->Finish(std::move(outcome));
+  }
+  kept_.Hold(kind, ticket, [call = kj::mv(call), outcome = std::move(outcome)](bool ok) mutable {
+    if (ok) call->Finish(std::move(outcome));
+  });
+}
+
+}  // namespace troupe

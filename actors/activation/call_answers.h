@@ -1,0 +1,45 @@
+// CallAnswers: answers the calls of one actor, each when a failover can no longer undo what it
+// says.
+//
+// Used on one event loop only. The shard sees to it that no call comes here twice.
+#pragma once
+
+#include <string>
+
+#include "absl/time/time.h"
+#include "troupe/actors/activation/actor_self.h"
+#include "troupe/actors/activation/kept_state.h"
+#include "troupe/actors/activation/mailbox.h"
+
+namespace troupe {
+
+class CallAnswers {
+ public:
+  CallAnswers(ActorSelf& self, KeptState& kept) : self_(self), kept_(kept) {}
+  KJ_DISALLOW_COPY(CallAnswers);
+
+  // Answers a call whose turn has come, and returns true, if its deadline has passed.
+  bool WaitedInVain(InboundCall& call, absl::Time now);
+  // Ends all calls in the mailbox whose deadline has passed. `blocker` returns the part of the
+  // error text that says what the calls have waited for.
+  void EndLateCalls(Mailbox& mailbox, absl::Time now, kj::Function<std::string()> blocker);
+
+  enum class Repeat : uint8_t { kGetsThisAnswer, kRunsAgain };
+  // Answers a call that may have changed the actor.
+  void Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
+              Repeat repeat = Repeat::kGetsThisAnswer);
+  // Puts the outcome of a call into the batch of the actor's next change. Null says that the call
+  // has saved changes by Persisted().
+  void Store(const InboundCall& call, const CallOutcome* outcome);
+  // Sends the answer once all in-sync copies have the changes that `kind` selects.
+  void FinishWhenSafe(HoldKind kind, kj::Own<InboundCall> call, CallOutcome outcome,
+                      ReadTicket ticket = {});
+  // Answers a call from an actor of the same shard, without waiting for replication (P6.24).
+  void FinishLocally(InboundCall& call, CallOutcome&& outcome);
+
+ private:
+  ActorSelf& self_;
+  KeptState& kept_;
+};
+
+}  // namespace troupe

@@ -1,0 +1,353 @@
+#include "troupe/actors/channels/client_calls.h"
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/argument_hash.h"
+#include "troupe/actors/credentials.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+// A receiver sees only a part of a frame's delay, so a call may arrive after its deadline.
+constexpr absl::Duration kSenderKeptBeyondDeadline = absl::Minutes(1);
+constexpr absl::Duration kSweepSendersEvery = absl::Seconds(10);
+constexpr size_t kSlotsMax = 1 << 17;   // Twice as many calls as a Router leaves open.
+constexpr size_t kUnchargedSlots = 64;  // So many reads of a client count for no quota.
+constexpr size_t kKeysExpiredAtOnce = 1 << 16;
+
+// What the primary and the logs of three copies need.
+size_t CostOf(size_t answers, size_t result_bytes) { return 1024 * answers + 4 * result_bytes; }
+
+uint32_t PrincipalOf(const CallHeader& call) {
+  if (call.metadata.empty()) return 0;
+  uint64_t hash = 0;
+  const CallMetadata credentials = Credentials(call.metadata);
+  for (const auto& [name, value] : credentials.entries()) hash = ActorKeyHash({hash, name + value});
+  return static_cast<uint32_t>(hash);
+}
+
+const Id128* KeyIn(const CallHeader& call) {
+  const auto* id = std::get_if<ClientCall>(&call.id);
+  return id != nullptr && id->sequence == kChosenId ? &id->client : nullptr;
+}
+
+uint64_t ChecksumOf(const InboundCall& call) {
+  return ArgumentHash(call.header().interface_id, call.header().method_id, call.params());
+}
+
+bool TurnAway(InboundCall& call, CallOutcome&& why) {
+  call.Finish(std::move(why));
+  return false;
+}
+
+}  // namespace
+
+kj::Exception ResultGone(const std::string& call) {
+  return Failed(absl::StrCat("ResultGone: ", call,
+                             " was answered, but the answer is not kept: it was too large"),
+                ErrorCode::kResultGone);
+}
+
+ClientCalls::~ClientCalls() noexcept {
+  for (auto& [id, sender] : senders_) {
+    quotas_.Charge({Quotas::Use::kAnswers, sender.principal}, sender.charged, 0);
+    for (auto& [sequence, slot] : sender.slots) {
+      if (slot.open != nullptr) slot.open->watcher = nullptr;
+    }
+  }
+  for (auto& [id, key] : keys_) quotas_.Charge({Quotas::Use::kKeys, key.principal}, key.charged, 0);
+}
+
+ClientCalls::Sender& ClientCalls::SenderOf(const Id128& id) {
+  const auto [at, is_new] = senders_.try_emplace(id.lo | kClientBit);
+  if (is_new) at->second.id = {id.hi, at->first};
+  return at->second;
+}
+
+ClientCalls::Key* ClientCalls::KeyOf(const CallHeader& call) {
+  const auto found = KeyIn(call) == nullptr ? keys_.end() : keys_.find(*KeyIn(call));
+  return found == keys_.end() ? nullptr : &found->second;
+}
+
+// ---- A new primary
+
+void ClientCalls::Load(HeldLetter& stored) {
+  const auto& note = stored.note<StoredNote>();
+  if (stored.kind() == Letter::Kind::kKey) {
+    const auto [at, is_new] = keys_.try_emplace(note.call.client);
+    if (is_new) at->second.principal = note.principal;
+    at->second.checksum = note.lane_or_checksum;
+    return Keep(at->first, at->second, &stored);
+  }
+  Sender& sender = SenderOf(note.call.client);
+  if (sender.charged == 0) sender.principal = note.principal;
+  Slot& slot = sender.slots[note.call.sequence];
+  slot.lane = note.lane_or_checksum;
+  Keep(sender, slot, &stored);
+  Charge(sender);
+}
+
+void ClientCalls::LoadSenders() {
+  log_.ForEachClient([this](SenderId id, LetterNumber taken) {
+    SenderOf({taken.epoch, id}).taken = taken.seq;
+  });
+  for (auto& [id, sender] : senders_) sender.deadline = clock_.Now() + kDeadlineMax;
+}
+
+void ClientCalls::Reopen(InboundCall& cut) {
+  Sending& sending = cut.ChangeHeader().sending;
+  sending.taken = true;
+  sending.previous = 0;
+  Sender& sender = SenderOf(sending.sender);
+  Slot& slot = sender.slots[sending.sequence];
+  slot.lane = sending.lane;
+  slot.changes = true;
+  if (slot.open == nullptr) Open(cut, sender, slot);
+}
+
+// ---- Calls that arrive
+
+bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
+  CallHeader& header = call->ChangeHeader();
+  Sending& sending = header.sending;
+  Sender& sender = SenderOf(sending.sender);
+  const auto out_of_order = [&call] {
+    return TurnAway(*call, Moved{0, "an earlier call of its caller was sent back"});
+  };
+  // The call comes from the mailbox of an activation that has ended.
+  if (std::exchange(sending.taken, true)) return IsNext(sender, sending) || out_of_order();
+  if (sender.id.hi != sending.sender.hi ||
+      ((sending.number <= sender.taken || sending.sequence < sender.first_open) &&
+       !mutations_.late_sending_taken))
+    return TurnAway(*call, Moved{0, "a later sending of its caller has arrived first"});
+  sender.taken = sending.number;
+  Release(sender, sending);
+  if (!IsNext(sender, sending)) return out_of_order();
+  if (sender.slots.size() >= kUnchargedSlots && !sender.slots.contains(sending.sequence)) {
+    if (sender.charged == 0) sender.principal = PrincipalOf(header);
+    Charge(sender);
+    if (sender.slots.size() >= kSlotsMax ||
+        quotas_.IsUsedUp({Quotas::Use::kAnswers, sender.principal}))
+      return TurnAway(*call, Moved{0, "its caller has too many open calls"});
+  }
+  Slot& slot = sender.slots[sending.sequence];
+  slot.lane = sending.lane;
+  slot.admitted = true;
+  if (effect != Effect::kNone) {
+    // The id names the run, and must be that by which the shard knows the call.
+    if (auto* id = std::get_if<ClientCall>(&header.id)) {
+      *id = KeyIn(header) == nullptr
+                ? ClientCall{sending.sender, std::min(sending.sequence, kChosenId - 1)}
+                : ClientCall{DerivedId(id->client, header.actor, PrincipalOf(header), 0, 0),
+                             kChosenId};
+    }
+    Key* const key = KeyOf(header);
+    if (key != nullptr && key->checksum != ChecksumOf(*call))
+      return TurnAway(*call, RetryMismatch(owner_.Describe(*call)));
+    Known& known = key != nullptr ? static_cast<Known&>(*key) : slot;
+    if (mutations_.repeat_answered_early && Answer(*call, known)) return false;
+    if (known.open != nullptr || slot.open != nullptr) {
+      Known& first = known.open != nullptr ? known : slot;
+      first.open->ExtendDeadline(call->deadline());  // Its place in the mailbox serves both.
+      first.repeats.push_back(kj::mv(call));
+      return false;
+    }
+    if (!mutations_.repeat_runs_again && Answer(*call, known)) return false;
+    if (known.stored == nullptr && !MayBegin(*call, sender, effect)) return false;
+  }
+  if (slot.open != nullptr) return true;  // A read may run beside its first arrival.
+  slot.changes = effect != Effect::kNone;
+  Open(*call, sender, slot);
+  return true;
+}
+
+bool ClientCalls::IsNext(const Sender& sender, const Sending& sending) const {
+  if (sending.previous == 0 || sending.previous < sender.first_open) return true;
+  const auto previous = sender.slots.find(sending.previous);
+  return mutations_.overtaking || (previous != sender.slots.end() && previous->second.admitted);
+}
+
+bool ClientCalls::IsOvertaken(const Sender& sender, const Sending& sending) const {
+  if (mutations_.overtaken_runs) return false;
+  return std::any_of(sender.slots.upper_bound(sending.sequence), sender.slots.end(),
+                     [&sending](const auto& later) {
+                       const Slot& slot = later.second;
+                       return slot.lane == sending.lane &&
+                              (slot.stored != nullptr ||
+                               (slot.changes && (slot.admitted || slot.open != nullptr)));
+                     });
+}
+
+bool ClientCalls::MayBegin(InboundCall& call, Sender& sender, Effect effect) {
+  const CallHeader& header = call.header();
+  if (effect == Effect::kOnce && IsOvertaken(sender, header.sending)) {
+    return TurnAway(call, Overloaded(absl::StrCat(
+                              owner_.Describe(call),
+                              " was refused before, or out of time, and a later call of its caller "
+                              "has begun; this one did not run, call again")));
+  }
+  const bool keyed = KeyIn(header) != nullptr;
+  // A client with few answers goes on, whatever others of its principal have stored.
+  const bool modest = sender.charged > 0 && sender.charged < kStoredResultsBytesMax;
+  const auto use = keyed ? Quotas::Use::kKeys : Quotas::Use::kAnswers;
+  if ((!keyed && modest) || !quotas_.IsUsedUp({use, PrincipalOf(header)})) return true;
+  return TurnAway(call, Overloaded(absl::StrCat(
+                            owner_.Describe(call), " did not run: the ",
+                            keyed ? "idempotency keys" : "stored answers",
+                            " of callers with these credentials have used up their quota of ",
+                            quotas_.bytes_max(), " bytes; call again when some have expired")));
+}
+
+bool ClientCalls::Answer(InboundCall& repeat, const Known& known) {
+  const Ending outcome = known.stored ? known.stored->note<StoredNote>().outcome : Ending::kOpen;
+  if (outcome == Ending::kGone) repeat.Finish(ResultGone(owner_.Describe(repeat)));
+  if (outcome != Ending::kOpen && !repeat.answered())
+    repeat.Finish(DecodeOutcome(outcome, known.stored->params()));
+  return outcome != Ending::kOpen;
+}
+
+void ClientCalls::Open(InboundCall& call, Sender& sender, Slot& slot) {
+  slot.open = &call;
+  call.watcher = this;
+  if (!slot.changes) return;
+  sender.deadline = std::max(sender.deadline, call.deadline());
+  const HeldLetter* stored = slot.stored;
+  if (const Id128* id = KeyIn(call.header())) {
+    const auto [at, is_new] = keys_.try_emplace(*id);
+    Key& key = at->second;
+    key.open = &call;
+    key.checksum = ChecksumOf(call);
+    if (is_new) key.principal = PrincipalOf(call.header());
+    stored = key.stored;
+  } else if (sender.charged == 0) {
+    sender.principal = PrincipalOf(call.header());
+    Charge(sender);
+  }
+  call.ChangeHeader().interrupted = stored && stored->note<StoredNote>().outcome == Ending::kOpen;
+}
+
+// ---- Calls that end
+
+void ClientCalls::Store(const CallHeader& call, const CallOutcome* outcome,
+                        absl::Duration keys_kept) {
+  Sender& sender = SenderOf(call.sending.sender);
+  Key* const key = KeyOf(call);
+  Payload params = outcome == nullptr ? Payload() : EncodeOutcome(*outcome);
+  StoredNote note =
+      key != nullptr
+          ? StoredNote{0, std::get<ClientCall>(call.id), key->checksum, key->principal}
+          : StoredNote{0, {sender.id, call.sending.sequence}, call.sending.lane, sender.principal};
+  if (outcome != nullptr)
+    note.outcome = std::holds_alternative<Payload>(*outcome) ? Ending::kResults : Ending::kError;
+  const bool has_room = key != nullptr || sender.result_bytes < kStoredResultsBytesMax;
+  if (note.outcome == Ending::kResults &&
+      (params.size_bytes() > kStoredResultBytesMax || !has_room)) {
+    note.outcome = Ending::kGone;
+    params = {};
+  }
+  HeldLetter& stored = log_.Add(Letter({.params = params.words(),
+                                        .kind = key ? Letter::Kind::kKey : Letter::Kind::kStored,
+                                        .note = BytesOfNote(note)}));
+  if (key == nullptr) {
+    Keep(sender, sender.slots[call.sending.sequence], &stored);
+    return Charge(sender);
+  }
+  stored.deadline = clock_.Now() + keys_kept;
+  // The key also stands in for the answer, as long as this sender may repeat the call.
+  if (key->open != nullptr) stored.deadline = std::max(stored.deadline, key->open->deadline());
+  Keep(note.call.client, *key, &stored);
+}
+
+void ClientCalls::Keep(Sender& sender, Slot& slot, HeldLetter* stored) {
+  if (stored != nullptr) sender.result_bytes += stored->params_bytes();
+  HeldLetter* const before = std::exchange(slot.stored, stored);
+  if (before == nullptr) return;
+  sender.result_bytes -= before->params_bytes();
+  log_.Remove(*before);
+}
+
+void ClientCalls::Keep(const Id128& id, Key& key, HeldLetter* stored) {
+  if (HeldLetter* before = std::exchange(key.stored, stored)) {
+    expiries_.erase({before->deadline, id});
+    log_.Remove(*before);
+  }
+  if (stored != nullptr) expiries_.emplace(stored->deadline, id);
+  quotas_.Charge({Quotas::Use::kKeys, key.principal}, key.charged,
+                 stored == nullptr ? 0 : CostOf(1, stored->params_bytes()));
+}
+
+void ClientCalls::Charge(Sender& sender) {
+  quotas_.Charge({Quotas::Use::kAnswers, sender.principal}, sender.charged,
+                 CostOf(std::max<size_t>(sender.slots.size(), 1), sender.result_bytes));
+}
+
+void ClientCalls::OnClosed(InboundCall& call) {
+  Sender& sender = SenderOf(call.header().sending.sender);
+  const auto at = sender.slots.find(call.header().sending.sequence);
+  Slot& slot = at->second;
+  Key* const key = slot.changes ? KeyOf(call.header()) : nullptr;
+  Known& known = key != nullptr ? static_cast<Known&>(*key) : slot;
+  slot.open = known.open = nullptr;
+  slot.admitted &= !call.sent_back();
+  // An answer may cause the next call at once, so the repeats end last. Dropping sends them back.
+  const auto strays = key != nullptr ? std::move(slot.repeats) : decltype(slot.repeats)();
+  auto repeats = std::move(known.repeats);
+  std::optional<HeldLetter> answer;
+  if (!repeats.empty() && known.stored != nullptr && owner_.serves()) answer.emplace(*known.stored);
+  if (key != nullptr && key->stored == nullptr) keys_.erase(*KeyIn(call.header()));
+  if (slot.ended) End(sender, at);
+  for (auto& repeat : repeats) Answer(*repeat, {nullptr, answer ? &*answer : nullptr, {}});
+}
+
+// ---- Forgetting
+
+void ClientCalls::Release(Sender& sender, const Sending& sending) {
+  const uint64_t first_open = mutations_.released_early ? sending.sequence : sending.first_open;
+  for (auto at = sender.slots.lower_bound(sender.first_open);
+       at != sender.slots.end() && at->first < first_open;)
+    at = End(sender, at);
+  sender.first_open = std::max(sender.first_open, sending.first_open);
+  for (const uint64_t sequence : sending.ended) {
+    if (const auto at = sender.slots.find(sequence); at != sender.slots.end()) End(sender, at);
+  }
+  if (sender.charged >= CostOf(kUnchargedSlots, 0)) Charge(sender);
+}
+
+// Returns the next slot. All sendings of the call are older than `taken`, which keeps them out.
+ClientCalls::Slots::iterator ClientCalls::End(Sender& sender, Slots::iterator at) {
+  Slot& slot = at->second;
+  slot.ended = true;
+  if (slot.open != nullptr) return ++at;
+  if (slot.stored != nullptr) log_.SetTaken(sender.id.lo, {sender.id.hi, sender.taken});
+  Keep(sender, slot, nullptr);
+  return sender.slots.erase(at);
+}
+
+void ClientCalls::Expire(absl::Time now) {
+  for (size_t left = kKeysExpiredAtOnce;
+       left > 0 && !expiries_.empty() && expiries_.begin()->first <= now; --left) {
+    const auto at = keys_.find(expiries_.extract(expiries_.begin()).value().second);
+    if (Key& key = at->second; key.open != nullptr) {
+      expiries_.emplace(key.stored->deadline = now + kSweepSendersEvery, at->first);
+    } else {
+      Keep(at->first, key, nullptr);
+      keys_.erase(at);
+    }
+  }
+  if (now < next_sweep_) return;
+  next_sweep_ = now + kSweepSendersEvery;
+  for (auto at = senders_.begin(); at != senders_.end();) {
+    Sender& sender = (at++)->second;
+    const bool has_called = std::exchange(sender.taken_at_sweep, sender.taken) != sender.taken;
+    if (has_called || now < sender.deadline + kSenderKeptBeyondDeadline) continue;
+    if (std::any_of(sender.slots.begin(), sender.slots.end(),
+                    [](auto& slot) { return slot.second.open; }))
+      continue;
+    for (auto& [sequence, slot] : sender.slots) Keep(sender, slot, nullptr);
+    quotas_.Charge({Quotas::Use::kAnswers, sender.principal}, sender.charged, 0);
+    log_.ForgetTaken(sender.id.lo);
+    senders_.erase(std::prev(at));
+  }
+}
+
+}  // namespace troupe

@@ -1,0 +1,113 @@
+// ClientCalls: lets the calls that come to one shard without a letter run once and in order. Stores
+// each answer until its client has it, or until its key expires (docs/channels.md C7, C8, C19).
+//
+// Used on one event loop only. Source: Lee et al., "Implementing Linearizability at Large Scale and
+// Low Latency" (RIFL), 2015.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
+#include "troupe/actors/channels/channel_log.h"
+#include "troupe/actors/channels/notes.h"
+#include "troupe/actors/channels/quotas.h"
+#include "troupe/runtime/clock.h"
+
+namespace troupe {
+
+struct KnownCall {
+  InboundCall* open = nullptr;  // It waits or runs, or its answer is not safe yet.
+  HeldLetter* stored = nullptr;
+  std::vector<kj::Own<InboundCall>> repeats;
+};
+// One call of a sender.
+struct CallSlot : KnownCall {
+  uint64_t lane = 0;
+  bool admitted = false;  // The next call of its lane may follow.
+  bool changes = false;
+  bool ended = false;  // For its sender, which will not send it again.
+};
+
+kj::Exception ResultGone(const std::string& call);  // The error for Ending::kGone.
+
+class ClientCalls final : private InboundCall::Watcher {
+ public:
+  class Owner {
+   public:
+    virtual bool serves() const = 0;  // False from the moment at which the epoch has ended.
+    virtual std::string Describe(const InboundCall& call) const = 0;
+
+   protected:
+    ~Owner() = default;
+  };
+
+  // All arguments outlive this object.
+  ClientCalls(Clock& clock, ChannelLog& log, Quotas& quotas, Owner& owner)
+      : clock_(clock), log_(log), quotas_(quotas), owner_(owner) {}
+  ~ClientCalls() noexcept;
+  KJ_DISALLOW_COPY(ClientCalls);
+
+  void Load(HeldLetter& stored);
+  void LoadSenders();
+
+  enum class Effect : uint8_t { kNone, kIdempotent, kOnce };
+  // Returns true if the call must go to its actor, which must not destroy it before its answer is
+  // safe. Otherwise answers the call or takes it.
+  bool Admit(kj::Own<InboundCall>& call, Effect effect);
+  void Reopen(InboundCall& cut);  // Admits a call whose turn a failover has cut short.
+  // Adds the outcome of an admitted call to the next batch, or with null, that it has saved
+  // changes.
+  void Store(const CallHeader& call, const CallOutcome* outcome, absl::Duration keys_kept);
+  void Expire(absl::Time now);  // Must be called about once a second.
+
+ private:
+  using Known = KnownCall;
+  using Slot = CallSlot;
+  struct Key : Known {
+    uint64_t checksum = 0;
+    uint32_t principal = 0;
+    size_t charged = 0;
+  };
+  using Slots = absl::btree_map<uint64_t, Slot>;
+  struct Sender {
+    Id128 id;
+    uint64_t taken = 0;  // The highest number of a sending.
+    uint64_t taken_at_sweep = 0;
+    uint64_t first_open = 0;
+    Slots slots;
+    absl::Time deadline = absl::InfinitePast();  // The latest of its changing calls.
+    size_t result_bytes = 0;
+    uint32_t principal = 0;
+    size_t charged = 0;  // 0 until it makes a changing call.
+  };
+
+  void OnClosed(InboundCall& call) override;
+
+  Sender& SenderOf(const Id128& id);
+  Key* KeyOf(const CallHeader& call);
+  bool IsNext(const Sender& sender, const Sending& sending) const;
+  bool IsOvertaken(const Sender& sender, const Sending& sending) const;
+  bool MayBegin(InboundCall& call, Sender& sender, Effect effect);
+  bool Answer(InboundCall& repeat, const Known& known);
+  void Open(InboundCall& call, Sender& sender, Slot& slot);
+  void Release(Sender& sender, const Sending& sending);
+  Slots::iterator End(Sender& sender, Slots::iterator slot);
+  void Keep(Sender& sender, Slot& slot, HeldLetter* stored);
+  void Keep(const Id128& id, Key& key, HeldLetter* stored);
+  void Charge(Sender& sender);
+
+  Clock& clock_;
+  ChannelLog& log_;
+  Quotas& quotas_;
+  Owner& owner_;
+  const ReplicaMutations& mutations_ = log_.mutations();
+  std::map<SenderId, Sender> senders_;
+  std::map<Id128, Key> keys_;
+  absl::btree_set<std::pair<absl::Time, Id128>> expiries_;
+  absl::Time next_sweep_ = absl::InfinitePast();
+};
+
+}  // namespace troupe

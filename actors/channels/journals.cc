@@ -1,0 +1,350 @@
+#include "troupe/actors/channels/journals.h"
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/call_routes.h"
+#include "troupe/actors/channels/client_calls.h"
+#include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/names/shard_of.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+// Limits for the unanswered calls of a shard's actors, and for the bytes of their parameters.
+constexpr size_t kOpenAsksMax = 1 << 16;
+constexpr size_t kOpenAskBytesMax = 256 << 20;
+// How long a run may rest, because some never go on. After a crash, it may wait for an operator.
+constexpr absl::Duration kFailedRunKept = absl::Hours(1);
+constexpr absl::Duration kCutRunKept = absl::Hours(24);
+constexpr absl::Duration kExpireRunsEvery = absl::Minutes(10);
+constexpr absl::Duration kLookAfterMap = absl::Milliseconds(100);
+
+size_t PairOf(const ActorId& caller, const ActorId& callee) { return absl::HashOf(caller, callee); }
+
+bool IsFinal(const StepNote& note) {
+  return note.outcome != Ending::kOpen && note.outcome != Ending::kRefusal;
+}
+
+void Settle(kj::PromiseFulfiller<Payload>& fulfiller, CallOutcome&& outcome) {
+  if (auto* results = std::get_if<Payload>(&outcome)) return fulfiller.fulfill(std::move(*results));
+  fulfiller.reject(std::get<kj::Exception>(std::move(outcome)));
+}
+
+}  // namespace
+
+Journals::Journals(Host& host, ChannelLog& log, Owner& owner)
+    : host_(host), log_(log), owner_(owner), tasks_(host.log(), "a journal could not be read") {}
+
+Journals::~Journals() noexcept {
+  const auto end = [](Fulfiller& caller) { caller->reject(Disconnected("the shard has moved")); };
+  for (auto& [letter, wait] : waits_) end(wait.fulfiller);
+  for (auto& [heard, replay] : replays_) end(replay.first);
+}
+
+// ---- Steps and the log
+
+Journals::Step& Journals::StepOf(Runs::value_type& run, Name name) {
+  auto& [kept_name, step] = *run.second.steps.try_emplace(std::move(name)).first;
+  step.caller = run.first.second;
+  step.callee = kept_name.second;
+  return step;
+}
+
+Letter Journals::EntryOf(const Step& step) {
+  return Letter({.caller = step.callee,
+                 .target = step.caller,
+                 .params = step.params.words(),
+                 .kind = Letter::Kind::kStep,
+                 .note = BytesOfNote(step.note)});
+}
+
+Journals::Step& Journals::Insert(const Letter& entry) {
+  const auto& note = entry.note<StepNote>();
+  auto& named = *runs_.try_emplace({note.run, ActorId(entry.target())}).first;
+  Run& run = named.second;
+  Step& step = StepOf(named, {note.step, ActorId(entry.content().caller)});
+  Drop(run, step);
+  step.note = note;
+  step.params = entry.params();
+  run.bytes += step.params.size_bytes();
+  run.heard = std::max(run.heard, note.heard);
+  if (note.run != kRunOfResume) run.expires = host_.clock().Now() + kCutRunKept;
+  return step;
+}
+
+void Journals::Load(HeldLetter& step) { Insert(step).entry = &step; }
+
+void Journals::NoteChange(Step& step) {
+  unwritten_bytes_ += step.params.size_bytes();
+  if (step.unwritten) return;
+  unwritten_bytes_ += sizeof step;
+  step.unwritten = unwritten_.size();
+  unwritten_.push_back(&step);
+  owner_.MarkDirty();
+}
+
+void Journals::Write() {
+  for (Step* step : unwritten_) {
+    if (step == nullptr) continue;
+    step->unwritten.reset();
+    if (step->entry != nullptr) log_.Remove(*step->entry);
+    step->entry = &log_.Add(EntryOf(*step));
+    step->params = step->entry->params();  // Frees the parcel that has brought them.
+  }
+  unwritten_.clear();
+  unwritten_bytes_ = 0;
+}
+
+void Journals::Drop(Run& run, Step& step) {
+  run.bytes -= std::exchange(step.params, {}).size_bytes();
+  if (step.unwritten) unwritten_[*std::exchange(step.unwritten, std::nullopt)] = nullptr;
+  if (step.entry == nullptr) return;
+  log_.Remove(*std::exchange(step.entry, nullptr));
+  owner_.MarkDirty();
+}
+
+void Journals::Forget(const ActorId& actor, Id128 run, Id128 first, Id128 last) {
+  const auto found = runs_.find({run, actor});
+  if (found == runs_.end()) return;
+  auto& steps = found->second.steps;
+  for (auto at = steps.lower_bound({first, {}}); at != steps.end() && at->first.first <= last;
+       at = steps.erase(at))
+    Drop(found->second, at->second);
+  if (steps.empty()) runs_.erase(found);
+}
+
+void Journals::Suspend(const ActorId& actor, Id128 id) {
+  const auto found = runs_.find({id, actor});
+  if (found == runs_.end()) return;
+  Run& run = found->second;
+  run.expires = host_.clock().Now() + kFailedRunKept;
+  for (auto& [name, step] : run.steps) {
+    if (step.note.undone) Drop(run, step);
+  }
+  std::erase_if(run.steps, [](const auto& named) { return named.second.note.undone; });
+  if (run.steps.empty()) runs_.erase(found);
+}
+
+void Journals::NoteUndone(const ActorId& actor, Id128 id, Id128 step) {
+  const auto run = runs_.find({id, actor});
+  if (run == runs_.end()) return;
+  const auto at = run->second.steps.lower_bound({step, {}});
+  if (at != run->second.steps.end() && at->first.first == step) at->second.note.undone = true;
+}
+
+std::string Journals::Export(const ActorId& actor) const {
+  std::string out;
+  const auto run = runs_.find({kRunOfResume, actor});
+  if (run == runs_.end()) return out;
+  for (const auto& [name, step] : run->second.steps) {
+    if (step.note.outcome != Ending::kOpen) out += EntryOf(step).bytes();
+  }
+  return out;
+}
+
+void Journals::Import(const ActorId& actor, std::string_view bytes) {
+  while (!bytes.empty()) {
+    const Letter entry = Letter::Take(bytes).Copy();
+    entry.Check();
+    KJ_REQUIRE(entry.kind() == Letter::Kind::kStep && ActorId(entry.target()) == actor,
+               "its journal is malformed");
+    NoteChange(Insert(entry));
+  }
+}
+
+// ---- Calls
+
+kj::Promise<Payload> Journals::Call(Ask&& ask) {
+  auto answer = kj::newPromiseAndFulfiller<Payload>();
+  Begin({std::move(ask), kj::mv(answer.fulfiller), host_.clock().Now()});
+  return kj::mv(answer.promise);
+}
+
+void Journals::Begin(Wait&& wait) {
+  const Ask& ask = wait.ask;
+  const ClusterState& map = owner_.map();
+  wait.to = ShardOf(ask.header.actor, map);
+  wait.lineage = map.shards[wait.to].lineage;
+  AskNote note{
+      .run = ask.run.value_or(Id128()), .step = ask.step, .id = {}, .lineage = wait.lineage};
+  Name name{ask.step, ask.header.actor};
+  auto* const run = ask.run ? &*runs_.try_emplace({*ask.run, ask.caller()}).first : nullptr;
+  if (run != nullptr) {
+    run->second.expires = absl::InfiniteFuture();
+    if (const auto known = run->second.steps.find(name); known != run->second.steps.end()) {
+      StepNote& step = known->second.note;
+      const auto call = [&] {
+        return absl::StrCat("method ", ask.header.method_id, " on ", NameOf(name.second, &map));
+      };
+      if (step.checksum != ask.checksum) {
+        step.undone = true;  // Or every attempt would fail.
+        return wait.fulfiller->reject(RetryMismatch(call()));
+      }
+      if (IsFinal(step)) {
+        return Replay(step.heard, kj::mv(wait.fulfiller),
+                      step.outcome == Ending::kGone
+                          ? ResultGone(call())
+                          : DecodeOutcome(step.outcome, known->second.params));
+      }
+      wait.may_ask_again = step.outcome == Ending::kOpen && step.lineage == wait.lineage;
+      if (wait.may_ask_again) return Await(step.ask, std::move(wait));
+      note.interrupted = step.interrupted;
+    }
+  }
+  if (auto why = WhyNotSent(wait, run == nullptr ? 0 : run->second.steps.size()))
+    return wait.fulfiller->reject(*std::move(why));
+  const Id128 letter = owner_.PostTo(wait.to, MakeAsk(ask.header, ask.params, note), ask.deadline);
+  if (run != nullptr) {
+    Step& step = StepOf(*run, std::move(name));
+    step.note = {.run = note.run,
+                 .step = note.step,
+                 .ask = letter,
+                 .checksum = ask.checksum,
+                 .lineage = wait.lineage};
+    NoteChange(step);
+  }
+  wait.may_ask_again = map.shards[wait.to].state == ShardState::kLost;
+  Await(letter, std::move(wait));
+}
+
+std::optional<kj::Exception> Journals::WhyNotSent(const Wait& wait, size_t steps) const {
+  const auto name = [this](const ActorId& actor) { return NameOf(actor, &owner_.map()); };
+  const ActorId& callee = wait.ask.header.actor;
+  if (wait.ask.deadline <= wait.since) return ArrivedLate(name(callee));
+  if (steps >= kStepsMax) {
+    return Failed(absl::StrCat("actor ", name(wait.ask.caller()), " has made ", steps,
+                               " calls in one method or Resume(), and its journal is full: divide "
+                               "the work, or use Tell()"));
+  }
+  const size_t bytes = std::max(waiting_bytes_, owner_.BytesWaitingFor(wait.to));
+  if (waits_.size() < kOpenAsksMax && bytes < kOpenAskBytesMax) return std::nullopt;
+  return Overloaded(absl::StrCat("too many calls are unanswered: ", waits_.size(),
+                                 " of one shard, with ", bytes, " bytes; call ", name(callee),
+                                 " later"));
+}
+
+void Journals::Await(Id128 letter, Wait&& wait) {
+  ++pairs_[PairOf(wait.ask.caller(), wait.ask.header.actor)];
+  waiting_bytes_ += wait.ask.params.size_bytes();
+  LookAt(wait.may_ask_again ? wait.since : wait.ask.deadline);
+  waits_.emplace_hint(waits_.end(), letter, std::move(wait));
+}
+
+Journals::Wait Journals::Take(OpenCalls::iterator at) {
+  Wait wait = std::move(waits_.extract(at).mapped());
+  const auto pair = pairs_.find(PairOf(wait.ask.caller(), wait.ask.header.actor));
+  if (--pair->second == 0) pairs_.erase(pair);
+  waiting_bytes_ -= wait.ask.params.size_bytes();
+  return wait;
+}
+
+bool Journals::Waits(const ActorId& caller, const ActorId& callee) const {
+  return !pairs_.empty() && pairs_.contains(PairOf(caller, callee));
+}
+
+void Journals::AskAgain(Wait&& wait) {
+  if (wait.ask.run && !runs_.contains({*wait.ask.run, wait.ask.caller()})) wait.ask.run.reset();
+  if (wait.fulfiller->isWaiting()) Begin(std::move(wait));
+}
+
+// ---- Outcomes
+
+void Journals::Hear(ActorView caller, ActorView callee, const StepNote& answer, Payload params) {
+  if (const auto found = runs_.find({answer.run, ActorId(caller)}); found != runs_.end()) {
+    Run& run = found->second;
+    const auto at = run.steps.find({answer.step, ActorId(callee)});
+    if (at != run.steps.end() && at->second.note.ask == answer.ask) {
+      Step& step = at->second;
+      const bool fits = answer.outcome != Ending::kResults ||
+                        params.size_bytes() <= kJournalBytesMax / kStepsMax ||
+                        run.bytes + params.size_bytes() <= kJournalBytesMax;
+      const auto wait = waits_.find(answer.ask);
+      // After a failover, a method must hear the same refusal. Resume() tries again by itself.
+      const bool heard =
+          wait != waits_.end() && !wait->second.may_ask_again && answer.run != kRunOfResume;
+      const bool refused = heard && !IsFinal(answer) && !answer.interrupted;
+      step.note.outcome = refused ? Ending::kError : fits ? answer.outcome : Ending::kGone;
+      step.note.interrupted = answer.interrupted;
+      step.note.undone |= step.note.outcome == Ending::kError && !answer.interrupted;
+      step.note.heard = ++run.heard;
+      if (fits && IsFinal(step.note)) run.bytes += (step.params = params).size_bytes();
+      NoteChange(step);
+      if (answer.undone && !refused && !answer.interrupted) {
+        Drop(run, step);
+        run.steps.erase(at);
+      }
+    }
+  }
+  for (auto at = waits_.find(answer.ask); at != waits_.end(); at = waits_.find(answer.ask)) {
+    Wait wait = Take(at);
+    if (!IsFinal(answer) && wait.may_ask_again) {
+      AskAgain(std::move(wait));
+    } else if (replaying_) {
+      Replay(UINT32_MAX, kj::mv(wait.fulfiller), DecodeOutcome(answer.outcome, params));
+    } else {
+      Settle(*wait.fulfiller, DecodeOutcome(answer.outcome, params));
+    }
+  }
+}
+
+// Hands out one outcome at a time, when all that follows from the last one is done (C10).
+void Journals::Replay(uint32_t heard, Fulfiller fulfiller, CallOutcome&& outcome) {
+  replays_.emplace(log_.mutations().replay_unordered ? 0 : heard,
+                   std::pair(kj::mv(fulfiller), std::move(outcome)));
+  if (!std::exchange(replaying_, true)) ReplayNext();
+}
+
+void Journals::ReplayNext() {
+  tasks_.add(kj::evalLast([this] {
+    replaying_ = !replays_.empty();
+    if (!replaying_) return;
+    auto next = replays_.extract(replays_.begin());
+    Settle(*next.mapped().first, std::move(next.mapped().second));
+    ReplayNext();
+  }));
+}
+
+// ---- Time
+
+void Journals::LookAt(absl::Time time) {
+  if (time < next_look_) owner_.TickAt(next_look_ = time);
+}
+
+void Journals::OnMap(absl::Time now) {
+  if (!waits_.empty()) LookAt(now + kLookAfterMap);
+}
+
+void Journals::EndLateWaits(absl::Time now) {
+  const ClusterState& map = owner_.map();
+  next_look_ = absl::InfiniteFuture();
+  for (auto at = waits_.begin(); at != waits_.end();) {
+    const ShardEntry& shard = map.shards[at->second.to];
+    const bool lost = shard.state == ShardState::kLost, anew = shard.lineage != at->second.lineage;
+    const absl::Time due = std::min(at->second.ask.deadline,
+                                    lost ? at->second.since + kBeginsAnew : absl::InfiniteFuture());
+    if (now < due && !anew) {
+      next_look_ = std::min(next_look_, due);
+      ++at;
+    } else if (Wait wait = Take(at++); anew && wait.may_ask_again) {
+      AskAgain(std::move(wait));
+    } else if (lost || anew) {
+      wait.fulfiller->reject(StateLost(wait.to, map));
+    } else {
+      wait.fulfiller->reject(
+          NoAnswer(wait.ask.header, &map, now - wait.since,
+                   absl::StrCat("sent to shard ", wait.to, "; it may be still running")));
+    }
+  }
+}
+
+absl::Time Journals::Tick(absl::Time now) {
+  if (now >= next_look_) EndLateWaits(now);
+  if (now < next_expiry_) return next_look_;
+  next_expiry_ = now + kExpireRunsEvery;
+  for (auto at = runs_.begin(); at != runs_.end();) {
+    if (const auto& [name, run] = *at++; run.expires <= now) Forget(name.second, name.first);
+  }
+  return next_look_;
+}
+
+}  // namespace troupe

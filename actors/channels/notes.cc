@@ -1,0 +1,93 @@
+#include "troupe/actors/channels/notes.h"
+
+#include "troupe/rpc/flat_bytes.h"
+#include "troupe/rpc/small_message.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+struct ChainLinkHead {
+  uint64_t type;
+  uint64_t turn;
+  uint64_t key_bytes;
+};
+
+std::vector<ChainLink> DecodeChain(std::string_view in, size_t links) {
+  std::vector<ChainLink> chain;
+  while (chain.size() < links) {
+    ChainLinkHead head;
+    std::string_view key;
+    if (links > kChainMax || !TakeFlat(in, head) || head.key_bytes > kKeyBytesMax ||
+        !TakeBytes(in, head.key_bytes, key))
+      kj::throwFatalException(Failed("the chain of a call is malformed"));
+    chain.push_back({{head.type, std::string(key)}, head.turn});
+  }
+  return chain;
+}
+
+}  // namespace
+
+Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note) {
+  constexpr size_t kUsualLinkBytes = 48;
+  const auto& id = std::get<ActorCall>(header.id);
+  note.id = id.id;
+  note.relay = id.relay;
+  note.told = id.told;
+  note.repeats = id.repeats;
+  note.chain_links = static_cast<uint32_t>(header.chain.size());
+  std::string bytes;
+  bytes.reserve(sizeof note + kUsualLinkBytes * header.chain.size());
+  bytes += BytesOfNote(note);
+  for (const auto& [actor, turn] : header.chain) {
+    AppendFlat(ChainLinkHead{actor.type, turn, actor.key.size()}, bytes);
+    bytes += actor.key;
+  }
+  return Letter({id.caller, header.actor, header.interface_id, header.method_id, params.words(),
+                 header.metadata, Letter::Kind::kAsk, 0, bytes});
+}
+
+CallHeader HeaderOf(const Letter& letter) {
+  Letter::Content content = letter.content();
+  CallHeader header{.actor = ActorId(content.target),
+                    .interface_id = content.interface_id,
+                    .method_id = content.method_id,
+                    .id = ActorCall{.caller = ActorId(content.caller),
+                                    .id = letter.id(),
+                                    .told = true,
+                                    .era = letter.number().epoch,
+                                    .number = letter.number().seq,
+                                    .descent = content.descent,
+                                    .returned = content.kind == Letter::Kind::kReturned},
+                    .metadata = std::move(content.metadata)};
+  if (content.kind != Letter::Kind::kAsk) return header;
+  const auto& note = letter.note<AskNote>();
+  auto& id = std::get<ActorCall>(header.id);
+  id.id = note.id;
+  id.told = note.told;
+  id.repeats = note.repeats;
+  id.relay = note.relay;
+  id.awaited = true;
+  header.interrupted = note.interrupted;
+  header.chain = DecodeChain(content.note.substr(sizeof note), note.chain_links);
+  return header;
+}
+
+Payload EncodeOutcome(const CallOutcome& outcome) {
+  if (const auto* results = std::get_if<Payload>(&outcome)) return *results;
+  SmallMessage message;
+  EncodeFailure(std::get<kj::Exception>(outcome), message.initRoot<wire::Failure>());
+  return Payload::Of(message);
+}
+
+CallOutcome DecodeOutcome(Ending kind, Payload params) {
+  if (kind == Ending::kResults) return params;
+  try {
+    capnp::FlatArrayMessageReader reader(params.words());
+    return DecodeFailure(reader.getRoot<wire::Failure>());
+  } catch (kj::Exception& malformed) {
+    return kj::mv(malformed);
+  }
+}
+
+}  // namespace troupe

@@ -1,0 +1,74 @@
+// The notes of letters: what a Letter has beside its parameters, unless it is a told call. These
+// structs are the bytes as they are sent and stored.
+#pragma once
+
+#include <cstdint>
+
+#include "troupe/actors/calls/call.h"
+#include "troupe/actors/channels/letter.h"
+
+namespace troupe {
+
+// Says what the parameters of an answer are.
+enum class Ending : uint8_t {
+  kOpen,     // Nothing: the call has not ended.
+  kResults,  // Its results.
+  kError,    // The error with which it has ended for good.
+  kRefusal,  // An error after which the same call may run again.
+  kGone,     // Nothing: the results are too large to keep.
+};
+
+// Of Kind::kAsk. The chain of the call follows.
+struct AskNote {
+  int64_t time_ms = 0;  // See Letter::timed().
+  Id128 run;
+  Id128 step;
+  Id128 id;
+  uint64_t lineage = 0;  // Of the called shard. No other lineage runs the call.
+  uint64_t relay = 0;
+  uint8_t told = false;
+  uint8_t repeats = false;
+  uint16_t interrupted = false;
+  uint32_t chain_links = 0;
+};
+
+// Of Kind::kAnswer and Kind::kStep. The `target` of both is the actor that has asked.
+struct StepNote {
+  Id128 run = {};
+  Id128 step = {};
+  Id128 ask = {};  // Letter::id() of the call.
+  Ending outcome = Ending::kOpen;
+  uint8_t interrupted = false;  // The called method has saved changes by Persisted().
+  uint16_t undone = false;      // It has no effect, so a further attempt of the run makes it anew.
+  // Only a step has the rest.
+  uint32_t heard = 0;  // Rises in the order in which the run has got its outcomes.
+  uint64_t checksum = 0;
+  uint64_t lineage = 0;
+};
+
+// Of Kind::kStored and Kind::kKey.
+struct StoredNote {
+  int64_t time_ms = 0;  // See Letter::timed().
+  ClientCall call;
+  uint64_t lane_or_checksum = 0;
+  uint32_t principal = 0;
+  Ending outcome = Ending::kOpen;
+  uint8_t unused[3] = {};
+};
+
+template <typename Note>
+std::string_view BytesOfNote(const Note& note) {
+  static_assert(std::has_unique_object_representations_v<Note> && sizeof note % 8 == 0);
+  return {reinterpret_cast<const char*>(&note), sizeof note};
+}
+
+// Takes the rest of `note` from `header`, whose id is an ActorCall.
+Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note);
+// Returns the call that a letter makes. Throws FAILED if its note is malformed.
+CallHeader HeaderOf(const Letter& letter);
+
+// Convert results or an error to the parameters of an answer, and back.
+Payload EncodeOutcome(const CallOutcome& outcome);
+CallOutcome DecodeOutcome(Ending kind, Payload params);
+
+}  // namespace troupe

@@ -1,0 +1,144 @@
+#include "troupe/actors/channels/client_calls.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "mutating.h"
+#include "troupe/actors/credentials.h"
+#include "troupe/rpc/status.h"
+#include "troupe/sim/sim_world.h"
+
+namespace troupe {
+namespace {
+
+class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, private Clock {
+ protected:
+  ClientCallsTest() { FailOver(); }
+  ~ClientCallsTest() noexcept override {}
+
+  // The next primary has another clock.
+  void FailOver() {
+    if (log_) {
+      log_->Write(
+          [this](const ActorId& row, ActorChange&& change) {
+            change.removed ? (void)rows_.erase(row) : (void)(rows_[row] += change.books);
+          },
+          now_);
+    }
+    now_ -= absl::Hours(100);
+    calls_.reset();
+    log_.emplace(0, 1, mutations_);
+    calls_.emplace(static_cast<Clock&>(*this), *log_, quotas_, static_cast<Owner&>(*this));
+    stored_ = log_->Load({rows_.begin(), rows_.end()}, now_).letters;
+    for (HeldLetter* stored : stored_) calls_->Load(*stored);
+    calls_->LoadSenders();
+  }
+  void Pass(absl::Duration time) {
+    for (const absl::Time end = now_ + time; now_ < end;) calls_->Expire(now_ += absl::Seconds(1));
+  }
+  // Returns "ran", "stored", "sent back" or an error.
+  std::string Send(Sending sending, CallHeader header = {}) {
+    if (sending.number == 0) sending.number = ++sendings_;
+    header.sending = std::move(sending);
+    std::string out;
+    auto call = kj::heap<InboundCall>(
+        header, EmptyResults(), now_ + kDeadlineDefault, [&out](CallOutcome&& got) {
+          const auto* error = std::get_if<kj::Exception>(&got);
+          out = error ? Words(*error) : std::holds_alternative<Moved>(got) ? "sent back" : "stored";
+        });
+    if (!calls_->Admit(call, ClientCalls::Effect::kOnce)) return out;
+    CallOutcome results = EmptyResults();
+    calls_->Store(call->header(), &results, absl::Hours(1));
+    call->Finish(std::move(results));
+    return "ran";
+  }
+  std::string SendKey(uint64_t key, const char* token = "ann", uint16_t method = 0) {
+    return Send({.sequence = sendings_ + 1, .first_open = sendings_ + 1},
+                {.actor = {},
+                 .method_id = method,
+                 .id = ClientCall{{key, key}, kChosenId},
+                 .metadata = {{kAuthorization, token}}});
+  }
+
+  ReplicaMutations mutations_;
+  std::vector<HeldLetter*> stored_;  // At the last failover.
+
+ private:
+  bool serves() const override { return true; }
+  std::string Describe(const InboundCall&) const override { return "the call"; }
+  absl::Time Now() const override { return now_; }
+  absl::Time WallNow() const override { return now_; }
+
+  absl::Time now_;
+  uint64_t sendings_ = 100;
+  SimWorld world_{1};
+  MemoryBudget budget_{world_.AddMachine("a"), 256 << 20, 1};
+  Quotas quotas_{budget_};
+  std::map<ActorId, std::string> rows_;
+  std::optional<ChannelLog> log_;
+  std::optional<ClientCalls> calls_;
+};
+
+TEST_F(ClientCallsTest, ALateSendingOfAnAnsweredCallDoesNotRun) {
+  for (const bool without : MutationOffAndOn()) {
+    mutations_.late_sending_taken = without;
+    const Id128 client{1, without};
+    EXPECT_EQ(Send({.sender = client, .number = 2, .sequence = 1}), "ran");
+    EXPECT_EQ(Send({.sender = client, .number = 3, .sequence = 2, .lane = 2, .first_open = 2}),
+              "ran");
+    FailOver();
+    EXPECT_EQ(Send({.sender = client, .number = 1, .sequence = 1}), without ? "ran" : "sent back");
+    EXPECT_EQ(Send({.sender = client, .number = 4, .sequence = 2, .lane = 2}), "stored");
+  }
+}
+
+TEST_F(ClientCallsTest, ACallWaitsForTheOneBeforeItButNotForOtherLanes) {
+  EXPECT_EQ(Send({.sequence = 2, .previous = 1}), "sent back");
+  EXPECT_EQ(Send({.sequence = 3, .lane = 2}), "ran");
+  EXPECT_EQ(Send({.sequence = 1}), "ran");
+  EXPECT_EQ(Send({.sequence = 2, .previous = 1}), "ran");
+}
+
+TEST_F(ClientCallsTest, OneSlowCallDoesNotPinTheAnswersOfLaterOnes) {
+  for (uint64_t i = 2; i < 1000; ++i) Send({.sequence = i, .first_open = 1, .ended = {i - 1}});
+  FailOver();
+  EXPECT_EQ(stored_.size(), 1u);
+}
+
+TEST_F(ClientCallsTest, AClientThatHasGoneIsForgottenAfterItsDeadlines) {
+  Send({.sequence = 1});
+  Pass(2 * kDeadlineDefault);
+  EXPECT_EQ(Send({.sequence = 1}), "stored");
+  Pass(absl::Minutes(1));
+  FailOver();
+  EXPECT_THAT(stored_, ::testing::IsEmpty());
+}
+
+TEST_F(ClientCallsTest, AKeyLastsItsTimeThroughFailovers) {
+  EXPECT_EQ(SendKey(1), "ran");
+  for (uint64_t i = 2; i <= 3; ++i) {
+    Pass(absl::Minutes(29));
+    SendKey(i);
+    FailOver();
+  }
+  EXPECT_EQ(SendKey(1), "stored");
+  EXPECT_THAT(SendKey(1, "ann", 5), ::testing::HasSubstr("RetryMismatch"));
+  EXPECT_EQ(SendKey(1, "bob"), "ran");
+  Pass(absl::Minutes(3));
+  EXPECT_EQ(SendKey(1), "ran");
+}
+
+TEST_F(ClientCallsTest, APrincipalBeyondItsQuotaKeepsItsKeysAndGetsNoNewOnes) {
+  uint64_t keys = 0;
+  while (keys < 100'000 && SendKey(keys) == "ran") ++keys;
+  EXPECT_GT(keys, 50'000u);
+  FailOver();
+  EXPECT_THAT(SendKey(keys), ::testing::HasSubstr("have used up their quota"));
+  EXPECT_EQ(SendKey(0), "stored");
+  EXPECT_EQ(SendKey(keys, "bob"), "ran");
+  Pass(absl::Minutes(61));
+  EXPECT_EQ(SendKey(keys), "ran");
+}
+
+}  // namespace
+}  // namespace troupe

@@ -1,0 +1,80 @@
+// Tests of workers that get more calls than they can run (docs/channels.md C20).
+#include "neighbor_fixture.h"
+#include "seeds.h"
+
+namespace troupe {
+namespace {
+
+class OverloadTest : public NeighborFixture {
+ protected:
+  static constexpr int kCapacity = 200;  // Calls per second.
+
+  OverloadTest() {
+    auto options = Options();
+    options.workers = 1;
+    options.world.work = SimWork::Typical();
+    options.world.work.turn = absl::Seconds(1) / kCapacity;
+    Start({"a"}, options);
+  }
+  absl::Time Now() { return cluster_->world().machine("client").control().clock().Now(); }
+
+  kj::Promise<void> Call(int actor, bool fail_fast) {
+    auto ref = client_->Get<Neighbor>(std::to_string(actor), {.fail_fast = fail_fast});
+    return ref.Add(1).AsPromise().then(
+        [this, began = Now()](uint64_t) { answered_.push_back(Now() - began); },
+        [this, began = Now()](kj::Exception&& e) {
+          EXPECT_EQ(ErrorCodeOf(e), ErrorCode::kBusy);
+          EXPECT_THAT(Words(e),
+                      ::testing::HasSubstr("has more work than it can do; call again in"));
+          refused_.push_back(Now() - began);
+        });
+  }
+  // Offers `rate` calls a second, whatever becomes of them.
+  void Offer(int rate, int seconds, int actors) {
+    answered_ = refused_ = {};
+    for (int i = 0; i < rate * seconds; ++i) {
+      open_.push_back(Call(i % actors, /*fail_fast=*/true).eagerlyEvaluate(nullptr));
+      cluster_->Run(absl::Seconds(1) / rate);
+    }
+  }
+  static size_t Within(absl::Duration limit, const std::vector<absl::Duration>& times) {
+    return std::ranges::count_if(times, [limit](absl::Duration time) { return time <= limit; });
+  }
+
+  std::vector<absl::Duration> answered_, refused_;
+  std::vector<kj::Promise<void>> open_;
+};
+
+TEST_P(OverloadTest, WhatFitsIsAnsweredSoonAndTheRestIsRefusedAtOnce) {
+  for (const auto& [times, actors] : {std::pair{3, 1000}, {10, 1000}, {3, 10}}) {
+    Offer(times * kCapacity, 10, actors);
+    EXPECT_GE(Within(absl::Milliseconds(200), answered_), 8u * kCapacity) << times << " " << actors;
+    EXPECT_EQ(Within(absl::Milliseconds(50), refused_), refused_.size());
+    Offer(kCapacity / 2, 1, actors);
+    Offer(kCapacity / 2, 1, actors);
+    EXPECT_THAT(refused_, ::testing::IsEmpty());
+  }
+}
+
+TEST_P(OverloadTest, PatientCallersWaitAboutEquallyLong) {
+  constexpr int kCallers = 1000;
+  std::function<kj::Promise<void>(int)> go_on = [&](int actor) {
+    return Call(actor, /*fail_fast=*/false).then([&, actor] { return go_on(actor); });
+  };
+  for (int i = 0; i < kCallers; ++i) open_.push_back(go_on(i).eagerlyEvaluate(nullptr));
+  cluster_->Run(absl::Seconds(30));
+  open_.clear();
+  EXPECT_THAT(refused_, ::testing::IsEmpty());
+  EXPECT_GE(answered_.size(), 27u * kCapacity);
+  EXPECT_LT(std::ranges::max(answered_), 2 * absl::Seconds(kCallers) / kCapacity);
+}
+
+TEST_P(OverloadTest, WaitingForOneActorIsNone) {
+  Offer(3 * kCapacity, 1, 1);
+  EXPECT_THAT(refused_, ::testing::IsEmpty());
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, OverloadTest, ::testing::ValuesIn(SeedsOr(1, 1)));
+
+}  // namespace
+}  // namespace troupe
