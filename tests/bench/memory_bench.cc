@@ -82,9 +82,9 @@ struct Bench {
 
     const double before = BytesInUse();
     ForAll([](auto sleeper) { return sleeper.touchRequest().send().ignoreResult(); });
-    report.Add({"memory/active", PerActor(before), "bytes", {}, "object, mailbox, state, record"});
+    report.Add({"memory/active", PerActor(before), "bytes", {}, "object, mailbox and state"});
     Rest();
-    report.Add({"memory/idle", PerActor(before), "bytes", 512, "state and the record of one call"});
+    report.Add({"memory/idle", PerActor(before), "bytes", 512, "the state alone"});
     ForAll([](auto sleeper) { return sleeper.remindMeRequest().send().ignoreResult(); });
     Rest();
     report.Add(

@@ -50,9 +50,10 @@ class LeagueTest : public RecoveryFixture {
       }
       ++played;
       earned += 10 + i;
-      return client_->Get<Game>(Name('g', i))
-          .Play("ann", 10 + i)
-          .AsPromise()
+      // Letters keep their places through a failover anyway, but the calls of a client do not.
+      auto call = i % 2 == 0 ? client_->Get<Game>(Name('g', i)).Play("ann", 10 + i).AsPromise()
+                             : client_->Get<Player>("ann").Earn(10 + i).AsPromise().ignoreResult();
+      return call
           .then([] {},
                 [&](kj::Exception&& e) {
                   ++failed;
