@@ -26,6 +26,8 @@ export interface ClientOptions {
    * most 30 seconds.
    */
   timeout?: number;
+  /** Makes a call fail at once if a node is overloaded, instead of waiting for its turn. */
+  failFast?: boolean;
   /** The token by which the permissions of the cluster know the caller. */
   token?: string;
   /** Replaces the global `fetch`, for example to use certificates (`troupe-client/node`). */
@@ -36,6 +38,8 @@ export interface ClientOptions {
 export interface CallOptions {
   /** Replaces the `timeout` of the client. */
   timeout?: number;
+  /** Replaces `failFast` of the client. */
+  failFast?: boolean;
   /** Replaces the `token` of the client. */
   token?: string;
   /** Stops waiting for the answer. The call may take effect nevertheless. */

@@ -97,7 +97,7 @@ export class Client {
   }
 
   async *#messages(path, after, signal) {
-    const limits = limitsOf({ ...this.#options, signal });
+    const limits = limitsOf({ ...this.#options, signal, failFast: false });
     for (;;) {
       const headers = { Accept: "text/event-stream", ...(after && { "Last-Event-ID": after }) };
       const open = (answer) => answer.body.getReader();
@@ -119,7 +119,7 @@ export class Client {
 
   // Sends a request to one node after the other, until a node has answered it. Returns what `read`
   // returns for the answer.
-  async #send(path, request, { end, timeout, token, signal }, read) {
+  async #send(path, request, { end, timeout, token, signal, failFast }, read) {
     const { fetch = globalThis.fetch } = this.#options;
     const headers = { ...request.headers, ...(token && { Authorization: `Bearer ${token}` }) };
     const start = performance.now();
@@ -145,7 +145,7 @@ export class Client {
       const wait = Math.min(Math.max(now - start, shortestWait), longestWait, left + answerDelay);
       headers["Troupe-Cluster"] = this.#cluster;
       // With this header, an overloaded node keeps a place in its queue for the call.
-      if (timeout !== undefined || refused) {
+      if (!failFast && (timeout !== undefined || refused)) {
         headers["Request-Timeout"] = `${Math.min(left, longestNodeTimeout) / 1_000}`;
       }
       const connection = new AbortController();
@@ -167,6 +167,7 @@ export class Client {
         // Without `timeout`, status 504 means that the deadline in the schema has passed.
         const final = error.status < 502 || (error.status === 504 && timeout === undefined);
         refused ||= error.kind === "overloaded";
+        if (refused && failFast) throw error;
         if (error.status === 421) this.#doubted ??= performance.now();
         if ((final && error.status !== 421) || performance.now() + delay > end) throw error;
       } finally {
@@ -281,8 +282,8 @@ export class Client {
   }
 }
 
-function limitsOf({ timeout, token, signal }) {
-  return { end: performance.now() + (timeout ?? defaultTimeout), timeout, token, signal };
+function limitsOf({ timeout, token, signal, failFast }) {
+  return { end: performance.now() + (timeout ?? defaultTimeout), timeout, token, signal, failFast };
 }
 
 // Returns a part of a path.

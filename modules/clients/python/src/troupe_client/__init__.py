@@ -2,7 +2,7 @@
 
 from ._actor import Actor
 from ._client import AsyncClient, AsyncTopic, Client, Topic
-from ._errors import BadRequest, CallFailed, NoAnswer, NotAllowed, TroupeError
+from ._errors import BadRequest, CallFailed, NoAnswer, NotAllowed, Overloaded, TroupeError
 from ._schema import Record
 from ._topics import Message
 
@@ -16,6 +16,7 @@ __all__ = [
     "Message",
     "NoAnswer",
     "NotAllowed",
+    "Overloaded",
     "Record",
     "Topic",
     "TroupeError",

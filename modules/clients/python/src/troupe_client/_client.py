@@ -10,7 +10,7 @@ from typing import Any, AsyncIterator, Dict, Iterator, Optional, cast
 from urllib.parse import quote
 
 from ._actor import Actor, Named
-from ._io import AsyncIo, BlockingIo, Io, run
+from ._io import AsyncIo, BlockingIo, run
 from ._nodes import Nodes
 from ._schema import Record, Schema
 from ._topics import Feed, Message
@@ -21,11 +21,9 @@ _TIMEOUT_MAX = 300.0  # Nodes allow no more.
 class _Client:
     """What Client and AsyncClient have in common."""
 
-    def __init__(
-        self, io: Io, urls: Any, timeout: float, token: Optional[str], certs: Optional[str]
-    ) -> None:
+    def __init__(self, nodes: Nodes, timeout: float) -> None:
         self._timeout = _checked(timeout)
-        self._nodes = Nodes(urls, io, token, certs)
+        self._nodes = nodes
         self._schema: Optional[Schema] = None
 
     def actor(self, type: str, key: str) -> Any:
@@ -101,14 +99,16 @@ class Client(_Client):
         timeout: float = 30,
         token: Optional[str] = None,
         certs: Optional[str] = None,
+        fail_fast: bool = False,
     ) -> None:
         """`nodes` are the URLs of one or more nodes of one cluster.
 
         `timeout` is the time limit of a call in seconds, at most 300. `token` is for clusters with
         permissions. `certs` is a folder with the files ca.crt, tls.crt and tls.key, for nodes with
-        certificates.
+        certificates. With `fail_fast`, a call raises Overloaded instead of waiting for its turn at
+        an overloaded node.
         """
-        super().__init__(BlockingIo(), nodes, timeout, token, certs)
+        super().__init__(Nodes(nodes, BlockingIo(), token, certs, fail_fast), timeout)
 
     def topic(self, type: str, name: str, *, after: str = "") -> Any:
         """Returns a `Topic`. `after` is the id of the last message that was read before."""
@@ -144,9 +144,10 @@ class AsyncClient(_Client):
         timeout: float = 30,
         token: Optional[str] = None,
         certs: Optional[str] = None,
+        fail_fast: bool = False,
     ) -> None:
         """See Client."""
-        super().__init__(AsyncIo(), nodes, timeout, token, certs)
+        super().__init__(Nodes(nodes, AsyncIo(), token, certs, fail_fast), timeout)
 
     def topic(self, type: str, name: str, *, after: str = "") -> Any:
         """Returns an `AsyncTopic`. `after` is the id of the last message that was read before."""

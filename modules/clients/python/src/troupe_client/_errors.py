@@ -35,6 +35,10 @@ class NoAnswer(TroupeError):
     """No node answered within the time limit. The call may have taken effect."""
 
 
+class Overloaded(NoAnswer):
+    """A node has refused the call because of its load. An earlier attempt may have taken effect."""
+
+
 _CLASSES: Dict[int, Type[TroupeError]] = {
     400: BadRequest,
     401: NotAllowed,
@@ -53,7 +57,10 @@ _CLASSES: Dict[int, Type[TroupeError]] = {
 def error_of(status: int, body: bytes) -> TroupeError:
     """Returns the error that an answer describes (RFC 9457)."""
     try:
-        detail = str(json.loads(body)["detail"])
+        problem = json.loads(body)
+        detail = str(problem["detail"])
+        if status == 503 and problem.get("kind") == "overloaded":
+            return Overloaded(detail, status)
     except (ValueError, KeyError, TypeError):  # The answer is not from a node, but from a proxy.
         detail = f"HTTP status {status}"
     return _CLASSES.get(status, TroupeError)(detail, status)

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any, Awaitable, Callable, Dict, List, Optional, Sequence, Set, Tuple, TypeVar
 from urllib.parse import urlsplit
 
-from ._errors import NoAnswer, TroupeError, error_of
+from ._errors import NoAnswer, Overloaded, TroupeError, error_of
 from ._http import Connection
 from ._io import Io
 
@@ -59,13 +59,19 @@ class Nodes:
     """
 
     def __init__(
-        self, urls: Sequence[str], io: Io, token: Optional[str], certs: Optional[str]
+        self,
+        urls: Sequence[str],
+        io: Io,
+        token: Optional[str],
+        certs: Optional[str],
+        fail_fast: bool = False,
     ) -> None:
         if not urls:
             raise ValueError("expected the URL of at least one node")
         if token is not None and not re.fullmatch("[!-~]+", token):
             raise ValueError("token: expected printable ASCII characters without spaces")
         self._io = io
+        self._fail_fast = fail_fast
         self._nodes = [Node(url, certs) for url in urls]
         self._at = random.randrange(len(urls))
         self._headers = {"Authorization": f"Bearer {token}"} if token else {}
@@ -104,11 +110,11 @@ class Nodes:
 
         async def attempt(node: Node) -> bytes:
             left = f"{max(deadline - time.monotonic(), 0.001):.3f}"
-            limit = {**headers, "Request-Timeout": left}
+            limit = headers if self._fail_fast else {**headers, "Request-Timeout": left}
             # The node gets a little longer, so that it can say who was slow.
             return await self._ask(node, method, path, limit, body, deadline + 0.3)
 
-        return await self._repeat(attempt, deadline)
+        return await self._repeat(attempt, deadline, self._fail_fast)
 
     async def stream(self, path: str, headers: Dict[str, str], deadline: float) -> Connection:
         """Reads a path until a node answers. Returns the connection, which then has the answer.
@@ -228,7 +234,9 @@ class Nodes:
         self._put_back(node, connection)
         return answer
 
-    async def _repeat(self, attempt: Callable[[Node], Awaitable[T]], deadline: float) -> T:
+    async def _repeat(
+        self, attempt: Callable[[Node], Awaitable[T]], deadline: float, fail_fast: bool = False
+    ) -> T:
         pause, pause_max = _PAUSE_SECONDS
         tried = 0
         self._notice_fork()
@@ -246,6 +254,8 @@ class Nodes:
                 self._members.add(node)
                 return result
             except NoAnswer as e:
+                if fail_fast and isinstance(e, Overloaded):
+                    raise
                 error = e
                 if e.status == 421 and self._doubted is None:
                     self._doubted = time.monotonic()
