@@ -38,6 +38,7 @@
 #include "troupe/actors/actor_timer.h"
 #include "troupe/actors/any_ref.h"
 #include "troupe/actors/call_scope.h"
+#include "troupe/actors/message_root.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/node_extension.h"
@@ -271,10 +272,7 @@ class ActorBase {
   virtual ~ActorBase() noexcept(false) = default;
 
   virtual capnp::Capability::Server& server() = 0;
-  // If the class is derived from a generated class such as Counter::Actor, returns the id of that
-  // interface. Otherwise returns 0.
-  virtual uint64_t generated_interface() const { return 0; }
-  virtual void SaveState(capnp::AnyPointer::Builder out) const = 0;
+  virtual void SaveState(MessageRoot& out) const = 0;
   virtual void LoadState(capnp::AnyPointer::Reader in) = 0;
 
   // Runs as the first turn of each new object, after Load(). An actor gets a new object at its
@@ -342,14 +340,14 @@ class Actor : public ActorOf<Interface> {
   virtual void Load(typename State::Reader in) = 0;
 
  private:
-  void SaveState(capnp::AnyPointer::Builder out) const final { Save(out.template initAs<State>()); }
+  void SaveState(MessageRoot& out) const final { Save(out.Init<State>()); }
   void LoadState(capnp::AnyPointer::Reader in) final { Load(in.template getAs<State>()); }
 };
 
 template <typename Interface>
 class Actor<Interface, void> : public ActorOf<Interface> {
  private:
-  void SaveState(capnp::AnyPointer::Builder) const final {}
+  void SaveState(MessageRoot&) const final {}
   void LoadState(capnp::AnyPointer::Reader) final {}
 };
 
@@ -360,7 +358,6 @@ using Dispatched = capnp::Capability::Server::DispatchCallResult;
 template <typename Interface, typename State = void>
 class TypedActor : public Actor<Interface, State> {
  public:
-  uint64_t generated_interface() const final { return capnp::typeId<Interface>(); }
   Dispatched dispatchCall(uint64_t interface_id, uint16_t method_id, AnyCall call) final {
     using Base = typename Interface::Actor;
     return Base::Dispatch(static_cast<Base&>(*this), interface_id, method_id, call);

@@ -68,7 +68,6 @@ class AnyRef {
   std::string ToString(const char* interface) const;
 
  private:
-  friend class DirectRead;
   friend class OutCall;
   kj::Own<CallOrigin> origin_;
   ActorId actor_;

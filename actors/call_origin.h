@@ -12,6 +12,7 @@
 #include "kj/refcount.h"
 #include "troupe/actors/call_metadata.h"
 #include "troupe/actors/names/actor_id.h"
+#include "troupe/rpc/payload.h"
 #include "troupe/runtime/ids.h"
 
 namespace troupe {
@@ -44,8 +45,16 @@ struct CallOptions {
   absl::Duration TimeLimit() const { return deadline.value_or(kDeadlineDefault); }
 };
 
-class DirectRead;
-class Payload;
+// A call that has just been made. It has `results` already, unless `later` is set.
+struct StartedCall {
+  Payload results = {};
+  kj::Maybe<kj::Promise<Payload>> later = nullptr;
+
+  kj::Promise<Payload> AsPromise() && {
+    KJ_IF_MAYBE (promise, later) return kj::mv(*promise);
+    return std::move(results);
+  }
+};
 
 class CallOrigin : public kj::Refcounted {
  public:
@@ -57,9 +66,11 @@ class CallOrigin : public kj::Refcounted {
                                     uint16_t method_id, Payload params,
                                     const CallOptions& options) = 0;
 
-  // Runs a $readOnly method without a message, if that is possible (calls/direct_read.h). Returns
-  // false if the call must be made by Call().
-  virtual bool ReadDirectly(DirectRead&) { return false; }
+  // Like Call(), but needs no promise for a one-way call, or one that ends at once.
+  virtual StartedCall Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
+                            Payload params, const CallOptions& options) {
+    return {.later = Call(target, interface_id, method_id, std::move(params), options)};
+  }
 
   // Called instead of Call() if the parameters could not be encoded. Reports the error `why` in the
   // same way as Call() reports errors.

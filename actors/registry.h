@@ -52,6 +52,11 @@ struct ActorType {
   const NodeExtensions* extensions = nullptr;        // Those of the node.
   capnp::InterfaceSchema interface;
   std::optional<capnp::StructSchema> state;  // The struct for the state, if the actor has one.
+
+  const MethodInfo* FindMethod(uint64_t interface_id, uint16_t method_id) const {  // Or null.
+    const auto found = methods.find({interface_id, method_id});
+    return found == methods.end() ? nullptr : &found->second;
+  }
 };
 
 // True if `ActorClass` overrides OnActivate(), also if the override is private. False only if the

@@ -20,9 +20,9 @@ constexpr int kFramesAtOnce = 16;
 // A stream that has collected this many frames writes them at once. The peer can then work on them
 // while this side makes the next frames. Otherwise the two would take turns, and one would be idle.
 constexpr int kFramesPerWrite = 48;
-// How fast two clocks may drift apart: 0.5 ms per second. Normal quartz clocks drift only a tenth
-// as fast.
-constexpr double kClockDrift = 500e-6;
+// How fast two clocks may drift apart: by one part in so many. Normal quartz clocks drift only a
+// tenth as fast.
+constexpr int64_t kClockDrift = 2000;
 
 struct Prefix {
   uint32_t header_words;
@@ -39,7 +39,6 @@ FrameStream::FrameStream(kj::Own<kj::AsyncIoStream> stream, Clock& clock, ReadWh
     : stream_(kj::mv(stream)),
       clock_(clock),
       reads_(reads),
-      flushing_(kj::Promise<void>(kj::READY_NOW).fork()),
       chunk_(kj::atomicRefcounted<ReadChunk>(kChunkBytes / kWord)) {}
 
 FrameStream::~FrameStream() noexcept(false) = default;
@@ -97,48 +96,38 @@ void FrameStream::SendPreamble(kj::ArrayPtr<const kj::byte> preamble) {
 
 void FrameStream::ScheduleFlush() {
   if (counted_) counted_->out.Hold(backlog());
-  if (++gathered_frames_ >= kFramesPerWrite && writing_.size() == 0) {
-    early_write_ = kj::evalNow([this] { return WriteGathered(); }).eagerlyEvaluate(nullptr);
-  }
-  if (flush_scheduled_) return;
-  flush_scheduled_ = true;
-  // Writes at the end of this turn of the event loop, so that one write sends all frames of the
-  // turn.
-  flushing_ = flushing_.addBranch()
-                  .then([this] { return kj::evalLast([this] { return Flush(); }); })
-                  .catch_([this](kj::Exception&&) {
-                    broken_ = true;  // Run() reports the error.
-                    gathering_.Clear();
-                    writing_.Clear();
-                  })
-                  .fork();
-  // Nobody has to wait for `flushing_`, because KJ runs a forked promise by itself. Replacing the
-  // previous `flushing_` above does not cancel its flush, because the new promise waits for it.
+  ++gathered_frames_ >= kFramesPerWrite ? WriteGathered() : flush_.RequestLast();
 }
 
-kj::Promise<void> FrameStream::Flush() {
-  KJ_IF_MAYBE (write, early_write_) {
-    auto flushed = write->then([this] { return Flush(); });
-    early_write_ = nullptr;
-    return flushed;
-  }
-  flush_scheduled_ = false;
-  if (broken_ || gathering_.size() == 0) return kj::READY_NOW;
-  return WriteGathered();
-}
-
-kj::Promise<void> FrameStream::WriteGathered() {
+void FrameStream::WriteGathered() {
+  if (writing_.size() > 0 || gathering_.size() == 0) return;
   gathered_frames_ = 0;
   std::swap(writing_, gathering_);
-  return writing_.WriteTo(*stream_).then([this] {
-    if (!counted_) return writing_.Clear();
-    writing_.Clear(PeerBuffers::kUncountedBytes);
-    counted_->out.Hold(0);  // The peer reads, so the rest is a new transfer.
-    counted_->out.Hold(backlog());
+  std::swap(await_writing_, await_gathering_);
+  if (broken_) return OnWritten();
+  auto written = kj::evalNow([this] { return writing_.WriteTo(*stream_); });
+  if (IsReadyNow(written)) return OnWritten();
+  write_ = written.then([this] { OnWritten(); }).eagerlyEvaluate([this](kj::Exception&&) {
+    broken_ = true;  // Run() reports the error.
+    OnWritten();
   });
 }
 
-kj::Promise<void> FrameStream::Flushed() { return flushing_.addBranch(); }
+void FrameStream::OnWritten() {
+  for (auto& waiter : std::exchange(await_writing_, {})) waiter->fulfill();
+  if (gathering_.size() > 0) flush_.RequestLast();
+  if (!counted_) return writing_.Clear();
+  writing_.Clear(PeerBuffers::kUncountedBytes);
+  counted_->out.Hold(0);  // The peer reads, so the rest is a new transfer.
+  counted_->out.Hold(backlog());
+}
+
+kj::Promise<void> FrameStream::Flushed() {
+  if (backlog() == 0) return kj::READY_NOW;
+  auto written = kj::newPromiseAndFulfiller<void>();
+  (gathering_.size() > 0 ? await_gathering_ : await_writing_).push_back(kj::mv(written.fulfiller));
+  return kj::mv(written.promise);
+}
 
 kj::Promise<void> FrameStream::NextSend() {
   auto paf = kj::newPromiseAndFulfiller<void>();
@@ -171,16 +160,15 @@ void FrameStream::EnsureRoom(size_t frame_words) {
 absl::Duration FrameStream::TransitOf(uint32_t sent_ms) {
   const absl::Time now = clock_.Now();
   if (first_received_ == absl::InfinitePast()) {
-    first_received_ = judged_ = now;
+    first_received_ = now;
     least_lag_ms_ = 0 - sent_ms;
   }
-  const auto received_ms = static_cast<uint32_t>(absl::ToInt64Milliseconds(now - first_received_));
-  const auto drift_ms = absl::ToInt64Milliseconds((now - judged_) * kClockDrift);
-  if (drift_ms > 0) {
+  const int64_t received_ms = absl::ToInt64Milliseconds(now - first_received_);
+  if (const int64_t drift_ms = (received_ms - judged_ms_) / kClockDrift; drift_ms > 0) {
     least_lag_ms_ += static_cast<uint32_t>(drift_ms);
-    judged_ = now;
+    judged_ms_ = received_ms;
   }
-  const uint32_t lag_ms = received_ms - sent_ms;
+  const uint32_t lag_ms = static_cast<uint32_t>(received_ms) - sent_ms;
   const auto late_ms = static_cast<int32_t>(lag_ms - least_lag_ms_);
   if (late_ms >= 0) return absl::Milliseconds(late_ms);
   least_lag_ms_ = lag_ms;
@@ -218,54 +206,63 @@ kj::Own<Frame> FrameStream::NextFrame(size_t bytes_max) {
                          kj::arrayPtr(body + prefix.header_words, prefix.payload_words));
 }
 
-// At the end of the stream, resolves without raising bytes_read_.
-kj::Promise<void> FrameStream::ReadMore() {
+kj::Promise<size_t> FrameStream::ReadMore() {
   if (parsed_bytes_ == filled_bytes_ && !chunk_->isShared()) {
     parsed_bytes_ = filled_bytes_ = 0;  // No frame uses the chunk any more, so read into it again.
   }
   EnsureRoom(0);
   auto* base = reinterpret_cast<kj::byte*>(chunk_->words().begin());
   const size_t room = chunk_->words().size() * kWord - filled_bytes_;
-  return stream_->tryRead(base + filled_bytes_, 1, room).then([this](size_t bytes) {
-    KJ_REQUIRE(bytes > 0 || filled_bytes_ == parsed_bytes_, "the stream ended within a frame");
-    filled_bytes_ += bytes;
-    bytes_read_ += bytes;
-  });
+  return stream_->tryRead(base + filled_bytes_, 1, room);
+}
+
+// Returns false at the end of the stream.
+bool FrameStream::OnRead(size_t bytes) {
+  KJ_REQUIRE(bytes > 0 || filled_bytes_ == parsed_bytes_, "the stream ended within a frame");
+  filled_bytes_ += bytes;
+  bytes_read_ += bytes;
+  return bytes > 0;
 }
 
 kj::Promise<kj::Own<Frame>> FrameStream::ReadOne(size_t bytes_max) {
   auto frame = NextFrame(bytes_max);
   if (frame.get() != nullptr) return kj::mv(frame);
-  return ReadMore().then([this, bytes_max, before = bytes_read_]() -> kj::Promise<kj::Own<Frame>> {
-    if (bytes_read_ == before) return KJ_EXCEPTION(DISCONNECTED, "end of stream");
+  return ReadMore().then([this, bytes_max](size_t bytes) -> kj::Promise<kj::Own<Frame>> {
+    if (!OnRead(bytes)) return KJ_EXCEPTION(DISCONNECTED, "end of stream");
     return ReadOne(bytes_max);
   });
 }
 
-kj::Promise<void> FrameStream::ReadLoop(FrameSink& sink) {
+Task<void> FrameStream::ReadLoop(FrameSink& sink) {
+  for (;;) {
+    if (!TakeFrames(sink)) {
+      auto read = Settled(ReadMore());
+      auto bytes = co_await read;
+      if (!bytes.ok()) co_await Fail(kj::mv(bytes.exception()));
+      if (!OnRead(bytes.value())) co_return;
+    } else {
+      Task<void> pause = *std::exchange(pause_, std::nullopt);
+      co_await pause;
+    }
+  }
+}
+
+// Returns false if more bytes are needed. Otherwise sets `pause_`.
+bool FrameStream::TakeFrames(FrameSink& sink) {
   // Stops reading while the peer does not read our answers. Checks MayRead() after every frame,
   // because many small requests can have large answers.
   for (int taken = 0; taken < kFramesAtOnce && MayRead(); ++taken) {
     auto frame = NextFrame(kFrameBytesMax);
-    if (frame.get() == nullptr) {
-      return ReadMore().then([this, &sink, before = bytes_read_]() -> kj::Promise<void> {
-        if (bytes_read_ == before) return kj::READY_NOW;
-        return ReadLoop(sink);
-      });
-    }
+    if (frame.get() == nullptr) return false;
     sink.OnFrame(kj::mv(frame));
-    KJ_IF_MAYBE (pause, pause_) {
-      auto resumed = pause->then([this, &sink] { return ReadLoop(sink); });
-      pause_ = nullptr;
-      return resumed;
-    }
+    if (pause_) return true;
   }
-  auto ready = MayRead() ? kj::evalLater([] {}) : Flushed();
-  return ready.then([this, &sink] { return ReadLoop(sink); });
+  pause_ = MayRead() ? ReadyNow() : Flushed();
+  return true;
 }
 
 kj::Promise<void> FrameStream::Run(FrameSink& sink) {
-  auto read = kj::evalNow([this, &sink] { return ReadLoop(sink); });
+  kj::Promise<void> read = ReadLoop(sink);
   if (counted_) {
     read = read.exclusiveJoin(counted_->ended.catch_(
         [](kj::Exception&& e) -> kj::Promise<void> { return Disconnected(Words(e)); }));

@@ -9,9 +9,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/time/time.h"
+#include "capnp/any.h"
 #include "capnp/message.h"
 #include "capnp/serialize.h"
 #include "kj/async-io.h"
@@ -22,6 +25,9 @@
 #include "troupe/rpc/peer_buffers.h"
 #include "troupe/rpc/send_buffer.h"
 #include "troupe/runtime/clock.h"
+#include "troupe/runtime/deferred.h"
+#include "troupe/runtime/recycled.h"
+#include "troupe/runtime/task.h"
 
 namespace troupe {
 
@@ -45,7 +51,7 @@ class ReadChunk : public kj::AtomicRefcounted {
 
 // One received frame. A frame may move to another thread, but only one thread at a time may read
 // it.
-class Frame {
+class Frame : public Recycled {
  public:
   // Cap'n Proto's traversal limit for a frame's header, as a multiple of the header's size. It
   // protects against a short header that claims to contain very long lists.
@@ -69,7 +75,12 @@ class Frame {
   // root. If the receiver of the frame does not catch this exception, the link ends.
   template <typename T>
   typename T::Reader header() {
-    return header_.getRoot<T>();
+    if constexpr (std::is_same_v<T, capnp::AnyPointer>) {
+      return header_.getRoot<T>();
+    } else {
+      if (!root_) root_ = header_.getRoot<capnp::AnyStruct>();
+      return root_->as<T>();
+    }
   }
 
   // The payload, a whole Cap'n Proto message in standard framing; empty if there is none.
@@ -81,6 +92,7 @@ class Frame {
   kj::Own<ReadChunk> chunk_;
   kj::ArrayPtr<const capnp::word> payload_;
   capnp::FlatArrayMessageReader header_;
+  std::optional<capnp::AnyStruct::Reader> root_;
 };
 
 // Receives the frames that arrive on a stream. An exception thrown by OnFrame ends the stream.
@@ -142,12 +154,14 @@ class FrameStream {
   void BeginFrame(uint16_t kind, size_t header_words, size_t payload_words);
   void AppendMessage(capnp::MessageBuilder& message);
   void ScheduleFlush();
-  kj::Promise<void> Flush();
-  kj::Promise<void> WriteGathered();
-  kj::Promise<void> ReadMore();
+  void WriteGathered();
+  void OnWritten();
+  kj::Promise<size_t> ReadMore();
+  bool OnRead(size_t bytes);
   kj::Own<Frame> NextFrame(size_t bytes_max);  // Null when more bytes are needed.
   void EnsureRoom(size_t frame_words);
-  kj::Promise<void> ReadLoop(FrameSink& sink);
+  Task<void> ReadLoop(FrameSink& sink);
+  bool TakeFrames(FrameSink& sink);
   bool MayRead() const { return reads_ == ReadWhen::kAlways || backlog() <= kBacklogPause; }
 
   kj::Own<kj::AsyncIoStream> stream_;
@@ -163,14 +177,15 @@ class FrameStream {
   SendBuffer gathering_;
   SendBuffer writing_;
   int gathered_frames_ = 0;
-  kj::Maybe<kj::Promise<void>> early_write_;  // A write that began before Flush() was due.
-  bool flush_scheduled_ = false;
+  // Those who wait in Flushed() for each of the two buffers.
+  std::vector<kj::Own<kj::PromiseFulfiller<void>>> await_gathering_, await_writing_;
+  kj::Promise<void> write_ = nullptr;
+  Deferred flush_{[this] { WriteGathered(); }};
   bool broken_ = false;
   absl::Time first_sent_ = absl::InfinitePast();
-  kj::ForkedPromise<void> flushing_;
   kj::Own<kj::PromiseFulfiller<void>> awaits_send_;
 
-  kj::Maybe<kj::Promise<void>> pause_;
+  std::optional<Task<void>> pause_;
   kj::Own<ReadChunk> chunk_;
   size_t filled_bytes_ = 0;  // Bytes received into chunk_.
   size_t parsed_bytes_ = 0;
@@ -181,7 +196,7 @@ class FrameStream {
   // The smallest difference so far between a frame's receive time and its send time. Both times are
   // in milliseconds since the first frame.
   uint32_t least_lag_ms_ = 0;
-  absl::Time judged_ = absl::InfinitePast();
+  int64_t judged_ms_ = 0;
 };
 
 }  // namespace troupe

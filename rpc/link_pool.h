@@ -15,7 +15,7 @@
 #include "kj/async.h"
 #include "kj/vector.h"
 #include "troupe/rpc/link.h"
-#include "troupe/runtime/destroy_later.h"
+#include "troupe/runtime/deferred.h"
 
 namespace troupe {
 
@@ -101,7 +101,7 @@ class LinkPool final : private Link::Receiver {
   // at once, because one of them may be running the current code.
   kj::Vector<kj::Own<Link>> retired_links_;
   kj::Vector<kj::Promise<void>> retired_tasks_;
-  Sweep sweep_{[this] {
+  Deferred sweep_{[this] {
     retired_links_.clear();
     retired_tasks_.clear();
   }};

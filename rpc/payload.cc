@@ -1,5 +1,7 @@
 #include "troupe/rpc/payload.h"
 
+#include <algorithm>
+#include <array>
 #include <cstring>
 
 #include "troupe/rpc/frame_stream.h"
@@ -7,9 +9,29 @@
 
 namespace troupe {
 
+template <size_t kCount>
+static std::shared_ptr<void> SharedWords() {
+  return std::allocate_shared_for_overwrite<std::array<uint64_t, kCount>>(Recycler<char>());
+}
+
+// An array of a fixed size is much cheaper to make and to destroy.
+std::shared_ptr<void> SharedWords(size_t count) {
+  if (count <= 9) return SharedWords<9>();
+  if (count <= 21) return SharedWords<21>();
+  if (count <= 37) return SharedWords<37>();
+  return std::make_shared_for_overwrite<uint64_t[]>(count);
+}
+
+Payload Payload::Copy(kj::ArrayPtr<const capnp::word> from) {
+  auto words = SharedWords(from.size());
+  std::copy(from.asBytes().begin(), from.asBytes().end(), static_cast<kj::byte*>(words.get()));
+  const kj::ArrayPtr view(static_cast<const capnp::word*>(words.get()), from.size());
+  return Payload(std::move(words), view);
+}
+
 Payload Payload::Of(capnp::MessageBuilder& message) {
   const size_t size = capnp::computeSerializedSizeInWords(message);
-  auto words = std::make_shared_for_overwrite<uint64_t[]>(size);
+  auto words = SharedWords(size);
   const kj::ArrayPtr view(reinterpret_cast<const capnp::word*>(words.get()), size);
   WriteFramed(message,
               [to = reinterpret_cast<char*>(words.get())](const void* data, size_t bytes) mutable {
@@ -21,7 +43,7 @@ Payload Payload::Of(capnp::MessageBuilder& message) {
 
 Payload Payload::Of(kj::Own<Frame> frame) {
   const auto view = frame->payload();
-  return Payload(std::make_shared<kj::Own<Frame>>(kj::mv(frame)), view);
+  return Payload(std::allocate_shared<kj::Own<Frame>>(Recycler<char>(), kj::mv(frame)), view);
 }
 
 }  // namespace troupe

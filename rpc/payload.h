@@ -6,6 +6,7 @@
 #pragma once
 
 #include <memory>
+#include <string_view>
 #include <utility>
 
 #include "capnp/message.h"
@@ -13,10 +14,14 @@
 #include "kj/array.h"
 #include "kj/memory.h"
 #include "troupe/rpc/words.h"
+#include "troupe/runtime/recycled.h"
 
 namespace troupe {
 
 class Frame;
+
+// Returns memory for so many words, which is not cleared.
+std::shared_ptr<void> SharedWords(size_t count);
 
 class Payload {
  public:
@@ -38,10 +43,11 @@ class Payload {
 
   // Copies the bytes. Use this for a received payload that is kept for long. A payload made with
   // Of() would keep the frame's whole read buffer in memory.
-  static Payload Copy(kj::ArrayPtr<const capnp::word> from) { return Own(CopyWords(from)); }
+  static Payload Copy(kj::ArrayPtr<const capnp::word> from);
 
   bool empty() const { return words_.size() == 0; }
   kj::ArrayPtr<const capnp::word> words() const { return words_; }
+  std::string_view bytes() const { return {words_.asChars().begin(), size_bytes()}; }
   size_t size_bytes() const { return words_.size() * sizeof(capnp::word); }
 
  private:

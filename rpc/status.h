@@ -59,10 +59,10 @@ kj::Exception CalleeError(kj::Exception::Type type, std::string_view text);
 // of throwing it, because a throw costs much more.
 kj::Exception TroupeError(kj::Exception::Type type, std::string_view text,
                           ErrorCode code = ErrorCode::kNone);
-kj::Exception Failed(std::string_view text, ErrorCode code = ErrorCode::kNone);
-kj::Exception Overloaded(std::string_view text, ErrorCode code = ErrorCode::kNone);
-kj::Exception Disconnected(std::string_view text);
-kj::Exception Unimplemented(std::string_view text);
+[[gnu::cold]] kj::Exception Failed(std::string_view text, ErrorCode code = ErrorCode::kNone);
+[[gnu::cold]] kj::Exception Overloaded(std::string_view text, ErrorCode code = ErrorCode::kNone);
+[[gnu::cold]] kj::Exception Disconnected(std::string_view text);
+[[gnu::cold]] kj::Exception Unimplemented(std::string_view text);
 // Has the type and the code of `cause`, and its message after `prefix`.
 kj::Exception WithPrefix(std::string_view prefix, const kj::Exception& cause);
 

@@ -1,4 +1,4 @@
-// Hides the differences between Cap'n Proto 0.x and 1.x in the parts of KJ that TaskFrame uses. No
+// Hides the differences between Cap'n Proto 0.x and 1.x in the parts of KJ that troupe extends. No
 // other file of runtime/ depends on the version of Cap'n Proto.
 #pragma once
 

@@ -52,16 +52,20 @@ class Log {
  public:
   Log(LogSink& sink, std::string node) : sink_(&sink), node_(std::move(node)) {}
 
-  void Debug(std::string_view event, std::initializer_list<LogField> fields = {}) const {
+  [[gnu::cold]] void Debug(std::string_view event,
+                           std::initializer_list<LogField> fields = {}) const {
     Write(LogLevel::kDebug, event, fields);
   }
-  void Info(std::string_view event, std::initializer_list<LogField> fields = {}) const {
+  [[gnu::cold]] void Info(std::string_view event,
+                          std::initializer_list<LogField> fields = {}) const {
     Write(LogLevel::kInfo, event, fields);
   }
-  void Warning(std::string_view event, std::initializer_list<LogField> fields = {}) const {
+  [[gnu::cold]] void Warning(std::string_view event,
+                             std::initializer_list<LogField> fields = {}) const {
     Write(LogLevel::kWarning, event, fields);
   }
-  void Error(std::string_view event, std::initializer_list<LogField> fields = {}) const {
+  [[gnu::cold]] void Error(std::string_view event,
+                           std::initializer_list<LogField> fields = {}) const {
     Write(LogLevel::kError, event, fields);
   }
   bool debug_enabled() const { return sink_->Wants(LogLevel::kDebug); }

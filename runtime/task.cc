@@ -55,11 +55,26 @@ void TaskFrameBase::destroy() {
   }
 }
 
-void TaskFrameBase::unhandled_exception() noexcept {
-  KJ_IF_MAYBE (exception, kj::runCatchingExceptions([]() { throw; })) {
-    result_.addException(kj::mv(*exception));
-  }
+kj::Exception CaughtException() {
+  auto caught = kj::runCatchingExceptions([] { throw; });
+  return kj::mv(KJ_ASSERT_NONNULL(caught));
 }
+
+void TaskFrameBase::unhandled_exception() noexcept { result_.addException(CaughtException()); }
+
+class ReadyNode final : public FrameNode {
+ public:
+  void destroy() override {}
+  void onReady(kj::_::Event* event) noexcept override {
+    if (event != nullptr) event->armBreadthFirst();
+  }
+  void get(kj::_::ExceptionOrValue& output) noexcept override {
+    output.as<kj::_::Void>().value = kj::_::Void();
+  }
+  void tracePromise(kj::_::TraceBuilder&, bool) override {}
+};
+
+static constinit ReadyNode ready_node;  // Has no state, so all threads share it.
 
 void TaskFrameBase::EndWith(kj::Exception&& exception) noexcept {
   result_.addException(kj::mv(exception));
@@ -111,7 +126,13 @@ troupe::Task<void> troupe::internal::AsCurrentCode(kj::Promise<void>& promise) {
   if (!outcome.ok()) co_await Fail(kj::mv(outcome.exception()));
 }
 
+kj::Promise<void> troupe::ReadyNow() {
+  return kj::_::PromiseNode::to<kj::Promise<void>>(
+      internal::OwnNode(internal::ready_node, kj::NullDisposer::instance));
+}
+
 bool troupe::IsReadyNow(kj::Promise<void>& promise) {
+  if (&kj::_::PromiseNode::from(promise) == &internal::ready_node) return true;
   const auto type_of = [](kj::Promise<void>& of) {
     const kj::_::PromiseNode& node = kj::_::PromiseNode::from(of);
     return &typeid(node);

@@ -45,12 +45,14 @@
 
 namespace troupe {
 
+kj::Promise<void> ReadyNow();  // Like kj::READY_NOW, but allocates nothing.
+
 template <typename T>
 class [[nodiscard]] Task {
  public:
   using promise_type = internal::TaskFrame<T>;
 
-  Task(decltype(kj::READY_NOW) now) requires std::is_void_v<T> : Task(kj::Promise<void>(now)) {}
+  Task(decltype(kj::READY_NOW)) requires std::is_void_v<T> : Task(ReadyNow()) {}
   Task(kj::Promise<T>&& promise) : node_(kj::_::PromiseNode::from(kj::mv(promise))) {}
   Task(Task&&) noexcept = default;
   Task& operator=(Task&&) = default;
@@ -77,10 +79,12 @@ class [[nodiscard]] Task {
   internal::TaskFrame<T>* frame_ = nullptr;  // Null if the task was made from a promise.
 };
 
-// Returns true if `promise` was made from kj::READY_NOW.
+// Returns true if `promise` was made from kj::READY_NOW, or by ReadyNow().
 bool IsReadyNow(kj::Promise<void>& promise);
 
 namespace internal {
+[[gnu::cold]] kj::Exception CaughtException();  // Only within a catch block.
+
 // Takes `promise`, whose continuations then count as the UserCode that runs now.
 Task<void> AsCurrentCode(kj::Promise<void>& promise);
 // Returns the code of the nearest task that waits for the event which this thread's loop is
@@ -93,9 +97,15 @@ UserCode CodeThatAwaitsThisEvent();
 template <typename Work>
 kj::Promise<void> RunAs(UserCode code, Work&& work) {
   const UserCode::Scope scope(std::move(code));
-  kj::Promise<void> running = kj::evalNow([&]() -> kj::Promise<void> { return work(); });
-  if (IsReadyNow(running)) return running;
-  return internal::AsCurrentCode(running);
+  kj::Promise<void> running = [&]() -> kj::Promise<void> {
+    try {
+      return work();
+    } catch (...) {
+      return internal::CaughtException();
+    }
+  }();
+  if (!IsReadyNow(running)) running = internal::AsCurrentCode(running);
+  return running;
 }
 
 // The return type of functions that take a lambda. Store the NamedTask in a variable before you

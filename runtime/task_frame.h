@@ -17,6 +17,7 @@
 #include "kj/exception.h"
 #include "kj/memory.h"
 #include "troupe/runtime/kj_version.h"
+#include "troupe/runtime/recycled.h"
 #include "troupe/runtime/user_code.h"
 
 namespace troupe {
@@ -61,7 +62,7 @@ class AwaitedNode {
   kj::_::ExceptionOrValue& result_;
 };
 
-class TaskFrameBase : public FrameNode, public FrameEvent {
+class TaskFrameBase : public FrameNode, public FrameEvent, public Recycled {
  public:
   TaskFrameBase(std::coroutine_handle<> handle, kj::_::ExceptionOrValue& result)
       : handle_(handle), result_(result) {}

@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/cut_turn.h"
 #include "troupe/actors/activation/turn.h"
-#include "troupe/actors/calls/direct_read.h"
 #include "troupe/actors/calls/interception.h"
 #include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/status.h"
@@ -94,7 +93,7 @@ void Activation::Stop() {
 
 // ---- Calls that arrive
 
-bool Activation::Deliver(kj::Own<InboundCall>& call) {
+bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
   if (self_.stopped) return false;
   if (unfit()) {
     call->Finish(
@@ -163,8 +162,12 @@ bool Activation::Deliver(kj::Own<InboundCall>& call) {
     turn_->nested.Run();
     return true;
   }
-  mailbox_.Put(kj::mv(call));
-  NoteArrival();
+  if (!self_.shard.moving() && MayRunAtOnce(now, read_only)) {
+    RunAtOnce(now, [&] { RunCall(kj::mv(call)); });
+  } else {
+    mailbox_.Put(kj::mv(call));
+    NoteArrival();
+  }
   return true;
 }
 
@@ -207,22 +210,6 @@ void Activation::DeliverAskState(kj::Own<InboundCall> call) {
   calls_.FinishWhenSafe(kept_.open() ? HoldKind::kOutgoing : HoldKind::kAnswer, kj::mv(call),
                         std::move(out));
   KeepLooking();
-}
-
-bool Activation::MayReadDirectly(const DirectRead& read) const {
-  const bool free = pace_ == Pace::kFree && turn_ == nullptr && mailbox_.empty() && !tentative();
-  if (!free || !object_.ready || self_.stopped || leaving() || self_.supervisor != nullptr)
-    return false;
-  return !resumer_.has_turns() && kept_.reads < kReadersMax && self_.type.interceptors->empty() &&
-         !TooDeep() && !self_.worker.quarantine().Concerns(self_.id) &&
-         object_.get()->generated_interface() == read.generated_interface;
-}
-
-void Activation::ReadDirectly(DirectRead& read, absl::Time latest) {
-  self_.used = kept_.has_local_calls = true;
-  KeepLooking();
-  reads_.StartDirect(read, latest);
-  if (!mailbox_.empty()) RunReady();  // The method may have caused calls to this actor.
 }
 
 bool Activation::Waits(const ChainLink& link) const {

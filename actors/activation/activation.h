@@ -3,15 +3,15 @@
 //
 // Used on one event loop only. Turns follow docs/protocol.md P6. Turns that may change the actor
 // run one at a time. $readOnly methods may run at the same time, but never beside a turn that may
-// change the actor. Turns start in order of arrival. A turn that has begun goes on even if the link
-// to its caller is lost. The actor's state is encoded at the end of each turn, so a turn that fails
-// undoes only its own changes. The actor's object is created when a turn needs it, and destroyed
-// when the actor is idle or a turn has failed. The activation itself stays for longer if the actor
-// has failed lately, because it counts these failures, and suspends the actor if there are too
-// many.
+// change the actor. Turns start in the order of the Mailbox. A turn that has begun goes on even if
+// the link to its caller is lost. The actor's state is encoded at the end of each turn, so a turn
+// that fails undoes only its own changes. The actor's object is created when a turn needs it, and
+// destroyed when the actor is idle or a turn has failed. The activation itself stays for longer if
+// the actor has failed lately, because it counts these failures, and suspends the actor if there
+// are too many.
 //
 // A call passes through these parts:
-//   Deliver()     refuses the call, or puts it into the Mailbox
+//   Deliver()     refuses the call, runs it at once, or puts it into the Mailbox
 //   RunReady()    picks what runs next
 //   ReadTurns     runs a $readOnly method
 //   Turn          runs any other method on the ActorObject; CallOrigins sends the calls it makes
@@ -80,12 +80,11 @@ class Activation final : private ActorTurns,
   // Takes a call: runs, queues, answers or refuses it. Returns false, and leaves `call` as it is,
   // if the activation has ended, or if the Quarantine holds
   // the method. The call must then be sent again later.
-  bool Deliver(kj::Own<InboundCall>& call);
-  // A direct read is a $readOnly call from the same shard that skips the mailbox. MayReadDirectly()
-  // returns true if the actor can run `read` now. ReadDirectly() runs it, and fails it if it has
-  // not ended by the time `latest`.
-  bool MayReadDirectly(const DirectRead& read) const;
-  void ReadDirectly(DirectRead& read, absl::Time latest);
+  bool Deliver(absl::Time now, kj::Own<InboundCall>& call);
+  // RunDirectly() needs that MayRunDirectly() has just returned true.
+  bool MayRunDirectly(absl::Time now, const MethodInfo& method, const CallMetadata& metadata);
+  void RunDirectly(DirectCall& call);
+
   // Each call carries a list of the turns that wait for its answer. `link` is an entry of such a
   // list, and names a turn of this actor. Returns true if that turn is still running.
   bool Waits(const ChainLink& link) const;
@@ -115,6 +114,7 @@ class Activation final : private ActorTurns,
       kDue,     // The shard calls Look() at its next check of deadlines.
       kPaused,  // The shard calls Look() at the time that Look() has returned.
     } state = kUnlisted;
+    absl::Time idle_end = absl::InfiniteFuture();  // When the shard looks whether it is still idle.
     bool listed() const { return state != kUnlisted; }
   } looked_after;
 
@@ -179,14 +179,25 @@ class Activation final : private ActorTurns,
   std::string Running() const;
   std::string WhoHolds() const;
 
+  // ---- activation_at_once.cc: calls to a free actor
+  bool IsFree() const;
+  bool MayRunAtOnce(absl::Time now, bool read_only);
+  void RunAtOnce(absl::Time now, absl::FunctionRef<void()> start);
+  void StartMutating(DirectCall& call);
+  const InboundCall* CallOfTurn();
+
   // ---- activation_turns.cc: turns that may change the actor
   void BeginTurn(TurnKind kind, UserCode code, absl::Time deadline);
   void BeginOwnTurn(TurnKind kind, const char* place, Id128 id,
                     const std::vector<ChainLink>& callers, absl::Time deadline);
   void StartMutating(kj::Own<InboundCall> call);
+  void AwaitMethod(kj::Promise<void> running);
   void EndMutating(kj::Maybe<kj::Exception> failure);
   bool MayRunTwice(const InboundCall& call) const;
   void AnswerTurn(kj::Maybe<kj::Exception> failure);
+  struct ClosedTurn;
+  void Answer(kj::Own<InboundCall> call, CallOutcome&& outcome, kj::Maybe<kj::Exception>& failure,
+              const ClosedTurn& turn);
   void StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise<void>()> work,
                 TableId part = 0, int64_t note = 0);
   void EndOwn(kj::Maybe<kj::Exception> failure);

@@ -68,7 +68,7 @@ void Activation::CheckDeadlines(absl::Time now) {
     });
   }
   if (turn_ && turn_->call.get() && turn_->call->deadline() <= now) {
-    if (self_.mutations.cancel_ends_turn) return EndMutating(Failed("cancelled"));
+    if (self_.mutations.cancel_ends_turn) return EndOpenTurn(Failed("cancelled"));
     SayStillRunning(self_, *turn_->call);
   }
   if (turn_) turn_->nested.CheckDeadlines(now, [this] { return Running(); });

@@ -11,8 +11,10 @@
 #include "troupe/actors/activation/activation_worker.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/names/actor_id.h"
+#include "troupe/actors/names/actor_view.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/membership/map/cluster_state.h"
+#include "troupe/runtime/recycled.h"
 
 namespace troupe {
 
@@ -42,7 +44,7 @@ class ActivationShard {
   // on which it depends. `kind` selects these changes. Then runs done(true), possibly at once. Runs
   // done(false) instead if this copy of the shard has stopped serving calls. For the answer to a
   // $readOnly call, pass as `ticket` what StartRead() returned when the call began.
-  using Done = kj::Function<void(bool ok)>;
+  using Done = Callback<bool>;
   virtual void Hold(const ActorId& actor, HoldKind kind, HoldScope scope, ReadTicket ticket,
                     Done done) = 0;
   // Called before `actor` calls or answers another actor of this shard, which thereby sees changes
@@ -77,9 +79,12 @@ class ActivationShard {
   // Returns true if a running method of an actor in this shard may be waiting for one of the calls
   // in `mailbox`.
   virtual bool TurnsNeed(const Mailbox& mailbox) const = 0;
-  // Returns the activation of `actor` if a read that starts at `now` may run there directly, as far
-  // as the shard is concerned (calls/direct_read.h). Otherwise returns null.
-  virtual Activation* FindForDirectRead(const ActorId& actor, absl::Time now) = 0;
+  // For direct_call.h. The first returns null unless the actor is active here, and the second says
+  // whether another actor may call it now. OpenNewestAsk() hands over the letter that was just
+  // made.
+  virtual Activation* FindForDirectCall(ActorView actor) = 0;
+  virtual bool AdmitsDirectCall(absl::Time now, const MethodInfo& method) = 0;
+  virtual kj::Own<InboundCall> OpenNewestAsk() = 0;
   // Registers the activation for deadline checks. The shard calls activation.Look() at its next
   // check. Each Look() returns the time at which the shard must call it again.
   virtual void LookAfter(Activation& activation) = 0;

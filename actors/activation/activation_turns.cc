@@ -49,9 +49,7 @@ const char* PlaceOf(TurnKind kind) {
 void Activation::BeginTurn(TurnKind kind, UserCode code, absl::Time deadline) {
   turn_ = std::make_unique<Turn>(NestedCalls::Parts{self_, kept_, calls_, origins_, object_});
   refused_for_memory_ = false;
-  kept_.turn = std::make_unique<KeptState::OpenTurn>();
-  kept_.turn->kind = kind;
-  kept_.turn->code = std::move(code);
+  kept_.turn = std::make_unique<KeptState::OpenTurn>(kind, std::move(code));
   kept_.turn->number = kept_.next_turn++;
   kept_.turn->before = kept_.TakeSnapshot();
   kept_.turn->frame.deadline = deadline;
@@ -105,6 +103,10 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
   if (lost == nullptr) lost = WhyPutOff();
   auto running = lost != nullptr ? kj::Promise<void>(kj::mv(*lost))
                                  : object_.Dispatch(*turn_->call, *turn_->context);
+  AwaitMethod(kj::mv(running));
+}
+
+void Activation::AwaitMethod(kj::Promise<void> running) {
   if (IsReadyNow(running) && turn_->nested.empty()) return AnswerTurn(nullptr);
   kept_.Frame();
   kept_.StageEarlier();
@@ -149,13 +151,20 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   if (failure == nullptr) {
     failure = context->TakeResults([&] { return self_.Describe(*call); }, outcome);
   }
-  const bool may_run_twice = MayRunTwice(*call);
-  const auto run = kept_.turn->frame.RunWithSteps();
-  const bool resumes = turn_->persisted && self_.InfoOf(*call).resumable && !kept_.KeepsFailures();
-  const bool traceless = !turn_->waits && call->header().claim == nullptr;
+  ClosedTurn closed{
+      .may_run_twice = MayRunTwice(*call),
+      .run = kept_.turn->frame.RunWithSteps(),
+      .resumes = turn_->persisted && self_.InfoOf(*call).resumable && !kept_.KeepsFailures(),
+      .traceless = !turn_->waits && call->header().claim == nullptr};
   if (IsToldLetter(call->header().id))
     turn_->frees_bytes = static_cast<uint32_t>(sizeof(HeldLetter) + call->params().size_bytes());
-  const bool undone = CloseTurn(failure);
+  closed.undone = CloseTurn(failure);
+  Answer(kj::mv(call), std::move(outcome), failure, closed);
+}
+
+void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
+                        kj::Maybe<kj::Exception>& failure, const ClosedTurn& turn) {
+  const auto& [undone, may_run_twice, run, resumes, traceless] = turn;
   const bool refused = undone && refused_for_memory_;
   const bool made_again = IsMadeAgain(call->header().id, failure);
   const bool again = made_again && (undone || resumes);
@@ -204,6 +213,7 @@ void Activation::StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise
   kept_.turn->part = part;
   kept_.turn->insists = part != 0;
   kept_.turn->note = note;
+  kept_.turn->run_of_part = inbound;
   turn_->work = kj::mv(work);
   turn_->waits = true;
   turn_->running =
@@ -372,12 +382,16 @@ kj::Maybe<kj::Exception> Activation::Persist() {
   }
   turn_->checkpoint_failed = false;
   turn_->state_before = std::nullopt;
-  const InboundCall* call = turn_->call.get();
+  const InboundCall* call = CallOfTurn();
   if (call != nullptr) calls_.Store(*call, nullptr);
   turn_->nested.RecordBegun();
   kept_.NoteMoved(*kept_.turn);
   if (std::exchange(kept_.turn->before, kept_.TakeSnapshot()).resume) kept_.EndResumeIfDone();
   turn_->persisted = true;
+  if (kept_.turn->part != 0 && !self_.stopped && !std::exchange(kept_.turn->part_persisted, true)) {
+    self_.shard.journals().ForgetUndone(self_.id, kept_.turn->run_of_part);  // See KeepsQueries().
+    kept_.TieToChannels();
+  }
   // Some changes are now saved, so only a $resumable method runs again from the beginning after a
   // failover. For any other method, delete the note that says which turn is running. If a failover
   // cuts the method short, its caller gets the error Interrupted.
@@ -389,7 +403,7 @@ kj::Maybe<kj::Exception> Activation::Persist() {
 // failover. Leaves out the turn's call if it must not be repeated: that is, if the method has
 // already saved some changes by Persisted() and is not marked $resumable.
 void Activation::NoteBegun() {
-  const InboundCall* call = turn_->call.get();
+  const InboundCall* call = CallOfTurn();
   const bool runs_once = call != nullptr && turn_->persisted && !self_.InfoOf(*call).resumable;
   NoteBegunTurn(self_, kept_, runs_once ? nullptr : call);
 }

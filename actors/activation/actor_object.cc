@@ -40,21 +40,23 @@ void ActorObject::Drop() {
   DestroyLater(self_.tasks, kj::mv(actor_));
 }
 
-kj::Promise<void> ActorObject::Dispatch(const InboundCall& call, MethodContext& context) {
-  return RunAs(self_.CodeFor(call), [&] {
-    const auto& header = call.header();
+kj::Promise<void> ActorObject::Dispatch(UserCode code, uint64_t interface_id, uint16_t method_id,
+                                        MethodContext& context) {
+  return RunAs(std::move(code), [&] {
     Spend(self_.host.clock(), troupe::Work::kTurn);
-    return actor_->server()
-        .dispatchCall(header.interface_id, header.method_id, AnyCall(context))
-        .promise;
+    return actor_->server().dispatchCall(interface_id, method_id, AnyCall(context)).promise;
   });
 }
 
-std::string ActorObject::Encode() const {
+Payload ActorObject::Encode(OutgoingMessage& message) const {
   const UserCode::Scope scope(kept_.open() ? kept_.turn->code : self_.CodeFor(place::kSave));
+  actor_->SaveState(message);
+  return message.Borrow(self_.type.options.state_version);
+}
+
+std::string ActorObject::Encode() const {
   OutgoingMessage message;
-  actor_->SaveState(message.root());
-  return message.ToBytes(self_.type.options.state_version);
+  return std::string(Encode(message).bytes());
 }
 
 bool ActorObject::SaveLater() {
@@ -103,40 +105,45 @@ bool ActorObject::SecureCheckpoint() {
   return false;
 }
 
+void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
+  OutgoingMessage message;
+  const Payload encoded = Encode(message);
+  const std::string_view bytes = encoded.bytes();
+  // An actor with rows always gets a stored state, even if Save() writes nothing.
+  // Otherwise the state_version with which the rows were written would not be stored.
+  const bool with_rows = kept_.has_unsaved_rows();
+  const std::string& old = with_rows ? *kept_.state : before;
+  WorkerMemory& memory = self_.worker.memory();
+  memory.OnTaken(bytes.size() + (with_rows ? kept_.rows->unsaved().bytes() : 0));
+  const int64_t growth =
+      std::ssize(bytes) - std::ssize(old) + (with_rows ? kept_.rows->UnsavedGrowth() : 0);
+  if (!unsaved_ && memory.AnyAt(MemoryLevel::kFull)) admit(growth);
+  // The other copies report their memory only when they have the change. Until then, further
+  // turns must not grow without a limit. Growth is in the object, the store and two frames.
+  if (growth > 0) memory.WaitToCopy(self_.Now(), 4 * static_cast<size_t>(growth));
+  if (bytes.size() > kStateBytesMax) {
+    kj::throwFatalException(Failed(absl::StrCat("the state of ", self_.Name(), " would be ",
+                                                bytes.size(), " bytes; at most ", kStateBytesMax,
+                                                " can be kept, so the turn has been undone")));
+  }
+  kept_.SaveRows();
+  if (bytes == old) return;
+  Overwrite(kept_.state, bytes);
+  kept_.moved.state = true;
+  // This save has succeeded, so forget the error of an earlier failed save (checkpoint). But keep
+  // the error if the object with the unsaved changes was destroyed in between (`steps_lost_`),
+  // because those changes are really lost.
+  if (!steps_lost_) checkpoint_error_ = nullptr;
+}
+
 kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before, Admit admit) {
-  auto failure = kj::runCatchingExceptions([this, &before, admit] {
-    auto bytes = Encode();
-    // An actor with rows always gets a stored state, even if Save() writes nothing.
-    // Otherwise the state_version with which the rows were written would not be stored.
-    const bool with_rows = kept_.has_unsaved_rows();
-    const std::string& old = with_rows ? *kept_.state : before;
-    WorkerMemory& memory = self_.worker.memory();
-    memory.OnTaken(bytes.size() + (with_rows ? kept_.rows->unsaved().bytes() : 0));
-    const int64_t growth =
-        std::ssize(bytes) - std::ssize(old) + (with_rows ? kept_.rows->UnsavedGrowth() : 0);
-    if (!unsaved_ && memory.AnyAt(MemoryLevel::kFull)) admit(growth);
-    // The other copies report their memory only when they have the change. Until then, further
-    // turns must not grow without a limit. Growth is in the object, the store and two frames.
-    if (growth > 0) memory.WaitToCopy(self_.Now(), 4 * static_cast<size_t>(growth));
-    if (bytes.size() > kStateBytesMax) {
-      kj::throwFatalException(Failed(absl::StrCat("the state of ", self_.Name(), " would be ",
-                                                  bytes.size(), " bytes; at most ", kStateBytesMax,
-                                                  " can be kept, so the turn has been undone")));
-    }
-    kept_.SaveRows();
-    if (bytes == old) return;
-    kept_.state = std::make_shared<const std::string>(std::move(bytes));
-    kept_.moved.state = true;
-    // This save has succeeded, so forget the error of an earlier failed save (checkpoint). But keep
-    // the error if the object with the unsaved changes was destroyed in between (`steps_lost_`),
-    // because those changes are really lost.
-    if (!steps_lost_) checkpoint_error_ = nullptr;
-  });
-  KJ_IF_MAYBE (e, failure) {
-    if (!unsaved_) return failure;
-    return Failed(absl::StrCat(
-        "a checkpoint has failed, so ", self_.Name(),
-        " loses its $Troupe.checkpointed calls since the last checkpoint: ", Words(*e)));
+  try {
+    SaveOrThrow(before, admit);
+  } catch (...) {
+    if (!unsaved_) return internal::CaughtException();
+    return Failed(absl::StrCat("a checkpoint has failed, so ", self_.Name(),
+                               " loses its $Troupe.checkpointed calls since the last checkpoint: ",
+                               Words(internal::CaughtException())));
   }
   unsaved_ = false;
   return nullptr;

@@ -36,7 +36,13 @@ class ActorObject {
   void Drop();
 
   // Runs the method that `call` names.
-  kj::Promise<void> Dispatch(const InboundCall& call, MethodContext& context);
+  kj::Promise<void> Dispatch(const InboundCall& call, MethodContext& context) {
+    return Dispatch(self_.CodeFor(call), call.header().interface_id, call.header().method_id,
+                    context);
+  }
+  kj::Promise<void> Dispatch(const DirectCall& call, MethodContext& context) {
+    return Dispatch(self_.code.For(call.occasion), call.interface_id, call.method_id, context);
+  }
 
   std::string Encode() const;
   // Encodes the object's state, and puts it into KeptState if it differs from `before`. Also saves
@@ -56,6 +62,7 @@ class ActorObject {
   // Saves the object's state if SaveLater() has postponed that. Must be called between turns.
   // If the state cannot be saved, keeps the error for the next caller.
   void Checkpoint();
+  bool saved() const { return !unsaved_ && !has_checkpoint_error(); }
   bool has_checkpoint_error() const { return checkpoint_error_ != nullptr; }
   std::unique_ptr<kj::Exception> TakeCheckpointError() {
     steps_lost_ = false;
@@ -66,6 +73,10 @@ class ActorObject {
   bool SecureCheckpoint();
 
  private:
+  kj::Promise<void> Dispatch(UserCode code, uint64_t interface_id, uint16_t method_id,
+                             MethodContext& context);
+  void SaveOrThrow(const std::string& before, Admit admit);
+  Payload Encode(OutgoingMessage& message) const;
   bool CanBeSaved() const;
 
   ActorSelf& self_;

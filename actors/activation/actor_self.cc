@@ -10,11 +10,24 @@ namespace troupe {
 
 std::string ActorSelf::Name() const { return absl::StrCat(type.name, "/", id.key); }
 
-const MethodInfo& ActorSelf::InfoOf(const InboundCall& call) const {
+const MethodInfo& ActorSelf::FindMethod(const CallHeader& call) const {
   static const MethodInfo kOfAPart{"a call of a module"};
-  if (call.method != nullptr) return *call.method;
-  if (call.header().interface_id == kActivationInterface) return kOfAPart;
-  return type.methods.at({call.header().interface_id, call.header().method_id});
+  if (call.interface_id == kActivationInterface) return kOfAPart;
+  return type.methods.at({call.interface_id, call.method_id});
+}
+
+kj::Own<InboundCall>& ActorSelf::OrdinaryOf(DirectCall& call) const {
+  if (call.ordinary.get() != nullptr) return call.ordinary;
+  call.ordinary = call.make_ordinary();
+  call.ordinary->method = &call.method;
+  call.ordinary->Measure(times, call.began);
+  if (call.local) call.ordinary->ChangeHeader().local_epoch = shard.epoch();
+  return call.ordinary;
+}
+
+void ActorSelf::End(DirectCall& call, CallOutcome&& results) const {
+  call.results = std::get<Payload>(std::move(results));
+  times.Note(call.began, CallTimes::Outcome::kResults);
 }
 
 bool ActorSelf::IsRead(const InboundCall& call) const {

@@ -11,6 +11,7 @@
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/activation_shard.h"
+#include "troupe/actors/activation/direct_call.h"
 #include "troupe/actors/activation/supervisor.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/router.h"
@@ -51,6 +52,7 @@ struct ActorSelf {
   Router::Caller& caller;
   kj::TaskSet& tasks;  // Destroyed before the other parts of the activation, which its tasks use.
   ActivationWorker& worker = shard.worker();
+  CallTimes& times = worker.TimesOf(type.id);
   const UserCode code = CodeOfActor(host, type, id.key);
   const ReplicaMutations& mutations = shard.mutations();  // Deliberate errors, only used in tests.
 
@@ -66,12 +68,18 @@ struct ActorSelf {
   bool suspended() const { return supervisor && supervisor->suspended(Now()); }
 
   std::string Name() const;  // "Counter/alice"
-  const MethodInfo& InfoOf(const InboundCall& call) const;
+  const MethodInfo& InfoOf(const InboundCall& call) const {
+    return call.method != nullptr ? *call.method : FindMethod(call.header());
+  }
+  const MethodInfo& FindMethod(const CallHeader& call) const;
+  kj::Own<InboundCall>& OrdinaryOf(DirectCall& call) const;  // Makes it if necessary.
+  void End(DirectCall& call, CallOutcome&& results) const;   // For one that has stayed direct.
   bool IsRead(const InboundCall& call) const;
   UserCode CodeFor(const InboundCall& call) const {
     return code.For(OccasionOf(call.header(), InfoOf(call)));
   }
   UserCode CodeFor(const char* place) const { return code.For({place}); }
+  std::string Describe(const DirectCall& call) const { return call.method.name + " on " + Name(); }
   std::string Describe(const InboundCall& call) const;  // "Counter.add on Counter/alice"
 
   // Returns the turn of this actor that waits for `call`, or null if none does. If several turns

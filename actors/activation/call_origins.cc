@@ -4,11 +4,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/activation/activation.h"
 #include "troupe/actors/calls/argument_hash.h"
-#include "troupe/actors/calls/direct_read.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
+#include "troupe/actors/names/shard_of.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -40,50 +39,29 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
       return calls_->CallWithoutTurn(std::move(header), std::move(params), deadline);
     }
     if (kept.turn->tentative) return self.parts->holder()->ForbidCall(target);
-    TurnFrame& frame = kept.Frame();
-    deadline = std::min(deadline, frame.deadline);
-    header.chain = frame.chain;
-    header.metadata = frame.metadata.And(options.metadata);
-    const bool local_read = self.shard.IsReadOnly(header) && calls_->MayBeLocal(header);
-    // A local read leaves no trace, so the turn need not run again after a failover.
-    Id128 step;
-    if (local_read) {
-      kept.MakeLocal(header);
-    } else {
-      step = options.id.value_or(frame.TakeId(target, interface_id, method_id));
-      if (self.mutations.ordinal_forgotten) step.lo += self.shard.epoch();
-      self.turns.NoteBegun();
-    }
-    header.id = ActorCall{.caller = self.id,
-                          .id = step,
-                          .repeats = options.id.has_value() || kept.turn->insists,
-                          .relay = frame.relay};
-    const TurnKind kind = kept.turn->kind;
-    const bool may_run_again =
-        kind == TurnKind::kCall || kind == TurnKind::kPart || kept.turn->nested > 0;
-    return calls_->Send({std::move(header), std::move(params), deadline,
-                         may_run_again ? std::optional(frame.inbound) : std::nullopt, step},
-                        options);
+    header.chain = kept.Frame().chain;
+    const bool read = self.shard.IsReadOnly(header);
+    const bool query = (read || IsPoolKey(target.key)) && !options.id && calls_->KeepsQueries();
+    if (read && calls_->MayBeLocal(header)) kept.MakeLocal(header);
+    const bool traceless = header.local_epoch != 0 && !query;
+    const Id128 step =
+        traceless ? Id128() : calls_->TakeStep(target, interface_id, method_id, options);
+    Ask ask = calls_->AskOf(std::move(header), std::move(params), deadline, step, options);
+    auto send = [&] { return calls_->Send(std::move(ask), options); };
+    if (!query) return send();
+    return calls_->Query(
+        {*ask.run, step, target, ArgumentHash(interface_id, method_id, ask.params)}, send);
   }
 
-  bool ReadDirectly(DirectRead& read) override {
-    if (calls_ == nullptr) return false;
-    auto& self = calls_->self_;
-    auto& kept = calls_->kept_;
-    // Returning false makes the caller use an ordinary Call(). Do so if the read would have to
-    // fail, or could overtake an earlier call to the same actor.
-    if (kept.open() ? kept.turn->tentative : kept.reads == 0) return false;
-    if (self.shard.journals().Waits(self.id, *read.target) || calls_->reads_.contains(*read.target))
-      return false;
-    if (!self.caller.IsIdle(*read.target) || self.worker.slice().over()) return false;
-    const absl::Time now = self.worker.slice().asked();
-    const absl::Time latest = kept.open() ? kept.turn->frame.deadline : absl::InfiniteFuture();
-    if (latest <= now || read.limit <= absl::ZeroDuration()) return false;
-    Activation* const callee = self.shard.FindForDirectRead(*read.target, now);
-    if (callee == nullptr || !callee->MayReadDirectly(read)) return false;
-    kept.Expose();
-    callee->ReadDirectly(read, latest);
-    return true;
+  StartedCall Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
+                    Payload params, const CallOptions& options) override {
+    Activation* const callee =
+        calls_ == nullptr ? nullptr : calls_->self_.shard.FindForDirectCall(target);
+    StartedCall call;
+    if (callee == nullptr ||
+        !calls_->CallDirectly({*callee, interface_id, method_id, params, options}, call))
+      call.later = Call(target, interface_id, method_id, std::move(params), options);
+    return call;
   }
 
   // Sends the call when `safe` resolves.
@@ -131,9 +109,13 @@ class CallOrigins::ToldOrigin final : public CallOrigin {
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
-    kept_.RequireTurnThatGoesOn("Tell()");
     kept_.Tell(target, interface_id, method_id, params, options.metadata);
     return kj::NEVER_DONE;  // Tell() drops this promise.
+  }
+  StartedCall Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
+                    Payload params, const CallOptions& options) override {
+    kept_.Tell(target, interface_id, method_id, params, options.metadata);
+    return {EmptyResults()};
   }
   kj::Promise<Payload> Refuse(kj::Exception&& why) override {
     kj::throwFatalException(kj::mv(why));
@@ -200,7 +182,8 @@ void CallOrigins::Detach() { of_turns_->Detach(); }
 kj::Own<CallOrigin> CallOrigins::OfTurns() { return kj::addRef(*of_turns_); }
 
 kj::Promise<void> CallOrigins::SafeToCall() {
-  self_.turns.NoteBegun();
+  NoteBegun();
+  if (MayRunAgain()) kept_.Stage();  // Its batch has all that the run has heard.
   return kept_.EarlierSafe();
 }
 
@@ -212,6 +195,69 @@ bool CallOrigins::MayBeLocal(const CallHeader& header) const {
   if (header.interface_id == kActivationInterface || !self_.shard.Has(header.actor)) return false;
   return std::ranges::none_of(header.chain,
                               [&](const ChainLink& link) { return link.actor == header.actor; });
+}
+
+Id128 CallOrigins::TakeStep(const ActorId& callee, uint64_t interface_id, uint16_t method_id,
+                            const CallOptions& options) {
+  NoteBegun();
+  Id128 step = options.id.value_or(kept_.Frame().TakeId(callee, interface_id, method_id));
+  if (self_.mutations.ordinal_forgotten) step.lo += self_.shard.epoch();
+  return step;
+}
+
+void CallOrigins::NoteBegun() {
+  self_.turns.NoteBegun();
+  TurnFrame& frame = kept_.Frame();
+  for (; !frame.early_reads.empty() && KeepsQueries(); frame.early_reads.pop_front()) {
+    const auto& read = frame.early_reads.front();
+    const Id128 step = frame.TakeId(read.callee, read.interface_id, read.method_id);
+    self_.shard.journals().NoteQuery(self_.id, {frame.inbound, step, read.callee, read.checksum},
+                                     read.results, Journals::Came::kAtOnce);
+  }
+}
+
+bool CallOrigins::MayRunAgain() const {
+  const TurnKind kind = kept_.turn->kind;
+  return kind == TurnKind::kCall || kind == TurnKind::kPart || kept_.turn->nested > 0;
+}
+
+// After Persisted(), a second run may skip reads, and would take their answers for later ones.
+bool CallOrigins::KeepsQueries() const {
+  return kept_.open() && MayRunAgain() && !kept_.turn->frame.resumable &&
+         !kept_.turn->part_persisted;
+}
+
+// Makes the call unless the journal has its outcome (C14).
+kj::Promise<Payload> CallOrigins::Query(StepKey key,
+                                        kj::FunctionParam<kj::Promise<Payload>()> call) {
+  KJ_IF_MAYBE (known, self_.shard.journals().Recall(self_.id, key)) return kj::mv(*known);
+  auto note = [origin = kj::addRef(*of_turns_), turn = kept_.turn->number,
+               key = std::move(key)](CallOutcome&& outcome) -> kj::Promise<Payload> {
+    const CallOrigins* calls = origin->calls();
+    if (calls == nullptr) return Disconnected("the calling actor was deactivated");
+    Journals& journals = calls->self_.shard.journals();
+    KeptState& kept = calls->kept_;
+    if (calls->KeepsQueries() && kept.turn->number == turn &&
+        (kept.turn->nested > 0 || kept.Frame().inbound == key.run))
+      journals.NoteQuery(calls->self_.id, key, outcome);
+    return journals.InOrder(std::move(outcome));
+  };
+  return call()
+      .then([](Payload&& results) { return CallOutcome(std::move(results)); },
+            [](kj::Exception&& error) { return CallOutcome(kj::mv(error)); })
+      .then(kj::mv(note));
+}
+
+Ask CallOrigins::AskOf(CallHeader&& header, Payload params, absl::Time deadline, Id128 step,
+                       const CallOptions& options) {
+  const TurnFrame& frame = kept_.Frame();
+  header.metadata = frame.metadata.And(options.metadata);
+  header.id = ActorCall{.caller = self_.id,
+                        .id = step,
+                        .repeats = options.id.has_value() || kept_.turn->insists,
+                        .relay = frame.relay};
+  return {std::move(header), std::move(params), std::min(deadline, frame.deadline), RunOfTurn(),
+          step};
 }
 
 // A Resume() that tries again and again would keep the shard from getting quiet for a backup.
@@ -265,9 +311,10 @@ kj::Promise<Payload> CallOrigins::Route(Ask&& ask) {
 
 kj::Promise<Payload> CallOrigins::Post(Ask&& ask) {
   self_.worker.memory().OnTaken(sizeof ask + ask.params.size_bytes());
-  kept_.has_local_calls = kept_.has_local_calls || self_.shard.Has(ask.header.actor);
+  const ShardId to = ShardOf(ask.header.actor, self_.worker.map());
+  kept_.has_local_calls |= to == self_.shard.shard_id();
   kept_.PutEarlierIntoNextBatch();
-  return self_.shard.journals().Call(std::move(ask));
+  return self_.shard.journals().Call(self_.Now(), to, std::move(ask));
 }
 
 void CallOrigins::EndRead(const ActorId& callee) {

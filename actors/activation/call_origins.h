@@ -33,9 +33,9 @@ class CallOrigins {
   kj::Own<CallOrigin> OfResume() { return kj::addRef(*of_resume_); }
   // Returns the CallOrigin for Tell(), which adds the calls to the turn instead of sending them.
   kj::Own<CallOrigin> Told() { return kj::addRef(*told_); }
-  // Resolves when the running turn may send what is no letter, such as a read or an HTTP request.
+  // Resolves when the running turn may send something out of the cluster.
   // Before that, all in-sync copies must have the changes of the actor's earlier turns (P6.6), and
-  // must know that this turn has begun (P6.21).
+  // must know that this turn has begun (P6.21), and what it has heard (C14).
   kj::Promise<void> SafeToCall();
   // See ActorContext::BeginScope().
   kj::Own<CallScope> BeginScope(std::string_view called);
@@ -60,6 +60,33 @@ class CallOrigins {
   kj::Promise<Payload> Route(Ask&& ask);
   kj::Promise<Payload> Post(Ask&& ask);
   void EndRead(const ActorId& callee);
+  Id128 TakeStep(const ActorId& callee, uint64_t interface_id, uint16_t method_id,
+                 const CallOptions& options);
+  bool MayRunAgain() const;
+  std::optional<Id128> RunOfTurn() {
+    return MayRunAgain() ? std::optional(kept_.Frame().inbound) : std::nullopt;
+  }
+  bool KeepsQueries() const;
+  void NoteBegun();
+  kj::Promise<Payload> Query(StepKey key, kj::FunctionParam<kj::Promise<Payload>()> call);
+  Ask AskOf(CallHeader&& header, Payload params, absl::Time deadline, Id128 step,
+            const CallOptions& options);
+
+  // ---- call_origins_direct.cc
+  struct Nearby {
+    Activation& callee;
+    uint64_t interface_id;
+    uint16_t method_id;
+    const Payload& params;
+    const CallOptions& options;
+  };
+  bool CallDirectly(const Nearby& call, StartedCall& out);
+  void ReadDirectly(const Nearby& call, const MethodInfo& method, absl::Time now, StartedCall& out);
+  void QueryDirectly(const Nearby& call, const MethodInfo& method, absl::Time now,
+                     StartedCall& out);
+  void ChangeDirectly(const Nearby& call, const MethodInfo& method, absl::Time now,
+                      StartedCall& out);
+  absl::Time DeadlineOf(const Nearby& call, absl::Time now) const;
 
   ActorSelf& self_;
   KeptState& kept_;

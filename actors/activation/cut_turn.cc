@@ -1,4 +1,5 @@
 #include "troupe/actors/activation/cut_turn.h"
+#include "troupe/actors/channels/journals.h"
 
 #include <utility>
 
@@ -59,6 +60,8 @@ bool CutTurnIsNext(const KeptState& kept, const Mailbox& mailbox) {
 void StopWaitingForCutTurn(const ActorSelf& self, KeptState& kept) {
   kept.begins_anew = false;
   if (kept.open() || kept.begun == nullptr || self.stopped) return;
+  // If the call comes again much later, it must not act on old reads.
+  self.shard.journals().ForgetIfUndone(self.id, InboundId(kept.begun->header.id));
   ForgetBegunTurn(kept);
   kept.MarkDirty();
 }

@@ -11,6 +11,7 @@ namespace troupe {
 
 void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                      const Payload& params, const CallMetadata& metadata) {
+  RequireTurnThatGoesOn("Tell()");
   if (target.type == 0) {
     kj::throwFatalException(
         Failed("Tell() was called with an empty ref, for example of a parameter that was not set"));

@@ -73,6 +73,8 @@ ActorRows& KeptState::Rows() {
 // ---- Turns
 
 TurnFrame& KeptState::Frame() {
+  if (turn->direct != nullptr && turn->frame.chain.empty())
+    turn->unread_call = &self_.OrdinaryOf(*turn->direct)->header();
   if (const CallHeader* call = std::exchange(turn->unread_call, nullptr)) {
     turn->frame.Identify(self_.id, InboundId(call->id), call->chain);
     if (const auto* by = std::get_if<ActorCall>(&call->id))
@@ -183,7 +185,7 @@ void KeptState::EndResumeIfDone() {
 void KeptState::MarkDirty() {
   dirty = true;
   ++changes;
-  self_.shard.Dirty(self_.id);
+  if (!std::exchange(said_dirty_, !open())) self_.shard.Dirty(self_.id);
   if (std::exchange(tied_to_channels_, false)) PutIntoNextBatch();
 }
 
@@ -236,6 +238,7 @@ void KeptState::PutEarlierIntoNextBatch() {
 void KeptState::PutIntoNextBatch() {
   const size_t bytes =
       (moved.state ? state->size() : 0) + (rows == nullptr ? 0 : rows->saved().bytes());
+  if (said_dirty_ && !open() && std::exchange(said_exposed_bytes_, bytes) == bytes) return;
   self_.shard.Expose(self_.id, open() ? TurnState::kOpen : TurnState::kClosed, bytes);
 }
 
@@ -254,7 +257,8 @@ ActorChange KeptState::TakeChange() {
   if (rows != nullptr) change.rows = rows->TakeChanges();
   moved = {};
   unsent = {};
-  dirty = false;
+  dirty = said_dirty_ = false;
+  said_exposed_bytes_.reset();
   return change;
 }
 

@@ -50,7 +50,17 @@ struct TurnFrame {
   uint64_t relay = 0;      // See ActorCall::relay.
   bool read_only = false;  // True for a $readOnly method that runs within the turn.
   // How many calls the running method has made so far to each method of each callee.
-  std::map<std::tuple<ActorId, uint64_t, uint16_t>, uint64_t> ordinals = {};
+  RecycledMap<std::tuple<ActorId, uint64_t, uint16_t>, uint64_t> ordinals = {};
+
+  // The direct reads before the first step. They become steps only if one follows.
+  struct EarlyRead {
+    ActorId callee;
+    uint64_t interface_id;
+    uint16_t method_id;
+    uint64_t checksum;
+    Payload results;
+  };
+  RecycledList<EarlyRead> early_reads = {};
 
   // Returns the id for the running method's next call to the given method of `callee`. If the
   // running method is repeated after a failover, this call gets the same id.
@@ -95,8 +105,10 @@ class KeptState {
   bool NoteMoved(OpenTurn& saved);
 
   // A running turn that may change the actor. An actor has at most one such turn.
-  struct OpenTurn {
-    TurnKind kind = TurnKind::kCall;
+  struct OpenTurn : Recycled {
+    OpenTurn(TurnKind kind, UserCode code) : kind(kind), code(std::move(code)) {}
+
+    const TurnKind kind;
     uint64_t number = 0;
     UserCode code;  // Is also to blame for Save() at the end of the turn.
     Snapshot before;
@@ -105,6 +117,8 @@ class KeptState {
     // computed.
     TurnFrame frame;
     const CallHeader* unread_call = nullptr;
+    DirectCall* direct =
+        nullptr;  // In its place, until the method of such a call returns or waits.
     // True if the changes of earlier turns are not yet queued for replication: see StageEarlier().
     bool earlier_unstaged = false;
     absl::InlinedVector<Letter, 1> letters;  // Told since the turn began or was saved.
@@ -119,6 +133,8 @@ class KeptState {
     bool deactivates = false;  // Deactivate() was called.
     TableId part = 0;          // The table of the part that has started the turn, or 0.
     int64_t note = 0;          // See PartTurn.
+    Id128 run_of_part;
+    bool part_persisted = false;
     // How many $reentrant calls run within the turn.
     size_t nested = 0;
     bool noted = false;  // ActorTurns::NoteBegun() was called since the turn began or was saved.
@@ -243,6 +259,9 @@ class KeptState {
 
   ActorSelf& self_;
   bool tied_to_channels_ = false;
+  // What the shard was told between turns since TakeChange(), and need not be told again.
+  bool said_dirty_ = false;
+  std::optional<size_t> said_exposed_bytes_;
 };
 
 }  // namespace troupe

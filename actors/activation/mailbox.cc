@@ -7,7 +7,7 @@
 namespace troupe {
 
 const InboundCall* Mailbox::FirstCall() const {
-  return entries_.empty() ? nullptr : entries_.front().call.get();
+  return entries_.empty() ? nullptr : at(0).call.get();
 }
 
 void Mailbox::CountIn(const InboundCall& call) {
@@ -27,11 +27,22 @@ void Mailbox::CountOut(const InboundCall& call) {
   if (by_claim_->empty()) by_claim_ = nullptr;
 }
 
+// Within a long backlog, the calls of clients take turns with the other entries (C20).
+size_t Mailbox::PlaceForClient() const {
+  constexpr size_t kNeverOvertaken = 64;
+  if (size() <= kNeverOvertaken + 2 * calls_of_clients_) return size();
+  size_t index = 0;
+  for (size_t left = calls_of_clients_; left > 0; ++index)
+    left -= at(index).call.get() != nullptr && !IsFromActor(*at(index).call);
+  return std::clamp(index + 1, kNeverOvertaken, size());
+}
+
 void Mailbox::Put(kj::Own<InboundCall> call) {
   first_deadline_ = std::min(first_deadline_, call->deadline());
   has_returned_ |= self_.OwnLink(*call) != nullptr;
+  const size_t index = IsFromActor(*call) ? size() : PlaceForClient();
   CountIn(*call);
-  entries_.push_back({kj::mv(call), {}});
+  entries_.insert(entries_.begin() + static_cast<ptrdiff_t>(taken_ + index), {kj::mv(call), {}});
 }
 
 bool Mailbox::PutWake(TableId part) {
@@ -42,9 +53,16 @@ bool Mailbox::PutWake(TableId part) {
 }
 
 Mailbox::Entry Mailbox::Take(size_t index) {
-  auto entry = kj::mv(entries_[index]);
-  index == 0 ? entries_.pop_front()
-             : (void)entries_.erase(entries_.begin() + static_cast<ptrdiff_t>(index));
+  const auto first = entries_.begin() + static_cast<ptrdiff_t>(taken_);
+  const auto place = first + static_cast<ptrdiff_t>(index);
+  auto entry = kj::mv(*place);
+  if (2 * index > size()) {
+    entries_.erase(place);
+  } else {
+    std::move_backward(first, place, place + 1);
+    ++taken_;
+  }
+  Compact();
   if (entry.call.get() != nullptr) CountOut(*entry.call);
   if (index < last_match_) --last_match_;
   waking_ &= ~SetOf(entry.part);
@@ -52,14 +70,14 @@ Mailbox::Entry Mailbox::Take(size_t index) {
 }
 
 std::optional<size_t> Mailbox::Find(Matches matches) const {
-  for (size_t i = 0; i < entries_.size(); ++i) {
-    if (entries_[i].call.get() != nullptr && matches(*entries_[i].call)) return i;
+  for (size_t i = 0; i < size(); ++i) {
+    if (at(i).call.get() != nullptr && matches(*at(i).call)) return i;
   }
   return std::nullopt;
 }
 
 bool Mailbox::Contains(Matches matches) const {
-  const InboundCall* last = last_match_ < size() ? entries_[last_match_].call.get() : nullptr;
+  const InboundCall* last = last_match_ < size() ? at(last_match_).call.get() : nullptr;
   if (last != nullptr && matches(*last)) return true;
   const std::optional<size_t> found = Find(kj::mv(matches));
   last_match_ = found.value_or(0);
@@ -74,6 +92,7 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeCalls(Matches matches) {
     out.push_back(kj::mv(entry.call));
     return true;
   });
+  Compact();
   return out;
 }
 
@@ -96,11 +115,16 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeLate(absl::Time now) {
   });
 }
 
-std::deque<Mailbox::Entry> Mailbox::TakeAll() {
-  waking_ = 0;
-  calls_of_clients_ = 0;
-  by_claim_ = nullptr;
-  return std::exchange(entries_, {});
+std::vector<Mailbox::Entry> Mailbox::TakeAll() {
+  std::vector<Entry> all;
+  while (!empty()) all.push_back(Take(0));
+  return all;
+}
+
+void Mailbox::Compact() {
+  if (taken_ < size()) return;
+  const auto first = entries_.begin() + static_cast<ptrdiff_t>(std::exchange(taken_, 0));
+  entries_ = decltype(entries_)(std::move_iterator(first), std::move_iterator(entries_.end()));
 }
 
 }  // namespace troupe

@@ -1,11 +1,11 @@
-// Mailbox: the calls and other events that wait for their turn at an actor, in order of arrival.
+// Mailbox: the calls and other events that wait for their turn at an actor, mostly in order of
+// arrival.
 //
 // Used on one event loop only. Besides calls, the mailbox contains timers that have fired, and
 // one entry for each part that wants to wake. The part decides what to do when its entry comes up.
 #pragma once
 
 #include <cstddef>
-#include <deque>
 #include <memory>
 #include <optional>
 #include <variant>
@@ -38,9 +38,9 @@ class Mailbox {
   explicit Mailbox(const ActorSelf& self) : self_(self) {}
 
   bool empty() const { return entries_.empty(); }
-  size_t size() const { return entries_.size(); }
+  size_t size() const { return entries_.size() - taken_; }
   size_t calls_of_clients() const { return calls_of_clients_; }
-  const Entry& at(size_t index) const { return entries_[index]; }
+  const Entry& at(size_t index) const { return entries_[taken_ + index]; }
   // Returns the call in the first entry. Returns null if the first entry is not a call, or if the
   // mailbox is empty.
   const InboundCall* FirstCall() const;
@@ -71,15 +71,18 @@ class Mailbox {
   // Removes and returns the calls whose deadline has passed.
   std::vector<kj::Own<InboundCall>> TakeLate(absl::Time now);
   // Removes and returns all entries.
-  std::deque<Entry> TakeAll();
+  std::vector<Entry> TakeAll();
 
  private:
   // Update the counts below when a call enters or leaves the mailbox.
   void CountIn(const InboundCall& call);
   void CountOut(const InboundCall& call);
+  void Compact();
+  size_t PlaceForClient() const;
 
   const ActorSelf& self_;
-  std::deque<Entry> entries_;
+  std::vector<Entry, Recycler<Entry>> entries_;  // Takes no memory while the mailbox is empty.
+  size_t taken_ = 0;                             // So many of the first entries are gone.
   // The number of waiting calls with each claim. Null if there are none.
   std::unique_ptr<absl::flat_hash_map<Id128, size_t>> by_claim_;
   mutable size_t last_match_ = 0;  // The index at which Contains() has found a call last time.

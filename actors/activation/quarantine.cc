@@ -50,8 +50,7 @@ UserCode CodeOfActor(Host& host, const ActorType& type, std::string key) {
 UserCode::Occasion OccasionOf(const CallHeader& call, const MethodInfo& method) {
   const auto* of_client = std::get_if<ClientCall>(&call.id);
   const Id128 id = of_client != nullptr ? of_client->client : std::get<ActorCall>(call.id).id;
-  constexpr uint64_t kOdd = 0x9E3779B97F4A7C15;
-  const uint64_t hash = (id.hi * kOdd + id.lo) * kOdd + (of_client ? of_client->sequence : 0);
+  const uint64_t hash = HashOfCall(id) + (of_client ? of_client->sequence : 0);
   // A pool cannot be suspended, so its told calls fail like others.
   const ActorCall* letter = ToldCall(call.id);
   const bool told = letter != nullptr && !IsPoolKey(call.actor.key);
@@ -119,10 +118,6 @@ std::vector<ActorId> Quarantine::Collect(absl::Time now) {
   }
   std::erase_if(outbreaks_, [](const auto& entry) { return entry.second.newest->bug.repaired; });
   return changed;
-}
-
-bool Quarantine::Concerns(const ActorId& actor) const {
-  return !empty() && (!outbreaks_.empty() || by_actor_.contains(actor));
 }
 
 const Quarantine::Outbreak* Quarantine::FindOutbreak(uint64_t type, std::string_view place) const {

@@ -42,6 +42,10 @@ inline constexpr char kChild[] = "a child";
 // Returns the code of the actor of `type` with this key, on no particular occasion.
 UserCode CodeOfActor(Host& host, const ActorType& type, std::string key);
 UserCode::Occasion OccasionOf(const CallHeader& call, const MethodInfo& method);
+inline uint64_t HashOfCall(const Id128& id) {
+  constexpr uint64_t kOdd = 0x9E3779B97F4A7C15;
+  return (id.hi * kOdd + id.lo) * kOdd;
+}
 
 class Quarantine {
  public:
@@ -58,7 +62,9 @@ class Quarantine {
   // If true, nothing is refused, held or suspended. This is the usual case.
   bool empty() const { return by_actor_.empty(); }
   // Returns false if no code of the actor is refused or held.
-  bool Concerns(const ActorId& actor) const;
+  bool Concerns(const ActorId& actor) const {
+    return !empty() && (!outbreaks_.empty() || by_actor_.contains(actor));
+  }
 
   // Returns the error for a call that must not run.
   std::optional<kj::Exception> Refusal(absl::Time now, const UserCode& code) const;

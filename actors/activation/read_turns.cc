@@ -1,6 +1,5 @@
 #include "troupe/actors/activation/read_turns.h"
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/calls/direct_read.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/destroy_later.h"
 #include "troupe/runtime/kj_time.h"
@@ -22,46 +21,17 @@ void ReadTurns::Start(kj::Own<InboundCall> call) {
   WaitFor(std::move(begun), kj::mv(running));
 }
 
-void ReadTurns::StartDirect(DirectRead& read, absl::Time latest) {
-  const absl::Time began = self_.worker.slice().asked();
-  const MethodInfo& method = self_.type.methods.at({read.interface_id, read.method_id});
-  CallTimes& times = self_.worker.TimesOf(self_.type.id);
+void ReadTurns::Start(DirectCall& call) {
   ++kept_.reads;
-  auto running = RunAs(self_.code.For({method.name.c_str(), 0, Caller::kAnonymous}), [&] {
-    Spend(self_.host.clock(), Work::kTurn);
-    return read.Run(*object_.get());
-  });
-  if (IsReadyNow(running)) {
+  auto context = kj::refcounted<MethodContext>(call.params, origins_.OfTurns());
+  auto running = object_.Dispatch(call, *context);
+  if (CallOutcome results; context->Succeeded(
+          running, [&] { return self_.Describe(call); }, results)) {
     --kept_.reads;
     kept_.Expose();
-    return times.Note(began, CallTimes::Outcome::kResults);
+    return self_.End(call, std::move(results));
   }
-  // The method waits or has failed. From here on, it is treated like any other read.
-  auto paf = kj::newPromiseAndFulfiller<void>();
-  CallHeader header{
-      .actor = self_.id, .interface_id = read.interface_id, .method_id = read.method_id};
-  header.local_epoch = self_.shard.epoch();
-  const absl::Time deadline = std::min(latest, began + std::min(read.limit, kDeadlineMax));
-  auto call = kj::heap<InboundCall>(
-      std::move(header), Payload(), deadline,
-      [caller = kj::mv(paf.fulfiller)](CallOutcome&& outcome) mutable {
-        if (auto* error = std::get_if<kj::Exception>(&outcome))
-          return caller->reject(kj::mv(*error));
-        if (std::holds_alternative<Payload>(outcome)) return caller->fulfill();
-        caller->reject(Disconnected("the calling actor has been deactivated"));
-      });
-  call->Measure(times, began);
-  auto late =
-      self_.host.timer()
-          .afterDelay(ToKj(deadline - began))
-          .then([what = self_.Describe(*call), time = deadline - began]() -> kj::Promise<void> {
-            return Overloaded(
-                absl::StrCat("no answer from actor method ", what, " within ",
-                             absl::FormatDuration(absl::Floor(time, absl::Milliseconds(1))),
-                             " (running at this node)"));
-          });
-  read.answered = paf.promise.exclusiveJoin(kj::mv(late));
-  WaitFor({kj::mv(call), ReadTicket()}, kj::mv(running));
+  WaitFor({kj::mv(self_.OrdinaryOf(call)), ReadTicket(), kj::mv(context)}, kj::mv(running));
 }
 
 // Keeps a read whose method has not ended yet, and ends the read when the method ends.
@@ -86,7 +56,7 @@ void ReadTurns::End(Read& read, kj::Maybe<kj::Exception> failure) {
   if (read.call.get() == nullptr) return;  // Abandon() has dropped the call.
   read.call->NoteEnd();
   CallOutcome outcome;
-  if (failure == nullptr && read.context.get() != nullptr) {
+  if (failure == nullptr) {
     failure = read.context->TakeResults([&] { return self_.Describe(*read.call); }, outcome);
   }
   KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::mv(*e));

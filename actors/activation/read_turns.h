@@ -26,9 +26,8 @@ class ReadTurns {
   KJ_DISALLOW_COPY(ReadTurns);
 
   void Start(kj::Own<InboundCall> call);
-  // Runs a $readOnly call that comes from another actor of this shard. Creates an InboundCall only
-  // if the method waits or fails.
-  void StartDirect(DirectRead& read, absl::Time latest);
+  void Start(DirectCall& call);
+
   // Ends methods that have run for longer than the turn_limit of the actor's type. `error` gets the
   // name of the method, and returns the error for its caller.
   void EndOverdue(absl::Time now, kj::Function<kj::Exception(const std::string&)> error);
@@ -45,7 +44,7 @@ class ReadTurns {
   struct Read {
     kj::Own<InboundCall> call;
     ReadTicket ticket;
-    kj::Own<MethodContext> context = {};  // Null for a direct read.
+    kj::Own<MethodContext> context = {};
     absl::Time seen = absl::InfiniteFuture();
     kj::Promise<void> running = nullptr;
   };

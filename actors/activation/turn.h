@@ -10,7 +10,7 @@
 
 namespace troupe {
 
-struct Activation::Turn {
+struct Activation::Turn : Recycled {
   explicit Turn(const NestedCalls::Parts& parts) : nested(parts) {}
 
   // Used in turns that run a call. `call` is null in other turns, and when the method has ended.
@@ -35,6 +35,15 @@ struct Activation::Turn {
   NestedCalls nested;
   bool waits = false;  // True if `running` is set. A method that never waits needs no promise.
   kj::Promise<void> running = nullptr;
+};
+
+// What the answer to a call depends on, once its turn is gone.
+struct Activation::ClosedTurn {
+  bool undone = false;
+  bool may_run_twice = false;
+  std::optional<Id128> run = std::nullopt;  // If it has a journal.
+  bool resumes = false;
+  bool traceless = true;
 };
 
 }  // namespace troupe

@@ -38,8 +38,9 @@ class TurnSlice {
 
   // Returns true if turns have run for longer than kTurnSlice since the sockets were read. The next
   // turn must then wait for NextLook().
-  bool over() {
-    const absl::Time before = std::exchange(asked_, host_.clock().Now());
+  bool over() { return over(host_.clock().Now()); }
+  bool over(absl::Time now) {
+    const absl::Time before = std::exchange(asked_, now);
     // While actors wait, only WakeInNextSlice() begins a new slice.
     if (const auto look = host_.timer().now(); look != look_ && !waking_) {
       look_ = look;

@@ -12,10 +12,8 @@
 namespace troupe {
 namespace {
 
-constexpr uint64_t kIdKey[2] = {0x74726f7570652069ull, 0x6473206f6620636cull};
-
-Id128 HashId(const HashInput& input) {
-  return {input.Hash(kIdKey[0], kIdKey[1]), input.Hash(kIdKey[1], kIdKey[0])};
+HashInput HashOfId(const Id128& id) {
+  return HashInput(0x74726f7570652069, 0x6473206f6620636c).Add(id.hi).Add(id.lo);
 }
 
 void EncodeSending(const Sending& from, wire::CallFrame::Sending::Builder out) {
@@ -161,10 +159,10 @@ void InboundCall::NoteTime(const CallOutcome& outcome) {
                                           : Outcome::kRefused);
 }
 
-Payload EmptyResults() {
-  SmallMessage message;
-  message.getRoot<capnp::AnyPointer>();
-  return Payload::Of(message);
+void Settle(kj::PromiseFulfiller<Payload>& caller, CallOutcome&& outcome) {
+  if (auto* results = std::get_if<Payload>(&outcome)) return caller.fulfill(std::move(*results));
+  if (auto* error = std::get_if<kj::Exception>(&outcome)) return caller.reject(kj::mv(*error));
+  caller.reject(Disconnected("the calling actor has been deactivated"));
 }
 
 void SendAnswer(FrameStream& stream, uint64_t number, CallOutcome&& outcome, uint64_t map_version) {
@@ -202,21 +200,18 @@ CallOutcome ReadAnswer(kj::Own<Frame> frame) {
                absl::Milliseconds(moved.getComeBackInMs())};
 }
 
-Id128 DerivedId(const Id128& inbound, const ActorId& callee, uint64_t interface_id,
-                uint16_t method_id, uint64_t ordinal) {
-  HashInput input;
-  input.Add(inbound.hi).Add(inbound.lo).Add(callee);
-  return HashId(input.Add(interface_id).Add(method_id).Add(ordinal));
+[[gnu::flatten]] Id128 DerivedId(const Id128& inbound, const ActorId& callee, uint64_t interface_id,
+                                 uint16_t method_id, uint64_t ordinal) {
+  return HashOfId(inbound).Add(interface_id).Add(ordinal).Add(method_id).Hash128(callee);
 }
 
 Id128 InboundId(const CallId& id) {
-  HashInput input;
   // Two actors may choose the same id for their calls, so the hash includes the caller.
   if (const auto* call = std::get_if<ActorCall>(&id)) {
-    return HashId(input.Add(call->caller).Add(call->id.hi).Add(call->id.lo));
+    return HashOfId(call->id).Add(call->caller.key.size()).Hash128(call->caller);
   }
   const auto& client = std::get<ClientCall>(id);
-  return HashId(input.Add(client.client.hi).Add(client.client.lo).Add(client.sequence));
+  return HashOfId(client.client).Hash128({client.sequence, ""});
 }
 
 }  // namespace troupe

@@ -21,8 +21,10 @@
 #include "troupe/actors/calls/call_id.h"
 #include "troupe/actors/calls/call_times.h"
 #include "troupe/actors/calls/limits.h"
+#include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/rpc/payload.h"
+#include "troupe/runtime/recycled.h"
 
 namespace troupe {
 
@@ -78,6 +80,9 @@ struct Moved {
 
 using CallOutcome = std::variant<Payload, kj::Exception, Moved>;
 
+// Ends the promise of a caller. Moved becomes DISCONNECTED.
+void Settle(kj::PromiseFulfiller<Payload>& caller, CallOutcome&& outcome);
+
 // Base class for objects that are notified when a call begins, ends and is answered: see
 // interception.h.
 class CallHook {
@@ -90,9 +95,9 @@ class CallHook {
 
 // A call that has arrived at the node that is to run it. An InboundCall is answered exactly once.
 // If it is destroyed without an answer, it answers Moved, and the caller sends the call again.
-class InboundCall {
+class InboundCall : public Recycled {
  public:
-  using Answer = kj::Function<void(CallOutcome&&)>;
+  using Answer = Callback<CallOutcome&&>;
   class Watcher {
    public:
     virtual void OnClosed(InboundCall& call) = 0;  // It is being destroyed.
@@ -194,9 +199,6 @@ void EncodeCall(uint64_t number, const CallHeader& header, absl::Duration time_l
                 wire::CallFrame::Builder out);
 // Throws kj::Exception if a limit is exceeded.
 CallHeader DecodeCall(wire::CallFrame::Reader in);
-
-// Returns an empty message, for calls whose results nobody reads.
-Payload EmptyResults();
 
 // Errors of calls. `what` names the call.
 kj::Exception ResultsTooLarge(const std::string& what, size_t bytes);

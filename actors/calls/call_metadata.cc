@@ -26,6 +26,7 @@ const std::vector<CallMetadata::Entry>& CallMetadata::entries() const& {
 }
 
 std::string_view CallMetadata::Find(std::string_view key) const {
+  if (empty()) return {};
   for (const auto& entry : entries()) {
     if (entry.first == key) return entry.second;
   }

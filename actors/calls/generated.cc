@@ -1,41 +1,63 @@
 #include "troupe/actors/calls/generated.h"
 
+#include <bit>
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/call_ref.h"
+#include "troupe/actors/calls/method_context.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
 
 kj::Promise<Payload> CallOrigin::Refuse(kj::Exception&& why) { return kj::mv(why); }
 
-bool DirectRead::Try(const AnyRef& ref, uint64_t interface, uint16_t method,
-                     absl::Duration deadline) {
-  if (ref.origin_.get() == nullptr) return false;
-  target = &ref.actor_;
-  interface_id = interface;
-  method_id = method;
-  limit =
-      ref.options_.deadline.value_or(deadline > absl::ZeroDuration() ? deadline : kDeadlineDefault);
-  return const_cast<CallOrigin&>(*ref.origin_).ReadDirectly(*this);
-}
-
 OutCall::OutCall(const AnyRef& ref, uint64_t interface_id, uint16_t method_id,
                  absl::Duration deadline)
     : ref_(ref), interface_id_(interface_id), method_id_(method_id), deadline_(deadline) {}
 
-kj::Promise<Payload> OutCall::SendMessage() {
-  if (ref_.origin_.get() == nullptr) {
-    return Failed(
-        "a ref that refers to nobody was called; use a ref from Get() or from another actor");
+Task<void> OutCall::Send() {
+  StartedCall call = Start();
+  KJ_IF_MAYBE (later, call.later) return later->ignoreResult();
+  return ReadyNow();
+}
+
+StartedCall OutCall::Start() {
+  kj::Own<CallOrigin> origin = Origin();
+  if (origin.get() == nullptr) {
+    return {
+        .later = kj::Promise<Payload>(Failed(
+            "a ref that refers to nobody was called; use a ref from Get() or from another actor"))};
   }
-  Payload payload;
-  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { payload = message_.Take(); })) {
-    return Share(ref_.origin_)->Refuse(kj::mv(*e));
+  Payload params;
+  try {
+    params = message_.Take();
+  } catch (...) {
+    return {.later = origin->Refuse(internal::CaughtException())};
   }
   CallOptions options = ref_.options_;
   if (!options.deadline && deadline_ > absl::ZeroDuration()) options.deadline = deadline_;
-  return CallRef(*Share(ref_.origin_), ref_.actor_, interface_id_, method_id_, std::move(payload),
-                 options);
+  if (TicketKey::Decode(ref_.key()))
+    return {.later = CallRef(*origin, ref_.actor_, interface_id_, method_id_, std::move(params),
+                             options)};
+  return origin->Start(ref_.actor_, interface_id_, method_id_, std::move(params), options);
+}
+
+// Returns null if the call comes from Cap'n Proto itself. An AnyCall is only a pointer to its hook.
+static MethodContext* ContextOf(AnyCall call) {
+  auto* const hook = std::bit_cast<capnp::CallContextHook*>(call);
+  return typeid(*hook) == typeid(MethodContext) ? static_cast<MethodContext*>(hook) : nullptr;
+}
+
+capnp::AnyStruct::Reader ParamsOf(AnyCall call) {
+  MethodContext* const context = ContextOf(call);
+  return context != nullptr ? context->params().Struct()
+                            : call.getParams().getAs<capnp::AnyStruct>();
+}
+
+void WriteResults(AnyCall call, kj::FunctionParam<void(MessageRoot&)> write) {
+  if (MethodContext* context = ContextOf(call)) return write(context->results());
+  OutgoingMessage results;
+  write(results);
+  call.getResults().set(results.root());
 }
 
 }  // namespace troupe

@@ -18,7 +18,6 @@
 #include "kj/async.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/any_ref.h"
-#include "troupe/actors/calls/direct_read.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/runtime/task.h"
 
@@ -33,7 +32,7 @@ class OutCall {
 
   template <typename Struct>
   typename Struct::Builder Params() {
-    return message_.root().initAs<Struct>();
+    return message_.Init<Struct>();
   }
 
   template <typename Reader>
@@ -45,19 +44,22 @@ class OutCall {
   size_t size_bytes() { return message_.size_bytes(); }
 
   // Sends the call. May be called only once. Rejects if the call cannot be sent.
-  Task<void> Send() { return SendMessage().ignoreResult(); }
+  Task<void> Send();
   template <typename T>
-  Task<T> Send(T (*read)(capnp::AnyPointer::Reader)) {
-    auto origin = Origin();
-    return SendMessage().then([read, origin = kj::mv(origin)](Payload&& payload) mutable {
-      IncomingMessage message(std::move(payload), kj::mv(origin));
-      return read(message.root());
-    });
+  Task<T> Send(T (*read)(capnp::AnyStruct::Reader)) {
+    StartedCall call = Start();
+    KJ_IF_MAYBE (later, call.later) {
+      return later->then([read, origin = Origin()](Payload&& results) mutable {
+        return read(IncomingMessage(std::move(results), kj::mv(origin)).Struct());
+      });
+    }
+    IncomingMessage results(std::move(call.results), Origin());
+    return Decode(read, results);
   }
   template <typename Struct>
   Task<capnp::Response<Struct>> SendForResponse() {
     auto origin = Origin();
-    return SendMessage().then([origin = kj::mv(origin)](Payload&& payload) mutable {
+    return Start().AsPromise().then([origin = kj::mv(origin)](Payload&& payload) mutable {
       auto message = kj::heap<ResponseMessage>(std::move(payload), kj::mv(origin));
       auto results = message->root().template getAs<Struct>();
       return capnp::Response<Struct>(results, kj::mv(message));
@@ -65,7 +67,11 @@ class OutCall {
   }
 
  private:
-  kj::Promise<Payload> SendMessage();
+  template <typename T>
+  static Task<T> Decode(T (*read)(capnp::AnyStruct::Reader), IncomingMessage& results) {
+    co_return read(results.Struct());
+  }
+  StartedCall Start();
   kj::Own<CallOrigin> Origin() const { return Share(ref_.origin_); }
 
   const AnyRef& ref_;
@@ -75,22 +81,26 @@ class OutCall {
   OutgoingMessage message_;
 };
 
+capnp::AnyStruct::Reader ParamsOf(AnyCall call);
+void WriteResults(AnyCall call, kj::FunctionParam<void(MessageRoot&)> write);
+
 inline Dispatched Answer(Task<void> task) {
-  if (task.Returned() != nullptr) return {kj::READY_NOW, false};
+  if (task.Returned() != nullptr) return {ReadyNow(), false};
   return {kj::mv(task), false};
 }
 
 inline Dispatched AnswerStream(Task<void> task) { return {kj::mv(task), true}; }
 
 template <typename T>
-Dispatched Answer(Task<T> task, AnyCall call, void (*write)(capnp::AnyPointer::Builder, const T&)) {
+Dispatched Answer(Task<T> task, AnyCall call, void (*write)(MessageRoot&, const T&)) {
   // If the method has not waited, its turn can end without the event loop (IsReadyNow()).
   if (const T* value = task.Returned()) {
-    write(call.getResults(), *value);
-    return {kj::READY_NOW, false};
+    WriteResults(call, [&](MessageRoot& results) { write(results, *value); });
+    return {ReadyNow(), false};
   }
-  return {kj::mv(task).AsPromise().then(
-              [call, write](T&& value) mutable { write(call.getResults(), value); }),
+  return {kj::mv(task).AsPromise().then([call, write](T&& value) mutable {
+            WriteResults(call, [&](MessageRoot& results) { write(results, value); });
+          }),
           false};
 }
 

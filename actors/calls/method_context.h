@@ -8,6 +8,7 @@
 #include <functional>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/capnp_version.h"
 #include "troupe/actors/calls/ref_message.h"
@@ -15,10 +16,13 @@
 
 namespace troupe {
 
-class MethodContext final : public CallContextHook, public kj::Refcounted {
+class MethodContext final : public CallContextHook, public kj::Refcounted, public Recycled {
  public:
   MethodContext(const Payload& params, kj::Own<CallOrigin> origin)
       : params_(params, kj::mv(origin)) {}
+
+  IncomingMessage& params() { return params_; }
+  OutgoingMessage& results() { return results_; }
 
   capnp::AnyPointer::Reader getParams() override { return params_.root(); }
   void releaseParams() override {}
@@ -42,8 +46,11 @@ class MethodContext final : public CallContextHook, public kj::Refcounted {
   // Moves the method's results into `out`. Returns an error instead if the results are too large,
   // or contain something that cannot be sent. `describe` returns the name of the call for the error
   // message.
-  kj::Maybe<kj::Exception> TakeResults(const std::function<std::string()>& describe,
-                                       CallOutcome& out);
+  kj::Maybe<kj::Exception> TakeResults(absl::FunctionRef<std::string()> describe, CallOutcome& out);
+  // Takes the results and returns true if the method has returned without waiting. An error of
+  // TakeResults() becomes that of `running`.
+  bool Succeeded(kj::Promise<void>& running, absl::FunctionRef<std::string()> describe,
+                 CallOutcome& out);
 
  private:
   IncomingMessage params_;

@@ -41,7 +41,7 @@ void EncodeRefs(Table table, wire::RefTable::Builder out) {
 // times counts several times. The limit must be enough to read a message four times.
 static_assert(4 * std::max(kCallBytesMax, kStateBytesMax) <=
                   capnp::ReaderOptions().traversalLimitInWords * sizeof(capnp::word),
-              "Large messages could not be read: give IncomingMessage::reader_ a higher limit");
+              "Large messages could not be read: give IncomingMessage a higher limit");
 
 wire::RefTable::Reader TableIn(capnp::FlatArrayMessageReader& reader) {
   auto table = reader.getRoot<wire::RefTable>();
@@ -51,53 +51,76 @@ wire::RefTable::Reader TableIn(capnp::FlatArrayMessageReader& reader) {
 
 }  // namespace
 
+capnp::AnyPointer::Builder OutgoingMessage::root() {
+  if (arena_.get() == nullptr) arena_ = kj::heap<Arena>(first_segment_words_);
+  auto root = arena_->refs.imbue(arena_->message.getRoot<capnp::AnyPointer>());
+  if (const auto plain = std::move(plain_)) root.setAs<capnp::AnyStruct>(plain->root().asReader());
+  return root;
+}
+
+capnp::AnyStruct::Builder OutgoingMessage::InitStruct(uint16_t data_words, uint16_t pointers) {
+  if (pointers > 0 || data_words > PlainMessage::kDataWordsMax || arena_.get() != nullptr)
+    return root().initAsAnyStruct(data_words, pointers);
+  return (plain_ = PlainMessage::Borrow(data_words))->root();
+}
+
+size_t OutgoingMessage::size_bytes() {
+  if (arena_.get() == nullptr) return Borrow().size_bytes();
+  return capnp::computeSerializedSizeInWords(arena_->message) * sizeof(capnp::word);
+}
+
 kj::Array<capnp::word> OutgoingMessage::ToWords(uint32_t state_version) {
-  (void)message_.getRoot<capnp::AnyPointer>();  // Creates the root if nobody has set it.
-  auto table = refs_.getTable();
-  if (table.size() == 0 && state_version == 0) return capnp::messageToFlatArray(message_);
+  root();  // Creates it if nobody has set it.
+  SmallMessage& message = arena_->message;
+  auto table = arena_->refs.getTable();
+  if (table.size() == 0 && state_version == 0) return capnp::messageToFlatArray(message);
   capnp::MallocMessageBuilder behind;
   auto out_table = behind.initRoot<wire::RefTable>();
   if (table.size() > 0) EncodeRefs(table, out_table);
   out_table.setStateVersion(state_version);
-  const size_t size = capnp::computeSerializedSizeInWords(message_);
+  const size_t size = capnp::computeSerializedSizeInWords(message);
   auto words = kj::heapArray<capnp::word>(size + capnp::computeSerializedSizeInWords(behind));
   auto bytes = words.asBytes();
   kj::ArrayOutputStream out(bytes);
-  capnp::writeMessage(out, message_);
+  capnp::writeMessage(out, message);
   capnp::writeMessage(out, behind);
   return words;
 }
 
 Payload OutgoingMessage::Take() {
-  if (refs_.getTable().size() > 0) return Payload::Own(ToWords());
-  if (message_.getSegmentsForOutput().size() == 0) (void)message_.getRoot<capnp::AnyPointer>();
-  return message_.Finish();
+  return plain_ != nullptr ? Payload::Copy(std::exchange(plain_, nullptr)->words()) : Borrow();
 }
 
-std::string OutgoingMessage::ToBytes(uint32_t state_version) {
-  if (refs_.getTable().size() > 0 || message_.getSegmentsForOutput().size() == 0 ||
-      state_version != 0) {
-    const auto words = ToWords(state_version);
-    return {words.asChars().begin(), words.asChars().size()};
-  }
-  std::string out;
-  out.reserve(size_bytes());
-  WriteFramed(message_, [&out](const void* data, size_t bytes) {
-    out.append(static_cast<const char*>(data), bytes);
-  });
-  return out;
+Payload OutgoingMessage::Borrow(uint32_t state_version) {
+  if (state_version != 0) return Payload::Own(ToWords(state_version));
+  if (plain_ != nullptr) return {nullptr, plain_->words()};
+  if (arena_.get() == nullptr) return EmptyResults();
+  return arena_->refs.getTable().size() > 0 ? Payload::Own(ToWords()) : arena_->message.Finish();
 }
 
-IncomingMessage::IncomingMessage(Payload payload, kj::Own<CallOrigin> origin)
-    : payload_(std::move(payload)), origin_(kj::mv(origin)), reader_(payload_.words()) {}
+Payload EmptyResults() {
+  static constexpr uint64_t kWords[] = {uint64_t{1} << 32, 0};  // One segment with a null pointer.
+  return {nullptr, {reinterpret_cast<const capnp::word*>(kWords), std::size(kWords)}};
+}
+
+capnp::FlatArrayMessageReader& IncomingMessage::Reader() {
+  if (arena_.get() == nullptr) arena_ = kj::heap<Arena>(payload_);
+  return arena_->reader;
+}
+
+capnp::AnyStruct::Reader IncomingMessage::Struct() {
+  if (payload_.words().begin() == EmptyResults().words().begin()) return {};
+  const auto plain = PlainMessage::Read(payload_.words());
+  return plain ? *plain : root().getAs<capnp::AnyStruct>();
+}
 
 capnp::AnyPointer::Reader IncomingMessage::root() {
-  auto root = reader_.getRoot<capnp::AnyPointer>();
-  if (!refs_) {
+  auto root = Reader().getRoot<capnp::AnyPointer>();
+  if (!arena_->refs) {
     kj::Array<kj::Maybe<kj::Own<capnp::ClientHook>>> table;
     const auto* end = payload_.words().end();
-    if (reader_.getEnd() != end && origin_.get() != nullptr) {
-      capnp::FlatArrayMessageReader behind(kj::arrayPtr(reader_.getEnd(), end));
+    if (Reader().getEnd() != end && origin_.get() != nullptr) {
+      capnp::FlatArrayMessageReader behind(kj::arrayPtr(Reader().getEnd(), end));
       auto refs = TableIn(behind).getRefs();
       table = kj::heapArray<kj::Maybe<kj::Own<capnp::ClientHook>>>(refs.size());
       for (unsigned i = 0; i < refs.size(); ++i) {
@@ -105,19 +128,20 @@ capnp::AnyPointer::Reader IncomingMessage::root() {
         table[i] = HookOf(kj::addRef(*origin_), DecodeActor(refs[i]), CallOptions());
       }
     }
-    refs_.emplace(kj::mv(table));
+    arena_->refs.emplace(kj::mv(table));
   }
-  return refs_->imbue(root);
+  return arena_->refs->imbue(root);
 }
 
 uint32_t IncomingMessage::state_version() {
   const auto* end = payload_.words().end();
-  if (reader_.getEnd() == end) return 0;
-  capnp::FlatArrayMessageReader behind(kj::arrayPtr(reader_.getEnd(), end));
+  if (Reader().getEnd() == end) return 0;
+  capnp::FlatArrayMessageReader behind(kj::arrayPtr(Reader().getEnd(), end));
   return TableIn(behind).getStateVersion();
 }
 
 void CheckMessage(kj::ArrayPtr<const capnp::word> words) {
+  if (PlainMessage::Read(words)) return;
   capnp::FlatArrayMessageReader message(words);
   if (message.getEnd() == words.end()) return;
   capnp::FlatArrayMessageReader behind(kj::arrayPtr(message.getEnd(), words.end()));

@@ -54,14 +54,15 @@ Router::Caller::~Caller() noexcept(false) {
 }
 
 bool Router::Caller::IsIdle(const ActorId& actor) const {
+  if (router_.outstanding() == 0) return true;
   const auto lane = lanes_.find(actor);
   return lane == lanes_.end() || lane->second->idle();
 }
 
 void Router::Caller::SweepIdleLanes() {
   if (lanes_.size() < sweep_at_) return;
-  std::erase_if(lanes_, [](auto& entry) { return entry.second->idle(); });
-  sweep_at_ = std::max<size_t>(1024, 2 * lanes_.size());
+  std::erase_if(lanes_, [](auto& entry) { return entry.second->idle() && !entry.second->pumping; });
+  sweep_at_ = 2 * lanes_.size() + 16;
 }
 
 kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, absl::Time deadline) {
@@ -83,43 +84,23 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, abs
   // The client of an observer must not learn the id, with which it could call in this one's name.
   if (auto* id = std::get_if<ClientCall>(&header.id); id && id->sequence == 0 && !lane->to_observer)
     *id = {router_.id_, serial};
-  Outgoing call{.serial = serial,
-                .lane = lane.get(),
-                .header = std::move(header),
-                .params = std::move(params),
-                .deadline = deadline};
-  if (call.header.local_epoch != 0) call.shard = call.header.local_shard;
-  if (call.header.local_epoch != 0 && lane->idle()) return router_.CallAtOnce(std::move(call));
-  auto& waiting = lane->waiting[call.serial];
-  waiting = kj::heap<Outgoing>(std::move(call));
-  auto answer = router_.Open(*waiting);
+  auto call = kj::heap<Outgoing>(serial, *lane, std::move(header), std::move(params), deadline);
+  if (call->header.local_epoch != 0) call->shard = call->header.local_shard;
+  auto answer = router_.Open(*call);
+  lane->waiting.emplace_hint(lane->waiting.end(), serial, kj::mv(call));
   if (!lane->stalled) router_.Pump(*lane);
   return answer;
 }
 
-// Fast path for a call within one shard, used if the caller has no unanswered call to the same
-// actor. Delivers the call synchronously. Most such calls are answered before the delivery returns.
-// Only those that are not get an entry in this Router's lists of open calls.
-kj::Promise<Payload> Router::CallAtOnce(Outgoing&& call) {
-  Lane& lane = *call.lane;
-  lane.place = Place::kHere;
-  lane.node.clear();
-  Number(call);
-  AtOnce delivery{call.number, at_once_};
-  {
-    at_once_ = &delivery;
-    ++lane.in_flight;
-    KJ_DEFER(at_once_ = delivery.outer; --lane.in_flight);
-    DispatchHere(call);
-  }
-  if (auto* results = delivery.outcome ? std::get_if<Payload>(&*delivery.outcome) : nullptr) {
-    NoteEnd(call);
-    if (!lane.waiting.empty() || lane.stalled) GoOn(lane);
-    return std::move(*results);
-  }
-  auto answer = Open(AddInFlight(kj::heap<Outgoing>(std::move(call))));
-  if (delivery.outcome) OnOutcome(delivery.number, std::move(*delivery.outcome));
-  return answer;
+kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params,
+                                          const CallOptions& options, const CallMetadata& metadata,
+                                          bool fail_fast) {
+  header.metadata = metadata.And(options.metadata);
+  if (fail_fast || options.fail_fast) header.patience = wire::Patience::FAIL_FAST;
+  if (options.id) header.id = ClientCall{*options.id, kChosenId};
+  const absl::Time deadline =
+      router_.host_.clock().Now() + std::min(options.TimeLimit(), kDeadlineMax);
+  return Call(std::move(header), std::move(params), deadline);
 }
 
 kj::Maybe<kj::Exception> Router::Refuse(const CallHeader& header, const Payload& params) const {
@@ -211,9 +192,6 @@ void Router::OnAnswer(kj::Own<Frame> frame) {
 }
 
 void Router::OnOutcome(uint64_t number, CallOutcome&& outcome) {
-  for (AtOnce* delivery = at_once_; delivery != nullptr; delivery = delivery->outer) {
-    if (delivery->number == number) return (void)delivery->outcome.emplace(std::move(outcome));
-  }
   auto it = in_flight_.find(number);
   if (it == in_flight_.end()) return;  // The call has ended, or was sent again.
   auto call = kj::mv(it->second);
@@ -262,12 +240,8 @@ void Router::NoteEnd(const Outgoing& call) {
 
 void Router::Complete(kj::Own<Outgoing> call, CallOutcome&& outcome) {
   Forget(*call);
-  if (auto* results = std::get_if<Payload>(&outcome)) {
-    call->fulfiller->fulfill(std::move(*results));
-  } else {
-    NoteFailure(call->header, std::get<kj::Exception>(outcome));
-    call->fulfiller->reject(kj::mv(std::get<kj::Exception>(outcome)));
-  }
+  if (const auto* error = std::get_if<kj::Exception>(&outcome)) NoteFailure(call->header, *error);
+  Settle(*call->fulfiller, std::move(outcome));
 }
 
 // Reports a told call that is not made again (P6.6). Observers are left out, because they may miss

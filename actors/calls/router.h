@@ -52,14 +52,17 @@ class Router {
 
     // Sends a call. Gives it an id, unless `header` has one.
     kj::Promise<Payload> Call(CallHeader header, Payload params, absl::Time deadline);
+    // Likewise for a client, whose `metadata` and `fail_fast` count beside those in `options`.
+    kj::Promise<Payload> Call(CallHeader header, Payload params, const CallOptions& options,
+                              const CallMetadata& metadata = {}, bool fail_fast = false);
     bool IsIdle(const ActorId& actor) const;  // True if no call to `actor` is unanswered.
 
    private:
     friend class Router;
     void SweepIdleLanes();
     Router& router_;
-    std::map<ActorId, std::unique_ptr<Lane>> lanes_;
-    size_t sweep_at_ = 1024;
+    RecycledMap<ActorId, std::unique_ptr<Lane>> lanes_;
+    size_t sweep_at_ = 0;
   };
 
   void OnMap(SharedMap map);
@@ -87,7 +90,6 @@ class Router {
   using Place = CallRoutes::Place;
 
   kj::Maybe<kj::Exception> Refuse(const CallHeader& header, const Payload& params) const;
-  kj::Promise<Payload> CallAtOnce(Outgoing&& call);
   kj::Promise<Payload> Open(Outgoing& call);
   void Number(Outgoing& call);
   Outgoing& AddInFlight(kj::Own<Outgoing> call);
@@ -129,19 +131,13 @@ class Router {
   std::deque<bool> has_ended_;  // For each serial from first_open_ on.
   // The calls that have ended before an older one, and of which their shards know nothing yet.
   absl::flat_hash_map<ShardId, std::vector<uint64_t>> unreported_;
-  absl::flat_hash_map<uint64_t, kj::Own<Outgoing>> in_flight_;      // Calls that were sent, by
-                                                                    // Outgoing::number.
-  std::map<std::pair<absl::Time, uint64_t>, Outgoing*> deadlines_;  // All open calls, by deadline
-                                                                    // and serial.
+  absl::flat_hash_map<uint64_t, kj::Own<Outgoing>> in_flight_;         // Calls that were sent, by
+                                                                       // Outgoing::number.
+  RecycledMap<std::pair<absl::Time, uint64_t>, Outgoing*> deadlines_;  // All open calls, by
+                                                                       // deadline and serial.
   size_t outstanding_bytes_ = 0;       // Size of the parameters of all open calls.
   std::map<uint64_t, Lane*> stalled_;  // Lanes to try again, by number.
   std::map<std::pair<absl::Time, uint64_t>, Lane*> resting_;  // By rests_until and number.
-  // The innermost local call that CallAtOnce() is delivering now, or null.
-  struct AtOnce {
-    uint64_t number;
-    AtOnce* outer;
-    std::optional<CallOutcome> outcome = std::nullopt;
-  }* at_once_ = nullptr;
   bool retrying_ = false;
   bool watching_deadlines_ = false;
   Tasks tasks_;

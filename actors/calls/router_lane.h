@@ -20,7 +20,7 @@ inline constexpr size_t kLaneWindow = 256;  // Calls in flight per lane. Further
 // more, GoOn() lets the lane send again. If no call can be sent at that time, for example because
 // the shard has no primary, the lane is put into Router::stalled_, and the Router tries again after
 // a pause. A lane without calls is never stalled.
-class Router::Lane {
+class Router::Lane : public Recycled {
  public:
   Lane(uint64_t number, bool to_observer) : number(number), to_observer(to_observer) {}
   bool idle() const { return in_flight == 0 && waiting.empty(); }
@@ -28,7 +28,8 @@ class Router::Lane {
   const uint64_t number;
   const bool to_observer;
   size_t in_flight = 0;
-  std::vector<uint64_t> sent;  // The numbers of the calls in flight, and of some that have ended.
+  std::vector<uint64_t, Recycler<uint64_t>>
+      sent;  // The numbers of the calls in flight, and of some that have ended.
   // If true, the lane sends no calls until all calls in flight have ended. Then it sends the
   // unanswered calls again.
   bool stalled = false;
@@ -36,10 +37,17 @@ class Router::Lane {
   bool pumping = false;  // True while Pump() runs for this lane. Prevents a recursive Pump().
   Place place = Place::kNowhere;
   std::string node;
-  std::map<uint64_t, kj::Own<Outgoing>> waiting;  // In the order in which the calls were made.
+  RecycledMap<uint64_t, kj::Own<Outgoing>> waiting;  // In the order in which the calls were made.
 };
 
-struct Router::Outgoing {
+struct Router::Outgoing : Recycled {
+  Outgoing(uint64_t serial, Lane& lane, CallHeader&& header, Payload params, absl::Time deadline)
+      : serial(serial),
+        lane(&lane),
+        header(std::move(header)),
+        params(std::move(params)),
+        deadline(deadline) {}
+
   uint64_t serial = 0;
   uint64_t number = 0;  // Changes each time the call is sent. 0: the call is not in flight.
   Lane* lane = nullptr;

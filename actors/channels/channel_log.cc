@@ -132,7 +132,7 @@ void ChannelLog::Remove(HeldLetter& letter) {
     fresh_bytes_ -= letter.bytes().size();
     return (void)fresh_.erase(letter.place_);
   }
-  Append(EntryKind::kRemoved, letter.serial_);
+  removed_.push_back(letter.serial_);
   Forget(letter);
 }
 
@@ -162,7 +162,7 @@ void ChannelLog::BeginSegment() {
 
 // Returns the number of the segment.
 uint64_t ChannelLog::Append(EntryKind kind, uint64_t key, std::string_view body) {
-  constexpr size_t kUsualBatchBytes = 256;
+  constexpr size_t kUsualBatchBytes = 1000;
   if (segments_.empty() || segments_.back().bytes >= kSegmentBytes) BeginSegment();
   Segment& segment = segments_.back();
   if (segment.unwritten.empty()) segment.unwritten.reserve(kUsualBatchBytes);
@@ -202,15 +202,20 @@ void ChannelLog::DropOldest(ActorSource::Take take) {
   if (segments_.size() == 1) BeginSegment();
   const Segment& oldest = segments_.front();
   while (!logged_.empty() && logged_.front().segment_ == oldest.number) Append(logged_.front());
+  std::vector<std::pair<SenderId, Taken*>> senders;
   for (auto& [sender, taken] : taken_) {
-    if (taken.segment == oldest.number) Append(sender, taken);
+    if (taken.segment == oldest.number) senders.emplace_back(sender, &taken);
   }
+  std::ranges::sort(senders);  // A simulation must write the same bytes each time.
+  for (const auto& [sender, taken] : senders) Append(sender, *taken);
   take(oldest.row, {.removed = true});
   bytes_ -= oldest.bytes;
   segments_.pop_front();
 }
 
 bool ChannelLog::Write(ActorSource::Take take, absl::Time now) {
+  for (const uint64_t serial : removed_) Append(EntryKind::kRemoved, serial);
+  removed_.clear();
   while (!fresh_.empty()) {
     // A letter that stays must not keep all others in memory that have arrived with it.
     Letter& letter = fresh_.front();

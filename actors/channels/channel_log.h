@@ -15,7 +15,8 @@
 #include <string>
 #include <vector>
 
-#include "absl/container/btree_map.h"
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/inlined_vector.h"
 #include "troupe/actors/channels/held_letter.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/state/replica_mutations.h"
@@ -54,14 +55,15 @@ class ChannelLog {
   void ForgetTaken(SenderId sender) { taken_.erase(sender); }  // Load() may find it again.
   template <typename Visit>
   void ForEachClient(Visit visit) const {
-    for (auto at = taken_.lower_bound(kClientBit); at != taken_.end(); ++at)
-      visit(at->first, at->second.number);
+    for (const auto& [sender, taken] : taken_) {  // In no certain order.
+      if (sender >= kClientBit) visit(sender, taken.number);
+    }
   }
 
   // Gives `take` the changes of the segments for one batch. Returns false if there are none.
   bool Write(ActorSource::Take take, absl::Time now = {});
   // Returns true if the copies keep letters that are gone, or too much of the log.
-  bool IsUntidy() const { return unwritten_ || IsMostlyOutdated(); }
+  bool IsUntidy() const { return unwritten_ || !removed_.empty() || IsMostlyOutdated(); }
 
  private:
   enum class EntryKind : uint32_t;
@@ -89,16 +91,17 @@ class ChannelLog {
   const ShardId shard_;
   SenderId sender_;
   const ReplicaMutations& mutations_;
-  std::list<HeldLetter> fresh_;   // Added since the last batch.
-  std::list<HeldLetter> logged_;  // In the order of the log.
+  RecycledList<HeldLetter> fresh_;            // Added since the last batch.
+  RecycledList<HeldLetter> logged_;           // In the order of the log.
+  absl::InlinedVector<uint64_t, 4> removed_;  // The serials of those that have gone since then.
   size_t fresh_bytes_ = 0;
   uint64_t serials_ = 0;
   size_t travelling_ = 0;  // How many letters travel(), and how many are timed().
   size_t timed_ = 0;
   // The log has a clock of its own, which goes on through failovers. This is when it showed zero.
   absl::Time origin_;
-  absl::btree_map<SenderId, Taken> taken_;
-  std::vector<SenderId> newly_taken_;
+  absl::flat_hash_map<SenderId, Taken> taken_;
+  absl::InlinedVector<SenderId, 2> newly_taken_;
   std::list<Segment> segments_;
   size_t bytes_ = 0;         // Of all segments.
   size_t letter_bytes_ = 0;  // Of the entries of logged_.

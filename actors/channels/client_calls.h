@@ -9,7 +9,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
 #include "troupe/actors/channels/channel_log.h"
 #include "troupe/actors/channels/notes.h"
@@ -71,7 +70,7 @@ class ClientCalls final : private InboundCall::Watcher {
     uint32_t principal = 0;
     size_t charged = 0;
   };
-  using Slots = absl::btree_map<uint64_t, Slot>;
+  using Slots = RecycledMap<uint64_t, Slot>;
   struct Sender {
     Id128 id;
     uint64_t taken = 0;  // The highest number of a sending.

@@ -26,7 +26,7 @@ class HeldLetter : public Letter {
   friend class LetterQueue;
 
   HeldLetter* next_ = nullptr;
-  std::list<HeldLetter>::iterator place_;
+  RecycledList<HeldLetter>::iterator place_;
   uint64_t serial_ = 0;   // Rises in the order in which the shard has got its letters.
   uint64_t segment_ = 0;  // Of the log. 0 if the letter is not in the log yet.
   bool interrupted_ = false;

@@ -21,24 +21,21 @@ constexpr absl::Duration kLookAfterMap = absl::Milliseconds(100);
 
 size_t PairOf(const ActorId& caller, const ActorId& callee) { return absl::HashOf(caller, callee); }
 
-bool IsFinal(const StepNote& note) {
-  return note.outcome != Ending::kOpen && note.outcome != Ending::kRefusal;
-}
-
-void Settle(kj::PromiseFulfiller<Payload>& fulfiller, CallOutcome&& outcome) {
-  if (auto* results = std::get_if<Payload>(&outcome)) return fulfiller.fulfill(std::move(*results));
-  fulfiller.reject(std::get<kj::Exception>(std::move(outcome)));
+kj::Exception TimedOut(const Ask& ask, const ClusterState& map, absl::Duration spent, ShardId to) {
+  return NoAnswer(ask.header, &map, spent,
+                  absl::StrCat("sent to shard ", to, "; it may be still running"));
 }
 
 }  // namespace
 
 Journals::Journals(Host& host, ChannelLog& log, Owner& owner)
-    : host_(host), log_(log), owner_(owner), tasks_(host.log(), "a journal could not be read") {}
+    : host_(host), log_(log), owner_(owner) {}
 
 Journals::~Journals() noexcept {
   const auto end = [](Fulfiller& caller) { caller->reject(Disconnected("the shard has moved")); };
   for (auto& [letter, wait] : waits_) end(wait.fulfiller);
   for (auto& [heard, replay] : replays_) end(replay.first);
+  for (auto& [caller, outcome] : heard_) end(caller);
 }
 
 // ---- Steps and the log
@@ -67,19 +64,35 @@ Journals::Step& Journals::Insert(const Letter& entry) {
   step.note = note;
   step.params = entry.params();
   run.bytes += step.params.size_bytes();
-  run.heard = std::max(run.heard, note.heard);
-  if (note.run != kRunOfResume) run.expires = host_.clock().Now() + kCutRunKept;
+  run.heard = std::max({run.heard, note.heard, note.timed_out});
+  step.repeats_time_out = note.timed_out != 0;
+  if (note.run == kRunOfResume) return step;
+  run.expires = host_.clock().Now() + kCutRunKept;
+  cut_.insert(named.first.second);
   return step;
 }
 
 void Journals::Load(HeldLetter& step) { Insert(step).entry = &step; }
 
-void Journals::NoteChange(Step& step) {
+std::pair<Journals::Run*, Journals::Step*> Journals::Find(ActorView actor, Id128 id, Id128 name,
+                                                          ActorView callee) {
+  const auto run = runs_.find(NameView{id, actor});
+  if (run == runs_.end()) return {};
+  const auto step = run->second.steps.find(NameView{name, callee});
+  return {&run->second, step == run->second.steps.end() ? nullptr : &step->second};
+}
+
+// Puts the step into the next batch, without asking for one.
+void Journals::Enlist(Step& step) {
   unwritten_bytes_ += step.params.size_bytes();
   if (step.unwritten) return;
   unwritten_bytes_ += sizeof step;
   step.unwritten = unwritten_.size();
   unwritten_.push_back(&step);
+}
+
+void Journals::NoteChange(Step& step) {
+  Enlist(step);
   owner_.MarkDirty();
 }
 
@@ -104,7 +117,7 @@ void Journals::Drop(Run& run, Step& step) {
 }
 
 void Journals::Forget(const ActorId& actor, Id128 run, Id128 first, Id128 last) {
-  const auto found = runs_.find({run, actor});
+  const auto found = runs_.find(NameView{run, actor});
   if (found == runs_.end()) return;
   auto& steps = found->second.steps;
   for (auto at = steps.lower_bound({first, {}}); at != steps.end() && at->first.first <= last;
@@ -113,12 +126,27 @@ void Journals::Forget(const ActorId& actor, Id128 run, Id128 first, Id128 last) 
   if (steps.empty()) runs_.erase(found);
 }
 
+void Journals::ForgetIfUndone(const ActorId& actor, Id128 id) {
+  const auto run = runs_.find({id, actor});
+  const auto undone = [](const auto& named) {
+    return named.second.note.undone && IsFinal(named.second.note);
+  };
+  if (run != runs_.end() && std::ranges::all_of(run->second.steps, undone)) Forget(actor, id);
+}
+
 void Journals::Suspend(const ActorId& actor, Id128 id) {
+  const auto run = runs_.find({id, actor});
+  if (run != runs_.end()) run->second.expires = host_.clock().Now() + kFailedRunKept;
+  ForgetUndone(actor, id);
+}
+
+void Journals::ForgetUndone(const ActorId& actor, Id128 id) {
   const auto found = runs_.find({id, actor});
   if (found == runs_.end()) return;
   Run& run = found->second;
-  run.expires = host_.clock().Now() + kFailedRunKept;
   for (auto& [name, step] : run.steps) {
+    step.repeats_time_out = false;
+    if (std::exchange(step.note.timed_out, 0) != 0) NoteChange(step);
     if (step.note.undone) Drop(run, step);
   }
   std::erase_if(run.steps, [](const auto& named) { return named.second.note.undone; });
@@ -154,16 +182,15 @@ void Journals::Import(const ActorId& actor, std::string_view bytes) {
 
 // ---- Calls
 
-kj::Promise<Payload> Journals::Call(Ask&& ask) {
+kj::Promise<Payload> Journals::Call(absl::Time now, ShardId to, Ask&& ask) {
   auto answer = kj::newPromiseAndFulfiller<Payload>();
-  Begin({std::move(ask), kj::mv(answer.fulfiller), host_.clock().Now()});
+  Begin({std::move(ask), kj::mv(answer.fulfiller), now, to});
   return kj::mv(answer.promise);
 }
 
 void Journals::Begin(Wait&& wait) {
   const Ask& ask = wait.ask;
   const ClusterState& map = owner_.map();
-  wait.to = ShardOf(ask.header.actor, map);
   wait.lineage = map.shards[wait.to].lineage;
   AskNote note{
       .run = ask.run.value_or(Id128()), .step = ask.step, .id = {}, .lineage = wait.lineage};
@@ -180,6 +207,9 @@ void Journals::Begin(Wait&& wait) {
         step.undone = true;  // Or every attempt would fail.
         return wait.fulfiller->reject(RetryMismatch(call()));
       }
+      if (std::exchange(known->second.repeats_time_out, false))
+        return Replay(step.timed_out, kj::mv(wait.fulfiller),
+                      TimedOut(ask, map, ask.deadline - wait.since, wait.to));
       if (IsFinal(step)) {
         return Replay(step.heard, kj::mv(wait.fulfiller),
                       step.outcome == Ending::kGone
@@ -210,6 +240,7 @@ void Journals::Begin(Wait&& wait) {
 std::optional<kj::Exception> Journals::WhyNotSent(const Wait& wait, size_t steps) const {
   const auto name = [this](const ActorId& actor) { return NameOf(actor, &owner_.map()); };
   const ActorId& callee = wait.ask.header.actor;
+  if (wait.ask.has_begun) return std::nullopt;
   if (wait.ask.deadline <= wait.since) return ArrivedLate(name(callee));
   if (steps >= kStepsMax) {
     return Failed(absl::StrCat("actor ", name(wait.ask.caller()), " has made ", steps,
@@ -244,64 +275,16 @@ bool Journals::Waits(const ActorId& caller, const ActorId& callee) const {
 
 void Journals::AskAgain(Wait&& wait) {
   if (wait.ask.run && !runs_.contains({*wait.ask.run, wait.ask.caller()})) wait.ask.run.reset();
+  wait.to = ShardOf(wait.ask.header.actor, owner_.map());
   if (wait.fulfiller->isWaiting()) Begin(std::move(wait));
 }
 
-// ---- Outcomes
-
-void Journals::Hear(ActorView caller, ActorView callee, const StepNote& answer, Payload params) {
-  if (const auto found = runs_.find({answer.run, ActorId(caller)}); found != runs_.end()) {
-    Run& run = found->second;
-    const auto at = run.steps.find({answer.step, ActorId(callee)});
-    if (at != run.steps.end() && at->second.note.ask == answer.ask) {
-      Step& step = at->second;
-      const bool fits = answer.outcome != Ending::kResults ||
-                        params.size_bytes() <= kJournalBytesMax / kStepsMax ||
-                        run.bytes + params.size_bytes() <= kJournalBytesMax;
-      const auto wait = waits_.find(answer.ask);
-      // After a failover, a method must hear the same refusal. Resume() tries again by itself.
-      const bool heard =
-          wait != waits_.end() && !wait->second.may_ask_again && answer.run != kRunOfResume;
-      const bool refused = heard && !IsFinal(answer) && !answer.interrupted;
-      step.note.outcome = refused ? Ending::kError : fits ? answer.outcome : Ending::kGone;
-      step.note.interrupted = answer.interrupted;
-      step.note.undone |= step.note.outcome == Ending::kError && !answer.interrupted;
-      step.note.heard = ++run.heard;
-      if (fits && IsFinal(step.note)) run.bytes += (step.params = params).size_bytes();
-      NoteChange(step);
-      if (answer.undone && !refused && !answer.interrupted) {
-        Drop(run, step);
-        run.steps.erase(at);
-      }
-    }
-  }
-  for (auto at = waits_.find(answer.ask); at != waits_.end(); at = waits_.find(answer.ask)) {
-    Wait wait = Take(at);
-    if (!IsFinal(answer) && wait.may_ask_again) {
-      AskAgain(std::move(wait));
-    } else if (replaying_) {
-      Replay(UINT32_MAX, kj::mv(wait.fulfiller), DecodeOutcome(answer.outcome, params));
-    } else {
-      Settle(*wait.fulfiller, DecodeOutcome(answer.outcome, params));
-    }
-  }
-}
-
-// Hands out one outcome at a time, when all that follows from the last one is done (C10).
-void Journals::Replay(uint32_t heard, Fulfiller fulfiller, CallOutcome&& outcome) {
-  replays_.emplace(log_.mutations().replay_unordered ? 0 : heard,
-                   std::pair(kj::mv(fulfiller), std::move(outcome)));
-  if (!std::exchange(replaying_, true)) ReplayNext();
-}
-
-void Journals::ReplayNext() {
-  tasks_.add(kj::evalLast([this] {
-    replaying_ = !replays_.empty();
-    if (!replaying_) return;
-    auto next = replays_.extract(replays_.begin());
-    Settle(*next.mapped().first, std::move(next.mapped().second));
-    ReplayNext();
-  }));
+bool Journals::WouldSend(const ActorId& actor, std::optional<Id128> id, Id128 name,
+                         const ActorId& callee) {
+  if (waits_.size() >= kOpenAsksMax || waiting_bytes_ >= kOpenAskBytesMax) return false;
+  if (!id) return true;
+  const auto [run, step] = Find(actor, *id, name, callee);
+  return step == nullptr && (run == nullptr || run->steps.size() < kStepsMax);
 }
 
 // ---- Time
@@ -312,6 +295,19 @@ void Journals::LookAt(absl::Time time) {
 
 void Journals::OnMap(absl::Time now) {
   if (!waits_.empty()) LookAt(now + kLookAfterMap);
+}
+
+// The step stays open, because a further attempt of the run waits for the real answer (C13).
+void Journals::TimeOut(absl::Time now, Wait&& wait) {
+  const Ask& ask = wait.ask;
+  if (ask.run && ask.run != kRunOfResume && !log_.mutations().time_out_forgotten) {
+    const auto [run, step] = Find(ask.caller(), *ask.run, ask.step, ask.header.actor);
+    if (step != nullptr && wait.fulfiller->isWaiting()) {
+      step->note.timed_out = ++run->heard;
+      NoteChange(*step);
+    }
+  }
+  HandOut(kj::mv(wait.fulfiller), TimedOut(ask, owner_.map(), now - wait.since, wait.to));
 }
 
 void Journals::EndLateWaits(absl::Time now) {
@@ -330,14 +326,13 @@ void Journals::EndLateWaits(absl::Time now) {
     } else if (lost || anew) {
       wait.fulfiller->reject(StateLost(wait.to, map));
     } else {
-      wait.fulfiller->reject(
-          NoAnswer(wait.ask.header, &map, now - wait.since,
-                   absl::StrCat("sent to shard ", wait.to, "; it may be still running")));
+      TimeOut(now, std::move(wait));
     }
   }
 }
 
 absl::Time Journals::Tick(absl::Time now) {
+  if (runs_.empty()) cut_.clear();
   if (now >= next_look_) EndLateWaits(now);
   if (now < next_expiry_) return next_look_;
   next_expiry_ = now + kExpireRunsEvery;

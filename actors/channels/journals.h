@@ -1,5 +1,5 @@
 // Journals: the calls for which the actors of one shard wait, and what they have heard. A method
-// that runs again gets its answers from here, and sends nothing twice (docs/channels.md C9 to C13).
+// that runs again gets its answers from here, and sends nothing twice (docs/channels.md C9 to C14).
 //
 // Used on one event loop only. A *run* is one execution of a method, through all failovers and
 // attempts, and each of its calls is a *step*. The copies get a step only if its run still waits
@@ -8,14 +8,14 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "troupe/actors/channels/channel_log.h"
 #include "troupe/actors/channels/notes.h"
+#include "troupe/runtime/deferred.h"
 #include "troupe/runtime/host.h"
-#include "troupe/runtime/tasks.h"
 
 namespace troupe {
 
@@ -28,8 +28,17 @@ struct Ask {
   std::optional<Id128> run = std::nullopt;  // Nothing if the calling code never runs again.
   Id128 step = {};                          // Names the call within its run, with the callee.
   uint64_t checksum = 0;                    // Of the method and the arguments.
+  bool has_begun = false;                   // As a direct call, so nothing may refuse it.
 
   const ActorId& caller() const { return std::get<ActorCall>(header.id).caller; }
+};
+
+// Names a step that has no letter.
+struct StepKey {
+  Id128 run;
+  Id128 step;
+  ActorId callee;
+  uint64_t checksum = 0;
 };
 
 class Journals {
@@ -54,12 +63,27 @@ class Journals {
 
   // ---- For the actors. These change the next batch, so their causes must be in it, too (C1).
 
-  kj::Promise<Payload> Call(Ask&& ask);  // Ends as CallOrigin::Call() does.
+  kj::Promise<Payload> Call(absl::Time now, ShardId to,
+                            Ask&& ask);  // Ends as CallOrigin::Call() does.
+  // Returns true if Call() would make a letter for this step to the own shard.
+  bool WouldSend(const ActorId& actor, std::optional<Id128> run, Id128 step, const ActorId& callee);
+  void NoteDirect(const ActorId& actor, const StepKey& key, const Payload& results);  // C12
+  // A *query* is a call that may be made again, such as a read (C14). Recall() returns null if it
+  // must.
+  enum class Came : uint8_t { kInOrder, kAtOnce };
+  void NoteQuery(const ActorId& actor, const StepKey& key, const CallOutcome& outcome,
+                 Came came = Came::kInOrder);
+  kj::Maybe<kj::Promise<Payload>> Recall(const ActorId& actor, const StepKey& key);
+  // Returns an outcome that was just noted, after those that were heard before it.
+  kj::Promise<Payload> InOrder(CallOutcome&& outcome);
   // Forgets the steps from `first` to `last`. Their open calls are still answered.
   void Forget(const ActorId& actor, Id128 run, Id128 first = {}, Id128 last = {~0ul, ~0ul});
   // The run has failed, and will be attempted again. Its calls without effect are then made anew.
   void Suspend(const ActorId& actor, Id128 run);
+  void ForgetUndone(const ActorId& actor, Id128 run);    // Likewise, but the run goes on.
+  void ForgetIfUndone(const ActorId& actor, Id128 run);  // If none of its steps has an effect.
   void NoteUndone(const ActorId& actor, Id128 run, Id128 step);  // The call has no effect any more.
+  bool MayHaveCutRun(const ActorId& actor) const { return cut_.contains(actor); }  // By a failover.
   bool Waits(const ActorId& caller, const ActorId& callee) const;  // May rarely err towards true.
 
   // What the actor's Resume() has heard, for a backup. Import() throws FAILED for malformed bytes.
@@ -76,20 +100,32 @@ class Journals {
 
  private:
   using Name = std::pair<Id128, ActorId>;  // Of a run with its actor, or a step with its callee.
+  using NameView = std::pair<Id128, ActorView>;
+  struct ByName {
+    using is_transparent = void;
+    bool operator()(const auto& a, const auto& b) const {
+      if (a.first != b.first) return a.first < b.first;
+      return a.second.type != b.second.type ? a.second.type < b.second.type
+                                            : a.second.key < b.second.key;
+    }
+  };
   struct Step {
     StepNote note;
     Payload params;
     ActorView caller, callee;
     HeldLetter* entry = nullptr;
+    bool repeats_time_out = false;    // A failover has cut short the run that had it.
     std::optional<size_t> unwritten;  // Its index in unwritten_.
   };
   struct Run {
-    std::map<Name, Step> steps;
+    RecycledMap<Name, Step, ByName> steps;
     size_t bytes = 0;  // Of the outcomes.
     uint32_t heard = 0;
     absl::Time expires = absl::InfiniteFuture();  // Unless the run goes on.
+
+    bool HasRoomFor(const Payload& results) const;
   };
-  using Runs = std::map<Name, Run>;
+  using Runs = RecycledMap<Name, Run, ByName>;
   using Fulfiller = kj::Own<kj::PromiseFulfiller<Payload>>;
   struct Wait {
     Ask ask;
@@ -99,12 +135,17 @@ class Journals {
     uint64_t lineage = 0;
     bool may_ask_again = false;  // The letter is of an earlier attempt, or for a lost shard.
   };
-  using OpenCalls = std::multimap<Id128, Wait>;
+  using OpenCalls = RecycledMultimap<Id128, Wait>;
 
   static Step& StepOf(Runs::value_type& run, Name name);
   static Letter EntryOf(const Step& step);
   Step& Insert(const Letter& entry);
+  std::pair<Run*, Step*> Find(ActorView actor, Id128 run, Id128 step,
+                              ActorView callee);  // Or nulls.
+  Step& Record(Runs::value_type& run, const StepKey& key, Ending outcome, Payload params);
+  void Enlist(Step& step);
   void NoteChange(Step& step);
+  void TimeOut(absl::Time now, Wait&& wait);
   void Drop(Run& run, Step& step);
   void Begin(Wait&& wait);
   std::optional<kj::Exception> WhyNotSent(const Wait& wait, size_t steps) const;
@@ -113,6 +154,8 @@ class Journals {
   void AskAgain(Wait&& wait);
   void Replay(uint32_t heard, Fulfiller fulfiller, CallOutcome&& outcome);
   void ReplayNext();
+  void HandOut(Fulfiller fulfiller, CallOutcome&& outcome);
+  void SettleHeard();
   void LookAt(absl::Time time);
   void EndLateWaits(absl::Time now);
 
@@ -120,16 +163,19 @@ class Journals {
   ChannelLog& log_;
   Owner& owner_;
   Runs runs_;
+  std::set<ActorId> cut_;
   std::vector<Step*> unwritten_;  // Null for those that are gone.
   size_t unwritten_bytes_ = 0;
-  OpenCalls waits_;                            // By the id of the letter.
-  absl::flat_hash_map<size_t, size_t> pairs_;  // Counts them by a hash of caller and callee.
+  OpenCalls waits_;                    // By the id of the letter.
+  RecycledMap<size_t, size_t> pairs_;  // Counts them by a hash of caller and callee.
   size_t waiting_bytes_ = 0;
   std::multimap<uint32_t, std::pair<Fulfiller, CallOutcome>> replays_;
   bool replaying_ = false;
   absl::Time next_look_ = absl::InfiniteFuture();
   absl::Time next_expiry_ = absl::InfinitePast();
-  Tasks tasks_;
+  RecycledList<std::pair<Fulfiller, CallOutcome>> heard_;
+  Deferred settle_heard_{[this] { SettleHeard(); }};
+  Deferred replay_next_{[this] { ReplayNext(); }};
 };
 
 }  // namespace troupe

@@ -51,7 +51,7 @@ size_t Letter::Head::letter_bytes() const {
 }
 
 char* Letter::Allocate(size_t bytes) {
-  auto words = std::make_shared<uint64_t[]>(bytes / kWord);
+  auto words = SharedWords(bytes / kWord);
   char* const begin = reinterpret_cast<char*>(words.get());
   bytes_ = {begin, bytes};
   owner_ = std::move(words);
@@ -80,8 +80,12 @@ Letter::Letter(const Content& content) {
   char* at = begin + sizeof head;
   for (const std::string_view text : {content.target.key, content.caller.key, {metadata}})
     at = std::copy(text.begin(), text.end(), at);
-  at = begin + bytes_.size() - params.size();
-  std::copy(content.note.begin(), content.note.end(), at - head.note_words * kWord);
+  const auto fill_word = [&] {
+    for (; (at - begin) % kWord != 0; ++at) *at = 0;
+  };
+  fill_word();
+  at = std::copy(content.note.begin(), content.note.end(), at);
+  fill_word();
   std::copy(params.begin(), params.end(), at);
 }
 
@@ -119,7 +123,7 @@ void Letter::SetTimeInCopy(absl::Duration time, std::string& ends_with_copy) con
 
 Letter Letter::Copy() const {
   Letter out;
-  std::ranges::copy(bytes_, out.Allocate(bytes_.size()));
+  bytes_.copy(out.Allocate(bytes_.size()), bytes_.size());
   return out;
 }
 

@@ -41,10 +41,16 @@ struct StepNote {
   uint8_t interrupted = false;  // The called method has saved changes by Persisted().
   uint16_t undone = false;      // It has no effect, so a further attempt of the run makes it anew.
   // Only a step has the rest.
-  uint32_t heard = 0;  // Rises in the order in which the run has got its outcomes.
+  uint32_t heard = 0;  // Rises with each outcome that the run gets. 0 for one that came at once.
   uint64_t checksum = 0;
   uint64_t lineage = 0;
+  uint32_t timed_out = 0;  // Like `heard`, if the run has stopped waiting before the outcome came.
+  uint32_t unused = 0;
 };
+
+inline bool IsFinal(const StepNote& note) {
+  return note.outcome != Ending::kOpen && note.outcome != Ending::kRefusal;
+}
 
 // Of Kind::kStored and Kind::kKey.
 struct StoredNote {

@@ -8,6 +8,7 @@
 #include <map>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/time/time.h"
 #include "troupe/actors/channels/channel_log.h"
 #include "troupe/actors/channels/parcel.h"
@@ -77,8 +78,8 @@ class Outbox {
   const uint64_t lineage_;
   ChannelLog& log_;
   ParcelSink& sink_;
-  std::map<ShardId, Channel> channels_;
-  std::vector<Channel*> to_flush_;
+  RecycledMap<ShardId, Channel> channels_;
+  absl::InlinedVector<Channel*, 2> to_flush_;
   uint16_t attempts_ = 0;
 };
 

@@ -9,37 +9,6 @@
 #include "troupe/actors/names/pool_key.h"
 
 namespace troupe {
-namespace {
-
-uint64_t LittleEndian(const unsigned char* bytes, size_t count) {
-  uint64_t value = 0;
-  if (count == 8 && std::endian::native == std::endian::little) {
-    std::memcpy(&value, bytes, 8);
-    return value;
-  }
-  for (size_t i = 0; i < count; ++i) value |= uint64_t{bytes[i]} << (8 * i);
-  return value;
-}
-
-struct SipState {
-  uint64_t v0, v1, v2, v3;
-
-  [[gnu::always_inline]] void Round() {
-    v0 += v1, v2 += v3;
-    v1 = std::rotl(v1, 13) ^ v0, v3 = std::rotl(v3, 16) ^ v2;
-    v0 = std::rotl(v0, 32);
-    v2 += v1, v0 += v3;
-    v1 = std::rotl(v1, 17) ^ v2, v3 = std::rotl(v3, 21) ^ v0;
-    v2 = std::rotl(v2, 32);
-  }
-  [[gnu::always_inline]] void Compress(uint64_t word) {
-    v3 ^= word;
-    Round(), Round();
-    v0 ^= word;
-  }
-};
-
-}  // namespace
 
 std::string ActorId::ToString() const {
   char type_text[17];
@@ -65,15 +34,7 @@ std::string ActorId::ToString(std::string_view type_name) const {
 }
 
 uint64_t SipHash24(uint64_t k0, uint64_t k1, std::span<const unsigned char> bytes) {
-  SipState s{k0 ^ 0x736f6d6570736575, k1 ^ 0x646f72616e646f6d, k0 ^ 0x6c7967656e657261,
-             k1 ^ 0x7465646279746573};
-  size_t whole = bytes.size() / 8 * 8;
-  for (size_t i = 0; i < whole; i += 8) s.Compress(LittleEndian(bytes.data() + i, 8));
-  uint64_t tail = LittleEndian(bytes.data() + whole, bytes.size() - whole);
-  s.Compress(tail | uint64_t{bytes.size() & 0xff} << 56);
-  s.v2 ^= 0xff;
-  for (int i = 0; i < 4; ++i) s.Round();
-  return s.v0 ^ s.v1 ^ s.v2 ^ s.v3;
+  return HashInput(k0, k1).Hash({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
 }
 
 std::string_view AffinityOf(std::string_view key) {
@@ -86,10 +47,10 @@ std::string_view AffinityOf(std::string_view key) {
 
 namespace {
 
-uint64_t KeyHash(uint64_t type, std::string_view key) {
+[[gnu::flatten]] uint64_t KeyHash(uint64_t type, std::string_view key) {
   constexpr uint64_t kKey0 = 0x61206570756f7274;  // The text "troupe a".
   constexpr uint64_t kKey1 = 0x79656b20726f7463;  // The text "ctor key".
-  return HashInput().Add(type).Add(key).Hash(kKey0, kKey1);
+  return HashInput(kKey0, kKey1).Add(type).Hash(key);
 }
 
 }  // namespace

@@ -27,7 +27,7 @@ Activations::~Activations() noexcept {
   for (Activation* activation : all) by_actor_.extract(activation->id());
 }
 
-Activation* Activations::Find(const ActorId& actor) const {
+Activation* Activations::Find(ActorView actor) const {
   auto it = by_actor_.find(actor);
   return it == by_actor_.end() ? nullptr : const_cast<Activation*>(it->second.get());
 }
@@ -80,14 +80,23 @@ void Activations::LookAt(size_t index, absl::Time now) {
   }
   looked_after_[index] = {};
   activation.looked_after.state = Entry::kUnlisted;
+  // A later end is noticed when the earlier one is due.
+  if (const absl::Time end = IdleEnd(activation); end < activation.looked_after.idle_end)
+    SetIdleEnd(activation, end);
+}
+
+absl::Time Activations::IdleEnd(const Activation& activation) const {
   auto timeout = activation.type().idle_timeout;
   const bool unknown = activation.type().state && activation.stateless();
   if (unknown && by_actor_.size() > kManyActivations) {
     timeout = std::min(timeout, kStatelessTimeout);
   }
-  if (timeout > absl::ZeroDuration()) {
-    idle_.Set(activation.id(), activation.idle_since() + std::min(timeout, idle_max_));
-  }
+  if (timeout <= absl::ZeroDuration()) return absl::InfiniteFuture();
+  return activation.idle_since() + std::min(timeout, idle_max_);
+}
+
+void Activations::SetIdleEnd(Activation& activation, absl::Time end) {
+  idle_.Set(activation.id(), activation.looked_after.idle_end = end);
 }
 
 // Fills each gap with the last entry, so that the other activations keep their indices.
@@ -110,15 +119,21 @@ void Activations::RetireIdle(absl::Time now) {
     due.push_back(std::move(actor));
   for (const ActorId& actor : due) {
     Activation* activation = Find(actor);
-    if (activation == nullptr || activation->looked_after.listed()) continue;
+    if (activation == nullptr) continue;
+    activation->looked_after.idle_end = absl::InfiniteFuture();
+    if (activation->looked_after.listed()) continue;
+    if (const absl::Time end = IdleEnd(*activation); end > now) {
+      SetIdleEnd(*activation, end);
+      continue;
+    }
     activation->RetireIfIdle(now);
     activation = Find(actor);
     if (activation == nullptr) continue;  // The activation has ended.
     if (activation->leaving()) {
       LookAfter(*activation);
     } else {
-      idle_.Set(actor,
-                now + std::min(activation->type().idle_timeout, std::max(idle_max_, kRetireAgain)));
+      SetIdleEnd(*activation, now + std::min(activation->type().idle_timeout,
+                                             std::max(idle_max_, kRetireAgain)));
     }
   }
 }

@@ -18,7 +18,7 @@
 #include "kj/async.h"
 #include "troupe/actors/activation/activation.h"
 #include "troupe/actors/state/due_heap.h"
-#include "troupe/runtime/destroy_later.h"
+#include "troupe/runtime/deferred.h"
 
 namespace troupe {
 
@@ -28,7 +28,7 @@ class Activations {
   ~Activations() noexcept;
   KJ_DISALLOW_COPY(Activations);
 
-  Activation* Find(const ActorId& actor) const;  // Null if the actor is not active.
+  Activation* Find(ActorView actor) const;  // Null if the actor is not active.
   Activation& Add(kj::Own<Activation> activation);
   size_t size() const { return by_actor_.size(); }
   std::vector<Activation*> List() const;  // In the order of their ids.
@@ -75,13 +75,15 @@ class Activations {
     absl::Time due = absl::InfinitePast();
   };
   void LookAt(size_t index, absl::Time now);
+  absl::Time IdleEnd(const Activation& activation) const;
+  void SetIdleEnd(Activation& activation, absl::Time end);
   void DropRemovedEntries();
   void RetireIdle(absl::Time now);
 
   // Its order differs from run to run, so whatever has an effect goes by List().
   absl::flat_hash_map<ActorId, kj::Own<Activation>, ActorView::Hash, ActorView::Equal> by_actor_;
   std::vector<Looked> looked_after_;  // The activations that may have unfinished work.
-  // When each idle activation reaches its idle timeout.
+  // When each idle activation reaches its idle timeout, unless it was used since.
   DueHeap idle_;
   absl::Duration idle_max_ = absl::InfiniteDuration();
   size_t end_early_ = 0;  // How many entries of idle_ still have to be taken before their time.
@@ -89,7 +91,7 @@ class Activations {
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> wait_for_pause_;  // One for each due timer.
   // Removed activations, which are destroyed a little later, because their code may be running now.
   std::vector<kj::Own<Activation>> removed_;
-  Sweep sweep_{[this] {
+  Deferred sweep_{[this] {
     while (!removed_.empty()) (void)std::exchange(removed_, {});
   }};
 };

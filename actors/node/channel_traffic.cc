@@ -23,31 +23,22 @@ std::string& ChannelTraffic::Append(const Address& to, const Parcel& parcel) {
   if (bundle.frames.empty() || bundle.frames.back().size() >= kParcelsFrameBytes)
     bundle.frames.emplace_back().reserve(kUsualParcelsBytes + parcel.body_bytes);
   bundle.due |= parcel.kind != Parcel::Kind::kConfirmation || parcel.hurry;
-  if (bundle.due) RunSoon();
+  if (bundle.due) run_.Request();
   AppendFlat(parcel, bundle.frames.back());
   return bundle.frames.back();
 }
 
 void ChannelTraffic::DeliverSoon(ShardId shard) {
   to_deliver_.Insert(shard);
-  RunSoon();
-}
-
-void ChannelTraffic::RunSoon() {
-  if (!std::exchange(runs_soon_, true)) self_.tasks.add(kj::evalLater([this] { Run(); }));
+  run_.Request();
 }
 
 void ChannelTraffic::Run() {
-  {
-    KJ_DEFER(runs_soon_ = false);
-    for (auto at = bundles_.begin(); at != bundles_.end();) {
-      if (!(at++)->second.due) continue;
-      auto bundle = bundles_.extract(std::prev(at));
-      for (std::string& frame : bundle.mapped().frames) Transmit(bundle.key(), std::move(frame));
-    }
+  for (auto at = bundles_.begin(); at != bundles_.end();) {
+    if (!(at++)->second.due) continue;
+    auto bundle = bundles_.extract(std::prev(at));
+    for (std::string& frame : bundle.mapped().frames) Transmit(bundle.key(), std::move(frame));
   }
-  // The shards of this worker may have replied at once.
-  if (std::ranges::any_of(bundles_, [](const auto& entry) { return entry.second.due; })) RunSoon();
   std::swap(to_deliver_, delivering_);
   delivering_.EraseIf([this](ShardId shard) {
     if (LocalShard* copy = copies_.Find(shard)) copy->DeliverLetters();
@@ -73,7 +64,7 @@ void ChannelTraffic::Take(size_t worker, std::string parcels) {
     return self_.control.ForwardParcels(worker, std::move(parcels));
   self_.memory.OnTaken(parcels.size());
   const absl::Time now = self_.Now();
-  const auto bytes = std::make_shared<const std::string>(std::move(parcels));
+  const auto bytes = std::allocate_shared<std::string>(Recycler<char>(), std::move(parcels));
   const std::shared_ptr<const void> owner = bytes;
   ForEachParcel(*bytes, [&](const Parcel& parcel, std::string_view body) {
     if (parcel.kind == Parcel::Kind::kCongestion) return congestion_.Hear(now, body);
@@ -85,7 +76,7 @@ void ChannelTraffic::Take(size_t worker, std::string parcels) {
 void ChannelTraffic::Tick(absl::Time now) {
   if (!congestion_.empty() && now >= next_announcement_) AnnounceCongestion(now);
   for (auto& [to, bundle] : bundles_) bundle.due = true;
-  if (!bundles_.empty()) RunSoon();
+  if (!bundles_.empty()) run_.Request();
 }
 
 void ChannelTraffic::AnnounceCongestion(absl::Time now) {

@@ -15,6 +15,7 @@
 #include "troupe/actors/node/shard_copies.h"
 #include "troupe/actors/node/shard_list.h"
 #include "troupe/rpc/link_pool.h"
+#include "troupe/runtime/deferred.h"
 
 namespace troupe {
 
@@ -35,12 +36,11 @@ class ChannelTraffic final : public ParcelSink {
  private:
   using Address = std::pair<Boot, size_t>;  // A process, and one of its workers.
   struct Bundle {
-    std::vector<std::string> frames;
+    RecycledList<std::string> frames;
     bool due = false;
   };
 
   std::string& Append(const Address& to, const Parcel& parcel);
-  void RunSoon();
   void Run();
   void Transmit(const Address& to, std::string parcels);
   void AnnounceCongestion(absl::Time now);
@@ -48,10 +48,10 @@ class ChannelTraffic final : public ParcelSink {
   WorkerSelf& self_;
   LinkPool& links_;
   ShardCopies& copies_;
-  std::map<Address, Bundle> bundles_;
+  RecycledMap<Address, Bundle> bundles_;
   ShardList to_deliver_;
   ShardList delivering_;
-  bool runs_soon_ = false;
+  Deferred run_{[this] { Run(); }};
   Congestion congestion_;
   absl::Time next_announcement_ = absl::InfinitePast();
 };

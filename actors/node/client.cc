@@ -29,14 +29,8 @@ class Client::Impl::ClientOrigin final : public CallOrigin {
   explicit ClientOrigin(Impl& client) : client_(client) {}
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
-    CallHeader header{.actor = target, .interface_id = interface_id, .method_id = method_id};
-    header.metadata = client_.options_.metadata.And(options.metadata);
-    if (options.fail_fast || client_.options_.fail_fast)
-      header.patience = wire::Patience::FAIL_FAST;
-    if (options.id) header.id = ClientCall{*options.id, kChosenId};
-    const absl::Time deadline =
-        client_.host_.clock().Now() + std::min(options.TimeLimit(), kDeadlineMax);
-    return client_.caller_.Call(std::move(header), std::move(params), deadline);
+    return client_.caller_.Call({target, interface_id, method_id}, std::move(params), options,
+                                client_.options_.metadata, client_.options_.fail_fast);
   }
 
  private:
@@ -76,10 +70,10 @@ class Client::Impl::ScopeCaller::Scope final : public CallScope {
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
     if (host() == nullptr) return Disconnected("the client has ended");
-    CallHeader header{.actor = target, .interface_id = interface_id, .method_id = method_id};
-    header.metadata = caller_->client_->options_.metadata.And(options.metadata);
-    const absl::Time deadline = host()->clock().Now() + std::min(options.TimeLimit(), kDeadlineMax);
-    return caller_->caller_->Call(std::move(header), std::move(params), deadline);
+    // Ids are for the journals of actors, and work that has begun is not refused as overload.
+    return caller_->caller_->Call({target, interface_id, method_id}, std::move(params),
+                                  {.deadline = options.deadline, .metadata = options.metadata},
+                                  caller_->client_->options_.metadata);
   }
   Host* host() override { return caller_->client_ == nullptr ? nullptr : &caller_->client_->host_; }
   Id128 id() const override { return id_; }

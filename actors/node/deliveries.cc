@@ -38,24 +38,26 @@ void Deliveries::Stop() { stopped_ = true; }
 void Deliveries::Add(HeldLetter& letter) {
   const auto found = lanes_.empty() ? lanes_.end() : lanes_.find(letter.lane());
   Lane& lane = found == lanes_.end() ? MakeLane(letter) : *found->second;
-  if (letter.told()) bytes_ += letter.bytes().size();
+  newest_ = &lane;
+  (letter.told() ? bytes_ : awaited_bytes_) += letter.bytes().size();
   lane.waiting.Push(letter);
   GoOn(lane);
 }
 
+Deliveries::Lane::Lane(const Letter& letter)
+    : name(letter.lane()),
+      kind(letter.told() ? LaneKind::kTold : LaneKind::kAwaited),
+      room(letter.told() ? 1 : kAwaitedAtOnceMax) {}
+
 Deliveries::Lane& Deliveries::MakeLane(const Letter& letter) {
-  auto lane = spare_ != nullptr ? std::move(spare_) : std::make_unique<Lane>();
-  lane->name = letter.lane();
-  lane->target = 0;
-  lane->kind = letter.told() ? LaneKind::kTold : LaneKind::kAwaited;
-  lane->room = letter.told() ? 1 : kAwaitedAtOnceMax;
-  lane->trouble.clear();
+  auto lane = std::make_unique<Lane>(letter);
   if (letter.told() && IsOutsideOfShards(letter.target())) {
     lane->caller = std::make_unique<Router::Caller>(worker_.router());
     if (IsObserverKey(letter.target().key)) lane->room = kToldToObserverMax;
   }
-  const std::string_view name = lane->name;
-  return *lanes_.emplace(name, std::move(lane)).first->second;
+  Lane& made = *lane;
+  made.place = lanes_.emplace(made.name, std::move(lane)).first;
+  return made;
 }
 
 void Deliveries::MakeReady(Lane& lane) {
@@ -73,14 +75,13 @@ Deliveries::Lane* Deliveries::TakeReady(LaneKind kind) {
 
 // Lists the lane if its next letter may be handed over. Destroys it if it is empty.
 void Deliveries::GoOn(Lane& lane) {
-  if (lane.listed || lane.room == 0) return;
+  if (lane.listed || lane.room <= 0) return;
   if (!lane.waiting.empty()) {
     lane.listed = true;
     MakeReady(lane);
     if (!running_) owner_.DeliverSoon();
   } else if (lane.open == 0) {
-    auto ended = lanes_.extract(std::string_view(lane.name));
-    if (lane.caller == nullptr) spare_ = std::move(ended.mapped());
+    lanes_.erase(lane.place);
   }
 }
 
@@ -106,12 +107,14 @@ void Deliveries::Run() {
 }
 
 void Deliveries::HandOver(Lane& lane) {
-  if (lane.room == 0 || lane.waiting.empty()) return GoOn(lane);  // Reopen() has taken its letter.
+  if (lane.room <= 0 || lane.waiting.empty()) return GoOn(lane);  // Its letter is open already.
   if (lane.caller != nullptr) return CallOutside(lane);
   if (lane.kind == LaneKind::kTold) {
     if (!worker_.congestion().empty() && SlowDown(lane)) return;
     HeldLetter& letter = Open(lane);
-    return owner_.Deliver(letter, CallOf(lane, letter));
+    if (owner_.RunDirectly(letter, [&] { return CallOf(lane, letter); }))
+      End(lane, letter, Payload());
+    return;
   }
   const size_t held_bytes = open_awaited_bytes_;
   HeldLetter& letter = Open(lane);
@@ -161,13 +164,15 @@ kj::Own<InboundCall> Deliveries::CallOf(Lane& lane, HeldLetter& letter) {
   return call;
 }
 
+kj::Own<InboundCall> Deliveries::OpenNewest() { return CallOf(*newest_, Open(*newest_)); }
+
 kj::Own<InboundCall> Deliveries::Reopen(CallHeader cut) {
   const auto* id = std::get_if<ActorCall>(&cut.id);
   if (id == nullptr) return {};
   for (const auto kind : {Letter::Kind::kAsk, Letter::Kind::kCall}) {
     const auto found =
         lanes_.find(Letter({.caller = id->caller, .target = cut.actor, .kind = kind}).lane());
-    if (found == lanes_.end() || found->second->room == 0) continue;
+    if (found == lanes_.end() || found->second->room <= 0) continue;
     Lane& lane = *found->second;
     LetterQueue earlier;
     KJ_DEFER(lane.waiting.PushFront(earlier));
@@ -212,7 +217,7 @@ void Deliveries::End(Lane& lane, HeldLetter& letter, const CallOutcome& outcome)
     return moved != nullptr && moved->text.empty() ? GoOn(lane) : Pause(lane, error);
   }
   lane.pause = absl::ZeroDuration();
-  if (letter.told()) bytes_ -= letter.bytes().size();
+  (letter.told() ? bytes_ : awaited_bytes_) -= letter.bytes().size();
   GoOn(lane);
   owner_.OnDone(letter, outcome);
 }

@@ -5,12 +5,11 @@
 // first told letter of a lane is in the actor's mailbox, so a flood keeps no other caller waiting.
 #pragma once
 
-#include <deque>
 #include <map>
 #include <memory>
 #include <string>
 
-#include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "troupe/actors/activation/activation_worker.h"
 #include "troupe/actors/calls/router.h"
 #include "troupe/actors/channels/held_letter.h"
@@ -32,6 +31,9 @@ class Deliveries {
     virtual bool AdmitsLetters(LaneKind kind) const = 0;
     // Gives the call to its actor, which finishes it in the same change as its effect.
     virtual void Deliver(const Letter& letter, kj::Own<InboundCall> call) = 0;
+    // Likewise for a told letter. Returns true if it has run without a call being made.
+    virtual bool RunDirectly(const HeldLetter& letter,
+                             absl::FunctionRef<kj::Own<InboundCall>()> make_call) = 0;
     virtual void OnDone(HeldLetter& letter, const CallOutcome& outcome) = 0;
 
    protected:
@@ -46,6 +48,9 @@ class Deliveries {
   bool has_ready() const { return !(ready_told_.empty() && ready_awaited_.empty()) && !running_; }
   size_t bytes() const { return bytes_; }  // Of the told letters.
 
+  bool has_waiting_asks() const { return awaited_bytes_ > open_awaited_bytes_; }
+  // Returns the call of the awaited letter that was just added, if no other one waits.
+  kj::Own<InboundCall> OpenNewest();
   void Run();
   void Tick(absl::Time now);
   void Stop();  // From now on, nothing happens.
@@ -57,11 +62,13 @@ class Deliveries {
   std::map<Congestion::Place, std::pair<const Letter*, size_t>> FindBacklogs(size_t bytes) const;
 
  private:
-  struct Lane {
-    std::string name;
+  struct Lane : Recycled {
+    explicit Lane(const Letter& letter);
+    std::basic_string<char, std::char_traits<char>, Recycler<char>> name;
+    RecycledMap<std::string_view, std::unique_ptr<Lane>>::iterator place;
     LetterQueue waiting;
     LaneKind kind = LaneKind::kTold;
-    uint16_t room = 1;    // How many more letters may be handed over.
+    int room = 1;         // How many more letters may be handed over.
     uint16_t open = 0;    // How many are.
     bool listed = false;  // Ready or paused.
     bool slowed = false;  // Its next letter has waited because of a congestion.
@@ -87,11 +94,12 @@ class Deliveries {
   ActivationWorker& worker_;
   Owner& owner_;
   const ReplicaMutations& mutations_;
-  absl::flat_hash_map<std::string_view, std::unique_ptr<Lane>> lanes_;
-  std::unique_ptr<Lane> spare_;  // Most lanes end before the next begins.
-  std::deque<Lane*> ready_told_, ready_awaited_;
+  RecycledMap<std::string_view, std::unique_ptr<Lane>> lanes_;
+  RecycledList<Lane*> ready_told_, ready_awaited_;
   std::multimap<absl::Time, Lane*> paused_;
+  Lane* newest_ = nullptr;  // To which a letter was added last.
   size_t bytes_ = 0;
+  size_t awaited_bytes_ = 0;
   size_t open_awaited_bytes_ = 0;
   bool running_ = false;  // Run() is under way, or waits for the next slice.
   bool stopped_ = false;

@@ -48,9 +48,8 @@ LocalShard::~LocalShard() noexcept {
   if (channels_ != nullptr) channels_->Stop();
 }
 
-ShardChannels& LocalShard::channels() {
-  if (channels_ == nullptr)
-    channels_ = std::make_unique<ShardChannels>(host_, worker_, static_cast<Shard&>(*this));
+ShardChannels& LocalShard::MakeChannels() {
+  channels_ = std::make_unique<ShardChannels>(host_, worker_, static_cast<Shard&>(*this));
   return *channels_;
 }
 
@@ -93,7 +92,7 @@ void LocalShard::OnMessage(absl::Time now, CopyId from, const ReplicaMessage& me
   ReplicaEffects effects;
   replica_.OnMessage(now, from, message, effects);
   Perform(effects);
-  if (replica_.epoch() != 0) worker_.Touch(shard_);
+  if (replica_.epoch() != 0 && !replica_.steady()) worker_.Touch(shard_);
 }
 
 void LocalShard::OnConfirmed(uint64_t id, const ClusterState& map) {
@@ -185,6 +184,7 @@ std::string LocalShard::WhyParked(const InboundCall& call, absl::Time now) const
 }
 
 void LocalShard::EndLoopTurn(absl::Time now) {
+  if (replica_.steady()) return ForgetDeadline();
   ReplicaEffects effects;
   replica_.EndLoopTurn(now, effects);
   Perform(effects);
@@ -213,7 +213,7 @@ bool LocalShard::BeginMove(CopyId to) {
 // Does what the ShardReplica asks for in `effects`. If this causes further effects, another call of
 // Perform() handles them.
 void LocalShard::Perform(ReplicaEffects& effects) {
-  ForgetDeadline();
+  if (answers_.leads) ForgetDeadline();  // Other copies have none.
   for (const auto& write : effects.write) ToDisk(write);
   for (auto& out : effects.send) worker_.SendTo(out.to, std::move(out.message));
   for (auto& command : effects.propose) worker_.Propose(std::move(command));
@@ -459,7 +459,7 @@ void LocalShard::Hold(const ActorId& actor, HoldKind kind, HoldScope scope, Read
   const absl::Time now = host_.clock().Now();
   if (answers_.waiting.empty()) answers_.went_on = now;
   const HoldToken token = answers_.next++;
-  answers_.waiting[token] = kj::mv(done);
+  answers_.waiting.emplace_hint(answers_.waiting.end(), token, std::move(done));
   ReplicaEffects effects;
   replica_.Hold(now, token, actor, kind, ticket, effects, scope);
   Perform(effects);

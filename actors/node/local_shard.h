@@ -13,7 +13,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "troupe/actors/activation/activation.h"
 #include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/node/activations.h"
@@ -94,7 +93,9 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void Deliver(kj::Own<InboundCall> call);
 
   bool runs_actors() const { return runs_actors_; }  // It serves, and its actors have started.
-  ShardChannels& channels();                         // Only if runs_actors().
+  ShardChannels& channels() {
+    return channels_ != nullptr ? *channels_ : MakeChannels();
+  }  // Only if runs_actors().
   void DeliverLetters() {
     if (channels_ != nullptr) channels_->Deliver();
   }
@@ -202,13 +203,17 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   }
   bool moving() const override { return !admitting_; }
   bool TurnsNeed(const Mailbox& mailbox) const override;
-  Activation* FindForDirectRead(const ActorId& actor, absl::Time now) override;
+  Activation* FindForDirectCall(ActorView actor) override;
+  bool AdmitsDirectCall(absl::Time now, const MethodInfo& method) override;
+  kj::Own<InboundCall> OpenNewestAsk() override { return channels().OpenNewestAsk(); }
   bool Has(const ActorId& actor) const override;
   bool IsReadOnly(const CallHeader& header) const override;
   bool MayAnswerRead(const ActorId& actor, HoldScope scope, ReadTicket ticket) override;
   ReadTicket StartRead() override;
   const ReplicaMutations& mutations() const override { return mutations_; }
-  std::string WhyNoRoom() const override { return replica_.WhyNoRoom(); }
+  std::string WhyNoRoom() const override {
+    return disk_.durable() ? replica_.WhyNoRoom() : std::string();
+  }
   bool paused() const override { return paused_until_ || closed(); }
   kj::Promise<void> PauseEnded() override { return activations_.PauseEnded(); }
   void LookAfter(Activation& activation) override {
@@ -227,6 +232,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   ShardPart* PartOf(TableId table) override;
   ActorParts* Nudge(const ActorId& actor) override;
 
+  ShardChannels& MakeChannels();
   void Begin(RestoredCopy restored);
   void ToDisk(const DiskWrite& write);
   void Perform(ReplicaEffects& effects);
@@ -243,7 +249,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   bool Awaited(const InboundCall& call) const;
   bool HoldsUpAMove(const InboundCall& call) const;
   Activation& Activate(const ActorId& id, const ActorType& type);
-  void Give(kj::Own<InboundCall> call, const ActorType& type);
+  void Give(absl::Time now, kj::Own<InboundCall> call, Activation& callee);
   void GiveToExtension(kj::Own<InboundCall> call);
   void Unsuspend(kj::Own<InboundCall> call);
   void LoadRestoreNote();
@@ -271,7 +277,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   // Answers to calls, and calls that actors make. They wait here until all in-sync copies have the
   // changes on which they depend.
   struct {
-    absl::flat_hash_map<HoldToken, Done> waiting;
+    RecycledMap<HoldToken, Done> waiting;
     HoldToken next = 1;
     bool leads = false;  // The map says that this copy is the primary.
     // When this primary last sent an answer, or had none to send.

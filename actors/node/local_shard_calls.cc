@@ -61,14 +61,18 @@ ClientCalls::Effect EffectOf(const InboundCall& call) {
 bool LocalShard::IsReadOnly(const CallHeader& header) const {
   const ActorType* type = registry_.Find(header.actor.type);
   if (type == nullptr) return false;
-  const auto method = type->methods.find({header.interface_id, header.method_id});
-  return method != type->methods.end() && method->second.read_only;
+  const MethodInfo* method = type->FindMethod(header.interface_id, header.method_id);
+  return method != nullptr && method->read_only;
 }
 
-Activation* LocalShard::FindForDirectRead(const ActorId& actor, absl::Time now) {
-  Activation* const activation = activations_.Find(actor);
-  if (activation == nullptr || !admitting_ || worker_.FollowerOf(actor)) return nullptr;
-  return replica_.StartLocalRead(now) ? activation : nullptr;
+Activation* LocalShard::FindForDirectCall(ActorView actor) {
+  Activation* const activation = admitting_ ? activations_.Find(actor) : nullptr;
+  return activation == nullptr || worker_.FollowerOf(activation->id()) ? nullptr : activation;
+}
+
+bool LocalShard::AdmitsDirectCall(absl::Time now, const MethodInfo& method) {
+  if (method.read_only) return replica_.StartLocalRead(now);
+  return AdmitsLetters(LaneKind::kAwaited) && !channels().has_waiting_asks();
 }
 
 bool LocalShard::Has(const ActorId& actor) const {
@@ -82,9 +86,8 @@ bool LocalShard::FindMethod(InboundCall& call, const ActorType* type) const {
   const CallHeader& header = call.header();
   if (type == nullptr) {
     call.Finish(Unimplemented(worker_.WhyNotHosted(header.actor)));
-  } else if (const auto method = type->methods.find({header.interface_id, header.method_id});
-             method != type->methods.end()) {
-    call.method = &method->second;
+  } else if (const MethodInfo* method = type->FindMethod(header.interface_id, header.method_id)) {
+    call.method = method;
   } else if (!IsForActivation(header)) {
     call.Finish(Unimplemented(absl::StrCat("actor type ", type->name, " has no interface ",
                                            absl::Hex(header.interface_id), " with a method ",
@@ -103,15 +106,17 @@ bool LocalShard::AdmitsLetters(LaneKind kind) const {
 
 bool LocalShard::DeliverLetter(kj::Own<InboundCall>& call) {
   const ActorId& actor = call->header().actor;
-  const ActorType* type = registry_.Find(actor.type);
+  Activation* const active = activations_.Find(actor);
+  const ActorType* type = active != nullptr ? &active->type() : registry_.Find(actor.type);
   const bool known = type != nullptr || worker_.map().FindType(actor.type) != nullptr;
-  if (known && activations_.Find(actor) == nullptr && ShardOf(actor, worker_.map()) != shard_)
-    return false;
-  worker_.Measure(*call, host_.clock().Now());
+  if (known && active == nullptr && ShardOf(actor, worker_.map()) != shard_) return false;
+  const absl::Time now = host_.clock().Now();
+  worker_.Measure(*call, now);
   if (HasFlag(call->header(), kWraps)) call = Unwrap(kj::mv(call));
   if (call.get() == nullptr || !FindMethod(*call, type)) return true;
   if (admitting_ || HoldsUpAMove(*call)) {
-    Give(kj::mv(call), *type);
+    Activation& callee = active != nullptr ? *active : Activate(call->header().actor, *type);
+    Give(now, kj::mv(call), callee);
   } else {
     SendBack(*call, absl::StrCat("shard ", shard_, " is moving"));
   }
@@ -187,8 +192,9 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
     return SendBack(*call, std::string(admitted.message()));
   }
   if (IsOrdered(header)) {
-    if (channels().clients().Admit(call, EffectOf(*call))) Give(kj::mv(call), type);
-    return;
+    if (!channels().clients().Admit(call, EffectOf(*call))) return;
+    Activation& callee = Activate(header.actor, type);
+    return Give(host_.clock().Now(), kj::mv(call), callee);
   }
   if (header.method_id == kUnsuspendMethod) return Unsuspend(kj::mv(call));
   if (IsOfRestore(header) || header.method_id == kTraceMethod) return GiveToExtension(kj::mv(call));
@@ -223,9 +229,9 @@ bool LocalShard::TurnsNeed(const Mailbox& mailbox) const {
   return mailbox.Contains(awaited) && activations_.AnyRunning();
 }
 
-void LocalShard::Give(kj::Own<InboundCall> call, const ActorType& type) {
+void LocalShard::Give(absl::Time now, kj::Own<InboundCall> call, Activation& callee) {
   if (auto* follower = worker_.FollowerOf(call->header().actor)) follower->Follow(call);
-  if (!Activate(call->header().actor, type).Deliver(call)) SendBack(*call, kHeldForRepair);
+  if (!callee.Deliver(now, call)) SendBack(*call, kHeldForRepair);
 }
 
 void LocalShard::GiveToExtension(kj::Own<InboundCall> call) {

@@ -129,7 +129,7 @@ void ReplicaTraffic::SendHeartbeats(absl::Time now) {
     peer.heartbeat_due = true;
     LookForSilence(now, node, peer.copy);
   }
-  EndTurnSoon();
+  end_turn_.RequestLast();
 }
 
 // The primaries need to be told only once, because each of them then sends its own heartbeats to
@@ -180,13 +180,7 @@ absl::Time ReplicaTraffic::NextWork() const {
 
 void ReplicaTraffic::Touch(ShardId shard) {
   touched_.Insert(shard);
-  EndTurnSoon();
-}
-
-void ReplicaTraffic::EndTurnSoon() {
-  if (turn_end_scheduled_) return;
-  turn_end_scheduled_ = true;
-  self_.tasks.add(kj::evalLast([this] { EndTurn(); }));
+  end_turn_.RequestLast();
 }
 
 void ReplicaTraffic::SendTo(CopyId copy, ReplicaMessage&& message) {
@@ -206,7 +200,6 @@ void ReplicaTraffic::SendTo(CopyId copy, ReplicaMessage&& message) {
 // Called at the end of a turn of the event loop. Makes batches for the nodes that are ready for
 // one, and sends each node its messages in one frame.
 void ReplicaTraffic::EndTurn() {
-  turn_end_scheduled_ = false;
   const absl::Time now = self_.Now();
   collecting_ = true;
   KJ_DEFER(collecting_ = false);
@@ -341,7 +334,7 @@ void ReplicaTraffic::OnAnswer(absl::Time now, Peer& peer, Frame& frame) {
   if (peer.in_flight != number) return;
   peer.in_flight = 0;
   health.OnFrameAnswered(peer.copy, now - peer.batches_sent);
-  if (!unsent_.list().empty()) EndTurnSoon();
+  if (!unsent_.list().empty()) end_turn_.RequestLast();
 }
 
 // Passes each message of the frame to this worker's copy of the message's shard.
@@ -379,7 +372,7 @@ void ReplicaTraffic::OnSnapshotsTaken(Peer& peer) {
     for (auto& [node, other] : peers_) {
       if (other.copy != copy || other.snapshots_in_flight != number) continue;
       other.snapshots_in_flight = 0;
-      if (!unsent_.list().empty()) EndTurnSoon();
+      if (!unsent_.list().empty()) end_turn_.RequestLast();
     }
   }));
 }

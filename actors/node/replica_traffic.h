@@ -22,6 +22,7 @@
 #include "troupe/actors/node/worker_self.h"
 #include "troupe/actors/replication/replica_message.h"
 #include "troupe/rpc/link_pool.h"
+#include "troupe/runtime/deferred.h"
 
 namespace troupe {
 
@@ -74,7 +75,6 @@ class ReplicaTraffic {
     void Disconnect();
   };
 
-  void EndTurnSoon();
   void EndTurn();
   void AskAgain(CopyId copy);
   void LookForSilence(absl::Time now, const std::string& node, CopyId copy);
@@ -101,7 +101,7 @@ class ReplicaTraffic {
   ShardList ending_;  // What `touched_` had when EndTurn() began.
   // Shards that may have messages for a node which is not ready for more.
   ShardList unsent_;
-  bool turn_end_scheduled_ = false;
+  Deferred end_turn_{[this] { EndTurn(); }};
   absl::Time next_heartbeats_ = absl::InfinitePast();
 };
 

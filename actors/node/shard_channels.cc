@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/activation.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/registry.h"
@@ -168,6 +169,33 @@ void ShardChannels::Take(absl::Time now, const Parcel& parcel, Letter letter) {
   const auto params = letter.content().params.asChars();
   std::string_view in(params.begin(), params.size());
   if (TakeFlat(in, number)) outbox_.OnHasRun(now, parcel, number);
+}
+
+bool ShardChannels::RunDirectly(const HeldLetter& letter,
+                                absl::FunctionRef<kj::Own<InboundCall>()> make_call) {
+  Letter::Content told = letter.content();
+  Activation* const callee = letter.interrupted() ? nullptr : shard_.FindForDirectCall(told.target);
+  const MethodInfo* const method =
+      callee == nullptr ? nullptr : callee->type().FindMethod(told.interface_id, told.method_id);
+  const absl::Time now = host_.clock().Now();
+  if (method == nullptr || method->read_only ||
+      !callee->MayRunDirectly(now, *method, told.metadata)) {
+    Deliver(letter, make_call());
+    return false;
+  }
+  const Payload params = letter.params();
+  DirectCall call{now,
+                  told.interface_id,
+                  told.method_id,
+                  *method,
+                  params,
+                  {method->name.c_str(), told.descent},
+                  make_call};
+  call.metadata = std::move(told.metadata);
+  call.insists = true;
+  call.local = letter.postmark().from == id_;
+  callee->RunDirectly(call);
+  return call.ended();
 }
 
 void ShardChannels::Deliver(const Letter& letter, kj::Own<InboundCall> call) {

@@ -63,6 +63,8 @@ class ShardChannels final : private Deliveries::Owner,
   ClientCalls& clients() { return clients_; }
   void StoreOutcome(const CallHeader& call, const CallOutcome* outcome, absl::Duration keys_kept);
   kj::Own<InboundCall> Reopen(const BegunTurn& cut);
+  bool has_waiting_asks() const { return deliveries_.has_waiting_asks(); }
+  kj::Own<InboundCall> OpenNewestAsk() { return deliveries_.OpenNewest(); }
 
   // ---- For replication
 
@@ -96,6 +98,8 @@ class ShardChannels final : private Deliveries::Owner,
   void TickAt(absl::Time time) override;
   bool AdmitsLetters(LaneKind kind) const override { return shard_.AdmitsLetters(kind); }
   void Deliver(const Letter& letter, kj::Own<InboundCall> call) override;
+  bool RunDirectly(const HeldLetter& letter,
+                   absl::FunctionRef<kj::Own<InboundCall>()> make_call) override;
   void OnDone(HeldLetter& letter, const CallOutcome& outcome) override;
   const ClusterState& map() const override { return actors_.map(); }
   void MarkDirty() override;
@@ -121,7 +125,7 @@ class ShardChannels final : private Deliveries::Owner,
   ChannelLog log_;
   Outbox outbox_;
   Held next_;  // Waits for the batch that is not made yet.
-  std::vector<Held> held_;
+  RecycledList<Held> held_;
   bool dirty_ = false;
   bool has_strays_ = false;  // Letters may wait here because the shard of their target was unknown.
   absl::Time next_tick_ = absl::InfiniteFuture();

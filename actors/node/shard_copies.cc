@@ -129,7 +129,10 @@ void ShardCopies::Tick(absl::Time now, Deadlines deadlines) {
     if (std::exchange(memory_level_, level) < level) all_due_ = now;  // Idle objects must go.
   }
   const bool all = now >= all_due_;
-  if (all) all_due_ = now + kAllDueEvery;
+  if (all) {
+    all_due_ = now + kAllDueEvery;
+    Recycled::ReleaseFreeBlocks();  // They would keep the pages of a burst in use.
+  }
   for (size_t shard = self_.options.index; shard < due_.size(); shard += self_.options.count) {
     if (!all && due_[shard] > now) continue;
     LocalShard* const shard_copy = shards_[shard].get();

@@ -38,12 +38,7 @@ class Worker::OwnOrigin final : public CallOrigin {
             router.outstanding_bytes() + router.outstanding() * kWaitingCallBytes)) {
       return Overloaded(*why);
     }
-    CallHeader header{.actor = target, .interface_id = interface_id, .method_id = method_id};
-    header.metadata = options.metadata;
-    const absl::Time deadline = worker_.self_.Now() + std::min(options.TimeLimit(), kDeadlineMax);
-    if (options.fail_fast) header.patience = wire::Patience::FAIL_FAST;
-    if (options.id) header.id = ClientCall{*options.id, kChosenId};
-    return worker_.own_caller_.Call(std::move(header), std::move(params), deadline);
+    return worker_.own_caller_.Call({target, interface_id, method_id}, std::move(params), options);
   }
 
  private:

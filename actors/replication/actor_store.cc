@@ -5,6 +5,7 @@
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication/state_patch.h"
+#include "troupe/actors/state/row_changes.h"
 
 namespace troupe {
 namespace {
@@ -32,13 +33,12 @@ void ChangeState(const ActorUpdate& update, StoredActor& held) {
   if (update.state_form == StateForm::kSame) return;
   if (update.state_form == StateForm::kPatch) {
     held.state = std::make_shared<std::string>(ApplyPatch(*held.state, update.state));
-  } else if (held.state_is_own && held.state.use_count() == 1 &&
-             held.state->size() == update.state.size()) {
-    std::ranges::copy(update.state, const_cast<char*>(held.state->data()));
+  } else if (update.state.empty()) {
+    static const std::string kEmpty;
+    held.state = Row(Row(), &kEmpty);
   } else {
-    held.state = std::make_shared<std::string>(update.state);
+    Overwrite(held.state, update.state);
   }
-  held.state_is_own = true;
 }
 
 void ChangeBooks(const ActorUpdate& update, std::string& books) {
@@ -66,9 +66,16 @@ ActorUpdate StoredActor::Whole(absl::Time now, ActorView actor) const {
           .age_ms = static_cast<uint32_t>(age_ms)};
 }
 
-const StoredActor* ActorStore::FindWithTombstones(ActorView actor) const {
+ActorStore::Table::value_type* ActorStore::EntryOf(ActorView actor) const {
+  if (actor.type == kRowType && appended_ != nullptr && ActorView::Equal()(appended_->first, actor))
+    return appended_;
   const auto found = actors_.find(actor);
-  return found == actors_.end() ? nullptr : &found->second;
+  return found == actors_.end() ? nullptr : const_cast<Table::value_type*>(&*found);
+}
+
+const StoredActor* ActorStore::FindWithTombstones(ActorView actor) const {
+  const auto* found = EntryOf(actor);
+  return found == nullptr ? nullptr : &found->second;
 }
 
 const StoredActor* ActorStore::Find(const ActorId& actor) const {
@@ -85,25 +92,28 @@ ActorStore::Outcome ActorStore::Check(const ActorUpdate& update) const {
   return Judge(FindWithTombstones(update.actor), update);
 }
 
-StoredActor& ActorStore::Stamp(Table::iterator found, ActorView actor, Version version) {
-  if (found == actors_.end()) {
-    found = actors_.try_emplace(static_cast<ActorId>(actor)).first;
+StoredActor& ActorStore::Stamp(Table::value_type* found, ActorView actor, Version version,
+                               bool tombstone) {
+  if (found == nullptr) {
+    found = &*actors_.try_emplace(static_cast<ActorId>(actor)).first;
     if (actor.type == kRowType) ++rows_;
   }
   // RaiseMark() erases a tombstone at the entry with its version, so there must be only one.
   if (std::exchange(found->second.version, version) == version) return found->second;
-  sorted_ &= recent_.empty() || recent_.back().first <= version;
-  recent_.emplace_back(version, &*found);
+  sorted_ &= recent_.empty() || recent_.back().version <= version;
+  recent_.push_back({version, found, tombstone});
   return found->second;
 }
 
 ActorStore::Outcome ActorStore::Apply(absl::Time now, const ActorUpdate& update, Row state) {
-  const auto found = actors_.find(update.actor);
-  const Outcome outcome = Judge(found == actors_.end() ? nullptr : &found->second, update);
+  auto* const found = EntryOf(update.actor);
+  const Outcome outcome = Judge(found == nullptr ? nullptr : &found->second, update);
   if (outcome != Outcome::kApplied) return outcome;
-  StoredActor& held = Stamp(found, update.actor, update.version);
+  if (update.books_form == BooksForm::kAppended) appended_ = found;
+  const bool tombstone = update.kind == ActorUpdate::Kind::kTombstone;
+  StoredActor& held = Stamp(found, update.actor, update.version, tombstone);
   bytes_ -= BytesOf(held);
-  if (update.kind == ActorUpdate::Kind::kTombstone) {
+  if (tombstone) {
     held = {.version = update.version};
     return outcome;
   }
@@ -111,7 +121,6 @@ ActorStore::Outcome ActorStore::Apply(absl::Time now, const ActorUpdate& update,
     ChangeState(update, held);
   } else {
     held.state = std::move(state);
-    held.state_is_own = false;
   }
   ChangeBooks(update, held.books);
   held.written = update.age_ms == 0 ? now : now - absl::Milliseconds(update.age_ms);
@@ -120,12 +129,12 @@ ActorStore::Outcome ActorStore::Apply(absl::Time now, const ActorUpdate& update,
 }
 
 const StoredActor& ActorStore::Restamp(const ActorId& actor, Version version) {
-  return Stamp(actors_.find(actor), actor, std::max(version, VersionOf(actor)));
+  return Stamp(EntryOf(actor), actor, std::max(version, VersionOf(actor)), !Has(actor));
 }
 
 std::vector<Report::Entry> ActorStore::ListAboveMark() const {
   std::vector<Report::Entry> out;
-  for (const auto& [version, entry] : recent_) {
+  for (const auto& [version, entry, tombstone] : recent_) {
     if (version > mark_ && entry->second.version == version) out.push_back({entry->first, version});
   }
   std::sort(out.begin(), out.end(), ById);
@@ -146,13 +155,17 @@ void ActorStore::RaiseMark(Version mark) {
   if (mark <= mark_ || mark.seq == 0) return;
   mark_ = mark;
   if (!std::exchange(sorted_, true))
-    std::ranges::sort(recent_, {}, [](const auto& change) { return change.first; });
-  for (; !recent_.empty() && recent_.front().first <= mark; recent_.pop_front()) {
-    const auto& [actor, held] = *recent_.front().second;
-    if (!held.tombstone() || held.version != recent_.front().first) continue;
-    if (actor.type == kRowType) --rows_;
-    actors_.erase(actors_.find(actor));
+    std::ranges::sort(recent_.begin() + passed_, recent_.end(), {}, &Change::version);
+  for (; passed_ < recent_.size() && recent_[passed_].version <= mark; ++passed_) {
+    const auto& [version, entry, tombstone] = recent_[passed_];
+    if (!tombstone || entry->second.version != version) continue;
+    if (entry->first.type == kRowType) --rows_;
+    if (entry == appended_) appended_ = nullptr;
+    actors_.erase(actors_.find(entry->first));
   }
+  if (2 * passed_ < recent_.size()) return;
+  recent_.erase(recent_.begin(), recent_.begin() + std::exchange(passed_, 0));
+  if (recent_.capacity() > 8 * (recent_.size() + 4)) recent_.shrink_to_fit();
 }
 
 void ActorStore::Find(const ActorQuery& query, size_t& left, FoundActors& found) const {

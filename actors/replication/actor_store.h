@@ -14,7 +14,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <string>
 #include <utility>
@@ -34,8 +33,7 @@ struct StoredActor {
   Row state =
       nullptr;  // Null in a tombstone. Its bytes do not change while anybody else holds them.
   std::string books = {};
-  absl::Time written = {};    // When the books were written last, by the clock of this node.
-  bool state_is_own = false;  // The store has made the string `state`, and so may write to it.
+  absl::Time written = {};  // When the books were written last, by the clock of this node.
 
   bool tombstone() const { return state == nullptr; }
   // Returns an image or a tombstone, which borrows from this object.
@@ -98,11 +96,20 @@ class ActorStore {
 
  private:
   using Table = absl::node_hash_map<ActorId, StoredActor, ActorView::Hash, ActorView::Equal>;
-  StoredActor& Stamp(Table::iterator found, ActorView actor, Version version);
+  Table::value_type* EntryOf(ActorView actor) const;
+  StoredActor& Stamp(Table::value_type* found, ActorView actor, Version version, bool tombstone);
 
   Table actors_;
   // The changes that the mark has not passed yet.
-  std::deque<std::pair<Version, Table::value_type*>> recent_;
+  struct Change {
+    Version version;
+    Table::value_type* entry;
+    bool leaves_tombstone = false;
+  };
+  std::vector<Change> recent_;
+  size_t passed_ = 0;  // So many of the first are outdated.
+  // The entry whose books were last appended to. Nearly every batch appends to it again.
+  Table::value_type* appended_ = nullptr;
   bool sorted_ = true;  // By version. Snapshots and disks bring versions in any order.
   Version mark_;
   size_t rows_ = 0;  // How many entries of actors_ are rows.

@@ -7,6 +7,8 @@
 namespace troupe {
 namespace {
 
+constexpr size_t kUsualUpdatesBytes = 500;
+
 // An encoded update is this head, the key, the state and the books, without padding.
 struct UpdateHead {
   uint64_t type;
@@ -44,7 +46,8 @@ size_t ActorUpdate::encoded_bytes() const {
 void ActorUpdate::AppendTo(std::string& out) const {
   const int forms = 2 * static_cast<int>(state_form) + static_cast<int>(books_form);
   // Otherwise the books would double the room that a large state has just taken.
-  if (out.size() + encoded_bytes() > out.capacity()) out.reserve(out.size() + encoded_bytes());
+  if (out.size() + encoded_bytes() > out.capacity())
+    out.reserve(std::max(kUsualUpdatesBytes, out.size() + encoded_bytes()));
   AppendFlat(UpdateHead{actor.type, version, base, age_ms, static_cast<uint32_t>(state.size()),
                         static_cast<uint32_t>(books.size()),
                         static_cast<uint16_t>(actor.key.size()), kind, static_cast<uint8_t>(forms)},

@@ -7,10 +7,9 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
-#include <vector>
 
 #include "troupe/actors/replication/replica_message.h"
+#include "troupe/runtime/recycled.h"
 
 namespace troupe {
 
@@ -28,11 +27,11 @@ class BatchLog {
   size_t bytes() const { return bytes_; }
 
   // `seq` must be in [oldest(), newest()].
-  Updates At(uint64_t seq) const { return Updates(entries_[seq - trimmed_ - 1]); }
+  Updates At(uint64_t seq) const { return Updates(entries_.at(seq)); }
 
  private:
-  std::deque<std::shared_ptr<std::string>> entries_;
-  std::shared_ptr<std::string> next_;  // Usually the buffer of a batch that was forgotten.
+  RecycledMap<uint64_t, std::shared_ptr<std::string>> entries_;
+  std::shared_ptr<std::string> next_;
   uint64_t trimmed_ = 0;
   size_t bytes_ = 0;
 };

@@ -11,7 +11,7 @@ constexpr size_t kUpdateBytes = 256;  // The size of an update without its state
 
 HeldAnswers::Dirty& HeldAnswers::Slot(const ActorId& actor) {
   auto [it, fresh] = dirty_.try_emplace(actor);
-  if (fresh) order_.push_back(actor);
+  if (fresh) order_.push_back(it);
   return it->second;
 }
 
@@ -73,9 +73,8 @@ void HeldAnswers::Cut(ActorSource& source, uint64_t seq, size_t bytes_max, Actor
     bytes += kUpdateBytes + change.books.size() + SizeOfRow(change.state) + change.rows.bytes();
     take(actor, std::move(change));
   };
-  std::erase_if(order_, [&](const ActorId& actor) {
-    const auto entry = dirty_.find(actor);
-    Dirty& dirty = entry->second;
+  std::erase_if(order_, [&](const auto entry) {
+    auto& [actor, dirty] = *entry;
     if (std::exchange(dirty.exposed_bytes, 0) == 0 && bytes >= bytes_max) return false;
     if (auto newer = dirty.live ? source.Encode(actor) : std::nullopt) {
       dirty.live = false;
@@ -93,6 +92,7 @@ void HeldAnswers::Cut(ActorSource& source, uint64_t seq, size_t bytes_max, Actor
 }
 
 void HeldAnswers::Release(uint64_t complete, uint64_t confirmed, HoldTokens& out) {
+  if (!MayRelease(complete)) return;
   auto end = waiting_.upper_bound(complete);
   for (auto it = waiting_.begin(); it != end; it = waiting_.erase(it)) {
     const Held& held = it->second;
@@ -112,8 +112,8 @@ std::vector<HoldToken> HeldAnswers::TakeAll() {
   std::vector<HoldToken> out;
   for (const auto& [confirmation, token] : unconfirmed_) out.push_back(token);
   for (const auto& [seq, held] : waiting_) out.push_back(held.token);
-  for (const ActorId& actor : order_) {
-    const Dirty& dirty = dirty_.find(actor)->second;
+  for (const auto entry : order_) {
+    const Dirty& dirty = entry->second;
     for (const Held& held : dirty.for_staged) out.push_back(held.token);
     for (const Held& held : dirty.for_live) out.push_back(held.token);
   }

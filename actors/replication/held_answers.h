@@ -13,9 +13,9 @@
 #include <optional>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "troupe/actors/replication/shard_replica.h"
+#include "troupe/runtime/recycled.h"
 
 namespace troupe {
 
@@ -60,11 +60,15 @@ class HeldAnswers {
 
   bool dirty() const { return own_rows_dirty_ || !order_.empty(); }
   bool dirty(const ActorId& actor) const { return dirty() && dirty_.contains(actor); }
+  bool MayRelease(uint64_t complete) const {
+    return !unconfirmed_.empty() || (!waiting_.empty() && waiting_.begin()->first <= complete);
+  }
   bool empty() const { return !dirty() && waiting_.empty() && unconfirmed_.empty(); }
 
  private:
   using HeldList = absl::InlinedVector<Held, 1>;
   struct Dirty {
+    Dirty() {}  // Does not clear the room for `staged`.
     // The actor has changed since `staged` was encoded or, if nothing is staged, since the last
     // batch.
     bool live = false;
@@ -75,11 +79,11 @@ class HeldAnswers {
   };
   Dirty& Slot(const ActorId& actor);
 
-  absl::flat_hash_map<ActorId, Dirty> dirty_;
-  std::vector<ActorId> order_;  // The actors in dirty_, in the order in which they changed.
+  RecycledMap<ActorId, Dirty> dirty_;
+  RecycledList<RecycledMap<ActorId, Dirty>::iterator> order_;  // In which they have changed.
   bool own_rows_dirty_ = false;
   size_t exposed_bytes_ = 0;
-  std::multimap<uint64_t, Held> waiting_;  // Answers that wait for a batch, by its number.
+  RecycledMultimap<uint64_t, Held> waiting_;  // Answers that wait for a batch, by its number.
   // Reads that wait only until the voters have confirmed that this copy is still the primary. The
   // key is the number of the confirmation.
   std::multimap<uint64_t, HoldToken> unconfirmed_;

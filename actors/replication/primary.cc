@@ -15,6 +15,8 @@ namespace {
 // They must all go into the next batch (P6.24). Once they reach this size, calls that would change
 // an actor wait until that batch is made.
 constexpr size_t kExposedBytesMax = 8 << 20;
+// The store copies so small a state. The actor and the store can then overwrite theirs.
+constexpr size_t kCopiedStateBytesMax = 256;
 constexpr absl::Duration kPlanEvery = absl::Milliseconds(20);
 }  // namespace
 
@@ -73,7 +75,12 @@ void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
 void Primary::Progress(absl::Time now, ReplicaEffects& out) {
   if (led_.collecting()) return;
   uint64_t acked = copy_.Kept(led_.epoch, led_.log.newest());
-  for (CopyId copy : in_sync_.Needed()) acked = std::min(acked, peers_.at(copy).held());
+  if (steady()) {
+    for (const auto& [id, peer] : peers_) acked = std::min(acked, peer.held());
+    if (std::max(acked, led_.complete) <= released_ && !held_.MayRelease(released_)) return;
+  } else {
+    for (CopyId copy : in_sync_.Needed()) acked = std::min(acked, peers_.at(copy).held());
+  }
   led_.acked_by_all = std::max(led_.acked_by_all, acked);
   // A batch is complete when all needed copies have it and enough copies are in sync. Both
   // conditions must hold in the same map (P3.5).
@@ -85,7 +92,7 @@ void Primary::Progress(absl::Time now, ReplicaEffects& out) {
     led_.complete = std::max<uint64_t>(led_.complete, 1);
   copy_.store.RaiseMark(
       {led_.epoch, copy_.mutations.mark_ahead ? led_.log.newest() : led_.complete});
-  TrimLog();
+  steady() ? led_.log.TrimTo(acked) : TrimLog();
 
   if (led_.phase == LedEpoch::Phase::kReconciling && led_.complete >= 1 && now >= led_.wait_until) {
     led_.phase = LedEpoch::Phase::kServing;
@@ -94,6 +101,12 @@ void Primary::Progress(absl::Time now, ReplicaEffects& out) {
   if (!serving() || !confirmations_.MayAnswer(now)) return;
   released_ = led_.complete;
   held_.Release(led_.complete, confirmations_.confirmed(), out.released);
+}
+
+bool Primary::steady() const {
+  return serving() && !peers_.empty() && peers_.size() + 1 == entry().isr.size() &&
+         in_sync_.Enough() && !in_sync_.pending() && !handover_.under_way() &&
+         !copy_.mutations.answer_early && !copy_.mutations.mark_ahead;
 }
 
 // Returns true if this primary has a read lease from every copy that could be elected (P4.2).
@@ -253,7 +266,8 @@ void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
                                        : StateForm::kSame;
   }
   Preserve(actor);
-  copy_.store.Apply(now, update, change.state);
+  const bool shares = actor.type == kRowType || SizeOfRow(change.state) > kCopiedStateBytesMax;
+  copy_.store.Apply(now, update, shares ? change.state : nullptr);
   if (copy_.mutations.record_outside_batch) update.books = {};
   if (needed) update.AppendTo(batch);
 }

@@ -89,6 +89,7 @@ class Primary {
 
   Epoch epoch() const { return led_.epoch; }
   bool serving() const { return led_.serving(); }
+  bool steady() const;  // See ShardReplica::steady().
   // Returns the last batch that all in-sync copies have. Answers may depend on the changes up to
   // this batch. `seq` is 0 if there is no such batch yet.
   Version complete() const { return {led_.epoch, led_.complete}; }

@@ -270,11 +270,8 @@ bool Primary::Rests(const Peer& peer) const {
   // Keep sending heartbeats until the last read lease has expired. A read that finds a valid lease
   // does not restart the heartbeats, so the lease would not be renewed although reads have resumed.
   if (confirmations_.WantsLeases(peer.asked) || peer.lease_until > peer.asked) return false;
-  const bool all_in_sync = peers_.size() + 1 == entry().isr.size() && in_sync_.Enough();
-  const bool changes_copies = in_sync_.pending() || handover_.under_way();
   const bool replicated = peer.held() == led_.log.newest() && peer.mark == led_.log.newest();
-  return serving() && all_in_sync && !changes_copies && replicated && !copy_.no_room &&
-         !copy_.DiskIsBusy();
+  return steady() && replicated && !copy_.no_room && !copy_.DiskIsBusy();
 }
 
 absl::Time Primary::NextHeartbeat(CopyId id, const Peer& peer) const {

@@ -324,6 +324,7 @@ std::vector<CopyId> ShardReplica::Peers() const {
 bool ShardReplica::serving() const {
   return impl_->primary.has_value() && impl_->primary->serving();
 }
+bool ShardReplica::steady() const { return serving() && impl_->primary->steady(); }
 ShardId ShardReplica::shard() const { return impl_->copy.shard; }
 CopyId ShardReplica::self() const { return impl_->copy.self; }
 Epoch ShardReplica::promised() const { return impl_->copy.promised; }

@@ -264,6 +264,9 @@ class ShardReplica {
 
   // ---- Getters.
   bool serving() const;
+  // True for a primary with enough other copies, all of which are in sync and stay so. Only their
+  // acknowledgements make it go on, so it needs no EndLoopTurn().
+  bool steady() const;
   ShardId shard() const;
   CopyId self() const;
   Epoch promised() const;

@@ -141,6 +141,13 @@ struct ReplicaMutations {
   Mutation journal_outside_batch = false;
   // If true, a method that runs again hears its answers in another order. This breaks rule C10.
   Mutation replay_unordered = false;
+  // If true, a direct call is not in the journal of its caller. This breaks rule C12.
+  Mutation direct_step_forgotten = false;
+  // If true, a method that runs again reads again. This breaks rule C14.
+  Mutation query_forgotten = false;
+  // If true, a method that runs again gets an answer that came too late before. This breaks rule
+  // C14.
+  Mutation time_out_forgotten = false;
   // If true, a method that runs again does not recognize its steps. This breaks rule C11.
   Mutation ordinal_forgotten = false;
   // If true, a told call or reminder loses its journal when it fails. This breaks rule C13.

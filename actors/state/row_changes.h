@@ -6,11 +6,23 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <string_view>
 #include <utility>
 
 #include "troupe/actors/rows.h"
 
 namespace troupe {
+
+// Gives `row` these bytes. Uses its memory again, unless somebody else holds it.
+inline void Overwrite(Row& row, std::string_view bytes) {
+  // A short string has its bytes within itself, where they may be constant.
+  if (row.use_count() == 1 && row->size() == bytes.size() &&
+      bytes.size() > std::string().capacity()) {
+    bytes.copy(const_cast<char*>(row->data()), bytes.size());
+  } else {
+    row = std::make_shared<const std::string>(bytes);
+  }
+}
 
 class RowChanges {
  public:

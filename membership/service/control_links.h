@@ -22,7 +22,7 @@
 #include "troupe/membership/service/self.h"
 #include "troupe/rpc/link_pool.h"
 #include "troupe/rpc/link_rpc.h"
-#include "troupe/runtime/destroy_later.h"
+#include "troupe/runtime/deferred.h"
 
 namespace troupe {
 
@@ -117,7 +117,7 @@ class ControlLinks final : private LinkPool::Watcher, private Link::Receiver {
   LinkNumber last_link_ = 0;
   std::unique_ptr<LinkPool> pool_;
   std::vector<kj::Own<Link>> retired_;  // Links to destroy later: one may be in use now.
-  Sweep sweep_{[this] { retired_.clear(); }};
+  Deferred sweep_{[this] { retired_.clear(); }};
 };
 
 }  // namespace troupe

@@ -219,11 +219,11 @@ void WatchedActor::Leave() {
       context().StartTimer({.after = absl::ZeroDuration()}, [this] { context().Deactivate(); });
 }
 
-void WatchedActor::SaveState(capnp::AnyPointer::Builder out) const {
+void WatchedActor::SaveState(MessageRoot& out) const {
   if (object() == nullptr || own_.get() == nullptr) return;
   own_->SaveState(out);
   if (!unsaved_ || !type_.state) return;
-  auto saved = TextOf(out.asReader(), *type_.state, Namer());
+  auto saved = TextOf(out.root().asReader(), *type_.state, Namer());
   const bool same = saved == last_saved_;
   watch_.log.Saved(*std::exchange(unsaved_, std::nullopt),
                    same ? absl::StrCat(saved, ", as before") : saved);
@@ -236,7 +236,7 @@ void WatchedActor::LoadState(capnp::AnyPointer::Reader in) {
   if (!type_.state) return;
   last_saved_ = TextOf(in, *type_.state, Namer());
   OutgoingMessage again;
-  own_->SaveState(again.root());
+  own_->SaveState(again);
   const auto before = TextOf(in, *type_.state, Namer(), ListOrder::kSorted);
   const auto after = TextOf(again.root().asReader(), *type_.state, Namer(), ListOrder::kSorted);
   if (before == after || !watch_.reported.insert(id_).second) return;

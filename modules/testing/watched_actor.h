@@ -44,7 +44,7 @@ class WatchedActor final : public ActorBase,
 
   capnp::Capability::Server& server() override { return *this; }
   Dispatched dispatchCall(uint64_t interface_id, uint16_t method_id, AnyCall call) override;
-  void SaveState(capnp::AnyPointer::Builder out) const override;
+  void SaveState(MessageRoot& out) const override;
   void LoadState(capnp::AnyPointer::Reader in) override;
   Task<void> OnActivate() override;
   Task<void> OnDeactivate() override;

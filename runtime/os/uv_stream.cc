@@ -9,6 +9,7 @@
 #include "kj/debug.h"
 #include "kj/vector.h"
 #include "troupe/runtime/os/uv_stream.h"
+#include "troupe/runtime/task.h"
 
 namespace troupe {
 
@@ -141,7 +142,7 @@ kj::Promise<void> UvStream::StartWrite(Writing writing) {
   KJ_REQUIRE(writer_ == nullptr, "a write was started before the previous write had ended");
   switch (WriteSome(writing)) {
     case Progress::kDone:
-      return kj::READY_NOW;
+      return ReadyNow();
     case Progress::kFailed:
       return Disconnected("write", errno);
     case Progress::kBlocked:

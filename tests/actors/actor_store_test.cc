@@ -22,7 +22,7 @@ TEST(ActorStore, AnImageHasAllThatIsHeld) {
     ASSERT_EQ(other.Apply(there, image), ActorStore::Outcome::kApplied);
   }
   // This no longer compiles when StoredActor gets a new field. Then check that field, too.
-  const auto& [version, state, books, written, state_is_own] = *other.Find(kStoredId);
+  const auto& [version, state, books, written] = *other.Find(kStoredId);
   EXPECT_EQ(version, (Version{2, 1}));
   EXPECT_EQ(*state, "state");
   EXPECT_EQ(books, "books");

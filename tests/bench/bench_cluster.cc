@@ -64,7 +64,7 @@ void BenchCluster::Connect() {
   const absl::Time deadline = host.clock().Now() + kStartLimit;
   for (;;) {
     // Only a new client is sure to get the whole newest cluster map.
-    client_.emplace(host, troupe::ClientOptions{.nodes = processes_.addresses(), .name = "bench"});
+    client_ = NewClient();
     client_->Connected(kStartLimit).wait(scope());
     const auto cover = Cover(*client_->map());
     if (cover.full() && cover.up == nodes().size()) return;
@@ -73,8 +73,13 @@ void BenchCluster::Connect() {
   }
 }
 
+kj::Own<troupe::Client> BenchCluster::NewClient() {
+  return kj::heap<troupe::Client>(
+      machine_->control(), troupe::ClientOptions{.nodes = processes_.addresses(), .name = "bench"});
+}
+
 void BenchCluster::Disconnect() {
-  client_.reset();
+  client_ = nullptr;
   machine_ = nullptr;
 }
 

@@ -36,6 +36,7 @@ class BenchCluster {
   std::string NewAffinity();
 
   troupe::Client& client() { return *client_; }
+  kj::Own<troupe::Client> NewClient();  // A further one.
   kj::WaitScope& scope() { return machine_->wait_scope(); }
   const std::vector<NodeProcess>& nodes() const { return processes_.nodes(); }
 
@@ -47,6 +48,6 @@ class BenchCluster {
   ClusterProcesses processes_;
   const std::optional<troupe::Certificates> certificates_;
   kj::Own<troupe::UvMachine> machine_;
-  std::optional<troupe::Client> client_;
+  kj::Own<troupe::Client> client_;
   uint64_t affinities_ = 0;
 };

@@ -96,6 +96,32 @@ void MeasureClusters(const BenchSettings& settings, const std::string& name,
   report.Add({name + "/idle", idle.back() / Least(idle), "x", kSlopeMax, idle_steps + end});
 }
 
+// Each client makes one change and goes. Its shard keeps the answer until a minute after the
+// deadline.
+void MeasureBriefClients(const BenchSettings& settings, Report& report) {
+  const std::string name = "growth/brief_clients";
+  if (name.find(settings.only) == std::string::npos) return;
+  BenchCluster cluster(settings, ClusterProcesses::OnLoopback(kNodes));
+  CallSpreadActors(cluster, kSpreadActors);
+  std::vector<double> client, call;
+  std::string client_steps, call_steps;
+  int clients = 0;
+  for (const int step : {100, 1000, 10'000}) {
+    const double before = UsedSeconds(cluster), count = step - clients;
+    for (; clients < step; ++clients)
+      cluster.NewClient()->Get<Target>(absl::StrCat(clients)).Take(1).Wait(cluster.scope());
+    const double between = UsedSeconds(cluster);
+    CallSpreadActors(cluster, kSpreadCalls);
+    client.push_back(1e6 * (between - before) / count);
+    call.push_back(1e6 * (UsedSeconds(cluster) - between) / kSpreadCalls);
+    absl::StrAppendFormat(&client_steps, "%d:%.0f ", step, client.back());
+    absl::StrAppendFormat(&call_steps, "%d:%.3g ", step, call.back());
+    if (settings.length == Length::kQuick) break;
+  }
+  report.Add({name + "/client", client.back() / Least(client), "x", kSlopeMax, client_steps});
+  report.Add({name + "/call", call.back() / Least(call), "x", kSlopeMax, call_steps});
+}
+
 constexpr double kRefusalSeconds = 10;
 
 // Checks that a node refuses to start with one shard more than the limit. Throws unless the node
@@ -122,16 +148,15 @@ std::string TryTooManyShards(const BenchSettings& settings) {
 
 void MeasureGrowingClusters(const BenchSettings& settings, Report& report) {
   report.Begin("growth: costs in the largest cluster, divided by the least costs");
-  report.Say("call N:T: with N shards or nodes, a call that changes an actor took T microseconds.");
+  report.Say("call N:T: with N shards, nodes or past clients, a change took T microseconds.");
   report.Say("idle N:T: without calls, each of N shards or nodes took T microseconds per second.");
   MeasureClusters(settings, "growth/1_node/shards",
                   {{1, 16}, {1, 256}, {1, 4096}, {1, 16384}, {1, troupe::kShardsMax}},
                   &ClusterSize::shards, TryTooManyShards(settings), report);
-  // Stop at 1024 shards. With more, heartbeats and calls compete for two processors. Heartbeats are
-  // then late, and subtracting the idle cost would make the calls seem cheaper than they are.
   MeasureClusters(settings, "growth/3_nodes/shards",
-                  {{kNodes, 16}, {kNodes, 64}, {kNodes, 256}, {kNodes, 1024}}, &ClusterSize::shards,
-                  "", report);
+                  {{kNodes, 16}, {kNodes, 256}, {kNodes, 1024}, {kNodes, 4096}},
+                  &ClusterSize::shards, "", report);
   MeasureClusters(settings, "growth/nodes", {{3, 256}, {6, 256}, {12, 256}, {24, 256}},
                   &ClusterSize::nodes, "", report);
+  MeasureBriefClients(settings, report);
 }

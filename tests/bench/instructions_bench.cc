@@ -140,6 +140,13 @@ troupe::Task<void> TellAroundRing(ActorPair& pair) {
   return RunJobs(pair.client(), "ring", {JobKind::RING, kRingClerks, kCallsPerTurn});
 }
 
+// Each transfer is two told calls and an awaited one.
+troupe::Task<void> TransferOneByOne(ActorPair& pair) {
+  return RunJobs(
+      pair.client(), "bank",
+      {.kind = JobKind::BANK, .clerks = kRingClerks, .calls = 2, .count = kCallsPerTurn});
+}
+
 troupe::Task<void> AddOneByOne(ActorPair& pair) {
   for (uint64_t i = 0; i < kSingleCalls; ++i) co_await pair.AddFromClient();
 }
@@ -180,6 +187,7 @@ void RunInstructionsBench(const BenchSettings& settings, Report& report) {
         one.Count(kCallsPerTurn, [](auto& pair) { return pair.Tells(kCallsPerTurn); }));
     add("remote_read", one.Count(kBursts * kBurstCalls, ReadBursts));
     add("told_hashed", one.Count(kCallsPerTurn, TellAroundRing));
+    add("transfer_hashed", one.Count(kCallsPerTurn, TransferOneByOne));
   }
   // Use only one backup, so that the count is stable. With two backups, the primary would run a
   // tenth fewer instructions whenever their answers happen to arrive together.

@@ -1,10 +1,11 @@
-// Tests of DestroyLater and Sweep, which destroy objects in a later turn of the event loop.
+// Tests of DestroyLater and Deferred, which destroy objects in a later turn of the event loop.
 #include "troupe/runtime/destroy_later.h"
 
 #include <memory>
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "troupe/runtime/deferred.h"
 #include "troupe/runtime/log.h"
 #include "troupe/runtime/tasks.h"
 
@@ -52,11 +53,11 @@ TEST_F(DestroyLaterTest, DestroysAPromiseThatRuns) {
   EXPECT_TRUE(went_on);
 }
 
-using SweepTest = DestroyLaterTest;
+using DeferredTest = DestroyLaterTest;
 
-TEST_F(SweepTest, RunsOnceForAllRequestsOfATurn) {
+TEST_F(DeferredTest, RunsOnceForAllRequestsOfATurn) {
   int sweeps = 0;
-  Sweep sweep([&] { ++sweeps; });
+  Deferred sweep([&] { ++sweeps; });
   sweep.Request();
   sweep.Request();
   EXPECT_EQ(sweeps, 0);
@@ -69,24 +70,23 @@ TEST_F(SweepTest, RunsOnceForAllRequestsOfATurn) {
   EXPECT_EQ(sweeps, 2);
 }
 
-TEST_F(SweepTest, IgnoresRequestsWhileItRuns) {
+TEST_F(DeferredTest, RunsAgainAfterARequestOfItsOwn) {
   int sweeps = 0;
-  Sweep* self = nullptr;
-  Sweep sweep([&] {
-    ++sweeps;
-    self->Request();
+  Deferred* self = nullptr;
+  Deferred sweep([&] {
+    if (++sweeps == 1) self->Request();
   });
   self = &sweep;
   sweep.Request();
   NextTurn();
   NextTurn();
-  EXPECT_EQ(sweeps, 1);
+  EXPECT_EQ(sweeps, 2);
 }
 
-TEST_F(SweepTest, DoesNotRunAfterItIsDestroyed) {
+TEST_F(DeferredTest, DoesNotRunAfterItIsDestroyed) {
   int sweeps = 0;
   {
-    Sweep sweep([&] { ++sweeps; });
+    Deferred sweep([&] { ++sweeps; });
     sweep.Request();
   }
   NextTurn();

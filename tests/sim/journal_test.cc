@@ -1,4 +1,4 @@
-// Tests of the calls for which methods wait, and of their journals (docs/channels.md C9 to C13).
+// Tests of the calls for which methods wait, and of their journals (docs/channels.md C9 to C14).
 #include "mutating.h"
 #include "neighbor_fixture.h"
 #include "seeds.h"
@@ -44,6 +44,89 @@ TEST_P(JournalTest, ARepeatedMethodHearsItsAnswersInTheSameOrder) {
   }
 }
 
+TEST_P(JournalTest, ARepeatedMethodReadsWhatItReadBefore) {
+  for (const bool without : MutationOffAndOn()) {
+    for (const std::string seat : {"{s}active", "{s}idle", "elsewhere"}) {
+      StartAnew({.query_forgotten = without});
+      ValueOf("{s}active");
+      auto taking = Begin(At("{s}a").AddIfZero(seat));
+      cluster_->Run(absl::Milliseconds(500));
+      cluster_->Kill(NodeOf("{s}a"));
+      EXPECT_NE(cluster_->Await(kj::mv(taking)), without) << seat;
+      EXPECT_EQ(ValueOf(seat), 1u);
+      cluster_->Run(absl::Seconds(2));
+      EXPECT_EQ(Logged(Letter::Kind::kStep), 0u);
+    }
+  }
+}
+
+TEST_P(JournalTest, WhatAMethodHasReadIsSafeBeforeItLeavesTheCluster) {
+  StartAnew();
+  const std::string price = FarFrom("buyer");
+  auto done = Begin(At("buyer").LookAndSend(price));
+  ASSERT_TRUE(cluster_->RunUntil([&] { return !log_.sent.empty(); }));
+  cluster_->Await(At(price).Add(5));
+  cluster_->Kill(NodeOf("buyer"));
+  cluster_->Await(kj::mv(done));
+  EXPECT_THAT(log_.sent, ::testing::ElementsAre(0, 0));
+}
+
+TEST_P(JournalTest, ARepeatedMethodMissesTheSameDeadline) {
+  for (const bool without : MutationOffAndOn()) {
+    StartAnew({.time_out_forgotten = without});
+    log_.take_lasts = absl::Seconds(1);
+    auto done = Begin(At("caller").AddOrGiveUp("slow", "report"));
+    cluster_->Run(absl::Seconds(2));
+    cluster_->Kill(NodeOf("caller"));
+    EXPECT_THAT(ErrorOf(kj::mv(done)),
+                ::testing::HasSubstr(without ? "RetryMismatch" : "no error"));
+    EXPECT_EQ(ValueOf("report"), 2u);
+  }
+}
+
+TEST_P(JournalTest, ADirectCallIsAStep) {
+  for (const bool without : MutationOffAndOn()) {
+    StartAnew({.direct_step_forgotten = without});
+    log_.add_many_waits = absl::Seconds(2);
+    auto adding = Begin(At("{s}a").AddMany("{s}b", 10));
+    cluster_->Run(absl::Milliseconds(500));
+    cluster_->Kill(NodeOf("{s}a"));
+    cluster_->Await(kj::mv(adding));
+    EXPECT_EQ(ValueOf("{s}b") > 10, without);
+  }
+}
+
+TEST_P(JournalTest, DirectCallsRaceOnlyOnce) {
+  StartAnew();
+  for (const char* key : {"{s}b", "{s}c"}) ValueOf(key);  // Activates them.
+  auto racing = Begin(At("{s}a").RaceBackwards("{s}b", "{s}c", "report"));
+  cluster_->Run(absl::Milliseconds(500));
+  cluster_->Kill(NodeOf("{s}a"));
+  EXPECT_EQ(ErrorOf(kj::mv(racing)), "no error");
+  EXPECT_EQ(ValueOf("report"), 1u);
+}
+
+TEST_P(JournalTest, ADirectCallThatWaitsSurvivesAFailover) {
+  StartAnew();
+  auto done = Begin(At("{s}a").AddAndReport("{s}b", "report"));
+  ASSERT_TRUE(cluster_->RunUntil([&] { return log_.added.contains("report"); }));
+  cluster_->Run(absl::Milliseconds(500));
+  cluster_->Kill(NodeOf("{s}a"));
+  EXPECT_EQ(ErrorOf(kj::mv(done)), "no error");
+  EXPECT_EQ(ValueOf("{s}b"), 1u);
+  EXPECT_EQ(ValueOf("report"), 1u);
+}
+
+TEST_P(JournalTest, ADirectCallWhoseSaveFailsIsUndoneAndAnswered) {
+  StartAnew();
+  cluster_->Await(At("{s}b").Add(5));
+  log_.save_fails = true;
+  EXPECT_THAT(ErrorOf(At("{s}a").Pass("{s}b", "report")), ::testing::HasSubstr("told not to save"));
+  log_.save_fails = false;
+  EXPECT_EQ(ValueOf("{s}b"), 5u);
+  EXPECT_FALSE(log_.added.contains("report"));
+}
+
 TEST_P(JournalTest, AToldCallThatIsRepeatedMakesItsCallsOnce) {
   for (const bool without : MutationOffAndOn()) {
     StartAnew({.attempt_forgotten = without});
@@ -77,6 +160,18 @@ TEST_P(JournalTest, ReadsAndChangesOfOneCallerKeepTheirOrder) {
     EXPECT_EQ(cluster_->Await(At("{s}a").LookAndAdd(callee)), 0u);
     EXPECT_EQ(cluster_->Await(At("{s}a").AddAndLook(callee)), 2u);
   }
+}
+
+TEST_P(JournalTest, ABacklogOfAwaitedCallsKeepsNoClientOut) {
+  StartAnew();
+  std::vector<kj::Promise<uint64_t>> backlog;
+  for (int i = 0; i < 300; ++i) backlog.push_back(Begin(At(std::to_string(i)).AddAndLook("sink")));
+  cluster_->Run(absl::Milliseconds(200));  // Their calls take 3 s in all.
+  const auto sink = At("sink").WithDeadline(absl::Seconds(1));
+  auto first = Begin(sink.Add(1000));
+  EXPECT_GT(cluster_->Await(sink.Look("")), 1000u);
+  for (auto& call : backlog) cluster_->Await(kj::mv(call));
+  EXPECT_EQ(ValueOf("sink"), 1300u);
 }
 
 TEST_P(JournalTest, ACallThatIsLateOnItsWayDoesNotRun) {

@@ -42,6 +42,16 @@ interface Neighbor $Troupe.actor(state = "NeighborState") {
   # race() calls slowAdd() of `slow` and add() of `fast`. It adds 1 to `report` if `slow` answers
   # first, else 2. Then it waits for a second.
   lookAndAdd @20 (to :Text) -> (value :UInt64);  # Makes both calls before it waits for look().
+
+  raceBackwards @21 (first :Text, second :Text, report :Text) -> ();
+  # Like race(), but calls add() of both, and begins to wait for `second` before `first`.
+
+  addIfZero @22 (to :Text) -> (added :Bool);  # Checks by look(), and at the end waits for a second.
+
+  addOrGiveUp @23 (to :Text, report :Text) -> ();
+  # Gives take() of `to` 300 ms. Adds 1 to `report` if it answers, else 2, and waits 3 s.
+
+  lookAndSend @24 (at :Text) -> ();  # Sends the value out of the cluster, and waits for a second.
 }
 
 struct NeighborState {

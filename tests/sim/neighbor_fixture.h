@@ -23,7 +23,8 @@ struct NeighborLog {
   absl::Duration add_many_waits;     // How long addMany() waits after its calls.
   bool tells_steps = false;          // tellMany() tells step() instead of take().
   bool save_fails = false;           // Save() throws.
-  std::string take_adds_to;          // take() begins with a call of add() of this actor.
+  std::vector<uint64_t> sent;
+  std::string take_adds_to;  // take() begins with a call of add() of this actor.
   uint64_t filled = 0;
   uint64_t bounces = 0;
   uint64_t saves = 0;
@@ -154,6 +155,33 @@ class NeighborActor final : public Neighbor::Actor {
     auto either = first.exclusiveJoin(At(fast).Add(1).AsPromise().then([](auto) { return 2; }));
     const int winner = co_await either;
     co_await At(report).Add(winner);
+    co_await context().Sleep(absl::Seconds(1));
+  }
+  Task<void> RaceBackwards(std::string first, std::string second, std::string report) override {
+    Task<int> one = At(first).Add(1).AsPromise().then([](auto) { return 1; });
+    Task<int> either =
+        At(second).Add(1).AsPromise().then([](auto) { return 2; }).exclusiveJoin(kj::mv(one));
+    const int winner = co_await either;
+    co_await At(report).Add(winner);
+    co_await context().Sleep(absl::Seconds(1));
+  }
+  Task<bool> AddIfZero(std::string to) override {
+    const uint64_t before = co_await At(to).Look("");
+    if (before == 0) co_await At(to).Add(1);
+    co_await context().Sleep(absl::Seconds(1));
+    co_return before == 0;
+  }
+  Task<void> AddOrGiveUp(std::string to, std::string report) override {
+    auto adding = At(to).WithDeadline(absl::Milliseconds(300)).Take(1);
+    const auto added = co_await Settled(adding);
+    co_await At(report).Add(added.ok() ? 1 : 2);
+    co_await context().Sleep(absl::Seconds(3));
+  }
+  kj::Promise<void> MaySend() { return context().BeginEffect("a test").may_begin; }
+  Task<void> LookAndSend(std::string at) override {
+    const uint64_t value = co_await At(at).Look("");
+    co_await MaySend();
+    log_.sent.push_back(value);
     co_await context().Sleep(absl::Seconds(1));
   }
   Task<uint64_t> LookAndAdd(std::string to) override {

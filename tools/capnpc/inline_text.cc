@@ -74,8 +74,8 @@ std::string InlineValueText(const ValueStruct& value) {
 
 // Returns the C++ text of a function that reads the results of an answered call.
 std::string Reading(const Method& method) {
-  const std::string results = "results_.getAs<" + method.results_struct + ">()";
-  std::string out = "[](::capnp::AnyPointer::Reader results_) {\n";
+  const std::string results = "results_.as<" + method.results_struct + ">()";
+  std::string out = "[](::capnp::AnyStruct::Reader results_) {\n";
   if (method.results == Results::kReply) {
     out += "    auto in_ = " + results + ";\n    return " + method.result_type + "{";
     for (size_t i = 0; i < method.result_fields.size(); ++i) {
@@ -145,35 +145,11 @@ std::string CallingText(const Method& method, const std::string& begin, const st
          "}\n\n";
 }
 
-// Returns C++ statements that try to run a $readOnly method as a plain function call, without a
-// message (calls/direct_read.h). Returns "" unless all parameters and results of the method are
-// scalars, text or data.
-std::string ReadingDirectly(const Interface& interface, const Method& method) {
-  const auto plain = [](const Field& field) {
-    return field.kind == Kind::kScalar || field.kind == Kind::kBytes;
-  };
-  const bool fits = method.read_only && !method.stream && method.results != Results::kBuilder &&
-                    method.results != Results::kWhole &&
-                    std::ranges::all_of(method.params, plain) &&
-                    std::ranges::all_of(method.result_fields, plain);
-  if (!fits) return "";
-  std::vector<std::string> arguments;
-  for (const auto& field : method.params) {
-    arguments.push_back(field.kind == Kind::kBytes ? "::std::string(" + field.name + ")"
-                                                   : field.name);
-  }
-  return "  auto read_ = ::troupe::ReadOf<" + interface.type + ">([&](auto& actor_) {\n" +
-         Listed("    return actor_." + method.name, arguments, ";") + "\n  });\n" +
-         "  if (read_.Try(*this, " + Named(method) + ")) return read_.Result();\n";
-}
-
 std::string RefMethodText(const Interface& interface, const Method& method) {
   return CallingText(
       method,
       "::troupe::Task<" + RefResult(method) + "> " + interface.path + "::Ref::" + method.name,
-      " const {", "call_.",
-      ReadingDirectly(interface, method) + "  ::troupe::OutCall call_(*this, " + Named(method) +
-          ");\n",
+      " const {", "call_.", "  ::troupe::OutCall call_(*this, " + Named(method) + ");\n",
       Sending(method));
 }
 
@@ -186,9 +162,9 @@ std::string WriterMethodText(const Interface& interface, const Method& method) {
 // Returns the C++ text of a function that writes a method's return value into the results.
 std::string Writing(const Method& method) {
   const std::string indent = "            ";
-  const std::string results = "results_.initAs<" + method.results_struct + ">()";
-  std::string out = indent + "[](::capnp::AnyPointer::Builder results_, const " +
-                    method.result_type + "& value_) {\n";
+  const std::string results = "results_.Init<" + method.results_struct + ">()";
+  std::string out =
+      indent + "[](::troupe::MessageRoot& results_, const " + method.result_type + "& value_) {\n";
   if (method.results == Results::kWhole) {
     out += indent + "  value_.Write(" + results + ");\n";
   } else if (method.results == Results::kOne && method.result_fields[0].kind != Kind::kBytes) {
@@ -206,7 +182,7 @@ std::string Writing(const Method& method) {
 std::string CaseText(const Method& method) {
   std::string out =
       "      case " + std::to_string(method.ordinal) + ": {  // " + method.schema_name + "\n";
-  const std::string params = "call_.getParams().getAs<" + method.params_struct + ">()";
+  const std::string params = "::troupe::ParamsOf(call_).as<" + method.params_struct + ">()";
   if (!method.params.empty()) out += "        auto params_ = " + params + ";\n";
   std::vector<std::string> arguments;
   for (const auto& field : method.params) arguments.push_back(Get(field, "params_"));

@@ -4,12 +4,12 @@
 
 namespace troupe {
 
-LoadMeter::LoadMeter(Clock& clock, kj::TaskSet& tasks, Receiver receiver)
-    : clock_(clock), tasks_(tasks), receiver_(kj::mv(receiver)), period_began_(clock.Now()) {}
+LoadMeter::LoadMeter(Clock& clock, Receiver receiver)
+    : clock_(clock), receiver_(kj::mv(receiver)), period_began_(clock.Now()) {}
 
 void LoadMeter::SwitchTo(ShardId shard, absl::Time now) {
   if (current_ == kNoShard) {
-    tasks_.add(kj::evalLast([this] { OnLoopIdle(); }));
+    on_idle_.RequestLast();
   } else {
     if (current_ >= spent_.size()) spent_.resize(current_ + 1);
     spent_[current_] += now - since_;

@@ -15,6 +15,7 @@
 #include "kj/async.h"
 #include "kj/function.h"
 #include "troupe/runtime/clock.h"
+#include "troupe/runtime/deferred.h"
 #include "troupe/runtime/ids.h"
 
 namespace troupe {
@@ -32,8 +33,8 @@ class LoadMeter {
  public:
   using Receiver = kj::Function<void(absl::Time now, const LoadMeasurement& measured)>;
 
-  // `clock` outlives the meter. `tasks` is destroyed before the meter.
-  LoadMeter(Clock& clock, kj::TaskSet& tasks, Receiver receiver);
+  // `clock` outlives the meter.
+  LoadMeter(Clock& clock, Receiver receiver);
   KJ_DISALLOW_COPY(LoadMeter);
 
   // Called when an actor of `shard` begins a turn.
@@ -50,7 +51,7 @@ class LoadMeter {
   void OnLoopIdle();
 
   Clock& clock_;
-  kj::TaskSet& tasks_;
+  Deferred on_idle_{[this] { OnLoopIdle(); }};
   Receiver receiver_;
   ShardId current_ = kNoShard;  // The shard for which the time since `since_` counts.
   absl::Time since_;

@@ -23,7 +23,7 @@ class LoadTraffic final : public WorkerExtension {
       : self_(worker.self),
         links_(worker.links),
         copies_(worker.copies),
-        meter_(self_.host.clock(), self_.tasks,
+        meter_(self_.host.clock(),
                [this](absl::Time now, const LoadMeasurement& measured) {
                  Perform(balance_.OnMeasured(now, *self_.map, measured));
                }),

@@ -153,7 +153,7 @@ class ReaderObject final : public ActorOf<schema::TopicReader> {
 
  private:
   kj::Promise<void> deliver(DeliverContext call) override { return reading_->Deliver(call); }
-  void SaveState(capnp::AnyPointer::Builder) const override {}
+  void SaveState(MessageRoot&) const override {}
   void LoadState(capnp::AnyPointer::Reader) override {}
 
   kj::Own<Subscription::Reading> reading_;

@@ -109,7 +109,7 @@ std::string UntypedStateMap::EncodeMessage(
     kj::FunctionParam<void(capnp::AnyPointer::Builder)> write) {
   OutgoingMessage message;
   write(message.root());
-  return message.ToBytes(/*state_version=*/0);
+  return std::string(message.Borrow().bytes());
 }
 
 UntypedStateMap::Message UntypedStateMap::DecodeMessage(std::string_view bytes) const {

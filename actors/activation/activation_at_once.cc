@@ -1,0 +1,88 @@
+// Activation: runs a call without the mailbox if the actor is free (docs/channels.md C12).
+#include "troupe/actors/activation/activation.h"
+#include "troupe/actors/activation/turn.h"
+#include "troupe/actors/names/ticket_key.h"
+
+namespace troupe {
+
+// Returns true if nothing but other reads is ahead of a new call.
+bool Activation::IsFree() const {
+  return pace_ == Pace::kFree && turn_ == nullptr && mailbox_.empty() && !tentative() &&
+         object_.ready && !self_.stopped && !leaving() && self_.supervisor == nullptr &&
+         !resumer_.has_turns() && !resumer_.due() && !kept_.begins_anew && !object_.restart_due &&
+         !parts_wait() && !unfit() && !self_.worker.quarantine().Concerns(self_.id);
+}
+
+bool Activation::MayRunAtOnce(absl::Time now, bool read_only) {
+  if (!IsFree() || TooDeep() || kept_.reads >= (read_only ? kReadersMax : 1)) return false;
+  WorkerMemory& memory = self_.worker.memory();
+  if (!read_only && (memory.level() > MemoryLevel::kEnough || memory.WaitToCopy(now, 0)))
+    return false;
+  return !self_.worker.slice().over(now);
+}
+
+// A call that neither waits for its turn nor in it needs no mailbox, and no look at its deadline.
+void Activation::RunAtOnce(absl::Time now, absl::FunctionRef<void()> start) {
+  retirement_.active_at = now;
+  self_.worker.OnTurn(self_.shard.shard_id());
+  {
+    pace_ = Pace::kBusy;
+    KJ_DEFER(pace_ = Pace::kFree);
+    start();
+  }
+  if (!IsFree() || kept_.reads > 0 || parts_ != nullptr) NoteArrival();
+}
+
+// Excludes each case in which Deliver() or StartMutating() would refuse the call or treat it apart.
+bool Activation::MayRunDirectly(absl::Time now, const MethodInfo& method,
+                                const CallMetadata& metadata) {
+  if (!self_.type.interceptors->empty() || !metadata.Find(kTicket).empty()) return false;
+  const bool may_fail_to_save =
+      !method.read_only &&
+      (method.checkpointed || !object_.saved() || self_.worker.memory().AnyAt(MemoryLevel::kFull) ||
+       !self_.shard.WhyNoRoom().empty());
+  return !may_fail_to_save && MayRunAtOnce(now, method.read_only);
+}
+
+void Activation::RunDirectly(DirectCall& call) {
+  kept_.has_local_calls |= call.local;
+  RunAtOnce(call.began, [&] { call.method.read_only ? reads_.Start(call) : StartMutating(call); });
+}
+
+void Activation::StartMutating(DirectCall& call) {
+  const bool unstaged = kept_.StageUnlessSimple();
+  BeginTurn(TurnKind::kCall, self_.code.For(call.occasion), call.deadline);
+  KeptState::OpenTurn& turn = *kept_.turn;
+  turn.insists = call.insists;
+  turn.direct = &call;
+  turn.earlier_unstaged = unstaged;
+  turn.frame.resumable = call.method.resumable;
+  turn.frame.metadata = std::move(call.metadata);
+  turn_->context = kj::refcounted<MethodContext>(call.params, origins_.OfTurns());
+  auto running = object_.Dispatch(call, *turn_->context);
+
+  CallOutcome outcome;
+  if (call.ordinary.get() != nullptr ||
+      !turn_->context->Succeeded(
+          running, [&] { return self_.Describe(call); }, outcome)) {
+    kept_.Frame();
+    turn_->call = kj::mv(std::exchange(turn.direct, nullptr)->ordinary);
+    return AwaitMethod(kj::mv(running));
+  }
+  kj::Maybe<kj::Exception> failure;
+  const bool undone = CloseTurn(failure);
+  if (failure != nullptr || call.ordinary.get() != nullptr)
+    return Answer(kj::mv(self_.OrdinaryOf(call)), std::move(outcome), failure, {.undone = undone});
+  kept_.TieToChannels();
+  kept_.MarkDirty();
+  self_.End(call, std::move(outcome));
+  resumer_.Schedule();
+}
+
+// Returns null if no call has started the turn.
+const InboundCall* Activation::CallOfTurn() {
+  DirectCall* const direct = kept_.turn->direct;
+  return (direct != nullptr ? self_.OrdinaryOf(*direct) : turn_->call).get();
+}
+
+}  // namespace troupe

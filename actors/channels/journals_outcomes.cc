@@ -1,0 +1,131 @@
+// Journals: notes the outcomes of steps, and hands them to their runs in order.
+#include "troupe/actors/calls/limits.h"
+#include "troupe/actors/channels/journals.h"
+
+namespace troupe {
+
+bool Journals::Run::HasRoomFor(const Payload& results) const {
+  return results.size_bytes() <= kJournalBytesMax / kStepsMax ||
+         bytes + results.size_bytes() <= kJournalBytesMax;
+}
+
+Journals::Step& Journals::Record(Runs::value_type& named, const StepKey& key, Ending outcome,
+                                 Payload params) {
+  Run& run = named.second;
+  Step& step = StepOf(named, {key.step, key.callee});
+  Drop(run, step);
+  step.note = {.run = key.run,
+               .step = key.step,
+               .outcome = outcome,
+               .heard = ++run.heard,
+               .checksum = key.checksum};
+  run.bytes += (step.params = std::move(params)).size_bytes();
+  run.expires = absl::InfiniteFuture();
+  return step;
+}
+
+void Journals::NoteDirect(const ActorId& actor, const StepKey& key, const Payload& results) {
+  if (log_.mutations().direct_step_forgotten) return;
+  auto& run = *runs_.try_emplace({key.run, actor}).first;
+  const bool fits = run.second.HasRoomFor(results);
+  NoteChange(Record(run, key, fits ? Ending::kResults : Ending::kGone, fits ? results : Payload()));
+}
+
+// Whatever follows from the outcome asks for a batch. Most runs end before there is one.
+void Journals::NoteQuery(const ActorId& actor, const StepKey& key, const CallOutcome& outcome,
+                         Came came) {
+  auto& run = *runs_.try_emplace({key.run, actor}).first;
+  Payload params = EncodeOutcome(outcome);
+  if (run.second.steps.size() >= kQueriesMax ||
+      run.second.bytes + params.size_bytes() > kQueryBytesMax || log_.mutations().query_forgotten)
+    return;
+  const bool failed = !std::holds_alternative<Payload>(outcome);
+  // A received payload would keep the whole buffer of its connection.
+  Step& step =
+      Record(run, key, failed ? Ending::kError : Ending::kResults, Payload::Copy(params.words()));
+  step.note.undone = true;
+  if (came == Came::kAtOnce) step.note.heard = 0;
+  unwritten_bytes_ + params.size_bytes() < kQueryBytesMax ? Enlist(step) : NoteChange(step);
+}
+
+kj::Maybe<kj::Promise<Payload>> Journals::Recall(const ActorId& actor, const StepKey& key) {
+  const auto [run, step] = Find(actor, key.run, key.step, key.callee);
+  if (step == nullptr || !step->note.undone || !IsFinal(step->note) ||
+      step->note.checksum != key.checksum)
+    return nullptr;
+  if (step->note.heard == 0) return kj::Promise<Payload>(step->params);
+  auto answer = kj::newPromiseAndFulfiller<Payload>();
+  Replay(step->note.heard, kj::mv(answer.fulfiller),
+         DecodeOutcome(step->note.outcome, step->params));
+  return kj::mv(answer.promise);
+}
+
+kj::Promise<Payload> Journals::InOrder(CallOutcome&& outcome) {
+  auto answer = kj::newPromiseAndFulfiller<Payload>();
+  HandOut(kj::mv(answer.fulfiller), std::move(outcome));
+  return kj::mv(answer.promise);
+}
+
+void Journals::Hear(ActorView caller, ActorView callee, const StepNote& answer, Payload params) {
+  const auto [run, step] = Find(caller, answer.run, answer.step, callee);
+  if (step != nullptr && step->note.ask == answer.ask) {
+    const bool fits = answer.outcome != Ending::kResults || run->HasRoomFor(params);
+    const auto wait = IsFinal(answer) ? waits_.end() : waits_.find(answer.ask);
+    // After a failover, a method must hear the same refusal. Resume() tries again by itself.
+    const bool refused = wait != waits_.end() && !wait->second.may_ask_again &&
+                         answer.run != kRunOfResume && !answer.interrupted;
+    StepNote& note = step->note;
+    note.outcome = refused ? Ending::kError : fits ? answer.outcome : Ending::kGone;
+    note.interrupted = answer.interrupted;
+    note.undone |= note.outcome == Ending::kError && !answer.interrupted;
+    note.heard = ++run->heard;
+    if (fits && IsFinal(note)) run->bytes += (step->params = params).size_bytes();
+    NoteChange(*step);
+    if (answer.undone && !refused && !answer.interrupted) {
+      note.undone = true;
+      if (note.timed_out == 0) {
+        Drop(*run, *step);
+        run->steps.erase({answer.step, ActorId(callee)});
+      }
+    }
+  }
+  for (auto at = waits_.find(answer.ask); at != waits_.end(); at = waits_.find(answer.ask)) {
+    Wait wait = Take(at);
+    if (!IsFinal(answer) && wait.may_ask_again) {
+      AskAgain(std::move(wait));
+    } else {
+      HandOut(kj::mv(wait.fulfiller), DecodeOutcome(answer.outcome, params));
+    }
+  }
+}
+
+// A direct call ends before its caller waits for it. Promises that are ready by then would resolve
+// in the order of the waits, and not in that of the journal (C10).
+void Journals::HandOut(Fulfiller fulfiller, CallOutcome&& outcome) {
+  if (replaying_) return Replay(UINT32_MAX, kj::mv(fulfiller), std::move(outcome));
+  heard_.emplace_back(kj::mv(fulfiller), std::move(outcome));
+  settle_heard_.Request();
+}
+
+void Journals::SettleHeard() {
+  for (; !heard_.empty(); heard_.pop_front())
+    Settle(*heard_.front().first, std::move(heard_.front().second));
+}
+
+// Hands out one outcome at a time, when all that follows from the last one is done (C10).
+void Journals::Replay(uint32_t heard, Fulfiller fulfiller, CallOutcome&& outcome) {
+  replays_.emplace(log_.mutations().replay_unordered ? 0 : heard,
+                   std::pair(kj::mv(fulfiller), std::move(outcome)));
+  replaying_ = true;
+  replay_next_.RequestLast();
+}
+
+void Journals::ReplayNext() {
+  replaying_ = !replays_.empty();
+  if (!replaying_) return;
+  auto next = replays_.extract(replays_.begin());
+  Settle(*next.mapped().first, std::move(next.mapped().second));
+  replay_next_.RequestLast();
+}
+
+}  // namespace troupe

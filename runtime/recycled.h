@@ -1,0 +1,110 @@
+// Recycled: memory from free lists, for the objects that each call makes and soon destroys.
+//
+//   class InboundCall : public Recycled { ... };
+//
+// Each thread keeps a bounded list of free blocks for each small size. The block that was freed
+// last is used first, so it is still in the processor's cache. Any thread may free any block.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <utility>
+
+namespace troupe {
+
+class Recycled {
+ public:
+  [[gnu::always_inline]] static void* operator new(size_t bytes) {
+    FreeList* const list = ListFor(bytes);
+    if (list == nullptr || list->first == nullptr) [[unlikely]]
+      return AllocateAnew(bytes);
+    ++list->room;
+    return std::exchange(list->first, list->first->next);
+  }
+
+  [[gnu::always_inline]] static void operator delete(void* memory, size_t bytes) {
+    FreeList* const list = ListFor(bytes);
+    if (list == nullptr || list->room == 0) [[unlikely]]
+      return Free(memory);
+    --list->room;
+    list->first = ::new (memory) Block{list->first};
+  }
+
+  // Gives this thread's free blocks back to the allocator. The end of a thread does that, too.
+  static void ReleaseFreeBlocks();
+
+ private:
+  static constexpr size_t kStepBytes = 32;
+  static constexpr size_t kSizes = 64;
+
+  struct Block {
+    Block* next;
+  };
+  struct FreeList {
+    Block* first = nullptr;
+    size_t room = 0;
+  };
+  struct FreeLists;
+
+  static constexpr size_t IndexOf(size_t bytes) { return (bytes + 7) / kStepBytes; }
+  // With the header of the allocator, a block is a multiple of kStepBytes.
+  static constexpr size_t BytesOfBlock(size_t index) { return (index + 1) * kStepBytes - 8; }
+  static FreeList* ListFor(size_t bytes) {
+    return IndexOf(bytes) < kSizes && lists_ != nullptr ? lists_ + IndexOf(bytes) : nullptr;
+  }
+  static void* AllocateAnew(size_t bytes);
+  static void Free(void* memory);
+
+  static inline constinit thread_local FreeList* lists_ = nullptr;
+};
+
+// The allocator with that memory.
+template <typename T>
+struct Recycler {
+  using value_type = T;
+  Recycler() = default;
+  template <typename U>
+  Recycler(const Recycler<U>&) {}
+
+  T* allocate(size_t count) { return static_cast<T*>(Recycled::operator new(count * sizeof(T))); }
+  void deallocate(T* memory, size_t count) { Recycled::operator delete(memory, count * sizeof(T)); }
+  friend bool operator==(Recycler, Recycler) { return true; }
+};
+
+// For containers that are mostly empty. A hash table or a deque in each of hundreds of shards would
+// have left the cache by the time of its next use.
+template <typename T>
+using RecycledList = std::list<T, Recycler<T>>;
+template <typename Key, typename Value, typename Less = std::less<>>
+using RecycledMap = std::map<Key, Value, Less, Recycler<std::pair<const Key, Value>>>;
+template <typename Key, typename Value>
+using RecycledMultimap =
+    std::multimap<Key, Value, std::less<>, Recycler<std::pair<const Key, Value>>>;
+
+// Like kj::Function<void(Argument)>, in recycled memory.
+template <typename Argument>
+class Callback {
+ public:
+  template <std::invocable<Argument> Function>
+  Callback(Function function) : body_(new BodyOf<Function>(std::move(function))) {}
+  void operator()(Argument argument) { body_->Run(std::forward<Argument>(argument)); }
+
+ private:
+  struct Body : Recycled {
+    virtual ~Body() noexcept(false) = default;
+    virtual void Run(Argument argument) = 0;
+  };
+  template <typename Function>
+  struct BodyOf final : Body {
+    explicit BodyOf(Function&& from) : function(std::move(from)) {}
+    void Run(Argument argument) override { function(std::forward<Argument>(argument)); }
+    Function function;
+  };
+
+  std::unique_ptr<Body> body_;
+};
+
+}  // namespace troupe
