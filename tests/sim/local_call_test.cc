@@ -284,7 +284,9 @@ TEST_P(ManyToldCallsTest, DoNotTakeThePlacesOfClientsInTheMailbox) {
   for (int i = 0; i < 1500; ++i) told.push_back(Begin(At(std::to_string(i)).TellMany("hub", 1)));
   cluster_->Run(absl::Seconds(1));
   ASSERT_LT(log_.taken, 1500u - 1024);
-  EXPECT_EQ(cluster_->Await(At("hub").Look("")), 1500u);
+  const uint64_t before = log_.taken;
+  EXPECT_LT(cluster_->Await(At("hub").Look("")), before + 100);
+  EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == 1500; }));
 }
 
 using ManyReadersTest = NeighborFixture;
@@ -298,7 +300,9 @@ TEST_P(ManyReadersTest, TheirCallsHaveTheMailboxLimitOfActorsAndLeaveRoomForClie
   cluster_->Run(absl::Seconds(1));
   ASSERT_EQ(log_.taken, 0u);
   EXPECT_EQ(cluster_->Await(At("hub").Add(1)), 2u);
-  for (auto& peek : peeks) EXPECT_EQ(cluster_->Await(kj::mv(peek)), 1u);
+  size_t ahead_of_client = 0;
+  for (auto& peek : peeks) ahead_of_client += cluster_->Await(kj::mv(peek)) == 1;
+  EXPECT_EQ(ahead_of_client, 64u);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ManyReadersTest, ::testing::ValuesIn(SeedsOr(1, 1)));
