@@ -75,6 +75,7 @@ void Activation::Load(const StoredActor* stored) {
 
 void Activation::Stop() {
   self_.stopped = true;
+  kept_.Stage();
   origins_.Detach();
   timers_.CancelAll();
   // Destroying a call without an answer makes its caller send the call again. Destroy the calls in
@@ -207,8 +208,7 @@ void Activation::DeliverAskState(kj::Own<InboundCall> call) {
   Payload out = state->empty() ? EmptyResults() : Payload::Own(CopyWords(*state));
   // Send the answer only when all in-sync copies have this state. Otherwise a failover could undo
   // changes that the caller has already seen.
-  calls_.FinishWhenSafe(kept_.open() ? HoldKind::kOutgoing : HoldKind::kAnswer, kj::mv(call),
-                        std::move(out));
+  calls_.FinishWhenSafe(kj::mv(call), std::move(out));
   KeepLooking();
 }
 

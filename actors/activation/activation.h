@@ -94,10 +94,6 @@ class Activation final : private ActorTurns,
   void Wake();          // Called by the shard when the wake time of the actor may have come.
   ActorParts& Nudge();  // See ActivationShard::Nudge().
 
-  // Returns what has changed in the actor since Encode() was last called, for the next batch to the
-  // shard's copies. Returns nothing while a turn is running that may change the actor.
-  std::optional<ActorChange> Encode();
-
   // Called regularly by the shard. Answers calls whose deadline has passed, and ends turns that
   // last too long. Returns the latest time at which the shard must call Look() again. Returns
   // InfiniteFuture if the actor is idle. idle_since() then gives the time at which it became idle.
@@ -205,7 +201,6 @@ class Activation final : private ActorTurns,
   void TakeReturned();
   bool CloseTurn(kj::Maybe<kj::Exception>& failure);
   kj::Maybe<kj::Exception> Persist() override;
-  void StageOpenTurn() override;
   void NoteBegun() override;
 
   // ---- activation_memory.cc: refusals while memory is full
@@ -256,10 +251,8 @@ class Activation final : private ActorTurns,
     enum class Why : uint8_t { kNone, kIdle, kAsked, kForMove } why = Why::kNone;
     bool deactivated = false;    // OnDeactivate() has begun or is not needed. No turn follows.
     bool awaiting_safe = false;  // The activation ends once all in-sync copies have its changes.
-    // The number of changes that are known to be on all in-sync copies. KeptState::changes counts
-    // all changes of the actor.
-    uint64_t safe_changes = 0;
-    absl::Time active_at;  // When the actor was last found to have work.
+    uint64_t safe_batch = 1;     // All in-sync copies are known to have it.
+    absl::Time active_at;        // When the actor was last found to have work.
   };
 
   // Members are destroyed in reverse order. So running turns end before the actor's object is

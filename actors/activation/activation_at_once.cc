@@ -50,12 +50,10 @@ void Activation::RunDirectly(DirectCall& call) {
 }
 
 void Activation::StartMutating(DirectCall& call) {
-  const bool unstaged = kept_.StageUnlessSimple();
   BeginTurn(TurnKind::kCall, self_.code.For(call.occasion), call.deadline);
   KeptState::OpenTurn& turn = *kept_.turn;
   turn.insists = call.insists;
   turn.direct = &call;
-  turn.earlier_unstaged = unstaged;
   turn.frame.resumable = call.method.resumable;
   turn.frame.metadata = std::move(call.metadata);
   turn_->context = kj::refcounted<MethodContext>(call.params, origins_.OfTurns());
@@ -73,8 +71,6 @@ void Activation::StartMutating(DirectCall& call) {
   const bool undone = CloseTurn(failure);
   if (failure != nullptr || call.ordinary.get() != nullptr)
     return Answer(kj::mv(self_.OrdinaryOf(call)), std::move(outcome), failure, {.undone = undone});
-  kept_.TieToChannels();
-  kept_.MarkDirty();
   self_.End(call, std::move(outcome));
   resumer_.Schedule();
 }

@@ -182,17 +182,14 @@ void Activation::ProceedToRetire() {
     return;
   }
   object_.Checkpoint();
-  if (self_.mutations.passivated_early) {
-    if (kept_.dirty) kept_.Stage();
-    return self_.shard.Retire(*this);
-  }
-  if (kept_.changes != retirement_.safe_changes) {
+  if (self_.mutations.passivated_early) return self_.shard.Retire(*this);
+  if (kept_.batch != retirement_.safe_batch) {
     retirement_.awaiting_safe = true;
     // EarlierSafe() rejects only if the activation is being stopped. Then nothing is left to do.
     tasks_.add(kept_.EarlierSafe().then(
-        [this, changes = kept_.changes] {
+        [this, batch = kept_.batch] {
           retirement_.awaiting_safe = false;
-          retirement_.safe_changes = changes;
+          retirement_.safe_batch = batch;
           RunReady();
         },
         [](kj::Exception&&) {}));
@@ -215,7 +212,6 @@ void Activation::LimitDeactivation() {
     self_.host.log().Warning("OnDeactivate() has not ended in time; its changes are undone",
                              {{"actor", self_.Name()}});
     AnnounceWake();
-    if (kept_.dirty) kept_.Stage();
     self_.shard.Retire(*this);
   }));
 }

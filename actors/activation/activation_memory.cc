@@ -33,7 +33,7 @@ bool IsCongested(const ActorSelf& self) {
 std::string Activation::WhyNoRoom() const {
   std::string why = self_.shard.WhyNoRoom();
   const MemoryLevel level = self_.type.state ? MemoryLevel::kFull : MemoryLevel::kOverfull;
-  if (!why.empty() || kept_.changes > 0 || !self_.worker.memory().AnyAt(level)) return why;
+  if (!why.empty() || kept_.batch > 1 || !self_.worker.memory().AnyAt(level)) return why;
   return self_.shard.store().Has(self_.id) || IsCongested(self_) ? ""
                                                                  : self_.shard.WhyNoMemory(level);
 }

@@ -9,10 +9,12 @@
 #include "absl/time/time.h"
 #include "kj/function.h"
 #include "troupe/actors/activation/activation_worker.h"
+#include "troupe/actors/activation/next_batch.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/actors/names/actor_view.h"
-#include "troupe/actors/replication/shard_replica.h"
+#include "troupe/actors/replication/actor_store.h"
+#include "troupe/actors/replication/held_answers.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/runtime/recycled.h"
 
@@ -34,24 +36,14 @@ class ActivationShard {
   virtual Epoch epoch() const = 0;
   // The shard's actors and their rows, as of the last replication batch.
   virtual const ActorStore& store() const = 0;
-  // Returns the size of the actor's rows that are queued for replication, but are not in
-  // a batch yet.
-  virtual size_t StagedRowBytes(const ActorId& actor) const = 0;
-
-  virtual void Dirty(const ActorId& actor) = 0;
-  virtual void Stage(const ActorId& actor, ActorChange change) = 0;
-  // Holds back an answer or an outgoing call of the actor until all in-sync copies have the changes
-  // on which it depends. `kind` selects these changes. Then runs done(true), possibly at once. Runs
-  // done(false) instead if this copy of the shard has stopped serving calls. For the answer to a
-  // $readOnly call, pass as `ticket` what StartRead() returned when the call began.
-  using Done = Callback<bool>;
-  virtual void Hold(const ActorId& actor, HoldKind kind, HoldScope scope, ReadTicket ticket,
-                    Done done) = 0;
-  // Called before `actor` calls or answers another actor of this shard, which thereby sees changes
-  // that are not replicated yet. See ShardReplica::Expose().
-  virtual void Expose(const ActorId& actor, TurnState turn, size_t bytes) = 0;
-  // The next three change the shard's channels in the next batch. So the actor must Expose() the
-  // change that causes this, before the event loop goes on. The same holds if it finishes a letter.
+  NextBatch next_batch;
+  virtual uint64_t AskForBatch() = 0;  // Returns its number.
+  virtual bool IsSafe(SafePoint needed) const = 0;
+  // Runs done(true) once `needed` is safe, possibly at once. Runs done(false) instead if this copy
+  // stops serving.
+  virtual void Hold(SafePoint needed, HeldAnswers::Done done) = 0;
+  // The next three change the shard's channels in the next batch. So the actor must save the change
+  // that causes this, before the event loop goes on. The same holds if it finishes a letter.
   virtual void Post(Letter letter) = 0;
   virtual Journals& journals() = 0;  // Not for an activation that has stopped.
   virtual void StoreOutcome(const CallHeader& call, const CallOutcome* outcome,
@@ -62,8 +54,6 @@ class ActivationShard {
   virtual bool Has(const ActorId& actor) const = 0;
   // Returns true if the call is for a $readOnly method of a type that this node hosts.
   virtual bool IsReadOnly(const CallHeader& header) const = 0;
-  // Returns true if Hold() would run `done` at once for the answer to a $readOnly call.
-  virtual bool MayAnswerRead(const ActorId& actor, HoldScope scope, ReadTicket ticket) = 0;
   virtual ReadTicket StartRead() = 0;
   virtual const ReplicaMutations& mutations() const = 0;
   // Returns why the disk cannot take changes now. Empty if it can.

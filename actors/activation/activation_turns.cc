@@ -44,8 +44,6 @@ const char* PlaceOf(TurnKind kind) {
 
 }  // namespace
 
-// The caller must first queue the changes of earlier turns for replication (KeptState::Stage()), or
-// else set `earlier_unstaged` in the new turn.
 void Activation::BeginTurn(TurnKind kind, UserCode code, absl::Time deadline) {
   turn_ = std::make_unique<Turn>(NestedCalls::Parts{self_, kept_, calls_, origins_, object_});
   refused_for_memory_ = false;
@@ -58,7 +56,6 @@ void Activation::BeginTurn(TurnKind kind, UserCode code, absl::Time deadline) {
 void Activation::BeginOwnTurn(TurnKind kind, const char* place, Id128 id,
                               const std::vector<ChainLink>& callers, absl::Time deadline) {
   object_.Checkpoint();
-  if (kept_.dirty) kept_.Stage();
   BeginTurn(kind, self_.CodeFor(place), deadline);
   kept_.turn->frame.Identify(self_.id, id, callers);
 }
@@ -72,12 +69,10 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
                             !self_.worker.memory().AnyAt(MemoryLevel::kFull);
   // The error of an earlier checkpoint fails this turn, which must not undo newer steps.
   if (!checkpointed || object_.has_checkpoint_error()) object_.Checkpoint();
-  const bool unstaged = kept_.StageUnlessSimple();
   BeginTurn(TurnKind::kCall, self_.CodeFor(*call), call->deadline());
   turn_->checkpointed = checkpointed;
   kept_.turn->insists = Insists(header.id);
   kept_.turn->unread_call = &header;
-  kept_.turn->earlier_unstaged = unstaged;
   if (header.claim != nullptr) {
     // If the actor was to be deactivated because its shard is moving, cancel that. OnDeactivate()
     // could not run before the savepoint ends, and the move need not wait that long, because the
@@ -85,7 +80,7 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
     if (!tentative() && retirement_.why == Retirement::Why::kForMove) {
       retirement_.why = Retirement::Why::kNone;
     }
-    kept_.StageEarlier();
+    kept_.Stage();  // The savepoint must not reach the copies before the end of its turn.
     Parts().HolderOf(*header.claim).OnTurn(*header.claim);
     kept_.turn->tentative = true;
   }
@@ -109,7 +104,7 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
 void Activation::AwaitMethod(kj::Promise<void> running) {
   if (IsReadyNow(running) && turn_->nested.empty()) return AnswerTurn(nullptr);
   kept_.Frame();
-  kept_.StageEarlier();
+  if (self_.mutations.open_turn_saved && object_.Save(*kept_.state) == nullptr) kept_.MarkDirty();
   turn_->waits = true;
   kept_.turn->has_waited = true;
   turn_->running = running
@@ -135,7 +130,7 @@ void Activation::EndMutating(kj::Maybe<kj::Exception> failure) {
 // Returns true if the call of the running turn may simply run again when it is repeated (P6.27).
 bool Activation::MayRunTwice(const InboundCall& call) const {
   return self_.InfoOf(call).idempotent && !IsLetter(call.header().id) &&
-         call.header().claim == nullptr && !turn_->persisted && !call.header().interrupted &&
+         call.header().claim == nullptr && !kept_.turn->persisted && !call.header().interrupted &&
          kept_.turn->frame.ordinals.empty() && kept_.turn->told == 0 &&
          !turn_->nested.have_called();
 }
@@ -154,7 +149,7 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   ClosedTurn closed{
       .may_run_twice = MayRunTwice(*call),
       .run = kept_.turn->frame.RunWithSteps(),
-      .resumes = turn_->persisted && self_.InfoOf(*call).resumable && !kept_.KeepsFailures(),
+      .resumes = kept_.turn->persisted && self_.InfoOf(*call).resumable && !kept_.KeepsFailures(),
       .traceless = !turn_->waits && call->header().claim == nullptr};
   if (IsToldLetter(call->header().id))
     turn_->frees_bytes = static_cast<uint32_t>(sizeof(HeldLetter) + call->params().size_bytes());
@@ -249,7 +244,6 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
   if (run)
     kept_.EndRun(*run,
                  again && part != 0 ? KeptState::Attempt::kNotLast : KeptState::Attempt::kLast);
-  if (kept_.dirty) kept_.MarkDirty();
   if (timer.get() != nullptr) timers_.Ended(*timer);
   KJ_IF_MAYBE (e, failure) {
     OnFailedOwnTurn(*e, kind, part);
@@ -271,7 +265,6 @@ void Activation::RunInternalTurn() {
     turn.work();
   });
   CloseTurn(failure);
-  kept_.MarkDirty();
   KJ_IF_MAYBE (e, failure) {
     turn.done->reject(kj::mv(*e));
   } else {
@@ -344,26 +337,17 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   const bool moved = kept_.NoteMoved(*closed);
   const bool changed = moved || kept_.resume != closed->before.resume ||
                        !closed->frame.ordinals.empty() || retired->nested.have_called() ||
-                       kept_.moved.state;  // True if this turn has changed the state.
+                       kept_.state_changed;
   const bool of_its_own = closed->kind != TurnKind::kCall && closed->kind != TurnKind::kResume;
   if (of_its_own && !changed) {
     kept_.next_turn = closed->number;  // The turn changed nothing, so the next one gets its number.
   } else {
-    kept_.dirty = true;
+    kept_.MarkDirty();
   }
-  const bool all = undo && !retired->persisted;
+  const bool all = undo && !closed->persisted;
   // Destroy the turn later, because its own promise is running now.
   if (retired->waits) DestroyLater(self_.tasks, std::move(retired), std::move(closed));
   return all;
-}
-
-std::optional<ActorChange> Activation::Encode() {
-  if (turn_ != nullptr && self_.mutations.open_turn_saved && object_.get() != nullptr) {
-    (void)object_.Save(*kept_.state);
-  } else if (turn_ != nullptr) {
-    return std::nullopt;
-  }
-  return kept_.TakeChange();
 }
 
 // ---- Persisted(): saving in the middle of a turn
@@ -387,15 +371,14 @@ kj::Maybe<kj::Exception> Activation::Persist() {
   turn_->nested.RecordBegun();
   kept_.NoteMoved(*kept_.turn);
   if (std::exchange(kept_.turn->before, kept_.TakeSnapshot()).resume) kept_.EndResumeIfDone();
-  turn_->persisted = true;
-  if (kept_.turn->part != 0 && !self_.stopped && !std::exchange(kept_.turn->part_persisted, true)) {
+  if (!std::exchange(kept_.turn->persisted, true) && kept_.turn->part != 0 && !self_.stopped) {
     self_.shard.journals().ForgetUndone(self_.id, kept_.turn->run_of_part);  // See KeepsQueries().
-    kept_.TieToChannels();
   }
   // Some changes are now saved, so only a $resumable method runs again from the beginning after a
   // failover. For any other method, delete the note that says which turn is running. If a failover
   // cuts the method short, its caller gets the error Interrupted.
   if (call != nullptr && !self_.InfoOf(*call).resumable) ForgetBegunTurn(kept_);
+  kept_.MarkDirty();
   return nullptr;
 }
 
@@ -404,15 +387,8 @@ kj::Maybe<kj::Exception> Activation::Persist() {
 // already saved some changes by Persisted() and is not marked $resumable.
 void Activation::NoteBegun() {
   const InboundCall* call = CallOfTurn();
-  const bool runs_once = call != nullptr && turn_->persisted && !self_.InfoOf(*call).resumable;
+  const bool runs_once = call != nullptr && kept_.turn->persisted && !self_.InfoOf(*call).resumable;
   NoteBegunTurn(self_, kept_, runs_once ? nullptr : call);
-}
-
-void Activation::StageOpenTurn() {
-  // Clear `noted`, so that the calls that this turn makes from now on wait until all in-sync copies
-  // have the changes that Persist() has just saved.
-  kept_.turn->noted = false;
-  kept_.Stage();
 }
 
 }  // namespace troupe

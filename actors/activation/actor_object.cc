@@ -92,7 +92,7 @@ void ActorObject::Checkpoint() {
                              {{"actor", self_.Name()}, {"error", Words(*e)}});
     checkpoint_error_ = std::make_unique<kj::Exception>(kj::mv(*e));
   }
-  if (kept_.moved.state) kept_.MarkDirty();
+  if (kept_.state_changed) kept_.MarkDirty();
 }
 
 bool ActorObject::SecureCheckpoint() {
@@ -129,7 +129,7 @@ void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
   kept_.SaveRows();
   if (bytes == old) return;
   Overwrite(kept_.state, bytes);
-  kept_.moved.state = true;
+  kept_.state_changed = true;
   // This save has succeeded, so forget the error of an earlier failed save (checkpoint). But keep
   // the error if the object with the unsaved changes was destroyed in between (`steps_lost_`),
   // because those changes are really lost.

@@ -159,7 +159,7 @@ void ActorParts::RunFirst(Queue& queue) {
   Commit();
   if (!IsLetter(header.id) && !HasFlag(header, kRecorded)) {
     // The caller relies on the changes that the answer reports, so a failover must not undo them.
-    return calls.FinishWhenSafe(HoldKind::kAnswer, kj::mv(call), std::move(outcome));
+    return calls.FinishWhenSafe(kj::mv(call), std::move(outcome));
   }
   using enum CallAnswers::Repeat;
   calls.Answer(kj::mv(call), std::move(outcome), again ? kRunsAgain : kGetsThisAnswer);
@@ -291,7 +291,6 @@ bool ActorParts::UpdateAgenda() {
   const Agenda before = kept.agenda == nullptr ? Agenda() : *kept.agenda;
   if (agenda == before) return false;
   kept.agenda = std::make_shared<const Agenda>(agenda);
-  kept.unsent.agenda = true;
   if (agenda.wake != before.wake) owner_.AnnounceWake();
   return true;
 }
@@ -329,7 +328,7 @@ void ActorParts::Release() {
 void ActorParts::RollBack() {
   const Savepoint& savepoint = *kept.savepoint;
   kept.state = savepoint.state;
-  kept.moved.state = true;
+  kept.state_changed = true;
   savepoint.PutRowsBack(kept.Rows());
   kept.resume = savepoint.resume;
   EndSavepoint(ActorPart::Changes::kAreUndone);

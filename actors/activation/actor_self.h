@@ -35,8 +35,6 @@ class ActorTurns {
   // Saves what the running turn has changed so far. These changes stay even if the turn fails later
   // (P6.8).
   virtual kj::Maybe<kj::Exception> Persist() = 0;
-  // Sends to the copies of the shard what Persist() has saved.
-  virtual void StageOpenTurn() = 0;
   virtual ActorParts& Parts() = 0;  // Makes ActorSelf::parts if it is null.
 
  protected:

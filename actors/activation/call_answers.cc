@@ -26,31 +26,22 @@ void CallAnswers::EndLateCalls(Mailbox& mailbox, absl::Time now,
 
 void CallAnswers::Store(const InboundCall& call, const CallOutcome* outcome) {
   self_.shard.StoreOutcome(call.header(), outcome, self_.type.options.keys_kept);
-  kept_.TieToChannels();
 }
 
 void CallAnswers::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome, Repeat repeat) {
   const bool letter = IsLetter(call->header().id);
   if (repeat == Repeat::kGetsThisAnswer) Store(*call, &outcome);
-  if (letter) kept_.TieToChannels();
   kept_.MarkDirty();
   if (letter) return call->Finish(std::move(outcome));  // Its answer is a letter, too.
-  if (call->header().local_epoch != 0 && !kept_.open())
-    return FinishLocally(*call, std::move(outcome));
-  FinishWhenSafe(HoldKind::kAnswer, kj::mv(call), std::move(outcome));
+  if (call->header().local_epoch != 0 && !kept_.open()) return call->Finish(std::move(outcome));
+  FinishWhenSafe(kj::mv(call), std::move(outcome));
 }
 
-void CallAnswers::FinishLocally(InboundCall& call, CallOutcome&& outcome) {
-  kept_.Expose();
-  call.Finish(std::move(outcome));
-}
-
-void CallAnswers::FinishWhenSafe(HoldKind kind, kj::Own<InboundCall> call, CallOutcome outcome,
+void CallAnswers::FinishWhenSafe(kj::Own<InboundCall> call, CallOutcome outcome,
                                  ReadTicket ticket) {
-  if (kind == HoldKind::kRead && self_.shard.MayAnswerRead(self_.id, kept_.scope(), ticket)) {
-    return call->Finish(std::move(outcome));
-  }
-  kept_.Hold(kind, ticket, [call = kj::mv(call), outcome = std::move(outcome)](bool ok) mutable {
+  const SafePoint needed = kept_.Needed(ticket);
+  if (self_.shard.IsSafe(needed)) return call->Finish(std::move(outcome));
+  self_.shard.Hold(needed, [call = kj::mv(call), outcome = std::move(outcome)](bool ok) mutable {
     if (ok) call->Finish(std::move(outcome));
   });
 }

@@ -31,11 +31,8 @@ class CallAnswers {
   // Puts the outcome of a call into the batch of the actor's next change. Null says that the call
   // has saved changes by Persisted().
   void Store(const InboundCall& call, const CallOutcome* outcome);
-  // Sends the answer once all in-sync copies have the changes that `kind` selects.
-  void FinishWhenSafe(HoldKind kind, kj::Own<InboundCall> call, CallOutcome outcome,
-                      ReadTicket ticket = {});
-  // Answers a call from an actor of the same shard, without waiting for replication (P6.24).
-  void FinishLocally(InboundCall& call, CallOutcome&& outcome);
+  // Sends the answer once all in-sync copies have the saved changes.
+  void FinishWhenSafe(kj::Own<InboundCall> call, CallOutcome outcome, ReadTicket ticket = {});
 
  private:
   ActorSelf& self_;

@@ -183,7 +183,7 @@ kj::Own<CallOrigin> CallOrigins::OfTurns() { return kj::addRef(*of_turns_); }
 
 kj::Promise<void> CallOrigins::SafeToCall() {
   NoteBegun();
-  if (MayRunAgain()) kept_.Stage();  // Its batch has all that the run has heard.
+  if (MayRunAgain()) kept_.MarkDirty();  // Its batch has all that the run has heard.
   return kept_.EarlierSafe();
 }
 
@@ -224,7 +224,7 @@ bool CallOrigins::MayRunAgain() const {
 // After Persisted(), a second run may skip reads, and would take their answers for later ones.
 bool CallOrigins::KeepsQueries() const {
   return kept_.open() && MayRunAgain() && !kept_.turn->frame.resumable &&
-         !kept_.turn->part_persisted;
+         !(kept_.turn->part != 0 && kept_.turn->persisted);
 }
 
 // Makes the call unless the journal has its outcome (C14).
@@ -313,7 +313,6 @@ kj::Promise<Payload> CallOrigins::Post(Ask&& ask) {
   self_.worker.memory().OnTaken(sizeof ask + ask.params.size_bytes());
   const ShardId to = ShardOf(ask.header.actor, self_.worker.map());
   kept_.has_local_calls |= to == self_.shard.shard_id();
-  kept_.PutEarlierIntoNextBatch();
   return self_.shard.journals().Call(self_.Now(), to, std::move(ask));
 }
 

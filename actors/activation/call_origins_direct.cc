@@ -31,6 +31,7 @@ bool CallOrigins::CallDirectly(const Nearby& call, StartedCall& out) {
   if (DeadlineOf(call, now) <= now || !self_.shard.AdmitsDirectCall(now, *method) ||
       !call.callee.MayRunDirectly(now, *method, metadata))
     return false;
+  kept_.has_local_calls = true;
   method->read_only ? QueryDirectly(call, *method, now, out)
                     : ChangeDirectly(call, *method, now, out);
   return true;
@@ -65,7 +66,6 @@ void CallOrigins::ReadDirectly(const Nearby& call, const MethodInfo& method, abs
   DirectCall direct{now,          call.interface_id, call.method_id,
                     method,       call.params,       {method.name.c_str(), 0, Caller::kAnonymous},
                     make_ordinary};
-  kept_.Expose();
   call.callee.RunDirectly(direct);
   out.results = std::move(direct.results);
 }
@@ -102,7 +102,6 @@ void CallOrigins::ChangeDirectly(const Nearby& call, const MethodInfo& method, a
   const absl::Time deadline = DeadlineOf(call, now);
   Journals& journals = self_.shard.journals();
   self_.worker.memory().OnTaken(sizeof(Ask));
-  kept_.Expose();
   const bool is_new = journals.WouldSend(self_.id, run, step, target);
   const auto post = [&] {
     Ask ask = AskOf({target, call.interface_id, call.method_id, {}, kept_.Frame().chain},

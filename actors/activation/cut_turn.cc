@@ -28,14 +28,13 @@ void NoteBegunTurn(const ActorSelf& self, KeptState& kept, const InboundCall* ca
     return;
   }
   kept.begun = std::move(begun);
-  kept.unsent.begun = true;
-  kept.Stage();
+  kept.MarkDirty();
 }
 
 void ForgetBegunTurn(KeptState& kept) {
   if (kept.begun == nullptr) return;
   kept.begun = nullptr;
-  kept.unsent.begun = true;
+  kept.MarkDirty();
 }
 
 void QueueCutTurn(const ActorSelf& self, KeptState& kept, Mailbox& mailbox) {
@@ -63,7 +62,6 @@ void StopWaitingForCutTurn(const ActorSelf& self, KeptState& kept) {
   // If the call comes again much later, it must not act on old reads.
   self.shard.journals().ForgetIfUndone(self.id, InboundId(kept.begun->header.id));
   ForgetBegunTurn(kept);
-  kept.MarkDirty();
 }
 
 }  // namespace troupe

@@ -17,7 +17,7 @@ namespace troupe {
 // repeated, such as the turns of timers.
 void NoteBegunTurn(const ActorSelf& self, KeptState& kept, const InboundCall* call);
 // Deletes the note that says which turn is running. Called when this turn has ended, or must not
-// run again after a failover. The copies of the shard delete the note with the actor's next change.
+// run again after a failover.
 void ForgetBegunTurn(KeptState& kept);
 
 // ---- At the next primary

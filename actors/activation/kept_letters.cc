@@ -77,7 +77,6 @@ void KeptState::AddToTurn(Letter letter) {
 void KeptState::Post(Letter letter) {
   self_.worker.memory().OnTaken(letter.bytes().size());
   self_.shard.Post(std::move(letter));
-  TieToChannels();
 }
 
 }  // namespace troupe

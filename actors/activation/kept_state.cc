@@ -7,6 +7,7 @@
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/channels/journals.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/work.h"
 
 namespace troupe {
 namespace {
@@ -46,6 +47,7 @@ KeptState::KeptState(ActorSelf& self) : state(std::make_shared<const std::string
 
 void KeptState::Load(const StoredActor& stored) {
   state = stored.state;
+  if (stored.version.epoch == self_.shard.epoch()) batch = stored.version.seq;
   ActorBooks books = ActorBooks::Read(stored.books, stored.written);
   const BooksSummary& summary = books.summary;
   next_turn = std::max<uint64_t>(1, summary.turn);
@@ -54,7 +56,6 @@ void KeptState::Load(const StoredActor& stored) {
   if (summary.agenda != Agenda()) agenda = std::make_shared<const Agenda>(summary.agenda);
   if (books.journal.empty()) return;
   self_.shard.journals().Import(self_.id, books.journal);
-  TieToChannels();
   MarkDirty();
 }
 
@@ -64,9 +65,7 @@ ActorRows& KeptState::Rows() {
     const StoredActor* row = self.shard.store().Find(RowId{self.id, id}.Encode());
     return row == nullptr ? nullptr : row->state;
   };
-  rows =
-      std::make_unique<ActorRows>(agenda == nullptr ? 0 : agenda->tables, stored,
-                                  [&self = self_] { return self.shard.StagedRowBytes(self.id); });
+  rows = std::make_unique<ActorRows>(agenda == nullptr ? 0 : agenda->tables, stored);
   return *rows;
 }
 
@@ -109,7 +108,7 @@ void KeptState::Erase() {
   if (self_.parts != nullptr) self_.parts->OnErase();
   SaveRows();
   state = std::make_shared<const std::string>();
-  moved.state = true;
+  state_changed = true;
   resume = false;
 }
 
@@ -171,7 +170,6 @@ void KeptState::EndRun(Id128 run, Attempt attempt) {
   Journals& journals = self_.shard.journals();
   attempt == Attempt::kLast || self_.mutations.attempt_forgotten ? journals.Forget(self_.id, run)
                                                                  : journals.Suspend(self_.id, run);
-  TieToChannels();
 }
 
 // The end of a turn or of a savepoint may still bring the request back.
@@ -183,82 +181,56 @@ void KeptState::EndResumeIfDone() {
 // ---- Changes that go to the copies
 
 void KeptState::MarkDirty() {
-  dirty = true;
-  ++changes;
-  if (!std::exchange(said_dirty_, !open())) self_.shard.Dirty(self_.id);
-  if (std::exchange(tied_to_channels_, false)) PutIntoNextBatch();
+  constexpr size_t kUpdateBytes = 256;  // Without the state and the rows.
+  if (self_.stopped) return;
+  NextBatch& next = self_.shard.next_batch;
+  if (dirty_bytes_ == 0) {
+    dirty_index_ = next.active.size();
+    next.active.push_back(this);
+    batch = next.number = self_.shard.AskForBatch();
+  }
+  const size_t bytes =
+      kUpdateBytes + (state_changed ? state->size() : 0) + (rows ? rows->saved().bytes() : 0);
+  next.bytes += bytes - std::exchange(dirty_bytes_, bytes);
 }
 
 void KeptState::Stage() {
-  ++changes;
-  self_.shard.Stage(self_.id, TakeChange());
-  if (std::exchange(tied_to_channels_, false)) PutIntoNextBatch();
+  if (dirty_bytes_ == 0) return;
+  self_.shard.next_batch.active[dirty_index_] = nullptr;
+  self_.shard.next_batch.Stage(self_.id, TakeChange());
 }
 
-bool KeptState::StageUnlessSimple() {
-  if (!dirty) return false;
-  // Queuing the changes for replication can wait if only the encoded state has
-  // changed. Any other changed data must be queued now. The next turn modifies such data in
-  // place, so queuing it later would also replicate that turn's unfinished changes.
-  if (!unsent.begun && !unsent.agenda) return true;
-  Stage();
-  return false;
-}
-
-void KeptState::StageEarlier() {
-  if (open() && std::exchange(turn->earlier_unstaged, false) && dirty) Stage();
+SafePoint KeptState::Needed(ReadTicket ticket) const {
+  if (open() && self_.mutations.outgoing_early) return {};
+  const bool knows_others = has_local_calls && !self_.mutations.exposed_not_awaited;
+  return {std::max(batch, knows_others ? self_.shard.next_batch.number : 0), ticket.confirmation};
 }
 
 kj::Promise<void> KeptState::EarlierSafe() {
   auto paf = kj::newPromiseAndFulfiller<void>();
-  // If a turn is running, waits only for the changes of earlier turns.
-  const auto kind = open() ? HoldKind::kOutgoing : HoldKind::kAnswer;
-  Hold(kind, {}, [fulfiller = kj::mv(paf.fulfiller)](bool ok) mutable {
+  self_.shard.Hold(Needed(), [fulfiller = kj::mv(paf.fulfiller)](bool ok) mutable {
     if (ok) return fulfiller->fulfill();
     fulfiller->reject(Disconnected("the shard has moved"));
   });
   return kj::mv(paf.promise);
 }
 
-void KeptState::Hold(HoldKind kind, ReadTicket ticket, ActivationShard::Done done) {
-  StageEarlier();
-  self_.shard.Hold(self_.id, kind, scope(), ticket, kj::mv(done));
-}
-
-void KeptState::Expose() {
-  has_local_calls = true;
-  PutEarlierIntoNextBatch();
-}
-
-void KeptState::PutEarlierIntoNextBatch() {
-  StageEarlier();
-  PutIntoNextBatch();
-}
-
-void KeptState::PutIntoNextBatch() {
-  const size_t bytes =
-      (moved.state ? state->size() : 0) + (rows == nullptr ? 0 : rows->saved().bytes());
-  if (said_dirty_ && !open() && std::exchange(said_exposed_bytes_, bytes) == bytes) return;
-  self_.shard.Expose(self_.id, open() ? TurnState::kOpen : TurnState::kClosed, bytes);
-}
-
 void KeptState::MakeLocal(CallHeader& header) {
   header.local_epoch = self_.shard.epoch();
   header.local_shard = self_.shard.shard_id();
-  Expose();
+  has_local_calls = true;
 }
 
 ActorChange KeptState::TakeChange() {
   // If a turn is running, take only those of its changes that Persist() has saved.
   const bool resumes = open() ? turn->before.resume : resume;
   const ActorBooks books{{next_turn, resumes, agenda == nullptr ? Agenda() : *agenda}, begun};
-  ActorChange change{.state = moved.state ? state : nullptr,
+  ActorChange change{.state = state_changed ? state : nullptr,
                      .books = books.Encode(begun == nullptr ? absl::Time() : self_.Now())};
   if (rows != nullptr) change.rows = rows->TakeChanges();
-  moved = {};
-  unsent = {};
-  dirty = said_dirty_ = false;
-  said_exposed_bytes_.reset();
+  Spend(self_.host.clock(), Work::kState, SizeOfRow(change.state));
+  state_changed = false;
+  dirty_bytes_ = 0;
   return change;
 }
 

@@ -21,7 +21,6 @@
 #include "troupe/actors/activation/savepoint.h"
 #include "troupe/actors/channels/letter.h"
 #include "troupe/actors/replication/actor_store.h"
-#include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/state/actor_books.h"
 
 namespace troupe {
@@ -119,8 +118,6 @@ class KeptState {
     const CallHeader* unread_call = nullptr;
     DirectCall* direct =
         nullptr;  // In its place, until the method of such a call returns or waits.
-    // True if the changes of earlier turns are not yet queued for replication: see StageEarlier().
-    bool earlier_unstaged = false;
     absl::InlinedVector<Letter, 1> letters;  // Told since the turn began or was saved.
     size_t letter_bytes = 0;
     uint32_t told = 0;     // How many calls the turn has told in all.
@@ -134,10 +131,10 @@ class KeptState {
     TableId part = 0;          // The table of the part that has started the turn, or 0.
     int64_t note = 0;          // See PartTurn.
     Id128 run_of_part;
-    bool part_persisted = false;
+    bool persisted = false;  // Persist() has saved changes, which stay if the turn fails.
     // How many $reentrant calls run within the turn.
     size_t nested = 0;
-    bool noted = false;  // ActorTurns::NoteBegun() was called since the turn began or was saved.
+    bool noted = false;  // ActorTurns::NoteBegun() was called.
     // True while a nested $readOnly method (a callback that runs within this turn) is executing, up
     // to its first wait. Changes of rows are refused meanwhile.
     bool starts_read = false;
@@ -170,50 +167,26 @@ class KeptState {
   // Tells a call to a part of `target`. It cannot fail. Between turns, nothing undoes it.
   void TellPart(const ActorId& target, uint16_t method_id, const Payload& params);
   void Post(Letter letter);
-  // Makes the actor's next change go into the next batch, as those of the shard's channels do (C1).
-  void TieToChannels() { tied_to_channels_ = true; }
   // Returns an id for a turn that no call has started. The id differs from the ids of all calls and
   // of all earlier turns. (But if a turn has changed nothing and made no calls, the next turn may
   // get its id.)
   Id128 OwnTurnId() const;
 
-  // Notes that a completed turn has changed the actor, so that the next batch to the copies
-  // contains the change.
-  void MarkDirty();
-  // Puts the changes of completed turns into the next batch to the copies now. So the batch
-  // contains these changes even if another turn is running when the batch is sent.
-  void Stage();
-  // Called before a turn begins. Queues ("stages") the changes of completed turns for replication,
-  // or returns true if StageEarlier() can do that later. Postponing lets many turns that never wait
-  // be replicated as one change.
-  bool StageUnlessSimple();
-  // Queues the changes of completed turns for replication, if StageUnlessSimple() has postponed
-  // that. Must be called before the running turn waits or sends anything.
-  void StageEarlier();
-  // Returns everything that has changed since TakeChange() was last called.
-  ActorChange TakeChange();
+  const ActorId& id() const { return self_.id; }
+  void MarkDirty();  // Puts all that is saved into the next batch, as it is when that is made.
+  void Stage();      // Fixes that now, because the activation ends or saves something too early.
+  ActorChange TakeChange();  // For NextBatch.
+  // Returns what must be safe before anything leaves that depends on the saved changes.
+  SafePoint Needed(ReadTicket ticket = {}) const;
+  kj::Promise<void> EarlierSafe();  // Waits for that. Rejects if the shard moves first.
 
-  // Returns a promise that resolves when all in-sync copies have the changes of completed turns. If
-  // the shard moves before that, the promise is rejected.
-  kj::Promise<void> EarlierSafe();
-  // Runs `done` when all in-sync copies have the changes on which an answer or a call of this actor
-  // depends: see ActivationShard::Hold().
-  void Hold(HoldKind kind, ReadTicket ticket, ActivationShard::Done done);
-  // Called before this actor calls or answers an actor of the same shard without waiting for
-  // replication (P6.24). Makes sure that the changes of this actor's completed turns are replicated
-  // no later than their effects on the other actor.
-  void Expose();
   // Marks an outgoing call as local: it stays within the shard, and does not wait for replication.
-  // Also calls Expose().
   void MakeLocal(CallHeader& header);
-  // True once the actor has made or received a local call, that is, a call within the shard that
-  // does not wait for replication. From then on, it may know unreplicated changes of other actors.
+  // True once the actor has made or received such a call. From then on, it may know unreplicated
+  // changes of other actors (P6.24).
   bool has_local_calls = false;
-  HoldScope scope() const { return has_local_calls ? HoldScope::kExposed : HoldScope::kActor; }
 
-  // Like Expose(), for a letter to another shard.
-  void PutEarlierIntoNextBatch();
-  // These end journals. MarkDirty() or Stage() must follow if the cause is in no batch yet.
+  // These end journals.
   enum class Attempt : uint8_t { kLast, kNotLast };
   void EndRun(Id128 run, Attempt attempt);
   void EndResumeIfDone();
@@ -240,28 +213,16 @@ class KeptState {
   bool resume = false;  // RequestResume() was called, and CancelResume() was not.
   uint64_t next_turn = 1;
 
-  // Flags for the parts of the actor that have changed since they were last replicated, and that
-  // must go into the next message to the copies.
-  struct Moved {
-    bool state = false;
-  } moved;
-  struct Unsent {
-    bool begun = false;
-    bool agenda = false;
-  } unsent;
-  bool dirty = false;    // TakeChange() has something to return.
-  uint64_t changes = 0;  // Rises with each change of the actor.
+  bool state_changed = false;  // Since the last batch.
+  uint64_t batch = 1;          // Has the actor's last change. 1 if that is of an earlier epoch.
 
  private:
   void CheckCongestion(const ActorId& target, uint16_t method_id);
   void AddToTurn(Letter letter);
-  void PutIntoNextBatch();
 
   ActorSelf& self_;
-  bool tied_to_channels_ = false;
-  // What the shard was told between turns since TakeChange(), and need not be told again.
-  bool said_dirty_ = false;
-  std::optional<size_t> said_exposed_bytes_;
+  size_t dirty_bytes_ = 0;  // What the actor counts for in the next batch. 0 if it is not listed.
+  size_t dirty_index_ = 0;
 };
 
 }  // namespace troupe

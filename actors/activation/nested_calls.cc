@@ -129,8 +129,7 @@ void NestedCalls::End(NestedRun& run) {
   } else KJ_IF_MAYBE (e, failure) {
     outcome.emplace<kj::Exception>(kj::mv(*e));
   }
-  // The turn waits for this answer. So the answer must not wait for the end of the turn.
-  parts_.calls.FinishWhenSafe(HoldKind::kOutgoing, kj::mv(call), std::move(outcome));
+  parts_.calls.FinishWhenSafe(kj::mv(call), std::move(outcome));
 }
 
 // Called when a nested call (a callback that runs within a waiting turn) ends. If it has changed
@@ -157,7 +156,7 @@ void NestedCalls::Keep(NestedRun& run, kj::Maybe<kj::Exception>& failure, CallOu
     outcome.emplace<kj::Exception>(kj::cp(*e));
   }
   parts_.calls.Store(call, &outcome);
-  self.turns.StageOpenTurn();
+  parts_.kept.MarkDirty();
 }
 
 bool NestedCalls::HasChanged(const NestedRun& run) const {

@@ -28,7 +28,6 @@ void ReadTurns::Start(DirectCall& call) {
   if (CallOutcome results; context->Succeeded(
           running, [&] { return self_.Describe(call); }, results)) {
     --kept_.reads;
-    kept_.Expose();
     return self_.End(call, std::move(results));
   }
   WaitFor({kj::mv(self_.OrdinaryOf(call)), ReadTicket(), kj::mv(context)}, kj::mv(running));
@@ -64,9 +63,9 @@ void ReadTurns::End(Read& read, kj::Maybe<kj::Exception> failure) {
   // lease: it must first wait for a confirmation that this copy is still the primary.
   if (read.call->header().local_epoch != 0 && read.ticket.confirmation == 0) {
     auto call = kj::mv(read.call);
-    return calls_.FinishLocally(*call, std::move(outcome));
+    return call->Finish(std::move(outcome));
   }
-  calls_.FinishWhenSafe(HoldKind::kRead, kj::mv(read.call), std::move(outcome), read.ticket);
+  calls_.FinishWhenSafe(kj::mv(read.call), std::move(outcome), read.ticket);
 }
 
 void ReadTurns::EndOverdue(absl::Time now, kj::Function<kj::Exception(const std::string&)> error) {

@@ -22,13 +22,10 @@ constexpr absl::Duration kFailsForLong = kResumeAgain.max;
 void ResumeRunner::Begin() {
   if (scheduled_ || self_.stopped || kept_.savepoint != nullptr) return;
   scheduled_ = true;
-  auto paf = kj::newPromiseAndFulfiller<void>();
-  kept_.Hold(HoldKind::kAnswer, {}, [fulfiller = kj::mv(paf.fulfiller)](bool ok) mutable {
-    if (ok) fulfiller->fulfill();  // If not ok, the activation is ending.
-  });
   auto wait = pause_ > absl::ZeroDuration() ? self_.host.timer().afterDelay(ToKj(pause_))
                                             : kj::Promise<void>(kj::READY_NOW);
-  self_.tasks.add(paf.promise.then([wait = kj::mv(wait)]() mutable { return kj::mv(wait); })
+  self_.tasks.add(kept_.EarlierSafe()
+                      .then([wait = kj::mv(wait)]() mutable { return kj::mv(wait); })
                       .then([this] { Start(); },
                             [this](kj::Exception&&) {
                               scheduled_ = false;  // The activation is being stopped.
@@ -140,7 +137,6 @@ kj::Promise<void> ResumeRunner::Pause(absl::Duration time) {
 void ResumeRunner::Forget(Id128 first, Id128 last) {
   auto forget = [this, first, last, run = run_] {
     if (self_.stopped || run != run_) return;  // The turn was undone.
-    kept_.PutEarlierIntoNextBatch();
     self_.shard.journals().Forget(self_.id, kRunOfResume, first, last);
   };
   self_.tasks.add(TurnOver().then(kj::mv(forget), [](kj::Exception&&) {}));

@@ -23,7 +23,6 @@ struct Activation::Turn : Recycled {
   bool has_run = false;  // For the turn of a part: `work` was called, and not put off.
 
   bool checkpointed = false;  // The method is marked $Troupe.checkpointed.
-  bool persisted = false;     // Persist() has saved changes, which stay if the turn fails.
   // True if this turn has been given the error of a failed attempt to save the actor (a
   // checkpoint). If the turn then fails, the actor returns to its last saved state, even if its
   // type normally keeps the changes of failed turns (kResume, P6.28).

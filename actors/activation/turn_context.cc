@@ -85,7 +85,6 @@ Task<void> TurnContext::Persisted() {
   }
   KJ_IF_MAYBE (e, self_.turns.Persist()) return kj::Promise<void>(kj::mv(*e));
   if (kept_.turn->frame.resumable) kept_.turn->frame.SpendIds();
-  self_.turns.StageOpenTurn();
   return kept_.EarlierSafe();
 }
 

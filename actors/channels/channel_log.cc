@@ -30,6 +30,7 @@ struct LogEntryHead {
 constexpr size_t kSegmentBytes = 64 << 10;  // The entry that reaches this size is the last.
 static_assert(kSegmentBytes + kCallBytesMax + 4 * kFrameRestBytes <= kStoredBytesMax);
 constexpr size_t kOutdatedBytesKept = 8 << 10;  // So few are not worth a new segment.
+constexpr size_t kCleanedBytesMin = 1 << 20;    // So many may be appended again in any batch.
 constexpr std::string_view kOwnerOfSegments = "channels";
 
 ActorId RowOfSegment(uint64_t number) {
@@ -229,7 +230,7 @@ bool ChannelLog::Write(ActorSource::Take take, absl::Time now) {
   newly_taken_.clear();
   if (!IsUntidy()) return false;
   // Cleans faster than the log grows, but keeps the batch in proportion to its news.
-  for (const size_t most = 3 * unwritten_ + kBatchBytesMax;
+  for (const size_t most = 3 * unwritten_ + kCleanedBytesMin;
        IsMostlyOutdated() && unwritten_ < most;)
     DropOldest(take);
   if (timed_ > 0) Append(EntryKind::kClock, absl::ToInt64Milliseconds(now - origin_));

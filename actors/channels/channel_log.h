@@ -18,7 +18,8 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
 #include "troupe/actors/channels/held_letter.h"
-#include "troupe/actors/replication/shard_replica.h"
+#include "troupe/actors/replication/actor_source.h"
+#include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/state/replica_mutations.h"
 
 namespace troupe {

@@ -91,9 +91,7 @@ class Activations {
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> wait_for_pause_;  // One for each due timer.
   // Removed activations, which are destroyed a little later, because their code may be running now.
   std::vector<kj::Own<Activation>> removed_;
-  Deferred sweep_{[this] {
-    while (!removed_.empty()) (void)std::exchange(removed_, {});
-  }};
+  Deferred sweep_{[this] { (void)std::exchange(removed_, {}); }};
 };
 
 }  // namespace troupe

@@ -63,9 +63,7 @@ void LocalShard::Begin(RestoredCopy restored) {
 void LocalShard::ToDisk(const DiskWrite& write) {
   worker_.Wake();  // The next tick notices if the disk is full.
   disk_.Write(write, [this, number = write.number] {
-    ReplicaEffects effects;
-    replica_.OnWritten(host_.clock().Now(), number, effects);
-    Perform(effects);
+    Do([&](auto& out) { replica_.OnWritten(host_.clock().Now(), number, out); });
     worker_.Touch(shard_);
   });
 }
@@ -78,9 +76,7 @@ void LocalShard::OnMap(const ClusterState& map, const ClusterState* before) {
   if (restoring()) return;  // Begin() calls OnMap() again.
   const bool same = before != nullptr && before->shards[shard_] == map.shards[shard_];
   if (!same || !replica_.OnSameView(before->version, map.version)) {
-    ReplicaEffects effects;
-    replica_.OnMap(host_.clock().Now(), ViewOf(map, shard_, self_), effects);
-    Perform(effects);
+    Do([&](auto& out) { replica_.OnMap(host_.clock().Now(), ViewOf(map, shard_, self_), out); });
     worker_.Touch(shard_);
   }
   if (channels_ != nullptr) channels_->OnMap();
@@ -89,16 +85,14 @@ void LocalShard::OnMap(const ClusterState& map, const ClusterState* before) {
 
 void LocalShard::OnMessage(absl::Time now, CopyId from, const ReplicaMessage& message) {
   if (restoring()) return;  // The message will be sent again.
-  ReplicaEffects effects;
-  replica_.OnMessage(now, from, message, effects);
-  Perform(effects);
+  Do([&](auto& out) { replica_.OnMessage(now, from, message, out); });
   if (replica_.epoch() != 0 && !replica_.steady()) worker_.Touch(shard_);
 }
 
 void LocalShard::OnConfirmed(uint64_t id, const ClusterState& map) {
-  ReplicaEffects effects;
-  replica_.OnReadConfirmed(host_.clock().Now(), id, ViewOf(map, shard_, self_), effects);
-  Perform(effects);
+  Do([&](auto& out) {
+    replica_.OnReadConfirmed(host_.clock().Now(), id, ViewOf(map, shard_, self_), out);
+  });
 }
 
 void LocalShard::OnQuarantine(const ActorId& actor) {
@@ -137,15 +131,14 @@ void LocalShard::ForgetDeadline() {
 }
 
 void LocalShard::Tick(absl::Time now, absl::Duration stalled) {
+  answers_.went_on = std::min(answers_.went_on, now);
   if (wakes_.due.size() > 0) WakeDue();
   if (channels_ != nullptr) channels_->Tick(now);
   if (paused_until_ && now >= *paused_until_) EndPause();
   if (admitting_ && !closed() && now >= forgotten_ + kForgetEvery) ForgetOld(now);
   if (deadline_ == absl::InfinitePast()) deadline_ = replica_.NextDeadline();
   if (deadline_ > now) return;
-  ReplicaEffects effects;
-  replica_.Tick(now, stalled, effects);
-  Perform(effects);
+  Do([&](auto& out) { replica_.Tick(now, stalled, out); });
   worker_.Touch(shard_);
 }
 
@@ -185,52 +178,39 @@ std::string LocalShard::WhyParked(const InboundCall& call, absl::Time now) const
 
 void LocalShard::EndLoopTurn(absl::Time now) {
   if (replica_.steady()) return ForgetDeadline();
-  ReplicaEffects effects;
-  replica_.EndLoopTurn(now, effects);
-  Perform(effects);
+  Do([&](auto& out) { replica_.EndLoopTurn(now, out); });
 }
 
 void LocalShard::CollectFor(absl::Time now, CopyId peer) {
-  ReplicaEffects effects;
-  replica_.CollectFor(now, peer, effects);
-  Perform(effects);
+  Do([&](auto& out) { replica_.CollectFor(now, peer, out); });
 }
 
 void LocalShard::CollectSnapshotFor(absl::Time now, CopyId peer, size_t bytes) {
-  ReplicaEffects effects;
-  replica_.CollectSnapshotFor(now, peer, bytes, effects);
-  Perform(effects);
+  Do([&](auto& out) { replica_.CollectSnapshotFor(now, peer, bytes, out); });
 }
 
 bool LocalShard::BeginMove(CopyId to) {
-  ReplicaEffects effects;
-  const bool begun = replica_.BeginMove(host_.clock().Now(), to, effects).ok();
-  Perform(effects);
+  bool begun = false;
+  Do([&](auto& out) { begun = replica_.BeginMove(host_.clock().Now(), to, out).ok(); });
   worker_.Touch(shard_);
   return begun;
 }
 
-// Does what the ShardReplica asks for in `effects`. If this causes further effects, another call of
-// Perform() handles them.
-void LocalShard::Perform(ReplicaEffects& effects) {
+// Lets the replica take a step, and does what it asks for.
+void LocalShard::Do(absl::FunctionRef<void(ReplicaEffects&)> step) {
+  ReplicaEffects effects;
+  step(effects);
   if (answers_.leads) ForgetDeadline();  // Other copies have none.
   for (const auto& write : effects.write) ToDisk(write);
   for (auto& out : effects.send) worker_.SendTo(out.to, std::move(out.message));
   for (auto& command : effects.propose) worker_.Propose(std::move(command));
   for (CopyId copy : effects.set_back) OnSetBack(copy);
   if (effects.confirm_read) worker_.ConfirmRead(shard_, *effects.confirm_read);
-  auto finish = [this](HoldToken token, bool ok) {
-    auto it = answers_.waiting.find(token);
-    if (it == answers_.waiting.end()) return;
-    auto done = kj::mv(it->second);
-    answers_.waiting.erase(it);
-    done(ok);
-  };
-  if (!effects.released.empty()) answers_.went_on = host_.clock().Now();
-  for (HoldToken token : effects.released) finish(token, true);
-  for (auto& [token, failure] : effects.failed) finish(token, false);
   for (const auto& change : effects.serving) OnServing(change);
-  if (channels_ != nullptr && channels_->epoch() == epoch()) channels_->OnSafe(replica_.released());
+  if (answers_.epoch == 0) return;
+  const SafePoint safe = Safe();
+  if (answers_.waiting.Release(safe)) answers_.went_on = absl::InfiniteFuture();
+  if (channels_ != nullptr) channels_->OnSafe(safe.batch);
 }
 
 void LocalShard::OnServing(const ServingChange& change) {
@@ -278,6 +258,7 @@ void LocalShard::LogMoveGivenUp() {
 
 void LocalShard::StartServing() {
   admitting_ = true;
+  answers_.epoch = epoch();
   LoadRestoreNote();
   if (!closed()) StartActors();
 }
@@ -302,6 +283,8 @@ void LocalShard::StartActors() {
 }
 
 void LocalShard::StopServing() {
+  answers_.epoch = 0;
+  answers_.waiting.FailAll();
   runs_actors_ = false;
   if (channels_ != nullptr) channels_->Stop();
   parked_.calls.clear();  // Dropped calls go back to their callers, which send them again.
@@ -310,6 +293,7 @@ void LocalShard::StopServing() {
   parts_.clear();
   activations_.StopAll();
   channels_ = nullptr;
+  next_batch = {};
 }
 
 Activation& LocalShard::Activate(const ActorId& id, const ActorType& type) {
@@ -374,18 +358,18 @@ void LocalShard::ForgetOld(absl::Time now) {
   });
   size_t left = kForgottenAtOnce;
   for (const ActorId& actor : empty) {
-    if (activations_.Find(actor) != nullptr || replica_.IsDirty(actor)) continue;
-    Stage(actor, {.removed = true});
+    if (activations_.Find(actor) != nullptr || next_batch.staged.contains(actor)) continue;
+    next_batch.Stage(actor, {.removed = true});
+    AskForBatch();
     if (--left == 0) return;
   }
 }
 
 // ---- For the replica and the activations
 
-std::optional<ActorChange> LocalShard::Encode(const ActorId& actor) {
-  auto change = activations_.Find(actor)->Encode();
-  if (change && change->state) Spend(host_.clock(), Work::kState, change->state->size());
-  return change;
+void LocalShard::TakeChanges(uint64_t batch, ActorSource::Take take) {
+  if (next_batch.Take(take, mutations_)) AskForBatch();
+  if (channels_ != nullptr) channels_->Write(batch, take);
 }
 
 bool LocalShard::Busy() const { return activations_.AnyBusy(); }
@@ -424,16 +408,6 @@ std::string LocalShard::WhySuspended(const ActorId& actor) const {
   return activation == nullptr ? "" : activation->WhySuspended();
 }
 
-void LocalShard::Dirty(const ActorId& actor) {
-  replica_.MarkDirty(actor);
-  worker_.Touch(shard_);
-}
-
-void LocalShard::Stage(const ActorId& actor, ActorChange change) {
-  replica_.Stage(actor, std::move(change));
-  worker_.Touch(shard_);
-}
-
 void LocalShard::AddOpenTurns(std::vector<std::string>& out, size_t most) const {
   for (const auto* activation : activations_.List()) {
     if (out.size() >= most) return;
@@ -454,27 +428,26 @@ void LocalShard::NoteWaits(absl::Time now, LongestWait& longest) const {
                                                   disk_.durable() ? " or their disks" : "")};
 }
 
-void LocalShard::Hold(const ActorId& actor, HoldKind kind, HoldScope scope, ReadTicket ticket,
-                      Done done) {
-  const absl::Time now = host_.clock().Now();
-  if (answers_.waiting.empty()) answers_.went_on = now;
-  const HoldToken token = answers_.next++;
-  answers_.waiting.emplace_hint(answers_.waiting.end(), token, std::move(done));
-  ReplicaEffects effects;
-  replica_.Hold(now, token, actor, kind, ticket, effects, scope);
-  Perform(effects);
+uint64_t LocalShard::AskForBatch() {
+  worker_.Touch(shard_);
+  return replica_.MarkDirty();
 }
 
-bool LocalShard::MayAnswerRead(const ActorId& actor, HoldScope scope, ReadTicket ticket) {
-  return replica_.MayAnswerRead(actor, scope, ticket);
+SafePoint LocalShard::Safe() const {
+  return answers_.epoch == epoch() ? replica_.Safe([this] { return host_.clock().Now(); })
+                                   : SafePoint();
+}
+
+void LocalShard::Hold(SafePoint needed, HeldAnswers::Done done) {
+  if (answers_.epoch == 0 || IsSafe(needed)) return done(answers_.epoch != 0);
+  if (answers_.waiting.empty()) answers_.went_on = absl::InfiniteFuture();
+  answers_.waiting.Hold(needed, std::move(done));
 }
 
 ReadTicket LocalShard::StartRead() {
   const absl::Time now = host_.clock().Now();
-  if (replica_.StartLocalRead(now)) return {};
-  ReplicaEffects effects;
-  const auto ticket = replica_.StartRead(now, effects);
-  Perform(effects);
+  ReadTicket ticket;
+  if (!replica_.StartLocalRead(now)) Do([&](auto& out) { ticket = replica_.StartRead(now, out); });
   return ticket;
 }
 

@@ -155,20 +155,13 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
 
  private:
   // Implements ActorSource.
-  std::optional<ActorChange> Encode(const ActorId& actor) override;
-  void EncodeOwnRows(uint64_t batch, ActorSource::Take take) override {
-    if (channels_ != nullptr) channels_->Write(batch, take);
-  }
-  size_t OwnRowBytes() const override {
-    return channels_ == nullptr ? 0 : channels_->fresh_bytes();
+  void TakeChanges(uint64_t batch, ActorSource::Take take) override;
+  size_t ChangedBytes() const override {
+    return next_batch.bytes + (channels_ == nullptr ? 0 : channels_->fresh_bytes());
   }
   bool Busy() const override;
   bool HasTurnSince(absl::Time time) const override { return activations_.AnyTurnSince(time); }
   // Implements ShardChannels::Shard.
-  void OnChannelsDirty() override {
-    replica_.MarkOwnRowsDirty();
-    worker_.Touch(shard_);
-  }
   void OnEarlierTick() override {
     worker_.MarkDue(shard_);
     worker_.Wake();
@@ -191,16 +184,9 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   uint64_t lineage() const override { return replica_.view().entry.lineage; }
   Epoch epoch() const override { return replica_.epoch(); }
   const ActorStore& store() const override { return replica_.store(); }
-  size_t StagedRowBytes(const ActorId& actor) const override {
-    return replica_.StagedRowBytes(actor);
-  }
-  void Dirty(const ActorId& actor) override;
-  void Stage(const ActorId& actor, ActorChange change) override;
-  void Hold(const ActorId& actor, HoldKind kind, HoldScope scope, ReadTicket ticket,
-            Done done) override;
-  void Expose(const ActorId& actor, TurnState turn, size_t bytes) override {
-    replica_.Expose(actor, turn, bytes);
-  }
+  uint64_t AskForBatch() override;
+  bool IsSafe(SafePoint needed) const override { return Safe().Covers(needed); }
+  void Hold(SafePoint needed, HeldAnswers::Done done) override;
   bool moving() const override { return !admitting_; }
   bool TurnsNeed(const Mailbox& mailbox) const override;
   Activation* FindForDirectCall(ActorView actor) override;
@@ -208,7 +194,6 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   kj::Own<InboundCall> OpenNewestAsk() override { return channels().OpenNewestAsk(); }
   bool Has(const ActorId& actor) const override;
   bool IsReadOnly(const CallHeader& header) const override;
-  bool MayAnswerRead(const ActorId& actor, HoldScope scope, ReadTicket ticket) override;
   ReadTicket StartRead() override;
   const ReplicaMutations& mutations() const override { return mutations_; }
   std::string WhyNoRoom() const override {
@@ -235,7 +220,8 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   ShardChannels& MakeChannels();
   void Begin(RestoredCopy restored);
   void ToDisk(const DiskWrite& write);
-  void Perform(ReplicaEffects& effects);
+  void Do(absl::FunctionRef<void(ReplicaEffects&)> step);
+  SafePoint Safe() const;
   bool FindMethod(InboundCall& call, const ActorType* type) const;
   void OnServing(const ServingChange& change);
   void OnSetBack(CopyId copy);
@@ -277,10 +263,10 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   // Answers to calls, and calls that actors make. They wait here until all in-sync copies have the
   // changes on which they depend.
   struct {
-    RecycledMap<HoldToken, Done> waiting;
-    HoldToken next = 1;
+    HeldAnswers waiting;
+    Epoch epoch = 0;     // In which the shard has begun to serve, or 0.
     bool leads = false;  // The map says that this copy is the primary.
-    // When this primary last sent an answer, or had none to send.
+    // When this primary last sent an answer, or had none to send. Infinite until the next tick.
     absl::Time went_on = absl::InfinitePast();
   } answers_;
 

@@ -34,10 +34,12 @@ bool LocalShard::Deactivate(const ActorId& actor) {
 
 void LocalShard::Store(const ActorId& actor, std::optional<ActorChange> change,
                        kj::Own<InboundCall> call) {
-  if (change) Stage(actor, *std::move(change));
-  Hold(actor, HoldKind::kAnswer, HoldScope::kActor, {}, [call = kj::mv(call)](bool ok) mutable {
-    if (ok) call->Finish(EmptyResults());  // Dropping the call sends it back to its caller.
-  });
+  if (change) next_batch.Stage(actor, *std::move(change));
+  Hold({next_batch.staged.contains(actor) ? AskForBatch()
+                                          : replica_.BatchOf(store().VersionOf(actor))},
+       [call = kj::mv(call)](bool ok) mutable {
+         if (ok) call->Finish(EmptyResults());  // Dropping the call sends it back to its caller.
+       });
 }
 
 void LocalShard::LoadRestoreNote() {

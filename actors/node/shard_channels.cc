@@ -91,7 +91,7 @@ Id128 ShardChannels::PostTo(ShardId to, Letter letter, absl::Time deadline) {
 
 void ShardChannels::MarkDirty() {
   if (std::exchange(dirty_, true)) return;
-  shard_.OnChannelsDirty();
+  shard_.AskForBatch();
   TickAt(next_look_);
 }
 

@@ -40,8 +40,7 @@ class ShardChannels final : private Deliveries::Owner,
   };
   class Shard : public ActivationShard {
    public:
-    virtual void OnChannelsDirty() = 0;  // Asks for a batch.
-    virtual void OnEarlierTick() = 0;    // next_tick() has changed.
+    virtual void OnEarlierTick() = 0;  // next_tick() has changed.
     virtual bool AdmitsLetters(LaneKind kind) const = 0;
     // Returns false, and leaves `call` as it is, if its actor belongs to another shard.
     virtual bool DeliverLetter(kj::Own<InboundCall>& call) = 0;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/container/inlined_vector.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication/state_patch.h"
@@ -88,10 +89,6 @@ Version ActorStore::VersionOf(const ActorId& actor) const {
   return held == nullptr ? Version() : held->version;
 }
 
-ActorStore::Outcome ActorStore::Check(const ActorUpdate& update) const {
-  return Judge(FindWithTombstones(update.actor), update);
-}
-
 StoredActor& ActorStore::Stamp(Table::value_type* found, ActorView actor, Version version,
                                bool tombstone) {
   if (found == nullptr) {
@@ -106,7 +103,24 @@ StoredActor& ActorStore::Stamp(Table::value_type* found, ActorView actor, Versio
 }
 
 ActorStore::Outcome ActorStore::Apply(absl::Time now, const ActorUpdate& update, Row state) {
-  auto* const found = EntryOf(update.actor);
+  return ApplyTo(EntryOf(update.actor), now, update, std::move(state));
+}
+
+bool ActorStore::ApplyBatch(absl::Time now, Version version, const Updates& updates) {
+  absl::InlinedVector<std::pair<Table::value_type*, ActorUpdate>, 4> all;
+  for (const ActorUpdate& update : updates) all.emplace_back(EntryOf(update.actor), update);
+  for (const auto& [found, update] : all) {
+    if (update.version != version ||
+        Judge(found ? &found->second : nullptr, update) != Outcome::kApplied)
+      return false;
+  }
+  for (const auto& [found, update] : all)
+    found ? ApplyTo(found, now, update, nullptr) : Apply(now, update);
+  return true;
+}
+
+ActorStore::Outcome ActorStore::ApplyTo(Table::value_type* found, absl::Time now,
+                                        const ActorUpdate& update, Row state) {
   const Outcome outcome = Judge(found == nullptr ? nullptr : &found->second, update);
   if (outcome != Outcome::kApplied) return outcome;
   if (update.books_form == BooksForm::kAppended) appended_ = found;

@@ -58,9 +58,10 @@ class ActorStore {
     kOlder,      // The store already has this version or a newer one (P3.3).
     kWrongBase,  // The update is a delta that does not fit what is stored.
   };
-  Outcome Check(const ActorUpdate& update) const;  // Returns what Apply() would return.
   // A caller that has the resulting state passes it as `state`, and the store shares it.
   Outcome Apply(absl::Time now, const ActorUpdate& update, Row state = nullptr);
+  // Applies all updates, or none if one does not fit or has another version (P3.3).
+  bool ApplyBatch(absl::Time now, Version version, const Updates& updates);
   // Gives the actor a higher version. If the store does not have it, makes a tombstone.
   const StoredActor& Restamp(const ActorId& actor, Version version);
 
@@ -97,6 +98,7 @@ class ActorStore {
  private:
   using Table = absl::node_hash_map<ActorId, StoredActor, ActorView::Hash, ActorView::Equal>;
   Table::value_type* EntryOf(ActorView actor) const;
+  Outcome ApplyTo(Table::value_type* found, absl::Time now, const ActorUpdate& update, Row state);
   StoredActor& Stamp(Table::value_type* found, ActorView actor, Version version, bool tombstone);
 
   Table actors_;

@@ -69,15 +69,7 @@ void Backup::OnReportRequest(const ReplicaMessage& message, const ReportRequest&
   request_ = request.request;
   auto entries = learner ? copy_.store.ListAll() : copy_.store.ListAboveMark();
   for (Report& report : ReportInChunks(request_, copy_.store.mark(), entries)) {
-    ReplicaMessage reply{.shard = copy_.shard,
-                         .lineage = message.lineage,
-                         .epoch = epoch_,
-                         .primary = message.primary,
-                         .target = message.primary,
-                         .stamp = 0,
-                         .mark = 0,
-                         .body = std::move(report)};
-    out.send.push_back({message.primary, std::move(reply)});
+    out.send.push_back({message.primary, message.Reply(std::move(report))});
   }
 }
 
@@ -112,19 +104,13 @@ bool Backup::Assemble(const Batch& batch) {
   return parts_.size() == chunks_ || copy_.mutations.part_of_batch;
 }
 
-// Applies the whole batch or nothing: checks all updates before it applies the first (P3.3).
 void Backup::Take(absl::Time now, uint64_t seq, const Updates& updates) {
   const Version version{epoch_, seq};
   if (copy_.mutations.no_base_check || copy_.mutations.gap_accepted) {
     Force(now, seq, updates);
-  } else {
-    for (const ActorUpdate& update : updates) {
-      if (update.version == version && copy_.store.Check(update) == ActorStore::Outcome::kApplied)
-        continue;
-      mode_ = Mode::kLost;
-      return;
-    }
-    for (const ActorUpdate& update : updates) copy_.store.Apply(now, update);
+  } else if (!copy_.store.ApplyBatch(now, version, updates)) {
+    mode_ = Mode::kLost;
+    return;
   }
   if (mode_ != Mode::kSynced) synced_at_ = seq;
   mode_ = Mode::kSynced;
@@ -212,15 +198,7 @@ void Backup::Acknowledge(absl::Time now, const ReplicaMessage& message, ReplicaE
     const LeaseTimes& lease = ack.short_lease ? copy_.short_lease : copy_.long_lease;
     copy_.grants.Note(now, message.primary, message.epoch, now + lease.granted);
   }
-  ReplicaMessage reply{.shard = copy_.shard,
-                       .lineage = message.lineage,
-                       .epoch = message.epoch,
-                       .primary = message.primary,
-                       .target = message.primary,
-                       .stamp = 0,
-                       .mark = 0,
-                       .body = ack};
-  out.send.push_back({message.primary, std::move(reply)});
+  out.send.push_back({message.primary, message.Reply(ack)});
 }
 
 void Backup::Force(absl::Time now, uint64_t seq, const Updates& updates) {

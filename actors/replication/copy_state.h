@@ -7,17 +7,27 @@
 #include <optional>
 
 #include "absl/time/time.h"
+#include "troupe/actors/replica_options.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/copy_disk.h"
 #include "troupe/actors/replication/lease.h"
 #include "troupe/actors/replication/peer_health.h"
-#include "troupe/actors/replication/replica_message.h"
-#include "troupe/actors/replication/shard_replica.h"
+#include "troupe/actors/replication/replica_effects.h"
 #include "troupe/actors/replication/shard_view.h"
 #include "troupe/actors/state/memory_budget.h"
 #include "troupe/actors/state/replica_mutations.h"
 
 namespace troupe {
+
+// Options by which a worker controls how often its primaries send heartbeats. Replication is
+// correct with any values.
+struct HeartbeatPace {
+  // A primary that has nothing to do may stop its heartbeats (P3.24). The worker must then watch
+  // the other nodes itself, and call OnPeerSilent().
+  bool may_rest = false;
+  // A primary may ask for short leases, which need more heartbeats (P4.7).
+  bool short_leases = false;
+};
 
 struct CopyState {
   CopyState(ShardId shard_, CopyId self_, ReplicaOptions options_)

@@ -12,10 +12,15 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "troupe/actors/replication/actor_source.h"
 #include "troupe/actors/replication/copy_state.h"
 #include "troupe/actors/replication/led_epoch.h"
 
 namespace troupe {
+
+// kAwaited: a running method of an actor in this shard waits for this call. Such a call is admitted
+// even if a move has closed the shard for other calls.
+enum class CallKind : uint8_t { kMutating, kReadOnly, kAwaited };
 
 class Handover {
  public:
@@ -44,9 +49,6 @@ class Handover {
   bool draining() const { return under_way() && move_->stage == Move::Stage::kDraining; }
   // Returns true if the move was proposed. It may already have happened.
   bool proposed() const { return under_way() && move_->stage == Move::Stage::kProposed; }
-  // Returns the copy that will be the next primary. Returns 0 if no move is under way, or if the
-  // coordinator chooses the copy.
-  CopyId to() const { return under_way() ? move_->command.to : 0; }
 
  private:
   struct Move {

@@ -11,10 +11,9 @@
 namespace troupe {
 
 namespace {
-// Changes are *exposed* if another actor of the shard has seen them before they were replicated.
-// They must all go into the next batch (P6.24). Once they reach this size, calls that would change
-// an actor wait until that batch is made.
-constexpr size_t kExposedBytesMax = 8 << 20;
+// A batch has all changes of the shard (P6.24). Once they reach this size, calls that would change
+// an actor wait until it is made.
+constexpr size_t kChangedBytesMax = 8 << 20;
 // The store copies so small a state. The actor and the store can then overwrite theirs.
 constexpr size_t kCopiedStateBytesMax = 256;
 constexpr absl::Duration kPlanEvery = absl::Milliseconds(20);
@@ -70,14 +69,13 @@ void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
   Progress(now, out);
 }
 
-// Updates which batches count as complete, and releases the answers that may be sent now. Called
-// after every event that may change this.
+// Updates which batches count as complete. Called after every event that may change this.
 void Primary::Progress(absl::Time now, ReplicaEffects& out) {
   if (led_.collecting()) return;
   uint64_t acked = copy_.Kept(led_.epoch, led_.log.newest());
   if (steady()) {
     for (const auto& [id, peer] : peers_) acked = std::min(acked, peer.held());
-    if (std::max(acked, led_.complete) <= released_ && !held_.MayRelease(released_)) return;
+    if (acked <= led_.complete) return;
   } else {
     for (CopyId copy : in_sync_.Needed()) acked = std::min(acked, peers_.at(copy).held());
   }
@@ -98,9 +96,6 @@ void Primary::Progress(absl::Time now, ReplicaEffects& out) {
     led_.phase = LedEpoch::Phase::kServing;
     out.serving.push_back({ServingChange::Kind::kStart, led_.epoch, 0});
   }
-  if (!serving() || !confirmations_.MayAnswer(now)) return;
-  released_ = led_.complete;
-  held_.Release(led_.complete, confirmations_.confirmed(), out.released);
 }
 
 bool Primary::steady() const {
@@ -150,7 +145,7 @@ absl::Status Primary::Admit(CallKind kind) const {
         absl::StrCat("NotEnoughCopies: shard ", copy_.shard, " has ", entry().isr.size(),
                      " copies in sync, needs ", copy_.view.min_isr));
   }
-  if (held_.exposed_bytes() + source_.OwnRowBytes() >= kExposedBytesMax) {
+  if (dirty_ && source_.ChangedBytes() >= kChangedBytesMax) {
     return absl::ResourceExhaustedError(
         absl::StrCat("the next batch of shard ", copy_.shard, " is full"));
   }
@@ -183,57 +178,6 @@ ReadTicket Primary::StartRead(absl::Time now, ReplicaEffects& out) {
     TickPeers(now, out);
   }
   return {confirmations_.ForNewRead(now, out)};
-}
-
-// Returns the batch that has last changed the actor. If the actor last changed in an earlier epoch,
-// returns batch 1 of this epoch. Batch 1 brings all in-sync copies to the same state, so they then
-// have the actor's changes (P6.3).
-uint64_t Primary::LastBatchOf(const ActorId& actor) const {
-  const Version version = copy_.store.VersionOf(actor);
-  return version.epoch == led_.epoch ? version.seq : 1;
-}
-
-// Returns the batch that all in-sync copies must have before `actor` may answer: the last batch
-// that changed the actor. Changes that are in no batch yet are ignored. With HoldScope::kExposed,
-// the actor may have seen unreplicated changes of other actors in this shard. The result is then at
-// least `exposed_`, the newest batch with such changes.
-uint64_t Primary::AwaitedBatch(const ActorId& actor, HoldScope scope) const {
-  const bool exposed = scope == HoldScope::kExposed && !copy_.mutations.exposed_not_awaited;
-  return std::max(LastBatchOf(actor), exposed ? exposed_ : 0);
-}
-
-bool Primary::IsAcknowledged(const ActorId& actor, HoldScope scope) const {
-  if (confirmations_.IsSole() || held_.dirty(actor)) return false;
-  return std::max(exposed_, led_.log.newest()) <= led_.complete ||
-         AwaitedBatch(actor, scope) <= led_.complete;
-}
-
-void Primary::Expose(const ActorId& actor, TurnState turn, size_t bytes) {
-  if (!copy_.mutations.exposed_left_behind && held_.Expose(actor, turn, bytes)) {
-    exposed_ = led_.log.newest() + 1;
-  } else if (std::max(exposed_, led_.complete) < led_.log.newest()) {
-    exposed_ = std::max(exposed_, LastBatchOf(actor));
-  }
-}
-
-void Primary::Hold(absl::Time now, HoldToken token, const ActorId& actor, HoldKind kind,
-                   ReadTicket ticket, HoldScope scope, ReplicaEffects& out) {
-  const uint64_t seq = AwaitedBatch(actor, scope);
-  if (copy_.mutations.outgoing_early && kind == HoldKind::kOutgoing) {
-    out.released.push_back(token);
-    return;
-  }
-  held_.Hold({token, kind == HoldKind::kRead ? ticket.confirmation : 0}, actor, kind, seq);
-  if (confirmations_.MayAnswer(now))
-    held_.Release(led_.complete, confirmations_.confirmed(), out.released);
-}
-
-void Primary::Stop(CopyId next, ReplicaEffects& out) {
-  bool moved = next != 0 && handover_.to() == next;
-  for (HoldToken token : held_.TakeAll()) {
-    out.failed.emplace_back(token, moved ? HoldFailure::kMoved : HoldFailure::kNotPrimary);
-  }
-  if (serving()) out.serving.push_back({ServingChange::Kind::kStop, led_.epoch, next});
 }
 
 // ---- Batches.
@@ -275,32 +219,23 @@ void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
 // Makes the next batch, if there are changes. The batch also gives a new version to each actor in
 // `restamp`, even if the actor has not changed.
 void Primary::Cut(absl::Time now, const std::vector<ActorId>& restamp) {
-  if (led_.collecting() || (!held_.dirty() && restamp.empty())) return;
+  if (led_.collecting() || (!std::exchange(dirty_, false) && restamp.empty())) return;
   const Version version = NextVersion();
   std::string& batch = led_.log.Begin();
-  bool awaited = !restamp.empty() || exposed_ >= version.seq;
-  std::vector<std::pair<ActorId, ActorChange>> left_out;
-  held_.Cut(source_, version.seq, kBatchBytesMax, [&](const ActorId& actor, ActorChange&& change) {
+  bool changed = !restamp.empty();
+  source_.TakeChanges(version.seq, [&](const ActorId& actor, ActorChange&& change) {
     // Each changed row is an update of its own, in the same batch as its actor (P6.26).
-    for (const auto& [row_id, row] : change.rows.list()) {
-      const ActorId id = RowId{actor, row_id}.Encode();
-      ActorChange whole{.removed = row == nullptr, .state = row};
-      if (copy_.mutations.rows_outside_batch) {
-        left_out.emplace_back(id, std::move(whole));
-      } else {
-        Write(now, id, std::move(whole), batch);
-      }
-    }
+    for (const auto& [id, row] : change.rows.list())
+      Write(now, RowId{actor, id}.Encode(), {.removed = row == nullptr, .state = row}, batch);
     Write(now, actor, std::move(change), batch);
-    awaited = true;
+    changed = true;
   });
-  for (auto& [id, change] : left_out) held_.Stage(id, std::move(change));
   for (const ActorId& actor : restamp) {
     if (copy_.store.VersionOf(actor) == version) continue;
     Preserve(actor);
     copy_.store.Restamp(actor, version).Whole(now, actor).AppendTo(batch);
   }
-  if (awaited) EndBatch(now);
+  if (changed) EndBatch(now);
 }
 
 void Primary::EndBatch(absl::Time now) {
@@ -310,15 +245,8 @@ void Primary::EndBatch(absl::Time now) {
 }
 
 void Primary::EndLoopTurn(absl::Time now, ReplicaEffects& out) {
-  // If the disk is busy, the next batch is made when the disk has finished its write.
-  if (in_sync_.Needed().empty() && !copy_.DiskIsBusy()) {
-    // Usually the next batch is made when another copy has acknowledged the last one. But no other
-    // copy has to acknowledge now, so make all batches at once.
-    for (uint64_t before = 0; held_.dirty() && before != led_.log.newest();) {
-      before = led_.log.newest();
-      Cut(now);
-    }
-  }
+  // Usually the next batch is made when another copy, or else the disk, has taken the last one.
+  if (in_sync_.Needed().empty() && !copy_.DiskIsBusy()) Cut(now);
   Progress(now, out);
   PlanMove(now, out);
 }
@@ -386,7 +314,8 @@ void Primary::PlanMove(absl::Time now, ReplicaEffects& out) {
   const bool was_closed = handover_.draining();
   handover_.Proceed(now, out);
   if (!was_closed || !handover_.draining()) return;
-  const bool flushed = !source_.Busy() && held_.empty() && led_.complete == led_.log.newest();
+  const bool flushed =
+      !source_.Busy() && !dirty_ && !confirmations_.awaited() && led_.complete == led_.log.newest();
   if (flushed && !in_sync_.pending()) handover_.Propose(now, out);
 }
 

@@ -9,7 +9,7 @@
 // in-sync copies have the batch with the changes of the call, and so have all copies that a pending
 // AlterIsr command would add. Second, at least min_isr copies are in sync.
 //
-// Primary makes the batches, sends them to the other copies, and releases the answers. Its parts do
+// Primary makes the batches, sends them to the other copies, and says which are safe. Its parts do
 // the rest:
 //   InSyncCopies       decides which copies should be in sync
 //   Handover           moves the role of primary to another copy
@@ -53,9 +53,6 @@ class Primary {
   void OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence);
   void Tick(absl::Time now, ReplicaEffects& out);
   absl::Time NextDeadline() const;
-  // Ends this epoch: all answers that still wait for acknowledgements of other copies fail. `next`
-  // is the new primary, or 0 if it is not known.
-  void Stop(CopyId next, ReplicaEffects& out);
 
   absl::Status Admit(CallKind kind) const;
   // If no change can be acknowledged because disks are full, returns an error message about this.
@@ -66,17 +63,14 @@ class Primary {
     return MayReadLocally(now);
   }
   ReadTicket StartRead(absl::Time now, ReplicaEffects& out);
-  void MarkDirty(const ActorId& actor) { held_.MarkDirty(actor); }
-  void MarkOwnRowsDirty() { held_.MarkOwnRowsDirty(); }
-  uint64_t released() const { return released_; }
-  void Stage(const ActorId& actor, ActorChange change) { held_.Stage(actor, std::move(change)); }
-  size_t StagedRowBytes(const ActorId& actor) const { return held_.StagedRowBytes(actor); }
-  bool IsDirty(const ActorId& actor) const { return held_.dirty(actor); }
-  // Returns true if nothing delays an answer that depends on the changes of `actor`.
-  bool IsAcknowledged(const ActorId& actor, HoldScope scope) const;
-  void Expose(const ActorId& actor, TurnState turn, size_t bytes);
-  void Hold(absl::Time now, HoldToken token, const ActorId& actor, HoldKind kind, ReadTicket ticket,
-            HoldScope scope, ReplicaEffects& out);
+  uint64_t MarkDirty() {
+    dirty_ = true;
+    return NextVersion().seq;
+  }
+  SafePoint Safe(absl::FunctionRef<absl::Time()> now) const {
+    const bool may_answer = !confirmations_.IsSole() || confirmations_.MayAnswer(now());
+    return may_answer ? SafePoint{led_.complete, confirmations_.confirmed()} : SafePoint();
+  }
   absl::Status BeginMove(absl::Time now, CopyId to, ReplicaEffects& out);
 
   void EndLoopTurn(absl::Time now, ReplicaEffects& out);
@@ -104,8 +98,6 @@ class Primary {
   void Progress(absl::Time now, ReplicaEffects& out);
   void TryReconcile(absl::Time now, ReplicaEffects& out);
   bool Leased(absl::Time now) const;
-  uint64_t LastBatchOf(const ActorId& actor) const;
-  uint64_t AwaitedBatch(const ActorId& actor, HoldScope scope) const;
   void Cut(absl::Time now, const std::vector<ActorId>& restamp = {});
   Version NextVersion() const { return {led_.epoch, led_.log.newest() + 1}; }
   void Preserve(const ActorId& actor);
@@ -134,11 +126,7 @@ class Primary {
   LedEpoch led_;
   std::map<CopyId, Peer> peers_;
   uint64_t last_request_ = 0;
-  // The newest batch with changes that an actor has shown to another actor of this shard before
-  // they were acknowledged (P6.24). This may be the next batch, which is not made yet.
-  uint64_t exposed_ = 0;
-  uint64_t released_ = 0;
-  HeldAnswers held_;
+  bool dirty_ = false;  // The source may have changes that are in no batch.
   InSyncCopies in_sync_;
   Handover handover_;
   ReadConfirmations confirmations_;

@@ -308,7 +308,7 @@ bool Primary::HasUnsent(CopyId copy) const {
   if (it == peers_.end()) return false;
   const Peer& peer = it->second;
   if (peer.stage != Peer::Stage::kStreaming) return false;
-  return peer.sent < led_.log.newest() || held_.dirty();
+  return peer.sent < led_.log.newest() || dirty_;
 }
 
 bool Primary::HasUnsentSnapshot(CopyId copy) const {

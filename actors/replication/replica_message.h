@@ -24,8 +24,6 @@ namespace troupe {
 // The approximate size limit for one message between copies. An actor that is larger gets a message
 // of its own.
 inline constexpr size_t kChunkBytes = 256 << 10;
-// The approximate size limit for one batch. Further changes go into the next batch.
-inline constexpr size_t kBatchBytesMax = 1 << 20;
 
 // ---- Messages from the primary.
 
@@ -112,6 +110,11 @@ struct ReplicaMessage {
   ReplicaBody body;
   bool no_lease = false;     // In messages from the primary: it needs no read lease (P4.6).
   bool short_lease = false;  // In messages from the primary: it asks for a short lease (P4.7).
+
+  bool is_from_primary() const { return body.index() < ReplicaBody(Ack()).index(); }
+  ReplicaMessage Reply(ReplicaBody with) const {
+    return {shard, lineage, epoch, primary, primary, 0, 0, std::move(with)};
+  }
 };
 
 std::string Describe(const ReplicaMessage& message);

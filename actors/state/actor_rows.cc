@@ -42,8 +42,7 @@ void ActorRows::Set(uint64_t id, Row row, Trust trust) {
 
 Rows::Room ActorRows::CheckRoom() const {
   if (unsaved_.bytes() >= kTurnRowBytesMax) return Rows::Room::kTurnIsFull;
-  const size_t waiting = saved_.bytes() + staged_bytes_();
-  return waiting < kWaitingRowBytesMax ? Rows::Room::kEnough : Rows::Room::kTooManyWait;
+  return saved_.bytes() < kWaitingRowBytesMax ? Rows::Room::kEnough : Rows::Room::kTooManyWait;
 }
 
 int64_t ActorRows::UnsavedGrowth() const {

@@ -4,7 +4,7 @@
 // Does no I/O. Not thread-safe. A row that a turn writes passes through these steps:
 //   Set()          The running turn sees the row. Undo() takes the change back.
 //   Save()         The turn has succeeded, or has called Persisted(). The change stays.
-//   TakeChanges()  The row waits for the next batch, as a part of the actor's change.
+//   TakeChanges()  The row goes into a batch, as a part of the actor's change.
 // The shard's store has the row only once this batch is made. So ActorRows remembers the rows that
 // it has saved, and asks the store only for rows that it does not know yet.
 #pragma once
@@ -24,12 +24,9 @@ namespace troupe {
 class ActorRows {
  public:
   using Stored = std::function<Row(uint64_t id)>;  // Reads the shard's store.
-  // Returns the size of the rows that TakeChanges() has returned, and that are in no batch yet.
-  using StagedBytes = std::function<size_t()>;
 
   // `tables` are those in which the store has rows of the actor.
-  ActorRows(TableSet tables, Stored stored, StagedBytes staged_bytes)
-      : tables_(tables), stored_(std::move(stored)), staged_bytes_(std::move(staged_bytes)) {}
+  ActorRows(TableSet tables, Stored stored) : tables_(tables), stored_(std::move(stored)) {}
 
   Row Read(uint64_t id, Rows::IsSound is_sound = nullptr);
   Row Saved(uint64_t id) const;  // Ignores the changes of the running turn, and checks nothing.
@@ -59,7 +56,6 @@ class ActorRows {
 
   TableSet tables_;
   const Stored stored_;
-  const StagedBytes staged_bytes_;
   RowChanges unsaved_;
   RowChanges saved_;
   std::vector<uint64_t> unchecked_;  // Of unsaved_.

@@ -11,23 +11,6 @@
 namespace troupe {
 namespace {
 
-// Tests whether replication can send an effect before its cause. Changes the actor "cause", and
-// then the actor "effect". "effect" and a large actor are already queued from earlier writes, so
-// they fill the next batch first. Returns true if that batch has the change of "effect" but lacks
-// the change of "cause".
-bool BatchLacksTheCause(const ReplicaMutations& mutations) {
-  ReplicaCluster cluster(3, 3, {.mutations = &mutations});
-  const CopyId primary = cluster.primary();
-  cluster.Write(primary, "effect", "earlier", 1);
-  cluster.Write(primary, "large", std::string(kBatchBytesMax, 'x'), 2);
-  cluster.Write(primary, "cause", "x", 3);
-  cluster.Leader().replica->Expose({7, "cause"}, TurnState::kClosed);
-  cluster.Write(primary, "effect", "x", 4);
-  ReplicaEffects out;
-  cluster.Leader().replica->CollectFor(cluster.now, cluster.Backup(), out);
-  return cluster.Words(primary, "effect") == "earlierx" && cluster.Words(primary, "cause") != "x";
-}
-
 // Returns true if a copy that is catching up, and could be elected primary, ever has only one of
 // two changes that were made together. Each change fills a chunk of the snapshot.
 bool LearnerHasAHalf(const ReplicaMutations& mutations) {
@@ -55,15 +38,6 @@ bool LearnerHasAHalf(const ReplicaMutations& mutations) {
   }
   EXPECT_EQ(cluster.Words(learner, "effect").size(), kChunkBytes);
   return half;
-}
-
-TEST(ExposedChanges, GoIntoTheNextBatchEvenIfItIsFull) {
-  EXPECT_FALSE(BatchLacksTheCause(kNoMutations));
-}
-
-TEST(ExposedChanges, ThatAreLeftForALaterBatchAreFoundOut) {
-  REQUIRE_MUTATIONS();
-  EXPECT_TRUE(BatchLacksTheCause({.exposed_left_behind = true}));
 }
 
 TEST(ExposedChanges, ReachALearnerTogether) { EXPECT_FALSE(LearnerHasAHalf(kNoMutations)); }

@@ -29,7 +29,7 @@ class WordActors : public ActorSource {
   struct Live {
     std::string words;
     SomeAnswers answers;
-    bool mid_turn = false;
+    bool dirty = false;
     bool gone = false;
   };
 
@@ -39,12 +39,17 @@ class WordActors : public ActorSource {
     if (stored != nullptr) it->second = {*stored->state, SomeAnswers(stored->books)};
     return it->second;
   }
-  std::optional<ActorChange> Encode(const ActorId& id) override {
-    Live& actor = live_.at(id);
-    if (actor.mid_turn) return std::nullopt;
-    return Take(actor);
+  Live& Change(ShardReplica& replica, const ActorId& id) {
+    replica.MarkDirty();
+    Get(replica, id).dirty = true;
+    return live_.at(id);
   }
-  static ActorChange Take(Live& actor) { return actor.answers.NextChange(actor.words, actor.gone); }
+  void TakeChanges(uint64_t, Take take) override {
+    for (auto& [id, actor] : live_) {
+      if (std::exchange(actor.dirty, false))
+        take(id, actor.answers.NextChange(actor.words, actor.gone));
+    }
+  }
   bool Busy() const override { return busy; }
   void Drop() { live_.clear(); }
   bool busy = false;
@@ -58,8 +63,7 @@ class ReplicaCluster {
   struct Copy {
     std::unique_ptr<WordActors> actors = std::make_unique<WordActors>();
     std::unique_ptr<ShardReplica> replica;
-    std::vector<HoldToken> released;
-    std::vector<std::pair<HoldToken, HoldFailure>> failed;
+    HeldTokens tokens;
     std::vector<ServingChange> serving;
     std::optional<uint64_t> confirm;
   };
@@ -201,25 +205,27 @@ class ReplicaCluster {
     if (!actor.answers.Find(sequence)) {
       actor.words += word;
       actor.answers.Add(sequence, "done");
-      copy.replica->MarkDirty(id);
+      copy.actors->Change(*copy.replica, id);
     }
-    return Hold(at, id, HoldKind::kAnswer, {});
+    return Hold(at, id, {});
   }
   HoldToken Read(CopyId at, const std::string& key) {
     ReplicaEffects out;
     ReadTicket ticket = copies.at(at).replica->StartRead(now, out);
     Take(at, out);
-    return Hold(at, {7, key}, HoldKind::kRead, ticket);
+    return Hold(at, {7, key}, ticket);
   }
-  HoldToken Hold(CopyId at, const ActorId& id, HoldKind kind, ReadTicket ticket) {
+  HoldToken Hold(CopyId at, const ActorId& id, ReadTicket ticket) {
     ReplicaEffects out;
     HoldToken token = ++last_token_;
-    copies.at(at).replica->Hold(now, token, id, kind, ticket, out);
+    Copy& copy = copies.at(at);
+    copy.tokens.Hold(*copy.replica, token, id,
+                     copy.replica->serving() && copy.actors->Get(*copy.replica, id).dirty, ticket);
     Take(at, out);
     return token;
   }
   bool Released(CopyId at, HoldToken token) const {
-    const auto& released = copies.at(at).released;
+    const auto& released = copies.at(at).tokens.released;
     return std::find(released.begin(), released.end(), token) != released.end();
   }
   std::string Words(CopyId at, const std::string& key) const {
@@ -230,8 +236,7 @@ class ReplicaCluster {
   void Take(CopyId from, ReplicaEffects& out) {
     Copy& copy = copies.at(from);
     for (auto& sent : out.send) network.push_back({from, sent.to, std::move(sent.message)});
-    copy.released.insert(copy.released.end(), out.released.begin(), out.released.end());
-    copy.failed.insert(copy.failed.end(), out.failed.begin(), out.failed.end());
+    copy.tokens.AfterStep(*copy.replica, now, out);
     for (const ServingChange& change : out.serving) {
       if (change.kind == ServingChange::Kind::kStop) copy.actors->Drop();
       copy.serving.push_back(change);

@@ -13,11 +13,8 @@ namespace {
 bool Serves(const ReplicaCluster& cluster, CopyId id) {
   return cluster.copies.at(id).replica->serving();
 }
-bool Failed(const ReplicaCluster& cluster, CopyId at, HoldToken token, HoldFailure why) {
-  for (const auto& failed : cluster.copies.at(at).failed) {
-    if (failed == std::pair{token, why}) return true;
-  }
-  return false;
+bool Failed(const ReplicaCluster& cluster, CopyId at, HoldToken token) {
+  return std::ranges::count(cluster.copies.at(at).tokens.failed, token) > 0;
 }
 CopyId NotInSync(const ReplicaCluster& cluster) {
   for (const auto& [id, copy] : cluster.copies) {
@@ -143,13 +140,13 @@ TEST(ShardReplica, ComparesItselfWithEveryCopyInSync) {
 TEST(ShardReplica, TakesAnActorOverWithAllThatIsKnownOfIt) {
   ReplicaCluster cluster(4, 4);
   const ActorId actor{7, "a"};
-  ActorChange change;
-  change.state = std::make_shared<const std::string>("w");
+  auto& live = cluster.Leader().actors->Change(*cluster.Leader().replica, actor);
+  live.words = "w";
   auto begun = std::make_shared<BegunTurn>();
   begun->kind = BegunTurn::Kind::kPart;
   begun->table = 3;
-  change.books = ActorBooks{{.agenda = {SetOf(kSavepointTable)}}, begun}.Encode(cluster.now);
-  cluster.Leader().replica->Stage(actor, std::move(change));
+  live.answers =
+      SomeAnswers(ActorBooks{{.agenda = {SetOf(kSavepointTable)}}, begun}.Encode(cluster.now));
   cluster.Run();
   // Makes the copies differ, so that the new primary must send the whole actor.
   WritesToOneBackup(cluster, actor.key, 0);
@@ -217,7 +214,7 @@ TEST(ShardReplica, FailsWhatItHeldWhenAnotherLeads) {
   HoldToken token = cluster.Write(old, "a", "x", 1);
   cluster.FenceCopy(old);
   cluster.ShowMapTo(old);
-  EXPECT_TRUE(Failed(cluster, old, token, HoldFailure::kNotPrimary));
+  EXPECT_TRUE(Failed(cluster, old, token));
   EXPECT_EQ(cluster.copies.at(old).serving.back().kind, ServingChange::Kind::kStop);
   EXPECT_FALSE(cluster.copies.at(old).replica->Admit(CallKind::kReadOnly).ok());
 }
@@ -232,7 +229,7 @@ TEST(ShardReplica, StopsWhenItIsRejected) {
   cluster.Collect();
   while (!cluster.network.empty()) cluster.DeliverOne();
   EXPECT_FALSE(cluster.Released(old, token));
-  EXPECT_TRUE(Failed(cluster, old, token, HoldFailure::kNotPrimary));
+  EXPECT_TRUE(Failed(cluster, old, token));
   EXPECT_FALSE(Serves(cluster, old));
 }
 
@@ -932,8 +929,7 @@ TEST(ShardReplica, ProposesAMoveOnlyWithTheChangesThatItsBeginningCauses) {
   ASSERT_TRUE(cluster.Leader().replica->BeginMove(cluster.now, next, out).ok());
   ASSERT_EQ(out.serving.at(0).kind, ServingChange::Kind::kStopAdmit);
   cluster.Take(old, out);
-  cluster.Leader().actors->Get(*cluster.Leader().replica, {7, "a"}).words = "last words";
-  cluster.Leader().replica->MarkDirty({7, "a"});
+  cluster.Leader().actors->Change(*cluster.Leader().replica, {7, "a"}).words = "last words";
   cluster.ApplyProposed();
   cluster.Advance(absl::Milliseconds(100));
   EXPECT_EQ(cluster.primary(), next);
@@ -946,8 +942,7 @@ TEST(ShardReplica, ForgetsARemovedActorEverywhere) {
   cluster.Write(primary, "a", "x", 1);
   cluster.Run();
   auto& copy = cluster.copies.at(primary);
-  copy.actors->Get(*copy.replica, {7, "a"}).gone = true;
-  copy.replica->MarkDirty({7, "a"});
+  copy.actors->Change(*copy.replica, {7, "a"}).gone = true;
   cluster.Run();
   EXPECT_EQ(cluster.Words(backup, "a"), "-");
   // The store of each copy still has a tombstone for the removed actor. With a heartbeat, the
@@ -958,38 +953,11 @@ TEST(ShardReplica, ForgetsARemovedActorEverywhere) {
   }
 }
 
-// ---- Turns that have not ended
-
-TEST(ShardReplica, SendsNoImageOfAnOpenTurnButTheOneBefore) {
-  ReplicaCluster cluster(3);
-  CopyId primary = cluster.primary();
-  auto& copy = cluster.copies.at(primary);
-  HoldToken before = cluster.Write(primary, "a", "x", 1);
-  auto& actor = copy.actors->Get(*copy.replica, {7, "a"});
-  copy.replica->Stage({7, "a"}, WordActors::Take(actor));
-  actor.mid_turn = true;
-  actor.words += "half";
-  HoldToken outgoing = cluster.Hold(primary, {7, "a"}, HoldKind::kOutgoing, {});
-  EXPECT_FALSE(cluster.Released(primary, outgoing)) << "earlier turns are not acknowledged yet";
-  cluster.Run();
-  EXPECT_TRUE(cluster.Released(primary, before));
-  EXPECT_TRUE(cluster.Released(primary, outgoing));
-  EXPECT_EQ(cluster.Words(cluster.Backup(), "a"), "x");
-  copy.replica->MarkDirty({7, "a"});
-  HoldToken after = cluster.Hold(primary, {7, "a"}, HoldKind::kAnswer, {});
-  cluster.Collect();
-  EXPECT_FALSE(cluster.Released(primary, after));
-  actor.mid_turn = false;
-  cluster.Run();
-  EXPECT_TRUE(cluster.Released(primary, after));
-  EXPECT_EQ(cluster.Words(cluster.Backup(), "a"), "xhalf");
-}
+// ---- Several turns of one actor
 
 TEST(ShardReplica, AloneAnswersTheLastOfSeveralTurnsToo) {
   ReplicaCluster cluster(1, 1);
-  auto& copy = cluster.copies.at(1);
   HoldToken first = cluster.Write(1, "a", "x", 1);
-  copy.replica->Stage({7, "a"}, WordActors::Take(copy.actors->Get(*copy.replica, {7, "a"})));
   HoldToken last = cluster.Write(1, "a", "y", 2);
   cluster.Collect();
   EXPECT_TRUE(cluster.Released(1, first));
@@ -998,12 +966,10 @@ TEST(ShardReplica, AloneAnswersTheLastOfSeveralTurnsToo) {
   EXPECT_EQ(cluster.Words(1, "a"), "xy");
 }
 
-TEST(ShardReplica, SendsTheTurnsOfOneActorInOneBatchWhenNoneIsOpen) {
+TEST(ShardReplica, SendsTheTurnsOfOneActorInOneBatch) {
   ReplicaCluster cluster(3);
   CopyId primary = cluster.primary();
-  auto& copy = cluster.copies.at(primary);
   HoldToken first = cluster.Write(primary, "a", "x", 1);
-  copy.replica->Stage({7, "a"}, WordActors::Take(copy.actors->Get(*copy.replica, {7, "a"})));
   HoldToken last = cluster.Write(primary, "a", "y", 2);
   cluster.Collect();
   // Delivers all messages, but does not let the primary send a second batch. So both writes must be

@@ -183,7 +183,7 @@ class ShardWalk {
   void Serve(int node, const Request& request, bool waits);
   void FinishTurn(int node, int actor);
   void TouchTemp(int node);
-  void Hold(int node, int call, HoldKind kind, ReadTicket ticket, std::string result);
+  void Hold(int node, int call, ReadTicket ticket, std::string result);
   void Answer(int node, const Held& held);
 
   // ---- Checks of answers and copies

@@ -46,21 +46,19 @@ class ShardWalk::Actors final : public ActorSource {
     });
   }
 
-  static ActorChange Take(Live& actor) {
-    ActorChange change = actor.answers.NextChange(actor.calls, actor.gone);
-    actor.fresh = actor.gone;
-    actor.dirty = false;
-    return change;
-  }
-  std::optional<ActorChange> Encode(const ActorId& id) override {
-    Live& actor = live_.at(id);
-    if (actor.turn == Turn::kWriting) return std::nullopt;
-    return Take(actor);
+  void TakeChanges(uint64_t, Take take) override {
+    for (auto& [id, actor] : live_) {
+      if (!std::exchange(actor.dirty, false)) continue;
+      take(id, actor.answers.NextChange(actor.calls, actor.gone));
+      actor.fresh = actor.gone;
+    }
   }
   bool Busy() const override {
     return std::any_of(live_.begin(), live_.end(),
                        [](const auto& entry) { return entry.second.turn != Turn::kNone; });
   }
+
+  HeldTokens tokens;
 
  private:
   std::map<ActorId, Live> live_;
@@ -120,10 +118,9 @@ inline void ShardWalk::Serve(int node, const Request& request, bool waits) {
     return;
   }
   if (const auto answer = actor.answers.Find(request.call))
-    return Hold(node, request.call, HoldKind::kAnswer, {}, *answer);
+    return Hold(node, request.call, {}, *answer);
   actor.turn = Actors::Turn::kWriting;
-  if (!waits) return FinishTurn(node, call.actor);
-  if (actor.dirty) n.replica->Stage(id, Actors::Take(actor));
+  if (!waits) FinishTurn(node, call.actor);
 }
 
 inline void ShardWalk::FinishTurn(int node, int which) {
@@ -134,13 +131,13 @@ inline void ShardWalk::FinishTurn(int node, int which) {
   if (it == n.actors->all().end() || it->second.turn == Actors::Turn::kNone) return;
   Actors::Live& actor = it->second;
   bool reading = std::exchange(actor.turn, Actors::Turn::kNone) == Actors::Turn::kReading;
-  if (reading) return Hold(node, actor.request.call, HoldKind::kRead, actor.ticket, actor.calls);
+  if (reading) return Hold(node, actor.request.call, actor.ticket, actor.calls);
   actor.calls += static_cast<char>(actor.request.call);
   actor.answers.Add(actor.request.call, actor.calls);
   actor.dirty = true;
-  n.replica->MarkDirty(id);
+  n.replica->MarkDirty();
   Say("write " + std::to_string(actor.request.call) + " runs at node " + std::to_string(node));
-  Hold(node, actor.request.call, HoldKind::kAnswer, {}, actor.calls);
+  Hold(node, actor.request.call, {}, actor.calls);
 }
 
 // Writes to an actor that is created and removed again and again. The walk compares the copies of
@@ -155,16 +152,16 @@ inline void ShardWalk::TouchTemp(int node) {
   actor.calls = actor.gone ? "" : std::to_string(++temps_);
   if (actor.gone) ++temps_;
   actor.dirty = true;
-  n.replica->MarkDirty(id);
+  n.replica->MarkDirty();
 }
 
-inline void ShardWalk::Hold(int node, int call, HoldKind kind, ReadTicket ticket,
-                            std::string result) {
+inline void ShardWalk::Hold(int node, int call, ReadTicket ticket, std::string result) {
   Node& n = nodes_[node];
   HoldToken token = ++last_token_;
   n.held[token] = {call, std::move(result)};
   ReplicaEffects out;
-  n.replica->Hold(Clock(node), token, WalkActor(calls_[call].actor), kind, ticket, out);
+  const ActorId id = WalkActor(calls_[call].actor);
+  n.actors->tokens.Hold(*n.replica, token, id, n.actors->all().at(id).dirty, ticket);
   Take(node, out);
 }
 

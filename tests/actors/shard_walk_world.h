@@ -261,13 +261,15 @@ inline void ShardWalk::Take(int node, ReplicaEffects& out) {
     if (!owner_.contains(sent.to)) continue;
     Post({n.boot, std::move(sent.message), std::nullopt});
   }
-  for (HoldToken token : out.released) {
+  HeldTokens& tokens = n.actors->tokens;
+  tokens.AfterStep(*n.replica, Clock(node), out);
+  for (HoldToken token : std::exchange(tokens.released, {})) {
     auto held = n.held.find(token);
     if (held == n.held.end()) return Fail("a token was released twice");
     Answer(node, held->second);
     n.held.erase(held);
   }
-  for (auto& [token, failure] : out.failed) {
+  for (HoldToken token : std::exchange(tokens.failed, {})) {
     if (n.held.erase(token) == 0) return Fail("a token failed after it was released");
   }
   for (const ServingChange& change : out.serving) {

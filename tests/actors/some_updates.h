@@ -50,4 +50,27 @@ class SomeAnswers {
   size_t changes_ = 0;
 };
 
+// Holds the answers of a test's calls as LocalShard does.
+using HoldToken = uint64_t;
+class HeldTokens {
+ public:
+  void Hold(ShardReplica& replica, HoldToken token, const ActorId& actor, bool dirty,
+            ReadTicket ticket) {
+    if (!replica.serving()) return failed.push_back(token);
+    held_.Hold({dirty ? replica.MarkDirty() : replica.BatchOf(replica.store().VersionOf(actor)),
+                ticket.confirmation},
+               [this, token](bool ok) { (ok ? released : failed).push_back(token); });
+  }
+  void AfterStep(const ShardReplica& replica, absl::Time now, const ReplicaEffects& out) {
+    if (std::ranges::count(out.serving, ServingChange::Kind::kStop, &ServingChange::kind) > 0)
+      held_.FailAll();
+    held_.Release(replica.Safe([now] { return now; }));
+  }
+
+  std::vector<HoldToken> released, failed;
+
+ private:
+  HeldAnswers held_;
+};
+
 }  // namespace troupe

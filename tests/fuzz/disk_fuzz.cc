@@ -36,7 +36,7 @@ class GivenRecords final : public RecordStore {
 
 class NoActors final : public ActorSource {
  public:
-  std::optional<ActorChange> Encode(const ActorId&) override { return std::nullopt; }
+  void TakeChanges(uint64_t, Take) override {}
   bool Busy() const override { return false; }
 };
 

@@ -16,7 +16,7 @@ namespace {
 
 class NoActors final : public ActorSource {
  public:
-  std::optional<ActorChange> Encode(const ActorId&) override { return std::nullopt; }
+  void TakeChanges(uint64_t, Take) override {}
   bool Busy() const override { return false; }
 };
 

@@ -30,8 +30,7 @@ class PageTreeTest : public ::testing::Test {
       ++reads_;
       return store_.contains(number) ? store_.at(number) : nullptr;
     };
-    pages_ = std::make_unique<ActorRows>(SetOf(StateMaps::kTable), stored,
-                                         [this] { return staged_bytes_; });
+    pages_ = std::make_unique<ActorRows>(SetOf(StateMaps::kTable), stored);
   }
   // Saves the changed pages, as at the end of an actor's method, and puts them into the store.
   // Returns their size in bytes.
@@ -93,7 +92,6 @@ class PageTreeTest : public ::testing::Test {
 
   std::map<uint64_t, Row> store_;
   size_t reads_ = 0;
-  size_t staged_bytes_ = 0;
   std::unique_ptr<ActorRows> pages_;
 };
 
@@ -233,9 +231,7 @@ TEST_F(PageTreeTest, LimitsThePagesThatWaitForTheStore) {
     pages_->Save();
   }
   EXPECT_EQ(pages_->CheckRoom(), Rows::Room::kTooManyWait);
-  staged_bytes_ = pages_->TakeChanges().bytes();
-  EXPECT_EQ(pages_->CheckRoom(), Rows::Room::kTooManyWait);
-  staged_bytes_ = 0;
+  pages_->TakeChanges();
   EXPECT_EQ(pages_->CheckRoom(), Rows::Room::kEnough);
 }
 

@@ -82,13 +82,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     store.push_back(
         std::make_shared<std::string>(reinterpret_cast<const char*>(page.data()), page.size()));
   }
-  ActorRows pages(
-      SetOf(StateMaps::kTable),
-      [&store](uint64_t id) {
-        const uint64_t number = id & kRowNumberMax;
-        return number < store.size() ? store[number] : nullptr;
-      },
-      [] { return size_t{0}; });
+  ActorRows pages(SetOf(StateMaps::kTable), [&store](uint64_t id) {
+    const uint64_t number = id & kRowNumberMax;
+    return number < store.size() ? store[number] : nullptr;
+  });
   if (!store.empty() && !MapPage::IsWellFormed(store[kHeadRow])) {
     fuzz::Require(!CanOpenMap(pages), "a map with a damaged head page does not seem empty");
   }

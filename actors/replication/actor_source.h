@@ -1,0 +1,37 @@
+// ActorSource: what the primary of a shard asks the actor layer. ActorChange: what it gets.
+#pragma once
+
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "absl/time/time.h"
+#include "troupe/actors/replication/actor_update.h"
+#include "troupe/actors/state/row_changes.h"
+
+namespace troupe {
+
+// What has changed in an actor since its last ActorChange.
+struct ActorChange {
+  bool removed = false;  // Nothing is left of the actor.
+  Row state = nullptr;   // Null if unchanged.
+  std::string books = {};
+  ActorUpdate::BooksForm books_form = ActorUpdate::BooksForm::kWhole;
+  RowChanges rows = {};
+};
+
+class ActorSource {
+ public:
+  virtual ~ActorSource() = default;
+  // Gives `take` all that has changed since the last batch, each actor at most once. If that is
+  // nothing, no batch is made.
+  using Take = absl::FunctionRef<void(const ActorId& actor, ActorChange&& change)>;
+  virtual void TakeChanges(uint64_t batch, Take take) = 0;
+  virtual size_t ChangedBytes() const { return 0; }  // About the size of these changes.
+  // Returns true if an actor of the shard runs a method or, unless the shard is closed for a move,
+  // has a call in its queue. A move of the shard to another primary waits until this is false.
+  virtual bool Busy() const = 0;
+  // Returns true if an actor has been running the same method since before the given time.
+  virtual bool HasTurnSince(absl::Time) const { return false; }
+};
+
+}  // namespace troupe

@@ -1,0 +1,49 @@
+// ReplicaEffects: the work that a ShardReplica leaves to its caller.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "absl/container/inlined_vector.h"
+#include "troupe/actors/replication/disk_write.h"
+#include "troupe/actors/replication/replica_message.h"
+
+namespace troupe {
+
+struct ServingChange {
+  enum class Kind : uint8_t {
+    kStart,      // Serve calls in `epoch`: load each actor from store() when it is needed.
+    kStop,       // Drop all loaded actors and their unsaved changes. Send queued calls elsewhere.
+    kStopAdmit,  // A move begins: finish running methods and queue new calls.
+    kAdmit,      // The move was given up: admit calls again.
+  };
+  Kind kind;
+  Epoch epoch = 0;
+  CopyId next_primary = 0;  // With kStop: the new primary, or 0 if unknown.
+};
+
+// What the caller must do, in the order of the members.
+struct ReplicaEffects {
+  struct Outgoing {
+    CopyId to;
+    ReplicaMessage message;
+  };
+  absl::InlinedVector<Outgoing, 1> send;
+  // Write these in order. Call OnWritten() when a write would survive a loss of power.
+  std::vector<DiskWrite> write;
+  std::vector<ServingChange> serving;
+  // Send these to the coordinator. The replica repeats them until their outcome is known.
+  std::vector<Command> propose;
+  // Ask a majority of the voters for the newest cluster map, which shows whether this copy is still
+  // the primary (P4.2). Then call OnReadConfirmed() with this number. Later requests have higher
+  // numbers, and a confirmation also counts for all earlier requests of the shard. The caller may
+  // combine the requests of many shards.
+  std::optional<uint64_t> confirm_read;
+  // Log that the disks of these copies have lost acknowledged batches (P3.27). This copy itself is
+  // listed only if it found out too late, when it already served without the batches.
+  std::vector<CopyId> set_back;
+
+  void Clear() { *this = ReplicaEffects(); }
+};
+
+}  // namespace troupe
