@@ -12,20 +12,6 @@
 namespace troupe {
 namespace {
 
-// Returns true if troupe makes the call again until it succeeds or fails for good.
-bool Insists(const CallId& id) {
-  const auto* call = std::get_if<ActorCall>(&id);
-  return call != nullptr && (call->told || call->repeats);
-}
-
-// Returns true if the caller will repeat the failed call under the same id. The error of such a
-// call must not be final, because the repeated call would then get this error instead of
-// running (P6.6).
-bool IsMadeAgain(const CallId& id, const kj::Maybe<kj::Exception>& failure) {
-  KJ_IF_MAYBE (e, failure) return Insists(id) && e->getType() != kj::Exception::Type::FAILED;
-  return false;
-}
-
 const char* PlaceOf(TurnKind kind) {
   switch (kind) {
     case TurnKind::kActivate:
@@ -355,6 +341,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
 // Saves what the running turn has changed so far. If the turn fails later, only its later changes
 // are undone. The call is still answered only at the end of the turn (P6.8).
 kj::Maybe<kj::Exception> Activation::Persist() {
+  if (self_.stopped) return Disconnected("the actor has been deactivated");
   // If a $reentrant call within this turn has changed the actor and then failed, the whole turn
   // will be undone. So save no changes of the turn.
   KJ_IF_MAYBE (e, turn_->nested.spoiled()) {
@@ -371,7 +358,7 @@ kj::Maybe<kj::Exception> Activation::Persist() {
   turn_->nested.RecordBegun();
   kept_.NoteMoved(*kept_.turn);
   if (std::exchange(kept_.turn->before, kept_.TakeSnapshot()).resume) kept_.EndResumeIfDone();
-  if (!std::exchange(kept_.turn->persisted, true) && kept_.turn->part != 0 && !self_.stopped) {
+  if (!std::exchange(kept_.turn->persisted, true) && kept_.turn->part != 0) {
     self_.shard.journals().ForgetUndone(self_.id, kept_.turn->run_of_part);  // See KeepsQueries().
   }
   // Some changes are now saved, so only a $resumable method runs again from the beginning after a

@@ -64,18 +64,23 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
     return call;
   }
 
-  // Sends the call when `safe` resolves.
-  kj::Promise<Payload> Send(kj::Promise<void> safe, CallHeader header, Payload params,
-                            absl::Time deadline) {
-    return safe.then([origin = kj::addRef(*this), header = std::move(header),
-                      params = std::move(params), deadline]() mutable -> kj::Promise<Payload> {
+  // Sends the call when all that it may depend on is safe.
+  kj::Promise<Payload> Send(CallHeader header, Payload params, absl::Time deadline) {
+    ++held_;
+    auto counted = kj::defer([origin = kj::addRef(*this)]() mutable { --origin->held_; });
+    return calls_->kept_.EarlierSafe().then([origin = this, counted = kj::mv(counted),
+                                             header = std::move(header), params = std::move(params),
+                                             deadline]() mutable -> kj::Promise<Payload> {
       if (origin->calls_ == nullptr) return Disconnected("the calling actor was deactivated");
       return origin->calls_->self_.caller.Call(std::move(header), std::move(params), deadline);
     });
   }
 
+  bool holds_calls() const { return held_ > 0; }
+
  private:
   CallOrigins* calls_;
+  size_t held_ = 0;
 };
 
 class CallOrigins::ResumeOrigin final : public CallOrigin {
@@ -132,7 +137,7 @@ class CallOrigins::TurnScope final : public CallScope {
         called_(called),
         self_(calls.self_.id),
         turn_(calls.kept_.turn->number),
-        latest_(calls.kept_.turn->frame.deadline),
+        latest_(calls.kept_.turn->running().deadline),
         run_(calls.kept_.Frame().inbound),
         id_(id) {}
 
@@ -206,6 +211,7 @@ Id128 CallOrigins::TakeStep(const ActorId& callee, uint64_t interface_id, uint16
 }
 
 void CallOrigins::NoteBegun() {
+  if (self_.stopped) return;
   self_.turns.NoteBegun();
   TurnFrame& frame = kept_.Frame();
   for (; !frame.early_reads.empty() && KeepsQueries(); frame.early_reads.pop_front()) {
@@ -218,12 +224,13 @@ void CallOrigins::NoteBegun() {
 
 bool CallOrigins::MayRunAgain() const {
   const TurnKind kind = kept_.turn->kind;
-  return kind == TurnKind::kCall || kind == TurnKind::kPart || kept_.turn->nested > 0;
+  return kind == TurnKind::kCall || kind == TurnKind::kPart ||
+         &kept_.turn->running() != &kept_.turn->frame;
 }
 
 // After Persisted(), a second run may skip reads, and would take their answers for later ones.
 bool CallOrigins::KeepsQueries() const {
-  return kept_.open() && MayRunAgain() && !kept_.turn->frame.resumable &&
+  return kept_.open() && MayRunAgain() && !kept_.turn->running().resumable &&
          !(kept_.turn->part != 0 && kept_.turn->persisted);
 }
 
@@ -237,8 +244,8 @@ kj::Promise<Payload> CallOrigins::Query(StepKey key,
     if (calls == nullptr) return Disconnected("the calling actor was deactivated");
     Journals& journals = calls->self_.shard.journals();
     KeptState& kept = calls->kept_;
-    if (calls->KeepsQueries() && kept.turn->number == turn &&
-        (kept.turn->nested > 0 || kept.Frame().inbound == key.run))
+    if (kept.Runs(key.run) && kept.turn->number == turn &&
+        !(kept.turn->part != 0 && kept.turn->persisted))
       journals.NoteQuery(calls->self_.id, key, outcome);
     return journals.InOrder(std::move(outcome));
   };
@@ -305,8 +312,7 @@ kj::Promise<Payload> CallOrigins::Send(Ask&& ask, const CallOptions& options) {
 kj::Promise<Payload> CallOrigins::Route(Ask&& ask) {
   if (ask.header.local_epoch != 0)
     return self_.caller.Call(std::move(ask.header), std::move(ask.params), ask.deadline);
-  return of_turns_->Send(kept_.EarlierSafe(), std::move(ask.header), std::move(ask.params),
-                         ask.deadline);
+  return of_turns_->Send(std::move(ask.header), std::move(ask.params), ask.deadline);
 }
 
 kj::Promise<Payload> CallOrigins::Post(Ask&& ask) {
@@ -321,8 +327,7 @@ void CallOrigins::EndRead(const ActorId& callee) {
   if (--reads->second.open > 0) return;
   auto ended = reads_.extract(reads);
   for (auto& [ask, caller] : ended.mapped().behind) {
-    const bool runs = kept_.open() && (kept_.turn->nested > 0 || ask.run == kept_.Frame().inbound);
-    if (ask.run && ask.run != kRunOfResume && !runs) {
+    if (ask.run && ask.run != kRunOfResume && !kept_.Runs(*ask.run)) {
       caller->reject(Disconnected("the calling method has ended"));
     } else if (caller->isWaiting()) {
       caller->fulfill(Post(std::move(ask)));
@@ -340,11 +345,8 @@ kj::Own<CallScope> CallOrigins::BeginScope(std::string_view called) {
 kj::Promise<Payload> CallOrigins::CallWithoutTurn(CallHeader header, Payload params,
                                                   absl::Time deadline) {
   header.by_actor = true;
-  if (kept_.has_local_calls && header.local_epoch == 0) {
-    // The parameters may depend on unreplicated changes of other actors of this shard. So send the
-    // call only after all in-sync copies have these changes (P6.24).
-    return of_turns_->Send(kept_.EarlierSafe(), std::move(header), std::move(params), deadline);
-  }
+  if (header.local_epoch == 0 && (of_turns_->holds_calls() || !self_.shard.IsSafe(kept_.Needed())))
+    return of_turns_->Send(std::move(header), std::move(params), deadline);
   return self_.caller.Call(std::move(header), std::move(params), deadline);
 }
 

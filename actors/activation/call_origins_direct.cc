@@ -27,7 +27,8 @@ bool CallOrigins::CallDirectly(const Nearby& call, StartedCall& out) {
       return false;
   }
   const absl::Time now = self_.Now();
-  const CallMetadata& metadata = kept_.open() ? kept_.turn->frame.metadata : call.options.metadata;
+  const CallMetadata& metadata =
+      kept_.open() ? kept_.turn->running().metadata : call.options.metadata;
   if (DeadlineOf(call, now) <= now || !self_.shard.AdmitsDirectCall(now, *method) ||
       !call.callee.MayRunDirectly(now, *method, metadata))
     return false;
@@ -39,7 +40,7 @@ bool CallOrigins::CallDirectly(const Nearby& call, StartedCall& out) {
 
 absl::Time CallOrigins::DeadlineOf(const Nearby& call, absl::Time now) const {
   const absl::Time own = now + std::min(call.options.TimeLimit(), kDeadlineMax);
-  return kept_.open() ? std::min(own, kept_.turn->frame.deadline) : own;
+  return kept_.open() ? std::min(own, kept_.turn->running().deadline) : own;
 }
 
 void CallOrigins::ReadDirectly(const Nearby& call, const MethodInfo& method, absl::Time now,
@@ -76,8 +77,8 @@ void CallOrigins::QueryDirectly(const Nearby& call, const MethodInfo& method, ab
   if (!KeepsQueries() || call.options.id) return ReadDirectly(call, method, now, out);
   const ActorId& target = call.callee.id();
   const uint64_t checksum = ArgumentHash(call.interface_id, call.method_id, call.params);
-  auto& early_reads = kept_.turn->frame.early_reads;
-  const bool early = kept_.begun == nullptr && !kept_.turn->noted && kept_.turn->nested == 0 &&
+  auto& early_reads = kept_.turn->running().early_reads;
+  const bool early = kept_.begun == nullptr && !kept_.turn->noted && kept_.turn->nested.empty() &&
                      !self_.shard.journals().MayHaveCutRun(self_.id);
   if (early) {
     ReadDirectly(call, method, now, out);
@@ -124,7 +125,7 @@ void CallOrigins::ChangeDirectly(const Nearby& call, const MethodInfo& method, a
                     {method.name.c_str(), HashOfCall(step), Caller::kKnown},
                     make_ordinary,
                     deadline,
-                    kept_.turn->frame.metadata,
+                    kept_.turn->running().metadata,
                     kept_.turn->insists};
   call.callee.RunDirectly(direct);
   if (!direct.ended()) return;

@@ -42,6 +42,7 @@ void QueueCutTurn(const ActorSelf& self, KeptState& kept, Mailbox& mailbox) {
   if (begun.kind == BegunTurn::Kind::kPart) {
     mailbox.PutWake(begun.table);
   } else if (auto call = self.shard.Reopen(begun); call.get() != nullptr) {
+    call->ExtendDeadline(self.Now() + kDeadlineDefault);  // A turn that has begun goes on (P6.7).
     mailbox.Put(kj::mv(call));
   }
   kept.begins_anew = true;

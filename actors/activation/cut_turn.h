@@ -26,7 +26,7 @@ void ForgetBegunTurn(KeptState& kept);
 // the state from which this turn must start.
 void QueueCutTurn(const ActorSelf& self, KeptState& kept, Mailbox& mailbox);
 // Returns true if the turn that was cut short is still first in the mailbox. Otherwise that turn
-// was refused, or its deadline has passed.
+// was refused.
 bool CutTurnIsNext(const KeptState& kept, const Mailbox& mailbox);
 // Called when the turn that was cut short has begun again, or will never run again.
 void StopWaitingForCutTurn(const ActorSelf& self, KeptState& kept);

@@ -84,12 +84,26 @@ TurnFrame& KeptState::Frame() {
   // All letters of an actor wait for its activation.
   if (turn->kind == TurnKind::kActivate)
     turn->frame.relay = Congestion::OfMethod(self_.id, UINT16_MAX);
-  return turn->frame;
+  return turn->running();
+}
+
+// Only tasks carry their code through waits. Any other code counts as the innermost call.
+TurnFrame& KeptState::OpenTurn::FindRunning() {
+  const UserCode now = UserCode::Current();
+  for (const auto& [of_call, its_frame] : nested) {
+    if (now && now.IsSameRun(of_call)) return *its_frame;
+  }
+  return now && now.IsSameRun(code) ? frame : *nested.back().second;
+}
+
+bool KeptState::Runs(Id128 run) const {
+  const auto is_it = [run](const auto& call) { return call.second->inbound == run; };
+  return open() && (turn->frame.inbound == run || std::ranges::any_of(turn->nested, is_it));
 }
 
 bool KeptState::HasRepeatableIds() const {
   // While a turn waits, the running code may as well be that of Resume().
-  if (!open() || turn->frame.read_only || (resuming && turn->has_waited)) return false;
+  if (!open() || turn->running().read_only || (resuming && turn->has_waited)) return false;
   const TurnKind kind = turn->kind;
   return kind == TurnKind::kCall || kind == TurnKind::kPart;
 }

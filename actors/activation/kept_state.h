@@ -132,8 +132,11 @@ class KeptState {
     int64_t note = 0;          // See PartTurn.
     Id128 run_of_part;
     bool persisted = false;  // Persist() has saved changes, which stay if the turn fails.
-    // How many $reentrant calls run within the turn.
-    size_t nested = 0;
+    // The $reentrant calls that run within the turn, the innermost last.
+    std::vector<std::pair<UserCode, TurnFrame*>> nested;
+    // Returns the frame of the code that runs now. An outer method may go on while these wait.
+    TurnFrame& running() { return nested.empty() ? frame : FindRunning(); }
+    TurnFrame& FindRunning();
     bool noted = false;  // ActorTurns::NoteBegun() was called.
     // True while a nested $readOnly method (a callback that runs within this turn) is executing, up
     // to its first wait. Changes of rows are refused meanwhile.
@@ -141,11 +144,12 @@ class KeptState {
   };
   std::unique_ptr<OpenTurn> turn;
   bool open() const { return turn != nullptr; }
-  // Returns the frame of the running turn. Calculates the id and the chain of the turn when they
+  // Returns the frame of the running code. Calculates the id and the chain of the turn when they
   // are first needed, because most turns make no calls.
   TurnFrame& Frame();
-  size_t reads = 0;       // How many $readOnly methods run now.
-  bool resuming = false;  // Resume() has begun, and has not ended.
+  bool Runs(Id128 run) const;  // True if this run, which has made a call, has not ended.
+  size_t reads = 0;            // How many $readOnly methods run now.
+  bool resuming = false;       // Resume() has begun, and has not ended.
   // Returns true if the code that runs now gets the same ids from Frame() when it runs again.
   bool HasRepeatableIds() const;
 

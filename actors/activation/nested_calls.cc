@@ -29,9 +29,10 @@ kj::Exception CallCycle(const ActorSelf& self, const InboundCall& call) {
 }
 
 bool NestedCalls::Contains(const ChainLink& link) const {
-  if (parts_.kept.Frame().chain.back().turn == link.turn) return true;
+  parts_.kept.Frame();
+  if (parts_.kept.turn->frame.chain.back().turn == link.turn) return true;
   return std::any_of(runs_.begin(), runs_.end(), [&link](const auto& run) {
-    return run->outer.chain.back().turn == link.turn;
+    return run->frame.chain.back().turn == link.turn;
   });
 }
 
@@ -39,11 +40,23 @@ void NestedCalls::Add(kj::Own<InboundCall> call) { waiting_.push_back(kj::mv(cal
 
 // ---- How nested calls begin
 
+TurnFrame& NestedCalls::Innermost() const {
+  return runs_.empty() ? parts_.kept.Frame() : runs_.back()->frame;
+}
+
+// A repeated run must first come to the step that has caused the call.
+bool NestedCalls::MayStart(const InboundCall& call) const {
+  const ActorSelf& self = parts_.self;
+  const ChainLink* const link = self.OwnLink(call);
+  const ActorId& callee = link == &call.header().chain.back() ? self.id : link[1].actor;
+  return link->turn == Innermost().chain.back().turn &&
+         !self.shard.journals().IsCatchingUp(self.id, Innermost().inbound, callee);
+}
+
 void NestedCalls::Run() {
   while (!parts_.self.stopped && !closed_ && !cut_) {
-    const auto next = std::find_if(waiting_.begin(), waiting_.end(), [this](const auto& call) {
-      return parts_.self.OwnLink(*call)->turn == parts_.kept.Frame().chain.back().turn;
-    });
+    const auto next = std::find_if(waiting_.begin(), waiting_.end(),
+                                   [this](const auto& call) { return MayStart(*call); });
     if (next == waiting_.end()) return;
     auto call = kj::mv(*next);
     waiting_.erase(next);
@@ -54,22 +67,18 @@ void NestedCalls::Run() {
 void NestedCalls::Start(kj::Own<InboundCall> call) {
   const auto& [self, kept, calls, origins, object] = parts_;
   const auto& header = call->header();
-  const auto& id = header.id;
-  runs_.push_back(std::make_unique<NestedRun>());
-  ++kept.turn->nested;
-  NestedRun& run = *runs_.back();
-  run.read_only = self.InfoOf(*call).read_only;
-  TurnFrame frame;
-  frame.Identify(self.id, InboundId(id), header.chain);
+  const uint64_t relay = Innermost().relay;
+  NestedRun& run = *runs_.emplace_back(std::make_unique<NestedRun>());
+  TurnFrame& frame = *kept.turn->nested.emplace_back(self.CodeFor(*call), &run.frame).second;
+  frame.Identify(self.id, InboundId(header.id), header.chain);
   frame.deadline = call->deadline();
   frame.metadata = header.metadata;
-  frame.read_only = run.read_only;
-  frame.relay = kept.Frame().relay;
+  frame.read_only = self.InfoOf(*call).read_only;
+  frame.relay = relay;
   call->NoteBegin();
   frame.resumable = self.InfoOf(*call).resumable;
   frame.interrupted = header.interrupted;
   run.before = kept.TakeSnapshot();
-  run.outer = std::exchange(kept.turn->frame, std::move(frame));
   run.context = kj::refcounted<MethodContext>(call->params(), origins.OfTurns());
   run.call = kj::mv(call);
   auto over = [this, &run](kj::Maybe<kj::Exception> failure) {
@@ -78,8 +87,8 @@ void NestedCalls::Start(kj::Own<InboundCall> call) {
     EndThoseOver();
   };
   run.running = kj::evalNow([&] {
-                  if (!run.read_only) run.state_before = parts_.object.Encode();
-                  parts_.kept.turn->starts_read = run.read_only;
+                  if (!run.frame.read_only) run.state_before = parts_.object.Encode();
+                  parts_.kept.turn->starts_read = run.frame.read_only;
                   KJ_DEFER(parts_.kept.turn->starts_read = false);
                   return parts_.object.Dispatch(*run.call, *run.context);
                 })
@@ -95,7 +104,7 @@ void NestedCalls::EndThoseOver() {
   while (!runs_.empty() && runs_.back()->over) {
     auto run = std::move(runs_.back());
     runs_.pop_back();
-    --parts_.kept.turn->nested;
+    parts_.kept.turn->nested.pop_back();
     End(*run);
     DestroyLater(parts_.self.tasks, std::move(run));
     if (parts_.self.stopped) return;
@@ -114,21 +123,18 @@ void NestedCalls::EndThoseOver() {
 void NestedCalls::End(NestedRun& run) {
   auto call = kj::mv(run.call);
   call->NoteEnd();
-  auto& frame = parts_.kept.turn->frame;
-  have_called_ |= !frame.ordinals.empty();
-  if (const auto id = frame.RunWithSteps()) parts_.kept.EndRun(*id, KeptState::Attempt::kLast);
-  frame = std::move(run.outer);
+  have_called_ |= !run.frame.ordinals.empty();
   CallOutcome outcome;
   auto failure = kj::mv(run.failure);
   if (failure == nullptr) {
     failure = run.context->TakeResults([&] { return parts_.self.Describe(*call); }, outcome);
   }
-  if (!run.read_only) {
-    Keep(run, failure, outcome, *call);
-    if (IsLetter(call->header().id)) return call->Finish(std::move(outcome));
-  } else KJ_IF_MAYBE (e, failure) {
-    outcome.emplace<kj::Exception>(kj::mv(*e));
-  }
+  KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::cp(*e));
+  if (!run.frame.read_only) Keep(run, failure, outcome, *call);
+  using enum KeptState::Attempt;
+  if (const auto id = run.frame.RunWithSteps())
+    parts_.kept.EndRun(*id, IsMadeAgain(call->header().id, failure) ? kNotLast : kLast);
+  if (!run.frame.read_only && IsLetter(call->header().id)) return call->Finish(std::move(outcome));
   parts_.calls.FinishWhenSafe(kj::mv(call), std::move(outcome));
 }
 
@@ -166,7 +172,7 @@ bool NestedCalls::HasChanged(const NestedRun& run) const {
 
 void NestedCalls::RecordBegun() {
   for (const auto& run : runs_) {
-    if (!run->read_only) parts_.calls.Store(*run->call, nullptr);
+    if (!run->frame.read_only) parts_.calls.Store(*run->call, nullptr);
   }
 }
 
@@ -192,6 +198,7 @@ void NestedCalls::CheckDeadlines(absl::Time now, const std::function<std::string
     if (run->call.get() == nullptr || run->call->deadline() > now) continue;
     SayStillRunning(parts_.self, *run->call);
   }
+  Run();
 }
 
 std::vector<kj::Own<InboundCall>> NestedCalls::Close() {

@@ -71,13 +71,10 @@ class NestedCalls {
   void Abandon();
 
  private:
-  // One nested call. While its method runs, KeptState::turn->frame describes this call, not the
-  // turn.
   struct NestedRun {
     kj::Own<InboundCall> call;
-    bool read_only = false;
     kj::Own<MethodContext> context;
-    TurnFrame outer;  // KeptState::turn->frame as it was before this call.
+    TurnFrame frame;
     KeptState::Snapshot before;
     // State before the call. nullopt if it could not be encoded.
     std::optional<std::string> state_before;
@@ -85,6 +82,8 @@ class NestedCalls {
     kj::Maybe<kj::Exception> failure;  // The error with which the call has ended.
     kj::Promise<void> running = nullptr;
   };
+  TurnFrame& Innermost() const;
+  bool MayStart(const InboundCall& call) const;
   void Start(kj::Own<InboundCall> call);
   void EndThoseOver();
   void End(NestedRun& run);

@@ -62,8 +62,7 @@ ActorContext::Effect TurnContext::BeginEffect(std::string_view called) {
     kept_.RequireFinal(called);
     return {origins_.SafeToCall(), kept_.Frame().deadline - self_.Now()};
   }
-  // The effect may depend on changes of InTurn(), or of other actors (P6.24).
-  return kept_.resuming || kept_.has_local_calls ? Effect{kept_.EarlierSafe()} : Effect{};
+  return {kept_.EarlierSafe()};
 }
 
 ActorAccess& TurnContext::Access(std::string_view) {
@@ -84,11 +83,11 @@ Task<void> TurnContext::Persisted() {
                             " called Persisted() after Erase(): there is no state left to save")));
   }
   KJ_IF_MAYBE (e, self_.turns.Persist()) return kj::Promise<void>(kj::mv(*e));
-  if (kept_.turn->frame.resumable) kept_.turn->frame.SpendIds();
+  if (kept_.turn->running().resumable) kept_.turn->running().SpendIds();
   return kept_.EarlierSafe();
 }
 
-bool TurnContext::Interrupted() const { return kept_.open() && kept_.turn->frame.interrupted; }
+bool TurnContext::Interrupted() const { return kept_.open() && kept_.turn->running().interrupted; }
 
 void TurnContext::RequestResume() {
   kept_.RequireTurnThatGoesOn("RequestResume()");
@@ -120,7 +119,7 @@ void TurnContext::Erase() {
   // A $reentrant call that runs within another turn must not erase the actor, because a failover
   // could undo this. The outer turn would then run again, but the $reentrant call would not come
   // again, because its caller already has the answer.
-  if (kept_.turn->nested > 0) {
+  if (!kept_.turn->nested.empty()) {
     kj::throwFatalException(
         Failed(absl::StrCat("actor ", self_.Name(),
                             " called Erase() in a method that runs within another turn: call "

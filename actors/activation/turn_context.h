@@ -30,7 +30,7 @@ class TurnContext final : public ActorContext, private ParentSide {
   // Implements ActorContext.
   const ActorId& id() const override { return self_.id; }
   CallMetadata Metadata() const override {
-    return kept_.open() ? kept_.turn->frame.metadata : CallMetadata();
+    return kept_.open() ? kept_.turn->running().metadata : CallMetadata();
   }
   const Log& log() const override;
   absl::Time WallNow() const override { return self_.worker.WallNow(); }

@@ -83,6 +83,20 @@ using CallOutcome = std::variant<Payload, kj::Exception, Moved>;
 // Ends the promise of a caller. Moved becomes DISCONNECTED.
 void Settle(kj::PromiseFulfiller<Payload>& caller, CallOutcome&& outcome);
 
+// Returns true if troupe makes the call again until it succeeds or fails for good.
+inline bool Insists(const CallId& id) {
+  const auto* call = std::get_if<ActorCall>(&id);
+  return call != nullptr && (call->told || call->repeats);
+}
+
+// Returns true if the caller will repeat the failed call under the same id. The error of such a
+// call must not be final, because the repeated call would then get this error instead of
+// running (P6.6).
+inline bool IsMadeAgain(const CallId& id, const kj::Maybe<kj::Exception>& failure) {
+  KJ_IF_MAYBE (e, failure) return Insists(id) && e->getType() != kj::Exception::Type::FAILED;
+  return false;
+}
+
 // Base class for objects that are notified when a call begins, ends and is answered: see
 // interception.h.
 class CallHook {

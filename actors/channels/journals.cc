@@ -13,9 +13,9 @@ namespace {
 // Limits for the unanswered calls of a shard's actors, and for the bytes of their parameters.
 constexpr size_t kOpenAsksMax = 1 << 16;
 constexpr size_t kOpenAskBytesMax = 256 << 20;
-// How long a run may rest, because some never go on. After a crash, it may wait for an operator.
-constexpr absl::Duration kFailedRunKept = absl::Hours(1);
-constexpr absl::Duration kCutRunKept = absl::Hours(24);
+constexpr size_t kBytesForLostShardMax = 64 << 10;  // It may stay lost for days.
+// How long a run may rest, because some never go on. One in quarantine waits for an operator.
+constexpr absl::Duration kRestingRunKept = absl::Hours(1);
 constexpr absl::Duration kExpireRunsEvery = absl::Minutes(10);
 constexpr absl::Duration kLookAfterMap = absl::Milliseconds(100);
 
@@ -65,9 +65,9 @@ Journals::Step& Journals::Insert(const Letter& entry) {
   step.params = entry.params();
   run.bytes += step.params.size_bytes();
   run.heard = std::max({run.heard, note.heard, note.timed_out});
-  step.repeats_time_out = note.timed_out != 0;
   if (note.run == kRunOfResume) return step;
-  run.expires = host_.clock().Now() + kCutRunKept;
+  step.cut = true;
+  run.expires = host_.clock().Now() + kRestingRunKept;
   cut_.insert(named.first.second);
   return step;
 }
@@ -136,7 +136,7 @@ void Journals::ForgetIfUndone(const ActorId& actor, Id128 id) {
 
 void Journals::Suspend(const ActorId& actor, Id128 id) {
   const auto run = runs_.find({id, actor});
-  if (run != runs_.end()) run->second.expires = host_.clock().Now() + kFailedRunKept;
+  if (run != runs_.end()) run->second.expires = host_.clock().Now() + kRestingRunKept;
   ForgetUndone(actor, id);
 }
 
@@ -145,7 +145,7 @@ void Journals::ForgetUndone(const ActorId& actor, Id128 id) {
   if (found == runs_.end()) return;
   Run& run = found->second;
   for (auto& [name, step] : run.steps) {
-    step.repeats_time_out = false;
+    step.cut = false;
     if (std::exchange(step.note.timed_out, 0) != 0) NoteChange(step);
     if (step.note.undone) Drop(run, step);
   }
@@ -188,6 +188,38 @@ kj::Promise<Payload> Journals::Call(absl::Time now, ShardId to, Ask&& ask) {
   return kj::mv(answer.promise);
 }
 
+// Ends `wait` as an earlier execution has seen it end, or lets it wait for the earlier letter.
+// Returns false if the call must be made anew.
+bool Journals::Repeat(Step& step, Wait& wait) {
+  const Ask& ask = wait.ask;
+  const ClusterState& map = owner_.map();
+  StepNote& note = step.note;
+  const bool cut = std::exchange(step.cut, false);
+  const auto call = [&] {
+    return absl::StrCat("method ", ask.header.method_id, " on ", NameOf(ask.header.actor, &map));
+  };
+  if (note.checksum != ask.checksum) {
+    note.undone = true;  // Or every attempt would fail.
+    wait.fulfiller->reject(RetryMismatch(call()));
+  } else if (cut && note.timed_out != 0) {
+    Replay(note.timed_out, kj::mv(wait.fulfiller),
+           note.lost ? StateLost(wait.to, map)
+                     : TimedOut(ask, map, ask.deadline - wait.since, wait.to));
+  } else if (IsFinal(note)) {
+    Replay(note.heard, kj::mv(wait.fulfiller),
+           note.outcome == Ending::kGone ? ResultGone(call())
+                                         : DecodeOutcome(note.outcome, step.params));
+  } else if (note.outcome == Ending::kOpen && (cut || note.lineage == wait.lineage)) {
+    wait.may_ask_again = !cut;
+    wait.lineage = note.lineage;
+    LookAt(wait.since);
+    Await(note.ask, std::move(wait));
+  } else {
+    return false;
+  }
+  return true;
+}
+
 void Journals::Begin(Wait&& wait) {
   const Ask& ask = wait.ask;
   const ClusterState& map = owner_.map();
@@ -199,30 +231,20 @@ void Journals::Begin(Wait&& wait) {
   if (run != nullptr) {
     run->second.expires = absl::InfiniteFuture();
     if (const auto known = run->second.steps.find(name); known != run->second.steps.end()) {
-      StepNote& step = known->second.note;
-      const auto call = [&] {
-        return absl::StrCat("method ", ask.header.method_id, " on ", NameOf(name.second, &map));
-      };
-      if (step.checksum != ask.checksum) {
-        step.undone = true;  // Or every attempt would fail.
-        return wait.fulfiller->reject(RetryMismatch(call()));
-      }
-      if (std::exchange(known->second.repeats_time_out, false))
-        return Replay(step.timed_out, kj::mv(wait.fulfiller),
-                      TimedOut(ask, map, ask.deadline - wait.since, wait.to));
-      if (IsFinal(step)) {
-        return Replay(step.heard, kj::mv(wait.fulfiller),
-                      step.outcome == Ending::kGone
-                          ? ResultGone(call())
-                          : DecodeOutcome(step.outcome, known->second.params));
-      }
-      wait.may_ask_again = step.outcome == Ending::kOpen && step.lineage == wait.lineage;
-      if (wait.may_ask_again) return Await(step.ask, std::move(wait));
-      note.interrupted = step.interrupted;
+      if (Repeat(known->second, wait)) return;
+      note.interrupted = known->second.note.interrupted;
     }
   }
-  if (auto why = WhyNotSent(wait, run == nullptr ? 0 : run->second.steps.size()))
-    return wait.fulfiller->reject(*std::move(why));
+  const size_t steps = run == nullptr ? 0 : run->second.steps.size();
+  if (auto why = WhyNotSent(wait, steps)) {
+    if (run != nullptr && note.run != kRunOfResume && steps < kStepsMax && !note.interrupted) {
+      Step& step = Record(*run, {note.run, note.step, name.second, ask.checksum}, Ending::kError,
+                          EncodeOutcome(kj::cp(*why)));
+      step.note.undone = true;
+      NoteChange(step);
+    }
+    return HandOut(kj::mv(wait.fulfiller), *std::move(why));
+  }
   const Id128 letter = owner_.PostTo(wait.to, MakeAsk(ask.header, ask.params, note), ask.deadline);
   if (run != nullptr) {
     Step& step = StepOf(*run, std::move(name));
@@ -247,6 +269,9 @@ std::optional<kj::Exception> Journals::WhyNotSent(const Wait& wait, size_t steps
                                " calls in one method or Resume(), and its journal is full: divide "
                                "the work, or use Tell()"));
   }
+  if (owner_.map().shards[wait.to].state == ShardState::kLost &&
+      owner_.BytesWaitingFor(wait.to) >= kBytesForLostShardMax)
+    return StateLost(wait.to, owner_.map());
   const size_t bytes = std::max(waiting_bytes_, owner_.BytesWaitingFor(wait.to));
   if (waits_.size() < kOpenAsksMax && bytes < kOpenAskBytesMax) return std::nullopt;
   return Overloaded(absl::StrCat("too many calls are unanswered: ", waits_.size(),
@@ -271,6 +296,14 @@ Journals::Wait Journals::Take(OpenCalls::iterator at) {
 
 bool Journals::Waits(const ActorId& caller, const ActorId& callee) const {
   return !pairs_.empty() && pairs_.contains(PairOf(caller, callee));
+}
+
+bool Journals::IsCatchingUp(const ActorId& actor, Id128 id, const ActorId& callee) const {
+  const auto run = cut_.contains(actor) ? runs_.find(NameView{id, actor}) : runs_.end();
+  const auto is_ahead = [&](const auto& named) {
+    return named.second.cut && !IsFinal(named.second.note) && named.first.second == callee;
+  };
+  return run != runs_.end() && (replaying_ || std::ranges::any_of(run->second.steps, is_ahead));
 }
 
 void Journals::AskAgain(Wait&& wait) {
@@ -298,16 +331,18 @@ void Journals::OnMap(absl::Time now) {
 }
 
 // The step stays open, because a further attempt of the run waits for the real answer (C13).
-void Journals::TimeOut(absl::Time now, Wait&& wait) {
+void Journals::GiveUp(absl::Time now, Wait&& wait, bool lost) {
   const Ask& ask = wait.ask;
   if (ask.run && ask.run != kRunOfResume && !log_.mutations().time_out_forgotten) {
     const auto [run, step] = Find(ask.caller(), *ask.run, ask.step, ask.header.actor);
     if (step != nullptr && wait.fulfiller->isWaiting()) {
       step->note.timed_out = ++run->heard;
+      step->note.lost = lost;
       NoteChange(*step);
     }
   }
-  HandOut(kj::mv(wait.fulfiller), TimedOut(ask, owner_.map(), now - wait.since, wait.to));
+  HandOut(kj::mv(wait.fulfiller), lost ? StateLost(wait.to, owner_.map())
+                                       : TimedOut(ask, owner_.map(), now - wait.since, wait.to));
 }
 
 void Journals::EndLateWaits(absl::Time now) {
@@ -323,10 +358,8 @@ void Journals::EndLateWaits(absl::Time now) {
       ++at;
     } else if (Wait wait = Take(at++); anew && wait.may_ask_again) {
       AskAgain(std::move(wait));
-    } else if (lost || anew) {
-      wait.fulfiller->reject(StateLost(wait.to, map));
     } else {
-      TimeOut(now, std::move(wait));
+      GiveUp(now, std::move(wait), lost || anew);
     }
   }
 }
@@ -337,7 +370,8 @@ absl::Time Journals::Tick(absl::Time now) {
   if (now < next_expiry_) return next_look_;
   next_expiry_ = now + kExpireRunsEvery;
   for (auto at = runs_.begin(); at != runs_.end();) {
-    if (const auto& [name, run] = *at++; run.expires <= now) Forget(name.second, name.first);
+    if (const auto& [name, run] = *at++; run.expires <= now && !owner_.IsQuarantined(name.second))
+      Forget(name.second, name.first);
   }
   return next_look_;
 }

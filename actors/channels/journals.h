@@ -47,6 +47,7 @@ class Journals {
    public:
     virtual const ClusterState& map() const = 0;
     virtual void MarkDirty() = 0;  // Asks for a batch.
+    virtual bool IsQuarantined(const ActorId& actor) const = 0;
     virtual void TickAt(absl::Time time) = 0;
     virtual size_t BytesWaitingFor(ShardId to) const = 0;
     // Returns the id of the letter, which does not run before the event loop goes on.
@@ -84,6 +85,8 @@ class Journals {
   void ForgetIfUndone(const ActorId& actor, Id128 run);  // If none of its steps has an effect.
   void NoteUndone(const ActorId& actor, Id128 run, Id128 step);  // The call has no effect any more.
   bool MayHaveCutRun(const ActorId& actor) const { return cut_.contains(actor); }  // By a failover.
+  // Returns true if a repeated run has yet to come to an open call to `callee`.
+  bool IsCatchingUp(const ActorId& actor, Id128 run, const ActorId& callee) const;
   bool Waits(const ActorId& caller, const ActorId& callee) const;  // May rarely err towards true.
 
   // What the actor's Resume() has heard, for a backup. Import() throws FAILED for malformed bytes.
@@ -114,7 +117,7 @@ class Journals {
     Payload params;
     ActorView caller, callee;
     HeldLetter* entry = nullptr;
-    bool repeats_time_out = false;    // A failover has cut short the run that had it.
+    bool cut = false;                 // By a failover, and the repeated run has not come to it yet.
     std::optional<size_t> unwritten;  // Its index in unwritten_.
   };
   struct Run {
@@ -145,7 +148,8 @@ class Journals {
   Step& Record(Runs::value_type& run, const StepKey& key, Ending outcome, Payload params);
   void Enlist(Step& step);
   void NoteChange(Step& step);
-  void TimeOut(absl::Time now, Wait&& wait);
+  bool Repeat(Step& step, Wait& wait);
+  void GiveUp(absl::Time now, Wait&& wait, bool lost);
   void Drop(Run& run, Step& step);
   void Begin(Wait&& wait);
   std::optional<kj::Exception> WhyNotSent(const Wait& wait, size_t steps) const;

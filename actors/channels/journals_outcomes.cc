@@ -72,7 +72,8 @@ void Journals::Hear(ActorView caller, ActorView callee, const StepNote& answer, 
     const bool fits = answer.outcome != Ending::kResults || run->HasRoomFor(params);
     const auto wait = IsFinal(answer) ? waits_.end() : waits_.find(answer.ask);
     // After a failover, a method must hear the same refusal. Resume() tries again by itself.
-    const bool refused = wait != waits_.end() && !wait->second.may_ask_again &&
+    const bool refused = !IsFinal(answer) &&
+                         (step->cut || (wait != waits_.end() && !wait->second.may_ask_again)) &&
                          answer.run != kRunOfResume && !answer.interrupted;
     StepNote& note = step->note;
     note.outcome = refused ? Ending::kError : fits ? answer.outcome : Ending::kGone;

@@ -45,7 +45,7 @@ struct StepNote {
   uint64_t checksum = 0;
   uint64_t lineage = 0;
   uint32_t timed_out = 0;  // Like `heard`, if the run has stopped waiting before the outcome came.
-  uint32_t unused = 0;
+  uint32_t lost = false;   // It has stopped because the called shard was lost.
 };
 
 inline bool IsFinal(const StepNote& note) {

@@ -102,6 +102,9 @@ class ShardChannels final : private Deliveries::Owner,
   void OnDone(HeldLetter& letter, const CallOutcome& outcome) override;
   const ClusterState& map() const override { return actors_.map(); }
   void MarkDirty() override;
+  bool IsQuarantined(const ActorId& actor) const override {
+    return actors_.quarantine().Concerns(actor);
+  }
   size_t BytesWaitingFor(ShardId to) const override { return outbox_.BytesFor(to); }
   Id128 PostTo(ShardId to, Letter letter, absl::Time deadline = absl::InfiniteFuture()) override;
   bool serves() const override { return shard_.epoch() == epoch(); }

@@ -1,0 +1,14 @@
+@0xd7c3a91f5be0429a;
+
+using Troupe = import "/troupe/actors/troupe.capnp";
+
+interface Player $Troupe.actor(state = "PlayerState") {
+  # Each method runs a script of the test (script_test.cc), and returns the state.
+  play @0 (script :Text) -> (text :Text);
+  back @1 (script :Text) -> (text :Text) $Troupe.reentrant;
+  read @2 (script :Text) -> (text :Text) $Troupe.readOnly;
+}
+
+struct PlayerState {
+  text @0 :Text;
+}

@@ -1,0 +1,264 @@
+// Tests that a failover does not change what methods do, however they call each other
+// (docs/channels.md C9 to C14). Each method is a script of words:
+//
+//   +x                   appends x to the actor's state
+//   sleep 10             milliseconds
+//   play B ( ... )       calls that method of the actor B with a script; likewise `back`, `read`
+//   tell B ( ... )
+//   start play B ( ... ) does not wait for the answer until `join`
+//   try play B ( ... )   goes on after an error, which it notes as "!"; likewise `try persist`
+//   within 10            the deadline of the next call
+//   refuse               fails with OVERLOADED, but only the first time
+#include <sstream>
+
+#include "cluster_fixture.h"
+#include "player.troupe.h"
+#include "seeds.h"
+#include "troupe/actors/names/shard_of.h"
+#include "troupe/membership/service/operator_call.h"
+
+namespace troupe {
+namespace {
+
+struct Playbook {
+  std::map<std::string, std::string> keys;  // By the names in scripts.
+  std::set<std::string> refused;
+};
+
+class PlayerActor final : public Player::Actor {
+ public:
+  explicit PlayerActor(Playbook& book) : book_(book) {}
+
+ private:
+  Task<std::string> Back(std::string script) override { return Play(script); }
+  Task<std::string> Read(std::string script) override { return Play(script); }
+  Task<std::string> Play(std::string script) override {
+    std::istringstream in(script);
+    std::vector<Task<void>> started;
+    for (std::string word; in >> word;) {
+      if (word[0] == '+') {
+        text_ += word.substr(1);
+      } else if (word == "start") {
+        started.push_back(Do(Next(in), in));
+      } else if (word == "join") {
+        for (auto& call : started) co_await call;
+        started.clear();
+      } else if (word == "try") {
+        auto tried = Settled(Do(Next(in), in));
+        const auto result = co_await tried;
+        if (!result.ok()) text_ += "!";
+      } else if (word == "refuse") {
+        if (book_.refused.insert(script).second) co_await Fail(Overloaded("not now"));
+      } else {
+        auto done = Do(word, in);
+        co_await done;
+      }
+    }
+    co_return text_;
+  }
+
+  Task<void> Do(std::string word, std::istream& in, absl::Duration limit = kDeadlineDefault) {
+    if (word == "persist") return context().Persisted();
+    const std::string argument = Next(in);
+    if (word == "sleep") return context().Sleep(absl::Milliseconds(std::stoi(argument)));
+    if (word == "within") return Do(Next(in), in, absl::Milliseconds(std::stoi(argument)));
+    const std::string script = InBrackets(in);
+    const auto to = context().Get<Player>(book_.keys.at(argument)).WithDeadline(limit);
+    if (word != "tell")
+      return (word == "play"   ? to.Play(script)
+              : word == "back" ? to.Back(script)
+                               : to.Read(script))
+          .AsPromise()
+          .ignoreResult();
+    context().Tell(to).Play(script);
+    return kj::Promise<void>(kj::READY_NOW);
+  }
+  static std::string Next(std::istream& in) { return *std::istream_iterator<std::string>(in); }
+  static std::string InBrackets(std::istream& in) {
+    std::string script, word = Next(in);
+    for (int depth = 1; in >> word && (depth += (word == "(") - (word == ")")) > 0;)
+      script += word + " ";
+    return script;
+  }
+
+  void Save(PlayerState::Builder out) const override { out.setText(text_.c_str()); }
+  void Load(PlayerState::Reader in) override { text_ = in.getText().cStr(); }
+
+  Playbook& book_;
+  std::string text_;
+};
+
+// The actors A to E are on different nodes, and Z shares no node with A.
+class ScriptTest : public ClusterFixture {
+ protected:
+  void SetUp() override {
+    registry_.Host<PlayerActor>([this] { return kj::heap<PlayerActor>(book_); });
+    Start({"a", "b", "c", "d", "e", "f", "g"}, {.seed = GetParam(), .config = {.shards = 64}});
+    std::set<std::string> taken;
+    for (const char* name : {"A", "B", "C", "D", "E"})
+      Place(name, [&] { return taken.insert(NodeOf(name)).second; });
+    Place("Z", [&] {
+      return std::ranges::none_of(CopiesOf("Z"),
+                                  [&](auto& node) { return CopiesOf("A").contains(node); });
+    });
+  }
+  void Place(const std::string& name, absl::FunctionRef<bool()> fits) {
+    do book_.keys[name] = std::to_string(++keys_);
+    while (!fits() && keys_ < 10'000);
+    ASSERT_TRUE(keys_ < 10'000 && StateOf(name).empty());
+  }
+  ActorId IdOf(const std::string& name) { return {capnp::typeId<Player>(), book_.keys.at(name)}; }
+  std::string NodeOf(const std::string& name) { return cluster_->PrimaryOf(IdOf(name)); }
+  std::set<std::string> CopiesOf(const std::string& name) {
+    const auto map = cluster_->NewestMap();
+    std::set<std::string> nodes;
+    for (CopyId copy : map->shards[ShardOf(IdOf(name), *map)].isr)
+      nodes.insert(map->FindBoot(copy)->name);
+    return nodes;
+  }
+  Player::Ref At(const std::string& name, int limit_ms = 60'000) {
+    return client_->Get<Player>(book_.keys.at(name)).WithDeadline(absl::Milliseconds(limit_ms));
+  }
+  std::string StateOf(const std::string& name) { return cluster_->Await(At(name).Read("")); }
+  void RunFor(int ms, Task<std::string> call) {
+    tasks_.add(kj::mv(call).AsPromise().ignoreResult().catch_([](kj::Exception&&) {}));
+    cluster_->Run(absl::Milliseconds(ms));
+  }
+  void LoseZ() {
+    const auto nodes = CopiesOf("Z");
+    for (const auto& node : nodes) cluster_->Kill(node, SimDiskAfter::kKeep);
+    for (const auto& node : nodes) cluster_->Restart(node);
+    cluster_->Run(absl::Seconds(8));
+  }
+  void Recover() {
+    cluster_->Await(AskNode(cluster_->world().machine("client").control(), cluster_->AddressOf("a"),
+                            "troupe", {OperatorRequest::Kind::kRecoverShards, {}},
+                            absl::Seconds(20)));
+    cluster_->Run(absl::Seconds(2));
+  }
+
+  // Adds what the script must append to `expected_`. Each callee is a new actor, so nothing races.
+  std::string RandomScript(Random& random, const std::string& self, const std::string& caller,
+                           int depth) {
+    std::string script;
+    for (uint64_t left = 2 + random.Below(3); left > 0; --left) {
+      const std::string word = std::to_string(++keys_);
+      absl::StrAppend(&script, "+", word, ", ", random.Chance(0.4) ? "sleep 60 " : "");
+      expected_[self] += word + ",";
+      if (depth == 0) continue;
+      book_.keys[word] = absl::StrCat("{", random.Below(4), "}", word);
+      if (random.Chance(0.5)) StateOf(word);  // Only an active actor can be called directly.
+      const std::string how = std::array{"play", "start play", "tell", "back"}[random.Below(4)];
+      const std::string inner = RandomScript(random, word, how == "play" ? self : "", depth - 1);
+      std::string call = absl::StrCat("read ", word, " ( ) ", how, " ", word, " ( ", inner, ") ");
+      if (how == "back" && !caller.empty()) call = absl::StrCat("back ", caller, " ( ", call, ") ");
+      script += call;
+    }
+    return script + "join ";
+  }
+
+  Playbook book_;
+  int keys_ = 0;
+  std::map<std::string, std::string> expected_;
+};
+
+TEST_P(ScriptTest, RandomMethodsDoTheSameThroughFailovers) {
+  Random random(GetParam());
+  for (int round = 0; round < 12 && !HasFailure(); ++round) {
+    const std::string script = RandomScript(random, "A", "", 3);
+    SCOPED_TRACE(script);
+    auto done = At("A").Play(script).AsPromise().ignoreResult().eagerlyEvaluate(nullptr);
+    cluster_->Run(absl::Milliseconds(random.Below(400)));
+    const std::string victim = NodeOf(
+        random.Chance(0.3) ? "A"
+                           : std::next(expected_.begin(), random.Below(expected_.size()))->first);
+    random.Chance(0.5) ? cluster_->Kill(victim) : cluster_->PowerOff(victim);
+    EXPECT_EQ(ErrorOf(kj::mv(done)), "no error");
+    cluster_->Run(absl::Seconds(4));
+    cluster_->Restart(victim);
+    ASSERT_TRUE(cluster_->AwaitStable());
+    for (const auto& [name, text] : expected_) EXPECT_EQ(StateOf(name), text) << name;
+    expected_ = {{"A", expected_["A"]}};
+    EXPECT_EQ(Logged(Letter::Kind::kStep), 0u);
+  }
+}
+
+TEST_P(ScriptTest, ACallbackWaitsUntilTheRepeatedMethodHasMadeItsCall) {
+  RunFor(500, At("A").Play("sleep 300 +1 play B ( sleep 220 back A ( +2 ) ) +3"));
+  cluster_->PowerOff(NodeOf("A"));
+  EXPECT_EQ(StateOf("A"), "123");
+}
+
+TEST_P(ScriptTest, AMethodKeepsItsOwnStepsWhileACallbackWaits) {
+  RunFor(1000,
+         At("A").Play(
+             "start play B ( back A ( sleep 300 ) ) sleep 100 play C ( +c ) join sleep 2000 +a"));
+  cluster_->Kill(NodeOf("A"));
+  EXPECT_EQ(StateOf("A"), "a");
+  EXPECT_EQ(StateOf("C"), "c");
+}
+
+TEST_P(ScriptTest, ACallbackThatIsAttemptedAgainMakesItsCallsOnce) {
+  RunFor(2000, At("E").Play("tell A ( play B ( back A ( play C ( +c ) refuse ) ) +a )"));
+  EXPECT_EQ(StateOf("A") + StateOf("C"), "ac");
+}
+
+TEST_P(ScriptTest, ACallbackCannotSaveOnADeposedPrimary) {
+  RunFor(200, At("A").Play("play B ( back A ( sleep 300 +1 try persist +2 try persist ) )"));
+  cluster_->Isolate(NodeOf("A"));
+  cluster_->Run(absl::Seconds(4));
+  cluster_->Heal();
+  ASSERT_TRUE(cluster_->AwaitStable());
+  EXPECT_EQ(StateOf("A"), "12");
+}
+
+TEST_P(ScriptTest, AMethodThatHasBegunEndsThoughItsDeadlinePassesBeforeTheFailover) {
+  RunFor(1200, At("A", 1000).Play("+debit play B ( +credit ) sleep 2000"));
+  cluster_->Kill(NodeOf("A"));
+  EXPECT_EQ(StateOf("A") + StateOf("B"), "debitcredit");
+}
+
+TEST_P(ScriptTest, AReadCallsNobodyWhileTheStateThatItSeesIsNotSafe) {
+  for (const auto& node : CopiesOf("A")) {
+    if (node != NodeOf("A")) cluster_->Cut(NodeOf("A"), node);
+  }
+  RunFor(0, At("A").Play("+x"));
+  RunFor(50, At("A").Read("play Z ( +x )"));
+  EXPECT_EQ(StateOf("Z"), "");
+}
+
+TEST_P(ScriptTest, ARefusedCallDoesNotRunBehindALaterOneAfterAFailover) {
+  RunFor(20, At("B").Play("sleep 3000"));
+  RunFor(1000, At("A").Play("start within 2500 play B ( +1 ) start play B ( +2 ) join"));
+  cluster_->Kill(NodeOf("A"));
+  cluster_->Run(absl::Seconds(4));
+  EXPECT_EQ(StateOf("B"), "2");
+}
+
+TEST_P(ScriptTest, ACallThatWasNotSentIsNotSentAfterAFailover) {
+  RunFor(500, At("A", 100).Play("sleep 200 try play B ( +b ) sleep 1000"));
+  cluster_->Kill(NodeOf("A"));
+  EXPECT_EQ(StateOf("A"), "!");
+  EXPECT_EQ(StateOf("B"), "");
+}
+
+TEST_P(ScriptTest, ARepeatedMethodHearsOfTheSameLostShard) {
+  RunFor(500, At("A").Play("try play Z ( +z sleep 3000 ) sleep 15000"));
+  LoseZ();
+  Recover();
+  cluster_->Kill(NodeOf("A"));
+  EXPECT_EQ(StateOf("A"), "!");
+  EXPECT_EQ(StateOf("Z"), "");
+}
+
+TEST_P(ScriptTest, CallsToALostShardDoNotPileUp) {
+  LoseZ();
+  for (int i = 0; i < 10; ++i)
+    RunFor(200, At("A").Play("within 100 play Z ( +" + std::string(100'000, 'z') + " )"));
+  EXPECT_EQ(Logged(Letter::Kind::kAsk), 1u);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, ScriptTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
+
+}  // namespace
+}  // namespace troupe
