@@ -166,13 +166,15 @@ void Settle(kj::PromiseFulfiller<Payload>& caller, CallOutcome&& outcome) {
 }
 
 void SendAnswer(FrameStream& stream, uint64_t number, CallOutcome&& outcome, uint64_t map_version) {
+  if (const auto* results = std::get_if<Payload>(&outcome)) {
+    thread_local SmallMessage header;  // Setting up a message costs more than sending it.
+    thread_local auto with_results = header.initRoot<wire::AnswerFrame>();
+    with_results.setNumber(number);
+    return stream.Send(wire::KIND_ANSWER, header, *results);
+  }
   SmallMessage message;
   auto answer = message.initRoot<wire::AnswerFrame>();
   answer.setNumber(number);
-  if (const auto* results = std::get_if<Payload>(&outcome)) {
-    answer.setResults();
-    return stream.Send(wire::KIND_ANSWER, message, *results);
-  }
   if (const auto* error = std::get_if<kj::Exception>(&outcome)) {
     EncodeFailure(*error, answer.initFailure());
   } else {

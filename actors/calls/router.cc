@@ -5,13 +5,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/part_method.h"
-#include "troupe/actors/calls/router_lane.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
-#include "troupe/rpc/small_message.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 namespace {
@@ -20,6 +19,7 @@ namespace {
 // reached, further calls get OVERLOADED.
 constexpr size_t kOutstandingMax = 1 << 16;
 constexpr size_t kOutstandingBytesMax = 256 << 20;
+constexpr absl::Duration kDeadlineCheck = absl::Milliseconds(20);
 
 }  // namespace
 
@@ -32,37 +32,15 @@ Router::Router(Host& host, LinkPool& links, Surroundings& surroundings, Boot sel
       id_(host.RandomId()),
       tasks_(host.log(), "routing task failed") {}
 
-Router::~Router() noexcept(false) = default;
-
-Router::Caller::Caller(Router& router) : router_(router) {}
-
 Router::Caller::~Caller() noexcept(false) {
-  auto end = [this](Outgoing& call) {
-    router_.Forget(call);
-    call.fulfiller->reject(
-        Disconnected(absl::StrCat("the caller of ", NameOf(call.header.actor, router_.map().get()),
-                                  " has ended, so it is not known whether the call took effect")));
-  };
   for (auto& [actor, lane] : lanes_) {
-    for (const uint64_t number : lane->sent) {
-      if (auto call = router_.in_flight_.extract(number)) end(*call.mapped());
+    const auto why = absl::StrCat("the caller of ", NameOf(actor, router_.map().get()),
+                                  " has ended, so it is not known whether the call took effect");
+    for (auto* calls : {&lane->sent, &lane->waiting}) {
+      while (!calls->empty()) router_.Complete(*calls->begin()->second, Disconnected(why));
     }
-    for (auto& [serial, call] : lane->waiting) end(*call);
     router_.stalled_.erase(lane->number);
-    router_.EndRest(*lane);
   }
-}
-
-bool Router::Caller::IsIdle(const ActorId& actor) const {
-  if (router_.outstanding() == 0) return true;
-  const auto lane = lanes_.find(actor);
-  return lane == lanes_.end() || lane->second->idle();
-}
-
-void Router::Caller::SweepIdleLanes() {
-  if (lanes_.size() < sweep_at_) return;
-  std::erase_if(lanes_, [](auto& entry) { return entry.second->idle() && !entry.second->pumping; });
-  sweep_at_ = 2 * lanes_.size() + 16;
 }
 
 kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, absl::Time deadline) {
@@ -70,26 +48,35 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, abs
     router_.NoteFailure(header, KJ_ASSERT_NONNULL(refusal));
     return kj::mv(KJ_ASSERT_NONNULL(refusal));
   }
-  SweepIdleLanes();
   if (IsPoolKey(header.actor.key)) header.actor.key = PoolKey(router_.next_pooled_++);
-  auto& lane = lanes_[header.actor];
-  if (!lane) lane = std::make_unique<Lane>(router_.next_lane_++, IsObserverKey(header.actor.key));
-  if (lane->to_observer && lane->in_flight + lane->waiting.size() >= kLaneWindow) {
+  const uint64_t serial = router_.next_serial_++;
+  const auto [place, is_new] = lanes_.try_emplace(header.actor);
+  if (is_new) place->second.reset(new Lane{{}, this, place, serial});
+  Lane& lane = *place->second;
+  const bool to_observer = IsObserverKey(header.actor.key);
+  if (to_observer && lane.sent.size() + lane.waiting.size() >= kLaneWindow) {
     return Overloaded(absl::StrCat(kLaneWindow, " calls of this caller to observer ",
                                    NameOf(header.actor, router_.map().get()),
                                    " are unanswered; call it later"));
   }
-  const uint64_t serial = router_.first_open_ + router_.has_ended_.size();
-  router_.has_ended_.push_back(false);
   // The client of an observer must not learn the id, with which it could call in this one's name.
-  if (auto* id = std::get_if<ClientCall>(&header.id); id && id->sequence == 0 && !lane->to_observer)
+  if (auto* id = std::get_if<ClientCall>(&header.id); id && id->sequence == 0 && !to_observer)
     *id = {router_.id_, serial};
-  auto call = kj::heap<Outgoing>(serial, *lane, std::move(header), std::move(params), deadline);
-  if (call->header.local_epoch != 0) call->shard = call->header.local_shard;
-  auto answer = router_.Open(*call);
-  lane->waiting.emplace_hint(lane->waiting.end(), serial, kj::mv(call));
-  if (!lane->stalled) router_.Pump(*lane);
-  return answer;
+  auto answer = kj::newPromiseAndFulfiller<Payload>();
+  Outgoing& call =
+      router_.open_.try_emplace(router_.open_.end(), serial, std::move(header), std::move(params))
+          ->second;
+  call.serial = serial;
+  call.lane = &lane;
+  call.started = router_.host_.clock().Now();
+  call.deadline = deadline;
+  call.fulfiller = kj::mv(answer.fulfiller);
+  router_.outstanding_bytes_ += call.params.size_bytes();
+  router_.first_deadline_ = std::min(router_.first_deadline_, deadline);
+  router_.WatchDeadlines();
+  lane.waiting.emplace_hint(lane.waiting.end(), serial, &call);
+  if (!lane.stalled) router_.Pump(lane);
+  return kj::mv(answer.promise);
 }
 
 kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params,
@@ -124,68 +111,6 @@ bool Router::nearly_full() const {
          outstanding_bytes_ >= kOutstandingBytesMax / 4 * 3;
 }
 
-// Adds a call to the lists of open calls. Returns the promise for its answer.
-kj::Promise<Payload> Router::Open(Outgoing& call) {
-  auto paf = kj::newPromiseAndFulfiller<Payload>();
-  call.fulfiller = kj::mv(paf.fulfiller);
-  call.started = host_.clock().Now();
-  deadlines_.emplace_hint(deadlines_.end(), std::pair(call.deadline, call.serial), &call);
-  outstanding_bytes_ += call.params.size_bytes();
-  WatchDeadlines();
-  return kj::mv(paf.promise);
-}
-
-// Prepares a call for being sent, or sent again: gives it a new number, counts the attempt, and
-// updates its header.
-void Router::Number(Outgoing& call) {
-  call.number = next_number_++;
-  ++call.attempts;
-  if (!call.shard || !IsOrdered(call.header)) return;
-  Sending& sending = call.header.sending;
-  sending = {id_, call.number, call.serial, call.lane->number, 0, first_open_};
-  const auto& sent = call.lane->sent;
-  for (auto at = sent.rbegin();
-       call.lane->in_flight > 0 && at != sent.rend() && sending.previous == 0; ++at) {
-    if (const auto open = in_flight_.find(*at); open != in_flight_.end())
-      sending.previous = open->second->header.sending.sequence;
-  }
-  const auto unreported = unreported_.find(*call.shard);
-  if (unreported == unreported_.end()) return;
-  for (auto& ended = unreported->second; !ended.empty() && sending.ended.size() < kEndedCallsMax;
-       ended.pop_back()) {
-    if (ended.back() >= first_open_) sending.ended.push_back(ended.back());
-  }
-}
-
-Router::Outgoing& Router::AddInFlight(kj::Own<Outgoing> call) {
-  Lane& lane = *call->lane;
-  if (lane.in_flight++ == 0) lane.sent.clear();
-  if (lane.sent.size() >= 2 * kLaneWindow) {
-    std::erase_if(lane.sent, [this](uint64_t number) { return !in_flight_.contains(number); });
-  }
-  lane.sent.push_back(call->number);
-  return *(in_flight_[lane.sent.back()] = kj::mv(call));
-}
-
-void Router::DispatchHere(const Outgoing& call) {
-  surroundings_.DispatchHere(kj::heap<InboundCall>(
-      call.header, call.params, call.deadline, [this, number = call.number](CallOutcome&& outcome) {
-        OnOutcome(number, std::move(outcome));
-      }));
-}
-
-void Router::Transmit(kj::Own<Outgoing> owned, Place place, const std::string& node) {
-  Number(*owned);
-  Outgoing& call = AddInFlight(kj::mv(owned));
-  call.node = node;
-  if (place == Place::kHere) return DispatchHere(call);
-  SmallMessage message;
-  EncodeCall(call.number, call.header, call.deadline - host_.clock().Now(),
-             message.initRoot<wire::CallFrame>());
-  call.boot = map()->FindNode(node)->boot;
-  links_.Find(node)->stream().Send(wire::KIND_CALL, message, call.params);
-}
-
 void Router::OnAnswer(kj::Own<Frame> frame) {
   const uint64_t number = frame->header<wire::AnswerFrame>().getNumber();
   OnOutcome(number, ReadAnswer(kj::mv(frame)));
@@ -194,54 +119,82 @@ void Router::OnAnswer(kj::Own<Frame> frame) {
 void Router::OnOutcome(uint64_t number, CallOutcome&& outcome) {
   auto it = in_flight_.find(number);
   if (it == in_flight_.end()) return;  // The call has ended, or was sent again.
-  auto call = kj::mv(it->second);
-  in_flight_.erase(it);
-  auto& lane = *call->lane;
-  --lane.in_flight;
-  if (auto* moved = std::get_if<Moved>(&outcome)) {
-    if (map() && moved->map_version > map()->version) surroundings_.NeedNewerMap(map()->version);
-    if (moved->come_back_in > absl::ZeroDuration()) Rest(lane, moved->come_back_in);
-    Retract(kj::mv(call), std::move(moved->text));
-    return;
-  }
-  AddTrouble(*call, outcome);
-  Complete(kj::mv(call), std::move(outcome));
-  GoOn(lane);
+  Outgoing& call = *it->second;
+  Lane& lane = *call.lane;
+  // This error does not say why the call took so long. Others say whether it has taken effect.
+  if (const auto* late = std::get_if<kj::Exception>(&outcome);
+      late && !call.trouble.empty() && ErrorCodeOf(*late) == ErrorCode::kArrivedLate)
+    return End(call, Overloaded(absl::StrCat(Words(*late), "; before that: ", call.trouble),
+                                ErrorCode::kArrivedLate));
+  auto* const moved = std::get_if<Moved>(&outcome);
+  if (moved == nullptr) return End(call, std::move(outcome));
+
+  if (map() && moved->map_version > map()->version) surroundings_.NeedNewerMap(map()->version);
+  if (moved->come_back_in > absl::ZeroDuration() && !lane.rests_until)
+    lane.rests_until = host_.clock().Now() + moved->come_back_in;
+  Stall(lane);
+  if (!call.fulfiller->isWaiting()) return End(call, Disconnected("cancelled"));
+  in_flight_.erase(std::exchange(call.number, 0));
+  call.trouble = std::move(moved->text);
+  lane.waiting.insert(lane.sent.extract(call.serial));
 }
 
-// If the last attempt of a call arrived after the deadline (Worker::Deliver), its error does not
-// say why the call took so long. In this case, adds the reason why an earlier attempt was refused.
-// Other errors stay as they are, because their texts say whether the call has taken effect.
-void Router::AddTrouble(const Outgoing& call, CallOutcome& outcome) {
-  const auto* error = std::get_if<kj::Exception>(&outcome);
-  if (error == nullptr || call.trouble.empty() || ErrorCodeOf(*error) != ErrorCode::kArrivedLate)
-    return;
-  outcome.emplace<kj::Exception>(Overloaded(
-      absl::StrCat(Words(*error), "; before that: ", call.trouble), ErrorCode::kArrivedLate));
-}
-
-// Removes a call that has ended from the lists of open calls.
-void Router::Forget(const Outgoing& call) {
-  deadlines_.erase({call.deadline, call.serial});
+// Destroys the call.
+void Router::Complete(Outgoing& call, CallOutcome&& outcome) {
+  const auto owned = open_.extract(call.serial);
+  Lane& lane = *call.lane;
+  (in_flight_.erase(call.number) > 0 ? lane.sent : lane.waiting).erase(call.serial);
   outstanding_bytes_ -= call.params.size_bytes();
-  NoteEnd(call);
-}
-
-// The next call to the same shard lets that drop the stored answer (C7).
-void Router::NoteEnd(const Outgoing& call) {
-  has_ended_[call.serial - first_open_] = true;
-  for (; !has_ended_.empty() && has_ended_.front(); ++first_open_) has_ended_.pop_front();
-  // By this answer, the shard sees that an earlier call which comes again was overtaken (C8).
-  if (const auto& back = call.lane->waiting; !back.empty() && back.begin()->first < call.serial)
-    return;
-  if (call.serial > first_open_ && call.header.sending.sequence != 0)
+  // The next call to the same shard lets that drop the stored answer (C7). But it needs the answer
+  // to see that an earlier call which comes again was overtaken (C8).
+  const auto has_earlier = [&call](const auto& calls) {
+    return !calls.empty() && calls.begin()->first < call.serial;
+  };
+  if (call.header.sending.sequence != 0 && has_earlier(open_) && !has_earlier(lane.waiting))
     unreported_[*call.shard].push_back(call.serial);
+  if (const auto* error = std::get_if<kj::Exception>(&outcome)) NoteFailure(call.header, *error);
+  Settle(*call.fulfiller, std::move(outcome));
 }
 
-void Router::Complete(kj::Own<Outgoing> call, CallOutcome&& outcome) {
-  Forget(*call);
-  if (const auto* error = std::get_if<kj::Exception>(&outcome)) NoteFailure(call->header, *error);
-  Settle(*call->fulfiller, std::move(outcome));
+void Router::End(Outgoing& call, CallOutcome&& outcome) {
+  Lane& lane = *call.lane;
+  Complete(call, std::move(outcome));
+  Pump(lane);
+}
+
+// `act` may begin and end any calls.
+void Router::ForEach(Matches matches, absl::FunctionRef<void(Outgoing&)> act) {
+  std::vector<uint64_t> serials;
+  for (const auto& [serial, call] : open_) {
+    if (matches(call)) serials.push_back(serial);
+  }
+  for (const uint64_t serial : serials) {
+    if (const auto at = open_.find(serial); at != open_.end()) act(at->second);
+  }
+}
+
+void Router::WatchDeadlines() {
+  if (std::exchange(watching_deadlines_, true)) return;
+  tasks_.add(host_.timer().afterDelay(ToKj(kDeadlineCheck)).then([this] {
+    watching_deadlines_ = false;
+    if (!open_.empty()) WatchDeadlines();
+    if (const absl::Time now = host_.clock().Now(); now >= first_deadline_) Expire(now);
+  }));
+}
+
+void Router::Expire(absl::Time now) {
+  const auto end = [&](Outgoing& call) {
+    const std::string where = call.number == 0          ? "not sent"
+                              : call.lane->node.empty() ? "waiting at this node"
+                                                        : "sent to node " + call.lane->node;
+    End(call, NoAnswer(call.header, map().get(), now - call.started,
+                       absl::StrCat(where, ", attempt ", call.attempts,
+                                    call.trouble.empty() ? "" : "; ", call.trouble)));
+  };
+  ForEach([now](const Outgoing& call) { return call.deadline <= now; }, end);
+  first_deadline_ = absl::InfiniteFuture();
+  for (const auto& [serial, call] : open_)
+    first_deadline_ = std::min(first_deadline_, call.deadline);
 }
 
 // Reports a told call that is not made again (P6.6). Observers are left out, because they may miss
@@ -263,15 +216,16 @@ void Router::OnMap(SharedMap map) {
         const ClusterState& newest = *routes_.map();
         const auto& actor = call.header.actor;
         // A call that has stayed on this node may wait for a worker that is blocked (P8.3).
-        const bool here = call.node.empty();
-        if (here && (call.header.local_epoch != 0 || call.lane->to_observer)) return false;
-        const auto* node = here ? newest.FindBoot(routes_.self()) : newest.FindNode(call.node);
+        const bool here = call.lane->node.empty();
+        if (here && (call.header.local_epoch != 0 || IsObserverKey(actor.key))) return false;
+        const auto* node =
+            here ? newest.FindBoot(routes_.self()) : newest.FindNode(call.lane->node);
         // The process to which the call was sent has ended: the node is not in the map any more, or
         // has a new process. Do not wait for the end of the link, which may not be reported (P1.6).
         if (node == nullptr) return !here;
-        if (!here && node->boot != call.boot) return true;
+        if (!here && node->boot != call.lane->boot) return true;
         const bool gone = node->state == NodeState::kFenced || node->state == NodeState::kLeft;
-        return gone && (call.lane->to_observer || IsPoolKey(actor.key) ||
+        return gone && (IsObserverKey(actor.key) || IsPoolKey(actor.key) ||
                         newest.shards[ShardOf(actor, newest)].primary != node->boot);
       },
       "the node was given up by the cluster");
@@ -280,45 +234,29 @@ void Router::OnMap(SharedMap map) {
 
 void Router::ForgetMap(const std::string& why) {
   routes_.SetMap(nullptr);
-  std::vector<std::pair<absl::Time, uint64_t>> sent;
-  for (auto& [due, call] : deadlines_) {
-    if (!call->node.empty()) sent.push_back(due);
-  }
-  for (const auto& due : sent) {
-    if (auto it = deadlines_.find(due); it != deadlines_.end()) End(*it->second, Disconnected(why));
-  }
+  ForEach([](const Outgoing& call) { return call.attempts > 0 && !call.lane->node.empty(); },
+          [&](Outgoing& call) { End(call, Disconnected(why)); });
 }
 
 void Router::RefuseCalls(const std::string& why) {
   refusal_ = why;
-  while (!deadlines_.empty()) End(*deadlines_.begin()->second, Failed(why));
+  ForEach([](const Outgoing&) { return true; }, [&](Outgoing& call) { End(call, Failed(why)); });
 }
 
-void Router::RetractWhere(kj::Function<bool(const Outgoing&)> matches, const std::string& why) {
-  std::vector<uint64_t> numbers;
-  for (auto& [number, call] : in_flight_) {
-    if (matches(*call)) numbers.push_back(number);
-  }
-  std::sort(numbers.begin(), numbers.end());
-  for (uint64_t number : numbers) {
-    auto it = in_flight_.find(number);
-    if (it == in_flight_.end()) continue;
-    const auto& call = *it->second;
-    if (call.lane->to_observer) {  // The call may have run, so it is not sent again (P6.14).
-      OnOutcome(number, Disconnected(absl::StrCat("the call to observer ",
-                                                  NameOf(call.header.actor, map().get()),
-                                                  " may not have reached it: ", why)));
-    } else {
-      it->second->may_have_run = true;
-      OnOutcome(number, Moved{0, why});
-    }
-  }
+void Router::RetractWhere(Matches matches, const std::string& why) {
+  const auto retract = [&](Outgoing& call) {
+    call.may_have_run = true;
+    if (!IsObserverKey(call.header.actor.key)) return OnOutcome(call.number, Moved{0, why});
+    // It must not run twice (P6.14).
+    End(call,
+        Disconnected(absl::StrCat("the call to observer ", NameOf(call.header.actor, map().get()),
+                                  " may not have reached it: ", why)));
+  };
+  ForEach([&](const Outgoing& call) { return call.number != 0 && matches(call); }, retract);
 }
-
-void Router::OnLinkUp(const std::string&) { PumpStalled(); }
 
 void Router::OnLinkDown(const std::string& node, const std::string& detail) {
-  RetractWhere([&node](const Outgoing& call) { return call.node == node; },
+  RetractWhere([&node](const Outgoing& call) { return call.lane->node == node; },
                absl::StrCat("the connection to node ", node, " broke: ", detail));
 }
 

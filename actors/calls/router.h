@@ -9,7 +9,6 @@
 // node.
 #pragma once
 
-#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -19,6 +18,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "kj/async.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/call_routes.h"
@@ -31,22 +31,21 @@
 namespace troupe {
 
 class Router {
+  struct Lane;
+
  public:
   using Surroundings = RouterSurroundings;
 
   // `self` is the boot number of this process (a node gets a new one at each start), or 0 for a
   // client. All objects passed by reference must outlive the Router.
   Router(Host& host, LinkPool& links, Surroundings& surroundings, Boot self);
-  ~Router() noexcept(false);
   KJ_DISALLOW_COPY(Router);
-
-  class Lane;
 
   // One caller, such as an actor object or a client. The calls of a Caller to one actor stay in
   // order. When the Caller is destroyed, its unanswered calls fail.
   class Caller {
    public:
-    explicit Caller(Router& router);
+    explicit Caller(Router& router) : router_(router) {}
     ~Caller() noexcept(false);
     KJ_DISALLOW_COPY(Caller);
 
@@ -55,14 +54,12 @@ class Router {
     // Likewise for a client, whose `metadata` and `fail_fast` count beside those in `options`.
     kj::Promise<Payload> Call(CallHeader header, Payload params, const CallOptions& options,
                               const CallMetadata& metadata = {}, bool fail_fast = false);
-    bool IsIdle(const ActorId& actor) const;  // True if no call to `actor` is unanswered.
+    bool IsIdle(const ActorId& actor) const { return !lanes_.contains(actor); }
 
    private:
     friend class Router;
-    void SweepIdleLanes();
     Router& router_;
-    RecycledMap<ActorId, std::unique_ptr<Lane>> lanes_;
-    size_t sweep_at_ = 0;
+    RecycledMap<ActorId, std::unique_ptr<Lane>> lanes_;  // Each has an open call.
   };
 
   void OnMap(SharedMap map);
@@ -74,48 +71,67 @@ class Router {
   // FAILED and the message `why`.
   void RefuseCalls(const std::string& why);
   const std::string& refusal() const { return refusal_; }  // Empty if calls are not refused.
-  void OnLinkUp(const std::string& node);
+  void OnLinkUp(const std::string&) { PumpStalled(); }
   void OnLinkDown(const std::string& node, const std::string& detail);
   void OnAnswer(kj::Own<Frame> frame);
 
   const SharedMap& map() const { return routes_.map(); }
-  size_t outstanding() const { return deadlines_.size(); }
+  size_t outstanding() const { return open_.size(); }
   size_t outstanding_bytes() const { return outstanding_bytes_; }  // Of their parameters.
   // Returns true if three quarters of the room for unanswered calls are in use. Calls that can wait
   // should then leave the rest to those that cannot.
   bool nearly_full() const;
 
  private:
-  struct Outgoing;
-  using Place = CallRoutes::Place;
+  static constexpr size_t kLaneWindow = 256;  // Calls in flight per lane. Further calls wait.
 
+  struct Outgoing {
+    Outgoing(CallHeader&& header, Payload params)
+        : header(std::move(header)), params(std::move(params)) {}
+
+    CallHeader header;
+    Payload params;
+    uint64_t serial = 0;
+    uint64_t number = 0;  // Changes each time the call is sent. 0 unless it is in flight.
+    Lane* lane = nullptr;
+    absl::Time started, deadline;
+    kj::Own<kj::PromiseFulfiller<Payload>> fulfiller;
+    std::optional<ShardId> shard;  // To which it was sent.
+    uint64_t lineage = 0;          // Of that shard.
+    bool may_have_run = false;     // A sending has got no answer.
+    int attempts = 0;
+    std::string trouble;  // For error texts: why the call is not answered yet.
+  };
+  struct Lane : Recycled {
+    Caller* caller;
+    decltype(Caller::lanes_)::iterator place;
+    uint64_t number;
+    RecycledMap<uint64_t, Outgoing*> sent = {}, waiting = {};  // By serial.
+    std::string node = {};  // To which the calls were sent. Empty for this one.
+    Boot boot = 0;          // Of its process.
+    bool stalled = false;   // A call has come back, so the others must come back, too.
+    bool pumping = false;
+    std::optional<absl::Time> rests_until = {};  // An overloaded worker has asked for this pause.
+  };
+  using Matches = absl::FunctionRef<bool(const Outgoing&)>;
+
+  // ---- router.cc: how calls begin and end
   kj::Maybe<kj::Exception> Refuse(const CallHeader& header, const Payload& params) const;
-  kj::Promise<Payload> Open(Outgoing& call);
-  void Number(Outgoing& call);
-  Outgoing& AddInFlight(kj::Own<Outgoing> call);
-  void DispatchHere(const Outgoing& call);
-  void GoOn(Lane& lane);
-  void Pump(Lane& lane);
-  void SendWaiting(Lane& lane);
-  bool MayBeginAnew(const Outgoing& call, Place place) const;
-  void Transmit(kj::Own<Outgoing> call, Place place, const std::string& node);
   void OnOutcome(uint64_t number, CallOutcome&& outcome);
-  void Retract(kj::Own<Outgoing> call, std::string why);
-  void RetractWhere(kj::Function<bool(const Outgoing&)> matches, const std::string& why);
-  void Stall(Lane& lane);
-  void Rest(Lane& lane, absl::Duration time);
-  void EndRest(Lane& lane);
-  void Forget(const Outgoing& call);
-  void NoteEnd(const Outgoing& call);
-  static void AddTrouble(const Outgoing& call, CallOutcome& outcome);
-  void Complete(kj::Own<Outgoing> call, CallOutcome&& outcome);
+  void Complete(Outgoing& call, CallOutcome&& outcome);
+  void End(Outgoing& call, CallOutcome&& outcome);  // Also lets its lane go on.
   void NoteFailure(const CallHeader& header, const kj::Exception& error);
-  void End(Outgoing& call, kj::Exception&& error);
-  void PumpStalled();
-  void RetryLater(size_t lanes = 0);
+  void ForEach(Matches matches, absl::FunctionRef<void(Outgoing&)> act);
+  void RetractWhere(Matches matches, const std::string& why);
   void WatchDeadlines();
-  void Expire();
-  std::string Explain(const Outgoing& call) const;
+  void Expire(absl::Time now);
+  // ---- router_sending.cc
+  void Pump(Lane& lane);
+  bool SendNext(Lane& lane);
+  void Transmit(Outgoing& call, Link* link);
+  void Stall(Lane& lane);
+  size_t PumpStalled();
+  void RetryLater(size_t lanes);
 
   Host& host_;
   LinkPool& links_;
@@ -123,21 +139,17 @@ class Router {
   CallRoutes routes_;
   std::string refusal_;
   uint64_t next_number_ = 1;
-  uint64_t next_lane_ = 1;
+  uint64_t next_serial_ = 1;
   // Number of the next call to a pool. Starts at random, so that clients begin at different nodes.
   uint64_t next_pooled_;
   const Id128 id_;
-  uint64_t first_open_ = 1;
-  std::deque<bool> has_ended_;  // For each serial from first_open_ on.
   // The calls that have ended before an older one, and of which their shards know nothing yet.
   absl::flat_hash_map<ShardId, std::vector<uint64_t>> unreported_;
-  absl::flat_hash_map<uint64_t, kj::Own<Outgoing>> in_flight_;         // Calls that were sent, by
-                                                                       // Outgoing::number.
-  RecycledMap<std::pair<absl::Time, uint64_t>, Outgoing*> deadlines_;  // All open calls, by
-                                                                       // deadline and serial.
-  size_t outstanding_bytes_ = 0;       // Size of the parameters of all open calls.
-  std::map<uint64_t, Lane*> stalled_;  // Lanes to try again, by number.
-  std::map<std::pair<absl::Time, uint64_t>, Lane*> resting_;  // By rests_until and number.
+  RecycledMap<uint64_t, Outgoing> open_;                // By serial.
+  absl::flat_hash_map<uint64_t, Outgoing*> in_flight_;  // By number.
+  absl::Time first_deadline_ = absl::InfiniteFuture();  // No open call has an earlier one.
+  size_t outstanding_bytes_ = 0;                        // Size of the parameters of all open calls.
+  std::map<uint64_t, Lane*> stalled_;                   // Lanes to try again, by number.
   bool retrying_ = false;
   bool watching_deadlines_ = false;
   Tasks tasks_;
