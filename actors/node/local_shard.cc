@@ -202,7 +202,7 @@ void LocalShard::Do(absl::FunctionRef<void(ReplicaEffects&)> step) {
   step(effects);
   if (answers_.leads) ForgetDeadline();  // Other copies have none.
   for (const auto& write : effects.write) ToDisk(write);
-  for (auto& out : effects.send) worker_.SendTo(out.to, std::move(out.message));
+  for (auto& out : effects.send) worker_.SendTo(out.to, out.message);
   for (auto& command : effects.propose) worker_.Propose(std::move(command));
   for (CopyId copy : effects.set_back) OnSetBack(copy);
   if (effects.confirm_read) worker_.ConfirmRead(shard_, *effects.confirm_read);

@@ -34,7 +34,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   // What a copy can ask of its worker. The worker outlives the copy.
   class Worker : public ActivationWorker, public ShardDisk::Worker, public ShardChannels::Worker {
    public:
-    virtual void SendTo(CopyId copy, ReplicaMessage&& message) = 0;
+    virtual void SendTo(CopyId copy, const ReplicaMessage& message) = 0;
     // Sends a command that changes the cluster map to the coordinator. The ShardReplica repeats the
     // command until the cluster map shows the result.
     virtual void Propose(Command command) = 0;

@@ -5,9 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/replication/actor_store.h"
-#include "troupe/actors/replication/replica_codec.h"
 #include "troupe/actors/state/replica_mutations.h"
-#include "troupe/rpc/small_message.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/work.h"
 
@@ -15,7 +13,7 @@ namespace troupe {
 namespace {
 
 constexpr size_t kReplicaFrameBytes = 4 << 20;
-constexpr size_t kFirstSegmentBytesMax = 64 << 10;  // Of the message that a frame is encoded in.
+constexpr size_t kKeptQueueBytesMax = 64 << 10;
 // The size of a frame with snapshots for learners. Only one such frame at a time is under way to a
 // node. The event loops of both nodes need less than a millisecond for this frame, and can send
 // batches, calls and heartbeats before the next one.
@@ -26,19 +24,6 @@ constexpr int kPauses = 2;
 // This bit in a frame's number marks the frame as a worker's heartbeat. The other bits hold the
 // time of sending, in nanoseconds. The answer to the heartbeat carries the same number.
 constexpr uint64_t kHeartbeatBit = uint64_t{1} << 63;
-
-size_t BytesOf(const ReplicaMessage& message) {
-  size_t bytes = 128;
-  if (const auto* batch = std::get_if<Batch>(&message.body)) bytes += batch->updates.bytes().size();
-  if (const auto* snapshot = std::get_if<Snapshot>(&message.body))
-    bytes += snapshot->updates.bytes().size();
-  if (const auto* report = std::get_if<Report>(&message.body)) {
-    for (const auto& entry : report->entries) bytes += 64 + entry.actor.key.size();
-  }
-  return bytes;
-}
-
-bool IsBatch(const ReplicaMessage& message) { return std::holds_alternative<Batch>(message.body); }
 
 void Write(const HealthReport& report, wire::ReplicaFrame::Builder out) {
   out.setWriteMicros(static_cast<uint32_t>(
@@ -183,18 +168,25 @@ void ReplicaTraffic::Touch(ShardId shard) {
   end_turn_.RequestLast();
 }
 
-void ReplicaTraffic::SendTo(CopyId copy, ReplicaMessage&& message) {
-  if (copy == replying_to_ && message.primary == copy) {
-    replies_.push_back(std::move(message));
-    return;
-  }
+void ReplicaTraffic::SendTo(CopyId copy, const ReplicaMessage& message) {
+  if (replying_on_ != nullptr && replying_on_->peer().boot == copy && message.primary == copy)
+    return Append([this] { return replying_on_; }, message, replies_);
   for (auto& [node, peer] : peers_) {
     if (peer.copy != copy) continue;
-    peer.queue_has_batch |= IsBatch(message);
-    peer.queue.push_back(std::move(message));
-    if (!collecting_) Touch(peer.queue.back().shard);
+    peer.queue_has_batch |= std::holds_alternative<Batch>(message.body);
+    Append([this, &node = node] { return links_.Find(node); }, message, peer.queue);
+    if (!collecting_) Touch(message.shard);
     return;
   }
+}
+
+// If the messages need several frames, the acknowledgement of the last one covers them all.
+void ReplicaTraffic::Append(absl::FunctionRef<Link*()> link, const ReplicaMessage& message,
+                            std::string& queue) {
+  const size_t before = queue.size();
+  message.AppendTo(queue);
+  if (before == 0 || queue.size() <= kReplicaFrameBytes) return;
+  link() == nullptr ? queue.clear() : SendFrame(*link(), queue, before, 0);
 }
 
 // Called at the end of a turn of the event loop. Makes batches for the nodes that are ready for
@@ -231,29 +223,24 @@ void ReplicaTraffic::EndTurn() {
 }
 
 void ReplicaTraffic::SendSnapshots(absl::Time now, const std::string& node, Peer& peer) {
-  size_t bytes = 0;
   for (ShardId shard : unsent_.list()) {
     auto* shard_copy = copies_.Find(shard);
     if (shard_copy == nullptr || !shard_copy->replica().HasUnsentSnapshot(peer.copy)) continue;
-    const size_t before = peer.queue.size();
-    shard_copy->CollectSnapshotFor(now, peer.copy, kSnapshotFrameBytes - bytes);
-    for (size_t i = before; i < peer.queue.size(); ++i) bytes += BytesOf(peer.queue[i]);
-    if (bytes >= kSnapshotFrameBytes) break;
+    shard_copy->CollectSnapshotFor(now, peer.copy, kSnapshotFrameBytes - peer.queue.size());
+    if (peer.queue.size() >= kSnapshotFrameBytes) break;
   }
   if (peer.queue.empty()) return;
-  KJ_DEFER(peer.queue.clear());
   peer.snapshots_in_flight = peer.next_number++;
   peer.snapshots_sent = now;
-  SendFrame(*links_.Find(node), peer.queue, peer.snapshots_in_flight, 0);
+  SendFrame(*links_.Find(node), peer.queue, peer.queue.size(), peer.snapshots_in_flight);
 }
 
 void ReplicaTraffic::Flush(const std::string& node, Peer& peer) {
   const bool heartbeat = std::exchange(peer.heartbeat_due, false);
   if (peer.queue.empty() && !heartbeat) return;
-  KJ_DEFER(peer.queue.clear());
   const bool has_batch = std::exchange(peer.queue_has_batch, false);
   auto* link = links_.Find(node);
-  if (link == nullptr) return;  // The copies send these messages again on a new link.
+  if (link == nullptr) return peer.queue.clear();  // The copies send these again on a new link.
   uint64_t number = 0;
   if (has_batch) {
     number = peer.in_flight = peer.next_number++;
@@ -261,47 +248,31 @@ void ReplicaTraffic::Flush(const std::string& node, Peer& peer) {
   } else if (heartbeat) {
     number = kHeartbeatBit | static_cast<uint64_t>(absl::ToUnixNanos(self_.Now()));
   }
-  SendFrame(*link, peer.queue, number, 0);
+  SendFrame(*link, peer.queue, peer.queue.size(), number);
 }
 
-void ReplicaTraffic::SendFrame(Link& link, std::vector<ReplicaMessage>& messages, uint64_t number,
+// Sends the first `bytes` of the queue, and removes them.
+void ReplicaTraffic::SendFrame(Link& link, std::string& queue, size_t bytes, uint64_t number,
                                uint64_t acknowledges) {
-  const HealthReport report = copies_.health().ReportFor(link.peer().boot);
-  // If the messages need several frames, only the last frame has the `number` that the other node
-  // acknowledges. This acknowledgement covers all these frames.
-  for (size_t begin = 0; begin < messages.size() || begin == 0;) {
-    size_t end = begin, bytes = 0;
-    while (end < messages.size()) {
-      bytes += BytesOf(messages[end]);
-      if (end > begin && bytes > kReplicaFrameBytes) break;
-      ++end;
-    }
-    const bool last = end == messages.size();
-    SmallMessage message(
-        static_cast<unsigned>(std::min(bytes, kFirstSegmentBytesMax) / sizeof(capnp::word) + 32));
-    auto frame = message.initRoot<wire::ReplicaFrame>();
-    frame.setNumber(last ? number : 0);
-    frame.setAcknowledges(last ? acknowledges : 0);
-    frame.setNoRoom(copies_.no_room());
-    Write(report, frame);
-    frame.setMemory(static_cast<uint8_t>(self_.memory.level()));
-    auto list = frame.initMessages(static_cast<unsigned>(end - begin));
-    Spend(self_.host.clock(), Work::kState, bytes);
-    for (size_t i = begin; i < end; ++i) {
-      Encode(messages[i], list[static_cast<unsigned>(i - begin)]);
-    }
-    link.stream().Send(wire::KIND_REPLICA, message);
-    if (last) return;
-    begin = end;
-  }
+  frame_.setNumber(number);
+  frame_.setAcknowledges(acknowledges);
+  frame_.setNoRoom(copies_.no_room());
+  Write(copies_.health().ReportFor(link.peer().boot), frame_);
+  frame_.setMemory(static_cast<uint8_t>(self_.memory.level()));
+  Spend(self_.host.clock(), Work::kState, bytes);
+  link.stream().Send(wire::KIND_REPLICA, header_,
+                     kj::arrayPtr(reinterpret_cast<const capnp::word*>(queue.data()),
+                                  bytes / sizeof(capnp::word)));
+  queue.erase(0, bytes);
+  if (queue.empty() && queue.capacity() > kKeptQueueBytesMax) queue.shrink_to_fit();
 }
 
 // ---- Messages that this node receives
 
 void ReplicaTraffic::OnFrame(Link& link, CopyId from, Frame& frame, bool answer) {
   auto in = frame.header<wire::ReplicaFrame>();
-  replying_to_ = answer ? from : 0;
-  KJ_DEFER(replies_.clear(); replying_to_ = 0);  // Runs even if a malformed message throws.
+  replying_on_ = answer ? &link : nullptr;
+  KJ_DEFER(replies_.clear(); replying_on_ = nullptr);  // Runs even if a malformed message throws.
   HandleMessages(frame, from);
   for (auto& [node, peer] : peers_) {
     if (peer.copy != from) continue;
@@ -311,7 +282,7 @@ void ReplicaTraffic::OnFrame(Link& link, CopyId from, Frame& frame, bool answer)
     if (!answer) OnAnswer(now, peer, frame);
   }
   const bool expected = !replies_.empty() || in.getNumber() != 0;
-  if (answer && expected) SendFrame(link, replies_, 0, in.getNumber());
+  if (answer && expected) SendFrame(link, replies_, replies_.size(), 0, in.getNumber());
 }
 
 // Handles the header of a frame that has come on a link which this worker has opened.
@@ -340,22 +311,19 @@ void ReplicaTraffic::OnAnswer(absl::Time now, Peer& peer, Frame& frame) {
 // Passes each message of the frame to this worker's copy of the message's shard.
 void ReplicaTraffic::HandleMessages(Frame& frame, CopyId from) {
   const absl::Time arrived = self_.Now();
-  for (auto encoded : frame.header<wire::ReplicaFrame>().getMessages()) {
-    auto message = DecodeReplicaMessage(encoded);
-    if (!message.ok()) {
-      self_.host.log().Warning("replica message dropped",
-                               {{"from", from}, {"error", message.status().ToString()}});
-      continue;
-    }
-    const size_t bytes = BytesOf(*message);
+  const auto payload = frame.payload().asChars();
+  for (std::string_view in(payload.begin(), payload.size()); !in.empty();) {
+    const size_t before = in.size();
+    const auto message = ReplicaMessage::Take(in);
+    const size_t bytes = before - in.size();
     Spend(self_.host.clock(), Work::kState, bytes);
     self_.memory.OnTaken(bytes);
-    auto* shard_copy = copies_.Find(message->shard);
+    auto* shard_copy = copies_.Find(message.shard);
     if (shard_copy == nullptr) continue;
-    if (message->primary == from) copies_.HearFromPrimary(message->shard);
+    if (message.primary == from) copies_.HearFromPrimary(message.shard);
     // A lease may be granted from any time after it was asked for, but it is relied on only by the
     // present time (P4.1).
-    shard_copy->OnMessage(message->primary == from ? arrived : self_.Now(), from, *message);
+    shard_copy->OnMessage(message.primary == from ? arrived : self_.Now(), from, message);
   }
 }
 

@@ -20,8 +20,10 @@
 #include "troupe/actors/node/shard_copies.h"
 #include "troupe/actors/node/shard_list.h"
 #include "troupe/actors/node/worker_self.h"
+#include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/replication/replica_message.h"
 #include "troupe/rpc/link_pool.h"
+#include "troupe/rpc/small_message.h"
 #include "troupe/runtime/deferred.h"
 
 namespace troupe {
@@ -37,7 +39,7 @@ class ReplicaTraffic {
   // Notes that the copy of `shard` may have messages to send. They are sent at the end of this turn
   // of the event loop.
   void Touch(ShardId shard);
-  void SendTo(CopyId copy, ReplicaMessage&& message);
+  void SendTo(CopyId copy, const ReplicaMessage& message);
 
   // Handles a frame of messages between copies. `answer` is true if the other node has opened the
   // link. The replies then go back on the same link.
@@ -61,7 +63,7 @@ class ReplicaTraffic {
  private:
   struct Peer {
     CopyId copy = 0;
-    std::vector<ReplicaMessage> queue;
+    std::string queue;
     bool queue_has_batch = false;
     uint64_t next_number = 1;
     uint64_t in_flight = 0;  // Number of the unacknowledged frame with batches, or 0.
@@ -82,8 +84,9 @@ class ReplicaTraffic {
   bool disturbs_rest() const;
   void Flush(const std::string& node, Peer& peer);
   void SendSnapshots(absl::Time now, const std::string& node, Peer& peer);
-  void SendFrame(Link& link, std::vector<ReplicaMessage>& messages, uint64_t number,
-                 uint64_t acknowledges);
+  void Append(absl::FunctionRef<Link*()> link, const ReplicaMessage& message, std::string& queue);
+  void SendFrame(Link& link, std::string& queue, size_t bytes, uint64_t number,
+                 uint64_t acknowledges = 0);
   void HandleMessages(Frame& frame, CopyId from);
   void OnSnapshotsTaken(Peer& peer);
 
@@ -91,11 +94,11 @@ class ReplicaTraffic {
   LinkPool& links_;
   ShardCopies& copies_;
   std::map<std::string, Peer> peers_;  // Indexed by node name.
-  // While this worker handles a frame on a link that another node has opened, `replying_to_` is the
-  // sender of the frame, and `replies_` collects the replies, which go back on the same link.
-  // Otherwise 0 and empty.
-  CopyId replying_to_ = 0;
-  std::vector<ReplicaMessage> replies_;
+  // The link that another node has opened, while this worker handles its frame, and the replies.
+  Link* replying_on_ = nullptr;
+  std::string replies_;
+  SmallMessage header_;  // Of all frames.
+  wire::ReplicaFrame::Builder frame_ = header_.initRoot<wire::ReplicaFrame>();
   bool collecting_ = false;  // True while EndTurn() runs, which sends new messages itself.
   ShardList touched_;
   ShardList ending_;  // What `touched_` had when EndTurn() began.

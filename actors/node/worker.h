@@ -137,8 +137,8 @@ class Worker final : public WorkerBody,
   void OnOtherFrame(Link& link, kj::Own<Frame> frame) override;
   bool warmed_up() const override;
   // Implements LocalShard::Worker.
-  void SendTo(CopyId copy, ReplicaMessage&& message) override {
-    traffic_.SendTo(copy, std::move(message));
+  void SendTo(CopyId copy, const ReplicaMessage& message) override {
+    traffic_.SendTo(copy, message);
   }
   void Propose(Command command) override { self_.control.Propose(std::move(command)); }
   void ConfirmRead(ShardId shard, uint64_t id) override { copies_.ConfirmRead(shard, id); }

@@ -175,7 +175,7 @@ Ack Backup::WhatItHas(absl::Time now) const {
   ack.request = request_;
   ack.next_chunk = next_chunk_;
   ack.no_room = copy_.no_room;
-  ack.disk_owes = copy_.DiskOwes(now);
+  if (copy_.DiskIsBusy()) ack.disk_owes_ms = absl::ToInt64Milliseconds(copy_.DiskOwes(now));
   return ack;
 }
 

@@ -177,8 +177,8 @@ void Primary::OnAck(absl::Time now, CopyId from, const Ack& ack, ReplicaEffects&
   }
   // The disk of the other copy may have been stuck since before this primary began. Count that
   // time, too.
-  if (peer.awaited() && ack.disk_owes > absl::ZeroDuration()) {
-    const absl::Duration since = copy_.RunTime(now) - ack.disk_owes;
+  if (peer.awaited() && ack.disk_owes_ms > 0) {
+    const absl::Duration since = copy_.RunTime(now) - absl::Milliseconds(ack.disk_owes_ms);
     peer.owes = std::min(peer.owes.value_or(since), since);
   }
   Progress(now, out);

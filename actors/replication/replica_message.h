@@ -1,7 +1,9 @@
-// ReplicaMessage: the messages between the copies of a shard, as C++ values.
+// ReplicaMessage: the messages between the copies of a shard (docs/protocol.md P3 and P4).
 //
-// replication.capnp specifies each message and its wire format. replica_codec.h converts messages
-// to this format and back.
+// A message is sent as the fields of its head, the index of its body, and the fields of that.
+// Numbers are little-endian, lists and bytes follow their count, and zeros fill the last word. A
+// copy that knows a higher epoch answers with a Reject. Otherwise it rejects lower epochs from now
+// on.
 #pragma once
 
 #include <compare>
@@ -29,6 +31,8 @@ inline constexpr size_t kChunkBytes = 256 << 10;
 
 struct Heartbeat {};  // Asks for an Ack, which may grant a read lease.
 
+// For in-sync copies, and for learners that have their snapshot. A copy applies batches in order,
+// each in one step when it has all chunks, and answers with an Ack.
 struct Batch {
   // Batch 1 is the reconciliation, which brings all copies to the same state (P3.9). Later batches
   // have the changes that the actors' methods have made.
@@ -38,6 +42,8 @@ struct Batch {
   Updates updates;
 };
 
+// Asks for a Report, at the start of an epoch. With kAll, the copy becomes a learner instead, which
+// gets no batches before its snapshot. The primary repeats the request until the report is whole.
 struct ReportRequest {
   enum class Scope : uint8_t { kAboveMark, kAll } scope = Scope::kAboveMark;
   uint64_t request = 0;  // A request with a higher number replaces earlier requests.
@@ -73,7 +79,7 @@ struct Ack {
   // This copy's disk is full. The copy acknowledges further batches once there is room.
   bool no_room = false;
   // How long this copy's oldest unfinished disk write has taken so far.
-  absl::Duration disk_owes = absl::ZeroDuration();
+  int64_t disk_owes_ms = 0;
   bool no_lease = false;     // This Ack grants no read lease (P4.6).
   bool short_lease = false;  // The lease that this Ack grants is short (P4.7).
   Version position = {};     // The last batch that the copy has, of whichever epoch (P3.27).
@@ -115,8 +121,11 @@ struct ReplicaMessage {
   ReplicaMessage Reply(ReplicaBody with) const {
     return {shard, lineage, epoch, primary, primary, 0, 0, std::move(with)};
   }
-};
 
-std::string Describe(const ReplicaMessage& message);
+  void AppendTo(std::string& out) const;
+  // Removes one message from `in`, whose updates it borrows. Throws FAILED if it is malformed, or
+  // over a limit.
+  static ReplicaMessage Take(std::string_view& in);
+};
 
 }  // namespace troupe

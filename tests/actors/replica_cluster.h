@@ -17,7 +17,7 @@
 #include "gtest/gtest.h"
 #include "some_updates.h"
 #include "troupe/actors/replication/actor_store.h"
-#include "troupe/actors/replication/replica_codec.h"
+#include "troupe/actors/replication/replica_message.h"
 #include "troupe/actors/replication/shard_replica.h"
 
 namespace troupe {
@@ -184,13 +184,11 @@ class ReplicaCluster {
     network.pop_front();
     if (cut_off.contains(from) || cut_off.contains(to) || !copies.contains(to)) return;
     ++delivered;
-    capnp::MallocMessageBuilder builder;
-    auto root = builder.initRoot<wire::ReplicaMessage>();
-    Encode(message, root);
-    auto decoded = DecodeReplicaMessage(root.asReader());
-    ASSERT_TRUE(decoded.ok()) << decoded.status();
+    std::string bytes;
+    message.AppendTo(bytes);
+    std::string_view in = bytes;
     ReplicaEffects out;
-    copies.at(to).replica->OnMessage(now, from, *decoded, out);
+    copies.at(to).replica->OnMessage(now, from, ReplicaMessage::Take(in), out);
     Take(to, out);
   }
 

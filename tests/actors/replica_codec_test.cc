@@ -1,9 +1,10 @@
 // Tests of the encoding of replica messages: messages over a limit are refused.
-#include "troupe/actors/replication/replica_codec.h"
+#include "troupe/actors/replication/replica_message.h"
 
 #include "capnp/message.h"
 #include "capnp/serialize.h"
 #include "gtest/gtest.h"
+#include "replica_words.h"
 #include "some_updates.h"
 #include "troupe/actors/state/begun_turn.h"
 #include "troupe/rpc/frame_stream.h"
@@ -26,14 +27,14 @@ ReplicaMessage BatchOf(ActorUpdate update) {
   message.body = Batch{9, 1, 2, UpdatesOf(update)};
   return message;
 }
-absl::StatusOr<ReplicaMessage> Carry(const ReplicaMessage& message) {
-  capnp::MallocMessageBuilder builder;
-  auto root = builder.initRoot<wire::ReplicaMessage>();
-  Encode(message, root);
-  auto carried = DecodeReplicaMessage(root.asReader());
-  if (!carried.ok()) return carried;
-  Updates& updates = std::get<Batch>(carried->body).updates;
-  updates = updates.Owned();
+// Returns nothing if the receiver refuses the message.
+std::optional<ReplicaMessage> Carry(const ReplicaMessage& message, size_t lost_bytes = 0) {
+  static std::string bytes;
+  bytes.clear();
+  message.AppendTo(bytes);
+  std::string_view in(bytes.data(), bytes.size() - lost_bytes);
+  std::optional<ReplicaMessage> carried;
+  kj::runCatchingExceptions([&] { carried = ReplicaMessage::Take(in); });
   return carried;
 }
 
@@ -48,7 +49,8 @@ TEST(ReplicaCodec, CarriesADeltaAndTellsAnEmptyStateFromAnUnchangedOne) {
                                ActorUpdate::BooksForm::kAppended,
                                "books"});
     const auto carried = Carry(sent);
-    ASSERT_TRUE(carried.ok()) << carried.status();
+    ASSERT_TRUE(carried);
+    EXPECT_FALSE(Carry(sent, 8));
     EXPECT_EQ(Describe(*carried), Describe(sent));
     EXPECT_EQ(carried->stamp, -5);
     EXPECT_EQ(carried->mark, 8u);
@@ -61,9 +63,7 @@ TEST(ReplicaCodec, CarriesADeltaAndTellsAnEmptyStateFromAnUnchangedOne) {
 }
 
 TEST(ReplicaCodec, RefusesWhatIsOverItsBound) {
-  const auto refuses = [](const ActorUpdate& update) {
-    return absl::IsInvalidArgument(Carry(BatchOf(update)).status());
-  };
+  const auto refuses = [](const ActorUpdate& update) { return !Carry(BatchOf(update)); };
   EXPECT_TRUE(refuses({.actor = ActorId{5, std::string(kKeyBytesMax + 1, 'k')}}));
   EXPECT_TRUE(refuses({.actor = kCarriedId, .state = std::string(kStateBytesMax + 1, 's')}));
   EXPECT_TRUE(refuses({.actor = kCarriedId, .books = std::string(kStoredBytesMax + 1, 'b')}));
@@ -78,21 +78,17 @@ TEST(ReplicaCodec, FitsTheLargestActorIntoAFrame) {
   const std::string state(kStateBytesMax, 's');
   const std::string books = ActorBooks{{.agenda = {~TableSet{0}}}, begun}.Encode(kHere);
   const ActorUpdate image{.actor = actor, .version = {7, 9}, .state = state, .books = books};
-  capnp::MallocMessageBuilder builder;
-  auto root = builder.initRoot<wire::ReplicaFrame>();
-  Encode(BatchOf(image), root.initMessages(1)[0]);
-  const size_t bytes = capnp::computeSerializedSizeInWords(builder) * sizeof(capnp::word);
+  std::string encoded;
+  BatchOf(image).AppendTo(encoded);
+  const size_t bytes = encoded.size();
   EXPECT_LE(bytes, kFrameBytesMax);
   EXPECT_LE(bytes, image.encoded_bytes() + (256 << 10))
       << "the counted size must match the sent size";
-  EXPECT_TRUE(DecodeReplicaMessage(root.asReader().getMessages()[0]).ok());
+  EXPECT_TRUE(Carry(BatchOf(image)));
 }
 
 TEST(ReplicaCodec, RefusesKindsItDoesNotKnow) {
-  capnp::MallocMessageBuilder builder;
-  auto root = builder.initRoot<wire::ReplicaMessage>();
-  root.initAck().setSync(static_cast<wire::Sync>(9));
-  EXPECT_FALSE(DecodeReplicaMessage(root.asReader()).ok());
+  EXPECT_FALSE(Carry({.body = Ack{.sync = static_cast<SyncState>(9)}}));
 }
 
 }  // namespace

@@ -23,6 +23,7 @@
 #include <string>
 #include <vector>
 
+#include "replica_words.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/restored_copy.h"
 #include "troupe/actors/replication/shard_replica.h"

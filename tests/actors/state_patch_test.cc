@@ -72,9 +72,9 @@ TEST(StatePatch, GoesToTheCopiesInPlaceOfTheState) {
   cluster.Run();
   cluster.Write(cluster.primary(), "a", "y", 2);
   cluster.Collect();
-  capnp::MallocMessageBuilder message;
-  Encode(cluster.network.front().message, message.initRoot<wire::ReplicaMessage>());
-  EXPECT_LT(capnp::computeSerializedSizeInWords(message) * sizeof(capnp::word), 1000u);
+  std::string bytes;
+  cluster.network.front().message.AppendTo(bytes);
+  EXPECT_LT(bytes.size(), 1000u);
   cluster.Run();
   EXPECT_EQ(cluster.Words(cluster.Backup(), "a"), std::string(100'000, 'x') + "y");
 }

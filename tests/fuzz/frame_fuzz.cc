@@ -10,7 +10,8 @@
 #include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/ref_message.h"
-#include "troupe/actors/replication/replica_codec.h"
+#include "troupe/actors/replication.capnp.h"
+#include "troupe/actors/replication/replica_message.h"
 #include "troupe/rpc/link.h"
 #include "troupe/rpc/status.h"
 #include "troupe/sim/sim_world.h"
@@ -67,9 +68,10 @@ class HeaderReader final : public FrameSink {
         break;
       }
       case wire::KIND_REPLICA:
-        for (auto message : frame->header<wire::ReplicaFrame>().getMessages()) {
-          DecodeReplicaMessage(message).IgnoreError();
-        }
+        for (std::string_view in(frame->payload().asChars().begin(),
+                                 frame->payload().asChars().size());
+             !in.empty();)
+          ReplicaMessage::Take(in);
         break;
       default:
         frame->header<wire::Refusal>().getDetail();

@@ -5,7 +5,7 @@
 #include "fuzz.h"
 #include "three_nodes.h"
 #include "troupe/actors/replication/actor_store.h"
-#include "troupe/actors/replication/replica_codec.h"
+#include "troupe/actors/replication/replica_message.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/replication/state_patch.h"
 #include "troupe/actors/state/actor_books.h"
@@ -22,27 +22,16 @@ class NoActors final : public ActorSource {
 
 // Returns nullopt if the bytes cannot be decoded.
 std::optional<ReplicaMessage> Read(std::span<const std::byte> bytes) {
-  if (bytes.empty()) return std::nullopt;
-  const auto words = CopyWords(bytes);
+  std::string_view in(reinterpret_cast<const char*>(bytes.data()), bytes.size());
   std::optional<ReplicaMessage> out;
-  kj::runCatchingExceptions([&] {
-    capnp::FlatArrayMessageReader reader(words, {.traversalLimitInWords = 8 * words.size() + 1024});
-    auto message = DecodeReplicaMessage(reader.getRoot<wire::ReplicaMessage>());
-    if (!message.ok()) return;
-    if (auto* batch = std::get_if<Batch>(&message->body)) batch->updates = batch->updates.Owned();
-    if (auto* part = std::get_if<Snapshot>(&message->body)) part->updates = part->updates.Owned();
-    out = *std::move(message);
-  });
+  kj::runCatchingExceptions([&] { out = ReplicaMessage::Take(in); });
   return out;
 }
 
 void EncodeAgain(const ReplicaMessage& message) {
-  capnp::MallocMessageBuilder out;
-  Encode(message, out.initRoot<wire::ReplicaMessage>());
-  const auto words = capnp::messageToFlatArray(out);
-  fuzz::Require(
-      Read({reinterpret_cast<const std::byte*>(words.begin()), words.asBytes().size()}).has_value(),
-      "a message survives encoding");
+  std::string bytes;
+  message.AppendTo(bytes);
+  fuzz::Require(Read(std::as_bytes(std::span(bytes))).has_value(), "a message survives encoding");
 }
 
 // Applies a received patch to `before`, even if the patch was made for another version. Then checks

@@ -16,7 +16,8 @@
 #include "troupe/actors/disk.capnp.h"
 #include "troupe/actors/gateway.capnp.h"
 #include "troupe/actors/names/big_endian.h"
-#include "troupe/actors/replication/replica_codec.h"
+#include "troupe/actors/replication.capnp.h"
+#include "troupe/actors/replication/replica_message.h"
 #include "troupe/actors/replication/state_patch.h"
 #include "troupe/actors/state/actor_books.h"
 #include "troupe/balance/load/load_codec.h"
@@ -212,13 +213,13 @@ void WriteSnapshots(Corpus& corpus) {
     message.primary = 1;
     message.target = 2;
     message.body = std::move(body);
-    capnp::MallocMessageBuilder out;
-    Encode(message, out.initRoot<wire::ReplicaMessage>());
-    corpus.Write("snapshot", name, Piece(Of(out)));
+    Text out;
+    message.AppendTo(out);
+    corpus.Write("snapshot", name, Piece(out));
     capnp::MallocMessageBuilder frame;
-    Encode(message, frame.initRoot<wire::ReplicaFrame>().initMessages(1)[0]);
+    frame.initRoot<wire::ReplicaFrame>();
     corpus.Write("frame", "replica_" + name,
-                 Text(1, '\0') + fuzz::FrameOf(wire::KIND_REPLICA, Of(frame)));
+                 Text(1, '\0') + fuzz::FrameOf(wire::KIND_REPLICA, Of(frame), out));
   };
   write("heartbeat", Heartbeat{});
   write("batch", Batch{2, 0, 1, Update(ActorUpdate::Kind::kImage)});
@@ -240,9 +241,9 @@ void WritePatches(Corpus& corpus) {
                                  .primary = shard.primary,
                                  .target = shard.primary % 3 + 1,
                                  .body = std::move(body)};
-    capnp::MallocMessageBuilder out;
-    Encode(message, out.initRoot<wire::ReplicaMessage>());
-    return Piece(Of(out));
+    Text out;
+    message.AppendTo(out);
+    return Piece(out);
   };
   const Text before = Text(512, 'a') + Text(512, 'b');
   auto write = [&](const Text& name, const Text& after) {
