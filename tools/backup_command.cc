@@ -29,7 +29,7 @@
 namespace troupe {
 namespace {
 
-constexpr uint32_t kFormat = 7;
+constexpr uint32_t kFormat = 8;
 constexpr size_t kRefusedShown = 10;
 
 struct ShardFile {

@@ -28,12 +28,13 @@ bool IsCongested(const ActorSelf& self) {
 }  // namespace
 
 // Returns why a call that may change the actor must not even run, or an empty string. Whether a
-// call grows is known only when it has run, except that the first call of an actor always does: it
-// stores the actor. A type without state grows by nothing else, so it is refused last (P3.26).
+// call grows is known only when it has run, except that one which gives an actor its first state
+// does.
 std::string Activation::WhyNoRoom() const {
   std::string why = self_.shard.WhyNoRoom();
-  const MemoryLevel level = self_.type.state ? MemoryLevel::kFull : MemoryLevel::kOverfull;
-  if (!why.empty() || kept_.batch > 1 || !self_.worker.memory().AnyAt(level)) return why;
+  constexpr auto level = MemoryLevel::kFull;
+  if (!why.empty() || !self_.type.state || kept_.batch > 1 || !self_.worker.memory().AnyAt(level))
+    return why;
   return self_.shard.store().Has(self_.id) || IsCongested(self_) ? ""
                                                                  : self_.shard.WhyNoMemory(level);
 }

@@ -34,7 +34,7 @@ void Activation::BeginTurn(TurnKind kind, UserCode code, absl::Time deadline) {
   turn_ = std::make_unique<Turn>(NestedCalls::Parts{self_, kept_, calls_, origins_, object_});
   refused_for_memory_ = false;
   kept_.turn = std::make_unique<KeptState::OpenTurn>(kind, std::move(code));
-  kept_.turn->number = kept_.next_turn++;
+  kept_.turn->number = self_.shard.next_turn++;
   kept_.turn->before = kept_.TakeSnapshot();
   kept_.turn->frame.deadline = deadline;
 }
@@ -117,8 +117,7 @@ void Activation::EndMutating(kj::Maybe<kj::Exception> failure) {
 bool Activation::MayRunTwice(const InboundCall& call) const {
   return self_.InfoOf(call).idempotent && !IsLetter(call.header().id) &&
          call.header().claim == nullptr && !kept_.turn->persisted && !call.header().interrupted &&
-         kept_.turn->frame.ordinals.empty() && kept_.turn->told == 0 &&
-         !turn_->nested.have_called();
+         kept_.turn->frame.ordinals.empty() && kept_.turn->told == 0;
 }
 
 // Closes the turn of a call, and answers the call.
@@ -320,16 +319,8 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
       retirement_.why != Retirement::Why::kForMove) {
     retirement_.why = Retirement::Why::kAsked;
   }
-  const bool moved = kept_.NoteMoved(*closed);
-  const bool changed = moved || kept_.resume != closed->before.resume ||
-                       !closed->frame.ordinals.empty() || retired->nested.have_called() ||
-                       kept_.state_changed;
-  const bool of_its_own = closed->kind != TurnKind::kCall && closed->kind != TurnKind::kResume;
-  if (of_its_own && !changed) {
-    kept_.next_turn = closed->number;  // The turn changed nothing, so the next one gets its number.
-  } else {
+  if (kept_.NoteMoved(*closed) || kept_.state_changed || kept_.resume != closed->before.resume)
     kept_.MarkDirty();
-  }
   const bool all = undo && !closed->persisted;
   // Destroy the turn later, because its own promise is running now.
   if (retired->waits) DestroyLater(self_.tasks, std::move(retired), std::move(closed));

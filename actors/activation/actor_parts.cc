@@ -317,7 +317,7 @@ void ActorParts::TakeSavepoint(const Claim& claim, std::string note) {
   if (self.mutations.savepoint_outside_batch) return;
   kept.savepoint->Write(kept.Rows());
   kept.rows->Save();  // The savepoint stays even if the turn fails.
-  NoteSavedRows();
+  UpdateAgenda();
 }
 
 void ActorParts::Release() {

@@ -50,7 +50,6 @@ void KeptState::Load(const StoredActor& stored) {
   if (stored.version.epoch == self_.shard.epoch()) batch = stored.version.seq;
   ActorBooks books = ActorBooks::Read(stored.books, stored.written);
   const BooksSummary& summary = books.summary;
-  next_turn = std::max<uint64_t>(1, summary.turn);
   resume = summary.resume;
   begun = books.begun;
   if (summary.agenda != Agenda()) agenda = std::make_shared<const Agenda>(summary.agenda);
@@ -176,7 +175,8 @@ bool KeptState::KeepsFailures() const {
 }
 
 Id128 KeptState::OwnTurnId() const {
-  return DerivedId({self_.shard.lineage(), self_.shard.epoch()}, self_.id, 0, 0, next_turn);
+  return DerivedId({self_.shard.lineage(), self_.shard.epoch()}, self_.id, 0, 0,
+                   self_.shard.next_turn);
 }
 
 void KeptState::EndRun(Id128 run, Attempt attempt) {
@@ -238,9 +238,10 @@ void KeptState::MakeLocal(CallHeader& header) {
 ActorChange KeptState::TakeChange() {
   // If a turn is running, take only those of its changes that Persist() has saved.
   const bool resumes = open() ? turn->before.resume : resume;
-  const ActorBooks books{{next_turn, resumes, agenda == nullptr ? Agenda() : *agenda}, begun};
+  const ActorBooks books{{resumes, agenda == nullptr ? Agenda() : *agenda}, begun};
   ActorChange change{.state = state_changed ? state : nullptr,
                      .books = books.Encode(begun == nullptr ? absl::Time() : self_.Now())};
+  change.removed = state->empty() && change.books.empty();
   if (rows != nullptr) change.rows = rows->TakeChanges();
   Spend(self_.host.clock(), Work::kState, SizeOfRow(change.state));
   state_changed = false;

@@ -172,8 +172,7 @@ class KeptState {
   void TellPart(const ActorId& target, uint16_t method_id, const Payload& params);
   void Post(Letter letter);
   // Returns an id for a turn that no call has started. The id differs from the ids of all calls and
-  // of all earlier turns. (But if a turn has changed nothing and made no calls, the next turn may
-  // get its id.)
+  // of all earlier turns.
   Id128 OwnTurnId() const;
 
   const ActorId& id() const { return self_.id; }
@@ -215,7 +214,6 @@ class KeptState {
   // restarted yet. It must run before all other turns.
   bool begins_anew = false;
   bool resume = false;  // RequestResume() was called, and CancelResume() was not.
-  uint64_t next_turn = 1;
 
   bool state_changed = false;  // Since the last batch.
   uint64_t batch = 1;          // Has the actor's last change. 1 if that is of an earlier epoch.

@@ -123,7 +123,6 @@ void NestedCalls::EndThoseOver() {
 void NestedCalls::End(NestedRun& run) {
   auto call = kj::mv(run.call);
   call->NoteEnd();
-  have_called_ |= !run.frame.ordinals.empty();
   CallOutcome outcome;
   auto failure = kj::mv(run.failure);
   if (failure == nullptr) {

@@ -47,8 +47,6 @@ class NestedCalls {
   void Run();
   size_t waiting() const { return waiting_.size(); }
   bool empty() const { return runs_.empty(); }
-  // True if a nested call has called other actors.
-  bool have_called() const { return have_called_; }
 
   // Called when the turn's own method has ended. Calls `end` when all nested calls have ended, too.
   void RunAtEnd(kj::Function<void()> end) { end_ = kj::mv(end); }
@@ -94,7 +92,6 @@ class NestedCalls {
   const Parts parts_;
   std::vector<std::unique_ptr<NestedRun>> runs_;  // The calls that run now, the innermost last.
   std::vector<kj::Own<InboundCall>> waiting_;
-  bool have_called_ = false;
   bool cut_ = false;
   bool closed_ = false;
   kj::Maybe<kj::Function<void()>> end_;

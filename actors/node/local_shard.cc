@@ -19,12 +19,7 @@ constexpr size_t kWokenAtOnce = 256;
 // If the wall clock is set back by more than this, the shard calculates all wake times
 // again.
 constexpr absl::Duration kSetBack = absl::Seconds(1);
-constexpr size_t kForgottenAtOnce = 1024;
 constexpr absl::Duration kYield = absl::Milliseconds(500);
-// An actor that has nothing but its turn number is removed from the copies after this time, by
-// which no call can refer to that number any more.
-constexpr absl::Duration kEmptyActorKept = absl::Minutes(10);
-constexpr absl::Duration kForgetEvery = absl::Minutes(1);
 
 }  // namespace
 
@@ -135,7 +130,6 @@ void LocalShard::Tick(absl::Time now, absl::Duration stalled) {
   if (wakes_.due.size() > 0) WakeDue();
   if (channels_ != nullptr) channels_->Tick(now);
   if (paused_until_ && now >= *paused_until_) EndPause();
-  if (admitting_ && !closed() && now >= forgotten_ + kForgetEvery) ForgetOld(now);
   if (deadline_ == absl::InfinitePast()) deadline_ = replica_.NextDeadline();
   if (deadline_ > now) return;
   Do([&](auto& out) { replica_.Tick(now, stalled, out); });
@@ -259,6 +253,7 @@ void LocalShard::LogMoveGivenUp() {
 void LocalShard::StartServing() {
   admitting_ = true;
   answers_.epoch = epoch();
+  next_turn = host_.RandomId().lo / 2 + 1;
   LoadRestoreNote();
   if (!closed()) StartActors();
 }
@@ -313,7 +308,7 @@ Activation* LocalShard::ActivateIfHosted(const ActorId& actor) {
   return nullptr;
 }
 
-// ---- Parts, wake times, erased actors
+// ---- Parts, wake times
 
 ShardPart* LocalShard::PartOf(TableId table) {
   const auto found = std::ranges::find(parts_, table, [](const auto& part) { return part.first; });
@@ -345,23 +340,6 @@ void LocalShard::WakeDue() {
   if (!replica_.Admit(CallKind::kMutating).ok() || !replica_.WhyNoRoom().empty()) return;
   for (const ActorId& actor : wakes_.due.TakeDue(now, kWokenAtOnce)) {
     if (Activation* activation = ActivateIfHosted(actor)) activation->Wake();
-  }
-}
-
-void LocalShard::ForgetOld(absl::Time now) {
-  forgotten_ = now;
-  std::set<ActorId> empty;
-  store().ForEachWithoutRows([&](const ActorId& actor, const StoredActor& stored) {
-    if (!stored.state->empty() || stored.written + kEmptyActorKept > now) return;
-    const BooksSummary summary = BooksSummary::Of(stored.books);
-    if (!summary.MustRun() && summary.agenda == Agenda()) empty.insert(actor);
-  });
-  size_t left = kForgottenAtOnce;
-  for (const ActorId& actor : empty) {
-    if (activations_.Find(actor) != nullptr || next_batch.staged.contains(actor)) continue;
-    next_batch.Stage(actor, {.removed = true});
-    AskForBatch();
-    if (--left == 0) return;
   }
 }
 

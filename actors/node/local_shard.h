@@ -243,7 +243,6 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void ListWakes();
   void WakeDue();
   kj::Own<InboundCall> Unwrap(kj::Own<InboundCall> call);
-  void ForgetOld(absl::Time now);
 
   Host& host_;
   const Registry& registry_;
@@ -292,7 +291,6 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   std::optional<absl::Time> paused_until_;
   std::string restore_note_;                                           // Empty unless closed.
   std::vector<std::pair<TableId, std::shared_ptr<ShardPart>>> parts_;  // While actors run.
-  absl::Time forgotten_ = absl::InfinitePast();                        // When ForgetOld() last ran.
   ShardDisk disk_;  // Must stay last: its tasks use the other members.
 };
 

@@ -198,6 +198,7 @@ void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
   if (change.state != nullptr) update.state = *change.state;
   std::optional<std::string> patch;
   if (change.removed) {
+    if (!copy_.store.Has(actor)) return;
     update = {.actor = actor, .kind = ActorUpdate::Kind::kTombstone, .version = update.version};
   } else if (const StoredActor* held = copy_.store.Find(actor)) {
     update.kind = ActorUpdate::Kind::kDelta;

@@ -6,7 +6,7 @@
 namespace troupe {
 namespace {
 
-// The bytes are these flags, the turn number, the parts that the flags name, and the journal.
+// The bytes are these flags, the parts that they name, and the journal. Most actors need none.
 enum BooksFlags : uint8_t { kResumes = 1, kHasAgenda = 2, kHasBegun = 4 };
 
 struct FlatAgenda {
@@ -24,7 +24,7 @@ absl::Time TimeOfNanos(int64_t nanos) {
 bool TakeSummary(std::string_view& in, BooksSummary& out) {
   if (in.empty()) return true;
   uint8_t flags;
-  if (!TakeFlat(in, flags) || flags >= 2 * kHasBegun || !TakeFlat(in, out.turn)) return false;
+  if (!TakeFlat(in, flags) || flags >= 2 * kHasBegun) return false;
   out.resume = (flags & kResumes) != 0;
   out.has_begun = (flags & kHasBegun) != 0;
   if ((flags & kHasAgenda) == 0) return true;
@@ -59,7 +59,7 @@ std::string ActorBooks::Encode(absl::Time now) const {
   const bool has_agenda = summary.agenda != Agenda();
   std::string out(1, static_cast<char>(summary.resume * kResumes | has_agenda * kHasAgenda |
                                        (begun != nullptr) * kHasBegun));
-  AppendFlat(summary.turn, out);
+  if (out[0] == 0 && journal.empty()) out.clear();
   if (has_agenda)
     AppendFlat(FlatAgenda{tables, absl::ToUnixNanos(wake.at), absl::ToUnixNanos(wake.reckoned)},
                out);

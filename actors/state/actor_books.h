@@ -28,8 +28,7 @@ using SharedAgenda = std::shared_ptr<const Agenda>;
 
 // The books begin with a summary, so a shard can look through its actors without reading more.
 struct BooksSummary {
-  uint64_t turn = 0;    // The number of the actor's next turn.
-  bool resume = false;  // It has asked for Resume().
+  bool resume = false;  // The actor has asked for Resume().
   Agenda agenda = {};
   bool has_begun = false;  // Only set by reading.
 

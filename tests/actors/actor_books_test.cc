@@ -8,7 +8,7 @@ namespace {
 const absl::Time kBooksWritten = absl::FromUnixSeconds(1000);
 
 ActorBooks FullBooks() {
-  return {{.turn = 9, .resume = true, .agenda = {SetOf(2), {absl::InfinitePast(), kBooksWritten}}},
+  return {{.resume = true, .agenda = {SetOf(2), {absl::InfinitePast(), kBooksWritten}}},
           std::make_shared<BegunTurn>(BegunTurn{.header = {.actor = {1, "a"}},
                                                 .params = EmptyResults(),
                                                 .deadline = kBooksWritten + absl::Seconds(3)})};
@@ -18,7 +18,6 @@ TEST(ActorBooks, AreReadAsTheyWereWrittenWhateverTheClock) {
   ActorBooks books = FullBooks();
   books.journal = "steps";
   const ActorBooks read = ActorBooks::Read(books.Encode(kBooksWritten), absl::UnixEpoch());
-  EXPECT_EQ(read.summary.turn, 9u);
   EXPECT_TRUE(read.summary.resume && read.summary.has_begun);
   EXPECT_EQ(read.summary.agenda, books.summary.agenda);
   EXPECT_EQ(read.begun->deadline, absl::FromUnixSeconds(3));
@@ -26,8 +25,7 @@ TEST(ActorBooks, AreReadAsTheyWereWrittenWhateverTheClock) {
 }
 
 TEST(ActorBooks, OfAPlainActorNeedNoMemoryOfTheirOwn) {
-  EXPECT_LE(ActorBooks{{.turn = UINT64_MAX}}.Encode(kBooksWritten).size(),
-            std::string().capacity());
+  EXPECT_EQ(ActorBooks().Encode(kBooksWritten), "");
 }
 
 TEST(ActorBooks, ThatAreCutShortAreRefused) {

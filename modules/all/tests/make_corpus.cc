@@ -196,7 +196,7 @@ Updates UpdatesOf(const ActorUpdate& update) {
 
 Updates Update(ActorUpdate::Kind kind, Version version = {2, 2}) {
   auto begun = std::make_shared<BegunTurn>(BegunTurn{.kind = BegunTurn::Kind::kPart, .table = 2});
-  ActorBooks books{{.turn = 5, .agenda = {SetOf(2)}}, begun};
+  ActorBooks books{{.agenda = {SetOf(2)}}, begun};
   return UpdatesOf({.actor = ActorId{0x1234, "key"},
                     .kind = kind,
                     .version = version,
