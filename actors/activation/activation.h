@@ -181,6 +181,7 @@ class Activation final : private ActorTurns,
   void RunAtOnce(absl::Time now, absl::FunctionRef<void()> start);
   void StartMutating(DirectCall& call);
   const InboundCall* CallOfTurn();
+  const InboundCall* CallOfRead() override { return reads_.Current(); }
 
   // ---- activation_turns.cc: turns that may change the actor
   void BeginTurn(TurnKind kind, UserCode code, absl::Time deadline);

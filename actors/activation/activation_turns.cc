@@ -161,8 +161,12 @@ void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
   if (call->header().claim != nullptr) outcome.emplace<Payload>(parts_->holder()->Wrap(outcome));
   if (run) kept_.EndRun(*run, again ? KeptState::Attempt::kNotLast : KeptState::Attempt::kLast);
   using enum CallAnswers::Repeat;
-  const bool runs_again =
-      again || (refused && traceless && !run) || (may_run_twice && failure == nullptr);
+  // A retry with the same key would get this passing error until the key expires.
+  const auto* of_client = std::get_if<ClientCall>(&call->header().id);
+  const bool keyed =
+      of_client != nullptr && of_client->sequence == kChosenId && call->header().claim == nullptr;
+  const bool runs_again = (keyed && undone && !run && IsPassing(failure)) || again ||
+                          (refused && traceless && !run) || (may_run_twice && failure == nullptr);
   calls_.Answer(kj::mv(call), std::move(outcome), runs_again ? kRunsAgain : kGetsThisAnswer);
   KJ_IF_MAYBE (e, failure) OnFailedCall(*e);
   resumer_.Schedule();

@@ -35,7 +35,8 @@ class ActorTurns {
   // Saves what the running turn has changed so far. These changes stay even if the turn fails later
   // (P6.8).
   virtual kj::Maybe<kj::Exception> Persist() = 0;
-  virtual ActorParts& Parts() = 0;  // Makes ActorSelf::parts if it is null.
+  virtual const InboundCall* CallOfRead() = 0;  // See ReadTurns::Current().
+  virtual ActorParts& Parts() = 0;              // Makes ActorSelf::parts if it is null.
 
  protected:
   ~ActorTurns() = default;

@@ -25,15 +25,14 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
     auto& self = calls_->self_;
     auto& kept = calls_->kept_;
     CallHeader header{.actor = target, .interface_id = interface_id, .method_id = method_id};
-    const absl::Time now = self.Now();
-    absl::Time deadline = now + std::min(options.TimeLimit(), kDeadlineMax);
+    const InboundCall* const within = kept.open() ? nullptr : self.turns.CallOfRead();
+    const absl::Time deadline = calls_->DeadlineOf(options, self.Now(), within);
     if (!kept.open()) {
       if (kept.reads == 0) {
         return Failed(absl::StrCat("actor ", self.id.ToString(self.type.name),
                                    " made a call outside of a turn: wait for it in the method"));
       }
-      // Does not pass on the metadata of the method that makes the call. Several $readOnly methods
-      // may be running, and it is not known which of them makes the call.
+      if (within != nullptr) header.chain = within->header().chain;
       header.metadata = options.metadata;
       if (calls_->MayBeLocal(header)) kept.MakeLocal(header);
       return calls_->CallWithoutTurn(std::move(header), std::move(params), deadline);
@@ -192,14 +191,21 @@ kj::Promise<void> CallOrigins::SafeToCall() {
   return kept_.EarlierSafe();
 }
 
+absl::Time CallOrigins::DeadlineOf(const CallOptions& options, absl::Time now,
+                                   const InboundCall* read) const {
+  const absl::Time own = now + std::min(options.TimeLimit(), kDeadlineMax);
+  return std::min(own, kept_.open() ? kept_.turn->running().deadline
+                       : read       ? read->deadline()
+                                    : own);
+}
+
 // Returns true if the call may be *local*: delivered within the shard, without waiting for
 // replication (P6.24). A local call can run at once, on the caller's stack. So if A has called B,
 // B's call back to A is never local. Otherwise a $reentrant method of A could start while A is
 // still in the middle of the statement that calls B.
 bool CallOrigins::MayBeLocal(const CallHeader& header) const {
   if (header.interface_id == kActivationInterface || !self_.shard.Has(header.actor)) return false;
-  return std::ranges::none_of(header.chain,
-                              [&](const ChainLink& link) { return link.actor == header.actor; });
+  return !header.calls_back();
 }
 
 Id128 CallOrigins::TakeStep(const ActorId& callee, uint64_t interface_id, uint16_t method_id,
@@ -263,8 +269,7 @@ Ask CallOrigins::AskOf(CallHeader&& header, Payload params, absl::Time deadline,
                         .id = step,
                         .repeats = options.id.has_value() || kept_.turn->insists,
                         .relay = frame.relay};
-  return {std::move(header), std::move(params), std::min(deadline, frame.deadline), RunOfTurn(),
-          step};
+  return {std::move(header), std::move(params), deadline, RunOfTurn(), step};
 }
 
 // A Resume() that tries again and again would keep the shard from getting quiet for a backup.
@@ -301,9 +306,7 @@ kj::Promise<Payload> CallOrigins::Send(Ask&& ask, const CallOptions& options) {
                        : ArgumentHash(header.interface_id, header.method_id, ask.params);
   }
   // A callee that waits for this call runs no read before it.
-  if (ahead == reads_.end() ||
-      std::ranges::count(header.chain, header.actor, &ChainLink::actor) > 0)
-    return Post(std::move(ask));
+  if (ahead == reads_.end() || header.calls_back()) return Post(std::move(ask));
   auto later = kj::newPromiseAndFulfiller<kj::Promise<Payload>>();
   ahead->second.behind.emplace_back(std::move(ask), kj::mv(later.fulfiller));
   return kj::mv(later.promise);
@@ -345,7 +348,8 @@ kj::Own<CallScope> CallOrigins::BeginScope(std::string_view called) {
 kj::Promise<Payload> CallOrigins::CallWithoutTurn(CallHeader header, Payload params,
                                                   absl::Time deadline) {
   header.by_actor = true;
-  if (header.local_epoch == 0 && (of_turns_->holds_calls() || !self_.shard.IsSafe(kept_.Needed())))
+  if (header.local_epoch == 0 &&
+      (of_turns_->holds_calls() || header.calls_back() || !self_.shard.IsSafe(kept_.Needed())))
     return of_turns_->Send(std::move(header), std::move(params), deadline);
   return self_.caller.Call(std::move(header), std::move(params), deadline);
 }

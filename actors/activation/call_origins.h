@@ -55,6 +55,7 @@ class CallOrigins {
   class ToldOrigin;
   class TurnScope;
 
+  absl::Time DeadlineOf(const CallOptions& options, absl::Time now, const InboundCall* read) const;
   bool MayBeLocal(const CallHeader& header) const;
   kj::Promise<Payload> Send(Ask&& ask, const CallOptions& options);
   kj::Promise<Payload> Route(Ask&& ask);
@@ -79,14 +80,20 @@ class CallOrigins {
     uint16_t method_id;
     const Payload& params;
     const CallOptions& options;
+    const InboundCall* read = nullptr;  // Whose method calls, if no turn does.
+    absl::Time now = {}, deadline = {};
+    const MethodInfo* method = nullptr;
+
+    DirectCall As(Caller caller, uint64_t hash,
+                  absl::FunctionRef<kj::Own<InboundCall>()> make) const {
+      const UserCode::Occasion occasion{method->name.c_str(), hash, caller};
+      return {now, interface_id, method_id, *method, params, occasion, make, deadline};
+    }
   };
-  bool CallDirectly(const Nearby& call, StartedCall& out);
-  void ReadDirectly(const Nearby& call, const MethodInfo& method, absl::Time now, StartedCall& out);
-  void QueryDirectly(const Nearby& call, const MethodInfo& method, absl::Time now,
-                     StartedCall& out);
-  void ChangeDirectly(const Nearby& call, const MethodInfo& method, absl::Time now,
-                      StartedCall& out);
-  absl::Time DeadlineOf(const Nearby& call, absl::Time now) const;
+  bool CallDirectly(Nearby call, StartedCall& out);
+  void ReadDirectly(const Nearby& call, StartedCall& out);
+  void QueryDirectly(const Nearby& call, StartedCall& out);
+  void ChangeDirectly(const Nearby& call, StartedCall& out);
 
   ActorSelf& self_;
   KeptState& kept_;

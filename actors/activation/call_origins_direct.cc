@@ -10,13 +10,16 @@
 namespace troupe {
 
 // Returns false if the call would fail, or could overtake an earlier one to the same actor.
-bool CallOrigins::CallDirectly(const Nearby& call, StartedCall& out) {
+bool CallOrigins::CallDirectly(Nearby call, StartedCall& out) {
   const ActorId& target = call.callee.id();
-  const MethodInfo* const method = call.callee.type().FindMethod(call.interface_id, call.method_id);
+  const MethodInfo* const method = call.method =
+      call.callee.type().FindMethod(call.interface_id, call.method_id);
   if (method == nullptr || call.params.size_bytes() > kCallBytesMax ||
       !call.options.metadata.empty())
     return false;
-  if (kept_.open() ? kept_.turn->tentative : kept_.reads == 0 || !method->read_only) return false;
+  if (kept_.open() ? kept_.turn->tentative || !kept_.turn->nested.empty()
+                   : kept_.reads == 0 || !method->read_only)
+    return false;
   if (self_.shard.journals().Waits(self_.id, target) || reads_.contains(target) ||
       !self_.caller.IsIdle(target))
     return false;
@@ -26,62 +29,52 @@ bool CallOrigins::CallDirectly(const Nearby& call, StartedCall& out) {
         std::ranges::count(chain, target, &ChainLink::actor) > 0)
       return false;
   }
-  const absl::Time now = self_.Now();
-  const CallMetadata& metadata =
-      kept_.open() ? kept_.turn->running().metadata : call.options.metadata;
-  if (DeadlineOf(call, now) <= now || !self_.shard.AdmitsDirectCall(now, *method) ||
+  if (!kept_.open()) call.read = self_.turns.CallOfRead();
+  const absl::Time now = call.now = self_.Now();
+  call.deadline = DeadlineOf(call.options, now, call.read);
+  const CallMetadata& metadata = kept_.open() ? kept_.turn->frame.metadata : call.options.metadata;
+  if (call.deadline <= now || !self_.shard.AdmitsDirectCall(now, *method) ||
       !call.callee.MayRunDirectly(now, *method, metadata))
     return false;
   kept_.has_local_calls = true;
-  method->read_only ? QueryDirectly(call, *method, now, out)
-                    : ChangeDirectly(call, *method, now, out);
+  method->read_only ? QueryDirectly(call, out) : ChangeDirectly(call, out);
   return true;
 }
 
-absl::Time CallOrigins::DeadlineOf(const Nearby& call, absl::Time now) const {
-  const absl::Time own = now + std::min(call.options.TimeLimit(), kDeadlineMax);
-  return kept_.open() ? std::min(own, kept_.turn->running().deadline) : own;
-}
-
-void CallOrigins::ReadDirectly(const Nearby& call, const MethodInfo& method, absl::Time now,
-                               StartedCall& out) {
+void CallOrigins::ReadDirectly(const Nearby& call, StartedCall& out) {
   const auto make_ordinary = [&] {
-    const absl::Duration time = DeadlineOf(call, now) - now;
-    auto late = self_.host.timer()
-                    .afterDelay(ToKj(time))
-                    .then([what = method.name + " on " + self_.worker.NameOf(call.callee.id()),
-                           time]() -> kj::Promise<Payload> {
-                      return Overloaded(absl::StrCat(
-                          "no answer from actor method ", what, " within ",
-                          absl::FormatDuration(absl::Floor(time, absl::Milliseconds(1))),
-                          " (running at this node)"));
-                    });
+    CallHeader header{call.callee.id(), call.interface_id, call.method_id};
+    if (kept_.open()) header.chain = kept_.Frame().chain;
+    if (call.read != nullptr) header.chain = call.read->header().chain;
+    const absl::Duration time = call.deadline - call.now;
+    auto late =
+        self_.host.timer().afterDelay(ToKj(time)).then([&worker = self_.worker, header, time] {
+          return kj::Promise<Payload>(
+              NoAnswer(header, &worker.map(), time, "running at this node"));
+        });
     auto answer = kj::newPromiseAndFulfiller<Payload>();
     out.later = answer.promise.exclusiveJoin(kj::mv(late));
     return kj::heap<InboundCall>(
-        CallHeader{call.callee.id(), call.interface_id, call.method_id}, call.params, now + time,
+        std::move(header), call.params, call.deadline,
         [caller = kj::mv(answer.fulfiller)](CallOutcome&& outcome) mutable {
           Settle(*caller, std::move(outcome));
         });
   };
-  DirectCall direct{now,          call.interface_id, call.method_id,
-                    method,       call.params,       {method.name.c_str(), 0, Caller::kAnonymous},
-                    make_ordinary};
+  DirectCall direct = call.As(Caller::kAnonymous, 0, make_ordinary);
   call.callee.RunDirectly(direct);
   out.results = std::move(direct.results);
 }
 
-void CallOrigins::QueryDirectly(const Nearby& call, const MethodInfo& method, absl::Time now,
-                                StartedCall& out) {
+void CallOrigins::QueryDirectly(const Nearby& call, StartedCall& out) {
   constexpr size_t kEarlyResultBytesMax = 4 << 10;
-  if (!KeepsQueries() || call.options.id) return ReadDirectly(call, method, now, out);
+  if (!KeepsQueries() || call.options.id) return ReadDirectly(call, out);
   const ActorId& target = call.callee.id();
   const uint64_t checksum = ArgumentHash(call.interface_id, call.method_id, call.params);
-  auto& early_reads = kept_.turn->running().early_reads;
-  const bool early = kept_.begun == nullptr && !kept_.turn->noted && kept_.turn->nested.empty() &&
+  auto& early_reads = kept_.turn->frame.early_reads;
+  const bool early = kept_.begun == nullptr && !kept_.turn->noted &&
                      !self_.shard.journals().MayHaveCutRun(self_.id);
   if (early) {
-    ReadDirectly(call, method, now, out);
+    ReadDirectly(call, out);
     if (out.later == nullptr && early_reads.size() < kQueriesMax &&
         out.results.size_bytes() <= kEarlyResultBytesMax)
       return early_reads.push_back(
@@ -89,27 +82,25 @@ void CallOrigins::QueryDirectly(const Nearby& call, const MethodInfo& method, ab
   }
   const Id128 step = TakeStep(target, call.interface_id, call.method_id, call.options);
   out.later = Query({kept_.Frame().inbound, step, target, checksum}, [&] {
-    if (!early) ReadDirectly(call, method, now, out);
+    if (!early) ReadDirectly(call, out);
     return std::move(out).AsPromise();
   });
 }
 
-void CallOrigins::ChangeDirectly(const Nearby& call, const MethodInfo& method, absl::Time now,
-                                 StartedCall& out) {
+void CallOrigins::ChangeDirectly(const Nearby& call, StartedCall& out) {
   const ActorId& target = call.callee.id();
   const Id128 step = TakeStep(target, call.interface_id, call.method_id, call.options);
   const std::optional<Id128> run = RunOfTurn();
   const uint64_t checksum = ArgumentHash(call.interface_id, call.method_id, call.params);
-  const absl::Time deadline = DeadlineOf(call, now);
   Journals& journals = self_.shard.journals();
   self_.worker.memory().OnTaken(sizeof(Ask));
   const bool is_new = journals.WouldSend(self_.id, run, step, target);
   const auto post = [&] {
     Ask ask = AskOf({target, call.interface_id, call.method_id, {}, kept_.Frame().chain},
-                    call.params, deadline, step, call.options);
+                    call.params, call.deadline, step, call.options);
     ask.checksum = checksum;
     ask.has_begun = is_new;
-    out.later = journals.Call(now, self_.shard.shard_id(), std::move(ask));
+    out.later = journals.Call(call.now, self_.shard.shard_id(), std::move(ask));
   };
   if (!is_new) return post();
 
@@ -117,16 +108,9 @@ void CallOrigins::ChangeDirectly(const Nearby& call, const MethodInfo& method, a
     post();
     return self_.shard.OpenNewestAsk();
   };
-  DirectCall direct{now,
-                    call.interface_id,
-                    call.method_id,
-                    method,
-                    call.params,
-                    {method.name.c_str(), HashOfCall(step), Caller::kKnown},
-                    make_ordinary,
-                    deadline,
-                    kept_.turn->running().metadata,
-                    kept_.turn->insists};
+  DirectCall direct = call.As(Caller::kKnown, HashOfCall(step), make_ordinary);
+  direct.metadata = kept_.turn->frame.metadata;
+  direct.insists = kept_.turn->insists;
   call.callee.RunDirectly(direct);
   if (!direct.ended()) return;
   if (run) journals.NoteDirect(self_.id, {*run, step, target, checksum}, direct.results);

@@ -16,21 +16,37 @@ void ReadTurns::Start(kj::Own<InboundCall> call) {
   Read begun{kj::mv(call), self_.shard.StartRead()};
   begun.call->NoteBegin();
   begun.context = kj::refcounted<MethodContext>(begun.call->params(), origins_.OfTurns());
+  starting_ = begun.call.get();
   auto running = object_.Dispatch(*begun.call, *begun.context);
+  starting_ = {};
   if (IsReadyNow(running)) return End(begun, nullptr);
+  begun.code = self_.CodeFor(*begun.call).occasion().call;
   WaitFor(std::move(begun), kj::mv(running));
 }
 
 void ReadTurns::Start(DirectCall& call) {
   ++kept_.reads;
   auto context = kj::refcounted<MethodContext>(call.params, origins_.OfTurns());
+  call.occasion.call = next_;
+  starting_ = &call;
   auto running = object_.Dispatch(call, *context);
-  if (CallOutcome results; context->Succeeded(
-          running, [&] { return self_.Describe(call); }, results)) {
+  starting_ = {};
+  if (CallOutcome results; call.ordinary.get() == nullptr &&
+                           context->Succeeded(
+                               running, [&] { return self_.Describe(call); }, results)) {
     --kept_.reads;
     return self_.End(call, std::move(results));
   }
-  WaitFor({kj::mv(self_.OrdinaryOf(call)), ReadTicket(), kj::mv(context)}, kj::mv(running));
+  WaitFor({kj::mv(self_.OrdinaryOf(call)), ReadTicket(), call.occasion.call, kj::mv(context)},
+          kj::mv(running));
+}
+
+const InboundCall* ReadTurns::Current() {
+  if (auto* direct = std::get_if<DirectCall*>(&starting_)) return self_.OrdinaryOf(**direct).get();
+  if (const InboundCall* call = std::get<0>(starting_)) return call;
+  const auto found = std::ranges::find(reads_, UserCode::Current().occasion().call,
+                                       [](auto& read) { return read.second->code; });
+  return found == reads_.end() ? nullptr : found->second->call.get();
 }
 
 // Keeps a read whose method has not ended yet, and ends the read when the method ends.

@@ -27,6 +27,7 @@ class ReadTurns {
 
   void Start(kj::Own<InboundCall> call);
   void Start(DirectCall& call);
+  const InboundCall* Current();  // Of the method whose code runs now. Null if that is not known.
 
   // Ends methods that have run for longer than the turn_limit of the actor's type. `error` gets the
   // name of the method, and returns the error for its caller.
@@ -44,6 +45,7 @@ class ReadTurns {
   struct Read {
     kj::Own<InboundCall> call;
     ReadTicket ticket;
+    uint64_t code = 0;  // Its UserCode::Occasion::call.
     kj::Own<MethodContext> context = {};
     absl::Time seen = absl::InfiniteFuture();
     kj::Promise<void> running = nullptr;
@@ -58,6 +60,7 @@ class ReadTurns {
   ActorObject& object_;
   std::map<uint64_t, std::unique_ptr<Read>> reads_;
   uint64_t next_ = 1;
+  std::variant<const InboundCall*, DirectCall*> starting_;  // Until its method first waits.
 };
 
 }  // namespace troupe

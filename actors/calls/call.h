@@ -68,6 +68,8 @@ struct CallHeader {
   // this primary has, so it never leaves the process, and does not run in another epoch.
   Epoch local_epoch = 0;
   ShardId local_shard = 0;  // The shard of a local call.
+
+  bool calls_back() const { return std::ranges::count(chain, actor, &ChainLink::actor) > 0; }
 };
 
 // The answer to a call that did not run, because another node is the shard's primary, or because
@@ -89,12 +91,16 @@ inline bool Insists(const CallId& id) {
   return call != nullptr && (call->told || call->repeats);
 }
 
+inline bool IsPassing(const kj::Maybe<kj::Exception>& failure) {
+  KJ_IF_MAYBE (e, failure) return e->getType() != kj::Exception::Type::FAILED;
+  return false;
+}
+
 // Returns true if the caller will repeat the failed call under the same id. The error of such a
 // call must not be final, because the repeated call would then get this error instead of
 // running (P6.6).
 inline bool IsMadeAgain(const CallId& id, const kj::Maybe<kj::Exception>& failure) {
-  KJ_IF_MAYBE (e, failure) return Insists(id) && e->getType() != kj::Exception::Type::FAILED;
-  return false;
+  return Insists(id) && IsPassing(failure);
 }
 
 // Base class for objects that are notified when a call begins, ends and is answered: see

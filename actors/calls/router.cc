@@ -189,7 +189,10 @@ void Router::Expire(absl::Time now) {
                                                         : "sent to node " + call.lane->node;
     End(call, NoAnswer(call.header, map().get(), now - call.started,
                        absl::StrCat(where, ", attempt ", call.attempts,
-                                    call.trouble.empty() ? "" : "; ", call.trouble)));
+                                    call.trouble.empty() ? ""
+                                    : call.number == 0   ? "; "
+                                                         : "; before that: ",
+                                    call.trouble)));
   };
   ForEach([now](const Outgoing& call) { return call.deadline <= now; }, end);
   first_deadline_ = absl::InfiniteFuture();

@@ -227,6 +227,30 @@ TEST_P(ScriptTest, AReadCallsNobodyWhileTheStateThatItSeesIsNotSafe) {
   EXPECT_EQ(StateOf("Z"), "");
 }
 
+TEST_P(ScriptTest, AReadPassesOnWhoWaitsForItAndForHowLong) {
+  book_.keys.insert({{"F", "{s}f"}, {"G", "{s}g"}});
+  for (const std::string reader : {"B", "G", "G"}) {  // The last is called directly.
+    for (const char* first : {"", "sleep 1 "}) {
+      const auto through = [&](const char* script) {
+        return ErrorOf(At("F", 500)
+                           .Play(absl::StrCat("read ", reader, " ( ", first, script, " )"))
+                           .AsPromise()
+                           .ignoreResult());
+      };
+      EXPECT_EQ(through("back F ( )"), "no error");
+      EXPECT_THAT(through("play F ( )"), ::testing::HasSubstr("call cycle"));
+      through("sleep 600 play C ( +c )");
+    }
+  }
+  EXPECT_EQ(StateOf("C"), "");
+}
+
+TEST_P(ScriptTest, AKeyKeepsNoPassingErrorOfAMethodThatHasLeftNoTrace) {
+  const Player::Ref keyed = client_->Get<Player>(book_.keys.at("A"), {.id = Id128{1, 2}});
+  EXPECT_EQ(ErrorOf(keyed.Play("+a refuse").AsPromise().ignoreResult()), "not now");
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(cluster_->Await(keyed.Play("+a refuse")), "a");
+}
+
 TEST_P(ScriptTest, ARefusedCallDoesNotRunBehindALaterOneAfterAFailover) {
   RunFor(20, At("B").Play("sleep 3000"));
   RunFor(1000, At("A").Play("start within 2500 play B ( +1 ) start play B ( +2 ) join"));
