@@ -61,6 +61,9 @@ Activation::Activation(Host& host, Shard& shard, ActorId id, const ActorType& ty
 Activation::~Activation() noexcept(false) {
   Stop();
   context_.Close();
+  if (turn_ == nullptr) return;
+  turn_->running = nullptr;  // The destructors of a method may still use its turn.
+  kept_.turn = nullptr;
 }
 
 void Activation::Load(const StoredActor* stored) {
@@ -110,7 +113,7 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
   }
   const Claim* const claim = call->header().claim.get();
   const ChainLink* link = self_.OwnLink(*call);
-  const bool leaves = kept_.open() && kept_.turn->kind == TurnKind::kDeactivate;
+  const bool leaves = kept_.open() && turn_->kind == TurnKind::kDeactivate;
   if (link != nullptr &&
       (!self_.InfoOf(*call).reentrant || link->turn == 0 || leaves || claim != nullptr)) {
     call->Finish(CallCycle(self_, *call));
@@ -363,7 +366,7 @@ bool Activation::PauseAtEndOfSlice(TurnSlice::Actor past) {
 
 std::string Activation::Running() const {
   if (!kept_.open()) return "nothing";
-  switch (kept_.turn->kind) {
+  switch (turn_->kind) {
     case TurnKind::kActivate:
       return "its OnActivate";
     case TurnKind::kDeactivate:
@@ -371,7 +374,7 @@ std::string Activation::Running() const {
     case TurnKind::kTimer:
       return "a timer of its own";
     case TurnKind::kPart:
-      return absl::StrCat(NamesOf(kept_.turn->part).turn, " of its own");
+      return absl::StrCat(NamesOf(turn_->part).turn, " of its own");
     case TurnKind::kResume:
     case TurnKind::kCall:
       break;

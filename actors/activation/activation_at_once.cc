@@ -77,7 +77,7 @@ void Activation::StartMutating(DirectCall& call) {
 
 // Returns null if no call has started the turn.
 const InboundCall* Activation::CallOfTurn() {
-  DirectCall* const direct = kept_.turn->direct;
+  DirectCall* const direct = turn_->direct;
   return (direct != nullptr ? self_.OrdinaryOf(*direct) : turn_->call).get();
 }
 

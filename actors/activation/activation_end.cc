@@ -30,7 +30,7 @@ absl::Time Activation::Look(absl::Time now) {
   if (self_.stopped) return absl::InfiniteFuture();
   failures_.Look(now);
   // The turns of a timer do not restart the idle timeout.
-  const bool runs_timer = kept_.open() && kept_.turn->kind == TurnKind::kTimer;
+  const bool runs_timer = kept_.open() && turn_->kind == TurnKind::kTimer;
   const bool has_work = runs_timer ? !mailbox_.empty() : !idle();
   if (self_.used || has_work) retirement_.active_at = now;
   self_.used = has_work;  // The work may end long after this look.
@@ -95,11 +95,11 @@ void Activation::EndWhatNeverEnds(absl::Time now) {
 }
 
 void Activation::EndOpenTurn(const kj::Exception& why) {
-  const uint64_t number = kept_.turn->number;
+  const uint64_t number = turn_->number;
   const bool of_a_call = turn_->call.get() != nullptr;
   turn_->running = nullptr;  // Cancels the method while the actor's object still exists.
   turn_->nested.CutShort(why);
-  if (self_.stopped || turn_ == nullptr || kept_.turn->number != number) return;
+  if (self_.stopped || turn_ == nullptr || turn_->number != number) return;
   if (of_a_call) return EndMutating(kj::cp(why));
   EndOwn(kj::cp(why));
 }

@@ -66,8 +66,8 @@ kj::Exception Activation::RefuseForMemory(const std::string& what, const std::st
 // Refuses a turn before it runs, if it is likely to grow and SaveTurn() could not refuse it. A turn
 // that a failover has interrupted must run, because it may have made calls already.
 std::unique_ptr<kj::Exception> Activation::WhyPutOff() {
-  const WorkerMemory::Code code{self_.id.type, kept_.turn->code.occasion().place};
-  if (!self_.worker.memory().HasOvergrown(code) || !kept_.turn->insists || kept_.begun != nullptr)
+  const WorkerMemory::Code code{self_.id.type, turn_->code.occasion().place};
+  if (!self_.worker.memory().HasOvergrown(code) || !turn_->insists || kept_.begun != nullptr)
     return nullptr;
   const std::string why = self_.shard.WhyNoMemory(MemoryLevel::kOverfull);
   return why.empty() ? nullptr
@@ -84,14 +84,14 @@ kj::Maybe<kj::Exception> Activation::SaveTurn() {
     const bool of_a_call = turn.kind == TurnKind::kCall;
     if (IsCongested(self_)) growth_bytes -= turn_->frees_bytes;
     // A told call that does not grow frees its letter.
-    if (growth_bytes < 0 || (growth_bytes == 0 && (!of_a_call || kept_.turn->insists))) return;
+    if (growth_bytes < 0 || (growth_bytes == 0 && (!of_a_call || turn_->insists))) return;
     const MemoryLevel level = growth_bytes == 0            ? MemoryLevel::kExhausted
                               : of_a_call && !turn_->waits ? MemoryLevel::kFull
                                                            : MemoryLevel::kOverfull;
     const std::string why = self_.shard.WhyNoMemory(level);
     if (why.empty()) return;
     // If this turn were undone, each repetition would make its calls once more.
-    if (kept_.turn->insists && !turn.frame.ordinals.empty() && turn.has_waited) {
+    if (turn_->insists && !turn.frame.ordinals.empty() && turn.has_waited) {
       return self_.worker.memory().NoteOvergrowth({self_.id.type, turn.code.occasion().place});
     }
     kj::throwFatalException(

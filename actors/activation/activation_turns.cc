@@ -31,19 +31,20 @@ const char* PlaceOf(TurnKind kind) {
 }  // namespace
 
 void Activation::BeginTurn(TurnKind kind, UserCode code, absl::Time deadline) {
-  turn_ = std::make_unique<Turn>(NestedCalls::Parts{self_, kept_, calls_, origins_, object_});
+  turn_ = std::make_unique<Turn>(kind, std::move(code),
+                                 NestedCalls::Parts{self_, kept_, calls_, origins_, object_});
   refused_for_memory_ = false;
-  kept_.turn = std::make_unique<KeptState::OpenTurn>(kind, std::move(code));
-  kept_.turn->number = self_.shard.next_turn++;
-  kept_.turn->before = kept_.TakeSnapshot();
-  kept_.turn->frame.deadline = deadline;
+  kept_.turn = turn_.get();
+  turn_->number = self_.shard.next_turn++;
+  turn_->before = kept_.TakeSnapshot();
+  turn_->frame.deadline = deadline;
 }
 
 void Activation::BeginOwnTurn(TurnKind kind, const char* place, Id128 id,
                               const std::vector<ChainLink>& callers, absl::Time deadline) {
   object_.Checkpoint();
   BeginTurn(kind, self_.CodeFor(place), deadline);
-  kept_.turn->frame.Identify(self_.id, id, callers);
+  turn_->frame.Identify(self_.id, id, callers);
 }
 
 // ---- Turns that run a call
@@ -57,8 +58,8 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
   if (!checkpointed || object_.has_checkpoint_error()) object_.Checkpoint();
   BeginTurn(TurnKind::kCall, self_.CodeFor(*call), call->deadline());
   turn_->checkpointed = checkpointed;
-  kept_.turn->insists = Insists(header.id);
-  kept_.turn->unread_call = &header;
+  turn_->insists = Insists(header.id);
+  turn_->unread_call = &header;
   if (header.claim != nullptr) {
     // If the actor was to be deactivated because its shard is moving, cancel that. OnDeactivate()
     // could not run before the savepoint ends, and the move need not wait that long, because the
@@ -68,12 +69,12 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
     }
     kept_.Stage();  // The savepoint must not reach the copies before the end of its turn.
     Parts().HolderOf(*header.claim).OnTurn(*header.claim);
-    kept_.turn->tentative = true;
+    turn_->tentative = true;
   }
-  kept_.turn->frame.resumable = self_.InfoOf(*call).resumable;
-  kept_.turn->frame.interrupted = header.interrupted;
+  turn_->frame.resumable = self_.InfoOf(*call).resumable;
+  turn_->frame.interrupted = header.interrupted;
   turn_->context = kj::refcounted<MethodContext>(call->params(), origins_.OfTurns());
-  kept_.turn->frame.metadata = header.metadata;
+  turn_->frame.metadata = header.metadata;
   call->NoteBegin();
   turn_->call = kj::mv(call);
   // If an earlier attempt to save the actor's state (a checkpoint) has failed, fail this call with
@@ -92,7 +93,7 @@ void Activation::AwaitMethod(kj::Promise<void> running) {
   kept_.Frame();
   if (self_.mutations.open_turn_saved && object_.Save(*kept_.state) == nullptr) kept_.MarkDirty();
   turn_->waits = true;
-  kept_.turn->has_waited = true;
+  turn_->has_waited = true;
   turn_->running = running
                        .then([this] { EndMutating(nullptr); },
                              [this](kj::Exception&& e) { EndMutating(kj::mv(e)); })
@@ -116,15 +117,15 @@ void Activation::EndMutating(kj::Maybe<kj::Exception> failure) {
 // Returns true if the call of the running turn may simply run again when it is repeated (P6.27).
 bool Activation::MayRunTwice(const InboundCall& call) const {
   return self_.InfoOf(call).idempotent && !IsLetter(call.header().id) &&
-         call.header().claim == nullptr && !kept_.turn->persisted && !call.header().interrupted &&
-         kept_.turn->frame.ordinals.empty() && kept_.turn->told == 0;
+         call.header().claim == nullptr && !turn_->persisted && !call.header().interrupted &&
+         turn_->frame.ordinals.empty() && turn_->told == 0;
 }
 
 // Closes the turn of a call, and answers the call.
 void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   auto call = kj::mv(turn_->call);
   if (self_.stopped) return;
-  kept_.turn->tentative = false;
+  turn_->tentative = false;
   call->NoteEnd();
   auto context = kj::mv(turn_->context);
   CallOutcome outcome;
@@ -133,8 +134,8 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   }
   ClosedTurn closed{
       .may_run_twice = MayRunTwice(*call),
-      .run = kept_.turn->frame.RunWithSteps(),
-      .resumes = kept_.turn->persisted && self_.InfoOf(*call).resumable && !kept_.KeepsFailures(),
+      .run = turn_->frame.RunWithSteps(),
+      .resumes = turn_->persisted && self_.InfoOf(*call).resumable && !kept_.KeepsFailures(),
       .traceless = !turn_->waits && call->header().claim == nullptr};
   if (IsToldLetter(call->header().id))
     turn_->frees_bytes = static_cast<uint32_t>(sizeof(HeldLetter) + call->params().size_bytes());
@@ -194,27 +195,27 @@ void Activation::StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise
   }
   const char* const place = part != 0 ? NamesOf(part).code : PlaceOf(kind);
   BeginOwnTurn(kind, place, inbound, chain, absl::InfiniteFuture());
-  kept_.turn->part = part;
-  kept_.turn->insists = part != 0;
-  kept_.turn->note = note;
-  kept_.turn->run_of_part = inbound;
+  turn_->part = part;
+  turn_->insists = part != 0;
+  turn_->note = note;
+  turn_->run_of_part = inbound;
   turn_->work = kj::mv(work);
   turn_->waits = true;
   turn_->running =
-      RunAs(kept_.turn->code,
+      RunAs(turn_->code,
             [this] {
               if (auto refusal = WhyPutOff()) kj::throwFatalException(kj::mv(*refusal));
               // A new object may encode to a non-empty state although nothing has changed. Keep
               // this encoding, and compare the state with it after the turn. So a turn that
               // changes nothing saves nothing.
-              if (kept_.turn->kind == TurnKind::kActivate || kept_.state->empty()) {
+              if (turn_->kind == TurnKind::kActivate || kept_.state->empty()) {
                 turn_->state_before = object_.Encode();
               }
               return turn_->work();
             })
           .then([this] { EndOwn(nullptr); }, [this](kj::Exception&& e) { EndOwn(kj::mv(e)); })
           .eagerlyEvaluate([this](kj::Exception&& e) { self_.OnBug(kj::mv(e)); });
-  kept_.turn->has_waited = true;
+  turn_->has_waited = true;
   TakeReturned();
 }
 
@@ -224,10 +225,10 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
     return turn_->nested.RunAtEnd(
         [this, failure = kj::mv(failure)]() mutable { EndOwn(kj::mv(failure)); });
   }
-  const TurnKind kind = kept_.turn->kind;
-  const TableId part = kept_.turn->part;
+  const TurnKind kind = turn_->kind;
+  const TableId part = turn_->part;
   auto timer = kj::mv(turn_->timer);
-  const auto run = kept_.turn->frame.RunWithSteps();
+  const auto run = turn_->frame.RunWithSteps();
   const bool keeps = kept_.KeepsFailures();
   const bool again = CloseTurn(failure) || (failure != nullptr && !keeps);
   if (run)
@@ -250,7 +251,7 @@ void Activation::RunInternalTurn() {
   BeginOwnTurn(TurnKind::kResume, place::kResume, kept_.OwnTurnId(), {},
                self_.Now() + kDeadlineDefault);
   kj::Maybe<kj::Exception> failure = kj::runCatchingExceptions([this, &turn] {
-    const UserCode::Scope scope(kept_.turn->code);
+    const UserCode::Scope scope(turn_->code);
     turn.work();
   });
   CloseTurn(failure);
@@ -268,15 +269,14 @@ void Activation::RunInternalTurn() {
 // turn are undone.
 bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   KJ_IF_MAYBE (e, failure) {
-    refused_for_memory_ |=
-        kept_.turn->met_congestion && e->getType() == kj::Exception::Type::OVERLOADED;
+    refused_for_memory_ |= turn_->met_congestion && e->getType() == kj::Exception::Type::OVERLOADED;
   }
   const bool keeps = kept_.KeepsFailures();
   if (failure == nullptr && !keeps) {
     KJ_IF_MAYBE (e, turn_->nested.spoiled()) failure = kj::cp(*e);
   }
   bool undo = failure != nullptr && (!keeps || turn_->checkpoint_failed);
-  if (const TableId part = kept_.turn->part; part != 0) {
+  if (const TableId part = turn_->part; part != 0) {
     using enum ActorPart::Changes;
     undo |= !turn_->has_run;  // Even a type that keeps failed turns has this work still to do.
     KJ_IF_MAYBE (e, parts_->OnTurnEnd(part, undo ? kAreUndone : kStay)) {
@@ -287,7 +287,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   }
   if (!undo) {
     kj::Maybe<kj::Exception> unsaved;
-    if (kept_.turn->erases) {
+    if (turn_->erases) {
       unsaved = kj::runCatchingExceptions([this] { kept_.Erase(); });
       DropObject();
     } else if (!turn_->checkpointed || !object_.SaveLater()) {
@@ -300,8 +300,8 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
     }
   }
   for (auto& waiting : turn_->nested.Close()) mailbox_.Put(kj::mv(waiting));
-  auto retired = std::move(turn_);
-  auto closed = std::move(kept_.turn);
+  auto closed = std::move(turn_);
+  kept_.turn = nullptr;
   KJ_IF_MAYBE (e, failure) {
     self_.host.log().Debug("turn failed",
                            {{"actor", self_.id.ToString(self_.type.name)}, {"error", Words(*e)}});
@@ -327,7 +327,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
     kept_.MarkDirty();
   const bool all = undo && !closed->persisted;
   // Destroy the turn later, because its own promise is running now.
-  if (retired->waits) DestroyLater(self_.tasks, std::move(retired), std::move(closed));
+  if (closed->waits) DestroyLater(self_.tasks, std::move(closed));
   return all;
 }
 
@@ -352,9 +352,9 @@ kj::Maybe<kj::Exception> Activation::Persist() {
   if (call != nullptr) calls_.Store(*call, nullptr);
   turn_->nested.RecordBegun();
   kept_.NoteMoved(*kept_.turn);
-  if (std::exchange(kept_.turn->before, kept_.TakeSnapshot()).resume) kept_.EndResumeIfDone();
-  if (!std::exchange(kept_.turn->persisted, true) && kept_.turn->part != 0) {
-    self_.shard.journals().ForgetUndone(self_.id, kept_.turn->run_of_part);  // See KeepsQueries().
+  if (std::exchange(turn_->before, kept_.TakeSnapshot()).resume) kept_.EndResumeIfDone();
+  if (!std::exchange(turn_->persisted, true) && turn_->part != 0) {
+    self_.shard.journals().ForgetUndone(self_.id, turn_->run_of_part);  // See KeepsQueries().
   }
   // Some changes are now saved, so only a $resumable method runs again from the beginning after a
   // failover. For any other method, delete the note that says which turn is running. If a failover
@@ -369,7 +369,7 @@ kj::Maybe<kj::Exception> Activation::Persist() {
 // already saved some changes by Persisted() and is not marked $resumable.
 void Activation::NoteBegun() {
   const InboundCall* call = CallOfTurn();
-  const bool runs_once = call != nullptr && kept_.turn->persisted && !self_.InfoOf(*call).resumable;
+  const bool runs_once = call != nullptr && turn_->persisted && !self_.InfoOf(*call).resumable;
   NoteBegunTurn(self_, kept_, runs_once ? nullptr : call);
 }
 

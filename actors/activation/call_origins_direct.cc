@@ -17,7 +17,7 @@ bool CallOrigins::CallDirectly(Nearby call, StartedCall& out) {
   if (method == nullptr || call.params.size_bytes() > kCallBytesMax ||
       !call.options.metadata.empty())
     return false;
-  if (kept_.open() ? kept_.turn->tentative || !kept_.turn->nested.empty()
+  if (kept_.open() ? kept_.turn->tentative || !kept_.turn->callbacks.empty()
                    : kept_.reads == 0 || !method->read_only)
     return false;
   if (self_.shard.journals().Waits(self_.id, target) || reads_.contains(target) ||

@@ -89,15 +89,15 @@ TurnFrame& KeptState::Frame() {
 // Only tasks carry their code through waits. Any other code counts as the innermost call.
 TurnFrame& KeptState::OpenTurn::FindRunning() {
   const UserCode now = UserCode::Current();
-  for (const auto& [of_call, its_frame] : nested) {
+  for (const auto& [of_call, its_frame] : callbacks) {
     if (now && now.IsSameRun(of_call)) return *its_frame;
   }
-  return now && now.IsSameRun(code) ? frame : *nested.back().second;
+  return now && now.IsSameRun(code) ? frame : *callbacks.back().second;
 }
 
 bool KeptState::Runs(Id128 run) const {
   const auto is_it = [run](const auto& call) { return call.second->inbound == run; };
-  return open() && (turn->frame.inbound == run || std::ranges::any_of(turn->nested, is_it));
+  return open() && (turn->frame.inbound == run || std::ranges::any_of(turn->callbacks, is_it));
 }
 
 bool KeptState::HasRepeatableIds() const {

@@ -104,7 +104,7 @@ class KeptState {
   bool NoteMoved(OpenTurn& saved);
 
   // A running turn that may change the actor. An actor has at most one such turn.
-  struct OpenTurn : Recycled {
+  struct OpenTurn {
     OpenTurn(TurnKind kind, UserCode code) : kind(kind), code(std::move(code)) {}
 
     const TurnKind kind;
@@ -133,16 +133,16 @@ class KeptState {
     Id128 run_of_part;
     bool persisted = false;  // Persist() has saved changes, which stay if the turn fails.
     // The $reentrant calls that run within the turn, the innermost last.
-    std::vector<std::pair<UserCode, TurnFrame*>> nested;
+    std::vector<std::pair<UserCode, TurnFrame*>> callbacks;
     // Returns the frame of the code that runs now. An outer method may go on while these wait.
-    TurnFrame& running() { return nested.empty() ? frame : FindRunning(); }
+    TurnFrame& running() { return callbacks.empty() ? frame : FindRunning(); }
     TurnFrame& FindRunning();
     bool noted = false;  // ActorTurns::NoteBegun() was called.
     // True while a nested $readOnly method (a callback that runs within this turn) is executing, up
     // to its first wait. Changes of rows are refused meanwhile.
     bool starts_read = false;
   };
-  std::unique_ptr<OpenTurn> turn;
+  OpenTurn* turn = nullptr;
   bool open() const { return turn != nullptr; }
   // Returns the frame of the running code. Calculates the id and the chain of the turn when they
   // are first needed, because most turns make no calls.

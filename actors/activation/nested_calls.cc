@@ -69,7 +69,7 @@ void NestedCalls::Start(kj::Own<InboundCall> call) {
   const auto& header = call->header();
   const uint64_t relay = Innermost().relay;
   NestedRun& run = *runs_.emplace_back(std::make_unique<NestedRun>());
-  TurnFrame& frame = *kept.turn->nested.emplace_back(self.CodeFor(*call), &run.frame).second;
+  TurnFrame& frame = *kept.turn->callbacks.emplace_back(self.CodeFor(*call), &run.frame).second;
   frame.Identify(self.id, InboundId(header.id), header.chain);
   frame.deadline = call->deadline();
   frame.metadata = header.metadata;
@@ -104,7 +104,7 @@ void NestedCalls::EndThoseOver() {
   while (!runs_.empty() && runs_.back()->over) {
     auto run = std::move(runs_.back());
     runs_.pop_back();
-    parts_.kept.turn->nested.pop_back();
+    parts_.kept.turn->callbacks.pop_back();
     End(*run);
     DestroyLater(parts_.self.tasks, std::move(run));
     if (parts_.self.stopped) return;
@@ -206,6 +206,7 @@ std::vector<kj::Own<InboundCall>> NestedCalls::Close() {
 }
 
 void NestedCalls::Abandon() {
+  parts_.kept.turn->callbacks.clear();
   for (auto& run : runs_) run->call = {};
   waiting_.clear();  // Dropped calls go back to their callers, which send them again.
 }

@@ -1,5 +1,5 @@
 // Activation::Turn: the running turn of an activation, with the method or other work that it runs.
-// KeptState::turn has the data of the turn that other parts need.
+// Its base has the data that other parts need.
 #pragma once
 
 #include <optional>
@@ -10,8 +10,9 @@
 
 namespace troupe {
 
-struct Activation::Turn : Recycled {
-  explicit Turn(const NestedCalls::Parts& parts) : nested(parts) {}
+struct Activation::Turn : KeptState::OpenTurn, Recycled {
+  Turn(TurnKind kind, UserCode code, const NestedCalls::Parts& parts)
+      : OpenTurn(kind, std::move(code)), nested(parts) {}
 
   // Used in turns that run a call. `call` is null in other turns, and when the method has ended.
   kj::Own<InboundCall> call;

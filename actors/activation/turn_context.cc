@@ -119,7 +119,7 @@ void TurnContext::Erase() {
   // A $reentrant call that runs within another turn must not erase the actor, because a failover
   // could undo this. The outer turn would then run again, but the $reentrant call would not come
   // again, because its caller already has the answer.
-  if (!kept_.turn->nested.empty()) {
+  if (!kept_.turn->callbacks.empty()) {
     kj::throwFatalException(
         Failed(absl::StrCat("actor ", self_.Name(),
                             " called Erase() in a method that runs within another turn: call "

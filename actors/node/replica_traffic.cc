@@ -126,7 +126,8 @@ void ReplicaTraffic::LookForSilence(absl::Time now, const std::string& node, Cop
   const absl::Duration ran = now - absl::UnixEpoch() - self_.stalled;
   const auto silence = copies_.health().OnHeartbeat(now, ran, copy, delivery.acknowledged);
   if (!silence) return;
-  silence->vanished ? self_.control.OnVanished(node, copy) : self_.control.OnSilence(node, copy);
+  using enum Membership::Evidence;
+  self_.control.OnEvidence(node, copy, silence->vanished ? kVanished : kUnheard);
   if (!disturbs_rest()) return;
   for (const auto& shard_copy : copies_.all()) {
     if (shard_copy) shard_copy->OnPeerSilent(now, copy, silence->length);

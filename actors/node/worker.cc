@@ -23,6 +23,12 @@ constexpr absl::Duration kStall = absl::Milliseconds(50);
 constexpr uint64_t kTicksPerDeadlineCheck = 3;
 constexpr uint64_t kTicksUntilWarm = 100;  // One second.
 
+Membership::Evidence EvidenceOf(const LinkLoss& loss) {
+  using enum Membership::Evidence;
+  if (!loss.was_up) return loss.dial == DialOutcome::kRefused ? kRefused : kUnreachable;
+  return loss.end == LinkEnd::kSilent ? kSilent : loss.end == LinkEnd::kReset ? kReset : kClosed;
+}
+
 }  // namespace
 
 // Sends calls from this node for clients: calls by HTTP or standard Cap'n Proto RPC.
@@ -141,8 +147,7 @@ void Worker::OnToldCallFailed(const CallHeader& header, const kj::Exception& err
                                                        : "a call of a module")
                            : absl::StrCat("method ", header.method_id);
   if (const ActorType* type = self_.registry.Find(header.actor.type)) {
-    const auto known = type->methods.find({header.interface_id, header.method_id});
-    if (known != type->methods.end()) method = known->second.name;
+    if (auto* known = type->FindMethod(header.interface_id, header.method_id)) method = known->name;
   }
   FailedCalls one;
   one.Add({InboundId(header.id), WallNow(),
@@ -187,7 +192,7 @@ void Worker::OnLinkDown(const std::string& node, const LinkLoss& loss) {
     self_.host.log().Info("link lost", {{"node", node}, {"detail", loss.detail}});
   }
   if (loss.was_up) router_.OnLinkDown(node, loss.detail);
-  if (!loss.replaced) self_.control.OnLinkLoss(node, boot, loss);
+  if (!loss.replaced) self_.control.OnEvidence(node, boot, EvidenceOf(loss));
 }
 
 void Worker::OnReplicaFrame(Link& link, Frame& frame) {

@@ -10,8 +10,7 @@
 #include "kj/function.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/node_extension.h"
-#include "troupe/membership/map/cluster_state.h"
-#include "troupe/rpc/link_pool.h"
+#include "troupe/membership/membership.h"
 #include "troupe/rpc/payload.h"
 
 namespace troupe {
@@ -22,11 +21,7 @@ class WorkerControl {
   // Asks a majority of the voters to confirm the newest cluster map (P4.2). Passes the confirmed
   // map to `done`, or null if no confirmation could be obtained.
   virtual void Confirm(size_t worker, kj::Function<void(SharedMap)> done) = 0;
-  virtual void OnLinkLoss(std::string node, Boot boot, LinkLoss loss) = 0;
-  // Called when a node has not answered for too long. The node may be dead.
-  virtual void OnSilence(std::string node, Boot boot) = 0;
-  // Called instead if not even the node's kernel acknowledges what is sent to it.
-  virtual void OnVanished(std::string node, Boot boot) = 0;
+  virtual void OnEvidence(std::string node, Boot boot, Membership::Evidence evidence) = 0;
   virtual void OnTraffic(std::string node, Boot boot) = 0;
   // Called when the disk has failed. This node must then end.
   virtual void OnDiskFailure(std::string why) = 0;

@@ -13,16 +13,6 @@ namespace {
 constexpr size_t kProposalsMax = 4096;
 constexpr absl::Duration kProposalLimit = absl::Seconds(2);
 
-Membership::Evidence EvidenceOf(const LinkLoss& loss) {
-  if (loss.was_up && loss.end == LinkEnd::kSilent) return Membership::Evidence::kSilent;
-  if (loss.was_up) {
-    return loss.end == LinkEnd::kReset ? Membership::Evidence::kReset
-                                       : Membership::Evidence::kClosed;
-  }
-  return loss.dial == DialOutcome::kRefused ? Membership::Evidence::kRefused
-                                            : Membership::Evidence::kUnreachable;
-}
-
 }  // namespace
 
 WorkerRequests::WorkerRequests(Host& control, NodeWorkers& workers, Membership& membership,
@@ -72,21 +62,9 @@ void WorkerRequests::Confirm(size_t worker, kj::Function<void(SharedMap)> done) 
   });
 }
 
-void WorkerRequests::OnLinkLoss(std::string name, Boot boot, LinkLoss loss) {
-  ToControl([name = std::move(name), boot, evidence = EvidenceOf(loss)](WorkerRequests& self) {
+void WorkerRequests::OnEvidence(std::string name, Boot boot, Membership::Evidence evidence) {
+  ToControl([name = std::move(name), boot, evidence](WorkerRequests& self) {
     self.membership_.OnEvidence(name, boot, evidence);
-  });
-}
-
-void WorkerRequests::OnSilence(std::string name, Boot boot) {
-  ToControl([name = std::move(name), boot](WorkerRequests& self) {
-    self.membership_.OnEvidence(name, boot, Membership::Evidence::kUnheard);
-  });
-}
-
-void WorkerRequests::OnVanished(std::string name, Boot boot) {
-  ToControl([name = std::move(name), boot](WorkerRequests& self) {
-    self.membership_.OnEvidence(name, boot, Membership::Evidence::kVanished);
   });
 }
 

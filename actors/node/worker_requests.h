@@ -32,9 +32,7 @@ class WorkerRequests final : public WorkerControl {
 
   void Propose(Command command) override;
   void Confirm(size_t worker, kj::Function<void(SharedMap)> done) override;
-  void OnLinkLoss(std::string node, Boot boot, LinkLoss loss) override;
-  void OnSilence(std::string node, Boot boot) override;
-  void OnVanished(std::string node, Boot boot) override;
+  void OnEvidence(std::string node, Boot boot, Membership::Evidence evidence) override;
   void OnTraffic(std::string node, Boot boot) override;
   void OnDiskFailure(std::string why) override;
   void OnMisfit(std::string why) override;

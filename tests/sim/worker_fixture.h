@@ -16,9 +16,7 @@ class FakeControl final : public WorkerControl {
   explicit FakeControl(SimWorld& world) : world_(world) {}
   void Propose(Command) override {}
   void Confirm(size_t, kj::Function<void(SharedMap)> done) override { done(map); }
-  void OnLinkLoss(std::string, Boot, LinkLoss) override {}
-  void OnSilence(std::string, Boot) override {}
-  void OnVanished(std::string, Boot) override {}
+  void OnEvidence(std::string, Boot, Membership::Evidence) override {}
   void OnTraffic(std::string, Boot) override {}
   void OnMisfit(std::string) override {}
   void OnDiskFailure(std::string why) override { ADD_FAILURE() << why; }
