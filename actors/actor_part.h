@@ -79,7 +79,7 @@ class ActorAccess {
   virtual const ActorType& type() const = 0;
   virtual std::string Name() const = 0;  // Such as "Counter/alice".
   virtual absl::Time WallNow() const = 0;
-  // Returns the number of the running turn, or else of the next one. It rises with each change.
+  // Returns the number of the running turn, or else a new one. The actor gets none twice.
   virtual uint64_t turn_number() const = 0;
 
   // Returns the part of the module with this table. Throws FAILED, naming `module` and the function

@@ -61,8 +61,7 @@ Activation::Activation(Host& host, Shard& shard, ActorId id, const ActorType& ty
 Activation::~Activation() noexcept(false) {
   Stop();
   context_.Close();
-  if (turn_ == nullptr) return;
-  turn_->running = nullptr;  // The destructors of a method may still use its turn.
+  turn_ = nullptr;  // The destructors of a method may still use its turn.
   kept_.turn = nullptr;
 }
 

@@ -97,7 +97,9 @@ class ActorParts final : public ActorAccess {
   const ActorType& type() const override { return self.type; }
   std::string Name() const override { return self.Name(); }
   absl::Time WallNow() const override { return self.worker.WallNow(); }
-  uint64_t turn_number() const override { return kept.open() ? kept.turn->number : kept.next_turn; }
+  uint64_t turn_number() const override {
+    return kept.open() ? kept.turn->number : self.shard.next_turn++;
+  }
   ActorPart& Part(TableId table, std::string_view module, std::string_view called) override;
   Rows rows(TableId table, Rows::IsSound is_sound = nullptr) override {
     return Rows(kept.Rows(), table, is_sound);
