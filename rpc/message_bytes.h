@@ -8,6 +8,7 @@
 
 #include "capnp/message.h"
 #include "capnp/serialize.h"
+#include "troupe/rpc/small_message.h"
 #include "troupe/rpc/words.h"
 
 namespace troupe {
@@ -23,10 +24,10 @@ template <typename Struct>
 class MessageOut {
  public:
   typename Struct::Builder* operator->() { return &root_; }
-  std::string ToBytes() { return TextOf(capnp::messageToFlatArray(message_).asBytes()); }
+  std::string ToBytes() { return std::string(Payload::Of(message_).bytes()); }
 
  private:
-  capnp::MallocMessageBuilder message_{64};
+  SmallMessage message_;
   typename Struct::Builder root_ = message_.initRoot<Struct>();
 };
 

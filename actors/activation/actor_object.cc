@@ -35,7 +35,7 @@ bool ActorObject::IsNewer(uint32_t state_version) const {
 
 void ActorObject::Drop() {
   ready = unsaved_ = false;
-  steps_.of_object = 0;
+  steps_ = 0;
   steps_lost_ = checkpoint_error_ != nullptr;
   DestroyLater(self_.tasks, kj::mv(actor_));
 }
@@ -71,8 +71,7 @@ bool ActorObject::SaveLater() {
   // After the 1st, 2nd, 4th, 8th (and so on) turn whose saving is postponed, test whether the state
   // can be saved at all. If it cannot, return false, so that Save() runs now and fails this turn.
   // The client then gets the error before the changes of many turns are lost.
-  if (std::has_single_bit(++steps_.of_object) && !CanBeSaved()) return false;
-  ++steps_.all;
+  if (std::has_single_bit(++steps_) && !CanBeSaved()) return false;
   unsaved_ = true;
   return true;
 }
@@ -92,17 +91,11 @@ void ActorObject::Checkpoint() {
                              {{"actor", self_.Name()}, {"error", Words(*e)}});
     checkpoint_error_ = std::make_unique<kj::Exception>(kj::mv(*e));
   }
-  if (kept_.state_changed) kept_.MarkDirty();
 }
 
 bool ActorObject::SecureCheckpoint() {
-  if (steps_.secured == steps_.all) return true;
   if (!kept_.open()) Checkpoint();
-  if (unsaved_ || std::exchange(steps_.awaited, steps_.all) == steps_.all) return false;
-  // EarlierSafe() rejects only if the activation is being stopped. Then nothing is left to do.
-  self_.tasks.add(kept_.EarlierSafe().then([this, steps = steps_.all] { steps_.secured = steps; },
-                                           [](kj::Exception&&) {}));
-  return false;
+  return !unsaved_ && self_.shard.IsSafe({checkpoint_batch_});
 }
 
 void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
@@ -145,7 +138,9 @@ kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before, Admit admi
                                " loses its $Troupe.checkpointed calls since the last checkpoint: ",
                                Words(internal::CaughtException())));
   }
-  unsaved_ = false;
+  if (!std::exchange(unsaved_, false)) return nullptr;
+  kept_.MarkDirty();
+  checkpoint_batch_ = kept_.batch;
   return nullptr;
 }
 

@@ -83,14 +83,8 @@ class ActorObject {
   KeptState& kept_;
   kj::Own<ActorBase> actor_;
   std::unique_ptr<kj::Exception> checkpoint_error_;
-  // Counts "steps": turns whose changes were not saved at once, but left for the next checkpoint
-  // (see SaveLater()).
-  struct {
-    uint32_t of_object = 0;  // The steps of the present object.
-    uint32_t all = 0;        // The steps of all objects of this activation.
-    uint32_t awaited = 0;    // SecureCheckpoint() waits until the copies have this many steps.
-    uint32_t secured = 0;    // All in-sync copies have this many steps.
-  } steps_;
+  uint64_t checkpoint_batch_ = 0;  // Has the last changes that SaveLater() has postponed.
+  uint32_t steps_ = 0;             // How many turns of the present object it has postponed.
   bool unsaved_ = false;
   // True if changes were lost and no caller has been told yet: saving the actor's object (a
   // checkpoint) failed, and the object was then destroyed.

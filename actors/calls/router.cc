@@ -44,10 +44,7 @@ Router::Caller::~Caller() noexcept(false) {
 }
 
 kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, absl::Time deadline) {
-  if (auto refusal = router_.Refuse(header, params); refusal != nullptr) {
-    router_.NoteFailure(header, KJ_ASSERT_NONNULL(refusal));
-    return kj::mv(KJ_ASSERT_NONNULL(refusal));
-  }
+  KJ_IF_MAYBE (refusal, router_.Refuse(header, params)) return kj::mv(*refusal);
   if (IsPoolKey(header.actor.key)) header.actor.key = PoolKey(router_.next_pooled_++);
   const uint64_t serial = router_.next_serial_++;
   const auto [place, is_new] = lanes_.try_emplace(header.actor);
@@ -152,7 +149,6 @@ void Router::Complete(Outgoing& call, CallOutcome&& outcome) {
   };
   if (call.header.sending.sequence != 0 && has_earlier(open_) && !has_earlier(lane.waiting))
     unreported_[*call.shard].push_back(call.serial);
-  if (const auto* error = std::get_if<kj::Exception>(&outcome)) NoteFailure(call.header, *error);
   Settle(*call.fulfiller, std::move(outcome));
 }
 
@@ -198,14 +194,6 @@ void Router::Expire(absl::Time now) {
   first_deadline_ = absl::InfiniteFuture();
   for (const auto& [serial, call] : open_)
     first_deadline_ = std::min(first_deadline_, call.deadline);
-}
-
-// Reports a told call that is not made again (P6.6). Observers are left out, because they may miss
-// calls anyway.
-void Router::NoteFailure(const CallHeader& header, const kj::Exception& error) {
-  if (ToldCall(header.id) == nullptr || error.getType() != kj::Exception::Type::FAILED) return;
-  if (IsObserverKey(header.actor.key)) return;
-  surroundings_.OnToldCallFailed(header, error);
 }
 
 void Router::OnMap(SharedMap map) {

@@ -120,7 +120,6 @@ class Router {
   void OnOutcome(uint64_t number, CallOutcome&& outcome);
   void Complete(Outgoing& call, CallOutcome&& outcome);
   void End(Outgoing& call, CallOutcome&& outcome);  // Also lets its lane go on.
-  void NoteFailure(const CallHeader& header, const kj::Exception& error);
   void ForEach(Matches matches, absl::FunctionRef<void(Outgoing&)> act);
   void RetractWhere(Matches matches, const std::string& why);
   void WatchDeadlines();

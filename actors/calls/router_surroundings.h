@@ -21,8 +21,6 @@ class RouterSurroundings {
   // Asks for a map that is newer than version `than`. Called if another node has a newer map, or if
   // calls cannot be sent with the present map.
   virtual void NeedNewerMap(uint64_t than) = 0;
-  // Called when a told call has failed for good, so that no caller gets the error.
-  virtual void OnToldCallFailed(const CallHeader&, const kj::Exception&) {}
   // For error texts: says why nodes cannot be reached, as "; node: reason" for each.
   virtual std::string Troubles() const { return {}; }
   // For error texts: says why the given node cannot be reached, as ": reason". Empty if not known.

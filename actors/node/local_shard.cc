@@ -175,14 +175,6 @@ void LocalShard::EndLoopTurn(absl::Time now) {
   Do([&](auto& out) { replica_.EndLoopTurn(now, out); });
 }
 
-void LocalShard::CollectFor(absl::Time now, CopyId peer) {
-  Do([&](auto& out) { replica_.CollectFor(now, peer, out); });
-}
-
-void LocalShard::CollectSnapshotFor(absl::Time now, CopyId peer, size_t bytes) {
-  Do([&](auto& out) { replica_.CollectSnapshotFor(now, peer, bytes, out); });
-}
-
 bool LocalShard::BeginMove(CopyId to) {
   bool begun = false;
   Do([&](auto& out) { begun = replica_.BeginMove(host_.clock().Now(), to, out).ok(); });
@@ -190,7 +182,6 @@ bool LocalShard::BeginMove(CopyId to) {
   return begun;
 }
 
-// Lets the replica take a step, and does what it asks for.
 void LocalShard::Do(absl::FunctionRef<void(ReplicaEffects&)> step) {
   ReplicaEffects effects;
   step(effects);

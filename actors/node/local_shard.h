@@ -114,8 +114,8 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   bool lost_calls() const { return lost_calls_; }
   ShardReplica& replica() { return replica_; }
   const ShardReplica& replica() const { return replica_; }
-  void CollectFor(absl::Time now, CopyId peer);
-  void CollectSnapshotFor(absl::Time now, CopyId peer, size_t bytes);
+  // Lets the replica take a step, and does what it asks for.
+  void Do(absl::FunctionRef<void(ReplicaEffects&)> step);
   size_t activation_count() const { return activations_.size(); }
   const std::set<ActorId>& suspended() const { return activations_.suspended(); }
   // Returns why an actor is suspended, for example "Counter/alice: a timer failed: ...". Empty if
@@ -220,7 +220,6 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   ShardChannels& MakeChannels();
   void Begin(RestoredCopy restored);
   void ToDisk(const DiskWrite& write);
-  void Do(absl::FunctionRef<void(ReplicaEffects&)> step);
   SafePoint Safe() const;
   bool FindMethod(InboundCall& call, const ActorType* type) const;
   void OnServing(const ServingChange& change);

@@ -210,7 +210,9 @@ void ReplicaTraffic::EndTurn() {
         auto* shard_copy = copies_.Find(shard);
         if (shard_copy != nullptr && shard_copy->replica().HasUnsent(peer.copy)) {
           Spend(self_.host.clock(), Work::kShard);
-          shard_copy->CollectFor(now, peer.copy);
+          shard_copy->Do([&, &peer = peer](auto& out) {
+            shard_copy->replica().CollectFor(now, peer.copy, out);
+          });
         }
       }
     }
@@ -227,7 +229,10 @@ void ReplicaTraffic::SendSnapshots(absl::Time now, const std::string& node, Peer
   for (ShardId shard : unsent_.list()) {
     auto* shard_copy = copies_.Find(shard);
     if (shard_copy == nullptr || !shard_copy->replica().HasUnsentSnapshot(peer.copy)) continue;
-    shard_copy->CollectSnapshotFor(now, peer.copy, kSnapshotFrameBytes - peer.queue.size());
+    shard_copy->Do([&](auto& out) {
+      shard_copy->replica().CollectSnapshotFor(now, peer.copy,
+                                               kSnapshotFrameBytes - peer.queue.size(), out);
+    });
     if (peer.queue.size() >= kSnapshotFrameBytes) break;
   }
   if (peer.queue.empty()) return;

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/activation.h"
 #include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/registry.h"
 #include "troupe/actors/replication/actor_store.h"
@@ -284,7 +285,7 @@ void ShardChannels::OnFailure(const HeldLetter& letter, const kj::Exception& fai
                       {{"actor", actors_.NameOf(ActorId(content.caller))},
                        {"to", actors_.NameOf(ActorId(content.target))},
                        {"error", Words(failure)}});
-  if (IsOutsideOfShards(content.target)) return;  // The router has reported it.
+  if (IsObserverKey(content.target.key)) return;  // It may miss calls anyway.
   if (!HasFlag(content, kReturns) || content.kind == Letter::Kind::kReturned)
     return worker_.OnToldCallFailed(HeaderOf(letter), failure);
   std::swap(content.caller, content.target);

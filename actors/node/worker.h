@@ -148,6 +148,7 @@ class Worker final : public WorkerBody,
   void OnDiskFailure(std::string why) override { self_.control.OnDiskFailure(std::move(why)); }
   void Touch(ShardId shard) override { traffic_.Touch(shard); }
   void Measure(InboundCall& call, absl::Time now) override;
+  void OnToldCallFailed(const CallHeader& header, const kj::Exception& error) override;
   ParcelSink& parcels() override { return channels_; }
   Quotas& quotas() override { return quotas_; }
   void DeliverSoon(ShardId shard) override { channels_.DeliverSoon(shard); }
@@ -180,7 +181,6 @@ class Worker final : public WorkerBody,
   const std::string& node() const override { return self_.introduction.node; }
   // Implements Router::Surroundings.
   void DispatchHere(kj::Own<InboundCall> call) override;
-  void OnToldCallFailed(const CallHeader& header, const kj::Exception& error) override;
   void NeedNewerMap(uint64_t) override {}  // Nothing to do: a worker gets every new map at once.
 
   std::optional<ShardId> ShardFor(const CallHeader& header) const;
