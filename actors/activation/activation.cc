@@ -1,6 +1,5 @@
 #include "troupe/actors/activation/activation.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"

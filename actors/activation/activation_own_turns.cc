@@ -1,6 +1,5 @@
 // Activation: runs the turns that no call has started, which are those of timers and parts.
 #include <algorithm>
-#include <utility>
 
 #include "troupe/actors/activation/turn.h"
 

@@ -4,7 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
-#include "troupe/rpc/status.h"
 
 namespace troupe {
 

@@ -4,7 +4,6 @@
 #include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/calls/call_routes.h"
 #include "troupe/actors/calls/limits.h"
-#include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {

@@ -1,8 +1,5 @@
 #include "troupe/actors/activation/read_turns.h"
-#include "absl/strings/str_cat.h"
-#include "troupe/rpc/status.h"
 #include "troupe/runtime/destroy_later.h"
-#include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/work.h"
 
 #include <algorithm>

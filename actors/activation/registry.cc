@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "kj/debug.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/rpc/status.h"
 

@@ -1,6 +1,5 @@
 #include "troupe/actors/activation/turn_context.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"

@@ -1,7 +1,5 @@
 #include "troupe/actors/calls/any_capability.h"
 
-#include <utility>
-
 namespace troupe {
 namespace {
 

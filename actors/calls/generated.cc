@@ -1,7 +1,6 @@
 #include "troupe/actors/calls/generated.h"
 
 #include <bit>
-#include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/call_ref.h"
 #include "troupe/actors/calls/method_context.h"
 #include "troupe/rpc/status.h"

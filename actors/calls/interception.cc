@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "troupe/actors/interceptor.h"
-#include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {

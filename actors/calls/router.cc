@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"

@@ -1,7 +1,5 @@
 #include "troupe/actors/stream.h"
 
-#include <utility>
-
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/generated.h"
 #include "troupe/rpc/status.h"

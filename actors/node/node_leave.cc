@@ -1,11 +1,9 @@
 // Node::Impl: the orderly shutdown of a node (docs/protocol.md P2.13).
 #include <algorithm>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/node/node_impl.h"
 #include "troupe/membership/map/placement.h"
-#include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {

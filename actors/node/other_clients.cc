@@ -7,7 +7,6 @@
 #include "troupe/actors/node/client_identity.h"
 #include "troupe/actors/node/gateway.h"
 #include "troupe/rpc/link.h"
-#include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "troupe/actors/replication/shard_journal.h"
-#include "troupe/rpc/status.h"
 #include "troupe/runtime/disk_room.h"
 #include "troupe/runtime/work.h"
 

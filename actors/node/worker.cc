@@ -11,7 +11,6 @@
 #include "troupe/actors/schemas.capnp.h"
 #include "troupe/actors/schemas/encode_schema.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 namespace {

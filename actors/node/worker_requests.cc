@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {

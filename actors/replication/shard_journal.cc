@@ -12,7 +12,6 @@
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
-#include "troupe/rpc/words.h"
 
 namespace troupe {
 namespace {

@@ -1,6 +1,5 @@
 // FindConflict(): compares the outlines of two schemas. The format of an outline is described in
 // schema_outline.cc.
-#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>

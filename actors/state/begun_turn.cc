@@ -1,7 +1,5 @@
 #include "troupe/actors/state/begun_turn.h"
 
-#include <utility>
-
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/rows.h"
 #include "troupe/rpc/message_bytes.h"
