@@ -94,10 +94,8 @@ void Activation::AwaitMethod(kj::Promise<void> running) {
   if (self_.mutations.open_turn_saved && object_.Save(*kept_.state) == nullptr) kept_.MarkDirty();
   turn_->waits = true;
   turn_->has_waited = true;
-  turn_->running = running
-                       .then([this] { EndMutating(nullptr); },
-                             [this](kj::Exception&& e) { EndMutating(kj::mv(e)); })
-                       .eagerlyEvaluate([this](kj::Exception&& e) { self_.OnBug(kj::mv(e)); });
+  turn_->running = self_.WhenOver(kj::mv(running),
+                                  [this](kj::Maybe<kj::Exception> e) { EndMutating(kj::mv(e)); });
   TakeReturned();
 }
 
@@ -128,10 +126,7 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   turn_->tentative = false;
   call->NoteEnd();
   auto context = kj::mv(turn_->context);
-  CallOutcome outcome;
-  if (failure == nullptr) {
-    failure = context->TakeResults([&] { return self_.Describe(*call); }, outcome);
-  }
+  CallOutcome outcome = context->Outcome(failure, [&] { return self_.Describe(*call); });
   ClosedTurn closed{
       .may_run_twice = MayRunTwice(*call),
       .run = turn_->frame.RunWithSteps(),
@@ -201,20 +196,18 @@ void Activation::StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise
   turn_->run_of_part = inbound;
   turn_->work = kj::mv(work);
   turn_->waits = true;
+  auto running = RunAs(turn_->code, [this] {
+    if (auto refusal = WhyPutOff()) kj::throwFatalException(kj::mv(*refusal));
+    // A new object may encode to a non-empty state although nothing has changed. Keep
+    // this encoding, and compare the state with it after the turn. So a turn that
+    // changes nothing saves nothing.
+    if (turn_->kind == TurnKind::kActivate || kept_.state->empty()) {
+      turn_->state_before = object_.Encode();
+    }
+    return turn_->work();
+  });
   turn_->running =
-      RunAs(turn_->code,
-            [this] {
-              if (auto refusal = WhyPutOff()) kj::throwFatalException(kj::mv(*refusal));
-              // A new object may encode to a non-empty state although nothing has changed. Keep
-              // this encoding, and compare the state with it after the turn. So a turn that
-              // changes nothing saves nothing.
-              if (turn_->kind == TurnKind::kActivate || kept_.state->empty()) {
-                turn_->state_before = object_.Encode();
-              }
-              return turn_->work();
-            })
-          .then([this] { EndOwn(nullptr); }, [this](kj::Exception&& e) { EndOwn(kj::mv(e)); })
-          .eagerlyEvaluate([this](kj::Exception&& e) { self_.OnBug(kj::mv(e)); });
+      self_.WhenOver(kj::mv(running), [this](kj::Maybe<kj::Exception> e) { EndOwn(kj::mv(e)); });
   turn_->has_waited = true;
   TakeReturned();
 }

@@ -85,6 +85,11 @@ struct ActorSelf {
   // wait for it, returns the one that began last.
   const ChainLink* OwnLink(const InboundCall& call) const;
 
+  // Calls `end` with the error of `running`, or with null, unless the result is dropped first.
+  kj::Promise<void> WhenOver(kj::Promise<void> running, auto end) const {
+    return running.then([end] { end(nullptr); }, kj::cp(end))
+        .eagerlyEvaluate([this](kj::Exception&& e) { OnBug(kj::mv(e)); });
+  }
   // Logs an unexpected error in the framework itself.
   void OnBug(kj::Exception&& exception) const;
 };

@@ -86,15 +86,13 @@ void NestedCalls::Start(kj::Own<InboundCall> call) {
     run.failure = kj::mv(failure);
     EndThoseOver();
   };
-  run.running = kj::evalNow([&] {
-                  if (!run.frame.read_only) run.state_before = parts_.object.Encode();
-                  parts_.kept.turn->starts_read = run.frame.read_only;
-                  KJ_DEFER(parts_.kept.turn->starts_read = false);
-                  return parts_.object.Dispatch(*run.call, *run.context);
-                })
-                    .then([over]() mutable { over(nullptr); },
-                          [over](kj::Exception&& e) mutable { over(kj::mv(e)); })
-                    .eagerlyEvaluate([this](kj::Exception&& e) { parts_.self.OnBug(kj::mv(e)); });
+  auto running = kj::evalNow([&] {
+    if (!run.frame.read_only) run.state_before = parts_.object.Encode();
+    parts_.kept.turn->starts_read = run.frame.read_only;
+    KJ_DEFER(parts_.kept.turn->starts_read = false);
+    return parts_.object.Dispatch(*run.call, *run.context);
+  });
+  run.running = self.WhenOver(kj::mv(running), over);
 }
 
 // Ends the nested calls whose methods are done. Begins with the innermost call, because a call ends
@@ -123,12 +121,8 @@ void NestedCalls::EndThoseOver() {
 void NestedCalls::End(NestedRun& run) {
   auto call = kj::mv(run.call);
   call->NoteEnd();
-  CallOutcome outcome;
   auto failure = kj::mv(run.failure);
-  if (failure == nullptr) {
-    failure = run.context->TakeResults([&] { return parts_.self.Describe(*call); }, outcome);
-  }
-  KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::cp(*e));
+  CallOutcome outcome = run.context->Outcome(failure, [&] { return parts_.self.Describe(*call); });
   if (!run.frame.read_only) Keep(run, failure, outcome, *call);
   using enum KeptState::Attempt;
   if (const auto id = run.frame.RunWithSteps())

@@ -57,21 +57,14 @@ void ReadTurns::WaitFor(Read begun, kj::Promise<void> running) {
     DestroyLater(self_.tasks, std::move(retired));
     self_.turns.RunReady();
   };
-  read.running = running
-                     .then([ended]() mutable { ended(nullptr); },
-                           [ended](kj::Exception&& e) mutable { ended(kj::mv(e)); })
-                     .eagerlyEvaluate([this](kj::Exception&& e) { self_.OnBug(kj::mv(e)); });
+  read.running = self_.WhenOver(kj::mv(running), ended);
 }
 
 void ReadTurns::End(Read& read, kj::Maybe<kj::Exception> failure) {
   --kept_.reads;
   if (read.call.get() == nullptr) return;  // Abandon() has dropped the call.
   read.call->NoteEnd();
-  CallOutcome outcome;
-  if (failure == nullptr) {
-    failure = read.context->TakeResults([&] { return self_.Describe(*read.call); }, outcome);
-  }
-  KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::mv(*e));
+  CallOutcome outcome = read.context->Outcome(failure, [&] { return self_.Describe(*read.call); });
   // Answer a caller in the same shard at once. The exception is a read that began without a read
   // lease: it must first wait for a confirmation that this copy is still the primary.
   if (read.call->header().local_epoch != 0 && read.ticket.confirmation == 0) {

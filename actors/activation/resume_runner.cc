@@ -48,9 +48,8 @@ void ResumeRunner::Start() {
     return self_.turns.RunReady();
   }
   kept_.resuming = true;
-  running_ = RunAs(self_.CodeFor(place::kResume), [this, object] { return object->Resume(*this); })
-                 .then([this] { End(nullptr); }, [this](kj::Exception&& e) { End(kj::mv(e)); })
-                 .eagerlyEvaluate([this](kj::Exception&& e) { self_.OnBug(kj::mv(e)); });
+  auto run = RunAs(self_.CodeFor(place::kResume), [this, object] { return object->Resume(*this); });
+  running_ = self_.WhenOver(kj::mv(run), [this](kj::Maybe<kj::Exception> e) { End(kj::mv(e)); });
 }
 
 void ResumeRunner::StartDue() {

@@ -3,24 +3,25 @@
 
 namespace troupe {
 
-kj::Maybe<kj::Exception> MethodContext::TakeResults(absl::FunctionRef<std::string()> describe,
-                                                    CallOutcome& out) {
+CallOutcome MethodContext::Outcome(kj::Maybe<kj::Exception>& failure,
+                                   absl::FunctionRef<std::string()> describe) {
+  KJ_IF_MAYBE (e, failure) return kj::cp(*e);
   try {
     Payload results = results_.Take();
-    if (results.size_bytes() > kCallBytesMax)
-      return ResultsTooLarge(describe(), results.size_bytes());
-    out = std::move(results);
-    return nullptr;
+    if (results.size_bytes() <= kCallBytesMax) return results;
+    return kj::cp(failure.emplace(ResultsTooLarge(describe(), results.size_bytes())));
   } catch (...) {
-    return internal::CaughtException();
+    return kj::cp(failure.emplace(internal::CaughtException()));
   }
 }
 
 bool MethodContext::Succeeded(kj::Promise<void>& running, absl::FunctionRef<std::string()> describe,
                               CallOutcome& out) {
   if (!IsReadyNow(running)) return false;
-  auto failure = TakeResults(describe, out);
+  kj::Maybe<kj::Exception> failure;
+  CallOutcome outcome = Outcome(failure, describe);
   KJ_IF_MAYBE (e, failure) running = kj::mv(*e);
+  if (failure == nullptr) out = std::get<Payload>(std::move(outcome));
   return failure == nullptr;
 }
 

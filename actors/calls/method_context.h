@@ -43,12 +43,12 @@ class MethodContext final : public CallContextHook, public kj::Refcounted, publi
   }
   kj::Own<capnp::CallContextHook> addRef() override { return kj::addRef(*this); }
 
-  // Moves the method's results into `out`. Returns an error instead if the results are too large,
-  // or contain something that cannot be sent. `describe` returns the name of the call for the error
-  // message.
-  kj::Maybe<kj::Exception> TakeResults(absl::FunctionRef<std::string()> describe, CallOutcome& out);
+  // Returns `failure`, or else the method's results. If these are too large, or contain something
+  // that cannot be sent, sets `failure` instead. `describe` returns the name of the call for that
+  // error.
+  CallOutcome Outcome(kj::Maybe<kj::Exception>& failure, absl::FunctionRef<std::string()> describe);
   // Takes the results and returns true if the method has returned without waiting. An error of
-  // TakeResults() becomes that of `running`.
+  // Outcome() becomes that of `running`.
   bool Succeeded(kj::Promise<void>& running, absl::FunctionRef<std::string()> describe,
                  CallOutcome& out);
 

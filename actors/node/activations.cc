@@ -214,10 +214,10 @@ bool Activations::AnyTurnSince(absl::Time long_ago) const {
   });
 }
 
-void Activations::ForEachTurnSince(absl::Time long_ago,
-                                   const std::function<void(const Activation&)>& look) const {
+void Activations::AddLongTurns(absl::Time now, std::vector<LongTurn>& out, size_t most) const {
   for (const auto& [activation, due] : looked_after_) {
-    if (activation != nullptr && activation->TurnSeen() < long_ago) look(*activation);
+    if (activation != nullptr && activation->TurnSeen() < now - kLongTurn && out.size() < most)
+      out.push_back({activation->OpenTurn(), now - activation->TurnSeen()});
   }
 }
 

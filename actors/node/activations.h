@@ -63,9 +63,8 @@ class Activations {
   bool AnyRunning() const;  // Returns true if an actor is running a turn.
   // Returns true if an actor has been running the same method since before `long_ago`.
   bool AnyTurnSince(absl::Time long_ago) const;
-  // Calls `look` for each actor that has been running the same method since before `long_ago`.
-  void ForEachTurnSince(absl::Time long_ago,
-                        const std::function<void(const Activation&)>& look) const;
+  // Adds the methods that have run for kLongTurn to `out`, until it has `most` entries.
+  void AddLongTurns(absl::Time now, std::vector<LongTurn>& out, size_t most) const;
 
  private:
   struct Looked {

@@ -198,21 +198,21 @@ void LocalShard::Do(absl::FunctionRef<void(ReplicaEffects&)> step) {
   if (channels_ != nullptr) channels_->OnSafe(safe.batch);
 }
 
-void LocalShard::OnServing(const ServingChange& change) {
-  switch (change.kind) {
-    case ServingChange::Kind::kStart:
+void LocalShard::OnServing(ServingChange change) {
+  switch (change) {
+    case ServingChange::kStart:
       return StartServing();
-    case ServingChange::Kind::kStop:
+    case ServingChange::kStop:
       admitting_ = false;
       return StopServing();
-    case ServingChange::Kind::kStopAdmit: {
+    case ServingChange::kStopAdmit: {
       admitting_ = false;
       parked_.yields_until =
           parked_.calls.empty() ? host_.clock().Now() + kYield : absl::InfinitePast();
       for (auto* activation : activations_.List()) activation->RetireForMove();
       return worker_.Touch(shard_);  // Lets the move continue at the end of this loop turn.
     }
-    case ServingChange::Kind::kAdmit: {
+    case ServingChange::kAdmit: {
       admitting_ = true;
       answers_.went_on = host_.clock().Now();
       LogMoveGivenUp();
@@ -234,11 +234,11 @@ void LocalShard::OnSetBack(CopyId copy) {
 
 void LocalShard::LogMoveGivenUp() {
   if (!parked_.give_ups.Admit(host_.clock().Now())) return;
-  std::vector<std::string> turns;
-  AddOpenTurns(turns, 1);
+  const auto all = activations_.List();
+  const auto busy = std::ranges::find_if(all, &Activation::running);
   host_.log().Info(
       "the move of a shard is given up for now",
-      {{"shard", shard_}, {"waited_for", turns.empty() ? "other nodes" : turns.front()}});
+      {{"shard", shard_}, {"waited_for", busy == all.end() ? "other nodes" : (*busy)->OpenTurn()}});
 }
 
 void LocalShard::StartServing() {
@@ -370,24 +370,6 @@ absl::Duration LocalShard::StalledFor(absl::Time now) const {
   const bool waits = !replica_.serving() || !answers_.waiting.empty();
   return now -
          std::min(waits ? answers_.went_on : now, parked_.calls.empty() ? now : parked_.since);
-}
-
-std::string LocalShard::WhySuspended(const ActorId& actor) const {
-  const auto* activation = activations_.Find(actor);
-  return activation == nullptr ? "" : activation->WhySuspended();
-}
-
-void LocalShard::AddOpenTurns(std::vector<std::string>& out, size_t most) const {
-  for (const auto* activation : activations_.List()) {
-    if (out.size() >= most) return;
-    if (auto turn = activation->OpenTurn(); !turn.empty()) out.push_back(std::move(turn));
-  }
-}
-
-void LocalShard::AddLongTurns(absl::Time now, std::vector<LongTurn>& out, size_t most) const {
-  activations_.ForEachTurnSince(now - kLongTurn, [&](const Activation& activation) {
-    if (out.size() < most) out.push_back({activation.OpenTurn(), now - activation.TurnSeen()});
-  });
 }
 
 void LocalShard::NoteWaits(absl::Time now, LongestWait& longest) const {

@@ -48,13 +48,9 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     virtual void Wake() = 0;
     // Makes the worker's next tick visit the copy, because NextWork() may have become earlier.
     virtual void MarkDue(ShardId shard) = 0;
-    virtual uint64_t map_version() const = 0;
     virtual void Measure(InboundCall& call, absl::Time now) = 0;
     virtual const WorkerExtensions& extensions() const = 0;
     virtual WorkerExtension* FollowerOf(const ActorId& actor) const = 0;  // Mostly null.
-    // Returns an error message which says that this node does not host the actor's type, and which
-    // nodes do.
-    virtual std::string WhyNotHosted(const ActorId& actor) const = 0;
 
    protected:
     ~Worker() = default;
@@ -116,20 +112,10 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   const ShardReplica& replica() const { return replica_; }
   // Lets the replica take a step, and does what it asks for.
   void Do(absl::FunctionRef<void(ReplicaEffects&)> step);
-  size_t activation_count() const { return activations_.size(); }
-  const std::set<ActorId>& suspended() const { return activations_.suspended(); }
-  // Returns why an actor is suspended, for example "Counter/alice: a timer failed: ...". Empty if
-  // the actor is not active on this node.
-  std::string WhySuspended(const ActorId& actor) const;
+  const Activations& activations() const { return activations_; }
   // Returns for how long this primary has sent no answer although calls wait, or has not begun to
   // serve. Returns zero if the primary answers calls normally.
   absl::Duration StalledFor(absl::Time now) const;
-  // Adds the names of the methods that actors are running now to `out`, until `out` has `most`
-  // entries.
-  void AddOpenTurns(std::vector<std::string>& out, size_t most) const;
-  // Adds the methods that have been running for at least kLongTurn to `out`, until `out` has `most`
-  // entries.
-  void AddLongTurns(absl::Time now, std::vector<LongTurn>& out, size_t most) const;
   // Replaces `longest` if a call to this shard has waited longer.
   void NoteWaits(absl::Time now, LongestWait& longest) const;
 
@@ -222,7 +208,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void ToDisk(const DiskWrite& write);
   SafePoint Safe() const;
   bool FindMethod(InboundCall& call, const ActorType* type) const;
-  void OnServing(const ServingChange& change);
+  void OnServing(ServingChange change);
   void OnSetBack(CopyId copy);
   void LogMoveGivenUp();
   void StartServing();

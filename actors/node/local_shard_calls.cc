@@ -85,7 +85,7 @@ bool LocalShard::Has(const ActorId& actor) const {
 bool LocalShard::FindMethod(InboundCall& call, const ActorType* type) const {
   const CallHeader& header = call.header();
   if (type == nullptr) {
-    call.Finish(Unimplemented(worker_.WhyNotHosted(header.actor)));
+    call.Finish(Unimplemented(WhyNotHosted(header.actor, worker_.node(), worker_.map())));
   } else if (const MethodInfo* method = type->FindMethod(header.interface_id, header.method_id)) {
     call.method = method;
   } else if (!IsForActivation(header)) {
@@ -243,7 +243,7 @@ void LocalShard::GiveToExtension(kj::Own<InboundCall> call) {
 }
 
 void LocalShard::SendBack(InboundCall& call, std::string why) {
-  call.Finish(Moved{worker_.map_version(), std::move(why)});
+  call.Finish(Moved{worker_.map().version, std::move(why)});
 }
 
 void LocalShard::Unsuspend(kj::Own<InboundCall> call) {

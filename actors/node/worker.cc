@@ -233,7 +233,7 @@ void Worker::DispatchHere(kj::Own<InboundCall> call) {
 // The caller sends the call again. But nothing would keep later calls to an observer behind it.
 void Worker::SendBack(InboundCall& call, std::string why) {
   if (IsObserverKey(call.header().actor.key)) return call.Finish(Disconnected(why));
-  call.Finish(Moved{map_version(), std::move(why)});
+  call.Finish(Moved{self_.map_version(), std::move(why)});
 }
 
 void Worker::Deliver(kj::Own<InboundCall> call) {
@@ -269,7 +269,8 @@ void Worker::Measure(InboundCall& call, absl::Time now) {
 
 void Worker::AnswerSchema(InboundCall& call) const {
   const ActorType* type = self_.registry.Find(call.header().actor.type);
-  if (type == nullptr) return call.Finish(Unimplemented(WhyNotHosted(call.header().actor)));
+  if (type == nullptr)
+    return call.Finish(Unimplemented(WhyNotHosted(call.header().actor, node(), map())));
   call.Finish(EncodeTypeSchema(type->interface, type->state));
 }
 
@@ -284,7 +285,7 @@ void Worker::CallPool(kj::Own<InboundCall> call) {
     return SendBack(*call, absl::StrCat("node ", node(), " takes no more calls"));
   }
   if (self_.registry.Find(actor.type) == nullptr) {
-    return call->Finish(Unimplemented(WhyNotHosted(actor)));
+    return call->Finish(Unimplemented(WhyNotHosted(actor, node(), map())));
   }
   for (const auto& extension : extensions_) {
     extension->OnPoolCall(call);
@@ -423,8 +424,8 @@ WorkerStatus Worker::status() const {
     }
     if (out.stuck_letters.empty()) out.stuck_letters = shard_copy->WhyLettersWait();
     shard_copy->NoteWaits(now, out.longest_wait);
-    shard_copy->AddLongTurns(now, out.long_turns, kLongTurnsShown);
-    out.activations += shard_copy->activation_count();
+    shard_copy->activations().AddLongTurns(now, out.long_turns, kLongTurnsShown);
+    out.activations += shard_copy->activations().size();
     out.stored_actors += shard_copy->replica().store().size_without_rows();
     out.restoring += shard_copy->restoring();
     out.closed += shard_copy->closed();
@@ -434,10 +435,11 @@ WorkerStatus Worker::status() const {
     const auto is_down = [this](CopyId copy) { return !self_.map->IsUp(copy); };
     out.unchecked += replica.unchecked() && entry.primary == self_.introduction.boot &&
                      std::ranges::any_of(Union(entry.isr, entry.elr), is_down);
-    out.suspended += shard_copy->suspended().size();
-    for (const auto& actor : shard_copy->suspended()) {
+    out.suspended += shard_copy->activations().suspended().size();
+    for (const auto& actor : shard_copy->activations().suspended()) {
       if (out.suspended_actors.size() >= kSuspendedShown) break;
-      out.suspended_actors.push_back(shard_copy->WhySuspended(actor));
+      if (auto* active = shard_copy->activations().Find(actor))
+        out.suspended_actors.push_back(active->WhySuspended());
     }
   }
   return out;

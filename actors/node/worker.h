@@ -172,12 +172,8 @@ class Worker final : public WorkerBody,
   LogThrottle& retry_warnings() override { return self_.retry_warnings; }
   absl::Time WallNow() const override { return wall_.Read(self_.host.clock()); }
   bool draining() const override { return draining_; }
-  uint64_t map_version() const override { return self_.map_version(); }
   const ClusterState& map() const override { return *self_.map; }
   std::string NameOf(const ActorId& actor) const override { return self_.NameOf(actor); }
-  std::string WhyNotHosted(const ActorId& actor) const override {
-    return troupe::WhyNotHosted(actor, node(), *self_.map);
-  }
   const std::string& node() const override { return self_.introduction.node; }
   // Implements Router::Surroundings.
   void DispatchHere(kj::Own<InboundCall> call) override;

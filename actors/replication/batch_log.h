@@ -17,10 +17,16 @@ class BatchLog {
  public:
   // Returns an empty buffer for the updates of the next batch. Append() then adds them as batch
   // newest() + 1.
-  std::string& Begin();
-  void Append();
+  std::string& Begin() { return *(next_ = std::allocate_shared<std::string>(Recycler<char>())); }
+  void Append() {
+    bytes_ += next_->size();
+    entries_.emplace_hint(entries_.end(), newest() + 1, std::move(next_));
+  }
   // Forgets the batches up to and including `seq`.
-  void TrimTo(uint64_t seq);
+  void TrimTo(uint64_t seq) {
+    for (; !entries_.empty() && trimmed_ < seq; ++trimmed_)
+      bytes_ -= entries_.extract(entries_.begin()).mapped()->size();
+  }
 
   uint64_t newest() const { return trimmed_ + entries_.size(); }
   uint64_t oldest() const { return trimmed_ + 1; }  // Above newest() if the log is empty.

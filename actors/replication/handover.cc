@@ -91,7 +91,7 @@ void Handover::Proceed(absl::Time now, ReplicaEffects& out) {
     }
     move_->stage = Move::Stage::kDraining;
     move_->since = now;
-    out.serving.push_back({ServingChange::Kind::kStopAdmit, led_.epoch, to});
+    out.serving.push_back(ServingChange::kStopAdmit);
   }
   const absl::Duration limit = leisurely ? kMoveClosed : drain_closed_;
   if (now < move_->since + limit) return;
@@ -112,7 +112,7 @@ void Handover::Proceed(absl::Time now, ReplicaEffects& out) {
 void Handover::GiveUp(ReplicaEffects& out) {
   const bool closed = draining();
   move_.reset();
-  if (closed) out.serving.push_back({ServingChange::Kind::kAdmit, led_.epoch, 0});
+  if (closed) out.serving.push_back(ServingChange::kAdmit);
 }
 
 void Handover::Propose(absl::Time now, ReplicaEffects& out) {
@@ -124,7 +124,7 @@ void Handover::Propose(absl::Time now, ReplicaEffects& out) {
 void Handover::Resign(absl::Time now, CopyId to, ReplicaEffects& out) {
   const bool open = led_.serving() && !draining();
   move_ = Move{Move::Stage::kProposed, CommandFor(to), now, now};
-  if (open) out.serving.push_back({ServingChange::Kind::kStopAdmit, led_.epoch, 0});
+  if (open) out.serving.push_back(ServingChange::kStopAdmit);
   SendProposal(now, out);
 }
 
@@ -134,14 +134,14 @@ void Handover::SendProposal(absl::Time now, ReplicaEffects& out) {
   out.propose.push_back(move_->command);
   if (!copy_.mutations.move_while_serving) return;
   move_.reset();
-  out.serving.push_back({ServingChange::Kind::kAdmit, led_.epoch, 0});
+  out.serving.push_back(ServingChange::kAdmit);
 }
 
 void Handover::OnMap(ReplicaEffects& out) {
   if (!proposed() || entry().isr_version == move_->command.isr_version) return;
   // The move can no longer happen, because it was proposed for an older isr_version (P3.14).
   move_.reset();
-  if (led_.serving()) out.serving.push_back({ServingChange::Kind::kAdmit, led_.epoch, 0});
+  if (led_.serving()) out.serving.push_back(ServingChange::kAdmit);
 }
 
 absl::Time Handover::NextDeadline() const {

@@ -94,7 +94,7 @@ void Primary::Progress(absl::Time now, ReplicaEffects& out) {
 
   if (led_.phase == LedEpoch::Phase::kReconciling && led_.complete >= 1 && now >= led_.wait_until) {
     led_.phase = LedEpoch::Phase::kServing;
-    out.serving.push_back({ServingChange::Kind::kStart, led_.epoch, 0});
+    out.serving.push_back(ServingChange::kStart);
   }
 }
 

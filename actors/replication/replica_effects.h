@@ -10,16 +10,11 @@
 
 namespace troupe {
 
-struct ServingChange {
-  enum class Kind : uint8_t {
-    kStart,      // Serve calls in `epoch`: load each actor from store() when it is needed.
-    kStop,       // Drop all loaded actors and their unsaved changes. Send queued calls elsewhere.
-    kStopAdmit,  // A move begins: finish running methods and queue new calls.
-    kAdmit,      // The move was given up: admit calls again.
-  };
-  Kind kind;
-  Epoch epoch = 0;
-  CopyId next_primary = 0;  // With kStop: the new primary, or 0 if unknown.
+enum class ServingChange : uint8_t {
+  kStart,      // Serve calls: load each actor from store() when it is needed.
+  kStop,       // Drop all loaded actors and their unsaved changes. Send queued calls elsewhere.
+  kStopAdmit,  // A move begins: finish running methods and queue new calls.
+  kAdmit,      // The move was given up: admit calls again.
 };
 
 // What the caller must do, in the order of the members.

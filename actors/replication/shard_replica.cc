@@ -19,8 +19,8 @@ void ReportLongWrite(const CopyState& copy, absl::Time now) {
 
 }  // namespace
 
-void ShardReplica::Stop(CopyId next, ReplicaEffects& out) {
-  if (serving()) out.serving.push_back({ServingChange::Kind::kStop, epoch(), next});
+void ShardReplica::Stop(ReplicaEffects& out) {
+  if (serving()) out.serving.push_back(ServingChange::kStop);
   primary_.reset();
 }
 // The map names this copy as primary, but some copy knows a higher epoch. Usually a newer map is
@@ -94,7 +94,7 @@ void ShardReplica::TakeView(absl::Time now, const ShardView& view, ReplicaEffect
     }
     // Stop serving. If the epoch is higher, there was a new election, so this copy must begin anew
     // even if it was elected again (P3.9).
-    Stop(entry.primary, out);
+    Stop(out);
   }
   if (leader) ResignIfOutdated(out);
   if (!leader || entry.epoch < copy_.promised || entry.epoch <= last_led_) return;
@@ -127,7 +127,7 @@ void ShardReplica::FromPrimary(absl::Time now, CopyId from, const ReplicaMessage
   if (message.epoch < copy_.promised && !copy_.mutations.accept_old_epochs) {
     return out.send.push_back({from, message.Reply(Reject{copy_.promised})});
   }
-  if (message.epoch > copy_.promised) Stop(0, out);
+  if (message.epoch > copy_.promised) Stop(out);
   copy_.Promise(message.lineage, message.epoch);
   if (primary_) return;
   backup_.OnMessage(now, message, out);
@@ -144,7 +144,7 @@ void ShardReplica::ToPrimary(absl::Time now, CopyId from, const ReplicaMessage& 
     if (reject->promised <= primary_->epoch()) return;
     copy_.promised = std::max(copy_.promised, reject->promised);
     if (copy_.mutations.rejected_goes_on) return;
-    Stop(0, out);  // Stop at once (P3.2). The next map names the new primary.
+    Stop(out);  // Stop at once (P3.2). The next map names the new primary.
     ResignIfOutdated(out);
   }
 }

@@ -146,7 +146,7 @@ class ShardReplica {
   bool MayReadLocally(absl::Time now) const { return serving() && primary_->MayReadLocally(now); }
 
  private:
-  void Stop(CopyId next, ReplicaEffects& out);
+  void Stop(ReplicaEffects& out);
   void ResignIfOutdated(ReplicaEffects& out) const;
   void TakeView(absl::Time now, const ShardView& view, ReplicaEffects& out);
   void FromPrimary(absl::Time now, CopyId from, const ReplicaMessage& message, ReplicaEffects& out);

@@ -113,15 +113,9 @@ Task<void> ObjectMailbox::RunOne(InboundCall& call, const UserCode& code) {
         .promise;
   });
   auto settled = co_await Settled(done);
-  CallOutcome outcome;
   kj::Maybe<kj::Exception> failure;
-  if (settled.ok()) {
-    failure = context->TakeResults([&] { return absl::StrCat("a call to ", name_); }, outcome);
-  } else {
-    failure = kj::mv(settled.exception());
-  }
-  KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::mv(*e));
-  Finish(std::move(outcome));
+  if (!settled.ok()) failure = kj::mv(settled.exception());
+  Finish(context->Outcome(failure, [&] { return absl::StrCat("a call to ", name_); }));
 }
 
 void ObjectMailbox::Finish(CallOutcome&& outcome) {

@@ -9,7 +9,8 @@ namespace {
 TEST(PlainMessage, HasTheBytesOfAnyOtherBuilderAndNoneOfItsLastUse) {
   for (uint16_t words = 0; words <= PlainMessage::kDataWordsMax; ++words) {
     const auto earlier = [](const PlainMessage::Borrowed& message) {
-      for (kj::byte& byte : message->root().getDataSection()) byte = 0xff;
+      auto data = message->root().getDataSection();
+      std::fill(data.begin(), data.end(), 0xff);
     };
     earlier(PlainMessage::Borrow(words));
     const auto plain = PlainMessage::Borrow(words);

@@ -235,8 +235,8 @@ class ReplicaCluster {
     Copy& copy = copies.at(from);
     for (auto& sent : out.send) network.push_back({from, sent.to, std::move(sent.message)});
     copy.tokens.AfterStep(*copy.replica, now, out);
-    for (const ServingChange& change : out.serving) {
-      if (change.kind == ServingChange::Kind::kStop) copy.actors->Drop();
+    for (ServingChange change : out.serving) {
+      if (change == ServingChange::kStop) copy.actors->Drop();
       copy.serving.push_back(change);
     }
     if (!cut_off.contains(from)) {

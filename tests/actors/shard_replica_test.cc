@@ -215,7 +215,7 @@ TEST(ShardReplica, FailsWhatItHeldWhenAnotherLeads) {
   cluster.FenceCopy(old);
   cluster.ShowMapTo(old);
   EXPECT_TRUE(Failed(cluster, old, token));
-  EXPECT_EQ(cluster.copies.at(old).serving.back().kind, ServingChange::Kind::kStop);
+  EXPECT_EQ(cluster.copies.at(old).serving.back(), ServingChange::kStop);
   EXPECT_FALSE(cluster.copies.at(old).replica->Admit(CallKind::kReadOnly).ok());
 }
 
@@ -927,7 +927,7 @@ TEST(ShardReplica, ProposesAMoveOnlyWithTheChangesThatItsBeginningCauses) {
   const CopyId old = cluster.primary(), next = cluster.Backup();
   ReplicaEffects out;
   ASSERT_TRUE(cluster.Leader().replica->BeginMove(cluster.now, next, out).ok());
-  ASSERT_EQ(out.serving.at(0).kind, ServingChange::Kind::kStopAdmit);
+  ASSERT_EQ(out.serving.at(0), ServingChange::kStopAdmit);
   cluster.Take(old, out);
   cluster.Leader().actors->Change(*cluster.Leader().replica, {7, "a"}).words = "last words";
   cluster.ApplyProposed();
@@ -989,7 +989,7 @@ TEST(ShardReplica, HandsOverWithoutAWait) {
   HoldToken token = cluster.Write(old, "a", "x", 1);
   ReplicaEffects out;
   ASSERT_TRUE(cluster.copies.at(old).replica->BeginMove(cluster.now, to, out).ok());
-  EXPECT_EQ(out.serving.back().kind, ServingChange::Kind::kStopAdmit);
+  EXPECT_EQ(out.serving.back(), ServingChange::kStopAdmit);
   EXPECT_TRUE(out.propose.empty()) << "the move must not be proposed while an answer is held";
   cluster.Take(old, out);
   EXPECT_FALSE(cluster.copies.at(old).replica->Admit(CallKind::kReadOnly).ok());
@@ -997,7 +997,7 @@ TEST(ShardReplica, HandsOverWithoutAWait) {
   EXPECT_TRUE(cluster.Released(old, token));
   EXPECT_EQ(cluster.primary(), to);
   EXPECT_TRUE(Serves(cluster, to));
-  EXPECT_EQ(cluster.copies.at(old).serving.back().next_primary, to);
+  EXPECT_EQ(cluster.copies.at(old).serving.back(), ServingChange::kStop);
   EXPECT_EQ(cluster.Words(to, "a"), "x");
 }
 
@@ -1031,7 +1031,7 @@ TEST(ShardReplica, WithdrawsAProposedMoveThatIsRefused) {
   EXPECT_FALSE(cluster.copies.at(old).replica->Admit(CallKind::kReadOnly).ok());
   cluster.Advance(absl::Milliseconds(400));
   EXPECT_EQ(cluster.primary(), old);
-  EXPECT_EQ(cluster.copies.at(old).serving.back().kind, ServingChange::Kind::kAdmit);
+  EXPECT_EQ(cluster.copies.at(old).serving.back(), ServingChange::kAdmit);
   EXPECT_TRUE(cluster.copies.at(old).replica->Admit(CallKind::kMutating).ok());
 }
 
@@ -1044,7 +1044,7 @@ TEST(ShardReplica, GivesUpAMoveThatCannotDrain) {
   cluster.Take(old, out);
   cluster.Advance(absl::Seconds(6));
   EXPECT_EQ(cluster.primary(), old);
-  EXPECT_EQ(cluster.copies.at(old).serving.back().kind, ServingChange::Kind::kAdmit);
+  EXPECT_EQ(cluster.copies.at(old).serving.back(), ServingChange::kAdmit);
   EXPECT_TRUE(cluster.copies.at(old).replica->Admit(CallKind::kMutating).ok());
 }
 

@@ -272,9 +272,9 @@ inline void ShardWalk::Take(int node, ReplicaEffects& out) {
   for (HoldToken token : std::exchange(tokens.failed, {})) {
     if (n.held.erase(token) == 0) return Fail("a token failed after it was released");
   }
-  for (const ServingChange& change : out.serving) {
-    if (change.kind == ServingChange::Kind::kStart) n.serving = true;
-    if (change.kind == ServingChange::Kind::kStop) {
+  for (ServingChange change : out.serving) {
+    if (change == ServingChange::kStart) n.serving = true;
+    if (change == ServingChange::kStop) {
       n.serving = false;
       n.actors->all().clear();
       if (!n.held.empty()) Fail("answers are held by a copy that does not serve");

@@ -62,8 +62,7 @@ class HeldTokens {
                [this, token](bool ok) { (ok ? released : failed).push_back(token); });
   }
   void AfterStep(const ShardReplica& replica, absl::Time now, const ReplicaEffects& out) {
-    if (std::ranges::count(out.serving, ServingChange::Kind::kStop, &ServingChange::kind) > 0)
-      held_.FailAll();
+    if (std::ranges::count(out.serving, ServingChange::kStop) > 0) held_.FailAll();
     held_.Release(replica.Safe([now] { return now; }));
   }
 
