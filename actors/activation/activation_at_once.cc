@@ -51,11 +51,10 @@ void Activation::RunDirectly(DirectCall& call) {
 
 void Activation::StartMutating(DirectCall& call) {
   BeginTurn(TurnKind::kCall, self_.code.For(call.occasion), call.deadline);
-  KeptState::OpenTurn& turn = *kept_.turn;
-  turn.insists = call.insists;
-  turn.direct = &call;
-  turn.frame.resumable = call.method.resumable;
-  turn.frame.metadata = std::move(call.metadata);
+  turn_->insists = call.insists;
+  turn_->direct = &call;
+  turn_->frame.resumable = call.method.resumable;
+  turn_->frame.metadata = std::move(call.metadata);
   turn_->context = kj::refcounted<MethodContext>(call.params, origins_.OfTurns());
   auto running = object_.Dispatch(call, *turn_->context);
 
@@ -64,7 +63,7 @@ void Activation::StartMutating(DirectCall& call) {
       !turn_->context->Succeeded(
           running, [&] { return self_.Describe(call); }, outcome)) {
     kept_.Frame();
-    turn_->call = kj::mv(std::exchange(turn.direct, nullptr)->ordinary);
+    turn_->call = kj::mv(std::exchange(turn_->direct, nullptr)->ordinary);
     return AwaitMethod(kj::mv(running));
   }
   kj::Maybe<kj::Exception> failure;

@@ -316,7 +316,10 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
       retirement_.why != Retirement::Why::kForMove) {
     retirement_.why = Retirement::Why::kAsked;
   }
-  if (kept_.NoteMoved(*closed) || kept_.state_changed || kept_.resume != closed->before.resume)
+  // A caller in this shard may pass the answer on once the changes of all actors are safe (P6.24).
+  const bool local = closed->kind == TurnKind::kCall && kept_.has_local_calls;
+  if (kept_.NoteMoved(*closed) || local || kept_.state_changed ||
+      kept_.resume != closed->before.resume)
     kept_.MarkDirty();
   const bool all = undo && !closed->persisted;
   // Destroy the turn later, because its own promise is running now.

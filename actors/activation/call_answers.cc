@@ -29,9 +29,8 @@ void CallAnswers::Store(const InboundCall& call, const CallOutcome* outcome) {
 }
 
 void CallAnswers::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome, Repeat repeat) {
-  const bool letter = IsLetter(call->header().id);
   if (repeat == Repeat::kGetsThisAnswer) Store(*call, &outcome);
-  if (letter) return call->Finish(std::move(outcome));  // Its answer is a letter, too.
+  if (IsLetter(call->header().id)) return call->Finish(std::move(outcome));  // By a letter, too.
   kept_.MarkDirty();  // The answer waits for the batch that stores it.
   if (call->header().local_epoch != 0 && !kept_.open()) return call->Finish(std::move(outcome));
   FinishWhenSafe(kj::mv(call), std::move(outcome));

@@ -34,17 +34,17 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
       }
       if (within != nullptr) header.chain = within->header().chain;
       header.metadata = options.metadata;
-      if (calls_->MayBeLocal(header)) kept.MakeLocal(header);
+      calls_->TryLocal(header);
       return calls_->CallWithoutTurn(std::move(header), std::move(params), deadline);
     }
     if (kept.turn->tentative) return self.parts->holder()->ForbidCall(target);
     header.chain = kept.Frame().chain;
     const bool read = self.shard.IsReadOnly(header);
     const bool query = (read || IsPoolKey(target.key)) && !options.id && calls_->KeepsQueries();
-    if (read && calls_->MayBeLocal(header)) kept.MakeLocal(header);
+    if (read) calls_->TryLocal(header);
     const bool traceless = header.local_epoch != 0 && !query;
-    const Id128 step =
-        traceless ? Id128() : calls_->TakeStep(target, interface_id, method_id, options);
+    const Id128 step = traceless ? Id128{self.shard.next_turn++, 0}
+                                 : calls_->TakeStep(target, interface_id, method_id, options);
     Ask ask = calls_->AskOf(std::move(header), std::move(params), deadline, step, options);
     auto send = [&] { return calls_->Send(std::move(ask), options); };
     if (!query) return send();
@@ -199,13 +199,17 @@ absl::Time CallOrigins::DeadlineOf(const CallOptions& options, absl::Time now,
                                     : own);
 }
 
-// Returns true if the call may be *local*: delivered within the shard, without waiting for
+// Makes the call *local* if it may be: delivered within the shard, without waiting for
 // replication (P6.24). A local call can run at once, on the caller's stack. So if A has called B,
 // B's call back to A is never local. Otherwise a $reentrant method of A could start while A is
 // still in the middle of the statement that calls B.
-bool CallOrigins::MayBeLocal(const CallHeader& header) const {
-  if (header.interface_id == kActivationInterface || !self_.shard.Has(header.actor)) return false;
-  return !header.calls_back();
+void CallOrigins::TryLocal(CallHeader& header) {
+  if (header.interface_id == kActivationInterface || header.calls_back() ||
+      !self_.shard.Has(header.actor))
+    return;
+  header.local_epoch = self_.shard.epoch();
+  header.local_shard = self_.shard.shard_id();
+  kept_.has_local_calls = true;
 }
 
 Id128 CallOrigins::TakeStep(const ActorId& callee, uint64_t interface_id, uint16_t method_id,

@@ -56,7 +56,7 @@ class CallOrigins {
   class TurnScope;
 
   absl::Time DeadlineOf(const CallOptions& options, absl::Time now, const InboundCall* read) const;
-  bool MayBeLocal(const CallHeader& header) const;
+  void TryLocal(CallHeader& header);
   kj::Promise<Payload> Send(Ask&& ask, const CallOptions& options);
   kj::Promise<Payload> Route(Ask&& ask);
   kj::Promise<Payload> Post(Ask&& ask);

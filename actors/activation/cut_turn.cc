@@ -18,7 +18,6 @@ void NoteBegunTurn(const ActorSelf& self, KeptState& kept, const InboundCall* ca
     const bool letter = IsLetter(call->header().id);
     begun->kind = letter ? BegunTurn::Kind::kLetter : BegunTurn::Kind::kCall;
     begun->header = call->header();
-    begun->header.local_epoch = 0;  // It must not keep the call from running in the next epoch.
     begun->header.sending.ended.clear();
     if (letter) begun->header.chain.clear();
     if (!letter) begun->params = call->params();

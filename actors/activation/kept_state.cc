@@ -229,12 +229,6 @@ kj::Promise<void> KeptState::EarlierSafe() {
   return kj::mv(paf.promise);
 }
 
-void KeptState::MakeLocal(CallHeader& header) {
-  header.local_epoch = self_.shard.epoch();
-  header.local_shard = self_.shard.shard_id();
-  has_local_calls = true;
-}
-
 ActorChange KeptState::TakeChange() {
   // If a turn is running, take only those of its changes that Persist() has saved.
   const bool resumes = open() ? turn->before.resume : resume;

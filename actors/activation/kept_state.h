@@ -183,9 +183,7 @@ class KeptState {
   SafePoint Needed(ReadTicket ticket = {}) const;
   kj::Promise<void> EarlierSafe();  // Waits for that. Rejects if the shard moves first.
 
-  // Marks an outgoing call as local: it stays within the shard, and does not wait for replication.
-  void MakeLocal(CallHeader& header);
-  // True once the actor has made or received such a call. From then on, it may know unreplicated
+  // True once the actor has made or received a local call. From then on, it may know unreplicated
   // changes of other actors (P6.24).
   bool has_local_calls = false;
 

@@ -44,13 +44,14 @@ TurnFrame& NestedCalls::Innermost() const {
   return runs_.empty() ? parts_.kept.Frame() : runs_.back()->frame;
 }
 
-// A repeated run must first come to the step that has caused the call.
+// A repeated run must first come to the step that has caused the call, unless it may skip that.
 bool NestedCalls::MayStart(const InboundCall& call) const {
   const ActorSelf& self = parts_.self;
   const ChainLink* const link = self.OwnLink(call);
   const ActorId& callee = link == &call.header().chain.back() ? self.id : link[1].actor;
-  return link->turn == Innermost().chain.back().turn &&
-         !self.shard.journals().IsCatchingUp(self.id, Innermost().inbound, callee);
+  const TurnFrame& frame = Innermost();
+  return link->turn == frame.chain.back().turn &&
+         (frame.interrupted || !self.shard.journals().IsCatchingUp(self.id, frame.inbound, callee));
 }
 
 void NestedCalls::Run() {

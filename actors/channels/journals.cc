@@ -14,7 +14,7 @@ namespace {
 constexpr size_t kOpenAsksMax = 1 << 16;
 constexpr size_t kOpenAskBytesMax = 256 << 20;
 constexpr size_t kBytesForLostShardMax = 64 << 10;  // It may stay lost for days.
-// How long a run may rest, because some never go on. One in quarantine waits for an operator.
+// How long a run may rest, because some never go on.
 constexpr absl::Duration kRestingRunKept = absl::Hours(1);
 constexpr absl::Duration kExpireRunsEvery = absl::Minutes(10);
 constexpr absl::Duration kLookAfterMap = absl::Milliseconds(100);
@@ -370,7 +370,7 @@ absl::Time Journals::Tick(absl::Time now) {
   if (now < next_expiry_) return next_look_;
   next_expiry_ = now + kExpireRunsEvery;
   for (auto at = runs_.begin(); at != runs_.end();) {
-    if (const auto& [name, run] = *at++; run.expires <= now && !owner_.IsQuarantined(name.second))
+    if (const auto& [name, run] = *at++; run.expires <= now && !owner_.CannotRun(name.second))
       Forget(name.second, name.first);
   }
   return next_look_;

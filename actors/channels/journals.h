@@ -46,8 +46,8 @@ class Journals {
   class Owner {
    public:
     virtual const ClusterState& map() const = 0;
-    virtual void MarkDirty() = 0;  // Asks for a batch.
-    virtual bool IsQuarantined(const ActorId& actor) const = 0;
+    virtual void MarkDirty() = 0;                            // Asks for a batch.
+    virtual bool CannotRun(const ActorId& actor) const = 0;  // Until an operator helps.
     virtual void TickAt(absl::Time time) = 0;
     virtual size_t BytesWaitingFor(ShardId to) const = 0;
     // Returns the id of the letter, which does not run before the event loop goes on.

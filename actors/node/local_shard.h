@@ -152,6 +152,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     worker_.MarkDue(shard_);
     worker_.Wake();
   }
+  bool CannotRun(const ActorId& actor) const override;
   bool AdmitsLetters(LaneKind kind) const override;
   bool DeliverLetter(kj::Own<InboundCall>& call) override;
 

@@ -96,6 +96,11 @@ bool LocalShard::FindMethod(InboundCall& call, const ActorType* type) const {
   return !call.answered();
 }
 
+bool LocalShard::CannotRun(const ActorId& actor) const {
+  return registry_.Find(actor.type) == nullptr || activations_.suspended().contains(actor) ||
+         worker_.quarantine().Concerns(actor);
+}
+
 // A shard that moves goes on for as long as its methods may wait for calls and answers (P3.14).
 bool LocalShard::AdmitsLetters(LaneKind kind) const {
   if (closed()) return false;
@@ -178,11 +183,7 @@ void LocalShard::Unpark() {
 void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
   const auto& header = call->header();
   const bool to_actor = header.interface_id != kActivationInterface;
-  // Look up the method if Deliver() has not done so. A call that comes from the mailbox of an ended
-  // activation may never have passed through Deliver().
-  if (to_actor && call->method == nullptr) {
-    call->method = &type.methods.at({header.interface_id, header.method_id});
-  }
+  if (call->method == nullptr) FindMethod(*call, &type);  // A cut turn has passed no Deliver().
   const bool read_only = to_actor && header.claim == nullptr && call->method->read_only;
   const bool awaited = !admitting_ && HoldsUpAMove(*call);
   const auto kind = awaited     ? CallKind::kAwaited

@@ -34,6 +34,7 @@ bool LocalShard::Deactivate(const ActorId& actor) {
 
 void LocalShard::Store(const ActorId& actor, std::optional<ActorChange> change,
                        kj::Own<InboundCall> call) {
+  next_batch.bytes += change ? call->params().size_bytes() : 0;
   if (change) next_batch.Stage(actor, *std::move(change));
   Hold({next_batch.staged.contains(actor) ? AskForBatch()
                                           : replica_.BatchOf(store().VersionOf(actor))},

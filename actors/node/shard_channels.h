@@ -41,6 +41,7 @@ class ShardChannels final : private Deliveries::Owner,
   class Shard : public ActivationShard {
    public:
     virtual void OnEarlierTick() = 0;  // next_tick() has changed.
+    virtual bool CannotRun(const ActorId& actor) const = 0;
     virtual bool AdmitsLetters(LaneKind kind) const = 0;
     // Returns false, and leaves `call` as it is, if its actor belongs to another shard.
     virtual bool DeliverLetter(kj::Own<InboundCall>& call) = 0;
@@ -102,9 +103,7 @@ class ShardChannels final : private Deliveries::Owner,
   void OnDone(HeldLetter& letter, const CallOutcome& outcome) override;
   const ClusterState& map() const override { return actors_.map(); }
   void MarkDirty() override;
-  bool IsQuarantined(const ActorId& actor) const override {
-    return actors_.quarantine().Concerns(actor);
-  }
+  bool CannotRun(const ActorId& actor) const override { return shard_.CannotRun(actor); }
   size_t BytesWaitingFor(ShardId to) const override { return outbox_.BytesFor(to); }
   Id128 PostTo(ShardId to, Letter letter, absl::Time deadline = absl::InfiniteFuture()) override;
   bool serves() const override { return shard_.epoch() == epoch(); }
