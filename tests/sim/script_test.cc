@@ -12,7 +12,7 @@
 #include <sstream>
 
 #include "cluster_fixture.h"
-#include "player.troupe.h"
+#include "mime.troupe.h"
 #include "seeds.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/membership/service/operator_call.h"
@@ -25,9 +25,9 @@ struct Playbook {
   std::set<std::string> refused;
 };
 
-class PlayerActor final : public Player::Actor {
+class MimeActor final : public Mime::Actor {
  public:
-  explicit PlayerActor(Playbook& book) : book_(book) {}
+  explicit MimeActor(Playbook& book) : book_(book) {}
 
  private:
   Task<std::string> Back(std::string script) override { return Play(script); }
@@ -63,7 +63,7 @@ class PlayerActor final : public Player::Actor {
     if (word == "sleep") return context().Sleep(absl::Milliseconds(std::stoi(argument)));
     if (word == "within") return Do(Next(in), in, absl::Milliseconds(std::stoi(argument)));
     const std::string script = InBrackets(in);
-    const auto to = context().Get<Player>(book_.keys.at(argument)).WithDeadline(limit);
+    const auto to = context().Get<Mime>(book_.keys.at(argument)).WithDeadline(limit);
     if (word != "tell")
       return (word == "play"   ? to.Play(script)
               : word == "back" ? to.Back(script)
@@ -81,8 +81,8 @@ class PlayerActor final : public Player::Actor {
     return script;
   }
 
-  void Save(PlayerState::Builder out) const override { out.setText(text_.c_str()); }
-  void Load(PlayerState::Reader in) override { text_ = in.getText().cStr(); }
+  void Save(MimeState::Builder out) const override { out.setText(text_.c_str()); }
+  void Load(MimeState::Reader in) override { text_ = in.getText().cStr(); }
 
   Playbook& book_;
   std::string text_;
@@ -92,7 +92,7 @@ class PlayerActor final : public Player::Actor {
 class ScriptTest : public ClusterFixture {
  protected:
   void SetUp() override {
-    registry_.Host<PlayerActor>([this] { return kj::heap<PlayerActor>(book_); });
+    registry_.Host<MimeActor>([this] { return kj::heap<MimeActor>(book_); });
     Start({"a", "b", "c", "d", "e", "f", "g"}, {.seed = GetParam(), .config = {.shards = 64}});
     std::set<std::string> taken;
     for (const char* name : {"A", "B", "C", "D", "E"})
@@ -107,7 +107,7 @@ class ScriptTest : public ClusterFixture {
     while (!fits() && keys_ < 10'000);
     ASSERT_TRUE(keys_ < 10'000 && StateOf(name).empty());
   }
-  ActorId IdOf(const std::string& name) { return {capnp::typeId<Player>(), book_.keys.at(name)}; }
+  ActorId IdOf(const std::string& name) { return {capnp::typeId<Mime>(), book_.keys.at(name)}; }
   std::string NodeOf(const std::string& name) { return cluster_->PrimaryOf(IdOf(name)); }
   std::set<std::string> CopiesOf(const std::string& name) {
     const auto map = cluster_->NewestMap();
@@ -116,8 +116,8 @@ class ScriptTest : public ClusterFixture {
       nodes.insert(map->FindBoot(copy)->name);
     return nodes;
   }
-  Player::Ref At(const std::string& name, int limit_ms = 60'000) {
-    return client_->Get<Player>(book_.keys.at(name)).WithDeadline(absl::Milliseconds(limit_ms));
+  Mime::Ref At(const std::string& name, int limit_ms = 60'000) {
+    return client_->Get<Mime>(book_.keys.at(name)).WithDeadline(absl::Milliseconds(limit_ms));
   }
   std::string StateOf(const std::string& name) { return cluster_->Await(At(name).Read("")); }
   void RunFor(int ms, Task<std::string> call) {
@@ -246,7 +246,7 @@ TEST_P(ScriptTest, AReadPassesOnWhoWaitsForItAndForHowLong) {
 }
 
 TEST_P(ScriptTest, AKeyKeepsNoPassingErrorOfAMethodThatHasLeftNoTrace) {
-  const Player::Ref keyed = client_->Get<Player>(book_.keys.at("A"), {.id = Id128{1, 2}});
+  const Mime::Ref keyed = client_->Get<Mime>(book_.keys.at("A"), {.id = Id128{1, 2}});
   EXPECT_EQ(ErrorOf(keyed.Play("+a refuse").AsPromise().ignoreResult()), "not now");
   for (int i = 0; i < 2; ++i) EXPECT_EQ(cluster_->Await(keyed.Play("+a refuse")), "a");
 }

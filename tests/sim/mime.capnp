@@ -2,13 +2,13 @@
 
 using Troupe = import "/troupe/actors/troupe.capnp";
 
-interface Player $Troupe.actor(state = "PlayerState") {
+interface Mime $Troupe.actor(state = "MimeState") {
   # Each method runs a script of the test (script_test.cc), and returns the state.
   play @0 (script :Text) -> (text :Text);
   back @1 (script :Text) -> (text :Text) $Troupe.reentrant;
   read @2 (script :Text) -> (text :Text) $Troupe.readOnly;
 }
 
-struct PlayerState {
+struct MimeState {
   text @0 :Text;
 }
