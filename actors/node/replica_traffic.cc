@@ -124,7 +124,10 @@ void ReplicaTraffic::LookForSilence(absl::Time now, const std::string& node, Cop
   const Delivery delivery =
       link == nullptr ? Delivery() : self_.host.network().DeliveryOf(link->stream().raw());
   const absl::Duration ran = now - absl::UnixEpoch() - self_.stalled;
-  const auto silence = copies_.health().OnHeartbeat(now, ran, copy, delivery.acknowledged);
+  // A blocked worker's socket fills up. Unlike after a cut, nothing is then sent again.
+  const bool full = copies_.health().StandsStill(copy) && delivery.repeats == 0;
+  const auto silence =
+      copies_.health().OnHeartbeat(now, ran, copy, full ? 0 : delivery.acknowledged);
   if (!silence) return;
   using enum Membership::Evidence;
   self_.control.OnEvidence(node, copy, silence->vanished ? kVanished : kUnheard);

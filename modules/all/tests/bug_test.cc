@@ -436,9 +436,9 @@ TEST_P(BugTest, AStuckNodeThatCannotEndIsNotFencedAgainAndAgain) {
   cluster_->Kill(cluster_->PrimaryOf({capnp::typeId<Buggy>(), "slow"}) == "a" ? "b" : "a");
   cluster_->Run(absl::Seconds(1));
   auto call = Hit("slow", "method", "60000");
-  cluster_->Run(absl::Seconds(33));
-  const uint64_t version = cluster_->NewestMap()->version;
   cluster_->Run(absl::Seconds(5));
+  const uint64_t version = cluster_->NewestMap()->version;
+  cluster_->Run(absl::Seconds(50));  // Nor does it get shards when its sockets have filled up.
   EXPECT_EQ(cluster_->NewestMap()->version, version);
 }
 
