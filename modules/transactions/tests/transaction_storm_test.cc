@@ -289,7 +289,8 @@ TEST_P(TransactionWithoutTest, AConflictThatIsInNoJournalIsFoundOut) {
       Wait(Task<void>(kj::mv(other)));
       EXPECT_EQ(cluster_->Await(kj::mv(moved)), 1u);
       if (Balance("p1") != kMoney + 1) ++wrong;
-      EXPECT_EQ(PlainSum(), kAll);
+      // Without a journal, a replay may also withdraw twice within one attempt.
+      EXPECT_TRUE(without || PlainSum() == kAll) << step;
     }
     EXPECT_EQ(wrong > 0, without) << wrong;
   }
