@@ -23,6 +23,8 @@ class DeadNodes(unittest.TestCase):
         # With several counters, some are on the node that is killed.
         keys = [str(i) for i in range(8)]
         with Cluster("troupe-counter", nodes=3) as cluster, cluster.client(Client) as client:
+            for key in keys:
+                client.actor("Counter", key).add(by=0)  # Waits until the cluster is founded.
             done = threading.Event()
             counts = []
 
