@@ -9,6 +9,7 @@ namespace troupe {
 namespace {
 
 constexpr Backoff kDialAgain{absl::Milliseconds(10), absl::Seconds(1)};
+constexpr int kHurriedRefusalsMax = 8;
 
 }  // namespace
 
@@ -45,11 +46,8 @@ void LinkPool::Want(const std::string& node, const std::string& address, Boot bo
   if (!was_up) return;
   // Tells the watcher that the old link is down, because nobody will answer the requests that were
   // sent on it.
-  LinkLoss loss;
-  loss.was_up = true;
-  loss.replaced = true;
-  loss.detail = "replaced by a newer run of the node";
-  watcher_.OnLinkDown(node, loss);
+  watcher_.OnLinkDown(
+      node, {.was_up = true, .replaced = true, .detail = "replaced by a newer run of the node"});
 }
 
 void LinkPool::Forget(const std::string& node) {
@@ -70,7 +68,8 @@ void LinkPool::Retire(Peer& peer) {
 
 void LinkPool::Hurry(const std::string& node) {
   auto it = peers_.find(node);
-  if (it == peers_.end() || !it->second->waits) return;
+  if (it == peers_.end() || !it->second->waits || it->second->refusals > kHurriedRefusalsMax)
+    return;
   it->second->backoff = absl::ZeroDuration();
   DialAfter(node, absl::ZeroDuration());
 }
@@ -127,14 +126,10 @@ void LinkPool::DialAfter(const std::string& node, absl::Duration wait) {
 
 void LinkPool::Dialed(const std::string& node, DialedLink&& dialed) {
   auto& peer = *peers_.at(node);
-  if (dialed.link.get() == nullptr) {
-    LinkLoss loss;
-    loss.dial = dialed.outcome;
-    loss.refused = dialed.refused;
-    loss.detail = std::move(dialed.detail);
-    Lost(node, std::move(loss));
-    return;
-  }
+  const bool failed = dialed.link.get() == nullptr;
+  peer.refusals = failed && dialed.outcome == DialOutcome::kConnected ? peer.refusals + 1 : 0;
+  if (failed)
+    return Lost(node, {.dial = dialed.outcome, .refused = dialed.refused, .detail = dialed.detail});
   peer.backoff = absl::ZeroDuration();
   peer.link = kj::mv(dialed.link);
   auto& link = *peer.link;

@@ -28,7 +28,7 @@ struct LinkLoss {
   LinkEnd end = LinkEnd::kClosed;                // If `was_up`: how the link ended.
   DialOutcome dial = DialOutcome::kUnreachable;  // If not `was_up`: how the dial failed.
   // Set when the peer refused the hello.
-  std::optional<wire::Refusal::Reason> refused;
+  std::optional<wire::Refusal::Reason> refused = {};
   std::string detail;
 };
 
@@ -59,7 +59,7 @@ class LinkPool final : private Link::Receiver {
   void Want(const std::string& node, const std::string& address, Boot boot);
   void Forget(const std::string& node);
   // Dials now instead of waiting for the back-off to end. Does nothing if a dial is already under
-  // way.
+  // way, or if the node keeps refusing the handshake, which costs both sides much.
   void Hurry(const std::string& node);
   // Returns the sorted names of all nodes that the pool keeps links to, as passed to Want().
   std::vector<std::string> wanted() const;
@@ -77,6 +77,7 @@ class LinkPool final : private Link::Receiver {
     kj::Promise<void> task = nullptr;  // The dial under way, or the wait before it.
     uint64_t dial = 0;   // Number of the current dial. Results of older dials are ignored.
     bool waits = false;  // True during the wait before the dial.
+    int refusals = 0;    // Of handshakes, in a row.
   };
 
   void OnFrame(Link& link, kj::Own<Frame> frame) override;

@@ -32,5 +32,17 @@ TEST_F(LinkPoolTest, WhoHurriesItDoesNotBeginASecondDialBesideOneThatIsUnderWay)
   EXPECT_EQ(watcher_.ups, 1);
 }
 
+TEST_F(LinkPoolTest, IsNotHurriedToANodeThatKeepsRefusingIt) {
+  pool_.Want("another", Address(), 1);
+  for (int i = 0; i < 500; ++i) {
+    pool_.Hurry("another");
+    world_.RunFor(absl::Milliseconds(20));
+  }
+  EXPECT_LT(dials_, 30);
+  ours_ = Of("another", 1);
+  world_.RunFor(absl::Seconds(2));
+  EXPECT_EQ(watcher_.ups, 1);
+}
+
 }  // namespace
 }  // namespace troupe
