@@ -185,6 +185,20 @@ TEST_P(ChannelTest, LettersForATypeThatNobodyHostsWaitForAnUpgrade) {
   EXPECT_TRUE(Gets(9));
 }
 
+TEST_P(ChannelTest, LettersWaitWhileTheDisksOfTheirReceiverAreFull) {
+  Begin();
+  works_.spring = "spring";
+  for (const auto& node : cluster_->names()) cluster_->world().disk(node).Set(SimDiskFault::kFull);
+  for (int i = 0; i < 10; ++i) {
+    Pour(100);
+    cluster_->Run(absl::Seconds(1));
+  }
+  EXPECT_EQ(Look().taken, 0u);
+  for (const auto& node : cluster_->names())
+    cluster_->world().disk(node).Clear(SimDiskFault::kFull);
+  EXPECT_TRUE(Gets(1000));
+}
+
 // ---- Limits
 
 TEST_P(ChannelTest, AMethodMayTell64MiBAndNoMore) {

@@ -17,6 +17,7 @@ struct Waterworks {
   std::map<std::string, int> echoes;        // take() tells its own actor so many calls.
   std::set<std::string> fickle;             // take() lasts 10 ms, and deactivates its actor.
   std::set<std::string> greeting;           // OnActivate() has another sluice tell this one.
+  std::string spring;                       // If set, pour() lets this spring tell take().
 };
 
 class SluiceActor final : public Sluice::Actor {
@@ -25,6 +26,8 @@ class SluiceActor final : public Sluice::Actor {
 
  private:
   Task<void> Pour(std::string to, uint32_t count, uint32_t bytes) override {
+    for (; count > 0 && !works_.spring.empty(); --count)
+      context().Tell<Spring>(works_.spring).Pour(to);
     while (count-- > 0) context().Tell<Sluice>(to).Take(++poured_, std::string(bytes, 'w'));
     co_return;
   }
