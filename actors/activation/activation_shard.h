@@ -36,8 +36,8 @@ class ActivationShard {
   virtual Epoch epoch() const = 0;
   // The shard's actors and their rows, as of the last replication batch.
   virtual const ActorStore& store() const = 0;
-  uint64_t next_turn =
-      0;  // Begins at random, so that no two turns of an actor have the same number.
+  // Begins at random, so that no two turns of an actor have the same number.
+  uint64_t next_turn = 0;
   NextBatch next_batch;
   virtual uint64_t AskForBatch() = 0;  // Returns its number.
   virtual bool IsSafe(SafePoint needed) const = 0;

@@ -149,12 +149,11 @@ void ActorParts::RunFirst(Queue& queue) {
   if (!HasFlag(call->header(), kUrgent) && calls.WaitedInVain(*call, self.Now())) return;
   const CallHeader& header = call->header();
   CallOutcome outcome;
-  bool again = false;
   const auto handle = [&] { outcome.emplace<Payload>(FindDeep(TableOf(header))->Handle(*call)); };
-  KJ_IF_MAYBE (e, kj::runCatchingExceptions(handle)) {
+  const auto failure = kj::runCatchingExceptions(handle);
+  KJ_IF_MAYBE (e, failure) {
     kept.Rows().Undo();
-    again = e->getType() != kj::Exception::Type::FAILED;
-    outcome.emplace<kj::Exception>(kj::mv(*e));
+    outcome.emplace<kj::Exception>(*e);
   }
   Commit();
   if (!IsLetter(header.id) && !HasFlag(header, kRecorded)) {
@@ -162,7 +161,7 @@ void ActorParts::RunFirst(Queue& queue) {
     return calls.FinishWhenSafe(kj::mv(call), std::move(outcome));
   }
   using enum CallAnswers::Repeat;
-  calls.Answer(kj::mv(call), std::move(outcome), again ? kRunsAgain : kGetsThisAnswer);
+  calls.Answer(kj::mv(call), std::move(outcome), IsPassing(failure) ? kRunsAgain : kGetsThisAnswer);
 }
 
 void ActorParts::BetweenTurns() {

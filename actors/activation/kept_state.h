@@ -116,8 +116,8 @@ class KeptState {
     // computed.
     TurnFrame frame;
     const CallHeader* unread_call = nullptr;
-    DirectCall* direct =
-        nullptr;  // In its place, until the method of such a call returns or waits.
+    // In its place, until the method of such a call returns or waits.
+    DirectCall* direct = nullptr;
     absl::InlinedVector<Letter, 1> letters;  // Told since the turn began or was saved.
     size_t letter_bytes = 0;
     uint32_t told = 0;     // How many calls the turn has told in all.

@@ -41,20 +41,24 @@ void ReadTurns::Start(DirectCall& call) {
 const InboundCall* ReadTurns::Current() {
   if (auto* direct = std::get_if<DirectCall*>(&starting_)) return self_.OrdinaryOf(**direct).get();
   if (const InboundCall* call = std::get<0>(starting_)) return call;
-  const auto found = std::ranges::find(reads_, UserCode::Current().occasion().call,
-                                       [](auto& read) { return read.second->code; });
-  return found == reads_.end() ? nullptr : found->second->call.get();
+  const uint64_t code = UserCode::Current().occasion().call;
+  const auto at = by_code_.lower_bound({code, 0});
+  return at == by_code_.end() || at->first != code ? nullptr : reads_.at(at->second)->call.get();
+}
+
+std::unique_ptr<ReadTurns::Read> ReadTurns::Take(uint64_t number) {
+  by_code_.erase({reads_.at(number)->code, number});
+  return std::move(reads_.extract(number).mapped());
 }
 
 // Keeps a read whose method has not ended yet, and ends the read when the method ends.
 void ReadTurns::WaitFor(Read begun, kj::Promise<void> running) {
   const uint64_t number = next_++;
   auto& read = *(reads_[number] = std::make_unique<Read>(std::move(begun)));
+  by_code_.emplace(read.code, number);
   auto ended = [this, number](kj::Maybe<kj::Exception> failure) {
     End(*reads_.at(number), kj::mv(failure));
-    auto retired = std::move(reads_.at(number));
-    reads_.erase(number);
-    DestroyLater(self_.tasks, std::move(retired));
+    DestroyLater(self_.tasks, Take(number));
     self_.turns.RunReady();
   };
   read.running = self_.WhenOver(kj::mv(running), ended);
@@ -81,10 +85,8 @@ void ReadTurns::EndOverdue(absl::Time now, kj::Function<kj::Exception(const std:
     if (now >= read->seen + self_.type.options.turn_limit) overdue.push_back(number);
   }
   for (uint64_t number : overdue) {
-    auto it = reads_.find(number);
-    if (self_.stopped || it == reads_.end()) continue;
-    auto read = std::move(it->second);
-    reads_.erase(it);
+    if (self_.stopped || !reads_.contains(number)) continue;
+    const auto read = Take(number);
     read->running = nullptr;
     kj::Maybe<kj::Exception> failure;
     if (read->call.get() != nullptr) failure = error(self_.Describe(*read->call));

@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/container/btree_set.h"
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/actor_object.h"
@@ -51,6 +52,7 @@ class ReadTurns {
     kj::Promise<void> running = nullptr;
   };
   void WaitFor(Read begun, kj::Promise<void> running);
+  std::unique_ptr<Read> Take(uint64_t number);
   void End(Read& read, kj::Maybe<kj::Exception> failure);
 
   ActorSelf& self_;
@@ -59,6 +61,7 @@ class ReadTurns {
   CallOrigins& origins_;
   ActorObject& object_;
   std::map<uint64_t, std::unique_ptr<Read>> reads_;
+  absl::btree_set<std::pair<uint64_t, uint64_t>> by_code_;  // The code and number of each.
   uint64_t next_ = 1;
   std::variant<const InboundCall*, DirectCall*> starting_;  // Until its method first waits.
 };

@@ -189,10 +189,12 @@ void Router::Expire(absl::Time now) {
                                                          : "; before that: ",
                                     call.trouble)));
   };
-  ForEach([now](const Outgoing& call) { return call.deadline <= now; }, end);
+  const auto is_late = [&](const Outgoing& call) {
+    if (call.deadline > now) first_deadline_ = std::min(first_deadline_, call.deadline);
+    return call.deadline <= now;
+  };
   first_deadline_ = absl::InfiniteFuture();
-  for (const auto& [serial, call] : open_)
-    first_deadline_ = std::min(first_deadline_, call.deadline);
+  ForEach(is_late, end);
 }
 
 void Router::OnMap(SharedMap map) {

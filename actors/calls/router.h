@@ -71,7 +71,7 @@ class Router {
   // FAILED and the message `why`.
   void RefuseCalls(const std::string& why);
   const std::string& refusal() const { return refusal_; }  // Empty if calls are not refused.
-  void OnLinkUp(const std::string&) { PumpStalled(); }
+  void OnLinkUp() { PumpStalled(); }
   void OnLinkDown(const std::string& node, const std::string& detail);
   void OnAnswer(kj::Own<Frame> frame);
 

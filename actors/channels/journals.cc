@@ -21,7 +21,9 @@ constexpr absl::Duration kLookAfterMap = absl::Milliseconds(100);
 
 size_t PairOf(const ActorId& caller, const ActorId& callee) { return absl::HashOf(caller, callee); }
 
-kj::Exception TimedOut(const Ask& ask, const ClusterState& map, absl::Duration spent, ShardId to) {
+kj::Exception GivenUp(const Ask& ask, const ClusterState& map, absl::Duration spent, ShardId to,
+                      bool lost) {
+  if (lost) return StateLost(to, map);
   return NoAnswer(ask.header, &map, spent,
                   absl::StrCat("sent to shard ", to, "; it may be still running"));
 }
@@ -203,8 +205,7 @@ bool Journals::Repeat(Step& step, Wait& wait) {
     wait.fulfiller->reject(RetryMismatch(call()));
   } else if (cut && note.timed_out != 0) {
     Replay(note.timed_out, kj::mv(wait.fulfiller),
-           note.lost ? StateLost(wait.to, map)
-                     : TimedOut(ask, map, ask.deadline - wait.since, wait.to));
+           GivenUp(ask, map, ask.deadline - wait.since, wait.to, note.lost));
   } else if (IsFinal(note)) {
     Replay(note.heard, kj::mv(wait.fulfiller),
            note.outcome == Ending::kGone ? ResultGone(call())
@@ -341,8 +342,7 @@ void Journals::GiveUp(absl::Time now, Wait&& wait, bool lost) {
       NoteChange(*step);
     }
   }
-  HandOut(kj::mv(wait.fulfiller), lost ? StateLost(wait.to, owner_.map())
-                                       : TimedOut(ask, owner_.map(), now - wait.since, wait.to));
+  HandOut(kj::mv(wait.fulfiller), GivenUp(ask, owner_.map(), now - wait.since, wait.to, lost));
 }
 
 void Journals::EndLateWaits(absl::Time now) {

@@ -64,8 +64,8 @@ class Journals {
 
   // ---- For the actors. These change the next batch, so their causes must be in it, too (C1).
 
-  kj::Promise<Payload> Call(absl::Time now, ShardId to,
-                            Ask&& ask);  // Ends as CallOrigin::Call() does.
+  // Ends as CallOrigin::Call() does.
+  kj::Promise<Payload> Call(absl::Time now, ShardId to, Ask&& ask);
   // Returns true if Call() would make a letter for this step to the own shard.
   bool WouldSend(const ActorId& actor, std::optional<Id128> run, Id128 step, const ActorId& callee);
   void NoteDirect(const ActorId& actor, const StepKey& key, const Payload& results);  // C12

@@ -193,7 +193,7 @@ void Client::Impl::OnLinkUp(const std::string& node, Link& link) {
   link.stream().Send(wire::KIND_MAP_PULL, message);
   SendSchemas(link, schemas_);
   observers_.OnLinkUp(node, link, map());
-  router_.OnLinkUp(node);
+  router_.OnLinkUp();
   finder_.OnLinkUp(node, link);
 }
 

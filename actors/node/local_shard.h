@@ -89,9 +89,8 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void Deliver(kj::Own<InboundCall> call);
 
   bool runs_actors() const { return runs_actors_; }  // It serves, and its actors have started.
-  ShardChannels& channels() {
-    return channels_ != nullptr ? *channels_ : MakeChannels();
-  }  // Only if runs_actors().
+  // Only if runs_actors().
+  ShardChannels& channels() { return channels_ != nullptr ? *channels_ : MakeChannels(); }
   void DeliverLetters() {
     if (channels_ != nullptr) channels_->Deliver();
   }

@@ -165,7 +165,7 @@ void Worker::OnLinkUp(const std::string& node, Link& link) {
   traffic_.OnLinkUp(node);
   self_.control.OnTraffic(node, link.peer().boot);
   SendSchemas(link, inbound_.schemas());  // The node needs the schemas before any call.
-  router_.OnLinkUp(node);
+  router_.OnLinkUp();
 }
 
 void Worker::OnLinkFrame(const std::string& node, Link& link, kj::Own<Frame> frame) {

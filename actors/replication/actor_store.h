@@ -30,8 +30,8 @@ namespace troupe {
 
 struct StoredActor {
   Version version = {};
-  Row state =
-      nullptr;  // Null in a tombstone. Its bytes do not change while anybody else holds them.
+  // Null in a tombstone. Its bytes do not change while anybody else holds them.
+  Row state = nullptr;
   std::string books = {};
   absl::Time written = {};  // When the books were written last, by the clock of this node.
 

@@ -17,7 +17,7 @@ enum class ServingChange : uint8_t {
   kAdmit,      // The move was given up: admit calls again.
 };
 
-// What the caller must do, in the order of the members.
+// What the caller must do. `serving` comes last, because it may call the replica again.
 struct ReplicaEffects {
   struct Outgoing {
     CopyId to;
@@ -37,8 +37,6 @@ struct ReplicaEffects {
   // Log that the disks of these copies have lost acknowledged batches (P3.27). This copy itself is
   // listed only if it found out too late, when it already served without the batches.
   std::vector<CopyId> set_back;
-
-  void Clear() { *this = ReplicaEffects(); }
 };
 
 }  // namespace troupe

@@ -8,7 +8,7 @@
 //
 // How the worker uses it:
 //   - The worker passes in every map, message and timer. After each of these calls, the worker
-//     performs the effects in their order.
+//     performs the effects.
 //   - At the end of each turn of its event loop, the worker calls EndLoopTurn(). Then it sends one
 //     frame to each node that has acknowledged the last frame. CollectFor() returns the batches for
 //     this frame, from each shard for which HasUnsent() is true. Snapshots for learners
@@ -105,9 +105,8 @@ class ShardReplica {
   // copy to wait for.
   void EndLoopTurn(absl::Time now, ReplicaEffects& out);
   bool HasUnsent(CopyId peer) const { return primary_ && primary_->HasUnsent(peer); }
-  bool HasAnythingUnsent() const {
-    return primary_ && primary_->HasAnythingUnsent();
-  }  // A batch or a part of a snapshot, for any copy.
+  // A batch or a part of a snapshot, for any copy.
+  bool HasAnythingUnsent() const { return primary_ && primary_->HasAnythingUnsent(); }
   // Makes a batch if anything has changed, and appends all batches that were not sent to `peer`
   // yet.
   void CollectFor(absl::Time now, CopyId peer, ReplicaEffects& out);
@@ -117,9 +116,8 @@ class ShardReplica {
     return primary_ && primary_->HasUnsentSnapshot(peer);
   }
   void CollectSnapshotFor(absl::Time now, CopyId peer, size_t bytes, ReplicaEffects& out);
-  std::vector<CopyId> Peers() const {
-    return primary_ ? primary_->Peers() : std::vector<CopyId>();
-  }  // The copies to which this primary sends messages.
+  // The copies to which this primary sends messages.
+  std::vector<CopyId> Peers() const { return primary_ ? primary_->Peers() : std::vector<CopyId>(); }
 
   // ---- Getters.
   bool serving() const { return primary_ && primary_->serving(); }
@@ -129,13 +127,11 @@ class ShardReplica {
   ShardId shard() const { return copy_.shard; }
   CopyId self() const { return copy_.self; }
   Epoch promised() const { return copy_.promised; }
-  Epoch epoch() const {
-    return primary_ ? primary_->epoch() : 0;
-  }  // The epoch in which this copy is the primary, or 0.
+  // The epoch in which this copy is the primary, or 0.
+  Epoch epoch() const { return primary_ ? primary_->epoch() : 0; }
   const ShardView& view() const { return copy_.view; }
-  const ActorStore& store() const {
-    return copy_.store;
-  }  // The actors as they were after the last batch.
+  // The actors as they were after the last batch.
+  const ActorStore& store() const { return copy_.store; }
   Version position() const { return copy_.position; }
   // True from Restore() until this copy has been compared with another copy (P3.27).
   bool unchecked() const { return copy_.unchecked; }

@@ -111,7 +111,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       replica->Tick(now, absl::ZeroDuration(), copies.effects);
       replica->EndLoopTurn(now, copies.effects);
     }
-    copies.effects.Clear();
+    copies.effects = {};
   }
   return 0;
 }
