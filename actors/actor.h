@@ -67,9 +67,8 @@ class ActorContext {
   // call has started (such as timers), and in pools and children.
   virtual CallMetadata Metadata() const = 0;
 
-  // Returns a ref to another actor. If this turn runs again on another node after a failover, its
-  // calls have the same ids as the first time. So the callees recognize these calls and do not run
-  // them twice.
+  // Returns a ref to another actor. If this turn runs again after a failover, a journal answers
+  // the calls that it has made already, so none of them runs twice.
   template <typename Interface>
   RefOf<Interface> Get(std::string_view key, CallOptions options = {}) {
     return Refer<Interface>(Origin(), key, options);
@@ -233,8 +232,8 @@ class ActorContext {
 // other forever.
 class ResumeContext {
  public:
-  // Returns a ref for a call with the id `id`. The callee runs the call only once, even if Resume()
-  // runs again and repeats the call. The call is sent when the changes of all completed turns are
+  // Returns a ref for a call with the id `id`. Until Forget() or CancelResume(), it runs only once,
+  // even if Resume() repeats it. It is sent when the changes of all completed turns are
   // replicated.
   template <typename Interface>
   RefOf<Interface> Get(std::string_view key, Id128 id,

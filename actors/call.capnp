@@ -29,7 +29,7 @@ struct ActorName {
 }
 
 struct RefTable {
-  # A RefTable lists the actors to which a message refers. Parameters, results, records and
+  # A RefTable lists the actors to which a message refers. Parameters, results and
   # snapshots are Cap'n Proto messages in standard framing. A ref in such a message is a capability
   # pointer, that is, an index into the RefTable. The table is the root of a second message,
   # directly behind the first one. A message without refs and without a `stateVersion` has no table.
@@ -118,9 +118,10 @@ struct CallFrame {
 
 enum Patience {
   # What an overloaded worker does with a client's call (docs/channels.md C20).
-  willWait @0;   # Sends it back, and says when its turn will come.
-  hasWaited @1;  # Admits it.
-  failFast @2;   # Refuses it.
+  willWait @0;    # Sends it back, and says when its turn will come.
+  hasWaited @1;   # Admits it, unless its answer would be late.
+  failFast @2;    # Refuses it.
+  mayHaveRun @3;  # Admits it, because an earlier sending may have taken effect (C7).
 }
 
 struct Metadatum {
@@ -143,6 +144,7 @@ struct AnswerFrame {
     text @1 :Text;          # Why the call did not run. If the call's deadline passes, the error
                             # message contains this text.
     comeBackInMs @2 :UInt32;  # Not 0 if the worker is overloaded.
+    mayHaveRun @3 :Bool;
   }
 }
 

@@ -27,7 +27,7 @@ struct CallOptions {
   // by the deadline of that other call.
   std::optional<absl::Duration> deadline = std::nullopt;
 
-  // Calls of clients with the same id take effect once, for ActorTypeOptions::keys_kept. Actors set
+  // Calls of clients with the same id and credentials take effect once, for `keys_kept`. Actors set
   // it only for the calls of Resume(): see ResumeContext.
   std::optional<Id128> id = std::nullopt;
 

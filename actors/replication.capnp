@@ -53,9 +53,9 @@ struct BegunTurn {
   # A BegunTurn describes the method that an actor is running. After a failover, the new primary
   # runs this method first, without waiting until the caller repeats the call.
 
-  kind @0 :UInt8;           # What the actor is running. 0: `call`. 1: a turn of the
-                            # part with the table `table`.
-  call @1 :Call.CallFrame;  # The call. Its fields `number` and `lane` are not used.
+  kind @0 :UInt8;           # 0: a client's `call`. 1: a turn of the part with the table `table`.
+                            # 2: a letter, which `call` names and which has the parameters.
+  call @1 :Call.CallFrame;
   params @2 :Data;          # The parameters, as a whole Cap'n Proto message.
   note @3 :Int64;           # See PartTurn in actor_part.h.
   table @4 :UInt8;

@@ -176,16 +176,18 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
 bool Activation::RefusesAsOverload(InboundCall& call) {
   const CallHeader& header = call.header();
   if (IsFromActor(call) || header.claim != nullptr || header.interrupted ||
-      header.patience == wire::Patience::HAS_WAITED)
+
+      header.patience == wire::Patience::MAY_HAVE_RUN)
     return false;
   // The waiting actors take turns. To wait for one actor alone is no overload.
   TurnSlice& slice = self_.worker.slice();
   const bool waits = pace_ == Pace::kPausing && slice.waiting() > 0;
   const size_t turns = waits ? (slice.waiting() - 1) * (mailbox_.size() + 1) : slice.waiting();
   const absl::Time now = self_.Now();
-  const absl::Duration patience =
+  const absl::Duration left =
       header.patience == wire::Patience::FAIL_FAST ? absl::ZeroDuration() : call.deadline() - now;
-  const auto away = slice.overload().Judge(now, turns, patience);
+  const auto patience = left - std::min(left / 2, absl::Milliseconds(500));  // It has to run, too.
+  const auto away = slice.overload().Judge(now, call, turns, patience);
   if (!away) return false;
   const int64_t ms = absl::ToInt64Milliseconds(*away) + 1;
   std::string why = absl::StrCat(self_.Describe(call), " did not run: node ", self_.worker.node(),
@@ -279,8 +281,8 @@ bool Activation::RunTurns() {
   // the stack. kBusy makes that call wait in the mailbox, instead of re-entering this function.
   const Pace before = std::exchange(pace_, Pace::kBusy);
   KJ_DEFER(if (pace_ == Pace::kBusy) pace_ = before);
-  auto past = TurnSlice::Actor::kHasWaited;
-  for (; !self_.stopped && turn_ == nullptr; past = TurnSlice::Actor::kHasRun) {
+  absl::Time first_turn = self_.worker.slice().asked();
+  for (int turns = 0; !self_.stopped && turn_ == nullptr; ++turns) {
     BetweenTurns();
     if (self_.stopped || !HasWork()) break;
     // An urgent call does not wait for a slice: it runs no method, and lets others go on.
@@ -288,7 +290,8 @@ bool Activation::RunTurns() {
       parts_->RunUrgent();
       continue;
     }
-    if (before == Pace::kPausing || PauseAtEndOfSlice(past)) return false;
+    if (before == Pace::kPausing || PauseAtEndOfSlice(turns, first_turn)) return false;
+    if (turns == 0) first_turn = self_.worker.slice().asked();
     self_.worker.OnTurn(self_.shard.shard_id());
     if (kept_.reads > 0 && (!object_.ready || resumer_.has_turns())) return false;
     if (Quarantined()) return false;
@@ -350,10 +353,15 @@ bool Activation::TooDeep() const {
   return UserCode::Slot::OfThisThread().depth() >= kLocalDepthMax;
 }
 
-bool Activation::PauseAtEndOfSlice(TurnSlice::Actor past) {
-  if (!self_.worker.slice().over() && !TooDeep()) return false;
+bool Activation::PauseAtEndOfSlice(int turns, absl::Time since) {
+  using enum TurnSlice::Actor;
+  TurnSlice& slice = self_.worker.slice();
+  if (!slice.over() && !TooDeep()) return false;
   pace_ = Pace::kPausing;
-  tasks_.add(self_.worker.slice().NextLook(past).then([this] {
+  auto woken = slice.NextLook(turns == 0 ? kHasWaited : kHasRun);
+  if (const size_t calls = mailbox_.size() - mailbox_.calls_of_clients(); calls > 0 && turns > 0)
+    woken = woken.attach(slice.overload().CountBacklog(calls, (slice.asked() - since) / turns));
+  tasks_.add(woken.then([this] {
     pace_ = Pace::kFree;
     RunReady();
   }));

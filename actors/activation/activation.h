@@ -171,7 +171,7 @@ class Activation final : private ActorTurns,
   bool tentative() const { return kept_.savepoint != nullptr; }
   bool unfit() const { return parts_ != nullptr && !parts_->unfit().empty(); }
   bool parts_wait() const { return parts_ != nullptr && parts_->waiting() > 0; }
-  bool PauseAtEndOfSlice(TurnSlice::Actor past);
+  bool PauseAtEndOfSlice(int turns, absl::Time since);
   std::string Running() const;
   std::string WhoHolds() const;
 

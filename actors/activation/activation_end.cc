@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/cut_turn.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -66,6 +67,8 @@ void Activation::CheckDeadlines(absl::Time now) {
     calls_.EndLateCalls(mailbox_, now, [this] {
       return absl::StrCat(turn_ ? absl::StrCat(", running: ", Running()) : "", WhoHolds());
     });
+    if (!turn_ && kept_.begins_anew && !CutTurnIsNext(kept_, mailbox_))
+      StopWaitingForCutTurn(self_, kept_);
   }
   if (turn_ && turn_->call.get() && turn_->call->deadline() <= now) {
     if (self_.mutations.cancel_ends_turn) return EndOpenTurn(Failed("cancelled"));

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/cut_turn.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/rpc/status.h"
 
@@ -130,9 +131,15 @@ void Activation::OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, Ta
 }
 
 void Activation::RefuseWaiting(const kj::Exception& why) {
+  // A turn that has begun goes on (P6.7), unless nothing will start the actor again.
+  const bool goes_on = kept_.begins_anew && CutTurnIsNext(kept_, mailbox_) && !self_.suspended() &&
+                       !self_.worker.quarantine().Concerns(self_.id) &&
+                       self_.type.options.supervision.directive != Supervision::Directive::kStop;
+  if (kept_.begins_anew && !goes_on && kept_.begun->kind != BegunTurn::Kind::kPart)
+    StopWaitingForCutTurn(self_, kept_);
   // Take all entries out of the mailbox before answering any call. A caller on this worker may send
   // its next call as soon as it gets its answer, and this loop must not refuse that call, too.
-  for (auto& entry : mailbox_.TakeAll()) {
+  for (auto& entry : mailbox_.TakeAll(goes_on ? 1 : 0)) {
     if (entry.call.get() != nullptr) entry.call->Finish(kj::cp(why));
   }
 }

@@ -156,6 +156,7 @@ void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
   KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::cp(*e));
   if (call->header().claim != nullptr) outcome.emplace<Payload>(parts_->holder()->Wrap(outcome));
   if (run) kept_.EndRun(*run, again ? KeptState::Attempt::kNotLast : KeptState::Attempt::kLast);
+  if (run) self_.worker.slice().overload().OnAwaits(call->method);
   using enum CallAnswers::Repeat;
   // A retry with the same key would get this passing error until the key expires.
   const auto* of_client = std::get_if<ClientCall>(&call->header().id);

@@ -40,6 +40,8 @@ void QueueCutTurn(const ActorSelf& self, KeptState& kept, Mailbox& mailbox) {
   const BegunTurn& begun = *kept.begun;
   if (begun.kind == BegunTurn::Kind::kPart) {
     mailbox.PutWake(begun.table);
+  } else if (!self.type.FindMethod(begun.header.interface_id, begun.header.method_id)) {
+    // This node runs an older program, and refuses the call when it comes again.
   } else if (auto call = self.shard.Reopen(begun); call.get() != nullptr) {
     call->ExtendDeadline(self.Now() + kDeadlineDefault);  // A turn that has begun goes on (P6.7).
     mailbox.Put(kj::mv(call));

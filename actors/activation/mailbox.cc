@@ -115,9 +115,9 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeLate(absl::Time now) {
   });
 }
 
-std::vector<Mailbox::Entry> Mailbox::TakeAll() {
+std::vector<Mailbox::Entry> Mailbox::TakeAll(size_t first) {
   std::vector<Entry> all;
-  while (!empty()) all.push_back(Take(0));
+  while (size() > first) all.push_back(Take(first));
   return all;
 }
 

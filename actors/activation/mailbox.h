@@ -70,8 +70,8 @@ class Mailbox {
   absl::Time first_deadline() const { return first_deadline_; }
   // Removes and returns the calls whose deadline has passed.
   std::vector<kj::Own<InboundCall>> TakeLate(absl::Time now);
-  // Removes and returns all entries.
-  std::vector<Entry> TakeAll();
+  // Removes and returns all entries from the index `first` on.
+  std::vector<Entry> TakeAll(size_t first = 0);
 
  private:
   // Update the counts below when a call enters or leaves the mailbox.

@@ -8,8 +8,10 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <set>
 
 #include "absl/time/time.h"
+#include "troupe/actors/calls/call.h"
 
 namespace troupe {
 
@@ -28,15 +30,36 @@ class Overload {
     turn_nanos_ += (took - turn_nanos_) / samples_;
   }
 
-  // Returns how long a new call should stay away from the saturated worker, if at all. `turns` run
+  // Counts the *backlog* of a waiting actor, that is, its calls from actors, while the result
+  // lives.
+  auto CountBacklog(size_t calls, absl::Duration each) {
+    awaited_turn_ += (std::min(each, kSampleMax) - awaited_turn_) / 8;
+    const auto at = backlogs_.insert(each * calls);
+    all_backlogs_ += *at;
+    if (backlogs_.size() > 1) backlogs_seen_ = last_turn_;
+    return kj::defer([this, at] { all_backlogs_ -= backlogs_.extract(at).value(); });
+  }
+  void OnAwaits(const MethodInfo* method) { awaiting_.insert(method); }
+
+  // Returns how long a call should stay away from the saturated worker, if at all. `turns` run
   // before it. If the caller will come back, which it does within `patience`, keeps its place.
-  std::optional<absl::Duration> Judge(absl::Time now, size_t turns, absl::Duration patience) {
-    if (turns < kTurnsMin || now < since_ + kInterval) return std::nullopt;
-    const absl::Time begin =
-        std::max(promised_, now + absl::Nanoseconds(turn_nanos_ * static_cast<int64_t>(turns)));
+  std::optional<absl::Duration> Judge(absl::Time now, const InboundCall& call, size_t turns,
+                                      absl::Duration patience) {
+    // Only methods that await calls wait behind backlogs. That of one actor alone is no overload.
+    const bool awaits = now < backlogs_seen_ + absl::Seconds(2) && awaiting_.contains(call.method);
+    absl::Duration cost = absl::Nanoseconds(turn_nanos_), backlog;
+    if (awaits) cost = std::max(cost, awaited_turn_);
+    if (awaits && !backlogs_.empty()) backlog = all_backlogs_ - *backlogs_.rbegin();
+    if (turns < kTurnsMin && backlog <= kTarget) return std::nullopt;
+    // A burst passes, and so does a call that comes back, unless the answer would be late.
+    if ((now < since_ + kInterval || call.header().patience == wire::Patience::HAS_WAITED) &&
+        now + 2 * (cost * turns + backlog) < call.deadline())
+      return std::nullopt;
+    // A backlog is a rough guess, so it must not put callers off for long.
+    const auto begin = std::max(promised_, now + cost * turns + std::min(backlog, 4 * kTarget));
     const absl::Duration away = begin - now - kTarget;
     if (away <= absl::ZeroDuration()) return std::nullopt;
-    if (away < patience) promised_ = begin + absl::Nanoseconds(turn_nanos_);
+    if (away < patience) promised_ = begin + cost;
     return away;
   }
 
@@ -47,6 +70,11 @@ class Overload {
   static constexpr int64_t kSamplesMax = 128;
   static constexpr size_t kTurnsMin = 8;  // With fewer, the worker could run out of work.
 
+  std::multiset<absl::Duration> backlogs_;
+  absl::Duration all_backlogs_;
+  absl::Duration awaited_turn_;  // A moving average.
+  std::set<const MethodInfo*> awaiting_;
+  absl::Time backlogs_seen_ = absl::InfinitePast();
   absl::Time since_;
   absl::Time last_turn_ = absl::InfinitePast();
   absl::Time promised_ = absl::InfinitePast();  // Until then, callers that come back fill the time.

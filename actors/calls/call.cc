@@ -1,7 +1,6 @@
 #include "troupe/actors/calls/call.h"
 
 #include <algorithm>
-#include <span>
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/hash_input.h"
@@ -159,6 +158,11 @@ void InboundCall::NoteTime(const CallOutcome& outcome) {
                                           : Outcome::kRefused);
 }
 
+CallOutcome RefusalOf(wire::Patience call, kj::Exception why) {
+  if (call != wire::Patience::MAY_HAVE_RUN) return why;
+  return Moved{0, Words(why), absl::Milliseconds(500)};
+}
+
 void Settle(kj::PromiseFulfiller<Payload>& caller, CallOutcome&& outcome) {
   if (auto* results = std::get_if<Payload>(&outcome)) return caller.fulfill(std::move(*results));
   if (auto* error = std::get_if<kj::Exception>(&outcome)) return caller.reject(kj::mv(*error));
@@ -182,6 +186,7 @@ void SendAnswer(FrameStream& stream, uint64_t number, CallOutcome&& outcome, uin
     auto out = answer.initMoved();
     out.setMapVersion(std::max(moved.map_version, map_version));
     out.setComeBackInMs(static_cast<uint32_t>(absl::ToInt64Milliseconds(moved.come_back_in)));
+    out.setMayHaveRun(moved.may_have_run);
     out.setText(kj::StringPtr(moved.text.c_str(), moved.text.size()));
   }
   stream.Send(wire::KIND_ANSWER, message);
@@ -199,7 +204,7 @@ CallOutcome ReadAnswer(kj::Own<Frame> frame) {
   }
   auto moved = answer.getMoved();
   return Moved{moved.getMapVersion(), std::string(moved.getText().begin(), moved.getText().size()),
-               absl::Milliseconds(moved.getComeBackInMs())};
+               absl::Milliseconds(moved.getComeBackInMs()), moved.getMayHaveRun()};
 }
 
 [[gnu::flatten]] Id128 DerivedId(const Id128& inbound, const ActorId& callee, uint64_t interface_id,

@@ -72,16 +72,18 @@ struct CallHeader {
   bool calls_back() const { return std::ranges::count(chain, actor, &ChainLink::actor) > 0; }
 };
 
-// The answer to a call that did not run, because another node is the shard's primary, or because
-// the shard has no primary at present. The caller then sends the call again.
+// The answer that makes a caller send its call again, for example to another primary.
 struct Moved {
   uint64_t map_version = 0;
   std::string text;
   absl::Duration come_back_in = absl::ZeroDuration();  // Not zero if the worker is overloaded.
+  bool may_have_run = false;
 };
 
 using CallOutcome = std::variant<Payload, kj::Exception, Moved>;
 
+// Returns `why`, which says that a call has had no effect, or Moved if that may be untrue (C7).
+CallOutcome RefusalOf(wire::Patience call, kj::Exception why);
 // Ends the promise of a caller. Moved becomes DISCONNECTED.
 void Settle(kj::PromiseFulfiller<Payload>& caller, CallOutcome&& outcome);
 
@@ -133,7 +135,7 @@ class InboundCall : public Recycled {
         deadline_(deadline),
         answer_(kj::mv(answer)) {}
   ~InboundCall() noexcept(false) {
-    if (!answered_) Finish(Moved{0, "the node stopped serving before the call ran"});
+    if (!answered_) Finish(Moved{0, "the node stopped serving before it answered", {}, true});
     if (watcher != nullptr) watcher->OnClosed(*this);
   }
   KJ_DISALLOW_COPY(InboundCall);

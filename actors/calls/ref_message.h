@@ -1,6 +1,6 @@
 // OutgoingMessage, IncomingMessage: Cap'n Proto messages that can contain refs of actors.
 //
-// In memory, a ref is a capability. In an encoded message (a payload, a record, a snapshot), a ref
+// In memory, a ref is a capability. In an encoded message (a payload or a snapshot), a ref
 // is an index into the RefTable (call.capnp), a table of actor names that follows the message. A
 // message cannot contain other capabilities, because they would not outlive their process.
 //

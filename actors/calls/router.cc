@@ -117,17 +117,17 @@ void Router::OnOutcome(uint64_t number, CallOutcome&& outcome) {
   if (it == in_flight_.end()) return;  // The call has ended, or was sent again.
   Outgoing& call = *it->second;
   Lane& lane = *call.lane;
-  // This error does not say why the call took so long. Others say whether it has taken effect.
+  // This error does not say why the call took so long, nor whether an earlier sending has run.
   if (const auto* late = std::get_if<kj::Exception>(&outcome);
       late && !call.trouble.empty() && ErrorCodeOf(*late) == ErrorCode::kArrivedLate)
-    return End(call, Overloaded(absl::StrCat(Words(*late), "; before that: ", call.trouble),
-                                ErrorCode::kArrivedLate));
+    return;  // Expire() says both.
   auto* const moved = std::get_if<Moved>(&outcome);
   if (moved == nullptr) return End(call, std::move(outcome));
 
   if (map() && moved->map_version > map()->version) surroundings_.NeedNewerMap(map()->version);
   if (moved->come_back_in > absl::ZeroDuration() && !lane.rests_until)
     lane.rests_until = host_.clock().Now() + moved->come_back_in;
+  call.may_have_run |= moved->may_have_run;
   Stall(lane);
   if (!call.fulfiller->isWaiting()) return End(call, Disconnected("cancelled"));
   in_flight_.erase(std::exchange(call.number, 0));
@@ -237,8 +237,8 @@ void Router::RefuseCalls(const std::string& why) {
 
 void Router::RetractWhere(Matches matches, const std::string& why) {
   const auto retract = [&](Outgoing& call) {
-    call.may_have_run = true;
-    if (!IsObserverKey(call.header.actor.key)) return OnOutcome(call.number, Moved{0, why});
+    if (!IsObserverKey(call.header.actor.key))
+      return OnOutcome(call.number, Moved{0, why, {}, true});
     // It must not run twice (P6.14).
     End(call,
         Disconnected(absl::StrCat("the call to observer ", NameOf(call.header.actor, map().get()),

@@ -67,6 +67,7 @@ void Router::Transmit(Outgoing& call, Link* link) {
   Lane& lane = *call.lane;
   in_flight_[call.number = next_number_++] = &call;
   ++call.attempts;
+  if (call.may_have_run) call.header.patience = wire::Patience::MAY_HAVE_RUN;
   if (call.shard && IsOrdered(call.header)) {
     Sending& sending =
         call.header.sending = {id_, call.number, call.serial, lane.number, 0, open_.begin()->first};

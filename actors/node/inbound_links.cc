@@ -238,21 +238,21 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
   const uint64_t number = in.getNumber();
   const size_t bytes = frame->payload().size() * sizeof(capnp::word) + kWaitingCallBytes;
   ++session.calls;
-  if (auto full = NoRoomFor(session, bytes)) return Answer(id, number, Overloaded(*full));
+  const auto refuse = [&](auto why) { Answer(id, number, RefusalOf(in.getPatience(), why)); };
+  if (auto full = NoRoomFor(session, bytes)) return refuse(Overloaded(*full));
   auto header = DecodeCall(in);
   const bool of_client = session.link->peer().role == Role::kClient;
   if (of_client) {
     const auto why = session.identity.WhyNot(header, self_.options.why_no_operator);
     if (!why.empty()) {
-      return Answer(id, number,
-                    Failed(absl::StrCat("a client's call to ", self_.NameOf(header.actor),
-                                        " was refused: ", why)));
+      return refuse(Failed(
+          absl::StrCat("a client's call to ", self_.NameOf(header.actor), " was refused: ", why)));
     }
     header.by_actor = false;
     header.chain.clear();  // No actor waits for a client's call.
     auto failure = kj::runCatchingExceptions(
         [&] { header.metadata = session.identity.Complete(header.metadata); });
-    KJ_IF_MAYBE (e, failure) return Answer(id, number, kj::mv(*e));
+    KJ_IF_MAYBE (e, failure) return refuse(*e);
   }
   using Agreement = SchemaLinks::Verdict::Kind;
   const auto& schema = schemas_.Judge(id, header.actor.type);
@@ -260,8 +260,7 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
   // node, one of the two nodes will shut down because of the conflict, and the call can be retried
   // elsewhere.
   if (schema.kind == Agreement::kConflict && of_client && owner_.warmed_up()) {
-    return Answer(id, number,
-                  Failed(absl::StrCat("the caller was built from another schema than node ",
+    return refuse(Failed(absl::StrCat("the caller was built from another schema than node ",
                                       self_.introduction.node, ": ", schema.conflict,
                                       ". Build it with the schema of the cluster")));
   }

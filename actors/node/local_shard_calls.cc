@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
@@ -84,14 +83,17 @@ bool LocalShard::Has(const ActorId& actor) const {
 // Returns false, and answers the call, if this node lacks its type or its method.
 bool LocalShard::FindMethod(InboundCall& call, const ActorType* type) const {
   const CallHeader& header = call.header();
+  const auto refuse = [&](auto why) {
+    call.Finish(RefusalOf(header.patience, Unimplemented(why)));
+  };
   if (type == nullptr) {
-    call.Finish(Unimplemented(WhyNotHosted(header.actor, worker_.node(), worker_.map())));
+    refuse(WhyNotHosted(header.actor, worker_.node(), worker_.map()));
   } else if (const MethodInfo* method = type->FindMethod(header.interface_id, header.method_id)) {
     call.method = method;
   } else if (!IsForActivation(header)) {
-    call.Finish(Unimplemented(absl::StrCat("actor type ", type->name, " has no interface ",
-                                           absl::Hex(header.interface_id), " with a method ",
-                                           header.method_id, "; is its schema older here?")));
+    refuse(absl::StrCat("actor type ", type->name, " has no interface ",
+                        absl::Hex(header.interface_id), " with a method ", header.method_id,
+                        "; is its schema older here?"));
   }
   return !call.answered();
 }

@@ -16,7 +16,6 @@
 #include "troupe/actors/program/certificate_renewal.h"
 #include "troupe/actors/program/node_settings.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/os/file_descriptors.h"
 #include "troupe/runtime/program_build.h"
 #include "troupe/runtime/read_file.h"

@@ -20,7 +20,9 @@ class OverloadTest : public NeighborFixture {
 
   kj::Promise<void> Call(int actor, bool fail_fast) {
     auto ref = client_->Get<Neighbor>(std::to_string(actor), {.fail_fast = fail_fast});
-    return ref.Add(1).AsPromise().then(
+    auto added =
+        backends_ == 0 ? ref.Add(1) : ref.AddMany(absl::StrCat("back", actor % backends_), 1);
+    return kj::mv(added).AsPromise().then(
         [this, began = Now()](uint64_t) { answered_.push_back(Now() - began); },
         [this, began = Now()](kj::Exception&& e) {
           EXPECT_EQ(ErrorCodeOf(e), ErrorCode::kBusy);
@@ -41,6 +43,7 @@ class OverloadTest : public NeighborFixture {
     return std::ranges::count_if(times, [limit](absl::Duration time) { return time <= limit; });
   }
 
+  int backends_ = 0;  // If not 0, each called actor awaits one of so many others.
   std::vector<absl::Duration> answered_, refused_;
   std::vector<kj::Promise<void>> open_;
 };
@@ -54,6 +57,15 @@ TEST_P(OverloadTest, WhatFitsIsAnsweredSoonAndTheRestIsRefusedAtOnce) {
     Offer(kCapacity / 2, 1, actors);
     EXPECT_THAT(refused_, ::testing::IsEmpty());
   }
+}
+
+TEST_P(OverloadTest, CountsTheCallsForWhichMethodsWait) {
+  backends_ = 3;
+  Offer(3 * kCapacity, 10, 1000);
+  const size_t fitting = 10 * kCapacity / 2;  // Each call has two turns.
+  EXPECT_GE(answered_.size(), fitting * 8 / 10);
+  // The backlog of one of the three may grow, because to wait for one actor is no overload.
+  EXPECT_GE(Within(absl::Milliseconds(500), answered_), fitting / 2);
 }
 
 TEST_P(OverloadTest, PatientCallersWaitAboutEquallyLong) {

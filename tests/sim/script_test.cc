@@ -23,9 +23,10 @@ namespace {
 struct Playbook {
   std::map<std::string, std::string> keys;  // By the names in scripts.
   std::set<std::string> refused;
+  int failing_activations = 0;
 };
 
-class MimeActor final : public Mime::Actor {
+class MimeActor : public Mime::Actor {
  public:
   explicit MimeActor(Playbook& book) : book_(book) {}
 
@@ -88,12 +89,27 @@ class MimeActor final : public Mime::Actor {
   std::string text_;
 };
 
+class FrailMime final : public MimeActor {
+ public:
+  explicit FrailMime(Playbook& book) : MimeActor(book), failures_(book.failing_activations) {}
+  Task<void> OnActivate() override {
+    if (failures_-- > 0) co_await Fail("the database is down");
+  }
+
+ private:
+  int& failures_;
+};
+
 // The actors A to E are on different nodes, and Z shares no node with A.
 class ScriptTest : public ClusterFixture {
  protected:
-  void SetUp() override {
+  virtual void Host() {
     registry_.Host<MimeActor>([this] { return kj::heap<MimeActor>(book_); });
-    Start({"a", "b", "c", "d", "e", "f", "g"}, {.seed = GetParam(), .config = {.shards = 64}});
+  }
+  void SetUp() override {
+    Host();
+    Start({"a", "b", "c", "d", "e", "f", "g"},
+          {.seed = GetParam(), .config = {.shards = 64}, .registries = registries_});
     std::set<std::string> taken;
     for (const char* name : {"A", "B", "C", "D", "E"})
       Place(name, [&] { return taken.insert(NodeOf(name)).second; });
@@ -158,6 +174,7 @@ class ScriptTest : public ClusterFixture {
   }
 
   Playbook book_;
+  std::map<std::string, const Registry*> registries_;
   int keys_ = 0;
   std::map<std::string, std::string> expected_;
 };
@@ -282,6 +299,69 @@ TEST_P(ScriptTest, CallsToALostShardDoNotPileUp) {
   EXPECT_EQ(Logged(Letter::Kind::kAsk), 1u);
 }
 
+TEST_P(ScriptTest, ARepeatForWhichTheNodeHasNoRoomIsNotRefused) {
+  RunFor(50, At("A").Play("sleep 30000"));
+  std::vector<kj::Promise<void>> calls;
+  for (int i = 0; i < 20; ++i)  // More than half of what a worker holds.
+    calls.push_back(At("A").Play("+x" + std::string(7 << 20, ' ')).AsPromise().ignoreResult());
+  cluster_->Run(absl::Seconds(8));
+  cluster_->Cut("client", NodeOf("A"));
+  cluster_->Run(absl::Seconds(18));
+  cluster_->Heal();
+  for (auto& call : calls) EXPECT_EQ(ErrorOf(kj::mv(call)), "no error");
+  EXPECT_EQ(StateOf("A"), std::string(20, 'x'));
+}
+
+// Only node "a" has the method back().
+class UpgradeScriptTest : public ScriptTest {
+  void Host() override {
+    ScriptTest::Host();
+    newer_.Host<CounterActor>();
+    newer_.Host<MimeActor>([this] { return kj::heap<MimeActor>(book_); });
+    registries_["a"] = &newer_;
+    const uint64_t mime = capnp::typeId<Mime>();
+    const_cast<ActorType*>(registry_.Find(mime))->methods.erase({mime, 1});
+  }
+  Registry newer_;
+};
+
+TEST_P(UpgradeScriptTest, AnOlderProgramThatTakesOverServesItsMethodsAndDeniesNoEffect) {
+  Place("A", [&] { return NodeOf("A") == "a"; });
+  auto call = At("A", 5000).Back("play B ( +b ) sleep 2000").AsPromise().ignoreResult();
+  cluster_->Run(absl::Milliseconds(500));
+  cluster_->Kill(NodeOf("A"));
+  EXPECT_THAT(ErrorOf(kj::mv(call)), ::testing::ContainsRegex("no answer.*schema older"));
+  EXPECT_EQ(cluster_->Await(At("A", 1000).Play("+a")), "a");
+}
+
+class FrailScriptTest : public ScriptTest {
+  void Host() override {
+    registry_.Host<FrailMime>([this] { return kj::heap<FrailMime>(book_); });
+  }
+};
+
+TEST_P(FrailScriptTest, AMethodThatHasBegunEndsThoughItsActorFailsToActivateAtFirst) {
+  auto call = At("A").Play("play B ( +b ) sleep 2000 +a").AsPromise().ignoreResult();
+  cluster_->Run(absl::Milliseconds(500));
+  book_.failing_activations = 3;
+  cluster_->Kill(NodeOf("A"));
+  EXPECT_EQ(ErrorOf(kj::mv(call)), "no error");
+  EXPECT_EQ(StateOf("A") + StateOf("B"), "ab");
+}
+
+TEST_P(FrailScriptTest, AMethodThatWasGivenUpDoesNotRunLater) {
+  RunFor(500, At("A", 10'000).Play("play B ( +b ) sleep 2000 +a"));
+  book_.failing_activations = 1000;
+  cluster_->Kill(NodeOf("A"));
+  cluster_->Run(absl::Minutes(1));
+  book_.failing_activations = 0;
+  cluster_->Kill(NodeOf("A"));
+  EXPECT_EQ(StateOf("A"), "");
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, UpgradeScriptTest, ::testing::ValuesIn(SeedsOr(1, 1)));
+INSTANTIATE_TEST_SUITE_P(Seeds, FrailScriptTest,
+                         ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 INSTANTIATE_TEST_SUITE_P(Seeds, ScriptTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 
 }  // namespace
