@@ -1,7 +1,6 @@
 // Part of class Link: delivers received frames, and ends a link that no longer works.
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "troupe/rpc/link.h"
 #include "troupe/rpc/link_rpc.h"
 #include "troupe/rpc/status.h"

@@ -1,4 +1,4 @@
-// Sets and returns the calling thread's name, as debuggers, top and core dumps show it.
+// Sets the calling thread's name, as debuggers, top and core dumps show it.
 #pragma once
 
 #include <string>
@@ -6,6 +6,5 @@
 namespace troupe {
 
 void SetThreadName(const std::string& name);  // Uses the first 15 characters.
-std::string ThreadName();
 
 }  // namespace troupe

@@ -176,7 +176,6 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
 bool Activation::RefusesAsOverload(InboundCall& call) {
   const CallHeader& header = call.header();
   if (IsFromActor(call) || header.claim != nullptr || header.interrupted ||
-
       header.patience == wire::Patience::MAY_HAVE_RUN)
     return false;
   // The waiting actors take turns. To wait for one actor alone is no overload.

@@ -6,23 +6,28 @@
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
+namespace {
+
+Supervisor& NeedSupervisor(ActorSelf& self) {
+  if (!self.supervisor)
+    self.supervisor = std::make_unique<Supervisor>(self.type.options.supervision);
+  return *self.supervisor;
+}
+
+}  // namespace
 
 kj::Exception Failures::Note(const kj::Exception& failure, const std::string& what) {
   const absl::Time now = self_.Now();
   const auto& rules = self_.type.options.supervision;
-  if (!self_.supervisor) self_.supervisor = std::make_unique<Supervisor>(rules);
   const std::string error = absl::StrCat(what, " failed: ", Words(failure));
   if (rules.directive == Supervision::Directive::kEscalate) return Suspend(error);
-  self_.supervisor->OnFailure(now, self_.host.random(), error);
+  NeedSupervisor(self_).OnFailure(now, self_.host.random(), error);
   if (self_.suspended()) return Suspend(error);
   return Overloaded(absl::StrCat("actor ", self_.Name(), " could not go on: ", error));
 }
 
 kj::Exception Failures::Suspend(const std::string& error) {
-  if (!self_.supervisor) {
-    self_.supervisor = std::make_unique<Supervisor>(self_.type.options.supervision);
-  }
-  self_.supervisor->Suspend(self_.Now(), error);
+  NeedSupervisor(self_).Suspend(self_.Now(), error);
   self_.host.log().Error("actor suspended", {{"actor", self_.Name()}, {"error", error}});
   self_.shard.OnSuspended(self_.id, true);
   WakeAt(self_.supervisor->not_before());
@@ -32,10 +37,7 @@ kj::Exception Failures::Suspend(const std::string& error) {
 
 void Failures::Pause() {
   constexpr absl::Duration kPause = absl::Milliseconds(250);  // Its calls wait, too.
-  if (!self_.supervisor) {
-    self_.supervisor = std::make_unique<Supervisor>(self_.type.options.supervision);
-  }
-  self_.supervisor->PauseUntil(self_.Now() + kPause);
+  NeedSupervisor(self_).PauseUntil(self_.Now() + kPause);
 }
 
 kj::Exception Failures::SuspendedError() const {

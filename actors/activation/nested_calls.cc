@@ -31,9 +31,8 @@ kj::Exception CallCycle(const ActorSelf& self, const InboundCall& call) {
 bool NestedCalls::Contains(const ChainLink& link) const {
   parts_.kept.Frame();
   if (parts_.kept.turn->frame.chain.back().turn == link.turn) return true;
-  return std::any_of(runs_.begin(), runs_.end(), [&link](const auto& run) {
-    return run->frame.chain.back().turn == link.turn;
-  });
+  return std::ranges::any_of(
+      runs_, [&link](const auto& run) { return run->frame.chain.back().turn == link.turn; });
 }
 
 void NestedCalls::Add(kj::Own<InboundCall> call) { waiting_.push_back(kj::mv(call)); }
@@ -56,8 +55,8 @@ bool NestedCalls::MayStart(const InboundCall& call) const {
 
 void NestedCalls::Run() {
   while (!parts_.self.stopped && !closed_ && !cut_) {
-    const auto next = std::find_if(waiting_.begin(), waiting_.end(),
-                                   [this](const auto& call) { return MayStart(*call); });
+    const auto next =
+        std::ranges::find_if(waiting_, [this](const auto& call) { return MayStart(*call); });
     if (next == waiting_.end()) return;
     auto call = kj::mv(*next);
     waiting_.erase(next);

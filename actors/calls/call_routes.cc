@@ -144,7 +144,7 @@ const std::vector<const NodeEntry*>& CallRoutes::NodesHosting(uint64_t type) {
   auto [it, is_new] = hosting_nodes_.try_emplace(type);
   if (is_new) {
     for (const auto& node : map_->nodes) {
-      const bool has_type = std::binary_search(node.types.begin(), node.types.end(), type);
+      const bool has_type = std::ranges::binary_search(node.types, type);
       if (has_type && node.state == NodeState::kUp) it->second.push_back(&node);
     }
   }
@@ -156,20 +156,16 @@ const std::vector<const NodeEntry*>& CallRoutes::NodesHosting(uint64_t type) {
 CallRoutes::Route CallRoutes::FindPool(const ActorId& actor, int attempts) {
   const auto& nodes = NodesHosting(actor.type);
   if (nodes.empty()) {
-    const bool may_come =
-        std::any_of(map_->nodes.begin(), map_->nodes.end(), [&](const auto& node) {
-          return node.state != NodeState::kLeft &&
-                 std::binary_search(node.types.begin(), node.types.end(), actor.type);
-        });
+    const bool may_come = std::ranges::any_of(map_->nodes, [&](const auto& node) {
+      return node.state != NodeState::kLeft && std::ranges::binary_search(node.types, actor.type);
+    });
     if (!may_come) return {Place::kLost, "", WhyNotHosted(actor, "", *map_)};
     return {Place::kNowhere, "",
             absl::StrCat("no node that is up hosts the type, in map ", map_->version)};
   }
   const size_t tries = static_cast<size_t>(attempts);
   const size_t first = Spread(*NumberOfPoolKey(actor.key), nodes.size()) + tries;
-  for (size_t i = 0; i < nodes.size() && tries == 0; ++i) {
-    if (nodes[i]->boot == self_) return {Place::kHere};
-  }
+  if (tries == 0 && std::ranges::count(nodes, self_, &NodeEntry::boot) > 0) return {Place::kHere};
   for (size_t i = 0; i < nodes.size(); ++i) {
     const auto& node = *nodes[(first + i) % nodes.size()];
     if (node.boot == self_) return {Place::kHere};

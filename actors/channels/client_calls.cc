@@ -340,9 +340,7 @@ void ClientCalls::Expire(absl::Time now) {
     Sender& sender = (at++)->second;
     const bool has_called = std::exchange(sender.taken_at_sweep, sender.taken) != sender.taken;
     if (has_called || now < sender.deadline + kSenderKeptBeyondDeadline) continue;
-    if (std::any_of(sender.slots.begin(), sender.slots.end(),
-                    [](auto& slot) { return slot.second.open; }))
-      continue;
+    if (std::ranges::any_of(sender.slots, [](auto& slot) { return slot.second.open; })) continue;
     for (auto& [sequence, slot] : sender.slots) Keep(sender, slot, nullptr);
     quotas_.Charge({Quotas::Use::kAnswers, sender.principal}, sender.charged, 0);
     log_.ForgetTaken(sender.id.lo);

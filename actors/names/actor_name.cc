@@ -34,9 +34,8 @@ std::string ParseShownKey(std::string_view shown) {
 std::string NameOf(const ActorId& actor, const ClusterState* map) {
   const HostedType* type = map == nullptr ? nullptr : map->FindType(actor.type);
   if (type == nullptr) return actor.ToString();
-  const bool alone = std::none_of(map->types.begin(), map->types.end(), [&](const HostedType& t) {
-    return t.name == type->name && t.id != type->id;
-  });
+  const bool alone = std::ranges::none_of(
+      map->types, [&](const HostedType& t) { return t.name == type->name && t.id != type->id; });
   return actor.ToString(alone ? type->name : absl::StrCat(type->name, IdText(type->id)));
 }
 
@@ -72,8 +71,7 @@ std::string WhyNotHosted(const ActorId& actor, std::string_view node, const Clus
   const std::string name = NameOf(actor, &map);
   const HostedType* type = map.FindType(actor.type);
   if (type == nullptr) {
-    return absl::StrCat("actor ", name, ": no actors of type ",
-                        absl::StrFormat("@0x%016x", actor.type),
+    return absl::StrCat("actor ", name, ": no actors of type ", IdText(actor.type),
                         " are hosted by any node; hosted are: ", ListTypes(map.types));
   }
   const std::string start =

@@ -198,8 +198,7 @@ void Activations::NoteWaits(absl::Time now, LongestWait& longest) const {
 }
 
 bool Activations::AnyBusy() const {
-  return std::any_of(by_actor_.begin(), by_actor_.end(),
-                     [](const auto& entry) { return entry.second->busy(); });
+  return std::ranges::any_of(by_actor_, [](const auto& entry) { return entry.second->busy(); });
 }
 
 bool Activations::AnyRunning() const {

@@ -34,8 +34,8 @@ bool IsOfRestore(const CallHeader& header) {
 bool IsForActivation(const CallHeader& header) {
   if (header.interface_id != kActivationInterface) return false;
   return TableOf(header) != 0 || header.method_id == kUnsuspendMethod ||
-         header.method_id == kStateMethod || header.method_id == kExportMethod ||
-         header.method_id == kImportMethod || header.method_id == kTraceMethod;
+         header.method_id == kStateMethod || header.method_id == kTraceMethod ||
+         IsOfRestore(header);
 }
 
 // Returns true if a method on a node that is shutting down (draining) is waiting for this call.
@@ -211,11 +211,10 @@ bool LocalShard::Awaited(const InboundCall& call) const {
   const CallHeader& header = call.header();
   const bool yields = !admitting_ && host_.clock().Now() < parked_.yields_until;
   if (yields && (!header.chain.empty() || header.by_actor)) return true;
-  for (const auto& link : header.chain) {
+  return std::ranges::any_of(header.chain, [this](const ChainLink& link) {
     const auto* activation = activations_.Find(link.actor);
-    if (activation != nullptr && activation->Waits(link)) return true;
-  }
-  return false;
+    return activation != nullptr && activation->Waits(link);
+  });
 }
 
 // Returns true if this shard, or a shard of a draining node, cannot move until `call` is answered.

@@ -94,8 +94,7 @@ std::string Node::Impl::WhyNotReady() const {
 size_t Node::Impl::primaries() const {
   auto map = membership_->map();
   if (!map || boot_ == 0) return 0;
-  return static_cast<size_t>(std::count_if(map->shards.begin(), map->shards.end(),
-                                           [&](auto& shard) { return shard.primary == boot_; }));
+  return static_cast<size_t>(std::ranges::count(map->shards, boot_, &ShardEntry::primary));
 }
 
 // ---- Membership

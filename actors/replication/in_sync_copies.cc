@@ -88,8 +88,7 @@ bool InSyncCopies::HasRoom(CopyId copy) const {
 
 bool InSyncCopies::EnoughHaveRoom() const {
   const auto& isr = entry().isr;
-  const auto count =
-      std::count_if(isr.begin(), isr.end(), [this](CopyId copy) { return HasRoom(copy); });
+  const auto count = std::ranges::count_if(isr, [this](CopyId copy) { return HasRoom(copy); });
   return static_cast<size_t>(count) >= std::min<size_t>(copy_.view.min_isr, isr.size());
 }
 
@@ -98,9 +97,8 @@ bool InSyncCopies::EnoughHaveRoom() const {
 // another primary can.
 bool InSyncCopies::EnoughWouldHaveRoom() const {
   const CopySet all = Union(entry().isr, entry().learners);
-  const auto count = std::count_if(all.begin(), all.end(), [this](CopyId copy) {
-    return copy_.view.IsUp(copy) && HasRoom(copy);
-  });
+  const auto count = std::ranges::count_if(
+      all, [this](CopyId copy) { return copy_.view.IsUp(copy) && HasRoom(copy); });
   return static_cast<size_t>(count) >= copy_.view.min_isr;
 }
 

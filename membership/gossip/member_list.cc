@@ -293,8 +293,7 @@ std::vector<MemberNumber> MemberList::Reap(absl::Time now) {
   for (MemberNumber number : order_) {
     if (!at(number).IsHere()) gone.emplace_back(at(number).rare->since, number);
   }
-  std::stable_sort(gone.begin(), gone.end(),
-                   [](const auto& a, const auto& b) { return a.first < b.first; });
+  std::ranges::stable_sort(gone, {}, [](const auto& one) { return one.first; });
   std::vector<MemberNumber> reaped;
   for (size_t i = 0; i < gone.size(); ++i) {
     bool beyond_cap = gone.size() - i > options_.tombstones_max;

@@ -227,9 +227,8 @@ void Prober::OnNack(const GossipHeader& header, const Nack& nack) {
   Probe* probe = probes_.FindProbe(nack.sequence);
   if (probe == nullptr) return;
   const std::string& helper = header.sender.name;
-  bool asked =
-      std::find(probe->helpers.begin(), probe->helpers.end(), helper) != probe->helpers.end();
-  bool again = std::find(probe->nacked.begin(), probe->nacked.end(), helper) != probe->nacked.end();
+  bool asked = std::ranges::count(probe->helpers, helper) > 0;
+  bool again = std::ranges::count(probe->nacked, helper) > 0;
   if (asked && !again) probe->nacked.push_back(helper);
 }
 

@@ -1,6 +1,5 @@
 // The commands about nodes: Register, Fence, Unfence, Drain and Leave.
 #include <algorithm>
-#include <utility>
 
 #include "troupe/membership/map/apply_change.h"
 #include "troupe/membership/map/hosted_types.h"

@@ -1,5 +1,4 @@
 // The commands about shards: their copies, their primaries, and lost shards.
-#include <utility>
 
 #include "troupe/membership/map/apply_change.h"
 #include "troupe/membership/map/limits.h"

@@ -36,9 +36,8 @@ size_t ClusterState::RoleOf(ShardId shard) const {
 }
 
 size_t ClusterState::FindRole(std::string_view name, bool durable) const {
-  auto at = std::find_if(roles.begin(), roles.end(), [&](const RoleEntry& role) {
-    return role.name == name && role.durable == durable;
-  });
+  auto at = std::ranges::find_if(
+      roles, [&](const RoleEntry& role) { return role.name == name && role.durable == durable; });
   return static_cast<size_t>(at - roles.begin());
 }
 
@@ -87,8 +86,7 @@ ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> fou
     state.nodes.push_back(std::move(node));
     TakeTypes(state, founder.types);
   }
-  std::sort(state.nodes.begin(), state.nodes.end(),
-            [](const NodeEntry& a, const NodeEntry& b) { return a.name < b.name; });
+  std::ranges::sort(state.nodes, {}, &NodeEntry::name);
   state.voters = WantedVoters(state);
   // The set is sorted. The first field is false for the default role, so that role comes first.
   std::set<std::tuple<bool, std::string, bool>> shard_sets;

@@ -46,8 +46,7 @@ absl::Status DoesNotFit(const ClusterState& state, std::string_view name,
   for (const NodeEntry* other : others) names.push_back(other->name);
   const bool roles = std::any_of(types.begin(), types.end(),
                                  [](const HostedType& type) { return type.role != kDefaultRole; });
-  const bool durable =
-      std::any_of(types.begin(), types.end(), [](const HostedType& type) { return type.durable; });
+  const bool durable = std::ranges::any_of(types, &HostedType::durable);
   const char* of_a_role = durable ? " (compared for each role, and separately for durable types)"
                           : roles ? " (compared for each role)"
                                   : "";

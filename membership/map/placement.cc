@@ -98,7 +98,7 @@ CopyId Copies::Elect(ShardId shard, const CopySet& candidates) const {
 
 bool IsLastCopy(const ShardEntry& shard, const Copies& copies, CopyId copy) {
   const CopySet holders = Union(shard.isr, shard.elr);
-  return Contains(holders, copy) && std::none_of(holders.begin(), holders.end(), [&](CopyId other) {
+  return Contains(holders, copy) && std::ranges::none_of(holders, [&](CopyId other) {
            return other != copy && copies.IsAlive(other);
          });
 }
@@ -125,8 +125,7 @@ std::vector<CopyId> ChooseNodesForCopies(const ClusterState& state, const Copies
     if (copies.TypesAt(node.boot, shard) == 0) continue;
     candidates.push_back({PlacementScore(shard, node.name), &node});
   }
-  std::stable_sort(candidates.begin(), candidates.end(),
-                   [](const Candidate& a, const Candidate& b) { return a.score > b.score; });
+  std::ranges::stable_sort(candidates, std::greater<>(), &Candidate::score);
   std::vector<std::string> zones;
   for (CopyId copy : present) {
     if (const NodeEntry* node = copies.Node(copy)) zones.push_back(node->zone);
@@ -151,10 +150,9 @@ std::vector<CopyId> ChooseNodesForCopies(const ClusterState& state, const Copies
 
 size_t CountHostingNodes(const ClusterState& state, const Copies& copies, size_t role) {
   const ShardId shard = state.FirstShardOf(role);
-  return static_cast<size_t>(
-      std::count_if(state.nodes.begin(), state.nodes.end(), [&](const NodeEntry& node) {
-        return node.state == NodeState::kUp && copies.TypesAt(node.boot, shard) > 0;
-      }));
+  return static_cast<size_t>(std::ranges::count_if(state.nodes, [&](const NodeEntry& node) {
+    return node.state == NodeState::kUp && copies.TypesAt(node.boot, shard) > 0;
+  }));
 }
 
 std::vector<size_t> CopiesWanted(const ClusterState& state, const Copies& copies) {
@@ -188,8 +186,8 @@ void AddRole(ClusterState& state, const std::string& name, bool durable) {
     for (CopyId copy : shard.isr) most = std::max(most, copies.TypesAt(copy, id));
     CopySet fullest = shard.isr;
     std::erase_if(fullest, [&](CopyId copy) { return copies.TypesAt(copy, id) < most; });
-    const auto free = std::find_if(fullest.begin(), fullest.end(),
-                                   [&](CopyId copy) { return dealt[copy] < ceiling; });
+    const auto free =
+        std::ranges::find_if(fullest, [&](CopyId copy) { return dealt[copy] < ceiling; });
     shard.primary = free == fullest.end() ? fullest.front() : *free;
     ++dealt[shard.primary];
     std::sort(shard.isr.begin(), shard.isr.end());
@@ -220,8 +218,7 @@ std::vector<VoterId> OnTheWayTo(const VoterId& last, const ClusterState& state) 
                        (node->state == NodeState::kUp || node->state == NodeState::kDraining);
     return std::pair(voter != last, !lives);
   };
-  std::stable_sort(way.begin(), way.end(),
-                   [&](const VoterId& a, const VoterId& b) { return rank(a) < rank(b); });
+  std::ranges::stable_sort(way, {}, rank);
   way.resize(now.size() > 3 ? 3 : 1);
   return way;
 }

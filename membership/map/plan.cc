@@ -127,8 +127,7 @@ bool FullyReplicated(const ClusterState& state, const Copies& copies) {
     // Skip shards without a primary. Such a shard may wait for a node that never returns, and must
     // not delay the moves of other shards.
     if (shard.state != ShardState::kActive) continue;
-    size_t up = std::count_if(shard.isr.begin(), shard.isr.end(),
-                              [&](CopyId copy) { return copies.IsUp(copy); });
+    size_t up = std::ranges::count_if(shard.isr, [&](CopyId copy) { return copies.IsUp(copy); });
     if (up < wanted[state.RoleOf(id)]) return false;
   }
   return true;

@@ -26,8 +26,7 @@ void CommandDispatcher::Ask(absl::Time now, uint64_t id, Waiting& waiting, Effec
   waiting.retry_at = now + Retry();
   if (order_.empty()) return;
   waiting.last = order_[waiting.asked++ % order_.size()];
-  auto at = std::find_if(out.send.begin(), out.send.end(),
-                         [&](const Send& send) { return send.to == waiting.last; });
+  auto at = std::ranges::find(out.send, waiting.last, &Send::to);
   if (at == out.send.end()) at = out.send.insert(at, Send{waiting.last, {}});
   at->items.push_back({id, waiting.command});
 }

@@ -265,8 +265,7 @@ std::vector<VoterId> CoordinatorOrder(const ClusterState& map, std::span<const V
     return std::tuple(gone, !gone && !view->registered, fenced, draining, id);
   };
   std::vector<VoterId> order = map.voters;
-  std::sort(order.begin(), order.end(),
-            [&](const VoterId& a, const VoterId& b) { return rank(a) < rank(b); });
+  std::ranges::sort(order, {}, rank);
   return order;
 }
 

@@ -76,8 +76,7 @@ absl::StatusOr<bool> MapStore::Adopt(SharedMap map, ValuePtr value) {
 MapStore::News MapStore::NewsFor(uint64_t have) const {
   News news{version(), 0, {}};
   if (map_ == nullptr || have >= map_->version) return news;
-  auto base = std::find_if(former_.begin(), former_.end(),
-                           [have](const SharedMap& former) { return former->version == have; });
+  auto base = std::ranges::find(former_, have, &ClusterState::version);
   const bool follows = base != former_.end() && (*base)->generation == map_->generation;
   if (follows) {
     news.base = have;

@@ -49,8 +49,7 @@ bool OriginalsReplace(const NodeEntry& node, const ClusterState& map,
 // counts as having left. So does a copied disk that no shard needs, because it may be old.
 void Outlive(NodeEntry& node, const ClusterState& map, std::span<const Remains> survivors,
              bool durable) {
-  const auto survivor = std::find_if(survivors.begin(), survivors.end(),
-                                     [&](const Remains& one) { return one.node == node.name; });
+  const auto survivor = std::ranges::find(survivors, node.name, &Remains::node);
   const bool there = survivor != survivors.end();
   if (there && survivor->nonce == node.nonce) return;
   const bool kept = there && HasDiskOf(*survivor, node) &&
@@ -68,9 +67,7 @@ void Outlive(NodeEntry& node, const ClusterState& map, std::span<const Remains> 
 bool HasDiskOf(const Remains& survivor, const NodeEntry& node) {
   if (survivor.node != node.name || node.storage.IsZero()) return false;
   if (survivor.storage == node.storage) return true;
-  return survivor.copy_of == node.storage &&
-         std::find(survivor.nonces.begin(), survivor.nonces.end(), node.nonce) !=
-             survivor.nonces.end();
+  return survivor.copy_of == node.storage && std::ranges::count(survivor.nonces, node.nonce) > 0;
 }
 
 std::vector<std::string> WithoutDisk(const ClusterState& map, std::span<const Remains> survivors) {
@@ -123,8 +120,7 @@ absl::StatusOr<ClusterState> NextGeneration(const ClusterState& newest, uint64_t
   ClusterState next = newest;
   next.generation = generation;
   next.version = std::max(newest.version + 1, (generation - 1) << kGenerationShift);
-  const bool durable = std::any_of(next.roles.begin(), next.roles.end(),
-                                   [](const RoleEntry& role) { return role.durable; });
+  const bool durable = std::ranges::any_of(next.roles, &RoleEntry::durable);
   for (NodeEntry& node : next.nodes) Outlive(node, newest, survivors, durable);
   next.voters = {VoterOf(founder.name, founder.nonce, founder.storage)};
   next.pending.clear();

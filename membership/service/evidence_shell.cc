@@ -269,9 +269,7 @@ void EvidenceShell::LookAround(const std::string& suspect) {
     if (node.name == suspect || Current(node.name, node.boot) == 0) continue;
     if (now - LastSign(node.name) > interval) unheard.push_back(node);
   }
-  std::stable_sort(unheard.begin(), unheard.end(), [this](const auto& a, const auto& b) {
-    return LastSign(a.name) < LastSign(b.name);
-  });
+  std::ranges::stable_sort(unheard, {}, [this](const auto& one) { return LastSign(one.name); });
   if (unheard.size() > kLookAroundMax) unheard.resize(kLookAroundMax);
   for (const NodeEntry& node : unheard) Probe(node.name, node.nonce);
 }

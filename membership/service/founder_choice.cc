@@ -10,7 +10,7 @@ FounderChoice::FounderChoice(const std::string& self, uint32_t expect,
     : wanted_(expect), named_({self}), may_miss_(expect > 1) {
   for (const SeedPlace& seed : seeds) {
     if (seed.shared && expect == 1) certain_ = false;
-    const auto at = std::find_if(candidates.begin(), candidates.end(), [&](const Member& member) {
+    const auto at = std::ranges::find_if(candidates, [&](const Member& member) {
       return member.rpc_address == seed.address || member.id.name == seed.node;
     });
     if (at != candidates.end()) {
@@ -26,8 +26,7 @@ FounderChoice::FounderChoice(const std::string& self, uint32_t expect,
   std::stable_partition(candidates.begin(), candidates.end(),
                         [&](const Member& member) { return named_.contains(member.id.name); });
   candidates.resize(wanted_);
-  std::sort(candidates.begin(), candidates.end(),
-            [](const Member& a, const Member& b) { return a.id.name < b.id.name; });
+  std::ranges::sort(candidates, {}, [](const Member& member) { return member.id.name; });
   founders_ = std::move(candidates);
 }
 
@@ -36,9 +35,8 @@ bool FounderChoice::SeedsSuffice() const {
 }
 
 bool FounderChoice::Allows(const std::vector<std::string>& founders) const {
-  const auto named = static_cast<size_t>(
-      std::count_if(founders.begin(), founders.end(),
-                    [&](const std::string& node) { return named_.contains(node); }));
+  const auto named = static_cast<size_t>(std::ranges::count_if(
+      founders, [&](const std::string& node) { return named_.contains(node); }));
   return SeedsSuffice() && founders.size() == wanted_ && named >= std::min(wanted_, named_.size());
 }
 

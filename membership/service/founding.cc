@@ -160,7 +160,7 @@ std::string Founding::MetNames() const {
 }
 
 void Founding::Refuse(const Id128& cluster) {
-  if (std::find(refused_.begin(), refused_.end(), cluster) != refused_.end()) return;
+  if (std::ranges::count(refused_, cluster) > 0) return;
   refused_.push_back(cluster);
   if (refused_.size() > kRefusedMax) refused_.pop_front();
 }
@@ -293,8 +293,7 @@ kj::Promise<void> Founding::OnOffer(const Introduction& peer, control::Founding:
   const NodeEntry* listed = state.FindNode(self_.name());
   const bool again = bound_ && bound_->cluster == state.cluster;
   if (!again) {
-    const bool refused =
-        std::find(refused_.begin(), refused_.end(), state.cluster) != refused_.end();
+    const bool refused = std::ranges::count(refused_, state.cluster) > 0;
     std::string why;
     if (refused) why = "that founding was given up here";
     if (bound_ || attempt_) why = "takes part in another founding";

@@ -88,8 +88,7 @@ void Founding::BeginAttempt(const std::vector<Member>& seen) {
 // the actor types of the candidates fit together.
 void Founding::Compose() {
   auto& founders = attempt_->candidates;
-  std::sort(founders.begin(), founders.end(),
-            [](const Founder& a, const Founder& b) { return a.name < b.name; });
+  std::ranges::sort(founders, {}, &Founder::name);
   if (std::all_of(founders.begin(), founders.end(), HostsNothing)) {
     const std::string why = WouldHostNothing(founders);
     GiveUp(why);

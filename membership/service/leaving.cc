@@ -17,12 +17,8 @@ constexpr absl::Duration kGossipLimit = absl::Seconds(2);
 constexpr absl::Duration kSayLeavingAgain = absl::Seconds(10);
 
 bool Votes(const ClusterState& map, const std::string& node) {
-  for (const auto* voters : {&map.voters, &map.pending}) {
-    for (const VoterId& voter : *voters) {
-      if (voter.node == node) return true;
-    }
-  }
-  return false;
+  return std::ranges::count(map.voters, node, &VoterId::node) > 0 ||
+         std::ranges::count(map.pending, node, &VoterId::node) > 0;
 }
 
 }  // namespace

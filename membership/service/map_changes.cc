@@ -10,8 +10,7 @@ namespace troupe {
 namespace {
 
 auto CountLost(const ClusterState& map) {
-  return std::count_if(map.shards.begin(), map.shards.end(),
-                       [](const ShardEntry& shard) { return shard.state == ShardState::kLost; });
+  return std::ranges::count(map.shards, ShardState::kLost, &ShardEntry::state);
 }
 
 }  // namespace

@@ -4,7 +4,6 @@
 // no quorum. The cluster can continue once every member runs on its copied directory, and no
 // original node answers. Then the copied directories hold all data that exists.
 #include <algorithm>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -35,9 +34,8 @@ void OperatorDesk::LookAfterCopies() {
   const absl::Time now = self_.Now();
   if (look_after_copies_at_ == absl::InfinitePast()) {
     const auto& nodes = maps_.map()->nodes;
-    const auto before = std::count_if(nodes.begin(), nodes.end(), [&](const NodeEntry& node) {
-      return node.name < self_.name();
-    });
+    const auto before = std::ranges::count_if(
+        nodes, [&](const NodeEntry& node) { return node.name < self_.name(); });
     look_after_copies_at_ = now + kFirstLook + kApart * before;
   }
   if (now < look_after_copies_at_ || founding_) return;
@@ -45,7 +43,7 @@ void OperatorDesk::LookAfterCopies() {
   std::vector<std::string> missing;
   const auto seen = gossip_.swim().Members();
   for (const NodeEntry& node : maps_.map()->nodes) {
-    const bool there = std::any_of(seen.begin(), seen.end(), [&](const Member& member) {
+    const bool there = std::ranges::any_of(seen, [&](const Member& member) {
       return member.id.name == node.name && member.state == MemberState::kAlive;
     });
     if (!there && node.state != NodeState::kLeft) missing.push_back(node.name);
@@ -80,8 +78,7 @@ kj::Promise<absl::Status> OperatorDesk::CheckCopies(const ClusterState& newest,
   kj::Vector<kj::Promise<absl::Status>> originals;
   for (const NodeEntry& node : newest.nodes) {
     if (node.state == NodeState::kLeft) continue;
-    const Remains& survivor = *std::find_if(survivors.begin(), survivors.end(),
-                                            [&](auto& one) { return one.node == node.name; });
+    const Remains& survivor = *std::ranges::find(survivors, node.name, &Remains::node);
     const auto runs = absl::FailedPreconditionError(
         absl::StrCat("the original of node ", node.name,
                      " is running, so the node on the copied data directory does not continue"));
@@ -91,7 +88,7 @@ kj::Promise<absl::Status> OperatorDesk::CheckCopies(const ClusterState& newest,
     }));
   }
   return kj::joinPromises(originals.releaseAsArray()).then([](kj::Array<absl::Status>&& all) {
-    const auto runs = std::find_if(all.begin(), all.end(), [](auto& one) { return !one.ok(); });
+    const auto runs = std::ranges::find_if(all, [](auto& one) { return !one.ok(); });
     return runs == all.end() ? absl::OkStatus() : *runs;
   });
 }

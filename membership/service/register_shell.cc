@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "troupe/membership/control.capnp.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/register.codec.h"

@@ -115,8 +115,7 @@ bool Registrar::StorageIsOurs() const {
   if (self_.storage.IsZero()) return true;
   for (const NodeEntry& node : maps_.map()->nodes) {
     if (node.storage != self_.storage) continue;
-    if (std::find(self_.nonces.begin(), self_.nonces.end(), node.nonce) == self_.nonces.end())
-      return false;
+    if (std::ranges::count(self_.nonces, node.nonce) == 0) return false;
   }
   return true;
 }

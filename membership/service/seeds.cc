@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "troupe/membership/service/alarm.h"
 #include "troupe/runtime/backoff.h"
 

@@ -53,7 +53,9 @@ TEST(UvMachine, StartsAndStopsWorkersAgainAndAgain) {
     machine
         ->StartWorkers(3,
                        [&](size_t index, Host&) -> kj::Own<WorkerBody> {
-                         EXPECT_EQ(ThreadName(), absl::StrCat("worker-", index));
+                         char thread[16] = "";
+                         ::pthread_getname_np(::pthread_self(), thread, sizeof thread);
+                         EXPECT_EQ(thread, absl::StrCat("worker-", index));
                          return kj::heap<Body>(alive);
                        })
         .wait(machine->wait_scope());
