@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
+#include "troupe/runtime/exception_words.h"
 
 namespace troupe {
 

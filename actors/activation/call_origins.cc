@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/calls/argument_hash.h"
+#include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "troupe/actors/interceptor.h"
+#include "troupe/runtime/exception_words.h"
 
 namespace troupe {
 namespace {

@@ -7,6 +7,7 @@
 #include "troupe/actors/node/client_identity.h"
 #include "troupe/actors/node/gateway.h"
 #include "troupe/rpc/link.h"
+#include "troupe/runtime/exception_words.h"
 
 namespace troupe {
 namespace {

@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "replica_words.h"
+#include "some_updates.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/restored_copy.h"
 #include "troupe/actors/replication/shard_replica.h"
