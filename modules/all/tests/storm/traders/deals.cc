@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "traders/trade.h"
+#include "troupe/runtime/kj_time.h"
 #include "troupe/transactions/transaction.h"
 
 namespace troupe::sim {
@@ -23,9 +24,12 @@ struct Deal {
   std::string broker;            // The actor that begins the transaction; empty if a client does.
   // If not 0, the transaction fails on purpose after this many calls.
   size_t fails_after = 0;
+  // How long the first attempt waits before it commits: longer than its locks last. If a failover
+  // renews the first party's lock meanwhile, the deal commits, so the others must have kept theirs.
+  absl::Duration stall;
 };
 
-Task<void> MoveAll(Transaction& tx, uint64_t number, Deal deal) {
+Task<void> MoveAll(Transaction& tx, uint64_t number, Deal deal, kj::Timer& timer) {
   for (size_t i = 0; i < deal.parties.size(); ++i) {
     std::string note;
     if (i == 0) note = deal.note;
@@ -33,6 +37,7 @@ Task<void> MoveAll(Transaction& tx, uint64_t number, Deal deal) {
     co_await moved;
     if (i + 1 == deal.fails_after) co_await Fail("told to fail");
   }
+  if (deal.stall > absl::ZeroDuration()) co_await timer.afterDelay(ToKj(deal.stall));
 }
 
 struct Account {
@@ -70,10 +75,13 @@ class Deals final : public Trade {
     return next_++;
   }
   NamedTask<void> Transact(const std::string& client, uint64_t number) {
-    return troupe::Transact(
-        floor_.bed().client(client),
-        [number, deal = deals_[number]](Transaction& tx) { return MoveAll(tx, number, deal); },
-        floor_.ForDeals());
+    Client& caller = floor_.bed().client(client);
+    const auto attempt = [this, number, &caller](Transaction& tx) {
+      const Deal deal = deals_[number];
+      deals_[number].stall = absl::ZeroDuration();
+      return MoveAll(tx, number, deal, caller.timer());
+    };
+    return troupe::Transact(caller, attempt, floor_.ForDeals());
   }
   void Begin(const std::string& client, const std::string& broker) {
     const uint64_t number = Add(broker);
@@ -90,6 +98,7 @@ class Deals final : public Trade {
       if (ended == Ended::kUndone) deals_[number].outcome = Deal::Outcome::kUndone;
     };
     if (broker.empty()) {
+      if (floor_.random().Chance(0.2)) deals_[number].stall = 1.5 * floor_.ForDeals().limit;
       auto done = Transact(client, number);
       return floor_.Watch(what, Task<void>(kj::mv(done)), answered, failed);
     }
