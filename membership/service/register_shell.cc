@@ -222,11 +222,15 @@ kj::Promise<RegisterShell::Answers> RegisterShell::Decide(LinkNumber from,
 }
 
 // Sends the commands of a node that does not reach the coordinator to the proposer to which this
-// voter yields, if there is one (P2.7). Commands are relayed only once.
+// voter yields, if there is one (P2.7). Commands are relayed only once. A Register is not, because
+// the proposer could not dial its node.
 kj::Promise<RegisterShell::Answers> RegisterShell::Relay(LinkNumber from,
                                                          std::vector<CommandItem> items) {
   const std::string proposer = coordinator_ ? coordinator_->YieldsTo(self_.Now()) : "";
-  const auto fits = [](const CommandItem& item) { return item.id <= kRelayedIdMax; };
+  const auto fits = [](const CommandItem& item) {
+    return item.id <= kRelayedIdMax &&
+           !(item.command && std::holds_alternative<Register>(*item.command));
+  };
   if (links_.PeerOf(proposer) == nullptr || from >= kRelayed >> kRelayedIdBits ||
       !std::ranges::all_of(items, fits)) {
     return Decide(from, std::move(items));

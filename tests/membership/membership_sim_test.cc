@@ -374,6 +374,28 @@ TEST_P(MembershipSim, WhoCannotBeDialedIsNoMemberAndSaysWhy) {
   }
 }
 
+// The coordinator proposes as often as the node asks, so in some phase the other voter always
+// yields.
+TEST_P(MembershipSim, ANodeThatIsCutOffFromABusyCoordinatorRegistersAtAnotherVoter) {
+  for (int phase = 0; phase < 10; ++phase) {
+    MembershipWorld world(seed());
+    FoundThree(world);
+    world.Kill("c");
+    world.world().RunFor(absl::Seconds(1));
+    world.world().Cut("a", "c");
+    const absl::Duration latency = absl::Milliseconds(5);
+    world.world().SetLink("b", "c", {.latency_min = latency, .latency_max = latency});
+    auto& c = world.Restart("c");
+    std::vector<kj::Promise<void>> proposals;
+    for (int step = 0; step < 100; ++step) {
+      if (step % 10 == phase)
+        proposals.push_back(world["a"]->Submit(SetConfig{.min_isr_setting = 1}));
+      world.world().RunFor(absl::Milliseconds(10));
+    }
+    EXPECT_NE(c.boot(), 0u) << "phase " << phase;
+  }
+}
+
 TEST_P(MembershipSim, WhereAnotherProcessAnswersNobodyRegisters) {
   MembershipWorld world(seed());
   world.AddMachines({"a", "b", "c"});
