@@ -36,18 +36,22 @@ void LinkPool::Want(const std::string& node, const std::string& address, Boot bo
     peer->boot = boot;
     return;
   }
-  const bool was_up = peer->link.get() != nullptr;
-  Retire(*peer);
   peer->address = address;
   peer->target = node == address ? "" : node;
   peer->boot = boot;
-  peer->backoff = absl::ZeroDuration();
+  Replace(node, "replaced by a newer run of the node");
+}
+
+void LinkPool::Replace(const std::string& node, const char* why) {
+  Peer& peer = *peers_.at(node);
+  const bool was_up = peer.link.get() != nullptr;
+  Retire(peer);
+  peer.backoff = absl::ZeroDuration();
   DialAfter(node, absl::ZeroDuration());
   if (!was_up) return;
   // Tells the watcher that the old link is down, because nobody will answer the requests that were
   // sent on it.
-  watcher_.OnLinkDown(
-      node, {.was_up = true, .replaced = true, .detail = "replaced by a newer run of the node"});
+  watcher_.OnLinkDown(node, {.was_up = true, .replaced = true, .detail = why});
 }
 
 void LinkPool::Forget(const std::string& node) {

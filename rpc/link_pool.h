@@ -22,8 +22,8 @@ namespace troupe {
 // How a link ended, or how an attempt to dial failed.
 struct LinkLoss {
   bool was_up = false;  // True: a link ended after its hello. False: a dial failed.
-  // True: the link had not failed. This side closed it, because the node has a new address or has
-  // restarted. So this loss is no evidence that the node is dead.
+  // True: the link had not failed. This side has replaced it, which is no evidence that the node is
+  // dead.
   bool replaced = false;
   LinkEnd end = LinkEnd::kClosed;                // If `was_up`: how the link ended.
   DialOutcome dial = DialOutcome::kUnreachable;  // If not `was_up`: how the dial failed.
@@ -57,6 +57,7 @@ class LinkPool final : private Link::Receiver {
   // current run, or 0 if it is unknown. If you do not know the node's name, pass the address as
   // `node`, too. The pool then accepts whichever node answers at that address.
   void Want(const std::string& node, const std::string& address, Boot boot);
+  void Replace(const std::string& node, const char* why);  // Dials a wanted node anew.
   void Forget(const std::string& node);
   // Dials now instead of waiting for the back-off to end. Does nothing if a dial is already under
   // way, or if the node keeps refusing the handshake, which costs both sides much.

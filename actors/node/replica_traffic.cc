@@ -44,6 +44,8 @@ HealthReport HealthReportOf(wire::ReplicaFrame::Reader in) {
 
 void ReplicaTraffic::OnMap() {
   auto& health = copies_.health();
+  const NodeEntry* own = self_.map->FindBoot(self_.introduction.boot);
+  const bool fenced = own != nullptr && own->state == NodeState::kFenced;
   std::set<std::string> present;
   for (const auto& node : self_.map->nodes) {
     if (node.boot == self_.introduction.boot || node.state == NodeState::kLeft) continue;
@@ -55,7 +57,12 @@ void ReplicaTraffic::OnMap() {
       peer = Peer();
       peer.copy = node.boot;
     }
-    if (!node.addresses.empty()) links_.Want(node.name, node.addresses.front(), node.boot);
+    if (node.addresses.empty()) continue;
+    links_.Want(node.name, node.addresses.front(), node.boot);
+    // The fault behind a fence may have broken the link, which nothing has used since.
+    const bool apart = fenced || node.state == NodeState::kFenced;
+    if (std::exchange(peer.apart, apart) && !apart)
+      links_.Replace(node.name, "replaced after a fence");
   }
   for (auto it = peers_.begin(); it != peers_.end();) {
     if (present.contains(it->first)) {
