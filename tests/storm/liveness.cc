@@ -97,9 +97,15 @@ void Liveness::Again(ShardId shard) {
 
 // ---- Which nodes reach each other
 
-bool Liveness::Sound(const std::string& node) {
-  return cluster_.has(node) && !cluster_.paused(node) && !cluster_.leaving(node) &&
-         cluster_.world().disk(node).sound() && !cluster_.node(node).blocked();
+// Returns all faults that the node has now.
+Liveness::Names Liveness::FaultsOf(const std::string& node) {
+  if (!cluster_.has(node)) return {"down"};
+  Names faults;
+  if (cluster_.paused(node)) faults.insert("paused");
+  if (cluster_.node(node).blocked()) faults.insert("blocked");
+  if (cluster_.leaving(node)) faults.insert("leaving");
+  if (!cluster_.world().disk(node).sound()) faults.insert("bad disk");
+  return faults;
 }
 
 // Returns true if messages from one node surely reach the other now. Returns false for a while
@@ -123,6 +129,10 @@ bool Liveness::Reach(const std::string& from, const std::string& to) {
 
 void Liveness::LookAtPairs(absl::Time now) {
   const auto& names = cluster_.names();
+  for (const auto& name : names) {
+    const Names before = std::exchange(faults_[name], FaultsOf(name));
+    if (!std::ranges::includes(before, faults_[name])) struck_[name] = now;
+  }
   for (const auto& a : names) {
     for (const auto& b : names) {
       if (a > b) continue;
@@ -130,7 +140,7 @@ void Liveness::LookAtPairs(absl::Time now) {
       const bool went_there = ways_[{a, b}].carries, went_back = ways_[{b, a}].carries;
       const bool there = Reach(a, b);
       const bool back = Reach(b, a);
-      const bool together = Sound(a) && Sound(b) && there && back;
+      const bool together = faults_[a].empty() && faults_[b].empty() && there && back;
       // A cut is a new fault even for a node with a bad disk, which may have served until now.
       const bool cut = (went_there && !there) || (went_back && !back);
       const bool parted = since != absl::InfiniteFuture() && !together;
@@ -221,13 +231,7 @@ std::string Liveness::DescribeNodes() {
   std::string text;
   const auto& names = cluster_.names();
   for (const auto& name : names) {
-    const char* state = !cluster_.has(name)                    ? "down"
-                        : cluster_.paused(name)                ? "paused"
-                        : cluster_.node(name).blocked()        ? "blocked"
-                        : cluster_.leaving(name)               ? "leaving"
-                        : !cluster_.world().disk(name).sound() ? "bad disk"
-                                                               : nullptr;
-    if (state != nullptr) absl::StrAppend(&text, name, " ", state, "; ");
+    for (const auto& fault : faults_[name]) absl::StrAppend(&text, name, " ", fault, "; ");
     for (const auto& other : names) {
       if (name != other && !ways_[{name, other}].carries)
         absl::StrAppend(&text, name, "-/->", other, " ");

@@ -72,7 +72,7 @@ class Liveness final : public Workload {
   void Call(ShardId shard);
   void OnAnswer(ShardId shard);
   void Again(ShardId shard);
-  bool Sound(const std::string& node);
+  Names FaultsOf(const std::string& node);
   bool Reach(const std::string& from, const std::string& to);
   void LookAtPairs(absl::Time now);
   bool TogetherSince(const std::string& a, const std::string& b, absl::Time since) const;
@@ -94,6 +94,7 @@ class Liveness final : public Workload {
   std::map<std::pair<std::string, std::string>, Way> ways_;
   std::vector<std::string> story_;            // The last changes of nodes and links.
   std::map<std::string, absl::Time> struck_;  // When a fault last struck each node.
+  std::map<std::string, Names> faults_;       // Of each node, at the last look.
   absl::Time next_look_;
   bool asking_ = false;
 };

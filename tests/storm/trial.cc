@@ -63,7 +63,8 @@ class Trial final : public SimRun {
       if (random_.Chance(0.3)) {
         cluster_->world().SetClockRate(name, 0.96 + 0.08 * random_.Unit());
       }
-      if (random_.Chance(0.3)) cluster_->world().disk(name).write_max = absl::Milliseconds(60);
+      auto& write_max = cluster_->world().disk(name).write_max;
+      if (random_.Chance(0.3)) slow_disks_[name] = std::exchange(write_max, absl::Milliseconds(60));
     }
     Drive({.steps_max = 300'000, .states_max = 100'000});
   }
@@ -87,6 +88,13 @@ class Trial final : public SimRun {
   bool Heal() override {
     if (over()) return false;
     stage_->HealAll();
+    // Shards do without a disk that is much slower than the others (P3.25), so an operator replaces
+    // one that the log names.
+    auto& world = cluster_->world();
+    for (const auto& [name, usual] : slow_disks_) {
+      if (world.log().Contains(name + " is much slower than the other nodes: a write to its disk"))
+        world.disk(name).write_max = usual;
+    }
     return invariants_->Healed(kHealingLimit);
   }
 
@@ -123,6 +131,7 @@ class Trial final : public SimRun {
 
   const Prefix* const prefix_;
   std::unique_ptr<Stage> stage_;
+  std::map<std::string, absl::Duration> slow_disks_;  // With their usual write_max.
 };
 
 }  // namespace
