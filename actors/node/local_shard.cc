@@ -24,8 +24,7 @@ constexpr absl::Duration kYield = absl::Milliseconds(500);
 }  // namespace
 
 LocalShard::LocalShard(Host& host, const Registry& registry, Worker& worker, ShardId shard,
-                       CopyId self, const ReplicaOptions& options,
-                       std::unique_ptr<ShardJournal> journal)
+                       CopyId self, const ReplicaOptions& options)
     : host_(host),
       registry_(registry),
       worker_(worker),
@@ -33,10 +32,10 @@ LocalShard::LocalShard(Host& host, const Registry& registry, Worker& worker, Sha
       self_(self),
       mutations_(options.mutations == nullptr ? kNoMutations : *options.mutations),
       replica_(shard, self, options, *this),
-      disk_(worker, std::move(journal)) {
-  if (!disk_.durable()) return;
-  disk_.Restore([this] { return worker_.map().shards[shard_].lineage; },
-                [this](RestoredCopy restored) { Begin(std::move(restored)); });
+      durable_(options.durable) {
+  if (!durable_) return;
+  auto begin = [this](RestoredCopy&& restored) { return Begin(std::move(restored)); };
+  restore_ = worker.disk().Restore(shard, kj::mv(begin)).eagerlyEvaluate(nullptr);
 }
 
 LocalShard::~LocalShard() noexcept {
@@ -50,17 +49,19 @@ ShardChannels& LocalShard::MakeChannels() {
 
 // ---- The disk
 
-void LocalShard::Begin(RestoredCopy restored) {
+kj::Promise<void> LocalShard::Begin(RestoredCopy restored) {
+  // The shard has lost its state since these data were written, and has started anew (P3.1).
+  if (restored.lineage != 0 && restored.lineage != worker_.map().shards[shard_].lineage)
+    return worker_.disk().Erase(shard_).then([this] { return Begin({}); });
+  restoring_ = false;
   replica_.Restore(host_.clock().Now(), std::move(restored));
   OnMap(worker_.map());
+  return kj::READY_NOW;
 }
 
-void LocalShard::ToDisk(const DiskWrite& write) {
-  worker_.Wake();  // The next tick notices if the disk is full.
-  disk_.Write(write, [this, number = write.number] {
-    Do([&](auto& out) { replica_.OnWritten(host_.clock().Now(), number, out); });
-    worker_.Touch(shard_);
-  });
+void LocalShard::OnWritten(absl::Time now, uint64_t number) {
+  Do([&](auto& out) { replica_.OnWritten(now, number, out); });
+  if (!replica_.steady()) worker_.Touch(shard_);
 }
 
 // ---- Maps, messages and time
@@ -101,7 +102,7 @@ void LocalShard::OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silenc
 }
 
 void LocalShard::SetNoRoom(absl::Time now, bool no_room) {
-  if (!disk_.durable()) return;
+  if (!durable_) return;
   replica_.SetNoRoom(now, no_room);
   ForgetDeadline();
 }
@@ -186,7 +187,8 @@ void LocalShard::Do(absl::FunctionRef<void(ReplicaEffects&)> step) {
   ReplicaEffects effects;
   step(effects);
   if (answers_.leads) ForgetDeadline();  // Other copies have none.
-  for (const auto& write : effects.write) ToDisk(write);
+  for (const auto& write : effects.write) worker_.disk().Write(shard_, write);
+  if (!effects.write.empty()) worker_.Wake();  // The next tick notices if the disk is full.
   for (auto& out : effects.send) worker_.SendTo(out.to, out.message);
   for (auto& command : effects.propose) worker_.Propose(std::move(command));
   for (CopyId copy : effects.set_back) OnSetBack(copy);
@@ -375,8 +377,8 @@ absl::Duration LocalShard::StalledFor(absl::Time now) const {
 void LocalShard::NoteWaits(absl::Time now, LongestWait& longest) const {
   activations_.NoteWaits(now, longest);
   if (answers_.waiting.empty() || now - answers_.went_on <= longest.time) return;
-  longest = {now - answers_.went_on, absl::StrCat("for the copies of shard ", shard_,
-                                                  disk_.durable() ? " or their disks" : "")};
+  longest = {now - answers_.went_on,
+             absl::StrCat("for the copies of shard ", shard_, durable_ ? " or their disks" : "")};
 }
 
 uint64_t LocalShard::AskForBatch() {

@@ -17,7 +17,7 @@
 #include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/node/activations.h"
 #include "troupe/actors/node/shard_channels.h"
-#include "troupe/actors/node/shard_disk.h"
+#include "troupe/actors/node/worker_disk.h"
 #include "troupe/actors/node/worker_extension.h"
 #include "troupe/actors/registry.h"
 #include "troupe/actors/replication/shard_journal.h"
@@ -32,7 +32,7 @@ namespace troupe {
 class LocalShard final : private ActorSource, private ShardChannels::Shard {
  public:
   // What a copy can ask of its worker. The worker outlives the copy.
-  class Worker : public ActivationWorker, public ShardDisk::Worker, public ShardChannels::Worker {
+  class Worker : public ActivationWorker, public ShardChannels::Worker {
    public:
     virtual void SendTo(CopyId copy, const ReplicaMessage& message) = 0;
     // Sends a command that changes the cluster map to the coordinator. The ShardReplica repeats the
@@ -49,6 +49,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     // Makes the worker's next tick visit the copy, because NextWork() may have become earlier.
     virtual void MarkDue(ShardId shard) = 0;
     virtual void Measure(InboundCall& call, absl::Time now) = 0;
+    virtual WorkerDisk& disk() = 0;
     virtual const WorkerExtensions& extensions() const = 0;
     virtual WorkerExtension* FollowerOf(const ActorId& actor) const = 0;  // Mostly null.
 
@@ -56,11 +57,10 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     ~Worker() = default;
   };
 
-  // If the shard is durable (options.durable), `journal` reads and writes its data on disk.
-  // Otherwise `journal` is null. A durable copy first reads its data from the disk. Until this is
-  // done, the copy ignores messages and sends none.
+  // A durable copy first reads its data from the disk. Until this is done, it ignores messages and
+  // sends none.
   LocalShard(Host& host, const Registry& registry, Worker& worker, ShardId shard, CopyId self,
-             const ReplicaOptions& options, std::unique_ptr<ShardJournal> journal = nullptr);
+             const ReplicaOptions& options);
   ~LocalShard() noexcept override;
 
   // `before` is the previous map if it has the same nodes and shard sets, or else null.
@@ -72,6 +72,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   // Tells the replica that `peer` has not answered for the time `silence`. The replica reacts at
   // the next tick: see ShardReplica::OnPeerSilent().
   void OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence);
+  void OnWritten(absl::Time now, uint64_t number);
   // `no_room` is true if the disk of this node is full.
   void SetNoRoom(absl::Time now, bool no_room);
   void Tick(absl::Time now, absl::Duration stalled);
@@ -102,7 +103,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   // these checkpoints are not on all in-sync copies yet. The caller repeats the call until it is 0.
   size_t SecureCheckpoints() { return activations_.SecureCheckpoints(); }
 
-  bool restoring() const { return disk_.restoring(); }
+  bool restoring() const { return restoring_; }
   // True during `troupe restore`. The shard then takes only the calls of that command.
   bool closed() const { return !restore_note_.empty(); }
   // True if this copy has led although it lacked confirmed changes (P3.27).
@@ -182,9 +183,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   bool IsReadOnly(const CallHeader& header) const override;
   ReadTicket StartRead() override;
   const ReplicaMutations& mutations() const override { return mutations_; }
-  std::string WhyNoRoom() const override {
-    return disk_.durable() ? replica_.WhyNoRoom() : std::string();
-  }
+  std::string WhyNoRoom() const override { return durable_ ? replica_.WhyNoRoom() : std::string(); }
   bool paused() const override { return paused_until_ || closed(); }
   kj::Promise<void> PauseEnded() override { return activations_.PauseEnded(); }
   void LookAfter(Activation& activation) override {
@@ -204,8 +203,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   ActorParts* Nudge(const ActorId& actor) override;
 
   ShardChannels& MakeChannels();
-  void Begin(RestoredCopy restored);
-  void ToDisk(const DiskWrite& write);
+  kj::Promise<void> Begin(RestoredCopy restored);
   SafePoint Safe() const;
   bool FindMethod(InboundCall& call, const ActorType* type) const;
   void OnServing(ServingChange change);
@@ -276,7 +274,9 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   std::optional<absl::Time> paused_until_;
   std::string restore_note_;                                           // Empty unless closed.
   std::vector<std::pair<TableId, std::shared_ptr<ShardPart>>> parts_;  // While actors run.
-  ShardDisk disk_;  // Must stay last: its tasks use the other members.
+  const bool durable_;
+  bool restoring_ = durable_;
+  kj::Promise<void> restore_ = nullptr;  // Must stay last: it uses the other members.
 };
 
 }  // namespace troupe

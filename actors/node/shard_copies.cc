@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "troupe/actors/replication/shard_journal.h"
 #include "troupe/runtime/disk_room.h"
 #include "troupe/runtime/work.h"
 
@@ -34,6 +33,10 @@ bool HasCopy(const ShardEntry& entry, CopyId copy) {
 ShardCopies::ShardCopies(WorkerSelf& self, LocalShard::Worker& worker)
     : self_(self),
       worker_(worker),
+      disk_(self,
+            [this](absl::Time now, ShardId shard, uint64_t number) {
+              if (auto* shard_copy = Find(shard)) shard_copy->OnWritten(now, number);
+            }),
       health_(self.options.replica.times),
       learner_slots_([this](ShardId shard) { TickSoon(shard); }),
       hosts_durable_(self.registry.FindDurable() != nullptr) {}
@@ -80,8 +83,7 @@ void ShardCopies::CountPrimaries() {
 
 void ShardCopies::TakeShard(ShardId shard, const ClusterState* before) {
   const auto& map = *self_.map;
-  RecordStore* const records = self_.options.records;
-  const bool durable = map.IsDurable(shard) && records != nullptr;
+  const bool durable = map.IsDurable(shard) && self_.options.records != nullptr;
   const CopyId self = self_.introduction.boot;
   const bool ours = HasCopy(map.shards[shard], self);
   auto& slot = shards_[shard];
@@ -93,13 +95,8 @@ void ShardCopies::TakeShard(ShardId shard, const ClusterState* before) {
     options.health = &health_;
     options.learner_slots = &learner_slots_;
     options.memory = &self_.memory;
-    std::unique_ptr<ShardJournal> journal;
-    if (durable) {
-      journal = std::make_unique<ShardJournal>(self_.host, *records, shard, map.cluster);
-    }
     off_disk_.erase(shard);
-    slot = std::make_unique<LocalShard>(self_.host, self_.registry, worker_, shard, self, options,
-                                        std::move(journal));
+    slot = std::make_unique<LocalShard>(self_.host, self_.registry, worker_, shard, self, options);
     slot->replica().OnStalled(self_.stalled);
     slot->SetNoRoom(self_.Now(), no_room_);
     MarkDue(shard);
@@ -226,24 +223,10 @@ void ShardCopies::Drop(ShardId shard) {
 void ShardCopies::EraseFromDisk(ShardId shard) {
   off_disk_.insert(shard);
   erasing_.insert(shard);
-  auto journal =
-      kj::heap<ShardJournal>(self_.host, *self_.options.records, shard, self_.map->cluster);
-  auto erased = journal->Erase().attach(kj::mv(journal));
-  self_.tasks.add(erased.then(
-      [this, shard] {
-        erasing_.erase(shard);
-        TakeShard(shard);
-      },
-      [this](kj::Exception&& e) { self_.control.OnDiskFailure(Words(e)); }));
-}
-
-kj::Promise<void> ShardCopies::ReadInTurn(kj::Function<kj::Promise<void>()> read) {
-  auto ended = kj::newPromiseAndFulfiller<void>();
-  auto before = reading_.addBranch();
-  reading_ = ended.promise.fork();
-  // Lets the next read begin, even if this one is cancelled.
-  auto next = kj::defer([ended = kj::mv(ended.fulfiller)]() mutable { ended->fulfill(); });
-  return before.then([read = kj::mv(read)]() mutable { return read(); }).attach(kj::mv(next));
+  self_.tasks.add(disk_.Erase(shard).then([this, shard] {
+    erasing_.erase(shard);
+    TakeShard(shard);
+  }));
 }
 
 // ---- Reads that wait for a confirmation by the voters

@@ -48,13 +48,11 @@ class ShardCopies {
   // Asks a majority of the voters whether this copy of the shard is still the primary. Some reads
   // wait for the answer (P4.2). The requests of many shards are combined into one.
   void ConfirmRead(ShardId shard, uint64_t id);
-  // Calls `read`, which reads the data of one shard from the disk. Before that, waits until the
-  // reads of other shards that were requested earlier are done.
-  kj::Promise<void> ReadInTurn(kj::Function<kj::Promise<void>()> read);
 
   // Returns the other nodes that have copies of the same shards as this worker.
   const std::set<CopyId>& partners() const { return partners_; }
   bool no_room() const { return no_room_; }  // Whether the disk was full at the last tick.
+  WorkerDisk& disk() { return disk_; }
   PeerHealth& health() { return health_; }
 
  private:
@@ -68,6 +66,7 @@ class ShardCopies {
 
   WorkerSelf& self_;
   LocalShard::Worker& worker_;
+  WorkerDisk disk_;
   PeerHealth health_;
   LearnerSlots learner_slots_;
   std::vector<std::unique_ptr<LocalShard>> shards_;  // Indexed by shard.
@@ -91,7 +90,6 @@ class ShardCopies {
   // Shards that are being erased from the disk. Until this is done, they get no new copy.
   std::set<ShardId> erasing_;
   std::set<ShardId> off_disk_;  // Durable shards whose data was erased from the disk.
-  kj::ForkedPromise<void> reading_ = kj::Promise<void>(kj::READY_NOW).fork();
 
   // For each shard, the id of the newest request to confirm that this copy is still the primary.
   // The answer also counts for all earlier requests of the shard.

@@ -142,10 +142,7 @@ class Worker final : public WorkerBody,
   }
   void Propose(Command command) override { self_.control.Propose(std::move(command)); }
   void ConfirmRead(ShardId shard, uint64_t id) override { copies_.ConfirmRead(shard, id); }
-  kj::Promise<void> ReadInTurn(kj::Function<kj::Promise<void>()> read) override {
-    return copies_.ReadInTurn(kj::mv(read));
-  }
-  void OnDiskFailure(std::string why) override { self_.control.OnDiskFailure(std::move(why)); }
+  WorkerDisk& disk() override { return copies_.disk(); }
   void Touch(ShardId shard) override { traffic_.Touch(shard); }
   void Measure(InboundCall& call, absl::Time now) override;
   void OnToldCallFailed(const CallHeader& header, const kj::Exception& error) override;

@@ -36,7 +36,7 @@ void DiskBook::Plan(absl::Time now, const Updates& updates, const ActorStore& st
   const size_t needless = log_bytes_ + (imaged_bytes_ - std::min(imaged_bytes_, store.bytes()));
   if (write.index > 0 && needless < std::max(kDiskLogBytesMin, changed_bytes_) &&
       changed_bytes_ < kUnwrittenImageBytesMax) {
-    write.updates = updates.Owned();
+    write.updates = updates;
     return;
   }
   std::string images;

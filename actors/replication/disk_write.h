@@ -23,7 +23,7 @@ struct DiskWrite {
   // empties the log: `updates` replace the images of their actors, and those of `erased` are
   // deleted. Any other write appends `updates` to the log, as the record with this index.
   uint32_t index = 0;
-  Updates updates;
+  Updates updates;  // May borrow from the message that has caused the write.
   std::vector<ActorId> erased;
 };
 

@@ -123,16 +123,13 @@ class Reading {
 
 }  // namespace
 
-ShardJournal::ShardJournal(Host& host, RecordStore& records, ShardId shard, Id128 cluster)
-    : host_(host), records_(records), shard_(shard), cluster_(cluster) {}
-
-kj::Promise<RestoredCopy> ShardJournal::Load() {
+kj::Promise<RestoredCopy> ShardJournal::Load(Host& host, RecordStore& records) const {
   struct Job {
     Reading reading;
     RestoredCopy copy;
   };
-  auto job = std::make_shared<Job>(Job{Reading(cluster_, host_.clock().Now()), {}});
-  auto read = [job, &records = records_, shard = shard_] {
+  auto job = std::make_shared<Job>(Job{Reading(cluster_, host.clock().Now()), {}});
+  auto read = [job, &records, shard = shard_] {
     std::optional<std::string> problem;
     auto show = [&](std::string_view key, std::string_view value) {
       if (problem.has_value()) return;
@@ -152,15 +149,11 @@ kj::Promise<RestoredCopy> ShardJournal::Load() {
         "the copy of shard ", shard, " on disk cannot be used: ", *problem,
         ". If other nodes have copies in sync, start this node on an empty data directory")));
   };
-  return host_.Offload(std::move(read)).then([job] { return std::move(job->copy); });
+  return host.Offload(std::move(read)).then([job] { return std::move(job->copy); });
 }
 
-kj::Promise<void> ShardJournal::Write(const DiskWrite& write) {
-  std::vector<RecordChange> changes;
-  if (write.index != 0) {
-    changes.push_back(LogRecord(shard_, write));
-    return records_.Write(host_, std::move(changes));
-  }
+void ShardJournal::Write(const DiskWrite& write, std::vector<RecordChange>& changes) const {
+  if (write.index != 0) return changes.push_back(LogRecord(shard_, write));
   const std::string prefix = PrefixOf(shard_);
   changes.push_back(EraseRecords{write.anew ? prefix : prefix + kLog, PrefixOf(shard_ + 1)});
   for (const ActorUpdate& image : write.updates) {
@@ -179,17 +172,12 @@ kj::Promise<void> ShardJournal::Write(const DiskWrite& write) {
   meta->setMarkEpoch(write.mark.epoch);
   meta->setMarkSeq(write.mark.seq);
   changes.push_back(PutRecord{prefix + kMeta, meta.ToBytes()});
-  return records_.Write(host_, std::move(changes));
 }
 
 EraseRecords ShardJournal::AllShards() {
   return {std::string(1, kShards), std::string(1, kShards + 1)};
 }
 
-kj::Promise<void> ShardJournal::Erase() {
-  std::vector<RecordChange> changes;
-  changes.push_back(EraseRecords{PrefixOf(shard_), PrefixOf(shard_ + 1)});
-  return records_.Write(host_, std::move(changes));
-}
+EraseRecords ShardJournal::Erase() const { return {PrefixOf(shard_), PrefixOf(shard_ + 1)}; }
 
 }  // namespace troupe

@@ -1,7 +1,4 @@
-// ShardJournal: reads and writes the records of one durable shard in the node's RecordStore.
-//
-// Used and destroyed on one event loop. A write that has begun goes on after the journal is
-// destroyed.
+// ShardJournal: how one durable shard lies in the records of the node's RecordStore. A plain value.
 #pragma once
 
 #include "kj/async.h"
@@ -14,24 +11,18 @@ namespace troupe {
 
 class ShardJournal {
  public:
-  // `host` and `records` must outlive the journal.
-  ShardJournal(Host& host, RecordStore& records, ShardId shard, Id128 cluster);
+  ShardJournal(ShardId shard, Id128 cluster) : shard_(shard), cluster_(cluster) {}
 
   // Returns the copy as it is on the disk. Must not be called while a write is under way. Rejects
   // if the records cannot be read, are damaged, or belong to another cluster or have another
   // format. The error says what to do.
-  kj::Promise<RestoredCopy> Load();
-  // The promise resolves once the write would survive a loss of power, and is rejected if the disk
-  // fails. Writes are done in the order of the calls.
-  kj::Promise<void> Write(const DiskWrite& write);
-  // Erases all records of the shard. Called when the copy no longer exists.
-  kj::Promise<void> Erase();
+  kj::Promise<RestoredCopy> Load(Host& host, RecordStore& records) const;
+  void Write(const DiskWrite& write, std::vector<RecordChange>& changes) const;  // Appends them.
+  EraseRecords Erase() const;
   // Returns the change that erases the records of all shards.
   static EraseRecords AllShards();
 
  private:
-  Host& host_;
-  RecordStore& records_;
   const ShardId shard_;
   const Id128 cluster_;
 };

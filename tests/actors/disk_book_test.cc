@@ -22,7 +22,9 @@ class DiskBookTest : public ::testing::Test, private RecordStore {
     disk_.Record({}, UpdatesOf(update), store_, 1, {1, seq_});
     std::vector<DiskWrite> writes;
     disk_.Take({}, writes);
-    (void)journal_.Write(writes.at(0));
+    std::vector<RecordChange> changes;
+    journal_.Write(writes.at(0), changes);
+    (void)Write(host_, std::move(changes));
   }
   void Set(uint64_t key, const std::string& state) {
     const ActorId actor{key, "x"};
@@ -60,8 +62,9 @@ class DiskBookTest : public ::testing::Test, private RecordStore {
       disk_ = CopyDisk(std::move(copy.book), copy.position);
       error = "";
     };
-    auto loading =
-        journal_.Load().then(take).eagerlyEvaluate([&](kj::Exception&& e) { error = Words(e); });
+    auto loading = journal_.Load(host_, *this).then(take).eagerlyEvaluate([&](kj::Exception&& e) {
+      error = Words(e);
+    });
     EXPECT_TRUE(world_->RunUntil([&] { return error.has_value(); }, absl::Seconds(10)));
     return error.value();
   }
@@ -69,7 +72,8 @@ class DiskBookTest : public ::testing::Test, private RecordStore {
   ~DiskBookTest() noexcept override {}
 
   std::unique_ptr<SimWorld> world_ = std::make_unique<SimWorld>(1);
-  ShardJournal journal_{world_->AddMachine("a").control(), *this, 0, {5, 5}};
+  Host& host_ = world_->AddMachine("a").control();
+  ShardJournal journal_{0, {5, 5}};
   ActorStore store_;
   CopyDisk disk_;
   uint64_t seq_ = 0;

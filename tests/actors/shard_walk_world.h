@@ -248,7 +248,8 @@ inline void ShardWalk::Deliver(const Sent& sent) {
 
 inline void ShardWalk::Take(int node, ReplicaEffects& out) {
   Node& n = nodes_[node];
-  for (DiskWrite& write : out.write) disks_[node].waiting.push_back(std::move(write));
+  for (const DiskWrite& write : out.write)
+    disks_[node].waiting.emplace_back(write).updates = write.updates.Owned();
   for (auto& sent : out.send) {
     if (const auto* ack = std::get_if<Ack>(&sent.message.body)) {
       CheckSynced(node, sent.message);

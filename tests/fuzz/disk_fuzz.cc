@@ -48,10 +48,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   static auto* world = new SimWorld(1, {.log_level = LogLevel::kError});
   static Host& host = world->AddMachine("a").control();
   GivenRecords records(fuzz::AsBytes(data, size));
-  ShardJournal journal(host, records, 0, Id128{5, 5});
+  ShardJournal journal(0, Id128{5, 5});
   std::optional<RestoredCopy> restored;
   std::string error;
-  auto loading = journal.Load()
+  auto loading = journal.Load(host, records)
                      .then([&](RestoredCopy&& copy) { restored = std::move(copy); },
                            [&](kj::Exception&& e) { error = Words(e); })
                      .eagerlyEvaluate(nullptr);
