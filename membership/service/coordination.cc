@@ -102,6 +102,8 @@ void Coordination::KeepLiveVoters(std::vector<Command>& plan) {
   auto& [from, to] = *change;
   for (const VoterId& voter : from) {
     if (!may_return(voter) || unlinked(voter) || std::ranges::count(to, voter) > 0) continue;
+    // A new process of that name may have lost the disk, and the vote with it.
+    if (!voters_.ViewOf(voter).registered) continue;
     if (const auto worse = std::ranges::find_if(to, unlinked); worse != to.end()) *worse = voter;
   }
   std::ranges::sort(to);

@@ -23,6 +23,7 @@ class SeenVoters {
       : self_(self), gossip_(gossip), maps_(maps), evidence_(evidence) {}
   KJ_DISALLOW_COPY(SeenVoters);
 
+  VoterView ViewOf(const VoterId& voter) const;
   std::vector<VoterView> Views() const;
   bool SeesAlive(const VoterId& voter) const;
   // Returns true if this node sees a majority of the voters alive. Suspected voters do not count.
@@ -35,7 +36,6 @@ class SeenVoters {
   std::string Trouble() const;
 
  private:
-  VoterView ViewOf(const VoterId& voter) const;
   // Returns true if no majority can form, because voters without data directories were restarted
   // and have lost their votes.
   bool VotesAreLost() const;

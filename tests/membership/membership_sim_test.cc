@@ -163,6 +163,32 @@ TEST_P(MembershipSim, ADeadVoterIsReplacedBeforeAFencedOneThatLives) {
   EXPECT_EQ(std::ranges::count(world["a"].map()->voters, "b", &VoterId::node), 0) << world.Log();
 }
 
+TEST_P(MembershipSim, AFencedVoterWhoseNewProcessHasLostTheDiskIsReplacedFirst) {
+  MembershipWorld world(seed(), {}, Disks::kKept);
+  const Names names = {"a", "b", "c", "d", "e"};
+  world.AddMachines({"a", "b", "c", "d", "e", "f"});
+  for (const auto& name : names) world.Start(name, world.OptionsOf(name, names, 5));
+  ASSERT_TRUE(world.Until([&] { return world.Formed(names); }, absl::Seconds(5)));
+  world.world().RunFor(absl::Seconds(1));
+  world.Kill("c", SimDiskAfter::kErase);
+  world.world().RunFor(absl::Seconds(1));
+  // Its new process gossips, but cannot register.
+  auto options = world.OptionsOf("c", {"a"});
+  options.types.front().name = "Other";
+  world.Restart("c", options);
+  world.world().RunFor(absl::Seconds(2));
+  ASSERT_EQ(world.StateIn("a", "c"), NodeState::kFenced);
+  const SharedMap before = world["a"].map();
+  world.Start("f", world.OptionsOf("f", {"a"}));
+  ASSERT_TRUE(world.Until([&] { return world["a"].map()->FindNode("f"); }, absl::Seconds(2)));
+  world.world().ResetConnections("a", "b");
+  world.world().RunFor(absl::Milliseconds(2));
+  world.world().Cut("a", "b");  // So the coordinator has no link to one voter.
+  ASSERT_TRUE(
+      world.Until([&] { return world["a"].map()->voters != before->voters; }, absl::Seconds(0.4)));
+  EXPECT_EQ(std::ranges::count(world["a"].map()->voters, "c", &VoterId::node), 0);
+}
+
 TEST_P(MembershipSim, NobodyServesBeforeAllFoundersHaveAccepted) {
   for (const bool broken : MutationOffAndOn()) {
     const MembershipMutations mutations{.founding_without_all = broken};
