@@ -29,7 +29,7 @@ void WorkerDisk::Write(ShardId shard, const DiskWrite& write) {
 }
 
 kj::Promise<void> WorkerDisk::Erase(ShardId shard) {
-  self_.tasks.add(Flush());
+  self_.tasks.add(Flush());  // Other shards must hear of their writes even if the caller cancels.
   changes_.push_back(JournalOf(shard).Erase());
   return Flush();
 }

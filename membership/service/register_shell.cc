@@ -34,6 +34,10 @@ constexpr absl::Duration kLateAnswerLimit = absl::Seconds(30);
 // A call is answered as a whole, so its commands should fit into one proposal beside others.
 constexpr size_t kCommandsPerCall = 16;
 
+bool IsRegister(const CommandItem& item) {
+  return item.command && std::holds_alternative<Register>(*item.command);
+}
+
 }  // namespace
 
 RegisterShell::RegisterShell(Self& self, ControlLinks& links, MapStore& maps, Owner& owner)
@@ -228,8 +232,7 @@ kj::Promise<RegisterShell::Answers> RegisterShell::Relay(LinkNumber from,
                                                          std::vector<CommandItem> items) {
   const std::string proposer = coordinator_ ? coordinator_->YieldsTo(self_.Now()) : "";
   const auto fits = [](const CommandItem& item) {
-    return item.id <= kRelayedIdMax &&
-           !(item.command && std::holds_alternative<Register>(*item.command));
+    return item.id <= kRelayedIdMax && !IsRegister(item);
   };
   if (links_.PeerOf(proposer) == nullptr || from >= kRelayed >> kRelayedIdBits ||
       !std::ranges::all_of(items, fits)) {
@@ -249,7 +252,7 @@ void RegisterShell::TakeCommands(Coordinator::AskerId asker, std::vector<Command
   }
   std::vector<CommandItem> ready;
   for (CommandItem& item : items) {
-    if (item.command && std::holds_alternative<Register>(*item.command)) {
+    if (IsRegister(item)) {
       TakeRegister(asker, std::move(item));
     } else {
       ready.push_back(std::move(item));
