@@ -168,12 +168,15 @@ void SimSchedule::Mix(uint64_t value) {
 
 void SimSchedule::Mix(std::span<const std::byte> bytes) {
   uint64_t hash = 0xcbf29ce484222325ull ^ bytes.size();
-  for (size_t i = 0; i < bytes.size(); i += sizeof(uint64_t)) {
+  const auto take = [&](size_t count) {
     uint64_t word = 0;
-    std::memcpy(&word, bytes.data() + i, std::min(sizeof word, bytes.size() - i));
+    std::memcpy(&word, bytes.data(), count);
+    bytes = bytes.subspan(count);
     hash = (hash ^ word) * 0x9E3779B97F4A7C15ull;
     hash ^= hash >> 29;
-  }
+  };
+  while (bytes.size() >= sizeof(uint64_t)) take(sizeof(uint64_t));  // One load for each word.
+  if (!bytes.empty()) take(bytes.size());
   Mix(hash);
 }
 

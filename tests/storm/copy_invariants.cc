@@ -199,25 +199,24 @@ void CopyInvariants::CompareAll(const ClusterState& newest) {
 
 void CopyInvariants::Compare(const ClusterState& newest) {
   if (ledgers_ == nullptr) return;
-  for (const auto& [node, replica] : present_) CheckAnswers(*node, *replica, newest);
-  for (const auto& [key, book] : ledgers_->books()) compared_[key] = book.newest;
+  for (const auto& [key, book] : ledgers_->books()) {
+    if (std::exchange(compared_[key], book.newest) != book.newest) CheckAnswers(key, newest);
+  }
 }
 
-void CopyInvariants::CheckAnswers(const std::string& node, const ShardReplica& replica,
-                                  const ClusterState& newest) {
-  const ShardEntry& entry = newest.shards[replica.shard()];
-  // Skips a shard that has lost its data and started again without state, because its callers got
-  // errors about the loss. `lineage` is 1 until that happens.
-  if (entry.lineage != 1 || MayBeSetBack(node, replica)) return;
-  if (!Contains(entry.isr, replica.self()) && !Contains(entry.elr, replica.self())) return;
-  for (const auto& [key, book] : ledgers_->books()) {
-    const auto before = compared_.find(key);
-    if (before != compared_.end() && before->second == book.newest) continue;
-    const ActorId id = Ledgers::IdOf(key);
-    if (ShardOf(id, newest) != replica.shard()) continue;
-    const StoredActor* stored = replica.store().Find(id);
+void CopyInvariants::CheckAnswers(const std::string& key, const ClusterState& newest) {
+  const ActorId id = Ledgers::IdOf(key);
+  const auto shard = ShardOf(id, newest);
+  for (const auto& [node, replica] : present_) {
+    if (shard != replica->shard()) continue;
+    const ShardEntry& entry = newest.shards[replica->shard()];
+    // Skips a shard that has lost its data and started again without state, because its callers got
+    // errors about the loss. `lineage` is 1 until that happens.
+    if (entry.lineage != 1 || MayBeSetBack(*node, *replica)) continue;
+    if (!Contains(entry.isr, replica->self()) && !Contains(entry.elr, replica->self())) continue;
+    const StoredActor* stored = replica->store().Find(id);
     ledgers_->CheckState(
-        absl::StrCat("copy ", replica.self(), " of shard ", replica.shard(), " on ", node), key,
+        absl::StrCat("copy ", replica->self(), " of shard ", replica->shard(), " on ", *node), key,
         stored == nullptr ? nullptr : stored->state.get());
   }
 }

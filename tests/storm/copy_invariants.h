@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/sim/cluster.h"
 #include "troupe/storm/ledger.h"
@@ -63,8 +64,7 @@ class CopyInvariants {
   void CompareTwins(const ShardReplica& primary, const ShardReplica& copy, const std::string& node,
                     Version compared);
   void Compare(const ClusterState& newest);
-  void CheckAnswers(const std::string& node, const ShardReplica& replica,
-                    const ClusterState& newest);
+  void CheckAnswers(const std::string& key, const ClusterState& newest);
 
   Cluster& cluster_;
   Ledgers* ledgers_;
@@ -83,7 +83,7 @@ class CopyInvariants {
   uint64_t answered_ = 0;
   // For each ledger (a test actor with a list of entries): the longest list that clients had seen
   // when the ledger's copies were last checked against the clients' answers.
-  std::map<std::string, uint64_t> compared_;
+  absl::flat_hash_map<std::string, uint64_t> compared_;
 };
 
 }  // namespace troupe::sim
