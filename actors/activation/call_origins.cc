@@ -278,8 +278,9 @@ Ask CallOrigins::AskOf(CallHeader&& header, Payload params, absl::Time deadline,
   return {std::move(header), std::move(params), deadline, RunOfTurn(), step};
 }
 
-// A Resume() that tries again and again would keep the shard from getting quiet for a backup.
 kj::Promise<Payload> CallOrigins::CallOfResume(Ask ask) {
+  if (!kept_.resuming) return Disconnected("the calling actor has been deactivated");
+  // A Resume() that tries again and again would keep the shard from getting quiet for a backup.
   if (!self_.shard.paused()) return Send(std::move(ask), {});
   return self_.shard.PauseEnded().then(
       [origin = kj::addRef(*of_turns_), ask = std::move(ask)]() mutable -> kj::Promise<Payload> {

@@ -82,14 +82,13 @@ void ResumeRunner::Drop() {
     running_ = nullptr;
     kept_.resuming = false;
     scheduled_ = false;
-    // Destroy the entries of waiting_ after running_, because running_ may wait for their promises.
-    DestroyLater(self_.tasks, std::exchange(waiting_, {}));
+    // Destroy these after running_, which may wait for their promises.
+    DestroyLater(self_.tasks, std::exchange(waiting_, {}), std::exchange(turns_, {}));
   }
 }
 
 void ResumeRunner::BeginAnew() {
   Drop();
-  turns_.clear();
   if (!kept_.resume) {
     pause_ = absl::ZeroDuration();
     return;
@@ -121,7 +120,7 @@ void ResumeRunner::OnTurnOver() {
 // ---- ResumeContext
 
 kj::Promise<void> ResumeRunner::InTurn(kj::Function<void()> work) {
-  if (self_.stopped) return Disconnected("the actor has been deactivated");
+  if (self_.stopped || !kept_.resuming) return Disconnected("the actor has been deactivated");
   auto paf = kj::newPromiseAndFulfiller<void>();
   turns_.push_back({kj::mv(work), kj::mv(paf.fulfiller)});
   self_.used = true;
@@ -134,6 +133,7 @@ kj::Promise<void> ResumeRunner::Pause(absl::Duration time) {
 }
 
 void ResumeRunner::Forget(Id128 first, Id128 last) {
+  if (!kept_.resuming) return;
   auto forget = [this, first, last, run = run_] {
     if (self_.stopped || run != run_) return;  // The turn was undone.
     self_.shard.journals().Forget(self_.id, kRunOfResume, first, last);

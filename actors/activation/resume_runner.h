@@ -56,7 +56,8 @@ class ResumeRunner final : private ResumeContext {
   // Called when a turn has ended. Calls that Resume() has made during the turn have waited for its
   // end, and can now be sent. But if the turn is tentative, they go on waiting.
   void OnTurnOver();
-  // Stops Resume() if it runs, because the actor's object is being dropped.
+  // Stops Resume() if it runs, because the actor's object is being dropped. Its code can run until
+  // it is destroyed, but has no more effects (C11).
   void Drop();
   // Stops Resume() if it runs, and starts it again later if it is still requested.
   void BeginAnew();
