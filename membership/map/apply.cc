@@ -84,12 +84,24 @@ apply::Result ChangeShard(ClusterState& state, ShardId id, const Command& comman
   return outcome;
 }
 
-apply::Result ChangeMap(ClusterState& state, const Command& command,
+// A copy that an earlier command has removed still has all answered calls, because no primary has
+// seen that map (P3.7). UpdateShards() removes it again, unless the shard now has too few others.
+void KeepElectable(const ClusterState& base, ClusterState& state) {
+  for (ShardId id = 0; id < base.shards.size(); ++id) {
+    const ShardEntry& was = base.shards[id];
+    ShardEntry& shard = state.shards[id];
+    if (shard.lineage == was.lineage && shard.state != ShardState::kLost && shard.isr != was.isr)
+      shard.elr = Union(shard.elr, Difference(Union(was.isr, was.elr), shard.isr));
+  }
+}
+
+apply::Result ChangeMap(const ClusterState& base, ClusterState& state, const Command& command,
                         const MembershipMutations& mutations) {
   ClusterState after = state;
   apply::Change change(state, after, mutations);
   const apply::Result outcome = std::visit(change, command);
   if (outcome != apply::Result(apply::Outcome::kChanged)) return outcome;
+  KeepElectable(base, after);
   UpdateShards(state, after, change.no_wait(), mutations);
   state = std::move(after);
   return outcome;
@@ -97,13 +109,13 @@ apply::Result ChangeMap(ClusterState& state, const Command& command,
 
 }  // namespace
 
-absl::Status ApplyInPlace(ClusterState& state, const Command& command,
+absl::Status ApplyInPlace(const ClusterState& base, ClusterState& state, const Command& command,
                           const MembershipMutations& mutations) {
   if (state.version == 0) return apply::Refused("there is no value yet to apply a command to");
   const std::optional<ShardId> shard = ShardOf(command);
   const apply::Result outcome = shard && *shard < state.shards.size()
                                     ? ChangeShard(state, *shard, command, mutations)
-                                    : ChangeMap(state, command, mutations);
+                                    : ChangeMap(base, state, command, mutations);
   if (!outcome.ok() || *outcome == apply::Outcome::kAlreadySo) return outcome.status();
   RaiseMinIsr(state);
   apply::NoteRepairs(state);
@@ -114,7 +126,8 @@ absl::Status ApplyInPlace(ClusterState& state, const Command& command,
 absl::StatusOr<Applied> Apply(const ClusterState& state, const Command& command,
                               const MembershipMutations& mutations) {
   Applied applied{state, false};
-  if (auto status = ApplyInPlace(applied.state, command, mutations); !status.ok()) return status;
+  if (auto status = ApplyInPlace(state, applied.state, command, mutations); !status.ok())
+    return status;
   applied.changed = applied.state.version != state.version;
   return applied;
 }

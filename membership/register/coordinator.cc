@@ -140,7 +140,7 @@ ValuePtr Coordinator::Judge(const ValuePtr& base) {
       verdicts_.push_back(absl::OkStatus());
       continue;
     }
-    verdicts_.push_back(ApplyInPlace(state, *waiting.item.command, *options_.mutations));
+    verdicts_.push_back(ApplyInPlace(*start, state, *waiting.item.command, *options_.mutations));
     if (options_.mutations->two_voter_changes) continue;
     if (state.voters != start->voters || state.pending != start->pending) break;
   }

@@ -110,12 +110,22 @@ TEST(Coordinator, AnswersEachCommandOfABatchWithTheVersionThatShowsIt) {
   EXPECT_NE(bench.map->FindNode("e"), nullptr);
 }
 
+TEST(Coordinator, KeepsEachCopyElectableIfOneProposalRemovesAll) {
+  Bench bench;
+  const ClusterState start = MakeCluster(3);
+  bench.Run(bench->OnCommands(
+      kNow, 5,
+      {Item(1, FenceOf(start, "a")), Item(2, Rejoin("b", 41, 2)), Item(3, Rejoin("c", 42, 3))}));
+  bench.Run(bench->OnCommands(kNow, 5, {Item(4, UnfenceOf(start, "a"))}));
+  EXPECT_EQ(bench.map->shards[0].primary, start.FindNode("a")->boot);
+}
+
 TEST(ApplyInPlace, CopiesNoOtherShardForACommandAboutOne) {
   ClusterState state = MakeCluster(3);
   const ShardEntry shard = state.shards[0];
   const CopyId* other = state.shards[1].isr.data();
   const AlterIsr alone{0, shard.primary, shard.epoch, shard.isr_version, {shard.primary}};
-  ASSERT_TRUE(ApplyInPlace(state, alone).ok());
+  ASSERT_TRUE(ApplyInPlace(MakeCluster(3), state, alone).ok());
   EXPECT_EQ(state.shards[0].isr, alone.isr);
   EXPECT_THAT(state.shards[0].elr, SizeIs(2));
   EXPECT_EQ(state.shards[1].isr.data(), other);
