@@ -60,7 +60,7 @@ void Comeback::OnNewMap() {
 
 // Returns true if some shard has too few copies in sync to answer calls. The cluster then urgently
 // needs this excluded (fenced) node. So the node asks to rejoin without the usual delay, and needs
-// links to only half of the UP nodes: a node that it cannot reach may be the faulty one.
+// links to only half of the UP nodes, and none to a single one, which may be the faulty node.
 bool Comeback::IsMissed() const {
   const ClusterState& map = *maps_.map();
   for (ShardId shard = 0; shard < map.shards.size(); ++shard) {
@@ -102,7 +102,7 @@ void Comeback::Count(Round& round) {
   if (round.decided) return;
   // Right after the fence, the other nodes may still be making up for the copies of this node.
   const bool urgent = IsMissed() && self_.Now() >= fenced_at_ + self_.options.times.resign;
-  const size_t needed = urgent ? (round.asked + 1) / 2 : round.asked;
+  const size_t needed = !urgent ? round.asked : round.asked == 1 ? 0 : (round.asked + 1) / 2;
   round.decided = round.both_ways >= needed || round.answered == round.asked;
   if (round.both_ways >= needed) return Ask();
   if (round.decided) asking_ = false;

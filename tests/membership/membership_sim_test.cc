@@ -149,6 +149,20 @@ TEST_P(MembershipSim, AFencedNodeIsHeldTheLongerTheOftenerItWasFenced) {
   }
 }
 
+TEST_P(MembershipSim, FencedNodesComeBackIfTheyCannotDialTheOnlyOtherNode) {
+  MembershipWorld world(seed());
+  FoundThree(world);
+  auto first = world["a"]->Submit(Fence{"b", world["b"].boot(), 0}).eagerlyEvaluate(nullptr);
+  auto second = world["a"]->Submit(Fence{"c", world["c"].boot(), 0}).eagerlyEvaluate(nullptr);
+  ASSERT_TRUE(world.Until([&] { return CountUp(*world["b"].map()) == 1; }, absl::Seconds(1)));
+  for (const char* fenced : {"b", "c"}) {
+    world.world().Refuse(fenced, "a");
+    world.world().ResetConnections(fenced, "a");
+  }
+  EXPECT_TRUE(
+      world.Until([&] { return world.StateIn("b", "b") == NodeState::kUp; }, absl::Seconds(2)));
+}
+
 TEST_P(MembershipSim, ADeadVoterIsReplacedBeforeAFencedOneThatLives) {
   MembershipWorld world(seed());
   FoundThree(world);
