@@ -174,6 +174,7 @@ bool Activation::Quarantined() {
       object_.Checkpoint();
       object_.restart_due = self_.type.activates;
       DropObject();  // Ends its timers and its Resume().
+      resumer_.BeginAnew();
     }
     if (!tentative()) TellOfEnd(ActorEnd::kSuspended, *suspension);
     RefuseWaiting(*suspension);

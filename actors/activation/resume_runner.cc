@@ -50,6 +50,7 @@ void ResumeRunner::Start() {
   kept_.resuming = true;
   auto run = RunAs(self_.CodeFor(place::kResume), [this, object] { return object->Resume(*this); });
   running_ = self_.WhenOver(kj::mv(run), [this](kj::Maybe<kj::Exception> e) { End(kj::mv(e)); });
+  if (has_turns()) self_.turns.RunReady();
 }
 
 void ResumeRunner::StartDue() {
@@ -124,7 +125,7 @@ kj::Promise<void> ResumeRunner::InTurn(kj::Function<void()> work) {
   auto paf = kj::newPromiseAndFulfiller<void>();
   turns_.push_back({kj::mv(work), kj::mv(paf.fulfiller)});
   self_.used = true;
-  self_.turns.RunReady();
+  if (running_ != nullptr) self_.turns.RunReady();  // A turn that fails must be able to drop it.
   return kj::mv(paf.promise);
 }
 

@@ -6,8 +6,11 @@
 namespace troupe {
 namespace {
 
-// What the first Resume() does after one of its turns has failed.
-using LastWords = std::function<void(ResumeContext&)>;
+using FirstResume = std::function<kj::Promise<void>(ResumeContext&)>;
+
+kj::Promise<void> FailInTurn(ResumeContext& work) {
+  return work.InTurn([] { KJ_FAIL_REQUIRE("told to fail"); });
+}
 
 kj::Promise<void> AddAtWitness(ResumeContext& work, uint64_t by) {
   auto request = work.Get<Doorkeeper>("witness", {1, by}).addRequest();
@@ -15,10 +18,10 @@ kj::Promise<void> AddAtWitness(ResumeContext& work, uint64_t by) {
   return request.send().ignoreResult();
 }
 
-// addLater() makes Resume() add 1 at the actor "witness".
+// addLater() requests Resume(). From its second start on, that adds 1 at the actor "witness".
 class StubbornActor final : public Actor<Doorkeeper, DoorkeeperState> {
  public:
-  explicit StubbornActor(LastWords& last_words) : last_words_(last_words) {}
+  explicit StubbornActor(FirstResume& first) : first_(first) {}
 
  private:
   kj::Promise<void> add(AddContext call) override {
@@ -30,37 +33,43 @@ class StubbornActor final : public Actor<Doorkeeper, DoorkeeperState> {
     return kj::READY_NOW;
   }
   Task<void> Resume(ResumeContext& work) override {
-    auto added = AddAtWitness(work, 1);
-    co_await added;
-    if (const LastWords say = std::exchange(last_words_, nullptr)) {
-      auto fails = work.InTurn([] { KJ_FAIL_REQUIRE("told to fail"); });
-      say(work);
-      co_await fails;
-    }
-    auto done = work.InTurn([this] { context().CancelResume(); });
-    co_await done;
+    if (const FirstResume first = std::exchange(first_, nullptr)) return first(work);
+    return AddAtWitness(work, 1).then(
+        [this, &work] { return work.InTurn([this] { context().CancelResume(); }); });
   }
   void Save(DoorkeeperState::Builder out) const override { out.setValue(value_); }
   void Load(DoorkeeperState::Reader in) override { value_ = in.getValue(); }
 
-  LastWords& last_words_;
+  FirstResume& first_;
   uint64_t value_ = 0;
 };
 
 class DroppedResumeTest : public ClusterFixture {
  protected:
-  uint64_t WitnessedAfter(LastWords last_words) {
-    last_words_ = std::move(last_words);
-    registry_.Host<StubbornActor>([this] { return kj::heap<StubbornActor>(last_words_); });
+  void Begin(FirstResume first) {
+    first_ = std::move(first);
+    registry_.Host<StubbornActor>([this] { return kj::heap<StubbornActor>(first_); });
     Start({"a", "b", "c"});
     cluster_->Await(client_->Get<Doorkeeper>("x").addLaterRequest().send().ignoreResult());
+  }
+  uint64_t Witnessed() {
     cluster_->Run(absl::Seconds(2));
-    EXPECT_FALSE(last_words_);
     return cluster_->Await(client_->Get<Doorkeeper>("witness").addRequest().send().then(
         [](auto&& reply) { return reply.getValue(); }));
   }
+  // The first Resume() adds 1, lets a turn fail, and then runs `last_words`.
+  uint64_t WitnessedAfter(std::function<void(ResumeContext&)> last_words) {
+    Begin([&](ResumeContext& work) {
+      return AddAtWitness(work, 1).then([&last_words, &work] {
+        auto failed = FailInTurn(work);
+        last_words(work);
+        return failed;
+      });
+    });
+    return Witnessed();
+  }
 
-  LastWords last_words_;
+  FirstResume first_;
 };
 
 TEST_P(DroppedResumeTest, ForgetsNoCall) {
@@ -75,6 +84,30 @@ TEST_P(DroppedResumeTest, RunsNoTurn) {
   bool ran = false;
   WitnessedAfter([&](ResumeContext& work) { auto turn = work.InTurn([&] { ran = true; }); });
   EXPECT_FALSE(ran);
+}
+
+TEST_P(DroppedResumeTest, EndsEvenIfItsFirstStatementDropsIt) {
+  Begin([](ResumeContext& work) {
+    return FailInTurn(work).catch_([&work](kj::Exception&&) { return AddAtWitness(work, 10); });
+  });
+  EXPECT_EQ(Witnessed(), 1u);
+}
+
+TEST_P(DroppedResumeTest, StartsAgainAfterASuspension) {
+  Begin([](ResumeContext&) { return kj::NEVER_DONE; });
+  const ActorId actor{capnp::typeId<Doorkeeper>(), "x"};
+  Bug crash;
+  crash.node = "gone";
+  crash.boot = 99;
+  crash.cause = "SIGSEGV";
+  crash.type = actor.type;
+  crash.key = actor.key;
+  crash.place = "a timer";
+  const Fence report{crash.node, crash.boot, 0, Fence::Grounds::kEvidence, crash};
+  cluster_->Await(cluster_->node("a").membership().Submit(report));
+  EXPECT_EQ(Witnessed(), 0u);
+  cluster_->Await(client_->Unsuspend(actor, absl::Seconds(5)));
+  EXPECT_EQ(Witnessed(), 1u);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, DroppedResumeTest, ::testing::Range<uint64_t>(1, 3));
