@@ -90,7 +90,7 @@ void KeepElectable(const ClusterState& base, ClusterState& state) {
   for (ShardId id = 0; id < base.shards.size(); ++id) {
     const ShardEntry& was = base.shards[id];
     ShardEntry& shard = state.shards[id];
-    if (shard.lineage == was.lineage && shard.state != ShardState::kLost && shard.isr != was.isr)
+    if (shard.lineage == was.lineage && shard.state != ShardState::kLost && shard != was)
       shard.elr = Union(shard.elr, Difference(Union(was.isr, was.elr), shard.isr));
   }
 }

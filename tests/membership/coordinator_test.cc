@@ -120,6 +120,17 @@ TEST(Coordinator, KeepsEachCopyElectableIfOneProposalRemovesAll) {
   EXPECT_EQ(bench.map->shards[0].primary, start.FindNode("a")->boot);
 }
 
+TEST(ApplyInPlace, KeepsTheElrIfTheCopyThatHasEmptiedItIsGoneAtOnce) {
+  ClusterState state = MakeCluster(2);
+  const auto apply = [&state](const std::vector<Command>& commands) {
+    const ClusterState base = state;
+    for (const Command& command : commands) EXPECT_TRUE(ApplyInPlace(base, state, command).ok());
+  };
+  apply({FenceOf(state, "b"), FenceOf(state, "a")});
+  apply({UnfenceOf(state, "a"), Rejoin("a", 41, 1)});
+  EXPECT_THAT(state.shards[0].isr, ElementsAre(state.FindNode("b")->boot));
+}
+
 TEST(ApplyInPlace, CopiesNoOtherShardForACommandAboutOne) {
   ClusterState state = MakeCluster(3);
   const ShardEntry shard = state.shards[0];
