@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <map>
 
+#include "troupe/membership/map/apply_change.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/membership/map/placement.h"
 
@@ -91,7 +92,7 @@ class Load {
   }
 
   // Returns the copy that should become the shard's new primary; 0 if there is none. This copy is
-  // in sync, and on an UP node that hosts at least `types_min` actor types of the shard's set.
+  // in sync, and on an unblocked UP node that hosts at least `types_min` types of the shard's set.
   // Prefers nodes that host the most types, then the node with the fewest primaries (P3.16).
   CopyId Least(ShardId shard, size_t types_min) const {
     CopyId best = 0;
@@ -100,7 +101,7 @@ class Load {
     };
     for (CopyId copy : state_.shards[shard].isr) {
       if (copy == state_.shards[shard].primary || !copies_.IsUp(copy)) continue;
-      if (copies_.TypesAt(copy, shard) < types_min) continue;
+      if (copies_.TypesAt(copy, shard) < types_min || apply::IsBlocked(state_, copy)) continue;
       if (best == 0 || rank(copy) < rank(best)) best = copy;
     }
     return best;
