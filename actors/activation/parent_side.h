@@ -36,6 +36,7 @@ class ParentSide {
   // Runs `work` in a later iteration of the event loop. So `work` may destroy an object whose code
   // is running now. Runs `work` at once if the parent itself is being destroyed.
   virtual void RunLater(kj::Function<void()> work) = 0;
+  virtual ParentSide& root() { return *this; }  // The actor, which outlives children at any depth.
 
   // Sends a call from a child to an actor. The call does not belong to any turn of the parent.
   virtual kj::Promise<Payload> CallOut(CallHeader header, Payload params, absl::Time deadline) = 0;

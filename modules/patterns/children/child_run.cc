@@ -118,7 +118,7 @@ void ChildSet::Run::OnTimer(kj::Own<ActorTimer::Entry> entry) {
 }
 
 void ChildSet::Run::Discard(kj::Promise<void> wait) {
-  parent_.RunLater([wait = kj::mv(wait)]() mutable { wait = nullptr; });
+  RunLater([wait = kj::mv(wait)]() mutable { wait = nullptr; });
 }
 
 void ChildSet::Run::Deactivate() {

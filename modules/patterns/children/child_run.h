@@ -38,11 +38,12 @@ class ChildSet::Run final : private StatelessContext,
   void Discard(kj::Promise<void> wait) override;
   // Implements ParentSide, for the children of this child.
   Host& host() override { return host_; }
-  TurnSlice& slice() override { return parent_.slice(); }
+  TurnSlice& slice() override { return root_.slice(); }
   std::string ParentName() const override { return name_; }
   UserCode ChildCode() const override { return code_; }
   Within CallsWithin() const override;
-  void RunLater(kj::Function<void()> work) override { parent_.RunLater(kj::mv(work)); }
+  void RunLater(kj::Function<void()> work) override { root_.RunLater(kj::mv(work)); }
+  ParentSide& root() override { return root_; }
   kj::Promise<Payload> CallOut(CallHeader header, Payload params, absl::Time deadline) override;
   // Implements ActorContext.
   const ActorId& id() const override { return id_; }
@@ -56,7 +57,8 @@ class ChildSet::Run final : private StatelessContext,
 
   ChildSet* child_set_;  // Null if this run has ended.
   Host& host_;
-  ParentSide& parent_;
+  ParentSide& parent_;  // May be gone once this run has ended.
+  ParentSide& root_ = parent_.root();
   const uint64_t number_;  // Random, so that no other run has the same number.
   const std::string name_;
   const ActorId id_;

@@ -276,7 +276,7 @@ TEST_P(ChildrenTest, AreReachedByNobodyElse) {
 }
 
 TEST_P(ChildrenTest, OfChildrenFailTheirParentAlone) {
-  office_.with_grandchild = "b";
+  office_.parents = {"b"};
   Begin();
   EXPECT_EQ(Count("b", 3), 3u);
   // The child of "b" may not be restarted (restarts_max is 0). So when this child fails, "b" fails,
@@ -287,6 +287,15 @@ TEST_P(ChildrenTest, OfChildrenFailTheirParentAlone) {
   EXPECT_EQ(Count("b"), 1u);
   EXPECT_EQ(Count("a"), 2u);
   EXPECT_EQ(office_.objects, 1u);
+}
+
+TEST_P(ChildrenTest, OfChildrenEndWithThemAtAnyDepth) {
+  office_.parents = {"b", "a of b", "a of a of b"};
+  Begin();
+  Count("b");
+  cluster_->Await(nursery_.Stop("b"));
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_THAT(office_.gone, ElementsAre("b", "a of b", "a of a of b", "a of a of a of b"));
 }
 
 TEST_P(ChildrenTest, GoWithTheirParentAndAreStartedWhereItIsNext) {

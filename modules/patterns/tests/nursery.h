@@ -27,9 +27,9 @@ struct NurseryOffice {
   std::vector<std::string> activated;  // Children in the order of their activation.
   std::vector<std::string> gone;
   std::set<std::string> fails_to_make, fails_to_activate;
-  std::string with_grandchild;  // The child that has a child "a" of its own.
-  uint64_t objects = 0;         // NurseryActor objects made so far.
-  Nursery::Ref kept;            // A ref that a child leaves here and that outlives the child.
+  std::set<std::string> parents;  // Children that have a child "a" of their own.
+  uint64_t objects = 0;           // NurseryActor objects made so far.
+  Nursery::Ref kept;              // A ref that a child leaves here and that outlives the child.
 };
 
 class PartActor final : public Part::Actor {
@@ -46,7 +46,7 @@ class PartActor final : public Part::Actor {
     co_await later;
     KJ_REQUIRE(!office_.fails_to_activate.contains(name_), "told to fail to activate");
     office_.activated.push_back(name_);
-    if (office_.with_grandchild == name_) {
+    if (office_.parents.contains(name_)) {
       own_.emplace(context(), ChildrenOptions{.restarts_max = 0});
       grandchild_ = own_->Start<PartActor>("a", std::ref(office_), "a of " + name_);
     }
