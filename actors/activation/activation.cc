@@ -65,10 +65,11 @@ Activation::~Activation() noexcept(false) {
 }
 
 void Activation::Load(const StoredActor* stored) {
-  if (stored == nullptr) return;
+  if (stored == nullptr) return kept_.EndResumeIfDone();
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { kept_.Load(*stored); })) Parts().SetUnfit(*e);
   if (kept_.agenda != nullptr) Parts().Load();
-  if (unfit()) return;  // It only refuses calls.
+  if (unfit()) return;      // It only refuses calls.
+  kept_.EndResumeIfDone();  // The last object's Resume() may have left calls behind.
   if (kept_.begun != nullptr) QueueCutTurn(self_, kept_, mailbox_);
   if (kept_.begun != nullptr || kept_.wakes_at_once()) RunReadySoon();
   resumer_.Schedule();

@@ -26,7 +26,6 @@ bool Activation::Ready() {
 }
 
 void Activation::BeginObject() {
-  object_.restart_due = false;
   uint32_t version = 0;
   auto failure = object_.Make(context_, origins_.OfTurns(), version);
   KJ_IF_MAYBE (e, failure) {
@@ -46,10 +45,11 @@ void Activation::BeginObject() {
 }
 
 void Activation::DropObject() {
+  // The timers end with the object, so the next one's OnActivate() must soon start them again.
+  object_.restart_due |= object_.ready && self_.type.activates && !retirement_.deactivated;
   object_.ready = false;
   timers_.CancelAll();
-  resumer_.Drop();
-  object_.Drop();
+  object_.Drop(resumer_.Drop());
 }
 
 // Suspends the actor, because its state was saved by a newer program. If this program loaded and
@@ -68,10 +68,7 @@ void Activation::OnSavepointEnd(ActorPart::Changes changes) {
     resumer_.OnTurnOver();
     return resumer_.Schedule();
   }
-  // The actor's object is dropped, because it has the state that was undone. This also ends the
-  // actor's timers. So create a new object soon, whose OnActivate() can start the timers again.
-  object_.restart_due = self_.type.activates && object_.ready;
-  DropObject();
+  DropObject();  // It has the state that was undone.
   resumer_.BeginAnew();
   AnnounceWake();
 }
@@ -83,8 +80,6 @@ void Activation::OnSavepointEnd(ActorPart::Changes changes) {
 void Activation::OnFailedCall(const kj::Exception& failure) {
   using Directive = Supervision::Directive;
   const Directive directive = self_.type.options.supervision.directive;
-  if (!object_.ready && self_.type.activates)
-    object_.restart_due = true;  // The next object's OnActivate() starts the timers again.
   if (directive == Directive::kRestart || directive == Directive::kResume) return;
   if (refused_for_memory_) return;
   if (directive == Directive::kEscalate) {
@@ -109,7 +104,6 @@ void Activation::OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, Ta
                                                            : NamesOf(part).turn;
   if (std::exchange(refused_for_memory_, false) && kind != TurnKind::kDeactivate) {
     // The node's log says already that memory is full.
-    object_.restart_due = kind != TurnKind::kActivate && self_.type.activates;
     failures_.Pause();
     if (kind == TurnKind::kActivate) RefuseWaiting(failure);
     return AnnounceWake();
@@ -119,7 +113,6 @@ void Activation::OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, Ta
   if (kind == TurnKind::kDeactivate) return;
   const auto directive = self_.type.options.supervision.directive;
   if (directive == Supervision::Directive::kResume && object_.ready) return;
-  if (kind != TurnKind::kActivate && self_.type.activates) object_.restart_due = true;
   const bool stops = directive == Supervision::Directive::kStop;
   auto refusal = failures_.Note(failure, what);
   if (kind == TurnKind::kActivate || stops || self_.suspended()) {
@@ -172,7 +165,6 @@ bool Activation::Quarantined() {
     if (kept_.reads > 0) return true;
     if (object_.ready) {
       object_.Checkpoint();
-      object_.restart_due = self_.type.activates;
       DropObject();  // Ends its timers and its Resume().
       resumer_.BeginAnew();
     }

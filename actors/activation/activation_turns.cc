@@ -232,7 +232,7 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
   KJ_IF_MAYBE (e, failure) {
     OnFailedOwnTurn(*e, kind, part);
   } else if (kind == TurnKind::kActivate) {
-    object_.ready = true;
+    object_.ready = object_.get() != nullptr;  // It may have erased the actor.
     if (self_.supervisor) self_.supervisor->OnActivated();
   }
   if (part != 0) AnnounceWake();
@@ -284,6 +284,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
     if (turn_->erases) {
       unsaved = kj::runCatchingExceptions([this] { kept_.Erase(); });
       DropObject();
+      object_.restart_due &= unsaved != nullptr;
     } else if (!turn_->checkpointed || !object_.SaveLater()) {
       unsaved = SaveTurn();
     }

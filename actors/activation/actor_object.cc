@@ -33,11 +33,11 @@ bool ActorObject::IsNewer(uint32_t state_version) const {
   return state_version > self_.type.options.state_version;
 }
 
-void ActorObject::Drop() {
+void ActorObject::Drop(kj::Promise<void> user) {
   ready = unsaved_ = false;
   steps_ = 0;
   steps_lost_ = checkpoint_error_ != nullptr;
-  DestroyLater(self_.tasks, kj::mv(actor_));
+  DestroyLater(self_.tasks, user.attach(kj::mv(actor_)));
 }
 
 kj::Promise<void> ActorObject::Dispatch(UserCode code, uint64_t interface_id, uint16_t method_id,
@@ -60,14 +60,14 @@ std::string ActorObject::Encode() const {
 }
 
 bool ActorObject::SaveLater() {
-  // Changed rows are always saved at once. The rest of the state is then saved, too, so
-  // that both show the same moment.
-  const bool with_rows = kept_.has_unsaved_rows();
+  // Changed rows and the request for Resume() are always saved at once. The rest of the state is
+  // then saved, too, so that all show the same moment.
+  const bool partly_saved = kept_.has_unsaved_rows() || kept_.resume != kept_.turn->before.resume;
   // Do not postpone the saving if the actor is about to leave memory, or if a backup has paused the
   // shard. A later checkpoint could come too late. Returning false makes the caller save now.
   const bool last = self_.shard.moving() || self_.shard.paused() || self_.worker.draining() ||
                     kept_.turn->deactivates;
-  if (with_rows || last) return false;
+  if (partly_saved || last) return false;
   // After the 1st, 2nd, 4th, 8th (and so on) turn whose saving is postponed, test whether the state
   // can be saved at all. If it cannot, return false, so that Save() runs now and fails this turn.
   // The client then gets the error before the changes of many turns are lost.

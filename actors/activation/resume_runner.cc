@@ -71,25 +71,23 @@ void ResumeRunner::End(kj::Maybe<kj::Exception> failure) {
       log.Debug("Resume() failed, and will be tried again", fields);
     }
   }
-  kept_.EndResumeIfDone();  // It may have made calls after CancelResume().
   pause_ = failure == nullptr ? absl::ZeroDuration() : pause_;
   BeginAnew();
 }
 
-void ResumeRunner::Drop() {
+kj::Promise<void> ResumeRunner::Drop() {
   ++run_;
-  KJ_IF_MAYBE (running, running_) {
-    DestroyLater(self_.tasks, kj::mv(*running));
-    running_ = nullptr;
-    kept_.resuming = false;
-    scheduled_ = false;
-    // Destroy these after running_, which may wait for their promises.
-    DestroyLater(self_.tasks, std::exchange(waiting_, {}), std::exchange(turns_, {}));
+  KJ_IF_MAYBE (running, std::exchange(running_, nullptr)) {
+    kept_.resuming = scheduled_ = false;
+    // These are destroyed after `running`, which may wait for their promises.
+    return running->attach(std::exchange(waiting_, {}), std::exchange(turns_, {}));
   }
+  return kj::READY_NOW;
 }
 
 void ResumeRunner::BeginAnew() {
-  Drop();
+  DestroyLater(self_.tasks, Drop());
+  kept_.EndResumeIfDone();  // It may have made calls after CancelResume().
   if (!kept_.resume) {
     pause_ = absl::ZeroDuration();
     return;

@@ -57,8 +57,8 @@ class ResumeRunner final : private ResumeContext {
   // end, and can now be sent. But if the turn is tentative, they go on waiting.
   void OnTurnOver();
   // Stops Resume() if it runs, because the actor's object is being dropped. Its code can run until
-  // it is destroyed, but has no more effects (C11).
-  void Drop();
+  // the result is destroyed, but has no more effects (C11).
+  kj::Promise<void> Drop();
   // Stops Resume() if it runs, and starts it again later if it is still requested.
   void BeginAnew();
 

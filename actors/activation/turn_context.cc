@@ -45,7 +45,13 @@ Task<void> TurnContext::Sleep(absl::Duration duration) {
 ActorContext::NodeParts TurnContext::node() { return {self_.host, self_.type.extensions}; }
 
 kj::Promise<void> TurnContext::RunElsewhere(kj::Function<void()> work) {
-  return self_.host.Offload(UserCode::Current().Carry(kj::mv(work)));
+  if (self_.stopped) return Disconnected("the actor has been deactivated");
+  auto run = [&host = self_.host, work = UserCode::Current().Carry(kj::mv(work))]() mutable {
+    return host.Offload(kj::mv(work));
+  };
+  if (!kept_.resuming && (kept_.open() || kept_.reads > 0)) return run();
+  // Resume() calls outside services this way, for changes that a failover must not undo.
+  return kept_.EarlierSafe().then(kj::mv(run)).eagerlyEvaluate(nullptr);
 }
 
 std::optional<Id128> TurnContext::TakeEffectId(const std::string& target) {

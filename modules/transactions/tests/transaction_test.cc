@@ -1,6 +1,7 @@
 // Tests of transactions over several actors: what they do, what they refuse, and what happens when
 // two of them need the same actor.
 #include "troupe/transactions/transaction.h"
+#include "puppet.h"
 #include "purse_fixture.h"
 #include "seeds.h"
 #include "troupe/actors/names/child_key.h"
@@ -490,6 +491,17 @@ TEST_P(TransactionTest, ThatIsDroppedLetsGoAtOnce) {
   EXPECT_EQ(Balance("p0"), kMoney);
   EXPECT_EQ(Balance("p1"), kMoney);
   EXPECT_LT(cluster_->world().Now() - began, absl::Seconds(1));
+}
+
+TEST_P(TransactionTest, AnActorWhoseMethodHasAbortedItIsActivatedAgainWithoutACall) {
+  PuppetStrings strings;
+  strings.method = [](ActorContext&) { KJ_FAIL_REQUIRE("told to fail"); };
+  registry_.Host<PuppetActor>([&strings] { return kj::heap<PuppetActor>(strings); });
+  Start({"a", "b", "c"});
+  const auto body = [](Transaction& tx) -> Task<void> { return tx.Get<Puppet>("x").Act(); };
+  EXPECT_THAT(ErrorOf(Transact(*client_, body).AsPromise()), HasSubstr("told to fail"));
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_EQ(strings.activations, 2);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, TransactionTest, ::testing::ValuesIn(SeedsOr(1, 3)));

@@ -1,0 +1,14 @@
+@0x80abe6894771c197;
+# A test actor that runs the functions of a test. See puppet.h.
+
+using Troupe = import "/troupe/actors/troupe.capnp";
+using Cxx = import "/capnp/c++.capnp";
+$Cxx.namespace("troupe");
+
+interface Puppet $Troupe.actor(state = "PuppetState") {
+  act @0 () -> ();
+  step @1 () -> () $Troupe.checkpointed;
+  count @2 () -> (calls :UInt64);
+  # count() returns how often all three methods have run.
+}
+struct PuppetState { calls @0 :UInt64; }
