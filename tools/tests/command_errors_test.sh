@@ -92,7 +92,7 @@ refused 2 "bytes in base64, got 5 characters that are not such a key (setting go
 refused 1 "create data directory no/such: No such file or directory (setting data-dir)" \
   "$program" --name one --data-dir no/such
 refused 1 "listen on 192.0.2.1:7100: " "$program" --listen 192.0.2.1:7100 --insecure
-printf x | dd of=data/identity bs=1 seek=40 conv=notrunc status=none
+printf damaged | dd of=data/identity bs=1 seek=40 conv=notrunc status=none
 refused 1 ": the checksum does not match the contents" \
   "$program" --name one --listen 127.0.0.1:0 --data-dir data
 echo short >data/identity
