@@ -216,13 +216,16 @@ TEST(PlanMoves, WaitForFullReplicationButNotForADrain) {
   EXPECT_THAT(PlanMoves(state, 100, /*leaver=*/2), IsEmpty());
 }
 
-TEST(PlanMoves, GiveNoPrimaryToANodeWithABlockedWorker) {
+TEST(PlanMoves, AvoidANodeWithABlockedWorkerUnlessADrainNeedsIt) {
   ClusterState state = MakeCluster(3, 30);
   for (ShardEntry& shard : state.shards) shard.primary = 1;
   state.bugs.emplace_back().boot = 2;
   const std::vector<WantedMove> moves = PlanMoves(state, 100);
   EXPECT_EQ(std::ranges::count(moves, 2u, &WantedMove::to), 0);
   EXPECT_EQ(moves.size(), 15u);
+  state.bugs.emplace_back().boot = 3;
+  EXPECT_THAT(PlanMoves(state, 100), IsEmpty());
+  EXPECT_EQ(PlanMoves(state, 100, /*leaver=*/1).size(), 30u);
 }
 
 }  // namespace
