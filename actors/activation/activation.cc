@@ -229,7 +229,7 @@ void Activation::KeepLooking() {
 bool Activation::HasWork() const {
   if (parts_ != nullptr && parts_->has_urgent()) return true;
   if (tentative()) return NextEntry().has_value();
-  return resumer_.has_turns() || object_.restart_due || resumer_.due() ||
+  return resumer_.has_turns() || object_.restarts_due > 0 || resumer_.due() ||
          (NextEntry().has_value() && !Leaving());
 }
 
@@ -300,7 +300,7 @@ bool Activation::RunTurns() {
       if (!Ready()) return false;
       continue;
     }
-    object_.restart_due = false;
+    object_.restarts_due = 0;
     if (kept_.begins_anew && !CutTurnIsNext(kept_, mailbox_)) StopWaitingForCutTurn(self_, kept_);
     const bool anew = kept_.begins_anew;
     if (!anew && !tentative() && resumer_.due()) {

@@ -9,8 +9,9 @@ namespace troupe {
 bool Activation::IsFree() const {
   return pace_ == Pace::kFree && turn_ == nullptr && mailbox_.empty() && !tentative() &&
          object_.ready && !self_.stopped && !leaving() && self_.supervisor == nullptr &&
-         !resumer_.has_turns() && !resumer_.due() && !kept_.begins_anew && !object_.restart_due &&
-         !parts_wait() && !unfit() && !self_.worker.quarantine().Concerns(self_.id);
+         !resumer_.has_turns() && !resumer_.due() && !kept_.begins_anew &&
+         object_.restarts_due == 0 && !parts_wait() && !unfit() &&
+         !self_.worker.quarantine().Concerns(self_.id);
 }
 
 bool Activation::MayRunAtOnce(absl::Time now, bool read_only) {

@@ -128,7 +128,7 @@ bool Activation::busy() const {
 }
 
 void Activation::RetireIfIdle(absl::Time now, Timers timers) {
-  const bool wakes = timers_.KeepActive() || object_.restart_due ||
+  const bool wakes = timers_.KeepActive() || object_.restarts_due > 0 ||
                      (self_.supervisor && !self_.supervisor->Forgettable(now));
   const bool held = HasUnfinishedWork() || tentative() || (wakes && timers == Timers::kMayKeepIt);
   if (held || !idle() || leaving()) return;

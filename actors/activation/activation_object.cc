@@ -26,6 +26,7 @@ bool Activation::Ready() {
 }
 
 void Activation::BeginObject() {
+  if (object_.restarts_due > 0) --object_.restarts_due;
   uint32_t version = 0;
   auto failure = object_.Make(context_, origins_.OfTurns(), version);
   KJ_IF_MAYBE (e, failure) {
@@ -46,7 +47,8 @@ void Activation::BeginObject() {
 
 void Activation::DropObject() {
   // The timers end with the object, so the next one's OnActivate() must soon start them again.
-  object_.restart_due |= object_.ready && self_.type.activates && !retirement_.deactivated;
+  if (object_.ready && self_.type.activates && !retirement_.deactivated)
+    object_.restarts_due = uint64_t{1} + self_.type.options.supervision.failures_max;
   object_.ready = false;
   timers_.CancelAll();
   object_.Drop(resumer_.Drop());
@@ -85,7 +87,7 @@ void Activation::OnFailedCall(const kj::Exception& failure) {
   if (directive == Directive::kEscalate) {
     RefuseWaiting(failures_.Note(failure, "a call"));
   } else {
-    object_.restart_due = false;
+    object_.restarts_due = 0;
     RefuseWaiting(Overloaded(absl::StrCat(
         "actor ", self_.Name(), " was stopped by the failure of a call: ", Words(failure))));
     TellOfEnd(ActorEnd::kStopped, failure);
@@ -116,7 +118,7 @@ void Activation::OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, Ta
   const bool stops = directive == Supervision::Directive::kStop;
   auto refusal = failures_.Note(failure, what);
   if (kind == TurnKind::kActivate || stops || self_.suspended()) {
-    object_.restart_due &= !stops;
+    if (stops) object_.restarts_due = 0;
     RefuseWaiting(refusal);
     if (stops) TellOfEnd(ActorEnd::kStopped, failure);
   }

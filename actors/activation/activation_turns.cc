@@ -284,7 +284,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
     if (turn_->erases) {
       unsaved = kj::runCatchingExceptions([this] { kept_.Erase(); });
       DropObject();
-      object_.restart_due &= unsaved != nullptr;
+      if (unsaved == nullptr) object_.restarts_due = 0;
     } else if (!turn_->checkpointed || !object_.SaveLater()) {
       unsaved = SaveTurn();
     }

@@ -25,8 +25,8 @@ class ActorObject {
 
   // Returns null if no object exists.
   ActorBase* get() const { return const_cast<ActorBase*>(actor_.get()); }
-  bool ready = false;        // OnActivate() has ended, so other turns may run.
-  bool restart_due = false;  // Create a new object soon, even if no call comes.
+  bool ready = false;         // OnActivate() has ended, so other turns may run.
+  uint64_t restarts_due = 0;  // How often to try to create a new object, even if no call comes.
 
   // Creates the object and loads its state. Sets `state_version` to the version of the stored
   // state. If a newer program has saved that state, creates no object: see IsNewer().

@@ -121,6 +121,9 @@ void TurnContext::Deactivate() {
 void TurnContext::Erase() {
   kept_.RequireTurn("Erase()");
   kept_.RequireFinal("Erase()");
+  const bool has_rows = kept_.agenda != nullptr && *kept_.agenda != Agenda();
+  const bool stored = !kept_.state->empty() || has_rows || kept_.resume;
+  if (kept_.turn->kind == TurnKind::kActivate && !stored) return;  // Else no call would ever run.
   // A $reentrant call that runs within another turn must not erase the actor, because a failover
   // could undo this. The outer turn would then run again, but the $reentrant call would not come
   // again, because its caller already has the answer.

@@ -19,26 +19,35 @@ class DroppedObjectTest : public ClusterFixture {
     cluster_->Run(absl::Seconds(2));
   }
   static void Throw(ActorContext&) { KJ_FAIL_REQUIRE("told to fail"); }
-  void OnNextActivation(PuppetStrings::Code code) {
-    strings_.on_activate = [code](ActorContext& actor) mutable {
-      if (code) std::exchange(code, nullptr)(actor);
-    };
-  }
 
   PuppetStrings strings_;
 };
 
 TEST_P(DroppedObjectTest, AnActorMayEraseItselfInOnActivate) {
   Act(&ActorContext::Deactivate);
-  OnNextActivation(&ActorContext::Erase);
+  strings_.on_activate = &ActorContext::Erase;
   EXPECT_EQ(cluster_->Await(At().Count()), 1u);
 }
 
 TEST_P(DroppedObjectTest, ARestartThatFailsIsTriedAgainWithoutACall) {
   cluster_->Await(At().Count());
-  OnNextActivation(Throw);
+  strings_.on_activate = [first = true](ActorContext& actor) mutable {
+    if (std::exchange(first, false)) Throw(actor);
+  };
   Act(Throw);
   EXPECT_EQ(strings_.activations, 2);
+}
+
+TEST_P(DroppedObjectTest, ARestartIsNotTriedForEverWithoutACall) {
+  cluster_->Await(At().Count());
+  uint32_t attempts = 0;
+  strings_.on_activate = [&attempts](ActorContext& actor) {
+    ++attempts;
+    Throw(actor);
+  };
+  Act(Throw);
+  cluster_->Run(Supervision().suspended_for + absl::Minutes(1));
+  EXPECT_EQ(attempts, Supervision().failures_max + 1);
 }
 
 TEST_P(DroppedObjectTest, ACallAfterCancelResumeDoesNotAnswerThatOfTheNextRequest) {
