@@ -304,7 +304,7 @@ bool Activation::RunTurns() {
     if (kept_.begins_anew && !CutTurnIsNext(kept_, mailbox_)) StopWaitingForCutTurn(self_, kept_);
     const bool anew = kept_.begins_anew;
     if (!anew && !tentative() && resumer_.due()) {
-      resumer_.StartDue();
+      resumer_.Start();
     } else if (!anew && !tentative() && resumer_.has_turns()) {
       RunInternalTurn();
     } else if (auto next = NextEntry()) {

@@ -42,12 +42,14 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
     if (kept.turn->tentative) return self.parts->holder()->ForbidCall(target);
     header.chain = kept.Frame().chain;
     const bool read = self.shard.IsReadOnly(header);
-    const bool query = (read || IsPoolKey(target.key)) && !options.id && calls_->KeepsQueries();
+    const bool keeps_queries = !options.id && calls_->KeepsQueries();
+    const bool query = (read || IsPoolKey(target.key)) && keeps_queries;
     if (read) calls_->TryLocal(header);
     const bool traceless = header.local_epoch != 0 && !query;
     const Id128 step = traceless ? Id128{self.shard.next_turn++, 0}
                                  : calls_->TakeStep(target, interface_id, method_id, options);
     Ask ask = calls_->AskOf(std::move(header), std::move(params), deadline, step, options);
+    ask.may_be_query = keeps_queries && interface_id != kActivationInterface;
     auto send = [&] { return calls_->Send(std::move(ask), options); };
     if (!query) return send();
     return calls_->Query(

@@ -33,6 +33,7 @@ void ResumeRunner::Begin() {
 }
 
 void ResumeRunner::Start() {
+  due_ = false;
   // A tentative request counts only when the end of the savepoint is replicated. Begin() waits for
   // that.
   const bool tentative = kept_.savepoint != nullptr && !kept_.savepoint->resume;
@@ -51,11 +52,6 @@ void ResumeRunner::Start() {
   auto run = RunAs(self_.CodeFor(place::kResume), [this, object] { return object->Resume(*this); });
   running_ = self_.WhenOver(kj::mv(run), [this](kj::Maybe<kj::Exception> e) { End(kj::mv(e)); });
   if (has_turns()) self_.turns.RunReady();
-}
-
-void ResumeRunner::StartDue() {
-  due_ = false;
-  Start();
 }
 
 void ResumeRunner::End(kj::Maybe<kj::Exception> failure) {
@@ -88,12 +84,8 @@ kj::Promise<void> ResumeRunner::Drop() {
 void ResumeRunner::BeginAnew() {
   DestroyLater(self_.tasks, Drop());
   kept_.EndResumeIfDone();  // It may have made calls after CancelResume().
-  if (!kept_.resume) {
-    pause_ = absl::ZeroDuration();
-    return;
-  }
-  pause_ = kResumeAgain.Next(pause_);
-  Begin();
+  pause_ = kept_.resume ? kResumeAgain.Next(pause_) : absl::ZeroDuration();
+  Schedule();
 }
 
 ResumeRunner::InternalTurn ResumeRunner::TakeTurn() {

@@ -42,9 +42,9 @@ class ResumeRunner final : private ResumeContext {
 
   // ---- Called by RunReady(), between turns
   // True if Resume() waits for the actor's object, or for the end of a savepoint. After
-  // that, StartDue() starts Resume().
+  // that, Start() starts Resume().
   bool due() const { return due_; }
-  void StartDue();
+  void Start();
   // Work that Resume() wants to run as a turn (see ResumeContext::InTurn()).
   struct InternalTurn {
     kj::Function<void()> work;
@@ -64,7 +64,6 @@ class ResumeRunner final : private ResumeContext {
 
  private:
   void Begin();
-  void Start();
   void End(kj::Maybe<kj::Exception> failure);
   kj::Promise<void> TurnOver();
 

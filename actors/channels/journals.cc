@@ -201,6 +201,7 @@ bool Journals::Repeat(Step& step, Wait& wait) {
     return absl::StrCat("method ", ask.header.method_id, " on ", NameOf(ask.header.actor, &map));
   };
   if (note.checksum != ask.checksum) {
+    if (note.query) return false;
     note.undone = true;  // Or every attempt would fail.
     wait.fulfiller->reject(RetryMismatch(call()));
   } else if (cut && note.timed_out != 0) {
@@ -249,6 +250,7 @@ void Journals::Begin(Wait&& wait) {
   const Id128 letter = owner_.PostTo(wait.to, MakeAsk(ask.header, ask.params, note), ask.deadline);
   if (run != nullptr) {
     Step& step = StepOf(*run, std::move(name));
+    Drop(run->second, step);
     step.note = {.run = note.run,
                  .step = note.step,
                  .ask = letter,

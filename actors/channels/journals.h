@@ -29,6 +29,7 @@ struct Ask {
   Id128 step = {};                          // Names the call within its run, with the callee.
   uint64_t checksum = 0;                    // Of the method and the arguments.
   bool has_begun = false;                   // As a direct call, so nothing may refuse it.
+  bool may_be_query = false;                // Only nodes that host a type know its reads.
 
   const ActorId& caller() const { return std::get<ActorCall>(header.id).caller; }
 };
@@ -127,6 +128,7 @@ class Journals {
     absl::Time expires = absl::InfiniteFuture();  // Unless the run goes on.
 
     bool HasRoomFor(const Payload& results) const;
+    bool HasRoomForQuery(const Payload& outcome) const;
   };
   using Runs = RecycledMap<Name, Run, ByName>;
   using Fulfiller = kj::Own<kj::PromiseFulfiller<Payload>>;

@@ -9,6 +9,10 @@ bool Journals::Run::HasRoomFor(const Payload& results) const {
          bytes + results.size_bytes() <= kJournalBytesMax;
 }
 
+bool Journals::Run::HasRoomForQuery(const Payload& outcome) const {
+  return steps.size() < kQueriesMax && bytes + outcome.size_bytes() <= kQueryBytesMax;
+}
+
 Journals::Step& Journals::Record(Runs::value_type& named, const StepKey& key, Ending outcome,
                                  Payload params) {
   Run& run = named.second;
@@ -36,9 +40,7 @@ void Journals::NoteQuery(const ActorId& actor, const StepKey& key, const CallOut
                          Came came) {
   auto& run = *runs_.try_emplace({key.run, actor}).first;
   Payload params = EncodeOutcome(outcome);
-  if (run.second.steps.size() >= kQueriesMax ||
-      run.second.bytes + params.size_bytes() > kQueryBytesMax || log_.mutations().query_forgotten)
-    return;
+  if (!run.second.HasRoomForQuery(params) || log_.mutations().query_forgotten) return;
   const bool failed = !std::holds_alternative<Payload>(outcome);
   // A received payload would keep the whole buffer of its connection.
   Step& step =
@@ -70,12 +72,14 @@ void Journals::Hear(ActorView caller, ActorView callee, const StepNote& answer, 
   const auto [run, step] = Find(caller, answer.run, answer.step, callee);
   if (step != nullptr && step->note.ask == answer.ask) {
     const bool fits = answer.outcome != Ending::kResults || run->HasRoomFor(params);
-    const auto wait = IsFinal(answer) ? waits_.end() : waits_.find(answer.ask);
+    const auto wait = IsFinal(answer) && !answer.undone ? waits_.end() : waits_.find(answer.ask);
     // After a failover, a method must hear the same refusal. Resume() tries again by itself.
     const bool refused = !IsFinal(answer) &&
                          (step->cut || (wait != waits_.end() && !wait->second.may_ask_again)) &&
                          answer.run != kRunOfResume && !answer.interrupted;
     StepNote& note = step->note;
+    note.query = IsFinal(answer) && wait != waits_.end() && wait->second.ask.may_be_query &&
+                 run->HasRoomForQuery(params);
     note.outcome = refused ? Ending::kError : fits ? answer.outcome : Ending::kGone;
     note.interrupted = answer.interrupted;
     note.undone |= note.outcome == Ending::kError && !answer.interrupted;
@@ -84,7 +88,7 @@ void Journals::Hear(ActorView caller, ActorView callee, const StepNote& answer, 
     NoteChange(*step);
     if (answer.undone && !refused && !answer.interrupted) {
       note.undone = true;
-      if (note.timed_out == 0) {
+      if (note.timed_out == 0 && !note.query) {
         Drop(*run, *step);
         run->steps.erase({answer.step, ActorId(callee)});
       }

@@ -39,9 +39,10 @@ struct StepNote {
   Id128 ask = {};  // Letter::id() of the call.
   Ending outcome = Ending::kOpen;
   uint8_t interrupted = false;  // The called method has saved changes by Persisted().
-  uint16_t undone = false;      // It has no effect, so a further attempt of the run makes it anew.
+  uint8_t undone = false;       // It has no effect, so a further attempt of the run makes it anew.
   // Only a step has the rest.
-  uint32_t heard = 0;  // Rises with each outcome that the run gets. 0 for one that came at once.
+  uint8_t query = false;  // Its answer has shown that it may be made again, as a read may (C14).
+  uint32_t heard = 0;     // Rises with each outcome that the run gets. 0 for one that came at once.
   uint64_t checksum = 0;
   uint64_t lineage = 0;
   uint32_t timed_out = 0;  // Like `heard`, if the run has stopped waiting before the outcome came.

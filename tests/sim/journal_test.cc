@@ -1,6 +1,7 @@
 // Tests of the calls for which methods wait, and of their journals (docs/channels.md C9 to C14).
 #include "mutating.h"
 #include "neighbor_fixture.h"
+#include "puppet.troupe.h"
 #include "seeds.h"
 
 namespace troupe {
@@ -58,6 +59,36 @@ TEST_P(JournalTest, ARepeatedMethodReadsWhatItReadBefore) {
       EXPECT_EQ(Logged(Letter::Kind::kStep), 0u);
     }
   }
+}
+
+// Takes the seat if it is free, and fails otherwise.
+class GuestActor final : public Puppet::Actor {
+  Task<void> Act() override {
+    auto seat = context().Get<Neighbor>("seat");
+    auto with_other_arguments = seat.Look(absl::FormatTime(context().WallNow()));
+    co_await with_other_arguments;
+    const uint64_t taken = co_await seat.Look("");
+    if (taken > 0) co_await Fail("the seat is taken");
+    co_await seat.Add(1);
+    co_await context().Sleep(absl::Seconds(1));
+  }
+  Task<void> Step() override { co_return; }
+  Task<uint64_t> Count() override { co_return 0; }
+  void Save(PuppetState::Builder) const override {}
+  void Load(PuppetState::Reader) override {}
+};
+
+TEST_P(JournalTest, ARepeatedMethodReadsTheSameFromATypeThatItsNodeDoesNotHost) {
+  registry_.Host<GuestActor>({.role = "guests"});
+  auto options = Options();
+  options.roles = {{"a", {"default"}}, {"b", {"guests"}}, {"c", {"guests"}}};
+  Start({"a", "b", "c"}, options);
+  auto guest = client_->Get<Puppet>("guest");
+  auto taking = Begin(guest.Act());
+  cluster_->Run(absl::Milliseconds(500));
+  cluster_->Kill(cluster_->PrimaryOf(guest.id()));
+  EXPECT_EQ(ErrorOf(kj::mv(taking)), "no error");
+  EXPECT_EQ(ValueOf("seat"), 1u);
 }
 
 TEST_P(JournalTest, WhatAMethodHasReadIsSafeBeforeItLeavesTheCluster) {
