@@ -2,6 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <cmath>
 #include <cstdio>
 
 #include "capnp/rpc-twoparty.h"
@@ -33,24 +35,29 @@ class RealStreamTest : public ::testing::Test {
 };
 
 TEST_F(RealStreamTest, SeveralAtATimeAreFasterThanOneByOne) {
-  constexpr uint64_t kChunks = 4000;
+  constexpr uint64_t kRounds = 10, kChunks = 400;
+  uint64_t first = 0;
   const std::string chunk(1024, 'x');
   auto one_by_one = [&]() -> Task<void> {
     const auto file = File("one by one");
-    for (uint64_t i = 0; i < kChunks; ++i) co_await file.Write(i, chunk);
+    for (uint64_t i = 0; i < kChunks; ++i) co_await file.Write(first + i, chunk);
   };
   auto streamed = [&]() -> Task<void> {
     Upload::Writer out(File("streamed"));
-    for (uint64_t i = 0; i < kChunks; ++i) co_await out.Write(i, chunk);
+    for (uint64_t i = 0; i < kChunks; ++i) co_await out.Write(first + i, chunk);
     co_await out.Done();
   };
   node_.Await(File("streamed").Look());
-  const double slow = Seconds(one_by_one());
-  const double fast = Seconds(streamed());
+  // The best of alternating rounds counts, because other processes can hold up any single one.
+  double slow = INFINITY, fast = INFINITY;
+  for (; first < kRounds * kChunks; first += kChunks) {
+    slow = std::min(slow, Seconds(one_by_one()));
+    fast = std::min(fast, Seconds(streamed()));
+  }
   std::printf("chunks of 1 KiB: one by one %.0f/s, streamed %.0f/s: %.1f times\n", kChunks / slow,
               kChunks / fast, slow / fast);
-  EXPECT_EQ(node_.Await(File("one by one").Look()).chunks, kChunks);
-  EXPECT_EQ(node_.Await(File("streamed").Look()).chunks, kChunks);
+  EXPECT_EQ(node_.Await(File("one by one").Look()).chunks, kRounds * kChunks);
+  EXPECT_EQ(node_.Await(File("streamed").Look()).chunks, kRounds * kChunks);
   EXPECT_GT(slow / fast, 1.2);
 }
 
