@@ -36,28 +36,27 @@ class RealStreamTest : public ::testing::Test {
 
 TEST_F(RealStreamTest, SeveralAtATimeAreFasterThanOneByOne) {
   constexpr uint64_t kRounds = 10, kChunks = 400;
-  uint64_t first = 0;
   const std::string chunk(1024, 'x');
-  auto one_by_one = [&]() -> Task<void> {
-    const auto file = File("one by one");
-    for (uint64_t i = 0; i < kChunks; ++i) co_await file.Write(first + i, chunk);
+  auto one_by_one = [&](std::string name) -> Task<void> {
+    const auto file = File(name);
+    for (uint64_t i = 0; i < kChunks; ++i) co_await file.Write(i, chunk);
   };
-  auto streamed = [&]() -> Task<void> {
-    Upload::Writer out(File("streamed"));
-    for (uint64_t i = 0; i < kChunks; ++i) co_await out.Write(first + i, chunk);
+  auto streamed = [&](std::string name) -> Task<void> {
+    Upload::Writer out(File(name));
+    for (uint64_t i = 0; i < kChunks; ++i) co_await out.Write(i, chunk);
     co_await out.Done();
   };
-  node_.Await(File("streamed").Look());
+  node_.Await(File("any").Look());  // Starts the node.
   // The best of alternating rounds counts, because other processes can hold up any single one.
   double slow = INFINITY, fast = INFINITY;
-  for (; first < kRounds * kChunks; first += kChunks) {
-    slow = std::min(slow, Seconds(one_by_one()));
-    fast = std::min(fast, Seconds(streamed()));
+  for (uint64_t round = 0; round < kRounds; ++round) {
+    slow = std::min(slow, Seconds(one_by_one("one by one " + std::to_string(round))));
+    fast = std::min(fast, Seconds(streamed("streamed " + std::to_string(round))));
   }
   std::printf("chunks of 1 KiB: one by one %.0f/s, streamed %.0f/s: %.1f times\n", kChunks / slow,
               kChunks / fast, slow / fast);
-  EXPECT_EQ(node_.Await(File("one by one").Look()).chunks, kRounds * kChunks);
-  EXPECT_EQ(node_.Await(File("streamed").Look()).chunks, kRounds * kChunks);
+  EXPECT_EQ(node_.Await(File("one by one 0").Look()).chunks, kChunks);
+  EXPECT_EQ(node_.Await(File("streamed 0").Look()).chunks, kChunks);
   EXPECT_GT(slow / fast, 1.2);
 }
 
