@@ -50,13 +50,14 @@ TEST_F(RealStreamTest, SeveralAtATimeAreFasterThanOneByOne) {
   // The best of alternating rounds counts, because other processes can hold up any single one.
   double slow = INFINITY, fast = INFINITY;
   for (uint64_t round = 0; round < kRounds; ++round) {
-    slow = std::min(slow, Seconds(one_by_one("one by one " + std::to_string(round))));
-    fast = std::min(fast, Seconds(streamed("streamed " + std::to_string(round))));
+    const std::string number = std::to_string(round);
+    slow = std::min(slow, Seconds(one_by_one("one by one " + number)));
+    fast = std::min(fast, Seconds(streamed("streamed " + number)));
+    EXPECT_EQ(node_.Await(File("one by one " + number).Look()).chunks, kChunks);
+    EXPECT_EQ(node_.Await(File("streamed " + number).Look()).chunks, kChunks);
   }
   std::printf("chunks of 1 KiB: one by one %.0f/s, streamed %.0f/s: %.1f times\n", kChunks / slow,
               kChunks / fast, slow / fast);
-  EXPECT_EQ(node_.Await(File("one by one 0").Look()).chunks, kChunks);
-  EXPECT_EQ(node_.Await(File("streamed 0").Look()).chunks, kChunks);
   EXPECT_GT(slow / fast, 1.2);
 }
 
