@@ -156,7 +156,8 @@ class ActorContext {
   // the result, as it waits for the answer to a call. `work` must take its data by value, and must
   // not use the actor object or refs, because `work` runs on another thread and may outlive the
   // object. Rejects with what `work` throws, or with OVERLOADED if too much work waits on this node
-  // (runtime/work_pool.h). If the method runs again, `work` runs again, too.
+  // (runtime/work_pool.h). If the method runs again, `work` runs again, too. While Resume() runs,
+  // `work` begins only once the actor's changes are replicated.
   template <typename Work>
   NamedTask<std::invoke_result_t<Work&>> Offload(Work work) {
     using Result = std::invoke_result_t<Work&>;
