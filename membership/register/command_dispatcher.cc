@@ -23,7 +23,7 @@ bool CommandDispatcher::HasNext(const Waiting& waiting) const {
 
 // Adds the command to the message for the next voter in turn.
 void CommandDispatcher::Ask(absl::Time now, uint64_t id, Waiting& waiting, Effects& out) {
-  waiting.retry_at = now + Retry();
+  waiting.retry_at = now + std::clamp(2 * round_trip_, options_.retry_min, options_.retry_max);
   if (order_.empty()) return;
   waiting.last = order_[waiting.asked++ % order_.size()];
   auto at = std::ranges::find(out.send, waiting.last, &Send::to);

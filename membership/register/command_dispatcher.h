@@ -17,9 +17,10 @@
 namespace troupe {
 
 struct DispatcherOptions {
-  // How long to wait for an answer before the next voter is asked, too. The actual wait is at least
-  // two round trips.
+  // The next voter is asked, too, after two round trips, but within these limits. A round trip is
+  // measured only once for each link, perhaps while the network was slow.
   absl::Duration retry_min = absl::Milliseconds(100);
+  absl::Duration retry_max = absl::Milliseconds(500);
   // How many commands may wait for answers. Further commands get ResourceExhausted.
   size_t outstanding_max = 4096;
 };
@@ -66,7 +67,6 @@ class CommandDispatcher {
     std::string refusal;  // Why the last voter that answered could not carry out the command.
   };
 
-  absl::Duration Retry() const { return std::max(options_.retry_min, 2 * round_trip_); }
   bool HasNext(const Waiting& waiting) const;
   void Ask(absl::Time now, uint64_t id, Waiting& waiting, Effects& out);
 

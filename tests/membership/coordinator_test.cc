@@ -394,6 +394,17 @@ TEST(CommandDispatcher, AsksTheNextVoterWhenOneIsSilent) {
   EXPECT_THAT(dispatcher.OnAnswers(kNow, {&answer, 1}).done, IsEmpty());
 }
 
+TEST(CommandDispatcher, WaitsTwoRoundTripsButNoMoreThanHalfASecond) {
+  for (const auto& [round_trip_ms, wait_ms] : {std::pair(150, 300), std::pair(1500, 500)}) {
+    CommandDispatcher dispatcher;
+    dispatcher.OnOrder(kNow, kOrder);
+    dispatcher.OnRoundTrip(absl::Milliseconds(round_trip_ms));
+    uint64_t id = 0;
+    dispatcher.Submit(kNow, kNow + absl::Seconds(10), Rejoin("d", 40, 0), id);
+    EXPECT_EQ(dispatcher.wake() - kNow, absl::Milliseconds(wait_ms));
+  }
+}
+
 TEST(CommandDispatcher, GoesOnAtOnceWhenAVoterCannotOrIsLost) {
   CommandDispatcher dispatcher;
   dispatcher.OnOrder(kNow, kOrder);
