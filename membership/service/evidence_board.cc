@@ -47,12 +47,12 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
   if (FindLiving(map, report.subject, report.boot) == nullptr) return;
   const NodeEntry* observer = map.FindNode(report.observer);
   if (observer == nullptr || report.observer == report.subject) return;
-  // An observer that is fenced (excluded from the cluster) may itself be cut off. So its reports do
-  // not count, except for proof of death, and between the last two nodes: nobody else can say which
-  // of them is at fault, and it cannot come back before it reaches both.
+  // A fenced observer may itself be cut off. So only its proof of death counts, the subject's own
+  // words, and its report about the last two nodes: nobody else can say which is at fault.
+  const bool sure = report.kind == Sighting::kExited || report.kind == Sighting::kStranded;
   const bool breaks_tie =
       report.kind == Sighting::kUnlinked && std::ranges::count_if(map.nodes, Lives) == 2;
-  if (!Lives(*observer) && report.kind != Sighting::kExited && !breaks_tie) return;
+  if (!Lives(*observer) && !sure && !breaks_tie) return;
   Subject& subject = subjects_[report.subject];
   if (subject.boot != report.boot) {
     subject = Subject{};

@@ -102,6 +102,14 @@ TEST_F(EvidenceBoardTest, AStrandedNodeGetsAsMuchTimeAsTheVotersNeedAtPresent) {
   EXPECT_EQ(board.Judge(now_, map_, "e", Sign()), Verdict::kShown);
 }
 
+TEST_F(EvidenceBoardTest, AFencedVoterRemembersThatAnotherNodeIsStranded) {
+  EntryOf("a").state = NodeState::kFenced;
+  Say("a", "e", Sighting::kStranded);
+  EntryOf("a").state = NodeState::kUp;
+  now_ += EvidenceOptions().stranded;
+  EXPECT_EQ(Judge("e"), Verdict::kShown);
+}
+
 TEST_F(EvidenceBoardTest, AnEarlierCutDoesNotForgetAStrandedNode) {
   Say("a", "e", Sighting::kStranded);
   Say("a", "d", Sighting::kLost);
