@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "troupe/membership/map/apply_change.h"
+#include "troupe/membership/map/placement.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
 
@@ -32,11 +34,8 @@ void Comeback::taskFailed(kj::Exception&& exception) {
 }
 
 const NodeEntry* Comeback::Fenced() const {
-  if (self_.boot == 0 || maps_.map() == nullptr) return nullptr;
-  const NodeEntry* entry = maps_.map()->FindNode(self_.name());
-  const bool fenced =
-      entry != nullptr && entry->boot == self_.boot && entry->state == NodeState::kFenced;
-  return fenced ? entry : nullptr;
+  const NodeEntry* entry = maps_.map() == nullptr ? nullptr : maps_.map()->FindBoot(self_.boot);
+  return entry != nullptr && entry->state == NodeState::kFenced ? entry : nullptr;
 }
 
 void Comeback::OnNewMap() {
@@ -73,24 +72,23 @@ bool Comeback::IsMissed() const {
 void Comeback::Tick() {
   if (Fenced() == nullptr) return;
   alarm_.Set(self_.Now() + kComebackTick);
-  const bool blocked = std::ranges::any_of(maps_.map()->bugs, [this](const Bug& bug) {
-    return bug.boot == self_.boot && !bug.forgiven;
-  });
+  const bool blocked = apply::IsBlocked(*maps_.map(), self_.boot);
   if (!asking_ && ((self_.Now() >= held_until_ && !blocked) || IsMissed())) Probe();
 }
 
 void Comeback::Probe() {
+  const SharedMap map = maps_.map();
+  const auto waits_for_us = [boot = self_.boot](const ShardEntry& shard) {
+    return shard.primary == 0 && (Contains(shard.isr, boot) || Contains(shard.elr, boot));
+  };
   auto round = std::make_shared<Round>();
-  std::vector<std::pair<std::string, Id128>> up;
-  for (const NodeEntry& node : maps_.map()->nodes) {
-    if (node.state == NodeState::kUp) up.emplace_back(node.name, node.nonce);
-  }
   asking_ = true;
-  round->asked = up.size();
-  if (up.empty()) return Ask();  // No other node is UP.
-  for (const auto& [name, nonce] : up) {
-    tasks_.add(links_.Probe(name, self_.options.times.answer)
-                   .then([this, round, nonce = nonce](ControlLinks::Probed probed) {
+  round->asked = CountUp(*map);
+  if (round->asked == 0 || std::ranges::any_of(map->shards, waits_for_us)) return Ask();
+  for (const NodeEntry& node : map->nodes) {
+    if (node.state != NodeState::kUp) continue;
+    tasks_.add(links_.Probe(node.name, self_.options.times.answer)
+                   .then([this, round, nonce = node.nonce](ControlLinks::Probed probed) {
                      round->both_ways += probed.nonce == nonce && probed.reaches_us ? 1 : 0;
                      ++round->answered;
                      Count(*round);

@@ -163,6 +163,30 @@ TEST_P(MembershipSim, FencedNodesComeBackIfTheyCannotDialTheOnlyOtherNode) {
       world.Until([&] { return world.StateIn("b", "b") == NodeState::kUp; }, absl::Seconds(2)));
 }
 
+TEST_P(MembershipSim, TheLastCopyOfAShardComesBackWithALinkToOneVoter) {
+  MembershipWorld world(seed());
+  const Names names = {"a", "b", "c", "d"};
+  world.AddMachines(names);
+  for (const auto& name : names) {
+    auto options = world.OptionsOf(name, names, 4);
+    if (name != "d") options.types.clear();
+    world.Start(name, options);
+  }
+  ASSERT_TRUE(world.Until([&] { return world.Formed(names); }, absl::Seconds(5)));
+  world.world().RunFor(absl::Seconds(1));
+  const auto becomes = [&](NodeState state) {
+    return world.Until([&] { return world.StateIn("d", "d") == state; }, absl::Seconds(1));
+  };
+  auto fenced = world["a"]->Submit(Fence{"d", world["d"].boot(), 0}).eagerlyEvaluate(nullptr);
+  ASSERT_TRUE(becomes(NodeState::kFenced));
+  ASSERT_EQ(world["d"].map()->shards[0].state, ShardState::kNoPrimary);
+  for (const char* other : {"b", "c"}) {
+    world.world().Refuse("d", other);
+    world.world().ResetConnections("d", other);
+  }
+  EXPECT_TRUE(becomes(NodeState::kUp)) << world.Log();
+}
+
 TEST_P(MembershipSim, ADeadVoterIsReplacedBeforeAFencedOneThatLives) {
   MembershipWorld world(seed());
   FoundThree(world);
