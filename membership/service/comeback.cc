@@ -77,15 +77,11 @@ void Comeback::Tick() {
 }
 
 void Comeback::Probe() {
-  const SharedMap map = maps_.map();
-  const auto waits_for_us = [boot = self_.boot](const ShardEntry& shard) {
-    return shard.primary == 0 && (Contains(shard.isr, boot) || Contains(shard.elr, boot));
-  };
   auto round = std::make_shared<Round>();
   asking_ = true;
-  round->asked = CountUp(*map);
-  if (round->asked == 0 || std::ranges::any_of(map->shards, waits_for_us)) return Ask();
-  for (const NodeEntry& node : map->nodes) {
+  round->asked = CountUp(*maps_.map());
+  if (round->asked == 0) return Ask();
+  for (const NodeEntry& node : maps_.map()->nodes) {
     if (node.state != NodeState::kUp) continue;
     tasks_.add(links_.Probe(node.name, self_.options.times.answer)
                    .then([this, round, nonce = node.nonce](ControlLinks::Probed probed) {
@@ -100,7 +96,13 @@ void Comeback::Count(Round& round) {
   if (round.decided) return;
   // Right after the fence, the other nodes may still be making up for the copies of this node.
   const bool urgent = IsMissed() && self_.Now() >= fenced_at_ + self_.options.times.resign;
-  const size_t needed = !urgent ? round.asked : round.asked == 1 ? 0 : (round.asked + 1) / 2;
+  const auto waits = [boot = self_.boot](const ShardEntry& shard) {
+    return shard.primary == 0 && (Contains(shard.isr, boot) || Contains(shard.elr, boot));
+  };
+  const bool awaited =
+      self_.Now() >= held_until_ && std::ranges::any_of(maps_.map()->shards, waits);
+  const size_t fewest = awaited || round.asked == 1 ? 0 : (round.asked + 1) / 2;
+  const size_t needed = urgent ? fewest : round.asked;
   round.decided = round.both_ways >= needed || round.answered == round.asked;
   if (round.both_ways >= needed) return Ask();
   if (round.decided) asking_ = false;

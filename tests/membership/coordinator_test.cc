@@ -394,8 +394,8 @@ TEST(CommandDispatcher, AsksTheNextVoterWhenOneIsSilent) {
   EXPECT_THAT(dispatcher.OnAnswers(kNow, {&answer, 1}).done, IsEmpty());
 }
 
-TEST(CommandDispatcher, WaitsTwoRoundTripsButNoMoreThanHalfASecond) {
-  for (const auto& [round_trip_ms, wait_ms] : {std::pair(150, 300), std::pair(1500, 500)}) {
+TEST(CommandDispatcher, WaitsTwoRoundTripsButNoMoreThan250Ms) {
+  for (const auto& [round_trip_ms, wait_ms] : {std::pair(80, 160), std::pair(1500, 250)}) {
     CommandDispatcher dispatcher;
     dispatcher.OnOrder(kNow, kOrder);
     dispatcher.OnRoundTrip(absl::Milliseconds(round_trip_ms));

@@ -184,6 +184,8 @@ TEST_P(MembershipSim, TheLastCopyOfAShardComesBackWithALinkToOneVoter) {
     world.world().Refuse("d", other);
     world.world().ResetConnections("d", other);
   }
+  world.world().RunFor(absl::Milliseconds(800));
+  EXPECT_EQ(world.StateIn("d", "d"), NodeState::kFenced) << "copies with better links come first";
   EXPECT_TRUE(becomes(NodeState::kUp)) << world.Log();
 }
 
