@@ -222,8 +222,16 @@ void Write(int to, const std::string& text) {
   }
 }
 
+// Returns the seed that the same job runs next. Jobs take seeds in pairs, because storms alternate
+// with directed trials, which are much shorter.
+uint64_t SeedAfter(const Arguments& arguments, uint64_t seed) {
+  const bool ends_pair = (seed - arguments.first) % 2 == 1;
+  const size_t other_jobs = std::max<size_t>(arguments.jobs, 1) - 1;
+  return seed + 1 + (ends_pair ? 2 * other_jobs : 0);
+}
+
 void RunSeeds(const Arguments& arguments, uint64_t first, int to) {
-  for (uint64_t seed = first; seed <= arguments.last; seed += std::max<size_t>(arguments.jobs, 1)) {
+  for (uint64_t seed = first; seed <= arguments.last; seed = SeedAfter(arguments, seed)) {
     alarm(kWallLimitSeconds);
     const auto result = RunSeed(OptionsOf(arguments, seed));
     if (!result.problems.empty()) std::cerr << Report(arguments, result) << std::flush;
@@ -250,7 +258,7 @@ void TakeLines(const Arguments& arguments, Job& job, Totals& totals) {
   for (size_t end; (end = job.unread.find('\n')) != std::string::npos;) {
     Count(job.unread.substr(0, end), totals);
     job.unread.erase(0, end + 1);
-    job.next += arguments.jobs;
+    job.next = SeedAfter(arguments, job.next);
   }
 }
 
@@ -269,14 +277,14 @@ void Ended(const Arguments& arguments, Job& job, Totals& totals) {
           : absl::StrCat("the process died, wait status ", status));
   std::cerr << Report(arguments, result) << std::flush;
   Count(Line(result).substr(0, Line(result).size() - 1), totals);
-  job.next += arguments.jobs;
+  job.next = SeedAfter(arguments, job.next);
   if (job.next <= arguments.last) Spawn(arguments, job);
 }
 
 void RunJobs(const Arguments& arguments, Totals& totals) {
   std::vector<Job> jobs(arguments.jobs);
   for (size_t i = 0; i < jobs.size(); ++i) {
-    jobs[i].next = arguments.first + i;
+    jobs[i].next = arguments.first + 2 * i;
     if (jobs[i].next <= arguments.last) Spawn(arguments, jobs[i]);
   }
   for (;;) {
