@@ -90,8 +90,8 @@ class ActorContext {
 
   // Returns a key for another actor, made from this actor's key and `name`. An actor with the
   // returned key is always on the same node and event loop as this actor, also after failovers and
-  // moves. The types of the two actors must have the same role, and must be both durable or both in
-  // memory. See KeyBeside() in actor_id.h.
+  // moves. The types of the two actors must have the same role, and be kept in the same way,
+  // such as durable. See KeyBeside() in actor_id.h.
   virtual std::string KeyBeside(std::string_view name) const = 0;
 
   // Returns an object for one-way calls: nobody waits for their answers, and errors of the callee

@@ -76,9 +76,10 @@ struct ActorTypeOptions {
   // calls to the actor. Otherwise the node would drop the fields that it does not know when it
   // saves the state.
   uint32_t state_version = 0;
-  // Keeps the state on disk, as $Troupe.durable does. For types whose schema is not yours, such as
-  // topics. Must be the same on all nodes.
+  // These two do what $Troupe.durable and $Troupe.memoryOnly do, for types whose schema is not
+  // yours, such as topics. A durable type does not start empty, whatever its schema says.
   bool durable = false;
+  bool memory_only = false;
   // How long after its answer a call with the same Idempotency-Key, or CallOptions::id of a client,
   // gets that answer instead of running. A key takes about 1 kB of the cluster's memory.
   absl::Duration keys_kept = absl::Minutes(10);

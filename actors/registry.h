@@ -42,7 +42,10 @@ struct ActorType {
   ActorTypeOptions options;
   absl::Duration idle_timeout = kIdleTimeoutDefault;  // From `options`, the schema or the default.
   bool has_state = true;                              // True if the class has a Save().
-  bool durable = false;                               // True if marked $Troupe.durable.
+  // The annotations of these names, or `options`. A durable type has neither of the others.
+  bool durable = false;
+  bool memory_only = false;
+  bool starts_empty = false;
   // True if the actor class overrides OnActivate() or OnDeactivate(), respectively. If false, the
   // framework skips the call, because the inherited function is empty.
   bool activates = true;

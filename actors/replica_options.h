@@ -13,6 +13,7 @@ namespace troupe {
 
 class LearnerSlots;
 class PeerHealth;
+class RedoWriter;
 class WorkerMemory;
 struct ReplicaMutations;
 
@@ -37,7 +38,8 @@ struct ReplicaOptions {
   // A primary whose node is leaving the cluster waits up to this time for long-running methods
   // before it hands over (P3.14).
   absl::Duration move_limit = absl::Seconds(5);
-  bool durable = false;  // Copies are kept on disk (P3.19).
+  bool durable = false;        // Copies are kept on disk (P3.19).
+  RedoWriter* redo = nullptr;  // Set if copies are kept in a redo log (P3.28), which outlives them.
   // If the wall clock jumps, reminders follow the jump only after the clock has kept the new time
   // for this long.
   absl::Duration wall_patience = absl::Seconds(30);

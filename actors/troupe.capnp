@@ -11,9 +11,9 @@
 #
 # The code generator capnpc-troupe, which the CMake function troupe_schema() runs, reads all
 # annotations, and refuses annotations that are used wrongly. When a node runs, it reads the
-# annotations readOnly, resumable, reentrant, idempotent, checkpointed, idleTimeout and durable from
-# the schema that is compiled into the program. So these annotations also work without
-# capnpc-troupe.
+# annotations readOnly, resumable, reentrant, idempotent, checkpointed, idleTimeout, durable, memoryOnly and
+# startsEmpty from the schema that is compiled into the program. So these annotations also work
+# without capnpc-troupe.
 
 @0xd8a5f9c3b1e04672;
 
@@ -81,12 +81,18 @@ annotation reentrant @0xa41f86d3c7095be2 (method) :Void;
 # docs/guide/calls.md.
 
 annotation durable @0xf30a7bd1524e9c68 (interface) :Void;
-# The state of a durable actor is kept on the disks of the nodes that have its copies. A call is
-# answered once all in-sync copies have written the change, so the change survives even if all nodes
-# end at once. If an actor is not durable, the copies are in memory, and the state survives as long
-# as one of the copies is left. See docs/guide/durable.md. Nodes that host a durable type need a
-# data directory (--data-dir). A type cannot become durable, or stop being durable, during the life
-# of a cluster.
+# A call to a durable actor is answered once all in-sync copies have flushed the change to their
+# disks, so the change survives even if all computers lose power. Nodes that host a durable type need
+# a data directory (--data-dir). See docs/guide/durable.md, also for the next two annotations. None
+# of the three can be added or removed during the life of a cluster.
+
+annotation memoryOnly @0x9b5e3c7a1d84f260 (interface) :Void;
+# The state of such an actor is never written to the data directories. It is lost when all nodes
+# with a copy have ended.
+
+annotation startsEmpty @0xc47d29e6b0a3158f (interface) :Void;
+# If all copies of such an actor are lost, it starts again with empty state. Calls to other actors
+# then fail with StateLost, until an operator runs `troupe recover`.
 
 struct ActorRef {
   # An ActorRef is a ref as plain data, for messages that must name an actor of any type: see

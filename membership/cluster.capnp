@@ -76,22 +76,24 @@ struct Bug $Codec.type("Bug") {
 
 struct Role $Codec.type("RoleEntry") {
   # A shard set. A role, such as "gpu", is a label of actor types. Each role has one set of shards
-  # for its durable types, whose state is on disk, and one set for its other types.
-  name @0 :Text;                # Name of the role, not empty. A durable and an in-memory set may
-                                # have the same name.
+  # for each way in which its types are kept.
+  name @0 :Text;                # Name of the role, not empty.
   shards @1 :UInt32;            # Number of shards. Their ids follow the ids of the previous set's
                                 # shards.
   minIsr @2 :UInt32;            # How many copies of a shard must be in sync before the shard
                                 # answers calls.
-  durable @3 :Bool;             # True if the copies are on disk.
+  durable @3 :Bool;             # These three are those of each HostedType in the set.
+  memoryOnly @4 :Bool;
+  startsEmpty @5 :Bool;
 }
 
 struct HostedType $Codec.type("HostedType") {
   id @0 :UInt64;
   name @1 :Text;                # Name of the actor type. Not empty.
   role @2 :Text = "default";    # The actors of this type are in the shards of this role.
-  durable @3 :Bool;             # True if the actors are kept on disk, in the durable set of the
-                                # role.
+  durable @3 :Bool;             # The annotations of these names (actors/troupe.capnp).
+  memoryOnly @4 :Bool;
+  startsEmpty @5 :Bool;
 }
 
 struct ClusterConfig $Codec.type("ClusterConfig") {
@@ -124,6 +126,7 @@ struct Node $Codec.type("NodeEntry") {
   state @8 :NodeState;
   types @9 :List(UInt64) $Codec.max("kTypesMax");
   # Ids of the actor types that the node hosts, sorted. If empty, the node gets no copies of shards.
+  redoLog @10 :Wire.Id128;      # Id of the node's redo log. Zero if it has none.
 }
 
 enum ShardState { active @0; noPrimary @1; lost @2; }
@@ -204,6 +207,7 @@ struct Command $Codec.type("Command") {
     storage @7 :Wire.Id128;
     types @8 :List(HostedType) $Codec.max("kTypesMax");
     # The actor types that the node hosts, sorted by id.
+    redoLog @9 :Wire.Id128;     # If the map has the same id, the old process's copies are whole.
   }
   struct NodeRef $Codec.type("Drain") $Codec.type("Leave") {
     node @0 :Text;

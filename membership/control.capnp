@@ -157,6 +157,7 @@ struct Founder $Codec.type("Founder") {
   roles @4 :List(Text) $Codec.max("kRolesMax");
   storage @5 :Wire.Id128;
   types @6 :List(Cluster.HostedType) $Codec.max("kTypesMax");
+  redoLog @7 :Wire.Id128;
 }
 
 struct OperatorAnswer $Codec.type("OperatorReply") {

@@ -118,7 +118,10 @@ class Membership {
   // the port is in use, InvalidArgument for options that contradict each other, DataLoss for a
   // damaged data directory, FailedPrecondition for the data directory of another node. Joining has
   // no time limit; OnRegistered() is called when this process has joined.
-  absl::Status Start(const std::string& address);
+  // `open_redo_log` is called once the data directory has proved to be this node's. It returns the
+  // id of the node's redo log (P3.28), or an error for Start().
+  using OpenRedoLog = std::function<absl::StatusOr<Id128>()>;
+  absl::Status Start(const std::string& address, const OpenRedoLog& open_redo_log = nullptr);
 
   // Changes the numeric address that other nodes dial. Does nothing once this process is a member.
   void SetAddress(const std::string& address);

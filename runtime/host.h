@@ -32,6 +32,7 @@
 #include "troupe/runtime/network.h"
 #include "troupe/runtime/random.h"
 #include "troupe/runtime/record_store.h"
+#include "troupe/runtime/redo_files.h"
 #include "troupe/runtime/user_code.h"
 
 namespace troupe {
@@ -143,6 +144,8 @@ class Machine {
   // Null if the node stores nothing on disk. The record store outlives the workers.
   // RecordStore::Scan() blocks, so call it through Host::Offload().
   virtual RecordStore* record_store() = 0;
+  // Returns null if the node keeps no redo log. Destroy the result before the next call.
+  virtual std::unique_ptr<RedoFiles> OpenRedoFiles() { return nullptr; }
 
   // Returns the path of the data directory, in which modules may keep files, or an empty text if
   // there is none. Returns nullopt if the machine has no real files. May be called from any thread.

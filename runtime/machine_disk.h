@@ -1,5 +1,5 @@
 // MachineDisk: what a node keeps on disk. Its identity and its vote are files in the directory. The
-// state of durable actors needs a record store, which the module `disk` has.
+// state of actors needs a record store and the files of a redo log, which the module `disk` has.
 #pragma once
 
 #include <functional>
@@ -8,6 +8,7 @@
 
 #include "troupe/runtime/log.h"
 #include "troupe/runtime/record_store.h"
+#include "troupe/runtime/redo_files.h"
 
 namespace troupe {
 
@@ -15,6 +16,7 @@ struct MachineDisk {
   std::string path;
   // Called once the directory is locked. Null if the node has no record store.
   std::function<std::unique_ptr<RecordStore>(const Log& log)> open_records = nullptr;
+  std::function<std::unique_ptr<RedoFiles>()> open_redo_files = nullptr;
 };
 
 }  // namespace troupe

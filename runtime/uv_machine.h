@@ -61,6 +61,7 @@ class UvMachine final : public Machine {
                                     kj::Function<void(BlockingThread&)> body) override;
   DataDirectory* data_directory() override { return data_directory_.get(); }
   RecordStore* record_store() override { return record_store_.get(); }
+  std::unique_ptr<RedoFiles> OpenRedoFiles() override;
   std::optional<std::string> files_path() const override { return disk_path_; }
   ProcessIdentity process() const override;
   MachineFigures figures() const override;

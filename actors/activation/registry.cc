@@ -17,6 +17,8 @@ constexpr uint64_t kIdempotent = 0xb83e5d17c2a9f640ull;
 constexpr uint64_t kCheckpointed = 0xe9264fa0b7d1c853ull;
 constexpr uint64_t kIdleTimeout = 0x8f61d2c95be7a340ull;
 constexpr uint64_t kDurable = 0xf30a7bd1524e9c68ull;
+constexpr uint64_t kMemoryOnly = 0x9b5e3c7a1d84f260ull;
+constexpr uint64_t kStartsEmpty = 0xc47d29e6b0a3158full;
 
 std::string ShortName(capnp::InterfaceSchema schema) {
   const auto name = schema.getShortDisplayName();
@@ -62,8 +64,14 @@ void Registry::Add(capnp::InterfaceSchema schema, ActorType type) {
   if (type.options.idle_timeout) type.idle_timeout = *type.options.idle_timeout;
   // A class without state, such as a mock, is not durable, even if its interface is marked
   // $Troupe.durable: it has nothing to store on a disk.
-  type.durable =
-      type.has_state && (type.options.durable || Has(schema.getProto().getAnnotations(), kDurable));
+  const auto annotations = schema.getProto().getAnnotations();
+  type.durable = type.has_state && (type.options.durable || Has(annotations, kDurable));
+  type.memory_only = type.options.memory_only || Has(annotations, kMemoryOnly);
+  type.starts_empty = !type.durable && Has(annotations, kStartsEmpty);
+  if (type.durable && type.memory_only) {
+    kj::throwFatalException(Failed(absl::StrCat(
+        "actor type ", type.name, " is both durable and memory-only: choose one of the two")));
+  }
   if (!types_.emplace(type.id, type).second) {
     kj::throwFatalException(Failed(absl::StrCat("actor type ", type.name,
                                                 " is hosted twice: call Host() once for it, or "
@@ -132,7 +140,10 @@ Registry Registry::OfRoles(const std::vector<std::string>& roles) const {
 
 Registry Registry::OnDisk() const {
   Registry out = *this;
-  for (auto& [id, type] : out.types_) type.durable = type.has_state;
+  for (auto& [id, type] : out.types_) {
+    type.durable = type.has_state;
+    if (type.durable) type.memory_only = type.starts_empty = false;
+  }
   return out;
 }
 

@@ -20,9 +20,12 @@ namespace troupe {
 inline constexpr size_t kChannelWindowBytes = 256 << 10;
 
 // Returns true if the sender holds its told calls until they have run, not only until they are
-// taken.
+// taken. It does so if its own state survives more than that of the receiver (C18).
 inline bool HoldsUntilRun(const ClusterState& map, ShardId from, ShardId to) {
-  return map.IsDurable(from) && !map.IsDurable(to);
+  const auto survives = [&map](ShardId shard) {
+    return 2 * map.IsDurable(shard) + map.IsLogged(shard);
+  };
+  return survives(from) > survives(to);
 }
 
 class Outbox {

@@ -7,7 +7,7 @@
 // Plain values. The type is the id of the Cap'n Proto interface. The key can be any bytes, up to
 // kKeyBytesMax. If a key contains a text in braces, the first such text is the key's *affinity*.
 // Actors whose keys have the same affinity are in the same shard, if their types have the same role
-// and are all durable or all in memory. Actors of one shard are on the same node and event loop, so
+// and are kept in the same way. Actors of one shard are on the same node and event loop, so
 // calls between them are fast. For example, "{cart7}/items" and "{cart7}/payment" are in one shard.
 // "cart7" has no braces, so it may be in any shard.
 //

@@ -11,7 +11,7 @@
 namespace troupe {
 
 // Returns the actor's shard. Actor types with different roles (such as "gpu") have separate shards.
-// Within a role, the durable types and the other types also have separate shards (docs/protocol.md
+// Within a role, types that are kept in different ways have separate shards (docs/protocol.md
 // P3.17). If the map does not know the type, returns a shard of the first role. A call then goes to
 // the node with this shard. This node may have a newer map that knows the type. Otherwise, it
 // answers that nobody hosts the type.

@@ -108,6 +108,7 @@ void InboundLinks::Close(std::map<uint64_t, Session>::iterator session) {
     clients_of_.Remove(session->second.address);
   }
   session_of_.erase(link.get());
+  owner_.OnClosed(*link);
   observers_.Close(session->first);
   schemas_.Close(session->first);
   DestroyLater(self_.tasks, kj::mv(link));  // Code of the link may be running now.

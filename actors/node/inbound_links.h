@@ -37,6 +37,7 @@ class InboundLinks final : private Link::Receiver {
     // Sends the call back to its caller, which then sends it again.
     virtual void SendBack(InboundCall& call, std::string why) = 0;
     virtual void OnReplicaFrame(Link& link, Frame& frame) = 0;
+    virtual void OnClosed(Link& link) = 0;
     virtual void OnParcels(size_t worker, std::string parcels) = 0;
     virtual void OnOtherFrame(Link& link, kj::Own<Frame> frame) = 0;  // From a node.
     // Returns false during the first second after the node starts. In that second, a schema

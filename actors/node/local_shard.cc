@@ -64,6 +64,11 @@ void LocalShard::OnWritten(absl::Time now, uint64_t number) {
   if (!replica_.steady()) worker_.Touch(shard_);
 }
 
+void LocalShard::OnLogged(absl::Time now, Version batch) {
+  Do([&](auto& out) { replica_.OnLogged(now, batch, out); });
+  if (!replica_.steady()) worker_.Touch(shard_);
+}
+
 // ---- Maps, messages and time
 
 void LocalShard::OnMap(const ClusterState& map, const ClusterState* before) {

@@ -50,6 +50,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     virtual void MarkDue(ShardId shard) = 0;
     virtual void Measure(InboundCall& call, absl::Time now) = 0;
     virtual WorkerDisk& disk() = 0;
+    virtual void OnRoundsLogged() = 0;  // See RedoWriter::Owner.
     virtual const WorkerExtensions& extensions() const = 0;
     virtual WorkerExtension* FollowerOf(const ActorId& actor) const = 0;  // Mostly null.
 
@@ -73,6 +74,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   // the next tick: see ShardReplica::OnPeerSilent().
   void OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence);
   void OnWritten(absl::Time now, uint64_t number);
+  void OnLogged(absl::Time now, Version batch);
   // `no_room` is true if the disk of this node is full.
   void SetNoRoom(absl::Time now, bool no_room);
   void Tick(absl::Time now, absl::Duration stalled);

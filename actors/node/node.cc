@@ -1,13 +1,14 @@
 #include "troupe/actors/node.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/node/empty_starts.h"
 #include "troupe/actors/node/node_impl.h"
-#include "troupe/actors/node/stateless_shards.h"
 #include "troupe/actors/replication/store_seal.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/rpc/status.h"
@@ -18,7 +19,8 @@ namespace {
 NodeOptions Announcing(NodeOptions options, const Registry& registry) {
   options.membership.types.clear();
   for (const auto& [id, type] : registry.types()) {
-    options.membership.types.push_back({id, type.name, type.options.role, type.durable});
+    options.membership.types.push_back(
+        {id, type.name, type.options.role, type.durable, type.memory_only, type.starts_empty});
   }
   if (options.membership.roles.empty()) {
     const auto roles = registry.roles();
@@ -36,6 +38,25 @@ absl::Status CheckDisk(Machine& machine, const Registry& registry) {
       machine.data_directory() == nullptr ? "this node has no data directory: set --data-dir PATH"
                                           : "this program lacks the module for that: link "
                                             "troupe::all, or add With<troupe::Disk>()"));
+}
+
+// A few shards do not count: if all nodes were then taken out of service, all calls would fail.
+std::string WhyMostShardsFail(const ClusterState& map, const NodeEntry& node) {
+  std::set<size_t> roles;
+  for (const uint64_t type : node.types) roles.insert(map.RoleOfType(type));
+  for (const size_t role : roles) {
+    const RoleEntry& set = map.roles[role];
+    size_t lost = 0, waiting = 0;
+    for (const ShardEntry& shard :
+         std::span(map.shards).subspan(map.FirstShardOf(role), set.shards)) {
+      if (shard.primary == 0 || shard.isr.size() < set.min_isr)
+        ++(shard.state == ShardState::kLost ? lost : waiting);
+    }
+    if (2 * (lost + waiting) < set.shards) continue;
+    return absl::StrCat("of the ", set.shards, " shards of role ", Describe(set), ", ", lost,
+                        " are lost and ", waiting, " wait for copies: see `troupe status`");
+  }
+  return "";
 }
 
 }  // namespace
@@ -71,7 +92,18 @@ absl::Status Node::Impl::Start() {
     return absl::ResourceExhaustedError(why);
   if (auto ready = CheckDisk(machine_, registry_); !ready.ok()) return ready;
   if (auto bound = listener_.Bind(options_.membership.listen); !bound.ok()) return bound;
-  if (auto started = membership_->Start(address()); !started.ok()) return started;
+  return StartMembership();
+}
+
+absl::Status Node::Impl::StartMembership() {
+  const auto open_redo_log = [this]() -> absl::StatusOr<Id128> {
+    redo_log_ = nullptr;
+    for (const auto& module : registry_.modules()) {
+      if (auto opened = module->OpenRedoLog(*this, redo_log_); !opened.ok()) return opened;
+    }
+    return redo_log_ == nullptr ? Id128() : redo_log_->id();
+  };
+  if (auto started = membership_->Start(address(), open_redo_log); !started.ok()) return started;
   listener_.Accept(*membership_, *tasks_);
   return absl::OkStatus();
 }
@@ -88,7 +120,7 @@ std::string Node::Impl::WhyNotReady() const {
   if (node->state == NodeState::kDraining) return "this node is leaving the cluster";
   if (node->state != NodeState::kUp) return "the cluster has excluded this node";
   if (membership_->IsStranded()) return "no majority of the voters answers this node";
-  return "";
+  return WhyMostShardsFail(*map, *node);
 }
 
 size_t Node::Impl::primaries() const {
@@ -117,7 +149,7 @@ void Node::Impl::OnRegistered(Boot boot) {
   }
   auto reported = sealed.then([this] { return membership_->ReportLastCrash(); });
   auto started = reported.then([this, introduction = membership_->Introduce()] {
-    return workers_.Start(*requests_, introduction);
+    return workers_.Start(*requests_, redo_log_.get(), introduction);
   });
   tasks_->add(started.then([this] {
     PublishMap();
@@ -156,7 +188,8 @@ void Node::Impl::PublishMap() {
   workers_.OnMap(map, membership_->Introduce());
   mover_.OnNewMap();
   if (membership_->coordinator() == options_.membership.node) {
-    for (const Recover& command : StatelessShards(*map, registry_)) requests_->Propose(command);
+    for (const Recover& command : ShardsThatStartEmpty(*map, registry_))
+      requests_->Propose(command);
   }
   // Ready() also waits until the cluster has its full set of voters (the nodes that store the
   // cluster map). So in a rolling restart, it is safe to stop the next node once this one is ready,

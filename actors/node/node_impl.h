@@ -69,6 +69,7 @@ class Node::Impl final : private Membership::Watcher, private NodeSelf {
   kj::Promise<Payload> CollectStatus() override;
   std::string WhyNotReady() const override;
 
+  absl::Status StartMembership();
   void PublishMap();
   kj::Own<Tasks> NewTasks() const {
     return kj::heap<Tasks>(machine_.control().log(), "node task failed");
@@ -82,6 +83,7 @@ class Node::Impl final : private Membership::Watcher, private NodeSelf {
   Registry registry_;                        // The actor types that this node hosts.
   NodeExtensions extensions_;
   const NodeOptions options_;
+  std::unique_ptr<RedoLog> redo_log_;  // Null if the node has none.
   NodeWorkers workers_;
   NodeListener listener_;
   std::unique_ptr<Membership> membership_;

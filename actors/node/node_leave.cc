@@ -10,6 +10,9 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kDrainAskLimit = absl::Seconds(2);
+// A drain that takes longer may end by SIGKILL, and the computer may then be switched off. Docker
+// waits 10 s by default.
+constexpr auto kFlushAfter = 5 * kj::SECONDS;
 constexpr auto kMovePoll = 20 * kj::MILLISECONDS;
 
 // How many shards a draining node still has to hand over. `movable` counts the shards whose primary
@@ -72,6 +75,8 @@ kj::Promise<void> Node::Impl::Drain(absl::Duration limit) {
   auto& host = machine_.control();
   host.log().Info("draining", {{"shards", primaries()}});
   draining_ = true;
+  if (redo_log_ != nullptr)
+    tasks_->add(host.timer().afterDelay(kFlushAfter).then([this] { redo_log_->KeepFlushed(); }));
   const absl::Time deadline = host.clock().Now() + limit;
   // Replicate the actors' unsaved changes (checkpoints) first, and only then submit the command
   // Drain, which marks this node as leaving. The order matters if the whole cluster is shutting
@@ -100,6 +105,7 @@ kj::Promise<void> Node::Impl::Drain(absl::Duration limit) {
       })
       .then([this, &host] {
         workers_.Stop();
+        if (redo_log_ != nullptr) redo_log_->Close();
         host.log().Info("left the cluster");
       });
 }

@@ -49,7 +49,7 @@ void Node::Impl::OnOutcast(const Outcast& outcast) {
                       "; it has state or has answered calls, so it continues alone. To let it "
                       "join, end it and start it again with --join ",
                       outcast.addresses.front(),
-                      registry_.FindDurable() == nullptr ? "" : " on an empty data directory");
+                      machine_.data_directory() == nullptr ? "" : " on an empty data directory");
                   if (membership_->notice() != notice) host.log().Error(notice);
                   membership_->SetNotice(notice);
                   return workers_.SumOfStatus(Worker::Admission::kTakesCalls).ignoreResult();
@@ -81,9 +81,8 @@ kj::Promise<void> Node::Impl::JoinAnew(const Outcast& outcast) {
   return LeaveRecords(machine_, registry_, outcast)
       .then([this] { return Membership::ForgetCluster(machine_); })
       .then([this]() -> kj::Promise<void> {
-        auto started = membership_->Start(address());
+        auto started = StartMembership();
         if (!started.ok()) return troupe::Failed(std::string(started.message()));
-        listener_.Accept(*membership_, *tasks_);
         return kj::READY_NOW;
       });
 }

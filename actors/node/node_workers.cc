@@ -21,10 +21,13 @@ struct ReturningCall {
 
 }  // namespace
 
-kj::Promise<void> NodeWorkers::Start(WorkerControl& control, const Introduction& introduction) {
-  auto make = [this, &control, introduction](size_t index, Host& host) -> kj::Own<WorkerBody> {
+kj::Promise<void> NodeWorkers::Start(WorkerControl& control, RedoLog* redo_log,
+                                     const Introduction& introduction) {
+  auto make = [this, &control, redo_log, introduction](size_t index,
+                                                       Host& host) -> kj::Own<WorkerBody> {
     WorkerOptions options;
     options.records = machine_.record_store();
+    options.redo_log = redo_log;
     options.memory = memory_;
     options.index = index;
     options.count = options_.workers;

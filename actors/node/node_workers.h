@@ -34,9 +34,10 @@ class NodeWorkers {
 
   const FileBudget& files() const { return files_; }
 
-  // Resolves when all workers run. May be called again after Stop(). `control` outlives the
-  // workers.
-  kj::Promise<void> Start(WorkerControl& control, const Introduction& introduction);
+  // Resolves when all workers run. May be called again after Stop(). `control` and `redo_log`,
+  // which may be null, outlive the workers.
+  kj::Promise<void> Start(WorkerControl& control, RedoLog* redo_log,
+                          const Introduction& introduction);
   void Stop();
   bool running() const { return running_; }
   size_t size() const { return workers_.size(); }

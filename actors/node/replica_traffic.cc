@@ -25,6 +25,14 @@ constexpr int kPauses = 2;
 // time of sending, in nanoseconds. The answer to the heartbeat carries the same number.
 constexpr uint64_t kHeartbeatBit = uint64_t{1} << 63;
 
+// Appends the message. Returns how many bytes before it must now be sent as a frame, or 0. If
+// messages need several frames, the acknowledgement of the last one covers them all.
+size_t Enqueue(const ReplicaMessage& message, std::string& queue) {
+  const size_t before = queue.size();
+  message.AppendTo(queue);
+  return queue.size() > kReplicaFrameBytes ? before : 0;
+}
+
 void Write(const HealthReport& report, wire::ReplicaFrame::Builder out) {
   out.setWriteMicros(static_cast<uint32_t>(
       std::clamp<int64_t>(absl::ToInt64Microseconds(report.write), 0, UINT32_MAX)));
@@ -180,24 +188,40 @@ void ReplicaTraffic::Touch(ShardId shard) {
 }
 
 void ReplicaTraffic::SendTo(CopyId copy, const ReplicaMessage& message) {
-  if (replying_on_ != nullptr && replying_on_->peer().boot == copy && message.primary == copy)
-    return Append([this] { return replying_on_; }, message, replies_);
+  if (replying_on_ != nullptr && replying_on_->peer().boot == copy && message.primary == copy) {
+    if (const size_t full = Enqueue(message, replies_)) Reply(full, 0);
+    return;
+  }
   for (auto& [node, peer] : peers_) {
     if (peer.copy != copy) continue;
     peer.queue_has_batch |= std::holds_alternative<Batch>(message.body);
-    Append([this, &node = node] { return links_.Find(node); }, message, peer.queue);
+    if (const size_t full = Enqueue(message, peer.queue)) {
+      Link* const link = links_.Find(node);
+      link == nullptr ? peer.queue.clear() : SendFrame(*link, peer.queue, full, 0);
+    }
     if (!collecting_) Touch(message.shard);
     return;
   }
 }
 
-// If the messages need several frames, the acknowledgement of the last one covers them all.
-void ReplicaTraffic::Append(absl::FunctionRef<Link*()> link, const ReplicaMessage& message,
-                            std::string& queue) {
-  const size_t before = queue.size();
-  message.AppendTo(queue);
-  if (before == 0 || queue.size() <= kReplicaFrameBytes) return;
-  link() == nullptr ? queue.clear() : SendFrame(*link(), queue, before, 0);
+// Sends the first `bytes` of the replies, now or later, and removes them.
+void ReplicaTraffic::Reply(size_t bytes, uint64_t acknowledges) {
+  const RedoWriter* redo = copies_.redo();
+  if (bytes == 0 || redo == nullptr || redo->logged() == redo->appended())
+    return SendFrame(*replying_on_, replies_, bytes, 0, acknowledges);
+  held_.push_back({redo->appended(), replying_on_, replies_.substr(0, bytes), acknowledges});
+  replies_.erase(0, bytes);
+}
+
+void ReplicaTraffic::SendLoggedReplies() {
+  auto next = held_.begin();
+  for (; next != held_.end() && next->round <= copies_.redo()->logged(); ++next)
+    SendFrame(*next->link, next->bytes, next->bytes.size(), 0, next->acknowledges);
+  held_.erase(held_.begin(), next);
+}
+
+void ReplicaTraffic::OnClosed(Link& link) {
+  std::erase_if(held_, [&link](const HeldReplies& replies) { return replies.link == &link; });
 }
 
 // Called at the end of a turn of the event loop. Makes batches for the nodes that are ready for
@@ -298,7 +322,7 @@ void ReplicaTraffic::OnFrame(Link& link, CopyId from, Frame& frame, bool answer)
     if (!answer) OnAnswer(now, peer, frame);
   }
   const bool expected = !replies_.empty() || in.getNumber() != 0;
-  if (answer && expected) SendFrame(link, replies_, replies_.size(), 0, in.getNumber());
+  if (answer && expected) Reply(replies_.size(), in.getNumber());
 }
 
 // Handles the header of a frame that has come on a link which this worker has opened.

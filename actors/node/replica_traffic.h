@@ -48,6 +48,9 @@ class ReplicaTraffic {
   void OnOwnFrame(const std::string& node, Link& link, Frame& frame) {
     OnFrame(link, peers_[node].copy, frame, /*answer=*/false);
   }
+  void OnClosed(Link& link);  // For a link that another node has opened.
+  // Replies wait until the redo log has the batches that they acknowledge (P3.28).
+  void SendLoggedReplies();
   void OnLinkUp(const std::string& node);
   Boot OnLinkDown(const std::string& node);  // Returns the node's boot number, or 0 if unknown.
 
@@ -78,6 +81,13 @@ class ReplicaTraffic {
     void Disconnect();
   };
 
+  struct HeldReplies {
+    uint64_t round;  // See RedoWriter::logged().
+    Link* link;
+    std::string bytes;
+    uint64_t acknowledges;
+  };
+
   void EndTurn();
   void AskAgain(CopyId copy);
   void LookForSilence(absl::Time now, const std::string& node, CopyId copy);
@@ -85,7 +95,7 @@ class ReplicaTraffic {
   bool disturbs_rest() const;
   void Flush(const std::string& node, Peer& peer);
   void SendSnapshots(absl::Time now, const std::string& node, Peer& peer);
-  void Append(absl::FunctionRef<Link*()> link, const ReplicaMessage& message, std::string& queue);
+  void Reply(size_t bytes, uint64_t acknowledges);
   void SendFrame(Link& link, std::string& queue, size_t bytes, uint64_t number,
                  uint64_t acknowledges = 0);
   void HandleMessages(Frame& frame, CopyId from);
@@ -98,7 +108,8 @@ class ReplicaTraffic {
   // The link that another node has opened, while this worker handles its frame, and the replies.
   Link* replying_on_ = nullptr;
   std::string replies_;
-  SmallMessage header_;  // Of all frames.
+  std::vector<HeldReplies> held_;  // The oldest first. The log does not let them wait for long.
+  SmallMessage header_;            // Of all frames.
   wire::ReplicaFrame::Builder frame_ = header_.initRoot<wire::ReplicaFrame>();
   bool collecting_ = false;  // True while EndTurn() runs, which sends new messages itself.
   ShardList touched_;

@@ -39,10 +39,22 @@ ShardCopies::ShardCopies(WorkerSelf& self, LocalShard::Worker& worker)
             }),
       health_(self.options.replica.times),
       learner_slots_([this](ShardId shard) { TickSoon(shard); }),
-      hosts_durable_(self.registry.FindDurable() != nullptr) {}
+      hosts_durable_(self.registry.FindDurable() != nullptr) {
+  RedoLog* const log = self.options.redo_log;
+  if (log != nullptr) redo_ = log->StartWriter(self.host, self.options.index, *this);
+}
 
 LocalShard* ShardCopies::Find(ShardId shard) const {
   return shard < shards_.size() ? shards_[shard].get() : nullptr;
+}
+
+const CopyState* ShardCopies::FindCopy(ShardId shard) const {
+  const LocalShard* shard_copy = Find(shard);
+  return shard_copy == nullptr ? nullptr : &shard_copy->replica().state();
+}
+
+void ShardCopies::OnLogged(absl::Time now, ShardId shard, Version batch) {
+  if (auto* shard_copy = Find(shard)) shard_copy->OnLogged(now, batch);
 }
 
 void ShardCopies::OnMap(const ClusterState* before) {
@@ -54,6 +66,12 @@ void ShardCopies::OnMap(const ClusterState* before) {
   due_.resize(shards_.size(), absl::InfiniteFuture());
   Spend(self_.host.clock(), Work::kShard, shards.size() / count);
   CountPrimaries();
+  if (before == nullptr && redo_ != nullptr) {
+    // A copy that the map does not list stays for a while, too, and needs less if it is added
+    // again.
+    for (auto& [shard, restored] : redo_->Restore(*self_.map))
+      MakeCopy(shard).replica().Restore(self_.Now(), std::move(restored));
+  }
   for (size_t shard = self_.options.index; shard < shards.size(); shard += count) {
     TakeShard(static_cast<ShardId>(shard), alike ? before : nullptr);
   }
@@ -81,6 +99,23 @@ void ShardCopies::CountPrimaries() {
       {{"worker", self_.options.index}, {"primaries", primaries}});
 }
 
+LocalShard& ShardCopies::MakeCopy(ShardId shard) {
+  auto options = self_.options.replica;
+  options.durable = self_.map->IsDurable(shard) && self_.options.records != nullptr;
+  options.redo = self_.map->IsLogged(shard) ? redo_.get() : nullptr;
+  options.health = &health_;
+  options.learner_slots = &learner_slots_;
+  options.memory = &self_.memory;
+  off_disk_.erase(shard);
+  auto& slot = shards_[shard];
+  slot = std::make_unique<LocalShard>(self_.host, self_.registry, worker_, shard,
+                                      self_.introduction.boot, options);
+  slot->replica().OnStalled(self_.stalled);
+  slot->SetNoRoom(self_.Now(), no_room_);
+  MarkDue(shard);
+  return *slot;
+}
+
 void ShardCopies::TakeShard(ShardId shard, const ClusterState* before) {
   const auto& map = *self_.map;
   const bool durable = map.IsDurable(shard) && self_.options.records != nullptr;
@@ -90,16 +125,7 @@ void ShardCopies::TakeShard(ShardId shard, const ClusterState* before) {
   if (!slot && ours) {
     // EraseFromDisk() calls TakeShard() again when it is done.
     if (erasing_.contains(shard)) return;
-    auto options = self_.options.replica;
-    options.durable = durable;
-    options.health = &health_;
-    options.learner_slots = &learner_slots_;
-    options.memory = &self_.memory;
-    off_disk_.erase(shard);
-    slot = std::make_unique<LocalShard>(self_.host, self_.registry, worker_, shard, self, options);
-    slot->replica().OnStalled(self_.stalled);
-    slot->SetNoRoom(self_.Now(), no_room_);
-    MarkDue(shard);
+    MakeCopy(shard);
   }
   if (ours) {
     unneeded_.erase(shard);
@@ -217,6 +243,7 @@ void ShardCopies::Drop(ShardId shard) {
   confirmations_.erase(shard);
   dropped_while_confirming_.insert(shard);
   shards_[shard] = nullptr;
+  if (redo_ != nullptr && self_.map->IsLogged(shard)) redo_->Erase(shard);
   if (self_.map->IsDurable(shard) && self_.options.records != nullptr) EraseFromDisk(shard);
 }
 

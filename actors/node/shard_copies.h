@@ -20,7 +20,7 @@
 
 namespace troupe {
 
-class ShardCopies {
+class ShardCopies final : private RedoWriter::Owner {
  public:
   // The copies use `worker` to send messages and to reach the rest of the node.
   ShardCopies(WorkerSelf& self, LocalShard::Worker& worker);
@@ -53,10 +53,18 @@ class ShardCopies {
   const std::set<CopyId>& partners() const { return partners_; }
   bool no_room() const { return no_room_; }  // Whether the disk was full at the last tick.
   WorkerDisk& disk() { return disk_; }
+  const RedoWriter* redo() const { return redo_.get(); }  // Null if the node has no redo log.
   PeerHealth& health() { return health_; }
 
  private:
+  // Implements RedoWriter::Owner.
+  const CopyState* FindCopy(ShardId shard) const override;
+  size_t shard_count() const override { return shards_.size(); }
+  void OnLogged(absl::Time now, ShardId shard, Version batch) override;
+  void OnRoundsLogged() override { worker_.OnRoundsLogged(); }
+
   void CountPrimaries();
+  LocalShard& MakeCopy(ShardId shard);
   void TakeShard(ShardId shard, const ClusterState* before = nullptr);
   void TickSoon(ShardId shard);
   void LookAtDisk(absl::Time now);
@@ -67,6 +75,7 @@ class ShardCopies {
   WorkerSelf& self_;
   LocalShard::Worker& worker_;
   WorkerDisk disk_;
+  std::unique_ptr<RedoWriter> redo_;
   PeerHealth health_;
   LearnerSlots learner_slots_;
   std::vector<std::unique_ptr<LocalShard>> shards_;  // Indexed by shard.

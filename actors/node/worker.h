@@ -134,6 +134,7 @@ class Worker final : public WorkerBody,
   void OnCall(kj::Own<InboundCall> call) override { DispatchHere(kj::mv(call)); }
   void SendBack(InboundCall& call, std::string why) override;
   void OnReplicaFrame(Link& link, Frame& frame) override;
+  void OnClosed(Link& link) override { traffic_.OnClosed(link); }
   void OnOtherFrame(Link& link, kj::Own<Frame> frame) override;
   bool warmed_up() const override;
   // Implements LocalShard::Worker.
@@ -143,6 +144,7 @@ class Worker final : public WorkerBody,
   void Propose(Command command) override { self_.control.Propose(std::move(command)); }
   void ConfirmRead(ShardId shard, uint64_t id) override { copies_.ConfirmRead(shard, id); }
   WorkerDisk& disk() override { return copies_.disk(); }
+  void OnRoundsLogged() override { traffic_.SendLoggedReplies(); }
   void Touch(ShardId shard) override { traffic_.Touch(shard); }
   void Measure(InboundCall& call, absl::Time now) override;
   void OnToldCallFailed(const CallHeader& header, const kj::Exception& error) override;

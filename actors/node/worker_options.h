@@ -9,6 +9,7 @@
 #include "troupe/actors/node.h"
 #include "troupe/actors/node/file_budget.h"
 #include "troupe/actors/replica_options.h"
+#include "troupe/actors/replication/redo_log.h"
 #include "troupe/actors/state/memory_budget.h"
 #include "troupe/actors/stateless/observer_links.h"
 #include "troupe/runtime/record_store.h"
@@ -37,6 +38,7 @@ struct WorkerOptions {
   // Stores the data of durable shards on disk. Outlives the worker. Null if this node stores
   // nothing on disk.
   RecordStore* records = nullptr;
+  RedoLog* redo_log = nullptr;  // Outlives the worker. Null if this node has none.
   size_t index = 0;
   size_t count = 1;
   uint64_t build = 0;  // See MembershipOptions.

@@ -183,8 +183,8 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        "nodes in --join are running.",
        [](const std::string& v) { return CountWithin(v, 1, 64); }},
       {"data-dir", kText, "PATH", "", "the path of a directory",
-       "The directory in which this node keeps the state of durable actors, its identity and its "
-       "vote, so that the cluster survives a restart of most of its nodes. Without it, the node "
+       "The directory in which this node keeps the state of its actors, its identity and its "
+       "vote, so that the cluster survives a restart of all its nodes. Without it, the node "
        "keeps everything in memory.",
        nullptr},
       {"zone", kText, "NAME", "", name_shape,

@@ -77,6 +77,10 @@ class ActorStore {
     }
   }
   template <typename Visit>
+  void ForEachWithTombstones(Visit visit) const {  // Calls visit(const ActorId&).
+    for (const auto& [actor, stored] : actors_) visit(actor);
+  }
+  template <typename Visit>
   void ForEachWithoutRows(Visit visit) const {
     ForEach([&visit](const ActorId& actor, const StoredActor& stored) {
       if (actor.type != kRowType) visit(actor, stored);

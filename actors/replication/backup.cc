@@ -131,7 +131,7 @@ void Backup::OnSnapshot(absl::Time now, const ReplicaMessage& message, const Sna
   std::string for_disk;
   const auto take = [&](const ActorUpdate& update) {
     const bool taken = copy_.store.Apply(now, update) == ActorStore::Outcome::kApplied;
-    if (taken && copy_.disk.has_value()) update.AppendTo(for_disk);
+    if (taken && copy_.on_disk()) update.AppendTo(for_disk);
   };
   // This copy may be elected primary when it has only a part of the snapshot. It must then not have
   // one actor's change without another actor's change that caused it (P6.24). So changes that the

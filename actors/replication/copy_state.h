@@ -12,6 +12,7 @@
 #include "troupe/actors/replication/copy_disk.h"
 #include "troupe/actors/replication/lease.h"
 #include "troupe/actors/replication/peer_health.h"
+#include "troupe/actors/replication/redo_log.h"
 #include "troupe/actors/replication/replica_effects.h"
 #include "troupe/actors/replication/shard_view.h"
 #include "troupe/actors/state/memory_budget.h"
@@ -86,10 +87,12 @@ struct CopyState {
     lineage = its_lineage;
   }
 
-  // Prepares the disk write of `updates`, if the shard is durable. The store must already have
+  bool on_disk() const { return disk.has_value() || options.redo != nullptr; }
+  // Prepares the disk write of `updates`, if this copy is on disk. The store must already have
   // applied the updates, and `position` must be up to date.
   void Keep(absl::Time now, const Updates& updates) {
     if (disk.has_value()) disk->Record(now, updates, store, lineage, position);
+    if (options.redo != nullptr) options.redo->Append(*this, updates.bytes());
   }
 
   // Returns the last batch of `epoch` that this copy may acknowledge, or 0 if there is none. For a

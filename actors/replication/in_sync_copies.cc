@@ -70,7 +70,7 @@ CopyId InSyncCopies::Ahead() const {
 }
 
 bool InSyncCopies::PositionsAllowFirstBatch() const {
-  if (!copy_.disk.has_value()) return true;
+  if (!copy_.on_disk()) return true;
   for (CopyId copy : Without(entry().isr, copy_.self)) {
     const Peer& peer = peers_.at(copy);
     if (!peer.position.has_value() || peer.lost) return false;

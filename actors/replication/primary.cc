@@ -73,6 +73,7 @@ void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
 void Primary::Progress(absl::Time now, ReplicaEffects& out) {
   if (led_.collecting()) return;
   uint64_t acked = copy_.Kept(led_.epoch, led_.log.newest());
+  if (copy_.options.redo != nullptr && !copy_.mutations.acknowledged_unwritten) acked = led_.logged;
   if (steady()) {
     for (const auto& [id, peer] : peers_) acked = std::min(acked, peer.held());
     if (acked <= led_.complete) return;
@@ -193,7 +194,7 @@ void Primary::Preserve(const ActorId& actor) {
 void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
                     std::string& batch) {
   using StateForm = ActorUpdate::StateForm;
-  const bool needed = !peers_.empty() || copy_.disk.has_value();
+  const bool needed = !peers_.empty() || copy_.on_disk();
   ActorUpdate update{.actor = actor, .version = NextVersion(), .books = change.books};
   if (change.state != nullptr) update.state = *change.state;
   std::optional<std::string> patch;

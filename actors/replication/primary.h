@@ -49,6 +49,10 @@ class Primary {
   void OnReport(absl::Time now, CopyId from, const Report& report, ReplicaEffects& out);
   void OnReadConfirmed(absl::Time now, uint64_t id, ReplicaEffects& out);
   void OnWritten(absl::Time now, ReplicaEffects& out) { Progress(now, out); }
+  void OnLogged(absl::Time now, uint64_t seq, ReplicaEffects& out) {
+    led_.logged = seq;
+    Progress(now, out);
+  }
   void OnPeerConnected(CopyId peer);
   void OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence);
   void Tick(absl::Time now, ReplicaEffects& out);

@@ -84,7 +84,7 @@ void Primary::OnReport(absl::Time now, CopyId from, const Report& report, Replic
   } else {
     // The learner knows of an acknowledged batch that this copy never had (P3.27).
     const bool lacks = report.mark > led_.began_at && report.mark.epoch < led_.epoch;
-    if (lacks && copy_.disk.has_value()) out.set_back.push_back(copy_.self);
+    if (lacks && copy_.on_disk()) out.set_back.push_back(copy_.self);
     if (!peer.began_empty) peer.began_empty = peer.report.report().entries.empty();
     StartLearner(now, peer);
   }
@@ -129,12 +129,12 @@ void Primary::TakeLease(absl::Time now, Peer& peer, const Ack& ack, ReplicaEffec
   }
 }
 
-// Notes which batches another copy of a durable shard has, before this primary makes its first
+// Notes which batches another copy has, before a primary on disk makes its first
 // batch (P3.27). The first batch has only the actors above this copy's mark, so it cannot mend a
 // copy that is below the mark. Such a copy must catch up as a learner.
 void Primary::TakePosition(absl::Time now, CopyId from, Peer& peer, Version position,
                            ReplicaEffects& out) {
-  if (!led_.collecting() || !copy_.disk.has_value() || peer.position.has_value()) return;
+  if (!led_.collecting() || !copy_.on_disk() || peer.position.has_value()) return;
   peer.position = position;
   if (peer.in_isr && position < copy_.store.mark()) {
     peer.lost = true;

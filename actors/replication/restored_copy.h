@@ -1,4 +1,4 @@
-// RestoredCopy: one copy of a durable shard, as it was read from the disk after a restart of the
+// RestoredCopy: one copy of a shard, as it was read from the disk after a restart of the
 // process.
 #pragma once
 
@@ -13,7 +13,7 @@ struct RestoredCopy {
   uint64_t lineage = 0;  // Rises when the shard loses its state. 0 if there is no data on disk.
   Version position;
   ActorStore store;
-  DiskBook book;
+  DiskBook book;  // Only of a durable copy, like Take().
 
   // Takes images (with index 0), and after all of them the records of the log. Returns false if
   // they do not follow what came before.

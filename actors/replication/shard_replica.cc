@@ -27,7 +27,7 @@ void ShardReplica::Stop(ReplicaEffects& out) {
 // on its way, and the command is refused. If voters were set back, none would ever come (P3.27).
 void ShardReplica::ResignIfOutdated(ReplicaEffects& out) const {
   const ShardEntry& entry = copy_.view.entry;
-  if (!copy_.disk.has_value() || entry.epoch >= copy_.promised) return;
+  if (!copy_.on_disk() || entry.epoch >= copy_.promised) return;
   out.propose.push_back(MovePrimary{copy_.shard, entry.epoch, entry.isr_version, copy_.self, 0});
 }
 void ShardReplica::ToDisk(absl::Time now, ReplicaEffects& out) {
@@ -45,7 +45,11 @@ void ShardReplica::Restore(absl::Time now, RestoredCopy restored) {
   copy_.position = restored.position;
   copy_.unchecked = true;
   copy_.store = std::move(restored.store);
-  copy_.disk.emplace(std::move(restored.book), restored.position);
+  if (copy_.options.durable) copy_.disk.emplace(std::move(restored.book), restored.position);
+}
+
+void ShardReplica::OnLogged(absl::Time now, Version batch, ReplicaEffects& out) {
+  if (primary_ && primary_->epoch() == batch.epoch) primary_->OnLogged(now, batch.seq, out);
 }
 
 void ShardReplica::OnWritten(absl::Time now, uint64_t number, ReplicaEffects& out) {

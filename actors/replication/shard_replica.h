@@ -37,12 +37,15 @@ class ShardReplica {
   ShardReplica(const ShardReplica&) = delete;
   ShardReplica& operator=(const ShardReplica&) = delete;
 
-  // ---- The disk. Only for durable shards.
+  // ---- The disk.
   // Takes over the data that an earlier process of this node has left on disk. Must be called
   // before all other functions.
   void Restore(absl::Time now, RestoredCopy restored);
   // Called when all writes up to `number` would survive a loss of power.
   void OnWritten(absl::Time now, uint64_t number, ReplicaEffects& out);
+  // Called when the redo log has a batch that this copy has made. Other copies acknowledge at once,
+  // so the worker must hold their messages until the log has their batches (P3.28).
+  void OnLogged(absl::Time now, Version batch, ReplicaEffects& out);
   // `no_room` is true if the disk is full and writes wait for room.
   void SetNoRoom(absl::Time now, bool no_room);
   // If this copy is the primary and full disks prevent changes from being acknowledged, returns an
@@ -129,6 +132,7 @@ class ShardReplica {
   Epoch promised() const { return copy_.promised; }
   // The epoch in which this copy is the primary, or 0.
   Epoch epoch() const { return primary_ ? primary_->epoch() : 0; }
+  const CopyState& state() const { return copy_; }
   const ShardView& view() const { return copy_.view; }
   // The actors as they were after the last batch.
   const ActorStore& store() const { return copy_.store; }

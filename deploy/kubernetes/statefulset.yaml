@@ -75,4 +75,4 @@ spec:
     - metadata: {name: data}
       spec:
         accessModes: [ReadWriteOnce]
-        resources: {requests: {storage: 1Gi}}
+        resources: {requests: {storage: 4Gi}}  # Four times the memory.

@@ -61,7 +61,8 @@ class Change {
   absl::Status CheckOthersTakeOver(const Fence& c) const;
   Result FenceForBug(const Fence& c);
   void ForgetOldestLeft();
-  void RenameDurable(CopyId old, CopyId next);
+  enum class RedoLogIs : uint8_t { kWhole, kGone };
+  void RenameOnDisk(CopyId old, CopyId next, RedoLogIs log);
   void TakePlaces(CopyId old, CopyId next);
 
   const ClusterState& before_;

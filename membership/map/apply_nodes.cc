@@ -107,6 +107,7 @@ Result Change::operator()(const Register& c) {
   if (c.holds_data_lock) no_wait_ = current;
   const bool keeps_copies = (same_storage || mutations_.rename_any_storage) &&
                             (c.holds_data_lock || mutations_.rename_without_lock);
+  const bool keeps_log = !c.redo_log.IsZero() && c.redo_log == node->redo_log;
   *node = NodeEntry{};
   node->name = c.node;
   node->boot = before_.version + 1;
@@ -115,22 +116,25 @@ Result Change::operator()(const Register& c) {
   node->zone = c.zone;
   node->roles = c.roles;
   node->storage = c.storage;
+  node->redo_log = c.redo_log;
   node->types = IdsOf(c.types);
   TakeTypesAndShardSets(after_, c.types);
-  if (keeps_copies && current != 0) RenameDurable(current, node->boot);
+  if (keeps_copies && current != 0) {
+    RenameOnDisk(current, node->boot, keeps_log ? RedoLogIs::kWhole : RedoLogIs::kGone);
+  }
   if (mutations_.entry_by_node && current != 0) TakePlaces(current, node->boot);
   return Outcome::kChanged;
 }
 
-// Gives the old process's durable copies of shards, which are on disk, to the node's new process
+// Gives the old process's copies of shards that are on disk to the node's new process
 // (P3.18). The disk has everything that the old process acknowledged. So the new process is in sync
 // wherever the old one was. Requests to the old process may be lost, so a new epoch begins, in
 // which the primary brings all copies to the same state. Copies that were still catching up
 // (learners) are not taken over.
-void Change::RenameDurable(CopyId old, CopyId next) {
+void Change::RenameOnDisk(CopyId old, CopyId next, RedoLogIs log) {
   const Copies copies(after_);
   for (ShardId id = 0; id < before_.shards.size(); ++id) {
-    if (!after_.IsDurable(id)) continue;
+    if (!after_.IsDurable(id) && !(after_.IsLogged(id) && log == RedoLogIs::kWhole)) continue;
     ShardEntry& shard = after_.shards[id];
     Rename(shard.elr, old, next);
     if (!Rename(shard.isr, old, next) || shard.state != ShardState::kActive) continue;

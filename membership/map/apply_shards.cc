@@ -108,8 +108,9 @@ Result Change::operator()(const MovePrimary& c) {
     to = copies.Elect(c.shard, others);
     if (!copies.IsUp(to)) to = copies.Elect(c.shard, shard.elr);
   }
-  // A durable copy on a draining node may be the only one with all acknowledged batches (P3.27).
-  const bool needed = c.to != 0 && before_.IsDurable(c.shard) && copies.IsAlive(to);
+  // The disk of a draining node may be the only one with all acknowledged batches (P3.27).
+  const bool needed =
+      c.to != 0 && copies.IsAlive(to) && before_.IsOnDisk(c.shard, *copies.Node(to));
   if (!(copies.IsUp(to) || needed) || !(Contains(shard.isr, to) || Contains(shard.elr, to))) {
     return Refused("shard ", c.shard, " has no electable copy ", c.to, " on an UP node");
   }

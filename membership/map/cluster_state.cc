@@ -1,7 +1,6 @@
 #include "troupe/membership/map/cluster_state.h"
 
 #include <algorithm>
-#include <set>
 #include <tuple>
 #include <utility>
 
@@ -35,15 +34,13 @@ size_t ClusterState::RoleOf(ShardId shard) const {
   return role;
 }
 
-size_t ClusterState::FindRole(std::string_view name, bool durable) const {
-  auto at = std::ranges::find_if(
-      roles, [&](const RoleEntry& role) { return role.name == name && role.durable == durable; });
-  return static_cast<size_t>(at - roles.begin());
+size_t ClusterState::FindRole(const RoleEntry& set) const {
+  return static_cast<size_t>(std::ranges::find(roles, set.key(), &RoleEntry::key) - roles.begin());
 }
 
 size_t ClusterState::RoleOfType(uint64_t type) const {
   const HostedType* known = FindType(type);
-  const size_t role = known == nullptr ? 0 : FindRole(known->role, known->durable);
+  const size_t role = known == nullptr ? 0 : FindRole(ShardSetOf(*known));
   return role < roles.size() ? role : 0;
 }
 
@@ -82,19 +79,20 @@ ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> fou
     node.zone = std::move(founder.zone);
     node.roles = std::move(founder.roles);
     node.storage = founder.storage;
+    node.redo_log = founder.redo_log;
     node.types = IdsOf(founder.types);
     state.nodes.push_back(std::move(node));
     TakeTypes(state, founder.types);
   }
   std::ranges::sort(state.nodes, {}, &NodeEntry::name);
   state.voters = WantedVoters(state);
-  // The set is sorted. The first field is false for the default role, so that role comes first.
-  std::set<std::tuple<bool, std::string, bool>> shard_sets;
-  for (const HostedType& type : state.types) {
-    shard_sets.emplace(type.role != kDefaultRole, type.role, type.durable);
-  }
-  if (shard_sets.empty()) shard_sets.emplace(false, kDefaultRole, false);
-  for (const auto& [other, role, durable] : shard_sets) AddRole(state, role, durable);
+  std::vector<RoleEntry> sets;
+  for (const HostedType& type : state.types) sets.push_back(ShardSetOf(type));
+  if (sets.empty()) sets.push_back({kDefaultRole});
+  std::ranges::sort(sets, {}, [](const RoleEntry& set) {
+    return std::pair(set.name != kDefaultRole, set.key());
+  });
+  for (const RoleEntry& set : sets) AddRole(state, set);
   RaiseMinIsr(state);
   return state;
 }
@@ -164,7 +162,9 @@ struct Describer {
 std::string Describe(const Command& command) { return std::visit(Describer{}, command); }
 
 std::string Describe(const RoleEntry& shard_set) {
-  return shard_set.durable ? absl::StrCat(shard_set.name, ", on disk") : shard_set.name;
+  return absl::StrCat(shard_set.name, shard_set.durable ? ", durable" : "",
+                      shard_set.memory_only ? ", memory only" : "",
+                      shard_set.starts_empty ? ", starts empty" : "");
 }
 
 size_t CountUp(const ClusterState& state) {

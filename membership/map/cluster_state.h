@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <variant>
 #include <vector>
 
@@ -26,8 +27,8 @@ namespace troupe {
 enum class NodeState : uint8_t { kUp, kDraining, kFenced, kLeft };
 
 // Names a node's copy of a shard by the boot number of the node's current process. Boot numbers are
-// unique in the cluster. An in-memory copy ends with the process. A durable copy is on disk: the
-// next process on the same storage takes it over, under a new boot number (P3.18).
+// unique in the cluster. If the copy is on disk, the next process on the same storage takes it
+// over, under a new boot number (P3.18). Any other copy ends with the process.
 using CopyId = Boot;
 
 inline constexpr char kDefaultRole[] = "default";  // The role of actor types that name no role.
@@ -37,7 +38,10 @@ struct HostedType {
   uint64_t id = 0;
   std::string name;
   std::string role = kDefaultRole;
-  bool durable = false;  // True if actors of this type are kept on disk.
+  // The annotations of these names (actors/troupe.capnp). A durable type has neither of the others.
+  bool durable = false;
+  bool memory_only = false;
+  bool starts_empty = false;
   friend auto operator<=>(const HostedType&, const HostedType&) = default;
 };
 
@@ -53,6 +57,7 @@ struct NodeEntry {
   NodeState state = NodeState::kUp;
   // Ids of the actor types that the node hosts, sorted. ClusterState::types has their names.
   std::vector<uint64_t> types;
+  Id128 redo_log = {};  // Id of the node's redo log (P3.28). Zero if it has none.
 
   // A node that hosts no actor types gets no copies of shards.
   bool hosts() const { return !types.empty(); }
@@ -100,15 +105,25 @@ struct ClusterConfig {
 };
 
 // Describes a shard set: a range of consecutive shards that is placed independently of the others.
-// Actor types are grouped by a name, their role. Each role has one set for its durable types and
-// one for its in-memory types. Only nodes that host types of a set store its shards (P3.17).
+// Actor types are grouped by a name, their role. Each role has one set for each way in which
+// its types are kept. Only nodes that host types of a set store its shards (P3.17).
 struct RoleEntry {
   std::string name;
   uint32_t shards = 0;   // Number of shards. Their ids follow those of the previous shard set.
   uint32_t min_isr = 1;  // How many copies must now be in sync for a shard to answer calls.
-  bool durable = false;
+  bool durable = false;  // These three are those of each HostedType in the set.
+  bool memory_only = false;
+  bool starts_empty = false;
+
+  // Tells this set from all others.
+  auto key() const { return std::tuple(name, durable, memory_only, starts_empty); }
+  bool logged() const { return !durable && !memory_only; }  // Its copies are in redo logs.
   friend bool operator==(const RoleEntry&, const RoleEntry&) = default;
 };
+// Returns the shard set of a type, without its number of shards and its min_isr.
+inline RoleEntry ShardSetOf(const HostedType& type) {
+  return {type.role, 0, 1, type.durable, type.memory_only, type.starts_empty};
+}
 
 struct ClusterState {
   uint64_t version = 0;     // Rises by one with every applied command. 0 if there is no map yet.
@@ -127,14 +142,19 @@ struct ClusterState {
 
   const HostedType* FindType(uint64_t id) const;
   // Return the index of a shard set in `roles`. RoleOf() finds the set of an existing shard.
-  // FindRole() finds the set of a role's durable or in-memory types, and returns roles.size() if
+  // FindRole() finds the set with the same key(), and returns roles.size() if
   // there is none. RoleOfType() finds the set of an actor type, and returns 0 if the type is
   // unknown.
   size_t RoleOf(ShardId shard) const;
-  size_t FindRole(std::string_view name, bool durable) const;
+  size_t FindRole(const RoleEntry& set) const;
   size_t RoleOfType(uint64_t type) const;
   ShardId FirstShardOf(size_t role) const;
   bool IsDurable(ShardId shard) const { return roles[RoleOf(shard)].durable; }
+  bool IsLogged(ShardId shard) const { return roles[RoleOf(shard)].logged(); }
+  // Returns true if a copy of the shard on that node can outlive the node's process.
+  bool IsOnDisk(ShardId shard, const NodeEntry& node) const {
+    return IsDurable(shard) || (IsLogged(shard) && !node.redo_log.IsZero());
+  }
   uint32_t min_isr(ShardId shard) const { return roles[RoleOf(shard)].min_isr; }
   const NodeEntry* FindNode(std::string_view name) const;
   const NodeEntry* FindBoot(Boot boot) const;  // Null if no node has `boot` now.
@@ -162,6 +182,7 @@ struct Register {
   std::vector<std::string> roles;
   Id128 storage;
   std::vector<HostedType> types;  // Sorted by id.
+  Id128 redo_log = {};
   friend bool operator==(const Register&, const Register&) = default;
 };
 struct Fence {
@@ -288,6 +309,7 @@ struct Founder {
   std::vector<std::string> roles;
   Id128 storage;
   std::vector<HostedType> types;  // Sorted by id.
+  Id128 redo_log = {};
 };
 // Returns the first map of a new cluster with n founders. The founders get the boot numbers 1 to n
 // in the order given, and the map gets version n. All shards are spread over the founders that host
@@ -323,6 +345,6 @@ const char* Name(NodeState state);
 size_t CountUp(const ClusterState& state);  // The number of nodes that are UP.
 // Returns the first address of each node, except of the node `but`.
 std::vector<std::string> AddressesOfNodes(const ClusterState& state, std::string_view but = "");
-std::string Describe(const RoleEntry& shard_set);  // Returns a text like "gpu, on disk".
+std::string Describe(const RoleEntry& shard_set);  // Returns a text like "gpu, durable".
 
 }  // namespace troupe

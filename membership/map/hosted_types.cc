@@ -16,8 +16,17 @@ namespace {
 constexpr size_t kListed = 6;      // How many names an error message lists.
 constexpr size_t kNameShown = 48;  // How many bytes of a name an error message shows.
 
-using ShardSet = std::pair<std::string_view, bool>;
-ShardSet ShardSetOf(const HostedType& type) { return {type.role, type.durable}; }
+using ShardSet = decltype(RoleEntry().key());
+
+bool IsPlainlyKept(const HostedType& type) {
+  return ShardSetOf(type).logged() && !type.starts_empty;
+}
+
+// Returns a text like "gpu, durable", which is empty for a type without a role and annotations.
+std::string HowKept(const HostedType& type) {
+  const std::string set = Describe(ShardSetOf(type));
+  return type.role != kDefaultRole ? set : set.substr(std::min(set.size(), type.role.size() + 2));
+}
 
 bool IsThere(const NodeEntry& node) {
   return node.state == NodeState::kUp || node.state == NodeState::kDraining;
@@ -46,8 +55,8 @@ absl::Status DoesNotFit(const ClusterState& state, std::string_view name,
   for (const NodeEntry* other : others) names.push_back(other->name);
   const bool roles = std::any_of(types.begin(), types.end(),
                                  [](const HostedType& type) { return type.role != kDefaultRole; });
-  const bool durable = std::ranges::any_of(types, &HostedType::durable);
-  const char* of_a_role = durable ? " (compared for each role, and separately for durable types)"
+  const bool plain = std::ranges::all_of(types, IsPlainlyKept);
+  const char* of_a_role = !plain  ? " (compared for each role, and for each way of keeping state)"
                           : roles ? " (compared for each role)"
                                   : "";
   const std::string one = Shown(others.front()->name);
@@ -79,11 +88,11 @@ absl::Status HasOtherRole(const HostedType& type, const HostedType& known, std::
 
 absl::Status IsOtherwiseKept(const HostedType& type, const HostedType& known,
                              std::string_view name) {
-  auto kept = [](const HostedType& t) { return t.durable ? "on disk" : "in memory"; };
-  return absl::InvalidArgumentError(absl::StrCat(
-      "node ", Shown(name), " keeps ", Shown(type.name), " ", kept(type),
-      ", but in this cluster its actors are in shards that are kept ", kept(known),
-      ": whether a type is durable cannot be changed; give the changed interface a new id"));
+  return absl::InvalidArgumentError(
+      absl::StrCat("node ", Shown(name), " hosts ", ListTypes({type}), ", but this cluster has ",
+                   ListTypes({known}),
+                   ": how a type is kept cannot be changed; make a backup, and restore it "
+                   "into a new cluster"));
 }
 
 bool Names(const NodeEntry& node, uint64_t type) {
@@ -94,16 +103,16 @@ absl::Status CheckRoomForRoles(const ClusterState& state, std::string_view name,
                                const std::vector<HostedType>& types) {
   std::set<ShardSet> fresh;
   for (const HostedType& type : types) {
-    if (state.FindRole(type.role, type.durable) == state.roles.size())
-      fresh.insert(ShardSetOf(type));
+    if (state.FindRole(ShardSetOf(type)) == state.roles.size())
+      fresh.insert(ShardSetOf(type).key());
   }
   const size_t roles = state.roles.size() + fresh.size();
   const size_t shards = state.shards.size() + fresh.size() * state.config.shards;
   if (roles <= kRolesMax && (fresh.empty() || shards <= kShardsMax)) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat(
-      "with node ", Shown(name), " there would be ", roles,
-      " shard sets (for each role, one for durable types and one for other types) with ", shards,
-      " shards, expected at most ", kRolesMax, " and ", kShardsMax));
+  return absl::InvalidArgumentError(
+      absl::StrCat("with node ", Shown(name), " there would be ", roles,
+                   " shard sets (for each role, one for each way of keeping state) with ", shards,
+                   " shards, expected at most ", kRolesMax, " and ", kShardsMax));
 }
 
 }  // namespace
@@ -127,7 +136,7 @@ bool Fit(const std::vector<HostedType>& a, const std::vector<HostedType>& b) {
   using ByShardSet = std::map<ShardSet, std::vector<uint64_t>>;
   auto by_shard_set = [](const std::vector<HostedType>& types) {
     ByShardSet out;
-    for (const HostedType& type : types) out[ShardSetOf(type)].push_back(type.id);
+    for (const HostedType& type : types) out[ShardSetOf(type).key()].push_back(type.id);
     return out;
   };
   const ByShardSet ours = by_shard_set(a), theirs = by_shard_set(b);
@@ -182,7 +191,7 @@ absl::Status CheckFits(const ClusterState& state, std::string_view name,
     const HostedType* known = state.FindType(type.id);
     if (known == nullptr) continue;
     if (known->role != type.role) return HasOtherRole(type, *known, name);
-    if (known->durable != type.durable) return IsOtherwiseKept(type, *known, name);
+    if (ShardSetOf(*known) != ShardSetOf(type)) return IsOtherwiseKept(type, *known, name);
   }
   std::vector<const NodeEntry*> unfit;
   for (const NodeEntry& other : state.nodes) {
@@ -235,23 +244,14 @@ void TakeTypes(ClusterState& state, const std::vector<HostedType>& types) {
 
 void TakeTypesAndShardSets(ClusterState& state, const std::vector<HostedType>& types) {
   TakeTypes(state, types);
-  for (const HostedType& type : types) {
-    const bool there = state.FindRole(type.role, type.durable) < state.roles.size();
-    if (!there) AddRole(state, type.role, type.durable);
-  }
+  for (const HostedType& type : types) AddRole(state, ShardSetOf(type));
 }
 
 std::string ListTypes(const std::vector<HostedType>& types) {
   std::vector<std::string> names;
   for (const HostedType& type : types) {
-    const bool plain = type.role == kDefaultRole;
-    if (plain && !type.durable) {
-      names.push_back(type.name);
-    } else {
-      const std::string shard_set =
-          plain ? "on disk" : Describe(RoleEntry{type.role, 0, 1, type.durable});
-      names.push_back(absl::StrCat(type.name, " (", shard_set, ")"));
-    }
+    const std::string how = HowKept(type);
+    names.push_back(how.empty() ? type.name : absl::StrCat(type.name, " (", how, ")"));
   }
   std::sort(names.begin(), names.end());
   return names.empty() ? "nothing" : List(names);
@@ -268,10 +268,9 @@ std::string ListHostingNodes(const ClusterState& state, uint64_t type) {
 absl::Status ValidateTypes(const ClusterState& state) {
   if (absl::Status s = CheckTypes("the table", state.types); !s.ok()) return s;
   for (const HostedType& type : state.types) {
-    if (state.FindRole(type.role, type.durable) == state.roles.size()) {
+    if (state.FindRole(ShardSetOf(type)) == state.roles.size()) {
       return absl::InvalidArgumentError(absl::StrCat(
-          "type ", type.name, " is of role ", Describe(RoleEntry{type.role, 0, 1, type.durable}),
-          ", which has no shards"));
+          "type ", type.name, " is of role ", Describe(ShardSetOf(type)), ", which has no shards"));
     }
   }
   for (const NodeEntry& node : state.nodes) {

@@ -45,7 +45,7 @@ Copies::Copies(const ClusterState& state) : state_(state) {
   // no such shard set yet.
   std::vector<size_t> role_of;
   for (const HostedType& type : state.types) {
-    role_of.push_back(state.FindRole(type.role, type.durable));
+    role_of.push_back(state.FindRole(ShardSetOf(type)));
   }
   for (const NodeEntry& node : state.nodes) {
     if (node.state == NodeState::kLeft) continue;
@@ -164,11 +164,13 @@ std::vector<size_t> CopiesWanted(const ClusterState& state, const Copies& copies
   return wanted;
 }
 
-// Adds a shard set, and chooses the nodes for its shards. Each node gets about the same number of
-// primaries, so that a new cluster starts balanced. A shard's primary is on one of those nodes that
-// host the most actor types of the set.
-void AddRole(ClusterState& state, const std::string& name, bool durable) {
-  state.roles.push_back({name, state.config.shards, 1, durable});
+// Adds a shard set unless the map has it, and chooses the nodes for its shards. Each node gets
+// about the same number of primaries, so that a new cluster starts balanced. A shard's primary is
+// on one of those nodes that host the most actor types of the set.
+void AddRole(ClusterState& state, RoleEntry set) {
+  if (state.FindRole(set) < state.roles.size()) return;
+  set.shards = state.config.shards;
+  state.roles.push_back(std::move(set));
   const Copies copies(state);
   const size_t hosting_nodes =
       std::max<size_t>(1, CountHostingNodes(state, copies, state.roles.size() - 1));

@@ -71,7 +71,7 @@ std::vector<size_t> CopiesWanted(const ClusterState& state, const Copies& copies
 
 // Appends a shard set and spreads its shards over the nodes that host its actor types. Without
 // such nodes the shards are LOST.
-void AddRole(ClusterState& state, const std::string& name, bool durable);
+void AddRole(ClusterState& state, RoleEntry set);
 
 // Returns the voter id of a node: its storage id if it has one, else the nonce of its process.
 VoterId VoterOf(const std::string& node, const Id128& nonce, const Id128& storage);

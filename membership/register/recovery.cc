@@ -15,7 +15,7 @@ namespace {
 // 2^32 above the start of the previous generation. So they are higher than all earlier versions,
 // because no generation makes that many changes.
 constexpr int kGenerationShift = 32;
-// By how much a recovery raises the epochs of durable shards. A shard copy on a surviving disk may
+// By how much a recovery raises the epochs of shards on disks. A shard copy on a surviving disk may
 // have a higher epoch than the maps of the survivors show, and the new epochs must be higher than
 // that.
 constexpr Epoch kEpochLeap = 1 << 16;
@@ -24,8 +24,8 @@ bool Newer(const ClusterState& a, const ClusterState& b) {
   return std::tie(a.generation, a.version) > std::tie(b.generation, b.version);
 }
 
-// Returns true if each durable shard that could elect `node` can also elect a survivor that runs on
-// its original data directory.
+// Returns true if each shard that could elect `node` from its disk can also elect a survivor that
+// runs on its original data directory.
 bool OriginalsReplace(const NodeEntry& node, const ClusterState& map,
                       std::span<const Remains> survivors) {
   const auto is_original = [&](CopyId copy) {
@@ -37,7 +37,7 @@ bool OriginalsReplace(const NodeEntry& node, const ClusterState& map,
   };
   for (ShardId id = 0; id < map.shards.size(); ++id) {
     const CopySet electable = Union(map.shards[id].isr, map.shards[id].elr);
-    if (!map.IsDurable(id) || !Contains(electable, node.boot)) continue;
+    if (!map.IsOnDisk(id, node) || !Contains(electable, node.boot)) continue;
     if (std::ranges::none_of(electable, is_original)) return false;
   }
   return true;
@@ -45,7 +45,7 @@ bool OriginalsReplace(const NodeEntry& node, const ClusterState& map,
 
 // Sets the state of `node` in the first map after the recovery. If the node's process survived,
 // nothing changes. If only its disk or a copy of the disk survived, the node becomes FENCED
-// (excluded until it registers again) and keeps its durable copies of shards. Otherwise the node
+// (excluded until it registers again) and keeps the copies on its disk. Otherwise the node
 // counts as having left. So does a copied disk that no shard needs, because it may be old.
 void Outlive(NodeEntry& node, const ClusterState& map, std::span<const Remains> survivors,
              bool durable) {
@@ -54,7 +54,7 @@ void Outlive(NodeEntry& node, const ClusterState& map, std::span<const Remains> 
   if (there && survivor->nonce == node.nonce) return;
   const bool kept = there && HasDiskOf(*survivor, node) &&
                     (survivor->storage == node.storage || !OriginalsReplace(node, map, survivors));
-  if (!durable || !kept || node.state == NodeState::kLeft) {
+  if ((!durable && node.redo_log.IsZero()) || !kept || node.state == NodeState::kLeft) {
     node.state = NodeState::kLeft;
     return;
   }
@@ -132,16 +132,24 @@ absl::StatusOr<ClusterState> NextGeneration(const ClusterState& newest, uint64_t
     // Outlive() has set the founder's node to FENCED, because the node's disk survived.
     const bool lock = entry != nullptr && entry->state == NodeState::kFenced &&
                       !founder.storage.IsZero() && entry->storage == founder.storage;
-    Register command{founder.name,  founder.nonce,     entry == nullptr ? 0 : entry->boot,
-                     lock,          founder.addresses, founder.zone,
-                     founder.roles, founder.storage,   founder.types};
+    Register command{founder.name,
+                     founder.nonce,
+                     entry == nullptr ? 0 : entry->boot,
+                     lock,
+                     founder.addresses,
+                     founder.zone,
+                     founder.roles,
+                     founder.storage,
+                     founder.types,
+                     founder.redo_log};
     auto registered = Apply(next, command);
     if (!registered.ok()) return registered.status();
     next = std::move(registered->state);
   }
   for (ShardId id = 0; id < next.shards.size(); ++id) {
     ShardEntry& shard = next.shards[id];
-    if (!next.IsDurable(id)) continue;
+    const auto on_disk = [&](const NodeEntry& node) { return next.IsOnDisk(id, node); };
+    if (std::ranges::none_of(newest.nodes, on_disk)) continue;
     shard.epoch += kEpochLeap;
     shard.isr_version += 1;
   }

@@ -13,7 +13,9 @@ Membership::Membership(Machine& machine, MembershipOptions options, Watcher& wat
 
 Membership::~Membership() noexcept(false) = default;
 
-absl::Status Membership::Start(const std::string& address) { return impl_->Start(address); }
+absl::Status Membership::Start(const std::string& address, const OpenRedoLog& open_redo_log) {
+  return impl_->Start(address, open_redo_log);
+}
 
 void Membership::SetAddress(const std::string& address) { impl_->SetAddress(address); }
 

@@ -64,13 +64,16 @@ Membership::Impl::Impl(Machine& machine, MembershipOptions options, Membership::
 
 // ---- Start
 
-absl::Status Membership::Impl::Start(const std::string& bound) {
+absl::Status Membership::Impl::Start(const std::string& bound, const OpenRedoLog& open_redo_log) {
   self.address = self.options.advertise.empty() ? bound : self.options.advertise;
   absl::Status status = CheckOptions(self.options, self.address, bound);
   if (status.ok()) status = joiner.Load();
   if (status.ok()) status = shell.voter().Load();
   if (status.ok()) status = record.Load(shell.voter().state());
   if (!status.ok()) return status;
+  const auto redo_log = open_redo_log ? open_redo_log() : Id128();
+  if (!redo_log.ok()) return redo_log.status();
+  self.redo_log = *redo_log;
   if (maps.map() != nullptr) {
     self.cluster = maps.map()->cluster;
     self.generation = maps.map()->generation;

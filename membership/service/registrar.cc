@@ -156,6 +156,7 @@ Register Registrar::Command() const {
   command.roles = self_.options.roles;
   command.storage = self_.storage;
   command.types = self_.options.types;
+  command.redo_log = self_.redo_log;
   if (const NodeEntry* entry = maps_.map()->FindNode(self_.name())) {
     command.replaces = entry->boot;
     command.holds_data_lock = !self_.storage.IsZero() && entry->storage == self_.storage;

@@ -26,6 +26,7 @@ struct Self {
   std::string address;  // The address that others dial.
   Id128 nonce;          // Random id of this process.
   Id128 storage;        // Id of the data directory. Zero if there is none.
+  Id128 redo_log;       // Zero if there is none.
   // If this node's data directory is a copy, this is the id of the original directory. Otherwise it
   // is zero. It is also reset to zero when this process has registered as a member.
   Id128 copy_of;
@@ -47,7 +48,8 @@ struct Self {
 
   // Returns this process as one of the founders of a cluster.
   Founder AsFounder() const {
-    return {name(), nonce, {address}, options.zone, options.roles, storage, options.types};
+    return {name(),        nonce,   {address},     options.zone,
+            options.roles, storage, options.types, redo_log};
   }
 
   Introduction Introduce() const {

@@ -1,7 +1,9 @@
-// Disk: the module that keeps the state of $Troupe.durable types in a node's data directory, in a
-// RocksDB database. See docs/guide/durable.md.
+// Disk: the module that keeps the state of actors in a node's data directory: that of
+// $Troupe.durable types in a RocksDB database, and that of others in a redo log. See
+// docs/guide/durable.md.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "troupe/actors/module.h"
@@ -11,7 +13,14 @@ namespace troupe {
 
 class Disk final : public Module {
  public:
+  // The redo log is written anew when it is larger than twice the state by this much.
+  explicit Disk(uint64_t redo_slack_bytes = 64 << 20) : redo_slack_bytes_(redo_slack_bytes) {}
+
   absl::Status Configure(const Settings&, ProgramSetup& setup) override;
+  absl::Status OpenRedoLog(NodeSelf& node, std::unique_ptr<RedoLog>& log) const override;
+
+ private:
+  const uint64_t redo_slack_bytes_;
 };
 
 // For programs that make their machine themselves:

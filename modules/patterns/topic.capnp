@@ -33,7 +33,7 @@ struct TopicMessage {
   }
 }
 
-interface Topic {
+interface Topic $Troupe.startsEmpty {
   # Topic is the interface of the actors that implement topics, one actor for each topic. The key of
   # such an actor is the topic's name, "@", and 16 hexadecimal digits. The digits are the id of the
   # interface that the subscribers implement. Messages are numbered from 1.

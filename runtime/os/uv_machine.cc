@@ -84,6 +84,11 @@ UvMachine::~UvMachine() noexcept(false) {
 
 kj::WaitScope& UvMachine::wait_scope() { return control_->wait_scope(); }
 
+std::unique_ptr<RedoFiles> UvMachine::OpenRedoFiles() {
+  const auto& disk = options_.disk;
+  return disk && disk->open_redo_files ? disk->open_redo_files() : nullptr;
+}
+
 MachineFigures UvMachine::figures() const {
   MachineFigures out = ReadProcessFigures();
   struct statvfs disk = {};

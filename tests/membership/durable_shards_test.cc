@@ -55,7 +55,7 @@ TEST(DurableShardSets, OfFoundersStandBehindTheRolesOtherShards) {
   EXPECT_EQ(state.RoleOfType(kArchive.id), 3u);
   EXPECT_FALSE(state.IsDurable(3));
   EXPECT_TRUE(state.IsDurable(4));
-  EXPECT_EQ(Describe(state.roles[3]), "disk, on disk");
+  EXPECT_EQ(Describe(state.roles[3]), "disk, durable");
 }
 
 TEST(DurableShardSets, AreAppendedByTheFirstNodeThatHostsATypeOfThem) {
@@ -77,7 +77,7 @@ TEST(DurableShardSets, KeepToNodesThatHostDurableTypes) {
   EXPECT_EQ(state.min_isr(4), 1u) << "only nodes that host the set's types count";
   const absl::Status refused = Apply(state, AddLearner{4, state.shards[4].epoch, 3}).status();
   EXPECT_EQ(refused.code(), kRefused);
-  EXPECT_THAT(std::string(refused.message()), HasSubstr("no types of role default, on disk"));
+  EXPECT_THAT(std::string(refused.message()), HasSubstr("no types of role default, durable"));
 }
 
 TEST(DurableShardSets, AreComparedApartFromTheOthersOfTheRole) {
@@ -85,8 +85,8 @@ TEST(DurableShardSets, AreComparedApartFromTheOthersOfTheRole) {
   const ClusterState state = DurableCluster(1, 4, 3, {kThing, other, kLedger});
   EXPECT_EQ(CodeOf(state, Restart(state, "x", 40, {kThing, kLedger, more})), absl::StatusCode::kOk);
   EXPECT_THAT(WhyNot(state, Restart(state, "x", 40, {kThing, more})),
-              AllOf(HasSubstr("hosts More (on disk), Thing"), HasSubstr("Ledger (on disk)"),
-                    HasSubstr("separately for durable types")));
+              AllOf(HasSubstr("hosts More (durable), Thing"), HasSubstr("Ledger (durable)"),
+                    HasSubstr("for each way of keeping state")));
 }
 
 TEST(DurableShardSets, CountAmongTheRolesThatThereMayBe) {
@@ -101,7 +101,7 @@ TEST(DurableShardSets, CountAmongTheRolesThatThereMayBe) {
   types.push_back({501, "T", "one-more", true});
   EXPECT_THAT(WhyNot(state, Restart(state, "x", 40, types)),
               AllOf(HasSubstr("would be 33"),
-                    HasSubstr("shard sets (for each role, one for durable types and ")));
+                    HasSubstr("shard sets (for each role, one for each way of keeping state")));
 }
 
 TEST(DurableTypes, StayDurable) {
@@ -111,8 +111,8 @@ TEST(DurableTypes, StayDurable) {
   thing.durable = true;
   EXPECT_THAT(WhyNot(state, Restart(state, "x", 40, {kThing, ledger})),
               AllOf(HasSubstr("node x keeps Ledger in memory"),
-                    HasSubstr("its actors are in shards that are kept on disk"),
-                    HasSubstr("whether a type is durable cannot be changed")));
+                    HasSubstr("but this cluster has Ledger (durable)"),
+                    HasSubstr("how a type is kept cannot be changed")));
   EXPECT_THAT(WhyNot(state, Restart(state, "x", 40, {thing, kLedger})),
               HasSubstr("keeps Thing on disk"));
   for (const char* node : {"a", "b"}) Do(state, FenceOf(state, node));
@@ -124,7 +124,7 @@ TEST(DurableTypes, NeedStorage) {
   Register command = Restart(state, "x", 40);
   command.storage = {};
   EXPECT_THAT(WhyNot(state, command),
-              AllOf(HasSubstr("node x hosts Ledger (on disk), but has no data directory"),
+              AllOf(HasSubstr("node x hosts Ledger (durable), but has no data directory"),
                     HasSubstr("start it with --data-dir")));
   command.types = {kThing};
   EXPECT_EQ(CodeOf(state, command), absl::StatusCode::kOk);

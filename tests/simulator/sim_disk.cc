@@ -4,6 +4,7 @@
 #include "kj/debug.h"
 #include "troupe/sim/sim_process.h"
 #include "troupe/sim/sim_record_store.h"
+#include "troupe/sim/sim_redo_files.h"
 
 namespace troupe {
 namespace internal {
@@ -64,7 +65,8 @@ SimDisk::SimDisk(std::string name, Random random)
     : name_(std::move(name)),
       random_(random),
       birth_(BirthOf(name_)),
-      record_store_(std::make_unique<SimRecords>(*this, random.Fork("record store"))) {}
+      record_store_(std::make_unique<SimRecords>(*this, random.Fork("record store"))),
+      redo_(std::make_unique<SimRedoFolder>(*this, random.Fork("redo"))) {}
 
 SimDisk::~SimDisk() = default;
 
@@ -103,6 +105,7 @@ void SimDisk::Erase() {
   crash_note.reset();
   records_.clear();
   record_store_->Erase();
+  redo_->Erase();
 }
 
 std::optional<std::vector<std::byte>> SimDisk::Contents(std::string_view record) const {
@@ -123,12 +126,15 @@ void SimDisk::CopyFrom(const SimDisk& other) {
   }
   CopyDirectory(other);
   record_store_->CopyFrom(*other.record_store_);
+  redo_->CopyFrom(*other.redo_);
 }
 
 void SimDisk::SetBack(const SimDisk& earlier, SimDiskPart part) {
   was_set_back_ = true;
   if (part != SimDiskPart::kRecordStore) CopyDirectory(earlier);
-  if (part != SimDiskPart::kDirectory) record_store_->CopyFrom(*earlier.record_store_);
+  if (part == SimDiskPart::kDirectory) return;
+  record_store_->CopyFrom(*earlier.record_store_);
+  redo_->CopyFrom(*earlier.redo_);
 }
 
 void SimDisk::CopyDirectory(const SimDisk& other) {

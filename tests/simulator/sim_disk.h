@@ -1,5 +1,6 @@
 // SimDisk: simulates the disk of one machine, with named records and with faults. The records that
-// a RecordStore keeps on this disk are in sim_record_store.h.
+// a RecordStore keeps on this disk are in sim_record_store.h, and the files of its redo log in
+// sim_redo_files.h.
 //
 // A write takes a random time. A crash during the write leaves the old or the new contents, each
 // with the same probability. Only one process at a time can use the disk. The disk remains when its
@@ -27,6 +28,7 @@ namespace troupe {
 
 class RecordStore;
 class SimRecords;
+class SimRedoFolder;
 
 enum class SimDiskFault {
   kFail,   // Writes reject and leave the old or the new contents; reads return Unavailable.
@@ -36,7 +38,7 @@ enum class SimDiskFault {
   kSlow,   // Each write takes SimDisk::slow_by longer.
 };
 
-// The part of a disk that SimDisk::SetBack() strikes.
+// The part of a disk that SimDisk::SetBack() strikes. The redo log goes with the record store.
 enum class SimDiskPart { kRecordStore, kDirectory, kAll };
 
 namespace internal {
@@ -81,6 +83,8 @@ class SimDisk {
   // The records that a RecordStore keeps on this disk.
   SimRecords& record_store() { return *record_store_; }
 
+  SimRedoFolder& redo() { return *redo_; }
+
   // Called when the process ends. Each write under way is either done or lost, and the lock is
   // released.
   void Crash(internal::SimProcess& process);
@@ -94,6 +98,7 @@ class SimDisk {
   friend class internal::SimDirectory;
   friend class internal::SimDiskWrite;
   friend class SimRecords;
+  friend class SimRedoFolder;
   struct Record {
     std::optional<std::vector<std::byte>> contents;
     bool damaged = false;
@@ -117,6 +122,7 @@ class SimDisk {
   bool was_set_back_ = false;
   std::map<std::string, Record, std::less<>> records_;
   std::unique_ptr<SimRecords> record_store_;
+  std::unique_ptr<SimRedoFolder> redo_;
 };
 
 }  // namespace troupe

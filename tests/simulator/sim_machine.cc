@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
 #include "troupe/sim/sim_fiber.h"
+#include "troupe/sim/sim_redo_files.h"
 
 namespace troupe::internal {
 namespace {
@@ -158,6 +159,10 @@ void SimMachine::Dispose() {
   if (run == exits_.runs.end()) return;
   run->second.process = nullptr;
   for (auto* watcher : run->second.watchers) watcher->Ended();
+}
+
+std::unique_ptr<RedoFiles> SimMachine::OpenRedoFiles() {
+  return directory_.get() == nullptr ? nullptr : disk_.redo().Open(process_);
 }
 
 ProcessIdentity SimMachine::process() const {

@@ -81,6 +81,7 @@ class SimMachine final : public Machine {
                                     kj::Function<void(BlockingThread&)> body) override;
   DataDirectory* data_directory() override { return directory_.get(); }
   RecordStore* record_store() override { return records_.get(); }
+  std::unique_ptr<RedoFiles> OpenRedoFiles() override;
   ProcessIdentity process() const override;
   uint64_t memory_in_use() const override;
   kj::Promise<std::optional<uint64_t>> ReadMemoryLimit() override;

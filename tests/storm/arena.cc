@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/replication/shard_replica.h"
+#include "troupe/sim/sim_redo_files.h"
 #include "troupe/storm/nemesis.h"
 
 namespace troupe::sim {
@@ -107,11 +108,16 @@ bool Arena::MayLose(const std::string& name, SimDiskAfter disk) {
   });
 }
 
-bool Arena::MayLoseAll() {
+bool Arena::MayLoseAll(All what) {
   const auto map = Map();
   if (!map || !erased.empty()) return false;
-  for (ShardId shard = 0; shard < map->shards.size(); ++shard) {
-    if (!map->IsDurable(shard)) return false;
+  const auto logs = [this](const std::string& name) {
+    SimDisk& disk = cluster.world().disk(name);
+    return !cluster.has(name) || (disk.sound() && disk.redo().IsMarked());
+  };
+  const bool logged = what == All::kProcesses && std::ranges::all_of(cluster.names(), logs);
+  for (const RoleEntry& set : map->roles) {
+    if (!set.durable && !(set.logged() && logged)) return false;
   }
   return std::all_of(cluster.names().begin(), cluster.names().end(), [&](const auto& name) {
     return KeepsDisk(name, SimDiskAfter::kKeep) && !unreadable.contains(name) && !IsSetBack(name);

@@ -116,24 +116,24 @@ void Invariants::CompareShards(ShardId id, const ClusterState& older, const Clus
 
 namespace {
 
-// Returns true if, according to the map `newer`, the node has been started again with the same
-// storage.
-bool SameStorage(const NodeEntry& node, const ClusterState& newer) {
+// Returns true if, according to the map `newer`, the node has been started again with the disk
+// that has its copy of the shard.
+bool KeepsCopy(ShardId id, const NodeEntry& node, const ClusterState& newer) {
   const NodeEntry* next = newer.FindNode(node.name);
   return next != nullptr && next->boot != node.boot && !node.storage.IsZero() &&
-         next->storage == node.storage;
+         next->storage == node.storage && newer.IsOnDisk(id, node) &&
+         (newer.IsDurable(id) || next->redo_log == node.redo_log);
 }
 
 // Returns shard `id` as the map `older` has it, but with its copies named as in the map `newer`, so
 // that the two can be compared. A map names each copy by its node's boot number, which changes at
-// each restart. So a durable copy that survived a restart has a new name in `newer` (P3.18).
+// each restart. So a copy that survived a restart has a new name in `newer` (P3.18).
 ShardEntry AsNamed(ShardId id, const ClusterState& older, const ClusterState& newer) {
   ShardEntry shard = older.shards[id];
-  if (!older.IsDurable(id)) return shard;
   for (CopySet* set : {&shard.isr, &shard.elr}) {
     for (CopyId& copy : *set) {
       const NodeEntry* node = older.FindBoot(copy);
-      if (node != nullptr && SameStorage(*node, newer)) copy = newer.FindNode(node->name)->boot;
+      if (node != nullptr && KeepsCopy(id, *node, newer)) copy = newer.FindNode(node->name)->boot;
     }
     std::sort(set->begin(), set->end());
   }
@@ -185,14 +185,14 @@ void Invariants::CompareSets(ShardId id, const ClusterState& older, const Cluste
 }
 
 // Checks a shard that the map declares LOST: the processes that had its last copies must have
-// ended. If the shard is durable, their storage must be gone, too.
+// ended. If a copy was on disk, its storage or its redo log must be gone, too.
 void Invariants::CheckLoss(ShardId id, const ClusterState& older, const ClusterState& newer) {
   lost_ = true;
   for (const auto* set : {&older.shards[id].isr, &older.shards[id].elr}) {
     for (CopyId copy : *set) {
       const NodeEntry* node = older.FindBoot(copy);
       if (node == nullptr) continue;
-      if (older.IsDurable(id) && SameStorage(*node, newer)) {
+      if (KeepsCopy(id, *node, newer)) {
         problem_("lost copies",
                  absl::StrCat("shard ", id, " is lost after map ", older.version, ", but ",
                               node->name, " still has the storage with its copy"));

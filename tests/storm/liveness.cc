@@ -190,7 +190,7 @@ bool Liveness::CanServe(const ShardEntry& shard, const ClusterState& map, const 
   const auto first = std::ranges::find_if(shard.isr, there);
   if (first == shard.isr.end()) return false;
   const auto id = static_cast<ShardId>(&shard - map.shards.data());
-  if (!map.IsDurable(id) || shard.isr.size() + shard.elr.size() == 1) return true;
+  if (shard.isr.size() + shard.elr.size() == 1) return true;
   if (std::ranges::count_if(shard.isr, there) + std::ranges::count_if(shard.elr, there) > 1) {
     return true;
   }

@@ -512,19 +512,26 @@ Nemesis::End RollingRestart(Arena& arena) {
   return {};
 }
 
-// Ends all nodes, either by an orderly shutdown or by a power loss. Then starts them one after the
+// Ends all nodes, by an orderly shutdown, a crash or a power loss. Then starts them one after the
 // other. The last node may start much later than the others.
 Nemesis::End RestartAll(Arena& arena) {
-  if (!arena.MayLoseAll()) return {};
+  if (!arena.MayLoseAll(Arena::All::kProcesses)) return {};
+  const bool power = arena.MayLoseAll();
   auto& cluster = arena.cluster;
   const Names names = Shuffled(arena);
   if (names.empty()) return {};
   const bool in_order = arena.random.Chance(0.5), apart = arena.random.Chance(0.5);
+  Names stopped;  // Their computers are then switched off.
   for (const auto& name : names) {
     if (apart) cluster.Run(arena.Within(absl::Milliseconds(500)));
     if (!cluster.has(name)) continue;
     if (cluster.paused(name)) cluster.Resume(name);
-    in_order ? arena.Leave(name) : arena.PowerOff(name, SimDiskAfter::kKeep);
+    if (in_order) {
+      arena.Leave(name);
+      stopped.push_back(name);
+    } else {
+      power ? arena.PowerOff(name, SimDiskAfter::kKeep) : arena.Kill(name, SimDiskAfter::kKeep);
+    }
   }
   const auto ended = [&] {
     return std::none_of(names.begin(), names.end(), [&](const auto& n) { return cluster.has(n); });
@@ -534,6 +541,7 @@ Nemesis::End RestartAll(Arena& arena) {
   for (const auto& name : names) {
     if (cluster.has(name)) arena.Kill(name, SimDiskAfter::kKeep);
   }
+  for (const auto& name : stopped) cluster.PowerOff(name, SimDiskAfter::kKeep);
   const bool one_is_late = arena.random.Chance(0.4);
   for (size_t i = 0; i + (one_is_late ? 1 : 0) < names.size(); ++i) {
     cluster.Run(arena.Within(absl::Seconds(1)));

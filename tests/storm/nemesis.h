@@ -61,9 +61,10 @@ struct Arena {
   // node also loses its disk.
   std::string Victim(SimDiskAfter disk);
   bool MayLose(const std::string& name, SimDiskAfter disk);
-  // Returns true if all nodes may end at once: every shard is durable, and every disk keeps its
-  // data.
-  bool MayLoseAll();
+  // Returns true if all nodes may end at once, because every disk keeps its data. With kProcesses,
+  // redo logs count for as long as no further fault begins.
+  enum class All : uint8_t { kPower, kProcesses };
+  bool MayLoseAll(All what = All::kPower);
   void NoteLoss(const std::string& name, SimDiskAfter disk);  // Call it before the node ends.
   // Returns true if the node's disk was set back, and its copies may still lack changes.
   bool IsSetBack(const std::string& name);

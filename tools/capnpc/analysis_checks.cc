@@ -20,7 +20,8 @@ constexpr TakenName kOurs[] = {
     {annotation::kDeadline, "deadline"},     {annotation::kIdleTimeout, "idleTimeout"},
     {annotation::kValue, "value"},           {annotation::kReentrant, "reentrant"},
     {annotation::kDurable, "durable"},       {annotation::kResumable, "resumable"},
-    {annotation::kIdempotent, "idempotent"}, {annotation::kCheckpointed, "checkpointed"}};
+    {annotation::kIdempotent, "idempotent"}, {annotation::kCheckpointed, "checkpointed"},
+    {annotation::kMemoryOnly, "memoryOnly"}, {annotation::kStartsEmpty, "startsEmpty"}};
 
 }  // namespace
 
@@ -97,6 +98,14 @@ void Analysis::CheckNode(Node node) {
                      "$Troupe.durable of " + name +
                          ", whose actors keep nothing: name their state with $Troupe.actor(state = "
                          "...), or remove it");
+  }
+  for (const auto& [id, word] : {std::pair(annotation::kMemoryOnly, "$Troupe.memoryOnly of "),
+                                 std::pair(annotation::kStartsEmpty, "$Troupe.startsEmpty of ")}) {
+    if (Find(annotations, id).times == 0 || (IsActor(node) && !durable)) continue;
+    schema_.Complain(node, "",
+                     word + name +
+                         (IsActor(node) ? ", which is $Troupe.durable: remove one of the two"
+                                        : ", which is no actor: add $Troupe.actor"));
   }
   for (auto method : node.getInterface().getMethods()) {
     const std::string member = method.getName().cStr();

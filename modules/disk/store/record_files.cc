@@ -9,7 +9,6 @@
 #include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -21,6 +20,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/disk/store/free_space.h"
 #include "troupe/runtime/os/posix.h"
 #include "troupe/runtime/os/process_limits.h"
 
@@ -37,9 +37,6 @@ constexpr size_t kCacheBytes = 16 * 1024 * 1024;
 // With little memory, each of the two is only this share of it.
 constexpr uint64_t kMemoryShare = 64;
 constexpr int kOpenFilesMax = 256;
-constexpr uint64_t kKeptFreeBytes = 32 * 1024 * 1024;
-// On a small disk, 1/50 of the disk is kept free instead of kKeptFreeBytes.
-constexpr uint64_t kKeptFreeShare = 50;
 
 // Drops RocksDB's own log, which nobody would read. RocksDB also returns all important errors as a
 // status.
@@ -165,16 +162,10 @@ absl::Status RecordFiles::Write(std::span<const RecordChange> changes) {
 // Returns an error if too little disk space is left. Some space must stay free for the node's
 // identity, its vote and its cluster map, which are stored in other files on the same disk.
 absl::Status RecordFiles::CheckRoom() const {
-  struct statvfs info = {};
-  const std::string directory = std::filesystem::path(path_).parent_path().string();
-  // If statvfs() fails, the write itself will report the error.
-  if (::statvfs(directory.c_str(), &info) != 0) return absl::OkStatus();
-  const uint64_t all = uint64_t{info.f_blocks} * info.f_frsize;
-  const uint64_t room = uint64_t{info.f_bavail} * info.f_frsize;
-  const uint64_t kept_free = std::min(kKeptFreeBytes, all / kKeptFreeShare);
-  if (room >= kept_free) return absl::OkStatus();
+  const FreeSpace free = FreeSpaceOf(std::filesystem::path(path_).parent_path().string());
+  if (free.usable_bytes > 0) return absl::OkStatus();
   return absl::ResourceExhaustedError(
-      absl::StrCat("the disk of ", path_, " is full: ", room, " bytes are left"));
+      absl::StrCat("the disk of ", path_, " is full: ", free.bytes, " bytes are left"));
 }
 
 absl::Status RecordFiles::TryToWrite(std::span<const RecordChange> changes) {

@@ -64,14 +64,18 @@ Json JsonOf(const HostedType& type) {
   return Json::Object({{"id", absl::StrFormat("0x%016x", type.id)},
                        {"name", type.name},
                        {"role", type.role},
-                       {"durable", type.durable}});
+                       {"durable", type.durable},
+                       {"memory_only", type.memory_only},
+                       {"starts_empty", type.starts_empty}});
 }
 
 Json JsonOf(const RoleEntry& role) {
   return Json::Object({{"name", role.name},
                        {"shards", role.shards},
                        {"min_isr", role.min_isr},
-                       {"durable", role.durable}});
+                       {"durable", role.durable},
+                       {"memory_only", role.memory_only},
+                       {"starts_empty", role.starts_empty}});
 }
 
 Json JsonOf(const MoveRow& row) {

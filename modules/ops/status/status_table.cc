@@ -149,7 +149,7 @@ std::string ConfigLines(const StatusReport& report) {
     return absl::StrCat("at least ", role.min_isr, " to answer");
   };
   std::string out = absl::StrCat("config   ", report.config.replicas, " replicas");
-  const bool plain = report.roles.size() == 1 && !report.roles[0].durable;
+  const bool plain = report.roles.size() == 1 && Describe(report.roles[0]) == report.roles[0].name;
   if (plain) return absl::StrCat(out, ", ", at_least(report.roles[0]), "\n");
   out += "\n";
   for (const auto& role : report.roles) {

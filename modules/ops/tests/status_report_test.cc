@@ -271,7 +271,7 @@ TEST(StatusReport, ShowsWhichShardsAreOnDisk) {
   map.roles = {{kDefaultRole, 4, 2, true}};
   const auto report = MakeStatusReport(map, Answers());
   EXPECT_THAT(ToTable(report, Paint::kPlain),
-              HasSubstr("role     default, on disk: 4 shards, at least 2 to answer\n"));
+              HasSubstr("role     default, durable: 4 shards, at least 2 to answer\n"));
   EXPECT_THAT(ToJson(report), HasSubstr("\"min_isr\":2,\"durable\":true}"));
   EXPECT_THAT(ToJson(report), HasSubstr("\"role\":\"default\",\"durable\":true}"));
 }

@@ -390,6 +390,17 @@ TEST_P(TopicTest, ThatIsDurableKeepsItsSubscribersThroughALossOfPower) {
   EXPECT_EQ(Seen("ann").numbers, From(1, 4));
 }
 
+TEST_P(TopicTest, StartsEmptyByItselfAfterALossWhileOtherTypesWait) {
+  Begin();
+  Publish(3);
+  Add("k");
+  for (const auto& node : nodes_) cluster_->PowerOff(node, SimDiskAfter::kKeep);
+  for (const auto& node : nodes_) cluster_->Restart(node);
+  EXPECT_EQ(Publish(), 1u);
+  EXPECT_THAT(ErrorOf(client_->Get<Counter>("k").getRequest().send().ignoreResult()),
+              ::testing::HasSubstr("StateLost"));
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, TopicTest, ::testing::Range<uint64_t>(1, 6));
 
 }  // namespace

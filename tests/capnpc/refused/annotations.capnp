@@ -25,6 +25,11 @@ interface Times $Troupe.actor() $Troupe.idleTimeout(milliseconds = 0) {  # error
 
 interface OnDisk $Troupe.durable {}  # error: $Troupe.durable of OnDisk, which is no actor: add $Troupe.actor
 
+interface Secret $Troupe.memoryOnly {}  # error: $Troupe.memoryOnly of Secret, which is no actor: add $Troupe.actor
+
+struct Kept {}
+interface Both $Troupe.actor(state = "Kept") $Troupe.durable $Troupe.startsEmpty {}  # error: $Troupe.startsEmpty of Both, which is $Troupe.durable: remove one of the two
+
 interface Later $Troupe.actor() $Troupe.durable {  # error: , whose actors keep nothing: name their state with $Troupe.actor(state = ...), or remove it
   again @0 () -> () $Troupe.reentrant;
 }

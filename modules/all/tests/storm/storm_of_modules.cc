@@ -3,12 +3,14 @@
 
 #include "diary.h"
 #include "traders.h"
+#include "troupe/disk/disk.h"
 #include "troupe/ops/status/status_report.h"
 #include "troupe/storm/liveness.h"
 
 namespace troupe::sim {
 
 std::vector<Workload::Maker> HostWorkloadsOfModules(const WorkloadPlan& plan, Registry& registry) {
+  registry.With<Disk>(uint64_t{1024} << Random(plan.seed).Fork("redo").Below(10));
   std::vector<Workload::Maker> out = {HostTraders(plan, registry)};
   Random random = Random(plan.seed).Fork("diaries");
   const bool chosen = random.Chance(0.5) || plan.choice == WorkloadChoice::kAll;

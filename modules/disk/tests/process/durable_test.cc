@@ -3,23 +3,14 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <sys/mount.h>
 
 #include <filesystem>
 #include <fstream>
-#include <memory>
-#include <sstream>
 #include <vector>
 
-#include "cluster_processes.h"
-#include "node_ending.h"
-#include "node_output.h"
+#include "disk_process_fixture.h"
 #include "savings.troupe.h"
-#include "troupe/actors/client.h"
-#include "troupe/rpc/status.h"
-#include "troupe/runtime/kj_time.h"
-#include "troupe/runtime/uv_machine.h"
 
 namespace troupe {
 namespace {
@@ -28,60 +19,13 @@ using ::testing::HasSubstr;
 
 constexpr uint64_t kSavers = 8;
 
-class DurableProcessTest : public ::testing::Test {
+class DurableProcessTest : public DiskProcessFixture {
  protected:
-  DurableProcessTest() {
-    SetStandardErrorLogLevel(LogLevel::kError);
-    machine_ = std::move(UvMachine::Create({.node = "test"})).value();
-    char directory[] = "/tmp/troupe-durable-test-XXXXXX";
-    directory_ = mkdtemp(directory);
-  }
-  ~DurableProcessTest() noexcept override {
-    client_ = nullptr;
-    nodes_ = nullptr;
-    if (!HasFailure()) std::filesystem::remove_all(directory_);
-  }
-  void TearDown() override { EXPECT_THAT(EndNodes(*nodes_), ::testing::IsEmpty()); }
+  DurableProcessTest() : DiskProcessFixture(TROUPE_SAVINGS) {}
 
-  void Start(int count) {
-    auto places = ClusterProcesses::OnLoopback(count);
-    for (int i = 0; i < count; ++i) {
-      places[static_cast<size_t>(i)].arguments = {"--data-dir=" + DataOf(i)};
-    }
-    nodes_ = std::make_unique<ClusterProcesses>(ClusterPlan{
-        .binary = TROUPE_SAVINGS, .directory = directory_, .places = places, .arguments = {}});
-    nodes_->StartAll();
-    client_ =
-        std::make_unique<Client>(machine_->control(), ClientOptions{.nodes = nodes_->addresses()});
-  }
-  std::string DataOf(int node) const { return directory_ + "/data" + std::to_string(node); }
-  std::string LogOf(size_t node) const {
-    std::ostringstream text;
-    text << std::ifstream(nodes_->nodes()[node].log_file).rdbuf();
-    return text.str();
-  }
-
-  size_t TimesReady(size_t node) const {
-    size_t times = 0;
-    std::istringstream log(LogOf(node));
-    for (std::string line; std::getline(log, line);) times += line.find(" ready ") != line.npos;
-    return times;
-  }
-
-  template <typename T>
-  T Await(kj::Promise<T> promise) {
-    auto late = machine_->control().timer().afterDelay(ToKj(kLimit)).then([]() -> kj::Promise<T> {
-      return KJ_EXCEPTION(FAILED, "no answer in time");
-    });
-    return promise.exclusiveJoin(kj::mv(late)).wait(machine_->wait_scope());
-  }
   uint64_t Deposit(const std::string& key) {
     return Await(client_->Get<Savings>(key).WithDeadline(kLimit).Deposit(1).AsPromise());
   }
-  void Wait(absl::Duration duration) {
-    machine_->control().timer().afterDelay(ToKj(duration)).wait(machine_->wait_scope());
-  }
-
   // Makes one deposit after another. Each answer must be the number of deposits so far.
   Task<void> Save(uint64_t saver) {
     const auto key = "saver" + std::to_string(saver);
@@ -91,15 +35,7 @@ class DurableProcessTest : public ::testing::Test {
       EXPECT_EQ(balance, ++answered_[saver]) << key;
     }
   }
-  void KillAll(int signal) {
-    for (size_t i = 0; i < nodes_->nodes().size(); ++i) nodes_->Kill(i, signal);
-  }
 
-  kj::Own<UvMachine> machine_;
-  std::string directory_;
-  std::unique_ptr<ClusterProcesses> nodes_;
-  std::unique_ptr<Client> client_;
-  bool stop_ = false;
   uint64_t answered_[kSavers] = {};
 };
 

@@ -1,14 +1,15 @@
-#include "troupe/actors/node/stateless_shards.h"
+#include "troupe/actors/node/empty_starts.h"
 
 namespace troupe {
 
-std::vector<Recover> StatelessShards(const ClusterState& map, const Registry& registry) {
+std::vector<Recover> ShardsThatStartEmpty(const ClusterState& map, const Registry& registry) {
   std::vector<bool> hosted(map.roles.size()), stateful(map.roles.size());
   for (const HostedType& type : map.types) {
     const size_t role = map.RoleOfType(type.id);
     const ActorType* known = registry.Find(type.id);
     hosted[role] = true;
-    if (known == nullptr || known->has_state || type.durable) stateful[role] = true;
+    if (!type.starts_empty && (known == nullptr || known->has_state || type.durable))
+      stateful[role] = true;
   }
   std::vector<Recover> lost;
   for (ShardId id = 0; id < map.shards.size(); ++id) {

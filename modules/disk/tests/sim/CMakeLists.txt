@@ -1,0 +1,1 @@
+troupe_cluster_tests(disk_sim troupe::disk)
