@@ -127,6 +127,7 @@ struct Node $Codec.type("NodeEntry") {
   types @9 :List(UInt64) $Codec.max("kTypesMax");
   # Ids of the actor types that the node hosts, sorted. If empty, the node gets no copies of shards.
   redoLog @10 :Wire.Id128;      # Id of the node's redo log. Zero if it has none.
+  replaced @11 :Bool;           # The node is FENCED, and a new node has joined in its place.
 }
 
 enum ShardState { active @0; noPrimary @1; lost @2; }
@@ -192,6 +193,7 @@ struct Command $Codec.type("Command") {
     adoptPendingVoters @12 :AdoptPendingVoters;
     setConfig @13 :SetConfig;
     forgive @14 :Forgive;
+    removeNode @15 :RemoveNode;
   }
 
   struct Register $Codec.type("Register") {
@@ -230,6 +232,17 @@ struct Command $Codec.type("Command") {
     node @0 :Text;
     boot @1 :UInt64;
     generation @2 :UInt64;
+  }
+  struct RemoveNode $Codec.type("RemoveNode") {
+    node @0 :Text;
+    boot @1 :UInt64;
+    generation @2 :UInt64;
+    grounds @3 :Grounds;
+
+    enum Grounds {
+      unneeded @0;              # Refused unless the cluster is whole without the node.
+      operator @1;
+    }
   }
   struct Forgive $Codec.type("Forgive") {
     boot @0 :UInt64;

@@ -68,6 +68,10 @@ interface Operator {
 
   end @3 () -> OperatorAnswer;
   # Tells the callee to end, as SIGTERM does.
+
+  removeNode @4 (node :Text, confirmed :Bool) -> OperatorAnswer;
+  # Removes a node that is down. Unless `confirmed`, is refused if a shard could elect the node's
+  # copy. Succeeds also if the node has left already.
 }
 
 struct ExchangeAnswer {

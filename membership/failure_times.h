@@ -38,14 +38,16 @@ struct FailureTimes {
   // For any other message between nodes, and for an answer of the voters.
   absl::Duration answer = absl::Milliseconds(500);
   absl::Duration evidence = absl::Seconds(2);  // How long a report about a node counts.
+  // A node that a new one has replaced is forgotten after this much silence (P2.14).
+  absl::Duration replaced = absl::Seconds(2);
 
   // Returns the times that suit `swim`: the defaults, stretched as much as the time between probes.
   static FailureTimes For(const SwimOptions& swim) {
     const double factor = absl::FDivDuration(swim.probe_interval, SwimOptions().probe_interval);
     FailureTimes t;
-    for (absl::Duration* time :
-         {&t.heartbeat, &t.silence, &t.silence_of_spare, &t.silence_max, &t.disk_hangs, &t.prompt,
-          &t.probation, &t.resign, &t.dial, &t.connect, &t.probe, &t.answer, &t.evidence}) {
+    for (absl::Duration* time : {&t.heartbeat, &t.silence, &t.silence_of_spare, &t.silence_max,
+                                 &t.disk_hangs, &t.prompt, &t.probation, &t.resign, &t.dial,
+                                 &t.connect, &t.probe, &t.answer, &t.evidence, &t.replaced}) {
       *time *= factor;
     }
     return t;

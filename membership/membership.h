@@ -45,7 +45,11 @@ struct MembershipOptions {
   ClusterConfig config;  // Settings of the cluster, if this node creates it.
   uint64_t build = 0;    // Tells one build of the program from another (runtime/program_build.h).
   SwimOptions swim;
-  FailureTimes times;      // If you change `swim`, use FailureTimes::For(swim).
+  FailureTimes times;  // If you change `swim`, use FailureTimes::For(swim).
+  // The flag --forget-after: for how long a node must be down until the coordinator forgets it, if
+  // no new node has replaced it (P2.14). That is longer than a reboot, and long enough for an alert
+  // to reach somebody. With InfiniteDuration(), only an operator removes nodes.
+  absl::Duration forget_after = absl::Minutes(15);
   GossipKeys gossip_keys;  // If empty, gossip is neither encrypted nor authenticated.
   GossipSecrecy gossip_secrecy = GossipSecrecy::kRequired;  // Used only if there are keys.
   // Rules of the protocol that are switched off. Only tests switch rules off.
@@ -85,13 +89,16 @@ class Membership {
     virtual void OnRegistered(Boot boot) = 0;
     // Says why this process must rejoin: it is no longer a member, or it has created a cluster
     // alone although it belongs to another one. The owner ends this Membership, calls
-    // ForgetCluster(), and joins again through `addresses`.
+    // ForgetCluster() unless the kind is kForgotten, and joins again through `addresses`.
     struct Outcast {
       enum class Kind : uint8_t {
         kPutOut,  // The cluster was recovered without this process, which seemed lost (P2.12).
         // This node created a cluster alone, but nodes of another cluster try to reach it (P2.11).
         // The owner ignores kAlone if the node has actors or has answered calls.
         kAlone,
+        // The cluster has forgotten this node, which seemed dead (P2.14). The node must keep its
+        // vote. This is said every second, so the owner may ignore it until it is ready to act.
+        kForgotten,
       } kind = Kind::kPutOut;
       std::string why;
       std::vector<std::string> addresses;
@@ -179,6 +186,7 @@ class Membership {
   // Returns FailedPrecondition if the change would turn encryption on or off, because that takes a
   // restart.
   absl::Status SetGossipKeys(GossipKeys keys);
+  const GossipKeys& gossip_keys() const;
   GossipSealCounters gossip_seal() const;
 
   // Takes this node out of the voters, the map and gossip (P2.13). Resolves when the voters have

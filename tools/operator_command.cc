@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <iostream>
+#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -42,7 +43,9 @@ absl::Status TakeNodes(const std::string& value, std::vector<std::string>& nodes
 }
 
 bool Confirmed(const OperatorCommand& command) {
-  if (command.confirmed) return true;
+  // The node refuses a removal that needs a confirmation and has none.
+  const bool removes = command.request.kind == OperatorRequest::Kind::kRemoveNode;
+  if (command.request.confirmed || removes) return true;
   if (::isatty(STDIN_FILENO) != 1) {
     std::cerr << "troupe: " << Consequence(command.request) << "; add --yes to confirm this"
               << std::endl;
@@ -51,6 +54,19 @@ bool Confirmed(const OperatorCommand& command) {
   std::cerr << Consequence(command.request) << ".\nType yes to confirm this: " << std::flush;
   std::string answer;
   return std::getline(std::cin, answer) && answer == "yes";
+}
+
+absl::StatusOr<OperatorCommand> ReadRemoveNode(const std::vector<std::string>& arguments) {
+  OperatorCommand command;
+  command.request.kind = OperatorRequest::Kind::kRemoveNode;
+  Flags flags;
+  AddOperatorFlags(flags, command);
+  flags.Words("remove-node: expected the name of one node, got", [&](const std::string& word) {
+    return IsName(word) && std::exchange(command.request.node, word).empty();
+  });
+  if (absl::Status read = flags.Read(arguments); !read.ok()) return read;
+  if (!command.request.node.empty()) return command;
+  return absl::InvalidArgumentError("remove-node: expected the name of a node that is down");
 }
 
 }  // namespace
@@ -77,12 +93,14 @@ void AddOperatorFlags(Flags& flags, OperatorCommand& command) {
                 return IsDialAddress(value);
               });
   }
-  flags.Switch("yes", command.confirmed,
-               "With recover and declare-lost: does not ask for confirmation.");
+  flags.Switch("yes", command.request.confirmed,
+               "With recover and declare-lost: does not ask for confirmation. With remove-node: "
+               "also gives up copies that shards still count on.");
 }
 
 absl::StatusOr<OperatorCommand> ReadOperatorCommand(const std::string& name,
                                                     const std::vector<std::string>& arguments) {
+  if (name == "remove-node") return ReadRemoveNode(arguments);
   OperatorCommand command;
   const bool recover = name == "recover";
   command.request.kind =
@@ -119,6 +137,8 @@ std::string Consequence(const OperatorRequest& request) {
              "make sure that these nodes are down";
     case OperatorRequest::Kind::kEnd:
       return "the node ends";
+    case OperatorRequest::Kind::kRemoveNode:
+      return absl::StrCat("node ", request.node, " is no longer part of the cluster");
   }
   return "";
 }
@@ -130,6 +150,8 @@ std::string ToText(const OperatorRequest& request, const OperatorReply& reply) {
     absl::StrAppend(&out, "the register continues in generation ", reply.generation);
     absl::StrAppend(&out, reply.shards.empty() ? "; no shard is lost" : "; LOST: shards ",
                     Shown(reply.shards));
+  } else if (request.kind == OperatorRequest::Kind::kRemoveNode) {
+    out = Consequence(request);
   } else {
     absl::StrAppend(&out, reply.shards.size(), " shards ",
                     request.kind == OperatorRequest::Kind::kDeclareLost

@@ -1,4 +1,4 @@
-// Operator commands: `troupe recover` and `troupe declare-lost`.
+// Operator commands: `troupe recover`, `troupe declare-lost` and `troupe remove-node`.
 //
 // The functions read the command's arguments, ask the operator to confirm, send the request to a
 // node, and print the result.
@@ -26,7 +26,6 @@ struct ClusterAccess {
 struct OperatorCommand {
   OperatorRequest request;
   ClusterAccess cluster;
-  bool confirmed = false;  // Set by --yes: the operator is not asked to confirm.
 };
 
 // Adds the flags of all commands that talk to a cluster, such as --nodes.
@@ -35,11 +34,11 @@ void AddClusterFlags(Flags& flags, ClusterAccess& cluster);
 int RefuseArguments(const absl::Status& why);
 // Returns the event loop and the network that a command uses. Errors: as ReadCertificates().
 absl::StatusOr<kj::Own<UvMachine>> MakeMachine(const ClusterAccess& cluster);
-// Adds the flags of AddClusterFlags(), and those that only `recover` and `declare-lost` have.
+// Adds the flags of AddClusterFlags(), and those that only the operator commands have.
 void AddOperatorFlags(Flags& flags, OperatorCommand& command);
 
-// `name` is "recover" or "declare-lost". Errors: InvalidArgument, with a message that says what was
-// expected.
+// `name` is "recover", "declare-lost" or "remove-node". Errors: InvalidArgument, with a message
+// that says what was expected.
 absl::StatusOr<OperatorCommand> ReadOperatorCommand(const std::string& name,
                                                     const std::vector<std::string>& arguments);
 // Returns a text that says what the cluster would lose by the request. The operator reads it before

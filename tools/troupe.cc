@@ -29,6 +29,7 @@
 #include "trace_command.h"
 #include "troupe/actors/client.h"
 #include "troupe/actors/names/actor_name.h"
+#include "troupe/ops/status/findings.h"
 #include "troupe/ops/status/status_report.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/flags.h"
@@ -79,6 +80,8 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
                            majority of the voters answers
   declare-lost SHARD...    gives up all copies of shards that have no primary, so that `recover`
                            can start these shards again
+  remove-node NAME         lets the cluster forget a node that is down for good. The node may still
+                           join again
   certs [DIR]              makes an authority and certificates for nodes and for a client, with
                            which they encrypt their connections (nodes: --certs DIR/node)
   completion bash|zsh      prints a script that completes commands, types and methods in the shell
@@ -88,7 +91,8 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
 constexpr const char* kExitCodes = R"(
 Exit codes: 0 the command has succeeded; 1 it has failed or was refused, or a node did not answer;
 2 the command line is not valid. For call, schema and state also: 3 the cluster is overloaded or too
-slow, so try again later; 4 no node can be reached; 5 there is no such type or method.
+slow, so try again later; 4 no node can be reached; 5 there is no such type or method. For status
+without --json: 3 something is badly wrong, as when actors cannot be called.
 )";
 
 struct StatusRequest {
@@ -148,7 +152,8 @@ int ShowStatus(const StatusRequest& request) {
     const bool clear = request.watch && terminal && !request.cluster.json;
     std::cout << (clear ? "\x1b[H\x1b[2J" : "") << text
               << (request.watch && !clear && !request.cluster.json ? "\n" : "") << std::flush;
-    if (!request.watch || !std::cout) return 0;
+    const bool bad = FindingsOf(report).front().grade == Grade::kBad;
+    if (!request.watch || !std::cout) return bad && !request.cluster.json ? 3 : 0;
     connection.machine->control().timer().afterDelay(kWatchPause).wait(wait_scope);
   }
 }
@@ -226,7 +231,7 @@ std::vector<Subcommand> Commands() {
   };
   add({"status", "resume"}, RunStatus);
   add({"call", "schema", "state"}, CallAndJudge);
-  add({"recover", "declare-lost"}, Operate);
+  add({"recover", "declare-lost", "remove-node"}, Operate);
   add({"backup", "restore"}, RunBackupCommand);
   return out;
 }

@@ -1,6 +1,6 @@
-// Node::Impl: joins a cluster as if this process were new, after the old cluster has excluded this
-// node, or after the node has given up a cluster that it had founded alone (docs/protocol.md P2.11,
-// P2.12).
+// Node::Impl: joins a cluster as if this process were new, after the old cluster has excluded or
+// forgotten this node, or after the node has given up a cluster that it had founded alone
+// (docs/protocol.md P2.11, P2.12, P2.14).
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -32,11 +32,13 @@ kj::Promise<void> LeaveRecords(Machine& machine, const Registry& registry,
 void Node::Impl::OnOutcast(const Outcast& outcast) {
   if (draining_ || joining_anew_) return;
   // If the workers do not run yet, do nothing. membership_ calls this function again later.
-  if (outcast.kind == Outcast::Kind::kAlone && !workers_.running()) return;
+  if (outcast.kind != Outcast::Kind::kPutOut && !workers_.running()) return;
+  // A blocked worker cannot be stopped. The watchdog ends the process if it stays blocked.
+  if (outcast.kind == Outcast::Kind::kForgotten && workers_.AnyBlocked()) return;
   joining_anew_ = true;
   auto& host = machine_.control();
   auto idle =
-      outcast.kind == Outcast::Kind::kPutOut
+      outcast.kind != Outcast::Kind::kAlone
           ? kj::evalLater([] { return true; })
           : workers_.SumOfStatus(Worker::Admission::kTakesNone).then([](WorkerStatus&& sum) {
               return sum.answered == 0 && sum.activations == 0 && sum.stored_actors == 0 &&
@@ -44,6 +46,7 @@ void Node::Impl::OnOutcast(const Outcast& outcast) {
             });
   rejoin_ = idle.then([this, outcast, &host](bool idle) -> kj::Promise<void> {
                   if (idle && !draining_) return JoinAnew(outcast);
+                  if (outcast.kind != Outcast::Kind::kAlone) return kj::READY_NOW;
                   const std::string notice = absl::StrCat(
                       outcast.why,
                       "; it has state or has answered calls, so it continues alone. To let it "
@@ -62,8 +65,9 @@ void Node::Impl::OnOutcast(const Outcast& outcast) {
 
 // Joins the cluster like a new process, but keeps the port and the lock of the data directory.
 kj::Promise<void> Node::Impl::JoinAnew(const Outcast& outcast) {
-  machine_.control().log().Warning("stops serving and joins anew",
-                                   {{"by", absl::StrJoin(outcast.addresses, ",")}});
+  machine_.control().log().Warning(
+      "stops serving and joins anew",
+      {{"reason", outcast.why}, {"by", absl::StrJoin(outcast.addresses, ",")}});
   watchdog_ = nullptr;
   workers_.Stop();
   for (const auto& extension : extensions_) extension->Stop();
@@ -74,12 +78,17 @@ kj::Promise<void> Node::Impl::JoinAnew(const Outcast& outcast) {
   auto options = options_.membership;
   options.joins_only = true;
   options.advertise = membership_->Introduce().address;
+  options.gossip_keys = membership_->gossip_keys();  // They may have changed since the start.
   options.seeds.insert(options.seeds.end(), outcast.addresses.begin(), outcast.addresses.end());
   membership_ = nullptr;  // Closes the old membership's socket.
   membership_ = std::make_unique<Membership>(machine_, std::move(options),
                                              static_cast<Membership::Watcher&>(*this));
   return LeaveRecords(machine_, registry_, outcast)
-      .then([this] { return Membership::ForgetCluster(machine_); })
+      .then([this, kind = outcast.kind]() -> kj::Promise<void> {
+        // A forgotten node stays in the same generation, so it must keep its vote (P2.3).
+        if (kind == Outcast::Kind::kForgotten) return kj::READY_NOW;
+        return Membership::ForgetCluster(machine_);
+      })
       .then([this]() -> kj::Promise<void> {
         auto started = StartMembership();
         if (!started.ok()) return troupe::Failed(std::string(started.message()));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/replication.capnp.h"
@@ -365,8 +366,8 @@ std::vector<std::string> WorkerStatus::Notices() const {
   if (unchecked > 0) {
     notices.push_back(absl::StrCat(
         unchecked,
-        " shards were read from its disk, and wait to be compared with another copy; if the node "
-        "of that copy has lost its disk, start it under its old name on an empty data directory"));
+        " shards were read from its disk, and wait to be compared with another copy: start ",
+        absl::StrJoin(awaited, ", "), ", on an empty data directory if the disk is lost"));
   }
   if (restoring > 0) {
     notices.push_back(absl::StrCat("it is still reading ", restoring, " shards from its disk"));
@@ -383,6 +384,7 @@ void WorkerStatus::Add(const WorkerStatus& more) {
   restoring += more.restoring;
   closed += more.closed;
   unchecked += more.unchecked;
+  awaited.insert(more.awaited.begin(), more.awaited.end());
   set_back += more.set_back;
   answered += more.answered;
   suspended += more.suspended;
@@ -432,9 +434,12 @@ WorkerStatus Worker::status() const {
     out.set_back += shard_copy->lost_calls();
     const ShardReplica& replica = shard_copy->replica();
     const ShardEntry& entry = self_.map->shards[replica.shard()];
-    const auto is_down = [this](CopyId copy) { return !self_.map->IsUp(copy); };
-    out.unchecked += replica.unchecked() && entry.primary == self_.introduction.boot &&
-                     std::ranges::any_of(Union(entry.isr, entry.elr), is_down);
+    if (replica.unchecked() && entry.primary == self_.introduction.boot) {
+      CopySet down = Union(entry.isr, entry.elr);
+      std::erase_if(down, [&](CopyId copy) { return self_.map->IsUp(copy); });
+      out.unchecked += !down.empty();
+      for (CopyId copy : down) out.awaited.insert(self_.map->FindBoot(copy)->name);
+    }
     out.suspended += shard_copy->activations().suspended().size();
     for (const auto& actor : shard_copy->activations().suspended()) {
       if (out.suspended_actors.size() >= kSuspendedShown) break;

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -57,7 +58,8 @@ struct WorkerStatus {
   uint64_t refused_lately = 0;     // Calls that got an error which is not the actor's answer.
   std::map<std::string, std::string> slow = {};  // Why other nodes are slow, by their names.
   FailedCalls failed_calls = {};
-  uint64_t told_failures = 0;  // How many told calls of this worker have failed for good.
+  std::set<std::string> awaited = {};  // The nodes for whose copies the `unchecked` wait.
+  uint64_t told_failures = 0;          // How many told calls of this worker have failed for good.
 
   void Add(const WorkerStatus& more);
   // Returns what is wrong for callers, each as a sentence without a full stop.

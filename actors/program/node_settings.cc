@@ -38,6 +38,13 @@ bool IsDrainLimit(const std::string& value) {
   return absl::ParseDuration(value, &limit) && limit >= absl::ZeroDuration() && limit <= kDrainMax;
 }
 
+std::optional<absl::Duration> ToForgetAfter(const std::string& value) {
+  if (value == "never") return absl::InfiniteDuration();
+  absl::Duration time;
+  if (absl::ParseDuration(value, &time) && time >= absl::Seconds(1)) return time;
+  return std::nullopt;
+}
+
 // Returns the bytes of a size such as 512M or 4GiB, 0 for an empty text, and otherwise nullopt.
 std::optional<uint64_t> ToMemoryBytes(const std::string& value) {
   if (value.empty()) return 0;
@@ -228,6 +235,11 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        "Treats a node as dead as soon as it refuses a connection. Set this only if no firewall or "
        "other device between the nodes can refuse connections.",
        IsSwitch},
+      {"forget-after", kText, "DURATION", "15m", "a time of at least 1s, such as 15m, or never",
+       "The cluster forgets a node that has been down for this long, if it is whole without the "
+       "node. A node that a new one has replaced is forgotten within seconds, unless this is "
+       "never. Set the same time on all nodes.",
+       [](const std::string& v) { return ToForgetAfter(v).has_value(); }},
       {"certs", kText, "DIR", "", "the path of a directory with certificates",
        "A directory with the files ca.crt, tls.crt and tls.key, as `troupe certs` makes them. With "
        "it, all connections are encrypted, and only programs with a certificate of the same "
@@ -285,6 +297,7 @@ absl::StatusOr<NodeSettings> ToNodeSettings(const Settings& settings) {
   }
   membership.times = FailureTimes::For(membership.swim);
   membership.trust_refused = settings.On("trust-refused");
+  membership.forget_after = *ToForgetAfter(settings.Text("forget-after"));
   membership.gossip_secrecy = *ToGossipSecrecy(settings.Text("gossip-secrecy"));
   if (!settings.Text("certs").empty()) {
     out.certificates = settings.Text("certs");

@@ -41,6 +41,7 @@ class Change {
   Result operator()(const MovePrimary& c);
   Result operator()(const Drain& c);
   Result operator()(const Leave& c);
+  Result operator()(const RemoveNode& c);
   Result operator()(const Recover& c);
   Result operator()(const DeclareLost& c);
   Result operator()(const SetPendingVoters& c);
@@ -60,9 +61,9 @@ class Change {
   absl::Status CheckLosesNothing(const NodeEntry& node) const;
   absl::Status CheckOthersTakeOver(const Fence& c) const;
   Result FenceForBug(const Fence& c);
-  void ForgetOldestLeft();
   enum class RedoLogIs : uint8_t { kWhole, kGone };
   void RenameOnDisk(CopyId old, CopyId next, RedoLogIs log);
+  void ForgetOldestLeft(Boot but);
   void TakePlaces(CopyId old, CopyId next);
 
   const ClusterState& before_;

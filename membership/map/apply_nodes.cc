@@ -1,10 +1,11 @@
-// The commands about nodes: Register, Fence, Unfence, Drain and Leave.
+// The commands about nodes: Register, Fence, Unfence, Drain, Leave and RemoveNode.
 #include <algorithm>
 
 #include "troupe/membership/map/apply_change.h"
 #include "troupe/membership/map/hosted_types.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/map/placement.h"
+#include "troupe/membership/map/removal.h"
 #include "troupe/membership/map/shard_rules.h"
 
 namespace troupe::apply {
@@ -98,6 +99,7 @@ Result Change::operator()(const Register& c) {
     if (after_.nodes.size() >= kNodesMax) {
       return absl::ResourceExhaustedError(absl::StrCat("there are ", kNodesMax, " nodes already"));
     }
+    NoteReplacement(after_, c);
     auto at = std::lower_bound(after_.nodes.begin(), after_.nodes.end(), c.node,
                                [](const NodeEntry& n, const std::string& k) { return n.name < k; });
     node = &*after_.nodes.insert(at, NodeEntry{});
@@ -194,6 +196,7 @@ Result Change::operator()(const Unfence& c) {
   if (absl::Status s = CheckFits(after_, node); !s.ok()) return s;
   node.state = NodeState::kUp;
   node.generation += 1;
+  node.replaced = false;
   return Outcome::kChanged;
 }
 
@@ -220,13 +223,15 @@ absl::Status Change::CheckLosesNothing(const NodeEntry& node) const {
   return absl::OkStatus();
 }
 
-void Change::ForgetOldestLeft() {
+// Keeps the entry of the process `but`, which has just left, so that all nodes see that.
+void Change::ForgetOldestLeft(Boot but) {
   auto left = [](const NodeEntry& node) { return node.state == NodeState::kLeft; };
   auto count = std::count_if(after_.nodes.begin(), after_.nodes.end(), left);
   if (static_cast<size_t>(count) <= kLeftNodesKept) return;
   auto oldest = after_.nodes.end();
   for (auto at = after_.nodes.begin(); at != after_.nodes.end(); ++at) {
-    if (left(*at) && (oldest == after_.nodes.end() || at->boot < oldest->boot)) oldest = at;
+    if (!left(*at) || at->boot == but) continue;
+    if (oldest == after_.nodes.end() || at->boot < oldest->boot) oldest = at;
   }
   after_.nodes.erase(oldest);
 }
@@ -236,16 +241,28 @@ Result Change::operator()(const Leave& c) {
   if (!found.ok()) return found.status();
   NodeEntry& node = **found;
   if (node.state == NodeState::kLeft) return Outcome::kAlreadySo;
-  for (const auto* voters : {&after_.voters, &after_.pending}) {
-    for (const VoterId& voter : *voters) {
-      if (voter.node == c.node) return Refused("node ", c.node, " is still a voter");
-    }
-  }
+  if (Votes(after_, c.node)) return Refused("node ", c.node, " is still a voter");
   if (absl::Status s = CheckLosesNothing(node); !s.ok()) return s;
   node.state = NodeState::kLeft;
-  ForgetOldestLeft();
+  node.replaced = false;
+  ForgetOldestLeft(c.boot);
   LowerMinIsr(after_);
   return Outcome::kChanged;
+}
+
+Result Change::operator()(const RemoveNode& c) {
+  absl::StatusOr<NodeEntry*> found = FindCurrent(c.node, c.boot);
+  if (!found.ok()) return found.status();
+  const NodeEntry& node = **found;
+  if (node.state == NodeState::kLeft) return Outcome::kAlreadySo;
+  if (node.state != NodeState::kFenced || node.generation != c.generation) {
+    return Refused("node ", c.node, " is ", Name(node.state), " in generation ", node.generation,
+                   ", expected FENCED in ", c.generation);
+  }
+  if (c.grounds == RemoveNode::Grounds::kUnneeded) {
+    if (absl::Status s = CheckUnneeded(after_, node); !s.ok()) return s;
+  }
+  return (*this)(Leave{c.node, c.boot});
 }
 
 }  // namespace troupe::apply

@@ -140,6 +140,10 @@ struct Describer {
   std::string operator()(const Leave& c) const {
     return absl::StrCat("Leave ", c.node, " boot ", c.boot);
   }
+  std::string operator()(const RemoveNode& c) const {
+    return absl::StrCat("RemoveNode ", c.node, " boot ", c.boot, " generation ", c.generation,
+                        c.grounds == RemoveNode::Grounds::kOperator ? " by an operator" : "");
+  }
   std::string operator()(const Recover& c) const {
     return absl::StrCat("Recover shard ", c.shard, " lineage ", c.lineage);
   }

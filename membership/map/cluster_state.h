@@ -58,6 +58,8 @@ struct NodeEntry {
   // Ids of the actor types that the node hosts, sorted. ClusterState::types has their names.
   std::vector<uint64_t> types;
   Id128 redo_log = {};  // Id of the node's redo log (P3.28). Zero if it has none.
+  // True if the node is FENCED, and a node with a new name has joined in its place (P2.14).
+  bool replaced = false;
 
   // A node that hosts no actor types gets no copies of shards.
   bool hosts() const { return !types.empty(); }
@@ -240,6 +242,15 @@ struct Leave {
   Boot boot = 0;
   friend bool operator==(const Leave&, const Leave&) = default;
 };
+// Like Leave, for a FENCED node that is down and so cannot ask itself (P2.14).
+struct RemoveNode {
+  std::string node;
+  Boot boot = 0;
+  uint64_t generation = 0;
+  // With kUnneeded, the command is refused unless the cluster is whole without the node.
+  enum class Grounds : uint8_t { kUnneeded, kOperator } grounds = Grounds::kUnneeded;
+  friend bool operator==(const RemoveNode&, const RemoveNode&) = default;
+};
 // Starts a shard again, without state, after all its copies were lost. Raises the shard's lineage,
 // which counts these new starts.
 struct Recover {
@@ -283,7 +294,7 @@ struct Forgive {
 
 using Command = std::variant<Register, Fence, Unfence, AlterIsr, AddLearner, RemoveLearner,
                              MovePrimary, Drain, Leave, Recover, DeclareLost, SetPendingVoters,
-                             AdoptPendingVoters, SetConfig, Forgive>;
+                             AdoptPendingVoters, SetConfig, Forgive, RemoveNode>;
 
 // The result of a command that is not refused. If `changed` is true, `state` is the new map, one
 // version higher. Otherwise the old map already showed the command's effect, and `state` is the old

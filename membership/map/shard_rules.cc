@@ -132,11 +132,16 @@ void UpdateShard(ShardId id, const ShardEntry& before, ClusterState& after,
 
 namespace {
 
-uint32_t WantedMinIsr(const ClusterState& state, const Copies& copies, size_t role) {
+// FENCED nodes keep min_isr from falling, but do not raise it: they may have been replaced.
+enum class Counted { kMembers, kLiving };
+
+uint32_t WantedMinIsr(const ClusterState& state, const Copies& copies, size_t role,
+                      Counted counted) {
   const ShardId shard = state.FirstShardOf(role);
   auto hosting_nodes = static_cast<uint32_t>(
       std::count_if(state.nodes.begin(), state.nodes.end(), [&](const NodeEntry& node) {
-        return node.state != NodeState::kLeft && copies.TypesAt(node.boot, shard) > 0;
+        return copies.TypesAt(node.boot, shard) > 0 &&
+               (counted == Counted::kMembers || copies.IsAlive(node.boot));
       }));
   uint32_t setting = state.config.min_isr_setting;
   uint32_t wanted = setting != 0 ? std::min(setting, hosting_nodes) : hosting_nodes >= 3 ? 2 : 1;
@@ -149,7 +154,7 @@ void LowerMinIsr(ClusterState& state) {
   const Copies copies(state);
   for (size_t role = 0; role < state.roles.size(); ++role) {
     uint32_t& min_isr = state.roles[role].min_isr;
-    min_isr = std::min(min_isr, WantedMinIsr(state, copies, role));
+    min_isr = std::min(min_isr, WantedMinIsr(state, copies, role, Counted::kMembers));
   }
 }
 
@@ -157,7 +162,7 @@ void RaiseMinIsr(ClusterState& state) {
   const Copies copies(state);
   for (size_t role = 0; role < state.roles.size(); ++role) {
     uint32_t& min_isr = state.roles[role].min_isr;
-    size_t smallest = WantedMinIsr(state, copies, role);
+    size_t smallest = WantedMinIsr(state, copies, role, Counted::kLiving);
     const ShardId first = state.FirstShardOf(role);
     for (uint32_t i = 0; i < state.roles[role].shards && smallest > min_isr; ++i) {
       smallest = std::min(smallest, state.shards[first + i].isr.size());

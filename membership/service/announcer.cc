@@ -49,6 +49,15 @@ void Announcer::CastOut(const std::string& why) {
                       AddressesOfNodes(*maps_.map(), self_.name())});
 }
 
+void Announcer::TellIfForgotten() {
+  if (self_.boot == 0 || asked_to_leave_ || cast_out_) return;
+  const NodeEntry* entry = maps_.map()->FindNode(self_.name());
+  if (entry != nullptr && (entry->boot != self_.boot || entry->state != NodeState::kLeft)) return;
+  watcher_.OnOutcast({Membership::Watcher::Outcast::Kind::kForgotten,
+                      "the cluster has forgotten this node, which seemed to be down",
+                      AddressesOfNodes(*maps_.map(), self_.name())});
+}
+
 void Announcer::OnMeantCluster(const std::string& why, std::vector<std::string> addresses) {
   if (self_.leaving || cast_out_) return;
   watcher_.OnOutcast({Membership::Watcher::Outcast::Kind::kAlone, why, std::move(addresses)});

@@ -3,7 +3,7 @@
 //
 // A process has to join anew if the cluster was recovered without it, after a majority of the
 // voters was lost (docs/protocol.md P2.12). A process also has to join anew if it created a cluster
-// alone, but belongs to another cluster (P2.11).
+// alone, but belongs to another cluster (P2.11), or if the cluster has forgotten it (P2.14).
 //
 // Threads: use it only on the control loop.
 #pragma once
@@ -41,6 +41,12 @@ class Announcer {
   // Call this when this process has created a cluster alone, but belongs to the cluster at
   // `addresses`.
   void OnMeantCluster(const std::string& why, std::vector<std::string> addresses);
+  // Tells the watcher if the cluster has forgotten this process. Call this for each new map, and
+  // once a second.
+  void TellIfForgotten();
+  // Call this when this process asks to leave. It then stays out when the map says that it has
+  // left.
+  void OnLeaving() { asked_to_leave_ = true; }
   // Returns true if the cluster goes on without this process.
   bool cast_out() const { return cast_out_; }
 
@@ -52,6 +58,7 @@ class Announcer {
   Membership::Watcher& watcher_;
   SharedMap told_;  // The newest map that the watcher knows.
   bool cast_out_ = false;
+  bool asked_to_leave_ = false;
   bool unfit_ = false;
   // The time at which other nodes began to refuse this process, because its cluster map is from
   // before a recovery of the cluster. InfiniteFuture() if they do not refuse it.

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "troupe/membership/map/placement.h"
 #include "troupe/membership/map/reachable_learners.h"
 
 namespace troupe {
@@ -31,6 +32,7 @@ Coordination::Coordination(Self& self, ControlLinks& links, GossipShell& gossip,
       shell_(shell),
       evidence_(evidence),
       voters_(self, gossip, maps, evidence),
+      absences_(self, gossip),
       alarm_(self.host, [this] { Repair(); }),
       tasks_(self.log(), "membership task failed") {}
 
@@ -77,9 +79,13 @@ void Coordination::Repair() {
   if (maps_.map() == nullptr) return;
   alarm_.SetNoLaterThan(self_.Now() + kRepairAgain);
   AskForLearners();
+  absences_.Look(*maps_.map());
   if (!Coordinates()) return;
   std::vector<Command> plan = PlanRepairs(*maps_.map(), kRepairsAtOnce);
   KeepLiveVoters(plan);
+  if (VotersAreWhole(*maps_.map())) {
+    if (auto step = absences_.Plan(*maps_.map())) plan.push_back(*std::move(step));
+  }
   Balance balance = PlanBalance(*maps_.map(), kCopiesMovedAtOnce);
   LogBalance(balance);
   std::move(balance.commands.begin(), balance.commands.end(), std::back_inserter(plan));

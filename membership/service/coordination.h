@@ -1,5 +1,6 @@
 // Coordination: finds out which voter is the coordinator. If this node is the coordinator, proposes
-// to replace missing copies of shards, and to spread all copies evenly over the nodes.
+// to replace missing copies of shards, to spread all copies evenly over the nodes, and to forget
+// nodes that have gone.
 //
 // PlanRepairs() and PlanBalance() decide which commands to propose. A new copy of a shard is a
 // learner until it has caught up. If the coordinator has put a learner on a node that the shard's
@@ -14,6 +15,7 @@
 #include "kj/async.h"
 #include "troupe/membership/map/balance.h"
 #include "troupe/membership/register/map_store.h"
+#include "troupe/membership/service/absences.h"
 #include "troupe/membership/service/alarm.h"
 #include "troupe/membership/service/control_links.h"
 #include "troupe/membership/service/evidence_shell.h"
@@ -59,6 +61,7 @@ class Coordination {
   RegisterShell& shell_;
   EvidenceShell& evidence_;
   SeenVoters voters_;
+  Absences absences_;
   absl::Time voters_kept_since_ = absl::InfiniteFuture();
   std::string logged_coordinator_;
   bool balancing_ = false;  // True if copies moved at the last look. Only changes are logged.

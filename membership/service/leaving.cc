@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/membership/map/removal.h"
 #include "troupe/membership/service/alarm.h"
 
 namespace troupe {
@@ -15,11 +16,6 @@ constexpr absl::Duration kTryLeaveAgain = absl::Milliseconds(50);
 constexpr absl::Duration kLeaveAskLimit = absl::Seconds(2);
 constexpr absl::Duration kGossipLimit = absl::Seconds(2);
 constexpr absl::Duration kSayLeavingAgain = absl::Seconds(10);
-
-bool Votes(const ClusterState& map, const std::string& node) {
-  return std::ranges::count(map.voters, node, &VoterId::node) > 0 ||
-         std::ranges::count(map.pending, node, &VoterId::node) > 0;
-}
 
 }  // namespace
 
@@ -118,6 +114,7 @@ void Leaving::OnGossipLeft() {
 }
 
 kj::Promise<void> Leaving::Leave(absl::Duration patience) {
+  announcer_.OnLeaving();
   return LeaveRegister(self_.Now() + patience).then([this] {
     notice_.clear();
     self_.leaving = true;

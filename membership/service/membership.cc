@@ -63,6 +63,7 @@ void Membership::OnTraffic(const std::string& node, Boot boot) { impl_->OnTraffi
 absl::Status Membership::SetGossipKeys(GossipKeys keys) {
   return impl_->gossip.SetKeys(std::move(keys));
 }
+const GossipKeys& Membership::gossip_keys() const { return impl_->gossip.seal().keys(); }
 GossipSealCounters Membership::gossip_seal() const { return impl_->gossip.seal().counters(); }
 
 kj::Promise<void> Membership::Leave(absl::Duration patience) {

@@ -102,6 +102,7 @@ void Membership::Impl::EverySecond() {
   link_keeper.Update();
   coordination.Look();
   desk.LookAfterCopies();
+  announcer.TellIfForgotten();
   every_second_.Set(self.Now() + absl::Seconds(1));
 }
 
@@ -166,6 +167,7 @@ void Membership::Impl::Taken(const SharedMap& before) {
   joiner.OnNewMap();
   crashes.OnNewMap();
   announcer.TellMap(map);
+  announcer.TellIfForgotten();
 }
 
 }  // namespace troupe

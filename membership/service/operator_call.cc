@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/control.codec.h"
+#include "troupe/membership/map/limits.h"
 #include "troupe/rpc/link_rpc.h"
 #include "troupe/rpc/status.h"
 
@@ -31,10 +32,19 @@ class OperatorServer final : public control::Operator::Server {
   kj::Promise<void> end(EndContext call) override {
     return Perform(Kind::kEnd, {}, call.getResults());
   }
+  kj::Promise<void> removeNode(RemoveNodeContext call) override {
+    const auto in = call.getParams();
+    if (in.getNode().size() > kTextBytesMax) return Failed("the name of the node is too long");
+    return Perform({Kind::kRemoveNode, {}, in.getNode().cStr(), in.getConfirmed()},
+                   call.getResults());
+  }
   kj::Promise<void> Perform(Kind kind, capnp::List<uint32_t>::Reader shards,
                             control::OperatorAnswer::Builder out) {
     OperatorRequest request{kind, {}};
     for (uint32_t shard : shards) request.shards.push_back(shard);
+    return Perform(std::move(request), out);
+  }
+  kj::Promise<void> Perform(OperatorRequest request, control::OperatorAnswer::Builder out) {
     return perform_(std::move(request)).then([out](auto&& done) { Write(done, out); });
   }
 
@@ -56,6 +66,12 @@ capnp::RemotePromise<control::OperatorAnswer> CallOperator(control::Operator::Cl
       return node.newGenerationRequest().send();
     case OperatorRequest::Kind::kEnd:
       return node.endRequest().send();
+    case OperatorRequest::Kind::kRemoveNode: {
+      auto call = node.removeNodeRequest();
+      call.setNode(request.node.c_str());
+      call.setConfirmed(request.confirmed);
+      return call.send();
+    }
   }
   KJ_UNREACHABLE;
 }

@@ -23,8 +23,11 @@ struct OperatorRequest {
     kDeclareLost,    // Gives up all copies of shards without a primary. The shards become LOST.
     kNewGeneration,  // Recovers the register on the asked node, after most voters were lost.
     kEnd,            // Ends the asked node, as SIGTERM does.
+    kRemoveNode,     // Removes `node`, which is down, from the cluster.
   } kind = Kind::kRecoverShards;
   std::vector<ShardId> shards;
+  std::string node = {};
+  bool confirmed = false;  // The operator has said yes to what the request gives up.
 };
 
 struct OperatorReply {

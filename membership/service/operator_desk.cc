@@ -108,6 +108,8 @@ kj::Promise<OperatorReply> OperatorDesk::Perform(OperatorRequest request) {
         if (request.kind == OperatorRequest::Kind::kDeclareLost) {
           return DeclareShardsLost(std::move(request.shards));
         }
+        if (request.kind == OperatorRequest::Kind::kRemoveNode)
+          return Remove(std::move(request), 0);
         return RecoverShards(std::move(request.shards));
       });
 }

@@ -1,5 +1,5 @@
-// OperatorDesk: carries out what an operator asks of this node (docs/protocol.md P2.12, P3.1,
-// P3.13).
+// OperatorDesk: carries out what an operator asks of this node (docs/protocol.md P2.12, P2.14,
+// P3.1, P3.13).
 //
 // One such request is to recover from a lost quorum, by starting the register (the consensus state
 // that holds the cluster map) anew. This class does that only if no quorum of the voters answers,
@@ -60,6 +60,10 @@ class OperatorDesk {
   kj::Promise<OperatorReply> RecoverShards(std::vector<ShardId> shards);
   kj::Promise<OperatorReply> DeclareShardsLost(std::vector<ShardId> shards);
   kj::Promise<OperatorReply> Execute(std::vector<Command> commands, std::vector<ShardId> shards);
+  // Removes a node step by step. `steps` says how many were tried.
+  kj::Promise<OperatorReply> Remove(OperatorRequest request, int steps);
+  absl::Status CheckRemoval(const NodeEntry& node, bool confirmed) const;
+  bool Runs(const NodeEntry& node) const;  // True if gossip shows this process alive.
   kj::Promise<OperatorReply> FoundGeneration(Asker asker);
   kj::Promise<OperatorReply> Survey(Asker asker);
   kj::Promise<absl::StatusOr<Remains>> AskSurvivor(std::string node, uint64_t generation);

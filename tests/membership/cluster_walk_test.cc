@@ -97,6 +97,7 @@ class CommandWalk {
             << one.name << " and " << other.name;
       }
     }
+    const auto* removal = std::get_if<RemoveNode>(&command);
     bool falls = false;
     for (size_t i = 0; i < before.roles.size(); ++i) {
       ASSERT_EQ(state_.roles[i].name, before.roles[i].name);
@@ -105,7 +106,11 @@ class CommandWalk {
     }
     if (falls) {
       ASSERT_TRUE(std::holds_alternative<Leave>(command) ||
-                  std::holds_alternative<SetConfig>(command));
+                  std::holds_alternative<SetConfig>(command) || removal != nullptr);
+    }
+    if (removal != nullptr && removal->grounds == RemoveNode::Grounds::kUnneeded) {
+      ASSERT_FALSE(falls);
+      ASSERT_EQ(state_.shards, before.shards);
     }
   }
 
@@ -208,7 +213,9 @@ class CommandWalk {
         return Unfence{node.name, node.boot, generation};
       case 6:
         if (random_.Chance(0.3)) return Drain{node.name, node.boot};
-        return Leave{node.name, node.boot};
+        if (random_.Chance(0.3)) return Leave{node.name, node.boot};
+        return RemoveNode{node.name, node.boot, generation,
+                          static_cast<RemoveNode::Grounds>(random_.Below(2))};
       default:
         return SetConfig{static_cast<uint32_t>(random_.Below(5)),
                          static_cast<uint32_t>(random_.Below(4))};

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/register/register_codec.h"
+#include "troupe/membership/service/operator_call.h"
 #include "troupe/sim/sim_bugs.h"
 #include "troupe/storm/cells.h"
 
@@ -498,6 +499,55 @@ Nemesis::End Drain(Arena& arena) {
   };
 }
 
+// Kills a node, with or without its disk, or cuts it off. Calls `forget` when the cluster has
+// excluded the node, and waits until it is forgotten. The end of the fault lets the node return.
+Nemesis::End SeemGone(Arena& arena, const std::function<void(const std::string&)>& forget) {
+  const auto disk = arena.random.Chance(0.7) ? SimDiskAfter::kKeep : SimDiskAfter::kErase;
+  const auto name = arena.Victim(disk);
+  if (name.empty()) return {};
+  const bool runs = disk == SimDiskAfter::kKeep && arena.random.Chance(0.5);
+  Pairs pairs;
+  for (const auto& other : arena.cluster.names()) {
+    if (runs && other != name) pairs.emplace_back(name, other);
+  }
+  if (!runs) arena.PowerOff(name, disk);
+  const auto end = runs ? CutPairs(arena, pairs) : Restarted(arena, name);
+  const auto becomes = [&](NodeState state, absl::Duration limit) {
+    const auto is = [&] {
+      const NodeEntry* node = arena.Map()->FindNode(name);
+      return node != nullptr && node->state == state;
+    };
+    return arena.cluster.RunUntil(is, limit);
+  };
+  if (!becomes(NodeState::kFenced, absl::Seconds(2))) return end;
+  forget(name);
+  // A node that was cut off does not reach the nodes that have joined meanwhile.
+  for (const auto& other : arena.cluster.names()) {
+    if (runs && other != name) pairs.emplace_back(name, other);
+  }
+  const auto heal = runs ? CutPairs(arena, pairs) : end;
+  becomes(NodeState::kLeft, absl::Seconds(1) + arena.Within(absl::Seconds(6)));
+  return heal;
+}
+
+Nemesis::End Replace(Arena& arena) {
+  return SeemGone(arena, [&arena](const std::string&) { Join(arena); });
+}
+
+Nemesis::End RemoveByOperator(Arena& arena) {
+  if (arena.Living().size() <= kNodesMin) return {};
+  return SeemGone(arena, [&arena](const std::string& name) {
+    auto& cluster = arena.cluster;
+    cluster.Run(arena.Within(absl::Seconds(2)));
+    const auto asked = arena.OneOf(arena.Living());
+    if (asked.empty()) return;
+    const auto machine = absl::StrCat("operator", ++arena.joined);
+    cluster.Await(AskNode(cluster.world().AddMachine(machine).control(), cluster.AddressOf(asked),
+                          cluster.options().node.membership.cluster_name,
+                          {OperatorRequest::Kind::kRemoveNode, {}, name}, absl::Seconds(1)));
+  });
+}
+
 Nemesis::End RollingRestart(Arena& arena) {
   auto& cluster = arena.cluster;
   for (const auto& name : arena.Living()) {
@@ -595,6 +645,9 @@ const std::vector<Nemesis>& AllNemeses() {
       {"mtu", "the links of a node drop large packets", WrongMtu},
       {"memory-full", "the memory of one node, or of all, is full", MemoryFull},
       {"set-back", "a disk loses its last writes, as if an older snapshot were put back", SetBack},
+      {"replace", "a new node replaces one that seems gone, which then returns", Replace},
+      {"remove-node", "an operator removes a node that seems gone, which then returns",
+       RemoveByOperator},
   };
   return all;
 }

@@ -57,6 +57,10 @@ ClusterOptions DrawCluster(const RunOptions& options, Random& random) {
     cluster.world.together = absl::Microseconds(100);
   }
   cluster.node.replica.wall_patience = kWallPatience;
+  // Lets the cluster forget nodes within the time of a fault (P2.14).
+  if (Random(options.seed).Fork("forget").Chance(0.5)) {
+    cluster.node.membership.forget_after = absl::Seconds(1);
+  }
   // Chooses how long a primary keeps renewing its read leases after a read (P4.6). With a short
   // time, the run tests that renewal stops and starts again. With InfiniteDuration(), the primary
   // never stops renewing, so every failover has to wait for leases to expire.

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # rolling_restart_test.sh TROUPE PROGRAM CALLER [NEW_PROGRAM]: `troupe rolling-restart` restarts three
 # nodes while a client makes calls. No call may fail, be lost or run twice. With NEW_PROGRAM, the
-# nodes come back as that program. With a node missing, the command must refuse.
+# nodes come back as that program. With a node missing, the command must refuse. `troupe remove-node`
+# then ends the warning about that node.
 set -euo pipefail
 
 command=$1 program=$2 caller=$3 next=${4:-$2}
@@ -49,3 +50,16 @@ touch "$work/end3"
 pkill -9 -f "$work/data3"
 ! timeout 60 "$command" rolling-restart --nodes "$seeds" 2>"$work/refused" || exit 1
 grep 'only 2 of 3 copies' "$work/refused"
+
+status() { "$command" status --nodes "$seeds"; }
+[[ $(status) == *'`troupe remove-node n3`'* ]]
+for _ in {1..50}; do ! "$command" remove-node n3 --nodes "$seeds" || break; sleep 0.1; done
+[[ $(status) != *'n3 is down'* ]]
+
+# One of the two that are left has the only vote. Without it, the cluster is in a bad state.
+voter=$("$command" status --nodes "$seeds" --json | grep -oP '"voters":\["n\K\d(?="\])')
+touch "$work/end$voter"
+pkill -9 -f "$work/data$voter"
+is_bad() { status >/dev/null && return 1 || (($? == 3)); }
+for _ in {1..30}; do ! is_bad || break; sleep 0.1; done
+is_bad

@@ -102,6 +102,7 @@ void WriteRegister(Corpus& corpus) {
       {"move_primary", MovePrimary{0, 1, 1, 1, 2}},
       {"drain", Drain{a.name, a.boot}},
       {"leave", Leave{a.name, a.boot}},
+      {"remove_node", RemoveNode{a.name, a.boot, a.generation}},
       {"recover", Recover{0, 1}},
       {"declare_lost", DeclareLost{0, 1, 1}},
       {"voters", SetPendingVoters{state.voters, {state.voters.at(0)}}},

@@ -86,7 +86,11 @@ void ClusterLog::CompareNodes(const ClusterState& before, const ClusterState& af
         break;
       }
       case NodeState::kLeft:
-        if (was_in) Add(now, Grade::kGood, node.name, absl::StrCat(node.name, " has left"));
+        if (!was_in) break;
+        Add(now, Grade::kGood, node.name,
+            absl::StrCat(node.name, old->replaced ? " was replaced, and is forgotten"
+                                    : old->state == NodeState::kFenced ? " is forgotten"
+                                                                       : " has left"));
         break;
     }
   }

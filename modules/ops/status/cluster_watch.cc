@@ -42,6 +42,12 @@ Task<void> ClusterWatch::Run() {
     const absl::Duration late = now - std::exchange(last, now) - kLookEvery;
     for (auto& [name, peer] : peers_) peer.heard += late;
     if (client_.map() == nullptr) continue;
+    std::erase_if(peers_, [this](const auto& peer) {
+      const NodeEntry* node = client_.map()->FindNode(peer.first);
+      const bool gone = !peer.second.asking && (node == nullptr || node->state == NodeState::kLeft);
+      if (gone) rates_.Forget(peer.first);
+      return gone;
+    });
     if (HasNews(now)) Report(now);
     for (const NodeEntry& node : map_->nodes) {
       if (node.state != NodeState::kLeft) Ask(node, now);

@@ -153,15 +153,19 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
                                  ? absl::StrCat("each shard has ", report.copies_possible, " of ",
                                                 report.config.replicas, " copies")
                                  : "";
-  const bool served = report.no_primary + report.lost + report.unled.size() == 0;
+  const bool served =
+      report.no_primary + report.lost + report.unled.size() + report.stalled.size() == 0;
   if (!down.empty()) {
     const std::string but = copies.empty() ? "" : absl::StrCat(served ? ", but " : "; ", copies);
-    out.push_back({Grade::kWarning,
-                   absl::StrCat(JoinNames(down), down.size() == 1 ? " is down" : " are down",
-                                served ? "; all actors are served" : "", but),
-                   absl::StrCat("Start ", down.size() == 1 ? "it" : "them",
-                                " again, on the same or another computer"),
-                   Since(report, down.front())});
+    out.push_back(
+        {Grade::kWarning,
+         absl::StrCat(JoinNames(down), down.size() == 1 ? " is down" : " are down",
+                      served ? "; all actors are served" : "", but),
+         absl::StrCat("Start ", down.size() == 1 ? "it" : "them",
+                      " again, on the same or another computer. If ",
+                      down.size() == 1 ? "it" : "one", " is gone for good: `troupe remove-node ",
+                      down.size() == 1 ? down.front() : "NAME", "`"),
+         Since(report, down.front())});
   } else if (!copies.empty()) {
     out.push_back(
         {Grade::kWarning, absl::StrCat("There are too few nodes: ", copies), "Start more nodes"});

@@ -80,6 +80,17 @@ TEST(ClusterLog, SaysWhoTakesOverFromADeadNode) {
   EXPECT_EQ(log.events().front().at, kNoon + absl::Seconds(1));
 }
 
+TEST(ClusterLog, SaysThatAReplacedNodeIsForgotten) {
+  ClusterLog log;
+  ClusterState map = WithoutC(ThreeNodes());
+  map.nodes[2].replaced = true;
+  log.OnMap(Share(map), kNoon);
+  ++map.version;
+  map.nodes[2].state = NodeState::kLeft;
+  log.OnMap(Share(map), kNoon);
+  EXPECT_THAT(TextsOf(log), ElementsAre("c was replaced, and is forgotten"));
+}
+
 TEST(ClusterLog, CountsMovesTogetherThatFollowEachOtherClosely) {
   ClusterLog log;
   ClusterState map = ThreeNodes();

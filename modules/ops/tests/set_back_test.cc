@@ -3,6 +3,7 @@
 
 #include "cluster_fixture.h"
 #include "seeds.h"
+#include "troupe/ops/status/findings.h"
 #include "troupe/ops/status/status_report.h"
 #include "vault.h"
 
@@ -112,8 +113,13 @@ TEST_P(SetBackTest, WaitsForTheOnlyOtherCopyThatWasInSync) {
   cluster_->Run(absl::Seconds(10));
   EXPECT_THAT(ErrorOf(At(0).Balance().AsPromise().ignoreResult()),
               HasSubstr("was read from a disk, and waits to be compared with another copy"));
-  EXPECT_THAT(ToTable(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))), Paint::kPlain),
-              HasSubstr("wait to be compared with another copy"));
+  const auto findings = FindingsOf(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))));
+  EXPECT_THAT(findings, testing::Contains(testing::AllOf(
+                            testing::Field(&Finding::grade, Grade::kBad),
+                            testing::Field(&Finding::text, HasSubstr("another copy: start b,")))));
+  for (const Finding& finding : findings) {
+    EXPECT_THAT(finding.text, testing::Not(HasSubstr("all actors are served")));
+  }
   cluster_->Restart("b");
   ExpectNothingLost();
 }

@@ -189,6 +189,7 @@ TEST(Settings, BadValuesSayWhatWasExpectedAndWhereTheyAreFrom) {
       {"--drain-limit=5", "such as 30s"},
       {"--gossip-secrecy=no", "required, send or accept"},
       {"--drain-limit=-5s", "such as 30s"},
+      {"--forget-after=0s", "at least 1s, such as 15m, or never"},
       {"--log-level=loud", "debug, info, warning or error"},
   };
   for (const auto& [flag, expected] : bad)
@@ -252,7 +253,7 @@ TEST(NodeSettings, BecomeTheOptionsOfANode) {
   auto node =
       NodeGiven({"--name=a", "--cluster=c", "--zone=z", "--roles=x,y", "--expect=3", "--workers=2",
                  "--replicas=5", "--min-isr=3", "--shards=64", "--profile=lan", "--scale=2",
-                 "--log-level=debug", "--drain-limit=1m", "--memory=2Gi"});
+                 "--log-level=debug", "--drain-limit=1m", "--memory=2Gi", "--forget-after=never"});
   ASSERT_TRUE(node.ok()) << node.status();
   const auto& membership = node->node.membership;
   EXPECT_EQ(membership.cluster_name, "c");
@@ -262,6 +263,7 @@ TEST(NodeSettings, BecomeTheOptionsOfANode) {
   EXPECT_EQ(membership.config, (ClusterConfig{5, 3, 64}));
   EXPECT_EQ(membership.swim.probe_interval, absl::Seconds(2));
   EXPECT_EQ(membership.times.silence, absl::Seconds(3));
+  EXPECT_EQ(membership.forget_after, absl::InfiniteDuration());
   EXPECT_EQ(node->node.workers, 2u);
   EXPECT_EQ(node->node.memory_bytes, uint64_t{2} << 30);
   EXPECT_EQ(node->log_level, LogLevel::kDebug);
@@ -271,6 +273,7 @@ TEST(NodeSettings, BecomeTheOptionsOfANode) {
 TEST(NodeSettings, DefaultsAreAllCoresButOneAndADrawnName) {
   EXPECT_EQ(NodeGiven({})->node.workers, 3u);
   EXPECT_EQ(NodeGiven({})->node.membership.node, "node-abc");
+  EXPECT_EQ(NodeGiven({})->node.membership.forget_after, MembershipOptions().forget_after);
   auto small = Settings::Read(NodeSettingTable({"x", 1}), {});
   EXPECT_EQ(small->Text("workers"), "1");
 }

@@ -82,7 +82,7 @@ TEST(Summary, SaysSinceWhenANodeIsDownAndWhatToDo) {
   EXPECT_EQ(
       Summary(WithoutNodeB()),
       "b is down; all actors are served, but each shard has 2 of 3 copies (for 75 s). Start it "
-      "again, on the same or another computer.");
+      "again, on the same or another computer. If it is gone for good: `troupe remove-node b`.");
   EXPECT_THAT(ToTable(WithoutNodeB(), Paint::kPlain), testing::StartsWith("b is down"));
 }
 

@@ -1,0 +1,31 @@
+// Removal: decides whether the cluster can forget a node that is down (docs/protocol.md P2.14).
+//
+// Pure functions. The map does not say for how long a node has been down. The coordinator knows
+// that (service/absences.h).
+#pragma once
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "troupe/membership/map/cluster_state.h"
+
+namespace troupe {
+
+// Returns true if `node` is among the voters of `state`, or among the next voters.
+bool Votes(const ClusterState& state, const std::string& node);
+// Returns true if some shard could elect the copy of this process.
+bool HasElectableCopy(const ClusterState& state, Boot boot);
+
+// Call this when `newcomer` registers under a name that the map does not have. Sets
+// NodeEntry::replaced of one FENCED node with the same roles, if there is one.
+void NoteReplacement(ClusterState& state, const Register& newcomer);
+
+// Returns FailedPrecondition, with the reason, if the shards need the FENCED `node`, or would be
+// safer if it came back.
+absl::Status CheckUnneeded(const ClusterState& state, const NodeEntry& node);
+
+// Returns the next command on the way to `removal`: a step of the change that takes the node's vote
+// away, and in the end `removal` itself. Errors: those with which Apply() would refuse `removal` in
+// the end. Only an operator may leave fewer than three voters.
+absl::StatusOr<Command> NextStepOf(const RemoveNode& removal, const ClusterState& state);
+
+}  // namespace troupe
