@@ -22,6 +22,7 @@
 #include "troupe/actors/interceptor.h"
 #include "troupe/actors/module.h"
 #include "troupe/actors/schemas/schema_outline.h"
+#include "troupe/actors/stored_structs.h"
 
 namespace troupe {
 
@@ -51,10 +52,12 @@ struct ActorType {
   bool activates = true;
   bool deactivates = true;
   std::shared_ptr<const Interceptors> interceptors;  // The program's interceptors. Never null.
-  std::vector<SchemaOutline> schemas;                // Outlines of the interface and the state.
+  SchemaOutline interface_outline;                   // For clients.
+  std::string outline;                               // For the cluster map.
   const NodeExtensions* extensions = nullptr;        // Those of the node.
   capnp::InterfaceSchema interface;
   std::optional<capnp::StructSchema> state;  // The struct for the state, if the actor has one.
+  StoredStructs stored;
 
   const MethodInfo* FindMethod(uint64_t interface_id, uint16_t method_id) const {  // Or null.
     const auto found = methods.find({interface_id, method_id});
@@ -115,10 +118,8 @@ class Registry {
     type.activates = HasOwnOnActivate<ActorClass>;
     type.deactivates = HasOwnOnDeactivate<ActorClass>;
     using State = std::remove_pointer_t<decltype(StateOf(static_cast<const ActorClass*>(nullptr)))>;
-    if constexpr (!std::is_void_v<State>) {
-      type.state = capnp::Schema::from<State>();
-      type.schemas.push_back(OutlineOf(*type.state));
-    }
+    if constexpr (!std::is_void_v<State>) type.state = capnp::Schema::from<State>();
+    if constexpr (requires { ActorClass::Declare(type.stored); }) ActorClass::Declare(type.stored);
     Add(capnp::Schema::from<typename ActorClass::ActorInterface>(), std::move(type));
   }
 

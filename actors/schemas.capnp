@@ -1,10 +1,9 @@
 # The messages by which programs exchange schemas.
 #
-# The two ends of a data link check that their programs were built from compatible schemas
-# (docs/protocol.md P1.9). The side that dialed the link sends the hashes of its schemas before its
-# first call. If the other side has the same hashes, it sends nothing back. Else it asks for the
-# texts of the schemas that differ (actors/schemas/schema_outline.h), and compares them with its
-# own.
+# A client and a node check that they were built from compatible schemas (docs/protocol.md P1.9).
+# The client sends the hashes of its schemas before its first call. If the node has the same hashes,
+# it sends nothing back. Else it asks for the texts of the schemas that differ
+# (membership/map/outline.h), and compares them with its own.
 
 @0xa3c7e15b90f2d468;
 
@@ -12,15 +11,14 @@ using Cxx = import "/capnp/c++.capnp";
 using Schema = import "/capnp/schema.capnp";
 $Cxx.namespace("troupe::wire");
 
-const kindSchemas :UInt16 = 56;      # Header: SchemasFrame. Sent by the side that dialed.
-const kindSchemasPull :UInt16 = 57;  # Header: SchemasPull. Sent by the side that was dialed.
-const kindMisfit :UInt16 = 58;       # Header: MisfitFrame. Sent by the side that was dialed.
+const kindSchemas :UInt16 = 56;      # Header: SchemasFrame. Sent by the client.
+const kindSchemasPull :UInt16 = 57;  # Header: SchemasPull. Sent by the node.
 
 struct SchemasFrame {
   schemas @0 :List(Schema);  # At most 2,048. Further schemas are not compared.
 
   struct Schema {
-    id @0 :UInt64;    # Id of an actor's interface, or of the struct that is its state.
+    id @0 :UInt64;    # Id of an actor's interface.
     hash @1 :UInt64;  # Hash of the schema's text.
     text @2 :Text;    # The schema as text. Null at first: the receiver asks for the text if its own
                       # schema has another hash.
@@ -30,13 +28,6 @@ struct SchemasFrame {
 struct SchemasPull {
   ids @0 :List(UInt64);  # Ids of the schemas whose texts are wanted. Until a text has come, calls
                          # to actors of that type are answered `moved`.
-}
-
-struct MisfitFrame {
-  # A MisfitFrame tells a node that its schemas do not fit those of the sender, and that it must
-  # end. Only a node that registered later than the sender gets this frame. A client gets the error
-  # as the answer to its calls instead.
-  text @0 :Text;
 }
 
 struct TypeSchema {

@@ -42,6 +42,9 @@ struct ClusterState $Codec.type("ClusterState") $Codec.check("Validate") {
   # All actor types that nodes host or once hosted, sorted by id.
   roles @10 :List(Role) $Codec.max("kRolesMax");  # The shard sets, in the order of their shards.
   bugs @11 :List(Bug) $Codec.max("kBugsMax");  # The oldest first.
+  outlines @12 :List(Data) $Codec.byHand;
+  # For each of `types`, the outline of all programs that have hosted it (P1.9). Absent in the maps
+  # that clients get.
 }
 
 struct ClusterHeader $Codec.type("ClusterHeader") $Codec.check("CheckClusterHeader") {
@@ -91,9 +94,22 @@ struct HostedType $Codec.type("HostedType") {
   id @0 :UInt64;
   name @1 :Text;                # Name of the actor type. Not empty.
   role @2 :Text = "default";    # The actors of this type are in the shards of this role.
-  durable @3 :Bool;             # The annotations of these names (actors/troupe.capnp).
-  memoryOnly @4 :Bool;
-  startsEmpty @5 :Bool;
+  durable @3 :Bool;             # The annotation of this name (actors/troupe.capnp).
+  retired @4 :Bool;             # True if nodes may stop hosting the type (P1.12).
+  memoryOnly @5 :Bool;          # These two are annotations, too.
+  startsEmpty @6 :Bool;
+}
+
+struct OutlinedType $Codec.type("HostedType") {
+  # A HostedType with its outline (membership/map/outline.h).
+  id @0 :UInt64;
+  name @1 :Text;
+  role @2 :Text = "default";
+  durable @3 :Bool;
+  retired @4 :Bool;
+  memoryOnly @5 :Bool;
+  startsEmpty @6 :Bool;
+  outline @7 :Data $Codec.max("kOutlineBytesMax");
 }
 
 struct ClusterConfig $Codec.type("ClusterConfig") {
@@ -160,7 +176,7 @@ struct ClusterDifference $Codec.type("ClusterDifference") {
   gone @4 :List(Text) $Codec.max("kNodesMax");  # Names of nodes that are no longer in the map.
   shards @5 :List(Change) $Codec.max("kShardsMax");
   # New or changed shards, sorted by id. The ids of new shards follow the old ids without a gap.
-  types @6 :List(HostedType) $Codec.optional $Codec.max("kTypesMax");
+  types @6 :List(OutlinedType) $Codec.optional $Codec.max("kTypesMax");
   # All types of the new map. Absent if no type has changed.
   roles @7 :List(Role) $Codec.optional $Codec.max("kRolesMax");
   # All shard sets of the new map. Absent if none has changed.
@@ -194,6 +210,7 @@ struct Command $Codec.type("Command") {
     setConfig @13 :SetConfig;
     forgive @14 :Forgive;
     removeNode @15 :RemoveNode;
+    addOutline @16 :AddOutline;
   }
 
   struct Register $Codec.type("Register") {
@@ -207,9 +224,10 @@ struct Command $Codec.type("Command") {
     zone @5 :Text;
     roles @6 :List(Text) $Codec.max("kRolesMax");
     storage @7 :Wire.Id128;
-    types @8 :List(HostedType) $Codec.max("kTypesMax");
+    types @8 :List(OutlinedType) $Codec.max("kTypesMax");
     # The actor types that the node hosts, sorted by id.
-    redoLog @9 :Wire.Id128;     # If the map has the same id, the old process's copies are whole.
+    retires @9 :List(Text) $Codec.max("kTypesMax");  # Names of types that it gives up (P1.12).
+    redoLog @10 :Wire.Id128;    # If the map has the same id, the old process's copies are whole.
   }
   struct NodeRef $Codec.type("Drain") $Codec.type("Leave") {
     node @0 :Text;
@@ -247,6 +265,10 @@ struct Command $Codec.type("Command") {
   struct Forgive $Codec.type("Forgive") {
     boot @0 :UInt64;
     number @1 :UInt32;
+  }
+  struct AddOutline $Codec.type("AddOutline") {
+    type @0 :UInt64;
+    outline @1 :Data $Codec.max("kOutlineBytesMax");  # Of a backup that is about to be restored.
   }
   struct AlterIsr $Codec.type("AlterIsr") {
     shard @0 :UInt32;

@@ -160,7 +160,7 @@ struct Founder $Codec.type("Founder") {
   zone @3 :Text;
   roles @4 :List(Text) $Codec.max("kRolesMax");
   storage @5 :Wire.Id128;
-  types @6 :List(Cluster.HostedType) $Codec.max("kTypesMax");
+  types @6 :List(Cluster.OutlinedType) $Codec.max("kTypesMax");
   redoLog @7 :Wire.Id128;
 }
 

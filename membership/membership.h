@@ -42,6 +42,8 @@ struct MembershipOptions {
   // Actor types that this node hosts, sorted by id. A node that hosts no actor types gets no copies
   // of shards.
   std::vector<HostedType> types;
+  // The flag --retire: names of types that this node hosts no more, and whose actors are given up.
+  std::vector<std::string> retires;
   ClusterConfig config;  // Settings of the cluster, if this node creates it.
   uint64_t build = 0;    // Tells one build of the program from another (runtime/program_build.h).
   SwimOptions swim;

@@ -15,10 +15,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_split.h"
 #include "connection.h"
 #include "kj/io.h"
 #include "operator_command.h"
 #include "troupe/actors/names/row_id.h"
+#include "troupe/membership/cluster.codec.h"
 #include "troupe/ops/backup/cluster_export.h"
 #include "troupe/ops/backup/shard_export.h"
 #include "troupe/rpc/status.h"
@@ -29,7 +31,7 @@
 namespace troupe {
 namespace {
 
-constexpr uint32_t kFormat = 8;
+constexpr uint32_t kFormat = 9;
 constexpr size_t kRefusedShown = 10;
 
 struct ShardFile {
@@ -98,9 +100,10 @@ class Backup final : private ClusterExport::Receiver {
     auto types = out.initTypes(static_cast<unsigned>(types_.size()));
     next = 0;
     for (const uint64_t type : types_) {
-      const HostedType* known = map_->FindType(type);
-      types[next].setId(type);
-      types[next++].setName(known == nullptr ? "" : known->name.c_str());
+      const auto known = std::ranges::find(export_.types(), type, &HostedType::id);
+      // A map with too many types forgets those that no node hosts.
+      const HostedType forgotten{type, absl::StrFormat("@0x%016x", type)};
+      Write(known == export_.types().end() ? forgotten : *known, types[next++]);
     }
     const auto words = capnp::messageToFlatArray(message);
     std::ofstream file(directory_ + "/manifest", std::ios::binary);
@@ -179,17 +182,16 @@ int BackUp(const ClusterAccess& cluster, const std::string& directory) {
 // Reads the files of a backup.
 class BackupFiles {
  public:
-  BackupFiles(const ClusterState& map, std::string directory) : directory_(std::move(directory)) {
-    ReadManifest(map);
-  }
+  explicit BackupFiles(std::string directory) : directory_(std::move(directory)) { ReadManifest(); }
 
-  ClusterRestore::Backup backup() const {
+  ClusterRestore::Backup backup(std::vector<std::string> without) const {
     return {name_, files_.size(),
-            [this](size_t part) { return Read(files_[part].first, files_[part].second); }};
+            [this](size_t part) { return Read(files_[part].first, files_[part].second); }, types_,
+            std::move(without)};
   }
 
  private:
-  void ReadManifest(const ClusterState& map) {
+  void ReadManifest() {
     const auto words = ReadWords(directory_ + "/manifest");
     if (!words) {
       throw Failed(absl::StrCat(directory_, " has no complete backup: there is no file manifest"));
@@ -209,14 +211,7 @@ class BackupFiles {
     name_ =
         absl::StrCat("made of cluster ", in.getCluster().cStr(), " at ",
                      absl::FormatTime(absl::FromUnixSeconds(in.getMadeAt()), absl::UTCTimeZone()));
-    for (auto type : in.getTypes()) {
-      const bool hosted = std::ranges::any_of(map.nodes, [&](const NodeEntry& node) {
-        return std::ranges::binary_search(node.types, type.getId());
-      });
-      if (hosted) continue;
-      throw Failed(absl::StrCat("the backup has actors of the type ", type.getName().cStr(),
-                                ", and no node of this cluster hosts it"));
-    }
+    for (auto type : in.getTypes()) ReadInto(type, types_.emplace_back());
     for (auto file : in.getShards()) {
       files_.push_back({file.getShard(), {file.getBytes(), file.getCrc32c(), file.getActors()}});
     }
@@ -243,6 +238,7 @@ class BackupFiles {
 
   const std::string directory_;
   std::string name_;
+  std::vector<HostedType> types_;
   std::vector<std::pair<ShardId, ShardFile>> files_;
 };
 
@@ -253,12 +249,16 @@ int GiveUpRestore(const ClusterAccess& cluster) {
   return 0;
 }
 
-int Restore(const ClusterAccess& cluster, const std::string& directory) {
+int Restore(const ClusterAccess& cluster, const std::string& directory,
+            const std::vector<std::string>& without) {
   Connection connection(cluster);
-  const BackupFiles files(*connection.client.map(), directory);
+  const BackupFiles files(directory);
   ClusterRestore restore(connection.client);
-  const auto [restored, refused] = restore.Run(files.backup()).Wait(connection.wait_scope());
+  const auto [restored, refused, left_out] =
+      restore.Run(files.backup(without)).Wait(connection.wait_scope());
   std::cout << "restored " << restored << " actors" << std::endl;
+  for (const auto& [id, name] : left_out)
+    std::cout << "left out the actors of " << name << std::endl;
   if (refused.empty()) return 0;
   std::cerr << "troupe: " << refused.size() << " actors were not restored:\n";
   for (size_t i = 0; i < std::min(refused.size(), kRefusedShown); ++i) {
@@ -276,8 +276,16 @@ int RunBackupCommand(const std::string& name, const std::vector<std::string>& ar
   Flags flags;
   AddClusterFlags(flags, cluster);
   bool give_up = false;
+  std::vector<std::string> without;
   if (name == "restore") {
     flags.Switch("give-up", give_up, "Ends an interrupted restore without the missing actors.");
+    flags.Add({"without", "TYPE,...", "", "names of actor types",
+               "Leaves out the actors of these types."},
+              [&without](const std::string& value) {
+                for (const auto type : absl::StrSplit(value, ',', absl::SkipEmpty()))
+                  without.emplace_back(type);
+                return !without.empty();
+              });
   }
   flags.Words(absl::StrCat(name, ": expected one directory, got"),
               [&](const std::string& word) { return std::exchange(directory, word).empty(); });
@@ -289,7 +297,7 @@ int RunBackupCommand(const std::string& name, const std::vector<std::string>& ar
   }
   if (!read.ok()) return RefuseArguments(read);
   if (give_up) return GiveUpRestore(cluster);
-  return name == "backup" ? BackUp(cluster, directory) : Restore(cluster, directory);
+  return name == "backup" ? BackUp(cluster, directory) : Restore(cluster, directory, without);
 }
 
 }  // namespace troupe

@@ -62,7 +62,7 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
   state TYPE/KEY           shows the state that an actor keeps, as JSON
   backup DIR               copies all actors of the running cluster into a new directory
   restore DIR              copies the actors of a backup into a new cluster, which may have another
-                           number of nodes. No actor runs until all are in
+                           number of nodes. No actor runs until all are in. --without TYPE leaves one out
   restore --give-up        ends an interrupted restore: the actors that are in run without the others
   files put PATH [NAME]    stores a file on the disks of the cluster; - is the standard input
   files get NAME [PATH]    reads a file of the cluster; - is the standard output

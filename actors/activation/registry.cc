@@ -55,7 +55,8 @@ void Registry::Add(capnp::InterfaceSchema schema, ActorType type) {
   type.interface = schema;
   type.interceptors = interceptors_;
   AddMethods(schema, type);
-  type.schemas.push_back(OutlineOf(schema));
+  type.interface_outline = OutlineOf(schema);
+  type.outline = OutlineOfType(schema, type.state, type.stored.by_name);
   for (auto annotation : schema.getProto().getAnnotations()) {
     if (annotation.getId() != kIdleTimeout) continue;
     const auto duration = annotation.getValue().getStruct().getAs<schema::Duration>();

@@ -5,19 +5,19 @@
 
 #include "capnp/message.h"
 #include "troupe/actors/schemas.capnp.h"
+#include "troupe/membership/map/limits.h"
+#include "troupe/membership/map/outline.h"
 
 namespace troupe {
 namespace {
 
-constexpr unsigned kSchemasMax = 2048;  // Schemas per frame: twice as many as a node can have.
+constexpr unsigned kSchemasMax = 2048;  // Schemas per frame: far more than a node can have.
 
 }  // namespace
 
 Outlines OutlinesOf(const Registry& registry) {
   Outlines out;
-  for (const auto& [id, type] : registry.types()) {
-    for (const auto& outline : type.schemas) out.emplace(outline.id, outline);
-  }
+  for (const auto& [id, type] : registry.types()) out.emplace(id, type.interface_outline);
   return out;
 }
 
@@ -43,8 +43,7 @@ void AnswerSchemasPull(Link& link, const Outlines& outlines, Frame& pull) {
   }
 }
 
-std::string SchemaLinks::OnFrame(uint64_t session, Link& link, Frame& frame) {
-  std::string conflict;
+void SchemaLinks::OnFrame(uint64_t session, Link& link, Frame& frame) {
   std::vector<uint64_t> wanted;
   for (auto theirs : frame.header<wire::SchemasFrame>().getSchemas()) {
     const auto ours = ours_.find(theirs.getId());
@@ -58,16 +57,13 @@ std::string SchemaLinks::OnFrame(uint64_t session, Link& link, Frame& frame) {
     } else {
       const auto text = theirs.getText();
       const size_t size = std::min<size_t>(text.size(), kOutlineBytesMax);
-      const auto& peer = link.peer();
-      const Sides sides{peer.role == Role::kClient ? "the caller" : "node " + peer.node,
-                        "node " + node_};
-      auto found = FindConflict({text.begin(), size}, ours->second.text, sides);
-      if (found.empty()) {
+      const auto both =
+          MergeOutlines({text.begin(), size}, ours->second.text, {"the caller", "node " + node_});
+      if (both.ok()) {
         others_.erase(key);
-        continue;
+      } else {
+        others_[key] = {Verdict::Kind::kConflict, std::string(both.status().message())};
       }
-      if (conflict.empty()) conflict = found;
-      others_[key] = {Verdict::Kind::kConflict, std::move(found)};
     }
   }
   if (!wanted.empty()) {
@@ -76,7 +72,6 @@ std::string SchemaLinks::OnFrame(uint64_t session, Link& link, Frame& frame) {
     for (unsigned i = 0; i < ids.size(); ++i) ids.set(i, wanted[i]);
     link.stream().Send(wire::KIND_SCHEMAS_PULL, message);
   }
-  return conflict;
 }
 
 void SchemaLinks::Close(uint64_t session) {

@@ -1,5 +1,5 @@
-// SchemaLinks: checks whether the programs that call a worker were built from schemas that fit the
-// schemas of this node.
+// SchemaLinks: checks whether the clients that call a worker were built from schemas that fit the
+// schemas of this node. The voters check those of other nodes (P1.9).
 //
 // Schemas with equal hashes fit. For all others, SchemaLinks compares the texts, and stores the
 // result for each link and type. See schemas.capnp.
@@ -18,11 +18,10 @@
 
 namespace troupe {
 
-// Returns the outlines of the schemas of all hosted interfaces, and of the state structs of their
-// actors. An outline has the parts of a schema that must be the same in two programs.
+// Returns the outlines of all hosted interfaces.
 Outlines OutlinesOf(const Registry& registry);
 
-// These functions are for the side that dialed the link. SendSchemas() sends the hashes of this
+// These functions are for the client. SendSchemas() sends the hashes of this
 // program's schemas. AnswerSchemasPull() sends the schema texts for which the other side asks.
 enum class SchemaTexts : uint8_t { kLeftOut, kWithThem };
 void SendSchemas(Link& link, const Outlines& outlines, SchemaTexts texts = SchemaTexts::kLeftOut);
@@ -34,8 +33,8 @@ class SchemaLinks {
   SchemaLinks(Outlines ours, std::string node) : ours_(std::move(ours)), node_(std::move(node)) {}
 
   // Compares the schemas in a SchemasFrame with those of this node, and asks the other side for
-  // missing texts. Returns a description of the first conflict, or an empty string.
-  std::string OnFrame(uint64_t session, Link& link, Frame& frame);
+  // missing texts.
+  void OnFrame(uint64_t session, Link& link, Frame& frame);
   void Close(uint64_t session);
 
   struct Verdict {
@@ -44,8 +43,6 @@ class SchemaLinks {
   };
   // Says whether calls that come by the link with this `session` can run at actors of this type.
   const Verdict& Judge(uint64_t session, uint64_t type) const;
-
-  const Outlines& ours() const { return ours_; }
 
  private:
   const Outlines ours_;

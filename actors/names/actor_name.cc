@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "troupe/membership/map/hosted_types.h"
+#include "troupe/membership/map/stored_types.h"
 
 namespace troupe {
 namespace {
@@ -57,6 +58,9 @@ absl::StatusOr<uint64_t> TypeNamed(std::string_view name, const ClusterState& ma
     }
   }
   if (found.empty()) found = std::move(similar);
+  // A new interface may take the name of a retired one.
+  const auto retired = [&map](uint64_t id) { return IsRetired(map, id); };
+  if (!std::ranges::all_of(found, retired)) std::erase_if(found, retired);
   if (found.size() == 1) return found.front();
   if (found.empty()) {
     return absl::NotFoundError(absl::StrCat("no node hosts actors of type ", type,
@@ -74,6 +78,8 @@ std::string WhyNotHosted(const ActorId& actor, std::string_view node, const Clus
     return absl::StrCat("actor ", name, ": no actors of type ", IdText(actor.type),
                         " are hosted by any node; hosted are: ", ListTypes(map.types));
   }
+  if (IsRetired(map, actor.type))
+    return absl::StrCat("actor ", name, ": its type was retired, and no node hosts it any more");
   const std::string start =
       absl::StrCat("actor ", name, ": node ", std::string(node),
                    ", to which it belongs now, hosts no actors of type ", type->name);

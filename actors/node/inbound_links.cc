@@ -141,7 +141,7 @@ void InboundLinks::OnFrame(Link& link, kj::Own<Frame> frame) {
       }
       return;
     case wire::KIND_PARCELS:
-      if (link.peer().role == Role::kNode) OnParcels(id, *frame);
+      if (link.peer().role == Role::kNode) OnParcels(*frame);
       return;
     case wire::KIND_FAILED_CALLS:
       if (link.peer().role == Role::kNode) {
@@ -163,7 +163,8 @@ void InboundLinks::OnFrame(Link& link, kj::Own<Frame> frame) {
     case wire::KIND_ANSWER:
       return observers_.OnAnswer(id, kj::mv(frame));
     case wire::KIND_SCHEMAS:
-      return OnSchemas(id, link, *frame);
+      if (link.peer().role == Role::kClient) schemas_.OnFrame(id, link, *frame);
+      return;
     case wire::KIND_RPC:
       if (!link.rpc().serves()) {  // Few links ever need it.
         link.rpc().Serve(kj::heap<Reporter>(*this, id), self_.options.limits.status_pulls);
@@ -172,26 +173,6 @@ void InboundLinks::OnFrame(Link& link, kj::Own<Frame> frame) {
     default:
       if (link.peer().role == Role::kNode) owner_.OnOtherFrame(link, kj::mv(frame));
   }
-}
-
-// Compares the schemas of the peer with those of this node. If the schemas of two nodes do not fit,
-// the node that registered later must end (P1.9).
-void InboundLinks::OnSchemas(uint64_t id, Link& link, Frame& frame) {
-  const auto conflict = schemas_.OnFrame(id, link, frame);
-  const Introduction& peer = link.peer();
-  const Introduction& ours = self_.introduction;
-  if (conflict.empty() || peer.role != Role::kNode) return;
-  const bool peer_is_later = peer.boot == 0 || peer.boot > ours.boot;
-  const auto& later = peer_is_later ? peer.node : ours.node;
-  const auto& before = peer_is_later ? ours.node : peer.node;
-  const auto why = absl::StrCat("node ", later, " was built from other schemas than node ", before,
-                                ", which joined earlier: ", conflict,
-                                ". Keep the numbers of existing methods and fields, and give "
-                                "unused numbers to new ones. Or give the interface a new id");
-  if (!peer_is_later) return self_.control.OnMisfit(why);
-  capnp::MallocMessageBuilder message;
-  message.initRoot<wire::MisfitFrame>().setText(why.c_str());
-  link.stream().Send(wire::KIND_MISFIT, message);
 }
 
 kj::Promise<Payload> InboundLinks::StatusFor(uint64_t id) {
@@ -209,14 +190,13 @@ kj::Promise<Payload> InboundLinks::StatusFor(uint64_t id) {
 
 // ---- Calls
 
-// Throws if a letter is malformed. Drops a parcel while the two nodes disagree about its schemas.
-void InboundLinks::OnParcels(uint64_t id, Frame& frame) {
+// Throws if a letter is malformed.
+void InboundLinks::OnParcels(Frame& frame) {
   const auto in = frame.header<wire::ParcelsFrame>();
   const auto all = in.getParcels().asChars();
   std::string parcels;
   parcels.reserve(all.size());
   ForEachParcel({all.begin(), all.size()}, [&](const Parcel& parcel, std::string_view body) {
-    const size_t before = parcels.size();
     AppendFlat(parcel, parcels);
     while (parcel.kind == Parcel::Kind::kLetters && !body.empty()) {
       const Letter letter = Letter::Take(body);
@@ -224,8 +204,6 @@ void InboundLinks::OnParcels(uint64_t id, Frame& frame) {
       KJ_REQUIRE(letter.travels() && parcel.sender < kClientBit &&
                      letter.postmark().from == parcel.from && letter.postmark().to == parcel.to,
                  "a letter is on the wrong channel");
-      if (schemas_.Judge(id, letter.target().type).kind != SchemaLinks::Verdict::Kind::kFits)
-        return parcels.resize(before);
       parcels += letter.bytes();
       if (letter.timed()) letter.SetTimeInCopy(letter.time() - frame.transit(), parcels);
     }
@@ -257,10 +235,7 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
   }
   using Agreement = SchemaLinks::Verdict::Kind;
   const auto& schema = schemas_.Judge(id, header.actor.type);
-  // On a schema conflict, fail the call only if it comes from a client. If it comes from another
-  // node, one of the two nodes will shut down because of the conflict, and the call can be retried
-  // elsewhere.
-  if (schema.kind == Agreement::kConflict && of_client && owner_.warmed_up()) {
+  if (schema.kind == Agreement::kConflict) {
     return refuse(Failed(absl::StrCat("the caller was built from another schema than node ",
                                       self_.introduction.node, ": ", schema.conflict,
                                       ". Build it with the schema of the cluster")));

@@ -40,11 +40,6 @@ class InboundLinks final : private Link::Receiver {
     virtual void OnClosed(Link& link) = 0;
     virtual void OnParcels(size_t worker, std::string parcels) = 0;
     virtual void OnOtherFrame(Link& link, kj::Own<Frame> frame) = 0;  // From a node.
-    // Returns false during the first second after the node starts. In that second, a schema
-    // conflict may mean that this node has the wrong schemas and is about to shut down. So the node
-    // does not fail conflicting calls yet, but returns them to the caller for a retry on another
-    // node.
-    virtual bool warmed_up() const = 0;
     // Returns an object that sends calls from this node for its clients.
     virtual kj::Own<CallOrigin> origin() = 0;
 
@@ -72,7 +67,6 @@ class InboundLinks final : private Link::Receiver {
   void CallObserver(kj::Own<InboundCall> call);
   ObserverLinks& observers() { return observers_; }
   const ObserverLinks& observers() const { return observers_; }
-  const Outlines& schemas() const { return schemas_.ours(); }
   uint64_t answered() const { return answered_; }
 
  private:
@@ -99,8 +93,7 @@ class InboundLinks final : private Link::Receiver {
   void OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> frame);
   std::optional<std::string> NoRoomFor(const Session& session, size_t call_bytes) const;
   void Answer(uint64_t session, uint64_t number, CallOutcome&& outcome);
-  void OnParcels(uint64_t id, Frame& frame);
-  void OnSchemas(uint64_t id, Link& link, Frame& frame);
+  void OnParcels(Frame& frame);
   kj::Promise<Payload> StatusFor(uint64_t id);
   void SendMap(Session& session);
 

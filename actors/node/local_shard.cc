@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/late_calls.h"
 #include "troupe/actors/replication/actor_store.h"
+#include "troupe/membership/map/stored_types.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/work.h"
 
@@ -301,6 +302,7 @@ Activation& LocalShard::Activate(const ActorId& id, const ActorType& type) {
 
 Activation* LocalShard::ActivateIfHosted(const ActorId& actor) {
   if (const auto* type = registry_.Find(actor.type)) return &Activate(actor, *type);
+  if (IsRetired(worker_.map(), actor.type)) return nullptr;
   host_.log().Error("an actor has work to do, but its type is not hosted here",
                     {{"actor", worker_.NameOf(actor)}});
   return nullptr;

@@ -9,6 +9,7 @@
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/node/local_shard.h"
+#include "troupe/membership/map/stored_types.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -86,7 +87,10 @@ bool LocalShard::FindMethod(InboundCall& call, const ActorType* type) const {
   const auto refuse = [&](auto why) {
     call.Finish(RefusalOf(header.patience, Unimplemented(why)));
   };
-  if (type == nullptr) {
+  if (type == nullptr && IsRetired(worker_.map(), header.actor.type)) {
+    // FAILED is final, so a told call does not wait for a host.
+    call.Finish(Failed(WhyNotHosted(header.actor, worker_.node(), worker_.map())));
+  } else if (type == nullptr) {
     refuse(WhyNotHosted(header.actor, worker_.node(), worker_.map()));
   } else if (const MethodInfo* method = type->FindMethod(header.interface_id, header.method_id)) {
     call.method = method;

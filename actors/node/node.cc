@@ -19,8 +19,9 @@ namespace {
 NodeOptions Announcing(NodeOptions options, const Registry& registry) {
   options.membership.types.clear();
   for (const auto& [id, type] : registry.types()) {
-    options.membership.types.push_back(
-        {id, type.name, type.options.role, type.durable, type.memory_only, type.starts_empty});
+    options.membership.types.push_back({id, type.name, type.options.role, type.durable, false,
+                                        SharedOutline(type.outline), type.memory_only,
+                                        type.starts_empty});
   }
   if (options.membership.roles.empty()) {
     const auto roles = registry.roles();

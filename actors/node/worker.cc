@@ -9,7 +9,6 @@
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/replication/actor_store.h"
-#include "troupe/actors/schemas.capnp.h"
 #include "troupe/actors/schemas/encode_schema.h"
 #include "troupe/rpc/status.h"
 
@@ -21,7 +20,6 @@ constexpr absl::Duration kStall = absl::Milliseconds(50);
 // Deadlines are checked every 3 ticks, that is, every 30 ms. That is precise enough, because a node
 // sets its own deadline for a call up to 100 ms earlier than the caller's.
 constexpr uint64_t kTicksPerDeadlineCheck = 3;
-constexpr uint64_t kTicksUntilWarm = 100;  // One second.
 
 Membership::Evidence EvidenceOf(const LinkLoss& loss) {
   using enum Membership::Evidence;
@@ -165,7 +163,6 @@ void Worker::OnLinkUp(const std::string& node, Link& link) {
   SendFailedCalls(link, self_.failed_calls);
   traffic_.OnLinkUp(node);
   self_.control.OnTraffic(node, link.peer().boot);
-  SendSchemas(link, inbound_.schemas());  // The node needs the schemas before any call.
   router_.OnLinkUp();
 }
 
@@ -175,10 +172,6 @@ void Worker::OnLinkFrame(const std::string& node, Link& link, kj::Own<Frame> fra
       return router_.OnAnswer(kj::mv(frame));
     case wire::KIND_REPLICA:
       return traffic_.OnOwnFrame(node, link, *frame);
-    case wire::KIND_SCHEMAS_PULL:
-      return AnswerSchemasPull(link, inbound_.schemas(), *frame);
-    case wire::KIND_MISFIT:
-      return self_.control.OnMisfit(frame->header<wire::MisfitFrame>().getText().cStr());
     default:
       return;
   }
@@ -296,8 +289,6 @@ void Worker::CallPool(kj::Own<InboundCall> call) {
 }
 
 // ---- Time
-
-bool Worker::warmed_up() const { return ticks_ > kTicksUntilWarm; }
 
 void Worker::Tick(absl::Time now, absl::Duration late) {
   if (late > kStall) {

@@ -138,7 +138,6 @@ class Worker final : public WorkerBody,
   void OnReplicaFrame(Link& link, Frame& frame) override;
   void OnClosed(Link& link) override { traffic_.OnClosed(link); }
   void OnOtherFrame(Link& link, kj::Own<Frame> frame) override;
-  bool warmed_up() const override;
   // Implements LocalShard::Worker.
   void SendTo(CopyId copy, const ReplicaMessage& message) override {
     traffic_.SendTo(copy, message);

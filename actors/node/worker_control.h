@@ -25,9 +25,6 @@ class WorkerControl {
   virtual void OnTraffic(std::string node, Boot boot) = 0;
   // Called when the disk has failed. This node must then end.
   virtual void OnDiskFailure(std::string why) = 0;
-  // Called when this node's Cap'n Proto schemas are incompatible with those of a node that joined
-  // the cluster earlier. This node must then shut down.
-  virtual void OnMisfit(std::string why) = 0;
   // Passes a call from worker `from` to worker `to`, which owns the shard of the call. The call is
   // answered on the event loop of `from`. If the inbox of `to` is full, the call
   // goes back to its caller, perhaps a little later, and the caller sends it again.

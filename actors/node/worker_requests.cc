@@ -81,10 +81,6 @@ void WorkerRequests::OnDiskFailure(std::string why) {
   });
 }
 
-void WorkerRequests::OnMisfit(std::string why) {
-  ToControl([why = std::move(why)](WorkerRequests& self) { self.owner_.Fail(why); });
-}
-
 void WorkerRequests::Forward(size_t from, size_t to, kj::Own<InboundCall> call) {
   workers_.Forward(from, to, kj::mv(call));
 }

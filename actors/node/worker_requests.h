@@ -35,7 +35,6 @@ class WorkerRequests final : public WorkerControl {
   void OnEvidence(std::string node, Boot boot, Membership::Evidence evidence) override;
   void OnTraffic(std::string node, Boot boot) override;
   void OnDiskFailure(std::string why) override;
-  void OnMisfit(std::string why) override;
   void Forward(size_t from, size_t to, kj::Own<InboundCall> call) override;
   void ForwardParcels(size_t to, std::string parcels) override;
   void Status(size_t worker, kj::Function<void(Payload)> done) override;

@@ -202,6 +202,10 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        "The node hosts only the actor types of these roles. Without --roles, it hosts all types of "
        "the program.",
        IsName},
+      {"retire", kList, "TYPE,...", "", name_shape,
+       "Actor types that earlier programs have hosted, and whose actors are not needed any more. "
+       "Without --retire, the cluster refuses a node that has lost a type.",
+       IsName},
       {"workers", kNumber, "N", workers, "a number from 1 to 256",
        "The number of threads that run actors. The default is one less than the number of cores, "
        "or than the CPU quota of the container. Use the same number on all nodes.",
@@ -286,6 +290,7 @@ absl::StatusOr<NodeSettings> ToNodeSettings(const Settings& settings) {
   membership.expect = Count(settings, "expect");
   membership.zone = settings.Text("zone");
   membership.roles = settings.List("roles");
+  membership.retires = settings.List("retire");
   membership.config.replicas = Count(settings, "replicas");
   membership.config.min_isr_setting = Count(settings, "min-isr");
   membership.config.shards = Count(settings, "shards");

@@ -1,25 +1,18 @@
 #include "troupe/actors/schemas/schema_outline.h"
 
-#include <deque>
-#include <set>
+#include <algorithm>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-
-// An outline is a text with one line for each declaration. INTERFACE, PARAMS, RESULTS, STRUCT and
-// ENUM are ids in hex. OWNER is the name of the interface.
-//
-//   m INTERFACE NUMBER NAME PARAMS RESULTS OWNER   a method
-//   s STRUCT NAME, then f NUMBER NAME TYPE         a struct, and its fields
-//   e ENUM NAME, then f NUMBER NAME -              an enum, and its enumerants
+#include "capnp/any.h"
+#include "capnp/message.h"
+#include "troupe/membership/map/limits.h"
+#include "troupe/membership/map/outline.h"
 
 namespace troupe {
 namespace {
-
-std::string HexOf(uint64_t id) { return absl::StrCat(absl::Hex(id)); }
-std::string HexOf(capnp::Schema schema) { return HexOf(schema.getProto().getId()); }
-std::string DisplayName(capnp::Schema schema) { return schema.getShortDisplayName().cStr(); }
 
 uint64_t HashOf(std::string_view text) {  // FNV-1a, which is the same in every program.
   uint64_t hash = 0xcbf29ce484222325ull;
@@ -27,103 +20,123 @@ uint64_t HashOf(std::string_view text) {  // FNV-1a, which is the same in every 
   return hash;
 }
 
+// Returns "-" for zero, null and empty texts. A number is stored as its difference from the
+// default, so another default changes every stored value.
+std::string DefaultOf(capnp::schema::Value::Reader value) {
+  const capnp::AnyStruct::Reader any(value);
+  const auto data = any.getDataSection();
+  const bool zero = std::all_of(data.begin() + std::min<size_t>(2, data.size()), data.end(),
+                                [](kj::byte byte) { return byte == 0; });  // Without the tag.
+  auto pointers = capnp::AnyStruct::Reader(any).getPointerSection();
+  const bool empty = pointers.size() == 0 || pointers[0].isNull() ||
+                     (value.isText() && value.getText().size() == 0) ||
+                     (value.isData() && value.getData().size() == 0);
+  if (zero && empty) return "-";
+  const auto words = capnp::canonicalize(value);
+  return absl::StrCat(absl::Hex(HashOf({words.asChars().begin(), words.asChars().size()})));
+}
+
 class Writer {
  public:
-  void Add(capnp::InterfaceSchema schema) {
-    if (!seen_.insert(schema.getProto().getId()).second) return;
-    for (auto parent : schema.getSuperclasses()) Add(parent);
-    for (auto method : schema.getMethods()) {
-      const auto params = method.getParamType(), results = method.getResultType();
-      Line({"m", HexOf(schema), absl::StrCat(method.getOrdinal()),
-            method.getProto().getName().cStr(), HexOf(params), HexOf(results),
-            DisplayName(schema)});
-      Use(params);
-      Use(results);
-    }
+  void AddRoot(const std::string& use, capnp::Schema schema) { out_.roots[use] = Use(schema); }
+  void AddInterface(capnp::InterfaceSchema schema) {
+    AddRoot(absl::StrCat("interface ", absl::Hex(schema.getProto().getId())), schema);
+    for (auto parent : schema.getSuperclasses()) AddInterface(parent);
   }
-  void Use(capnp::Type type) { waiting_.push_back(type); }
 
-  // First writes the types that the methods use directly, then the types that these types use, and
-  // so on. So if the text is too long, only types that are far from the methods are cut off.
-  SchemaOutline Finish(capnp::Schema schema) {
-    for (; !waiting_.empty() && text_.size() < kOutlineBytesMax; waiting_.pop_front()) {
-      const capnp::Type type = waiting_.front();
-      if (type.isStruct() && seen_.insert(type.asStruct().getProto().getId()).second) {
-        Line({"s", HexOf(type.asStruct()), DisplayName(type.asStruct())});
-        AddFields(type.asStruct(), "");
-      }
-      if (type.isEnum() && seen_.insert(type.asEnum().getProto().getId()).second) {
-        Line({"e", HexOf(type.asEnum()), DisplayName(type.asEnum())});
-        for (auto enumerant : type.asEnum().getEnumerants()) {
-          Line({"f", absl::StrCat(enumerant.getOrdinal()), enumerant.getProto().getName().cStr(),
-                "-"});
-        }
-      }
+  // Writes the roots first, then the types that they use, and so on. So if the text is too long,
+  // only types that are far from the roots are cut off. The other half of the limit is for what
+  // later programs add.
+  std::string Finish() {
+    constexpr size_t kBytesMax = kOutlineBytesMax / 2;
+    while (out_.declarations.size() < std::min(used_.size(), kBytesMax / 16)) {
+      out_.declarations.push_back(Declare(used_[out_.declarations.size()]));
     }
-    if (text_.size() > kOutlineBytesMax) text_.resize(text_.rfind('\n', kOutlineBytesMax - 1) + 1);
-    const uint64_t hash = HashOf(text_);
-    return {schema.getProto().getId(), DisplayName(schema), std::move(text_), hash};
+    std::string text = out_.ToText();
+    if (text.size() > kBytesMax) text.resize(text.rfind('\n', kBytesMax - 1) + 1);
+    return text;
   }
 
   const std::vector<capnp::InterfaceSchema>& refs() const { return refs_; }
 
  private:
-  void Line(const std::vector<std::string>& words) {
-    for (const auto& word : words) absl::StrAppend(&text_, word, " ");
-    text_.back() = '\n';
+  using Declaration = OutlineParts::Declaration;
+
+  // A generic struct is declared once for each list of arguments.
+  std::string Use(capnp::Schema schema) {
+    const auto at = std::find(used_.begin(), used_.end(), schema);
+    const auto index = at - used_.begin();
+    if (at == used_.end()) used_.push_back(schema);
+    return absl::StrCat("#", index);
   }
 
-  // Adds the fields of a struct. Fields of groups are included, because they are numbered together
-  // with the struct's own fields.
-  void AddFields(capnp::StructSchema schema, const std::string& prefix) {
+  Declaration Declare(capnp::Schema schema) {
+    Declaration out{'s', schema.getShortDisplayName().cStr()};
+    if (schema.getProto().isInterface()) {
+      out.kind = 'i';
+      for (auto method : schema.asInterface().getMethods()) {
+        out.items[method.getOrdinal()] = {
+            method.getProto().getName().cStr(),
+            {Use(method.getParamType()), Use(method.getResultType())}};
+      }
+    } else if (schema.getProto().isEnum()) {
+      out.kind = 'e';
+      for (auto one : schema.asEnum().getEnumerants())
+        out.items[one.getOrdinal()] = {one.getProto().getName().cStr()};
+    } else {
+      AddFields(schema.asStruct(), "", "", out);
+    }
+    return out;
+  }
+
+  // Fields of groups are numbered together with the struct's own fields. `branch` lists the tags of
+  // the unions around `schema`. A tag of 0 is left out, because a field may become the first of a
+  // new union.
+  void AddFields(capnp::StructSchema schema, const std::string& prefix, const std::string& branch,
+                 Declaration& out) {
     for (auto field : schema.getFields()) {
       const auto proto = field.getProto();
       const std::string name = absl::StrCat(prefix, proto.getName().cStr());
+      std::string tags = branch;
+      const uint16_t tag = proto.getDiscriminantValue();
+      if (tag != 0 && tag != capnp::schema::Field::NO_DISCRIMINANT)
+        absl::StrAppend(&tags, "/", schema.getProto().getStruct().getDiscriminantOffset(), "=",
+                        tag);
       if (proto.isGroup()) {
-        AddFields(field.getType().asStruct(), name + ".");
+        AddFields(field.getType().asStruct(), name + ".", tags, out);
         continue;
       }
       const auto ordinal = proto.getOrdinal();  // Parameters have no number, only a position.
-      const unsigned number = ordinal.isExplicit() ? ordinal.getExplicit() : field.getIndex();
-      Line({"f", absl::StrCat(number), name, TypeOf(field.getType(), proto.getSlot().getType())});
+      out.items[ordinal.isExplicit() ? ordinal.getExplicit() : field.getIndex()] = {
+          name,
+          {TypeOf(field.getType())},
+          absl::StrCat(proto.getSlot().getOffset(), tags),
+          DefaultOf(proto.getSlot().getDefaultValue())};
     }
   }
 
-  // Returns the type as text. `declared` is the type in the declaration of the struct. It may
-  // contain type parameters, which `type` has replaced by actual types.
-  std::string TypeOf(capnp::Type type, capnp::schema::Type::Reader declared) {
-    if (declared.isList()) {
-      return "list:" + TypeOf(type.asList().getElementType(), declared.getList().getElementType());
-    }
-    if (type.isStruct() || type.isEnum()) Use(type);
-    if (type.isInterface()) {
-      refs_.push_back(type.asInterface());
-      return "capability";
-    }
-    if (declared.isAnyPointer()) return "any";
-    if (type.isStruct()) return "s" + HexOf(type.asStruct());
-    if (type.isEnum()) return "e" + HexOf(type.asEnum());
+  std::string TypeOf(capnp::Type type) {
+    if (type.isList()) return "*" + TypeOf(type.asList().getElementType());
+    if (type.isStruct()) return Use(type.asStruct());
+    if (type.isEnum()) return Use(type.asEnum());
+    if (type.isInterface()) refs_.push_back(type.asInterface());
     return absl::StrCat(static_cast<int>(type.which()));
   }
 
-  std::string text_;
-  std::set<uint64_t> seen_;
-  std::deque<capnp::Type> waiting_;
+  OutlineParts out_;
+  std::vector<capnp::Schema> used_;  // In the order of their declarations.
   std::vector<capnp::InterfaceSchema> refs_;
 };
+
+SchemaOutline Hashed(std::string text) {
+  const uint64_t hash = HashOf(text);
+  return {std::move(text), hash};
+}
 
 }  // namespace
 
 SchemaOutline OutlineOf(capnp::InterfaceSchema schema) {
-  Writer writer;
-  writer.Add(schema);
-  return writer.Finish(schema);
-}
-
-SchemaOutline OutlineOf(capnp::StructSchema schema) {
-  Writer writer;
-  writer.Use(schema);
-  return writer.Finish(schema);
+  return Hashed(OutlineOfType(schema, std::nullopt));
 }
 
 Outlines OutlinesFrom(capnp::InterfaceSchema schema) {
@@ -134,11 +147,22 @@ Outlines OutlinesFrom(capnp::InterfaceSchema schema) {
     const uint64_t id = found[i].getProto().getId();
     if (out.contains(id)) continue;
     Writer writer;
-    writer.Add(found[i]);
-    out[id] = writer.Finish(found[i]);
+    writer.AddInterface(found[i]);
+    out[id] = Hashed(writer.Finish());
     found.insert(found.end(), writer.refs().begin(), writer.refs().end());
   }
   return out;
+}
+
+std::string OutlineOfType(capnp::InterfaceSchema interface,
+                          std::optional<capnp::StructSchema> state,
+                          const std::map<std::string, capnp::StructSchema>& stored) {
+  Writer writer;
+  writer.AddInterface(interface);
+  if (state) writer.AddRoot("state", *state);
+  for (const auto& [name, schema] : stored)
+    writer.AddRoot(absl::StrCat("value of \"", absl::CEscape(name), "\""), schema);
+  return writer.Finish();
 }
 
 }  // namespace troupe

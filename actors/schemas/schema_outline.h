@@ -1,48 +1,34 @@
-// SchemaOutline: the part of a schema that must be the same in two programs that exchange messages,
-// that is, the number and the type of each method and field.
+// SchemaOutline: makes the outline (membership/map/outline.h) of a Cap'n Proto schema.
 //
-// Does no I/O and reads no clock. Two versions of a schema fit if all methods, fields and
-// enumerants that both versions have are the same. Each version may have methods, fields and
-// enumerants that the other version lacks. capnp::SchemaLoader compares only layouts, so it does
-// not notice that two methods or fields have changed places.
+// Pure. capnp::SchemaLoader compares only layouts, so it would not notice that two methods or
+// fields have changed places.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
-#include <string_view>
 
 #include "capnp/schema.h"
 
 namespace troupe {
 
-inline constexpr size_t kOutlineBytesMax = 16 << 10;  // Longer outlines are cut.
-
+// The outline of an interface, as a client and a node compare it.
 struct SchemaOutline {
-  uint64_t id = 0;    // Id of an interface, or of the struct for an actor's state.
-  std::string name;   // For example "Account".
-  std::string text;   // One line for each declaration: see schema_outline.cc.
-  uint64_t hash = 0;  // Hash of the text.
+  std::string text;
+  uint64_t hash = 0;  // Of the text.
 };
-
-using Outlines = std::map<uint64_t, SchemaOutline>;  // The key is the schema's id.
+using Outlines = std::map<uint64_t, SchemaOutline>;  // The key is the interface's id.
 
 SchemaOutline OutlineOf(capnp::InterfaceSchema schema);
-SchemaOutline OutlineOf(capnp::StructSchema schema);
 // Returns the outlines of the interface, and of all interfaces whose refs occur in the parameters
 // and results of its methods, directly or indirectly.
 Outlines OutlinesFrom(capnp::InterfaceSchema schema);
 
-// The names that error messages use for the two programs whose outlines are compared.
-struct Sides {
-  std::string one = "the one";
-  std::string other = "the other";
-};
-
-// Returns a description of the first conflict between two outlines, such as "`deposit` is method 0
-// of Account in the one and method 1 in the other". Returns an empty string if the outlines fit.
-// Accepts any text, even if it is malformed.
-std::string FindConflict(std::string_view one, std::string_view other, const Sides& sides = {});
+// Returns the outline of all that a cluster stores for an actor type. That includes the interface,
+// because calls and answers are stored, too.
+std::string OutlineOfType(capnp::InterfaceSchema interface,
+                          std::optional<capnp::StructSchema> state,
+                          const std::map<std::string, capnp::StructSchema>& stored = {});
 
 }  // namespace troupe

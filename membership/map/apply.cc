@@ -10,6 +10,7 @@
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/membership/map/shard_rules.h"
+#include "troupe/membership/map/stored_types.h"
 
 namespace troupe {
 namespace apply {
@@ -55,6 +56,17 @@ Result Change::operator()(const SetConfig& c) {
   // A lower minimum of in-sync copies (min_isr) takes effect at once, a higher one only when enough
   // copies are in sync.
   LowerMinIsr(after_);
+  return Outcome::kChanged;
+}
+
+Result Change::operator()(const AddOutline& c) {
+  const auto type = std::ranges::find(after_.types, c.type, &HostedType::id);
+  if (type == after_.types.end()) return Refused("there is no type ", absl::Hex(c.type));
+  auto both = OutlineAfterRestore(*type, c.outline);
+  if (!both.ok()) return both.status();
+  if (*both == type->outline) return Outcome::kAlreadySo;
+  type->outline = *std::move(both);
+  if (absl::Status s = CheckOutlineBytes(after_.types); !s.ok()) return s;
   return Outcome::kChanged;
 }
 

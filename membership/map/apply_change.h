@@ -48,6 +48,7 @@ class Change {
   Result operator()(const AdoptPendingVoters& c);
   Result operator()(const SetConfig& c);
   Result operator()(const Forgive& c);
+  Result operator()(const AddOutline& c);
 
   Boot no_wait() const { return no_wait_; }
 

@@ -7,6 +7,7 @@
 #include "troupe/membership/map/placement.h"
 #include "troupe/membership/map/removal.h"
 #include "troupe/membership/map/shard_rules.h"
+#include "troupe/membership/map/stored_types.h"
 
 namespace troupe::apply {
 namespace {
@@ -26,6 +27,8 @@ absl::Status CheckSizes(const Register& c) {
     return Invalid("a node has at most ", kAddressesMax, " addresses and ", kRolesMax,
                    " roles of at most ", kTextBytesMax, " bytes");
   }
+  if (!TextsFit(c.retires, kTypesMax))
+    return Invalid("a node retires at most ", kTypesMax, " types");
   if (c.nonce.IsZero()) return Invalid("node ", c.node, " registers without a nonce");
   if (absl::Status s = CheckTypes(c.node, c.types); !s.ok()) return s;
   return CheckStorage(c.node, c.types, c.storage);
@@ -94,6 +97,7 @@ Result Change::operator()(const Register& c) {
       return Refused("storage ", c.storage.ToString(), " is in use by node ", other.name);
     }
   }
+  if (absl::Status s = CheckAbandonsNone(after_, c); !s.ok()) return s;
   if (absl::Status s = CheckFits(after_, c.node, c.types); !s.ok()) return s;
   if (node == nullptr) {
     if (after_.nodes.size() >= kNodesMax) {
@@ -121,6 +125,7 @@ Result Change::operator()(const Register& c) {
   node->redo_log = c.redo_log;
   node->types = IdsOf(c.types);
   TakeTypesAndShardSets(after_, c.types);
+  RetireTypes(after_, c);
   if (keeps_copies && current != 0) {
     RenameOnDisk(current, node->boot, keeps_log ? RedoLogIs::kWhole : RedoLogIs::kGone);
   }

@@ -7,6 +7,7 @@
 #include "troupe/membership/cluster.codec.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/map/shard_rules.h"
+#include "troupe/membership/map/stored_types.h"
 
 namespace troupe {
 namespace {
@@ -55,10 +56,35 @@ absl::StatusOr<ClusterState> Read(wire::ClusterState::Reader in) {
   return codec::Read<ClusterState>(in);
 }
 
-Bytes Encode(const ClusterState& state) { return codec::Encode<wire::ClusterState>(state); }
+capnp::Data::Reader ToData(const SharedOutline& from) {
+  return codec::AsKj(std::as_bytes(std::span(from.text())));
+}
+
+void ReadInto(capnp::Data::Reader in, SharedOutline& to) {
+  to = SharedOutline(std::string(in.asChars().begin(), in.size()));
+}
+
+Bytes Encode(const ClusterState& state) {
+  capnp::MallocMessageBuilder message;
+  auto out = message.initRoot<wire::ClusterState>();
+  Write(state, out);
+  auto outlines = out.initOutlines(static_cast<unsigned>(state.types.size()));
+  for (unsigned i = 0; i < outlines.size(); ++i) outlines.set(i, ToData(state.types[i].outline));
+  return codec::ToBytes(message);
+}
 
 absl::StatusOr<ClusterState> DecodeClusterState(std::span<const std::byte> bytes) {
-  return codec::Decode<wire::ClusterState, ClusterState>(bytes, kValueBytesMax);
+  ClusterState state;
+  const absl::Status read = codec::Parse(bytes, kValueBytesMax, [&](auto root) {
+    const auto in = root.template getAs<wire::ClusterState>();
+    ReadInto(in, state);
+    const auto outlines = in.getOutlines();
+    codec::Limit("outlines", outlines.size(), state.types.size());
+    for (unsigned i = 0; i < outlines.size(); ++i) ReadInto(outlines[i], state.types[i].outline);
+    codec::Require(CheckOutlineBytes(state.types));
+  });
+  if (!read.ok()) return read;
+  return state;
 }
 
 absl::StatusOr<ClusterHeader> DecodeClusterHeader(std::span<const std::byte> bytes) {

@@ -56,9 +56,13 @@ Bytes Diff(const ClusterState& from, const ClusterState& to);
 // start from exactly this map. The caller then asks for the whole new map.
 absl::StatusOr<ClusterState> ApplyDiff(const ClusterState& base, std::span<const std::byte> diff);
 
-// Write and read a map as part of a larger message. Write() is generated.
+// Write and read a map without its outlines, for clients. Write() is generated.
 void Write(const ClusterState& state, wire::ClusterState::Builder out);
 absl::StatusOr<ClusterState> Read(wire::ClusterState::Reader in);
+
+// For the generated code.
+capnp::Data::Reader ToData(const SharedOutline& from);
+void ReadInto(capnp::Data::Reader in, SharedOutline& to);
 
 // The checks that cluster.capnp names.
 absl::Status CheckClusterFormat(uint32_t format);

@@ -117,6 +117,9 @@ struct Describer {
   std::string operator()(const Forgive& c) const {
     return absl::StrCat("Forgive bug ", c.number, " of boot ", c.boot);
   }
+  std::string operator()(const AddOutline& c) const {
+    return absl::StrCat("AddOutline of type ", absl::Hex(c.type));
+  }
   std::string operator()(const Unfence& c) const {
     return absl::StrCat("Unfence ", c.node, " boot ", c.boot, " generation ", c.generation);
   }

@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -33,16 +34,34 @@ using CopyId = Boot;
 
 inline constexpr char kDefaultRole[] = "default";  // The role of actor types that name no role.
 
+// The text of an outline (outline.h). All copies of a map share it.
+class SharedOutline {
+ public:
+  SharedOutline() = default;
+  explicit SharedOutline(std::string text)
+      : text_(std::make_shared<const std::string>(std::move(text))) {}
+  std::string_view text() const { return text_ ? *text_ : std::string_view(); }
+  bool operator==(const SharedOutline& other) const {
+    return text_ == other.text_ || text() == other.text();
+  }
+
+ private:
+  std::shared_ptr<const std::string> text_;
+};
+
 // An actor type that nodes can host. The cluster map contains nothing else about an actor type.
 struct HostedType {
   uint64_t id = 0;
   std::string name;
   std::string role = kDefaultRole;
-  // The annotations of these names (actors/troupe.capnp). A durable type has neither of the others.
-  bool durable = false;
+  bool durable = false;  // $Troupe.durable.
+  bool retired = false;  // True if nodes may stop hosting the type (P1.12).
+  // In the map: of all programs that have hosted the type. Clients get a map without outlines.
+  SharedOutline outline = {};
+  // The annotations of these names. A durable type has neither.
   bool memory_only = false;
   bool starts_empty = false;
-  friend auto operator<=>(const HostedType&, const HostedType&) = default;
+  friend bool operator==(const HostedType&, const HostedType&) = default;
 };
 
 struct NodeEntry {
@@ -183,7 +202,8 @@ struct Register {
   std::string zone;
   std::vector<std::string> roles;
   Id128 storage;
-  std::vector<HostedType> types;  // Sorted by id.
+  std::vector<HostedType> types;          // Sorted by id.
+  std::vector<std::string> retires = {};  // Names of types.
   Id128 redo_log = {};
   friend bool operator==(const Register&, const Register&) = default;
 };
@@ -292,9 +312,16 @@ struct Forgive {
   friend bool operator==(const Forgive&, const Forgive&) = default;
 };
 
+// Adds the outline that a type has in a backup to the one in the map, before a restore.
+struct AddOutline {
+  uint64_t type = 0;
+  SharedOutline outline;
+  friend bool operator==(const AddOutline&, const AddOutline&) = default;
+};
+
 using Command = std::variant<Register, Fence, Unfence, AlterIsr, AddLearner, RemoveLearner,
                              MovePrimary, Drain, Leave, Recover, DeclareLost, SetPendingVoters,
-                             AdoptPendingVoters, SetConfig, Forgive, RemoveNode>;
+                             AdoptPendingVoters, SetConfig, Forgive, RemoveNode, AddOutline>;
 
 // The result of a command that is not refused. If `changed` is true, `state` is the new map, one
 // version higher. Otherwise the old map already showed the command's effect, and `state` is the old
@@ -319,7 +346,8 @@ struct Founder {
   std::string zone;
   std::vector<std::string> roles;
   Id128 storage;
-  std::vector<HostedType> types;  // Sorted by id.
+  std::vector<HostedType> types;          // Sorted by id.
+  std::vector<std::string> retires = {};  // As in Register. Not sent to other founders.
   Id128 redo_log = {};
 };
 // Returns the first map of a new cluster with n founders. The founders get the boot numbers 1 to n

@@ -8,7 +8,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "troupe/membership/map/limits.h"
+#include "troupe/membership/map/outline.h"
 #include "troupe/membership/map/placement.h"
+#include "troupe/membership/map/stored_types.h"
 
 namespace troupe {
 namespace {
@@ -66,17 +68,10 @@ absl::Status DoesNotFit(const ClusterState& state, std::string_view name,
                    ListTypes(TypesOf(state, *others.front())),
                    ", and of two nodes in a cluster, one must host all types of the other",
                    of_a_role, ". Start ", node, " with the same program as ", one,
-                   ", or in a cluster of its own (with another --join, or without). Nodes with "
+                   ", or in a cluster of its own (with another --join, or without). A renamed "
+                   "interface must keep its id, which `troupe status --json` shows. Nodes with "
                    "which it does not fit: ",
                    List(names)));
-}
-
-absl::Status HasOtherName(const HostedType& type, const HostedType& known, std::string_view name,
-                          const NodeEntry& other) {
-  return absl::InvalidArgumentError(absl::StrCat(
-      "node ", Shown(name), " hosts type ", HexId(type.id), " as ", Shown(type.name), ", but node ",
-      Shown(other.name), " hosts it as ", Shown(known.name),
-      ": an interface must have the same name on all nodes; give the new interface a new id"));
 }
 
 absl::Status HasOtherRole(const HostedType& type, const HostedType& known, std::string_view name) {
@@ -171,7 +166,7 @@ absl::Status CheckTypes(std::string_view node, const std::vector<HostedType>& ty
           absl::StrCat("the types of node ", Shown(node), " are not sorted by id"));
     }
   }
-  return absl::OkStatus();
+  return CheckOutlineBytes(types);
 }
 
 absl::Status CheckStorage(std::string_view node, const std::vector<HostedType>& types,
@@ -197,13 +192,9 @@ absl::Status CheckFits(const ClusterState& state, std::string_view name,
   for (const NodeEntry& other : state.nodes) {
     if (other.name == name || !IsThere(other)) continue;
     if (!Fit(types, TypesOf(state, other))) unfit.push_back(&other);
-    for (const HostedType& type : types) {
-      const HostedType* known = state.FindType(type.id);
-      if (known == nullptr || known->name == type.name || !Names(other, type.id)) continue;
-      return HasOtherName(type, *known, name, other);
-    }
   }
   if (!unfit.empty()) return DoesNotFit(state, name, types, unfit);
+  if (absl::Status s = CheckOutlines(state, name, types); !s.ok()) return s;
   if (absl::Status s = CheckRoomForRoles(state, name, types); !s.ok()) return s;
   // All types that the nodes of the cluster would host if node `name` were one of them.
   std::vector<uint64_t> named = IdsOf(types);
@@ -230,6 +221,9 @@ void TakeTypes(ClusterState& state, const std::vector<HostedType>& types) {
                                [](const HostedType& t, uint64_t id) { return t.id < id; });
     if (at != state.types.end() && at->id == type.id) {
       at->name = type.name;
+      at->retired = false;
+      auto both = MergeOutlines(at->outline.text(), type.outline.text());
+      if (both.ok() && *both != at->outline.text()) at->outline = SharedOutline(*std::move(both));
     } else {
       state.types.insert(at, type);
     }

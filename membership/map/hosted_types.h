@@ -34,8 +34,8 @@ absl::Status CheckStorage(std::string_view node, const std::vector<HostedType>& 
                           const Id128& storage);
 
 // Checks that `types`, the actor types of node `name`, fit those of the other nodes in `state` that
-// are UP or DRAINING (see Fit()). Errors: InvalidArgument, which says what each node hosts and how
-// to fix the problem.
+// are UP or DRAINING (see Fit()), and the outlines in the map. Errors: InvalidArgument, which says
+// what differs and how to fix the problem.
 absl::Status CheckFits(const ClusterState& state, std::string_view name,
                        const std::vector<HostedType>& types);
 // Checks that the actor types of `node`, which is in `state` already, fit those of the other nodes.

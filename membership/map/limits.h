@@ -26,6 +26,9 @@ inline constexpr size_t kTypesMax = 512;      // Actor types in the whole cluste
 inline constexpr size_t kTextBytesMax = 255;  // Length of a name, zone, role or address.
 inline constexpr size_t kCopiesMax = 64;      // In-sync copies in one AlterIsr command.
 inline constexpr size_t kCommandsMax = 4096;  // Commands or answers in one message.
+// The outline (outline.h) of one actor type, and those of all. A field takes about 25 bytes.
+inline constexpr size_t kOutlineBytesMax = 256 << 10;
+inline constexpr size_t kAllOutlinesBytesMax = 2 << 20;
 // Decoders refuse input that is larger than this. The largest inputs are a cluster map, and the
 // state that a voter has stored on disk.
 inline constexpr size_t kValueBytesMax = 32u << 20;

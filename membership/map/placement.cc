@@ -1,6 +1,7 @@
 #include "troupe/membership/map/placement.h"
 
 #include <algorithm>
+#include <bitset>
 #include <iterator>
 #include <string>
 #include <tuple>
@@ -44,9 +45,12 @@ Copies::Copies(const ClusterState& state) : state_(state) {
   // For each entry of `state.types`: the index of its shard set, or roles.size() if the map has
   // no such shard set yet.
   std::vector<size_t> role_of;
+  std::bitset<kRolesMax + 1> retired, in_use;
   for (const HostedType& type : state.types) {
     role_of.push_back(state.FindRole(ShardSetOf(type)));
+    (type.retired ? retired : in_use).set(std::min(role_of.back(), kRolesMax));
   }
+  retired &= ~in_use;
   for (const NodeEntry& node : state.nodes) {
     if (node.state == NodeState::kLeft) continue;
     At at{&node, std::vector<size_t>(state.roles.size())};
@@ -55,6 +59,16 @@ Copies::Copies(const ClusterState& state) : state_(state) {
       if (type == nullptr) continue;
       const size_t role = role_of[static_cast<size_t>(type - state.types.data())];
       if (role < at.types.size()) ++at.types[role];
+    }
+    // The nodes of a role keep a shard set that has only retired types (P1.12).
+    for (size_t set = 0; retired.any() && set < std::min(at.types.size(), kRolesMax); ++set) {
+      const RoleEntry& role = state.roles[set];
+      const auto is_of_role = [&](uint64_t id) {
+        const HostedType* type = state.FindType(id);
+        return type != nullptr && type->role == role.name;
+      };
+      if (retired[set] && at.types[set] == 0 && std::ranges::any_of(node.types, is_of_role))
+        at.types[set] = !role.durable || !node.storage.IsZero();
     }
     by_boot_.emplace(node.boot, std::move(at));
   }

@@ -141,6 +141,7 @@ absl::StatusOr<ClusterState> NextGeneration(const ClusterState& newest, uint64_t
                      founder.roles,
                      founder.storage,
                      founder.types,
+                     founder.retires,
                      founder.redo_log};
     auto registered = Apply(next, command);
     if (!registered.ok()) return registered.status();

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/control.codec.h"
 #include "troupe/membership/map/limits.h"
+#include "troupe/membership/map/stored_types.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/wire_id.h"
 #include "troupe/runtime/backoff.h"
@@ -157,6 +158,7 @@ Register Registrar::Command() const {
   command.storage = self_.storage;
   command.types = self_.options.types;
   command.redo_log = self_.redo_log;
+  command.retires = self_.options.retires;
   if (const NodeEntry* entry = maps_.map()->FindNode(self_.name())) {
     command.replaces = entry->boot;
     command.holds_data_lock = !self_.storage.IsZero() && entry->storage == self_.storage;
@@ -192,9 +194,17 @@ void Registrar::Explain(const absl::Status& status, const Register& command) {
   const bool lives = absl::IsPermissionDenied(status);
   refused_since_ = lives ? std::min(refused_since_, now) : absl::InfiniteFuture();
   trouble_ = std::string(status.message());
+  // The other voters may have been refused for the same program, and have ended. This node's map
+  // may be old, so it is no reason to end.
+  absl::Status fits = CheckAbandonsNone(*maps_.map(), command);
+  if (fits.ok()) fits = CheckOutlines(*maps_.map(), command.node, command.types);
+  if (!fits.ok()) absl::StrAppend(&trouble_, "; the voters will refuse it: ", fits.message());
   if (now < say_at_) return;
   const std::string& reason = trouble_;
-  if (lives && now - refused_since_ > kLeftover) {
+  if (!fits.ok()) {
+    self_.log().Error("not registered yet", {{"reason", reason}});
+    say_at_ = now + absl::Seconds(10);
+  } else if (lives && now - refused_since_ > kLeftover) {
     self_.log().Error("two nodes with one name: choose another --name, or end the other process",
                       {{"name", self_.name()}, {"boot_of_other", command.replaces}});
     say_at_ = now + absl::Seconds(10);

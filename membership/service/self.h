@@ -48,8 +48,8 @@ struct Self {
 
   // Returns this process as one of the founders of a cluster.
   Founder AsFounder() const {
-    return {name(),        nonce,   {address},     options.zone,
-            options.roles, storage, options.types, redo_log};
+    return {name(),  nonce,         {address},       options.zone, options.roles,
+            storage, options.types, options.retires, redo_log};
   }
 
   Introduction Introduce() const {

@@ -11,12 +11,14 @@
 # shard has changed, all exports show the same moment. The program ends the pause, and reads the
 # exports in pages.
 #
-# A restore first closes all shards, by a note that each shard replicates like an actor. A closed
-# shard runs nothing. The program imports the actors, and then opens the shards (P6.23).
+# A restore first adds the outlines of the backup to the map (P1.9). Then it closes all shards,
+# by a note that each shard replicates like an actor. A closed shard runs nothing. The program
+# imports the actors, and then opens the shards (P6.23).
 
 @0xd9a16c3be5f80274;
 
 using Cxx = import "/capnp/c++.capnp";
+using Cluster = import "/troupe/membership/cluster.capnp";
 $Cxx.namespace("troupe::wire");
 
 struct ExportRequest {
@@ -32,6 +34,9 @@ struct ExportRequest {
     readNote @5 :Void;   # Answered with `note`.
     writeNote @6 :Text;  # Closes the shard or, if the text is empty, opens it. Answered when all
                          # in-sync copies have the note. Only the operator's program reads the text.
+    readTypes @7 :Void;  # Answered with `types`.
+    addOutline @8 :Cluster.Command.AddOutline;
+    # The node proposes this command, and answers at once. `readTypes` shows when it is done.
   }
 }
 
@@ -48,6 +53,8 @@ struct ExportAnswer {
   # Each update has the whole state of one actor, its agenda, and the journal of its Resume().
   # Each row of an actor is an update of its own (names/row_id.h).
   note @6 :Text;       # The note of a restore. Empty if the shard is open.
+  mapVersion @7 :UInt64;  # Of the node's map, whose outlines cover all that the shard stores.
+  types @8 :List(Cluster.OutlinedType);  # Those of that map.
 }
 
 struct ImportRequest {
@@ -63,7 +70,7 @@ struct BackupManifest {
   cluster @1 :Text;
   madeAt @2 :Int64;     # Seconds since 1970.
   shards @3 :List(ShardFile);
-  types @4 :List(Type);
+  types @4 :List(Cluster.OutlinedType);  # Those of which the backup has actors.
 
   struct ShardFile {
     # The file `shard-<number>` has the pages of a shard, in the standard framing.
@@ -71,9 +78,5 @@ struct BackupManifest {
     bytes @1 :UInt64;
     crc32c @2 :UInt32;
     actors @3 :UInt64;
-  }
-  struct Type {
-    id @0 :UInt64;
-    name @1 :Text;
   }
 }

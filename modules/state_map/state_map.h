@@ -21,7 +21,7 @@
 // Keys are std::string, integers, or a std::pair of keys. They are sorted as in a std::map. Values
 // are std::string, numbers, Cap'n Proto structs, or the generated Value classes of such structs. If
 // the values are Cap'n Proto structs, Put() takes a Reader, and Get() returns a Reader that owns
-// its message.
+// its message. The actor's class must declare the struct of the values (stored_structs.h).
 //
 // Use the map only in the actor's own methods and handlers, and not in its constructor or
 // destructor. Put(), Erase() and Clear() throw FAILED
@@ -41,6 +41,7 @@
 #include <utility>
 
 #include "troupe/actors/actor.h"
+#include "troupe/actors/stored_structs.h"
 #include "troupe/state_map/state_map_types.h"
 #include "troupe/state_map/untyped_state_map.h"
 
@@ -93,7 +94,8 @@ class StateMap {
   // `name` identifies the map in the actor's stored state. So each map of an actor needs its own
   // name, and later versions of the program must use the same name.
   StateMap(ActorBase& actor, std::string name)
-      : map_(actor, std::move(name), MapKey<Key>::Code() + MapValue<Value>::kCode) {}
+      : map_(actor, std::move(name), MapKey<Key>::Code() + MapValue<Value>::kCode,
+             StructOfValues()) {}
 
   std::optional<ValueOut> Get(KeyIn key) const {
     const MapPosition found = map_.Find(Encode(key));
@@ -123,6 +125,11 @@ class StateMap {
   Range DescendingFrom(KeyIn key) const { return Descend(Encode(key)); }
 
  private:
+  static std::optional<capnp::StructSchema> StructOfValues() {
+    if constexpr (requires { typename MapValue<Value>::Struct; })
+      return capnp::Schema::from<typename MapValue<Value>::Struct>();
+    return std::nullopt;
+  }
   static std::string Encode(KeyIn key) {
     std::string bytes;
     MapKey<Key>::Append(key, bytes);

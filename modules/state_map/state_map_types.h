@@ -143,9 +143,10 @@ struct MapValue<Value> {
 };
 
 // A Cap'n Proto struct. A capnp::Response is a Reader that owns its message.
-template <typename Struct>
-requires std::same_as<typename Struct::Builder::Builds, Struct>
-struct MapValue<Struct> {
+template <typename Value>
+requires std::same_as<typename Value::Builder::Builds, Value>
+struct MapValue<Value> {
+  using Struct = Value;
   using In = typename Struct::Reader;
   using Out = capnp::Response<Struct>;
   static constexpr char kCode = 'm';

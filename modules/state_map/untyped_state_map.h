@@ -15,6 +15,7 @@
 
 #include "capnp/any.h"
 #include "capnp/capability.h"
+#include "capnp/schema.h"
 #include "kj/function.h"
 #include "troupe/actors/module.h"
 
@@ -58,8 +59,10 @@ class StateMaps final : public Module {
 class UntypedStateMap {
  public:
   // `types` is a code for the types of the keys and values, which is stored with the entries.
-  UntypedStateMap(ActorBase& actor, std::string name, std::string types)
-      : actor_(actor), name_(std::move(name)), types_(std::move(types)) {}
+  // `values` is set if the values are structs.
+  UntypedStateMap(ActorBase& actor, std::string name, std::string types,
+                  std::optional<capnp::StructSchema> values)
+      : actor_(actor), name_(std::move(name)), types_(std::move(types)), unchecked_(values) {}
   KJ_DISALLOW_COPY(UntypedStateMap);
 
   size_t size() const;
@@ -88,10 +91,12 @@ class UntypedStateMap {
   template <typename Operation>
   auto Run(Rows pages, Operation operation) const;
   std::string Describe() const;
+  void RequireDeclared(const ActorType& type) const;
 
   ActorBase& actor_;
   const std::string name_;
   const std::string types_;
+  mutable std::optional<capnp::StructSchema> unchecked_;  // Until RequireDeclared() has found it.
 };
 
 }  // namespace troupe

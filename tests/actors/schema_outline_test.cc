@@ -9,6 +9,9 @@
 
 #include <string>
 
+#include "troupe/membership/map/limits.h"
+#include "troupe/membership/map/outline.h"
+
 namespace troupe {
 namespace {
 
@@ -23,8 +26,23 @@ std::string Outline(const std::string& declarations) {
       ->writeAll((kId + declarations).c_str());
   capnp::SchemaParser parser;
   const auto file = parser.parseFromDirectory(*directory, kj::Path("a.capnp"), nullptr);
-  return OutlineOf(file.getNested("A").asInterface()).text +
-         OutlineOf(file.getNested("S").asStruct()).text;
+  std::map<std::string, capnp::StructSchema> stored;
+  std::optional<capnp::StructSchema> state;
+  for (auto nested : file.getProto().getNestedNodes()) {
+    const auto name = nested.getName();
+    if (name == "V") stored["values"] = file.getNested(name).asStruct();
+    if (name.startsWith("S")) state = file.getNested(name).asStruct();
+  }
+  return OutlineOfType(file.getNested("A").asInterface(), state, stored);
+}
+
+std::string FindConflict(const std::string& older, const std::string& newer) {
+  const auto both = MergeOutlines(older, newer);
+  if (both.ok()) {
+    EXPECT_EQ(MergeOutlines(*both, newer), both);
+    EXPECT_EQ(MergeOutlines(older, *both), both);
+  }
+  return std::string(both.status().message());
 }
 
 // Returns the conflict between two versions of a schema, or "" if they fit. Also checks that the
@@ -115,21 +133,101 @@ TEST(SchemaOutline, TakesTypeParametersForWhatTheyAre) {
               IsEmpty());
 }
 
+// Like Conflict(), for schemas without methods.
+std::string StateConflict(const std::string& one, const std::string& other) {
+  return Conflict("interface A {}" + one, "interface A {}" + other);
+}
+
+TEST(SchemaOutline, TellsOtherDefaultValues) {
+  const auto field = [](const std::string& text) { return "struct S { a @0 :" + text + "; }"; };
+  for (const auto& [one, other] : {std::pair{"UInt64", "UInt64 = 5"},
+                                   {"Bool = true", "Bool"},
+                                   {"Float64 = 1.5", "Float64 = 2.5"},
+                                   {"Text = \"a\"", "Text = \"b\""},
+                                   {"List(UInt8) = [1]", "List(UInt8)"}}) {
+    EXPECT_THAT(StateConflict(field(one), field(other)),
+                HasSubstr("`a`, field 0 of S, has another default value"))
+        << one;
+  }
+  EXPECT_EQ(StateConflict(field("UInt64"), field("UInt64 = 0")), "");
+  EXPECT_EQ(StateConflict(field("Text"), field("Text = \"\"")), "");
+  EXPECT_EQ(StateConflict(field("P = (x = 1)") + "struct P { x @0 :Int8; }",
+                          field("P = (x = 1)") + "struct P { x @0 :Int8; y @1 :Text; }"),
+            "");
+}
+
+TEST(SchemaOutline, TellsFieldsThatEnterOrLeaveAUnion) {
+  const std::string both = "struct S { a @0 :Text; b @1 :Text; }";
+  EXPECT_THAT(StateConflict(both, "struct S { union { a @0 :Text; b @1 :Text; } }"),
+              HasSubstr("`b`, field 1 of S, has another place among the unions"));
+  EXPECT_EQ(StateConflict(both, "struct S { a @0 :Text; union { b @1 :Text; c @2 :Void; } }"), "");
+  EXPECT_EQ(StateConflict(both, "struct S { g :group { a @0 :Text; b @1 :Text; } }"), "");
+  EXPECT_EQ(StateConflict("struct S { union { a @0 :Text; b @1 :Void; } }",
+                          "struct S { union { a @0 :Text; b @1 :Void; c @2 :Int8; } }"),
+            "");
+  EXPECT_NE(StateConflict("struct S { union { a @0 :Void; b @1 :Void; c @2 :Void; } }",
+                          "struct S { union { a @0 :Void; b @1 :Void; } c @2 :Void; }"),
+            "");
+}
+
+TEST(SchemaOutline, TellsTheArgumentsOfGenerics) {
+  const std::string types =
+      "struct Box(T) { in @0 :T; } struct P { x @0 :Int8; } struct Q { y @0 :Text; }";
+  const std::string first = "struct S { a @0 :Box(Text); b @1 :Box(P); }" + types;
+  EXPECT_THAT(StateConflict(first, "struct S { a @0 :Box(Text); b @1 :Box(Text); }" + types),
+              HasSubstr("`in`, field 0 of Box, has another type"));
+  EXPECT_THAT(StateConflict(first, "struct S { a @0 :Box(Text); b @1 :Box(Q); }" + types),
+              HasSubstr("`y`, field 0 of Q, has another type"));
+  EXPECT_EQ(StateConflict(first, "struct S { a @0 :Box; b @1 :Box(P); }" + types), "");
+}
+
+TEST(SchemaOutline, ComparesTheStateAndStoredValuesWhateverTheirNames) {
+  EXPECT_THAT(
+      StateConflict("struct S { sum @0 :Int64; }", "struct S2 { debt @0 :Int64; sum @1 :Int64; }"),
+      HasSubstr("`sum` is field 0 of S2"));
+  EXPECT_THAT(StateConflict("struct V { a @0 :Int64; }", "struct V { a @0 :Text; }"),
+              HasSubstr("`a`, field 0 of V"));
+}
+
+TEST(SchemaOutline, LetsAListBecomeOneOfStructsThatBeginWithItsValues) {
+  const std::string texts = "struct S { a @0 :List(Text); }";
+  const std::string structs = "struct S { a @0 :List(P); }";
+  EXPECT_EQ(StateConflict(texts, structs + "struct P { t @0 :Text; n @1 :Int8; }"), "");
+  EXPECT_NE(StateConflict(texts, structs + "struct P { n @0 :Int8; t @1 :Text; }"), "");
+}
+
+TEST(SchemaOutline, RemembersWhatAVersionInBetweenLacks) {
+  const auto state = [](const std::string& fields) {
+    return Outline("interface A {} struct S { next @0 :S; " + fields + " }");
+  };
+  const std::string dropped = MergeOutlines(state("a @1 :Text;"), state("")).value();
+  EXPECT_THAT(FindConflict(dropped, state("b @1 :Text;")), HasSubstr("is `a` in the one and `b`"));
+  EXPECT_EQ(FindConflict(dropped, state("a @1 :Text; b @2 :Text;")), "");
+  const std::string any = MergeOutlines(state("a @1 :Text;"), state("a @1 :AnyPointer;")).value();
+  EXPECT_THAT(FindConflict(any, state("a @1 :S;")), HasSubstr("has another type"));
+}
+
 TEST(SchemaOutline, IsBoundedAndNeverTrusted) {
   std::string many = "interface A {}\nstruct S {\n";
-  for (int i = 0; i < 2000; ++i) {
+  for (int i = 0; i < 6000; ++i) {
     many += "field" + std::to_string(i) + " @" + std::to_string(i) + " :Text;\n";
   }
   const std::string outline = Outline(many + "}");
-  EXPECT_LE(outline.size(), kOutlineBytesMax);
+  EXPECT_LE(outline.size(), kOutlineBytesMax / 2);
   EXPECT_TRUE(outline.ends_with('\n'));
   for (const char* text :
-       {"", "m", "m 1 x a b c d", "f 0 a 1\n", "s 1 S\nf 99999999999 a 1", "s 1 S\nf 0 a \n",
-        "m 1 0 a 1 1 A\ns 1 S\nf 0 a s1\n", "\n\n  \n", "e 1 E\nf 0 a -\n"}) {
-    FindConflict(text, outline);
-    FindConflict(outline, text);
-    FindConflict(text, text);
+       {"", "r", "r #7 state", "r #0 state\ns S\nf 99999999999 a 1 - -", "f 0 a 1 - -\n",
+        "r #0 state\ns S\nf 0 a *,#,**#0 - -", "r * state", "r #0 state\ne E\nf 0 a , - -"}) {
+    MergeOutlines(text, outline).IgnoreError();
+    MergeOutlines(outline, text).IgnoreError();
   }
+  // Each struct of one ring meets each of the other.
+  const auto ring = [](int size) {
+    std::string text = "r #0 state\n";
+    for (int i = 1; i <= size; ++i) text += "s S\nf 0 a #" + std::to_string(i % size) + " - -\n";
+    return text;
+  };
+  EXPECT_THAT(FindConflict(ring(1000), ring(1001)), HasSubstr("together have an outline of more"));
 }
 
 }  // namespace

@@ -180,7 +180,7 @@ TEST(Renaming, LeavesTheLeadWithTheNode) {
 
 TEST(Renaming, LeavesTheLeadToAnotherIfTheNextRunHostsNothingOfIt) {
   ClusterState state = OneDurable(1);
-  Do(state, Restart(state, "a", 50, {kThing}));
+  Do(state, Restart(state, "a", 50, {}));
   EXPECT_TRUE(Contains(OnDisk(state).isr, BootOf(state, "a")))
       << "the copy is still on the node's disk";
   EXPECT_NE(OnDisk(state).primary, BootOf(state, "a"));

@@ -24,7 +24,9 @@ using ::testing::Not;
 const HostedType kC{3, "Card"};
 
 Register Restarting(const ClusterState& state, const std::string& node, Types types) {
-  return Hosting(Rejoin(node, 1000 + state.version, state.FindNode(node)->boot), std::move(types));
+  Register command = Rejoin(node, 1000 + state.version, state.FindNode(node)->boot);
+  for (const HostedType& type : state.types) command.retires.push_back(type.name);
+  return Hosting(command, std::move(types));
 }
 
 void Move(ClusterState& state, const WantedMove& move) {
@@ -86,7 +88,7 @@ TEST(HostedTypes, MayDifferAsInARollingUpgrade) {
   for (const char* node : {"a", "b", "c"}) Do(state, Restarting(state, node, {kA, kB}));
   EXPECT_THAT(state.FindNode("c")->types, ElementsAre(1, 2));
   for (const char* node : {"a", "b", "c"}) Do(state, Restarting(state, node, {kB}));
-  EXPECT_THAT(state.types, ElementsAre(kA, kB))
+  EXPECT_EQ(ListTypes(state.types), "Account, Branch")
       << "the type stays in the table, because stored actors need its name";
   EXPECT_TRUE(Validate(state).ok()) << Validate(state);
 }
@@ -111,18 +113,12 @@ TEST(HostedTypes, OfADrainingNodeStillCount) {
   EXPECT_EQ(CodeOf(state, Joining("x", {kC})), kInvalid);
 }
 
-TEST(HostedTypes, HaveOneName) {
+TEST(HostedTypes, HaveTheNameThatTheNewestNodeGivesThem) {
   ClusterState state = ClusterOf({{kA}, {kA}});
-  const HostedType renamed{kA.id, "Konto"};
-  const absl::Status refused = Apply(state, Joining("x", {renamed})).status();
-  EXPECT_EQ(refused.code(), kInvalid);
-  EXPECT_THAT(std::string(refused.message()),
-              AllOf(HasSubstr("as Konto"), HasSubstr("node a"), HasSubstr("as Account"),
-                    HasSubstr("@0x0000000000000001")));
-  Do(state, FenceOf(state, "a"));
-  Do(state, FenceOf(state, "b"));
-  EXPECT_TRUE(Do(state, Joining("x", {renamed})));
+  EXPECT_TRUE(Do(state, Joining("x", {{kA.id, "Konto"}})));
   EXPECT_EQ(state.FindType(kA.id)->name, "Konto");
+  Do(state, FenceOf(state, "a"));
+  EXPECT_TRUE(Do(state, UnfenceOf(state, "a")));
 }
 
 TEST(HostedTypes, AreBoundedBeforeTheyAreBelieved) {

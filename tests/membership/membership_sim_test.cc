@@ -214,7 +214,7 @@ TEST_P(MembershipSim, AFencedVoterWhoseNewProcessHasLostTheDiskIsReplacedFirst) 
   world.world().RunFor(absl::Seconds(1));
   // Its new process gossips, but cannot register.
   auto options = world.OptionsOf("c", {"a"});
-  options.types.front().name = "Other";
+  options.types.front().role = "other";
   world.Restart("c", options);
   world.world().RunFor(absl::Seconds(2));
   ASSERT_EQ(world.StateIn("a", "c"), NodeState::kFenced);

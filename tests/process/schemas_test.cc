@@ -92,10 +92,12 @@ TEST_F(SchemasProcessTest, ANodeWhoseMethodsHaveOtherNumbersEndsAndNamesOne) {
   EXPECT_TRUE(WIFEXITED(*ended) && WEXITSTATUS(*ended) == 1) << *ended;
   std::stringstream log;
   log << std::ifstream(second_->nodes()[0].log_file).rdbuf();
-  EXPECT_THAT(log.str(),
-              AllOf(HasSubstr("node second1 was built from other schemas than node first"),
-                    ContainsRegex("is method [01] of Ledger in node .* and method [01] in node "),
-                    HasSubstr("Keep the numbers of existing methods and fields")));
+  EXPECT_THAT(
+      log.str(),
+      AllOf(HasSubstr("node second1 was built from a schema of Ledger that does not fit"),
+            ContainsRegex("is method [01] of Ledger in the cluster and method [01] in node "),
+            HasSubstr("Keep the numbers, types and default values")));
+  EXPECT_EQ(client_->map()->FindNode("second1"), nullptr);
   EXPECT_EQ(Add(1), 1);
 }
 

@@ -87,6 +87,7 @@ TEST_P(TypesTest, ARollingUpgradeThatAddsATypeLosesAndDoublesNothing) {
 
 TEST_P(TypesTest, ARollingUpgradeThatDropsATypeLosesAndDoublesNothing) {
   auto options = Options();
+  options.node.membership.retires = {"Clerk"};
   for (const char* node : {"a", "b", "c"}) options.registries[node] = &newer_;
   Start({"a", "b", "c"}, options);
   cluster_->Await(AddAtClerk("c"));
@@ -94,7 +95,7 @@ TEST_P(TypesTest, ARollingUpgradeThatDropsATypeLosesAndDoublesNothing) {
   DriveMany(traffic, 10);
   for (const char* node : {"a", "b", "c"}) Replace(node, registry_);
   EXPECT_THAT(ErrorOf(AddAtClerk("c")), HasSubstr("actor Clerk/c"));
-  EXPECT_THAT(ErrorOf(AddAtClerk("c")), HasSubstr("no node does any more"));
+  EXPECT_THAT(ErrorOf(AddAtClerk("c")), HasSubstr("its type was retired"));
   StopAndCheck(traffic);
 }
 

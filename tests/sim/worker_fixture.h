@@ -18,7 +18,6 @@ class FakeControl final : public WorkerControl {
   void Confirm(size_t, kj::Function<void(SharedMap)> done) override { done(map); }
   void OnEvidence(std::string, Boot, Membership::Evidence) override {}
   void OnTraffic(std::string, Boot) override {}
-  void OnMisfit(std::string) override {}
   void OnDiskFailure(std::string why) override { ADD_FAILURE() << why; }
   void ForwardParcels(size_t, std::string) override {}
   void Forward(size_t, size_t, kj::Own<InboundCall> call) override {

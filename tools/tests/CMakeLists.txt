@@ -9,6 +9,8 @@ troupe_add_test(tools_command_errors_test
   COMMAND ${here}/command_errors_test.sh $<TARGET_FILE:troupe> $<TARGET_FILE:troupe-hello>)
 troupe_add_test(tools_embed_test COMMAND ${CMAKE_COMMAND} -S ${here}/embed -B embed -G Ninja)
 troupe_script_test(tools_backup_test backup_test.sh troupe troupe-bank)
+troupe_test_node(troupe-savings-later SOURCES schemas/later.cc SCHEMAS schemas/later.capnp DEPENDS troupe::all)
+troupe_script_test(tools_schemas_test schemas_test.sh troupe troupe-savings troupe-savings-later)
 troupe_script_test(tools_few_files_test few_files_test.sh troupe troupe-hello)
 troupe_script_test(tools_rolling_restart_test rolling_restart_test.sh troupe troupe-counter troupe-count)
 troupe_script_test(versions_golden_test versions/golden_test.sh troupe troupe-savings troupe-hello)
@@ -27,7 +29,8 @@ troupe_add_test(docs_blocks_test
           docs/guide/groups.md docs/guide/durable.md docs/guide/large-state.md
           docs/guide/speed.md docs/guide/parallel.md docs/guide/teams.md docs/guide/bags.md
           docs/guide/blobs.md docs/guide/map-reduce.md docs/guide/launch.md
-          docs/guide/parallel-samples.md docs/guide/modules.md docs/simulation.md)
+          docs/guide/parallel-samples.md docs/guide/modules.md docs/guide/schemas.md
+          docs/simulation.md)
 troupe_add_test(docs_lines_test
   COMMAND ${here}/docs/count_lines.sh
           ${PROJECT_SOURCE_DIR}/docs/guide/from-others.md)

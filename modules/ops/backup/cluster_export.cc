@@ -11,6 +11,9 @@
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/membership/cluster.codec.h"
+#include "troupe/membership/map/hosted_types.h"
+#include "troupe/membership/map/stored_types.h"
 #include "troupe/ops/backup/shard_export.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -23,6 +26,8 @@ constexpr size_t kImportedAtOnce = 64;
 constexpr int kExportAttempts = 5;  // If a node dies, the export starts again.
 constexpr absl::Duration kPauseMax = absl::Seconds(3);
 constexpr absl::Duration kResumeLimit = absl::Seconds(2);
+constexpr absl::Duration kOutlinesLimit = absl::Seconds(30);
+constexpr absl::Duration kOutlinesAgain = absl::Milliseconds(20);
 constexpr uint64_t kTraversalLimit = 1 << 28;
 
 // Returns for each shard the id of an actor that belongs to the shard, so that calls can be sent
@@ -52,6 +57,7 @@ std::map<ShardId, ActorId> ShardsToCall(const ClusterState& map) {
     (node.state == NodeState::kFenced ? down : running)
         .insert(node.types.begin(), node.types.end());
   }
+  std::erase_if(down, [&map](uint64_t type) { return IsRetired(map, type); });
   const auto names = NamesInShards(map, running), lost = NamesInShards(map, down);
   std::map<ShardId, ActorId> out;
   for (ShardId shard = 0; shard < names.size(); ++shard) {
@@ -66,6 +72,31 @@ std::map<ShardId, ActorId> ShardsToCall(const ClusterState& map) {
   return out;
 }
 
+// Throws if a backup would lack the actors of a type, because no node hosts its shard set.
+void RequireAllTypes(const ClusterState& map, const std::map<ShardId, ActorId>& shards) {
+  for (const HostedType& type : map.types) {
+    if (type.retired || shards.contains(map.FirstShardOf(map.RoleOfType(type.id)))) continue;
+    kj::throwFatalException(Failed(absl::StrCat(
+        "the backup would lack the actors of ", type.name,
+        ", which no node hosts: start one that does, or any node with --retire ", type.name)));
+  }
+}
+
+std::vector<HostedType> TypesIn(const Payload& answer) {
+  capnp::FlatArrayMessageReader reader(answer.words());
+  std::vector<HostedType> out;
+  for (auto type : reader.getRoot<wire::ExportAnswer>().getTypes())
+    ReadInto(type, out.emplace_back());
+  return out;
+}
+
+kj::Promise<Payload> AskShard(CallOrigin& origin, const ActorId& name,
+                              const std::function<void(wire::ExportRequest::Builder)>& question) {
+  capnp::MallocMessageBuilder message;
+  question(message.initRoot<wire::ExportRequest>());
+  return origin.Call(name, kActivationInterface, kExportMethod, Payload::Of(message), {});
+}
+
 }  // namespace
 
 ClusterExport::ClusterExport(Client& client, Receiver& receiver)
@@ -73,7 +104,9 @@ ClusterExport::ClusterExport(Client& client, Receiver& receiver)
 
 Task<void> ClusterExport::Run() {
   shards_.clear();
-  for (const auto& [shard, name] : ShardsToCall(*client_.map())) shards_.push_back({shard, name});
+  const auto names = ShardsToCall(*client_.map());
+  RequireAllTypes(*client_.map(), names);
+  for (const auto& [shard, name] : names) shards_.push_back({shard, name});
   for (int attempt = 1;; ++attempt) {
     auto trying = Try();
     auto outcome = co_await Settled(trying);
@@ -83,9 +116,7 @@ Task<void> ClusterExport::Run() {
 }
 
 kj::Promise<Payload> ClusterExport::Ask(const Shard& shard, const Question& question) {
-  capnp::MallocMessageBuilder message;
-  question(message.initRoot<wire::ExportRequest>());
-  return origin_->Call(shard.name, kActivationInterface, kExportMethod, Payload::Of(message), {});
+  return AskShard(*origin_, shard.name, question);
 }
 
 // Sends the request `question` to all shards. Resolves to true if all shards are quiet (no method,
@@ -101,6 +132,7 @@ kj::Promise<bool> ClusterExport::AskAll(const Question& question, bool copies) {
       if (copies) {
         shard.copy = answer.getExport();
         shard.position = now;
+        shard.map_version = answer.getMapVersion();
       }
       return answer.getPosition().getIsQuiet() && (shard.copy == 0 || shard.position == now);
     }));
@@ -123,6 +155,11 @@ Task<void> ClusterExport::Try() {
   for (size_t i = 0; i < kReadAtOnce; ++i) lanes.add(ReadShards().AsPromise());
   auto reading = kj::joinPromises(lanes.finish());
   co_await reading;
+  if (shards_.empty()) co_return;
+  // The newest map knows every program that has written to any of the copies.
+  auto asking = Ask(*std::ranges::max_element(shards_, {}, &Shard::map_version),
+                    [](auto request) { request.setReadTypes(); });
+  types_ = TypesIn(co_await asking);
 }
 
 kj::Promise<void> ClusterExport::Resume() {
@@ -180,6 +217,7 @@ struct ClusterRestore::Actor {
 };
 
 Task<ClusterRestore::Outcome> ClusterRestore::Run(Backup backup) {
+  const std::vector<HostedType> types = ChooseTypes(backup);
   // A malformed backup must fail before any shard is closed.
   for (size_t part = 0; part < backup.parts; ++part) backup.read(part);
   // No shard is opened before all shards have the note `complete`. So if a shard has this note, all
@@ -198,6 +236,8 @@ Task<ClusterRestore::Outcome> ClusterRestore::Run(Backup backup) {
         ") is not finished: run it again, or end it with `troupe restore --give-up`")));
   }
   if (!all_in) {
+    auto adding = AddOutlines(types);
+    co_await adding;
     auto closing = WriteNotes(begun);
     co_await closing;
     auto importing = ImportAll(backup);
@@ -212,13 +252,67 @@ Task<ClusterRestore::Outcome> ClusterRestore::Run(Backup backup) {
 
 kj::Promise<kj::Array<Payload>> ClusterRestore::AskAll(
     const std::function<void(wire::ExportRequest::Builder)>& question) {
-  capnp::MallocMessageBuilder message;
-  question(message.initRoot<wire::ExportRequest>());
   kj::Vector<kj::Promise<Payload>> answers;
-  for (const auto& [shard, name] : ShardsToCall(*client_.map())) {
-    answers.add(origin_->Call(name, kActivationInterface, kExportMethod, Payload::Of(message), {}));
-  }
+  for (const auto& [shard, name] : ShardsToCall(*client_.map()))
+    answers.add(AskShard(*origin_, name, question));
   return kj::joinPromises(answers.releaseAsArray());
+}
+
+// Returns the types to restore, and notes the others in `outcome_`.
+std::vector<HostedType> ClusterRestore::ChooseTypes(const Backup& backup) {
+  for (const std::string& name : backup.without) {
+    if (std::ranges::count(backup.types, name, &HostedType::name) > 0) continue;
+    kj::throwFatalException(Failed(absl::StrCat("--without: the backup has no actors of the type ",
+                                                name, ", only of ", ListTypes(backup.types))));
+  }
+  std::vector<HostedType> chosen;
+  for (const HostedType& type : backup.types) {
+    const bool hosted = !ListHostingNodes(*client_.map(), type.id).empty();
+    if (std::ranges::count(backup.without, type.name) > 0 || (type.retired && !hosted)) {
+      outcome_.left_out[type.id] = type.name;
+    } else if (hosted) {
+      chosen.push_back(type);
+    } else {
+      kj::throwFatalException(Failed(
+          absl::StrCat("the backup has actors of the type ", type.name,
+                       ", and no node of this cluster hosts it. ", HowToRename(type),
+                       ". If its actors are not needed any more, add --without ", type.name)));
+    }
+  }
+  return chosen;
+}
+
+// Resolves when the map's outlines cover those of `types`. From then on, the cluster refuses every
+// program that would misread the backup. Adds none unless all fit.
+Task<void> ClusterRestore::AddOutlines(std::vector<HostedType> types) {
+  if (types.empty()) co_return;
+  const ActorId any{types.front().id, "0"};
+  const kj::TimePoint late = client_.timer().now() + ToKj(kOutlinesLimit);
+  while (client_.timer().now() < late) {
+    auto asking = AskShard(*origin_, any, [](auto request) { request.setReadTypes(); });
+    std::vector<HostedType> known = TypesIn(co_await asking);
+    std::vector<AddOutline> missing;
+    for (const HostedType& type : types) {
+      const auto at = std::ranges::find(known, type.id, &HostedType::id);
+      if (at != known.end()) {
+        const auto both = OutlineAfterRestore(*at, type.outline);
+        if (!both.ok()) co_await Fail(std::string(both.status().message()));
+        if (std::exchange(at->outline, *both) == *both) continue;
+      }
+      missing.push_back({type.id, type.outline});
+    }
+    if (missing.empty()) co_return;
+    if (auto room = CheckOutlineBytes(known); !room.ok())
+      co_await Fail(std::string(room.message()));
+    for (const AddOutline& command : missing) {
+      auto adding =
+          AskShard(*origin_, any, [&](auto request) { Write(command, request.initAddOutline()); });
+      co_await adding;
+    }
+    auto waiting = client_.timer().afterDelay(ToKj(kOutlinesAgain));
+    co_await waiting;
+  }
+  co_await Fail("the voters have not stored the schemas of the backup: see `troupe status`");
 }
 
 Task<void> ClusterRestore::WriteNotes(std::string note) {
@@ -229,6 +323,9 @@ Task<void> ClusterRestore::WriteNotes(std::string note) {
 Task<void> ClusterRestore::ImportAll(const Backup& backup) {
   for (size_t part = 0; part < backup.parts; ++part) {
     std::vector<Actor> actors = SplitByActor(backup.read(part));
+    std::erase_if(actors, [this](const Actor& one) {
+      return outcome_.left_out.contains(one.actor->actor.type);
+    });
     size_t running = kImportedAtOnce;
     auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(kImportedAtOnce);
     for (size_t i = 0; i < kImportedAtOnce; ++i) lanes.add(ImportSome(actors, running).AsPromise());

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -47,6 +48,8 @@ class ClusterExport {
   // call or a transaction was under way at every moment. Rejects with the last error if several
   // attempts have failed, for example because nodes died.
   Task<void> Run();
+  // After Run(): the types of the cluster, with the outlines that the copied actors need.
+  const std::vector<HostedType>& types() const { return types_; }
 
  private:
   using Question = std::function<void(wire::ExportRequest::Builder)>;
@@ -54,6 +57,7 @@ class ClusterExport {
     ShardId number = 0;
     ActorId name;  // Calls to this actor reach the shard. The actor need not exist.
     uint64_t copy = 0;
+    uint64_t map_version = 0;
     std::pair<uint64_t, uint64_t> position = {};  // Epoch and seq of the last batch in the copy.
   };
 
@@ -69,6 +73,7 @@ class ClusterExport {
   Receiver& receiver_;
   kj::Own<CallOrigin> origin_;
   std::vector<Shard> shards_;
+  std::vector<HostedType> types_;
   size_t next_ = 0;           // The index of the next shard to read.
   bool never_quiet_ = false;  // Methods or calls were under way all the time.
 };
@@ -87,16 +92,20 @@ class ClusterRestore {
     size_t parts = 0;
     // Returns all updates that one shard has exported. May throw. Is called twice for each part.
     std::function<std::vector<SharedExport>(size_t part)> read;
+    std::vector<HostedType> types = {};     // Those of which it has actors, with their outlines.
+    std::vector<std::string> without = {};  // Names of types that the operator leaves out.
   };
   struct Outcome {
     uint64_t restored = 0;
     std::vector<std::string> refused;  // Why actors were not restored: they have another state.
+    std::map<uint64_t, std::string> left_out;  // The names of such types, by their ids.
   };
 
   // `client` must have received a cluster map, and outlives this object.
   explicit ClusterRestore(Client& client) : client_(client), origin_(client.Origin()) {}
 
-  // Changes nothing if a part cannot be read, or if the restore of another backup is unfinished.
+  // Restores nothing if a part cannot be read, if a type has no host or its schema does not fit, or
+  // if the restore of another backup is unfinished. Leaves out retired types that have no host.
   Task<Outcome> Run(Backup backup);
   // Ends an interrupted restore: the actors that are in start without the others.
   Task<void> GiveUp() { return WriteNotes(""); }
@@ -105,6 +114,8 @@ class ClusterRestore {
   struct Actor;
   static std::vector<Actor> SplitByActor(const std::vector<SharedExport>& updates);
   kj::Promise<kj::Array<Payload>> AskAll(const std::function<void(wire::ExportRequest::Builder)>&);
+  std::vector<HostedType> ChooseTypes(const Backup& backup);
+  Task<void> AddOutlines(std::vector<HostedType> types);
   Task<void> WriteNotes(std::string note);
   Task<void> ImportAll(const Backup& backup);
   Task<void> ImportSome(std::vector<Actor>& left, size_t& lanes);

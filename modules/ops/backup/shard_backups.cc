@@ -5,7 +5,9 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/node/local_shard.h"
+#include "troupe/actors/node/worker_control.h"
 #include "troupe/actors/replication/actor_store.h"
+#include "troupe/membership/cluster.codec.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -61,7 +63,8 @@ void ShardBackups::Export(LocalShard& shard, kj::Own<InboundCall> call) {
   const auto request = reader.getRoot<wire::ExportRequest>();
   if (request.isWriteNote())
     return shard.WriteRestoreNote(request.getWriteNote().cStr(), kj::mv(call));
-  if (shard.closed() && !request.isReadNote()) return call->Finish(Failed(shard.WhyClosed()));
+  const bool of_restore = request.isReadNote() || request.isReadTypes() || request.isAddOutline();
+  if (shard.closed() && !of_restore) return call->Finish(Failed(shard.WhyClosed()));
   capnp::MallocMessageBuilder message;
   auto out = message.initRoot<wire::ExportAnswer>();
   ShardExport& exports = exports_[shard.replica().shard()];
@@ -89,8 +92,20 @@ void ShardBackups::Export(LocalShard& shard, kj::Own<InboundCall> call) {
     case wire::ExportRequest::WRITE_NOTE:
       out.setNote(shard.restore_note().c_str());
       break;
+    case wire::ExportRequest::READ_TYPES: {
+      auto types = out.initTypes(static_cast<unsigned>(self_.map->types.size()));
+      for (unsigned i = 0; i < types.size(); ++i) Write(self_.map->types[i], types[i]);
+      break;
+    }
+    case wire::ExportRequest::ADD_OUTLINE: {
+      auto command = codec::Read<AddOutline>(request.getAddOutline());
+      done = command.status();
+      if (command.ok()) self_.control.Propose(*std::move(command));
+      break;
+    }
   }
   if (!done.ok()) return call->Finish(Failed(std::string(done.message())));
+  out.setMapVersion(self_.map_version());
   const Version position = shard.replica().position();
   out.getPosition().setEpoch(position.epoch);
   out.getPosition().setSeq(position.seq);

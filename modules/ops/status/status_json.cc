@@ -66,7 +66,8 @@ Json JsonOf(const HostedType& type) {
                        {"role", type.role},
                        {"durable", type.durable},
                        {"memory_only", type.memory_only},
-                       {"starts_empty", type.starts_empty}});
+                       {"starts_empty", type.starts_empty},
+                       {"retired", type.retired}});
 }
 
 Json JsonOf(const RoleEntry& role) {

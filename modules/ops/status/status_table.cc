@@ -198,7 +198,7 @@ std::string TypesLine(const StatusReport& report) {
   std::vector<std::string> unhosted;
   for (const auto& type : report.types) {
     if (!std::binary_search(report.hosted.begin(), report.hosted.end(), type.name)) {
-      unhosted.push_back(type.name);
+      unhosted.push_back(type.retired ? type.name + " (retired)" : type.name);
     }
   }
   std::sort(unhosted.begin(), unhosted.end());

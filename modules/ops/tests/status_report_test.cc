@@ -273,7 +273,8 @@ TEST(StatusReport, ShowsWhichShardsAreOnDisk) {
   EXPECT_THAT(ToTable(report, Paint::kPlain),
               HasSubstr("role     default, durable: 4 shards, at least 2 to answer\n"));
   EXPECT_THAT(ToJson(report), HasSubstr("\"min_isr\":2,\"durable\":true}"));
-  EXPECT_THAT(ToJson(report), HasSubstr("\"role\":\"default\",\"durable\":true}"));
+  EXPECT_THAT(ToJson(report),
+              HasSubstr("\"role\":\"default\",\"durable\":true,\"retired\":false}"));
 }
 
 // A fourth node has joined. One shard has moved to it, and another one is being copied there.
@@ -316,7 +317,8 @@ TEST(StatusReport, JsonIsOneLineAndPlainTextHasNoColours) {
       HasSubstr(
           "\"coordinator\":\"b\",\"voters\":[\"a\",\"b\",\"c\"],"
           "\"healthy\":true,\"nodes_up\":3,\"hosts_up\":3,\"types\":[{\"id\":"
-          "\"0x0000000000000007\",\"name\":\"Counter\",\"role\":\"default\",\"durable\":false}],"
+          "\"0x0000000000000007\",\"name\":\"Counter\",\"role\":\"default\",\"durable\":false,"
+          "\"retired\":false}],"
           "\"actors\":30"));
   EXPECT_THAT(ToTable(report, Paint::kPlain), Not(HasSubstr("\x1b")));
   EXPECT_THAT(ToTable(report, Paint::kColours), HasSubstr("\x1b[32mup"));

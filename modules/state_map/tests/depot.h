@@ -15,6 +15,11 @@ class DepotActor final : public Depot::Actor {
   using Step = std::function<Task<uint64_t>(DepotActor&)>;
   explicit DepotActor(const std::deque<Step>& steps) : steps_(steps) {}
 
+  static void Declare(StoredStructs& stored) {
+    stored.Add<Crate>("crates");
+    stored.Add<Waybill>("waybills");
+  }
+
   using Depot::Actor::context;
   using Depot::Actor::Self;
 

@@ -499,6 +499,17 @@ TEST_P(StateMapTest, IteratesInBothDirectionsAlsoWhileItChanges) {
   });
 }
 
+TEST_P(StateMapTest, OfStructsMustBeDeclaredSoThatTheClusterKnowsThem) {
+  const auto& type = *cluster_->NewestMap()->FindType(depot_id_.type);
+  EXPECT_THAT(std::string(type.outline.text()), ::testing::HasSubstr(" weight "));
+  for (const char* name : {"boxes", "waybills"}) {
+    EXPECT_THAT(ErrorOfChange([name](DepotActor& depot) {
+                  StateMap<int, Crate::Value>(depot, name).Put(1, {});
+                }),
+                ::testing::HasSubstr("the struct of its values is not declared"));
+  }
+}
+
 TEST_P(StateMapTest, StoresNumbersStructsAndRefs) {
   struct Maps {
     DepotActor& depot;

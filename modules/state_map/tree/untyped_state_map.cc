@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/registry.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
 #include "troupe/state_map/tree/page_tree.h"
@@ -34,8 +35,22 @@ std::string UntypedStateMap::Describe() const {
                       ContextOf(actor_).Access(kCalled).Name(), ": ");
 }
 
+// Maps are members of an object, and no object exists when the node tells the cluster its schemas.
+void UntypedStateMap::RequireDeclared(const ActorType& type) const {
+  const auto declared = type.stored.by_name.find(name_);
+  if (declared == type.stored.by_name.end() ||
+      declared->second.getProto().getId() != unchecked_->getProto().getId()) {
+    kj::throwFatalException(Failed(absl::StrCat(
+        Describe(), "the struct of its values is not declared: give the actor's class the public ",
+        "function `static void Declare(troupe::StoredStructs& stored) { stored.Add<",
+        unchecked_->getShortDisplayName().cStr(), ">(\"", name_, "\"); }`")));
+  }
+  unchecked_.reset();
+}
+
 Rows UntypedStateMap::PagesToRead() const {
   ActorAccess& actor = ContextOf(actor_).Access(kCalled);
+  if (unchecked_) RequireDeclared(actor.type());
   return static_cast<MapsPart&>(actor.Part(StateMaps::kTable, "troupe::StateMaps", kCalled)).pages;
 }
 

@@ -330,15 +330,7 @@ TEST(Errors, OfNodesThatDoNotBelongTogetherNameWhatDiffers) {
               HasSubstr("has the data directory or the seeds of another cluster"));
 }
 
-TEST(Errors, OfTypesThatDoNotFitNameTheTypeAndTheNode) {
-  troupe::ClusterState state;
-  state.types = {{1, "Account"}};
-  state.nodes.emplace_back();
-  state.nodes.back().name = "a";
-  state.nodes.back().types = {1};
-  EXPECT_THAT(std::string(troupe::CheckFits(state, "x", {{1, "Konto"}}).message()),
-              AllOf(HasSubstr("as Konto, but node a hosts it as Account"),
-                    HasSubstr(": an interface must have the same name on all nodes")));
+TEST(Errors, OfTooManyTypesNameTheLimit) {
   std::vector<troupe::HostedType> many;
   for (uint64_t i = 1; i <= 513; ++i) many.push_back({i, "T"});
   EXPECT_THAT(std::string(troupe::CheckTypes("x", many).message()),

@@ -1,0 +1,224 @@
+#include "troupe/membership/map/outline.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "troupe/membership/map/limits.h"
+
+// The lines of an outline:
+//
+//   r TYPE USE                         a root
+//   s NAME, e NAME, i NAME             a declaration, which its items follow
+//   f NUMBER NAME TYPES PLACE VALUE    an item. A dropped one has `d` in place of `f`.
+
+namespace troupe {
+namespace {
+
+class OutlineMerge {
+ public:
+  OutlineMerge(std::string_view older, std::string_view newer, const OutlineSides& sides)
+      : older_(OutlineParts::Parse(older)), newer_(OutlineParts::Parse(newer)), sides_(sides) {}
+
+  absl::StatusOr<std::string> Run() {
+    std::map<std::string, std::pair<std::string, std::string>> roots;
+    for (const auto& [use, type] : older_.roots) roots[use].first = type;
+    for (const auto& [use, type] : newer_.roots) roots[use].second = type;
+    for (const auto& [use, types] : roots) {
+      merged_.roots[use] = MergeTypes(types.first, types.second);
+      if (merged_.roots[use].empty()) return Conflict("the ", use, " has another type", InBoth());
+    }
+    size_t items = 0;
+    while (merged_.declarations.size() < pairs_.size() && items < kOutlineBytesMax / kLineMin) {
+      const auto [a, b] = pairs_[merged_.declarations.size()];
+      auto both = a != nullptr && b != nullptr ? Merge(*a, *b) : Copy(a, b);
+      if (!both.ok()) return both.status();
+      items += 1 + both->items.size();
+      merged_.declarations.push_back(*std::move(both));
+    }
+    std::string text = merged_.ToText();
+    if (merged_.declarations.size() == pairs_.size() && text.size() <= kOutlineBytesMax)
+      return text;
+    return Conflict("the schemas of ", sides_.older, " and ", sides_.newer,
+                    " together have an outline of more than ", kOutlineBytesMax, " bytes");
+  }
+
+ private:
+  using Declaration = OutlineParts::Declaration;
+  using Item = OutlineParts::Item;
+  using Pair = std::pair<const Declaration*, const Declaration*>;  // One may be null.
+  static constexpr size_t kLineMin = 8;                            // Bytes of a real line.
+  // Values of capnp::schema::Type::Which.
+  static constexpr char kBool[] = "1", kText[] = "12", kData[] = "13", kCapability[] = "17",
+                        kAny[] = "18";
+
+  template <typename... Words>
+  static absl::Status Conflict(const Words&... words) {
+    return absl::InvalidArgumentError(absl::StrCat(words...));
+  }
+  std::string InBoth() const {
+    return absl::StrCat(" in ", sides_.older, " than in ", sides_.newer);
+  }
+
+  // Null also if the declaration was cut off a long outline.
+  static const Declaration* Find(const OutlineParts& in, const std::string& type) {
+    size_t index = 0;
+    const bool found = type.starts_with('#') && absl::SimpleAtoi(type.substr(1), &index);
+    return found && index < in.declarations.size() ? &in.declarations[index] : nullptr;
+  }
+  static bool IsStruct(const Declaration* one) { return one != nullptr && one->kind == 's'; }
+  static bool IsPointer(const OutlineParts& in, const std::string& type) {
+    return IsStruct(Find(in, type)) || type.starts_with('*') || type == kText || type == kData ||
+           type == kCapability || type == kAny;
+  }
+  // Obsolete items are often renamed, for example from "deposit" to "obsoleteDeposit".
+  static bool IsSameName(const std::string& a, const std::string& b) {
+    const auto x = absl::AsciiStrToLower(a), y = absl::AsciiStrToLower(b);
+    return x.find(y) != std::string::npos || y.find(x) != std::string::npos;
+  }
+
+  // Returns the type in the merged outline, or "" if Cap'n Proto does not allow the change from `a`
+  // to `b`. An empty argument means that this side lacks the item.
+  std::string MergeTypes(std::string a, std::string b) {
+    if (a == kAny && IsPointer(newer_, b)) a.clear();
+    if (b == kAny && IsPointer(older_, a)) b.clear();
+    if ((a.empty() || a[0] == '*') && (b.empty() || b[0] == '*') && !(a + b).empty()) {
+      const auto element = MergeElements(a.erase(0, 1), b.erase(0, 1));
+      return element.empty() ? "" : "*" + element;
+    }
+    if ((a.empty() || a[0] == '#') && (b.empty() || b[0] == '#')) {
+      const Pair pair{Find(older_, a), Find(newer_, b)};
+      if (pair == Pair()) return "#";
+      if (pair.first && pair.second && pair.first->kind != pair.second->kind) return "";
+      const auto [at, fresh] = indexes_.emplace(pair, pairs_.size());
+      if (fresh) pairs_.push_back(pair);
+      return absl::StrCat("#", at->second);
+    }
+    if (a.empty() || b.empty()) return a + b;
+    return a == b || (a == kText && b == kData) || (a == kData && b == kText) ? b : "";
+  }
+
+  // A list of values may become a list of structs whose first field is such a value.
+  std::string MergeElements(const std::string& a, const std::string& b) {
+    const auto wraps = [](const Declaration* one, const std::string& type) {
+      if (!IsStruct(one) || type == kBool || !one->items.contains(0)) return false;
+      return type.find('#') == type.npos && one->items.at(0).types == std::vector{type};
+    };
+    if (wraps(Find(older_, a), b)) return MergeTypes(a, "");
+    return MergeTypes(wraps(Find(newer_, b), a) ? "" : a, b);
+  }
+
+  Item CopyItem(Item item, const OutlineParts& from) {
+    for (std::string& type : item.types)
+      type = &from == &older_ ? MergeTypes(type, "") : MergeTypes("", type);
+    return item;
+  }
+  Declaration Copy(const Declaration* a, const Declaration* b) {
+    Declaration out = a != nullptr ? *a : *b;
+    for (auto& [number, item] : out.items) item = CopyItem(item, a != nullptr ? older_ : newer_);
+    return out;
+  }
+
+  absl::StatusOr<Declaration> Merge(const Declaration& a, const Declaration& b) {
+    const char* what = b.kind == 'i' ? "method" : b.kind == 'e' ? "enumerant" : "field";
+    std::map<std::string_view, unsigned> numbers;
+    for (const auto& [number, item] : b.items) numbers.emplace(item.name, number);
+    for (const auto& [number, item] : a.items) {
+      const auto at = numbers.find(item.name);
+      const auto same = b.items.find(number);
+      if (at == numbers.end() || (same != b.items.end() && same->second.name == item.name))
+        continue;
+      return Conflict("`", item.name, "` is ", what, " ", number, " of ", b.name, " in ",
+                      sides_.older, " and ", what, " ", at->second, " in ", sides_.newer);
+    }
+    Declaration out = b;
+    out.items.insert(a.items.begin(), a.items.end());
+    for (auto& [number, item] : out.items) {
+      if (!a.items.contains(number)) {
+        item = CopyItem(item, newer_);
+      } else if (!b.items.contains(number)) {
+        item = CopyItem(item, older_);
+        item.dropped = true;
+      } else {
+        const auto where = absl::StrCat(what, " ", number, " of ", b.name);
+        if (auto s = MergeItems(a.items.at(number), item, b.kind, where); !s.ok()) return s;
+      }
+    }
+    return out;
+  }
+
+  // A field may get any new name. But if a program has lacked it in between, a new name rather
+  // means a new field, which would read the old one's values.
+  absl::Status MergeItems(const Item& old, Item& item, char kind, const std::string& where) {
+    if ((kind == 'i' || old.dropped) && !IsSameName(old.name, item.name)) {
+      return Conflict(where, " is `", old.name, "` in ", sides_.older, " and `", item.name, "` in ",
+                      sides_.newer);
+    }
+    const auto differs = [&](const char* how) {
+      return Conflict("`", item.name, "`, ", where, ", ", how, InBoth());
+    };
+    if (old.types.size() != item.types.size()) return differs("has another type");
+    for (size_t i = 0; i < item.types.size(); ++i) {
+      item.types[i] = MergeTypes(old.types[i], item.types[i]);
+      if (item.types[i].empty()) return differs("has another type");
+    }
+    if (old.value != item.value) return differs("has another default value");
+    if (old.place != item.place) return differs("has another place among the unions");
+    return absl::OkStatus();
+  }
+
+  const OutlineParts older_, newer_;
+  const OutlineSides& sides_;
+  OutlineParts merged_;
+  std::vector<Pair> pairs_;  // The sources of each declaration of `merged_`.
+  std::map<Pair, size_t> indexes_;
+};
+
+}  // namespace
+
+OutlineParts OutlineParts::Parse(std::string_view text) {
+  OutlineParts out;
+  const auto is_type = [](const std::string& type) { return type.size() <= kTextBytesMax; };
+  for (const auto line : absl::StrSplit(absl::string_view(text.data(), text.size()), '\n')) {
+    const std::vector<std::string> words = absl::StrSplit(line, ' ', absl::SkipEmpty());
+    unsigned number = 0;
+    if (words.size() >= 3 && words[0] == "r" && is_type(words[1])) {
+      out.roots[absl::StrJoin(words.begin() + 2, words.end(), " ")] = words[1];
+    } else if (words.size() == 2 && (words[0] == "s" || words[0] == "e" || words[0] == "i")) {
+      out.declarations.push_back({words[0][0], words[1]});
+    } else if (words.size() == 6 && (words[0] == "f" || words[0] == "d") && is_type(words[3]) &&
+               !out.declarations.empty() && absl::SimpleAtoi(words[1], &number)) {
+      out.declarations.back().items[number] = {words[2],
+                                               absl::StrSplit(words[3], ',', absl::SkipEmpty()),
+                                               words[4], words[5], words[0] == "d"};
+    }
+  }
+  return out;
+}
+
+std::string OutlineParts::ToText() const {
+  std::string out;
+  for (const auto& [use, type] : roots) absl::StrAppend(&out, "r ", type, " ", use, "\n");
+  for (const Declaration& declaration : declarations) {
+    absl::StrAppend(&out, std::string(1, declaration.kind), " ", declaration.name, "\n");
+    for (const auto& [number, item] : declaration.items) {
+      const std::string types = item.types.empty() ? "," : absl::StrJoin(item.types, ",");
+      absl::StrAppend(&out, item.dropped ? "d " : "f ", number, " ", item.name, " ", types, " ",
+                      item.place, " ", item.value, "\n");
+    }
+  }
+  return out;
+}
+
+absl::StatusOr<std::string> MergeOutlines(std::string_view older, std::string_view newer,
+                                          const OutlineSides& sides) {
+  if (older == newer || older.empty()) return std::string(newer);
+  if (newer.empty()) return std::string(older);
+  return OutlineMerge(older, newer, sides).Run();
+}
+
+}  // namespace troupe

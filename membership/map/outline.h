@@ -1,0 +1,57 @@
+// Outline: the part of a schema on which all programs must agree that read each other's messages
+// or stored state: the number, type, place and default value of each field, and the number of each
+// method.
+//
+// Pure. An outline is a short text, which actors/schemas/schema_outline.h makes from a schema. Two
+// outlines fit if they agree on all items that both have. Structs are compared by where they are
+// used, not by their names or ids. Every function accepts any text. Rules: docs/protocol.md P1.9.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+
+namespace troupe {
+
+// An outline as data.
+struct OutlineParts {
+  struct Item {  // A method, field or enumerant.
+    std::string name;
+    // A field's type, or a method's parameters and results. A type is a number of
+    // capnp::schema::Type::Which, "#" and the index of a declaration, or "*" and the type of a
+    // list's elements.
+    std::vector<std::string> types = {};
+    std::string place = "-";  // Where a field is in its struct, and in which branch of a union.
+    std::string value = "-";  // Stands for a field's default value.
+    bool dropped = false;     // Only an earlier program had the item.
+  };
+  struct Declaration {
+    char kind = 's';  // 's' for a struct, 'e' for an enum, 'i' for an interface.
+    std::string name;
+    std::map<unsigned, Item> items = {};
+  };
+
+  std::map<std::string, std::string> roots;  // The type of each use, such as "state".
+  std::vector<Declaration> declarations;
+
+  static OutlineParts Parse(std::string_view text);  // Skips malformed lines.
+  std::string ToText() const;
+};
+
+// What error messages call the sources of two outlines.
+struct OutlineSides {
+  std::string older = "the one";
+  std::string newer = "the other";
+};
+
+// Returns an outline with all items of both, so that whatever fits it fits both. Items that `newer`
+// lacks are marked as dropped. Merging again with `older` or `newer`, on its side, changes nothing.
+// Errors: InvalidArgument with the first conflict, such as "`deposit` is method 0 of Account in the
+// one and method 1 in the other".
+absl::StatusOr<std::string> MergeOutlines(std::string_view older, std::string_view newer,
+                                          const OutlineSides& sides = {});
+
+}  // namespace troupe

@@ -1,0 +1,247 @@
+// No program misreads or abandons what a cluster or a backup has stored (docs/protocol.md P1.9,
+// P1.12).
+#include "cluster_fixture.h"
+#include "exported_actors.h"
+#include "piggy.troupe.h"
+#include "seeds.h"
+
+namespace troupe {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+
+template <typename State>
+class PiggyActor final : public Actor<Piggy, State> {
+  kj::Promise<void> put(Piggy::Server::PutContext call) override {
+    call.getResults().setCoins(coins_ += call.getParams().getCoins());
+    return kj::READY_NOW;
+  }
+  void Save(typename State::Builder out) const override { out.setCoins(coins_); }
+  void Load(typename State::Reader in) override { coins_ = in.getCoins(); }
+  uint64_t coins_ = 0;
+};
+
+class AuntActor final : public Aunt::Actor {
+  Task<void> Give(std::string piggy) override {
+    context().Tell<Piggy>(piggy).Put(1);
+    co_return;
+  }
+};
+
+class SchemaChangeTest : public ClusterFixture {
+ protected:
+  SchemaChangeTest() { registry_.Host<AuntActor>(); }
+
+  template <typename State>
+  const Registry& ProgramWith(ActorTypeOptions options = {.durable = true}) {
+    programs_.push_back(registry_);
+    programs_.back().Host<PiggyActor<State>>(options);
+    return programs_.back();
+  }
+  void StartWith(const Registry& program, std::vector<std::string> retires = {}) {
+    cluster_ = nullptr;
+    auto options = Options();
+    options.node.membership.retires = std::move(retires);
+    for (const auto& node : nodes_) options.registries[node] = &program;
+    Start(nodes_, options);
+  }
+  void KillAll() {
+    for (const auto& node : nodes_) {
+      if (cluster_->has(node)) cluster_->Kill(node, SimDiskAfter::kKeep);
+    }
+  }
+  void Restart(const std::string& node, const Registry& program) {
+    if (cluster_->has(node)) cluster_->Kill(node, SimDiskAfter::kKeep);
+    cluster_->Run(absl::Milliseconds(500));
+    cluster_->SetProgram(node, program);
+    cluster_->Restart(node);
+  }
+  void RestartAll(const Registry& program) {
+    KillAll();
+    for (const auto& node : nodes_) Restart(node, program);
+  }
+  void Upgrade(const Registry& program) {
+    for (const auto& node : nodes_) {
+      Restart(node, program);
+      ASSERT_TRUE(cluster_->AwaitStable() && cluster_->has(node)) << cluster_->WhyEnded(node);
+    }
+  }
+  std::string Refusal(const std::string& node) {
+    cluster_->RunUntil([&] { return !cluster_->has(node); });
+    return cluster_->WhyEnded(node);
+  }
+  uint64_t Put(uint64_t coins) { return cluster_->Await(client_->Get<Piggy>("p").Put(coins)); }
+  void BackUp() { backup_.TakeFrom(*cluster_, *client_); }
+  std::string RestoreError(std::vector<std::string> without = {}) {
+    cluster_->Await(client_->Connected(absl::Seconds(5)));
+    auto backup = backup_.backup();
+    backup.without = std::move(without);
+    ClusterRestore restore(*client_);
+    return ErrorOf(restore.Run(backup).AsPromise().ignoreResult());
+  }
+
+  ~SchemaChangeTest() noexcept override { cluster_ = nullptr; }
+
+  const std::vector<std::string> nodes_ = {"a", "b", "c"};
+  std::deque<Registry> programs_;
+  ExportedActors backup_;
+};
+
+TEST_P(SchemaChangeTest, AProgramThatWouldMisreadTheDisksIsRefusedAfterAllNodesHaveEnded) {
+  const Registry& first = ProgramWith<PiggyState>();
+  StartWith(first);
+  Put(100);
+  RestartAll(ProgramWith<PiggyRenumbered>());
+  cluster_->Run(absl::Seconds(10));
+  std::string refusals;
+  for (const auto& node : nodes_) {
+    refusals += cluster_->WhyEnded(node);
+    EXPECT_FALSE(cluster_->has(node) && cluster_->node(node).ready()) << node;
+  }
+  EXPECT_THAT(refusals, AllOf(HasSubstr("`coins` is field 0 of PiggyRenumbered in the cluster"),
+                              HasSubstr("give unused numbers to new ones")));
+  RestartAll(first);
+  EXPECT_EQ(Put(0), 100u);
+}
+
+TEST_P(SchemaChangeTest, TheNumberOfAFieldIsNotFreeAfterARollback) {
+  const Registry& first = ProgramWith<PiggyState>({});
+  StartWith(first);
+  Put(100);
+  Upgrade(ProgramWith<PiggyWithDebt>({}));
+  Upgrade(first);
+  Restart("b", ProgramWith<PiggyWithBonus>({}));
+  EXPECT_THAT(Refusal("b"), HasSubstr("is `debt` in the cluster and `bonus` in node b"));
+  Upgrade(ProgramWith<PiggyWithDebt>({}));
+  EXPECT_EQ(Put(0), 100u);
+}
+
+TEST_P(SchemaChangeTest, ClientsGetNoOutlines) {
+  StartWith(ProgramWith<PiggyState>());
+  Put(1);
+  const uint64_t piggy = capnp::typeId<Piggy>();
+  EXPECT_THAT(std::string(cluster_->NewestMap()->FindType(piggy)->outline.text()),
+              HasSubstr("coins"));
+  EXPECT_EQ(client_->map()->FindType(piggy)->outline.text(), "");
+}
+
+TEST_P(SchemaChangeTest, ARestoreIntoAProgramThatWouldMisreadItChangesNothing) {
+  StartWith(ProgramWith<PiggyState>());
+  Put(100);
+  Add("k");
+  BackUp();
+  StartWith(ProgramWith<PiggyRenumbered>());
+  EXPECT_THAT(RestoreError(), AllOf(HasSubstr(" that does not fit the backup: "),
+                                    HasSubstr("`coins` is field 0 of PiggyRenumbered")));
+  EXPECT_EQ(Get("k"), 0u) << "the shards are open, and empty";
+}
+
+TEST_P(SchemaChangeTest, ARestoredClusterKnowsTheFieldsOfItsBackup) {
+  StartWith(ProgramWith<PiggyWithDebt>());
+  Put(100);
+  BackUp();
+  StartWith(ProgramWith<PiggyState>());
+  cluster_->Kill(cluster_->Coordinator(), SimDiskAfter::kKeep);
+  EXPECT_EQ(RestoreError(), "no error");
+  RestartAll(ProgramWith<PiggyState>());
+  EXPECT_EQ(Put(0), 100u);
+  Restart("b", ProgramWith<PiggyWithBonus>());
+  EXPECT_THAT(Refusal("b"), HasSubstr("is `debt` in the cluster and `bonus` in node b"));
+}
+
+TEST_P(SchemaChangeTest, ATypeBecomesDurableByABackupAndARestore) {
+  StartWith(ProgramWith<PiggyState>({}));
+  Put(100);
+  const Registry& durable = ProgramWith<PiggyState>();
+  Restart("b", durable);
+  EXPECT_THAT(Refusal("b"), HasSubstr("restore a backup into a new cluster"));
+  BackUp();
+  StartWith(durable);
+  EXPECT_EQ(RestoreError(), "no error");
+  for (const auto& node : nodes_) cluster_->PowerOff(node, SimDiskAfter::kKeep);
+  RestartAll(durable);
+  EXPECT_EQ(Put(0), 100u);
+}
+
+TEST_P(SchemaChangeTest, AProgramThatHasLostATypeIsRefused) {
+  StartWith(ProgramWith<PiggyState>({}));
+  Put(100);
+  Restart("a", registry_);
+  EXPECT_THAT(Refusal("a"), AllOf(HasSubstr("node a no longer hosts Piggy"),
+                                  HasSubstr("start the node with --retire Piggy")));
+  EXPECT_EQ(Put(0), 100u);
+}
+
+TEST_P(SchemaChangeTest, ARetiredTypeHoldsUpNoToldCallNoBackupAndNoRestore) {
+  const Registry& first = ProgramWith<PiggyState>({});
+  StartWith(first, {"Piggy"});
+  Put(100);
+  Add("k");
+  Upgrade(registry_);
+  cluster_->Await(client_->Get<Aunt>("a").Give("p"));
+  EXPECT_THAT(ErrorOf(client_->Get<Piggy>("p").Put(1).AsPromise().ignoreResult()),
+              HasSubstr("its type was retired, and no node hosts it any more"));
+  BackUp();
+  Upgrade(first);
+  EXPECT_EQ(Put(0), 100u) << "the state stays, and the told call has failed for good";
+  StartWith(registry_);
+  EXPECT_EQ(RestoreError(), "no error");
+  EXPECT_EQ(Get("k"), 1u);
+}
+
+TEST_P(SchemaChangeTest, TheLastTypeOfAShardSetCanBeRetiredAndComeBack) {
+  const Registry& first = ProgramWith<PiggyState>();
+  StartWith(first, {"Piggy"});
+  Put(100);
+  for (const auto& node : nodes_) {
+    cluster_->Leave(node);
+    ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->has(node); }, absl::Seconds(10)));
+    Restart(node, registry_);
+    ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+  }
+  cluster_->Await(client_->Get<Aunt>("a").Give("p"));
+  EXPECT_THAT(ErrorOf(client_->Get<Piggy>("p").Put(1).AsPromise().ignoreResult()),
+              HasSubstr("its type was retired"));
+  BackUp();
+  RestartAll(first);
+  EXPECT_EQ(Put(0), 100u);
+}
+
+TEST_P(SchemaChangeTest, ABackupDoesNotLeaveOutATypeInSilence) {
+  StartWith(registry_);
+  cluster_->SetProgram("d", ProgramWith<PiggyState>({.role = "bank"}));
+  cluster_->Add("d");
+  ASSERT_TRUE(cluster_->AwaitStable());
+  const Boot boot = cluster_->NewestMap()->FindNode("d")->boot;
+  cluster_->Kill("d");
+  cluster_->Run(absl::Seconds(2));
+  Membership& voter = cluster_->node("a").membership();
+  for (ShardId id = 16; id < 32; ++id) {
+    const ShardEntry shard = cluster_->NewestMap()->shards[id];
+    cluster_->Await(voter.Submit(DeclareLost{id, shard.lineage, shard.epoch}, absl::Seconds(5)));
+  }
+  cluster_->Await(voter.Submit(Leave{"d", boot}, absl::Seconds(5)));
+  cluster_->Run(absl::Seconds(1));
+  ClusterExport exporting(*client_, backup_);
+  EXPECT_THAT(ErrorOf(exporting.Run().AsPromise()),
+              HasSubstr("the backup would lack the actors of Piggy"));
+}
+
+TEST_P(SchemaChangeTest, ARestoreLeavesOutATypeOnlyIfItIsToldTo) {
+  StartWith(ProgramWith<PiggyState>());
+  Put(100);
+  Add("k");
+  BackUp();
+  StartWith(registry_);
+  EXPECT_THAT(RestoreError(), AllOf(HasSubstr("the backup has actors of the type Piggy"),
+                                    HasSubstr("add --without Piggy")));
+  EXPECT_THAT(RestoreError({"Pigy"}), HasSubstr("the backup has no actors of the type Pigy"));
+  EXPECT_EQ(RestoreError({"Piggy"}), "no error");
+  EXPECT_EQ(Get("k"), 1u);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, SchemaChangeTest, ::testing::ValuesIn(SeedsOr(1, 3)));
+
+}  // namespace
+}  // namespace troupe
