@@ -82,6 +82,17 @@ class SilenceTest : public ClusterFixture {
 
 TEST_P(SilenceTest, OfAllConnectionsHoldsCallsUpForTwoSeconds) {
   EXPECT_LT(LongestGap(All(), SimWays::kBoth), 2.0);
+}
+
+TEST_P(SilenceTest, OfAllConnectionsIsToldForAWhile) {
+  Start({"a", "b", "c"});
+  Traffic traffic;
+  DriveMany(traffic, 12);
+  cluster_->Run(absl::Seconds(2));
+  for (const auto& [from, to] : All())
+    cluster_->world().ForgetConnections(from, to, SimWays::kBoth, 1);
+  cluster_->Run(absl::Seconds(7));
+  StopAndCheck(traffic);
   EXPECT_THAT(NoticeOf("a"), HasSubstr("connections stopped carrying anything and were replaced"));
   cluster_->Run(absl::Seconds(11));
   EXPECT_EQ(NoticeOf("a"), "") << "one incident that is over is not the cause of the next wait";
