@@ -92,6 +92,7 @@ struct CallFrame {
   # if the actor has no state yet.
   #
   # Methods 26 and 27: see export.capnp. Method 28: see trace.capnp. Both are in modules/ops.
+  # Method 29: see modules/queries/queries.capnp.
 
   metadata @16 :List(Metadatum);
   # `metadata` is sorted by key and has at most 16 entries, with 4 KiB in all. While the callee runs

@@ -13,6 +13,9 @@
 // and has already called other actors, another node runs the call again. That node does not call
 // Before() again, but uses the metadata that Before() has set on the first node.
 //
+// Interceptors also see each part of a query (modules/queries), as a call of the method
+// "Account.$list" with a key that means nothing.
+//
 // Threads: both methods run on the event loop of the actor's worker, and must not block. Several
 // event loops may use the same interceptor at once. If there are several interceptors, the one that
 // was registered first is the outermost: its Before() runs first, and its After() runs last.

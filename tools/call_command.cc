@@ -32,12 +32,7 @@ absl::StatusOr<CallCommand> Read(const std::string& name,
     return command.words.size() <= most;
   });
   if (absl::Status read = flags.Read(arguments); !read.ok()) return read;
-  absl::Duration timeout;
-  if (!command.timeout.empty() && (!absl::ParseDuration(command.timeout, &timeout) ||
-                                   timeout <= absl::ZeroDuration() || timeout > kDeadlineMax)) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "--timeout: expected a time up to 5m, such as 10s, got \"", command.timeout, "\""));
-  }
+  if (absl::Status valid = CheckTimeout(command); !valid.ok()) return valid;
   if (command.words.size() < least) {
     return absl::InvalidArgumentError(absl::StrCat(name, ": expected ", expected));
   }
@@ -72,25 +67,38 @@ std::string ListTypesOf(const ClusterState& map, bool json) {
 
 void AddCallOnlyFlags(Flags& flags, CallCommand& command) {
   flags.Text("token", "TOKEN", command.token,
-             "With call and state: a token of the cluster's permissions.");
+             "With call, state and actors: a token of the cluster's permissions.");
   flags.Text("timeout", "TIME", command.timeout,
-             "With call and state: how long to wait, such as 10s.");
+             "With call, state and actors: how long to wait, such as 10s.");
+}
+
+absl::Status CheckTimeout(const CallCommand& command) {
+  absl::Duration timeout;
+  if (command.timeout.empty() || (absl::ParseDuration(command.timeout, &timeout) &&
+                                  timeout > absl::ZeroDuration() && timeout <= kDeadlineMax))
+    return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      "--timeout: expected a time up to 5m, such as 10s, got \"", command.timeout, "\""));
+}
+
+CallOptions OptionsOf(const CallCommand& command) {
+  CallOptions options;
+  if (!command.token.empty()) options.metadata = {{kAuthorization, command.token}};
+  absl::Duration timeout;
+  if (absl::ParseDuration(command.timeout, &timeout)) options.deadline = timeout;
+  return options;
 }
 
 int RunCallCommand(const std::string& name, const std::vector<std::string>& arguments) {
   const auto command = Read(name, arguments);
   if (!command.ok()) return RefuseArguments(command.status());
-  CallMetadata metadata;
-  if (!command->token.empty()) metadata = metadata.With(kAuthorization, command->token);
-  Connection connection(command->cluster, metadata);
+  Connection connection(command->cluster, OptionsOf(*command).metadata);
   auto& wait = connection.wait_scope();
   Client& client = connection.client;
   const ClusterState& map = *client.map();
   JsonCalls calls(
       client.Origin(), [&client] { return client.map(); }, nullptr);
-  CallOptions options;
-  absl::Duration timeout;
-  if (absl::ParseDuration(command->timeout, &timeout)) options.deadline = timeout;
+  const CallOptions options = OptionsOf(*command);
 
   if (name == "schema" && command->words.empty()) {
     std::cout << ListTypesOf(map, command->cluster.json) << std::endl;

@@ -7,6 +7,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "operator_command.h"
+#include "troupe/actors/call_origin.h"
 #include "troupe/runtime/flags.h"
 
 namespace troupe {
@@ -20,8 +21,10 @@ struct CallCommand {
   std::vector<std::string> words;
 };
 
-// Adds the flags that only `call`, `schema` and `state` have: --token and --timeout.
+// Adds the flags that only `call`, `schema`, `state` and `actors` have: --token and --timeout.
 void AddCallOnlyFlags(Flags& flags, CallCommand& command);
+absl::Status CheckTimeout(const CallCommand& command);
+CallOptions OptionsOf(const CallCommand& command);  // What these two flags say.
 
 // Runs the command `name` with these arguments, and prints the result. Returns 2 if the command
 // line is not valid, else 0. Throws kj::Exception if the call fails.

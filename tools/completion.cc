@@ -19,7 +19,7 @@ _troupe() {
   done
   word=${all[n - 1]}
   local commands='new run status doctor top call schema state trace backup restore rolling-restart resume
-    recover declare-lost remove-node files certs completion help'
+    recover declare-lost remove-node actors files certs completion help'
   if ((n == 2)); then
     COMPREPLY=($(compgen -W "$commands" -- "$word"))
     return
@@ -40,7 +40,7 @@ _troupe() {
   for ((i = 2; i < n - 1; ++i)); do
     case ${all[i]} in
       --nodes | --cluster | --certs) access+=("${all[i]}" "${all[i + 1]}"); ((++i)) ;;
-      --token | --timeout | --copies) ((++i)) ;;
+      --token | --timeout | --copies | --where | --after | --limit) ((++i)) ;;
       -*) ;;
       *) words+=("${all[i]}") ;;
     esac
@@ -50,6 +50,7 @@ _troupe() {
     return
   fi
   case ${all[1]}:${#words[@]} in
+    actors:0) COMPREPLY=($(compgen -W 'ls count' -- "$word")) ;;
     files:0) COMPREPLY=($(compgen -W 'put get ls rm' -- "$word")) ;;
     files:*)
       if [[ ${words[0]}:${#words[@]} == put:1 || ${words[0]}:${#words[@]} == get:2 ]]; then
@@ -57,7 +58,7 @@ _troupe() {
       else
         mapfile -t COMPREPLY < <(troupe files ls "$word" "${access[@]}" 2>/dev/null | cut -c39-)
       fi ;;
-    schema:0)
+    schema:0 | actors:1)
       COMPREPLY=($(compgen -W "$(troupe schema "${access[@]}" 2>/dev/null)" -- "$word")) ;;
     call:0 | state:0 | resume:0)
       compopt -o nospace 2>/dev/null

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "actors_command.h"
 #include "backup_command.h"
 #include "call_command.h"
 #include "certs_command.h"
@@ -60,6 +61,9 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
                            the parameters, and - reads it from the standard input. Prints the results
   schema [TYPE]            lists the actor types, or shows the methods and the state of one type
   state TYPE/KEY           shows the state that an actor keeps, as JSON
+  actors ls TYPE[/PREFIX]  lists the actors of a type: `troupe actors ls Order --where 'total > 100'`
+  actors count TYPE[/PREFIX]
+                           counts them
   backup DIR               copies all actors of the running cluster into a new directory
   restore DIR              copies the actors of a backup into a new cluster, which may have another
                            number of nodes. No actor runs until all are in. --without TYPE leaves one out
@@ -90,9 +94,9 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
 )";
 constexpr const char* kExitCodes = R"(
 Exit codes: 0 the command has succeeded; 1 it has failed or was refused, or a node did not answer;
-2 the command line is not valid. For call, schema and state also: 3 the cluster is overloaded or too
-slow, so try again later; 4 no node can be reached; 5 there is no such type or method. For status
-without --json: 3 something is badly wrong, as when actors cannot be called.
+2 the command line is not valid. For call, schema, state and actors also: 3 the cluster is overloaded
+or too slow, so try again later; 4 no node can be reached; 5 there is no such type or method.
+For status without --json: 3 something is badly wrong, as when actors cannot be called.
 )";
 
 struct StatusRequest {
@@ -115,6 +119,8 @@ std::string Usage() {
   AddCertsFlags(flags, certs);
   CallCommand call;
   AddCallOnlyFlags(flags, call);
+  ListFlags list;
+  AddListFlags(flags, list);
   int copies = 2;
   AddFilesOnlyFlags(flags, copies);
   return absl::StrCat(kCommands, flags.Help(), kExitCodes);
@@ -170,10 +176,12 @@ int ResumeActor(const StatusRequest& request) {
   return 0;
 }
 
-// Runs `call`, `schema` or `state`. Each kind of error has an exit code of its own.
+// Runs `call`, `schema`, `state` or `actors`. Each kind of error has an exit code of its own.
 int CallAndJudge(const std::string& command, const std::vector<std::string>& arguments) {
   int code = 0;
-  auto failure = kj::runCatchingExceptions([&] { code = RunCallCommand(command, arguments); });
+  auto failure = kj::runCatchingExceptions([&] {
+    code = command == "actors" ? RunActorsCommand(arguments) : RunCallCommand(command, arguments);
+  });
   KJ_IF_MAYBE (e, failure) {
     std::cerr << "troupe: " << Words(*e) << std::endl;
     switch (e->getType()) {
@@ -230,7 +238,7 @@ std::vector<Subcommand> Commands() {
     }
   };
   add({"status", "resume"}, RunStatus);
-  add({"call", "schema", "state"}, CallAndJudge);
+  add({"call", "schema", "state", "actors"}, CallAndJudge);
   add({"recover", "declare-lost", "remove-node"}, Operate);
   add({"backup", "restore"}, RunBackupCommand);
   return out;

@@ -52,6 +52,7 @@ void AddMethods(capnp::InterfaceSchema schema, ActorType& type) {
 void Registry::Add(capnp::InterfaceSchema schema, ActorType type) {
   type.id = schema.getProto().getId();
   type.name = ShortName(schema);
+  type.list = {type.name + ".$list"};
   type.interface = schema;
   type.interceptors = interceptors_;
   AddMethods(schema, type);

@@ -31,6 +31,8 @@ std::unique_ptr<Savepoint> Savepoint::Load(ActorRows& rows) {
   return out;
 }
 
+ActorId Savepoint::RowOfState(const ActorId& actor) { return RowId{actor, kSavedState}.Encode(); }
+
 void Savepoint::Write(ActorRows& rows) const {
   WriteHead(rows);
   if (!state->empty()) rows.Set(kSavedState, state);

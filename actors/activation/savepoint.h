@@ -40,6 +40,8 @@ struct Savepoint {
   // Returns null if the actor has no savepoint. Throws kj::Exception if it is malformed.
   static std::unique_ptr<Savepoint> Load(ActorRows& rows);
 
+  static ActorId RowOfState(const ActorId& actor);  // It exists unless `state` is empty.
+
   std::vector<Letter> ListLetters() const;
   // The caller must save the rows that these functions write.
   void Write(ActorRows& rows) const;

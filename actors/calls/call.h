@@ -213,6 +213,8 @@ inline constexpr uint16_t kExportMethod = 26;
 inline constexpr uint16_t kImportMethod = 27;
 // Returns the calls that the actor has answered lately (trace.capnp).
 inline constexpr uint16_t kTraceMethod = 28;
+// Looks through a part of the actors of the called actor's type and shard (queries.capnp).
+inline constexpr uint16_t kScanMethod = 29;
 
 void EncodeActor(const ActorId& actor, wire::ActorName::Builder out);
 ActorId DecodeActor(wire::ActorName::Reader in);  // Throws if the key is too long.

@@ -27,6 +27,7 @@ std::string WhatWasAsked(const CallHeader& header) {
   if (header.interface_id != kActivationInterface) return absl::StrCat("method ", header.method_id);
   if (header.method_id == kSchemaMethod) return "asked for the schema of its type";
   if (header.method_id == kStateMethod) return "asked for its state";
+  if (header.method_id == kScanMethod) return "asked for the actors of its shard";
   return absl::StrCat("troupe's own method ", header.method_id);
 }
 

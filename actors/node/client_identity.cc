@@ -37,6 +37,7 @@ std::string ClientIdentity::WhyNot(const CallHeader& header,
   if (header.interface_id != kActivationInterface || HasFlag(header, kForClients)) return "";
   switch (header.method_id) {
     case kSchemaMethod:
+    case kScanMethod:  // Interceptors judge it.
       return "";
     case kUnsuspendMethod:
     case kStateMethod:

@@ -137,6 +137,8 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   bool Deactivate(const ActorId& actor);  // Begins to do so. Returns false if it was not active.
   // Changes an actor that is not active. Answers `call` when the copies have all its changes.
   void Store(const ActorId& actor, std::optional<ActorChange> change, kj::Own<InboundCall> call);
+  // Answers a call that has just read the store, up to the version `newest`, when that is safe.
+  void AnswerRead(kj::Own<InboundCall> call, Payload results, Version newest);
   void SendBack(InboundCall& call, std::string why);  // The caller sends the call again.
   std::string WhyNoMemory(MemoryLevel level) const override;
   void ForgetDeadline();  // Call it when replica() may need its next tick earlier.

@@ -32,11 +32,14 @@ bool IsOfRestore(const CallHeader& header) {
          (header.method_id == kExportMethod || header.method_id == kImportMethod);
 }
 
+bool IsForExtension(const CallHeader& header) {
+  return IsOfRestore(header) || header.method_id == kTraceMethod || header.method_id == kScanMethod;
+}
+
 bool IsForActivation(const CallHeader& header) {
   if (header.interface_id != kActivationInterface) return false;
   return TableOf(header) != 0 || header.method_id == kUnsuspendMethod ||
-         header.method_id == kStateMethod || header.method_id == kTraceMethod ||
-         IsOfRestore(header);
+         header.method_id == kStateMethod || IsForExtension(header);
 }
 
 // Returns true if a method on a node that is shutting down (draining) is waiting for this call.
@@ -190,7 +193,8 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
   const auto& header = call->header();
   const bool to_actor = header.interface_id != kActivationInterface;
   if (call->method == nullptr) FindMethod(*call, &type);  // A cut turn has passed no Deliver().
-  const bool read_only = to_actor && header.claim == nullptr && call->method->read_only;
+  const bool read_only = to_actor ? header.claim == nullptr && call->method->read_only
+                                  : header.method_id == kScanMethod;
   const bool awaited = !admitting_ && HoldsUpAMove(*call);
   const auto kind = awaited     ? CallKind::kAwaited
                     : read_only ? CallKind::kReadOnly
@@ -204,7 +208,7 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
     return Give(host_.clock().Now(), kj::mv(call), callee);
   }
   if (header.method_id == kUnsuspendMethod) return Unsuspend(kj::mv(call));
-  if (IsOfRestore(header) || header.method_id == kTraceMethod) return GiveToExtension(kj::mv(call));
+  if (IsForExtension(header)) return GiveToExtension(kj::mv(call));
   Activate(header.actor, type).DeliverAskState(kj::mv(call));
 }
 
@@ -245,7 +249,17 @@ void LocalShard::GiveToExtension(kj::Own<InboundCall> call) {
     extension->OnShardCall(*this, call);
     if (call.get() == nullptr) return;
   }
-  call->Finish(LacksModule(worker_.node(), "backups and traces", "troupe::Ops"));
+  call->Finish(call->header().method_id == kScanMethod
+                   ? LacksModule(worker_.node(), "queries", "troupe::Queries")
+                   : LacksModule(worker_.node(), "backups and traces", "troupe::Ops"));
+}
+
+void LocalShard::AnswerRead(kj::Own<InboundCall> call, Payload results, Version newest) {
+  const ReadTicket ticket = StartRead();
+  Hold({replica_.BatchOf(newest), ticket.confirmation},
+       [call = kj::mv(call), results = std::move(results)](bool ok) mutable {
+         if (ok) call->Finish(std::move(results));
+       });
 }
 
 void LocalShard::SendBack(InboundCall& call, std::string why) {

@@ -148,11 +148,6 @@ kj::Promise<size_t> NodeWorkers::SecureCheckpoints() {
       .then([](Open open) { return open.count; });
 }
 
-kj::Promise<FoundActors> NodeWorkers::FindActors(const ActorQuery& query) {
-  return AddUp<FoundActors>([query](Worker& worker) { return worker.FindActors(query); },
-                            Blocked::kSkip);
-}
-
 void NodeWorkers::ForEachReplica(const std::function<void(const ShardReplica&)>& look) const {
   if (!running_) return;
   for (const Worker* worker : workers_) worker->ForEachReplica(look);

@@ -58,8 +58,6 @@ class NodeWorkers {
   kj::Promise<WorkerStatus> SumOfStatus(std::optional<Worker::Admission> admission = std::nullopt);
   // Returns the sum of Worker::SecureCheckpoints() for all workers.
   kj::Promise<size_t> SecureCheckpoints();
-  // Looks for actors on all workers.
-  kj::Promise<FoundActors> FindActors(const ActorQuery& query);
   // What blocks each worker, according to the Watchdog. Empty for a worker that is not blocked.
   const std::vector<std::string>& blocked() const { return blocked_; }
   void SetBlocked(size_t index, std::string why) { blocked_[index] = std::move(why); }

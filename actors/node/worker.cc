@@ -441,11 +441,4 @@ WorkerStatus Worker::status() const {
   return out;
 }
 
-FoundActors Worker::FindActors(const ActorQuery& query) const {
-  FoundActors found;
-  size_t left = ActorQuery::kLookedAtMax;
-  ForEachReplica([&](const ShardReplica& copy) { copy.store().Find(query, left, found); });
-  return found;
-}
-
 }  // namespace troupe

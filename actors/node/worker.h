@@ -22,7 +22,6 @@
 #include "absl/container/flat_hash_map.h"
 #include "kj/async.h"
 #include "troupe/actors/calls/router.h"
-#include "troupe/actors/names/actor_query.h"
 #include "troupe/actors/node/channel_traffic.h"
 #include "troupe/actors/node/inbound_links.h"
 #include "troupe/actors/node/local_shard.h"
@@ -113,8 +112,6 @@ class Worker final : public WorkerBody,
   size_t SecureCheckpoints();
 
   WorkerStatus status() const;
-  // Looks for actors of which this worker has a copy.
-  FoundActors FindActors(const ActorQuery& query) const;
   // Says whether the worker takes calls. If it refuses a call, the caller sends the call to another
   // node.
   enum class Admission : uint8_t { kTakesCalls, kTakesNone };

@@ -38,7 +38,7 @@ class WorkerExtension {
   // ---- What the core does not serve itself. An extension takes it by leaving the argument empty.
 
   virtual void OnPoolCall(kj::Own<InboundCall>&) {}  // This node hosts its type.
-  // A call of an operator for the shard, which serves here and has admitted the call.
+  // A call for a whole shard, which serves here and has admitted the call.
   virtual void OnShardCall(LocalShard&, kj::Own<InboundCall>&) {}
   virtual void OnFrame(CopyId /*node*/, kj::Own<Frame>&) {}  // It is of a kind unknown to the core.
   virtual void OnPlannedMoves(std::vector<WantedMove>&) {}

@@ -14,8 +14,6 @@ namespace {
 using StateForm = ActorUpdate::StateForm;
 using BooksForm = ActorUpdate::BooksForm;
 
-bool ById(const Report::Entry& a, const Report::Entry& b) { return a.actor < b.actor; }
-
 size_t BytesOf(const StoredActor& actor) { return SizeOfRow(actor.state) + actor.books.size(); }
 
 ActorStore::Outcome Judge(const StoredActor* held, const ActorUpdate& update) {
@@ -93,6 +91,7 @@ StoredActor& ActorStore::Stamp(Table::value_type* found, ActorView actor, Versio
                                bool tombstone) {
   if (found == nullptr) {
     found = &*actors_.try_emplace(static_cast<ActorId>(actor)).first;
+    in_order_.insert(found);
     if (actor.type == kRowType) ++rows_;
   }
   // RaiseMark() erases a tombstone at the entry with its version, so there must be only one.
@@ -151,15 +150,14 @@ std::vector<Report::Entry> ActorStore::ListAboveMark() const {
   for (const auto& [version, entry, tombstone] : recent_) {
     if (version > mark_ && entry->second.version == version) out.push_back({entry->first, version});
   }
-  std::sort(out.begin(), out.end(), ById);
+  std::ranges::sort(out, {}, &Report::Entry::actor);
   return out;
 }
 
 std::vector<Report::Entry> ActorStore::ListAll() const {
   std::vector<Report::Entry> out;
   out.reserve(size());
-  for (const auto& [actor, held] : actors_) out.push_back({actor, held.version});
-  std::sort(out.begin(), out.end(), ById);
+  for (const auto* entry : in_order_) out.push_back({entry->first, entry->second.version});
   return out;
 }
 
@@ -175,25 +173,12 @@ void ActorStore::RaiseMark(Version mark) {
     if (!tombstone || entry->second.version != version) continue;
     if (entry->first.type == kRowType) --rows_;
     if (entry == appended_) appended_ = nullptr;
+    in_order_.erase(entry);
     actors_.erase(actors_.find(entry->first));
   }
   if (2 * passed_ < recent_.size()) return;
   recent_.erase(recent_.begin(), recent_.begin() + std::exchange(passed_, 0));
   if (recent_.capacity() > 8 * (recent_.size() + 4)) recent_.shrink_to_fit();
-}
-
-void ActorStore::Find(const ActorQuery& query, size_t& left, FoundActors& found) const {
-  for (const auto& [actor, entry] : actors_) {
-    if (left == 0 || found.actors.size() == ActorQuery::kFoundMax) {
-      found.all = false;
-      return;
-    }
-    --left;
-    const auto text = query.texts.find(actor.type);
-    const bool fits =
-        text != query.texts.end() && actor.key.find(text->second) != std::string::npos;
-    if (fits && !entry.tombstone()) found.actors.push_back(actor);
-  }
 }
 
 }  // namespace troupe

@@ -19,9 +19,9 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/btree_set.h"
 #include "absl/container/node_hash_map.h"
 #include "absl/time/time.h"
-#include "troupe/actors/names/actor_query.h"
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication/replica_message.h"
 #include "troupe/actors/rows.h"
@@ -86,9 +86,13 @@ class ActorStore {
       if (actor.type != kRowType) visit(actor, stored);
     });
   }
-  // Adds the actors that `query` asks for to `found`. Looks at no more than `left` actors, and
-  // subtracts from `left` how many it has looked at.
-  void Find(const ActorQuery& query, size_t& left, FoundActors& found) const;
+  // Calls visit(const ActorId&, const StoredActor&) in the order of the ids, from `first` on and
+  // also for tombstones, until it returns false.
+  template <typename Visit>
+  void Scan(ActorView first, Visit visit) const {
+    auto at = in_order_.lower_bound(first);
+    while (at != in_order_.end() && visit((*at)->first, (*at)->second)) ++at;
+  }
 
   // Notes that all in-sync copies have every change up to the version `mark`, unless the stored
   // mark is higher. Tombstones up to this version are no longer needed.
@@ -105,7 +109,18 @@ class ActorStore {
   Outcome ApplyTo(Table::value_type* found, absl::Time now, const ActorUpdate& update, Row state);
   StoredActor& Stamp(Table::value_type* found, ActorView actor, Version version, bool tombstone);
 
+  struct ById {
+    using is_transparent = void;
+    static ActorView Of(ActorView actor) { return actor; }
+    static ActorView Of(const Table::value_type* entry) { return entry->first; }
+    bool operator()(const auto& left, const auto& right) const {
+      const ActorView a = Of(left), b = Of(right);
+      return a.type != b.type ? a.type < b.type : a.key < b.key;
+    }
+  };
+
   Table actors_;
+  absl::btree_set<const Table::value_type*, ById> in_order_;  // All entries of actors_.
   // The changes that the mark has not passed yet.
   struct Change {
     Version version;

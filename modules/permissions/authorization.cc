@@ -24,6 +24,9 @@ std::string Place(const std::string& path, const toml::node& node) {
   return absl::StrCat(path, " line ", node.source().begin.line);
 }
 
+// Returns true for a name such as "Order.$list".
+bool IsOwnOfTroupe(const std::string& method) { return method.find(".$") != method.npos; }
+
 absl::Status Bad(const std::string& place, const std::string& why) {
   return absl::InvalidArgumentError(absl::StrCat(place, ": ", why));
 }
@@ -177,7 +180,8 @@ bool Permissions::Allows(const std::vector<std::string>& rules, const std::strin
   const std::string id = absl::StrFormat("@0x%016x", type_id);
   const std::string of_id = id + method.substr(std::min(method.find('.'), method.size()));
   return std::any_of(rules.begin(), rules.end(), [&](const std::string& rule) {
-    return rule == "*" || rule == type || rule == method || rule == id || rule == of_id;
+    return rule == "*" || rule == method || rule == of_id ||
+           ((rule == type || rule == id) && !IsOwnOfTroupe(method));
   });
 }
 
@@ -225,6 +229,7 @@ std::string Permissions::WhyNot(const Proof& proof, const std::string& type,
                         " needs a token, and the call carries none in its metadata \"",
                         kAuthorization, "\"");
   }
+  if (principal->is_operator && IsOwnOfTroupe(method)) return "";
   if (Allows(principal->allow, type, method, type_id)) return "";
   return absl::StrCat("not allowed: principal ", principal->name, " may not call ", method, " of ",
                       type);

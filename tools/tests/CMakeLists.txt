@@ -26,7 +26,7 @@ troupe_add_test(docs_blocks_test
           README.md docs/guide/first-actor.md docs/guide/calls.md docs/guide/testing.md
           docs/guide/failure.md docs/guide/from-others.md docs/guide/deployment.md
           docs/guide/streams.md docs/guide/transactions.md docs/guide/topics.md
-          docs/guide/groups.md docs/guide/durable.md docs/guide/large-state.md
+          docs/guide/groups.md docs/guide/queries.md docs/guide/durable.md docs/guide/large-state.md
           docs/guide/speed.md docs/guide/parallel.md docs/guide/teams.md docs/guide/bags.md
           docs/guide/blobs.md docs/guide/map-reduce.md docs/guide/launch.md
           docs/guide/parallel-samples.md docs/guide/modules.md docs/guide/schemas.md

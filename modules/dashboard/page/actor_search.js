@@ -1,17 +1,18 @@
-// ActorSearch: finds actors by a part of their name, and shows the state of one and where it runs.
+// ActorSearch: lists actors by type, prefix and a condition, and shows the state of one and where it runs.
 import { html, useEffect, useState } from "./htm-preact.js";
 
 const LOOK_EVERY_MS = 1000;
 const TYPING_PAUSE_MS = 150; // The search begins when the user has not typed for this long.
 const NODE_LIMIT_MS = 2000;
+const QUERY_LIMIT_MS = 30_000;
 const MATCHES_MAX = 20;
 
 // Sends a request to the node with this URL. The page's own node has the URL "".
-async function ask(base, path, token) {
+async function ask(base, path, token, limit = NODE_LIMIT_MS) {
   const answer = await fetch(base + path, {
     credentials: base ? "include" : "same-origin",
     headers: token ? { Authorization: `Bearer ${token}` } : {},
-    signal: AbortSignal.timeout(NODE_LIMIT_MS),
+    signal: AbortSignal.timeout(limit),
   });
   const body = await answer.json();
   if (answer.ok) return body;
@@ -30,16 +31,44 @@ async function look(base, actor, token) {
   }));
 }
 
-// Asks all nodes for actors, because each node knows only those of which it has a copy.
-async function find(bases, text, token) {
-  const path = `/actors?find=${encodeURIComponent(text)}`;
-  const answers = await Promise.all(bases.map((base) => ask(base, path, token).catch(() => null)));
-  const told = answers.filter((answer) => answer?.actors);
-  const problem = answers.find((answer) => answer?.problem);
-  if (told.length === 0) return problem ?? { problem: "No node answers." };
-  const names = [...new Set(told.flatMap(({ actors }) => actors))].sort();
-  const all = told.every((answer) => answer.all) && names.length <= MATCHES_MAX;
-  return { names: names.slice(0, MATCHES_MAX), all };
+// Returns the queries for "TYPE/PREFIX where CONDITION". A text without a slash means the types
+// that have this name or a name with it, and else the beginning of a key of any type.
+function queriesOf(text, types) {
+  const [, name, where = ""] = text.match(/^(.*?)(?:\s+where\s+(.*))?$/s);
+  const slash = name.indexOf("/");
+  if (slash >= 0) return [{ type: name.slice(0, slash), prefix: name.slice(slash + 1), where }];
+  const lower = name.trim().toLowerCase();
+  const same = types.filter((type) => type.toLowerCase() === lower);
+  const named = same.length > 0 ? same : types.filter((type) => type.toLowerCase().includes(lower));
+  if (named.length > 0) return named.map((type) => ({ type, prefix: "", where }));
+  return types.map((type) => ({ type, prefix: name, where }));
+}
+
+// Returns a page of names, the queries for the next page in `more`, and the first problem.
+async function find(base, queries, token) {
+  const one = async ({ type, ...query }) => {
+    const path = `/actors/${encodeURIComponent(type)}?${new URLSearchParams(query)}`;
+    const get = (rest) =>
+      ask(base, path + rest, token, QUERY_LIMIT_MS).catch(() => ({
+        problem: "The node does not answer.",
+      }));
+    const page = await get(`&limit=${MATCHES_MAX}`);
+    if (!page.actors) return page;
+    const more = page.next ? [{ type, ...query, after: page.next }] : [];
+    const names = page.actors.map(({ actor }) => actor);
+    const counts = page.next || query.after;
+    return { names, more, count: counts ? (await get("&count")).count : names.length };
+  };
+  const answers = await Promise.all(queries.map(one));
+  const told = answers.filter((answer) => answer.names);
+  const failed = answers.find(({ problem }) => problem && !problem.endsWith("keep no state"));
+  if (told.length === 0) return failed ?? answers[0] ?? { problem: "No node hosts actors." };
+  return {
+    ...failed,
+    names: told.flatMap(({ names }) => names),
+    more: told.flatMap(({ more }) => more),
+    count: told.reduce((sum, { count }) => sum + count, 0),
+  };
 }
 
 function Found({ found }) {
@@ -54,18 +83,21 @@ function Found({ found }) {
   </div>`;
 }
 
-function Matches({ names, all, setActor }) {
-  if (names.length === 0) return html`<p class="muted" id="matches">No actor has such a name.</p>`;
+function Matches({ names, more, count, setActor, showMore }) {
+  if (names.length === 0) return html`<p class="muted" id="matches">No actor fits.</p>`;
   const match = (name) =>
     html`<li><button type="button" onClick=${() => setActor(name)}>${name}</button></li>`;
+  const rest = Number.isFinite(count) ? `${count.toLocaleString("en")} in all` : "and more";
   return html`<ul id="matches">
-    ${names.map(match)}${!all && html`<li class="muted">and more</li>`}
+    ${names.map(match)}
+    ${more.length > 0 && html`<li class="muted">${rest}</li>`}
+    ${more.length > 0 && html`<li><button type="button" onClick=${showMore}>Next page</button></li>`}
   </ul>`;
 }
 
-// `base` is the URL of the node from which the page reads, and `bases` has the URLs of all nodes.
+// `base` is the URL of the node from which the page reads, and `types` has the names of all types.
 // Calls `onShard` with the number of the actor's shard.
-export function ActorSearch({ base, bases, actor, setActor, onShard }) {
+export function ActorSearch({ base, types, actor, setActor, onShard }) {
   const [text, setText] = useState(actor);
   const [token, setToken] = useState("");
   const [found, setFound] = useState(null); // What is known about `actor`.
@@ -94,7 +126,7 @@ export function ActorSearch({ base, bases, actor, setActor, onShard }) {
     if (text === "" || text === actor) return undefined;
     let ended = false;
     const timer = setTimeout(async () => {
-      const answer = await find(bases, text, token);
+      const answer = await find(base, queriesOf(text, types), token);
       if (!ended) setMatches(answer);
     }, TYPING_PAUSE_MS);
     return () => {
@@ -103,6 +135,10 @@ export function ActorSearch({ base, bases, actor, setActor, onShard }) {
     };
   }, [text, actor, token]);
 
+  const showMore = async () => {
+    const page = await find(base, matches.more, token);
+    setMatches((now) => (now === matches ? { ...page, count: matches.count } : now));
+  };
   const submit = (event) => {
     event.preventDefault();
     setToken(event.target.elements.token?.value ?? "");
@@ -124,7 +160,7 @@ export function ActorSearch({ base, bases, actor, setActor, onShard }) {
       <label for="actor">Actor</label>
       <input
         id="actor"
-        placeholder="a part of TYPE/KEY"
+        placeholder="TYPE/PREFIX where FIELD = VALUE"
         autocomplete="off"
         spellcheck="false"
         value=${text}
@@ -140,7 +176,7 @@ export function ActorSearch({ base, bases, actor, setActor, onShard }) {
     </form>
     <div aria-live="polite">
       ${shown?.problem && html`<p class="notice" id="problem">${shown.problem}</p>`}
-      ${matches?.names && html`<${Matches} ...${matches} setActor=${setActor} />`}
+      ${matches?.names && html`<${Matches} ...${{ ...matches, setActor, showMore }} />`}
       ${!matches && found && !found.problem && html`<${Found} found=${found} />`}
     </div>`;
 }

@@ -10,7 +10,7 @@ export class Connection {
   // Calls `change` with the members of the page's state that change:
   //   report, received   the newest report, and when it came
   //   placement          which node has which copies of the shards
-  //   base, bases        the URL of the node that has sent the report, and the URLs of all nodes
+  //   base               the URL of the node that has sent the report
   //   lost               null, or which node does not answer, which others there are, and whether
   //                      all nodes have been tried in vain
   constructor(change) {
@@ -37,7 +37,7 @@ export class Connection {
       this.failures = 0;
       const report = JSON.parse(data);
       this.learn(report);
-      this.change({ report, received: Date.now(), lost: null, base, bases: this.bases() });
+      this.change({ report, received: Date.now(), lost: null, base });
     });
   }
 
@@ -49,11 +49,6 @@ export class Connection {
         this.nodes.push({ name, base: `${location.protocol}//${address}` });
       }
     }
-  }
-
-  // Returns the URLs of all nodes. The URL of the page's own node is empty.
-  bases() {
-    return this.nodes.map(({ base }) => base);
   }
 
   look() {

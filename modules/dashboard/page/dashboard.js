@@ -336,7 +336,7 @@ function Page() {
   useEffect(() => {
     history.replaceState(null, "", actor ? `#${encodeURIComponent(actor)}` : "/");
   }, [actor]);
-  const { report, placement, received, lost, base, bases } = state;
+  const { report, placement, received, lost, base } = state;
   const grade = lost ? "bad" : (report?.findings[0].grade ?? "good");
   useEffect(() => {
     document.title = `${{ good: "", warning: "⚠ ", bad: "✖ " }[grade]}troupe`;
@@ -349,6 +349,7 @@ function Page() {
     .map((event) => ({ ...event, at: received - event.seconds_ago * 1000 }))
     .reverse();
   const failures = events.filter((event) => event.grade !== "good");
+  const types = status.types.map(({ name }) => name);
   const summary = `${plural(status.nodes_up, "node")} up, ${plural(status.actors, "active actor")}`;
   return html`<a class="skip" href="#actor" onClick=${focusSearch}>Search for an actor</a>
     <header>
@@ -373,7 +374,7 @@ function Page() {
       </section>
       <section class="panel search">
         <h2>Look at an actor <kbd>/</kbd></h2>
-        <${ActorSearch} onShard=${setMarked} ...${{ base, bases, actor, setActor }} />
+        <${ActorSearch} onShard=${setMarked} ...${{ base, types, actor, setActor }} />
       </section>
     </main>`;
 }

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
@@ -53,9 +51,8 @@ std::unique_ptr<HttpPages> Dashboard::StartPages(Host& host, JsonCalls& calls,
 
 HttpPages::Kind DashboardPages::KindOf(std::string_view url) const {
   if (url == "/" || url.starts_with("/?") || url.starts_with("/dashboard/")) return Kind::kFile;
-  const bool of_state =
-      url.starts_with("/actors/") && std::ranges::count(url.substr(0, url.find('?')), '/') == 3;
-  const bool data = url.starts_with("/cluster") || url.starts_with("/actors?") || of_state;
+  const auto slashes = std::ranges::count(url.substr(0, url.find('?')), '/');
+  const bool data = url.starts_with("/cluster") || (url.starts_with("/actors/") && slashes <= 3);
   return data ? Kind::kData : Kind::kNone;
 }
 
@@ -63,25 +60,23 @@ bool DashboardPages::AllowsScript(const HttpRequest& request) {
   const auto& path = request.path;
   if (path.empty() || path[0] == "dashboard") return true;  // These files contain no data.
   const bool of_dashboard =
-      path[0] == "cluster" || (path[0] == "actors" && (path.size() == 3 || !request.query.empty()));
+      path[0] == "cluster" || (path[0] == "actors" && (path.size() == 2 || path.size() == 3));
   return of_dashboard && IsNode(request.origin);
 }
 
 bool DashboardPages::Has(const HttpRequest& request) const {
   const auto& path = request.path;
   if (path.empty()) return true;
-  const bool finds = path.size() == 1 && !request.query.empty() && request.query[0].first == "find";
   return (path[0] == "dashboard" && path.size() == 2) ||
          (path[0] == "cluster" && path.size() == 1) ||
-         (path[0] == "actors" && (path.size() == 3 || finds));
+         (path[0] == "actors" && path.size() == 3 && request.method != kj::HttpMethod::DELETE);
 }
 
 kj::Promise<HttpReply> DashboardPages::Show(const HttpRequest& request, const Identify& identify) {
   const auto& path = request.path;
   if (path.empty() || path[0] == "dashboard") return ShowFile(request);
   if (path[0] == "cluster") return ShowStatus();
-  if (path.size() == 3) return ShowState(request, identify);
-  return FindActors(request, request.query[0].second, identify);
+  return ShowState(request, identify);
 }
 
 absl::StatusOr<std::unique_ptr<HttpPages::Events>> DashboardPages::OpenEvents(
@@ -169,36 +164,6 @@ kj::Promise<HttpReply> DashboardPages::ShowState(const HttpRequest& request,
                                        {"state", Json::Raw(state)}});
         return HttpReply{.body = out.text()};
       });
-}
-
-kj::Promise<HttpReply> DashboardPages::FindActors(const HttpRequest& request,
-                                                  const std::string& text,
-                                                  const Identify& identify) {
-  const SharedMap map = pages_.map();
-  if (map == nullptr) return Problem(503, "this node has no cluster map yet", "disconnected");
-  const CallMetadata caller = OptionsOf(request, identify).metadata;
-  const size_t slash = text.find('/');
-  const std::string type_text = text.substr(0, slash);
-  ActorQuery query;
-  std::string why_not;
-  for (const HostedType& type : map->types) {
-    const bool exactly = absl::EqualsIgnoreCase(type.name, type_text);
-    const bool partly =
-        absl::StrContains(absl::AsciiStrToLower(type.name), absl::AsciiStrToLower(type_text));
-    if (slash != text.npos && !exactly) continue;
-    if (auto why = pages_.WhyNoState(caller, type); !why.empty()) {
-      why_not = std::move(why);
-    } else {
-      query.texts[type.id] = slash != text.npos ? text.substr(slash + 1) : partly ? "" : text;
-    }
-  }
-  if (query.texts.empty() && !why_not.empty()) return Forbidden(caller, why_not);
-  return pages_.FindActors(std::move(query)).then([map](FoundActors&& found) {
-    std::vector<std::string> names;
-    for (const ActorId& actor : found.actors) names.push_back(NameOf(actor, map.get()));
-    std::ranges::sort(names);
-    return HttpReply{.body = Json::Object({{"actors", names}, {"all", found.all}}).text()};
-  });
 }
 
 }  // namespace troupe

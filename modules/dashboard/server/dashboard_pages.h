@@ -4,7 +4,6 @@
 //   GET /cluster           the status of the cluster, as JSON
 //   GET /cluster/events    the same as server-sent events, about twice per second
 //   GET /actors/TYPE/KEY   the state of an actor, if the caller may see it
-//   GET /actors?find=TEXT  actors of which this node has a copy, and whose names contain the text
 //
 // For one event loop only.
 #pragma once
@@ -49,9 +48,6 @@ class DashboardPages final : public HttpPages {
   HttpReply ShowFile(const HttpRequest& request);
   kj::Promise<HttpReply> ShowStatus();
   kj::Promise<HttpReply> ShowState(const HttpRequest& request, const Identify& identify);
-  // `text` is a part of an actor's type, key or whole name.
-  kj::Promise<HttpReply> FindActors(const HttpRequest& request, const std::string& text,
-                                    const Identify& identify);
 
   // Returns true if `origin`, such as "http://10.0.0.1:7100", is the address of a node of the
   // cluster. Dashboard pages that were loaded from other nodes may read data from this node, for

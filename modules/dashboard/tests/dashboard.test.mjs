@@ -117,7 +117,7 @@ test("the dashboard", { timeout: 180_000 * SLOWDOWN }, async (parent) => {
     await found.waitFor({ state: "detached" });
     await page.locator("h1").click(); // Leaves the search.
     await page.keyboard.press("/");
-    await page.keyboard.type("uest1"); // Finds guest1, guest10 and guest11.
+    await page.keyboard.type("guest1"); // Finds guest1, guest10 and guest11.
     await page.locator("#matches button").nth(2).waitFor();
     await page.keyboard.press("Enter"); // Goes to the first one.
     await page.keyboard.press("Tab");
@@ -125,7 +125,11 @@ test("the dashboard", { timeout: 180_000 * SLOWDOWN }, async (parent) => {
     await found.getByText("Greeter/guest10 runs on").waitFor();
     await page.keyboard.press("/");
     await page.keyboard.type("x");
-    await page.locator("#matches", { hasText: "No actor has such a name" }).waitFor();
+    await page.locator("#matches", { hasText: "No actor fits" }).waitFor();
+    await page.locator("#actor").fill("Greeter/a where times = 2");
+    await page.locator("#matches", { hasText: /^\s*Greeter\/ann\/1\s*$/ }).waitFor();
+    await page.locator("#actor").fill("Greeter where time = 2");
+    await page.locator("#problem", { hasText: "one of the fields times" }).waitFor();
 
     // Presses the Tab key 12 times. The page must show each time which element has the focus.
     for (let i = 0; i < 12; ++i) {

@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/observer_key.h"
+#include "troupe/http/server/http_actors.h"
 #include "troupe/http/server/http_call.h"
 #include "troupe/http/server/openapi.h"
 #include "troupe/http/server/webhook.h"
@@ -171,11 +172,12 @@ kj::Promise<HttpReply> HttpGateway::Handle(const HttpRequest& request, std::stri
       added ||
       (path.size() == 1 && (first == "actors" || first == "openapi.json" || first == "metrics" ||
                             first == "health" || first == "ready" || first == "identity")) ||
-      (path.size() == 2 && first == "schemas") || (path.size() == 3 && first == "topics");
+      (path.size() == 2 && (first == "schemas" || first == "actors")) ||
+      (path.size() == 3 && first == "topics");
   if (!known) {
     return Problem(404, absl::StrCat("there is no such path; expected /actors/TYPE/KEY/METHOD, "
-                                     "/actors, /schemas/TYPE, /openapi.json, /topics/TYPE/NAME, "
-                                     "/identity, /metrics, /health, /ready",
+                                     "/actors, /actors/TYPE, /schemas/TYPE, /openapi.json, "
+                                     "/topics/TYPE/NAME, /identity, /metrics, /health, /ready",
                                      more_ == nullptr ? "" : more_->paths()));
   }
   if (!request.reads()) {
@@ -190,6 +192,7 @@ kj::Promise<HttpReply> HttpGateway::Handle(const HttpRequest& request, std::stri
   if (first == "metrics") return ShowMetrics();
   if (first == "ready") return TellIfReady();
   if (first == "health") return HttpReply{.body = R"({"status":"running"})"};
+  if (path.size() == 2) return ListActors(host_, calls_, request, identify);
   return ListTypes();
 }
 

@@ -14,7 +14,8 @@ bool HttpGateway::Allows(const std::string& origin) const {
 
 bool HttpGateway::Allows(const HttpRequest& request) {
   if (request.origin.empty() || Allows(request.origin)) return true;
-  return request.method != kj::HttpMethod::POST && more_ != nullptr && more_->AllowsScript(request);
+  const bool harmless = request.reads() || request.method == kj::HttpMethod::OPTIONS;
+  return harmless && more_ != nullptr && more_->AllowsScript(request);
 }
 
 // Guards against cross-site browser requests that lack the header Origin. Returns an error reply if

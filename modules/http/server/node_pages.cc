@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "troupe/actors/credentials.h"
-#include "troupe/actors/node/node_workers.h"
 
 namespace troupe {
 
@@ -23,11 +22,6 @@ kj::Promise<T> NodePages::AskNode(Ask ask) {
 }
 
 kj::Promise<std::string> NodePages::Metrics() { return AskNode<std::string>(&CollectMetrics); }
-
-kj::Promise<FoundActors> NodePages::FindActors(ActorQuery query) {
-  return AskNode<FoundActors>(
-      [query = std::move(query)](NodeSelf& node) { return node.workers().FindActors(query); });
-}
 
 kj::Promise<std::string> NodePages::WhyNotReady() {
   return AskNode<std::string>([](NodeSelf& node) { return node.WhyNotReady(); })

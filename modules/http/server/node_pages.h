@@ -8,7 +8,6 @@
 
 #include "kj/async.h"
 #include "troupe/actors/call_metadata.h"
-#include "troupe/actors/names/actor_query.h"
 #include "troupe/actors/node/worker_self.h"
 #include "troupe/membership/map/cluster_state.h"
 
@@ -20,8 +19,6 @@ class NodePages {
 
   // Resolves to the figures of the whole node, in the text format of Prometheus.
   kj::Promise<std::string> Metrics();
-  // Resolves to actors that match `query` and of which this node has a copy.
-  kj::Promise<FoundActors> FindActors(ActorQuery query);
   // Resolves to the reason why this node should get no requests now, or to an empty string.
   kj::Promise<std::string> WhyNotReady();
   // Returns why a caller with this metadata may not see the state of actors of this type, or an

@@ -48,6 +48,7 @@ class OpsOfWorker final : public WorkerExtension {
 
  private:
   void OnShardCall(LocalShard& shard, kj::Own<InboundCall>& offered) override {
+    if (offered->header().method_id == kScanMethod) return;
     auto call = kj::mv(offered);
     if (call->header().method_id == kExportMethod) return backups_.Export(shard, kj::mv(call));
     if (call->header().method_id == kImportMethod) return backups_.Import(shard, kj::mv(call));

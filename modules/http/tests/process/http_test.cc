@@ -304,6 +304,19 @@ TEST_F(HttpTest, AReaderOfATopicGoesOnAtAnotherNode) {
                               HasSubstr(R"("/topics/Guest/{name}/said")")));
 }
 
+TEST_F(HttpTest, ListsActorsInPages) {
+  Start(TROUPE_HELLO, 2);
+  for (const std::string key : {"ann", "bob", "bob"})
+    Ask(0, Post("/actors/Greeter/" + key + "/greet", ""));
+  EXPECT_THAT(Ask(1, Get("/actors/Greeter?limit=1")),
+              HasSubstr(R"("key":"ann","bytes":24}],"next":"kYW5u"})"));
+  EXPECT_THAT(Ask(1, Get("/actors/Greeter?limit=1&after=kYW5u&state")),
+              HasSubstr(R"("key":"bob","bytes":24,"state":{"times":2}}],"next":null})"));
+  EXPECT_THAT(Ask(1, Get("/actors/Greeter?count&where=times%3E1")), HasSubstr(R"({"count":1})"));
+  EXPECT_THAT(Ask(1, Get("/actors/Greeter?limit=0")), StartsWith("HTTP/1.1 400"));
+  EXPECT_THAT(Ask(1, Get("/actors/Greeter?where=x")), StartsWith("HTTP/1.1 422"));
+}
+
 TEST_F(HttpTest, TheDashboardTellsWhatHappens) {
   Start(TROUPE_HELLO, 3);
   EXPECT_THAT(Ask(0, Get("/")), AllOf(HasSubstr("text/html"), HasSubstr("<title>troupe</title>"),
@@ -315,11 +328,6 @@ TEST_F(HttpTest, TheDashboardTellsWhatHappens) {
               AllOf(HasSubstr(R"("actor":"Greeter/world")"), HasSubstr(R"("state":{"times":1}})")));
   EXPECT_THAT(Ask(1, Get("/actors/Greeter/nobody")), HasSubstr(R"("state":null})"));
   EXPECT_THAT(Ask(1, Get("/actors/Nobody/world")), StartsWith("HTTP/1.1 404"));
-  for (const std::string part : {"orl", "greet", "Greeter/wor"}) {
-    EXPECT_THAT(Ask(2, Get("/actors?find=" + part)),
-                HasSubstr(R"({"actors":["Greeter/world"],"all":true})"));
-  }
-  EXPECT_THAT(Ask(2, Get("/actors?find=Greeter/x")), HasSubstr(R"({"actors":[],"all":true})"));
   EXPECT_THAT(Ask(1, Get("/cluster")),
               AllOf(HasSubstr("All is well: 3 nodes answer"), HasSubstr(R"("type":"Greeter")")));
 
@@ -336,15 +344,16 @@ TEST_F(HttpTest, TheDashboardTellsWhatHappens) {
 TEST_F(HttpTest, TheDashboardIsNotForOtherSites) {
   const auto permissions = directory_ + "/permissions.toml";
   std::ofstream(permissions) << "anonymous = ['Account.balance']\n[[principal]]\nname = 'all'\n"
-                             << "token = '" << kHttpToken << "'\nallow = ['Account']\n";
+                             << "token = '" << kHttpToken
+                             << "'\nallow = ['Account', 'Account.$list']\n";
   Start(TROUPE_BANK, 2, {"--permissions", permissions, "--workers", "1"});
   EXPECT_THAT(Ask(0, Get("/actors/Account/ann/balance")), StartsWith("HTTP/1.1 200"));
   EXPECT_THAT(Ask(0, Get("/actors/Account/ann")),
               AllOf(StartsWith("HTTP/1.1 401"), HasSubstr("the state of Account needs a token")));
-  EXPECT_THAT(Ask(0, Get("/actors?find=ann")), StartsWith("HTTP/1.1 401"));
+  EXPECT_THAT(Ask(0, Get("/actors/Account")), StartsWith("HTTP/1.1 401"));
   const auto token = absl::StrCat("Authorization: Bearer ", kHttpToken, "\r\n");
   EXPECT_THAT(Ask(0, Get("/actors/Account/ann", token)), HasSubstr(R"("state":null})"));
-  EXPECT_THAT(Ask(0, Get("/actors?find=ann", token)), StartsWith("HTTP/1.1 200"));
+  EXPECT_THAT(Ask(0, Get("/actors/Account", token)), StartsWith("HTTP/1.1 200"));
 
   const auto from_page = [](const std::string& path, const std::string& host,
                             const std::string& site) {
@@ -363,7 +372,7 @@ TEST_F(HttpTest, TheDashboardIsNotForOtherSites) {
   // Browsers send no Sec-Fetch-Site if the connection is not encrypted. Then the node must
   // recognize the requests of a foreign site by their other headers.
   const std::string foreign = " HTTP/1.1\r\nHost: evil.example:7100\r\n";
-  for (const char* path : {"/cluster", "/actors/Account/ann", "/actors?find=ann"}) {
+  for (const char* path : {"/cluster", "/actors/Account/ann", "/actors/Account"}) {
     EXPECT_THAT(Ask(0, absl::StrCat("GET ", path, foreign, "\r\n")), StartsWith("HTTP/1.1 403"));
   }
   const std::string balance = "GET /actors/Account/ann/balance" + foreign;

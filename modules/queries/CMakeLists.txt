@@ -1,0 +1,1 @@
+troupe_module(queries ROOMS . client shard)

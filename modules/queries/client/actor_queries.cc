@@ -1,0 +1,61 @@
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/names/actor_name.h"
+#include "troupe/queries/client/cluster_scan.h"
+#include "troupe/queries/queries.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+kj::Promise<kj::Own<ClusterScan>> ScanWith(kj::Promise<SharedMap> map, Host& host,
+                                           kj::Own<CallOrigin> origin, uint64_t type,
+                                           ActorQuery query, ClusterScan::Wanted wanted,
+                                           CallOptions options) {
+  return map.then([&host, origin = kj::mv(origin), type, query = std::move(query), wanted,
+                   options](SharedMap map) mutable -> kj::Promise<kj::Own<ClusterScan>> {
+    if (map->FindType(type) == nullptr) return Unimplemented(WhyNotHosted({type, "*"}, "", *map));
+    auto scan = kj::heap<ClusterScan>(host, kj::mv(origin), *map, type, query, wanted, options);
+    auto done = scan->Run();
+    return done.then([scan = kj::mv(scan)]() mutable { return kj::mv(scan); });
+  });
+}
+
+}  // namespace
+
+capnp::AnyPointer::Reader ListedActor::root() const {
+  if (state_ == nullptr)
+    kj::throwFatalException(Failed("the state was not asked for: set ActorQuery::with_state"));
+  return state_->root();
+}
+
+ActorQueries::ActorQueries(Client& client)
+    : host_(client.host()), origin_(client.Origin()), client_(&client) {}
+
+ActorQueries::ActorQueries(Host& host, kj::Own<CallOrigin> origin, SharedMap map)
+    : host_(host), origin_(kj::mv(origin)), map_(std::move(map)) {}
+
+kj::Promise<SharedMap> ActorQueries::Map(absl::Duration limit) {
+  if (client_ == nullptr) return map_;
+  return client_->Connected(limit).then([client = client_] { return client->map(); });
+}
+
+kj::Promise<ActorPage> ActorQueries::List(uint64_t type, ActorQuery query, CallOptions options) {
+  if (query.limit < 1 || query.limit > kPageActorsMax) {
+    return Failed(
+        absl::StrCat("the limit of a page is ", query.limit, "; expected 1 to ", kPageActorsMax));
+  }
+  return ScanWith(Map(options.TimeLimit()), host_, Share(origin_), type, std::move(query),
+                  ClusterScan::Wanted::kPage, options)
+      .then([](kj::Own<ClusterScan> scan) { return scan->TakePage(); });
+}
+
+kj::Promise<uint64_t> ActorQueries::Count(uint64_t type, ActorQuery query, CallOptions options) {
+  return ScanWith(Map(options.TimeLimit()), host_, Share(origin_), type, std::move(query),
+                  ClusterScan::Wanted::kCount, options)
+      .then([](kj::Own<ClusterScan> scan) { return scan->count(); });
+}
+
+}  // namespace troupe

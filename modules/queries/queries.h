@@ -1,0 +1,108 @@
+// Queries: lists and counts the actors of a type, without activating them.
+//
+//   ActorQueries actors(client);
+//   uint64_t open = co_await actors.Count<Order>({.where = "status = waiting"});
+//   ActorPage page = co_await actors.List<Order>({.prefix = "eu/", .where = "total >= 100"});
+//
+// A query finds the actors that have a stored state. It sees each as a read would at some moment
+// during the query, and never sees changes that can still be undone. It is no snapshot of all
+// actors. docs/guide/queries.md has the syntax of conditions.
+//
+// Used on the client's event loop. Promises reject as calls do: with FAILED for a wrong condition
+// or a missing right, and with OVERLOADED if a shard does not answer. No result is partial.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "capnp/any.h"
+#include "kj/async.h"
+#include "troupe/actors/client.h"
+#include "troupe/actors/module.h"
+
+namespace troupe {
+
+class IncomingMessage;
+
+// The module, for the nodes.
+class Queries final : public Module {
+ public:
+  std::shared_ptr<WorkerExtension> StartWorker(const WorkerParts& worker) const override;
+};
+
+inline constexpr size_t kPageActorsMax = 100'000;
+// A page ends early if its keys and states would take more. It always has room for one actor.
+inline constexpr size_t kPageBytesMax = 16 << 20;
+
+struct ActorQuery {
+  std::string prefix = {};  // Of the keys.
+  std::string where = {};   // A condition on the state, such as "total >= 100 and not paid = true".
+
+  // The rest is only for List().
+  std::optional<std::string> after = std::nullopt;  // ActorPage::next of the page before.
+  size_t limit = 100;
+  bool with_state = false;
+};
+
+class ListedActor {
+ public:
+  std::string key;
+  size_t bytes = 0;  // The size of its state, without rows such as those of a StateMap.
+
+  // These need ActorQuery::with_state. The result is valid as long as this object exists.
+  template <typename State>
+  typename State::Reader state() const {
+    return root().getAs<State>();
+  }
+  capnp::AnyPointer::Reader root() const;
+
+ private:
+  friend class ClusterScan;
+  std::shared_ptr<IncomingMessage> state_;
+};
+
+struct ActorPage {
+  std::vector<ListedActor> actors;  // In the order of the bytes of their keys.
+  std::optional<std::string> next;  // Nothing if this is the last page.
+};
+
+class ActorQueries {
+ public:
+  // `client` must outlive this object and its promises. These may outlive this object.
+  explicit ActorQueries(Client& client);
+  // For modules that call from a node. `map` is the newest cluster map.
+  ActorQueries(Host& host, kj::Own<CallOrigin> origin, SharedMap map);
+
+  // The deadline in `options` is for the whole page or count.
+  template <typename Interface>
+  kj::Promise<ActorPage> List(ActorQuery query = {}, CallOptions options = {}) {
+    return List(TypeOf<Interface>(), std::move(query), std::move(options));
+  }
+  template <typename Interface>
+  kj::Promise<uint64_t> Count(ActorQuery query = {}, CallOptions options = {}) {
+    return Count(TypeOf<Interface>(), std::move(query), std::move(options));
+  }
+
+  kj::Promise<ActorPage> List(uint64_t type, ActorQuery query, CallOptions options = {});
+  kj::Promise<uint64_t> Count(uint64_t type, ActorQuery query, CallOptions options = {});
+
+ private:
+  template <typename Interface>
+  uint64_t TypeOf() {
+    if (client_ != nullptr) client_->Get<Interface>("");  // Lets the nodes compare the schemas.
+    return capnp::typeId<Interface>();
+  }
+  kj::Promise<SharedMap> Map(absl::Duration limit);
+
+  Host& host_;
+  kj::Own<CallOrigin> origin_;
+  Client* client_ = nullptr;
+  SharedMap map_;  // Only without a client.
+};
+
+}  // namespace troupe

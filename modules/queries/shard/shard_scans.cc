@@ -1,0 +1,129 @@
+#include "troupe/queries/shard/shard_scans.h"
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/interception.h"
+#include "troupe/queries/queries.capnp.h"
+#include "troupe/queries/shard/condition.h"
+#include "troupe/rpc/message_bytes.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+constexpr size_t kWaitingScansMax = 1024;  // About a second of work.
+
+// Returns the state without the changes that can still be undone.
+std::string_view FinalState(const ActorStore& store, const ActorId& id, const StoredActor& stored) {
+  const StoredActor* holder = stored.tombstone() ? nullptr : &stored;
+  if (BooksSummary::Of(stored.books).agenda.has_savepoint())
+    holder = store.Find(Savepoint::RowOfState(id));
+  return holder == nullptr ? std::string_view() : *holder->state;
+}
+
+bool Meets(const Condition& condition, const ActorType& type, const ActorId& id,
+           std::string_view state) {
+  try {
+    const Payload words = Payload::Own(CopyWords(state));
+    capnp::FlatArrayMessageReader reader(words.words());
+    return condition(id.key, reader.getRoot<capnp::DynamicStruct>(*type.state));
+  } catch (const kj::Exception& e) {
+    kj::throwFatalException(Failed(
+        absl::StrCat("the state of ", id.ToString(type.name), " cannot be read: ", Words(e))));
+  }
+}
+
+// Raises `newest` to the versions that the answer depends on.
+Payload Scan(const ActorStore& store, const ActorType& type, wire::ScanRequest::Reader request,
+             Version& newest) {
+  if (!type.state)
+    kj::throwFatalException(Failed(absl::StrCat("actors of type ", type.name, " keep no state")));
+  const auto where = request.getWhere();
+  const Condition condition =
+      where.size() == 0 ? nullptr : ParseCondition({where.begin(), where.size()}, *type.state);
+  const std::string prefix = TextOf(request.getPrefix());
+  const std::string from = std::max(prefix, TextOf(request.getFrom()));
+  const size_t most = request.getMost();
+  const bool with_state = most > 0 && request.getWithState();
+
+  capnp::MallocMessageBuilder message;
+  auto answer = message.initRoot<wire::ScanAnswer>();
+  answer.setIsLast(true);
+  std::vector<std::pair<std::string_view, std::string_view>> found;
+  size_t looked_at = 0, bytes = 0;
+  store.Scan({type.id, from}, [&](const ActorId& id, const StoredActor& stored) {
+    if (id.type != type.id || !id.key.starts_with(prefix)) return false;
+    bytes += id.key.size() + (condition || with_state ? SizeOfRow(stored.state) : 0);
+    if (looked_at++ > 0 && (looked_at > kScannedAtOnce || bytes > kScannedBytesAtOnce ||
+                            (most > 0 && found.size() == most))) {
+      answer.setIsLast(false);
+      answer.setNext(DataOf(id.key));
+      return false;
+    }
+    newest = std::max(newest, stored.version);
+    const std::string_view state = FinalState(store, id, stored);
+    if (!state.empty() && (!condition || Meets(condition, type, id, state)))
+      found.emplace_back(id.key, state);
+    return true;
+  });
+  answer.setCount(static_cast<uint32_t>(found.size()));
+  auto actors = answer.initActors(most == 0 ? 0 : answer.getCount());
+  for (unsigned i = 0; i < actors.size(); ++i) {
+    const auto& [key, state] = found[i];
+    actors[i].setKey(DataOf(key));
+    actors[i].setBytes(static_cast<uint32_t>(state.size()));
+    if (with_state) actors[i].setState(DataOf(state));
+  }
+  return Payload::Of(message);
+}
+
+}  // namespace
+
+void ShardScans::Add(ShardId shard, kj::Own<InboundCall> call) {
+  const ActorType& type = *self_.registry.Find(call->header().actor.type);
+  const UserCode code = CodeOfActor(self_.host, type, call->header().actor.key);
+  if (!type.interceptors->empty() &&
+      !Intercept(*call, type, code.For({type.list.name.c_str()}), self_.introduction.node))
+    return;
+  if (waiting_.size() >= kWaitingScansMax) {
+    return call->Finish(Overloaded(absl::StrCat("too many queries wait on node ",
+                                                self_.introduction.node, "; ask again later")));
+  }
+  waiting_.emplace_back(shard, kj::mv(call));
+  RunSoon();
+}
+
+void ShardScans::RunSoon() {
+  if (waiting_.empty() || std::exchange(scheduled_, true)) return;
+  self_.tasks.add(self_.host.timer().afterDelay(0 * kj::SECONDS).then([this] {
+    auto next = std::move(waiting_.front());
+    waiting_.pop_front();
+    scheduled_ = false;
+    RunSoon();
+    Run(next.first, kj::mv(next.second));
+  }));
+}
+
+void ShardScans::Run(ShardId id, kj::Own<InboundCall> call) {
+  LocalShard* const shard = copies_.Find(id);
+  if (shard == nullptr || shard->closed() || !shard->replica().Admit(CallKind::kReadOnly).ok())
+    return call->Finish(Moved{self_.map_version(), absl::StrCat("shard ", id, " is moving")});
+  Payload answer;
+  Version newest;
+  call->NoteBegin();
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] {
+                 capnp::FlatArrayMessageReader reader(call->params().words());
+                 answer =
+                     Scan(shard->replica().store(), *self_.registry.Find(call->header().actor.type),
+                          reader.getRoot<wire::ScanRequest>(), newest);
+               })) {
+    return call->Finish(Failed(Words(*e)));
+  }
+  call->NoteEnd();
+  shard->AnswerRead(kj::mv(call), std::move(answer), newest);
+}
+
+}  // namespace troupe

@@ -1,0 +1,37 @@
+// ShardScans: answers the ScanRequests (queries.capnp) for the shards of one worker.
+//
+// Used on the worker's event loop. The requests wait in one queue, and the loop reads its sockets
+// before each. So a call waits for at most one request, however many queries run.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <utility>
+
+#include "troupe/actors/node/shard_copies.h"
+#include "troupe/actors/node/worker_self.h"
+
+namespace troupe {
+
+// One step of a scan ends after so many entries, or bytes of state that it reads. That takes less
+// than a millisecond.
+inline constexpr size_t kScannedAtOnce = 1024;
+inline constexpr size_t kScannedBytesAtOnce = 256 << 10;
+
+class ShardScans {
+ public:
+  ShardScans(WorkerSelf& self, ShardCopies& copies) : self_(self), copies_(copies) {}
+
+  void Add(ShardId shard, kj::Own<InboundCall> call);
+
+ private:
+  void RunSoon();
+  void Run(ShardId shard, kj::Own<InboundCall> call);
+
+  WorkerSelf& self_;
+  ShardCopies& copies_;
+  std::deque<std::pair<ShardId, kj::Own<InboundCall>>> waiting_;
+  bool scheduled_ = false;
+};
+
+}  // namespace troupe

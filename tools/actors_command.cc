@@ -1,0 +1,107 @@
+#include "actors_command.h"
+
+#include <algorithm>
+#include <iostream>
+
+#include "absl/strings/str_cat.h"
+#include "call_command.h"
+#include "connection.h"
+#include "troupe/actors/names/actor_name.h"
+#include "troupe/http/json/json_calls.h"
+#include "troupe/http/json/json_listing.h"
+#include "troupe/http/json/json_message.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+ActorId FindActor(const std::string& name, const ClusterState& map) {
+  auto actor = ActorNamed(name, map);
+  if (!actor.ok()) throw Unimplemented(std::string(actor.status().message()));
+  return *std::move(actor);
+}
+
+// `start` has the type and the prefix.
+void PrintActors(Connection& connection, const CallCommand& command, const ListFlags& list,
+                 const ActorId& start) {
+  Client& client = connection.client;
+  const SharedMap map = client.map();
+  JsonCalls calls(
+      client.Origin(), [map] { return map; }, nullptr);
+  const auto schema = calls.SchemaOf(start.type).wait(connection.wait_scope());
+  ActorQuery query{.prefix = start.key, .where = list.where, .with_state = list.state};
+  if (!list.after.empty()) {
+    const ActorId last = FindActor(list.after, *map);
+    if (last.type != start.type) throw Failed("--after: expected an actor of the listed type");
+    query.after = last.key;
+  }
+  for (uint64_t left = list.limit == 0 ? UINT64_MAX : list.limit; left > 0 && std::cout;) {
+    query.limit = std::min<uint64_t>(left, list.state ? 5000 : kPageActorsMax);
+    const ActorPage page = ActorQueries(client)
+                               .List(start.type, query, OptionsOf(command))
+                               .wait(connection.wait_scope());
+    std::string lines;
+    for (const ListedActor& actor : page.actors) {
+      lines += command.cluster.json ? JsonOf(actor, query, *schema, *map).text()
+                                    : NameOf({start.type, actor.key}, map.get());
+      if (list.state && !command.cluster.json)
+        lines += " " + ToJson(actor.root().getAs<capnp::DynamicStruct>(*schema->state()), *map);
+      lines += '\n';
+    }
+    std::cout << lines << std::flush;
+    left = page.next ? left - page.actors.size() : 0;
+    query.after = page.next;
+  }
+}
+
+absl::Status CheckActorsCommand(const std::vector<std::string>& words, const ListFlags& list) {
+  const std::string verb = words.empty() ? "" : words[0];
+  if ((verb != "ls" && verb != "count") || words.size() != 2)
+    return absl::InvalidArgumentError("actors: expected ls TYPE[/PREFIX] or count TYPE[/PREFIX]");
+  if (verb != "ls" && (!list.after.empty() || list.limit > 0 || list.state))
+    return absl::InvalidArgumentError("--after, --limit and --state are flags of `actors ls`");
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+void AddListFlags(Flags& flags, ListFlags& list) {
+  flags.Text("where", "CONDITION", list.where,
+             "With actors: a condition on the state, such as 'total >= 100 and paid = false'.");
+  flags.Text("after", "TYPE/KEY", list.after, "With actors ls: begins after this actor.");
+  flags.Number("limit", list.limit, {}, "With actors ls: how many to show. 0 shows all.");
+  flags.Switch("state", list.state, "With actors ls: also shows the states.");
+}
+
+int RunActorsCommand(const std::vector<std::string>& arguments) {
+  CallCommand command;
+  ListFlags list;
+  Flags flags;
+  AddClusterFlags(flags, command.cluster);
+  AddCallOnlyFlags(flags, command);
+  AddListFlags(flags, list);
+  flags.Words("", [&command](const std::string& word) {
+    command.words.push_back(word);
+    return true;
+  });
+  absl::Status read = flags.Read(arguments);
+  read.Update(CheckTimeout(command));
+  read.Update(CheckActorsCommand(command.words, list));
+  if (!read.ok()) return RefuseArguments(read);
+
+  Connection connection(command.cluster);
+  const ActorId start = FindActor(command.words[1], *connection.client.map());
+  if (command.words[0] == "ls") {
+    PrintActors(connection, command, list, start);
+    return 0;
+  }
+  const uint64_t count =
+      ActorQueries(connection.client)
+          .Count(start.type, {.prefix = start.key, .where = list.where}, OptionsOf(command))
+          .wait(connection.wait_scope());
+  std::cout << (command.cluster.json ? Json::Object({{"count", count}}) : Json(count)).text()
+            << std::endl;
+  return 0;
+}
+
+}  // namespace troupe
