@@ -14,7 +14,7 @@
 // Before() again, but uses the metadata that Before() has set on the first node.
 //
 // Interceptors also see each part of a query (modules/queries), as a call of the method
-// "Account.$list" with a key that means nothing.
+// "Account.$list" with a key that means nothing, and an erasure as one of "Account.$erase".
 //
 // Threads: both methods run on the event loop of the actor's worker, and must not block. Several
 // event loops may use the same interceptor at once. If there are several interceptors, the one that

@@ -39,7 +39,7 @@ struct ActorType {
   uint64_t id = 0;
   std::string name;                                             // For example "Counter".
   std::map<std::pair<uint64_t, uint16_t>, MethodInfo> methods;  // With inherited methods.
-  MethodInfo list;  // "Counter.$list": how interceptors see a query.
+  MethodInfo list, erase;  // "Counter.$list", "Counter.$erase": see modules/queries.
   std::function<kj::Own<ActorBase>()> make;
   ActorTypeOptions options;
   absl::Duration idle_timeout = kIdleTimeoutDefault;  // From `options`, the schema or the default.

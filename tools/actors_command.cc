@@ -1,6 +1,7 @@
 #include "actors_command.h"
 
 #include <algorithm>
+#include <deque>
 #include <iostream>
 
 #include "absl/strings/str_cat.h"
@@ -54,10 +55,40 @@ void PrintActors(Connection& connection, const CallCommand& command, const ListF
   }
 }
 
+// Returns 1 if an actor had no state, as `rm` does for a missing file.
+int EraseActors(Connection& connection, const CallCommand& command) {
+  constexpr size_t kErasedAtOnce = 256;
+  std::vector<ActorId> actors;  // A wrong name ends the command before any is erased.
+  for (size_t i = 1; i < command.words.size(); ++i)
+    actors.push_back(FindActor(command.words[i], *connection.client.map()));
+  int code = 0;
+  std::deque<kj::Promise<bool>> open;
+  for (size_t done = 0; done < actors.size(); ++done, open.pop_front()) {
+    while (open.size() < std::min(kErasedAtOnce, actors.size() - done))
+      open.push_back(
+          ActorQueries(connection.client).Erase(actors[done + open.size()], OptionsOf(command)));
+    const bool had = open.front().wait(connection.wait_scope());
+    const std::string& name = command.words[done + 1];
+    if (command.cluster.json)
+      std::cout << Json::Object({{"actor", name}, {"erased", had}}).text() << std::endl;
+    if (had) continue;
+    std::cerr << "troupe: " << name << " had no state" << std::endl;
+    code = 1;
+  }
+  return code;
+}
+
 absl::Status CheckActorsCommand(const std::vector<std::string>& words, const ListFlags& list) {
   const std::string verb = words.empty() ? "" : words[0];
-  if ((verb != "ls" && verb != "count") || words.size() != 2)
-    return absl::InvalidArgumentError("actors: expected ls TYPE[/PREFIX] or count TYPE[/PREFIX]");
+  if (verb == "rm" ? words.size() < 2 : (verb != "ls" && verb != "count") || words.size() != 2) {
+    return absl::InvalidArgumentError(
+        "actors: expected ls TYPE[/PREFIX], count TYPE[/PREFIX] or rm TYPE/KEY...");
+  }
+  for (size_t i = 1; verb == "rm" && i < words.size(); ++i) {
+    if (list.where.empty() && words[i].find('/') != std::string::npos) continue;
+    return absl::InvalidArgumentError(
+        "actors rm: expected TYPE/KEY and no --where; to erase many, give it the output of ls");
+  }
   if (verb != "ls" && (!list.after.empty() || list.limit > 0 || list.state))
     return absl::InvalidArgumentError("--after, --limit and --state are flags of `actors ls`");
   return absl::OkStatus();
@@ -90,6 +121,7 @@ int RunActorsCommand(const std::vector<std::string>& arguments) {
   if (!read.ok()) return RefuseArguments(read);
 
   Connection connection(command.cluster);
+  if (command.words[0] == "rm") return EraseActors(connection, command);
   const ActorId start = FindActor(command.words[1], *connection.client.map());
   if (command.words[0] == "ls") {
     PrintActors(connection, command, list, start);

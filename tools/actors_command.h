@@ -1,4 +1,4 @@
-// The command `troupe actors`, which lists and counts the actors of a type.
+// The command `troupe actors`, which lists, counts and erases actors.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@ struct ListFlags {
 };
 void AddListFlags(Flags& flags, ListFlags& list);
 
-// Returns 2 if the command line is not valid, else 0. Throws kj::Exception if the command fails.
+// Returns the exit code. Throws kj::Exception if the command fails.
 int RunActorsCommand(const std::vector<std::string>& arguments);
 
 }  // namespace troupe

@@ -64,6 +64,7 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
   actors ls TYPE[/PREFIX]  lists the actors of a type: `troupe actors ls Order --where 'total > 100'`
   actors count TYPE[/PREFIX]
                            counts them
+  actors rm TYPE/KEY...    erases actors, also suspended or stuck ones. Their open calls fail
   backup DIR               copies all actors of the running cluster into a new directory
   restore DIR              copies the actors of a backup into a new cluster, which may have another
                            number of nodes. No actor runs until all are in. --without TYPE leaves one out

@@ -98,13 +98,17 @@ void Activation::Stop() {
 
 bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
   if (self_.stopped) return false;
-  if (unfit()) {
+  if (unfit() && !MayErase(*call)) {
     call->Finish(
         Overloaded(absl::StrCat("actor ", self_.Name(), " cannot run: ", parts_->unfit())));
     return true;
   }
   if (call->header().local_epoch != 0) kept_.has_local_calls = true;
   if (call->header().interface_id == kActivationInterface) {
+    if (IsErase(call->header())) {
+      call->method = &self_.type.erase;
+      if (!Intercepted(self_, *call, /*by_ticket=*/false)) return true;
+    }
     const size_t limit = MailboxLimitFor(*call);
     Parts().Deliver(kj::mv(call), limit, WhyNoRoom());
     NoteArrival();

@@ -246,6 +246,12 @@ class Activation final : private ActorTurns,
   void ProceedToRetire();
   void LimitDeactivation();
 
+  // ---- activation_erase.cc: an erasure from outside
+  bool erasing() const { return parts_ != nullptr && parts_->erases(); }
+  bool MayErase(const InboundCall& call) const;
+  void EndTurnsForErasure(absl::Time now);
+  bool Erase() override;
+
   void taskFailed(kj::Exception&& exception) override { self_.OnBug(kj::mv(exception)); }
 
   struct Retirement {

@@ -22,7 +22,7 @@ absl::Time Activation::Look(absl::Time now) {
   Spend(self_.host.clock(), Work::kLook);
   if (!idle()) {
     CheckDeadlines(now);
-    EndWhatNeverEnds(now);
+    erasing() ? EndTurnsForErasure(now) : EndWhatNeverEnds(now);
   }
   if (parts_ != nullptr && parts_->holder() != nullptr) parts_->holder()->Look(now);
   // While the shard moves, queued calls run only if a running turn may be waiting for them. Such a
@@ -91,7 +91,7 @@ void Activation::EndWhatNeverEnds(absl::Time now) {
                                "waits for, or set a larger turn_limit"),
                   ErrorCode::kTurnLimit);
   };
-  reads_.EndOverdue(now, why);
+  reads_.EndOverdue(now, self_.type.options.turn_limit, why);
   if (self_.stopped || turn_ == nullptr) return;
   turn_->seen = std::min(turn_->seen, now);
   if (now >= turn_->seen + self_.type.options.turn_limit) EndOpenTurn(why(OpenTurn()));

@@ -83,7 +83,7 @@ void Activation::OnFailedCall(const kj::Exception& failure) {
   using Directive = Supervision::Directive;
   const Directive directive = self_.type.options.supervision.directive;
   if (directive == Directive::kRestart || directive == Directive::kResume) return;
-  if (refused_for_memory_) return;
+  if (refused_for_memory_ || erasing()) return;
   if (directive == Directive::kEscalate) {
     RefuseWaiting(failures_.Note(failure, "a call"));
   } else {
@@ -100,6 +100,7 @@ void Activation::TellOfEnd(ActorEnd end, const kj::Exception& why) {
 }
 
 void Activation::OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, TableId part) {
+  if (erasing() && !tentative()) return;
   const char* const what = kind == TurnKind::kActivate     ? "its activation"
                            : kind == TurnKind::kDeactivate ? "its OnDeactivate"
                            : kind == TurnKind::kTimer      ? "a timer"

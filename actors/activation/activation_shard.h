@@ -86,6 +86,7 @@ class ActivationShard {
   // Tells the shard at which wall-clock time it must call Activation::Wake(), if ever.
   virtual void WakeAt(const ActorId& actor, absl::Time due) = 0;
   virtual void OnSuspended(const ActorId& actor, bool suspended) = 0;
+  virtual void OnErased(const ActorId& actor) = 0;  // Ends its suspension, for whatever reason.
 
   // Returns what the module with this table keeps for the shard, or null.
   virtual ShardPart* PartOf(TableId table) = 0;

@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/names/big_endian.h"
 #include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/status.h"
 
@@ -78,6 +79,15 @@ void ActorParts::SetUnfit(const kj::Exception& why) {
   self.host.log().Error("an actor cannot run", {{"actor", Name()}, {"why", unfit_}});
 }
 
+void ActorParts::DeleteStoredRows() {
+  const std::string of_type = ToBigEndian(self.id.type);
+  self.shard.store().Scan({kRowType, of_type}, [&](const ActorId& id, const StoredActor&) {
+    const auto row = RowId::Decode(id);
+    if (row && row->owner == self.id) kept.Rows().Set(row->id, nullptr);
+    return row && id.key.starts_with(of_type);
+  });
+}
+
 ActorPart::Names ActorParts::NamesOf(TableId table) const {
   const auto found = std::ranges::find(parts_, table, &Entry::table);
   return found == parts_.end() ? ActorPart::Names() : found->names;
@@ -120,14 +130,15 @@ void ActorParts::Deliver(kj::Own<InboundCall> call, size_t waiting_max,
   const CallHeader& header = call->header();
   const auto refuse = [&call](kj::Exception why) { call->Finish(std::move(why)); };
   const DeepPart* part = FindDeep(TableOf(header));
-  if (part == nullptr) {
+  const bool erasure = IsErase(header);
+  if (erasure ? self.worker.registry().ModuleOf(kEraseTable) == nullptr : part == nullptr) {
     const auto why =
         absl::StrCat("the program that hosts ", Name(), " lacks the module with table ",
                      TableOf(header), ", which its caller uses");
     return refuse(Failed(why, ErrorCode::kNoSuchModule));
   }
   // The flags of a method are part of its number, so they are believed only from here on.
-  if (!part->Has(header.method_id)) {
+  if (!erasure && !part->Has(header.method_id)) {
     return refuse(
         Failed(absl::StrCat(self.Describe(*call), ": there is no method ", header.method_id)));
   }
@@ -137,9 +148,23 @@ void ActorParts::Deliver(kj::Own<InboundCall> call, size_t waiting_max,
     return refuse(Overloaded(absl::StrCat(self.Describe(*call), ": ", queue.size(),
                                           " such calls wait already; call again later")));
   }
-  if (!urgent && !no_room.empty())
+  if (!urgent && !erasure && !no_room.empty())
     return refuse(Overloaded(absl::StrCat(self.Describe(*call), ": ", no_room)));
   queue.push_back(kj::mv(call));
+}
+
+bool ActorParts::erases() const {
+  return std::ranges::any_of(others_, [this](const auto& call) {
+    return IsErase(call->header()) && call->deadline() > self.Now();
+  });
+}
+
+Payload ActorParts::Handle(InboundCall& call) {
+  if (!IsErase(call.header())) return FindDeep(TableOf(call.header()))->Handle(call);
+  if (!owner_.Erase()) return EmptyResults();
+  OutgoingMessage results;
+  results.root().initAsAnyStruct(0, 0);
+  return results.Take();
 }
 
 // A call never runs within a turn, because a failure of the turn would undo its changes.
@@ -149,7 +174,7 @@ void ActorParts::RunFirst(Queue& queue) {
   if (!HasFlag(call->header(), kUrgent) && calls.WaitedInVain(*call, self.Now())) return;
   const CallHeader& header = call->header();
   CallOutcome outcome;
-  const auto handle = [&] { outcome.emplace<Payload>(FindDeep(TableOf(header))->Handle(*call)); };
+  const auto handle = [&] { outcome.emplace<Payload>(Handle(*call)); };
   const auto failure = kj::runCatchingExceptions(handle);
   KJ_IF_MAYBE (e, failure) {
     kept.Rows().Undo();
@@ -165,7 +190,9 @@ void ActorParts::RunFirst(Queue& queue) {
 }
 
 void ActorParts::BetweenTurns() {
-  while (kept.savepoint == nullptr && !self.stopped && !others_.empty()) RunFirst(others_);
+  while (kept.savepoint == nullptr && !self.stopped && !others_.empty() &&
+         (kept.reads == 0 || !IsErase(others_.front()->header()) || !erases()))
+    RunFirst(others_);
   ForEachDeep([this](DeepPart& part) {
     if (!self.stopped) part.BetweenTurns();
   });

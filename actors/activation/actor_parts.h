@@ -28,6 +28,7 @@ class ActorParts final : public ActorAccess {
    public:
     virtual void AnnounceWake() = 0;
     virtual void OnSavepointEnd(ActorPart::Changes changes) = 0;
+    virtual bool Erase() = 0;  // Between turns. Returns true if the actor had a state.
 
    protected:
     ~Owner() = default;
@@ -54,6 +55,9 @@ class ActorParts final : public ActorAccess {
   // Says why the actor cannot run here: it has data that this program cannot read.
   const std::string& unfit() const { return unfit_; }
   void SetUnfit(const kj::Exception& why);
+  // For the erasure of an unfit actor, whose parts cannot find its rows.
+  void DeleteStoredRows();
+  void SetFit() { unfit_.clear(); }
   // Makes the part if necessary. Returns null if the program has no module with this table.
   ActorPart* Find(TableId table);
   DeepPart* FindDeep(TableId table);
@@ -66,6 +70,7 @@ class ActorParts final : public ActorAccess {
   void Deliver(kj::Own<InboundCall> call, size_t waiting_max, const std::string& no_room);
   size_t waiting() const { return urgent_.size() + others_.size(); }
   bool has_urgent() const { return !urgent_.empty(); }
+  bool erases() const;  // An erasure waits, and so does its caller.
   void RunUrgent() { RunFirst(urgent_); }
   Queue TakeUrgent() { return std::exchange(urgent_, {}); }
   Queue TakeOthers() { return std::exchange(others_, {}); }
@@ -115,6 +120,7 @@ class ActorParts final : public ActorAccess {
   WakeTime NextWakeOf(TableId table);
   bool UpdateAgenda();  // Returns true if it has changed.
   void RunFirst(Queue& queue);
+  Payload Handle(InboundCall& call);
   void EndSavepoint(ActorPart::Changes changes);
   template <typename Work>
   void ForEachDeep(Work work) const;

@@ -78,11 +78,12 @@ void ReadTurns::End(Read& read, kj::Maybe<kj::Exception> failure) {
   calls_.FinishWhenSafe(kj::mv(read.call), std::move(outcome), read.ticket);
 }
 
-void ReadTurns::EndOverdue(absl::Time now, kj::Function<kj::Exception(const std::string&)> error) {
+void ReadTurns::EndOverdue(absl::Time now, absl::Duration limit,
+                           kj::Function<kj::Exception(const std::string&)> error) {
   std::vector<uint64_t> overdue;
   for (auto& [number, read] : reads_) {
     read->seen = std::min(read->seen, now);
-    if (now >= read->seen + self_.type.options.turn_limit) overdue.push_back(number);
+    if (now >= read->seen + limit) overdue.push_back(number);
   }
   for (uint64_t number : overdue) {
     if (self_.stopped || !reads_.contains(number)) continue;

@@ -30,9 +30,10 @@ class ReadTurns {
   void Start(DirectCall& call);
   const InboundCall* Current();  // Of the method whose code runs now. Null if that is not known.
 
-  // Ends methods that have run for longer than the turn_limit of the actor's type. `error` gets the
-  // name of the method, and returns the error for its caller.
-  void EndOverdue(absl::Time now, kj::Function<kj::Exception(const std::string&)> error);
+  // Ends methods that have run for `limit`. `error` gets the name of the method, and returns the
+  // error for its caller.
+  void EndOverdue(absl::Time now, absl::Duration limit,
+                  kj::Function<kj::Exception(const std::string&)> error);
   // Drops all calls. Their callers send the calls again, to another copy of the shard.
   void Abandon();
 

@@ -53,6 +53,7 @@ void Registry::Add(capnp::InterfaceSchema schema, ActorType type) {
   type.id = schema.getProto().getId();
   type.name = ShortName(schema);
   type.list = {type.name + ".$list"};
+  type.erase = {type.name + ".$erase"};
   type.interface = schema;
   type.interceptors = interceptors_;
   AddMethods(schema, type);

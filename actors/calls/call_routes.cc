@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
@@ -27,6 +28,7 @@ std::string WhatWasAsked(const CallHeader& header) {
   if (header.interface_id != kActivationInterface) return absl::StrCat("method ", header.method_id);
   if (header.method_id == kSchemaMethod) return "asked for the schema of its type";
   if (header.method_id == kStateMethod) return "asked for its state";
+  if (IsErase(header)) return "asked to erase it, which waits for the end of its transaction";
   if (header.method_id == kScanMethod) return "asked for the actors of its shard";
   return absl::StrCat("troupe's own method ", header.method_id);
 }

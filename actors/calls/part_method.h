@@ -28,6 +28,14 @@ constexpr uint16_t PartMethod(TableId table, uint8_t number, unsigned flags) {
   return static_cast<uint16_t>(table << 8 | flags | number);
 }
 
+// Erases the called actor (docs/protocol.md P6.30). The core runs it, if the program has the module
+// with this table. The results are empty if the actor had no state, and else an empty struct.
+inline constexpr TableId kEraseTable = 6;
+inline constexpr uint16_t kEraseMethod = PartMethod(kEraseTable, 0, kRecorded | kForClients);
+inline bool IsErase(const CallHeader& call) {
+  return call.interface_id == kActivationInterface && call.method_id == kEraseMethod;
+}
+
 // These take a CallHeader or a Letter::Content. TableOf() returns 0 unless the call is for a part.
 template <typename Call>
 TableId TableOf(const Call& call) {

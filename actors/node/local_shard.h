@@ -203,6 +203,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void OnSuspended(const ActorId& actor, bool suspended) override {
     activations_.SetSuspended(actor, suspended);
   }
+  void OnErased(const ActorId& actor) override;
   ShardPart* PartOf(TableId table) override;
   ActorParts* Nudge(const ActorId& actor) override;
 

@@ -266,6 +266,18 @@ void LocalShard::SendBack(InboundCall& call, std::string why) {
   call.Finish(Moved{worker_.map().version, std::move(why)});
 }
 
+// The bugs are forgiven only when the erasure is safe, or the state that caused them could run
+// again.
+void LocalShard::OnErased(const ActorId& actor) {
+  activations_.SetSuspended(actor, false);
+  const auto commands = worker_.quarantine().Resume(actor);
+  if (!commands || worker_.quarantine().WhyNotResume(host_.clock().Now(), actor)) return;
+  Hold({next_batch.number}, [this, commands](bool ok) {
+    if (!ok) return;
+    for (const Forgive& command : *commands) worker_.Propose(command);
+  });
+}
+
 void LocalShard::Unsuspend(kj::Own<InboundCall> call) {
   if (auto why = worker_.quarantine().WhyNotResume(host_.clock().Now(), call->header().actor))
     return call->Finish(kj::mv(*why));

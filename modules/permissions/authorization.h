@@ -45,7 +45,8 @@ inline constexpr size_t kPrincipalsMax = 1024;
 //   operator = true                     # May run commands such as `troupe recover`.
 //   allow = ["Invoice"]
 //
-// The rule "Order" does not allow queries. Those need "Order.$list", "*", or an operator.
+// The rule "Order" does not allow to list or erase orders. That needs the rule "Order.$list" or
+// "Order.$erase", or "*", or an operator.
 //
 // If two types have the same name, a rule must use the interface's id instead:
 // "@0xd8a5f9c3b1e04672", or with a method "@0xd8a5f9c3b1e04672.look".

@@ -1,8 +1,9 @@
-// Queries: lists and counts the actors of a type, without activating them.
+// Queries: lists and counts the actors of a type, without activating them, and erases actors.
 //
 //   ActorQueries actors(client);
 //   uint64_t open = co_await actors.Count<Order>({.where = "status = waiting"});
 //   ActorPage page = co_await actors.List<Order>({.prefix = "eu/", .where = "total >= 100"});
+//   co_await actors.Erase<Order>("eu/17");
 //
 // A query finds the actors that have a stored state. It sees each as a read would at some moment
 // during the query, and never sees changes that can still be undone. It is no snapshot of all
@@ -32,6 +33,8 @@ class IncomingMessage;
 // The module, for the nodes.
 class Queries final : public Module {
  public:
+  TableId table() const override;  // It has no rows, but the number names its calls.
+  bool built_in() const override { return true; }
   std::shared_ptr<WorkerExtension> StartWorker(const WorkerParts& worker) const override;
 };
 
@@ -87,7 +90,15 @@ class ActorQueries {
   kj::Promise<uint64_t> Count(ActorQuery query = {}, CallOptions options = {}) {
     return Count(TypeOf<Interface>(), std::move(query), std::move(options));
   }
+  // Deletes the actor's state and rows, without running its code, also if it is suspended or stuck.
+  // Waits for the end of its transaction. Its open calls fail. Takes effect once, like any call,
+  // and resolves to true if the actor had a state.
+  template <typename Interface>
+  kj::Promise<bool> Erase(std::string_view key, CallOptions options = {}) {
+    return Erase({TypeOf<Interface>(), std::string(key)}, std::move(options));
+  }
 
+  kj::Promise<bool> Erase(const ActorId& actor, CallOptions options = {});
   kj::Promise<ActorPage> List(uint64_t type, ActorQuery query, CallOptions options = {});
   kj::Promise<uint64_t> Count(uint64_t type, ActorQuery query, CallOptions options = {});
 

@@ -8,6 +8,7 @@
 #include "seeds.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/ops/status/findings.h"
+#include "troupe/queries/queries.h"
 #include "troupe/rpc/status.h"
 #include "troupe/sim/cluster.h"
 #include "troupe/sim/sim_bugs.h"
@@ -209,6 +210,18 @@ TEST_P(BugTest, ASecondCrashSuspendsTheActorUntilAnOperatorResumesIt) {
   Resume("bad");
   EXPECT_EQ(cluster_->Await(Get("bad").Add(1)), 1u);
   EXPECT_EQ(committed_, 2);
+}
+
+TEST_P(BugTest, AnErasureForgivesTheCrashesOfItsActor) {
+  Start(plain_);
+  cluster_->Await(Get("bad").Add(7));
+  for (int i = 0; i < 2; ++i) {
+    ErrorOfHit("bad", "method", "SIGFPE");
+    Repair();
+  }
+  EXPECT_TRUE(cluster_->Await(ActorQueries(*client_).Erase<Buggy>("bad")));
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_EQ(cluster_->Await(Get("bad").Add(1)), 1u);
 }
 
 TEST_P(BugTest, ANewBuildResumesTheActorAndRunsWhatHasWaited) {

@@ -68,8 +68,7 @@ bool DashboardPages::Has(const HttpRequest& request) const {
   const auto& path = request.path;
   if (path.empty()) return true;
   return (path[0] == "dashboard" && path.size() == 2) ||
-         (path[0] == "cluster" && path.size() == 1) ||
-         (path[0] == "actors" && path.size() == 3 && request.method != kj::HttpMethod::DELETE);
+         (path[0] == "cluster" && path.size() == 1) || (path[0] == "actors" && path.size() == 3);
 }
 
 kj::Promise<HttpReply> DashboardPages::Show(const HttpRequest& request, const Identify& identify) {

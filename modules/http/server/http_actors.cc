@@ -91,4 +91,23 @@ kj::Promise<HttpReply> ListActors(Host& host, JsonCalls& calls, const HttpReques
       });
 }
 
+kj::Promise<HttpReply> EraseActor(Host& host, JsonCalls& calls, const HttpRequest& request,
+                                  const Identify& identify) {
+  const SharedMap map = calls.map();
+  if (map == nullptr) return Problem(503, "this node has no cluster map yet", "disconnected");
+  const auto type = calls.TypeNamed(request.path[1]);
+  if (!type.ok()) return Problem(404, std::string(type.status().message()));
+  CallOptions options;
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { options = OptionsOf(request, identify); }))
+    return Problem(400, Words(*e));
+  const absl::Time late = host.clock().Now() + options.TimeLimit() * 0.9;
+  return ActorQueries(host, calls.origin(), map)
+      .Erase({*type, request.path[2]}, options)
+      .then(
+          [](bool had) {
+            return HttpReply{.body = Json::Object({{"erased", had}}).text()};
+          },
+          [&host, late](kj::Exception&& e) { return ProblemOf(e, host.clock().Now() > late); });
+}
+
 }  // namespace troupe

@@ -167,6 +167,8 @@ kj::Promise<HttpReply> HttpGateway::Handle(const HttpRequest& request, std::stri
     return Call(request, std::move(body), identify);
   if (path.size() == 4 && first == "topics")
     return topics_.Publish(request, std::move(body), identify);
+  if (path.size() == 3 && first == "actors" && request.method == kj::HttpMethod::DELETE)
+    return EraseActor(host_, calls_, request, identify);
   const bool added = more_ != nullptr && more_->Has(request);
   const bool known =
       added ||

@@ -58,7 +58,7 @@ void HttpGateway::SetHeadersForScripts(const HttpRequest& request, kj::HttpHeade
     headers.set(names_.allow_origin, kj::StringPtr(request.origin.c_str()));
     headers.set(names_.expose_headers, "Retry-After");
     if (request.method == kj::HttpMethod::OPTIONS) {
-      headers.set(names_.allow_methods, "GET, HEAD, POST");
+      headers.set(names_.allow_methods, "GET, HEAD, POST, DELETE");
       headers.set(names_.allow_headers,
                   "Authorization, Content-Type, Idempotency-Key, Last-Event-ID, Request-Timeout, "
                   "Traceparent, Troupe-Cluster");

@@ -1,8 +1,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/names/observer_key.h"
 #include "troupe/queries/client/cluster_scan.h"
 #include "troupe/queries/queries.h"
 #include "troupe/rpc/status.h"
@@ -50,6 +52,14 @@ kj::Promise<ActorPage> ActorQueries::List(uint64_t type, ActorQuery query, CallO
   return ScanWith(Map(options.TimeLimit()), host_, Share(origin_), type, std::move(query),
                   ClusterScan::Wanted::kPage, options)
       .then([](kj::Own<ClusterScan> scan) { return scan->TakePage(); });
+}
+
+kj::Promise<bool> ActorQueries::Erase(const ActorId& actor, CallOptions options) {
+  return kj::evalNow([&] {
+           return origin_->Call({actor.type, UserKey(actor.key)}, kActivationInterface,
+                                kEraseMethod, EmptyResults(), options);
+         })
+      .then([](Payload&& results) { return !IncomingMessage(results, {}).root().isNull(); });
 }
 
 kj::Promise<uint64_t> ActorQueries::Count(uint64_t type, ActorQuery query, CallOptions options) {

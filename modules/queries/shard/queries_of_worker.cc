@@ -19,6 +19,8 @@ class QueriesOfWorker final : public WorkerExtension {
 
 }  // namespace
 
+TableId Queries::table() const { return kEraseTable; }
+
 std::shared_ptr<WorkerExtension> Queries::StartWorker(const WorkerParts& worker) const {
   return std::make_shared<QueriesOfWorker>(worker);
 }

@@ -26,3 +26,9 @@ expect '{"actor":"Greeter/ann","key":"ann","bytes":24}' ls Greeter/a --json
 expect 3 count Greeter
 expect '*expected one of the fields times, got "x"?exit 1' count Greeter --where x=1
 expect '*actors: expected ls TYPE*exit 2' list Greeter
+
+expect '' rm $(troupe actors ls Greeter --where 'times = 1')
+expect Greeter/bob ls Greeter
+expect '*Greeter/ann had no state?exit 1' rm Greeter/ann Greeter/bob
+expect "*actors rm: expected TYPE/KEY and no --where*exit 2" rm Greeter
+expect 0 count Greeter

@@ -304,7 +304,7 @@ TEST_F(HttpTest, AReaderOfATopicGoesOnAtAnotherNode) {
                               HasSubstr(R"("/topics/Guest/{name}/said")")));
 }
 
-TEST_F(HttpTest, ListsActorsInPages) {
+TEST_F(HttpTest, ListsActorsInPagesAndErasesThem) {
   Start(TROUPE_HELLO, 2);
   for (const std::string key : {"ann", "bob", "bob"})
     Ask(0, Post("/actors/Greeter/" + key + "/greet", ""));
@@ -315,6 +315,13 @@ TEST_F(HttpTest, ListsActorsInPages) {
   EXPECT_THAT(Ask(1, Get("/actors/Greeter?count&where=times%3E1")), HasSubstr(R"({"count":1})"));
   EXPECT_THAT(Ask(1, Get("/actors/Greeter?limit=0")), StartsWith("HTTP/1.1 400"));
   EXPECT_THAT(Ask(1, Get("/actors/Greeter?where=x")), StartsWith("HTTP/1.1 422"));
+
+  const std::string erase = "DELETE /actors/Greeter/bob HTTP/1.1\r\nHost: x\r\n";
+  // The dashboards of other nodes may only read.
+  EXPECT_THAT(Ask(0, erase + "Origin: http://" + nodes_->nodes()[1].address + "\r\n\r\n"),
+              StartsWith("HTTP/1.1 403"));
+  EXPECT_THAT(Ask(0, erase + "\r\n"), HasSubstr(R"({"erased":true})"));
+  EXPECT_THAT(Ask(1, erase + "\r\n"), HasSubstr(R"({"erased":false})"));
 }
 
 TEST_F(HttpTest, TheDashboardTellsWhatHappens) {

@@ -1,0 +1,62 @@
+// Activation: erases the actor without running its code (docs/protocol.md P6.30). The call waits
+// among those for parts, which run between turns, and not while the actor has a savepoint.
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/cut_turn.h"
+#include "troupe/actors/activation/turn.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+kj::Exception IsErased(const std::string& call) {
+  return Failed(absl::StrCat("Erased: ", call, " was ended by an erasure of its actor"));
+}
+
+}  // namespace
+
+// An unfit actor cannot end its savepoint.
+bool Activation::MayErase(const InboundCall& call) const {
+  return IsErase(call.header()) && (kept_.agenda == nullptr || !kept_.agenda->has_savepoint());
+}
+
+// Only Look() calls this, so none of the actor's code is on the stack.
+void Activation::EndTurnsForErasure(absl::Time now) {
+  reads_.EndOverdue(now, absl::ZeroDuration(), IsErased);
+  if (!self_.stopped && turn_ != nullptr && erasing()) EndOpenTurn(IsErased(OpenTurn()));
+}
+
+bool Activation::Erase() {
+  const bool had_state = !kept_.state->empty();
+  DropObject();
+  BeginOwnTurn(TurnKind::kResume, place::kEnd, kept_.OwnTurnId(), {}, absl::InfiniteFuture());
+  turn_->erases = true;
+  if (unfit()) parts_->DeleteStoredRows();
+  kj::Maybe<kj::Exception> failure;
+  CloseTurn(failure);
+  KJ_IF_MAYBE (e, failure) kj::throwFatalException(kj::mv(*e));
+
+  if (parts_ != nullptr) parts_->SetFit();
+  self_.supervisor = nullptr;
+  self_.shard.OnErased(self_.id);
+  if (resumer_.due()) resumer_.Start();  // It finds no request, and so needs no object any more.
+  if (kept_.begins_anew) {
+    if (kept_.begun->kind != BegunTurn::Kind::kPart && CutTurnIsNext(kept_, mailbox_))
+      kept_.EndRun(InboundId(kept_.begun->header.id), KeptState::Attempt::kLast);
+    StopWaitingForCutTurn(self_, kept_);
+  }
+  // The errors are stored, so that no call runs on the empty actor when it is repeated.
+  for (auto& entry : mailbox_.TakeAll()) {
+    if (entry.call.get() == nullptr) continue;
+    kj::Exception why = IsErased(self_.Describe(*entry.call));
+    if (entry.call->header().claim != nullptr || self_.IsRead(*entry.call)) {
+      entry.call->Finish(kj::mv(why));
+    } else {
+      calls_.Answer(kj::mv(entry.call), kj::mv(why));
+    }
+  }
+  return had_state;
+}
+
+}  // namespace troupe
