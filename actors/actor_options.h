@@ -83,6 +83,10 @@ struct ActorTypeOptions {
   // How long after its answer a call with the same Idempotency-Key, or CallOptions::id of a client,
   // gets that answer instead of running. A key takes about 1 kB of the cluster's memory.
   absl::Duration keys_kept = absl::Minutes(10);
+  // An actor that has had no call for this long is erased, within a further quarter of that time,
+  // unless it still has work such as a reminder. At least 5 s. Also limits `idle_timeout`. Needs
+  // the module Queries (docs/guide/queries.md).
+  std::optional<absl::Duration> expire_after = std::nullopt;
 };
 
 }  // namespace troupe

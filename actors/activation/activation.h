@@ -130,6 +130,11 @@ class Activation final : private ActorTurns,
   // send the calls again to the node that has the actor by then.
   void Stop();
 
+  // For types that expire (P6.31). NoteUse() stores when the actor was last called, unless the
+  // stored time is about right. Expire() erases an actor that has just been activated for this.
+  void NoteUse();
+  void Expire();
+
   // Ends the suspension, as an operator asked. Returns FailedPrecondition if the actor is not
   // suspended.
   absl::Status Unsuspend();
@@ -251,6 +256,7 @@ class Activation final : private ActorTurns,
   bool MayErase(const InboundCall& call) const;
   void EndTurnsForErasure(absl::Time now);
   bool Erase() override;
+  absl::Time LastUse() const override;
 
   void taskFailed(kj::Exception&& exception) override { self_.OnBug(kj::mv(exception)); }
 

@@ -35,6 +35,7 @@ absl::Time Activation::Look(absl::Time now) {
   const bool has_work = runs_timer ? !mailbox_.empty() : !idle();
   if (self_.used || has_work) retirement_.active_at = now;
   self_.used = has_work;  // The work may end long after this look.
+  NoteUse();
   if (leaving()) ProceedToRetire();
   return NextLook(now);
 }
@@ -134,6 +135,7 @@ void Activation::RetireIfIdle(absl::Time now, Timers timers) {
   if (held || !idle() || leaving()) return;
   object_.Checkpoint();
   if (object_.has_checkpoint_error()) return;  // The activation stays to tell the next caller.
+  NoteUse();
   retirement_.why = Retirement::Why::kIdle;
   ProceedToRetire();
 }

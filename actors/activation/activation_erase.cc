@@ -59,4 +59,32 @@ bool Activation::Erase() {
   return had_state;
 }
 
+// ---- Expiry (P6.31)
+
+absl::Time Activation::LastUse() const {
+  return self_.worker.WallNow() - (self_.used ? absl::ZeroDuration() : self_.Now() - idle_since());
+}
+
+void Activation::NoteUse() {
+  const auto& life = self_.type.options.expire_after;
+  if (!life || running() || tentative() || leaving() || unfit()) return;
+  const StoredActor* stored = self_.shard.store().Find(self_.id);
+  if (stored != nullptr && !stateless() &&
+      LastUse() > BooksSummary::Of(stored->books).used + *life / 16 && self_.shard.MayChange())
+    kept_.MarkDirty();
+}
+
+void Activation::Expire() {
+  if (unfit() || self_.worker.quarantine().Concerns(self_.id)) return;
+  {
+    const Pace before = std::exchange(pace_, Pace::kBusy);
+    KJ_DEFER(pace_ = before);
+    KJ_IF_MAYBE (e, kj::runCatchingExceptions([this] { Erase(); })) {
+      self_.host.log().Warning("an actor could not expire",
+                               {{"actor", self_.Name()}, {"error", Words(*e)}});
+    }
+  }
+  RunReady();
+}
+
 }  // namespace troupe

@@ -65,6 +65,7 @@ class ActivationShard {
 
   // Returns true while no new work may begin, for example because a backup is being made.
   virtual bool paused() const = 0;
+  virtual bool MayChange() const = 0;  // Returns true if work that nobody waits for may begin now.
   virtual kj::Promise<void> PauseEnded() = 0;  // Must be called only while paused() is true.
 
   virtual bool moving() const = 0;  // True while the shard is being handed over to another primary.

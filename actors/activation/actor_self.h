@@ -35,6 +35,7 @@ class ActorTurns {
   // Saves what the running turn has changed so far. These changes stay even if the turn fails later
   // (P6.8).
   virtual kj::Maybe<kj::Exception> Persist() = 0;
+  virtual absl::Time LastUse() const = 0;       // By the wall clock.
   virtual const InboundCall* CallOfRead() = 0;  // See ReadTurns::Current().
   virtual ActorParts& Parts() = 0;              // Makes ActorSelf::parts if it is null.
 

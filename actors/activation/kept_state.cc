@@ -232,7 +232,9 @@ kj::Promise<void> KeptState::EarlierSafe() {
 ActorChange KeptState::TakeChange() {
   // If a turn is running, take only those of its changes that Persist() has saved.
   const bool resumes = open() ? turn->before.resume : resume;
-  const ActorBooks books{{resumes, agenda == nullptr ? Agenda() : *agenda}, begun};
+  ActorBooks books{{resumes, agenda == nullptr ? Agenda() : *agenda}, begun};
+  if (self_.type.options.expire_after && !state->empty())
+    books.summary.used = self_.turns.LastUse();
   ActorChange change{.state = state_changed ? state : nullptr,
                      .books = books.Encode(begun == nullptr ? absl::Time() : self_.Now())};
   change.removed = state->empty() && change.books.empty();

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/calls/call.h"
+#include "troupe/actors/calls/part_method.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -65,6 +65,15 @@ void Registry::Add(capnp::InterfaceSchema schema, ActorType type) {
     type.idle_timeout = absl::Milliseconds(duration.getMilliseconds());
   }
   if (type.options.idle_timeout) type.idle_timeout = *type.options.idle_timeout;
+  if (const auto life = type.options.expire_after) {
+    if (*life < absl::Seconds(5) || *life == absl::InfiniteDuration()) {
+      kj::throwFatalException(
+          Failed(absl::StrCat("expire_after of ", type.name, " is ", absl::FormatDuration(*life),
+                              "; expected a finite time of at least 5s")));
+    }
+    if (type.idle_timeout <= absl::ZeroDuration() || type.idle_timeout > *life)
+      type.idle_timeout = *life;
+  }
   // A class without state, such as a mock, is not durable, even if its interface is marked
   // $Troupe.durable: it has nothing to store on a disk.
   const auto annotations = schema.getProto().getAnnotations();
@@ -118,7 +127,13 @@ void Registry::Extend(NodeSelf& node, NodeExtensions& extensions) {
   for (const auto& module : modules_) {
     if (auto extension = module->Extend(node)) extensions.push_back(std::move(extension));
   }
-  for (auto& [id, type] : types_) type.extensions = &extensions;
+  for (auto& [id, type] : types_) {
+    type.extensions = &extensions;
+    if (!type.options.expire_after || ModuleOf(kEraseTable) != nullptr) continue;
+    kj::throwFatalException(Failed(absl::StrCat(type.name,
+                                                " has expire_after, but no module erases it: link "
+                                                "troupe::all, or add With<troupe::Queries>()")));
+  }
 }
 
 kj::Own<InboundCall> Module::Unwrap(kj::Own<InboundCall> call, const ClusterState&,

@@ -335,9 +335,7 @@ void LocalShard::WakeDue() {
   // calculate all due times again.
   const absl::Duration offset = now - host_.clock().Now();
   if (std::exchange(wakes_.wall_offset, offset) > offset + kSetBack) ListWakes();
-  if (!admitting_ || paused() || wakes_.due.next() > now) return;
-  // If the shard's actors cannot be changed now, leave them to a later tick.
-  if (!replica_.Admit(CallKind::kMutating).ok() || !replica_.WhyNoRoom().empty()) return;
+  if (wakes_.due.next() > now || !MayChange()) return;
   for (const ActorId& actor : wakes_.due.TakeDue(now, kWokenAtOnce)) {
     if (Activation* activation = ActivateIfHosted(actor)) activation->Wake();
   }

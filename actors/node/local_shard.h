@@ -134,6 +134,9 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void WriteRestoreNote(std::string note, kj::Own<InboundCall> call);
   const std::string& restore_note() const { return restore_note_; }
   std::string WhyClosed() const;
+  bool MayChange() const override;
+  absl::Time WallNow() const { return worker_.WallNow(); }
+  Activation* ActivateIfHosted(const ActorId& actor);
   bool Deactivate(const ActorId& actor);  // Begins to do so. Returns false if it was not active.
   // Changes an actor that is not active. Answers `call` when the copies have all its changes.
   void Store(const ActorId& actor, std::optional<ActorChange> change, kj::Own<InboundCall> call);
@@ -227,7 +230,6 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void GiveToExtension(kj::Own<InboundCall> call);
   void Unsuspend(kj::Own<InboundCall> call);
   void LoadRestoreNote();
-  Activation* ActivateIfHosted(const ActorId& actor);
   void ListWakes();
   void WakeDue();
   kj::Own<InboundCall> Unwrap(kj::Own<InboundCall> call);

@@ -25,6 +25,11 @@ void LocalShard::EndPause() {
   Unpark();
 }
 
+bool LocalShard::MayChange() const {
+  return admitting_ && !paused() && replica_.Admit(CallKind::kMutating).ok() &&
+         replica_.WhyNoRoom().empty();
+}
+
 bool LocalShard::Deactivate(const ActorId& actor) {
   Activation* activation = activations_.Find(actor);
   if (activation != nullptr)

@@ -7,7 +7,7 @@ namespace troupe {
 namespace {
 
 // The bytes are these flags, the parts that they name, and the journal. Most actors need none.
-enum BooksFlags : uint8_t { kResumes = 1, kHasAgenda = 2, kHasBegun = 4 };
+enum BooksFlags : uint8_t { kResumes = 1, kHasAgenda = 2, kHasBegun = 4, kHasUse = 8 };
 
 struct FlatAgenda {
   uint64_t tables;
@@ -24,9 +24,13 @@ absl::Time TimeOfNanos(int64_t nanos) {
 bool TakeSummary(std::string_view& in, BooksSummary& out) {
   if (in.empty()) return true;
   uint8_t flags;
-  if (!TakeFlat(in, flags) || flags >= 2 * kHasBegun) return false;
+  if (!TakeFlat(in, flags) || flags >= 2 * kHasUse) return false;
   out.resume = (flags & kResumes) != 0;
   out.has_begun = (flags & kHasBegun) != 0;
+  if (int64_t nanos; (flags & kHasUse) != 0) {
+    if (!TakeFlat(in, nanos)) return false;
+    out.used = TimeOfNanos(nanos);
+  }
   if ((flags & kHasAgenda) == 0) return true;
   FlatAgenda agenda;
   if (!TakeFlat(in, agenda)) return false;
@@ -57,9 +61,11 @@ ActorBooks ActorBooks::Read(std::string_view in, absl::Time written) {
 std::string ActorBooks::Encode(absl::Time now) const {
   const auto& [tables, wake] = summary.agenda;
   const bool has_agenda = summary.agenda != Agenda();
+  const bool has_use = summary.used != absl::InfinitePast();
   std::string out(1, static_cast<char>(summary.resume * kResumes | has_agenda * kHasAgenda |
-                                       (begun != nullptr) * kHasBegun));
+                                       (begun != nullptr) * kHasBegun | has_use * kHasUse));
   if (out[0] == 0 && journal.empty()) out.clear();
+  if (has_use) AppendFlat(absl::ToUnixNanos(summary.used), out);
   if (has_agenda)
     AppendFlat(FlatAgenda{tables, absl::ToUnixNanos(wake.at), absl::ToUnixNanos(wake.reckoned)},
                out);

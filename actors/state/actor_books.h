@@ -31,6 +31,8 @@ struct BooksSummary {
   bool resume = false;  // The actor has asked for Resume().
   Agenda agenda = {};
   bool has_begun = false;  // Only set by reading.
+  // About when the actor was last called, by the wall clock. Only for types that expire.
+  absl::Time used = absl::InfinitePast();
 
   // Returns the defaults if `books` are empty or malformed.
   static BooksSummary Of(std::string_view books);

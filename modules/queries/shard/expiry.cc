@@ -1,0 +1,73 @@
+#include "troupe/queries/shard/expiry.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "troupe/queries/shard/shard_scans.h"
+#include "troupe/queries/shard/shard_walk.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+constexpr size_t kExpiredAtOnce = 64;  // Each takes some microseconds.
+
+}  // namespace
+
+Expiry::Expiry(WorkerSelf& self, ShardCopies& copies) : self_(self), copies_(copies) {
+  for (const auto& [id, type] : self.registry.types()) {
+    if (type.options.expire_after) next_walks_[id] = absl::InfinitePast();
+  }
+}
+
+void Expiry::Tick(absl::Time now) {
+  for (auto& entry : next_walks_) {
+    absl::Time& next = entry.second;
+    if (now < next) continue;
+    next = absl::InfiniteFuture();
+    const ActorType& type = *self_.registry.Find(entry.first);
+    const absl::Time again = now + std::min(*type.options.expire_after / 16, absl::Minutes(10));
+    const auto step = [this, &type](LocalShard& shard, const ActorId& from) {
+      return Step(type, shard, from);
+    };
+    self_.tasks.add(kj::evalNow([&] { return WalkShards(self_.host.timer(), copies_, step); })
+                        .then([&next, again] { next = again; },
+                              [this, &next, again](kj::Exception&& e) {
+                                next = again;
+                                self_.host.log().Error("expiry failed", {{"error", Words(e)}});
+                              }));
+  }
+}
+
+std::optional<ActorId> Expiry::Step(const ActorType& type, LocalShard& shard, const ActorId& from) {
+  if (!shard.MayChange()) return std::nullopt;
+  // The stored time of the last call may be too early by the pause between walks, and a sixteenth.
+  const absl::Time too_old = shard.WallNow() - *type.options.expire_after * 9 / 8;
+  std::optional<ActorId> next;
+  std::vector<ActorId> expired, undated;
+  size_t looked_at = 0;
+  shard.replica().store().Scan(
+      {type.id, from.key}, [&](const ActorId& id, const StoredActor& stored) {
+        if (id.type != type.id) return false;
+        if (++looked_at > kScannedAtOnce || expired.size() + undated.size() == kExpiredAtOnce) {
+          next = id;
+          return false;
+        }
+        const BooksSummary books = BooksSummary::Of(stored.books);
+        if (Activation* active = shard.activations().Find(id)) {
+          active->NoteUse();
+        } else if (SizeOfRow(stored.state) > 0 && books.used < too_old && !books.MustRun() &&
+                   books.agenda.wake.never()) {
+          (books.used == absl::InfinitePast() ? undated : expired).push_back(id);
+        }
+        return true;
+      });
+  for (const ActorId& id : expired) {
+    if (shard.activations().Find(id) == nullptr) shard.ActivateIfHosted(id)->Expire();
+  }
+  // These were stored before their type had the option. Their time begins now.
+  for (const ActorId& id : undated) shard.ActivateIfHosted(id)->RetireIfIdle(self_.Now());
+  return next;
+}
+
+}  // namespace troupe

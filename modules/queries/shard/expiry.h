@@ -1,0 +1,29 @@
+// Expiry: erases the actors of one worker that have had no call for the `expire_after` of their
+// type (README.md, P6.31).
+//
+// Used on the worker's event loop.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "troupe/actors/node/shard_copies.h"
+#include "troupe/actors/node/worker_self.h"
+
+namespace troupe {
+
+class Expiry {
+ public:
+  Expiry(WorkerSelf& self, ShardCopies& copies);
+
+  void Tick(absl::Time now);
+
+ private:
+  std::optional<ActorId> Step(const ActorType& type, LocalShard& shard, const ActorId& from);
+
+  WorkerSelf& self_;
+  ShardCopies& copies_;
+  std::map<uint64_t, absl::Time> next_walks_;  // By type. Infinite while a walk runs.
+};
+
+}  // namespace troupe

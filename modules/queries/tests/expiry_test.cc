@@ -1,0 +1,86 @@
+// Tests of ActorTypeOptions::expire_after.
+#include "docket_fixture.h"
+#include "seeds.h"
+
+namespace troupe {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+class ExpiryTest : public DocketFixture {
+ protected:
+  static constexpr absl::Duration kLife = absl::Seconds(32);
+  void Replace(const std::string& node) {
+    cluster_->Kill(node);
+    cluster_->Run(absl::Milliseconds(300));
+    cluster_->Restart(node);
+    ASSERT_TRUE(cluster_->AwaitStable());
+  }
+};
+
+TEST_P(ExpiryTest, AnIdleActorGoesAfterItsTimeAndNotBefore) {
+  Begin({.expire_after = kLife});
+  Place("{doomed}", 200);
+  cluster_->Await(DocketAt("{doomed}0").Fill(100));
+  cluster_->Await(At("of another type").Deposit(1));
+  cluster_->Run(kLife - absl::Seconds(1));
+  EXPECT_EQ(Count(), 200u);
+  cluster_->Run(kLife / 4 + absl::Seconds(1));
+  EXPECT_EQ(Count(), 0u);
+  EXPECT_EQ(Traces("doomed"), 0u);
+  EXPECT_EQ(Count<Purse>(), 1u);
+}
+
+TEST_P(ExpiryTest, ReadsKeepAnActorAndFailoversDoNot) {
+  Begin({.expire_after = kLife}, /*shards=*/1);
+  Place("", 2);
+  for (int i = 0; i < 12; ++i) {
+    ASSERT_EQ(cluster_->Await(DocketAt("1").Total()), 1);
+    cluster_->Run(kLife / 4);
+    if (i % 6 == 5) {
+      Replace(cluster_->PrimaryOf(DocketId("1")));
+      cluster_->Run(kLife / 8);
+    }
+  }
+  EXPECT_THAT(AllKeys(), ElementsAre("1"));
+}
+
+TEST_P(ExpiryTest, AnActorWithWorkStays) {
+  Begin({.expire_after = kLife});
+  Place("", 2);
+  cluster_->Await(DocketAt("0").Remind(100));
+  auto stuck = DocketAt("1").Hang("c").AsPromise();
+  cluster_->Run(absl::Seconds(110));
+  EXPECT_EQ(Count({.where = "total = 1"}), 2u);
+  cluster_->Run(kLife);
+  EXPECT_THAT(AllKeys(), ElementsAre("1"));
+}
+
+TEST_P(ExpiryTest, TheTimeOfOlderActorsBeginsWithTheOption) {
+  Registry before;
+  before.Host<DocketActor>({.durable = true});
+  registry_.Host<DocketActor>({.durable = true, .expire_after = kLife});
+  Start({"a"}, {.seed = GetParam(), .registries = {{"a", &before}}});
+  Place("", 3);
+  cluster_->Run(2 * kLife);
+  cluster_->SetProgram("a", registry_);
+  for (const uint64_t left : {3, 0}) {
+    cluster_->Kill("a", SimDiskAfter::kKeep);
+    cluster_->Restart("a");
+    cluster_->Run(kLife * 3 / 4);
+    EXPECT_EQ(Count(), left);
+  }
+}
+
+TEST_P(ExpiryTest, TooShortATimeIsRefused) {
+  const auto error = kj::runCatchingExceptions(
+      [this] { registry_.Host<DocketActor>({.expire_after = absl::ZeroDuration()}); });
+  EXPECT_THAT(Words(KJ_ASSERT_NONNULL(error)),
+              HasSubstr("; expected a finite time of at least 5s"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, ExpiryTest, ::testing::ValuesIn(SeedsOr(1, 2)));
+
+}  // namespace
+}  // namespace troupe
