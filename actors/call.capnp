@@ -239,6 +239,14 @@ struct StatusFrame {
   blockedMs @16 :UInt64;     # How long event loops of the node have been blocked since its start.
   longTurns @17 :List(LongTurn);  # Some methods that have been running for long.
   failedCalls @18 :List(FailedCall);
+  top @19 :List(TopEntry);
+
+  struct TopEntry {
+    # See actors/node/top_entry.h. Entries of unknown kinds are ignored.
+    kind @0 :UInt8;
+    name @1 :Text;
+    value @2 :UInt64;
+  }
 
   struct CallFigures {
     # All numbers count from the start of the node, except `unanswered`.

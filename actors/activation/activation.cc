@@ -296,7 +296,7 @@ bool Activation::RunTurns() {
     }
     if (before == Pace::kPausing || PauseAtEndOfSlice(turns, first_turn)) return false;
     if (turns == 0) first_turn = self_.worker.slice().asked();
-    self_.worker.OnTurn(self_.shard.shard_id());
+    self_.worker.OnTurn(self_.shard.shard_id(), self_.id);
     if (kept_.reads > 0 && (!object_.ready || resumer_.has_turns())) return false;
     if (Quarantined()) return false;
     if (PauseForMemory()) return false;

@@ -25,7 +25,7 @@ class ActivationWorker {
   virtual const Registry& registry() const = 0;
   virtual Router& router() = 0;
   virtual TurnSlice& slice() = 0;
-  virtual void OnTurn(ShardId shard) = 0;  // A turn of one of its actors begins.
+  virtual void OnTurn(ShardId shard, const ActorId& actor) = 0;  // A turn begins.
   virtual const Quarantine& quarantine() const = 0;
   virtual WorkerMemory& memory() = 0;
   virtual Congestion& congestion() = 0;

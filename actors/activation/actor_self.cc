@@ -27,7 +27,7 @@ kj::Own<InboundCall>& ActorSelf::OrdinaryOf(DirectCall& call) const {
 
 void ActorSelf::End(DirectCall& call, CallOutcome&& results) const {
   call.results = std::get<Payload>(std::move(results));
-  times.Note(call.began, CallTimes::Outcome::kResults);
+  times.Note(call.began, CallTimes::Outcome::kResults, &call.method);
 }
 
 bool ActorSelf::IsRead(const InboundCall& call) const {

@@ -153,9 +153,11 @@ void InboundCall::NoteTime(const CallOutcome& outcome) {
   const auto* error = std::get_if<kj::Exception>(&outcome);
   const bool failed = error != nullptr && error->getType() == kj::Exception::Type::FAILED &&
                       ErrorCodeOf(*error) != ErrorCode::kNoSuchModule;
-  times_->Note(arrived_, error == nullptr ? Outcome::kResults
-                         : failed         ? Outcome::kFailed
-                                          : Outcome::kRefused);
+  times_->Note(arrived_,
+               error == nullptr ? Outcome::kResults
+               : failed         ? Outcome::kFailed
+                                : Outcome::kRefused,
+               method);
 }
 
 CallOutcome RefusalOf(wire::Patience call, kj::Exception why) {

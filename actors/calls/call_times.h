@@ -4,14 +4,19 @@
 // For one event loop only. The totals are plain values, which may go to another thread.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <utility>
 
 #include "absl/time/time.h"
 #include "troupe/runtime/clock.h"
 
 namespace troupe {
+
+struct MethodInfo;
 
 struct CallTotals {
   // The upper limits of the histogram `took`, in seconds. took[i] counts the calls that took longer
@@ -45,20 +50,27 @@ class CallTimes {
   // Called when a call arrives at the worker. When the call has ended, OnEnd() must be called.
   void OnArrival() { ++totals_.unanswered; }
   void OnEnd() { --totals_.unanswered; }
-  void Note(absl::Time arrived, Outcome outcome) {
+  void Note(absl::Time arrived, Outcome outcome, const MethodInfo* method) {
     const absl::Duration time = clock_.Now() - arrived;
     const double seconds = static_cast<double>(absl::ToInt64Nanoseconds(time)) / 1e9;
     size_t place = 0;
     while (place < CallTotals::kLimits.size() && seconds > CallTotals::kLimits[place]) ++place;
     ++totals_.took[place];
     totals_.all += time;
+    if (seconds > kSlowSeconds && method != nullptr) slow_[method] = std::max(slow_[method], time);
     if (outcome == Outcome::kFailed) ++totals_.failed;
     if (outcome == Outcome::kRefused) ++totals_.refused;
   }
   const CallTotals& totals() const { return totals_; }
 
+  // Returns the longest time of each method that has had a slow call since this was last called.
+  std::map<const MethodInfo*, absl::Duration> TakeSlow() { return std::exchange(slow_, {}); }
+
  private:
+  static constexpr double kSlowSeconds = 0.01;
+
   const Clock& clock_;
+  std::map<const MethodInfo*, absl::Duration> slow_;
   CallTotals totals_;
 };
 

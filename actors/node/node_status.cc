@@ -81,6 +81,12 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
       turns[i].setMilliseconds(
           static_cast<uint64_t>(absl::ToInt64Milliseconds(sum.long_turns[i].since)));
     }
+    auto top = out.initTop(static_cast<unsigned>(sum.top.size()));
+    for (unsigned i = 0; i < top.size(); ++i) {
+      top[i].setKind(static_cast<uint8_t>(sum.top[i].kind));
+      top[i].setName(sum.top[i].name.c_str());
+      top[i].setValue(sum.top[i].value);
+    }
     sum.failed_calls.Write(out.initFailedCalls(sum.failed_calls.size()));
     auto types = out.initTypes(static_cast<unsigned>(registry_.types().size()));
     unsigned next_type = 0;

@@ -68,7 +68,7 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
           [this](absl::Time now) { return NextWork(now); }),
       tasks_(*this) {
   for (const auto& [id, type] : registry.types()) times_.emplace(id, CallTimes(host.clock()));
-  const WorkerParts parts{self_, links_, router_, slice_, copies_};
+  const WorkerParts parts{self_, links_, router_, slice_, copies_, times_};
   for (const auto& module : registry.modules()) {
     if (auto extension = module->StartWorker(parts)) extensions_.push_back(std::move(extension));
   }
@@ -387,6 +387,7 @@ void WorkerStatus::Add(const WorkerStatus& more) {
   slow.insert(more.slow.begin(), more.slow.end());
   failed_calls.Add(more.failed_calls);
   told_failures += more.told_failures;
+  AddToTop(more.top, top);
   for (const LongTurn& turn : more.long_turns) {
     if (long_turns.size() < kLongTurnsShown) long_turns.push_back(turn);
   }

@@ -28,6 +28,7 @@
 #include "troupe/actors/node/replica_traffic.h"
 #include "troupe/actors/node/shard_copies.h"
 #include "troupe/actors/node/ticker.h"
+#include "troupe/actors/node/top_entry.h"
 #include "troupe/actors/node/worker_self.h"
 #include "troupe/actors/replication/stalled_shard.h"
 #include "troupe/rpc/link_pool.h"
@@ -52,6 +53,7 @@ struct WorkerStatus {
   absl::Duration blocked;                     // How long the event loop was blocked, in all.
   std::map<uint64_t, CallTotals> calls = {};  // The calls to actors of each type.
   std::vector<LongTurn> long_turns = {};      // At most kLongTurnsShown for each worker.
+  std::vector<TopEntry> top = {};
   LongestWait longest_wait = {};
   std::string stuck_letters = {};  // See ShardChannels::trouble().
   uint64_t refused_lately = 0;     // Calls that got an error which is not the actor's answer.
@@ -160,9 +162,9 @@ class Worker final : public WorkerBody,
   WorkerExtension* FollowerOf(const ActorId& actor) const override {
     return self_.follower != nullptr && self_.follower->Follows(actor) ? self_.follower : nullptr;
   }
-  void OnTurn(ShardId shard) override {
+  void OnTurn(ShardId shard, const ActorId& actor) override {
     slice_.OnTurn();
-    for (const auto& extension : extensions_) extension->OnTurn(shard, slice_.asked());
+    for (const auto& extension : extensions_) extension->OnTurn(shard, actor, slice_.asked());
   }
   const Quarantine& quarantine() const override { return self_.quarantine; }
   WorkerMemory& memory() override { return self_.memory; }

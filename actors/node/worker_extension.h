@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <string>
+#include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/membership/map/cluster_state.h"
@@ -29,6 +30,7 @@ struct WorkerParts {
   Router& router;
   TurnSlice& slice;
   ShardCopies& copies;
+  absl::flat_hash_map<uint64_t, CallTimes>& times;  // By type.
 };
 
 class WorkerExtension {
@@ -45,7 +47,7 @@ class WorkerExtension {
 
   // ---- Looking on
 
-  virtual void OnTurn(ShardId, absl::Time /*now*/) {}  // A turn of one of its actors begins.
+  virtual void OnTurn(ShardId, const ActorId&, absl::Time /*now*/) {}  // A turn begins.
   // Called only for WorkerSelf::follower. If Follows() returns true, the actor's calls pass through
   // Follow(), which may wrap them.
   virtual bool Follows(const ActorId&) const { return false; }

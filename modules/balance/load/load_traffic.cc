@@ -30,7 +30,7 @@ class LoadTraffic final : public WorkerExtension {
         balance_(self_.introduction.boot, self_.options.index, self_.options.count) {}
 
  private:
-  void OnTurn(ShardId shard, absl::Time now) override { meter_.OnTurn(shard, now); }
+  void OnTurn(ShardId shard, const ActorId&, absl::Time now) override { meter_.OnTurn(shard, now); }
   void OnFrame(CopyId from, kj::Own<Frame>& frame) override;
   // Begins these moves, or moves of less busy shards in their place.
   void OnPlannedMoves(std::vector<WantedMove>& planned) override;

@@ -3,6 +3,7 @@ import { ActorSearch } from "./actor_search.js";
 import { Connection } from "./connection.js";
 import { html, render, useEffect, useState } from "./htm-preact.js";
 import { Chart, Shards } from "./pictures.js";
+import { TopActors } from "./top_actors.js";
 import { count, duration, milliseconds, percent, plural, rate, timeOfDay } from "./words.js";
 
 const SAMPLES_MAX = 600; // Five minutes.
@@ -370,6 +371,7 @@ function Page() {
       <section class="panel types">
         <h2>Actor types</h2>
         <${Types} types=${calls.types} hosted=${status.types} />
+        <${TopActors} top=${status.top} setActor=${setActor} />
         <${Troubles} nodes=${status.nodes} setActor=${setActor} />
       </section>
       <section class="panel search">

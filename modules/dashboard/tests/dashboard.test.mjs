@@ -128,6 +128,7 @@ test("the dashboard", { timeout: 180_000 * SLOWDOWN }, async (parent) => {
     await page.locator("#matches", { hasText: "No actor fits" }).waitFor();
     await page.locator("#actor").fill("Greeter/a where times = 2");
     await page.locator("#matches", { hasText: /^\s*Greeter\/ann\/1\s*$/ }).waitFor();
+    await page.locator(".top li", { hasText: /Greeter\/.*: 24 B/ }).first().waitFor();
     await page.locator("#actor").fill("Greeter where time = 2");
     await page.locator("#problem", { hasText: "one of the fields times" }).waitFor();
 

@@ -100,6 +100,19 @@ Json JsonOfRows(const std::vector<Row>& rows) {
   return out;
 }
 
+Json JsonOfTop(const StatusReport& report) {
+  const auto list = [&report](TopEntry::Kind kind, const char* what, const char* unit) {
+    std::vector<Json> out;
+    for (const TopEntry& entry : report.TopOf(kind))
+      out.push_back(Json::Object({{what, entry.name}, {unit, entry.value}}));
+    return out;
+  };
+  using enum TopEntry::Kind;
+  return Json::Object({{"busiest", list(kBusiest, "actor", "turns_per_second")},
+                       {"largest", list(kLargest, "actor", "bytes")},
+                       {"slowest", list(kSlowest, "method", "longest_ms")}});
+}
+
 Json JsonOfShards(const StatusReport& report) {
   std::vector<ShardId> stalled = report.unled;
   for (const auto& shard : report.stalled) stalled.push_back(shard.shard);
@@ -151,6 +164,7 @@ Json JsonOf(const StatusReport& report) {
                        {"copies_to_move", report.copies_to_move},
                        {"failed_calls", failed_calls},
                        {"events", JsonOfRows(report.events)},
+                       {"top", JsonOfTop(report)},
                        {"nodes", JsonOfRows(report.nodes)}});
 }
 

@@ -179,6 +179,9 @@ NodeAnswer ReadAnswer(const Payload& payload) {
   }
   answer.blocked = absl::Milliseconds(frame.getBlockedMs());
   answer.failed_calls.Read(frame.getFailedCalls());
+  for (auto entry : frame.getTop())
+    answer.top.push_back(
+        {TopEntry::Kind{entry.getKind()}, entry.getName().cStr(), entry.getValue()});
   for (auto turn : frame.getLongTurns()) {
     answer.long_turns.push_back(
         {turn.getText().cStr(), absl::Milliseconds(turn.getMilliseconds())});
@@ -228,6 +231,13 @@ kj::Promise<StatusReport> AskForStatus(Client& client, absl::Duration limit) {
                                                       &NodeEntry::boot, &NodeEntry::boot);
         return MakeStatusReport(same ? *newer : *map, {all.begin(), all.end()});
       });
+}
+
+std::vector<TopEntry> StatusReport::TopOf(TopEntry::Kind kind) const {
+  std::vector<TopEntry> top;
+  for (const NodeRow& node : nodes) AddToTop(node.answer.top, top);
+  std::erase_if(top, [kind](const TopEntry& entry) { return entry.kind != kind; });
+  return top;
 }
 
 StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAnswer>& answers) {

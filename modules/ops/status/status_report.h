@@ -16,6 +16,7 @@
 #include "troupe/actors/calls/call_times.h"
 #include "troupe/actors/client.h"
 #include "troupe/actors/node/failed_calls.h"
+#include "troupe/actors/node/top_entry.h"
 #include "troupe/actors/replication/stalled_shard.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/runtime/json_text.h"
@@ -59,6 +60,7 @@ struct NodeAnswer {
   absl::Duration blocked = {};  // How long event loops have been blocked since the node started.
   std::vector<LongTurn> long_turns = {};  // Some methods that have been running for long.
   FailedCalls failed_calls = {};
+  std::vector<TopEntry> top = {};
 };
 
 struct NodeRow {
@@ -134,6 +136,8 @@ struct StatusReport {
   std::vector<std::string> bugs;  // The last crashes and endless loops of actors, the oldest first.
   std::vector<PastEvent> events;  // From the node that remembers the oldest event.
   FailedCalls failed_calls;       // From all nodes.
+
+  std::vector<TopEntry> TopOf(TopEntry::Kind kind) const;  // Of all nodes, the highest first.
 
   // Returns true if each shard has a primary that answers, each shard has as many copies as are
   // possible, and no node is in `gone`.

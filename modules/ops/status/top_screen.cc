@@ -140,6 +140,34 @@ std::vector<ScreenRow> TypesOf(const StatusReport& report, const CallRates& rate
   return rows;
 }
 
+std::string AmountOf(const TopEntry& entry) {
+  const uint64_t n = entry.value;
+  if (entry.kind == TopEntry::Kind::kBusiest) return absl::StrCat(n, "/s");
+  if (entry.kind == TopEntry::Kind::kSlowest) return absl::StrCat(n, " ms");
+  return n < 10'000       ? absl::StrCat(n, " B")
+         : n < 10'000'000 ? absl::StrCat(n / 1000, " kB")
+                          : absl::StrCat(n / 1'000'000, " MB");
+}
+
+// Adds one line for each kind, with as many entries as fit.
+void AddTopEntries(const StatusReport& report, size_t columns, ScreenLines& out) {
+  using enum TopEntry::Kind;
+  const size_t before = out.size();
+  for (const auto& [kind, title] : {std::pair(kBusiest, "BUSIEST"), std::pair(kLargest, "LARGEST"),
+                                    std::pair(kSlowest, "SLOWEST")}) {
+    std::string line;
+    for (const TopEntry& entry : report.TopOf(kind)) {
+      const std::string more = absl::StrCat(line.empty() ? title : "", line.empty() ? "  " : ", ",
+                                            AmountOf(entry), " ", entry.name);
+      if (!line.empty() && line.size() + more.size() > columns) break;
+      line += more;
+    }
+    if (line.empty()) continue;
+    if (out.size() == before) out.push_back({});
+    out.push_back({line});
+  }
+}
+
 const char* ColourFor(Grade grade) {
   return grade == Grade::kBad ? "31" : grade == Grade::kWarning ? "33" : "";
 }
@@ -164,6 +192,7 @@ std::string ToScreen(const StatusReport& report, const CallRates& rates, const C
   lines.push_back({});
   AddTable(TypesOf(report, rates), "lrrrrr", std::max<size_t>(screen.rows / 4, 3), screen.columns,
            lines);
+  AddTopEntries(report, screen.columns, lines);
   if (!log.events().empty()) lines.push_back({});
   for (auto event = log.events().rbegin(); event != log.events().rend(); ++event) {
     const auto seconds = absl::ToInt64Seconds(now - event->at);

@@ -1,7 +1,9 @@
 // What the module Queries adds to each worker.
+#include "troupe/actors/node/worker.h"
 #include "troupe/queries/queries.h"
 #include "troupe/queries/shard/expiry.h"
 #include "troupe/queries/shard/shard_scans.h"
+#include "troupe/queries/shard/top_actors.h"
 
 namespace troupe {
 namespace {
@@ -9,16 +11,22 @@ namespace {
 class QueriesOfWorker final : public WorkerExtension {
  public:
   explicit QueriesOfWorker(const WorkerParts& worker)
-      : scans_(worker.self, worker.copies), expiry_(worker.self, worker.copies) {}
+      : scans_(worker.self, worker.copies), expiry_(worker.self, worker.copies), top_(worker) {}
 
  private:
   void OnShardCall(LocalShard& shard, kj::Own<InboundCall>& call) override {
     if (call->header().method_id == kScanMethod) scans_.Add(shard.replica().shard(), kj::mv(call));
   }
-  void Tick(absl::Time now) override { expiry_.Tick(now); }
+  void Tick(absl::Time now) override {
+    expiry_.Tick(now);
+    top_.Tick(now);
+  }
+  void OnTurn(ShardId, const ActorId& actor, absl::Time) override { top_.OnTurn(actor); }
+  void AddStatus(WorkerStatus& status) const override { top_.AddTo(status.top); }
 
   ShardScans scans_;
   Expiry expiry_;
+  TopActors top_;
 };
 
 }  // namespace
