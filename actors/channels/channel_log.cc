@@ -138,6 +138,7 @@ void ChannelLog::Remove(HeldLetter& letter) {
 }
 
 void ChannelLog::Forget(HeldLetter& letter) {
+  has_gone_ = true;
   letter_bytes_ -= EntryBytes(letter);
   logged_.erase(letter.place_);
 }
@@ -194,7 +195,12 @@ void ChannelLog::Append(SenderId sender, Taken& taken) {
       Append(EntryKind::kTaken, sender, {reinterpret_cast<const char*>(&number), sizeof number});
 }
 
-bool ChannelLog::IsMostlyOutdated() const {
+void ChannelLog::Renew() {
+  if (std::exchange(has_gone_, false)) renewed_ = segments_.back().number;
+}
+
+bool ChannelLog::MustDropOldest() const {
+  if (!segments_.empty() && segments_.front().number <= renewed_) return true;
   const size_t taken_bytes = taken_.size() * (sizeof(LogEntryHead) + sizeof(LetterNumber));
   return bytes_ > 2 * (letter_bytes_ + taken_bytes) + kOutdatedBytesKept;
 }
@@ -231,7 +237,7 @@ bool ChannelLog::Write(ActorSource::Take take, absl::Time now) {
   if (!IsUntidy()) return false;
   // Cleans faster than the log grows, but keeps the batch in proportion to its news.
   for (const size_t most = 3 * unwritten_ + kCleanedBytesMin;
-       IsMostlyOutdated() && unwritten_ < most;)
+       MustDropOldest() && unwritten_ < most;)
     DropOldest(take);
   if (timed_ > 0) Append(EntryKind::kClock, absl::ToInt64Milliseconds(now - origin_));
   for (auto at = segments_.rbegin(); at != segments_.rend() && !at->unwritten.empty(); ++at) {

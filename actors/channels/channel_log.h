@@ -64,7 +64,10 @@ class ChannelLog {
   // Gives `take` the changes of the segments for one batch. Returns false if there are none.
   bool Write(ActorSource::Take take, absl::Time now = {});
   // Returns true if the copies keep letters that are gone, or too much of the log.
-  bool IsUntidy() const { return unwritten_ || !removed_.empty() || IsMostlyOutdated(); }
+  bool IsUntidy() const { return unwritten_ || !removed_.empty() || MustDropOldest(); }
+  // Lets the next batches replace all segments, if they may have the bytes of a letter that is
+  // gone.
+  void Renew();
 
  private:
   enum class EntryKind : uint32_t;
@@ -86,7 +89,7 @@ class ChannelLog {
   uint64_t Append(EntryKind kind, uint64_t key, std::string_view body = {});
   void Append(HeldLetter& letter);
   void Append(SenderId sender, Taken& taken);
-  bool IsMostlyOutdated() const;
+  bool MustDropOldest() const;
   void DropOldest(ActorSource::Take take);
 
   const ShardId shard_;
@@ -104,6 +107,8 @@ class ChannelLog {
   absl::flat_hash_map<SenderId, Taken> taken_;
   absl::InlinedVector<SenderId, 2> newly_taken_;
   std::list<Segment> segments_;
+  bool has_gone_ = false;    // A logged letter has gone since Renew().
+  uint64_t renewed_ = 0;     // The segments up to this number must be dropped.
   size_t bytes_ = 0;         // Of all segments.
   size_t letter_bytes_ = 0;  // Of the entries of logged_.
   size_t unwritten_ = 0;     // The bytes that were appended since the last batch.

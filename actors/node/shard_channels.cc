@@ -19,6 +19,8 @@ namespace {
 constexpr absl::Duration kChannelsTick = absl::Milliseconds(20);
 // If no other batch tells the copies of discarded letters within this time, one is made for them.
 constexpr absl::Duration kTidyAfter = absl::Milliseconds(500);
+// The bytes of a letter that is gone stay in the log for at most this long (P6.32).
+constexpr absl::Duration kRenewLogEvery = absl::Minutes(5);
 constexpr absl::Duration kChannelStuck = absl::Seconds(2);
 // On full disks, a shard still takes so many bytes, because an urgent letter may be behind them.
 constexpr size_t kHeldBytesWithoutRoom = 16 << 10;
@@ -310,6 +312,12 @@ void ShardChannels::OnMap() {
 
 void ShardChannels::Tick(absl::Time now) {
   clients_.Expire(now);
+  // The shards of a worker begin together, but must not all write their logs at once.
+  renew_at_ = std::min(renew_at_, now + kRenewLogEvery - absl::Seconds(id_ % 60));
+  if (now >= renew_at_) {
+    log_.Renew();
+    renew_at_ = absl::InfiniteFuture();
+  }
   const absl::Time deadline = journals_.Tick(now);
   if (now < next_tick_ && !(log_.IsUntidy() && tidy_at_ == absl::InfiniteFuture())) return;
   if (now >= next_look_ || !has_letters()) LookForCongestion(now);

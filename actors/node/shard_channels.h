@@ -132,6 +132,7 @@ class ShardChannels final : private Deliveries::Owner,
   absl::Time next_tick_ = absl::InfiniteFuture();
   absl::Time next_look_ = absl::InfinitePast();  // For congestion.
   absl::Time tidy_at_ = absl::InfiniteFuture();
+  absl::Time renew_at_ = absl::InfiniteFuture();
   std::string trouble_;
   Journals journals_;
   ClientCalls clients_;

@@ -66,6 +66,7 @@ TEST(ChannelLog, GivesTheNextPrimaryItsLettersInOrderAndItsNumbers) {
       shard.log->Remove(**one);
       held.erase(one);
     }
+    if (i % 1500 == 0) shard.log->Renew();
     const SenderId sender = random.Below(300);
     if (random.Chance(0.1)) shard.log->SetTaken(sender, taken[sender] = {1, i});
     if (!random.Chance(0.2)) continue;

@@ -161,6 +161,19 @@ TEST_P(EraseTest, TakesEffectOnceThroughAFailover) {
   EXPECT_EQ(cluster_->Await(DocketAt("1").Total()), 5);
 }
 
+TEST_P(EraseTest, LeavesNothingInTheLogsAfterFiveMinutes) {
+  Begin({}, /*shards=*/2);
+  const std::string key = "doomed";
+  auto stuck = Open(DocketAt(key).Hang("c"));
+  cluster_->Run(absl::Seconds(1));
+  Erase(key, {.id = Id128{1, 2}});  // Its answer stays, and must survive the new log.
+  cluster_->Run(absl::Minutes(1));
+  EXPECT_GT(Traces(key), 0u);
+  cluster_->Run(absl::Minutes(4));
+  EXPECT_EQ(Traces(key), 0u);
+  EXPECT_EQ(Logged(Letter::Kind::kKey), 1u);
+}
+
 TEST_P(EraseTest, NeedsARightOfItsOwn) {
   registry_.Intercept(std::make_shared<Authorization>(
       *Permissions::Parse("anonymous = ['Docket', 'Docket.$list', 'Clerk.$erase']", "file")));
