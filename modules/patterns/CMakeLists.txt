@@ -1,1 +1,1 @@
-troupe_module(patterns ROOMS . objects children topics)
+troupe_module(patterns MODULES reminders ROOMS . objects children topics)

@@ -81,6 +81,7 @@ struct TopicState {
   messages @2 :List(TopicMessage);  # The last messages, up to number next - 1.
   subscribers @3 :List(Subscriber);
   nextSerial @4 :UInt64;
+  young @5 :UInt64;  # The next reminder deletes the messages before this number.
 
   struct Subscriber {
     ref @0 :Troupe.ActorRef;

@@ -21,6 +21,7 @@
 #include "troupe/actors/actor.h"
 #include "troupe/actors/call_metadata.h"
 #include "troupe/patterns/topic.capnp.h"
+#include "troupe/reminders/reminders.h"
 #include "troupe/rpc/payload.h"
 
 namespace troupe {
@@ -34,6 +35,9 @@ struct TopicOptions {
   size_t messages_max = 1024;
   size_t bytes_max = 256 << 10;
   size_t subscribers_max = 1024;
+  // A message leaves the log after at most this time, and not before half of it unless the log is
+  // full. So a quiet topic does not keep the data of erased actors. At least 2 s, or infinite.
+  absl::Duration age_max = absl::Hours(24);
 };
 
 // The largest options that are allowed. A topic of this size still fits into the state of an actor.
@@ -51,7 +55,7 @@ struct TopicMessage {
 class TopicBook;
 class TopicDelivery;
 
-class Topic final : public Actor<schema::Topic, schema::TopicState> {
+class Topic final : public Actor<schema::Topic, schema::TopicState>, public Reminded {
  public:
   explicit Topic(TopicOptions options = {});
   ~Topic() noexcept(false);
@@ -64,6 +68,7 @@ class Topic final : public Actor<schema::Topic, schema::TopicState> {
   kj::Promise<void> look(LookContext call) override;
   kj::Promise<void> read(ReadContext call) override;
   Task<void> Resume(ResumeContext& work) override;
+  Task<void> OnReminder(const DueReminder&) override;
   void Save(schema::TopicState::Builder out) const override;
   void Load(schema::TopicState::Reader in) override;
 

@@ -47,11 +47,15 @@ class RestoreTest : public TopicTest {
     ClusterRestore restore(*client_);
     EXPECT_THAT(ErrorOf(restore.Run(backup).AsPromise().ignoreResult()), HasSubstr("interrupted"));
   }
-  // The test actors have no StateMaps, so beside its log, the only row of a shard is the note of a
-  // restore.
+  // Beside its log, the only row that belongs to no actor is the note of a restore.
   size_t ClosedShards() {
     return Sum([](const ActorStore& store) {
-      return store.size() - store.size_without_rows() - ChannelLog::Find(store).size();
+      size_t rows = 0;
+      store.ForEach([&rows](const ActorId& id, const StoredActor&) {
+        const auto row = RowId::Decode(id);
+        rows += row && row->owner.type == 0;
+      });
+      return rows - ChannelLog::Find(store).size();
     });
   }
   size_t StoredActors() {

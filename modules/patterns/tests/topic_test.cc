@@ -30,6 +30,29 @@ TEST_P(TopicTest, WhatIsPublishedReachesAllActorsInOrder) {
   EXPECT_THAT(Seen("late").numbers, ElementsAre(5));
 }
 
+TEST_P(TopicTest, OldMessagesLeaveTheLogOfAnIdleTopic) {
+  Begin({.age_max = absl::Seconds(100)});
+  const auto oldest = [this] {
+    return cluster_->Await(
+        client_->Get<schema::Topic>(TopicId().key).lookRequest().send().then([](auto&& log) {
+          return log.getFirst();
+        }));
+  };
+  Follow("ann");
+  Publish(2);
+  cluster_->Run(absl::Seconds(60));
+  Publish();
+  KillTopic();
+  EXPECT_EQ(oldest(), 1u);
+  cluster_->Run(absl::Seconds(40));
+  EXPECT_EQ(oldest(), 3u);
+  cluster_->Run(absl::Seconds(60));
+  EXPECT_EQ(oldest(), 4u);
+  Publish();
+  EXPECT_TRUE(Comes("ann", 4));
+  EXPECT_EQ(Seen("ann").missed, 0u);
+}
+
 TEST_P(TopicTest, TopicsOfOtherNamesAndLanguagesAreOthers) {
   Begin();
   Follow("ann");

@@ -19,6 +19,7 @@ namespace {
 // How long after a delivery the topic saves in its state which messages have been delivered. After
 // a failover, deliveries that were not saved are repeated, and subscribers recognize them.
 constexpr absl::Duration kNoteAfter = absl::Milliseconds(50);
+constexpr char kAging[] = "aging";        // The reminder.
 constexpr size_t kReadBytes = 256 << 10;  // How many bytes of messages read() returns, about.
 
 }  // namespace
@@ -70,6 +71,8 @@ kj::Promise<void> Topic::publish(PublishContext call) {
   auto first = book_->Publish(std::move(messages));
   if (!first.ok()) return ToException(first.status());
   call.getResults().setFirst(*first);
+  if (book_->age_max() != absl::InfiniteDuration())
+    SetReminder(context(), kAging, {.every = book_->age_max() / 2});  // Unless it is set.
   Proceed();
   return kj::READY_NOW;
 }
@@ -142,6 +145,15 @@ kj::Promise<void> Topic::read(ReadContext call) {
   auto messages = out.initMessages(static_cast<unsigned>(end - first));
   for (unsigned i = 0; i < messages.size(); ++i) WriteMessage(book_->At(first + i), messages[i]);
   return kj::READY_NOW;
+}
+
+Task<void> Topic::OnReminder(const DueReminder& reminder) {
+  BeginTurn();
+  const bool ages = book_->age_max() != absl::InfiniteDuration();  // The option may have changed.
+  if (ages) book_->Age();
+  if (!ages || book_->first() == book_->next()) CancelReminder(context(), reminder.name);
+  Proceed();
+  co_return;
 }
 
 // ---- Outside of turns

@@ -19,6 +19,11 @@ bool TopicSubscriber::is_reader() const { return id.type == capnp::typeId<schema
 bool TopicSubscriber::is_observer() const { return IsObserverKey(id.key); }
 
 TopicBook::TopicBook(TopicOptions options) : options_(options) {
+  if (options.age_max < 2 * kReminderPeriodMin) {
+    kj::throwFatalException(
+        Failed(absl::StrCat("age_max of a topic is ", absl::FormatDuration(options.age_max),
+                            "; expected at least 2s")));
+  }
   auto within = [](size_t value, size_t largest) { return value >= 1 && value <= largest; };
   if (within(options.messages_max, kTopicLargest.messages_max) &&
       within(options.bytes_max, kTopicLargest.bytes_max) &&
@@ -49,9 +54,12 @@ absl::StatusOr<uint64_t> TopicBook::Publish(std::vector<TopicMessage> messages) 
   return first;
 }
 
-void TopicBook::Trim() {
+void TopicBook::Age() { Trim(std::exchange(young_, next_)); }
+
+void TopicBook::Trim(uint64_t first_kept) {
   const uint64_t before = first();
-  while (log_.size() > options_.messages_max || bytes_ > options_.bytes_max) {
+  while (log_.size() > options_.messages_max || bytes_ > options_.bytes_max ||
+         first() < first_kept) {
     bytes_ -= log_.front().bytes();
     log_.pop_front();
   }
@@ -169,6 +177,7 @@ TopicMessage ReadMessage(schema::TopicMessage::Reader in) {
 void TopicBook::Save(schema::TopicState::Builder out) const {
   out.setLog(life_);
   out.setNext(next_);
+  out.setYoung(young_);
   auto messages = out.initMessages(static_cast<unsigned>(log_.size()));
   for (unsigned i = 0; i < messages.size(); ++i) {
     WriteMessage(log_[i], messages[i]);
@@ -197,6 +206,7 @@ void TopicBook::Save(schema::TopicState::Builder out) const {
 void TopicBook::Load(schema::TopicState::Reader in) {
   life_ = in.getLog();
   next_ = in.getNext();
+  young_ = std::min(in.getYoung(), next_);
   for (auto message : in.getMessages()) {
     log_.push_back(ReadMessage(message));
     log_.back().publisher = DecodeMetadata(message.getPublisher());

@@ -48,6 +48,9 @@ class TopicBook {
   // Adds messages to the log and returns the number of the first. If the log is full, the oldest
   // messages are deleted, and subscribers that have not received them yet miss them.
   absl::StatusOr<uint64_t> Publish(std::vector<TopicMessage> messages);
+  // Deletes the messages that were in the log at the last call, as Publish() does when it is full.
+  void Age();
+  absl::Duration age_max() const { return options_.age_max; }
   // Adds a subscriber, which gets the messages from number `from` on, or only new ones if `from` is
   // not given. Returns the number of the first message that it gets. If the subscriber exists
   // already, it continues with its next message, or with message `from` if that is given.
@@ -84,11 +87,12 @@ class TopicBook {
   void Load(schema::TopicState::Reader in);
 
  private:
-  void Trim();
+  void Trim(uint64_t first_kept = 0);
 
   const TopicOptions options_;
   uint64_t life_ = 0;
   uint64_t next_ = 1;
+  uint64_t young_ = 0;  // next_ at the last Age().
   std::deque<TopicMessage> log_;
   size_t bytes_ = 0;
   // Indexed by serial number of the subscription.
