@@ -15,6 +15,10 @@ namespace troupe {
 namespace {
 
 constexpr size_t kWaitingScansMax = 1024;  // About a second of work.
+// A worker that has run a turn lately pauses after each request, so that calls get most of its
+// time.
+constexpr absl::Duration kTurnsLately = absl::Milliseconds(100);
+constexpr kj::Duration kPauseForCalls = 300 * kj::MICROSECONDS;
 
 // Returns the state without the changes that can still be undone.
 std::string_view FinalState(const ActorStore& store, const ActorId& id, const StoredActor& stored) {
@@ -27,8 +31,9 @@ std::string_view FinalState(const ActorStore& store, const ActorId& id, const St
 bool Meets(const Condition& condition, const ActorType& type, const ActorId& id,
            std::string_view state) {
   try {
-    const Payload words = Payload::Own(CopyWords(state));
-    capnp::FlatArrayMessageReader reader(words.words());
+    // A state has at least two words, so its string keeps it on the heap, where it is aligned.
+    capnp::FlatArrayMessageReader reader(
+        {reinterpret_cast<const capnp::word*>(state.data()), state.size() / sizeof(capnp::word)});
     return condition(id.key, reader.getRoot<capnp::DynamicStruct>(*type.state));
   } catch (const kj::Exception& e) {
     kj::throwFatalException(Failed(
@@ -98,13 +103,15 @@ void ShardScans::Add(ShardId shard, kj::Own<InboundCall> call) {
 
 void ShardScans::RunSoon() {
   if (waiting_.empty() || std::exchange(scheduled_, true)) return;
-  self_.tasks.add(self_.host.timer().afterDelay(0 * kj::SECONDS).then([this] {
-    auto next = std::move(waiting_.front());
-    waiting_.pop_front();
-    scheduled_ = false;
-    RunSoon();
-    Run(next.first, kj::mv(next.second));
-  }));
+  const bool called = self_.Now() < slice_.asked() + kTurnsLately;
+  self_.tasks.add(
+      self_.host.timer().afterDelay(called ? kPauseForCalls : 0 * kj::SECONDS).then([this] {
+        auto next = std::move(waiting_.front());
+        waiting_.pop_front();
+        scheduled_ = false;
+        RunSoon();
+        Run(next.first, kj::mv(next.second));
+      }));
 }
 
 void ShardScans::Run(ShardId id, kj::Own<InboundCall> call) {

@@ -13,14 +13,15 @@
 
 namespace troupe {
 
-// One step of a scan ends after so many entries, or bytes of state that it reads. That takes less
-// than a millisecond.
-inline constexpr size_t kScannedAtOnce = 1024;
+// One step of a scan ends after so many entries, or bytes of state that it reads. That takes about
+// 0.2 ms.
+inline constexpr size_t kScannedAtOnce = 256;
 inline constexpr size_t kScannedBytesAtOnce = 256 << 10;
 
 class ShardScans {
  public:
-  ShardScans(WorkerSelf& self, ShardCopies& copies) : self_(self), copies_(copies) {}
+  explicit ShardScans(const WorkerParts& worker)
+      : self_(worker.self), copies_(worker.copies), slice_(worker.slice) {}
 
   void Add(ShardId shard, kj::Own<InboundCall> call);
 
@@ -30,6 +31,7 @@ class ShardScans {
 
   WorkerSelf& self_;
   ShardCopies& copies_;
+  const TurnSlice& slice_;
   std::deque<std::pair<ShardId, kj::Own<InboundCall>>> waiting_;
   bool scheduled_ = false;
 };

@@ -52,7 +52,7 @@ TEST_P(QueryTest, AShardLooksAtABoundedNumberOfActorsAtOnce) {
   const Payload answer = cluster_->Await(client_->Origin()->Call(
       DocketId("{one}"), kActivationInterface, kScanMethod, Payload::Of(request), {}));
   EXPECT_EQ(capnp::FlatArrayMessageReader(answer.words()).getRoot<wire::ScanAnswer>().getCount(),
-            1024u);
+            256u);
   EXPECT_EQ(Count(), 2500u);
   EXPECT_EQ(AllKeys({.limit = 2000}), keys);
   EXPECT_THAT(AllKeys({.where = "total = 999"}), ElementsAre("{one}999"));
