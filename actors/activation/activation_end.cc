@@ -22,7 +22,7 @@ absl::Time Activation::Look(absl::Time now) {
   Spend(self_.host.clock(), Work::kLook);
   if (!idle()) {
     CheckDeadlines(now);
-    erasing() ? EndTurnsForErasure(now) : EndWhatNeverEnds(now);
+    erasing() && !tentative() ? EndTurnsForErasure(now) : EndWhatNeverEnds(now);
   }
   if (parts_ != nullptr && parts_->holder() != nullptr) parts_->holder()->Look(now);
   // While the shard moves, queued calls run only if a running turn may be waiting for them. Such a

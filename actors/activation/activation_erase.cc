@@ -67,11 +67,14 @@ absl::Time Activation::LastUse() const {
 
 void Activation::NoteUse() {
   const auto& life = self_.type.options.expire_after;
-  if (!life || running() || tentative() || leaving() || unfit()) return;
+  if ((!life && !kept_.was_dated) || turn_ != nullptr || tentative() || leaving() || unfit())
+    return;
   const StoredActor* stored = self_.shard.store().Find(self_.id);
-  if (stored != nullptr && !stateless() &&
-      LastUse() > BooksSummary::Of(stored->books).used + *life / 16 && self_.shard.MayChange())
-    kept_.MarkDirty();
+  if (stored == nullptr || stateless()) return;
+  const BooksSummary books = BooksSummary::Of(stored->books);
+  const bool outdated = books.life != life.value_or(absl::ZeroDuration()) ||
+                        (life && LastUse() > books.used + *life / 16);
+  if (outdated && self_.shard.MayChange()) kept_.MarkDirty();
 }
 
 void Activation::Expire() {

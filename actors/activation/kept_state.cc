@@ -51,6 +51,7 @@ void KeptState::Load(const StoredActor& stored) {
   ActorBooks books = ActorBooks::Read(stored.books, stored.written);
   const BooksSummary& summary = books.summary;
   resume = summary.resume;
+  was_dated = summary.used != absl::InfinitePast();
   begun = books.begun;
   if (summary.agenda != Agenda()) agenda = std::make_shared<const Agenda>(summary.agenda);
   if (books.journal.empty()) return;
@@ -233,8 +234,10 @@ ActorChange KeptState::TakeChange() {
   // If a turn is running, take only those of its changes that Persist() has saved.
   const bool resumes = open() ? turn->before.resume : resume;
   ActorBooks books{{resumes, agenda == nullptr ? Agenda() : *agenda}, begun};
-  if (self_.type.options.expire_after && !state->empty())
+  if (self_.type.options.expire_after && !state->empty()) {
     books.summary.used = self_.turns.LastUse();
+    books.summary.life = *self_.type.options.expire_after;
+  }
   ActorChange change{.state = state_changed ? state : nullptr,
                      .books = books.Encode(begun == nullptr ? absl::Time() : self_.Now())};
   change.removed = state->empty() && change.books.empty();

@@ -211,7 +211,8 @@ class KeptState {
   // True if a failover has interrupted a turn, and that turn (described by `begun`) has not been
   // restarted yet. It must run before all other turns.
   bool begins_anew = false;
-  bool resume = false;  // RequestResume() was called, and CancelResume() was not.
+  bool was_dated = false;  // The loaded books had a time of use (P6.31).
+  bool resume = false;     // RequestResume() was called, and CancelResume() was not.
 
   bool state_changed = false;  // Since the last batch.
   uint64_t batch = 1;          // Has the actor's last change. 1 if that is of an earlier epoch.

@@ -71,6 +71,7 @@ void Registry::Add(capnp::InterfaceSchema schema, ActorType type) {
           Failed(absl::StrCat("expire_after of ", type.name, " is ", absl::FormatDuration(*life),
                               "; expected a finite time of at least 5s")));
     }
+    type.options.expire_after = absl::Ceil(*life, absl::Milliseconds(1));  // As it is stored.
     if (type.idle_timeout <= absl::ZeroDuration() || type.idle_timeout > *life)
       type.idle_timeout = *life;
   }

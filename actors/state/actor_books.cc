@@ -27,8 +27,9 @@ bool TakeSummary(std::string_view& in, BooksSummary& out) {
   if (!TakeFlat(in, flags) || flags >= 2 * kHasUse) return false;
   out.resume = (flags & kResumes) != 0;
   out.has_begun = (flags & kHasBegun) != 0;
-  if (int64_t nanos; (flags & kHasUse) != 0) {
-    if (!TakeFlat(in, nanos)) return false;
+  if (int64_t nanos, life_ms; (flags & kHasUse) != 0) {
+    if (!TakeFlat(in, nanos) || !TakeFlat(in, life_ms)) return false;
+    out.life = absl::Milliseconds(life_ms);
     out.used = TimeOfNanos(nanos);
   }
   if ((flags & kHasAgenda) == 0) return true;
@@ -65,7 +66,10 @@ std::string ActorBooks::Encode(absl::Time now) const {
   std::string out(1, static_cast<char>(summary.resume * kResumes | has_agenda * kHasAgenda |
                                        (begun != nullptr) * kHasBegun | has_use * kHasUse));
   if (out[0] == 0 && journal.empty()) out.clear();
-  if (has_use) AppendFlat(absl::ToUnixNanos(summary.used), out);
+  if (has_use) {
+    AppendFlat(absl::ToUnixNanos(summary.used), out);
+    AppendFlat(absl::ToInt64Milliseconds(summary.life), out);
+  }
   if (has_agenda)
     AppendFlat(FlatAgenda{tables, absl::ToUnixNanos(wake.at), absl::ToUnixNanos(wake.reckoned)},
                out);

@@ -33,6 +33,7 @@ struct BooksSummary {
   bool has_begun = false;  // Only set by reading.
   // About when the actor was last called, by the wall clock. Only for types that expire.
   absl::Time used = absl::InfinitePast();
+  absl::Duration life = {};  // The type's expire_after at that time, which says how exact it is.
 
   // Returns the defaults if `books` are empty or malformed.
   static BooksSummary Of(std::string_view books);

@@ -54,18 +54,19 @@ std::optional<ActorId> Expiry::Step(const ActorType& type, LocalShard& shard, co
           return false;
         }
         const BooksSummary books = BooksSummary::Of(stored.books);
+        const bool dated = books.life == *type.options.expire_after;
         if (Activation* active = shard.activations().Find(id)) {
           active->NoteUse();
-        } else if (SizeOfRow(stored.state) > 0 && books.used < too_old && !books.MustRun() &&
-                   books.agenda.wake.never()) {
-          (books.used == absl::InfinitePast() ? undated : expired).push_back(id);
+        } else if (SizeOfRow(stored.state) > 0 && (!dated || books.used < too_old) &&
+                   !books.MustRun() && books.agenda.wake.never()) {
+          (dated ? expired : undated).push_back(id);
         }
         return true;
       });
   for (const ActorId& id : expired) {
     if (shard.activations().Find(id) == nullptr) shard.ActivateIfHosted(id)->Expire();
   }
-  // These were stored before their type had the option. Their time begins now.
+  // These were stored before their type had this value of the option. Their time begins now.
   for (const ActorId& id : undated) shard.ActivateIfHosted(id)->RetireIfIdle(self_.Now());
   return next;
 }

@@ -73,6 +73,26 @@ TEST_P(ExpiryTest, TheTimeOfOlderActorsBeginsWithTheOption) {
   }
 }
 
+TEST_P(ExpiryTest, AnActorThatIsReadStaysWhenTheOptionChanges) {
+  Registry longer = registry_, without = registry_;
+  longer.Host<DocketActor>({.durable = true, .expire_after = 100 * kLife});
+  without.Host<DocketActor>({.durable = true});
+  registry_.Host<DocketActor>({.durable = true, .expire_after = kLife});
+  Start({"a"}, {.seed = GetParam(), .registries = {{"a", &longer}}});
+  Place("", 2);
+  for (const Registry* next : {&registry_, &without, &registry_}) {
+    for (int i = 0; i < 8; ++i) {
+      cluster_->Run(kLife / 4);
+      ASSERT_EQ(cluster_->Await(DocketAt("1").Total()), 1);
+    }
+    cluster_->SetProgram("a", *next);
+    cluster_->Kill("a", SimDiskAfter::kKeep);
+    cluster_->Restart("a");
+  }
+  cluster_->Run(kLife / 2);
+  EXPECT_THAT(AllKeys(), ElementsAre("1"));
+}
+
 TEST_P(ExpiryTest, TooShortATimeIsRefused) {
   const auto error = kj::runCatchingExceptions(
       [this] { registry_.Host<DocketActor>({.expire_after = absl::ZeroDuration()}); });
