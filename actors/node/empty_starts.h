@@ -11,7 +11,7 @@
 namespace troupe {
 
 // Returns a command for each LOST shard whose types all start empty, or have no state. A type that
-// `registry` does not know may have state.
+// `registry` does not know may have state, unless it is retired.
 std::vector<Recover> ShardsThatStartEmpty(const ClusterState& map, const Registry& registry);
 
 }  // namespace troupe

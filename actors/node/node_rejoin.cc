@@ -34,7 +34,9 @@ void Node::Impl::OnOutcast(const Outcast& outcast) {
   // If the workers do not run yet, do nothing. membership_ calls this function again later.
   if (outcast.kind != Outcast::Kind::kPutOut && !workers_.running()) return;
   // A blocked worker cannot be stopped. The watchdog ends the process if it stays blocked.
-  if (outcast.kind == Outcast::Kind::kForgotten && workers_.AnyBlocked()) return;
+  // Nor can a redo log whose disk hangs.
+  const bool stuck = workers_.AnyBlocked() || (redo_log_ && !redo_log_->Trouble().empty());
+  if (outcast.kind == Outcast::Kind::kForgotten && stuck) return;
   joining_anew_ = true;
   auto& host = machine_.control();
   auto idle =

@@ -93,6 +93,7 @@ StoredActor& ActorStore::Stamp(Table::value_type* found, ActorView actor, Versio
     found = &*actors_.try_emplace(static_cast<ActorId>(actor)).first;
     in_order_.insert(found);
     if (actor.type == kRowType) ++rows_;
+    key_bytes_ += actor.key.size();
   }
   // RaiseMark() erases a tombstone at the entry with its version, so there must be only one.
   if (std::exchange(found->second.version, version) == version) return found->second;
@@ -172,6 +173,7 @@ void ActorStore::RaiseMark(Version mark) {
     const auto& [version, entry, tombstone] = recent_[passed_];
     if (!tombstone || entry->second.version != version) continue;
     if (entry->first.type == kRowType) --rows_;
+    key_bytes_ -= entry->first.key.size();
     if (entry == appended_) appended_ = nullptr;
     in_order_.erase(entry);
     actors_.erase(actors_.find(entry->first));

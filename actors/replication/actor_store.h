@@ -77,10 +77,6 @@ class ActorStore {
     }
   }
   template <typename Visit>
-  void ForEachWithTombstones(Visit visit) const {  // Calls visit(const ActorId&).
-    for (const auto& [actor, stored] : actors_) visit(actor);
-  }
-  template <typename Visit>
   void ForEachWithoutRows(Visit visit) const {
     ForEach([&visit](const ActorId& actor, const StoredActor& stored) {
       if (actor.type != kRowType) visit(actor, stored);
@@ -102,6 +98,7 @@ class ActorStore {
   size_t size() const { return actors_.size(); }
   size_t size_without_rows() const { return size() - rows_; }
   size_t bytes() const { return bytes_; }  // Of all states and books.
+  size_t key_bytes() const { return key_bytes_; }
 
  private:
   using Table = absl::node_hash_map<ActorId, StoredActor, ActorView::Hash, ActorView::Equal>;
@@ -135,6 +132,7 @@ class ActorStore {
   Version mark_;
   size_t rows_ = 0;  // How many entries of actors_ are rows.
   size_t bytes_ = 0;
+  size_t key_bytes_ = 0;
 };
 
 }  // namespace troupe

@@ -29,7 +29,11 @@ class SimRedoFolder::Access final : public RedoFiles {
   std::string CacheId() override {
     return absl::StrCat(folder_.disk_.name_, folder_.power_losses_);
   }
-  uint64_t RoomBytes() override { return Has(SimDiskFault::kFull) ? 0 : uint64_t{1} << 40; }
+  uint64_t RoomBytes() override {
+    uint64_t room = Has(SimDiskFault::kFull) ? 0 : folder_.capacity_bytes;
+    for (const auto& [name, file] : files_) room -= std::min<uint64_t>(room, file->bytes.size());
+    return room;
+  }
 
   absl::StatusOr<std::vector<std::string>> List() override {
     if (Fails()) return Failure();

@@ -29,6 +29,8 @@ class SimRedoFolder {
   void Erase();
   void CopyFrom(const SimRedoFolder& other);
 
+  uint64_t capacity_bytes = uint64_t{1} << 40;  // Beyond it, the disk counts as full.
+
   bool IsMarked() const;  // Returns true if a marker says that the log is whole.
   std::map<std::string, std::string*> Files();  // With their contents, which a test may damage.
 

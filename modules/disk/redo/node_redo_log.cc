@@ -40,7 +40,7 @@ absl::StatusOr<std::unique_ptr<NodeRedoLog>> NodeRedoLog::Open(NodeSelf& node,
                                                                std::unique_ptr<RedoFiles> files,
                                                                uint64_t slack_bytes) {
   Host& host = node.machine().control();
-  const auto names = files->List();
+  auto names = files->List();
   if (!names.ok()) return names.status();
   auto read = ReadRedoLog(*files, *names, host.clock().Now());
   const bool is_new = absl::IsDataLoss(read.status());
@@ -51,12 +51,16 @@ absl::StatusOr<std::unique_ptr<NodeRedoLog>> NodeRedoLog::Open(NodeSelf& node,
           "that are not durable",
           {{"reason", std::string(read.status().message())}});
     }
+    std::ranges::sort(*names, std::greater());  // The marker goes first.
     for (const std::string& name : *names) {
       if (auto removed = files->Remove(name); !removed.ok()) return removed;
     }
     read = RedoContents{.log = host.RandomId(), .marker = "", .first = 1, .copies = {}};
   }
   if (!read.ok()) return read.status();
+  // No loss of power may bring back a marker that this or the last process has taken away.
+  if (auto flushed = names->empty() ? absl::OkStatus() : files->Flush(""); !flushed.ok())
+    return flushed;
   std::unique_ptr<NodeRedoLog> log(
       new NodeRedoLog(node, std::move(files), *std::move(read), slack_bytes));
   if (!is_new) return log;
@@ -84,6 +88,7 @@ NodeRedoLog::NodeRedoLog(NodeSelf& node, std::unique_ptr<RedoFiles> files, RedoC
       revocable_(appender_.marker() != Marker::kFlushed),
       tasks_(control_.log(), "redo log failed") {
   tasks_.add(RenewOften());
+  files_->Run(RedoFiles::Lane::kRevoking, [] {});  // Its thread must not need the disk to start.
 }
 
 std::unique_ptr<RedoWriter> NodeRedoLog::StartWriter(Host& host, size_t index,
@@ -91,10 +96,15 @@ std::unique_ptr<RedoWriter> NodeRedoLog::StartWriter(Host& host, size_t index,
   return std::make_unique<WorkerRedo>(*this, host, index, workers_.size(), owner);
 }
 
+// Flushes what has piled up on another lane, so that calls do not wait for that.
 void NodeRedoLog::KeepFlushed() {
-  Lock lock(mutex_);
-  flushes_ = true;
-  Kick(lock);
+  files_->Run(RedoFiles::Lane::kRemoving, [this] {
+    const absl::Status flushed = appender_.FlushAll();
+    Lock lock(mutex_);
+    if (!flushed.ok()) return Fail(flushed);  // The kernel reports a failed write only once.
+    flushes_ = true;
+    Kick(lock);
+  });
 }
 
 void NodeRedoLog::Close() {
@@ -132,13 +142,11 @@ bool NodeRedoLog::Submit(size_t index, uint64_t round, std::string_view entries)
     contents_ = Contents::kOverflowed;
     std::string(sizeof(RedoBlockHead), '\0').swap(entries_);
   }
-  Worker& worker = workers_[index];
-  worker.submitted = round;
-  const bool waits = waits_;
-  if (!waits) worker.released = round;
+  workers_[index].round = round;
+  const bool waits = workers_[index].waits = waits_;
   if (contents_ >= Contents::kNone) return waits;
   entries_ += entries;
-  images_.outdated = watch_.saw_entries = true;
+  watch_.saw_entries = true;
   Kick(lock);
   return waits;
 }
@@ -200,17 +208,20 @@ absl::Status NodeRedoLog::WriteEntries(Lock& lock) {
   if (may_mark() && (flushes_ || watch_.calm >= kLooksUntilCalm)) waits_ = true;
   const bool imaged = images_.under_way && images_.done == workers_.size();
   block_.swap(entries_);
-  for (Worker& worker : workers_) worker.writing = worker.submitted;
+  waiting_.clear();
+  for (Worker& worker : workers_) {
+    if (std::exchange(worker.waits, false)) waiting_.push_back(worker);
+  }
   absl::Status status = Unlocked(lock, [&] {
     absl::Status written;
     if (block_.size() > sizeof(RedoBlockHead))
       written = appender_.Append(RedoBlockHead::Kind::kEntries, block_);
+    if (written.ok()) std::ranges::for_each(waiting_, &Worker::Release);
     block_.resize(sizeof(RedoBlockHead));
     if (block_.capacity() > kKeptBlockBytesMax) block_.shrink_to_fit();
     return written.ok() && imaged ? appender_.EndImages() : written;
   });
   if (!status.ok()) return status;
-  for (Worker& worker : workers_) Release(worker, worker.writing);
   if (imaged) {
     images_.under_way = false;
     images_.file_bytes = appender_.bytes();
@@ -238,7 +249,9 @@ bool NodeRedoLog::WantsImages() const {
   if (contents_ == Contents::kNone)
     return watch_.calm >= kLooksUntilCalm && room_bytes_ > 2 * state_bytes + kSpareRoomBytes;
   if (contents_ != Contents::kWhole || images_.under_way) return false;
-  const uint64_t needed = std::max(2 * state_bytes, images_.file_bytes * 3 / 2);
+  if (room_bytes_ < state_bytes + kSpareRoomBytes) return false;  // They would cost the whole log.
+  const uint64_t needed = std::max(room_bytes_ < 3 * state_bytes ? state_bytes : 2 * state_bytes,
+                                   images_.file_bytes * 3 / 2);
   return images_.overdue || appender_.bytes() > needed + std::min(slack_bytes_, room_bytes_ / 4);
 }
 
@@ -246,7 +259,8 @@ absl::Status NodeRedoLog::BeginImages(Lock& lock) {
   const absl::Status status = Unlocked(lock, [this] { return appender_.BeginImages(); });
   if (!status.ok()) return status;
   if (contents_ == Contents::kNone) contents_ = Contents::kPartial;
-  images_ = {.number = images_.number + 1, .under_way = true, .outdated = false};
+  images_ = {.number = images_.number + 1, .under_way = true};
+  changed_ = false;
   for (const Worker& worker : workers_) {
     worker.host->PostControl(
         [redo = worker.redo, number = images_.number] { redo->BeginImages(number); });
@@ -274,16 +288,14 @@ void NodeRedoLog::RemoveOldFiles() {
               [this, first = appender_.first()] { appender_.RemoveBefore(first); });
 }
 
-void NodeRedoLog::Release(Worker& worker, uint64_t round) {
-  if (round <= worker.released || worker.redo == nullptr) return;
-  worker.released = round;
-  worker.host->PostControl([redo = worker.redo, round] { redo->OnWritten(round); });
+void NodeRedoLog::Worker::Release() const {
+  if (redo != nullptr) host->PostControl([redo = redo, round = round] { redo->OnWritten(round); });
 }
 
 void NodeRedoLog::StopWaiting(std::string why) {
   waits_ = false;
   trouble_ = std::move(why);
-  for (Worker& worker : workers_) Release(worker, worker.submitted);
+  std::ranges::for_each(workers_, &Worker::Release);
 }
 
 // Nothing more is acknowledged, because the next process may take the log for whole.
@@ -306,7 +318,7 @@ void NodeRedoLog::PostToControl(kj::Function<void()> work) {
 
 kj::Promise<void> NodeRedoLog::RenewOften() {
   return control_.timer().afterDelay(kRenewEvery).then([this] {
-    if (Lock lock(mutex_); images_.outdated) {
+    if (Lock lock(mutex_); changed_) {
       images_.overdue = true;
       Kick(lock);
     }
@@ -343,7 +355,8 @@ bool NodeRedoLog::Look() {
     revocation_ = Revocation::kAsked;
     files_->Run(RedoFiles::Lane::kRevoking, [this] { Revoke(); });
   }
-  const bool active = std::exchange(watch_.saw_entries, false) || !trouble_.empty();
+  const bool active = std::exchange(watch_.saw_entries, false) || !trouble_.empty() ||
+                      revocation_ != Revocation::kNone;
   if (ended_ || (!active && !lane_.busy)) return watch_.runs = false;
   if (++watch_.looks % kLooksUntilCalm == 0) {
     for (const Worker& worker : workers_) {

@@ -7,6 +7,7 @@
 // lane. No thread uses the disk while it holds the mutex.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -44,6 +45,9 @@ class NodeRedoLog final : public RedoLog {
                                                             WorkerRedo& worker);
   // Returns true if the worker must wait for WorkerRedo::OnWritten(round).
   bool Submit(size_t index, uint64_t round, std::string_view entries);
+  void NoteChange() {
+    if (!changed_.load(std::memory_order_relaxed)) changed_ = true;
+  }
   void OnImaged(uint64_t images);  // It has submitted all that BeginImages(images) asked for.
   void OnMeasured(size_t index, uint64_t state_bytes);
   size_t waiting_bytes() const;
@@ -54,10 +58,11 @@ class NodeRedoLog final : public RedoLog {
   struct Worker {
     Host* host = nullptr;
     WorkerRedo* redo = nullptr;  // Null until it has joined.
-    uint64_t submitted = 0;      // These three are rounds.
-    uint64_t writing = 0;
-    uint64_t released = 0;
+    uint64_t round = 0;          // The last that it has submitted.
+    bool waits = false;          // For entries in `entries_`.
     uint64_t state_bytes = 0;
+
+    void Release() const;
   };
 
   NodeRedoLog(NodeSelf& node, std::unique_ptr<RedoFiles> files, RedoContents read,
@@ -75,7 +80,6 @@ class NodeRedoLog final : public RedoLog {
   bool WantsImages() const;
   void Kick(Lock& lock);
   void RemoveOldFiles();
-  void Release(Worker& worker, uint64_t round);
   void StopWaiting(std::string why);
   void Fail(const absl::Status& why);
   void PostToControl(kj::Function<void()> work);
@@ -87,7 +91,10 @@ class NodeRedoLog final : public RedoLog {
   const Id128 id_;
   const std::unique_ptr<RedoFiles> files_;
   RedoAppender appender_;
-  std::string block_;  // That is being written.
+  std::string block_;  // That is being written, and who waits for it.
+  std::vector<Worker> waiting_;
+
+  std::atomic<bool> changed_ = true;  // Since the last images began.
 
   mutable std::mutex mutex_;
   std::optional<std::map<ShardId, RedoContents::Copy>> restored_;
@@ -114,7 +121,6 @@ class NodeRedoLog final : public RedoLog {
     bool under_way = false;
     size_t done = 0;          // Workers.
     uint64_t file_bytes = 0;  // When they were done.
-    bool outdated = true;     // Entries have followed them.
     bool overdue = false;
   } images_;
   uint64_t room_bytes_ = UINT64_MAX;

@@ -55,7 +55,7 @@ std::string RedoAppender::NameOf(Marker marker) const {
   return RedoMarkerName(log_, marker == Marker::kFlushed ? kFlushed : cache_);
 }
 
-absl::Status RedoAppender::FlushAll() {
+absl::Status RedoAppender::FlushAll() const {
   const auto names = files_.List();
   if (!names.ok()) return names.status();
   for (const uint64_t number : RedoFileNumbers(*names)) {

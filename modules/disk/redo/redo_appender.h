@@ -24,8 +24,9 @@ class RedoAppender {
     first_ = last_ + 1;
     bytes_ = 0;
   }
-  // Removes the files before this one. May be called on any thread.
-  void RemoveBefore(uint64_t first) const;
+  // These two may be called on any thread.
+  void RemoveBefore(uint64_t first) const;  // Removes the files before this one.
+  absl::Status FlushAll() const;
 
   // Makes, changes or removes the marker. After an error, only Mark(kNone) may follow.
   enum class Marker : uint8_t { kNone, kCached, kFlushed };
@@ -39,7 +40,6 @@ class RedoAppender {
 
  private:
   absl::Status BeginFile();
-  absl::Status FlushAll();
   std::string NameOf(Marker marker) const;
 
   RedoFiles& files_;

@@ -13,9 +13,11 @@ namespace {
 // A slice of images takes the loop about half a millisecond. It grows with the changes that come
 // meanwhile, so that the images end even if the worker is busy.
 constexpr size_t kSliceBytes = 128 << 10;
+constexpr size_t kSliceBytesMax = 2 << 20;
+constexpr size_t kWaitingImageBytesMax = 8 << 20;
 constexpr auto kSliceEvery = 2 * kj::MILLISECONDS;
 constexpr size_t kKeptEntryBytesMax = 1 << 20;
-constexpr size_t kImageBytes = 96;  // What a typical image needs beside its contents.
+constexpr size_t kImageBytes = 64;  // At most, beside the key and the contents.
 
 }  // namespace
 
@@ -51,7 +53,7 @@ void WorkerRedo::Measure() {
   uint64_t bytes = 0;
   for (size_t shard = index_; shard < owner_.shard_count(); shard += count_) {
     if (const CopyState* copy = FindLogged(shard))
-      bytes += copy->store.bytes() + kImageBytes * copy->store.size();
+      bytes += copy->store.bytes() + copy->store.key_bytes() + kImageBytes * copy->store.size();
   }
   log_.OnMeasured(index_, bytes);
 }
@@ -61,6 +63,7 @@ void WorkerRedo::Measure() {
 void WorkerRedo::Append(const CopyState& copy, std::string_view updates) {
   AppendEntry(copy, updates);
   images_.changed_bytes += updates.size();
+  log_.NoteChange();
   if (copy.view.entry.primary == copy.self)
     own_batches_.push_back({appended_, copy.shard, copy.position});
 }
@@ -74,6 +77,7 @@ void WorkerRedo::AppendEntry(const CopyState& copy, std::string_view updates) {
 }
 
 void WorkerRedo::Erase(ShardId shard) {
+  log_.NoteChange();
   OpenRound();
   AppendFlat(RedoEntryHead{cluster_, 0, {}, {}, shard, 0}, entries_);
 }
@@ -112,60 +116,43 @@ void WorkerRedo::TellOwner() {
 // ---- Images
 
 void WorkerRedo::BeginImages(uint64_t number) {
-  images_ = {.next_shard = index_, .actors = {}, .left = {}};
+  images_ = {.shard = index_};
   imaging_ = WriteImages(number).eagerlyEvaluate(nullptr);
 }
 
 kj::Promise<void> WorkerRedo::WriteImages(uint64_t number) {
   return host_.timer().afterDelay(kSliceEvery).then([this, number]() -> kj::Promise<void> {
-    if (log_.waiting_bytes() > kKeptEntryBytesMax) return WriteImages(number);
-    const bool more =
-        AppendImages(std::max(kSliceBytes, 2 * std::exchange(images_.changed_bytes, 0)));
+    if (log_.waiting_bytes() > kWaitingImageBytesMax) return WriteImages(number);
+    const size_t bytes = std::clamp(2 * images_.changed_bytes, kSliceBytes, kSliceBytesMax);
+    images_.changed_bytes -= std::min(images_.changed_bytes, bytes / 2);
+    const bool more = AppendImages(bytes);
     Submit();
     if (more) return WriteImages(number);
-    std::string().swap(images_.actors);
     log_.OnImaged(number);
     return kj::READY_NOW;
   });
 }
 
-// Appends about `bytes` of images, and returns false after the last. An actor that is made after
-// its shard was listed needs none, because its first update is an image.
+// Appends about `bytes` of images, and returns false after the last. An actor that is made
+// meanwhile needs none, because its first update is an image.
 bool WorkerRedo::AppendImages(size_t bytes) {
   const absl::Time now = host_.clock().Now();
-  for (const size_t end = entries_.size() + bytes; entries_.size() < end;) {
-    const bool next_shard = images_.left.empty();
-    if (next_shard && images_.next_shard >= owner_.shard_count()) return false;
-    if (next_shard)
-      images_.shard =
-          static_cast<ShardId>(std::exchange(images_.next_shard, images_.next_shard + count_));
+  const size_t end = entries_.size() + bytes;
+  for (; images_.shard < owner_.shard_count(); images_.shard += count_) {
+    const ActorId first = std::exchange(images_.next, {});
     const CopyState* copy = FindLogged(images_.shard);
-    if (copy == nullptr) {
-      images_.left = {};
-      continue;
-    }
-    if (next_shard) {
-      images_.actors.clear();
-      copy->store.ForEachWithTombstones([this](const ActorId& actor) {
-        AppendFlat(actor.type, images_.actors);
-        AppendFlat(static_cast<uint32_t>(actor.key.size()), images_.actors);
-        images_.actors += actor.key;
-      });
-      images_.left = images_.actors;
-    }
+    if (copy == nullptr) continue;
     std::string updates;
-    while (!images_.left.empty() && entries_.size() + updates.size() < end) {
-      ActorView actor;
-      uint32_t size = 0;
-      TakeFlat(images_.left, actor.type);
-      TakeFlat(images_.left, size);
-      TakeBytes(images_.left, size, actor.key);
-      if (const StoredActor* held = copy->store.FindWithTombstones(actor))
-        held->Whole(now, actor).AppendTo(updates);
-    }
+    bool full = false;
+    copy->store.Scan(first, [&](const ActorId& actor, const StoredActor& held) {
+      full = entries_.size() + updates.size() >= end;
+      full ? void(images_.next = actor) : held.Whole(now, actor).AppendTo(updates);
+      return !full;
+    });
     AppendEntry(*copy, updates);
+    if (full) return true;
   }
-  return true;
+  return false;
 }
 
 }  // namespace troupe

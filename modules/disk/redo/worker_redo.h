@@ -57,10 +57,8 @@ class WorkerRedo final : public RedoWriter {
   Deferred tell_owner_{[this] { TellOwner(); }};
 
   struct {
-    size_t next_shard = 0;
-    ShardId shard = 0;
-    std::string actors;  // Those that `shard` had when its turn came: type, size and key of each.
-    std::string_view left;
+    size_t shard = 0;
+    ActorId next = {};         // Of that shard.
     size_t changed_bytes = 0;  // Appended since the last images.
   } images_;
   kj::Promise<void> imaging_ = nullptr;

@@ -284,6 +284,31 @@ TEST_P(RedoTest, OverwrittenStateLeavesTheDiskWithinHalfAnHour) {
   EXPECT_LT(BytesOnDisk("a"), 10'000u);
 }
 
+TEST_P(RedoTest, AnIdleLogIsNotWrittenAgain) {
+  Start({"a"});
+  Add("k");
+  cluster_->Run(absl::Minutes(31));
+  const std::string file = DiskOf("a").redo().Files().begin()->first;
+  cluster_->Run(absl::Minutes(31));
+  EXPECT_EQ(DiskOf("a").redo().Files().begin()->first, file);
+}
+
+TEST_P(RedoTest, ImagesThatDoNotFitAreNotBegun) {
+  registry_.With<Disk>();
+  Start({"a"});
+  for (const char* key : {"x", "y", "z"}) Grow(key, 4 << 20);
+  for (int i = 0; i < 30; ++i) {
+    Add("k");
+    cluster_->Run(absl::Milliseconds(100));
+  }
+  DiskOf("a").redo().capacity_bytes = 18 << 20;
+  DiskOf("a").slow_by = absl::Milliseconds(20);
+  DiskOf("a").Set(SimDiskFault::kSlow);
+  Add("k");
+  cluster_->Run(absl::Minutes(31));
+  EXPECT_TRUE(DiskOf("a").redo().IsMarked());
+}
+
 TEST_P(RedoTest, AMemoryOnlyTypeIsNeverOnDisk) {
   registry_ = Registry();
   registry_.With<Disk>();
