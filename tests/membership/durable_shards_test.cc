@@ -109,12 +109,12 @@ TEST(DurableTypes, StayDurable) {
   HostedType ledger = kLedger, thing = kThing;
   ledger.durable = false;
   thing.durable = true;
-  EXPECT_THAT(WhyNot(state, Restart(state, "x", 40, {kThing, ledger})),
-              AllOf(HasSubstr("node x keeps Ledger in memory"),
-                    HasSubstr("but this cluster has Ledger (durable)"),
-                    HasSubstr("how a type is kept cannot be changed")));
+  EXPECT_THAT(
+      WhyNot(state, Restart(state, "x", 40, {kThing, ledger})),
+      AllOf(HasSubstr("node x hosts Ledger,"), HasSubstr("but this cluster has Ledger (durable)"),
+            HasSubstr("how a type is kept cannot be changed")));
   EXPECT_THAT(WhyNot(state, Restart(state, "x", 40, {thing, kLedger})),
-              HasSubstr("keeps Thing on disk"));
+              HasSubstr("hosts Thing (durable)"));
   for (const char* node : {"a", "b"}) Do(state, FenceOf(state, node));
   EXPECT_EQ(CodeOf(state, Restart(state, "a", 40, {kThing, ledger})), kInvalid);
 }

@@ -155,7 +155,7 @@ TEST_P(SchemaChangeTest, ATypeBecomesDurableByABackupAndARestore) {
   Put(100);
   const Registry& durable = ProgramWith<PiggyState>();
   Restart("b", durable);
-  EXPECT_THAT(Refusal("b"), HasSubstr("restore a backup into a new cluster"));
+  EXPECT_THAT(Refusal("b"), HasSubstr("make a backup, and restore it into a new cluster"));
   BackUp();
   StartWith(durable);
   EXPECT_EQ(RestoreError(), "no error");

@@ -258,9 +258,9 @@ TEST(StatusReport, CountsTheCopiesOfEachRoleByItself) {
   EXPECT_THAT(table, HasSubstr("role     default: 4 shards, at least 2 to answer\n"
                                "role     gpu: 1 shards, at least 1 to answer\n"));
   EXPECT_THAT(table, HasSubstr("with 1 of 3 copies: no more nodes that could hold them are up"));
-  EXPECT_THAT(
-      ToJson(report),
-      HasSubstr("\"roles\":[{\"name\":\"default\",\"shards\":4,\"min_isr\":2,\"durable\":false},"));
+  EXPECT_THAT(ToJson(report),
+              HasSubstr("\"roles\":[{\"name\":\"default\",\"shards\":4,\"min_isr\":2,\"durable\":"
+                        "false,\"memory_only\":false,\"starts_empty\":false},"));
   map.nodes[1].types = {7, 9};
   EXPECT_FALSE(MakeStatusReport(map, Answers()).healthy());
 }
@@ -272,9 +272,11 @@ TEST(StatusReport, ShowsWhichShardsAreOnDisk) {
   const auto report = MakeStatusReport(map, Answers());
   EXPECT_THAT(ToTable(report, Paint::kPlain),
               HasSubstr("role     default, durable: 4 shards, at least 2 to answer\n"));
-  EXPECT_THAT(ToJson(report), HasSubstr("\"min_isr\":2,\"durable\":true}"));
-  EXPECT_THAT(ToJson(report),
-              HasSubstr("\"role\":\"default\",\"durable\":true,\"retired\":false}"));
+  EXPECT_THAT(
+      ToJson(report),
+      HasSubstr("\"min_isr\":2,\"durable\":true,\"memory_only\":false,\"starts_empty\":false}"));
+  EXPECT_THAT(ToJson(report), HasSubstr("\"role\":\"default\",\"durable\":true,\"memory_only\":"
+                                        "false,\"starts_empty\":false,\"retired\":false}"));
 }
 
 // A fourth node has joined. One shard has moved to it, and another one is being copied there.
@@ -312,14 +314,12 @@ TEST(StatusReport, JsonIsOneLineAndPlainTextHasNoColours) {
   auto report = MakeStatusReport(Cluster(), Answers());
   const std::string json = ToJson(report);
   EXPECT_EQ(json.find('\n'), json.size() - 1);
-  EXPECT_THAT(
-      json,
-      HasSubstr(
-          "\"coordinator\":\"b\",\"voters\":[\"a\",\"b\",\"c\"],"
-          "\"healthy\":true,\"nodes_up\":3,\"hosts_up\":3,\"types\":[{\"id\":"
-          "\"0x0000000000000007\",\"name\":\"Counter\",\"role\":\"default\",\"durable\":false,"
-          "\"retired\":false}],"
-          "\"actors\":30"));
+  EXPECT_THAT(json, HasSubstr("\"coordinator\":\"b\",\"voters\":[\"a\",\"b\",\"c\"],"
+                              "\"healthy\":true,\"nodes_up\":3,\"hosts_up\":3,\"types\":[{\"id\":"
+                              "\"0x0000000000000007\",\"name\":\"Counter\",\"role\":\"default\","
+                              "\"durable\":false,\"memory_only\":false,\"starts_empty\":false,"
+                              "\"retired\":false}],"
+                              "\"actors\":30"));
   EXPECT_THAT(ToTable(report, Paint::kPlain), Not(HasSubstr("\x1b")));
   EXPECT_THAT(ToTable(report, Paint::kColours), HasSubstr("\x1b[32mup"));
 }

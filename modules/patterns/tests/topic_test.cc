@@ -419,6 +419,7 @@ TEST_P(TopicTest, StartsEmptyByItselfAfterALossWhileOtherTypesWait) {
   Add("k");
   for (const auto& node : nodes_) cluster_->PowerOff(node, SimDiskAfter::kKeep);
   for (const auto& node : nodes_) cluster_->Restart(node);
+  cluster_->Run(absl::Seconds(10));  // A call on an old link would have an unknown outcome.
   EXPECT_EQ(Publish(), 1u);
   EXPECT_THAT(ErrorOf(client_->Get<Counter>("k").getRequest().send().ignoreResult()),
               ::testing::HasSubstr("StateLost"));
