@@ -110,11 +110,17 @@ void NodeRedoLog::KeepFlushed() {
 void NodeRedoLog::Close() {
   files_->EndJobs();
   Lock lock(mutex_);
+  if (ended_) return;
   flushes_ = true;
   for (Worker& worker : workers_) worker.redo = nullptr;
   if (revocation_ != Revocation::kNone) revocation_ = Revocation::kDone;
   Unlocked(lock, [this] { Step(); });
-  ended_ = true;
+  if (!std::exchange(ended_, true) && appender_.marker() != Marker::kFlushed) {
+    control_.log().Error(
+        "this node ends without its redo log: types that are not durable survive only on other "
+        "nodes",
+        {{"reason", trouble_}});
+  }
 }
 
 // ---- What workers call
@@ -205,7 +211,7 @@ absl::Status NodeRedoLog::WriteEntries(Lock& lock) {
     return contents_ == Contents::kWhole && revocation_ == Revocation::kNone;
   };
   // All that was acknowledged without waiting is in this block, so the marker may follow it.
-  if (may_mark() && (flushes_ || watch_.calm >= kLooksUntilCalm)) waits_ = true;
+  if (may_mark() && (flushes_ || watch_.calm >= watch_.calm_needed)) waits_ = true;
   const bool imaged = images_.under_way && images_.done == workers_.size();
   block_.swap(entries_);
   waiting_.clear();
@@ -352,6 +358,10 @@ bool NodeRedoLog::Look() {
     // before another process can lock the directory.
     StopWaiting(kHangs);
   } else if (waits_ && watch_.stuck >= kLooksUntilHung && std::exchange(revocable_, false)) {
+    // A kill would lose this node's copies until the marker is back, so only a relapse delays that.
+    const bool relapse =
+        watch_.looks < std::exchange(watch_.relapse_until, watch_.looks + 2 * kLooksUntilCalm);
+    watch_.calm_needed = relapse ? std::min(2 * watch_.calm_needed, kLooksUntilCalm) : 1;
     revocation_ = Revocation::kAsked;
     files_->Run(RedoFiles::Lane::kRevoking, [this] { Revoke(); });
   }

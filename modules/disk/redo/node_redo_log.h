@@ -138,6 +138,8 @@ class NodeRedoLog final : public RedoLog {
     uint64_t looks = 0;
     int stuck = 0;  // For so many looks, the lane has not moved; or has not been stuck.
     int calm = 0;
+    int calm_needed = 1;  // Before workers wait again.
+    uint64_t relapse_until = 0;
   } watch_;
 
   std::string said_;  // What the log has last said of Trouble(). Only for the control loop.

@@ -181,6 +181,24 @@ TEST_P(RedoFaultTest, LogsAreWholeAgainWhenTheDisksGoOn) {
   ExpectRecovery(SimDiskFault::kStall);
 }
 
+TEST_P(RedoFaultTest, LogsAreWholeAgainRightAfterASingleStall) {
+  GoesOnInMemory(SimDiskFault::kStall, "its disk hangs");
+  ClearAll(SimDiskFault::kStall);
+  cluster_->Run(absl::Milliseconds(200));
+  KillAll();
+  RestartAll();
+  EXPECT_EQ(Get("k"), 20u);
+}
+
+TEST_P(RedoFaultTest, AStopOnFullDisksSaysWhatItCosts) {
+  Start({"a"});
+  DiskOf("a").Set(SimDiskFault::kFull);
+  Add("k");
+  cluster_->Leave("a");
+  cluster_->Run(absl::Seconds(3));
+  EXPECT_TRUE(Logged("this node ends without its redo log"));
+}
+
 TEST_P(RedoFaultTest, LogsAreWholeAgainWhenThereIsRoom) {
   GoesOnInMemory(SimDiskFault::kFull, "its disk is full");
   ExpectRecovery(SimDiskFault::kFull);
