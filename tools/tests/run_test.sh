@@ -258,7 +258,7 @@ uses_ssh_with_certificates() {
   WORD="a 'b'" run 0 --hostfile hosts --env WORD --team echo "$program"
   [[ $(tail -n 1 "$out") == "3 ranks, a 'b'" && -e $work/ssh.me@b ]] || fail "wrong result"
   start --hosts a,b,c
-  ! "$troupe" status --nodes "$(address_of n1)" >/dev/null 2>&1 || fail "the nodes are open"
+  ! "$troupe" status --json --nodes "$(address_of n1)" >/dev/null 2>&1 || fail "the nodes are open"
   await no_files
   finish
   # shellcheck disable=SC2016
@@ -268,7 +268,7 @@ uses_ssh_with_certificates() {
   grep -q "mode 700" "$out" || fail "the keys are open"
   "$troupe" certs certs >/dev/null
   start --hosts a,b,c --certs certs
-  "$troupe" status --certs certs/client --nodes "$(address_of n1)" >/dev/null || fail "no status"
+  "$troupe" status --json --certs certs/client --nodes "$(address_of n1)" >/dev/null || fail "no status"
   finish
 }
 
