@@ -23,7 +23,8 @@ inline constexpr size_t kChannelWindowBytes = 256 << 10;
 // taken. It does so if its own state survives more than that of the receiver (C18).
 inline bool HoldsUntilRun(const ClusterState& map, ShardId from, ShardId to) {
   const auto survives = [&map](ShardId shard) {
-    return 2 * map.IsDurable(shard) + map.IsLogged(shard);
+    const RoleEntry& set = map.roles[map.RoleOf(shard)];
+    return 2 * set.durable + set.logged();
   };
   return survives(from) > survives(to);
 }

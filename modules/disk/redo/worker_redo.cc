@@ -5,6 +5,7 @@
 
 #include "troupe/actors/replication/copy_state.h"
 #include "troupe/disk/redo/node_redo_log.h"
+#include "troupe/membership/map/placement.h"
 #include "troupe/rpc/flat_bytes.h"
 
 namespace troupe {
@@ -36,8 +37,7 @@ std::map<ShardId, RestoredCopy> WorkerRedo::Restore(const ClusterState& map) {
   for (size_t id = index_; id < map.shards.size() && self != map.nodes.end(); id += count_) {
     const auto shard = static_cast<ShardId>(id);
     const ShardEntry& entry = map.shards[id];
-    const bool electable =
-        std::ranges::count(entry.isr, self->boot) + std::ranges::count(entry.elr, self->boot) > 0;
+    const bool electable = Contains(entry.isr, self->boot) || Contains(entry.elr, self->boot);
     if (electable && map.IsLogged(shard)) copies.try_emplace(shard);
   }
   host_.PostControl([this] { Measure(); });

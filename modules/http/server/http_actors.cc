@@ -63,7 +63,7 @@ HttpReply ShowPage(const ActorPage& page, const ActorQuery& query, const TypeSch
 kj::Promise<HttpReply> ListActors(Host& host, JsonCalls& calls, const HttpRequest& request,
                                   const Identify& identify) {
   const SharedMap map = calls.map();
-  if (map == nullptr) return Problem(503, "this node has no cluster map yet", "disconnected");
+  if (map == nullptr) return NoMapYet();
   const auto type = calls.TypeNamed(request.path[1]);
   if (!type.ok()) return Problem(404, std::string(type.status().message()));
   ListRequest asked;
@@ -94,7 +94,7 @@ kj::Promise<HttpReply> ListActors(Host& host, JsonCalls& calls, const HttpReques
 kj::Promise<HttpReply> EraseActor(Host& host, JsonCalls& calls, const HttpRequest& request,
                                   const Identify& identify) {
   const SharedMap map = calls.map();
-  if (map == nullptr) return Problem(503, "this node has no cluster map yet", "disconnected");
+  if (map == nullptr) return NoMapYet();
   const auto type = calls.TypeNamed(request.path[1]);
   if (!type.ok()) return Problem(404, std::string(type.status().message()));
   CallOptions options;

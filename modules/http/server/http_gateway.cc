@@ -214,7 +214,7 @@ kj::Promise<HttpReply> HttpGateway::TellIfReady() {
 
 HttpReply HttpGateway::ShowIdentity() {
   const SharedMap map = calls_.map();
-  if (map == nullptr) return Problem(503, "this node has no cluster map yet", "disconnected");
+  if (map == nullptr) return NoMapYet();
   std::vector<std::string> nodes;
   for (const NodeEntry& node : map->nodes) {
     if (node.state == NodeState::kLeft) continue;
@@ -229,7 +229,7 @@ std::optional<HttpReply> HttpGateway::WhyNotThisCluster(const HttpRequest& reque
   if (map != nullptr && map->cluster.ToString() == request.cluster) return std::nullopt;
   auto reply =
       map == nullptr
-          ? Problem(503, "this node has no cluster map yet", "disconnected")
+          ? NoMapYet()
           : Problem(421,
                     absl::StrCat("the request is for cluster ", request.cluster,
                                  ", but this node is in cluster ", map->cluster.ToString()),
@@ -256,7 +256,7 @@ kj::Promise<HttpReply> HttpGateway::ShowSchema(const std::string& name) {
 
 kj::Promise<HttpReply> HttpGateway::ShowOpenApi() {
   const SharedMap map = calls_.map();
-  if (map == nullptr) return Problem(503, "this node has no cluster map yet", "disconnected");
+  if (map == nullptr) return NoMapYet();
   kj::Vector<kj::Promise<JsonCalls::SharedSchema>> schemas;
   auto add = [&](uint64_t type) {
     // Leave out types that no running node hosts any more.
@@ -281,9 +281,7 @@ kj::Promise<HttpReply> HttpGateway::ShowOpenApi() {
 
 kj::Promise<HttpReply> HttpGateway::Call(const HttpRequest& request, std::string body,
                                          const Identify& identify) {
-  if (calls_.map() == nullptr) {
-    return Problem(503, "this node has no cluster map yet", "disconnected");
-  }
+  if (calls_.map() == nullptr) return NoMapYet();
   const auto type = calls_.TypeNamed(request.path[1]);
   if (!type.ok()) return Problem(404, std::string(type.status().message()));
   return calls_.SchemaOf(*type).then([this, &request, body = std::move(body), &identify,

@@ -229,6 +229,8 @@ std::string BusyText(std::string_view why) {
                       "\r\nContent-Length: ", reply.body.size(), "\r\n\r\n", reply.body);
 }
 
+HttpReply NoMapYet() { return Problem(503, "this node has no cluster map yet", "disconnected"); }
+
 HttpReply ProblemOf(const kj::Exception& error, bool late) {
   const std::string text = Words(error);
   const bool of_method = IsFromCallee(error);

@@ -87,6 +87,7 @@ struct HttpRequest {
 // Returns the error as an answer. `detail` says what went wrong and what was expected. `kind` is
 // empty, or says what the caller should do: see docs/guide/http.md.
 HttpReply Problem(unsigned status, std::string_view detail, std::string_view kind = {});
+HttpReply NoMapYet();  // The answer of a node that has not joined a cluster yet.
 // Returns the answer for a call that has failed. `late` is true if the call had used up its time
 // limit.
 HttpReply ProblemOf(const kj::Exception& error, bool late);
