@@ -87,6 +87,9 @@ struct ActorTypeOptions {
   // unless it still has work such as a reminder. At least 5 s. Also limits `idle_timeout`. Needs
   // the module Queries (docs/guide/queries.md).
   std::optional<absl::Duration> expire_after = std::nullopt;
+  // Set this if your nodes call the actor when they start. `troupe restore` then replaces the state
+  // that it has got in the new cluster, instead of refusing it.
+  bool replaced_by_restore = false;
 };
 
 }  // namespace troupe

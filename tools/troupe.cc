@@ -65,7 +65,7 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
   actors count TYPE[/PREFIX]
                            counts them
   actors rm TYPE/KEY...    erases actors, also suspended or stuck ones. Their open calls fail
-  backup DIR               copies all actors of the running cluster into a new directory
+  backup DIR               copies the running cluster into a directory; --verify checks a backup
   restore DIR              copies the actors of a backup into a new cluster, which may have another
                            number of nodes. No actor runs until all are in. --without TYPE leaves one out
   restore --give-up        ends an interrupted restore: the actors that are in run without the others

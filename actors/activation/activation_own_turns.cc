@@ -9,11 +9,6 @@ namespace troupe {
 
 void Activation::OnTimer(kj::Own<ActorTimer::Entry> entry) {
   if (self_.stopped) return;
-  if (self_.shard.paused()) {
-    tasks_.add(self_.shard.PauseEnded().then(
-        [this, entry = kj::mv(entry)]() mutable { OnTimer(kj::mv(entry)); }));
-    return;
-  }
   // The mailbox needs no limit here, because an actor has at most kTimersMax timers.
   mailbox_.Put(kj::mv(entry));
   KeepLooking();

@@ -39,6 +39,7 @@ class ActivationShard {
   // Begins at random, so that no two turns of an actor have the same number.
   uint64_t next_turn = 0;
   NextBatch next_batch;
+  bool has_postponed_saves = false;    // A $checkpointed method has run here.
   virtual uint64_t AskForBatch() = 0;  // Returns its number.
   virtual bool IsSafe(SafePoint needed) const = 0;
   // Runs done(true) once `needed` is safe, possibly at once. Runs done(false) instead if this copy
@@ -63,10 +64,7 @@ class ActivationShard {
   // Returns a text that names an in-sync copy whose memory has reached `level`. Empty if none has.
   virtual std::string WhyNoMemory(MemoryLevel level) const = 0;
 
-  // Returns true while no new work may begin, for example because a backup is being made.
-  virtual bool paused() const = 0;
   virtual bool MayChange() const = 0;  // Returns true if work that nobody waits for may begin now.
-  virtual kj::Promise<void> PauseEnded() = 0;  // Must be called only while paused() is true.
 
   virtual bool moving() const = 0;  // True while the shard is being handed over to another primary.
   // Returns true if a running method of an actor in this shard may be waiting for one of the calls

@@ -63,16 +63,14 @@ bool ActorObject::SaveLater() {
   // Changed rows and the request for Resume() are always saved at once. The rest of the state is
   // then saved, too, so that all show the same moment.
   const bool partly_saved = kept_.has_unsaved_rows() || kept_.resume != kept_.turn->before.resume;
-  // Do not postpone the saving if the actor is about to leave memory, or if a backup has paused the
-  // shard. A later checkpoint could come too late. Returning false makes the caller save now.
-  const bool last = self_.shard.moving() || self_.shard.paused() || self_.worker.draining() ||
-                    kept_.turn->deactivates;
+  // If the actor is about to leave memory, a later checkpoint could come too late.
+  const bool last = self_.shard.moving() || self_.worker.draining() || kept_.turn->deactivates;
   if (partly_saved || last) return false;
   // After the 1st, 2nd, 4th, 8th (and so on) turn whose saving is postponed, test whether the state
   // can be saved at all. If it cannot, return false, so that Save() runs now and fails this turn.
   // The client then gets the error before the changes of many turns are lost.
   if (std::has_single_bit(++steps_) && !CanBeSaved()) return false;
-  unsaved_ = true;
+  unsaved_ = self_.shard.has_postponed_saves = true;
   return true;
 }
 

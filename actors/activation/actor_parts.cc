@@ -239,7 +239,7 @@ bool ActorParts::PutDueWakes(absl::Time wall_now) {
   bool any = false;
   ForEachTable(kept.agenda->tables, [&](TableId table) {
     const WakeTime wake = NextWakeOf(table);
-    if (wake.Due(wall_now) > wall_now || (!wake.at_once() && self.shard.paused())) return;
+    if (wake.Due(wall_now) > wall_now) return;
     any = true;
     // Work that can wait stays out of the mailbox, where it would keep calls waiting.
     if (!wake.at_once() && quarantine.Holds(self.Now(), self.id, NamesOf(table).code))

@@ -282,13 +282,7 @@ Ask CallOrigins::AskOf(CallHeader&& header, Payload params, absl::Time deadline,
 
 kj::Promise<Payload> CallOrigins::CallOfResume(Ask ask) {
   if (!kept_.resuming) return Disconnected("the calling actor has been deactivated");
-  // A Resume() that tries again and again would keep the shard from getting quiet for a backup.
-  if (!self_.shard.paused()) return Send(std::move(ask), {});
-  return self_.shard.PauseEnded().then(
-      [origin = kj::addRef(*of_turns_), ask = std::move(ask)]() mutable -> kj::Promise<Payload> {
-        if (origin->calls() == nullptr) return Disconnected("the calling actor was deactivated");
-        return origin->calls()->Send(std::move(ask), {});
-      });
+  return Send(std::move(ask), {});
 }
 
 // Reads take the faster way of the Router, unless a letter to the same actor is ahead of them.

@@ -54,9 +54,6 @@ void KeptState::Load(const StoredActor& stored) {
   was_dated = summary.used != absl::InfinitePast();
   begun = books.begun;
   if (summary.agenda != Agenda()) agenda = std::make_shared<const Agenda>(summary.agenda);
-  if (books.journal.empty()) return;
-  self_.shard.journals().Import(self_.id, books.journal);
-  MarkDirty();
 }
 
 ActorRows& KeptState::Rows() {

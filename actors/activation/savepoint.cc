@@ -32,6 +32,9 @@ std::unique_ptr<Savepoint> Savepoint::Load(ActorRows& rows) {
 }
 
 ActorId Savepoint::RowOfState(const ActorId& actor) { return RowId{actor, kSavedState}.Encode(); }
+ActorId Savepoint::RowOfLetters(const ActorId& actor) {
+  return RowId{actor, kHeldLetters}.Encode();
+}
 
 void Savepoint::Write(ActorRows& rows) const {
   WriteHead(rows);

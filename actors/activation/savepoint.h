@@ -41,6 +41,7 @@ struct Savepoint {
   static std::unique_ptr<Savepoint> Load(ActorRows& rows);
 
   static ActorId RowOfState(const ActorId& actor);  // It exists unless `state` is empty.
+  static ActorId RowOfLetters(const ActorId& actor);
 
   std::vector<Letter> ListLetters() const;
   // The caller must save the rows that these functions write.

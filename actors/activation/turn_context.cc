@@ -35,7 +35,7 @@ const Log& TurnContext::log() const {
 }
 
 std::string TurnContext::KeyBeside(std::string_view name) const {
-  return ::troupe::KeyBeside(self_.id, *self_.worker.router().map(), name);
+  return ::troupe::KeyBeside(self_.id, name);
 }
 
 Task<void> TurnContext::Sleep(absl::Duration duration) {

@@ -162,26 +162,6 @@ void Journals::NoteUndone(const ActorId& actor, Id128 id, Id128 step) {
   if (at != run->second.steps.end() && at->first.first == step) at->second.note.undone = true;
 }
 
-std::string Journals::Export(const ActorId& actor) const {
-  std::string out;
-  const auto run = runs_.find({kRunOfResume, actor});
-  if (run == runs_.end()) return out;
-  for (const auto& [name, step] : run->second.steps) {
-    if (step.note.outcome != Ending::kOpen) out += EntryOf(step).bytes();
-  }
-  return out;
-}
-
-void Journals::Import(const ActorId& actor, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const Letter entry = Letter::Take(bytes).Copy();
-    entry.Check();
-    KJ_REQUIRE(entry.kind() == Letter::Kind::kStep && ActorId(entry.target()) == actor,
-               "its journal is malformed");
-    NoteChange(Insert(entry));
-  }
-}
-
 // ---- Calls
 
 kj::Promise<Payload> Journals::Call(absl::Time now, ShardId to, Ask&& ask) {

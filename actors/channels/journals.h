@@ -90,10 +90,6 @@ class Journals {
   bool IsCatchingUp(const ActorId& actor, Id128 run, const ActorId& callee) const;
   bool Waits(const ActorId& caller, const ActorId& callee) const;  // May rarely err towards true.
 
-  // What the actor's Resume() has heard, for a backup. Import() throws FAILED for malformed bytes.
-  std::string Export(const ActorId& actor) const;
-  void Import(const ActorId& actor, std::string_view bytes);
-
   // ---- For the shard
 
   void Hear(ActorView caller, ActorView callee, const StepNote& answer, Payload params);
@@ -108,9 +104,7 @@ class Journals {
   struct ByName {
     using is_transparent = void;
     bool operator()(const auto& a, const auto& b) const {
-      if (a.first != b.first) return a.first < b.first;
-      return a.second.type != b.second.type ? a.second.type < b.second.type
-                                            : a.second.key < b.second.key;
+      return a.first != b.first ? a.first < b.first : ActorView::Less()(a.second, b.second);
     }
   };
   struct Step {

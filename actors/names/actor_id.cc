@@ -1,6 +1,7 @@
 #include "troupe/actors/names/actor_id.h"
 
 #include <bit>
+#include <charconv>
 #include <cstdio>
 #include <cstring>
 
@@ -57,23 +58,30 @@ namespace {
 
 uint64_t ActorKeyHash(const ActorId& actor) { return KeyHash(actor.type, actor.key); }
 
-ShardId ShardOf(const ActorId& actor, uint32_t shards) {
+uint64_t PlacementHash(const ActorId& actor) {
   const auto affinity = AffinityOf(actor.key);
-  const uint64_t hash = affinity.empty() ? ActorKeyHash(actor) : KeyHash(0, affinity);
-  return static_cast<ShardId>(hash % shards);
+  if (affinity.empty()) return ActorKeyHash(actor);
+  uint64_t hash = 0;
+  const char* const end = affinity.data() + affinity.size();
+  const bool literal = affinity.size() == 17 && affinity[0] == '@' &&
+                       std::from_chars(affinity.data() + 1, end, hash, 16).ptr == end;
+  return literal ? hash : KeyHash(0, affinity);
 }
 
-std::string KeyBeside(const ActorId& actor, uint32_t shards, std::string_view name) {
-  const auto affinity = AffinityOf(actor.key);
-  auto key = [&](std::string_view braced, std::string_view owner) {
-    return "{" + std::string(braced) + "}/" + std::string(owner) + std::string(name);
-  };
-  if (!affinity.empty()) return key(affinity, "");
-  const ShardId shard = ShardOf(actor, shards);
-  // Find a number whose hash leads to `shard`. This takes about as many tries as there are shards.
-  uint64_t number = 0;
-  while (KeyHash(0, std::to_string(number)) % shards != shard) ++number;
-  return key(std::to_string(number), actor.key + "/");
+ShardId ShardOf(const ActorId& actor, uint32_t shards) {
+  return static_cast<ShardId>(PlacementHash(actor) % shards);
+}
+
+std::string KeyWithHash(uint64_t hash) {
+  char key[20];
+  std::snprintf(key, sizeof key, "{@%016llx}", static_cast<unsigned long long>(hash));
+  return key;
+}
+
+std::string KeyBeside(const ActorId& actor, std::string_view name) {
+  const std::string affinity(AffinityOf(actor.key));
+  if (!affinity.empty()) return "{" + affinity + "}/" + std::string(name);
+  return KeyWithHash(ActorKeyHash(actor)) + "/" + actor.key + "/" + std::string(name);
 }
 
 }  // namespace troupe

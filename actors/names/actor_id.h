@@ -57,15 +57,19 @@ std::string_view AffinityOf(std::string_view key);
 // is always "troupe actor key" (16 bytes of ASCII, as two little-endian halves).
 uint64_t ActorKeyHash(const ActorId& actor);
 
-// Returns ActorKeyHash modulo `shards`. If the key has an affinity, the affinity and type 0 are
-// hashed instead of the key and its type. `shards` must be > 0, and never changes after the cluster
-// is founded.
+// Returns ActorKeyHash. If the key has an affinity, the affinity and type 0 are hashed instead of
+// the key and its type.
+uint64_t PlacementHash(const ActorId& actor);
+// Returns PlacementHash modulo `shards`, which must be > 0, and never changes after the cluster is
+// founded.
 ShardId ShardOf(const ActorId& actor, uint32_t shards);
 
-// Returns a key for another actor in the shard of `actor`. The key is made of the key of `actor`
-// and `name`, so the same arguments always give the same key. For the name "items", the result is
-// "{cart7}/items" for an actor "{cart7}", and for example "{17}/alice/items" for "alice", where 17
-// is a number whose hash leads to the shard of "alice".
-std::string KeyBeside(const ActorId& actor, uint32_t shards, std::string_view name);
+// Returns "{@HASH}", with 16 hexadecimal digits. That is the PlacementHash of such an affinity.
+std::string KeyWithHash(uint64_t hash);
+
+// Returns a key for another actor in the shard of `actor`, with any number of shards. For the name
+// "items", the result is "{cart7}/items" for an actor "{cart7}", and "{@HASH}/alice/items" for
+// "alice", where HASH is her ActorKeyHash.
+std::string KeyBeside(const ActorId& actor, std::string_view name);
 
 }  // namespace troupe

@@ -25,6 +25,11 @@ struct ActorView {
       return absl::HashOf(actor.type, absl::string_view(actor.key.data(), actor.key.size()));
     }
   };
+  struct Less {
+    bool operator()(ActorView a, ActorView b) const {
+      return a.type != b.type ? a.type < b.type : a.key < b.key;
+    }
+  };
   struct Equal {
     using is_transparent = void;
     bool operator()(ActorView a, ActorView b) const { return a.type == b.type && a.key == b.key; }

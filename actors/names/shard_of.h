@@ -1,9 +1,5 @@
-// ShardOf: finds the shard of an actor by the cluster map. KeyBeside: makes a key for another actor
-// in the same shard.
+// ShardOf: finds the shard of an actor by the cluster map.
 #pragma once
-
-#include <string>
-#include <string_view>
 
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/membership/map/cluster_state.h"
@@ -16,9 +12,5 @@ namespace troupe {
 // the node with this shard. This node may have a newer map that knows the type. Otherwise, it
 // answers that nobody hosts the type.
 ShardId ShardOf(const ActorId& actor, const ClusterState& map);
-
-// Returns a key for another actor in the shard of `actor`, as KeyBeside() in actor_id.h does. The
-// map must know the actor's type.
-std::string KeyBeside(const ActorId& actor, const ClusterState& map, std::string_view name);
 
 }  // namespace troupe

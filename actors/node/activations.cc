@@ -167,16 +167,6 @@ void Activations::StopAll() {
   }
 }
 
-kj::Promise<void> Activations::PauseEnded() {
-  auto ended = kj::newPromiseAndFulfiller<void>();
-  wait_for_pause_.push_back(kj::mv(ended.fulfiller));
-  return kj::mv(ended.promise);
-}
-
-void Activations::OnPauseEnded() {
-  for (auto& timer : std::exchange(wait_for_pause_, {})) timer->fulfill();
-}
-
 void Activations::SetSuspended(const ActorId& actor, bool suspended) {
   if (suspended) {
     suspended_.insert(actor);

@@ -50,11 +50,6 @@ class Activations {
   // Calls SecureCheckpoint() of each activation. Returns how many of these calls returned false.
   size_t SecureCheckpoints();
 
-  // While `troupe backup` pauses the shard, the timers that are due wait for the promise of
-  // PauseEnded(). OnPauseEnded() resolves these promises.
-  kj::Promise<void> PauseEnded();
-  void OnPauseEnded();
-
   void SetSuspended(const ActorId& actor, bool suspended);
   const std::set<ActorId>& suspended() const { return suspended_; }
 
@@ -87,7 +82,6 @@ class Activations {
   absl::Duration idle_max_ = absl::InfiniteDuration();
   size_t end_early_ = 0;  // How many entries of idle_ still have to be taken before their time.
   std::set<ActorId> suspended_;
-  std::vector<kj::Own<kj::PromiseFulfiller<void>>> wait_for_pause_;  // One for each due timer.
   // Removed activations, which are destroyed a little later, because their code may be running now.
   std::vector<kj::Own<Activation>> removed_;
   Deferred sweep_{[this] { (void)std::exchange(removed_, {}); }};

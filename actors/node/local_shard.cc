@@ -99,7 +99,7 @@ void LocalShard::OnConfirmed(uint64_t id, const ClusterState& map) {
 
 void LocalShard::OnQuarantine(const ActorId& actor) {
   const ActorType* type = registry_.Find(actor.type);
-  if (type != nullptr && runs_actors_) Activate(actor, *type).OnQuarantine();
+  if (type != nullptr && runs_actors_ && !closed()) Activate(actor, *type).OnQuarantine();
 }
 
 void LocalShard::OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence) {
@@ -136,7 +136,6 @@ void LocalShard::Tick(absl::Time now, absl::Duration stalled) {
   answers_.went_on = std::min(answers_.went_on, now);
   if (wakes_.due.size() > 0) WakeDue();
   if (channels_ != nullptr) channels_->Tick(now);
-  if (paused_until_ && now >= *paused_until_) EndPause();
   if (deadline_ == absl::InfinitePast()) deadline_ = replica_.NextDeadline();
   if (deadline_ > now) return;
   Do([&](auto& out) { replica_.Tick(now, stalled, out); });
@@ -156,7 +155,7 @@ void LocalShard::CheckDeadlines(absl::Time now) {
 
 absl::Time LocalShard::NextWork(absl::Time now) const {
   const bool starts_or_moves = restoring() || (replica_.epoch() != 0 && !admitting_);
-  if (starts_or_moves || !parked_.calls.empty() || paused()) return now;
+  if (starts_or_moves || !parked_.calls.empty()) return now;
   const absl::Time next =
       std::min({deadline_ == absl::InfinitePast() ? replica_.NextDeadline() : deadline_,
                 activations_.NextLook(),
@@ -253,15 +252,14 @@ void LocalShard::StartServing() {
   admitting_ = true;
   answers_.epoch = epoch();
   next_turn = host_.RandomId().lo / 2 + 1;
+  runs_actors_ = true;
   LoadRestoreNote();
+  if (const auto log = ChannelLog::Find(store()); !log.empty()) channels().Load(log);
   if (!closed()) StartActors();
 }
 
 // Starts all work that actors do without being called.
 void LocalShard::StartActors() {
-  if (!std::exchange(runs_actors_, true)) {
-    if (const auto log = ChannelLog::Find(store()); !log.empty()) channels().Load(log);
-  }
   ListWakes();
   parts_.clear();
   for (const auto& module : registry_.modules()) {

@@ -91,7 +91,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   // Takes a call to an actor of this shard. The call is answered now or later.
   void Deliver(kj::Own<InboundCall> call);
 
-  bool runs_actors() const { return runs_actors_; }  // It serves, and its actors have started.
+  bool runs_actors() const { return runs_actors_; }  // It serves.
   // Only if runs_actors().
   ShardChannels& channels() { return channels_ != nullptr ? *channels_ : MakeChannels(); }
   void DeliverLetters() {
@@ -103,11 +103,11 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   bool BeginMove(CopyId to);
   // Takes a checkpoint of each actor with unsaved $checkpointed calls (P6.28). Returns how many of
   // these checkpoints are not on all in-sync copies yet. The caller repeats the call until it is 0.
-  size_t SecureCheckpoints() { return activations_.SecureCheckpoints(); }
+  size_t SecureCheckpoints() { return has_postponed_saves ? activations_.SecureCheckpoints() : 0; }
 
   bool restoring() const { return restoring_; }
   // True during `troupe restore`. The shard then takes only the calls of that command.
-  bool closed() const { return !restore_note_.empty(); }
+  bool closed() const override { return !restore_note_.empty(); }
   // True if this copy has led although it lacked confirmed changes (P3.27).
   bool lost_calls() const { return lost_calls_; }
   ShardReplica& replica() { return replica_; }
@@ -123,13 +123,6 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
 
   // ---- For WorkerExtension::OnShardCall()
 
-  // Until then, or until EndPause(), timers, wake times and new calls of clients wait.
-  void Pause(absl::Time until);
-  void EndPause();
-  bool rests() const {
-    return !Busy() && answers_.waiting.empty() &&
-           (channels_ == nullptr || !channels_->has_letters());
-  }
   // Closes the shard, or opens it if `note` is empty. Answers `call` when the copies know it.
   void WriteRestoreNote(std::string note, kj::Own<InboundCall> call);
   const std::string& restore_note() const { return restore_note_; }
@@ -138,8 +131,10 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   absl::Time WallNow() const { return worker_.WallNow(); }
   Activation* ActivateIfHosted(const ActorId& actor);
   bool Deactivate(const ActorId& actor);  // Begins to do so. Returns false if it was not active.
-  // Changes an actor that is not active. Answers `call` when the copies have all its changes.
-  void Store(const ActorId& actor, std::optional<ActorChange> change, kj::Own<InboundCall> call);
+  // Changes an actor that is not active, or a row. Null erases it.
+  void Store(const ActorId& actor, const StoredActor* stored);
+  // Answers `call` when the copies have all changes that the shard has made so far.
+  void AnswerWhenSafe(kj::Own<InboundCall> call, Payload results);
   // Answers a call that has just read the store, up to the version `newest`, when that is safe.
   void AnswerRead(kj::Own<InboundCall> call, Payload results, Version newest);
   void SendBack(InboundCall& call, std::string why);  // The caller sends the call again.
@@ -191,8 +186,6 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   ReadTicket StartRead() override;
   const ReplicaMutations& mutations() const override { return mutations_; }
   std::string WhyNoRoom() const override { return durable_ ? replica_.WhyNoRoom() : std::string(); }
-  bool paused() const override { return paused_until_ || closed(); }
-  kj::Promise<void> PauseEnded() override { return activations_.PauseEnded(); }
   void LookAfter(Activation& activation) override {
     activations_.LookAfter(activation);
     worker_.MarkDue(shard_);
@@ -278,7 +271,6 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     DueHeap due;                                             // Due times by the wall clock.
     absl::Duration wall_offset = -absl::InfiniteDuration();  // Wall clock minus steady clock.
   } wakes_;
-  std::optional<absl::Time> paused_until_;
   std::string restore_note_;                                           // Empty unless closed.
   std::vector<std::pair<TableId, std::shared_ptr<ShardPart>>> parts_;  // While actors run.
   const bool durable_;

@@ -19,14 +19,6 @@ namespace {
 // them again.
 constexpr size_t kParkedMax = 4096;
 
-// Returns true for a client's call that begins new work. Returns false if the call is part of a
-// running method, or has a claim.
-bool BeginsWork(const InboundCall& call) {
-  const CallHeader& header = call.header();
-  return !IsFromActor(call) && header.claim == nullptr &&
-         header.interface_id != kActivationInterface;
-}
-
 bool IsOfRestore(const CallHeader& header) {
   return header.interface_id == kActivationInterface &&
          (header.method_id == kExportMethod || header.method_id == kImportMethod);
@@ -106,8 +98,8 @@ bool LocalShard::FindMethod(InboundCall& call, const ActorType* type) const {
 }
 
 bool LocalShard::CannotRun(const ActorId& actor) const {
-  return registry_.Find(actor.type) == nullptr || activations_.suspended().contains(actor) ||
-         worker_.quarantine().Concerns(actor);
+  return closed() || registry_.Find(actor.type) == nullptr ||
+         activations_.suspended().contains(actor) || worker_.quarantine().Concerns(actor);
 }
 
 // A shard that moves goes on for as long as its methods may wait for calls and answers (P3.14).
@@ -147,10 +139,10 @@ void LocalShard::Deliver(kj::Own<InboundCall> call) {
   const auto* type = registry_.Find(header.actor.type);
   if (!FindMethod(*call, type)) return;
   // While the shard moves to another node, new calls wait in parked_. The exception is a call that
-  // a running method is waiting for: no shard can move until its methods have ended. While `troupe
-  // backup` pauses the shard, only new calls from clients wait. During a restore, all calls wait.
+  // a running method is waiting for: no shard can move until its methods have ended. During a
+  // restore, all calls wait.
   const bool waits = (!admitting_ || parked_.emptying) && !HoldsUpAMove(*call);
-  const bool parks = closed() ? !IsOfRestore(header) : waits || (paused() && BeginsWork(*call));
+  const bool parks = closed() ? !IsOfRestore(header) : waits;
   if (replica_.serving() && parks) {
     if (parked_.calls.empty()) parked_.since = host_.clock().Now();
     if (parked_.calls.size() < kParkedMax) return parked_.calls.push_back(kj::mv(call));
@@ -176,12 +168,9 @@ kj::Own<InboundCall> LocalShard::Unwrap(kj::Own<InboundCall> call) {
 void LocalShard::Unpark() {
   if (std::exchange(parked_.emptying, true)) return;
   KJ_DEFER(parked_.emptying = false);
-  const auto may_run = [this](const auto& call) { return !paused() || IsFromActor(*call); };
-  while (admitting_ && !closed()) {
-    const auto next = std::ranges::find_if(parked_.calls, may_run);
-    if (next == parked_.calls.end()) break;
-    auto call = kj::mv(*next);
-    parked_.calls.erase(next);
+  while (admitting_ && !closed() && !parked_.calls.empty()) {
+    auto call = kj::mv(parked_.calls.front());
+    parked_.calls.pop_front();
     const ActorType& type = *registry_.Find(call->header().actor.type);
     Take(kj::mv(call), type);
   }
@@ -193,8 +182,9 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
   const auto& header = call->header();
   const bool to_actor = header.interface_id != kActivationInterface;
   if (call->method == nullptr) FindMethod(*call, &type);  // A cut turn has passed no Deliver().
-  const bool read_only = to_actor ? header.claim == nullptr && call->method->read_only
-                                  : header.method_id == kScanMethod;
+  const bool read_only = to_actor
+                             ? header.claim == nullptr && call->method->read_only
+                             : header.method_id == kScanMethod || header.method_id == kExportMethod;
   const bool awaited = !admitting_ && HoldsUpAMove(*call);
   const auto kind = awaited     ? CallKind::kAwaited
                     : read_only ? CallKind::kReadOnly

@@ -64,6 +64,23 @@ void ShardChannels::Load(const ChannelLog::Segments& segments) {
   TickAt(absl::InfinitePast());
 }
 
+void ShardChannels::Restore(SenderId backup, uint64_t number, HeldLetter letter, bool interrupted) {
+  const Letter::Postmark& postmark = letter.postmark();
+  KJ_REQUIRE(!letter.travels() || (postmark.to == id_ && postmark.from < map().shards.size()),
+             "a letter of the backup is for another shard");
+  const LetterNumber taken = log_.TakenFrom(backup);
+  log_.SetTaken(backup, {0, std::max(taken.seq, number)});
+  MarkDirty();
+  shard_.next_batch.number = shard_.AskForBatch();
+  if (number <= taken.seq) return;
+  if (letter.kind() == Letter::Kind::kAnswer) return Take(host_.clock().Now(), {}, letter);
+  HeldLetter& held = log_.Add(letter);
+  held.deadline = letter.deadline;
+  if (interrupted) log_.NoteInterrupted(held);
+  if (held.travels()) return deliveries_.Add(held);
+  held.kind() == Letter::Kind::kStep ? journals_.Load(held) : clients_.Load(held);
+}
+
 // ---- Letters that leave
 
 // The shard of an actor is known only once some node hosts its type. Until then its letters wait
@@ -311,7 +328,7 @@ void ShardChannels::OnMap() {
 }
 
 void ShardChannels::Tick(absl::Time now) {
-  clients_.Expire(now);
+  if (!shard_.closed()) clients_.Expire(now);
   // The shards of a worker begin together, but must not all write their logs at once.
   renew_at_ = std::min(renew_at_, now + kRenewLogEvery - absl::Seconds(id_ % 60));
   if (now >= renew_at_) {

@@ -41,6 +41,7 @@ class ShardChannels final : private Deliveries::Owner,
   class Shard : public ActivationShard {
    public:
     virtual void OnEarlierTick() = 0;  // next_tick() has changed.
+    virtual bool closed() const = 0;
     virtual bool CannotRun(const ActorId& actor) const = 0;
     virtual bool AdmitsLetters(LaneKind kind) const = 0;
     // Returns false, and leaves `call` as it is, if its actor belongs to another shard.
@@ -54,6 +55,9 @@ class ShardChannels final : private Deliveries::Owner,
   ShardChannels(Host& host, Worker& worker, Shard& shard);
   // Takes over what an earlier primary has left.
   void Load(const ChannelLog::Segments& segments);
+  // Takes over a letter of a backup, like one that an earlier primary has left, unless it has taken
+  // this `number` of the backup before. Throws FAILED if the letter is for another shard.
+  void Restore(SenderId backup, uint64_t number, HeldLetter letter, bool interrupted);
   void Stop() { deliveries_.Stop(); }
 
   // ---- For the actors: see ActivationShard.

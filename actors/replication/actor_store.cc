@@ -94,6 +94,8 @@ StoredActor& ActorStore::Stamp(Table::value_type* found, ActorView actor, Versio
     in_order_.insert(found);
     if (actor.type == kRowType) ++rows_;
     key_bytes_ += actor.key.size();
+  } else if (!views_.empty()) {
+    Preserve(*found);
   }
   // RaiseMark() erases a tombstone at the entry with its version, so there must be only one.
   if (std::exchange(found->second.version, version) == version) return found->second;
@@ -161,6 +163,53 @@ std::vector<Report::Entry> ActorStore::ListAll() const {
   for (const auto* entry : in_order_) out.push_back({entry->first, entry->second.version});
   return out;
 }
+
+// ---- Views
+
+void ActorStore::View::ForgetBefore(const ActorId& first) {
+  first_ = std::max(first_, first);
+  old_.erase(old_.begin(), old_.lower_bound(first_));
+}
+
+std::shared_ptr<ActorStore::View> ActorStore::OpenView(Version last_batch) {
+  auto view = std::make_shared<View>(last_batch);
+  views_.push_back(view);
+  return view;
+}
+
+void ActorStore::Preserve(const Table::value_type& entry) {
+  std::erase_if(views_, [](const auto& view) { return view.expired(); });
+  const auto& [actor, stored] = entry;
+  for (const auto& open : views_) {
+    View& view = *open.lock();
+    if (stored.version <= view.batch_ && !stored.tombstone() && actor >= view.first_)
+      view.old_.insert(entry);
+  }
+}
+
+const StoredActor* ActorStore::Find(const View& view, const ActorId& actor) const {
+  if (const auto old = view.old_.find(actor); old != view.old_.end()) return &old->second;
+  const StoredActor* held = Find(actor);
+  return held != nullptr && held->version <= view.batch_ ? held : nullptr;
+}
+
+void ActorStore::Scan(const View& view,
+                      absl::FunctionRef<bool(const ActorId&, const StoredActor*)> visit) const {
+  auto old = view.old_.begin();
+  auto held = in_order_.lower_bound(ActorView(view.first_));
+  for (bool more = true; more && (old != view.old_.end() || held != in_order_.end());) {
+    if (held == in_order_.end() || (old != view.old_.end() && old->first <= (*held)->first)) {
+      if (held != in_order_.end() && old->first == (*held)->first) ++held;
+      more = visit(old->first, &old->second);
+      ++old;
+    } else {
+      const auto& [actor, stored] = **held++;
+      more = visit(actor, stored.version > view.batch_ || stored.tombstone() ? nullptr : &stored);
+    }
+  }
+}
+
+// ---- The mark
 
 void ActorStore::RaiseMark(Version mark) {
   // A mark names a batch that all copies have confirmed, or P3.27 would take whole disks for

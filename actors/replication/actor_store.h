@@ -14,6 +14,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -21,6 +22,7 @@
 
 #include "absl/container/btree_set.h"
 #include "absl/container/node_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication/replica_message.h"
@@ -90,6 +92,26 @@ class ActorStore {
     while (at != in_order_.end() && visit((*at)->first, (*at)->second)) ++at;
   }
 
+  // Shows the store of a primary as it was after one batch, for as long as that epoch lasts. A view
+  // costs nothing until an actor changes, and then keeps its old value.
+  class View {
+   public:
+    explicit View(Version batch) : batch_(batch) {}
+    Version batch() const { return batch_; }
+    void ForgetBefore(const ActorId& first);  // These actors are not read any more.
+
+   private:
+    friend class ActorStore;
+    const Version batch_;
+    ActorId first_;
+    std::map<ActorId, StoredActor> old_;
+  };
+  std::shared_ptr<View> OpenView(Version last_batch);
+  const StoredActor* Find(const View& view, const ActorId& actor) const;
+  // Like Scan(), from the view's first actor on. Passes null for what the view does not have.
+  void Scan(const View& view,
+            absl::FunctionRef<bool(const ActorId&, const StoredActor*)> visit) const;
+
   // Notes that all in-sync copies have every change up to the version `mark`, unless the stored
   // mark is higher. Tombstones up to this version are no longer needed.
   void RaiseMark(Version mark);
@@ -104,6 +126,7 @@ class ActorStore {
   using Table = absl::node_hash_map<ActorId, StoredActor, ActorView::Hash, ActorView::Equal>;
   Table::value_type* EntryOf(ActorView actor) const;
   Outcome ApplyTo(Table::value_type* found, absl::Time now, const ActorUpdate& update, Row state);
+  void Preserve(const Table::value_type& entry);
   StoredActor& Stamp(Table::value_type* found, ActorView actor, Version version, bool tombstone);
 
   struct ById {
@@ -111,8 +134,7 @@ class ActorStore {
     static ActorView Of(ActorView actor) { return actor; }
     static ActorView Of(const Table::value_type* entry) { return entry->first; }
     bool operator()(const auto& left, const auto& right) const {
-      const ActorView a = Of(left), b = Of(right);
-      return a.type != b.type ? a.type < b.type : a.key < b.key;
+      return ActorView::Less()(Of(left), Of(right));
     }
   };
 
@@ -130,6 +152,7 @@ class ActorStore {
   Table::value_type* appended_ = nullptr;
   bool sorted_ = true;  // By version. Snapshots and disks bring versions in any order.
   Version mark_;
+  std::vector<std::weak_ptr<View>> views_;
   size_t rows_ = 0;  // How many entries of actors_ are rows.
   size_t bytes_ = 0;
   size_t key_bytes_ = 0;

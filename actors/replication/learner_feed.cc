@@ -2,41 +2,31 @@
 
 namespace troupe {
 
-LearnerFeed::LearnerFeed(const ActorStore& store, uint64_t request, uint64_t seq,
+LearnerFeed::LearnerFeed(ActorStore& store, uint64_t request, Version batch,
                          std::vector<ActorId> actors)
-    : request_(request), seq_(seq), unread_(actors.begin(), actors.end()) {
+    : request_(request), view_(store.OpenView(batch)) {
   for (ActorId& actor : actors) {
-    // Save the tombstones of deleted actors now, because the store may drop them before they are
-    // sent.
-    auto image = store.Has(actor)
-                     ? nullptr
-                     : std::make_unique<StoredActor>(StoredActor{store.VersionOf(actor)});
-    unread_images_.emplace(std::move(actor), std::move(image));
+    const Version version = store.VersionOf(actor);
+    unread_.push_back({std::move(actor), version});
   }
-}
-
-void LearnerFeed::Preserve(const ActorStore& store, const ActorId& actor) {
-  auto it = unread_images_.find(actor);
-  if (it != unread_images_.end() && it->second == nullptr)
-    it->second = std::make_unique<StoredActor>(*store.Find(actor));
 }
 
 Snapshot LearnerFeed::NextChunk(absl::Time now, const ActorStore& store) {
   Snapshot chunk;
   chunk.request = request_;
-  chunk.seq = seq_;
+  chunk.seq = seq();
   chunk.chunk = acknowledged_ + static_cast<uint32_t>(window_.size());
   std::string bytes;
   while (!unread_.empty()) {
-    const auto it = unread_images_.find(unread_.front());
-    const auto& [actor, preserved] = *it;
+    const auto& [actor, version] = unread_.front();
+    const StoredActor* stored = store.Find(*view_, actor);
     const ActorUpdate image =
-        (preserved != nullptr ? *preserved : *store.Find(actor)).Whole(now, actor);
+        stored != nullptr ? stored->Whole(now, actor) : StoredActor{version}.Whole(now, actor);
     if (!bytes.empty() && bytes.size() + image.encoded_bytes() > kChunkBytes) break;
     image.AppendTo(bytes);
-    unread_images_.erase(it);
     unread_.pop_front();
   }
+  if (!unread_.empty()) view_->ForgetBefore(unread_.front().actor);
   chunk.updates = Updates(std::move(bytes));
   chunk.last = complete_ = unread_.empty();
   return chunk;

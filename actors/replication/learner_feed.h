@@ -1,29 +1,23 @@
 // LearnerFeed: the snapshot that brings one learner up to date, sent in chunks.
 //
-// Does no I/O and reads no clock. The snapshot shows all actors as they were after one certain
-// batch. Actors may change while the snapshot is being sent. So Preserve() saves the old version of
-// an actor before a later batch changes the actor. Up to kWindow chunks are under way at a time.
+// Does no I/O and reads no clock. The snapshot shows all actors as they were after one batch, while
+// later batches change them. Up to kWindow chunks are under way at a time.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "troupe/actors/replication/actor_store.h"
 
 namespace troupe {
 
 class LearnerFeed {
  public:
-  // `actors` are the actors that the snapshot must contain. `seq` is the last batch that `store`
-  // has applied. `request` identifies the snapshot: it is the number of the ReportRequest with
-  // which the primary asked the learner what data it already has.
-  LearnerFeed(const ActorStore& store, uint64_t request, uint64_t seq, std::vector<ActorId> actors);
-
-  // Saves the present version of `actor` for the snapshot. Must be called before the store applies
-  // an update of the actor.
-  void Preserve(const ActorStore& store, const ActorId& actor);
+  // `actors` are sorted, and `batch` is the last that `store` has applied. `request` identifies the
+  // snapshot: it is the number of the ReportRequest with which the primary asked the learner what
+  // data it already has.
+  LearnerFeed(ActorStore& store, uint64_t request, Version batch, std::vector<ActorId> actors);
 
   bool HasUnsent() const {
     return sent_ < window_.size() || (!complete_ && window_.size() < kWindow);
@@ -37,7 +31,7 @@ class LearnerFeed {
   void Rewind() { sent_ = 0; }
 
   uint64_t request() const { return request_; }
-  uint64_t seq() const { return seq_; }
+  uint64_t seq() const { return view_->batch().seq; }
   bool waiting() const { return sent_ > 0; }
 
  private:
@@ -45,11 +39,9 @@ class LearnerFeed {
   Snapshot NextChunk(absl::Time now, const ActorStore& store);
 
   uint64_t request_;
-  uint64_t seq_;
-  std::deque<ActorId> unread_;  // The actors that are not in a chunk yet.
-  // For each actor in unread_: the version of the actor that the snapshot must contain. Null if the
-  // store still has this version.
-  absl::flat_hash_map<ActorId, std::unique_ptr<StoredActor>> unread_images_;
+  std::shared_ptr<ActorStore::View> view_;
+  // The actors that are not in a chunk yet. The store may drop a tombstone, so its version is here.
+  std::deque<Report::Entry> unread_;
   // Chunks that are not acknowledged yet. The first has the number acknowledged_.
   std::deque<Snapshot> window_;
   size_t sent_ = 0;  // How many chunks of window_ have been sent.

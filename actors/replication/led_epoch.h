@@ -29,6 +29,7 @@ struct LedEpoch {
   // The last committed batch: callers may get answers that depend on the changes up to this batch.
   // Rises together with acked_by_all, but only while at least min_isr copies are in sync.
   uint64_t complete = 0;
+  uint64_t held_after = UINT64_MAX;  // `complete` does not pass this batch (P6.23).
 
   bool collecting() const { return phase == Phase::kCollecting; }
   bool serving() const { return phase == Phase::kServing; }

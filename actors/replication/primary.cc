@@ -85,7 +85,7 @@ void Primary::Progress(absl::Time now, ReplicaEffects& out) {
   // conditions must hold in the same map (P3.5).
   if (copy_.mutations.answer_early) acked = led_.log.newest();
   if (in_sync_.Enough() || copy_.mutations.min_isr_at_admission) {
-    led_.complete = std::max(led_.complete, acked);
+    led_.complete = std::max(led_.complete, std::min(acked, led_.held_after));
   }
   if (copy_.mutations.answer_before_reconciled)
     led_.complete = std::max<uint64_t>(led_.complete, 1);
@@ -97,6 +97,16 @@ void Primary::Progress(absl::Time now, ReplicaEffects& out) {
     led_.phase = LedEpoch::Phase::kServing;
     out.serving.push_back(ServingChange::kStart);
   }
+}
+
+std::shared_ptr<ActorStore::View> Primary::HoldBack() {
+  if (!copy_.mutations.cut_not_held) led_.held_after = led_.log.newest();
+  return copy_.store.OpenView({led_.epoch, led_.log.newest()});
+}
+
+void Primary::EndHold(absl::Time now, ReplicaEffects& out) {
+  led_.held_after = UINT64_MAX;
+  Progress(now, out);
 }
 
 bool Primary::steady() const {
@@ -183,13 +193,6 @@ ReadTicket Primary::StartRead(absl::Time now, ReplicaEffects& out) {
 
 // ---- Batches.
 
-// Keeps the present version of the actor for the snapshots that are being sent.
-void Primary::Preserve(const ActorId& actor) {
-  for (auto& [id, peer] : peers_) {
-    if (peer.feed.has_value()) peer.feed->Preserve(copy_.store, actor);
-  }
-}
-
 // Applies a change to the store, and appends it to `batch` if a copy or a disk will need that.
 void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
                     std::string& batch) {
@@ -211,7 +214,6 @@ void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
                         : change.state ? StateForm::kWhole
                                        : StateForm::kSame;
   }
-  Preserve(actor);
   const bool shares = actor.type == kRowType || SizeOfRow(change.state) > kCopiedStateBytesMax;
   copy_.store.Apply(now, update, shares ? change.state : nullptr);
   if (copy_.mutations.record_outside_batch) update.books = {};
@@ -234,7 +236,6 @@ void Primary::Cut(absl::Time now, const std::vector<ActorId>& restamp) {
   });
   for (const ActorId& actor : restamp) {
     if (copy_.store.VersionOf(actor) == version) continue;
-    Preserve(actor);
     copy_.store.Restamp(actor, version).Whole(now, actor).AppendTo(batch);
   }
   if (changed) EndBatch(now);

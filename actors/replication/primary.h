@@ -75,6 +75,8 @@ class Primary {
     const bool may_answer = !confirmations_.IsSole() || confirmations_.MayAnswer(now());
     return may_answer ? SafePoint{led_.complete, confirmations_.confirmed()} : SafePoint();
   }
+  std::shared_ptr<ActorStore::View> HoldBack();
+  void EndHold(absl::Time now, ReplicaEffects& out);
   absl::Status BeginMove(absl::Time now, CopyId to, ReplicaEffects& out);
 
   void EndLoopTurn(absl::Time now, ReplicaEffects& out);
@@ -104,7 +106,6 @@ class Primary {
   bool Leased(absl::Time now) const;
   void Cut(absl::Time now, const std::vector<ActorId>& restamp = {});
   Version NextVersion() const { return {led_.epoch, led_.log.newest() + 1}; }
-  void Preserve(const ActorId& actor);
   void Write(absl::Time now, const ActorId& actor, ActorChange&& change, std::string& batch);
   void EndBatch(absl::Time now);
   void PlanIsr(absl::Time now, ReplicaEffects& out);

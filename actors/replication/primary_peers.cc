@@ -101,7 +101,8 @@ void Primary::StartLearner(absl::Time now, Peer& peer) {
     difference = CompareLearner(copy_.store, peer.report.report().entries);
   }
   peer.report.Begin(0);
-  peer.feed.emplace(copy_.store, peer.request, led_.log.newest(), std::move(difference.send));
+  peer.feed.emplace(copy_.store, peer.request, Version{led_.epoch, led_.log.newest()},
+                    std::move(difference.send));
   peer.stage = Peer::Stage::kSnapshot;
   peer.sent = peer.acked = peer.taken = led_.log.newest();
   peer.progress = now;

@@ -16,7 +16,7 @@
 namespace troupe {
 namespace {
 
-constexpr uint32_t kFormat = 5;
+constexpr uint32_t kFormat = 6;
 
 // The key of a record begins with "s", the shard and one of these letters, so the records are read
 // in this order. Numbers are big-endian.

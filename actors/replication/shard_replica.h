@@ -97,6 +97,10 @@ class ShardReplica {
   SafePoint Safe(absl::FunctionRef<absl::Time()> now) const {
     return serving() ? primary_->Safe(now) : SafePoint();
   }
+  // Returns a view of the last batch. No later batch becomes safe until EndHold(), as if a copy
+  // were slow. So nothing leaves the shard that the view does not explain (P6.23).
+  std::shared_ptr<ActorStore::View> HoldBack() { return primary_->HoldBack(); }
+  void EndHold(absl::Time now, ReplicaEffects& out) { primary_->EndHold(now, out); }
   // Begins to hand the shard over to the in-sync copy `to`. The shard stops admitting calls
   // (kStopAdmit), all changes go to the copies, the command MovePrimary is proposed, and this copy
   // stops serving (kStop). Returns FailedPrecondition if this copy does not serve, if a move is

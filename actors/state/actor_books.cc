@@ -6,7 +6,7 @@
 namespace troupe {
 namespace {
 
-// The bytes are these flags, the parts that they name, and the journal. Most actors need none.
+// The bytes are these flags, and the parts that they name. Most actors need none.
 enum BooksFlags : uint8_t { kResumes = 1, kHasAgenda = 2, kHasBegun = 4, kHasUse = 8 };
 
 struct FlatAgenda {
@@ -55,7 +55,6 @@ ActorBooks ActorBooks::Read(std::string_view in, absl::Time written) {
       (out.summary.has_begun && !(TakeFlat(in, size) && TakeBytes(in, size, begun))))
     kj::throwFatalException(Failed("its books are malformed"));
   if (out.summary.has_begun) out.begun = DecodeBegun(begun, written);
-  out.journal = in;
   return out;
 }
 
@@ -65,7 +64,7 @@ std::string ActorBooks::Encode(absl::Time now) const {
   const bool has_use = summary.used != absl::InfinitePast();
   std::string out(1, static_cast<char>(summary.resume * kResumes | has_agenda * kHasAgenda |
                                        (begun != nullptr) * kHasBegun | has_use * kHasUse));
-  if (out[0] == 0 && journal.empty()) out.clear();
+  if (out[0] == 0) out.clear();
   if (has_use) {
     AppendFlat(absl::ToUnixNanos(summary.used), out);
     AppendFlat(absl::ToInt64Milliseconds(summary.life), out);
@@ -78,7 +77,6 @@ std::string ActorBooks::Encode(absl::Time now) const {
     AppendFlat(static_cast<uint32_t>(bytes.size()), out);
     out += bytes;
   }
-  if (!journal.empty()) out += journal;
   return out;
 }
 

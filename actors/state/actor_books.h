@@ -46,7 +46,6 @@ struct BooksSummary {
 struct ActorBooks {
   BooksSummary summary = {};
   SharedBegun begun = nullptr;
-  std::string journal = {};  // From Journals::Export(), in a backup and until the actor is active.
 
   // `written` is the time of Encode(), by this node's clock. Throws FAILED if the bytes are
   // malformed or over a limit.

@@ -227,6 +227,8 @@ struct ReplicaMutations {
   // If true, a Tell() call runs although the Tell() call before it has failed and will be repeated.
   // This breaks rule C5.
   Mutation repeat_overtaken = false;
+  // If true, a shard that has made its cut for a backup goes on at once. This breaks rule P6.23.
+  Mutation cut_not_held = false;
 };
 
 inline constexpr ReplicaMutations kNoMutations;

@@ -1,82 +1,116 @@
-# The messages for `troupe backup` and `troupe restore`.
+# The messages for `troupe backup` and `troupe restore` (docs/protocol.md P6.23, P6.33), and the
+# manifest of a backup.
 #
-# Both commands make calls with interface 0 (see CallFrame in call.capnp), and only operators may
-# make these calls. Method 26 exports all actors of a shard: the call goes to any actor of that
-# shard. Method 27 imports the actor to which the call goes.
-#
-# A backup shows all shards as they were at one moment. To find such a moment, the operator's
-# program first pauses all shards: new calls of clients wait. Once every shard answers that nothing
-# is under way, the program asks each shard to make an export: a copy of all its actors, which the
-# shard keeps in memory. Then the program asks all shards whether they have changed since. If no
-# shard has changed, all exports show the same moment. The program ends the pause, and reads the
-# exports in pages.
-#
-# A restore first adds the outlines of the backup to the map (P1.9). Then it closes all shards,
-# by a note that each shard replicates like an actor. A closed shard runs nothing. The program
-# imports the actors, and then opens the shards (P6.23).
+# Both commands make calls with interface 0 (see CallFrame in call.capnp), which only operators may
+# make. A call names any actor of the shard that it is for. Method 26 takes an ExportRequest, and
+# method 27 an ImportRequest. Actors and rows are in the format of
+# actors/replication/actor_update.cc, as images without versions.
 
 @0xd9a16c3be5f80274;
 
 using Cxx = import "/capnp/c++.capnp";
 using Cluster = import "/troupe/membership/cluster.capnp";
+using Wire = import "/troupe/rpc/wire.capnp";
 $Cxx.namespace("troupe::wire");
 
+struct StoredName {  # Of an actor or a row.
+  type @0 :UInt64;
+  key @1 :Data;
+}
+
 struct ExportRequest {
+  # The operator's program sends these in the order in which they stand here. A request may arrive
+  # twice. DISCONNECTED says that the cut is void, and a new one may succeed.
+  cut @0 :UInt64;  # Random, and new for each attempt.
   union {
-    pause @0 :Void;    # Answered with `position`. The pause ends after 2 s, or with `resume`.
-    resume @1 :Void;
-    copy @2 :Void;     # Makes an export. Answered with `position` and `export`. The export is
-                       # deleted when its worker has had no request for an hour, or by a newer one.
-    page :group {      # Answered with one page of the export with the number `export`.
-      export @3 :UInt64;
-      number @4 :UInt32;
+    prepare @1 :Void;
+    # To each shard, which takes checkpoints of its actors. Answered with `node` and `worker`.
+    hold @2 :UInt32;
+    # To one shard of each worker. All its primaries make their cuts, and then let nothing new leave
+    # for at most so many milliseconds. Answered with `shards`.
+    release @3 :Void;
+    # Likewise, once all workers have answered `hold`. It lists no shards if the time was up.
+    page :group {  # Answered with `actors`, and with `next` unless the page is the last.
+      epoch @4 :UInt64;       # In which the shard has made its cut.
+      first @5 :StoredName;   # The shard forgets what comes before.
     }
-    readNote @5 :Void;   # Answered with `note`.
-    writeNote @6 :Text;  # Closes the shard or, if the text is empty, opens it. Answered when all
-                         # in-sync copies have the note. Only the operator's program reads the text.
-    readTypes @7 :Void;  # Answered with `types`.
-    addOutline @8 :Cluster.Command.AddOutline;
-    # The node proposes this command, and answers at once. `readTypes` shows when it is done.
+    readTypes @6 :Void;  # Answered with `types`.
+    forget @7 :Void;     # To one shard of each worker.
   }
 }
 
 struct ExportAnswer {
-  position :group {
-    epoch @0 :UInt64;  # Epoch and seq of the shard's last batch.
-    seq @1 :UInt64;
-    isQuiet @2 :Bool;  # No method runs, no actor has told calls or a savepoint, and all in-sync
-                       # copies have all changes.
+  node @0 :UInt64;  # Its boot.
+  worker @1 :UInt32;
+  shards @2 :List(CutShard);
+  actors @3 :Data;  # Sorted. The shard's letters are in the rows of its ChannelLog.
+  next @4 :StoredName;
+  mapVersion @5 :UInt64;  # Of the node's map, whose outlines cover all that the shard stores.
+  types @6 :List(Cluster.OutlinedType);  # Those of that map.
+
+  struct CutShard {
+    shard @0 :UInt32;
+    epoch @1 :UInt64;
+    lineage @2 :UInt64;
   }
-  export @3 :UInt64;   # Number of the export.
-  isLast @4 :Bool;     # This is the last page.
-  actors @5 :Data;     # In the format of actors/replication/actor_update.cc.
-  # Each update has the whole state of one actor, its agenda, and the journal of its Resume().
-  # Each row of an actor is an update of its own (names/row_id.h).
-  note @6 :Text;       # The note of a restore. Empty if the shard is open.
-  mapVersion @7 :UInt64;  # Of the node's map, whose outlines cover all that the shard stores.
-  types @8 :List(Cluster.OutlinedType);  # Those of that map.
 }
 
 struct ImportRequest {
-  # Refused if the actor has another state already, or if the shard is open.
-  actors @0 :Data;
-  # The called actor, rows of it, or both. The rows of a large actor are sent in several requests.
-  # The last request has the actor, without whose agenda no row is found.
+  # Answered when all in-sync copies have the change. A request may arrive twice.
+  union {
+    readNote @0 :Void;   # Answered with `note`.
+    writeNote @1 :Text;  # Closes the shard or, if the text is empty, opens it. Only the operator's
+                         # program reads the text.
+    addOutline @2 :Cluster.Command.AddOutline;
+    # The node proposes this command, and answers at once. `readTypes` shows when it is done.
+
+    # Only a closed shard takes the rest.
+    actors @3 :Data;
+    # Answered with `refused`. An actor comes after its rows, which only its agenda makes visible.
+    letters :group {
+      backup @4 :UInt64;
+      list @5 :List(NumberedLetter);
+    }
+  }
+  isNewHome @6 :Bool;  # The whole backup is restored, and is of another cluster.
+
+  struct NumberedLetter {
+    number @0 :UInt64;  # A shard takes a letter only if its number is the highest of this backup.
+    bytes @1 :Data;     # See actors/channels/letter.h.
+    interrupted @2 :Bool;
+    timeLeftMs @3 :Int64;
+  }
+}
+
+struct ImportAnswer {
+  note @0 :Text;  # Empty if the shard is open.
+  refused @1 :List(Refusal);
+
+  struct Refusal {
+    actor @0 :StoredName;
+    why @1 :Text;
+  }
 }
 
 struct BackupManifest {
-  # The file `manifest` of a backup. It is written last, so a backup without it is not complete.
-  format @0 :UInt32;    # A program refuses every format but its own.
-  cluster @1 :Text;
-  madeAt @2 :Int64;     # Seconds since 1970.
-  shards @3 :List(ShardFile);
-  types @4 :List(Cluster.OutlinedType);  # Those of which the backup has actors.
+  # The last part of a backup's file: see backup/backup_directory.h.
+  id @0 :Wire.Id128;
+  base @1 :Wire.Id128;  # The backup whose changes this file has. Zero if it has everything.
+  cluster @2 :Wire.Id128;
+  madeAt @3 :Int64;  # Seconds since 1970.
+  shards @4 :List(Shard);
+  types @5 :List(Cluster.OutlinedType);
+  blobs @6 :Data;  # Their list. Only the command `troupe` reads it.
 
-  struct ShardFile {
-    # The file `shard-<number>` has the pages of a shard, in the standard framing.
+  struct Shard {
     shard @0 :UInt32;
-    bytes @1 :UInt64;
+    lineage @1 :UInt64;
+    crc32c @2 :UInt32;  # Of all its actors, also those that only the base has.
+    blocks @3 :List(Block);
+  }
+  struct Block {  # Of sorted actors, and tombstones for those that only the base has.
+    offset @0 :UInt64;
+    bytes @1 :UInt32;
     crc32c @2 :UInt32;
-    actors @3 :UInt64;
   }
 }

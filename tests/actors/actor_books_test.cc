@@ -15,13 +15,11 @@ ActorBooks FullBooks() {
 }
 
 TEST(ActorBooks, AreReadAsTheyWereWrittenWhateverTheClock) {
-  ActorBooks books = FullBooks();
-  books.journal = "steps";
+  const ActorBooks books = FullBooks();
   const ActorBooks read = ActorBooks::Read(books.Encode(kBooksWritten), absl::UnixEpoch());
   EXPECT_TRUE(read.summary.resume && read.summary.has_begun);
   EXPECT_EQ(read.summary.agenda, books.summary.agenda);
   EXPECT_EQ(read.begun->deadline, absl::FromUnixSeconds(3));
-  EXPECT_EQ(read.journal, "steps");
 }
 
 TEST(ActorBooks, OfAPlainActorNeedNoMemoryOfTheirOwn) {

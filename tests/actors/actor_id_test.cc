@@ -55,14 +55,15 @@ TEST(ShardOf, IsThatOfTheAffinityForAllTypes) {
 TEST(KeyBeside, IsInTheShardOfTheActorThatItIsMadeFor) {
   for (const char* key : {"alice", "bob", "", "a}b", "{alice", "{x}/y"}) {
     const ActorId actor{7, key};
-    const std::string beside = KeyBeside(actor, 256, "items");
+    const std::string beside = KeyBeside(actor, "items");
     EXPECT_EQ(ShardOf(ActorId{8, beside}, 256), ShardOf(ActorId{9, beside}, 256)) << beside;
-    EXPECT_EQ(ShardOf(ActorId{8, beside}, 256), ShardOf(actor, 256)) << beside;
-    EXPECT_EQ(KeyBeside(actor, 256, "items"), beside);
-    EXPECT_NE(KeyBeside(actor, 256, "payments"), beside);
+    for (const uint32_t shards : {7, 256, 65536})
+      EXPECT_EQ(ShardOf(ActorId{8, beside}, shards), ShardOf(actor, shards)) << beside;
+    EXPECT_EQ(KeyBeside(actor, "items"), beside);
+    EXPECT_NE(KeyBeside(actor, "payments"), beside);
   }
-  EXPECT_EQ(KeyBeside({7, "{x}/y"}, 256, "items"), "{x}/items");
-  EXPECT_NE(KeyBeside({7, "alice"}, 1, "items"), KeyBeside({7, "bob"}, 1, "items"));
+  EXPECT_EQ(KeyBeside({7, "{x}/y"}, "items"), "{x}/items");
+  EXPECT_NE(KeyBeside({7, "alice"}, "items"), KeyBeside({7, "bob"}, "items"));
 }
 
 TEST(ShardOf, SpreadsKeysEvenly) {

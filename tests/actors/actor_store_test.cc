@@ -29,6 +29,32 @@ TEST(ActorStore, AnImageHasAllThatIsHeld) {
   EXPECT_EQ(written, there - age);
 }
 
+TEST(ActorStore, AViewShowsOneBatchWhileLaterOnesChangeAddAndErase) {
+  ActorStore store;
+  for (const char* key : {"a", "c", "d", "e"})
+    store.Apply(kStart, {.actor = {5, key}, .version = {1, 1}, .state = "old"});
+  const auto view = store.OpenView({1, 1});
+  const auto show = [&] {
+    std::string out;
+    store.Scan(*view, [&out](const ActorId& actor, const StoredActor* stored) {
+      if (stored != nullptr) out += actor.key + "=" + *stored->state + " ";
+      return true;
+    });
+    return out;
+  };
+  for (const uint64_t seq : {2, 3}) {
+    for (const char* key : {"a", "b", "d"})
+      store.Apply(kStart, {.actor = {5, key}, .version = {1, seq}, .state = "new"});
+  }
+  store.Apply(kStart,
+              {.actor = {5, "e"}, .kind = ActorUpdate::Kind::kTombstone, .version = {1, 4}});
+  store.RaiseMark({1, 4});
+  EXPECT_EQ(show(), "a=old c=old d=old e=old ");
+  EXPECT_EQ(store.Find(*view, {5, "b"}), nullptr);
+  view->ForgetBefore({5, "c"});
+  EXPECT_EQ(show(), "c=old d=old e=old ");
+}
+
 TEST(ActorStore, OverwritesNoStateThatSomebodyHolds) {
   ActorStore store;
   store.Apply(kStart, {.actor = kStoredId, .version = {1, 1}, .state = "one"});

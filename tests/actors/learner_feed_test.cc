@@ -22,12 +22,13 @@ std::vector<ActorId> Fill(ActorStore& store, int actors, size_t state_bytes) {
     EXPECT_EQ(store.Apply({}, {.actor = out.back(), .version = kVersion, .state = state}),
               ActorStore::Outcome::kApplied);
   }
+  std::ranges::sort(out);
   return out;
 }
 
 TEST(LearnerFeed, GivesNoMoreAtOnceThanAskedForButForOneChunk) {
   ActorStore store;
-  LearnerFeed feed(store, 1, 1, Fill(store, 1000, 2000));
+  LearnerFeed feed(store, 1, kVersion, Fill(store, 1000, 2000));
   size_t chunks = 0, updates = 0;
   for (bool last = false; !last;) {
     const auto some = feed.Collect({}, store, 1);
@@ -44,7 +45,7 @@ TEST(LearnerFeed, GivesNoMoreAtOnceThanAskedForButForOneChunk) {
 
 TEST(LearnerFeed, SendsTheSameChunksAgainAfterALostLink) {
   ActorStore store;
-  LearnerFeed feed(store, 1, 1, Fill(store, 300, 2000));
+  LearnerFeed feed(store, 1, kVersion, Fill(store, 300, 2000));
   const auto before = feed.Collect({}, store, 10 << 20);
   feed.Rewind();
   const auto after = feed.Collect({}, store, 10 << 20);

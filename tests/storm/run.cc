@@ -259,7 +259,7 @@ bool IsTrial(const RunOptions& options) {
 }  // namespace
 
 RunResult RunSeed(const RunOptions& options) {
-  return IsTrial(options) ? RunTrial(options) : StormRun(options).Run();
+  return IsTrial(options) ? RunTrial(options) : SimRun::Run(std::make_unique<StormRun>(options));
 }
 
 // ---- SimRun
@@ -269,19 +269,38 @@ SimRun::~SimRun() {
   workloads_.clear();
 }
 
-RunResult SimRun::Run() {
+RunResult SimRun::Run(std::unique_ptr<SimRun> run) {
+  run->PlayAndCount();
+  std::vector<Workload::Sequel> sequels;
+  for (const auto& workload : run->workloads_) sequels.push_back(workload->MakeSequel());
+  RunResult result = run->result_;
+  run = nullptr;
+  const Problem note = [&result](const std::string& checker, const std::string& what) {
+    result.checker = checker;
+    result.problems.push_back(absl::StrCat(checker, ": ", what));
+  };
+  try {
+    for (const auto& sequel : sequels) {
+      if (sequel && result.problems.empty()) sequel(note);
+    }
+  } catch (const kj::Exception& e) {
+    note("exception", kj::str(e).cStr());
+  }
+  return result;
+}
+
+void SimRun::PlayAndCount() {
   result_.seed = options_.seed;
   try {
     Play();
   } catch (const kj::Exception& e) {
     Note("exception", absl::StrCat("thrown: ", kj::str(e).cStr()));
   }
-  if (cluster_ == nullptr) return result_;
+  if (cluster_ == nullptr) return;
   cluster_->OnStep([] {});
   for (const auto& workload : workloads_) result_.answered += workload->answered();
   result_.virtual_time = bed_->Now() - absl::UnixEpoch();
   result_.trace_hash = cluster_->world().trace_hash();
-  return result_;
 }
 
 void SimRun::StartCluster(ClusterOptions cluster) {

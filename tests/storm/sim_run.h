@@ -14,7 +14,7 @@ namespace troupe::sim {
 class SimRun : public Driver {
  public:
   ~SimRun() override;
-  RunResult Run();
+  static RunResult Run(std::unique_ptr<SimRun> run);
 
  protected:
   static constexpr absl::Duration kCheckEvery = absl::Milliseconds(1);  // For the Invariants.
@@ -39,6 +39,7 @@ class SimRun : public Driver {
   Ledgers* ledgers_ = nullptr;
 
  private:
+  void PlayAndCount();
   void Hear(const std::string& checker, const std::string& what);
 
   std::set<std::string> heard_;  // The checkers that have found a problem.

@@ -136,6 +136,8 @@ class Trial final : public SimRun {
 
 }  // namespace
 
-RunResult RunTrial(const RunOptions& options) { return Trial(options).Run(); }
+RunResult RunTrial(const RunOptions& options) {
+  return SimRun::Run(std::make_unique<Trial>(options));
+}
 
 }  // namespace troupe::sim

@@ -25,6 +25,9 @@ class Workload : private kj::TaskSet::ErrorHandler {
   virtual void Check() = 0;
   // Reports each actor whose history is not linearizable. Returns for how many the search gave up.
   virtual size_t JudgeHistory(const LinearizabilityLimits& limits);
+  // Returns a check that needs a simulated cluster of its own, and so runs when this one is gone.
+  using Sequel = std::function<void(const Problem&)>;
+  virtual Sequel MakeSequel() { return nullptr; }
 
   const std::string& name() const { return name_; }
   bool idle() const { return open_ == 0; }

@@ -24,7 +24,7 @@ accounts=20
 call() { "$command" call "$@" --nodes "$seeds" >/dev/null; }
 for ((i = 0; i < accounts; ++i)); do call "Account/$i" deposit '{"amount": 1000}'; done
 
-"$command" backup "$work/quiet" --nodes "$seeds"
+"$command" backup "$work/all" --nodes "$seeds"
 touch "$work/go"
 {
   i=0
@@ -35,8 +35,19 @@ touch "$work/go"
 } &
 pids+=($!)
 sleep 0.5
-"$command" backup "$work/busy" --nodes "$seeds"
+"$command" backup "$work/all" --nodes "$seeds" | grep '000002-changes.backup is whole'
 rm "$work/go"
+wait "${pids[-1]}"
+"$command" backup --verify "$work/all" | grep "is whole: $accounts actors"
+
+# One actor gets its old state back, once it is erased.
+first=$work/all/000001-full.backup
+call Account/3 deposit '{"amount": 5000}'
+! "$command" restore "$first" --actor Account/3 --nodes "$seeds" 2>"$work/refused" || exit 1
+grep -q "Account/3 has another state" "$work/refused"
+"$command" actors rm Account/3 --nodes "$seeds"
+"$command" restore "$first" --actor Account/3 --nodes "$seeds" | grep 'restored 1 actors'
+"$command" call Account/3 balance --nodes "$seeds" | grep -w 1000
 
 # total BACKUP PORT: restores a backup into a new cluster, and sets `sum` to the sum of all accounts.
 # Do not call it in a subshell, or nobody ends the new node.
@@ -55,13 +66,12 @@ total() {
     sum=$((sum + balance))
   done
 }
-total "$work/quiet" $((port + 4))
+total "$first" $((port + 4))
 [[ $sum == $((accounts * 1000)) ]] || { echo "quiet: $sum"; exit 1; }
-total "$work/busy" $((port + 5))
+total "$work/all" $((port + 5))
 [[ $sum == $((accounts * 1000)) ]] || { echo "during transfers: $sum"; exit 1; }
-printf x >>"$work/quiet/shard-00000"
-! "$command" restore "$work/quiet" --nodes "$seeds" 2>"$work/damaged" || exit 1
-grep -q "shard-00000 is missing or damaged" "$work/damaged"
-printf x | dd of="$work/busy/manifest" bs=1 seek=31 conv=notrunc status=none  # Its time.
-! "$command" restore "$work/busy" --nodes "$seeds" 2>"$work/damaged" || exit 1
-grep -q "manifest is damaged" "$work/damaged"
+printf x | dd of="$first" bs=1 seek=3 conv=notrunc status=none
+! "$command" backup --verify "$work/all" 2>"$work/damaged" || exit 1
+grep -q "000001-full.backup is damaged" "$work/damaged"
+! "$command" restore "$work/all" --nodes "$seeds" 2>"$work/damaged" || exit 1
+grep -q "000001-full.backup is damaged" "$work/damaged"

@@ -203,7 +203,7 @@ TEST_P(MemoryTest, ThatIsLowOnlySlowsARestoreDown) {
   Start({"a"}, one_shard);
   for (int i = 0; i < 64; ++i) ASSERT_EQ(Try(At(i).Fill(kActorBytes)), kFine);
   ExportedActors backup;
-  cluster_->Await(ClusterExport(*client_, backup).Run());
+  backup.TakeFrom(*cluster_, *client_);
   cluster_ = nullptr;
   Start({"a", "b", "c"}, one_shard);
   Use(70);

@@ -215,6 +215,7 @@ inline std::vector<BrokenRule> AllMutations() {
                 "ExposedChanges.ThatReachALearnerOneByOneAreFoundOut"),
       COPY_RULE(repeat_overtaken, "C5", FoundBy::kModel,
                 "LocalCallTest.AToldCallThatOvertakesARepeatIsFoundOut"),
+      COPY_RULE(cut_not_held, "P6.23", FoundBy::kTrial, "BackupTest.WhoseCutIsNotHeldIsFoundOut"),
   };
 #undef MAP_RULE
 #undef COPY_RULE

@@ -115,8 +115,8 @@ TEST_P(RolesTest, ABackupFailsRatherThanLeaveOutActorsWhoseNodesAreDown) {
   cluster_->Kill("c");
   cluster_->Run(absl::Seconds(10));
   ExportedActors backup;
-  ClusterExport exported(*client_, backup);
-  EXPECT_THAT(ErrorOf(exported.Run()), HasSubstr("no running node hosts the actors Clerk/*"));
+  EXPECT_THAT(ErrorOf(backup.Take(*client_)),
+              HasSubstr("no running node hosts the actors Clerk/*"));
 }
 
 TEST_P(RolesTest, AGatewayReachesActorsOfRolesThatItsNodeDoesNotHave) {

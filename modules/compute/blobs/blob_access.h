@@ -27,8 +27,12 @@ struct BlobAccess {
   BlobAccess(Host& loop, const SharedMap& newest) : host(loop), map(newest), links(loop, newest) {}
 
   Task<Blob> Put(SharedBytes bytes, PutOptions options);
-  Task<SharedBytes> Get(Blob blob, uint64_t offset, uint64_t size);
+  // A backup passes its `hold` (blob_protocol.h).
+  Task<SharedBytes> Get(Blob blob, uint64_t offset, uint64_t size, uint64_t hold = 0);
   Task<void> Erase(Blob blob);
+  // Stores a blob of a backup under its old id. May be repeated. Returns false if a node remembers
+  // that this cluster has erased the blob. `bytes` must have the size of the blob.
+  Task<bool> Restore(BlobInfo info, SharedBytes bytes);
 
   Host& host;
   const SharedMap& map;

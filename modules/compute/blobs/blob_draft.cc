@@ -74,6 +74,11 @@ absl::StatusOr<BlobInfo> ReadBlobLabel(BlobFile& file) {
   return label.info;
 }
 
+absl::Status WipeBlobLabel(BlobFile& file) {
+  const std::byte zeros[sizeof(BlobLabel)] = {};
+  return file.Write(file.size() - sizeof zeros, zeros);
+}
+
 absl::StatusOr<BlobPiece> ReadBlobPiece(BlobFile& file, const Blob& blob, uint64_t offset,
                                         uint64_t size) {
   const auto sums = file.Read(BlobSumPlace(blob, offset), BlobChunksIn(size) * sizeof(uint64_t));

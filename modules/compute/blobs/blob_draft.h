@@ -28,6 +28,8 @@ struct BlobDraft {
 };
 
 absl::StatusOr<BlobInfo> ReadBlobLabel(BlobFile& file);
+// Makes the node's next process remove the file. Until then, ReadBlobPiece() still works.
+absl::Status WipeBlobLabel(BlobFile& file);
 // Reads whole chunks of the blob and their stored checksums from `file`. Does not verify them.
 absl::StatusOr<BlobPiece> ReadBlobPiece(BlobFile& file, const Blob& blob, uint64_t offset,
                                         uint64_t size);

@@ -17,11 +17,12 @@ constexpr uint64_t kBlobReadStepBytes = 256 << 10;
 // Reads the chunks from `begin` to `end` of a blob.
 class BlobDownload {
  public:
-  BlobDownload(BlobAccess& access, Blob blob, uint64_t begin, uint64_t end)
+  BlobDownload(BlobAccess& access, Blob blob, uint64_t begin, uint64_t end, uint64_t hold)
       : access_(access),
         blob_(blob),
         begin_(begin),
         end_(end),
+        hold_(hold),
         next_(begin),
         patience_(access.host, blob) {}
 
@@ -88,7 +89,7 @@ class BlobDownload {
   }
 
   Task<BlobVerdict> Talk(BlobWire& wire) {
-    BlobRequest request{BlobRequest::Kind::kGet, {blob_}, next_, end_ - next_};
+    BlobRequest request{BlobRequest::Kind::kGet, {blob_}, next_, end_ - next_, 0, hold_};
     auto asking = wire.Write(BlobMessageBytes(request));
     co_await asking;
     while (true) {
@@ -164,17 +165,18 @@ class BlobDownload {
   const Blob blob_;
   const uint64_t begin_;
   const uint64_t end_;
+  const uint64_t hold_;
   uint64_t next_;  // The buffer has the checked bytes before this offset.
   std::shared_ptr<std::byte> buffer_;
   bool no_memory_ = false;
   BlobPatience patience_;
 };
 
-Task<SharedBytes> BlobAccess::Get(Blob blob, uint64_t offset, uint64_t size) {
+Task<SharedBytes> BlobAccess::Get(Blob blob, uint64_t offset, uint64_t size, uint64_t hold) {
   if (size == 0) co_return SharedBytes();
   const uint64_t begin = offset - offset % kBlobChunkBytes;
   const uint64_t end = std::min(blob.size, BlobChunksIn(offset + size) * kBlobChunkBytes);
-  BlobDownload download(*this, blob, begin, end);
+  BlobDownload download(*this, blob, begin, end, hold);
   auto running = download.Run();
   const SharedBytes chunks = co_await running;
   const SharedBytes wanted = chunks.Slice(offset - begin, size);

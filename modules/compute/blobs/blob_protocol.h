@@ -15,6 +15,19 @@
 //           BlobReply. If the chunk is damaged, the node later replaces its copy.
 //   kOffer  The dialer is a node, and sends `size` BlobOffers for copies that it has. The node
 //           sends a BlobReply, and a BlobAnswer for each offer. It fetches missing copies later.
+//
+// The other requests serve backups (blob_backup.h), and only operators may send them.
+//
+//   kHold     The node begins the hold with the number `hold`, and sends a BlobReply. As long as a
+//             hold lasts, the node keeps the bytes of the durable copies that it drops. Only kList,
+//             and a kGet with this `hold`, see them. Such a kGet does not count as a read.
+//   kRenew    The hold lasts for kBlobHoldTime from now. The answer is kMissing if it has ended.
+//   kRelease  The node ends the hold, and sends a BlobReply.
+//   kList     The node sends a BlobReply, which is kMissing if the hold has ended. After kYes come
+//   a
+//             uint64_t and this many BlobInfos: the next durable blobs whose ids are greater than
+//             that of `info.blob`, in the order of their ids. An empty page is the last.
+//   kRestore  Like kPut.
 #pragma once
 
 #include <cstdint>
@@ -29,7 +42,10 @@ inline constexpr uint64_t kBlobPutPieceBytes = 1 << 20;  // The node has two of 
 inline constexpr uint64_t kBlobGetPieceBytes = 4 << 20;
 inline constexpr uint64_t kBlobBytesMax = uint64_t{1} << 44;  // 16 TiB, the largest file of ext4.
 inline constexpr uint32_t kBlobCopiesMax = 3;
-inline constexpr uint64_t kBlobOffersMax = 1024;  // In one request.
+inline constexpr uint64_t kBlobOffersMax = 1024;   // In one request.
+inline constexpr uint64_t kBlobsListedMax = 1024;  // In one answer.
+// A hold ends by itself after this time, because the program that makes the backup may have died.
+inline constexpr absl::Duration kBlobHoldTime = absl::Minutes(2);
 inline constexpr uint32_t kBlobReplyTextBytesMax = 1024;
 
 // All that a node knows about a blob, except its bytes.
@@ -51,11 +67,24 @@ struct BlobInfo {
 };
 
 struct BlobRequest {
-  enum class Kind : uint64_t { kPut = 1, kGet, kErase, kCheck, kOffer } kind = Kind::kGet;
+  enum class Kind : uint64_t {
+    kPut = 1,
+    kGet,
+    kErase,
+    kCheck,
+    kOffer,
+    kHold,
+    kRenew,
+    kRelease,
+    kList,
+    kRestore
+  };
+  Kind kind = Kind::kGet;
   BlobInfo info = {};   // Only kPut needs more than `info.blob`.
   uint64_t offset = 0;  // For kGet: a range of whole chunks. For kCheck: one chunk.
   uint64_t size = 0;
   uint64_t layout = 0;  // For kPut: BlobLayoutOf() the dialer's map.
+  uint64_t hold = 0;    // A random number that a backup has chosen, or 0.
 };
 
 enum class BlobAnswer : uint8_t {
@@ -83,7 +112,7 @@ struct BlobOffer {
   uint64_t only_asks = 0;
 };
 
-static_assert(sizeof(BlobInfo) == 56 && sizeof(BlobRequest) == 88 && sizeof(BlobReply) == 16 &&
+static_assert(sizeof(BlobInfo) == 56 && sizeof(BlobRequest) == 96 && sizeof(BlobReply) == 16 &&
               sizeof(BlobOffer) == 72);
 
 // The bytes of one of these structs.

@@ -28,8 +28,12 @@ Task<std::vector<uint64_t>> SumBlob(Host& host, Id128 id, SharedBytes bytes) {
 // Uploads one blob to as many nodes as it needs copies.
 class BlobUpload {
  public:
-  BlobUpload(BlobAccess& access, BlobInfo info, BlobPiece all)
-      : access_(access), info_(info), all_(std::move(all)), patience_(access.host, info.blob) {}
+  BlobUpload(BlobAccess& access, BlobRequest::Kind kind, BlobInfo info, BlobPiece all)
+      : access_(access),
+        kind_(kind),
+        info_(info),
+        all_(std::move(all)),
+        patience_(access.host, info.blob) {}
 
   // Resolves when all copies exist.
   Task<void> Run() {
@@ -38,7 +42,7 @@ class BlobUpload {
       auto places = BlobPlaces(*map, info_.blob);
       const size_t wanted = std::clamp<size_t>(places.size(), 1, info_.copies);
       const size_t have = std::erase_if(places, [&](auto* n) { return stored_.contains(n->boot); });
-      if (have >= wanted) co_return;
+      if (have >= wanted || erased_) co_return;
       std::erase_if(places, [&](auto* node) { return full_.contains(node->boot); });
       const bool no_room = !full_.empty() && have + places.size() < wanted;
       std::erase_if(places, [&](auto* node) { return failed_.contains(node->boot); });
@@ -49,6 +53,8 @@ class BlobUpload {
       co_await step;
     }
   }
+
+  bool erased() const { return erased_; }  // Run() has ended early, because the blob is erased.
 
   // Erases the copies of an upload that has failed.
   Task<void> TakeBack() {
@@ -81,6 +87,7 @@ class BlobUpload {
     for (size_t i = 0; i < nodes.size(); ++i) {
       const auto verdict = co_await sending[i];
       patience_.Note(*nodes[i], verdict);
+      erased_ |= kind_ == BlobRequest::Kind::kRestore && verdict.answer == BlobAnswer::kErased;
       auto& set = verdict.answer == BlobAnswer::kYes       ? stored_
                   : verdict.answer == BlobAnswer::kRefused ? full_
                                                            : failed_;
@@ -102,7 +109,7 @@ class BlobUpload {
   }
 
   Task<BlobVerdict> Talk(BlobWire& wire, uint64_t layout) {
-    BlobRequest request{.kind = BlobRequest::Kind::kPut, .info = info_, .layout = layout};
+    BlobRequest request{.kind = kind_, .info = info_, .layout = layout};
     BlobWire::Bytes unsent = BlobMessageBytes(request);
     const uint64_t size = info_.blob.size;
     if (size > kBlobPutPieceBytes) {
@@ -125,12 +132,14 @@ class BlobUpload {
   }
 
   BlobAccess& access_;
+  const BlobRequest::Kind kind_;  // kPut or kRestore.
   const BlobInfo info_;
   const BlobPiece all_;
   BlobPatience patience_;
   std::set<Boot> stored_;
   std::set<Boot> full_;
   std::set<Boot> failed_;  // Since the last pause.
+  bool erased_ = false;
 };
 
 Task<Blob> BlobAccess::Put(SharedBytes bytes, PutOptions options) {
@@ -147,7 +156,7 @@ Task<Blob> BlobAccess::Put(SharedBytes bytes, PutOptions options) {
   auto summing = SumBlob(host, info.blob.id, bytes);
   auto sums = co_await summing;
   info.blob.checksum = BlobChecksumOf(info.blob.id, sums);
-  BlobUpload upload(*this, info, {0, std::move(bytes), std::move(sums)});
+  BlobUpload upload(*this, BlobRequest::Kind::kPut, info, {0, std::move(bytes), std::move(sums)});
   auto running = upload.Run();
   auto outcome = co_await Settled(running);
   if (outcome.ok()) co_return info.blob;
@@ -155,6 +164,18 @@ Task<Blob> BlobAccess::Put(SharedBytes bytes, PutOptions options) {
   co_await erasing;
   co_await Fail(kj::mv(outcome.exception()));
   co_return Blob();
+}
+
+// Takes no copies back after a failure, because the nodes would then refuse the next attempt.
+Task<bool> BlobAccess::Restore(BlobInfo info, SharedBytes bytes) {
+  KJ_REQUIRE(bytes.size() == info.blob.size);
+  auto summing = SumBlob(host, info.blob.id, bytes);
+  auto sums = co_await summing;
+  BlobUpload upload(*this, BlobRequest::Kind::kRestore, info,
+                    {0, std::move(bytes), std::move(sums)});
+  auto running = upload.Run();
+  co_await running;
+  co_return !upload.erased();
 }
 
 }  // namespace troupe

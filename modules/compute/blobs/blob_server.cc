@@ -43,10 +43,11 @@ Task<void> DiscardPiece(BlobWire& wire, uint64_t size) {
 }  // namespace
 
 BlobServer::BlobServer(BlobAccess& access, BlobFetcher& fetcher, WhyNotAllowed why_not_allowed,
-                       uint64_t memory_bytes)
+                       uint64_t memory_bytes, WhyNoOperator why_no_operator)
     : access_(access),
       fetcher_(fetcher),
       why_not_allowed_(std::move(why_not_allowed)),
+      why_no_operator_(std::move(why_no_operator)),
       intake_(access.host.timer(), memory_bytes),
       tasks_(access.host.log(), "blob server failed") {}
 
@@ -95,16 +96,22 @@ Task<void> BlobServer::AnswerAll(Seat& seat, BlobWire& wire, BulkArrival& arriva
 
 Task<void> BlobServer::Answer(Seat& seat, BlobWire& wire, const BlobRequest& request) {
   using Kind = BlobRequest::Kind;
-  if (request.kind == Kind::kPut && request.info.IsValid()) return Put(seat, wire, request);
+  const bool puts = request.kind == Kind::kPut || request.kind == Kind::kRestore;
+  if (puts && request.info.IsValid()) return Put(seat, wire, request);
   if (request.kind == Kind::kErase) return Erase(wire, request.info.blob.id);
   const bool checks = request.kind == Kind::kCheck && request.size <= kBlobChunkBytes;
   if ((request.kind == Kind::kGet || checks) && IsRangeOfChunks(request)) {
-    const BlobVerdict permit = Permit(wire, "Blobs.get");
+    const BlobVerdict permit = request.hold == 0 ? Permit(wire, "Blobs.get") : PermitOperator(wire);
     if (permit.answer != BlobAnswer::kYes) return Reply(wire, permit);
     return checks ? Check(wire, request) : Get(wire, request);
   }
   if (request.kind == Kind::kOffer && request.size <= kBlobOffersMax && wire.peer_may_be_node()) {
     return Consider(wire, request.size);
+  }
+  if (request.kind >= Kind::kHold && request.kind <= Kind::kList && request.hold != 0) {
+    const BlobVerdict permit = PermitOperator(wire);
+    if (permit.answer != BlobAnswer::kYes) return Reply(wire, permit);
+    return request.kind == Kind::kList ? List(wire, request) : Reply(wire, Hold(request));
   }
   return kj::Promise<void>(Failed("the request is not one of the blob protocol"));
 }
@@ -116,11 +123,19 @@ BlobVerdict BlobServer::Permit(const BlobWire& wire, const char* method) const {
   return {BlobAnswer::kForbidden, std::move(why_not)};
 }
 
+BlobVerdict BlobServer::PermitOperator(const BlobWire& wire) const {
+  if (wire.peer_may_be_node() || !why_no_operator_) return {};
+  std::string why_not = why_no_operator_(wire.certificate());
+  if (why_not.empty()) return {};
+  return {BlobAnswer::kForbidden, std::move(why_not)};
+}
+
 // Receives each piece while the one before is checked and written.
 Task<void> BlobServer::Put(Seat& seat, BlobWire& wire, const BlobRequest& request) {
   const uint64_t size = request.info.blob.size;
   BlobWriter writer(*access_.store, request.info);
-  BlobVerdict room = Permit(wire, "Blobs.put");
+  BlobVerdict room =
+      request.kind == BlobRequest::Kind::kPut ? Permit(wire, "Blobs.put") : PermitOperator(wire);
   if (size > kBlobPutPieceBytes) {
     if (room.answer == BlobAnswer::kYes) {
       auto reserving = writer.Reserve();
@@ -158,20 +173,21 @@ Task<void> BlobServer::Put(Seat& seat, BlobWire& wire, const BlobRequest& reques
 // Reads each piece from the disk while the one before is sent.
 Task<void> BlobServer::Get(BlobWire& wire, const BlobRequest& request) {
   const uint64_t end = request.offset + request.size;
-  auto reading = ReadPiece(request.info.blob, request.offset, end);
+  auto reading = ReadPiece(request, request.offset);
   for (uint64_t at = request.offset; at < end;) {
     const auto read = co_await reading;
     at = read.verdict.answer == BlobAnswer::kYes ? at + read.piece.bytes.size() : end;
-    if (at < end) reading = ReadPiece(request.info.blob, at, end);
+    if (at < end) reading = ReadPiece(request, at);
     auto replying = Reply(wire, read.verdict, std::as_bytes(std::span(read.piece.sums)),
                           read.piece.bytes.bytes());
     co_await replying;
   }
 }
 
-Task<BlobStore::Reading> BlobServer::ReadPiece(const Blob& blob, uint64_t at, uint64_t end) {
-  access_.store->Touch(blob.id);
-  return access_.store->Read(blob, at, std::min(kBlobGetPieceBytes, end - at), BlobCheck::kNo);
+Task<BlobStore::Reading> BlobServer::ReadPiece(const BlobRequest& request, uint64_t at) {
+  if (request.hold == 0) access_.store->Touch(request.info.blob.id);
+  const uint64_t size = std::min(kBlobGetPieceBytes, request.offset + request.size - at);
+  return access_.store->Read(request.info.blob, at, size, BlobCheck::kNo, request.hold);
 }
 
 // A reader has reported a damaged chunk. Reads that chunk, and only if it is really damaged does
@@ -203,6 +219,25 @@ Task<void> BlobServer::Consider(BlobWire& wire, uint64_t count) {
     answers.push_back(offer.info.IsValid() ? fetcher_.Consider(offer) : BlobAnswer::kRefused);
   }
   auto replying = Reply(wire, {}, std::as_bytes(std::span(answers)));
+  co_await replying;
+}
+
+BlobVerdict BlobServer::Hold(const BlobRequest& request) {
+  if (request.kind == BlobRequest::Kind::kRelease) {
+    access_.store->EndHold(request.hold);
+  } else if (request.kind == BlobRequest::Kind::kRenew) {
+    if (!access_.store->RenewHold(request.hold)) return {BlobAnswer::kMissing};
+  } else if (!access_.store->BeginHold(request.hold)) {
+    return {BlobAnswer::kLater, "too many backups are running"};
+  }
+  return {};
+}
+
+Task<void> BlobServer::List(BlobWire& wire, const BlobRequest& request) {
+  const auto page = access_.store->List(request.hold, request.info.blob.id);
+  uint64_t count = page ? page->size() : 0;
+  auto replying = page ? Reply(wire, {}, BlobMessageBytes(count), std::as_bytes(std::span(*page)))
+                       : Reply(wire, {BlobAnswer::kMissing});
   co_await replying;
 }
 

@@ -4,6 +4,7 @@
 // For the compute thread.
 #pragma once
 
+#include "troupe/actors/node/client_identity.h"
 #include "troupe/actors/node_extension.h"
 #include "troupe/compute/blobs/blob_access.h"
 #include "troupe/compute/blobs/blob_fetcher.h"
@@ -15,9 +16,9 @@ class BlobServer {
  public:
   // `access` must be that of a node. `access` and `fetcher` must outlive this object. If
   // `why_not_allowed` is null, all clients may store, read and erase blobs. For `memory_bytes`, see
-  // BlobIntake.
+  // BlobIntake. If `why_no_operator` is null, all clients count as operators.
   BlobServer(BlobAccess& access, BlobFetcher& fetcher, WhyNotAllowed why_not_allowed,
-             uint64_t memory_bytes = 0);
+             uint64_t memory_bytes = 0, WhyNoOperator why_no_operator = nullptr);
   ~BlobServer() noexcept {}
 
   void Accept(BulkArrival arrival);
@@ -29,19 +30,23 @@ class BlobServer {
   Task<void> AnswerAll(Seat& seat, BlobWire& wire, BulkArrival& arrival);
   Task<void> Answer(Seat& seat, BlobWire& wire, const BlobRequest& request);
   BlobVerdict Permit(const BlobWire& wire, const char* method) const;  // kYes or kForbidden.
+  BlobVerdict PermitOperator(const BlobWire& wire) const;
   Task<void> Watch(BlobWire& wire);
   Task<void> Put(Seat& seat, BlobWire& wire, const BlobRequest& request);
   Task<void> Get(BlobWire& wire, const BlobRequest& request);
   Task<void> Check(BlobWire& wire, const BlobRequest& request);
-  Task<BlobStore::Reading> ReadPiece(const Blob& blob, uint64_t at, uint64_t end);
+  Task<BlobStore::Reading> ReadPiece(const BlobRequest& request, uint64_t at);
   Task<void> Erase(BlobWire& wire, Id128 id);
   Task<void> Consider(BlobWire& wire, uint64_t count);
+  BlobVerdict Hold(const BlobRequest& request);
+  Task<void> List(BlobWire& wire, const BlobRequest& request);
   Task<void> Reply(BlobWire& wire, BlobVerdict verdict, BlobWire::Bytes first = {},
                    BlobWire::Bytes second = {});
 
   BlobAccess& access_;
   BlobFetcher& fetcher_;
   const WhyNotAllowed why_not_allowed_;
+  const WhyNoOperator why_no_operator_;
   BlobIntake intake_;
   Tasks tasks_;
 };

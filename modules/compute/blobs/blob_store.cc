@@ -1,6 +1,7 @@
 #include "troupe/compute/blobs/blob_store.h"
 
 #include "absl/strings/str_cat.h"
+#include "troupe/compute/blobs/blob_placement.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
@@ -17,6 +18,7 @@ namespace {
 // their holders.
 constexpr size_t kErasedBlobsMax = 1 << 18;
 constexpr absl::Duration kBlobExpiryEvery = absl::Seconds(1);
+constexpr size_t kBlobHoldsMax = 64;  // Far more backups than anybody makes at a time.
 
 BlobStore::Reading ReadBlobCopy(BlobFile& file, const Blob& blob, uint64_t offset, uint64_t size,
                                 BlobCheck check) {
@@ -129,9 +131,12 @@ BlobStore::Copy& BlobStore::Insert(const BlobInfo& info, std::shared_ptr<BlobFil
   return copies_[id] = {info, std::move(file), now, now, end};
 }
 
-Task<BlobStore::Reading> BlobStore::Read(Blob blob, uint64_t offset, uint64_t size,
-                                         BlobCheck check) {
+Task<BlobStore::Reading> BlobStore::Read(Blob blob, uint64_t offset, uint64_t size, BlobCheck check,
+                                         uint64_t hold) {
   const Copy* copy = Find(blob.id);
+  if (copy == nullptr && holds_.contains(hold) && holds_.at(hold).kept.contains(blob.id)) {
+    copy = &holds_.at(hold).kept.at(blob.id);
+  }
   if (copy == nullptr || copy->info.blob.size != blob.size ||
       copy->info.blob.checksum != blob.checksum) {
     co_return Reading{{BlobAnswer::kMissing}};
@@ -159,9 +164,43 @@ void BlobStore::Touch(Id128 id) {
 Task<void> BlobStore::Drop(Id128 id) {
   auto entry = copies_.extract(id);
   if (entry.empty()) return kj::READY_NOW;
-  expiries_.erase({entry.mapped().expires_at, id});
-  entry.mapped().file->SetFate(BlobFile::Fate::kRemove);
-  return Release(std::move(entry.mapped().file));
+  Copy& copy = entry.mapped();
+  expiries_.erase({copy.expires_at, id});
+  copy.file->SetFate(BlobFile::Fate::kRemove);
+  if (holds_.empty() || !IsDurableBlob(copy.info.blob)) return Release(std::move(copy.file));
+  for (auto& [number, hold] : holds_) hold.kept[id] = copy;
+  // If the process dies before the holds end, the next one must not take the file for a copy.
+  return Offload([file = std::move(copy.file)] { WipeBlobLabel(*file).IgnoreError(); });
+}
+
+bool BlobStore::BeginHold(uint64_t hold) {
+  if (holds_.size() < kBlobHoldsMax) holds_.try_emplace(hold);
+  return RenewHold(hold);
+}
+
+bool BlobStore::RenewHold(uint64_t hold) {
+  if (!holds_.contains(hold)) return false;
+  holds_.at(hold).end = host_.clock().Now() + kBlobHoldTime;
+  return true;
+}
+
+void BlobStore::EndHold(uint64_t hold) {
+  auto entry = holds_.extract(hold);
+  if (!entry.empty()) tasks_.add(Release(std::make_shared<Hold>(std::move(entry.mapped()))));
+}
+
+std::optional<std::vector<BlobInfo>> BlobStore::List(uint64_t hold, Id128 after) const {
+  if (!holds_.contains(hold)) return std::nullopt;
+  std::vector<BlobInfo> page;
+  for (const auto* copies : {&copies_, &holds_.at(hold).kept}) {
+    const size_t full = page.size() + kBlobsListedMax;
+    for (auto at = copies->upper_bound(after); at != copies->end() && page.size() < full; ++at) {
+      if (IsDurableBlob(at->second.info.blob)) page.push_back(at->second.info);
+    }
+  }
+  std::ranges::sort(page, {}, &BlobInfo::blob);
+  page.resize(std::min<size_t>(page.size(), kBlobsListedMax));
+  return page;
 }
 
 Task<void> BlobStore::Erase(Id128 id) {
@@ -177,6 +216,10 @@ Task<void> BlobStore::ExpireForEver() {
   while (true) {
     auto sleep = host_.timer().afterDelay(ToKj(kBlobExpiryEvery));
     co_await sleep;
+    for (auto next = holds_.begin(); next != holds_.end();) {
+      const auto& [number, hold] = *next++;
+      if (hold.end <= host_.clock().Now()) EndHold(number);
+    }
     while (!expiries_.empty() && expiries_.begin()->first <= host_.clock().Now()) {
       const Id128 id = expiries_.extract(expiries_.begin()).value().second;
       Copy& copy = copies_.at(id);

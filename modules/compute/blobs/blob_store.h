@@ -8,7 +8,9 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
+#include <vector>
 
 #include "absl/container/flat_hash_set.h"
 #include "troupe/compute/blobs/blob_draft.h"
@@ -53,8 +55,8 @@ class BlobStore {
   Copy* Find(Id128 id);  // Null if there is no copy. Valid until the caller waits.
   bool IsErased(Id128 id) const { return erased_.contains(id); }
 
-  // Reads whole chunks.
-  Task<Reading> Read(Blob blob, uint64_t offset, uint64_t size, BlobCheck check);
+  // Reads whole chunks. If there is no copy, reads the one that `hold` has kept.
+  Task<Reading> Read(Blob blob, uint64_t offset, uint64_t size, BlobCheck check, uint64_t hold = 0);
   // Notes that a user reads the blob now.
   void Touch(Id128 id);
   // Removes the copy. After Erase(), the store also takes no new copy of the blob.
@@ -64,8 +66,20 @@ class BlobStore {
   void Close() { closed_ = true; }
   bool closed() const { return closed_; }
 
+  // Holds keep dropped copies for backups (blob_protocol.h).
+  bool BeginHold(uint64_t hold);  // Returns false if there are too many.
+  bool RenewHold(uint64_t hold);  // Returns false if the hold has ended.
+  void EndHold(uint64_t hold);
+  // Returns a page of the durable copies, with those that `hold` has kept. Returns nullopt if the
+  // hold has ended.
+  std::optional<std::vector<BlobInfo>> List(uint64_t hold, Id128 after) const;
+
  private:
   friend class BlobWriter;
+  struct Hold {
+    absl::Time end;
+    std::map<Id128, Copy> kept;  // A file is removed when the last hold that has kept it ends.
+  };
 
   Task<void> Load();
   Task<void> ExpireForEver();
@@ -82,6 +96,7 @@ class BlobStore {
   Turnstile disk_{8};  // The store uses at most half of the threads of Host::Offload().
   std::map<Id128, Copy> copies_;
   std::set<std::pair<absl::Time, Id128>> expiries_;
+  std::map<uint64_t, Hold> holds_;
   absl::flat_hash_set<Id128> erased_;
   std::deque<Id128> erased_order_;  // The oldest comes first.
   bool loaded_ = false;

@@ -115,7 +115,7 @@ std::vector<Job> ReadJobs(capnp::List<compute::JobEntry>::Reader in) {
 
 }  // namespace
 
-void HostJobs(Registry& registry) { registry.Host<JobsActor>(); }
+void HostJobs(Registry& registry) { registry.Host<JobsActor>({.replaced_by_restore = true}); }
 
 bool HostsJobs(const Registry& registry) {
   return registry.Find(capnp::typeId<compute::Jobs>()) != nullptr;

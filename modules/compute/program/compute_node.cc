@@ -163,7 +163,8 @@ std::unique_ptr<NodeExtension> Compute::Extend(NodeSelf& node) const {
   if (!HostsJobs(node.registry())) return nullptr;
   return std::make_unique<ComputeNode>(
       node.machine(), functions_,
-      NodeLimits{node.options().why_not_allowed, node.workers().memory().limit_bytes(), files_});
+      NodeLimits{node.options().why_not_allowed, node.workers().memory().limit_bytes(), files_,
+                 node.options().membership.why_no_operator});
 }
 
 Blobs::Blobs(ActorContext& context) {

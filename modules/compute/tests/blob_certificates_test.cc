@@ -5,6 +5,8 @@
 
 namespace troupe::blob_test::certificates {
 
+using Kind = BlobRequest::Kind;
+
 // The simulator has no TLS. On this Host, a connection is a pipe, and its handshake reports
 // `certificate`. The handshake never ends if `certificate` is empty.
 class HostWithHandshakes final : public Host, Network {
@@ -48,7 +50,8 @@ class HostWithHandshakes final : public Host, Network {
   Host& real_;
 };
 
-// A server that allows only the certificate "ann". All peers have the same address.
+// A server that allows only the certificate "ann", and whose only operator is "olga". All peers
+// have the same address.
 struct GuardedServer {
   GuardedServer() {
     access.store = &store;
@@ -62,15 +65,15 @@ struct GuardedServer {
     wires.emplace_back(host).Open({kj::mv(pipe.ends[1])});
     return wires.back();
   }
-  void BeginPut(BlobWire& wire, const Blob& blob) {
-    BlobRequest request{BlobRequest::Kind::kPut, {blob}};
+  void BeginPut(BlobWire& wire, const Blob& blob, Kind kind = Kind::kPut) {
+    BlobRequest request{kind, {blob}};
     cluster.Await(wire.Write(BlobMessageBytes(request)));
   }
-  BlobAnswer Put(BlobWire& wire, SharedBytes bytes) {
+  BlobAnswer Put(BlobWire& wire, SharedBytes bytes, Kind kind = Kind::kPut) {
     Blob blob{{7, 8}, bytes.size()};
     const auto sums = SumBlobChunks(blob.id, 0, bytes.bytes());
     blob.checksum = BlobChecksumOf(blob.id, sums);
-    BeginPut(wire, blob);
+    BeginPut(wire, blob, kind);
     cluster.Await(wire.Write(std::as_bytes(std::span(sums)), bytes.bytes()), absl::Seconds(1));
     return cluster.Await(wire.ReadVerdict()).answer;
   }
@@ -81,9 +84,12 @@ struct GuardedServer {
   BlobStore store{host, std::make_shared<SimBlobFiles>(), {[](Id128) {}, [](Id128) {}}};
   BlobAccess access{host, map};
   BlobFetcher fetcher{access, [](Id128) {}};
-  BlobServer server{access, fetcher, [](const std::string& certificate, auto&, auto&) {
-                      return certificate == "ann" ? "" : "not allowed";
-                    }};
+  BlobServer server{
+      access, fetcher,
+      [](const std::string& certificate, auto&, auto&) {
+        return certificate == "ann" ? "" : "not allowed";
+      },
+      0, [](const std::string& certificate) { return certificate == "olga" ? "" : "no operator"; }};
   std::deque<BlobWire> wires;
 };
 
@@ -102,6 +108,22 @@ TEST(BlobServerWithCertificates, ForbiddenPutsTakeNoMemoryFromOtherPuts) {
   for (int i = 0; i < 2; ++i) {
     EXPECT_EQ(node.Put(wire, RandomText(1, 50'000)), BlobAnswer::kForbidden);
   }
+}
+
+TEST(BlobServerWithCertificates, OnlyOperatorsMayBackUpAndRestore) {
+  GuardedServer node;
+  for (const Kind kind : {Kind::kHold, Kind::kRenew, Kind::kGet, Kind::kList, Kind::kRelease}) {
+    for (const std::string who : {"ann", "olga"}) {
+      BlobRequest request{.kind = kind, .info = {{{7, 9}, 1}}, .size = 1, .hold = 5};
+      BlobWire& wire = node.Connect(who);
+      node.cluster.Await(wire.Write(BlobMessageBytes(request)));
+      const BlobAnswer answer = node.cluster.Await(wire.ReadVerdict()).answer;
+      EXPECT_EQ(answer == BlobAnswer::kForbidden, who == "ann") << static_cast<int>(kind);
+    }
+  }
+  EXPECT_EQ(node.Put(node.Connect("ann"), std::string("x"), Kind::kRestore),
+            BlobAnswer::kForbidden);
+  EXPECT_EQ(node.Put(node.Connect("olga"), std::string("x"), Kind::kRestore), BlobAnswer::kYes);
 }
 
 }  // namespace troupe::blob_test::certificates

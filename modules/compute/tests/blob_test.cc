@@ -249,7 +249,8 @@ TEST(BlobSim, ANodeSurvivesWrongRequests) {
   Random random(1);
   for (int i = 0; i < 200; ++i) {
     const auto number = [&] { return random.Chance(0.3) ? 0 : random.Next() >> random.Below(64); };
-    BlobRequest request{BlobRequest::Kind{random.Below(7)}, {blob, number()}, number(), number()};
+    BlobRequest request{BlobRequest::Kind{random.Below(12)}, {blob, number()}, number(), number()};
+    request.hold = random.Below(3);
     if (random.Chance(0.5)) request.info.blob.size = number();
     if (request.kind == BlobRequest::Kind::kErase) continue;
     auto connection = cluster.Await(DialBulk(cluster.client("user").host(), cluster.AddressOf("a"),

@@ -3,7 +3,8 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/node/status_of_node.h"
 #include "troupe/actors/registry.h"
-#include "troupe/ops/backup/shard_backups.h"
+#include "troupe/ops/backup/shard_import.h"
+#include "troupe/ops/backup/worker_cuts.h"
 #include "troupe/ops/config/settings_file.h"
 #include "troupe/ops/spans/span_export.h"
 #include "troupe/ops/status/cluster_log.h"
@@ -43,15 +44,15 @@ class OpsOfNode final : public NodeExtension {
 
 class OpsOfWorker final : public WorkerExtension {
  public:
-  explicit OpsOfWorker(WorkerSelf& self)
-      : self_(self), backups_(self), tracer_(self.host.clock()) {}
+  explicit OpsOfWorker(const WorkerParts& parts)
+      : self_(parts.self), cuts_(self_, parts.copies), tracer_(self_.host.clock()) {}
 
  private:
   void OnShardCall(LocalShard& shard, kj::Own<InboundCall>& offered) override {
     if (offered->header().method_id == kScanMethod) return;
     auto call = kj::mv(offered);
-    if (call->header().method_id == kExportMethod) return backups_.Export(shard, kj::mv(call));
-    if (call->header().method_id == kImportMethod) return backups_.Import(shard, kj::mv(call));
+    if (call->header().method_id == kExportMethod) return cuts_.Answer(shard, kj::mv(call));
+    if (call->header().method_id == kImportMethod) return Import(self_, shard, kj::mv(call));
     self_.follower = this;
     call->Finish(tracer_.Answer(call->header().actor, call->params()));
   }
@@ -61,14 +62,14 @@ class OpsOfWorker final : public WorkerExtension {
     call = tracer_.Follow(kj::mv(call), by != nullptr ? self_.NameOf(by->caller) : "a client");
   }
   void Tick(absl::Time now) override {
-    backups_.ForgetUnused(now);
+    cuts_.ForgetUnused(now);
     if (self_.follower != this) return;
     tracer_.ForgetUnasked();
     if (!tracer_.follows_any()) self_.follower = nullptr;
   }
 
   WorkerSelf& self_;
-  ShardBackups backups_;
+  WorkerCuts cuts_;
   CallTracer tracer_;
 };
 
@@ -106,7 +107,7 @@ std::unique_ptr<NodeExtension> Ops::Extend(NodeSelf& node) const {
 }
 
 std::shared_ptr<WorkerExtension> Ops::StartWorker(const WorkerParts& worker) const {
-  return std::make_shared<OpsOfWorker>(worker.self);
+  return std::make_shared<OpsOfWorker>(worker);
 }
 
 }  // namespace troupe

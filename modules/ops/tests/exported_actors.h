@@ -1,55 +1,50 @@
-// ExportedActors: takes the actors of a ClusterExport, and puts them into another cluster.
+// ExportedActors: keeps a backup in memory, and puts it into another cluster.
 #pragma once
 
-#include <iterator>
 #include <map>
-#include <set>
-#include <string>
 #include <vector>
 
 #include "troupe/ops/backup/cluster_export.h"
-#include "troupe/ops/backup/shard_export.h"
+#include "troupe/ops/backup/cluster_restore.h"
 #include "troupe/sim/cluster.h"
 
 namespace troupe {
 
-class ExportedActors final : public ClusterExport::Receiver {
+class ExportedActors final : private BackupSink {
  public:
-  void Begin(ShardId shard) override { of_shard_[shard].clear(); }
-  void Take(ShardId shard, const Payload& page) override {
-    capnp::FlatArrayMessageReader reader(page.words());
-    auto actors = DecodeExport(reader.getRoot<wire::ExportAnswer>(), kBackupNow);
-    for (const SharedExport& actor : actors.value()) {
-      of_shard_[shard].push_back(actor);
-      seen_.insert(actor->actor.type);
-    }
+  Task<void> Take(Client& client, absl::Duration hold_limit = kHoldLimitDefault) {
+    auto connecting = client.Connected(absl::Minutes(1));
+    co_await connecting;
+    ClusterExport exporting(client, *this, hold_limit);
+    auto running = exporting.Run();
+    info_ = co_await running;
   }
-  // Unlike a ClusterExport of the caller's, this also keeps the outlines of the types.
-  void TakeFrom(sim::Cluster& cluster, Client& client) {
-    ClusterExport exporting(client, *this);
-    cluster.Await(exporting.Run());
-    types_ = exporting.types();
-    std::erase_if(types_, [this](const HostedType& type) { return !seen_.contains(type.id); });
-  }
-  ClusterRestore::Backup backup(std::string name = "the backup") const {
-    return {std::move(name), of_shard_.size(),
-            [this](size_t part) {
-              return std::next(of_shard_.begin(), static_cast<ptrdiff_t>(part))->second;
-            },
-            types_};
+  void TakeFrom(sim::Cluster& cluster, Client& client) { cluster.Await(Take(client)); }
+  StoredBackup backup() const {
+    return {info_, [this](ShardId shard) -> StoredBackup::Pages {
+              return [&pages = pages_.at(shard), next = size_t{0}]() mutable {
+                return next < pages.size() ? std::optional(pages[next++]) : std::nullopt;
+              };
+            }};
   }
   // Throws if an actor is refused.
-  void PutInto(sim::Cluster& cluster, Client& client) const {
+  ClusterRestore::Outcome PutInto(sim::Cluster& cluster, Client& client,
+                                  RestoreOptions options = {}) const {
     cluster.Await(client.Connected(absl::Seconds(5)));
-    ClusterRestore restore(client);
-    const auto outcome = cluster.Await(restore.Run(backup()));
-    KJ_REQUIRE(outcome.refused.empty(), outcome.refused.front().c_str());
+    const StoredBackup stored = backup();
+    ClusterRestore restore(client, stored, std::move(options));
+    const auto outcome = cluster.Await(restore.Run());
+    KJ_REQUIRE(outcome.refused.empty(), outcome.refused.begin()->second.c_str());
+    return outcome;
   }
 
  private:
-  std::map<ShardId, std::vector<SharedExport>> of_shard_;
-  std::set<uint64_t> seen_;
-  std::vector<HostedType> types_;
+  void Begin() override { pages_.clear(); }
+  void Take(ShardId shard, const Updates& page) override { pages_[shard].push_back(page.Owned()); }
+  void End(ShardId) override {}
+
+  std::map<ShardId, std::vector<Updates>> pages_;
+  BackupInfo info_;
 };
 
 }  // namespace troupe

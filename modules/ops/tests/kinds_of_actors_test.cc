@@ -35,10 +35,7 @@ TEST_P(CheckpointedTest, IsInABackup) {
   StartWith({"a", "b", "c"}, kNoMutations);
   for (int i = 0; i < 3; ++i) cluster_->Await(At("x").Step(""));
   ExportedActors actors;
-  {
-    ClusterExport backup(*client_, actors);
-    cluster_->Await(backup.Run());
-  }
+  actors.TakeFrom(*cluster_, *client_);
   cluster_ = nullptr;
   StartWith({"a"}, kNoMutations);
   actors.PutInto(*cluster_, *client_);
@@ -54,16 +51,6 @@ class LettersTest : public ClusterFixture {
   ~LettersTest() noexcept override { cluster_ = nullptr; }
   Waterworks works_;
 };
-
-TEST_P(LettersTest, ForAnActorThatComesAndGoesRunDuringABackup) {
-  works_.fickle = {"sink"};
-  for (const char* from : {"x", "y"})
-    cluster_->Await(client_->Get<Sluice>(from).Pour("sink", 20, 0));
-  ExportedActors actors;
-  const absl::Time began = cluster_->world().Now();
-  cluster_->Await(ClusterExport(*client_, actors).Run());
-  EXPECT_LT(cluster_->world().Now() - began, absl::Seconds(2));
-}
 
 TEST_P(LettersTest, ThatPileUpAreInTheStatus) {
   works_.closed = {"sink"};

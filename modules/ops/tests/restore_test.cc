@@ -1,7 +1,8 @@
-// A restore lets no actor run before all are in, and nothing runs twice (docs/protocol.md P6.23).
+// A restore lets no actor run before all are in, and nothing runs twice (docs/protocol.md P6.33).
 #include "exported_actors.h"
 #include "seeds.h"
 #include "topic_fixture.h"
+#include "troupe/actors/state/actor_books.h"
 #include "troupe/ops/status/findings.h"
 
 namespace troupe {
@@ -21,12 +22,9 @@ class RestoreTest : public TopicTest {
     KillTopic();
   }
   void BackUpAndStartAnew() {
-    {
-      ClusterExport exporting(*client_, backup_);
-      cluster_->Await(exporting.Run());
-    }
+    backup_.TakeFrom(*cluster_, *client_);
     cluster_ = nullptr;
-    Start(nodes_, {.seed = GetParam() + 100, .config = {.shards = 5}});
+    Start(nodes_, {.seed = GetParam() + 100 * ++clusters_, .config = {.shards = 5}});
     Connect(*client_);
   }
   void ExpectEachItemOnce() {
@@ -39,13 +37,10 @@ class RestoreTest : public TopicTest {
 
   // Runs a restore that ends when it has closed the shards.
   void Interrupt() {
-    auto backup = backup_.backup();
-    backup.read = [reads = size_t{0}, parts = backup.parts](size_t) mutable {
-      KJ_REQUIRE(reads++ < parts, "interrupted");
-      return std::vector<SharedExport>();
-    };
-    ClusterRestore restore(*client_);
-    EXPECT_THAT(ErrorOf(restore.Run(backup).AsPromise().ignoreResult()), HasSubstr("interrupted"));
+    StoredBackup backup = backup_.backup();
+    ClusterRestore restore(*client_, backup);
+    backup.open = [](ShardId) -> StoredBackup::Pages { throw Failed("interrupted"); };
+    EXPECT_THAT(ErrorOf(restore.Run().AsPromise().ignoreResult()), HasSubstr("interrupted"));
   }
   // Beside its log, the only row that belongs to no actor is the note of a restore.
   size_t ClosedShards() {
@@ -70,18 +65,22 @@ class RestoreTest : public TopicTest {
   }
 
   ExportedActors backup_;
+  uint64_t clusters_ = 0;  // With the same seed, they would have the same id.
 };
 
 TEST_P(RestoreTest, RefusesAnActorWhoseModuleTheNodesLack) {
   Begin();
   Connect(*client_);
-  auto actor = std::make_shared<ExportedActor>();
-  actor->actor = CounterId("x");
-  actor->state = std::make_shared<const std::string>();
-  actor->summary.agenda.tables = SetOf(40);
-  const auto read = [&](size_t) { return std::vector<SharedExport>{actor}; };
-  EXPECT_THAT(cluster_->Await(ClusterRestore(*client_).Run({"the backup", 1, read})).refused,
-              ::testing::ElementsAre(HasSubstr("has data of the module with table 40")));
+  std::string bytes;
+  const std::string books = ActorBooks{{.agenda = {SetOf(40)}}}.Encode({});
+  ActorUpdate{.actor = CounterId("x"), .books = books}.AppendTo(bytes);
+  const StoredBackup backup{{.lineages = {{0, 1}}}, [&](ShardId) -> StoredBackup::Pages {
+                              return [page = std::optional(Updates(bytes))]() mutable {
+                                return std::exchange(page, {});
+                              };
+                            }};
+  EXPECT_THAT(cluster_->Await(ClusterRestore(*client_, backup).Run()).refused.at(CounterId("x")),
+              HasSubstr("has data of the module with table 40"));
 }
 
 // The readers have got the items, but the topic has not noted that yet.
@@ -113,8 +112,9 @@ TEST_P(RestoreTest, RunsNothingWhileItIsInterruptedAndGoesOnWhenItIsRunAgain) {
     Client& client = cluster_->AddClient("operator" + std::to_string(events));
     Connect(client);
     {
-      ClusterRestore restore(client);
-      auto running = restore.Run(backup_.backup())
+      const StoredBackup backup = backup_.backup();
+      ClusterRestore restore(client, backup);
+      auto running = restore.Run()
                          .AsPromise()
                          .then([&](auto&& outcome) {
                            EXPECT_THAT(outcome.refused, ::testing::IsEmpty());
@@ -146,10 +146,10 @@ TEST_P(RestoreTest, LetsCallsWaitAndSaysWhyUntilItIsDoneOrGivenUp) {
   EXPECT_THAT(ErrorOf(reader.Follow("other").AsPromise().ignoreResult()),
               HasSubstr("is closed until `troupe restore` has put all actors in"));
   ExportedActors half;
-  ClusterExport exporting(*client_, half);
-  EXPECT_THAT(ErrorOf(exporting.Run().AsPromise()), HasSubstr("is closed until"));
-  ClusterRestore other(*client_);
-  EXPECT_THAT(ErrorOf(other.Run(backup_.backup("another")).AsPromise().ignoreResult()),
+  EXPECT_THAT(ErrorOf(half.Take(*client_).AsPromise()), HasSubstr("is closed until"));
+  StoredBackup another = backup_.backup();
+  ++another.info.id.hi;
+  EXPECT_THAT(ErrorOf(ClusterRestore(*client_, another).Run().AsPromise().ignoreResult()),
               HasSubstr("is not finished: run it again, or end it with"));
 
   auto waiting = Daily().Publish([&](auto& all) { all.Item(++published_, "news"); });
@@ -159,7 +159,7 @@ TEST_P(RestoreTest, LetsCallsWaitAndSaysWhyUntilItIsDoneOrGivenUp) {
   ExpectEachItemOnce();
 
   Interrupt();
-  cluster_->Await(other.GiveUp());
+  cluster_->Await(ClusterRestore::GiveUp(*client_));
   ExpectEachItemOnce();
 }
 

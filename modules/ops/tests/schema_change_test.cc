@@ -75,10 +75,11 @@ class SchemaChangeTest : public ClusterFixture {
   void BackUp() { backup_.TakeFrom(*cluster_, *client_); }
   std::string RestoreError(std::vector<std::string> without = {}) {
     cluster_->Await(client_->Connected(absl::Seconds(5)));
-    auto backup = backup_.backup();
-    backup.without = std::move(without);
-    ClusterRestore restore(*client_);
-    return ErrorOf(restore.Run(backup).AsPromise().ignoreResult());
+    const StoredBackup backup = backup_.backup();
+    return ErrorOf(kj::evalNow([&] {
+      auto restore = kj::heap<ClusterRestore>(*client_, backup, RestoreOptions{without});
+      return restore->Run().AsPromise().ignoreResult().attach(kj::mv(restore));
+    }));
   }
 
   ~SchemaChangeTest() noexcept override { cluster_ = nullptr; }
@@ -223,8 +224,7 @@ TEST_P(SchemaChangeTest, ABackupDoesNotLeaveOutATypeInSilence) {
   }
   cluster_->Await(voter.Submit(Leave{"d", boot}, absl::Seconds(5)));
   cluster_->Run(absl::Seconds(1));
-  ClusterExport exporting(*client_, backup_);
-  EXPECT_THAT(ErrorOf(exporting.Run().AsPromise()),
+  EXPECT_THAT(ErrorOf(backup_.Take(*client_).AsPromise()),
               HasSubstr("the backup would lack the actors of Piggy"));
 }
 
@@ -236,7 +236,8 @@ TEST_P(SchemaChangeTest, ARestoreLeavesOutATypeOnlyIfItIsToldTo) {
   StartWith(registry_);
   EXPECT_THAT(RestoreError(), AllOf(HasSubstr("the backup has actors of the type Piggy"),
                                     HasSubstr("add --without Piggy")));
-  EXPECT_THAT(RestoreError({"Pigy"}), HasSubstr("the backup has no actors of the type Pigy"));
+  EXPECT_THAT(RestoreError({"Pigy"}),
+              HasSubstr("--without: the backup has no actors of the type Pigy"));
   EXPECT_EQ(RestoreError({"Piggy"}), "no error");
   EXPECT_EQ(Get("k"), 1u);
 }

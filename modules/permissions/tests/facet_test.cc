@@ -68,10 +68,7 @@ TEST_P(FacetTest, WorksInARestoredCluster) {
   Begin();
   const ActorId view = cluster_->Await(client_->Get<Kiosk>("main").Share("look")).id();
   ExportedActors actors;
-  {
-    ClusterExport backup(*client_, actors);
-    cluster_->Await(backup.Run());
-  }
+  actors.TakeFrom(*cluster_, *client_);
   cluster_ = nullptr;
   Start({"p", "q"}, {.seed = GetParam() + 1000});
   actors.PutInto(*cluster_, *client_);

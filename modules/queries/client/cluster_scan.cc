@@ -28,13 +28,8 @@ ClusterScan::ClusterScan(Host& host, kj::Own<CallOrigin> origin, const ClusterSt
   const bool lists = wanted == Wanted::kPage;
   const std::string from = lists && query_.after ? *query_.after + '\0' : "";
   const size_t most = lists ? query_.limit * 5 / 4 / shards + 4 : 0;  // Mostly one answer will do.
-  std::vector<bool> named(shards);
-  for (uint64_t key = 0; unfinished_.size() < shards; ++key) {
-    ActorId name{type, absl::StrCat(key)};
-    const ShardId shard = ShardOf(name, shards);
-    if (!named[shard]) unfinished_.push_back({std::move(name), from, most});
-    named[shard] = true;
-  }
+  for (ShardId shard = 0; shard < shards; ++shard)
+    unfinished_.push_back({{type, KeyWithHash(shard)}, from, most});
 }
 
 kj::Promise<void> ClusterScan::Run() {

@@ -122,8 +122,7 @@ TEST_P(TimeTest, ATimerThatWasDueDuringABackupGoesOnAfterIt) {
   Start({"a", "b", "c"});
   Tick("x", absl::Milliseconds(1));
   ExportedActors backup;
-  ClusterExport exported(*client_, backup);
-  Finish(exported.Run());
+  Finish(backup.Take(*client_));
   const uint64_t ticked = Look("x").ticked;
   cluster_->Run(absl::Milliseconds(100));
   EXPECT_GT(Look("x").ticked, ticked + 10);
@@ -225,8 +224,7 @@ TEST_P(TimeTest, AReminderOfARestoredActorWakesIt) {
   Start({"a", "b", "c"});
   Remind("x", absl::Seconds(30), absl::Seconds(10));
   ExportedActors backup;
-  ClusterExport exported(*client_, backup);
-  Finish(exported.Run());
+  Finish(backup.Take(*client_));
   cluster_.reset();
   Start({"a", "b", "c"});
   EXPECT_TRUE(Look("x").served.empty());

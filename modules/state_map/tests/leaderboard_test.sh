@@ -34,7 +34,7 @@ call remove '{"player": "n3"}' >/dev/null
 expected='{"places":[{"player":"ann","score":15},{"player":"n2","score":2}],"players":3}'
 top_is "$expected"
 
-"$command" backup "$work/backup" --nodes "$seeds" | grep ': 1 actors of'
+"$command" backup "$work/backup" --nodes "$seeds" | grep ': 1 actors,'
 seeds=127.0.0.1:$((port + 4))
 "$program" --name other --listen "$seeds" --shards 7 >"$work/other.log" 2>&1 &
 pids[other]=$!

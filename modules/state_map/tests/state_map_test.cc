@@ -326,10 +326,7 @@ TEST_P(StateMapTest, AChangeReplicatesNoMoreInALargeMapThanInASmallOne) {
 TEST_P(StateMapTest, IsInABackupAndIsRestoredIntoOtherShards) {
   Fill(0, 1000, 10'000);
   ExportedActors backup;
-  {
-    ClusterExport exporting(*client_, backup);
-    cluster_->Await(exporting.Run());
-  }
+  backup.TakeFrom(*cluster_, *client_);
   cluster_ = nullptr;
   Start({"a", "b", "c"}, {.seed = GetParam(), .config = {.shards = 5}});
   // Digest() activates the actor with empty maps. After the restore, the actor must see the

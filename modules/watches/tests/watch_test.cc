@@ -525,10 +525,7 @@ TEST_P(WatchTest, GoesOnInARestoredCluster) {
   Start({"a", "b", "c"});
   Watch("w", {"x"});
   ExportedActors actors;
-  {
-    ClusterExport backup(*client_, actors);
-    cluster_->Await(backup.Run());
-  }
+  actors.TakeFrom(*cluster_, *client_);
   cluster_ = nullptr;
   Start({"p", "q"}, {.seed = GetParam() + 1000});
   actors.PutInto(*cluster_, *client_);

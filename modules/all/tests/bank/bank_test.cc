@@ -53,8 +53,7 @@ TEST_P(BankTest, ABackupDuringTransfersAndKillsHasAllTheMoney) {
       for (int i = 0; i < 30; ++i) asked.add(Transfer(teller, random));
       cluster.Run(absl::Milliseconds(static_cast<int64_t>(random.Below(10))));
       ExportedActors& accounts = backups.emplace_back();
-      ClusterExport backup(operating, accounts);
-      auto made = backup.Run().AsPromise().eagerlyEvaluate(nullptr);
+      auto made = accounts.Take(operating).AsPromise().eagerlyEvaluate(nullptr);
       const std::string victim = cluster.names()[random.Below(3)];
       if (round > 0) {
         cluster.Run(absl::Milliseconds(static_cast<int64_t>(random.Below(20))));
@@ -71,7 +70,7 @@ TEST_P(BankTest, ABackupDuringTransfersAndKillsHasAllTheMoney) {
     auto& client = another.AddClient("restorer");
     ASSERT_TRUE(another.AwaitStable()) << another.Describe();
     backup.PutInto(another, client);
-    EXPECT_EQ(Read(another, client), kAccounts * kMoney) << "seed " << GetParam();
+    EXPECT_EQ(ReadWhenDone(another, client), kAccounts * kMoney) << "seed " << GetParam();
   }
 }
 

@@ -1,6 +1,7 @@
 // What the modules add to each storm (workload.h, liveness.h).
 #include <algorithm>
 
+#include "backups.h"
 #include "diary.h"
 #include "traders.h"
 #include "troupe/disk/disk.h"
@@ -12,6 +13,9 @@ namespace troupe::sim {
 std::vector<Workload::Maker> HostWorkloadsOfModules(const WorkloadPlan& plan, Registry& registry) {
   registry.With<Disk>(uint64_t{1024} << Random(plan.seed).Fork("redo").Below(10));
   std::vector<Workload::Maker> out = {HostTraders(plan, registry)};
+  if (plan.one_process &&
+      (Random(plan.seed).Fork("operator").Chance(0.3) || plan.choice == WorkloadChoice::kAll))
+    out.push_back(MakeBackups(plan));
   Random random = Random(plan.seed).Fork("diaries");
   const bool chosen = random.Chance(0.5) || plan.choice == WorkloadChoice::kAll;
   if (!chosen || !plan.one_process) return out;

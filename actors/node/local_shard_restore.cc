@@ -1,4 +1,4 @@
-// LocalShard: stands still for `troupe backup`, and stays closed during `troupe restore` (P6.23).
+// LocalShard: stays closed, and takes actors, during `troupe restore` (P6.23).
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -14,19 +14,8 @@ ActorId NoteId() { return RowId{{0, ""}, 1}.Encode(); }
 
 }  // namespace
 
-void LocalShard::Pause(absl::Time until) {
-  paused_until_ = until;
-  worker_.MarkDue(shard_);
-}
-
-void LocalShard::EndPause() {
-  paused_until_.reset();
-  activations_.OnPauseEnded();
-  Unpark();
-}
-
 bool LocalShard::MayChange() const {
-  return admitting_ && !paused() && replica_.Admit(CallKind::kMutating).ok() &&
+  return admitting_ && !closed() && replica_.Admit(CallKind::kMutating).ok() &&
          replica_.WhyNoRoom().empty();
 }
 
@@ -37,15 +26,16 @@ bool LocalShard::Deactivate(const ActorId& actor) {
   return activation != nullptr;
 }
 
-void LocalShard::Store(const ActorId& actor, std::optional<ActorChange> change,
-                       kj::Own<InboundCall> call) {
-  next_batch.bytes += change ? call->params().size_bytes() : 0;
-  if (change) next_batch.Stage(actor, *std::move(change));
-  Hold({next_batch.staged.contains(actor) ? AskForBatch()
-                                          : replica_.BatchOf(store().VersionOf(actor))},
-       [call = kj::mv(call)](bool ok) mutable {
-         if (ok) call->Finish(EmptyResults());  // Dropping the call sends it back to its caller.
-       });
+void LocalShard::Store(const ActorId& actor, const StoredActor* stored) {
+  if (stored != nullptr) next_batch.bytes += stored->state->size() + stored->books.size();
+  next_batch.Stage(actor, stored == nullptr
+                              ? ActorChange{.removed = true}
+                              : ActorChange{.state = stored->state, .books = stored->books});
+  next_batch.number = AskForBatch();
+}
+
+void LocalShard::AnswerWhenSafe(kj::Own<InboundCall> call, Payload results) {
+  AnswerRead(kj::mv(call), std::move(results), {epoch(), next_batch.number});
 }
 
 void LocalShard::LoadRestoreNote() {
@@ -54,16 +44,15 @@ void LocalShard::LoadRestoreNote() {
 }
 
 void LocalShard::WriteRestoreNote(std::string note, kj::Own<InboundCall> call) {
-  ActorChange change;
-  change.removed = note.empty();
-  change.state = std::make_shared<const std::string>(note);
-  Store(NoteId(), std::move(change), kj::mv(call));
+  const StoredActor stored{.state = std::make_shared<const std::string>(note)};
+  Store(NoteId(), note.empty() ? nullptr : &stored);
+  AnswerWhenSafe(kj::mv(call), EmptyResults());
   // The actors may start at once: no batch with their changes comes before the one with the note.
   const bool opens = closed() && note.empty();
   restore_note_ = std::move(note);
   if (!opens) return;
   StartActors();
-  EndPause();
+  Unpark();
 }
 
 std::string LocalShard::WhyClosed() const {

@@ -1,0 +1,153 @@
+#include "troupe/ops/backup/backup_contents.h"
+
+#include <algorithm>
+#include <array>
+#include <deque>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/channels/channel_log.h"
+#include "troupe/actors/channels/notes.h"
+#include "troupe/actors/names/observer_key.h"
+#include "troupe/actors/names/pool_key.h"
+#include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/state/actor_books.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+// The deadline of a restored call must not pass while the shards are closed. Its caller begins to
+// wait anew when they open.
+constexpr absl::Duration kRestoredCallTime = absl::Hours(24);
+
+// Letters of one lane must stay in order, and an answer needs its step.
+enum LetterOrder { kKeptOrTaken, kInOutbox, kWithinShard, kLetterOrders };
+
+LetterOrder OrderOf(const Letter& letter, ShardId shard, const ChannelLog& log) {
+  if (!letter.travels()) return kKeptOrTaken;
+  if (letter.postmark().to != shard) return kInOutbox;
+  return letter.postmark().sender == log.sender() ? kWithinShard : kKeptOrTaken;
+}
+
+// Returns true for what only the old cluster's shards, clients or observers could use.
+bool EndsWithItsCluster(const Letter& letter) {
+  return letter.target().type == 0 || IsObserverKey(letter.target().key);
+}
+
+class Survey {
+ public:
+  explicit Survey(const StoredBackup& backup) : backup_(backup) {}
+
+  BackupContents Run() && {
+    for (const auto& [shard, lineage] : backup_.info.lineages) ReadShard(shard);
+    std::erase_if(letters_[kInOutbox],
+                  [this](const OpenLetter& open) { return !WouldBeTaken(open.letter); });
+    for (auto& some : letters_) {
+      for (OpenLetter& open : some) {
+        open.number = out_.letters.size() + 1;
+        if (open.is_call()) out_.types.insert(open.letter.target().type);
+        out_.letters.push_back(std::move(open));
+      }
+    }
+    return std::move(out_);
+  }
+
+ private:
+  [[noreturn]] static void Refuse(ShardId shard, const char* what) {
+    kj::throwFatalException(
+        Failed(absl::StrCat("the backup is malformed: in shard ", shard, ", ", what)));
+  }
+
+  void ReadShard(ShardId shard) {
+    std::deque<std::string> bytes;
+    ChannelLog::Segments segments;
+    std::optional<ActorId> last;
+    for (const auto next = backup_.open(shard); const auto page = next();) {
+      out_.bytes += page->bytes().size();
+      for (const ActorUpdate& image : *page) {
+        const ActorId id(image.actor);
+        if (image.kind != ActorUpdate::Kind::kImage || last >= id)
+          Refuse(shard, "the actors are out of order");
+        last = id;
+        if (ChannelLog::IsSegment(id)) segments[id] = bytes.emplace_back(image.books);
+        if (id.type == kRowType) continue;
+        ActorBooks::Read(image.books, {});
+        ++out_.actors;
+        out_.types.insert(id.type);
+      }
+    }
+    ReadLog(shard, segments);
+  }
+
+  void ReadLog(ShardId shard, const ChannelLog::Segments& segments) {
+    ChannelLog& log = logs_.try_emplace(shard, shard, 0, kNoMutations).first->second;
+    const ChannelLog::Loaded loaded = log.Load(segments);
+    if (loaded.malformed) Refuse(shard, "the log of calls cannot be read");
+    for (HeldLetter* letter : loaded.letters) {
+      absl::Duration left = letter->timed() ? letter->deadline - absl::Time() : absl::Duration();
+      if (letter->kind() == Letter::Kind::kAsk && left > absl::ZeroDuration())
+        left = kRestoredCallTime;
+      if (!EndsWithItsCluster(*letter))
+        letters_[OrderOf(*letter, shard, log)].push_back({*letter, letter->interrupted(), left});
+      log.Remove(*letter);
+    }
+  }
+
+  // Decides as its receiver would have (docs/channels.md C3, C9).
+  bool WouldBeTaken(const Letter& letter) const {
+    const auto& [sender, number, from, to] = letter.postmark();
+    if (!logs_.contains(to)) return true;
+    return number > logs_.at(to).TakenFrom(sender) &&
+           (letter.kind() != Letter::Kind::kAsk ||
+            letter.note<AskNote>().lineage == backup_.info.lineages.at(to));
+  }
+
+  const StoredBackup& backup_;
+  BackupContents out_;
+  std::map<ShardId, ChannelLog> logs_;
+  std::array<std::vector<OpenLetter>, kLetterOrders> letters_;
+};
+
+}  // namespace
+
+BackupContents BackupContents::Of(const StoredBackup& backup) { return Survey(backup).Run(); }
+
+ActorId OwnerOf(ActorView actor_or_row) {
+  ActorId id(actor_or_row);
+  auto row = RowId::Decode(id);
+  return row ? std::move(row->owner) : id;
+}
+
+ActorId OwnerOf(const Letter& letter) {
+  return ActorId(IsPoolKey(letter.target().key) ? letter.content().caller : letter.target());
+}
+
+// A letter keeps its sender and number, because these name its run.
+std::map<ShardId, std::vector<OpenLetter>> AddressLetters(std::vector<OpenLetter> letters,
+                                                          const ClusterState& map) {
+  std::set<Id128> asks;
+  for (const OpenLetter& open : letters) {
+    if (open.letter.kind() == Letter::Kind::kAsk) asks.insert(open.letter.id());
+  }
+  std::map<ShardId, std::vector<OpenLetter>> out;
+  for (OpenLetter& open : letters) {
+    const Letter old = open.letter;
+    Letter::Content content = old.content();
+    const ShardId here = ShardOf(OwnerOf(old), map), other = ShardOf(ActorId(content.caller), map);
+    if (old.kind() == Letter::Kind::kStep) {
+      StepNote note = old.note<StepNote>();
+      note.lineage = asks.contains(note.ask) ? map.shards[other].lineage : 0;
+      content.note = BytesOfNote(note);
+      open.letter = Letter(content);
+    } else if (old.travels()) {
+      // No shard here holds a told call until it has run (C18), so none may be told that it has.
+      open.letter = old.Copy();
+      open.letter.Stamp({old.postmark().sender, old.number(), old.told() ? here : other, here});
+    }
+    out[here].push_back(std::move(open));
+  }
+  return out;
+}
+
+}  // namespace troupe

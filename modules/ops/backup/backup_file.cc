@@ -1,0 +1,163 @@
+#include "troupe/ops/backup/backup_file.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cstring>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/membership/cluster.codec.h"
+#include "troupe/ops/export.capnp.h"
+#include "troupe/rpc/flat_bytes.h"
+#include "troupe/rpc/message_bytes.h"
+#include "troupe/rpc/status.h"
+#include "troupe/rpc/wire_id.h"
+#include "troupe/runtime/os/crc32c.h"
+
+namespace troupe {
+namespace {
+
+constexpr uint32_t kBackupFormat = 10;
+constexpr uint64_t kFooterMark = 0x6b6265'70756f7274;  // The text "troupebk".
+
+struct BackupFooter {
+  uint64_t manifest_bytes = 0;
+  uint32_t crc32c = 0;  // Of the manifest.
+  uint32_t format = kBackupFormat;
+  uint64_t mark = kFooterMark;
+};
+
+Manifest DecodeManifest(std::string_view bytes) {
+  const auto words = CopyWords(bytes);
+  capnp::FlatArrayMessageReader reader(words, {.traversalLimitInWords = 4 * words.size()});
+  const auto in = reader.getRoot<wire::BackupManifest>();
+  Manifest out{{ReadId(in.getId()), ReadId(in.getCluster()), absl::FromUnixSeconds(in.getMadeAt())},
+               ReadId(in.getBase()),
+               {},
+               TextOf(in.getBlobs())};
+  for (const auto type : in.getTypes()) ReadInto(type, out.info.types.emplace_back());
+  for (const auto one : in.getShards()) {
+    out.info.lineages[one.getShard()] = one.getLineage();
+    Manifest::Shard& shard = out.shards[one.getShard()];
+    shard.crc32c = one.getCrc32c();
+    for (const auto block : one.getBlocks())
+      shard.blocks.push_back({block.getOffset(), block.getBytes(), block.getCrc32c()});
+  }
+  return out;
+}
+
+}  // namespace
+
+uint32_t ChecksumOfBytes(std::string_view bytes, uint32_t earlier) {
+  return Crc32c(std::as_bytes(std::span(bytes)), earlier);
+}
+
+void RefuseFormat(const std::string& path, const std::string& format) {
+  kj::throwFatalException(Failed(
+      absl::StrCat(path, " is a backup of format ", format, ", but this program reads only format ",
+                   kBackupFormat, ": restore it with the version of troupe that made it")));
+}
+
+std::string Manifest::Encode() const {
+  MessageOut<wire::BackupManifest> out;
+  WriteId(info.id, out->initId());
+  WriteId(base, out->initBase());
+  WriteId(info.cluster, out->initCluster());
+  out->setMadeAt(absl::ToUnixSeconds(info.made_at));
+  out->setBlobs(DataOf(blobs));
+  auto types = out->initTypes(static_cast<unsigned>(info.types.size()));
+  for (unsigned i = 0; i < types.size(); ++i) Write(info.types[i], types[i]);
+  auto list = out->initShards(static_cast<unsigned>(shards.size()));
+  for (unsigned next = 0; const auto& [id, shard] : shards) {
+    auto one = list[next++];
+    one.setShard(id);
+    one.setLineage(info.lineages.at(id));
+    one.setCrc32c(shard.crc32c);
+    auto blocks = one.initBlocks(static_cast<unsigned>(shard.blocks.size()));
+    for (unsigned i = 0; i < blocks.size(); ++i) {
+      blocks[i].setOffset(shard.blocks[i].offset);
+      blocks[i].setBytes(shard.blocks[i].bytes);
+      blocks[i].setCrc32c(shard.blocks[i].crc32c);
+    }
+  }
+  std::string bytes = out.ToBytes();
+  AppendFlat(BackupFooter{bytes.size(), ChecksumOfBytes(bytes)}, bytes);
+  return bytes;
+}
+
+// ---- BackupFile
+
+BackupFile::BackupFile(std::string path)
+    : path_(std::move(path)), fd_(open(path_.c_str(), O_RDONLY | O_CLOEXEC)) {
+  struct stat status;
+  if (fd_.get() < 0 || fstat(fd_.get(), &status) != 0)
+    kj::throwFatalException(Failed(absl::StrCat("cannot read ", path_, ": ", strerror(errno))));
+  size_ = static_cast<uint64_t>(status.st_size);
+  BackupFooter footer;
+  const std::string end = ReadChecked(size_ - sizeof footer, sizeof footer, std::nullopt);
+  if (std::string_view in = end; !TakeFlat(in, footer) || footer.mark != kFooterMark)
+    ThrowDamaged();
+  if (footer.format != kBackupFormat) RefuseFormat(path_, absl::StrCat(footer.format));
+  manifest_ = DecodeManifest(ReadChecked(size_ - sizeof footer - footer.manifest_bytes,
+                                         footer.manifest_bytes, footer.crc32c));
+}
+
+void BackupFile::ThrowDamaged() const {
+  kj::throwFatalException(Failed(absl::StrCat(
+      path_, " is damaged: use another copy of it, and make a new backup with --full")));
+}
+
+std::string BackupFile::ReadChecked(uint64_t offset, uint64_t bytes,
+                                    std::optional<uint32_t> crc32c) const {
+  if (offset > size_ || bytes > size_ - offset) ThrowDamaged();
+  std::string out(bytes, '\0');
+  if (pread(fd_.get(), out.data(), bytes, static_cast<off_t>(offset)) != std::ssize(out) ||
+      (crc32c && *crc32c != ChecksumOfBytes(out)))
+    ThrowDamaged();
+  return out;
+}
+
+Updates BackupFile::Read(const Manifest::Block& block) const {
+  std::string bytes = ReadChecked(block.offset, block.bytes, block.crc32c);
+  if (!Updates::Check(bytes)) ThrowDamaged();
+  return Updates(std::move(bytes));
+}
+
+// ---- MergedShard
+
+bool MergedShard::Layer::Fill() {
+  for (; at == block.end() && !unread.empty(); unread = unread.subspan(1)) {
+    block = file->Read(unread.front());
+    at = block.begin();
+  }
+  return at != block.end();
+}
+
+MergedShard::MergedShard(const BackupChain& chain, ShardId shard) {
+  for (const auto& file : chain) {
+    const auto listed = file->manifest().shards.find(shard);
+    if (listed == file->manifest().shards.end()) break;
+    layers_.push_back({file, listed->second.blocks});
+  }
+  Next();
+}
+
+void MergedShard::Next() {
+  do {
+    const ActorUpdate* const passed = std::exchange(current_, nullptr);
+    const ActorView done = passed == nullptr ? ActorView() : passed->actor;
+    for (Layer& layer : layers_) {
+      if (passed != nullptr && layer.at != layer.block.end() &&
+          ActorView::Equal()((*layer.at).actor, done))
+        ++layer.at;
+    }
+    for (Layer& layer : layers_) {  // Only now, because `done` borrows from a block.
+      if (layer.Fill() &&
+          (current_ == nullptr || ActorView::Less()((*layer.at).actor, current_->actor)))
+        current_ = &*layer.at;
+    }
+  } while (current_ != nullptr && current_->kind == ActorUpdate::Kind::kTombstone);
+}
+
+}  // namespace troupe

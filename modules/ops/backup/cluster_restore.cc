@@ -1,0 +1,289 @@
+#include "troupe/ops/backup/cluster_restore.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/savepoint.h"
+#include "troupe/actors/channels/journals.h"
+#include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/state/actor_books.h"
+#include "troupe/membership/cluster.codec.h"
+#include "troupe/membership/map/hosted_types.h"
+#include "troupe/membership/map/stored_types.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/kj_time.h"
+
+namespace troupe {
+namespace {
+
+constexpr size_t kNotesAtOnce = 256;
+constexpr size_t kImportsAtOnce = 16;
+constexpr size_t kUnsentBytesMax = 8 << 20;
+constexpr absl::Duration kOutlinesLimit = absl::Seconds(30);
+constexpr absl::Duration kOutlinesAgain = absl::Milliseconds(20);
+
+kj::Promise<void> WriteNotes(ShardCalls& calls, std::vector<ShardId> shards, std::string note) {
+  return ForEachShard(std::move(shards), kNotesAtOnce, [&calls, note](ShardId shard) {
+    return calls.Import(shard, [&](auto request) { request.setWriteNote(note.c_str()); })
+        .ignoreResult();
+  });
+}
+
+bool HasActor(const StoredBackup& backup, const ActorId& actor) {
+  for (const auto& [shard, lineage] : backup.info.lineages) {
+    for (const auto next = backup.open(shard); const auto page = next();) {
+      for (const ActorUpdate& image : *page) {
+        if (ActorView::Equal()(image.actor, actor)) return true;
+      }
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
+ClusterRestore::ClusterRestore(Client& client, const StoredBackup& backup, RestoreOptions options)
+    : client_(client),
+      backup_(backup),
+      options_(std::move(options)),
+      contents_(BackupContents::Of(backup)),
+      shards_(options_.only ? std::vector{ShardOf(*options_.only, *map_)} : calls_.shards()) {
+  if (options_.only && !HasActor(backup, *options_.only)) {
+    kj::throwFatalException(
+        Failed(absl::StrCat("the backup has no actor ", NameOf(*options_.only, map_.get()))));
+  }
+  ChooseTypes();
+}
+
+Task<ClusterRestore::Outcome> ClusterRestore::Run() {
+  const std::string begun = absl::StrCat(
+      options_.only ? NameOf(*options_.only, map_.get()) + " of " : "", backup_.info.id.ToString(),
+      ", made at ", absl::FormatTime("%F %T UTC", backup_.info.made_at, absl::UTCTimeZone()));
+  // No shard is opened before all have this note. So if one has it, all actors are in, and some of
+  // them may have run since.
+  const std::string complete = begun + ", complete";
+  auto reading = ReadNotes(begun, complete);
+  if (!co_await reading) {
+    auto adding = AddOutlines();
+    co_await adding;
+    auto closing = WriteNotes(calls_, shards_, begun);
+    co_await closing;
+    auto importing = ImportActors();
+    co_await importing;
+    const auto letters = AddressLetters(ChooseLetters(), *map_);
+    // The few letters of a single actor may come twice, and must not keep out a whole restore.
+    const uint64_t sender = (options_.only ? client_.host().RandomId() : backup_.info.id).lo;
+    auto sending = ForEachShard(shards_, kImportsAtOnce, [&](ShardId shard) -> kj::Promise<void> {
+      if (!letters.contains(shard)) return kj::READY_NOW;
+      return SendLetters(shard, letters.at(shard), sender);
+    });
+    co_await sending;
+  }
+  auto completing = WriteNotes(calls_, shards_, complete);
+  co_await completing;
+  auto opening = WriteNotes(calls_, shards_, "");
+  co_await opening;
+  co_return std::move(outcome_);
+}
+
+kj::Promise<void> ClusterRestore::GiveUp(Client& client) {
+  auto calls = kj::heap<ShardCalls>(client);
+  return WriteNotes(*calls, calls->shards(), "").attach(kj::mv(calls));
+}
+
+// Returns true if a shard has the note `complete`.
+Task<bool> ClusterRestore::ReadNotes(std::string begun, std::string complete) {
+  std::set<std::string> notes;
+  auto reading = ForEachShard(shards_, kNotesAtOnce, [this, &notes](ShardId shard) {
+    return calls_.Import(shard, [](auto request) { request.setReadNote(); })
+        .then([&notes](Payload&& answer) {
+          notes.insert(MessageIn<wire::ImportAnswer>(answer.bytes())->getNote().cStr());
+        });
+  });
+  co_await reading;
+  for (const std::string& note : notes) {
+    if (note.empty() || note == begun || note == complete) continue;
+    co_await Fail(
+        absl::StrCat("the restore of another backup (", note,
+                     ") is not finished: run it again, or end it with `troupe restore --give-up`"));
+  }
+  co_return notes.contains(complete);
+}
+
+// ---- What is restored
+
+void ClusterRestore::ChooseTypes() {
+  std::vector<HostedType> all;
+  for (const uint64_t id : options_.only ? std::set{options_.only->type} : contents_.types) {
+    const auto known = std::ranges::find(backup_.info.types, id, &HostedType::id);
+    // A map with too many types forgets those that no node hosts.
+    all.push_back(known != backup_.info.types.end()
+                      ? *known
+                      : HostedType{id, absl::StrCat("@0x", absl::Hex(id, absl::kZeroPad16))});
+  }
+  for (const std::string& name : options_.without) {
+    if (std::ranges::count(backup_.info.types, name, &HostedType::name) > 0 ||
+        std::ranges::count(all, name, &HostedType::name) > 0)
+      continue;
+    kj::throwFatalException(Failed(absl::StrCat("--without: the backup has no actors of the type ",
+                                                name, ", only of ", ListTypes(all))));
+  }
+  for (const HostedType& type : all) {
+    const bool hosted = !ListHostingNodes(*map_, type.id).empty();
+    if (std::ranges::count(options_.without, type.name) > 0 ||
+        (type.retired && !hosted && !options_.only)) {
+      outcome_.left_out[type.id] = type.name;
+    } else if (hosted) {
+      types_.push_back(type);
+    } else {
+      kj::throwFatalException(Failed(
+          absl::StrCat("the backup has actors of the type ", type.name,
+                       ", and no node of this cluster hosts it. ", HowToRename(type),
+                       ". If its actors are not needed any more, add --without ", type.name)));
+    }
+  }
+}
+
+bool ClusterRestore::IsChosen(const ActorId& actor) const {
+  return options_.only ? actor == *options_.only
+                       : actor.type != 0 && !outcome_.left_out.contains(actor.type);
+}
+
+// Returns true if the calls that the actor had under way have gone on in this cluster, or may have.
+bool ClusterRestore::ComesAlone(const ActorId& actor) const {
+  if (options_.only) return true;
+  if (backup_.info.cluster != map_->cluster) return false;
+  const ShardId shard = ShardOf(actor, *map_);
+  const auto then = backup_.info.lineages.find(shard);
+  return then != backup_.info.lineages.end() && then->second == map_->shards[shard].lineage;
+}
+
+std::vector<OpenLetter> ClusterRestore::ChooseLetters() {
+  std::vector<OpenLetter> out;
+  for (OpenLetter& open : contents_.letters) {
+    const Letter& letter = open.letter;
+    const ActorId owner = OwnerOf(letter);
+    if (!IsChosen(owner) || outcome_.left_out.contains(letter.target().type) ||
+        outcome_.refused.contains(owner) || !calls_.Has(ShardOf(owner, *map_)))
+      continue;
+    // These belong to its state: what Resume() has done, and the end of its transaction.
+    const bool of_state =
+        letter.kind() == Letter::Kind::kStep
+            ? letter.note<StepNote>().run == kRunOfResume && IsFinal(letter.note<StepNote>())
+            : letter.told() && letter.urgent();
+    if (!of_state && ComesAlone(owner)) continue;
+    outcome_.calls += open.is_call();
+    out.push_back(std::move(open));
+  }
+  return out;
+}
+
+// ---- Importing
+
+// Resolves when the map's outlines cover those of the backup. From then on, the cluster refuses
+// every program that would misread it. Adds none unless all fit.
+Task<void> ClusterRestore::AddOutlines() {
+  if (types_.empty()) co_return;
+  const kj::TimePoint late = client_.timer().now() + ToKj(kOutlinesLimit);
+  while (client_.timer().now() < late) {
+    auto asking = calls_.ReadTypes(shards_.front());
+    std::vector<HostedType> known = co_await asking;
+    std::vector<AddOutline> missing;
+    for (const HostedType& type : types_) {
+      const auto at = std::ranges::find(known, type.id, &HostedType::id);
+      if (at != known.end()) {
+        const auto both = OutlineAfterRestore(*at, type.outline);
+        if (!both.ok()) co_await Fail(std::string(both.status().message()));
+        if (std::exchange(at->outline, *both) == *both) continue;
+      }
+      missing.push_back({type.id, type.outline});
+    }
+    if (missing.empty()) co_return;
+    if (auto room = CheckOutlineBytes(known); !room.ok())
+      co_await Fail(std::string(room.message()));
+    for (const AddOutline& command : missing) {
+      auto adding = calls_.Import(shards_.front(),
+                                  [&](auto request) { Write(command, request.initAddOutline()); });
+      co_await adding;
+    }
+    auto waiting = client_.timer().afterDelay(ToKj(kOutlinesAgain));
+    co_await waiting;
+  }
+  co_await Fail("the voters have not stored the schemas of the backup: see `troupe status`");
+}
+
+// The ids of rows are lower than those of actors, so each actor follows its rows (P6.26).
+Task<void> ClusterRestore::ImportActors() {
+  for (const auto& old : backup_.info.lineages) {
+    const StoredBackup::Pages next = backup_.open(old.first);
+    for (std::optional<Updates> page = next(); page; page = next()) {
+      for (const ActorUpdate& image : *page) Add(image);
+      if (unsent_bytes_ < kUnsentBytesMax) continue;
+      auto sending = SendActors();
+      co_await sending;
+    }
+  }
+  auto sending = SendActors();
+  co_await sending;
+}
+
+void ClusterRestore::Add(ActorUpdate image) {
+  const ActorId owner = OwnerOf(image.actor);
+  if (!IsChosen(owner) || !contents_.types.contains(owner.type)) return;
+  std::string books;
+  if (ComesAlone(owner)) {
+    if (ActorView::Equal()(image.actor, Savepoint::RowOfLetters(owner))) return;
+    image.books = books = ActorBooks{BooksSummary::Of(image.books)}.Encode({});
+  }
+  outcome_.actors += image.actor.type != kRowType;
+  unsent_bytes_ += image.encoded_bytes();
+  std::string encoded;
+  image.AppendTo(encoded);
+  unsent_[ShardOf(owner, *map_)] += encoded;
+}
+
+kj::Promise<void> ClusterRestore::SendActors() {
+  unsent_bytes_ = 0;
+  std::vector<ShardId> shards;
+  for (const auto& [shard, images] : unsent_) shards.push_back(shard);
+  return ForEachShard(std::move(shards), kImportsAtOnce,
+                      [this](ShardId shard) { return SendActors(shard).AsPromise(); });
+}
+
+Task<void> ClusterRestore::SendActors(ShardId shard) {
+  const auto parts = Updates(std::move(unsent_.extract(shard).mapped())).Split(kChunkBytes);
+  for (const Updates& part : parts) {
+    auto sending = calls_.Import(shard, [&](auto request) {
+      request.setActors(DataOf(part.bytes()));
+      request.setIsNewHome(!options_.only && backup_.info.cluster != map_->cluster);
+    });
+    const Payload answer = co_await sending;
+    const MessageIn<wire::ImportAnswer> in(answer.bytes());
+    for (const auto refusal : in->getRefused())
+      outcome_.refused.try_emplace(ReadName(refusal.getActor()), refusal.getWhy().cStr());
+  }
+}
+
+Task<void> ClusterRestore::SendLetters(ShardId shard, const std::vector<OpenLetter>& letters,
+                                       uint64_t sender) {
+  for (size_t first = 0, end = 0; first < letters.size(); first = end) {
+    size_t bytes = letters[end++].letter.bytes().size();
+    while (end < letters.size() && (bytes += letters[end].letter.bytes().size()) <= kChunkBytes)
+      ++end;
+    auto sending = calls_.Import(shard, [&](auto request) {
+      request.initLetters().setBackup(sender);
+      size_t next = first;
+      for (auto out : request.getLetters().initList(static_cast<unsigned>(end - first))) {
+        const OpenLetter& open = letters[next++];
+        out.setNumber(open.number);
+        out.setBytes(DataOf(open.letter.bytes()));
+        out.setInterrupted(open.interrupted);
+        out.setTimeLeftMs(absl::ToInt64Milliseconds(open.time_left));
+      }
+    });
+    co_await sending;
+  }
+}
+
+}  // namespace troupe

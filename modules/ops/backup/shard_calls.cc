@@ -1,0 +1,96 @@
+#include "troupe/ops/backup/shard_calls.h"
+
+#include <deque>
+#include <memory>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/call.h"
+#include "troupe/actors/names/actor_name.h"
+#include "troupe/membership/cluster.codec.h"
+#include "troupe/membership/map/stored_types.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+struct ShardsToDo {
+  std::deque<ShardId> left;
+  std::function<kj::Promise<void>(ShardId)> work;
+};
+
+kj::Promise<void> DoNext(const std::shared_ptr<ShardsToDo>& all) {
+  if (all->left.empty()) return kj::READY_NOW;
+  const ShardId shard = all->left.front();
+  all->left.pop_front();
+  return kj::evalNow([&] { return all->work(shard); })
+      .then([all] { return DoNext(all); },
+            [all](kj::Exception&& error) {
+              all->left.clear();
+              return kj::Promise<void>(kj::mv(error));
+            });
+}
+
+}  // namespace
+
+ShardCalls::ShardCalls(Client& client) : origin_(client.Origin()) {
+  const SharedMap map = client.map();
+  std::set<uint64_t> running, down;
+  for (const NodeEntry& node : map->nodes) {
+    if (node.state == NodeState::kLeft) continue;
+    (node.state == NodeState::kFenced ? down : running)
+        .insert(node.types.begin(), node.types.end());
+  }
+  for (const uint64_t type : running) {
+    const size_t set = map->RoleOfType(type);
+    for (uint32_t i = 0; i < map->roles[set].shards; ++i)
+      names_.try_emplace(map->FirstShardOf(set) + i, ActorId{type, KeyWithHash(i)});
+  }
+  for (const uint64_t type : down) {
+    if (IsRetired(*map, type) || Has(map->FirstShardOf(map->RoleOfType(type)))) continue;
+    kj::throwFatalException(
+        Failed(absl::StrCat("no running node hosts the actors ", NameOf({type, "*"}, map.get()),
+                            ": start the nodes that are down first")));
+  }
+}
+
+std::vector<ShardId> ShardCalls::shards() const {
+  std::vector<ShardId> out;
+  for (const auto& [shard, name] : names_) out.push_back(shard);
+  return out;
+}
+
+kj::Promise<Payload> ShardCalls::Export(ShardId shard, const WriteExport& write,
+                                        const CallOptions& options) {
+  capnp::MallocMessageBuilder message;
+  write(message.initRoot<wire::ExportRequest>());
+  return origin_->Call(names_.at(shard), kActivationInterface, kExportMethod, Payload::Of(message),
+                       options);
+}
+
+kj::Promise<Payload> ShardCalls::Import(ShardId shard, const WriteImport& write) {
+  capnp::MallocMessageBuilder message;
+  write(message.initRoot<wire::ImportRequest>());
+  return origin_->Call(names_.at(shard), kActivationInterface, kImportMethod, Payload::Of(message),
+                       {});
+}
+
+kj::Promise<std::vector<HostedType>> ShardCalls::ReadTypes(ShardId shard) {
+  return Export(shard, [](auto request) { request.setReadTypes(); }).then([](Payload&& answer) {
+    const MessageIn<wire::ExportAnswer> in(answer.bytes());
+    std::vector<HostedType> out;
+    for (auto type : in->getTypes()) ReadInto(type, out.emplace_back());
+    return out;
+  });
+}
+
+kj::Promise<void> ForEachShard(std::vector<ShardId> shards, size_t at_once,
+                               std::function<kj::Promise<void>(ShardId)> work) {
+  const auto all =
+      std::make_shared<ShardsToDo>(ShardsToDo{{shards.begin(), shards.end()}, std::move(work)});
+  auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(std::min(at_once, shards.size()));
+  while (!lanes.isFull()) lanes.add(DoNext(all));
+  return kj::joinPromises(lanes.finish());
+}
+
+}  // namespace troupe

@@ -1,0 +1,47 @@
+// ShardCalls: sends the requests of export.capnp from an operator's program to the shards.
+//
+// Used on the event loop of its client.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <vector>
+
+#include "troupe/actors/client.h"
+#include "troupe/ops/export.capnp.h"
+#include "troupe/rpc/message_bytes.h"
+
+namespace troupe {
+
+class ShardCalls {
+ public:
+  // `client` must have a map. Throws FAILED if the actors of a type are only on nodes that are
+  // down.
+  explicit ShardCalls(Client& client);
+
+  std::vector<ShardId> shards() const;  // All that can have actors.
+  bool Has(ShardId shard) const { return names_.contains(shard); }
+
+  using WriteExport = std::function<void(wire::ExportRequest::Builder)>;
+  using WriteImport = std::function<void(wire::ImportRequest::Builder)>;
+  kj::Promise<Payload> Export(ShardId shard, const WriteExport& write,
+                              const CallOptions& options = {});
+  kj::Promise<Payload> Import(ShardId shard, const WriteImport& write);
+  kj::Promise<std::vector<HostedType>> ReadTypes(ShardId shard);  // Those in the map of its node.
+
+ private:
+  kj::Own<CallOrigin> origin_;
+  std::map<ShardId, ActorId> names_;  // Calls to this actor reach the shard. It need not exist.
+};
+
+// Runs `work` for each shard, for `at_once` at a time. Begins no more once one has failed.
+kj::Promise<void> ForEachShard(std::vector<ShardId> shards, size_t at_once,
+                               std::function<kj::Promise<void>(ShardId)> work);
+
+inline ActorId ReadName(wire::StoredName::Reader in) { return {in.getType(), TextOf(in.getKey())}; }
+inline void WriteName(const ActorId& actor, wire::StoredName::Builder out) {
+  out.setType(actor.type);
+  out.setKey(DataOf(actor.key));
+}
+
+}  // namespace troupe

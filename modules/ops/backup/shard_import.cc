@@ -1,0 +1,125 @@
+#include "troupe/ops/backup/shard_import.h"
+
+#include <map>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/names/shard_of.h"
+#include "troupe/membership/cluster.codec.h"
+#include "troupe/ops/backup/backup_contents.h"
+#include "troupe/ops/backup/shard_calls.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+bool IsStoredAlready(const ActorStore& store, const ActorUpdate& image) {
+  const StoredActor* stored = store.Find(ActorId(image.actor));
+  return stored != nullptr && *stored->state == image.state &&
+         BooksSummary::Of(stored->books).agenda.tables ==
+             BooksSummary::Of(image.books).agenda.tables;
+}
+
+// Returns why `owner` cannot get this state or row, which it does not have yet. Empty if it can.
+std::string WhyRefused(const WorkerSelf& self, const ActorStore& store, const ActorId& owner,
+                       const ActorUpdate& image, wire::ImportRequest::Reader request) {
+  const ActorType* type = self.registry.Find(owner.type);
+  const bool replaces = request.getIsNewHome() && type && type->options.replaced_by_restore;
+  if (const StoredActor* stored = store.Find(owner);
+      stored != nullptr && !replaces && !(stored->state->empty() && stored->books.empty()))
+    return absl::StrCat(self.NameOf(owner), " has another state in this cluster already");
+  const TableSet tables = BooksSummary::Of(image.books).agenda.tables;
+  for (TableId table = 1; table < kTablesMax; ++table) {
+    if ((tables & SetOf(table)) == 0 || self.registry.ModuleOf(table) != nullptr) continue;
+    return absl::StrCat(self.NameOf(owner), " has data of the module with table ", table,
+                        ", which the program on node ", self.introduction.node, " lacks");
+  }
+  return "";
+}
+
+// Returns false if it has sent the call back.
+bool ImportActors(const WorkerSelf& self, LocalShard& shard, InboundCall& call,
+                  wire::ImportRequest::Reader request, wire::ImportAnswer::Builder out) {
+  const auto bytes = request.getActors().asChars();
+  const auto images = Updates::Check({bytes.begin(), bytes.size()});
+  KJ_REQUIRE(images.has_value(), "an actor of the backup is malformed");
+  const ActorStore& store = shard.replica().store();
+  std::vector<ActorUpdate> accepted;
+  std::map<ActorId, std::string> refused;
+  bool active = false;
+  for (const ActorUpdate& image : *images) {
+    const ActorId owner = OwnerOf(image.actor);
+    KJ_REQUIRE(owner.type != 0 && ShardOf(owner, *self.map) == shard.replica().shard(),
+               "an actor of the backup is for another shard");
+    if (IsStoredAlready(store, image)) continue;
+    if (std::string why = WhyRefused(self, store, owner, image, request); !why.empty()) {
+      refused.emplace(owner, std::move(why));
+      continue;
+    }
+    // Somebody has called the actor. Its object does not know the state, and could overwrite it.
+    active |= shard.Deactivate(owner);
+    accepted.push_back(image);
+  }
+  if (active) {
+    shard.SendBack(call, "the actor is being called");
+    return false;
+  }
+  for (const ActorUpdate& image : accepted) {
+    const StoredActor stored{.state = std::make_shared<const std::string>(image.state),
+                             .books = std::string(image.books)};
+    shard.Store(ActorId(image.actor), &stored);
+  }
+  auto list = out.initRefused(static_cast<unsigned>(refused.size()));
+  for (unsigned i = 0; const auto& [actor, why] : refused) {
+    WriteName(actor, list[i].initActor());
+    list[i++].setWhy(why.c_str());
+  }
+  return true;
+}
+
+void ImportLetters(absl::Time now, LocalShard& shard, wire::ImportRequest::Letters::Reader in) {
+  for (const auto numbered : in.getList()) {
+    const auto chars = numbered.getBytes().asChars();
+    std::string_view bytes(chars.begin(), chars.size());
+    HeldLetter letter(Letter::Take(bytes).Copy());
+    letter.Check();
+    if (letter.timed()) letter.deadline = now + absl::Milliseconds(numbered.getTimeLeftMs());
+    shard.channels().Restore(in.getBackup() & ~kClientBit, numbered.getNumber(), std::move(letter),
+                             numbered.getInterrupted());
+  }
+}
+
+}  // namespace
+
+void Import(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall> call) {
+  capnp::FlatArrayMessageReader reader(call->params().words());
+  const auto request = reader.getRoot<wire::ImportRequest>();
+  if (request.isWriteNote())
+    return shard.WriteRestoreNote(request.getWriteNote().cStr(), kj::mv(call));
+  if (request.isActors() || request.isLetters()) {
+    if (!shard.closed()) {
+      return call->Finish(Disconnected(
+          absl::StrCat("shard ", shard.replica().shard(), " was opened during the restore")));
+    }
+    // A backup of a cluster that was full must fit into a cluster of the same size.
+    if (const std::string why = shard.WhyNoMemory(MemoryLevel::kOverfull); !why.empty())
+      return call->Finish(Overloaded(why));
+  }
+  capnp::MallocMessageBuilder message;
+  auto out = message.initRoot<wire::ImportAnswer>();
+  out.setNote(shard.restore_note().c_str());
+  try {
+    if (request.isActors() && !ImportActors(self, shard, *call, request, out)) return;
+    if (request.isLetters()) ImportLetters(self.Now(), shard, request.getLetters());
+    if (request.isAddOutline()) {
+      auto command = codec::Read<AddOutline>(request.getAddOutline());
+      if (!command.ok()) return call->Finish(Failed(std::string(command.status().message())));
+      self.control.Propose(*std::move(command));
+    }
+  } catch (const kj::Exception& malformed) {
+    return call->Finish(Failed(Words(malformed)));
+  }
+  shard.AnswerWhenSafe(kj::mv(call), Payload::Of(message));
+}
+
+}  // namespace troupe

@@ -1,0 +1,43 @@
+// StoredBackup: all that the shards of a cluster have stored at one cut, wherever it is kept.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "troupe/actors/replication/actor_update.h"
+#include "troupe/membership/map/cluster_state.h"
+
+namespace troupe {
+
+struct BackupInfo {
+  Id128 id = {};  // Random.
+  Id128 cluster = {};
+  absl::Time made_at = {};
+  std::map<ShardId, uint64_t> lineages = {};  // Of all its shards.
+  std::vector<HostedType> types = {};         // With the outlines that its actors need.
+};
+
+struct StoredBackup {
+  // Returns the next actors and rows of a shard, in the order of their ids, or nothing at the end.
+  // Throws kj::Exception if they cannot be read.
+  using Pages = std::function<std::optional<Updates>()>;
+
+  BackupInfo info;
+  std::function<Pages(ShardId)> open;
+};
+
+// Takes a backup while it is made. The pages of several shards come in turns.
+class BackupSink {
+ public:
+  virtual void Begin() = 0;  // Called for each attempt. What came before is void.
+  virtual void Take(ShardId shard, const Updates& page) = 0;  // The page is only borrowed.
+  virtual void End(ShardId shard) = 0;
+
+ protected:
+  ~BackupSink() = default;
+};
+
+}  // namespace troupe

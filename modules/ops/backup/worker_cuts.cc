@@ -1,0 +1,143 @@
+#include "troupe/ops/backup/worker_cuts.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/membership/cluster.codec.h"
+#include "troupe/ops/backup/cluster_export.h"
+#include "troupe/ops/backup/shard_calls.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/kj_time.h"
+
+namespace troupe {
+namespace {
+
+// A cut keeps old states in memory, also if its backup was killed. One that runs asks all the time.
+constexpr absl::Duration kUnusedCutKept = absl::Minutes(2);
+constexpr size_t kCutsMax = 4;
+// A page ends after so many entries, even if all are newer than the cut.
+constexpr int kPageStepsMax = 4096;
+
+}  // namespace
+
+void WorkerCuts::Answer(LocalShard& shard, kj::Own<InboundCall> call) {
+  capnp::FlatArrayMessageReader reader(call->params().words());
+  const auto request = reader.getRoot<wire::ExportRequest>();
+  const uint64_t id = request.getCut();
+  capnp::MallocMessageBuilder message;
+  auto out = message.initRoot<wire::ExportAnswer>();
+  out.setMapVersion(self_.map_version());
+  switch (request.which()) {
+    case wire::ExportRequest::PREPARE:
+      if (shard.closed()) return call->Finish(Failed(shard.WhyClosed()));
+      shard.SecureCheckpoints();
+      out.setNode(self_.introduction.boot);
+      out.setWorker(static_cast<uint32_t>(self_.options.index));
+      return shard.AnswerWhenSafe(kj::mv(call), Payload::Of(message));
+    case wire::ExportRequest::HOLD:
+      if (!cuts_.contains(id)) Hold(id, absl::Milliseconds(request.getHold()));
+      ListShards(cuts_.at(id), out);
+      break;
+    case wire::ExportRequest::RELEASE:
+      if (held_ == id) {
+        cuts_.at(id).in_time = true;
+        EndHold();
+      }
+      if (cuts_.contains(id) && cuts_.at(id).in_time) ListShards(cuts_.at(id), out);
+      break;
+    case wire::ExportRequest::PAGE:
+      return AnswerPage(shard, request, kj::mv(call));
+    case wire::ExportRequest::READ_TYPES: {
+      auto types = out.initTypes(static_cast<unsigned>(self_.map->types.size()));
+      for (unsigned i = 0; i < types.size(); ++i) Write(self_.map->types[i], types[i]);
+      break;
+    }
+    case wire::ExportRequest::FORGET:
+      if (held_ == id) EndHold();
+      cuts_.erase(id);
+      break;
+  }
+  call->Finish(Payload::Of(message));
+}
+
+void WorkerCuts::Hold(uint64_t id, absl::Duration limit) {
+  EndHold();
+  if (cuts_.size() >= kCutsMax)
+    cuts_.erase(std::ranges::min_element(cuts_, {}, [](auto& cut) { return cut.second.used; }));
+  Cut& cut = cuts_[id];
+  cut.used = self_.Now();
+  for (const auto& shard : copies_.all()) {
+    if (shard == nullptr || !shard->runs_actors() || shard->closed()) continue;
+    ShardReplica& replica = shard->replica();
+    cut.shards[replica.shard()] = {replica.HoldBack(), replica.view().entry.lineage};
+  }
+  held_ = id;
+  auto late = self_.host.timer().afterDelay(ToKj(std::min(limit, kHoldLimitMax)));
+  limit_ = late.then([this] { EndHold(); }).eagerlyEvaluate(nullptr);
+}
+
+void WorkerCuts::EndHold() {
+  if (!held_) return;
+  for (const auto& [id, cut] : cuts_.at(*std::exchange(held_, std::nullopt)).shards) {
+    if (LocalShard* shard = FindInEpoch(id, cut))
+      shard->Do([&](auto& out) { shard->replica().EndHold(self_.Now(), out); });
+  }
+}
+
+LocalShard* WorkerCuts::FindInEpoch(ShardId id, const Shard& cut) const {
+  LocalShard* const shard = copies_.Find(id);
+  return shard != nullptr && shard->replica().epoch() == cut.view->batch().epoch ? shard : nullptr;
+}
+
+void WorkerCuts::ListShards(const Cut& cut, wire::ExportAnswer::Builder out) const {
+  auto list = out.initShards(static_cast<unsigned>(cut.shards.size()));
+  for (unsigned i = 0; const auto& [id, shard] : cut.shards) {
+    list[i].setShard(id);
+    list[i].setEpoch(shard.view->batch().epoch);
+    list[i++].setLineage(shard.lineage);
+  }
+}
+
+// A page is answered like a read. That proves that the cut is safe, and that no other copy was the
+// primary meanwhile.
+void WorkerCuts::AnswerPage(LocalShard& shard, wire::ExportRequest::Reader request,
+                            kj::Own<InboundCall> call) {
+  const ShardId id = shard.replica().shard();
+  const auto cut = cuts_.find(request.getCut());
+  if (cut == cuts_.end() || !cut->second.shards.contains(id) ||
+      shard.replica().epoch() != request.getPage().getEpoch()) {
+    return call->Finish(Disconnected(absl::StrCat(
+        "shard ", id, " has moved during the backup, or its node has run out of memory")));
+  }
+  cut->second.used = self_.Now();
+  ActorStore::View& view = *cut->second.shards.at(id).view;
+  view.ForgetBefore(ReadName(request.getPage().getFirst()));
+  capnp::MallocMessageBuilder message;
+  auto out = message.initRoot<wire::ExportAnswer>();
+  std::string page;
+  page.reserve(kChunkBytes);
+  int steps = 0;
+  shard.replica().store().Scan(view, [&](const ActorId& actor, const StoredActor* stored) {
+    ActorUpdate image{.actor = actor};
+    if (stored != nullptr)
+      image = {.actor = actor, .state = *stored->state, .books = stored->books};
+    if (++steps > kPageStepsMax ||
+        (!page.empty() && page.size() + image.encoded_bytes() > kChunkBytes)) {
+      WriteName(actor, out.initNext());
+      return false;
+    }
+    if (stored != nullptr) image.AppendTo(page);
+    return true;
+  });
+  out.setActors(DataOf(page));
+  shard.AnswerRead(kj::mv(call), Payload::Of(message), view.batch());
+}
+
+void WorkerCuts::ForgetUnused(absl::Time now) {
+  if (cuts_.empty() || held_) return;
+  if (self_.memory.level() >= MemoryLevel::kExhausted) return cuts_.clear();
+  std::erase_if(cuts_, [now](const auto& cut) { return now >= cut.second.used + kUnusedCutKept; });
+}
+
+}  // namespace troupe

@@ -1,0 +1,47 @@
+// WorkerCuts: answers the requests of `troupe backup` (export.capnp) for the shards of one worker.
+//
+// Used on that worker's event loop. Rules: docs/protocol.md P6.23.
+#pragma once
+
+#include <map>
+#include <memory>
+
+#include "troupe/actors/node/shard_copies.h"
+#include "troupe/actors/node/worker_self.h"
+#include "troupe/ops/export.capnp.h"
+
+namespace troupe {
+
+class WorkerCuts {
+ public:
+  WorkerCuts(const WorkerSelf& self, ShardCopies& copies) : self_(self), copies_(copies) {}
+
+  void Answer(LocalShard& shard, kj::Own<InboundCall> call);
+  void ForgetUnused(absl::Time now);
+
+ private:
+  struct Shard {
+    std::shared_ptr<ActorStore::View> view;
+    uint64_t lineage = 0;
+  };
+  struct Cut {
+    std::map<ShardId, Shard> shards;
+    absl::Time used;
+    bool in_time = false;  // `release` has ended its hold, and not the time limit.
+  };
+
+  void Hold(uint64_t id, absl::Duration limit);
+  void EndHold();
+  LocalShard* FindInEpoch(ShardId shard, const Shard& cut) const;
+  void ListShards(const Cut& cut, wire::ExportAnswer::Builder out) const;
+  void AnswerPage(LocalShard& shard, wire::ExportRequest::Reader request,
+                  kj::Own<InboundCall> call);
+
+  const WorkerSelf& self_;
+  ShardCopies& copies_;
+  std::map<uint64_t, Cut> cuts_;
+  std::optional<uint64_t> held_;  // The cut whose shards are held back.
+  kj::Promise<void> limit_ = nullptr;
+};
+
+}  // namespace troupe

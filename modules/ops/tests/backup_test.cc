@@ -1,0 +1,282 @@
+// A backup needs no quiet moment, and what was under way goes on once after a restore
+// (docs/protocol.md P6.23, P6.33). The storms check the same under faults.
+#include "cluster_fixture.h"
+#include "coffer.troupe.h"
+#include "exported_actors.h"
+#include "mutating.h"
+#include "seeds.h"
+#include "sluice.h"
+#include "troupe/transactions/transaction.h"
+
+namespace troupe {
+namespace {
+
+using ::testing::HasSubstr;
+
+class CofferActor final : public Coffer::Actor {
+  Task<int64_t> Add(int64_t coins, uint32_t wait_ms) override {
+    if (wait_ms > 0) co_await context().Sleep(absl::Milliseconds(wait_ms));
+    co_return coins_ += coins;
+  }
+  Task<void> Give(std::string to, uint32_t wait_ms) override {
+    --coins_;
+    co_await context().Get<Coffer>(to).Add(1, wait_ms);
+  }
+  Task<void> Post(std::string to) override {
+    --coins_;
+    context().Tell<Coffer>(to).Add(1, 0);
+    co_return;
+  }
+  Task<void> Hoard(uint32_t wait_ms) override {
+    if (!context().Interrupted()) ++coins_;
+    co_await context().Persisted();
+    co_await context().Get<Coffer>("slow").Add(0, wait_ms);
+    coins_ += 10;
+  }
+  Task<int64_t> Count() override { co_return coins_; }
+  Task<void> Erase() override {
+    context().Erase();
+    co_return;
+  }
+  void Save(CofferState::Builder out) const override { out.setCoins(coins_); }
+  void Load(CofferState::Reader in) override { coins_ = in.getCoins(); }
+
+  int64_t coins_ = 0;
+};
+
+Task<void> MoveCoin(Transaction& tx, std::string from, std::string to) {
+  co_await tx.Get<Coffer>(from).Add(-1, 0);
+  co_await tx.Get<Coffer>(to).Add(1, 0);
+}
+
+class BackupTest : public ClusterFixture {
+ protected:
+  static constexpr int kCoffers = 8;
+
+  BackupTest() {
+    registry_.Host<CofferActor>();
+    registry_.Host<SluiceActor>([this] { return kj::heap<SluiceActor>(works_); });
+    Start({"a", "b", "c"});
+  }
+  ~BackupTest() noexcept override { End(); }
+  void End() {
+    tasks_.set = nullptr;
+    cluster_ = nullptr;
+  }
+  void StartWith(sim::ClusterOptions options) {
+    End();
+    Start({"a", "b", "c"}, std::move(options));
+  }
+  void StartAnother() { StartWith({.seed = GetParam() + 100, .config = {.shards = 5}}); }
+
+  Coffer::Ref At(const std::string& key) { return client_->Get<Coffer>(key); }
+  int64_t Coins(const std::string& key) { return cluster_->Await(At(key).Count()); }
+  int64_t AllCoins() {
+    cluster_->Run(absl::Seconds(12));  // The locks of a transaction last longest.
+    int64_t sum = 0;
+    for (int i = 0; i < kCoffers; ++i) sum += Coins(absl::StrCat(i));
+    return sum;
+  }
+  void BackUp() { backup_.TakeFrom(*cluster_, *client_); }
+  void Restore(RestoreOptions options = {}) { backup_.PutInto(*cluster_, *client_, options); }
+  uint64_t Taken() { return cluster_->Await(client_->Get<Sluice>("sink").Look()).taken; }
+
+  // Lets some callers move coins without a pause. Lower coffers wait only for higher ones.
+  using Move = std::function<kj::Promise<void>(std::string from, std::string to)>;
+  void Trade(const Move& move) {
+    for (int i = 0; i < 6; ++i) tasks_.add(TradeOn(move));
+    cluster_->Run(absl::Milliseconds(50 + static_cast<int64_t>(random_.Below(20))));
+  }
+  kj::Promise<void> TradeOn(Move move) {
+    const uint64_t from = random_.Below(kCoffers - 1),
+                   to = from + 1 + random_.Below(kCoffers - 1 - from);
+    return move(absl::StrCat(from), absl::StrCat(to))
+        .then([this, move, began = cluster_->world().Now()] {
+          longest_ = std::max(longest_, cluster_->world().Now() - began);
+          return TradeOn(move);
+        });
+  }
+  void TradeByCalls() {
+    Trade([this](std::string from, std::string to) -> kj::Promise<void> {
+      return random_.Chance(0.5) ? At(from).Give(to, 0).AsPromise() : At(from).Post(to).AsPromise();
+    });
+  }
+  // The delays of messages differ so much that the cuts of the nodes are far apart.
+  int BackupsWithWrongSums(const ReplicaMutations& mutations) {
+    sim::ClusterOptions options = Options();
+    options.node.replica.mutations = &mutations;
+    options.world.link.latency_max = absl::Milliseconds(10);
+    StartWith(options);
+    TradeByCalls();
+    std::vector<ExportedActors> backups(6);
+    for (ExportedActors& backup : backups) backup.TakeFrom(*cluster_, *client_);
+    return static_cast<int>(std::ranges::count_if(backups, [this](const ExportedActors& backup) {
+      StartAnother();
+      backup.PutInto(*cluster_, *client_);
+      return AllCoins() != 0;
+    }));
+  }
+
+  Waterworks works_;
+  ExportedActors backup_;
+  Random random_{GetParam()};
+  absl::Duration longest_;
+};
+
+TEST_P(BackupTest, HasAllThatWasOnItsWayOnce) { EXPECT_EQ(BackupsWithWrongSums(kNoMutations), 0); }
+
+TEST_P(BackupTest, WhoseCutIsNotHeldIsFoundOut) {
+  REQUIRE_MUTATIONS();
+  static ReplicaMutations mutations;
+  mutations.cut_not_held = true;
+  EXPECT_GT(BackupsWithWrongSums(mutations), 0);
+}
+
+TEST_P(BackupTest, WaitsForNoMethodAndHardlyDelaysCalls) {
+  tasks_.add(At("giver").Give("slow", 20'000));
+  tasks_.add(At("hoarder").Hoard(1));
+  TradeByCalls();
+  const absl::Duration usual = longest_;
+  const absl::Time began = cluster_->world().Now();
+  BackUp();
+  EXPECT_LT(cluster_->world().Now() - began, absl::Milliseconds(200));
+  EXPECT_LT(longest_, usual + absl::Milliseconds(20));
+
+  StartAnother();
+  Restore();
+  cluster_->Run(absl::Seconds(25));
+  EXPECT_EQ(Coins("giver"), -1);
+  EXPECT_EQ(Coins("slow"), 1);
+  EXPECT_EQ(Coins("hoarder"), 11) << "it knows that it was interrupted";
+}
+
+TEST_P(BackupTest, WhoseProgramDiesDelaysCallsByLessThan100Ms) {
+  TradeByCalls();
+  const absl::Duration usual = longest_;
+  for (int ms = 0; ms < 40; ++ms) {
+    const std::string name = absl::StrCat("operator", ms);
+    Client& operating = cluster_->AddClient(name);
+    cluster_->Await(operating.Connected(absl::Seconds(5)));
+    {
+      auto running = backup_.Take(operating).AsPromise().eagerlyEvaluate(nullptr);
+      cluster_->Run(absl::Microseconds(250 * ms));
+    }
+    cluster_->RemoveClient(name);
+    cluster_->Run(absl::Milliseconds(100));
+  }
+  EXPECT_GT(longest_, absl::Milliseconds(50)) << "no program has died during its cut";
+  EXPECT_LT(longest_, usual + absl::Milliseconds(100));
+}
+
+TEST_P(BackupTest, FromFarAwayAsksForMoreTime) {
+  sim::ClusterOptions options = Options();
+  options.world.link.latency_min = options.world.link.latency_max = absl::Milliseconds(45);
+  StartWith(options);
+  EXPECT_THAT(
+      ErrorOf(backup_.Take(*client_), absl::Minutes(2)),
+      ::testing::AllOf(HasSubstr("the nodes have not made a cut for the backup within 80ms"),
+                       HasSubstr("let calls wait longer with --hold-ms")));
+  EXPECT_EQ(ErrorOf(backup_.Take(*client_, absl::Milliseconds(200))), "no error");
+}
+
+TEST_P(BackupTest, GetsNoPageOfACutThatTheShardHasNotMade) {
+  BackUp();
+  const auto ask = [](auto request) { request.initPage().setEpoch(1); };
+  EXPECT_THAT(ErrorOf(ShardCalls(*client_).Export(0, ask).ignoreResult()),
+              HasSubstr("has moved during the backup, or its node has run out of memory"));
+}
+
+TEST_P(BackupTest, KeepsABacklogInOrderEvenIfItIsRestoredTwice) {
+  works_.closed = {"sink"};
+  cluster_->Await(client_->Get<Sluice>("x").Pour("sink", 40, 50'000));
+  BackUp();
+  StartAnother();
+  Restore();
+  Restore();
+  works_.closed = {};
+  cluster_->Run(absl::Seconds(5));
+  const auto seen = cluster_->Await(client_->Get<Sluice>("sink").Look());
+  EXPECT_EQ(seen.taken, 40u);
+  EXPECT_EQ(seen.out_of_order, 0u);
+}
+
+TEST_P(BackupTest, InItsOwnClusterBringsBackErasedActorsButNoCalls) {
+  works_.closed = {"sink"};
+  cluster_->Await(client_->Get<Sluice>("x").Pour("sink", 3, 0));
+  cluster_->Await(At("erased").Add(7, 0));
+  BackUp();
+  cluster_->Await(At("erased").Erase());
+  Restore();
+  works_.closed = {};
+  cluster_->Run(absl::Seconds(5));
+  EXPECT_EQ(Taken(), 3u);
+  EXPECT_EQ(Coins("erased"), 7);
+}
+
+TEST_P(BackupTest, KeepsTheKeysOfCalls) {
+  const auto add = [this](int i) {
+    return cluster_->Await(client_->Get<Coffer>(absl::StrCat(i), {.id = Id128{7, 7}}).Add(5, 0));
+  };
+  for (int i = 0; i < kCoffers; ++i) add(i);
+  BackUp();
+  StartAnother();
+  Restore();
+  for (int i = 0; i < kCoffers; ++i) EXPECT_EQ(add(i), 5);
+}
+
+TEST_P(BackupTest, LetsNoDeadlinePassWhileItsRestoreIsInterrupted) {
+  tasks_.add(At("slow").Add(0, 3000).AsPromise().ignoreResult());
+  tasks_.add(At("giver").Give("slow", 0));
+  tasks_.add(At("hoarder").Hoard(0));
+  cluster_->Run(absl::Milliseconds(100));
+  BackUp();
+  StartAnother();
+  cluster_->Await(client_->Connected(absl::Seconds(5)));
+  {
+    const StoredBackup stored = backup_.backup();
+    ClusterRestore restore(*client_, stored);
+    auto running = restore.Run();
+    ASSERT_TRUE(cluster_->RunUntil([this] { return Logged(Letter::Kind::kAsk) == 2; }));
+  }
+  cluster_->Run(absl::Minutes(7));
+  Restore();
+  cluster_->Run(absl::Seconds(5));
+  EXPECT_EQ(Coins("giver"), -1);
+  EXPECT_EQ(Coins("hoarder"), 11);
+}
+
+TEST_P(BackupTest, GivesOneActorWhileOtherShardsGoOn) {
+  cluster_->Await(At("wanted").Add(7, 0));
+  cluster_->Await(At("other").Add(1, 0));
+  tasks_.add(At("wanted").Give("slow", 5000));
+  cluster_->Run(absl::Milliseconds(100));
+  BackUp();
+  StartAnother();
+  Restore({.only = At("wanted").id()});
+  cluster_->Run(absl::Seconds(10));
+  EXPECT_EQ(Coins("wanted"), 7) << "its open method is left out";
+  EXPECT_EQ(Coins("other") + Coins("slow"), 0);
+  EXPECT_THAT(
+      ErrorOf(kj::evalNow([this] { return Restore({.only = At("nobody").id()}), ReadyNow(); })),
+      HasSubstr("the backup has no actor Coffer/nobody"));
+}
+
+TEST_P(BackupTest, DecidesTheTransactionOfASingleActor) {
+  Trade([this](std::string from, std::string to) -> kj::Promise<void> {
+    return Transact(*client_, [=](Transaction& tx) { return MoveCoin(tx, from, to); });
+  });
+  for (int i = 0; i < kCoffers; ++i) cluster_->Await(At(absl::StrCat(i)).Add(1, 0));
+  std::vector<ExportedActors> backups(4);
+  for (ExportedActors& backup : backups) backup.TakeFrom(*cluster_, *client_);
+  for (const ExportedActors& backup : backups) {
+    StartAnother();
+    for (int i = kCoffers; i-- > 0;)
+      backup.PutInto(*cluster_, *client_, {.only = At(absl::StrCat(i)).id()});
+    EXPECT_EQ(AllCoins(), kCoffers);
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, BackupTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(2, 10))));
+
+}  // namespace
+}  // namespace troupe
