@@ -8,15 +8,10 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe::wire");
 
 struct DiskShard {
-  # Each shard has one DiskShard on the disk. It is written with the images of the actors, and names
-  # the last batch that they contain.
+  # Each shard has one DiskShard on the disk. It is written with the images of the actors.
 
-  format @0 :UInt32;  # Version of the format, now 2. A program refuses unknown versions.
+  format @0 :UInt32;  # A program refuses every format but its own.
   clusterHi @1 :UInt64;
   clusterLo @2 :UInt64;
   lineage @3 :UInt64;
-  epoch @4 :UInt64;  # `epoch` and `seq` identify that batch.
-  seq @5 :UInt64;
-  markEpoch @6 :UInt64;
-  markSeq @7 :UInt64;
 }

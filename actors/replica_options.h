@@ -38,7 +38,10 @@ struct ReplicaOptions {
   // A primary whose node is leaving the cluster waits up to this time for long-running methods
   // before it hands over (P3.14).
   absl::Duration move_limit = absl::Seconds(5);
-  bool durable = false;        // Copies are kept on disk (P3.19).
+  bool durable = false;  // Copies are kept on disk (P3.19).
+  // A durable copy up to this size stays in memory. A larger one keeps there only what is in use or
+  // has just changed (P3.29).
+  size_t resident_bytes = 64 << 10;
   RedoWriter* redo = nullptr;  // Set if copies are kept in a redo log (P3.28), which outlives them.
   // If the wall clock jumps, reminders follow the jump only after the clock has kept the new time
   // for this long.

@@ -19,7 +19,7 @@ struct WakeTime {
   // time, the first one was ahead, and the actor wakes early to calculate `at` again.
   absl::Time reckoned = absl::UnixEpoch();
 
-  // An actor with this time stays active, and wakes between any two turns, also during a backup.
+  // An actor with this time stays active, and wakes between any two turns.
   static WakeTime AtOnce() { return {absl::InfinitePast()}; }
   bool at_once() const { return at == absl::InfinitePast(); }
   bool never() const { return at == absl::InfiniteFuture(); }

@@ -94,6 +94,8 @@ class Host {
   // that `work` threw, or with OVERLOADED if too much work waits for a thread. The promise may be
   // dropped at any time.
   virtual kj::Promise<void> Offload(kj::Function<void()> work) = 0;
+  // Likewise on the threads for files, so that a short read never waits for the program's work.
+  virtual kj::Promise<void> OffloadRead(kj::Function<void()> work) { return Offload(kj::mv(work)); }
 };
 
 // How many entries of posted work may wait for one event loop. If all of them are calls, they take

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -61,10 +62,12 @@ class RecordStore {
   // arguments of `show` are valid only during the call. Errors: DataLoss for damaged records (each
   // has a checksum), FailedPrecondition for a store of another format, Unavailable and
   // PermissionDenied for an I/O error, Cancelled when the machine shuts down. After an error,
-  // ignore the records that `show` has received.
+  // ignore the records that `show` has received. The scan ends early with the record at which the
+  // values have reached `bytes_max`.
   virtual absl::Status Scan(
       std::string_view begin, std::string_view end,
-      const std::function<void(std::string_view key, std::string_view value)>& show) = 0;
+      const std::function<void(std::string_view key, std::string_view value)>& show,
+      size_t bytes_max = SIZE_MAX) = 0;
 
   virtual void Close() {}  // Finishes the waiting writes. Called before the directory is unlocked.
 };

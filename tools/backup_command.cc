@@ -55,7 +55,9 @@ int BackUp(const ClusterAccess& cluster, const std::string& directory, BackupWri
 int GiveUpRestore(const ClusterAccess& cluster) {
   Connection connection(cluster);
   ClusterRestore::GiveUp(connection.client).wait(connection.wait_scope());
-  std::cout << "all shards are open" << std::endl;
+  std::cout << "all shards are open; calls and transactions that were under way in the backup may "
+               "be lost, doubled or half done"
+            << std::endl;
   return 0;
 }
 
@@ -69,11 +71,21 @@ int Restore(const ClusterAccess& cluster, const std::string& path, RestoreOption
     options.only = *actor;
   }
   ClusterRestore restore(connection.client, stored.backup, std::move(options));
+  if (only.empty()) VerifyBlobs(stored.directory, stored.blobs);
+  restore.Close().Wait(connection.wait_scope());
   if (only.empty()) {
-    VerifyBlobs(stored.directory, stored.blobs);
+    std::cout << "the shards are closed: calls wait until the restore is done" << std::endl;
     RestoreBlobs(connection, stored.directory, stored.blobs);
   }
-  const auto [actors, calls, refused, left_out] = restore.Run().Wait(connection.wait_scope());
+  const auto [actors, calls, refused, left_out, was_complete] =
+      restore.Run().Wait(connection.wait_scope());
+  if (was_complete) {
+    std::cout
+        << "opened the shards: the interrupted run had put the backup in, and may have refused "
+           "actors that had another state"
+        << std::endl;
+    return 0;
+  }
   std::cout << "restored " << actors - std::min<uint64_t>(actors, refused.size()) << " actors and "
             << calls << " calls under way from " << stored.file << std::endl;
   for (const auto& [id, name] : left_out)

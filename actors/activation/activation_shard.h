@@ -89,9 +89,9 @@ class ActivationShard {
 
   // Returns what the module with this table keeps for the shard, or null.
   virtual ShardPart* PartOf(TableId table) = 0;
-  // Activates the actor, and lets its parts work between turns soon. Returns null, and logs an
-  // error, if this node does not host its type.
-  virtual ActorParts* Nudge(const ActorId& actor) = 0;
+  // Activates the actor, calls `then`, perhaps at once, and lets its parts work between turns soon.
+  // Logs an error instead if this node does not host its type.
+  virtual void Nudge(const ActorId& actor, kj::Function<void(ActorParts&)> then) = 0;
 
  protected:
   ~ActivationShard() = default;

@@ -4,7 +4,6 @@
 #include <bit>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/names/big_endian.h"
 #include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/status.h"
 
@@ -80,11 +79,9 @@ void ActorParts::SetUnfit(const kj::Exception& why) {
 }
 
 void ActorParts::DeleteStoredRows() {
-  const std::string of_type = ToBigEndian(self.id.type);
-  self.shard.store().Scan({kRowType, of_type}, [&](const ActorId& id, const StoredActor&) {
-    const auto row = RowId::Decode(id);
-    if (row && row->owner == self.id) kept.Rows().Set(row->id, nullptr);
-    return row && id.key.starts_with(of_type);
+  self.shard.store().Scan(IdRange::RowsOf(self.id), [&](const ActorId& id, const StoredActor&) {
+    kept.Rows().Set(RowId::Decode(id)->id, nullptr);
+    return true;
   });
 }
 

@@ -61,7 +61,9 @@ std::optional<kj::Exception> WhyNotCallable(const CallHeader& header, const Payl
                      " is called from outside: only its parent's object and the other children of "
                      "that object can call it; do not store or send its ref"));
   }
-  if (params.size_bytes() > kCallBytesMax) {
+  const bool imports =
+      header.interface_id == kActivationInterface && header.method_id == kImportMethod;
+  if (params.size_bytes() > (imports ? kStoredBytesMax : kCallBytesMax)) {
     return Failed(absl::StrCat("the parameters of the call to ", NameOf(header.actor, map), " are ",
                                params.size_bytes(), " bytes; at most ", kCallBytesMax,
                                " can be sent"));

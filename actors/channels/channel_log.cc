@@ -44,15 +44,15 @@ size_t EntryBytes(const Letter& letter) { return sizeof(LogEntryHead) + letter.b
 // ---- Reading
 
 bool ChannelLog::IsSegment(const ActorId& row) {
-  if (row.type != kRowType || !row.key.ends_with(kOwnerOfSegments)) return false;
   const auto id = RowId::Decode(row);
   return id && id->id > 0 && row == RowOfSegment(id->id);
 }
 
 ChannelLog::Segments ChannelLog::Find(const ActorStore& store) {
   Segments out;
-  store.ForEach([&out](const ActorId& row, const StoredActor& stored) {
-    if (IsSegment(row)) out.emplace(row, stored.books);
+  store.Scan(IdRange::ShardsOwnRows(), [&out](const ActorId& row, const StoredActor& stored) {
+    if (IsSegment(row) && !stored.tombstone()) out.emplace(row, stored.books);
+    return true;
   });
   return out;
 }

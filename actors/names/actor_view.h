@@ -26,6 +26,7 @@ struct ActorView {
     }
   };
   struct Less {
+    using is_transparent = void;
     bool operator()(ActorView a, ActorView b) const {
       return a.type != b.type ? a.type < b.type : a.key < b.key;
     }

@@ -4,15 +4,55 @@
 
 namespace troupe {
 
-ActorId RowId::Encode() const {
-  return {kRowType, ToBigEndian(owner.type) + ToBigEndian(id) + owner.key};
+namespace {
+
+constexpr uint64_t kWakeRowMark = 1;  // Stands where other rows have the type of their owner.
+
+std::string PrefixOfRows(ActorView owner) {
+  return (ToBigEndian(owner.type) + ToBigEndian(owner.key.size()).substr(6)).append(owner.key);
 }
 
+bool IsWakeRow(ActorView id) {
+  return id.type == kRowType && id.key.size() >= 24 &&
+         FromBigEndian(id.key.substr(0, 8)) == kWakeRowMark;
+}
+
+}  // namespace
+
+ActorId RowId::Encode() const { return {kRowType, PrefixOfRows(owner) + ToBigEndian(id)}; }
+
 std::optional<RowId> RowId::Decode(const ActorId& id) {
-  const std::string_view key = id.key;
-  if (id.type != kRowType || key.size() < 16) return std::nullopt;
-  return RowId{{FromBigEndian(key.substr(0, 8)), std::string(key.substr(16))},
-               FromBigEndian(key.substr(8, 8))};
+  if (id.type != kRowType || id.key.size() < 18 || IsWakeRow(id)) return std::nullopt;
+  return RowId{ActorId(OwnerOf(id)), FromBigEndian(id.key.substr(id.key.size() - 8))};
+}
+
+ActorId WakeRowId::Encode() const {
+  return {kRowType,
+          ToBigEndian(kWakeRowMark) + ToBigEndian(at_ms) + ToBigEndian(actor.type) + actor.key};
+}
+
+std::optional<WakeRowId> WakeRowId::Decode(const ActorId& id) {
+  if (!IsWakeRow(id)) return std::nullopt;
+  return WakeRowId{FromBigEndian(id.key.substr(8, 8)), ActorId(OwnerOf(id))};
+}
+
+ActorView OwnerOf(ActorView id) {
+  if (id.type != kRowType || id.key.size() < 18) return id;
+  if (IsWakeRow(id)) return {FromBigEndian(id.key.substr(16, 8)), id.key.substr(24)};
+  return {FromBigEndian(id.key.substr(0, 8)), id.key.substr(10, id.key.size() - 18)};
+}
+
+IdRange IdRange::Only(ActorView id) { return {ActorId(id), {id.type, std::string(id.key) + '\0'}}; }
+
+IdRange IdRange::RowsOf(ActorView owner) {
+  const std::string prefix = PrefixOfRows(owner);
+  return {{kRowType, prefix}, {kRowType, prefix + std::string(9, '\xff')}};
+}
+
+IdRange IdRange::ShardsOwnRows() { return {{kRowType, ""}, {kRowType, ToBigEndian(kWakeRowMark)}}; }
+
+IdRange IdRange::WakeRows(uint64_t first_ms, uint64_t end_ms) {
+  return {WakeRowId{first_ms}.Encode(), WakeRowId{end_ms}.Encode()};
 }
 
 }  // namespace troupe

@@ -1,23 +1,23 @@
 // RowId: names one row of an actor (rows.h). A shard stores each row like an actor of its own
 // (docs/protocol.md P6.26), so a RowId can be written as an ActorId.
 //
-// This ActorId has the type kRowType. Its key has three parts: the id of the type of the actor that
-// owns the row (8 bytes, big-endian), `id` (likewise), and the key of that actor. Nobody can call a
+// This ActorId has the type kRowType. Its key is the owner's type, the size of its key, that key,
+// and `id`, with big-endian numbers. So the rows of one actor are neighbours. Nobody can call a
 // row, because no node hosts kRowType. A row is in the shard of its owner, whatever ShardOf()
-// returns for the row.
+// returns for the row. The rows of a shard itself have an owner of the type 0.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 
-#include "troupe/actors/names/actor_id.h"
+#include "troupe/actors/names/actor_view.h"
 
 namespace troupe {
 
 // No interface has this id, because Cap'n Proto sets the highest bit of all ids.
 inline constexpr uint64_t kRowType = 0x7061676573;
-inline constexpr size_t kRowKeyBytesMax = 16 + kKeyBytesMax;
+inline constexpr size_t kRowKeyBytesMax = 24 + kKeyBytesMax;
 
 // The id of a row has its table in the highest byte, and its number in the others.
 constexpr uint64_t IdOfRow(uint8_t table, uint64_t number) {
@@ -35,6 +35,30 @@ struct RowId {
   ActorId Encode() const;
   // Returns nothing if `id` does not name a row.
   static std::optional<RowId> Decode(const ActorId& id);
+};
+
+// An entry in a durable shard's index of the actors that want to wake (P6.34). It is a row, and its
+// key is 1, `at_ms`, and the actor, so the index is sorted by time.
+struct WakeRowId {
+  uint64_t at_ms = 0;  // Since 1970. 0 if the shard must read the actor when it begins to serve.
+  ActorId actor = {};
+
+  ActorId Encode() const;
+  static std::optional<WakeRowId> Decode(const ActorId& id);
+};
+
+ActorView OwnerOf(ActorView id);  // Of a row of either kind. An actor owns itself.
+inline bool IsShardsOwn(ActorView id) { return OwnerOf(id).type == 0; }
+
+// The ids from `first` on and before `end`.
+struct IdRange {
+  ActorId first = {};
+  ActorId end = {UINT64_MAX, ""};
+
+  static IdRange Only(ActorView id);
+  static IdRange RowsOf(ActorView owner);
+  static IdRange ShardsOwnRows();
+  static IdRange WakeRows(uint64_t first_ms, uint64_t end_ms);
 };
 
 }  // namespace troupe

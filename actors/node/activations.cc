@@ -18,6 +18,7 @@ constexpr absl::Duration kRetireAgain = absl::Seconds(1);
 // the memory.
 constexpr size_t kManyActivations = 64;
 constexpr absl::Duration kStatelessTimeout = absl::Seconds(5);
+constexpr absl::Duration kSurplusTimeout = absl::Seconds(1);  // See Look().
 
 }  // namespace
 
@@ -58,7 +59,8 @@ void Activations::LookAfter(Activation& activation) {
   looked_after_[entry.index] = {&activation};
 }
 
-void Activations::Look(absl::Time now, absl::Duration idle_max) {
+void Activations::Look(absl::Time now, absl::Duration idle_max, size_t idle_objects_max) {
+  idle_objects_max_ = idle_objects_max;
   if (idle_max < std::exchange(idle_max_, idle_max)) end_early_ = idle_.size();
   if (idle_max == absl::InfiniteDuration()) end_early_ = 0;
   for (size_t i = 0; i < looked_after_.size(); ++i) {  // The loop may append entries.
@@ -92,6 +94,7 @@ absl::Time Activations::IdleEnd(const Activation& activation) const {
     timeout = std::min(timeout, kStatelessTimeout);
   }
   if (timeout <= absl::ZeroDuration()) return absl::InfiniteFuture();
+  if (by_actor_.size() > idle_objects_max_) timeout = std::min(timeout, kSurplusTimeout);
   return activation.idle_since() + std::min(timeout, idle_max_);
 }
 

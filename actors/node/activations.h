@@ -37,7 +37,8 @@ class Activations {
   // Must be called regularly. Answers the calls whose deadlines have passed. Ends activations that
   // have been idle for as long as their idle timeout, or for `idle_max`. When `idle_max` falls,
   // all activations that are idle by then end soon.
-  void Look(absl::Time now, absl::Duration idle_max);
+  // While there are more than `idle_objects_max`, those that become idle end after a second.
+  void Look(absl::Time now, absl::Duration idle_max, size_t idle_objects_max);
   // Returns the time at which Look() must next be called.
   absl::Time NextLook() const {
     return looked_after_.empty() && end_early_ == 0 ? idle_.next() : absl::InfinitePast();
@@ -79,6 +80,7 @@ class Activations {
   std::vector<Looked> looked_after_;  // The activations that may have unfinished work.
   // When each idle activation reaches its idle timeout, unless it was used since.
   DueHeap idle_;
+  size_t idle_objects_max_ = SIZE_MAX;
   absl::Duration idle_max_ = absl::InfiniteDuration();
   size_t end_early_ = 0;  // How many entries of idle_ still have to be taken before their time.
   std::set<ActorId> suspended_;

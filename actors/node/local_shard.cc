@@ -17,6 +17,7 @@ namespace {
 // How many actors one Tick() wakes, so that it does not block the event
 // loop.
 constexpr size_t kWokenAtOnce = 256;
+constexpr size_t kWokenFromDiskAtOnce = 32;  // The reads of calls wait behind theirs.
 // If the wall clock is set back by more than this, the shard calculates all wake times
 // again.
 constexpr absl::Duration kSetBack = absl::Seconds(1);
@@ -33,7 +34,16 @@ LocalShard::LocalShard(Host& host, const Registry& registry, Worker& worker, Sha
       self_(self),
       mutations_(options.mutations == nullptr ? kNoMutations : *options.mutations),
       replica_(shard, self, options, *this),
-      durable_(options.durable) {
+      durable_(options.durable),
+      cold_(replica_.store(), index_,
+            [this](DiskRead read, PendingRead::Then then) {
+              OwnedRead pending;
+              Do([&](auto& out) {
+                pending = replica_.Read(host_.clock().Now(), std::move(read), std::move(then), out);
+              });
+              return pending;
+            }),
+      wakes_(replica_.store(), durable_ ? &cold_ : nullptr, [this] { OnEarlierTick(); }) {
   if (!durable_) return;
   auto begin = [this](RestoredCopy&& restored) { return Begin(std::move(restored)); };
   restore_ = worker.disk().Restore(shard, kj::mv(begin)).eagerlyEvaluate(nullptr);
@@ -41,33 +51,12 @@ LocalShard::LocalShard(Host& host, const Registry& registry, Worker& worker, Sha
 
 LocalShard::~LocalShard() noexcept {
   if (channels_ != nullptr) channels_->Stop();
+  cold_.Clear();
 }
 
 ShardChannels& LocalShard::MakeChannels() {
   channels_ = std::make_unique<ShardChannels>(host_, worker_, static_cast<Shard&>(*this));
   return *channels_;
-}
-
-// ---- The disk
-
-kj::Promise<void> LocalShard::Begin(RestoredCopy restored) {
-  // The shard has lost its state since these data were written, and has started anew (P3.1).
-  if (restored.lineage != 0 && restored.lineage != worker_.map().shards[shard_].lineage)
-    return worker_.disk().Erase(shard_).then([this] { return Begin({}); });
-  restoring_ = false;
-  replica_.Restore(host_.clock().Now(), std::move(restored));
-  OnMap(worker_.map());
-  return kj::READY_NOW;
-}
-
-void LocalShard::OnWritten(absl::Time now, uint64_t number) {
-  Do([&](auto& out) { replica_.OnWritten(now, number, out); });
-  if (!replica_.steady()) worker_.Touch(shard_);
-}
-
-void LocalShard::OnLogged(absl::Time now, Version batch) {
-  Do([&](auto& out) { replica_.OnLogged(now, batch, out); });
-  if (!replica_.steady()) worker_.Touch(shard_);
 }
 
 // ---- Maps, messages and time
@@ -98,8 +87,8 @@ void LocalShard::OnConfirmed(uint64_t id, const ClusterState& map) {
 }
 
 void LocalShard::OnQuarantine(const ActorId& actor) {
-  const ActorType* type = registry_.Find(actor.type);
-  if (type != nullptr && runs_actors_ && !closed()) Activate(actor, *type).OnQuarantine();
+  if (registry_.Find(actor.type) != nullptr && runs_actors_ && takes_calls())
+    Activate(actor, [](Activation& activation) { activation.OnQuarantine(); });
 }
 
 void LocalShard::OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence) {
@@ -134,7 +123,8 @@ void LocalShard::ForgetDeadline() {
 
 void LocalShard::Tick(absl::Time now, absl::Duration stalled) {
   answers_.went_on = std::min(answers_.went_on, now);
-  if (wakes_.due.size() > 0) WakeDue();
+  if (wakes_.next() != absl::InfiniteFuture()) WakeDue();
+  if (durable_ && !restoring_) TickDisk(now);
   if (channels_ != nullptr) channels_->Tick(now);
   if (deadline_ == absl::InfinitePast()) deadline_ = replica_.NextDeadline();
   if (deadline_ > now) return;
@@ -148,7 +138,7 @@ void LocalShard::TickNow(absl::Time now, absl::Duration stalled) {
 }
 
 void LocalShard::CheckDeadlines(absl::Time now) {
-  activations_.Look(now, worker_.memory().budget().IdleTimeMax());
+  activations_.Look(now, worker_.memory().budget().IdleTimeMax(), IdleObjectsMax());
   for (auto& call : TakeLateCalls(parked_.calls, now))
     call->Finish(Overloaded(WhyParked(*call, now)));
 }
@@ -160,8 +150,8 @@ absl::Time LocalShard::NextWork(absl::Time now) const {
       std::min({deadline_ == absl::InfinitePast() ? replica_.NextDeadline() : deadline_,
                 activations_.NextLook(),
                 channels_ == nullptr ? absl::InfiniteFuture() : channels_->next_tick()});
-  if (wakes_.due.size() == 0) return next;
-  return std::min(next, now + (wakes_.due.next() - worker_.WallNow()));
+  if (wakes_.next() == absl::InfiniteFuture()) return next;
+  return std::min(next, now + (wakes_.next() - worker_.WallNow()));
 }
 
 // Returns the error message for a call that has waited for the move of this shard until the
@@ -193,6 +183,12 @@ void LocalShard::Do(absl::FunctionRef<void(ReplicaEffects&)> step) {
   step(effects);
   if (answers_.leads) ForgetDeadline();  // Other copies have none.
   for (const auto& write : effects.write) worker_.disk().Write(shard_, write);
+  for (DiskRead& read : effects.read) {
+    auto then = [shard = std::weak_ptr(alive_), number = read.number](const ReadImages& done) {
+      if (const auto alive = shard.lock()) (*alive)->OnRead(number, done);
+    };
+    worker_.disk().Read(shard_, std::move(read), kj::mv(then));
+  }
   if (!effects.write.empty()) worker_.Wake();  // The next tick notices if the disk is full.
   for (auto& out : effects.send) worker_.SendTo(out.to, out.message);
   for (auto& command : effects.propose) worker_.Propose(std::move(command));
@@ -258,9 +254,11 @@ void LocalShard::StartServing() {
   if (!closed()) StartActors();
 }
 
-// Starts all work that actors do without being called.
-void LocalShard::StartActors() {
-  ListWakes();
+// Starts all work that actors do without being called. Their entries must be in the store.
+void LocalShard::StartLoaded() {
+  starting_ = false;
+  if (closed()) return;
+  wakes_.List(worker_.WallNow());
   parts_.clear();
   for (const auto& module : registry_.modules()) {
     if (auto part = module->StartShard(*this))
@@ -271,7 +269,12 @@ void LocalShard::StartActors() {
   store().ForEachWithoutRows([&due](const ActorId& actor, const StoredActor& stored) {
     if (BooksSummary::Of(stored.books).MustRun()) due.insert(actor);
   });
-  for (const ActorId& actor : due) ActivateIfHosted(actor);
+  for (const ActorId& actor : due) {
+    if (const ActorType* type = FindHosted(actor)) Activate(actor, *type);
+  }
+  if (durable_) replica_.Release({});
+  Unpark();
+  if (channels_ != nullptr) worker_.DeliverSoon(shard_);
 }
 
 void LocalShard::StopServing() {
@@ -281,7 +284,10 @@ void LocalShard::StopServing() {
   if (channels_ != nullptr) channels_->Stop();
   parked_.calls.clear();  // Dropped calls go back to their callers, which send them again.
   restore_note_.clear();
-  wakes_.due.Clear();
+  wakes_.Clear();
+  cold_.Clear();
+  starting_ = false;
+  if (durable_) replica_.Release({});
   parts_.clear();
   activations_.StopAll();
   channels_ = nullptr;
@@ -298,12 +304,21 @@ Activation& LocalShard::Activate(const ActorId& id, const ActorType& type) {
   return activation;
 }
 
-Activation* LocalShard::ActivateIfHosted(const ActorId& actor) {
-  if (const auto* type = registry_.Find(actor.type)) return &Activate(actor, *type);
-  if (IsRetired(worker_.map(), actor.type)) return nullptr;
-  host_.log().Error("an actor has work to do, but its type is not hosted here",
-                    {{"actor", worker_.NameOf(actor)}});
-  return nullptr;
+const ActorType* LocalShard::FindHosted(const ActorId& actor) const {
+  const ActorType* type = registry_.Find(actor.type);
+  if (type == nullptr && !IsRetired(worker_.map(), actor.type)) {
+    host_.log().Error("an actor has work to do, but its type is not hosted here",
+                      {{"actor", worker_.NameOf(actor)}});
+  }
+  return type;
+}
+
+void LocalShard::Activate(const ActorId& actor, kj::Function<void(Activation&)> then) {
+  const ActorType* type = FindHosted(actor);
+  if (type == nullptr) return;
+  if (IsAtHand(actor)) return then(Activate(actor, *type));
+  cold_.Load(actor,
+             [this, actor, type, then = kj::mv(then)]() mutable { then(Activate(actor, *type)); });
 }
 
 // ---- Parts, wake times
@@ -313,18 +328,8 @@ ShardPart* LocalShard::PartOf(TableId table) {
   return found == parts_.end() ? nullptr : found->second.get();
 }
 
-ActorParts* LocalShard::Nudge(const ActorId& actor) {
-  Activation* activation = ActivateIfHosted(actor);
-  return activation == nullptr ? nullptr : &activation->Nudge();
-}
-
-void LocalShard::ListWakes() {
-  wakes_.due.Clear();
-  const absl::Time now = worker_.WallNow();
-  store().ForEachWithoutRows([&](const ActorId& actor, const StoredActor& stored) {
-    const WakeTime wake = BooksSummary::Of(stored.books).agenda.wake;
-    if (!wake.never() && !wake.at_once()) wakes_.due.Set(actor, wake.Due(now));
-  });
+void LocalShard::Nudge(const ActorId& actor, kj::Function<void(ActorParts&)> then) {
+  Activate(actor, [then = kj::mv(then)](Activation& active) mutable { then(active.Nudge()); });
 }
 
 void LocalShard::WakeDue() {
@@ -332,21 +337,29 @@ void LocalShard::WakeDue() {
   // If the wall clock was set back, it may have been ahead when due times were calculated. So
   // calculate all due times again.
   const absl::Duration offset = now - host_.clock().Now();
-  if (std::exchange(wakes_.wall_offset, offset) > offset + kSetBack) ListWakes();
-  if (wakes_.due.next() > now || !MayChange()) return;
-  for (const ActorId& actor : wakes_.due.TakeDue(now, kWokenAtOnce)) {
-    if (Activation* activation = ActivateIfHosted(actor)) activation->Wake();
+  if (std::exchange(wall_offset_, offset) > offset + kSetBack) {
+    wakes_.List(now);
   }
+  if (wakes_.next() > now || !MayChange()) return;
+  const size_t most =
+      store().partial() ? kWokenFromDiskAtOnce - std::min(kWokenFromDiskAtOnce - 1, cold_.loading())
+                        : kWokenAtOnce;
+  const std::vector<ActorId> due = wakes_.TakeDue(now, most);
+  for (const ActorId& actor : due) Activate(actor, [](Activation& woken) { woken.Wake(); });
+  if (due.size() < most) wakes_.ListMore(now);
 }
 
 // ---- For the replica and the activations
 
 void LocalShard::TakeChanges(uint64_t batch, ActorSource::Take take) {
-  if (next_batch.Take(take, mutations_)) AskForBatch();
+  const auto of_actors = [this](ActorSource::Take into) {
+    if (next_batch.Take(into, mutations_)) AskForBatch();
+  };
+  durable_ ? index_.Add(store(), of_actors, take) : of_actors(take);
   if (channels_ != nullptr) channels_->Write(batch, take);
 }
 
-bool LocalShard::Busy() const { return activations_.AnyBusy(); }
+bool LocalShard::Busy() const { return starting_ || cold_.loading() > 0 || activations_.AnyBusy(); }
 
 void LocalShard::Retire(Activation& activation) {
   const ActorType& type = activation.type();
@@ -363,11 +376,16 @@ void LocalShard::Retire(Activation& activation) {
   if (!waiting->empty() && parked_.calls.empty()) parked_.since = host_.clock().Now();
   parked_.calls.insert(parked_.calls.begin(), std::make_move_iterator(waiting->begin()),
                        std::make_move_iterator(waiting->end()));
+  const StoredActor* stored = store().Find(actor);
+  const WakeTime wake =
+      stored == nullptr ? WakeTime() : BooksSummary::Of(stored->books).agenda.wake;
+  if (durable_) {
+    wakes_.OnRetired(worker_.WallNow(), actor, wake);
+    Release(actor);
+  }
   Unpark();
   // Activate the actor again if it wants to wake at once.
-  const StoredActor* stored = store().Find(actor);
-  if (admitting_ && stored != nullptr && BooksSummary::Of(stored->books).agenda.wake.at_once())
-    Activate(actor, type);
+  if (admitting_ && wake.at_once()) Activate(actor, type);
 }
 
 absl::Duration LocalShard::StalledFor(absl::Time now) const {

@@ -17,12 +17,12 @@
 #include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/node/activations.h"
 #include "troupe/actors/node/shard_channels.h"
+#include "troupe/actors/node/wake_list.h"
 #include "troupe/actors/node/worker_disk.h"
 #include "troupe/actors/node/worker_extension.h"
 #include "troupe/actors/registry.h"
 #include "troupe/actors/replication/shard_journal.h"
 #include "troupe/actors/replication/shard_replica.h"
-#include "troupe/actors/state/due_heap.h"
 #include "troupe/actors/state/replica_mutations.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/log_throttle.h"
@@ -107,13 +107,15 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
 
   bool restoring() const { return restoring_; }
   // True during `troupe restore`. The shard then takes only the calls of that command.
-  bool closed() const override { return !restore_note_.empty(); }
+  bool closed() const { return !restore_note_.empty(); }
+  bool takes_calls() const override { return !closed() && !starting_; }
   // True if this copy has led although it lacked confirmed changes (P3.27).
   bool lost_calls() const { return lost_calls_; }
   ShardReplica& replica() { return replica_; }
   const ShardReplica& replica() const { return replica_; }
   // Lets the replica take a step, and does what it asks for.
   void Do(absl::FunctionRef<void(ReplicaEffects&)> step);
+  size_t stored_actors() const;
   const Activations& activations() const { return activations_; }
   // Returns for how long this primary has sent no answer although calls wait, or has not begun to
   // serve. Returns zero if the primary answers calls normally.
@@ -129,8 +131,16 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   std::string WhyClosed() const;
   bool MayChange() const override;
   absl::Time WallNow() const { return worker_.WallNow(); }
-  Activation* ActivateIfHosted(const ActorId& actor);
-  bool Deactivate(const ActorId& actor);  // Begins to do so. Returns false if it was not active.
+  // Calls `then` when the actor is active, perhaps at once. Logs an error instead if its type is
+  // not hosted here.
+  void Activate(const ActorId& actor, kj::Function<void(Activation&)> then);
+  bool IsInUse(ActorView actor) const;    // It is active, or about to be.
+  bool Deactivate(const ActorId& actor);  // Begins to do so. Returns false if it was not in use.
+  // Calls `then` when these entries are in the store, up to the id that it gets. Drops it if the
+  // shard stops serving first.
+  void Read(DiskRead read, kj::Function<void(const ActorId& end)> then) {
+    cold_.Read(std::move(read), kj::mv(then));
+  }
   // Changes an actor that is not active, or a row. Null erases it.
   void Store(const ActorId& actor, const StoredActor* stored);
   // Answers `call` when the copies have all changes that the shard has made so far.
@@ -193,7 +203,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   }
   void Retire(Activation& activation) override;
   void WakeAt(const ActorId& actor, absl::Time due) override {
-    wakes_.due.Set(actor, due);
+    wakes_.Set(actor, due);
     worker_.MarkDue(shard_);
   }
   void OnSuspended(const ActorId& actor, bool suspended) override {
@@ -201,7 +211,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   }
   void OnErased(const ActorId& actor) override;
   ShardPart* PartOf(TableId table) override;
-  ActorParts* Nudge(const ActorId& actor) override;
+  void Nudge(const ActorId& actor, kj::Function<void(ActorParts&)> then) override;
 
   ShardChannels& MakeChannels();
   kj::Promise<void> Begin(RestoredCopy restored);
@@ -212,18 +222,28 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void LogMoveGivenUp();
   void StartServing();
   void StartActors();
+  void StartLoaded();
+  void OnRead(uint64_t number, const ReadImages& read);
+  void Release(const ActorId& actor);
+  size_t IdleObjectsMax() const;
+  void Evict();
+  void TickDisk(absl::Time now);
   void StopServing();
   void Unpark();
   std::string WhyParked(const InboundCall& call, absl::Time now) const;
   void Take(kj::Own<InboundCall> call, const ActorType& type);
   bool Awaited(const InboundCall& call) const;
   bool HoldsUpAMove(const InboundCall& call) const;
-  Activation& Activate(const ActorId& id, const ActorType& type);
+  const ActorType* FindHosted(const ActorId& actor) const;
+  bool IsAtHand(ActorView actor) const {
+    return !store().partial() || (!cold_.IsLoading(actor) && activations_.Find(actor) != nullptr);
+  }
+  Activation& Activate(const ActorId& id, const ActorType& type);  // Its entries must be at hand.
+  void Give(absl::Time now, kj::Own<InboundCall> call, const ActorType& type);
   void Give(absl::Time now, kj::Own<InboundCall> call, Activation& callee);
   void GiveToExtension(kj::Own<InboundCall> call);
   void Unsuspend(kj::Own<InboundCall> call);
   void LoadRestoreNote();
-  void ListWakes();
   void WakeDue();
   kj::Own<InboundCall> Unwrap(kj::Own<InboundCall> call);
 
@@ -241,6 +261,14 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   // Null until the shard has calls. It outlives the members that hold calls.
   std::unique_ptr<ShardChannels> channels_;
   Activations activations_;
+  const bool durable_;
+  const ShardIndex index_{registry_};
+  ColdActors cold_;
+  bool starting_ =
+      false;  // It reads the actors that run without a call, and nothing leaves memory.
+  absl::Time next_tidy_ = absl::InfinitePast();
+  const std::shared_ptr<LocalShard*> alive_ =
+      std::make_shared<LocalShard*>(this);  // For its reads.
 
   // Answers to calls, and calls that actors make. They wait here until all in-sync copies have the
   // changes on which they depend.
@@ -266,14 +294,10 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     LogThrottle give_ups{1, absl::Seconds(10)};  // For the log line about a move that is given up.
   } parked_;
 
-  // The wake times of all actors of the shard, active or not.
-  struct {
-    DueHeap due;                                             // Due times by the wall clock.
-    absl::Duration wall_offset = -absl::InfiniteDuration();  // Wall clock minus steady clock.
-  } wakes_;
-  std::string restore_note_;                                           // Empty unless closed.
+  WakeList wakes_;
+  absl::Duration wall_offset_ = -absl::InfiniteDuration();  // Wall clock minus steady clock.
+  std::string restore_note_;                                // Empty unless closed.
   std::vector<std::pair<TableId, std::shared_ptr<ShardPart>>> parts_;  // While actors run.
-  const bool durable_;
   bool restoring_ = durable_;
   kj::Promise<void> restore_ = nullptr;  // Must stay last: it uses the other members.
 };

@@ -98,13 +98,13 @@ bool LocalShard::FindMethod(InboundCall& call, const ActorType* type) const {
 }
 
 bool LocalShard::CannotRun(const ActorId& actor) const {
-  return closed() || registry_.Find(actor.type) == nullptr ||
+  return !takes_calls() || registry_.Find(actor.type) == nullptr ||
          activations_.suspended().contains(actor) || worker_.quarantine().Concerns(actor);
 }
 
 // A shard that moves goes on for as long as its methods may wait for calls and answers (P3.14).
 bool LocalShard::AdmitsLetters(LaneKind kind) const {
-  if (closed()) return false;
+  if (!takes_calls()) return false;
   if (admitting_) return replica_.Admit(CallKind::kMutating).ok();
   return kind == LaneKind::kAwaited && replica_.Admit(CallKind::kAwaited).ok() &&
          activations_.AnyRunning();
@@ -121,8 +121,8 @@ bool LocalShard::DeliverLetter(kj::Own<InboundCall>& call) {
   if (HasFlag(call->header(), kWraps)) call = Unwrap(kj::mv(call));
   if (call.get() == nullptr || !FindMethod(*call, type)) return true;
   if (admitting_ || HoldsUpAMove(*call)) {
-    Activation& callee = active != nullptr ? *active : Activate(call->header().actor, *type);
-    Give(now, kj::mv(call), callee);
+    active != nullptr&& cold_.loading() == 0 ? Give(now, kj::mv(call), *active)
+                                             : Give(now, kj::mv(call), *type);
   } else {
     SendBack(*call, absl::StrCat("shard ", shard_, " is moving"));
   }
@@ -142,7 +142,7 @@ void LocalShard::Deliver(kj::Own<InboundCall> call) {
   // a running method is waiting for: no shard can move until its methods have ended. During a
   // restore, all calls wait.
   const bool waits = (!admitting_ || parked_.emptying) && !HoldsUpAMove(*call);
-  const bool parks = closed() ? !IsOfRestore(header) : waits;
+  const bool parks = closed() ? !IsOfRestore(header) : waits || starting_;
   if (replica_.serving() && parks) {
     if (parked_.calls.empty()) parked_.since = host_.clock().Now();
     if (parked_.calls.size() < kParkedMax) return parked_.calls.push_back(kj::mv(call));
@@ -168,7 +168,7 @@ kj::Own<InboundCall> LocalShard::Unwrap(kj::Own<InboundCall> call) {
 void LocalShard::Unpark() {
   if (std::exchange(parked_.emptying, true)) return;
   KJ_DEFER(parked_.emptying = false);
-  while (admitting_ && !closed() && !parked_.calls.empty()) {
+  while (admitting_ && takes_calls() && !parked_.calls.empty()) {
     auto call = kj::mv(parked_.calls.front());
     parked_.calls.pop_front();
     const ActorType& type = *registry_.Find(call->header().actor.type);
@@ -194,12 +194,14 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
   }
   if (IsOrdered(header)) {
     if (!channels().clients().Admit(call, EffectOf(*call))) return;
-    Activation& callee = Activate(header.actor, type);
-    return Give(host_.clock().Now(), kj::mv(call), callee);
+    return Give(host_.clock().Now(), kj::mv(call), type);
   }
   if (header.method_id == kUnsuspendMethod) return Unsuspend(kj::mv(call));
   if (IsForExtension(header)) return GiveToExtension(kj::mv(call));
-  Activate(header.actor, type).DeliverAskState(kj::mv(call));
+  const ActorId actor = header.actor;
+  Activate(actor, [call = kj::mv(call)](Activation& callee) mutable {
+    callee.DeliverAskState(kj::mv(call));
+  });
 }
 
 // Returns true if a running method of an actor waits for the answer of `call`. Usually only methods
@@ -227,6 +229,18 @@ bool LocalShard::TurnsNeed(const Mailbox& mailbox) const {
     return call.header().by_actor || HoldsUpAMove(call);
   };
   return mailbox.Contains(awaited) && activations_.AnyRunning();
+}
+
+void LocalShard::Give(absl::Time now, kj::Own<InboundCall> call, const ActorType& type) {
+  const ActorId& actor = call->header().actor;
+  if (IsAtHand(actor)) {
+    Activation& callee = Activate(actor, type);
+    return Give(now, kj::mv(call), callee);
+  }
+  const ActorId cold = actor;
+  Activate(cold, [this, call = kj::mv(call)](Activation& callee) mutable {
+    Give(host_.clock().Now(), kj::mv(call), callee);
+  });
 }
 
 void LocalShard::Give(absl::Time now, kj::Own<InboundCall> call, Activation& callee) {

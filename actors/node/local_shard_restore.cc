@@ -15,7 +15,7 @@ ActorId NoteId() { return RowId{{0, ""}, 1}.Encode(); }
 }  // namespace
 
 bool LocalShard::MayChange() const {
-  return admitting_ && !closed() && replica_.Admit(CallKind::kMutating).ok() &&
+  return admitting_ && takes_calls() && replica_.Admit(CallKind::kMutating).ok() &&
          replica_.WhyNoRoom().empty();
 }
 
@@ -23,7 +23,7 @@ bool LocalShard::Deactivate(const ActorId& actor) {
   Activation* activation = activations_.Find(actor);
   if (activation != nullptr)
     activation->RetireIfIdle(host_.clock().Now(), Activation::Timers::kEndWithIt);
-  return activation != nullptr;
+  return activation != nullptr || cold_.IsLoading(actor);
 }
 
 void LocalShard::Store(const ActorId& actor, const StoredActor* stored) {
@@ -50,9 +50,7 @@ void LocalShard::WriteRestoreNote(std::string note, kj::Own<InboundCall> call) {
   // The actors may start at once: no batch with their changes comes before the one with the note.
   const bool opens = closed() && note.empty();
   restore_note_ = std::move(note);
-  if (!opens) return;
-  StartActors();
-  Unpark();
+  if (opens) StartActors();
 }
 
 std::string LocalShard::WhyClosed() const {

@@ -328,7 +328,7 @@ void ShardChannels::OnMap() {
 }
 
 void ShardChannels::Tick(absl::Time now) {
-  if (!shard_.closed()) clients_.Expire(now);
+  if (shard_.takes_calls()) clients_.Expire(now);
   // The shards of a worker begin together, but must not all write their logs at once.
   renew_at_ = std::min(renew_at_, now + kRenewLogEvery - absl::Seconds(id_ % 60));
   if (now >= renew_at_) {

@@ -40,8 +40,8 @@ class ShardChannels final : private Deliveries::Owner,
   };
   class Shard : public ActivationShard {
    public:
-    virtual void OnEarlierTick() = 0;  // next_tick() has changed.
-    virtual bool closed() const = 0;
+    virtual void OnEarlierTick() = 0;      // next_tick() has changed.
+    virtual bool takes_calls() const = 0;  // False during a restore, and while it starts.
     virtual bool CannotRun(const ActorId& actor) const = 0;
     virtual bool AdmitsLetters(LaneKind kind) const = 0;
     // Returns false, and leaves `call` as it is, if its actor belongs to another shard.

@@ -420,7 +420,7 @@ WorkerStatus Worker::status() const {
     shard_copy->NoteWaits(now, out.longest_wait);
     shard_copy->activations().AddLongTurns(now, out.long_turns, kLongTurnsShown);
     out.activations += shard_copy->activations().size();
-    out.stored_actors += shard_copy->replica().store().size_without_rows();
+    out.stored_actors += shard_copy->stored_actors();
     out.restoring += shard_copy->restoring();
     out.closed += shard_copy->closed();
     out.set_back += shard_copy->lost_calls();

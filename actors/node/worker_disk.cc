@@ -14,8 +14,10 @@ kj::Promise<void> WorkerDisk::OrEnd(kj::Promise<void> operation) {
 kj::Promise<void> WorkerDisk::Restore(ShardId shard,
                                       kj::Function<kj::Promise<void>(RestoredCopy&&)> begin) {
   auto ended = kj::newPromiseAndFulfiller<void>();
-  auto read = reading_.addBranch().then(
-      [this, shard] { return JournalOf(shard).Load(self_.host, *self_.options.records); });
+  auto read = reading_.addBranch().then([this, shard] {
+    return JournalOf(shard).Load(self_.host, *self_.options.records,
+                                 self_.options.replica.resident_bytes);
+  });
   reading_ = ended.promise.fork();
   // Lets the next read begin, even if this one is cancelled.
   auto next = kj::defer([ended = kj::mv(ended.fulfiller)]() mutable { ended->fulfill(); });
@@ -26,6 +28,43 @@ void WorkerDisk::Write(ShardId shard, const DiskWrite& write) {
   JournalOf(shard).Write(write, changes_);
   writes_.emplace_back(shard, write.number);
   flush_.RequestLast();
+}
+
+void WorkerDisk::Read(ShardId shard, DiskRead read, OnRead then) {
+  auto& waiting = (read.bytes_max == SIZE_MAX ? short_reads_ : long_reads_).waiting;
+  const auto place = read.urgent ? waiting.begin() : waiting.end();
+  waiting.insert(place, {shard, std::move(read), kj::mv(then)});
+  read_.RequestLast();
+}
+
+void WorkerDisk::BeginReads(ReadQueue& queue) {
+  struct Job {
+    ShardJournal journal;
+    DiskRead read;
+    ReadImages result = {};
+  };
+  for (; queue.free_threads > 0 && !queue.waiting.empty(); --queue.free_threads) {
+    const auto jobs =
+        std::make_shared<std::vector<Job>>();  // The other thread may outlive this one.
+    std::vector<OnRead> callers;
+    for (; !queue.waiting.empty() && jobs->size() < queue.at_once; queue.waiting.pop_front()) {
+      WaitingRead& next = queue.waiting.front();
+      jobs->push_back({JournalOf(next.shard), std::move(next.read)});
+      callers.push_back(kj::mv(next.then));
+    }
+    auto done = OrEnd(self_.host.OffloadRead([jobs, records = self_.options.records] {
+      for (Job& job : *jobs) job.result = job.journal.Read(*records, job.read);
+    }));
+    self_.tasks.add(done.then([this, &queue, jobs, callers = std::move(callers)]() mutable {
+      ++queue.free_threads;
+      BeginReads(queue);
+      for (size_t i = 0; i < callers.size(); ++i) {
+        KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { callers[i]((*jobs)[i].result); }))
+          self_.host.log().Error("what was read from the disk could not be used",
+                                 {{"error", Words(*e)}});
+      }
+    }));
+  }
 }
 
 kj::Promise<void> WorkerDisk::Erase(ShardId shard) {

@@ -5,6 +5,7 @@
 // on the disk. Its promise then never resolves.
 #pragma once
 
+#include <deque>
 #include <vector>
 
 #include "troupe/actors/node/worker_self.h"
@@ -22,9 +23,24 @@ class WorkerDisk {
   // Reads one shard at a time, and passes it to `begin`.
   kj::Promise<void> Restore(ShardId shard, kj::Function<kj::Promise<void>(RestoredCopy&&)> begin);
   void Write(ShardId shard, const DiskWrite& write);
+  using OnRead = kj::Function<void(const ReadImages& read)>;
+  void Read(ShardId shard, DiskRead read, OnRead then);
   kj::Promise<void> Erase(ShardId shard);  // Resolves after all earlier writes were reported.
 
  private:
+  struct WaitingRead {
+    ShardId shard;
+    DiskRead read;
+    OnRead then;
+  };
+  // Calls must not wait behind the long reads of scans and snapshots.
+  struct ReadQueue {
+    std::deque<WaitingRead> waiting = {};
+    size_t at_once;    // So many reads share one trip to another thread.
+    int free_threads;  // Of this worker's share.
+  };
+
+  void BeginReads(ReadQueue& queue);
   ShardJournal JournalOf(ShardId shard) const { return {shard, self_.map->cluster}; }
   kj::Promise<void> Flush();
   kj::Promise<void> OrEnd(kj::Promise<void> operation);
@@ -34,6 +50,12 @@ class WorkerDisk {
   std::vector<RecordChange> changes_;
   std::vector<std::pair<ShardId, uint64_t>> writes_;  // Whose changes these are.
   kj::ForkedPromise<void> reading_ = kj::Promise<void>(kj::READY_NOW).fork();
+  ReadQueue short_reads_{.at_once = 32, .free_threads = 2};
+  ReadQueue long_reads_{.at_once = 1, .free_threads = 1};
+  Deferred read_{[this] {
+    BeginReads(short_reads_);
+    BeginReads(long_reads_);
+  }};
   Deferred flush_{[this] { self_.tasks.add(Flush()); }};
 };
 

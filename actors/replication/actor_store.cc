@@ -87,13 +87,27 @@ Version ActorStore::VersionOf(const ActorId& actor) const {
   return held == nullptr ? Version() : held->version;
 }
 
+ActorStore::Table::value_type& ActorStore::Insert(ActorView actor) {
+  auto& entry = *actors_.try_emplace(static_cast<ActorId>(actor)).first;
+  in_order_.insert(&entry);
+  if (actor.type == kRowType) ++rows_;
+  key_bytes_ += actor.key.size();
+  return entry;
+}
+
+void ActorStore::Erase(Table::value_type* entry) {
+  if (entry->first.type == kRowType) --rows_;
+  key_bytes_ -= entry->first.key.size();
+  bytes_ -= BytesOf(entry->second);
+  if (entry == appended_) appended_ = nullptr;
+  in_order_.erase(entry);
+  actors_.erase(actors_.find(entry->first));
+}
+
 StoredActor& ActorStore::Stamp(Table::value_type* found, ActorView actor, Version version,
                                bool tombstone) {
   if (found == nullptr) {
-    found = &*actors_.try_emplace(static_cast<ActorId>(actor)).first;
-    in_order_.insert(found);
-    if (actor.type == kRowType) ++rows_;
-    key_bytes_ += actor.key.size();
+    found = &Insert(actor);
   } else if (!views_.empty()) {
     Preserve(*found);
   }
@@ -106,6 +120,29 @@ StoredActor& ActorStore::Stamp(Table::value_type* found, ActorView actor, Versio
 
 ActorStore::Outcome ActorStore::Apply(absl::Time now, const ActorUpdate& update, Row state) {
   return ApplyTo(EntryOf(update.actor), now, update, std::move(state));
+}
+
+ActorStore::Outcome ActorStore::ApplyAcknowledged(absl::Time now, const ActorUpdate& image) {
+  if (EntryOf(image.actor) != nullptr || image.kind != ActorUpdate::Kind::kImage)
+    return Apply(now, image);
+  Fill(now, image);
+  return Outcome::kApplied;
+}
+
+void ActorStore::Fill(absl::Time now, const ActorUpdate& image) {
+  if (EntryOf(image.actor) != nullptr) return;
+  StoredActor& held = Insert(image.actor).second;
+  held = {image.version, nullptr, std::string(image.books), now - absl::Milliseconds(image.age_ms)};
+  ChangeState(image, held);
+  bytes_ += BytesOf(held);
+}
+
+void ActorStore::Evict(const ActorId& actor) {
+  PassMark();  // No change in recent_ may point to the entry.
+  Table::value_type* const entry = EntryOf(actor);
+  if (entry == nullptr) return;
+  partial_ = true;
+  Erase(entry);
 }
 
 bool ActorStore::ApplyBatch(absl::Time now, Version version, const Updates& updates) {
@@ -216,16 +253,15 @@ void ActorStore::RaiseMark(Version mark) {
   // faulty.
   if (mark <= mark_ || mark.seq == 0) return;
   mark_ = mark;
+  PassMark();
+}
+
+void ActorStore::PassMark() {
   if (!std::exchange(sorted_, true))
     std::ranges::sort(recent_.begin() + passed_, recent_.end(), {}, &Change::version);
-  for (; passed_ < recent_.size() && recent_[passed_].version <= mark; ++passed_) {
+  for (; passed_ < recent_.size() && recent_[passed_].version <= mark_; ++passed_) {
     const auto& [version, entry, tombstone] = recent_[passed_];
-    if (!tombstone || entry->second.version != version) continue;
-    if (entry->first.type == kRowType) --rows_;
-    key_bytes_ -= entry->first.key.size();
-    if (entry == appended_) appended_ = nullptr;
-    in_order_.erase(entry);
-    actors_.erase(actors_.find(entry->first));
+    if (tombstone && entry->second.version == version) Erase(entry);
   }
   if (2 * passed_ < recent_.size()) return;
   recent_.erase(recent_.begin(), recent_.begin() + std::exchange(passed_, 0));

@@ -10,6 +10,9 @@
 //
 // The store also has the rows of the actors. It treats each row like an actor whose state is the
 // row (names/row_id.h, P6.26).
+//
+// The store of a durable copy may be *partial*: it then lacks entries that only the disk has. Its
+// user must have read an entry from there before it concludes that there is none (P3.29).
 #pragma once
 
 #include <cstddef>
@@ -62,10 +65,17 @@ class ActorStore {
   };
   // A caller that has the resulting state passes it as `state`, and the store shares it.
   Outcome Apply(absl::Time now, const ActorUpdate& update, Row state = nullptr);
+  // For an image that all in-sync copies have, and that no new primary needs to hear of.
+  Outcome ApplyAcknowledged(absl::Time now, const ActorUpdate& image);
   // Applies all updates, or none if one does not fit or has another version (P3.3).
   bool ApplyBatch(absl::Time now, Version version, const Updates& updates);
   // Gives the actor a higher version. If the store does not have it, makes a tombstone.
   const StoredActor& Restamp(const ActorId& actor, Version version);
+
+  bool partial() const { return partial_; }
+  void SetPartial() { partial_ = true; }
+  void Fill(absl::Time now, const ActorUpdate& image);  // From the disk, unless the store has it.
+  void Evict(const ActorId& actor);                     // It must not be in ListAboveMark().
 
   // ListAboveMark() returns the actors with changes that some in-sync copy may lack. ListAll()
   // returns all actors. Both lists include tombstones and are sorted by actor.
@@ -84,12 +94,13 @@ class ActorStore {
       if (actor.type != kRowType) visit(actor, stored);
     });
   }
-  // Calls visit(const ActorId&, const StoredActor&) in the order of the ids, from `first` on and
-  // also for tombstones, until it returns false.
+  // Calls visit(const ActorId&, const StoredActor&) in the order of the ids, also for tombstones,
+  // until it returns false.
   template <typename Visit>
-  void Scan(ActorView first, Visit visit) const {
-    auto at = in_order_.lower_bound(first);
-    while (at != in_order_.end() && visit((*at)->first, (*at)->second)) ++at;
+  void Scan(const IdRange& range, Visit visit) const {
+    auto at = in_order_.lower_bound(ActorView(range.first));
+    while (at != in_order_.end() && (*at)->first < range.end && visit((*at)->first, (*at)->second))
+      ++at;
   }
 
   // Shows the store of a primary as it was after one batch, for as long as that epoch lasts. A view
@@ -126,6 +137,9 @@ class ActorStore {
   using Table = absl::node_hash_map<ActorId, StoredActor, ActorView::Hash, ActorView::Equal>;
   Table::value_type* EntryOf(ActorView actor) const;
   Outcome ApplyTo(Table::value_type* found, absl::Time now, const ActorUpdate& update, Row state);
+  Table::value_type& Insert(ActorView actor);
+  void Erase(Table::value_type* entry);
+  void PassMark();
   void Preserve(const Table::value_type& entry);
   StoredActor& Stamp(Table::value_type* found, ActorView actor, Version version, bool tombstone);
 
@@ -151,6 +165,7 @@ class ActorStore {
   // The entry whose books were last appended to. Nearly every batch appends to it again.
   Table::value_type* appended_ = nullptr;
   bool sorted_ = true;  // By version. Snapshots and disks bring versions in any order.
+  bool partial_ = false;
   Version mark_;
   std::vector<std::weak_ptr<View>> views_;
   size_t rows_ = 0;  // How many entries of actors_ are rows.

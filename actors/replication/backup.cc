@@ -12,6 +12,7 @@ void Backup::EnterEpoch(Epoch epoch) {
   mode_ = Mode::kIdle;
   seq_ = synced_at_ = said_ = request_ = assembling_ = 0;
   asked_.reset();
+  DropReads();
   std::string().swap(deferred_);
   next_chunk_ = 0;
 }
@@ -55,7 +56,8 @@ void Backup::OnReportRequest(const ReplicaMessage& message, const ReportRequest&
     // Also ignore a repeated request if this copy already has a part of the snapshot. The primary
     // sends the snapshot only after it has got this copy's report, so it does not need the report
     // again.
-    if (again && next_chunk_ > 0) return;
+    if (again && (next_chunk_ > 0 || reading_ != nullptr)) return;
+    DropReads();
     mode_ = Mode::kLearning;
     next_chunk_ = 0;
     assembling_ = 0;
@@ -67,19 +69,32 @@ void Backup::OnReportRequest(const ReplicaMessage& message, const ReportRequest&
     mode_ = Mode::kReported;
   }
   request_ = request.request;
-  auto entries = learner ? copy_.store.ListAll() : copy_.store.ListAboveMark();
-  for (Report& report : ReportInChunks(request_, copy_.store.mark(), entries)) {
+  learner ? ReportAll(message, out) : SendReport(message, copy_.store.ListAboveMark(), out);
+}
+
+void Backup::ReportAll(const ReplicaMessage& message, ReplicaEffects& out) {
+  const auto again = [this, message](absl::Time, const ReadImages&, ReplicaEffects& later) {
+    ReportAll(message, later);
+  };
+  const auto entries = copy_.ListAll(reading_, again);
+  if (!entries) return;
+  reading_ = nullptr;
+  if (epoch_ == copy_.promised) SendReport(message, *entries, out);
+}
+
+void Backup::SendReport(const ReplicaMessage& message, const std::vector<Report::Entry>& entries,
+                        ReplicaEffects& out) {
+  for (Report& report : ReportInChunks(request_, copy_.store.mark(), entries))
     out.send.push_back({message.primary, message.Reply(std::move(report))});
-  }
 }
 
 void Backup::OnBatch(absl::Time now, const Batch& batch) {
   bool reconciliation = mode_ == Mode::kReported && batch.seq == 1;
-  bool next = mode_ == Mode::kSynced && batch.seq == seq_ + 1;
+  bool next = mode_ == Mode::kSynced && batch.seq == seq_ + 1 + put_off_.size();
   if (copy_.mutations.gap_accepted) next = mode_ == Mode::kSynced && batch.seq > seq_;
   if (copy_.DiskIsFull()) return;  // The primary will send the batch again.
   if (!reconciliation && !next) return;
-  if (batch.chunks == 1 && batch.chunk == 0) return Take(now, batch.seq, batch.updates);
+  if (batch.chunks == 1 && batch.chunk == 0) return TakeOrPutOff(now, batch.seq, batch.updates);
   if (!Assemble(batch)) return;
   size_t bytes = 0;
   for (const auto& [chunk, part] : parts_) bytes += part.size();
@@ -87,7 +102,48 @@ void Backup::OnBatch(absl::Time now, const Batch& batch) {
   whole.reserve(bytes);
   for (; !parts_.empty(); parts_.erase(parts_.begin())) whole += parts_.begin()->second;
   assembling_ = 0;
-  Take(now, batch.seq, Updates(std::move(whole)));
+  TakeOrPutOff(now, batch.seq, Updates(std::move(whole)));
+}
+
+// The primary's limit for unacknowledged batches also holds for those that are put off.
+void Backup::TakeOrPutOff(absl::Time now, uint64_t seq, const Updates& updates) {
+  if (put_off_.empty() && !ReadBases(updates)) return Take(now, seq, updates);
+  if (put_off_.size() < copy_.options.unacknowledged_batches_max)
+    put_off_.push_back(updates.Owned());
+}
+
+// Returns false if all that the deltas change is in memory.
+bool Backup::ReadBases(const Updates& updates) {
+  if (!copy_.store.partial()) return false;
+  const auto is_delta = [](const ActorUpdate& update) {
+    return update.kind == ActorUpdate::Kind::kDelta && !IsShardsOwn(update.actor);
+  };
+  DiskRead read{.urgent = true};
+  bool lacks = false;
+  for (const ActorUpdate& update : updates) {
+    if (!is_delta(update)) continue;
+    read.ranges.push_back(IdRange::Only(update.actor));  // Or it could leave meanwhile.
+    lacks |= copy_.store.FindWithTombstones(update.actor) == nullptr;
+  }
+  if (!lacks) return false;
+  reading_ =
+      copy_.disk->Read(std::move(read), [this](absl::Time now, auto&&...) { TakePutOff(now); });
+  return true;
+}
+
+// OnWritten() acknowledges them.
+void Backup::TakePutOff(absl::Time now) {
+  reading_ = nullptr;
+  do {
+    if (epoch_ != copy_.promised || mode_ != Mode::kSynced) return DropReads();
+    Take(now, seq_ + 1, put_off_.front());
+    put_off_.pop_front();
+  } while (!put_off_.empty() && !ReadBases(put_off_.front()));
+}
+
+void Backup::DropReads() {
+  reading_ = nullptr;
+  put_off_.clear();
 }
 
 // Keeps one chunk. Returns true if all chunks of the batch have arrived. The number of chunks has
@@ -129,8 +185,15 @@ void Backup::OnSnapshot(absl::Time now, const ReplicaMessage& message, const Sna
   // one is catching up, it may be elected primary and then needs that data. Instead, replace each
   // actor only when a newer version of it arrives.
   std::string for_disk;
+  const auto acknowledged = [&](const ActorUpdate& update) {
+    return update.version <= snapshot.mark ||
+           (message.mark > 0 && update.version <= Version{epoch_, message.mark});
+  };
   const auto take = [&](const ActorUpdate& update) {
-    const bool taken = copy_.store.Apply(now, update) == ActorStore::Outcome::kApplied;
+    // This lets a durable learner's actors go to the disk at once.
+    const bool taken = (copy_.disk && acknowledged(update)
+                            ? copy_.store.ApplyAcknowledged(now, update)
+                            : copy_.store.Apply(now, update)) == ActorStore::Outcome::kApplied;
     if (taken && copy_.on_disk()) update.AppendTo(for_disk);
   };
   // This copy may be elected primary when it has only a part of the snapshot. It must then not have
@@ -140,8 +203,7 @@ void Backup::OnSnapshot(absl::Time now, const ReplicaMessage& message, const Sna
   const bool defers = copy_.position != Version() && !copy_.mutations.snapshot_in_parts;
   for (const ActorUpdate& update : snapshot.updates) {
     if (update.kind == ActorUpdate::Kind::kDelta) continue;
-    const bool acknowledged = message.mark > 0 && update.version <= Version{epoch_, message.mark};
-    if (defers && !acknowledged) {
+    if (defers && !acknowledged(update)) {
       update.AppendTo(deferred_);
     } else {
       take(update);

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <vector>
@@ -36,6 +37,13 @@ class Backup {
   void OnReportRequest(const ReplicaMessage& message, const ReportRequest& request,
                        ReplicaEffects& out);
   void OnSnapshot(absl::Time now, const ReplicaMessage& message, const Snapshot& snapshot);
+  void ReportAll(const ReplicaMessage& message, ReplicaEffects& out);
+  void SendReport(const ReplicaMessage& message, const std::vector<Report::Entry>& entries,
+                  ReplicaEffects& out);
+  void TakeOrPutOff(absl::Time now, uint64_t seq, const Updates& updates);
+  bool ReadBases(const Updates& updates);
+  void TakePutOff(absl::Time now);
+  void DropReads();
   bool Assemble(const Batch& batch);
   void Take(absl::Time now, uint64_t seq, const Updates& updates);
   void Acknowledge(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out);
@@ -60,6 +68,8 @@ class Backup {
   // While this copy catches up from a snapshot: the updates that are not acknowledged yet. They are
   // applied together, when the last chunk arrives (P6.24).
   std::string deferred_;
+  OwnedRead reading_;
+  std::deque<Updates> put_off_;  // The batches after seq_, while the bases of the first are read.
 };
 
 }  // namespace troupe

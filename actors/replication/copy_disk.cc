@@ -1,36 +1,81 @@
 #include "troupe/actors/replication/copy_disk.h"
 
-namespace troupe {
+#include <algorithm>
 
-void CopyDisk::Record(absl::Time now, const Updates& updates, const ActorStore& store,
-                      uint64_t lineage, Version position) {
+namespace troupe {
+namespace {
+
+constexpr size_t kEntryBytes = 56;  // What an image takes beside its key and contents.
+
+DiskRead VersionsFrom(ActorId first, uint64_t number = 0) {
+  constexpr size_t kPageBytes = 1 << 20;
+  return {.ranges = {{std::move(first)}},
+          .bytes_max = kPageBytes,
+          .versions_only = true,
+          .number = number};
+}
+
+}  // namespace
+
+DiskWrite& CopyDisk::BeginWrite(const ActorStore& store, uint64_t lineage, Version position) {
   DiskWrite& write = unbegun_.emplace_back();
   write.number = ++last_number_;
   write.anew = std::exchange(anew_, false);
   write.lineage = lineage;
   write.position = position;
   write.mark = store.mark();
-  book_.Plan(now, updates, store, write);
+  return write;
+}
+
+void CopyDisk::Record(absl::Time now, const Updates& updates, const ActorStore& store,
+                      uint64_t lineage, Version position) {
+  DiskWrite& write = BeginWrite(store, lineage, position);
+  book_.Plan(now, updates, store, resident_bytes_ / 2, write);
+  if (write.index == 0) NoteImages(write);
+}
+
+void CopyDisk::Tidy(absl::Time now, const ActorStore& store, uint64_t lineage, Version position,
+                    Memory memory) {
+  const bool rests = std::exchange(last_at_tidy_, last_number_) == last_number_;
+  const bool frees_memory =
+      IsLarge(store) && book_.has_changes() && book_.image_bytes() >= resident_bytes_ / 2;
+  const bool due = rests ? store.mark() >= position && (frees_memory || book_.has_erasures())
+                         : frees_memory && memory == Memory::kShort;
+  if (!due || !begun_.empty()) return;
+  DiskWrite& write = BeginWrite(store, lineage, position);
+  book_.PlanImages(now, store, write);
+  NoteImages(write);
+}
+
+void CopyDisk::NoteImages(const DiskWrite& write) {
+  Imaged& imaged = imaged_.emplace_back(Imaged{write.number, write.erased});
+  for (const ActorUpdate& image : write.images) imaged.actors.emplace_back(image.actor);
+  for (const ActorId& actor : imaged.actors) unsettled_[actor] = write.number;
 }
 
 void CopyDisk::BeginAnew() {
   book_ = DiskBook();
   anew_ = true;
+  reads_.clear();
+  swept_ = false;
 }
 
-void CopyDisk::Take(absl::Duration now, std::vector<DiskWrite>& out) {
+void CopyDisk::Take(absl::Duration now, ReplicaEffects& out) {
   for (DiskWrite& write : unbegun_) {
-    const size_t bytes = write.updates.bytes().size();
+    const size_t bytes = write.updates.bytes().size() + write.images.bytes().size();
     waiting_bytes_ += bytes;
     begun_.push_back({write.number, write.position, bytes, now});
-    out.push_back(std::move(write));
+    out.write.push_back(std::move(write));
   }
   unbegun_.clear();
+  for (DiskRead& read : unbegun_reads_) out.read.push_back(std::move(read));
+  unbegun_reads_.clear();
 }
 
 void CopyDisk::OnWritten(uint64_t number) {
   while (!begun_.empty() && begun_.front().number <= number) {
     written_ = begun_.front().position;
+    last_done_ = begun_.front().number;
     waiting_bytes_ -= begun_.front().bytes;
     begun_.pop_front();
   }
@@ -39,6 +84,90 @@ void CopyDisk::OnWritten(uint64_t number) {
 std::optional<absl::Duration> CopyDisk::waiting_since() const {
   if (begun_.empty()) return std::nullopt;
   return begun_.front().since;
+}
+
+// ---- Actors that are on disk only
+
+OwnedRead CopyDisk::Read(DiskRead read, PendingRead::Then then) {
+  auto pending =
+      std::make_shared<PendingRead>(PendingRead{std::move(then), last_done_, read.versions_only});
+  reads_[read.number = ++last_read_] = pending;
+  unbegun_reads_.push_back(std::move(read));
+  return pending;
+}
+
+OwnedRead CopyDisk::ReadVersions(PendingRead::Then then) {
+  return Read(VersionsFrom({}), std::move(then));
+}
+
+void CopyDisk::OnRead(absl::Time now, uint64_t number, const ReadImages& read, ActorStore& store,
+                      ReplicaEffects& out) {
+  const auto found = reads_.find(number);
+  const OwnedRead pending = found == reads_.end() ? nullptr : found->second.lock();
+  if (pending == nullptr) return;
+  if (pending->versions_only) {
+    pending->versions.push_back(read.images);
+    if (read.rest) return unbegun_reads_.push_back(VersionsFrom(*read.rest, number));
+  } else {
+    reads_.erase(found);
+    for (const ActorUpdate& image : read.images) {
+      if (Shadows(image.actor)) continue;
+      store.Fill(now, image);
+      released_.emplace_back(image.actor);
+    }
+  }
+  pending->done = true;
+  std::exchange(pending->then, nullptr)(now, read, out);
+}
+
+std::vector<Report::Entry> CopyDisk::ListAll(const PendingRead& listing,
+                                             const ActorStore& store) const {
+  std::vector<Report::Entry> out = store.ListAll();
+  const auto in_memory = std::ssize(out);
+  for (const Updates& page : listing.versions) {
+    for (const ActorUpdate& image : page) {
+      if (!Shadows(image.actor) && store.FindWithTombstones(image.actor) == nullptr)
+        out.push_back({ActorId(image.actor), image.version});
+    }
+  }
+  std::ranges::inplace_merge(out, out.begin() + in_memory, {}, &Report::Entry::actor);
+  return out;
+}
+
+bool CopyDisk::IsLarge(const ActorStore& store) const {
+  return store.partial() ||
+         store.bytes() + store.key_bytes() + kEntryBytes * store.size() > resident_bytes_;
+}
+
+void CopyDisk::Release(const IdRange& range, const ActorStore& store) {
+  if (!swept_) return;
+  store.Scan(range, [this](const ActorId& actor, const StoredActor&) {
+    released_.push_back(actor);
+    return true;
+  });
+}
+
+void CopyDisk::Settle() {
+  while (!reads_.empty() && reads_.begin()->second.expired()) reads_.erase(reads_.begin());
+  const uint64_t settled = reads_.empty() ? last_done_ : reads_.begin()->second.lock()->last_write;
+  for (; !imaged_.empty() && imaged_.front().number <= settled; imaged_.pop_front()) {
+    for (ActorId& actor : imaged_.front().actors) {
+      const auto at = unsettled_.find(actor);
+      if (at->second != imaged_.front().number) continue;
+      unsettled_.erase(at);
+      released_.push_back(std::move(actor));
+    }
+  }
+  if (imaged_.empty() && unsettled_.capacity() > 0) unsettled_ = {};
+}
+
+void CopyDisk::Evict(ActorStore& store, absl::FunctionRef<bool(ActorView owner)> in_use) {
+  Settle();
+  if (!IsLarge(store)) return released_.clear();
+  if (!std::exchange(swept_, true)) Release({}, store);
+  for (const ActorId& actor : std::exchange(released_, {})) {
+    if (!Shadows(actor) && !IsShardsOwn(actor) && !in_use(OwnerOf(actor))) store.Evict(actor);
+  }
 }
 
 }  // namespace troupe

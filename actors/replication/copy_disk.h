@@ -1,42 +1,76 @@
-// CopyDisk: keeps track of the disk writes of one copy of a durable shard. Part of ShardReplica.
+// CopyDisk: keeps track of the disk writes and reads of one copy of a durable shard, and decides
+// what may leave its memory. Part of ShardReplica.
 //
-// Does no I/O: the caller performs the writes. A backup acknowledges a batch only once the batch is
-// on its disk. The primary waits for its own disk in the same way before it answers a call
-// (docs/protocol.md P3.19).
+// Does no I/O: the caller performs them. A backup acknowledges a batch only once the batch is on
+// its disk. The primary waits for its own disk in the same way before it answers a call
+// (docs/protocol.md P3.19, P3.29).
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <functional>
+#include <map>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "absl/time/time.h"
 #include "troupe/actors/replication/disk_book.h"
-#include "troupe/actors/replication/disk_write.h"
+#include "troupe/actors/replication/replica_effects.h"
 
 namespace troupe {
 
+// A read of the disk. Dropping its last owner cancels it.
+struct PendingRead {
+  // All that the read has covered is in the store during this call.
+  using Then = std::function<void(absl::Time now, const ReadImages& read, ReplicaEffects& out)>;
+  Then then;
+  uint64_t last_write = 0;  // That was done when the read began.
+  bool versions_only = false;
+  bool done = false;
+  std::vector<Updates> versions = {};
+};
+using OwnedRead = std::shared_ptr<PendingRead>;
+
 class CopyDisk {
  public:
-  CopyDisk() = default;
-  // Starts with the state that was read from the disk.
-  CopyDisk(DiskBook book, Version written) : book_(std::move(book)), written_(written) {}
+  // `book` and `written` are what was read from the disk.
+  explicit CopyDisk(size_t resident_bytes, DiskBook book = {}, Version written = {})
+      : resident_bytes_(resident_bytes), book_(std::move(book)), written_(written) {}
 
   // Prepares a write of `updates`, which `store` has just applied. `position` is the last batch
   // that the copy has after these updates. `lineage` is a number that rises when the shard has lost
   // its state and starts again empty.
   void Record(absl::Time now, const Updates& updates, const ActorStore& store, uint64_t lineage,
               Version position);
+  // Prepares a write of images if nothing has changed since the last call, and that frees memory or
+  // erases an actor from the disk. While memory is short, it does not wait for such a rest.
+  enum class Memory : uint8_t { kEnough, kShort };
+  void Tidy(absl::Time now, const ActorStore& store, uint64_t lineage, Version position,
+            Memory memory);
   // Called when the shard has lost its state and starts again empty. The next write then first
   // erases the old records on disk.
   void BeginAnew();
 
-  // Appends the prepared writes to `out`. The caller must perform them. `now` is the present time
-  // by the clock CopyState::RunTime().
-  void Take(absl::Duration now, std::vector<DiskWrite>& out);
+  // Appends the prepared writes and reads to `out`. The caller must perform them. `now` is the
+  // present time by the clock CopyState::RunTime().
+  void Take(absl::Duration now, ReplicaEffects& out);
   // Called when all writes up to `number` would survive a loss of power.
   void OnWritten(uint64_t number);
+
+  // ---- Actors that are on disk only
+
+  [[nodiscard]] OwnedRead Read(DiskRead read, PendingRead::Then then);
+  [[nodiscard]] OwnedRead ReadVersions(PendingRead::Then then);  // Of all images, in pages.
+  void OnRead(absl::Time now, uint64_t number, const ReadImages& read, ActorStore& store,
+              ReplicaEffects& out);
+  // Returns the versions of all entries, for as long as a finished read of all versions is kept.
+  std::vector<Report::Entry> ListAll(const PendingRead& listing, const ActorStore& store) const;
+  // Returns true if the store alone knows the actor, and a read may show an outdated image.
+  bool Shadows(ActorView actor) const { return book_.IsInLog(actor) || unsettled_.contains(actor); }
+  void Release(const IdRange& range, const ActorStore& store);  // These may not be in use any more.
+  void Evict(ActorStore& store, absl::FunctionRef<bool(ActorView owner)> in_use);
 
   // The last batch that the copy has on disk.
   Version written() const { return written_; }
@@ -54,6 +88,17 @@ class CopyDisk {
     absl::Duration since;
   };
 
+  struct Imaged {
+    uint64_t number;  // Of the write.
+    std::vector<ActorId> actors;
+  };
+
+  DiskWrite& BeginWrite(const ActorStore& store, uint64_t lineage, Version position);
+  void NoteImages(const DiskWrite& write);
+  bool IsLarge(const ActorStore& store) const;
+  void Settle();
+
+  size_t resident_bytes_;
   DiskBook book_;
   bool anew_ = false;
   std::vector<DiskWrite> unbegun_;
@@ -61,6 +106,18 @@ class CopyDisk {
   uint64_t last_number_ = 0;
   size_t waiting_bytes_ = 0;
   Version written_;
+  uint64_t last_done_ = 0;
+  uint64_t last_at_tidy_ = 0;
+
+  std::vector<DiskRead> unbegun_reads_;
+  std::map<uint64_t, std::weak_ptr<PendingRead>> reads_;
+  uint64_t last_read_ = 0;
+  // An image is *settled* when its write was done before every pending read began. Only then does
+  // each read show it.
+  std::deque<Imaged> imaged_;
+  absl::flat_hash_map<ActorId, uint64_t, ActorView::Hash, ActorView::Equal> unsettled_;
+  std::vector<ActorId> released_;
+  bool swept_ = false;  // All entries were released once, when the store had become large.
 };
 
 }  // namespace troupe

@@ -36,7 +36,7 @@ struct CopyState {
         self(self_),
         options(options_),
         mutations(options_.mutations == nullptr ? kNoMutations : *options_.mutations) {
-    if (options.durable) disk.emplace();
+    if (options.durable) disk.emplace(options.resident_bytes);
   }
 
   const ShardId shard;
@@ -93,6 +93,14 @@ struct CopyState {
   void Keep(absl::Time now, const Updates& updates) {
     if (disk.has_value()) disk->Record(now, updates, store, lineage, position);
     if (options.redo != nullptr) options.redo->Append(*this, updates.bytes());
+  }
+
+  // Returns the versions of all entries. A partial store needs `listing`: if that is null, begins a
+  // read, and returns nothing until the read has called `then`.
+  std::optional<std::vector<Report::Entry>> ListAll(OwnedRead& listing, PendingRead::Then then) {
+    if (!store.partial()) return store.ListAll();
+    if (listing == nullptr) listing = disk->ReadVersions(std::move(then));
+    return listing->done ? std::optional(disk->ListAll(*listing, store)) : std::nullopt;
   }
 
   // Returns the last batch of `epoch` that this copy may acknowledge, or 0 if there is none. For a

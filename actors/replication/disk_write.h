@@ -1,30 +1,48 @@
-// DiskWrite: one write to the disk of a copy of a durable shard. A DiskWrite is done as a whole or
-// not at all.
+// DiskWrite, DiskRead: what a copy of a durable shard asks of its disk (docs/protocol.md P3.19,
+// P3.29).
 //
-// ShardReplica asks for the writes (shard_replica.h), and the owner of the disk performs them in
-// order. If all writes of a copy are replayed from the beginning, the result is exactly the data
-// that the copy has in memory.
+// ShardReplica asks for them (shard_replica.h), and the owner of the disk performs them. The disk
+// has *images* of acknowledged actors, and a *log* of all else: its record 0 has the actors that
+// were not acknowledged yet when the images were written, and each further record has later
+// updates.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
+#include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication/replica_message.h"
 
 namespace troupe {
 
+// Writes are done in order, each as a whole or not at all.
 struct DiskWrite {
   uint64_t number = 0;  // Number of this write, counted from 1 in each process.
   bool anew = false;  // First delete the shard's old records on disk: the shard starts again empty.
   uint64_t lineage = 0;
-  Version position;  // The last batch that the copy has after this write.
-  Version mark;      // All in-sync copies have the batches up to this one.
-  // The disk has an image of each actor, and a log of the updates since. A write with the index 0
-  // empties the log: `updates` replace the images of their actors, and those of `erased` are
-  // deleted. Any other write appends `updates` to the log, as the record with this index.
-  uint32_t index = 0;
-  Updates updates;  // May borrow from the message that has caused the write.
+  Version position;    // The last batch that the copy has after this write.
+  Version mark;        // All in-sync copies have the batches up to this one.
+  uint32_t index = 0;  // Of the record with `updates`.
+  Updates updates;     // May borrow from the message that has caused the write.
+
+  // With the index 0, the write begins a new log, and also changes images.
+  uint32_t old_records = 0;
+  Updates images;
   std::vector<ActorId> erased;
+};
+
+// Reads images, in the order of the ranges.
+struct DiskRead {
+  std::vector<IdRange> ranges = {};
+  size_t bytes_max = SIZE_MAX;  // The image that reaches this size is the last.
+  bool versions_only = false;   // Leaves out states and books.
+  bool urgent = false;          // The whole shard waits for it.
+  uint64_t number = 0;
+};
+struct ReadImages {
+  Updates images = {};
+  std::optional<ActorId> rest = std::nullopt;  // Where the read has ended, if it has ended early.
 };
 
 }  // namespace troupe

@@ -1,41 +1,52 @@
 #include "troupe/actors/replication/learner_feed.h"
 
+#include <kj/debug.h>
+
+#include <algorithm>
+
 namespace troupe {
 
 LearnerFeed::LearnerFeed(ActorStore& store, uint64_t request, Version batch,
-                         std::vector<ActorId> actors)
+                         std::vector<Report::Entry> actors)
     : request_(request), view_(store.OpenView(batch)) {
-  for (ActorId& actor : actors) {
-    const Version version = store.VersionOf(actor);
-    unread_.push_back({std::move(actor), version});
+  for (Report::Entry& entry : actors) {
+    const StoredActor* held = store.FindWithTombstones(entry.actor);
+    unread_.push_back({std::move(entry), held != nullptr && held->tombstone()});
   }
 }
 
-Snapshot LearnerFeed::NextChunk(absl::Time now, const ActorStore& store) {
-  Snapshot chunk;
-  chunk.request = request_;
-  chunk.seq = seq();
-  chunk.chunk = acknowledged_ + static_cast<uint32_t>(window_.size());
+DiskRead LearnerFeed::NextRead() const {
+  DiskRead read{{}, kChunkBytes};
+  for (size_t i = 0; i < std::min(unread_.size(), kChunkActorsMax); ++i)
+    read.ranges.push_back(IdRange::Only(unread_[i].entry.actor));
+  return read;
+}
+
+void LearnerFeed::AddChunk(absl::Time now, const ActorStore& store, const ActorId& rest) {
   std::string bytes;
-  while (!unread_.empty()) {
-    const auto& [actor, version] = unread_.front();
-    const StoredActor* stored = store.Find(*view_, actor);
-    const ActorUpdate image =
-        stored != nullptr ? stored->Whole(now, actor) : StoredActor{version}.Whole(now, actor);
+  for (size_t count = 0; !unread_.empty() && count < kChunkActorsMax; ++count) {
+    const auto& [actor, version] = unread_.front().entry;
+    if (actor >= rest) break;
+    const StoredActor tombstone{version};
+    const StoredActor* stored = unread_.front().erased ? &tombstone : store.Find(*view_, actor);
+    // The remains of a restore that was given up are overwritten unread. A later batch has them.
+    if (stored == nullptr && store.VersionOf(actor) > view_->batch()) stored = &tombstone;
+    KJ_REQUIRE(stored != nullptr, "an actor of a snapshot is missing", actor.ToString().c_str());
+    const ActorUpdate image = stored->Whole(now, actor);
     if (!bytes.empty() && bytes.size() + image.encoded_bytes() > kChunkBytes) break;
     image.AppendTo(bytes);
     unread_.pop_front();
   }
-  if (!unread_.empty()) view_->ForgetBefore(unread_.front().actor);
-  chunk.updates = Updates(std::move(bytes));
-  chunk.last = complete_ = unread_.empty();
-  return chunk;
+  complete_ = unread_.empty();
+  if (!complete_) view_->ForgetBefore(unread_.front().entry.actor);
+  const auto number = acknowledged_ + static_cast<uint32_t>(window_.size());
+  window_.push_back({request_, seq(), number, complete_, Updates(std::move(bytes)), store.mark()});
 }
 
 std::vector<Snapshot> LearnerFeed::Collect(absl::Time now, const ActorStore& store, size_t bytes) {
   std::vector<Snapshot> out;
-  for (size_t collected = 0; HasUnsent() && collected < bytes; ++sent_) {
-    if (sent_ == window_.size()) window_.push_back(NextChunk(now, store));
+  for (size_t collected = 0; HasUnsent(store) && collected < bytes; ++sent_) {
+    if (sent_ == window_.size()) AddChunk(now, store);
     out.push_back(window_[sent_]);
     collected += out.back().updates.bytes().size();
   }

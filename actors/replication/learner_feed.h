@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "troupe/actors/replication/actor_store.h"
+#include "troupe/actors/replication/disk_write.h"
 
 namespace troupe {
 
@@ -17,11 +18,17 @@ class LearnerFeed {
   // `actors` are sorted, and `batch` is the last that `store` has applied. `request` identifies the
   // snapshot: it is the number of the ReportRequest with which the primary asked the learner what
   // data it already has.
-  LearnerFeed(ActorStore& store, uint64_t request, Version batch, std::vector<ActorId> actors);
+  LearnerFeed(ActorStore& store, uint64_t request, Version batch,
+              std::vector<Report::Entry> actors);
 
-  bool HasUnsent() const {
-    return sent_ < window_.size() || (!complete_ && window_.size() < kWindow);
+  bool HasUnsent(const ActorStore& store) const {
+    return sent_ < window_.size() || (HasRoom() && !store.partial());
   }
+  // For a partial store: if there is room, perform NextRead(), and then call AddChunk() with
+  // `rest`.
+  bool HasRoom() const { return !complete_ && window_.size() < kWindow; }
+  DiskRead NextRead() const;
+  void AddChunk(absl::Time now, const ActorStore& store, const ActorId& rest = IdRange().end);
   // Returns the next chunks to send, about `bytes` in total. Returns at least one if HasUnsent().
   std::vector<Snapshot> Collect(absl::Time now, const ActorStore& store, size_t bytes);
   // Notes that the learner has every chunk below `next_chunk`. Returns false if this was known
@@ -36,12 +43,15 @@ class LearnerFeed {
 
  private:
   static constexpr size_t kWindow = 4;
-  Snapshot NextChunk(absl::Time now, const ActorStore& store);
+  static constexpr size_t kChunkActorsMax = 2048;
 
   uint64_t request_;
   std::shared_ptr<ActorStore::View> view_;
-  // The actors that are not in a chunk yet. The store may drop a tombstone, so its version is here.
-  std::deque<Report::Entry> unread_;
+  struct Unread {
+    Report::Entry entry;
+    bool erased;  // The store may drop its tombstone.
+  };
+  std::deque<Unread> unread_;  // The actors that are not in a chunk yet.
   // Chunks that are not acknowledged yet. The first has the number acknowledged_.
   std::deque<Snapshot> window_;
   size_t sent_ = 0;  // How many chunks of window_ have been sent.

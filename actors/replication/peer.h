@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "absl/time/time.h"
+#include "troupe/actors/replication/copy_disk.h"
 #include "troupe/actors/replication/learner_feed.h"
 #include "troupe/actors/replication/learner_slots.h"
 #include "troupe/actors/replication/reconciliation.h"
@@ -30,8 +31,9 @@ struct Peer {
   std::optional<Version> position;
   std::optional<bool> began_empty;  // Whether its first report as a learner had no actor.
   std::optional<LearnerFeed> feed;
-  LearnerSlots::Slot slot;  // Permission to send this learner its snapshot (see LearnerSlots).
-  uint64_t sent = 0;        // The last batch that was sent.
+  OwnedRead listing, reading;  // Of this primary's own disk, for this learner.
+  LearnerSlots::Slot slot;     // Permission to send this learner its snapshot (see LearnerSlots).
+  uint64_t sent = 0;           // The last batch that was sent.
   uint64_t acked = 0;
   // The last batch that the copy has in memory. May be above `acked`, because its disk may lag
   // behind (P3.19).
@@ -58,12 +60,14 @@ struct Peer {
     request = number;
     report.Begin(request);
     feed.reset();
+    listing = reading = nullptr;
     owes.reset();
     progress = absl::InfinitePast();
   }
   void Reset() {
     stage = Stage::kIdle;
     feed.reset();
+    listing = reading = nullptr;
     slot = nullptr;
     lost = false;
     sent = acked = taken = 0;

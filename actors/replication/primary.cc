@@ -16,6 +16,7 @@ namespace {
 constexpr size_t kChangedBytesMax = 8 << 20;
 // The store copies so small a state. The actor and the store can then overwrite theirs.
 constexpr size_t kCopiedStateBytesMax = 256;
+constexpr size_t kResentStateBytesMax = 1 << 10;  // Of a durable actor, even if it is unchanged.
 constexpr absl::Duration kPlanEvery = absl::Milliseconds(20);
 }  // namespace
 
@@ -55,6 +56,7 @@ void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
     if (copy_.mutations.no_collection) peer.report.Begin(0);
     reports.push_back(peer.report.report());
   }
+  if (ReadReported(reports)) return;
   std::string& batch = led_.log.Begin();
   for (const ActorId& actor : DifferingActors(copy_.store, reports)) {
     copy_.store.Restamp(actor, NextVersion()).Whole(now, actor).AppendTo(batch);
@@ -67,6 +69,25 @@ void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
   }
   SyncPeers();
   Progress(now, out);
+}
+
+// Returns true while the disk reads them. Otherwise a cold actor would count as erased (P3.29).
+bool Primary::ReadReported(const std::vector<CopyReport>& reports) {
+  if (!copy_.store.partial() || copy_.mutations.cold_taken_for_absent) return false;
+  if (reading_ != nullptr) return !reading_->done;
+  DiskRead read{.urgent = true};
+  for (const CopyReport& report : reports) {
+    for (const Report::Entry& entry : report.entries)
+      read.ranges.push_back(IdRange::Only(entry.actor));
+  }
+  if (read.ranges.empty()) return false;
+  reading_ = copy_.disk->Read(
+      std::move(read), [this, isr = entry().isr](absl::Time now, auto&&, ReplicaEffects& out) {
+        if (entry().isr != isr) reading_ = nullptr;
+        TryReconcile(now, out);
+        if (reading_ != nullptr && reading_->done) reading_ = nullptr;
+      });
+  return true;
 }
 
 // Updates which batches count as complete. Called after every event that may change this.
@@ -216,13 +237,20 @@ void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
   }
   const bool shares = actor.type == kRowType || SizeOfRow(change.state) > kCopiedStateBytesMax;
   copy_.store.Apply(now, update, shares ? change.state : nullptr);
+  // A backup would have to read the base of a delta from its disk.
+  if (copy_.disk && update.kind == ActorUpdate::Kind::kDelta &&
+      update.books_form == ActorUpdate::BooksForm::kWhole) {
+    const StoredActor& stored = *copy_.store.Find(actor);
+    if (update.state_form == StateForm::kWhole || stored.state->size() < kResentStateBytesMax)
+      update = stored.Whole(now, actor);
+  }
   if (copy_.mutations.record_outside_batch) update.books = {};
   if (needed) update.AppendTo(batch);
 }
 
 // Makes the next batch, if there are changes. The batch also gives a new version to each actor in
 // `restamp`, even if the actor has not changed.
-void Primary::Cut(absl::Time now, const std::vector<ActorId>& restamp) {
+void Primary::Cut(absl::Time now, const std::vector<Report::Entry>& restamp) {
   if (led_.collecting() || (!std::exchange(dirty_, false) && restamp.empty())) return;
   const Version version = NextVersion();
   std::string& batch = led_.log.Begin();
@@ -234,7 +262,7 @@ void Primary::Cut(absl::Time now, const std::vector<ActorId>& restamp) {
     Write(now, actor, std::move(change), batch);
     changed = true;
   });
-  for (const ActorId& actor : restamp) {
+  for (const auto& [actor, old] : restamp) {
     if (copy_.store.VersionOf(actor) == version) continue;
     copy_.store.Restamp(actor, version).Whole(now, actor).AppendTo(batch);
   }

@@ -103,8 +103,9 @@ class Primary {
   // ---- primary.cc: epochs, completion, answers, batches
   void Progress(absl::Time now, ReplicaEffects& out);
   void TryReconcile(absl::Time now, ReplicaEffects& out);
+  bool ReadReported(const std::vector<CopyReport>& reports);
   bool Leased(absl::Time now) const;
-  void Cut(absl::Time now, const std::vector<ActorId>& restamp = {});
+  void Cut(absl::Time now, const std::vector<Report::Entry>& restamp = {});
   Version NextVersion() const { return {led_.epoch, led_.log.newest() + 1}; }
   void Write(absl::Time now, const ActorId& actor, ActorChange&& change, std::string& batch);
   void EndBatch(absl::Time now);
@@ -116,6 +117,7 @@ class Primary {
   void BeginLearners();
   bool HasMemoryToLearn(CopyId learner) const;
   void StartLearner(absl::Time now, Peer& peer);
+  void ReadForLearner(Peer& peer);
   void TakePosition(absl::Time now, CopyId from, Peer& peer, Version position, ReplicaEffects& out);
   void TrimLog();
   ReplicaMessage Make(absl::Time now, CopyId to, ReplicaBody body) const;
@@ -132,6 +134,7 @@ class Primary {
   std::map<CopyId, Peer> peers_;
   uint64_t last_request_ = 0;
   bool dirty_ = false;  // The source may have changes that are in no batch.
+  OwnedRead reading_;   // Of the actors that the in-sync copies have reported.
   InSyncCopies in_sync_;
   Handover handover_;
   ReadConfirmations confirmations_;

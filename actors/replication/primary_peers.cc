@@ -74,7 +74,7 @@ void Primary::OnReport(absl::Time now, CopyId from, const Report& report, Replic
   if (it == peers_.end()) return;
   Peer& peer = it->second;
   peer.unanswered.reset();
-  if (peer.stage != Peer::Stage::kReporting) return;
+  if (peer.stage != Peer::Stage::kReporting || peer.listing != nullptr) return;
   peer.report.Take(report);
   peer.progress = now;
   if (!peer.report.whole()) return;
@@ -95,17 +95,42 @@ void Primary::OnReport(absl::Time now, CopyId from, const Report& report, Replic
 // learner has a newer version of an actor than this primary, the primary first makes a batch that
 // gives the actor a still newer version.
 void Primary::StartLearner(absl::Time now, Peer& peer) {
-  LearnerDifference difference = CompareLearner(copy_.store, peer.report.report().entries);
+  const auto again = [this, &peer](absl::Time later, auto&&...) { StartLearner(later, peer); };
+  const auto& theirs = peer.report.report().entries;
+  auto own = copy_.ListAll(peer.listing, again);
+  if (!own) return;
+  LearnerDifference difference = CompareLearner(*std::move(own), theirs);
   if (!difference.restamp.empty() && !copy_.mutations.no_restamp) {
+    DiskRead read;
+    bool lacks = false;
+    for (const auto& [actor, version] : difference.restamp) {
+      if (version == Version()) continue;
+      read.ranges.push_back(IdRange::Only(actor));
+      lacks |= copy_.store.FindWithTombstones(actor) == nullptr;
+    }
+    if (lacks) return (void)(peer.reading = copy_.disk->Read(std::move(read), again));
     Cut(now, difference.restamp);
-    difference = CompareLearner(copy_.store, peer.report.report().entries);
+    difference = CompareLearner(*copy_.ListAll(peer.listing, again), theirs);
   }
+  peer.listing = peer.reading = nullptr;
   peer.report.Begin(0);
   peer.feed.emplace(copy_.store, peer.request, Version{led_.epoch, led_.log.newest()},
                     std::move(difference.send));
   peer.stage = Peer::Stage::kSnapshot;
   peer.sent = peer.acked = peer.taken = led_.log.newest();
   peer.progress = now;
+  ReadForLearner(peer);
+}
+
+// Keeps the window of a snapshot filled from the disk.
+void Primary::ReadForLearner(Peer& peer) {
+  if (!peer.feed || !copy_.store.partial() || !peer.feed->HasRoom() || peer.reading) return;
+  peer.reading = copy_.disk->Read(
+      peer.feed->NextRead(), [this, &peer](absl::Time now, const ReadImages& read, auto&) {
+        peer.reading = nullptr;
+        peer.feed->AddChunk(now, copy_.store, read.rest.value_or(IdRange().end));
+        ReadForLearner(peer);
+      });
 }
 
 // Records the read lease that another copy grants by `ack`. The lease runs from the time at which
@@ -164,7 +189,9 @@ void Primary::OnAck(absl::Time now, CopyId from, const Ack& ack, ReplicaEffects&
       peer.stage = Peer::Stage::kStreaming;
       peer.feed.reset();
       peer.slot = nullptr;
+      peer.reading = nullptr;
     }
+    ReadForLearner(peer);
   }
   if (peer.stage == Peer::Stage::kStreaming)
     peer.taken = std::max({peer.taken, ack.taken, ack.seq});
@@ -284,6 +311,8 @@ absl::Time Primary::NextHeartbeat(CopyId id, const Peer& peer) const {
 void Primary::TickPeers(absl::Time now, ReplicaEffects& out) {
   BeginLearners();
   for (auto& [id, peer] : peers_) {
+    ReadForLearner(peer);
+    if (peer.listing != nullptr) peer.progress = now;  // Its report is here.
     const bool waits = peer.stage == Peer::Stage::kReporting || peer.awaited();
     const bool overdue =
         waits && now >= peer.progress + copy_.Patience(now, id, copy_.options.resend_after);
@@ -315,7 +344,7 @@ bool Primary::HasUnsent(CopyId copy) const {
 bool Primary::HasUnsentSnapshot(CopyId copy) const {
   auto it = peers_.find(copy);
   return it != peers_.end() && it->second.stage == Peer::Stage::kSnapshot &&
-         it->second.feed->HasUnsent() && HasMemoryToLearn(copy);
+         it->second.feed->HasUnsent(copy_.store) && HasMemoryToLearn(copy);
 }
 
 bool Primary::HasAnythingUnsent() const {

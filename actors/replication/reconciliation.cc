@@ -44,18 +44,19 @@ std::vector<ActorId> DifferingActors(const ActorStore& own,
   return out;
 }
 
-LearnerDifference CompareLearner(const ActorStore& own, const std::vector<Report::Entry>& theirs) {
+LearnerDifference CompareLearner(std::vector<Report::Entry> own,
+                                 const std::vector<Report::Entry>& theirs) {
   LearnerDifference out;
-  std::map<ActorId, Version> held;
-  for (const Report::Entry& entry : theirs) {
-    held[entry.actor] = entry.version;
-    if (entry.version > own.VersionOf(entry.actor)) out.restamp.push_back(entry.actor);
+  auto other = theirs.begin();
+  for (Report::Entry& entry : own) {
+    for (; other != theirs.end() && other->actor < entry.actor; ++other)
+      out.restamp.push_back({other->actor, {}});
+    const Version held =
+        other != theirs.end() && other->actor == entry.actor ? other++->version : Version();
+    if (held != entry.version)
+      (held < entry.version ? out.send : out.restamp).push_back(std::move(entry));
   }
-  for (const Report::Entry& entry : own.ListAll()) {
-    auto it = held.find(entry.actor);
-    if (it != held.end() ? it->second >= entry.version : false) continue;
-    out.send.push_back(entry.actor);
-  }
+  for (; other != theirs.end(); ++other) out.restamp.push_back({other->actor, {}});
   return out;
 }
 

@@ -54,13 +54,16 @@ std::vector<ActorId> DifferingActors(const ActorStore& own, const std::vector<Co
 // The actors that must be sent to bring a learner to the primary's state.
 struct LearnerDifference {
   // Actors of which the primary has a newer version. The snapshot contains them.
-  std::vector<ActorId> send;
+  std::vector<Report::Entry> send;
   // Actors of which the learner has a newer version than the primary, or which only the learner
   // has. These changes were never confirmed to a caller, so they can be overwritten: the next batch
   // sends the primary's data to all copies under a still higher version number.
-  std::vector<ActorId> restamp;
+  // Each has the version of the primary.
+  std::vector<Report::Entry> restamp;
 };
-LearnerDifference CompareLearner(const ActorStore& own, const std::vector<Report::Entry>& theirs);
+// Both lists are sorted, and so are those of the result.
+LearnerDifference CompareLearner(std::vector<Report::Entry> own,
+                                 const std::vector<Report::Entry>& theirs);
 
 // Splits the report of a copy, which lists its actors and their versions, into messages of limited
 // size. `request` is the number of the ReportRequest that the report answers. `mark` is the version

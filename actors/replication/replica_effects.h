@@ -26,6 +26,7 @@ struct ReplicaEffects {
   absl::InlinedVector<Outgoing, 1> send;
   // Write these in order. Call OnWritten() when a write would survive a loss of power.
   std::vector<DiskWrite> write;
+  std::vector<DiskRead> read;  // Call OnRead() with the result of each.
   std::vector<ServingChange> serving;
   // Send these to the coordinator. The replica repeats them until their outcome is known.
   std::vector<Command> propose;

@@ -14,7 +14,9 @@ void Fields(auto& code, ReplicaMessage& m, uint8_t& index) {
 void Fields(auto&, Heartbeat&) {}
 void Fields(auto& code, Batch& m) { code(m.seq, m.chunk, m.chunks).Rest(m.updates); }
 void Fields(auto& code, ReportRequest& m) { code(m.scope, m.request); }
-void Fields(auto& code, Snapshot& m) { code(m.request, m.seq, m.chunk, m.last).Rest(m.updates); }
+void Fields(auto& code, Snapshot& m) {
+  code(m.request, m.seq, m.chunk, m.last, m.mark).Rest(m.updates);
+}
 void Fields(auto& code, Ack& m) {
   code(m.sync, m.seq, m.taken, m.request, m.next_chunk, m.echo, m.map_version, m.no_room,
        m.disk_owes_ms, m.no_lease, m.short_lease, m.position);

@@ -57,6 +57,7 @@ struct Snapshot {
   uint32_t chunk = 0;
   bool last = false;
   Updates updates;
+  Version mark = {};  // The primary's. It may be of an earlier epoch.
 };
 
 // ---- Messages to the primary.

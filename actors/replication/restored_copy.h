@@ -15,10 +15,10 @@ struct RestoredCopy {
   ActorStore store;
   DiskBook book;  // Only of a durable copy, like Take().
 
-  // Takes images (with index 0), and after all of them the records of the log. Returns false if
-  // they do not follow what came before.
+  // Takes a record of the log. The store must have the images that it changes. Returns false if the
+  // record does not follow what came before.
   bool Take(absl::Time now, uint32_t index, const Updates& updates) {
-    if (index != 0 && index != book.next_index()) return false;
+    if (index != book.next_index()) return false;
     for (const ActorUpdate& update : updates) {
       if (store.Apply(now, update) != ActorStore::Outcome::kApplied) return false;
     }

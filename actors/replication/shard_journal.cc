@@ -31,10 +31,6 @@ struct DiskLogHead {
   Version mark;
 };
 
-struct Malformed {
-  std::string what;
-};
-
 template <typename Number>
 void Append(std::string& out, Number number) {
   out += ToBigEndian(number).substr(8 - sizeof number);
@@ -53,110 +49,151 @@ std::string ImageKey(ShardId shard, ActorView actor) {
   return key;
 }
 
+std::string LogKey(ShardId shard, uint32_t index) {
+  std::string key = PrefixOf(shard) + kLog;
+  Append(key, index);
+  return key;
+}
+
 PutRecord LogRecord(ShardId shard, const DiskWrite& write) {
-  PutRecord record{PrefixOf(shard) + kLog, {}};
-  Append(record.key, write.index);
+  PutRecord record{LogKey(shard, write.index), {}};
   record.value.reserve(sizeof(DiskLogHead) + write.updates.bytes().size());
   AppendFlat(DiskLogHead{write.position, write.mark}, record.value);
   record.value += write.updates.bytes();
   return record;
 }
 
-// Builds a RestoredCopy from the shard's records on disk, which RecordStore::Scan() passes to
-// Take().
+[[noreturn]] void RefuseCopy(ShardId shard, const std::string& problem) {
+  kj::throwFatalException(Failed(absl::StrCat(
+      "the copy of shard ", shard, " on disk cannot be used: ", problem,
+      ". If other nodes have copies in sync, start this node on an empty data directory")));
+}
+
+// Reads the records of one shard. Blocks.
 class Reading {
  public:
-  Reading(Id128 cluster, absl::Time now) : cluster_(cluster), now_(now) {}
+  Reading(ShardId shard, RecordStore& records) : shard_(shard), records_(records) {}
 
-  void Take(std::string_view key, std::string_view value) {
-    key.remove_prefix(std::min(key.size(), kPrefixBytes));
-    if (key.starts_with(kMeta)) return TakeMeta(MessageIn<wire::DiskShard>(value));
-    if (copy_.lineage == 0)
-      throw Malformed{"it has actors, but not the epoch and lineage that they belong to"};
-    if (key.starts_with(kImage)) return TakeUpdates(0, value);
-    DiskLogHead head;
-    if (!key.starts_with(kLog) || key.size() != 1 + sizeof(uint32_t) || !TakeFlat(value, head)) {
-      throw Malformed{"it has a record of an unknown kind"};
-    }
-    copy_.position = head.position;
-    copy_.store.RaiseMark(head.mark);
-    TakeUpdates(static_cast<uint32_t>(FromBigEndian(key.substr(1))), value);
+  ReadImages Images(const DiskRead& read) {
+    std::string images;
+    std::optional<ActorId> rest;
+    size_t left = read.bytes_max;
+    bool sound = true;
+    const auto take = [&](std::string_view key, std::string_view value) {
+      const auto updates = Updates::Check(value);
+      ActorUpdate image = updates && !value.empty() ? *updates->begin() : ActorUpdate();
+      sound &= image.kind == ActorUpdate::Kind::kImage && key == ImageKey(shard_, image.actor) &&
+               image.encoded_bytes() == value.size();
+      if (read.versions_only) image.state = image.books = {};
+      image.AppendTo(images);
+      if ((left -= std::min(left, value.size())) == 0) rest = IdRange::Only(image.actor).end;
+    };
+    for (auto range = read.ranges.begin(); range != read.ranges.end() && !rest; ++range)
+      Scan(ImageKey(shard_, range->first), ImageKey(shard_, range->end), take, left);
+    if (!sound) RefuseCopy(shard_, "an update is malformed");
+    return {Updates(std::move(images)), std::move(rest)};
   }
 
-  RestoredCopy Finish() {
-    copy_.store.RaiseMark(mark_);
+  RestoredCopy Copy(absl::Time now, Id128 cluster, size_t resident_bytes) && {
+    const std::string prefix = PrefixOf(shard_);
+    const auto first = List(prefix, PrefixOf(shard_ + 1), 1);
+    if (first.empty()) return {};
+    if (first[0].key != prefix + kMeta)
+      RefuseCopy(shard_, "it has actors, but not the epoch and lineage that they belong to");
+    TakeMeta(MessageIn<wire::DiskShard>(first[0].value), cluster);
+    ReadImages read = Images({{IdRange()}, resident_bytes});
+    if (read.rest) {
+      copy_.store.SetPartial();
+      read = Images({{IdRange::ShardsOwnRows()}});
+    }
+    for (const ActorUpdate& image : read.images) copy_.store.Fill(now, image);
+    for (const PutRecord& record : List(prefix + char{kImage + 1}, PrefixOf(shard_ + 1)))
+      TakeRecord(now, std::string_view(record.key).substr(kPrefixBytes), record.value);
+    if (copy_.book.next_index() == 0) RefuseCopy(shard_, "its log is missing");
     return std::move(copy_);
   }
 
  private:
-  void TakeUpdates(uint32_t index, std::string_view bytes) {
-    const auto updates = Updates::Check(bytes);
-    if (!updates) throw Malformed{"an update is malformed"};
-    if (!copy_.Take(now_, index, *updates))
-      throw Malformed{"an update does not follow the one before it"};
+  void Scan(const std::string& begin, const std::string& end,
+            const std::function<void(std::string_view, std::string_view)>& show, size_t bytes_max) {
+    const absl::Status scanned = records_.Scan(begin, end, show, bytes_max);
+    if (!scanned.ok()) RefuseCopy(shard_, std::string(scanned.message()));
+  }
+  std::vector<PutRecord> List(const std::string& begin, const std::string& end,
+                              size_t bytes_max = SIZE_MAX) {
+    std::vector<PutRecord> out;
+    const auto take = [&out](std::string_view key, std::string_view value) {
+      out.push_back({std::string(key), std::string(value)});
+    };
+    Scan(begin, end, take, bytes_max);
+    return out;
   }
 
-  void TakeMeta(const MessageIn<wire::DiskShard>& in) {
+  void TakeRecord(absl::Time now, std::string_view key, std::string_view value) {
+    DiskLogHead head;
+    if (!key.starts_with(kLog) || key.size() != 1 + sizeof(uint32_t) || !TakeFlat(value, head))
+      RefuseCopy(shard_, "it has a record of an unknown kind");
+    const auto updates = Updates::Check(value);
+    if (!updates) RefuseCopy(shard_, "an update is malformed");
+    copy_.position = head.position;
+    copy_.store.RaiseMark(head.mark);
+    for (const ActorUpdate& update : *updates) {
+      if (update.kind != ActorUpdate::Kind::kDelta || copy_.book.IsInLog(update.actor) ||
+          copy_.store.FindWithTombstones(update.actor) != nullptr)
+        continue;
+      const ReadImages base = Images({{IdRange::Only(update.actor)}});
+      for (const ActorUpdate& image : base.images) copy_.store.Fill(now, image);
+    }
+    if (!copy_.Take(now, static_cast<uint32_t>(FromBigEndian(key.substr(1))), *updates))
+      RefuseCopy(shard_, "an update does not follow the one before it");
+  }
+
+  void TakeMeta(const MessageIn<wire::DiskShard>& in, Id128 ours) {
     if (in->getFormat() != kFormat) {
-      throw Malformed{absl::StrCat("it has format ", in->getFormat(),
-                                   ", but this program reads only format ", kFormat,
-                                   ": start the program that wrote it, or a newer one")};
+      RefuseCopy(shard_, absl::StrCat("it has format ", in->getFormat(),
+                                      ", but this program reads only format ", kFormat,
+                                      ": start the program that wrote it, or a newer one"));
     }
     const Id128 cluster{in->getClusterHi(), in->getClusterLo()};
-    if (cluster != cluster_) {
-      throw Malformed{absl::StrCat(
-          "it belongs to cluster ", cluster.ToString(), ", but this node is in cluster ",
-          cluster_.ToString(),
-          ": start the node on its data directory for this cluster, or on an empty one")};
+    if (cluster != ours) {
+      RefuseCopy(
+          shard_,
+          absl::StrCat(
+              "it belongs to cluster ", cluster.ToString(), ", but this node is in cluster ",
+              ours.ToString(),
+              ": start the node on its data directory for this cluster, or on an empty one"));
     }
     copy_.lineage = in->getLineage();
-    copy_.position = {in->getEpoch(), in->getSeq()};
-    mark_ = {in->getMarkEpoch(), in->getMarkSeq()};
-    TakeUpdates(0, {});  // The shard may have a log, but no images.
   }
 
-  const Id128 cluster_;
-  const absl::Time now_;
+  const ShardId shard_;
+  RecordStore& records_;
   RestoredCopy copy_;
-  Version mark_;
 };
 
 }  // namespace
 
-kj::Promise<RestoredCopy> ShardJournal::Load(Host& host, RecordStore& records) const {
-  struct Job {
-    Reading reading;
-    RestoredCopy copy;
+kj::Promise<RestoredCopy> ShardJournal::Load(Host& host, RecordStore& records,
+                                             size_t resident_bytes) const {
+  const auto copy = std::make_shared<RestoredCopy>();
+  auto read = [copy, &records, resident_bytes, journal = *this, now = host.clock().Now()] {
+    *copy = Reading(journal.shard_, records).Copy(now, journal.cluster_, resident_bytes);
   };
-  auto job = std::make_shared<Job>(Job{Reading(cluster_, host.clock().Now()), {}});
-  auto read = [job, &records, shard = shard_] {
-    std::optional<std::string> problem;
-    auto show = [&](std::string_view key, std::string_view value) {
-      if (problem.has_value()) return;
-      try {
-        job->reading.Take(key, value);
-      } catch (const Malformed& malformed) {
-        problem = malformed.what;
-      } catch (const kj::Exception& e) {
-        problem = Words(e);
-      }
-    };
-    const absl::Status scanned = records.Scan(PrefixOf(shard), PrefixOf(shard + 1), show);
-    if (!scanned.ok()) problem = std::string(scanned.message());
-    job->copy = job->reading.Finish();
-    if (!problem.has_value()) return;
-    kj::throwFatalException(Failed(absl::StrCat(
-        "the copy of shard ", shard, " on disk cannot be used: ", *problem,
-        ". If other nodes have copies in sync, start this node on an empty data directory")));
-  };
-  return host.Offload(std::move(read)).then([job] { return std::move(job->copy); });
+  return host.OffloadRead(std::move(read)).then([copy] { return std::move(*copy); });
+}
+
+ReadImages ShardJournal::Read(RecordStore& records, const DiskRead& read) const {
+  return Reading(shard_, records).Images(read);
 }
 
 void ShardJournal::Write(const DiskWrite& write, std::vector<RecordChange>& changes) const {
-  if (write.index != 0) return changes.push_back(LogRecord(shard_, write));
-  const std::string prefix = PrefixOf(shard_);
-  changes.push_back(EraseRecords{write.anew ? prefix : prefix + kLog, PrefixOf(shard_ + 1)});
-  for (const ActorUpdate& image : write.updates) {
+  if (write.anew) changes.push_back(Erase());
+  changes.push_back(LogRecord(shard_, write));
+  if (write.index != 0) return;
+  // Erased ranges would slow down all later reads.
+  for (uint32_t index = 1; index < write.old_records; ++index)
+    changes.push_back(EraseRecord{LogKey(shard_, index)});
+  for (const ActorUpdate& image : write.images) {
     PutRecord record{ImageKey(shard_, image.actor), {}};
     image.AppendTo(record.value);
     changes.push_back(std::move(record));
@@ -167,11 +204,7 @@ void ShardJournal::Write(const DiskWrite& write, std::vector<RecordChange>& chan
   meta->setClusterHi(cluster_.hi);
   meta->setClusterLo(cluster_.lo);
   meta->setLineage(write.lineage);
-  meta->setEpoch(write.position.epoch);
-  meta->setSeq(write.position.seq);
-  meta->setMarkEpoch(write.mark.epoch);
-  meta->setMarkSeq(write.mark.seq);
-  changes.push_back(PutRecord{prefix + kMeta, meta.ToBytes()});
+  changes.push_back(PutRecord{PrefixOf(shard_) + kMeta, meta.ToBytes()});
 }
 
 EraseRecords ShardJournal::AllShards() {

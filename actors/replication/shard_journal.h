@@ -13,10 +13,13 @@ class ShardJournal {
  public:
   ShardJournal(ShardId shard, Id128 cluster) : shard_(shard), cluster_(cluster) {}
 
-  // Returns the copy as it is on the disk. Must not be called while a write is under way. Rejects
+  // Returns the copy as it is on the disk, with a partial store if its images take more than
+  // `resident_bytes`. Must not be called while a write is under way. Rejects
   // if the records cannot be read, are damaged, or belong to another cluster or have another
   // format. The error says what to do.
-  kj::Promise<RestoredCopy> Load(Host& host, RecordStore& records) const;
+  kj::Promise<RestoredCopy> Load(Host& host, RecordStore& records, size_t resident_bytes) const;
+  ReadImages Read(RecordStore& records,
+                  const DiskRead& read) const;  // Blocks, and throws likewise.
   void Write(const DiskWrite& write, std::vector<RecordChange>& changes) const;  // Appends them.
   EraseRecords Erase() const;
   // Returns the change that erases the records of all shards.

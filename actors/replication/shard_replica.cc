@@ -31,7 +31,7 @@ void ShardReplica::ResignIfOutdated(ReplicaEffects& out) const {
   out.propose.push_back(MovePrimary{copy_.shard, entry.epoch, entry.isr_version, copy_.self, 0});
 }
 void ShardReplica::ToDisk(absl::Time now, ReplicaEffects& out) {
-  if (copy_.disk.has_value()) copy_.disk->Take(copy_.RunTime(now), out.write);
+  if (copy_.disk.has_value()) copy_.disk->Take(copy_.RunTime(now), out);
 }
 
 // ---- The disk
@@ -45,7 +45,8 @@ void ShardReplica::Restore(absl::Time now, RestoredCopy restored) {
   copy_.position = restored.position;
   copy_.unchecked = true;
   copy_.store = std::move(restored.store);
-  if (copy_.options.durable) copy_.disk.emplace(std::move(restored.book), restored.position);
+  if (copy_.options.durable)
+    copy_.disk.emplace(copy_.options.resident_bytes, std::move(restored.book), restored.position);
 }
 
 void ShardReplica::OnLogged(absl::Time now, Version batch, ReplicaEffects& out) {
@@ -61,6 +62,27 @@ void ShardReplica::OnWritten(absl::Time now, uint64_t number, ReplicaEffects& ou
   } else {
     backup_.OnWritten(now, out);
   }
+  ToDisk(now, out);
+}
+
+void ShardReplica::OnRead(absl::Time now, uint64_t number, const ReadImages& read,
+                          ReplicaEffects& out) {
+  copy_.disk->OnRead(now, number, read, copy_.store, out);
+  ToDisk(now, out);
+}
+
+OwnedRead ShardReplica::Read(absl::Time now, DiskRead read, PendingRead::Then then,
+                             ReplicaEffects& out) {
+  OwnedRead pending = copy_.disk->Read(std::move(read), std::move(then));
+  ToDisk(now, out);
+  return pending;
+}
+
+void ShardReplica::Tidy(absl::Time now, ReplicaEffects& out) {
+  using enum CopyDisk::Memory;
+  if (copy_.no_room) return;
+  copy_.disk->Tidy(now, copy_.store, copy_.lineage, copy_.position,
+                   copy_.MemoryOf(self()) == MemoryLevel::kEnough ? kEnough : kShort);
   ToDisk(now, out);
 }
 

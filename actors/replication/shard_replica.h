@@ -46,6 +46,17 @@ class ShardReplica {
   // Called when the redo log has a batch that this copy has made. Other copies acknowledge at once,
   // so the worker must hold their messages until the log has their batches (P3.28).
   void OnLogged(absl::Time now, Version batch, ReplicaEffects& out);
+  void OnRead(absl::Time now, uint64_t number, const ReadImages& read, ReplicaEffects& out);
+  // Only for a partial store. See CopyDisk.
+  [[nodiscard]] OwnedRead Read(absl::Time now, DiskRead read, PendingRead::Then then,
+                               ReplicaEffects& out);
+  // Only for a durable copy. Tidy() must be called about once a second, and Evict() after writes,
+  // reads and Release(), when nobody has a pointer into the store.
+  void Tidy(absl::Time now, ReplicaEffects& out);
+  void Release(const IdRange& range) { copy_.disk->Release(range, copy_.store); }
+  void Evict(absl::FunctionRef<bool(ActorView owner)> in_use) {
+    copy_.disk->Evict(copy_.store, in_use);
+  }
   // `no_room` is true if the disk is full and writes wait for room.
   void SetNoRoom(absl::Time now, bool no_room);
   // If this copy is the primary and full disks prevent changes from being acknowledged, returns an

@@ -24,6 +24,7 @@ class DueHeap {
   absl::Time next() const;  // InfiniteFuture if there are no actors.
   // Removes and returns the actors that are due at `now`, earliest first, at most `most`.
   std::vector<ActorId> TakeDue(absl::Time now, size_t most);
+  bool Has(const ActorId& actor) const { return where_.contains(actor); }
   size_t size() const { return heap_.size(); }
 
  private:

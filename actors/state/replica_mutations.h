@@ -229,6 +229,8 @@ struct ReplicaMutations {
   Mutation repeat_overtaken = false;
   // If true, a shard that has made its cut for a backup goes on at once. This breaks rule P6.23.
   Mutation cut_not_held = false;
+  // If true, a new primary does not read the reported actors from its disk. This breaks rule P3.29.
+  Mutation cold_taken_for_absent = false;
 };
 
 inline constexpr ReplicaMutations kNoMutations;

@@ -26,6 +26,7 @@ class Disk final : public Module {
 // For programs that make their machine themselves:
 //
 //   auto machine = UvMachine::Create({.node = "n1", .disk = DiskAt("/var/lib/shop")});
-MachineDisk DiskAt(std::string directory);
+// Its caches take a share of `memory_bytes`, or with 0 of the memory of the container or computer.
+MachineDisk DiskAt(std::string directory, uint64_t memory_bytes = 0);
 
 }  // namespace troupe

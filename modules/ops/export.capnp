@@ -30,6 +30,7 @@ struct ExportRequest {
     # for at most so many milliseconds. Answered with `shards`.
     release @3 :Void;
     # Likewise, once all workers have answered `hold`. It lists no shards if the time was up.
+    # Repeated while the shards are read, so that the worker keeps their cuts.
     page :group {  # Answered with `actors`, and with `next` unless the page is the last.
       epoch @4 :UInt64;       # In which the shard has made its cut.
       first @5 :StoredName;   # The shard forgets what comes before.
@@ -58,7 +59,7 @@ struct ExportAnswer {
 struct ImportRequest {
   # Answered when all in-sync copies have the change. A request may arrive twice.
   union {
-    readNote @0 :Void;   # Answered with `note`.
+    readNote @0 :Void;   # Answered with `note` and `wasRestored`.
     writeNote @1 :Text;  # Closes the shard or, if the text is empty, opens it. Only the operator's
                          # program reads the text.
     addOutline @2 :Cluster.Command.AddOutline;
@@ -68,14 +69,16 @@ struct ImportRequest {
     actors @3 :Data;
     # Answered with `refused`. An actor comes after its rows, which only its agenda makes visible.
     letters :group {
-      backup @4 :UInt64;
+      sender @4 :UInt64;
       list @5 :List(NumberedLetter);
     }
+    complete @6 :Text;  # Replaces the note, and notes for good that `backup` was restored.
   }
-  isNewHome @6 :Bool;  # The whole backup is restored, and is of another cluster.
+  backup @7 :UInt64;    # 0 if only one actor is restored.
+  isNewHome @8 :Bool;   # The shard has never had the actors of this backup.
 
   struct NumberedLetter {
-    number @0 :UInt64;  # A shard takes a letter only if its number is the highest of this backup.
+    number @0 :UInt64;  # A shard takes a letter only if its number is the highest of its sender.
     bytes @1 :Data;     # See actors/channels/letter.h.
     interrupted @2 :Bool;
     timeLeftMs @3 :Int64;
@@ -85,6 +88,7 @@ struct ImportRequest {
 struct ImportAnswer {
   note @0 :Text;  # Empty if the shard is open.
   refused @1 :List(Refusal);
+  wasRestored @2 :Bool;
 
   struct Refusal {
     actor @0 :StoredName;

@@ -47,6 +47,9 @@ class UvHost final : public Host {
   bool PostControl(kj::Function<void()> work) override { return inbox_.PostControl(kj::mv(work)); }
   LoopSample Sample() const override;
   ThreadTime thread_time() const override;
+  kj::Promise<void> OffloadRead(kj::Function<void()> work) override {
+    return port().Offload(kj::mv(work));
+  }
   kj::Promise<void> Offload(kj::Function<void()> work) override {
     return pool_.Run(*this, kj::mv(work));
   }

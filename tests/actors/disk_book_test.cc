@@ -4,6 +4,7 @@
 
 #include "gtest/gtest.h"
 #include "some_updates.h"
+#include "troupe/actors/replica_options.h"
 #include "troupe/actors/replication/copy_disk.h"
 #include "troupe/actors/replication/shard_journal.h"
 #include "troupe/actors/replication/state_patch.h"
@@ -20,11 +21,42 @@ class DiskBookTest : public ::testing::Test, private RecordStore {
   void Keep(const ActorUpdate& update) {
     ASSERT_EQ(store_.Apply({}, update), ActorStore::Outcome::kApplied);
     disk_.Record({}, UpdatesOf(update), store_, 1, {1, seq_});
-    std::vector<DiskWrite> writes;
-    disk_.Take({}, writes);
-    std::vector<RecordChange> changes;
-    journal_.Write(writes.at(0), changes);
-    (void)Write(host_, std::move(changes));
+    DoWrite();
+  }
+  void DoWrite() {
+    ReplicaEffects out;
+    disk_.Take({}, out);
+    for (const DiskWrite& write : out.write) {
+      std::vector<RecordChange> changes;
+      journal_.Write(write, changes);
+      (void)Write(host_, std::move(changes));
+      if (writes_end_) disk_.OnWritten(write.number);
+    }
+    for (const DiskRead& read : out.read)
+      reads_.emplace_back(read.number, journal_.Read(*this, read));
+  }
+  void EndReads() {
+    ReplicaEffects out;
+    for (const auto& [number, read] : std::exchange(reads_, {}))
+      disk_.OnRead({}, number, read, store_, out);
+  }
+  void Evict() {
+    disk_.Evict(store_, [](ActorView) { return false; });
+  }
+  // Begins to read the actor, which is then noted in `found_`.
+  OwnedRead Read(uint64_t key) {
+    const ActorId actor{key, "x"};
+    OwnedRead read = disk_.Read({{IdRange::Only(actor)}}, [this, actor](auto&&...) {
+      found_ = store_.Has(actor) ? *store_.Find(actor)->state : "nothing";
+    });
+    DoWrite();
+    return read;
+  }
+  // Acknowledges all changes, and lets them reach the images.
+  void Rest() {
+    store_.RaiseMark({1, seq_});
+    for (int i = 0; i < 2; ++i) disk_.Tidy({}, store_, 1, {1, seq_}, CopyDisk::Memory::kEnough);
+    DoWrite();
   }
   void Set(uint64_t key, const std::string& state) {
     const ActorId actor{key, "x"};
@@ -59,12 +91,13 @@ class DiskBookTest : public ::testing::Test, private RecordStore {
       EXPECT_EQ(copy.store.mark(), store_.mark());
       EXPECT_EQ(copy.position, (Version{1, seq_}));
       store_ = std::move(copy.store);
-      disk_ = CopyDisk(std::move(copy.book), copy.position);
+      disk_ = CopyDisk(kResident, std::move(copy.book), copy.position);
       error = "";
     };
-    auto loading = journal_.Load(host_, *this).then(take).eagerlyEvaluate([&](kj::Exception&& e) {
-      error = Words(e);
-    });
+    auto loading =
+        journal_.Load(host_, *this, SIZE_MAX).then(take).eagerlyEvaluate([&](kj::Exception&& e) {
+          error = Words(e);
+        });
     EXPECT_TRUE(world_->RunUntil([&] { return error.has_value(); }, absl::Seconds(10)));
     return error.value();
   }
@@ -75,7 +108,11 @@ class DiskBookTest : public ::testing::Test, private RecordStore {
   Host& host_ = world_->AddMachine("a").control();
   ShardJournal journal_{0, {5, 5}};
   ActorStore store_;
-  CopyDisk disk_;
+  static inline const size_t kResident = ReplicaOptions().resident_bytes;
+  CopyDisk disk_{kResident};
+  bool writes_end_ = true;
+  std::vector<std::pair<uint64_t, ReadImages>> reads_;
+  std::string found_;
   uint64_t seq_ = 0;
   std::map<std::string, std::string> records_;
   size_t written_bytes_ = 0;
@@ -91,9 +128,12 @@ class DiskBookTest : public ::testing::Test, private RecordStore {
     }
     return kj::READY_NOW;
   }
-  absl::Status Scan(std::string_view, std::string_view,
-                    const std::function<void(std::string_view, std::string_view)>& show) override {
-    for (const auto& [key, value] : records_) show(key, value);
+  absl::Status Scan(std::string_view begin, std::string_view end,
+                    const std::function<void(std::string_view, std::string_view)>& show,
+                    size_t) override {
+    for (auto at = records_.lower_bound(std::string(begin));
+         at != records_.end() && at->first < end; ++at)
+      show(at->first, at->second);
     return absl::OkStatus();
   }
 };
@@ -114,7 +154,7 @@ TEST_F(DiskBookTest, ARestartFindsWhatTheStoreHad) {
 TEST_F(DiskBookTest, ARestartAcceptsADroppedTombstoneThatASnapshotBroughtAgain) {
   Set(100, "");
   Erase(101, ++seq_);
-  while (records_.rbegin()->first[5] == 'L') Set(100, "");  // Until both actors have images.
+  while (records_.rbegin()->first.back() != 0) Set(100, "");  // Until record 0 has both actors.
   store_.RaiseMark({1, 2});
   Erase(101, 2);
   EXPECT_EQ(Restart(), "");
@@ -123,6 +163,7 @@ TEST_F(DiskBookTest, ARestartAcceptsADroppedTombstoneThatASnapshotBroughtAgain) 
 TEST_F(DiskBookTest, WritesAboutTwiceTheChangesAndKeepsAboutTwiceTheState) {
   for (int i = 0; i < 2000; ++i) {
     Set(100 + i % 100, std::string(1000, 's'));
+    store_.RaiseMark({1, seq_});
     ASSERT_LE(records_.size(), 210u);
   }
   EXPECT_LE(written_bytes_, 2000u * 2200);
@@ -138,11 +179,11 @@ TEST_F(DiskBookTest, KeepsFewPatchesOfALargeStateAndSeldomWritesItWhole) {
 
 TEST_F(DiskBookTest, ErasedActorsFreeTheDisk) {
   for (uint64_t key = 100; key < 120; ++key) Set(key, std::string(50'000, 's'));
+  Rest();
   for (uint64_t key = 100; key < 120; ++key) Erase(key, ++seq_);
+  Rest();
   for (const auto& [key, value] : records_) EXPECT_LT(value.size(), 1000u);
-  store_.RaiseMark({1, seq_});
-  Set(100, std::string(50'000, 's'));
-  EXPECT_EQ(records_.size(), 2u) << "the tombstones go with the next images";
+  EXPECT_EQ(records_.size(), 2u) << "only the lineage and an empty log are left";
   EXPECT_EQ(Restart(), "");
 }
 
@@ -152,12 +193,48 @@ TEST_F(DiskBookTest, ARestartRefusesAGapInTheLog) {
   EXPECT_NE(Restart().find("does not follow the one before it"), std::string::npos);
 }
 
+TEST_F(DiskBookTest, AnActorLeavesMemoryOnlyWhenItsImageIsOnTheDisk) {
+  disk_ = CopyDisk(0);
+  Set(100, "one");
+  Evict();
+  EXPECT_EQ(store_.size(), 1u) << "it is not acknowledged";
+  writes_end_ = false;
+  Rest();
+  Evict();
+  EXPECT_EQ(store_.size(), 1u) << "the write is not done";
+  disk_.OnWritten(UINT64_MAX);
+  Evict();
+  EXPECT_EQ(store_.size(), 0u);
+  const OwnedRead read = Read(100);
+  EndReads();
+  EXPECT_EQ(found_, "one");
+}
+
+TEST_F(DiskBookTest, ASlowReadBringsBackNeitherAnOldStateNorAnErasedActor) {
+  disk_ = CopyDisk(0);
+  for (const bool erased : {false, true}) {
+    Set(100, "old");
+    Set(101, "other");
+    Rest();
+    Evict();
+    const OwnedRead read = Read(100);
+    erased ? Erase(100, ++seq_) : Set(100, "new");
+    Rest();
+    Evict();
+    EndReads();
+    EXPECT_EQ(found_, erased ? "nothing" : "new");
+    Evict();
+    EXPECT_EQ(store_.size(), 0u);
+  }
+}
+
 TEST(CopyDisk, CountsWhatIsWrittenUpToTheNumberThatIsDone) {
   ActorStore store;
-  CopyDisk disk;
+  CopyDisk disk(1000);
   for (uint64_t seq = 1; seq <= 3; ++seq) disk.Record({}, {}, store, 1, {1, seq});
-  std::vector<DiskWrite> writes;
-  disk.Take(absl::Seconds(5), writes);
+  ReplicaEffects out;
+  disk.Take(absl::Seconds(5), out);
+  const auto& writes = out.write;
   ASSERT_EQ(writes.size(), 3u);
   EXPECT_EQ(disk.written(), Version());
   disk.OnWritten(2);
@@ -169,13 +246,14 @@ TEST(CopyDisk, CountsWhatIsWrittenUpToTheNumberThatIsDone) {
 
 TEST(CopyDisk, OfANewLineageErasesWhatThereIsWithItsFirstWrite) {
   ActorStore store;
-  CopyDisk disk;
+  CopyDisk disk(1000);
   disk.Record({}, {}, store, 1, {1, 1});
   disk.BeginAnew();
   disk.Record({}, {}, store, 2, {2, 1});
   disk.Record({}, {}, store, 2, {2, 2});
-  std::vector<DiskWrite> writes;
-  disk.Take(absl::ZeroDuration(), writes);
+  ReplicaEffects out;
+  disk.Take(absl::ZeroDuration(), out);
+  const auto& writes = out.write;
   ASSERT_EQ(writes.size(), 3u);
   EXPECT_FALSE(writes[0].anew);
   EXPECT_TRUE(writes[1].anew);

@@ -14,15 +14,15 @@ namespace {
 
 constexpr Version kVersion{1, 1};
 
-std::vector<ActorId> Fill(ActorStore& store, int actors, size_t state_bytes) {
-  std::vector<ActorId> out;
+std::vector<Report::Entry> Fill(ActorStore& store, int actors, size_t state_bytes) {
+  std::vector<Report::Entry> out;
   for (int i = 0; i < actors; ++i) {
-    out.push_back({1, absl::StrCat("a", i)});
+    out.push_back({{1, absl::StrCat("a", i)}, kVersion});
     const std::string state(state_bytes, 'x');
-    EXPECT_EQ(store.Apply({}, {.actor = out.back(), .version = kVersion, .state = state}),
+    EXPECT_EQ(store.Apply({}, {.actor = out.back().actor, .version = kVersion, .state = state}),
               ActorStore::Outcome::kApplied);
   }
-  std::ranges::sort(out);
+  std::ranges::sort(out, {}, &Report::Entry::actor);
   return out;
 }
 
@@ -40,7 +40,7 @@ TEST(LearnerFeed, GivesNoMoreAtOnceThanAskedForButForOneChunk) {
   }
   EXPECT_EQ(updates, 1000u);
   EXPECT_GT(chunks, 4u);
-  EXPECT_FALSE(feed.HasUnsent());
+  EXPECT_FALSE(feed.HasUnsent(store));
 }
 
 TEST(LearnerFeed, SendsTheSameChunksAgainAfterALostLink) {

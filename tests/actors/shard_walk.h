@@ -122,7 +122,6 @@ class ShardWalk {
     uint64_t id = 1;
     uint64_t lineage = 0;
     Version position;
-    Version mark;
     std::map<ActorId, Updates> images;
     std::vector<DiskWrite> log;
     std::deque<DiskWrite> waiting;

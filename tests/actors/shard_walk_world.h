@@ -69,26 +69,23 @@ inline void ShardWalk::Boots(int node, Boot boot) {
 
 inline void ShardWalk::Disk::Do(const DiskWrite& write) {
   position = write.position;
-  if (write.index != 0) return log.push_back(write);
-  log.clear();
-  if (write.anew) images.clear();
-  for (const ActorUpdate& image : write.updates) images[ActorId(image.actor)] = UpdatesOf(image);
-  for (const ActorId& gone : write.erased) images.erase(gone);
   lineage = write.lineage;
-  mark = write.mark;
+  if (write.index == 0) log.clear();
+  log.push_back(write);
+  if (write.anew) images.clear();
+  for (const ActorUpdate& image : write.images) images[ActorId(image.actor)] = UpdatesOf(image);
+  for (const ActorId& gone : write.erased) images.erase(gone);
 }
 
 inline RestoredCopy ShardWalk::Disk::Read(absl::Time now) const {
   RestoredCopy out;
   out.lineage = lineage;
   out.position = position;
-  out.Take(now, 0, {});
-  for (const auto& [actor, image] : images) KJ_REQUIRE(out.Take(now, 0, image));
+  for (const auto& [actor, image] : images) out.store.Fill(now, *image.begin());
   for (const DiskWrite& write : log) {
     out.store.RaiseMark(write.mark);
     KJ_REQUIRE(out.Take(now, write.index, write.updates));
   }
-  out.store.RaiseMark(mark);
   return out;
 }
 
@@ -189,7 +186,7 @@ inline void ShardWalk::Crash(int node, uint32_t r) {
     disk.waiting.clear();
     if (r / 16 % 16 == 0) {
       Say("node " + std::to_string(node) + " loses its disk");
-      disk = Disk{disk.id + 1, 0, {}, {}, {}, {}, {}};
+      disk = Disk{disk.id + 1, 0, {}, {}, {}, {}};
     }
   }
   Node fresh;

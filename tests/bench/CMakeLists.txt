@@ -3,13 +3,15 @@ troupe_program(troupe-bench-node
 troupe_schema(troupe-bench-node inside.capnp savina.capnp)
 troupe_program(troupe-bench-league SOURCES league_node.cc DEPENDS troupe::all)
 troupe_schema(troupe-bench-league league.capnp)
+troupe_program(troupe-bench-orders SOURCES order_node.cc DEPENDS troupe::all)
+troupe_schema(troupe-bench-orders order.capnp)
 troupe_program(troupe-bench-peer
   SOURCES peers/main.cc peers/capnp_echo_server.cc peers/libuv_echo_server.cc
   SCHEMAS bench.capnp DEPENDS troupe::actors CapnProto::capnp-rpc PkgConfig::UV)
 troupe_program(troupe-bench
   SOURCES main.cc report.cc figures.cc server_process.cc
           rpc_bench.cc replicated_bench.cc failover_bench.cc busy_failover.cc scale_out_bench.cc
-          memory_bench.cc
+          memory_bench.cc state_bench.cc
           peers/troupe_echo.cc peers/capnp_echo.cc peers/libuv_echo.cc
           bench_cluster.cc actor_pair.cc inside_bench.cc idle_node.cc
           growth_bench.cc growth_of_clusters.cc
@@ -17,13 +19,14 @@ troupe_program(troupe-bench
           peers_bench.cc peers/clerk_cluster.cc peers/savina_peer.cc peers/redis_peer.cc
   SCHEMAS bench.capnp
   DEPENDS troupe_lab troupe::all CapnProto::capnp-rpc PkgConfig::UV)
-troupe_schema(troupe-bench league.capnp inside.capnp savina.capnp)
+troupe_schema(troupe-bench league.capnp order.capnp inside.capnp savina.capnp)
 target_compile_definitions(troupe-bench PRIVATE BENCH_SOURCE_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
 target_include_directories(troupe-bench PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 add_library(troupe-bench-slow-clock MODULE slow_clock.cc)
 set_target_properties(troupe-bench-slow-clock PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 add_dependencies(troupe-bench
-  troupe-bench-node troupe-bench-peer troupe-bench-league troupe-bench-slow-clock troupe-wordcount)
+  troupe-bench-node troupe-bench-peer troupe-bench-league troupe-bench-orders troupe-bench-slow-clock
+  troupe-wordcount)
 
 # The programs of `./dev bench peers`. They need the packages that `./dev bench --setup` installs,
 # so only the target troupe-bench-peers builds them. CMake does not look for these packages, because

@@ -40,6 +40,7 @@ class BenchCluster {
   kj::WaitScope& scope() { return machine_->wait_scope(); }
   const std::vector<NodeProcess>& nodes() const { return processes_.nodes(); }
 
+  ClusterProcesses& processes() { return processes_; }
   // Replaces the client by a new one, and waits until every shard has all its copies.
   void Connect();
   void Disconnect();  // Also ends the event loop.

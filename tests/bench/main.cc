@@ -24,6 +24,7 @@
 #include "rpc_bench.h"
 #include "scale_out_bench.h"
 #include "settings.h"
+#include "state_bench.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/flags.h"
 #include "troupe/runtime/log.h"
@@ -42,6 +43,7 @@ constexpr char kUsage[] =
     "  memory        bytes of an actor that is active, idle, and reminded\n"
     "Without a name all of these are run. The following run only if you name them:\n"
     "  peers         calls beside CAF, Erlang and Redis; `./dev bench --setup` installs them\n"
+    "  state         more durable actors than fit into memory; takes 12 GB of disk\n"
     "  instructions  instructions of six hot paths under valgrind, beside "
     "tests/bench/instructions.txt\n"
     "`./dev bench field` measures teams, blobs, bags and MapReduce, and has a --help of its own.\n"
@@ -62,6 +64,7 @@ constexpr Benchmark kBenchmarks[] = {{"rpc", RunRpcBench},
                                      {"scale-out", RunScaleOutBench},
                                      {"memory", RunMemoryBench},
                                      {"peers", RunPeersBench, Runs::kIfNamed},
+                                     {"state", RunStateBench, Runs::kIfNamed},
                                      {"instructions", RunInstructionsBench, Runs::kIfNamed}};
 
 struct Command {
@@ -82,6 +85,8 @@ std::optional<int> ReadCommand(int argc, char** argv, Command& out) {
       "rewrite", out.settings.rewrite,
       "Makes the benchmark instructions write its counts to tests/bench/instructions.txt.");
   flags.Number("kills", out.settings.kills, {1}, "How many nodes the failover benchmark kills.");
+  flags.Number("actors", out.settings.actors, {100'000},
+               "How many actors the benchmark state makes.");
   flags.Text("only", "TEXT", out.settings.only,
              "Makes growth and peers measure only the results with this text in their name.");
   flags.Number("seed", out.settings.seed, {0},

@@ -16,14 +16,16 @@ class GivenRecords final : public RecordStore {
   explicit GivenRecords(std::span<const std::byte> input) {
     while (!input.empty()) {
       const auto key = fuzz::TakePiece(input), value = fuzz::TakePiece(input);
-      records_.emplace_back(TextOf(key), TextOf(value));
+      records_[std::string("s\0\0\0\0", 5) + TextOf(key)] = TextOf(value);
     }
   }
   kj::Promise<void> Write(Host&, std::vector<RecordChange>) override { return kj::READY_NOW; }
-  absl::Status Scan(
-      std::string_view begin, std::string_view,
-      const std::function<void(std::string_view key, std::string_view value)>& show) override {
-    for (const auto& [key, value] : records_) show(std::string(begin) + key, value);
+  absl::Status Scan(std::string_view begin, std::string_view end,
+                    const std::function<void(std::string_view, std::string_view)>& show,
+                    size_t) override {
+    for (const auto& [key, value] : records_) {
+      if (key >= begin && key < end) show(key, value);
+    }
     return absl::OkStatus();
   }
 
@@ -31,7 +33,7 @@ class GivenRecords final : public RecordStore {
   static std::string TextOf(std::span<const std::byte> bytes) {
     return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
   }
-  std::vector<std::pair<std::string, std::string>> records_;
+  std::map<std::string, std::string> records_;
 };
 
 class NoActors final : public ActorSource {
@@ -51,7 +53,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ShardJournal journal(0, Id128{5, 5});
   std::optional<RestoredCopy> restored;
   std::string error;
-  auto loading = journal.Load(host, records)
+  auto loading = journal.Load(host, records, size % 2 == 0 ? 1 : 1 << 16)
                      .then([&](RestoredCopy&& copy) { restored = std::move(copy); },
                            [&](kj::Exception&& e) { error = Words(e); })
                      .eagerlyEvaluate(nullptr);

@@ -45,10 +45,10 @@ class SimRecordStore final : public RecordStore, public DiskRoom {
     if (process_.dead()) return kj::NEVER_DONE;
     return records_.Write(process_, host, std::move(changes));
   }
-  absl::Status Scan(
-      std::string_view begin, std::string_view end,
-      const std::function<void(std::string_view key, std::string_view value)>& show) override {
-    return records_.Scan(begin, end, show);
+  absl::Status Scan(std::string_view begin, std::string_view end,
+                    const std::function<void(std::string_view key, std::string_view value)>& show,
+                    size_t bytes_max) override {
+    return records_.Scan(begin, end, show, bytes_max);
   }
   bool IsFull() const override { return records_.IsFull(); }
   absl::Duration Unfinished() const override { return absl::ZeroDuration(); }
@@ -111,7 +111,8 @@ void SimRecords::CopyFrom(const SimRecords& other) {
 
 absl::Status SimRecords::Scan(
     std::string_view begin, std::string_view end,
-    const std::function<void(std::string_view key, std::string_view value)>& show) const {
+    const std::function<void(std::string_view key, std::string_view value)>& show,
+    size_t bytes_max) const {
   if (disk_.Has(SimDiskFault::kFail)) {
     return absl::UnavailableError(
         absl::StrCat("the record store of ", disk_.name_, " cannot be used: input/output error"));
@@ -123,6 +124,8 @@ absl::Status SimRecords::Scan(
           absl::StrCat("the record store of ", disk_.name_, " is damaged: checksum mismatch"));
     }
     show(record->first, record->second);
+    if (record->second.size() >= bytes_max) break;
+    bytes_max -= record->second.size();
   }
   return absl::OkStatus();
 }

@@ -62,9 +62,9 @@ class SimRecords {
   void Erase();
   void CopyFrom(const SimRecords& other);
   void Crash(internal::SimProcess& process);
-  absl::Status Scan(
-      std::string_view begin, std::string_view end,
-      const std::function<void(std::string_view key, std::string_view value)>& show) const;
+  absl::Status Scan(std::string_view begin, std::string_view end,
+                    const std::function<void(std::string_view key, std::string_view value)>& show,
+                    size_t bytes_max = SIZE_MAX) const;
   kj::Promise<void> Write(internal::SimProcess& process, Host& host,
                           std::vector<RecordChange> changes);
   bool IsFull();

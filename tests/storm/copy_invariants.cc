@@ -4,7 +4,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/node/shard_index.h"
 #include "troupe/actors/replication/actor_store.h"
+#include "troupe/actors/replication/shard_journal.h"
 #include "troupe/membership/map/placement.h"
 
 namespace troupe::sim {
@@ -13,6 +15,7 @@ namespace {
 // The copies of a shard with more actors than this are compared less often. For example, with three
 // times as many actors, the copies are compared only after every third batch of changes.
 constexpr size_t kLookedAtTogether = 16;
+constexpr size_t kColdLookedAtEvery = 8;  // Batches. Such a comparison reads the disks.
 
 std::string Say(Version v) { return absl::StrCat("(", v.epoch, ", ", v.seq, ")"); }
 
@@ -21,6 +24,28 @@ std::string Say(Version v) { return absl::StrCat("(", v.epoch, ", ", v.seq, ")")
 std::string Difference(const StoredActor& a, const StoredActor& b) {
   if (*a.state != *b.state) return "state";
   return a.books == b.books ? "" : "books";
+}
+
+// Returns the copy's entries in `range`, also those that only its disk has. Returns nothing if that
+// cannot be read.
+std::optional<ActorStore> ReadWhole(Cluster& cluster, const std::string& node,
+                                    const ShardReplica& replica, const IdRange& range) {
+  ActorStore out;
+  replica.store().Scan(range, [&out](const ActorId& actor, const StoredActor& stored) {
+    out.Apply({}, stored.Whole({}, actor));
+    return true;
+  });
+  if (!replica.store().partial()) return out;
+  try {
+    const ReadImages read = ShardJournal(replica.shard(), {})
+                                .Read(*cluster.world().machine(node).record_store(), {{range}});
+    for (const ActorUpdate& image : read.images) {
+      if (!replica.state().disk->Shadows(image.actor)) out.Fill({}, image);
+    }
+  } catch (const kj::Exception&) {
+    return std::nullopt;
+  }
+  return out;
 }
 
 }  // namespace
@@ -146,18 +171,30 @@ void CopyInvariants::CheckTwins() {
       const bool same_epoch = compared.epoch == primary->epoch();
       // A comparison lists all actors of the shard, so the copies of a large shard are compared
       // less often.
-      const uint64_t together = primary->store().size() / kLookedAtTogether;
+      const bool partial = primary->store().partial() || copy->store().partial();
+      const uint64_t together =
+          (partial
+               ? kColdLookedAtEvery + ShardSummary::Of(primary->store()).actors / kLookedAtTogether
+               : primary->store().size() / kLookedAtTogether);
       if (last == now || (same_epoch && now.second.seq < compared.seq + together)) continue;
       last = now;
-      CompareTwins(*primary, *copy, *other, same_epoch ? compared : Version());
+      if (!partial) {
+        CompareTwins({*primary, primary->store()}, {*copy, copy->store()}, *other,
+                     same_epoch ? compared : Version());
+        continue;
+      }
+      const auto ours = ReadWhole(cluster_, *node, *primary, {}),
+                 theirs = ReadWhole(cluster_, *other, *copy, {});
+      if (ours && theirs) CompareTwins({*primary, *ours}, {*copy, *theirs}, *other, Version());
     }
   }
 }
 
 // Compares the actors that changed after version `compared`. An earlier comparison has shown that
 // the two copies are equal up to this version.
-void CopyInvariants::CompareTwins(const ShardReplica& primary, const ShardReplica& copy,
-                                  const std::string& node, Version compared) {
+void CopyInvariants::CompareTwins(Twin first, Twin second, const std::string& node,
+                                  Version compared) {
+  const ShardReplica &primary = first.replica, &copy = second.replica;
   const auto wrong = [&](const ActorId& actor, Version ours, Version theirs,
                          const std::string& what) {
     problem_("twins",
@@ -166,23 +203,23 @@ void CopyInvariants::CompareTwins(const ShardReplica& primary, const ShardReplic
                           ", primary ", primary.self(), " ", Say(ours), ": ", what));
   };
   const Version position = copy.position();
-  for (const auto& entry : copy.store().ListAll()) {
+  for (const auto& entry : second.store.ListAll()) {
     if (entry.version <= compared) continue;
     if (entry.version > position)
       wrong(entry.actor, {}, entry.version, "the entry is newer than the position of its copy");
-    const StoredActor* theirs = copy.store().Find(entry.actor);
-    const StoredActor* ours = primary.store().Find(entry.actor);
+    const StoredActor* theirs = second.store.Find(entry.actor);
+    const StoredActor* ours = first.store.Find(entry.actor);
     if (theirs != nullptr && ours == nullptr && primary.position() <= position) {
       wrong(entry.actor, {}, entry.version, "the primary does not have this actor");
     }
   }
-  for (const auto& entry : primary.store().ListAll()) {
+  for (const auto& entry : first.store.ListAll()) {
     if (entry.version <= compared) continue;
-    const StoredActor* ours = primary.store().Find(entry.actor);
+    const StoredActor* ours = first.store.Find(entry.actor);
     if (ours == nullptr || ours->version > position) continue;
-    const StoredActor* theirs = copy.store().Find(entry.actor);
+    const StoredActor* theirs = second.store.Find(entry.actor);
     if (theirs == nullptr || theirs->version != ours->version) {
-      wrong(entry.actor, ours->version, copy.store().VersionOf(entry.actor), "the versions differ");
+      wrong(entry.actor, ours->version, second.store.VersionOf(entry.actor), "the versions differ");
       continue;
     }
     const std::string other = Difference(*ours, *theirs);
@@ -214,7 +251,9 @@ void CopyInvariants::CheckAnswers(const std::string& key, const ClusterState& ne
     // errors about the loss. `lineage` is 1 until that happens.
     if (entry.lineage != 1 || MayBeSetBack(*node, *replica)) continue;
     if (!Contains(entry.isr, replica->self()) && !Contains(entry.elr, replica->self())) continue;
-    const StoredActor* stored = replica->store().Find(id);
+    const auto store = ReadWhole(cluster_, *node, *replica, IdRange::Only(id));
+    if (!store) continue;
+    const StoredActor* stored = store->Find(id);
     ledgers_->CheckState(
         absl::StrCat("copy ", replica->self(), " of shard ", replica->shard(), " on ", *node), key,
         stored == nullptr ? nullptr : stored->state.get());

@@ -61,8 +61,11 @@ class CopyInvariants {
   void CheckMarks(const ClusterState& newest);
   void CheckReaders();
   void CheckTwins();
-  void CompareTwins(const ShardReplica& primary, const ShardReplica& copy, const std::string& node,
-                    Version compared);
+  struct Twin {
+    const ShardReplica& replica;
+    const ActorStore& store;  // With all its entries.
+  };
+  void CompareTwins(Twin primary, Twin copy, const std::string& node, Version compared);
   void Compare(const ClusterState& newest);
   void CheckAnswers(const std::string& key, const ClusterState& newest);
 

@@ -312,6 +312,9 @@ void SimRun::StartCluster(ClusterOptions cluster) {
     cluster.diskless.clear();
   }
   cluster.seed = options_.seed;
+  // In most seeds, the state of durable shards does not fit into memory.
+  const size_t resident[] = {0, 0, 600, 4096, ReplicaOptions().resident_bytes};
+  cluster.node.replica.resident_bytes = resident[Random(options_.seed).Fork("resident").Below(5)];
   DrawPace(options_.seed, options_.work, cluster.world);
   cluster.node.replica.mutations = &options_.replica;
   cluster.node.membership.mutations = &options_.membership;

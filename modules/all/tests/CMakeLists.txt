@@ -13,7 +13,7 @@ foreach(program troupe-sim troupe-chaos troupe-chaos-node)
   target_link_libraries(${program} PRIVATE storm_of_modules)
 endforeach()
 
-troupe_test_actors(all_test_actors SCHEMAS buggy.capnp hoard.capnp
+troupe_test_actors(all_test_actors SCHEMAS buggy.capnp dormouse.capnp hoard.capnp
   DEPENDS troupe::all)
 troupe_cluster_tests(all all_test_actors fetch_test_actors ops_test_helpers storm_of_modules)
 set_tests_properties(all_trial_test PROPERTIES COST 200)

@@ -297,16 +297,15 @@ void WritePages(Corpus& corpus) {
 void WriteDisk(Corpus& corpus) {
   capnp::MallocMessageBuilder meta;
   auto shard = meta.initRoot<wire::DiskShard>();
-  shard.setFormat(2);
+  shard.setFormat(6);
   shard.setClusterHi(5);
   shard.setClusterLo(5);
   shard.setLineage(1);
-  shard.setEpoch(2);
-  shard.setSeq(2);
-  const Text image = Piece("I") + Piece(Text(Update(ActorUpdate::Kind::kImage, {2, 1}).bytes()));
   Text logged;
   AppendFlat(Version{2, 2}, logged);  // The position.
   AppendFlat(Version{2, 1}, logged);  // The mark.
+  const Text image = Piece(Text("L\0\0\0\0", 5)) +
+                     Piece(logged + Text(Update(ActorUpdate::Kind::kImage, {2, 1}).bytes()));
   logged += Update(ActorUpdate::Kind::kDelta).bytes();
   const Text delta = Piece(Text("L\0\0\0\1", 5)) + Piece(logged);
   const Text whole = Piece("D") + Piece(Of(meta));

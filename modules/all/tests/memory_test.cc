@@ -205,7 +205,7 @@ TEST_P(MemoryTest, ThatIsLowOnlySlowsARestoreDown) {
   ExportedActors backup;
   backup.TakeFrom(*cluster_, *client_);
   cluster_ = nullptr;
-  Start({"a", "b", "c"}, one_shard);
+  Start({"a", "b", "c"}, {.seed = GetParam() + 1000, .config = one_shard.config});
   Use(70);
   backup.PutInto(*cluster_, *client_);
   for (int i = 0; i < 64; ++i) EXPECT_EQ(cluster_->Await(At(i).Size()), kActorBytes);

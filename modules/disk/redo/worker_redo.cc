@@ -144,7 +144,7 @@ bool WorkerRedo::AppendImages(size_t bytes) {
     if (copy == nullptr) continue;
     std::string updates;
     bool full = false;
-    copy->store.Scan(first, [&](const ActorId& actor, const StoredActor& held) {
+    copy->store.Scan({first}, [&](const ActorId& actor, const StoredActor& held) {
       full = entries_.size() + updates.size() >= end;
       full ? void(images_.next = actor) : held.Whole(now, actor).AppendTo(updates);
       return !full;

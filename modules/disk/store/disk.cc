@@ -6,19 +6,23 @@
 
 namespace troupe {
 
-MachineDisk DiskAt(std::string directory) {
+MachineDisk DiskAt(std::string directory, uint64_t memory_bytes) {
   return {directory,
-          [directory](const Log& log) {
-            return std::make_unique<RocksRecordStore>(directory + "/records", [log, directory] {
-              log.Error("the disk is full: free some space, so that this node can read its data",
-                        {{"path", directory}});
-            });
+          [directory, memory_bytes](const Log& log) {
+            return std::make_unique<RocksRecordStore>(
+                directory + "/records",
+                [log, directory] {
+                  log.Error(
+                      "the disk is full: free some space, so that this node can read its data",
+                      {{"path", directory}});
+                },
+                memory_bytes);
           },
           [directory] { return std::make_unique<PosixRedoFiles>(directory); }};
 }
 
 absl::Status Disk::Configure(const Settings&, ProgramSetup& setup) {
-  if (setup.disk != nullptr) *setup.disk = DiskAt(setup.disk->path);
+  if (setup.disk != nullptr) *setup.disk = DiskAt(setup.disk->path, setup.node.memory_bytes);
   return absl::OkStatus();
 }
 

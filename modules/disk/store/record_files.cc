@@ -4,6 +4,7 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
+#include <rocksdb/filter_policy.h>
 #include <rocksdb/iterator.h>
 #include <rocksdb/options.h>
 #include <rocksdb/table.h>
@@ -33,9 +34,10 @@ constexpr const char* kFormatFile = "FORMAT";
 constexpr const char* kFormat = "troupe records 4";
 
 constexpr size_t kWriteBufferBytes = 16 * 1024 * 1024;
-constexpr size_t kCacheBytes = 16 * 1024 * 1024;
-// With little memory, each of the two is only this share of it.
-constexpr uint64_t kMemoryShare = 64;
+constexpr size_t kCacheBytes = 64 * 1024 * 1024;
+// With little memory, a write buffer is only this share of it, and the cache twice as much.
+constexpr uint64_t kMemoryShare = 32;
+constexpr int kFilterBitsPerKey = 10;
 constexpr int kOpenFilesMax = 256;
 
 // Drops RocksDB's own log, which nobody would read. RocksDB also returns all important errors as a
@@ -46,7 +48,7 @@ class NoLog final : public rocksdb::Logger {
   void Logv(const char*, va_list) override {}
 };
 
-rocksdb::Options MakeOptions() {
+rocksdb::Options MakeOptions(uint64_t memory_bytes) {
   rocksdb::Options options;
   // A loss of power can damage only the last write in RocksDB's write-ahead log, and that write was
   // never acknowledged. This mode drops such a write, and reports any other damage. The default,
@@ -62,10 +64,16 @@ rocksdb::Options MakeOptions() {
   options.stats_persist_period_sec = 0;
   options.max_background_jobs = 2;
   options.max_open_files = kOpenFilesMax;
-  const size_t share = std::max<size_t>(MemoryLimit() / kMemoryShare, 1 << 20);
+  const size_t share = std::max<size_t>(memory_bytes / kMemoryShare, 1 << 20);
   options.write_buffer_size = std::min(kWriteBufferBytes, share);
   rocksdb::BlockBasedTableOptions table;
-  table.block_cache = rocksdb::NewLRUCache(std::min(kCacheBytes, share));
+  table.block_cache = rocksdb::NewLRUCache(std::min(kCacheBytes, 2 * share));
+  // Indexes and filters grow with the records, so they are read in parts, through the cache.
+  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kFilterBitsPerKey));
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
+  table.cache_index_and_filter_blocks = true;
+  options.level_compaction_dynamic_level_bytes = true;
   // RocksDB 7.8 and 9.10 both know this format, so each can read files that the other wrote.
   table.format_version = 5;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
@@ -139,7 +147,9 @@ rocksdb::Status Add(rocksdb::WriteBatch& batch, const RecordChange& change) {
 
 }  // namespace
 
-RecordFiles::RecordFiles(std::string path) : path_(std::move(path)) {}
+RecordFiles::RecordFiles(std::string path, uint64_t memory_bytes)
+    : path_(std::move(path)),
+      memory_bytes_(memory_bytes == 0 ? MemoryLimit() : std::min(memory_bytes, MemoryLimit())) {}
 
 RecordFiles::~RecordFiles() = default;
 
@@ -184,21 +194,29 @@ absl::Status RecordFiles::TryToWrite(std::span<const RecordChange> changes) {
 
 absl::Status RecordFiles::Scan(
     std::string_view begin, std::string_view end,
-    const std::function<void(std::string_view key, std::string_view value)>& show) {
+    const std::function<void(std::string_view key, std::string_view value)>& show,
+    size_t bytes_max) {
   std::shared_lock use(use_);
   const auto ended = absl::CancelledError(absl::StrCat("the record store ", path_, " is closed"));
   if (scans_end_) return ended;
   auto db = Open(IfMissing::kLeave);
   if (!db.ok()) return db.status();
   if (*db == nullptr || begin >= end) return absl::OkStatus();
-  const rocksdb::Slice bound = ToSlice(end);
   rocksdb::ReadOptions options;
+  if (end.size() == begin.size() + 1 && end.starts_with(begin) && end.back() == '\0') {
+    std::string value;  // Only a search for one key can use the Bloom filters.
+    const rocksdb::Status found = (*db)->Get(options, ToSlice(begin), &value);
+    if (found.ok()) show(begin, value);
+    return found.IsNotFound() ? absl::OkStatus() : ToStatus(found, path_);
+  }
+  const rocksdb::Slice bound = ToSlice(end);
   options.iterate_upper_bound = &bound;
-  options.fill_cache = false;  // Each record is read only once.
   std::unique_ptr<rocksdb::Iterator> records((*db)->NewIterator(options));
   for (records->Seek(ToSlice(begin)); records->Valid(); records->Next()) {
     if (scans_end_) return ended;
     show(ToView(records->key()), ToView(records->value()));
+    if (records->value().size() >= bytes_max) break;
+    bytes_max -= records->value().size();
   }
   return ToStatus(records->status(), path_);
 }
@@ -214,7 +232,7 @@ absl::StatusOr<rocksdb::DB*> RecordFiles::Open(IfMissing if_missing) {
   }
   if (auto known = CheckFormat(); !known.ok()) return known;
   rocksdb::DB* db = nullptr;
-  auto opened = rocksdb::DB::Open(MakeOptions(), path_, &db);
+  auto opened = rocksdb::DB::Open(MakeOptions(memory_bytes_), path_, &db);
   if (!opened.ok()) return ToStatus(opened, path_);
   db_.reset(db);
   return db;
@@ -235,7 +253,7 @@ absl::Status RecordFiles::Make() const {
   std::error_code error;
   std::filesystem::remove_all(unfinished, error);
   if (error) return SystemError(path_, absl::StrCat("remove ", unfinished), error.value());
-  rocksdb::Options options = MakeOptions();
+  rocksdb::Options options = MakeOptions(memory_bytes_);
   options.create_if_missing = true;
   rocksdb::DB* db = nullptr;
   auto made = rocksdb::DB::Open(options, unfinished, &db);

@@ -27,7 +27,7 @@ class RecordFiles {
  public:
   // The constructor does not touch the disk. `path` is the store's own directory. The parent
   // directory must exist, and this process must have locked it.
-  explicit RecordFiles(std::string path);
+  explicit RecordFiles(std::string path, uint64_t memory_bytes = 0);  // See DiskAt().
   ~RecordFiles();
   RecordFiles(const RecordFiles&) = delete;
   RecordFiles& operator=(const RecordFiles&) = delete;
@@ -40,7 +40,8 @@ class RecordFiles {
   // See RecordStore::Scan(). Returns Cancelled after EndScans(). If the store does not exist yet,
   // Scan() finds no records and does not create the store.
   absl::Status Scan(std::string_view begin, std::string_view end,
-                    const std::function<void(std::string_view key, std::string_view value)>& show);
+                    const std::function<void(std::string_view key, std::string_view value)>& show,
+                    size_t bytes_max = SIZE_MAX);
 
   // Returns ResourceExhausted if the disk is full, and otherwise OK. Writes nothing.
   absl::Status CheckRoom() const;
@@ -60,6 +61,7 @@ class RecordFiles {
   absl::Status CheckFormat() const;
 
   const std::string path_;
+  const uint64_t memory_bytes_;
   std::atomic<bool> scans_end_ = false;
   std::shared_mutex use_;  // Held shared while db_ is used, and exclusively while it is closed.
   std::mutex opening_;     // Held, as well as use_, by the thread that opens db_.

@@ -55,8 +55,10 @@ class RocksRecordStore::Waiter {
   const std::shared_ptr<Job> job_;
 };
 
-RocksRecordStore::RocksRecordStore(std::string path, std::function<void()> on_full)
-    : files_(std::make_unique<RecordFiles>(std::move(path))), on_full_(std::move(on_full)) {}
+RocksRecordStore::RocksRecordStore(std::string path, std::function<void()> on_full,
+                                   uint64_t memory_bytes)
+    : files_(std::make_unique<RecordFiles>(std::move(path), memory_bytes)),
+      on_full_(std::move(on_full)) {}
 
 RocksRecordStore::~RocksRecordStore() noexcept(false) { Close(); }
 
@@ -87,14 +89,15 @@ kj::Promise<void> RocksRecordStore::Write(Host& host, std::vector<RecordChange> 
 
 absl::Status RocksRecordStore::Scan(
     std::string_view begin, std::string_view end,
-    const std::function<void(std::string_view key, std::string_view value)>& show) {
+    const std::function<void(std::string_view key, std::string_view value)>& show,
+    size_t bytes_max) {
   // A scan may have to open the store, which fails while the disk is full. This failure comes
   // before the first call of `show`, so the scan can be repeated.
-  absl::Status scanned = files_->Scan(begin, end, show);
+  absl::Status scanned = files_->Scan(begin, end, show, bytes_max);
   for (int looks = 0; absl::IsResourceExhausted(scanned); ++looks) {
     if (looks % kLooksUntilSaid == 0) on_full_();
     if (!WaitForRoom()) break;
-    scanned = files_->Scan(begin, end, show);
+    scanned = files_->Scan(begin, end, show, bytes_max);
   }
   return scanned;
 }

@@ -35,16 +35,16 @@ class RocksRecordStore final : public RecordStore, public DiskRoom {
   // `path`: the store's own directory. `on_full`: called on the scanning thread when a Scan() has
   // to wait for free disk space, and again every ten seconds while it waits.
   explicit RocksRecordStore(
-      std::string path, std::function<void()> on_full = [] {});
+      std::string path, std::function<void()> on_full = [] {}, uint64_t memory_bytes = 0);
   ~RocksRecordStore() noexcept(false) override;
   // Finishes the waiting writes, and makes running scans stop early. It is safe to call Write() and
   // Scan() afterwards, as unfinished background work may do, but these calls fail.
   void Close() override;
 
   kj::Promise<void> Write(Host& host, std::vector<RecordChange> changes) override;
-  absl::Status Scan(
-      std::string_view begin, std::string_view end,
-      const std::function<void(std::string_view key, std::string_view value)>& show) override;
+  absl::Status Scan(std::string_view begin, std::string_view end,
+                    const std::function<void(std::string_view key, std::string_view value)>& show,
+                    size_t bytes_max = SIZE_MAX) override;
   bool IsFull() const override { return full_; }
   absl::Duration Unfinished() const override;
 

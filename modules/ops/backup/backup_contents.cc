@@ -113,12 +113,6 @@ class Survey {
 
 BackupContents BackupContents::Of(const StoredBackup& backup) { return Survey(backup).Run(); }
 
-ActorId OwnerOf(ActorView actor_or_row) {
-  ActorId id(actor_or_row);
-  auto row = RowId::Decode(id);
-  return row ? std::move(row->owner) : id;
-}
-
 ActorId OwnerOf(const Letter& letter) {
   return ActorId(IsPoolKey(letter.target().key) ? letter.content().caller : letter.target());
 }

@@ -34,8 +34,7 @@ struct BackupContents {
   std::vector<OpenLetter> letters;  // Each once, in an order in which shards can take them.
 };
 
-// Returns the actor in whose shard this is kept. Its type is 0 for a shard's own rows.
-ActorId OwnerOf(ActorView actor_or_row);
+// Returns the actor in whose shard it is kept.
 ActorId OwnerOf(const Letter& letter);
 
 // Addresses letters of a backup to the shards of `map`. A method whose open call is not among them

@@ -25,8 +25,16 @@ constexpr size_t kChainFilesMax = 32;
   kj::throwFatalException(Failed(absl::StrCat("cannot write ", path, ": ", strerror(errno))));
 }
 
+std::string NameOfBackup(uint64_t number, BackupWriter::Kind kind) {
+  return absl::StrFormat("%06d-%s.backup", number,
+                         kind == BackupWriter::Kind::kFull ? "full" : "changes");
+}
+
 uint64_t NumberOfBackup(const fs::path& file) {  // 0 for any other file.
-  return file.extension() == ".backup" ? std::strtoull(file.filename().c_str(), nullptr, 10) : 0;
+  using enum BackupWriter::Kind;
+  const std::string name = file.filename();
+  const uint64_t number = std::strtoull(name.c_str(), nullptr, 10);
+  return name == NameOfBackup(number, kFull) || name == NameOfBackup(number, kChanges) ? number : 0;
 }
 
 std::map<uint64_t, fs::path> ListBackups(const fs::path& directory) {
@@ -192,8 +200,7 @@ std::string BackupWriter::Finish(BackupInfo info, std::string blobs) {
   manifest_.blobs = std::move(blobs);
   if (!base_.empty()) manifest_.base = base_.front()->manifest().info.id;
   Write(manifest_.Encode());
-  const std::string name =
-      absl::StrFormat("%06d-%s.backup", number_, base_.empty() ? "full" : "changes");
+  const std::string name = NameOfBackup(number_, base_.empty() ? Kind::kFull : Kind::kChanges);
   // syncfs() also flushes the blobs.
   if (fsync(file_.get()) != 0 || syncfs(file_.get()) != 0 ||
       renameat(lock_.get(), kUnfinishedFile, lock_.get(), name.c_str()) != 0 ||

@@ -15,6 +15,7 @@ constexpr size_t kPreparedAtOnce = 64;
 constexpr size_t kCopiedAtOnce = 8;
 constexpr int kExportAttempts = 20;
 constexpr Backoff kExportAgain{absl::Milliseconds(100), absl::Seconds(2)};
+constexpr absl::Duration kRenewCutEvery = absl::Seconds(20);
 constexpr absl::Duration kForgetLimit = absl::Seconds(1);
 
 // Throws if a backup would lack the actors of a type, because no node hosts its shard set.
@@ -43,6 +44,7 @@ Task<BackupInfo> ClusterExport::Run() {
     if (attempt == kExportAttempts ||
         outcome.exception().getType() != kj::Exception::Type::DISCONNECTED)
       co_await Fail(kj::mv(outcome.exception()));
+    client_.host().log().Warning("the backup begins again", {{"why", Words(outcome.exception())}});
     auto waiting = client_.timer().afterDelay(ToKj(pause = kExportAgain.Next(pause)));
     co_await waiting;
   }
@@ -60,7 +62,8 @@ Task<BackupInfo> ClusterExport::Try() {
   auto copying = ForEachShard(calls_->shards(), kCopiedAtOnce, [this, &cut](ShardId shard) {
     return Copy(shard, cut.shards.at(shard).epoch).AsPromise();
   });
-  co_await copying;
+  auto kept = copying.exclusiveJoin(RenewCut());
+  co_await kept;
   if (info.lineages.empty()) co_return info;
   // The newest map knows every program that has written to any of the shards.
   auto asking = calls_->ReadTypes(cut.newest_map.second);
@@ -85,7 +88,8 @@ Task<ClusterExport::Cut> ClusterExport::MakeCut() {
   const auto hold_ms = static_cast<uint32_t>(absl::ToInt64Milliseconds(hold_limit_));
   auto holding = AskWorkers([hold_ms](auto request) { request.setHold(hold_ms); }, hold_limit_);
   const Cut held = co_await holding;
-  auto releasing = AskWorkers([](auto request) { request.setRelease(); }, kForgetLimit);
+  auto releasing =
+      AskWorkers([](auto request) { request.setRelease(); }, hold_limit_ + kForgetLimit);
   const Cut released = co_await releasing;
   for (const ShardId shard : calls_->shards()) {
     const auto before = held.shards.find(shard), after = released.shards.find(shard);
@@ -117,10 +121,18 @@ kj::Promise<ClusterExport::Cut> ClusterExport::AskWorkers(ShardCalls::WriteExpor
         known = std::max(known, {listed.getEpoch(), listed.getLineage()});
       }
     };
-    answers.add(
-        calls_->Export(shard, ask, {.deadline = limit}).then(kj::mv(take), [](kj::Exception&&) {}));
+    auto answer = client_.timer().timeoutAfter(ToKj(limit), calls_->Export(shard, ask));
+    answers.add(answer.then(kj::mv(take), [](kj::Exception&&) {}));
   }
   return kj::joinPromises(answers.finish()).then([cut] { return std::move(*cut); });
+}
+
+// Never ends.
+kj::Promise<void> ClusterExport::RenewCut() {
+  return client_.timer().afterDelay(ToKj(kRenewCutEvery)).then([this] {
+    return AskWorkers([](auto request) { request.setRelease(); }, kRenewCutEvery)
+        .then([this](Cut&&) { return RenewCut(); });
+  });
 }
 
 Task<void> ClusterExport::Copy(ShardId shard, Epoch epoch) {

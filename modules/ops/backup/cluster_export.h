@@ -45,6 +45,7 @@ class ClusterExport {
   kj::Promise<void> Prepare();
   Task<Cut> MakeCut();
   kj::Promise<Cut> AskWorkers(ShardCalls::WriteExport write, absl::Duration limit);
+  kj::Promise<void> RenewCut();
   Task<void> Copy(ShardId shard, Epoch epoch);
 
   Client& client_;

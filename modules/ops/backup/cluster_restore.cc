@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "troupe/actors/activation/savepoint.h"
 #include "troupe/actors/channels/journals.h"
 #include "troupe/actors/names/actor_name.h"
@@ -56,35 +57,56 @@ ClusterRestore::ClusterRestore(Client& client, const StoredBackup& backup, Resto
   ChooseTypes();
 }
 
-Task<ClusterRestore::Outcome> ClusterRestore::Run() {
-  const std::string begun = absl::StrCat(
+std::string ClusterRestore::Note(Stage stage) const {
+  return absl::StrCat(
       options_.only ? NameOf(*options_.only, map_.get()) + " of " : "", backup_.info.id.ToString(),
-      ", made at ", absl::FormatTime("%F %T UTC", backup_.info.made_at, absl::UTCTimeZone()));
-  // No shard is opened before all have this note. So if one has it, all actors are in, and some of
-  // them may have run since.
-  const std::string complete = begun + ", complete";
-  auto reading = ReadNotes(begun, complete);
-  if (!co_await reading) {
-    auto adding = AddOutlines();
-    co_await adding;
-    auto closing = WriteNotes(calls_, shards_, begun);
-    co_await closing;
+      ", made at ", absl::FormatTime("%F %T UTC", backup_.info.made_at, absl::UTCTimeZone()),
+      options_.without.empty() ? "" : ", without ", absl::StrJoin(options_.without, ","),
+      stage == Stage::kComplete ? ", complete" : "");
+}
+
+Task<void> ClusterRestore::Close() {
+  if (std::exchange(has_closed_, true)) co_return;
+  auto reading = ReadNotes();
+  co_await reading;
+  if (outcome_.was_complete) co_return;
+  auto adding = AddOutlines();
+  co_await adding;
+  closed_ = shards_;
+  auto closing = WriteNotes(calls_, closed_, Note(Stage::kBegun));
+  co_await closing;
+}
+
+Task<ClusterRestore::Outcome> ClusterRestore::Run() {
+  auto closing = Close();
+  co_await closing;
+  if (!outcome_.was_complete) {
     auto importing = ImportActors();
     co_await importing;
     const auto letters = AddressLetters(ChooseLetters(), *map_);
-    // The few letters of a single actor may come twice, and must not keep out a whole restore.
-    const uint64_t sender = (options_.only ? client_.host().RandomId() : backup_.info.id).lo;
     auto sending = ForEachShard(shards_, kImportsAtOnce, [&](ShardId shard) -> kj::Promise<void> {
       if (!letters.contains(shard)) return kj::READY_NOW;
-      return SendLetters(shard, letters.at(shard), sender);
+      return SendLetters(shard, letters.at(shard));
     });
     co_await sending;
   }
-  auto completing = WriteNotes(calls_, shards_, complete);
+  auto completing = ForEachShard(closed_, kNotesAtOnce, [this](ShardId shard) {
+    return Import(shard,
+                  [this](auto request) { request.setComplete(Note(Stage::kComplete).c_str()); })
+        .ignoreResult();
+  });
   co_await completing;
-  auto opening = WriteNotes(calls_, shards_, "");
+  auto opening = WriteNotes(calls_, closed_, "");
   co_await opening;
   co_return std::move(outcome_);
+}
+
+kj::Promise<Payload> ClusterRestore::Import(ShardId shard, const ShardCalls::WriteImport& write) {
+  return calls_.Import(shard, [&](auto request) {
+    request.setBackup(options_.only ? 0 : backup_.info.id.lo);
+    request.setIsNewHome(!HasGoneOn(shard));
+    write(request);
+  });
 }
 
 kj::Promise<void> ClusterRestore::GiveUp(Client& client) {
@@ -92,23 +114,27 @@ kj::Promise<void> ClusterRestore::GiveUp(Client& client) {
   return WriteNotes(*calls, calls->shards(), "").attach(kj::mv(calls));
 }
 
-// Returns true if a shard has the note `complete`.
-Task<bool> ClusterRestore::ReadNotes(std::string begun, std::string complete) {
-  std::set<std::string> notes;
+// No shard is opened before all have the complete note. So if one has it, all actors are in, and
+// some of them may have run since.
+Task<void> ClusterRestore::ReadNotes() {
+  std::map<ShardId, std::string> notes;
   auto reading = ForEachShard(shards_, kNotesAtOnce, [this, &notes](ShardId shard) {
-    return calls_.Import(shard, [](auto request) { request.setReadNote(); })
-        .then([&notes](Payload&& answer) {
-          notes.insert(MessageIn<wire::ImportAnswer>(answer.bytes())->getNote().cStr());
+    return Import(shard, [](auto request) { request.setReadNote(); })
+        .then([this, shard, &notes](Payload&& answer) {
+          const MessageIn<wire::ImportAnswer> in(answer.bytes());
+          if (in->getNote().size() > 0) notes[shard] = in->getNote().cStr();
+          if (in->getWasRestored()) restored_before_.insert(shard);
         });
   });
   co_await reading;
-  for (const std::string& note : notes) {
-    if (note.empty() || note == begun || note == complete) continue;
+  for (const auto& [shard, note] : notes) {
+    closed_.push_back(shard);
+    outcome_.was_complete |= note == Note(Stage::kComplete);
+    if (note == Note(Stage::kBegun) || note == Note(Stage::kComplete)) continue;
     co_await Fail(
         absl::StrCat("the restore of another backup (", note,
                      ") is not finished: run it again, or end it with `troupe restore --give-up`"));
   }
-  co_return notes.contains(complete);
 }
 
 // ---- What is restored
@@ -150,29 +176,33 @@ bool ClusterRestore::IsChosen(const ActorId& actor) const {
                        : actor.type != 0 && !outcome_.left_out.contains(actor.type);
 }
 
-// Returns true if the calls that the actor had under way have gone on in this cluster, or may have.
-bool ClusterRestore::ComesAlone(const ActorId& actor) const {
-  if (options_.only) return true;
-  if (backup_.info.cluster != map_->cluster) return false;
-  const ShardId shard = ShardOf(actor, *map_);
+// Returns true if the calls that were under way have gone on in this shard, or may have. Its actors
+// then come alone.
+bool ClusterRestore::HasGoneOn(ShardId shard) const {
+  if (options_.only || restored_before_.contains(shard)) return true;
   const auto then = backup_.info.lineages.find(shard);
-  return then != backup_.info.lineages.end() && then->second == map_->shards[shard].lineage;
+  return backup_.info.cluster == map_->cluster && then != backup_.info.lineages.end() &&
+         then->second == map_->shards[shard].lineage;
 }
 
 std::vector<OpenLetter> ClusterRestore::ChooseLetters() {
+  std::set<ActorId> refused;
+  for (const auto& [actor, why] : outcome_.refused) {
+    refused.insert(actor);
+    refused.insert({actor.type, KeyWithHash(PlacementHash(actor))});  // As its keys name it.
+  }
   std::vector<OpenLetter> out;
   for (OpenLetter& open : contents_.letters) {
     const Letter& letter = open.letter;
-    const ActorId owner = OwnerOf(letter);
-    if (!IsChosen(owner) || outcome_.left_out.contains(letter.target().type) ||
-        outcome_.refused.contains(owner) || !calls_.Has(ShardOf(owner, *map_)))
-      continue;
+    const ActorId target(letter.target());
+    const ShardId shard = ShardOf(OwnerOf(letter), *map_);
+    if (!IsChosen(target) || refused.contains(target) || !calls_.Has(shard)) continue;
     // These belong to its state: what Resume() has done, and the end of its transaction.
     const bool of_state =
         letter.kind() == Letter::Kind::kStep
             ? letter.note<StepNote>().run == kRunOfResume && IsFinal(letter.note<StepNote>())
             : letter.told() && letter.urgent();
-    if (!of_state && ComesAlone(owner)) continue;
+    if (!of_state && HasGoneOn(shard)) continue;
     outcome_.calls += open.is_call();
     out.push_back(std::move(open));
   }
@@ -229,10 +259,10 @@ Task<void> ClusterRestore::ImportActors() {
 }
 
 void ClusterRestore::Add(ActorUpdate image) {
-  const ActorId owner = OwnerOf(image.actor);
+  const ActorId owner(OwnerOf(image.actor));
   if (!IsChosen(owner) || !contents_.types.contains(owner.type)) return;
   std::string books;
-  if (ComesAlone(owner)) {
+  if (HasGoneOn(ShardOf(owner, *map_))) {
     if (ActorView::Equal()(image.actor, Savepoint::RowOfLetters(owner))) return;
     image.books = books = ActorBooks{BooksSummary::Of(image.books)}.Encode({});
   }
@@ -254,10 +284,7 @@ kj::Promise<void> ClusterRestore::SendActors() {
 Task<void> ClusterRestore::SendActors(ShardId shard) {
   const auto parts = Updates(std::move(unsent_.extract(shard).mapped())).Split(kChunkBytes);
   for (const Updates& part : parts) {
-    auto sending = calls_.Import(shard, [&](auto request) {
-      request.setActors(DataOf(part.bytes()));
-      request.setIsNewHome(!options_.only && backup_.info.cluster != map_->cluster);
-    });
+    auto sending = Import(shard, [&](auto request) { request.setActors(DataOf(part.bytes())); });
     const Payload answer = co_await sending;
     const MessageIn<wire::ImportAnswer> in(answer.bytes());
     for (const auto refusal : in->getRefused())
@@ -265,14 +292,15 @@ Task<void> ClusterRestore::SendActors(ShardId shard) {
   }
 }
 
-Task<void> ClusterRestore::SendLetters(ShardId shard, const std::vector<OpenLetter>& letters,
-                                       uint64_t sender) {
+Task<void> ClusterRestore::SendLetters(ShardId shard, const std::vector<OpenLetter>& letters) {
+  // The few letters of actors that come alone may come twice.
+  const uint64_t sender = (HasGoneOn(shard) ? client_.host().RandomId() : backup_.info.id).lo;
   for (size_t first = 0, end = 0; first < letters.size(); first = end) {
     size_t bytes = letters[end++].letter.bytes().size();
     while (end < letters.size() && (bytes += letters[end].letter.bytes().size()) <= kChunkBytes)
       ++end;
     auto sending = calls_.Import(shard, [&](auto request) {
-      request.initLetters().setBackup(sender);
+      request.initLetters().setSender(sender);
       size_t next = first;
       for (auto out : request.getLetters().initList(static_cast<unsigned>(end - first))) {
         const OpenLetter& open = letters[next++];

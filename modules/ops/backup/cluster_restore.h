@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,7 @@ class ClusterRestore {
     uint64_t calls = 0;                        // That were under way, and go on.
     std::map<ActorId, std::string> refused;    // With the reasons.
     std::map<uint64_t, std::string> left_out;  // The names of such types, by their ids.
+    bool was_complete = false;  // An interrupted run had put all in, and this one has only opened.
   };
 
   // `client` must have received a cluster map. It and `backup` outlive this object. Throws FAILED
@@ -38,23 +40,27 @@ class ClusterRestore {
   // unless that is retired.
   ClusterRestore(Client& client, const StoredBackup& backup, RestoreOptions options = {});
 
-  // Restores nothing if a schema does not fit, or if another restore is unfinished.
-  Task<Outcome> Run();
+  // Closes the shards, unless a schema does not fit or another restore is unfinished.
+  Task<void> Close();
+  Task<Outcome> Run();  // Begins with Close(), if that was not called.
   // Ends an interrupted restore: the actors that are in start without the others.
   static kj::Promise<void> GiveUp(Client& client);
 
  private:
+  enum class Stage : uint8_t { kBegun, kComplete };
+  std::string Note(Stage stage) const;
+  kj::Promise<Payload> Import(ShardId shard, const ShardCalls::WriteImport& write);
   void ChooseTypes();
   bool IsChosen(const ActorId& actor) const;
-  bool ComesAlone(const ActorId& actor) const;
+  bool HasGoneOn(ShardId shard) const;
   std::vector<OpenLetter> ChooseLetters();
-  Task<bool> ReadNotes(std::string begun, std::string complete);
+  Task<void> ReadNotes();
   Task<void> AddOutlines();
   Task<void> ImportActors();
   void Add(ActorUpdate image);
   kj::Promise<void> SendActors();
   Task<void> SendActors(ShardId shard);
-  Task<void> SendLetters(ShardId shard, const std::vector<OpenLetter>& letters, uint64_t sender);
+  Task<void> SendLetters(ShardId shard, const std::vector<OpenLetter>& letters);
 
   Client& client_;
   const SharedMap map_ = client_.map();
@@ -62,7 +68,10 @@ class ClusterRestore {
   const StoredBackup& backup_;
   const RestoreOptions options_;
   BackupContents contents_;
-  std::vector<ShardId> shards_;  // That are closed meanwhile.
+  std::vector<ShardId> shards_;  // That this restore concerns.
+  std::vector<ShardId> closed_;
+  bool has_closed_ = false;
+  std::set<ShardId> restored_before_;
   std::vector<HostedType> types_;
   std::map<ShardId, std::string> unsent_;  // Images of actors and rows.
   size_t unsent_bytes_ = 0;

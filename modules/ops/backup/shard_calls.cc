@@ -60,12 +60,11 @@ std::vector<ShardId> ShardCalls::shards() const {
   return out;
 }
 
-kj::Promise<Payload> ShardCalls::Export(ShardId shard, const WriteExport& write,
-                                        const CallOptions& options) {
+kj::Promise<Payload> ShardCalls::Export(ShardId shard, const WriteExport& write) {
   capnp::MallocMessageBuilder message;
   write(message.initRoot<wire::ExportRequest>());
   return origin_->Call(names_.at(shard), kActivationInterface, kExportMethod, Payload::Of(message),
-                       options);
+                       {});
 }
 
 kj::Promise<Payload> ShardCalls::Import(ShardId shard, const WriteImport& write) {

@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/membership/cluster.codec.h"
-#include "troupe/ops/backup/backup_contents.h"
 #include "troupe/ops/backup/shard_calls.h"
 #include "troupe/rpc/status.h"
 
@@ -48,7 +47,7 @@ bool ImportActors(const WorkerSelf& self, LocalShard& shard, InboundCall& call,
   std::map<ActorId, std::string> refused;
   bool active = false;
   for (const ActorUpdate& image : *images) {
-    const ActorId owner = OwnerOf(image.actor);
+    const ActorId owner(OwnerOf(image.actor));
     KJ_REQUIRE(owner.type != 0 && ShardOf(owner, *self.map) == shard.replica().shard(),
                "an actor of the backup is for another shard");
     if (IsStoredAlready(store, image)) continue;
@@ -84,42 +83,64 @@ void ImportLetters(absl::Time now, LocalShard& shard, wire::ImportRequest::Lette
     HeldLetter letter(Letter::Take(bytes).Copy());
     letter.Check();
     if (letter.timed()) letter.deadline = now + absl::Milliseconds(numbered.getTimeLeftMs());
-    shard.channels().Restore(in.getBackup() & ~kClientBit, numbered.getNumber(), std::move(letter),
+    shard.channels().Restore(in.getSender() & ~kClientBit, numbered.getNumber(), std::move(letter),
                              numbered.getInterrupted());
   }
 }
 
-}  // namespace
+ActorId RowOfRestore(uint64_t backup) { return RowId{{0, "restored"}, backup}.Encode(); }
 
-void Import(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall> call) {
+// The entries that the request names are in the store.
+void AnswerImport(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall>& call) {
   capnp::FlatArrayMessageReader reader(call->params().words());
   const auto request = reader.getRoot<wire::ImportRequest>();
-  if (request.isWriteNote())
-    return shard.WriteRestoreNote(request.getWriteNote().cStr(), kj::mv(call));
-  if (request.isActors() || request.isLetters()) {
-    if (!shard.closed()) {
-      return call->Finish(Disconnected(
-          absl::StrCat("shard ", shard.replica().shard(), " was opened during the restore")));
-    }
-    // A backup of a cluster that was full must fit into a cluster of the same size.
-    if (const std::string why = shard.WhyNoMemory(MemoryLevel::kOverfull); !why.empty())
-      return call->Finish(Overloaded(why));
+  const bool adds = request.isActors() || request.isLetters();
+  if ((adds || request.isComplete()) && !shard.closed()) {
+    return call->Finish(
+        Disconnected(absl::StrCat("shard ", shard.replica().shard(),
+                                  " was opened or lost during the restore: run it again")));
+  }
+  // A backup of a cluster that was full must fit into a cluster of the same size.
+  if (const std::string why = shard.WhyNoMemory(MemoryLevel::kOverfull); adds && !why.empty())
+    return call->Finish(Overloaded(why));
+  if (request.isComplete() && request.getBackup() != 0) {
+    const StoredActor row{.state = std::make_shared<const std::string>()};
+    shard.Store(RowOfRestore(request.getBackup()), &row);
+  }
+  if (request.isWriteNote() || request.isComplete()) {
+    const std::string note =
+        (request.isComplete() ? request.getComplete() : request.getWriteNote()).cStr();
+    return shard.WriteRestoreNote(note, kj::mv(call));
   }
   capnp::MallocMessageBuilder message;
   auto out = message.initRoot<wire::ImportAnswer>();
   out.setNote(shard.restore_note().c_str());
-  try {
-    if (request.isActors() && !ImportActors(self, shard, *call, request, out)) return;
-    if (request.isLetters()) ImportLetters(self.Now(), shard, request.getLetters());
-    if (request.isAddOutline()) {
-      auto command = codec::Read<AddOutline>(request.getAddOutline());
-      if (!command.ok()) return call->Finish(Failed(std::string(command.status().message())));
-      self.control.Propose(*std::move(command));
-    }
-  } catch (const kj::Exception& malformed) {
-    return call->Finish(Failed(Words(malformed)));
+  out.setWasRestored(shard.replica().store().Has(RowOfRestore(request.getBackup())));
+  if (request.isActors() && !ImportActors(self, shard, *call, request, out)) return;
+  if (request.isLetters()) ImportLetters(self.Now(), shard, request.getLetters());
+  if (request.isAddOutline()) {
+    auto command = codec::Read<AddOutline>(request.getAddOutline());
+    if (!command.ok()) return call->Finish(Failed(std::string(command.status().message())));
+    self.control.Propose(*std::move(command));
   }
   shard.AnswerWhenSafe(kj::mv(call), Payload::Of(message));
+}
+
+}  // namespace
+
+void Import(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall>& call) {
+  capnp::FlatArrayMessageReader reader(call->params().words());
+  const auto request = reader.getRoot<wire::ImportRequest>();
+  const auto bytes = request.isActors() ? request.getActors().asChars() : nullptr;
+  DiskRead read;
+  for (const ActorUpdate& image :
+       Updates::Check({bytes.begin(), bytes.size()}).value_or(Updates())) {
+    read.ranges.push_back(IdRange::Only(image.actor));
+    if (image.actor.type == kRowType) read.ranges.push_back(IdRange::Only(OwnerOf(image.actor)));
+  }
+  shard.Read(std::move(read), [&self, &shard, call = kj::mv(call)](const ActorId&) mutable {
+    FailIfMalformed(call, [&] { AnswerImport(self, shard, call); });
+  });
 }
 
 }  // namespace troupe

@@ -5,9 +5,18 @@
 
 #include "troupe/actors/node/local_shard.h"
 #include "troupe/actors/node/worker_self.h"
+#include "troupe/rpc/status.h"
 
 namespace troupe {
 
-void Import(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall> call);
+void Import(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall>& call);
+
+// Runs `answer`, which takes `call`. If it throws before that, the call fails.
+inline void FailIfMalformed(kj::Own<InboundCall>& call, kj::FunctionParam<void()> answer) {
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { answer(); })) {
+    if (call.get() == nullptr || call->answered()) kj::throwFatalException(kj::mv(*e));
+    call->Finish(Failed(Words(*e)));
+  }
+}
 
 }  // namespace troupe

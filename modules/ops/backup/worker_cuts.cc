@@ -13,15 +13,40 @@
 namespace troupe {
 namespace {
 
-// A cut keeps old states in memory, also if its backup was killed. One that runs asks all the time.
+// A cut keeps old states in memory, also if its backup was killed. One that runs renews it.
 constexpr absl::Duration kUnusedCutKept = absl::Minutes(2);
 constexpr size_t kCutsMax = 4;
 // A page ends after so many entries, even if all are newer than the cut.
 constexpr int kPageStepsMax = 4096;
 
+// The store has all entries before `end`.
+Payload PageOf(const ActorStore& store, const ActorStore::View& view, ActorId end) {
+  std::string page;
+  page.reserve(kChunkBytes);
+  int steps = 0;
+  store.Scan(view, [&](const ActorId& actor, const StoredActor* stored) {
+    if (actor >= end) return false;
+    const bool wanted = stored != nullptr && !WakeRowId::Decode(actor);  // A restore makes these.
+    ActorUpdate image{.actor = actor};
+    if (wanted) image = {.actor = actor, .state = *stored->state, .books = stored->books};
+    if (++steps > kPageStepsMax ||
+        (!page.empty() && page.size() + image.encoded_bytes() > kChunkBytes)) {
+      end = actor;
+      return false;
+    }
+    if (wanted) image.AppendTo(page);
+    return true;
+  });
+  capnp::MallocMessageBuilder message;
+  auto out = message.initRoot<wire::ExportAnswer>();
+  out.setActors(DataOf(page));
+  if (end != IdRange().end) WriteName(end, out.initNext());
+  return Payload::Of(message);
+}
+
 }  // namespace
 
-void WorkerCuts::Answer(LocalShard& shard, kj::Own<InboundCall> call) {
+void WorkerCuts::Answer(LocalShard& shard, kj::Own<InboundCall>& call) {
   capnp::FlatArrayMessageReader reader(call->params().words());
   const auto request = reader.getRoot<wire::ExportRequest>();
   const uint64_t id = request.getCut();
@@ -44,10 +69,12 @@ void WorkerCuts::Answer(LocalShard& shard, kj::Own<InboundCall> call) {
         cuts_.at(id).in_time = true;
         EndHold();
       }
-      if (cuts_.contains(id) && cuts_.at(id).in_time) ListShards(cuts_.at(id), out);
+      if (!cuts_.contains(id) || !cuts_.at(id).in_time) break;
+      cuts_.at(id).used = self_.Now();
+      ListShards(cuts_.at(id), out);
       break;
     case wire::ExportRequest::PAGE:
-      return AnswerPage(shard, request, kj::mv(call));
+      return AnswerPage(shard, request, call);
     case wire::ExportRequest::READ_TYPES: {
       auto types = out.initTypes(static_cast<unsigned>(self_.map->types.size()));
       for (unsigned i = 0; i < types.size(); ++i) Write(self_.map->types[i], types[i]);
@@ -102,7 +129,7 @@ void WorkerCuts::ListShards(const Cut& cut, wire::ExportAnswer::Builder out) con
 // A page is answered like a read. That proves that the cut is safe, and that no other copy was the
 // primary meanwhile.
 void WorkerCuts::AnswerPage(LocalShard& shard, wire::ExportRequest::Reader request,
-                            kj::Own<InboundCall> call) {
+                            kj::Own<InboundCall>& call) {
   const ShardId id = shard.replica().shard();
   const auto cut = cuts_.find(request.getCut());
   if (cut == cuts_.end() || !cut->second.shards.contains(id) ||
@@ -110,28 +137,12 @@ void WorkerCuts::AnswerPage(LocalShard& shard, wire::ExportRequest::Reader reque
     return call->Finish(Disconnected(absl::StrCat(
         "shard ", id, " has moved during the backup, or its node has run out of memory")));
   }
-  cut->second.used = self_.Now();
-  ActorStore::View& view = *cut->second.shards.at(id).view;
-  view.ForgetBefore(ReadName(request.getPage().getFirst()));
-  capnp::MallocMessageBuilder message;
-  auto out = message.initRoot<wire::ExportAnswer>();
-  std::string page;
-  page.reserve(kChunkBytes);
-  int steps = 0;
-  shard.replica().store().Scan(view, [&](const ActorId& actor, const StoredActor* stored) {
-    ActorUpdate image{.actor = actor};
-    if (stored != nullptr)
-      image = {.actor = actor, .state = *stored->state, .books = stored->books};
-    if (++steps > kPageStepsMax ||
-        (!page.empty() && page.size() + image.encoded_bytes() > kChunkBytes)) {
-      WriteName(actor, out.initNext());
-      return false;
-    }
-    if (stored != nullptr) image.AppendTo(page);
-    return true;
+  const ActorId first = ReadName(request.getPage().getFirst());
+  shard.Read({{{first}}, kChunkBytes}, [&shard, first, view = cut->second.shards.at(id).view,
+                                        call = kj::mv(call)](const ActorId& end) mutable {
+    view->ForgetBefore(first);
+    shard.AnswerRead(kj::mv(call), PageOf(shard.replica().store(), *view, end), view->batch());
   });
-  out.setActors(DataOf(page));
-  shard.AnswerRead(kj::mv(call), Payload::Of(message), view.batch());
 }
 
 void WorkerCuts::ForgetUnused(absl::Time now) {

@@ -16,7 +16,7 @@ class WorkerCuts {
  public:
   WorkerCuts(const WorkerSelf& self, ShardCopies& copies) : self_(self), copies_(copies) {}
 
-  void Answer(LocalShard& shard, kj::Own<InboundCall> call);
+  void Answer(LocalShard& shard, kj::Own<InboundCall>& call);
   void ForgetUnused(absl::Time now);
 
  private:
@@ -35,7 +35,7 @@ class WorkerCuts {
   LocalShard* FindInEpoch(ShardId shard, const Shard& cut) const;
   void ListShards(const Cut& cut, wire::ExportAnswer::Builder out) const;
   void AnswerPage(LocalShard& shard, wire::ExportRequest::Reader request,
-                  kj::Own<InboundCall> call);
+                  kj::Own<InboundCall>& call);
 
   const WorkerSelf& self_;
   ShardCopies& copies_;

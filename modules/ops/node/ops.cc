@@ -51,8 +51,10 @@ class OpsOfWorker final : public WorkerExtension {
   void OnShardCall(LocalShard& shard, kj::Own<InboundCall>& offered) override {
     if (offered->header().method_id == kScanMethod) return;
     auto call = kj::mv(offered);
-    if (call->header().method_id == kExportMethod) return cuts_.Answer(shard, kj::mv(call));
-    if (call->header().method_id == kImportMethod) return Import(self_, shard, kj::mv(call));
+    if (call->header().method_id == kExportMethod)
+      return FailIfMalformed(call, [&] { cuts_.Answer(shard, call); });
+    if (call->header().method_id == kImportMethod)
+      return FailIfMalformed(call, [&] { Import(self_, shard, call); });
     self_.follower = this;
     call->Finish(tracer_.Answer(call->header().actor, call->params()));
   }

@@ -69,6 +69,7 @@ TEST_F(BackupDirectoryTest, StoresOnlyChangesAndGivesBackEachBackup) {
     made[file] = states_;
   }
   for (const auto& [file, states] : made) EXPECT_EQ(Read(file), states) << file;
+  std::filesystem::copy_file(made.begin()->first, directory_ + "/2025-01-01.backup");
   EXPECT_EQ(Read(directory_), states_);
 }
 

@@ -200,6 +200,33 @@ TEST_P(BackupTest, KeepsABacklogInOrderEvenIfItIsRestoredTwice) {
   EXPECT_EQ(seen.out_of_order, 0u);
 }
 
+TEST_P(BackupTest, ThatIsRestoredAgainRepeatsNoOpenMethod) {
+  tasks_.add(At("giver").Give("slow", 1000));
+  cluster_->Run(absl::Milliseconds(100));
+  BackUp();
+  StartAnother();
+  Restore();
+  cluster_->Run(absl::Seconds(3));
+  cluster_->Await(At("giver").Erase());
+  const StoredBackup stored = backup_.backup();
+  cluster_->Await(ClusterRestore(*client_, stored).Run());
+  cluster_->Run(absl::Seconds(3));
+  EXPECT_EQ(Coins("slow"), 1);
+  EXPECT_EQ(Coins("giver"), 0);
+}
+
+TEST_P(BackupTest, WhoseRestoreIsGivenUpMeanwhileSaysSo) {
+  BackUp();
+  StartAnother();
+  cluster_->Await(client_->Connected(absl::Seconds(5)));
+  const StoredBackup stored = backup_.backup();
+  ClusterRestore restore(*client_, stored);
+  cluster_->Await(restore.Close());
+  cluster_->Await(ClusterRestore::GiveUp(*client_));
+  EXPECT_THAT(ErrorOf(restore.Run().AsPromise().ignoreResult()),
+              HasSubstr("was opened or lost during the restore"));
+}
+
 TEST_P(BackupTest, InItsOwnClusterBringsBackErasedActorsButNoCalls) {
   works_.closed = {"sink"};
   cluster_->Await(client_->Get<Sluice>("x").Pour("sink", 3, 0));

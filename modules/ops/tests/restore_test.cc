@@ -42,15 +42,9 @@ class RestoreTest : public TopicTest {
     backup.open = [](ShardId) -> StoredBackup::Pages { throw Failed("interrupted"); };
     EXPECT_THAT(ErrorOf(restore.Run().AsPromise().ignoreResult()), HasSubstr("interrupted"));
   }
-  // Beside its log, the only row that belongs to no actor is the note of a restore.
   size_t ClosedShards() {
-    return Sum([](const ActorStore& store) {
-      size_t rows = 0;
-      store.ForEach([&rows](const ActorId& id, const StoredActor&) {
-        const auto row = RowId::Decode(id);
-        rows += row && row->owner.type == 0;
-      });
-      return rows - ChannelLog::Find(store).size();
+    return Sum([](const ActorStore& store) -> size_t {
+      return store.Has(RowId{{0, ""}, 1}.Encode());
     });
   }
   size_t StoredActors() {

@@ -39,35 +39,49 @@ void Expiry::Tick(absl::Time now) {
   }
 }
 
-std::optional<ActorId> Expiry::Step(const ActorType& type, LocalShard& shard, const ActorId& from) {
+kj::Promise<std::optional<ActorId>> Expiry::Step(const ActorType& type, LocalShard& shard,
+                                                 const ActorId& from) {
+  const IdRange rest{{type.id, from.key}, {type.id + 1, ""}};
+  auto next = kj::newPromiseAndFulfiller<std::optional<ActorId>>();
+  shard.Read({{rest}, kReadBytesAtOnce}, [this, &type, &shard, rest, walk = kj::mv(next.fulfiller)](
+                                             const ActorId& end) mutable {
+    walk->fulfill(Expire(type, shard, {rest.first, std::min(end, rest.end)}));
+  });
+  // The shard has stopped serving.
+  return next.promise.catch_([](kj::Exception&&) { return std::optional<ActorId>(); });
+}
+
+// Returns where to go on.
+std::optional<ActorId> Expiry::Expire(const ActorType& type, LocalShard& shard,
+                                      const IdRange& range) {
   if (!shard.MayChange()) return std::nullopt;
   // The stored time of the last call may be too early by the pause between walks, and a sixteenth.
   const absl::Time too_old = shard.WallNow() - *type.options.expire_after * 9 / 8;
   std::optional<ActorId> next;
+  if (range.end.type == type.id) next = range.end;
   std::vector<ActorId> expired, undated;
   size_t looked_at = 0;
-  shard.replica().store().Scan(
-      {type.id, from.key}, [&](const ActorId& id, const StoredActor& stored) {
-        if (id.type != type.id) return false;
-        if (++looked_at > kScannedAtOnce || expired.size() + undated.size() == kExpiredAtOnce) {
-          next = id;
-          return false;
-        }
-        const BooksSummary books = BooksSummary::Of(stored.books);
-        const bool dated = books.life == *type.options.expire_after;
-        if (Activation* active = shard.activations().Find(id)) {
-          active->NoteUse();
-        } else if (SizeOfRow(stored.state) > 0 && (!dated || books.used < too_old) &&
-                   !books.MustRun() && books.agenda.wake.never()) {
-          (dated ? expired : undated).push_back(id);
-        }
-        return true;
-      });
+  shard.replica().store().Scan(range, [&](const ActorId& id, const StoredActor& stored) {
+    if (++looked_at > kScannedAtOnce || expired.size() + undated.size() == kExpiredAtOnce) {
+      next = id;
+      return false;
+    }
+    const BooksSummary books = BooksSummary::Of(stored.books);
+    const bool dated = books.life == *type.options.expire_after;
+    if (Activation* active = shard.activations().Find(id)) {
+      active->NoteUse();
+    } else if (SizeOfRow(stored.state) > 0 && (!dated || books.used < too_old) &&
+               !books.MustRun() && books.agenda.wake.never()) {
+      (dated ? expired : undated).push_back(id);
+    }
+    return true;
+  });
   for (const ActorId& id : expired) {
-    if (shard.activations().Find(id) == nullptr) shard.ActivateIfHosted(id)->Expire();
+    if (!shard.IsInUse(id)) shard.Activate(id, [](Activation& actor) { actor.Expire(); });
   }
   // These were stored before their type had this value of the option. Their time begins now.
-  for (const ActorId& id : undated) shard.ActivateIfHosted(id)->RetireIfIdle(self_.Now());
+  for (const ActorId& id : undated)
+    shard.Activate(id, [this](Activation& actor) { actor.RetireIfIdle(self_.Now()); });
   return next;
 }
 

@@ -19,7 +19,9 @@ class Expiry {
   void Tick(absl::Time now);
 
  private:
-  std::optional<ActorId> Step(const ActorType& type, LocalShard& shard, const ActorId& from);
+  kj::Promise<std::optional<ActorId>> Step(const ActorType& type, LocalShard& shard,
+                                           const ActorId& from);
+  std::optional<ActorId> Expire(const ActorType& type, LocalShard& shard, const IdRange& range);
 
   WorkerSelf& self_;
   ShardCopies& copies_;

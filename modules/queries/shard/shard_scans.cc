@@ -41,39 +41,46 @@ bool Meets(const Condition& condition, const ActorType& type, const ActorId& id,
   }
 }
 
-// Raises `newest` to the versions that the answer depends on.
+IdRange RangeOf(const ActorType& type, wire::ScanRequest::Reader request) {
+  const std::string prefix = TextOf(request.getPrefix());
+  return {{type.id, std::max(prefix, TextOf(request.getFrom()))},
+          {type.id, prefix + std::string(kKeyBytesMax + 1, '\xff')}};
+}
+
+// The store has the entries before `end`. Raises `newest` to the versions that the answer depends
+// on.
 Payload Scan(const ActorStore& store, const ActorType& type, wire::ScanRequest::Reader request,
-             Version& newest) {
+             const ActorId& end, Version& newest) {
   if (!type.state)
     kj::throwFatalException(Failed(absl::StrCat("actors of type ", type.name, " keep no state")));
   const auto where = request.getWhere();
   const Condition condition =
       where.size() == 0 ? nullptr : ParseCondition({where.begin(), where.size()}, *type.state);
-  const std::string prefix = TextOf(request.getPrefix());
-  const std::string from = std::max(prefix, TextOf(request.getFrom()));
+  const IdRange range = RangeOf(type, request);
   const size_t most = request.getMost();
   const bool with_state = most > 0 && request.getWithState();
 
   capnp::MallocMessageBuilder message;
   auto answer = message.initRoot<wire::ScanAnswer>();
-  answer.setIsLast(true);
+  answer.setIsLast(end >= range.end);
+  if (end < range.end) answer.setNext(DataOf(end.key));
   std::vector<std::pair<std::string_view, std::string_view>> found;
   size_t looked_at = 0, bytes = 0;
-  store.Scan({type.id, from}, [&](const ActorId& id, const StoredActor& stored) {
-    if (id.type != type.id || !id.key.starts_with(prefix)) return false;
-    bytes += id.key.size() + (condition || with_state ? SizeOfRow(stored.state) : 0);
-    if (looked_at++ > 0 && (looked_at > kScannedAtOnce || bytes > kScannedBytesAtOnce ||
-                            (most > 0 && found.size() == most))) {
-      answer.setIsLast(false);
-      answer.setNext(DataOf(id.key));
-      return false;
-    }
-    newest = std::max(newest, stored.version);
-    const std::string_view state = FinalState(store, id, stored);
-    if (!state.empty() && (!condition || Meets(condition, type, id, state)))
-      found.emplace_back(id.key, state);
-    return true;
-  });
+  store.Scan({range.first, std::min(end, range.end)},
+             [&](const ActorId& id, const StoredActor& stored) {
+               bytes += id.key.size() + (condition || with_state ? SizeOfRow(stored.state) : 0);
+               if (looked_at++ > 0 && (looked_at > kScannedAtOnce || bytes > kScannedBytesAtOnce ||
+                                       (most > 0 && found.size() == most))) {
+                 answer.setIsLast(false);
+                 answer.setNext(DataOf(id.key));
+                 return false;
+               }
+               newest = std::max(newest, stored.version);
+               const std::string_view state = FinalState(store, id, stored);
+               if (!state.empty() && (!condition || Meets(condition, type, id, state)))
+                 found.emplace_back(id.key, state);
+               return true;
+             });
   answer.setCount(static_cast<uint32_t>(found.size()));
   auto actors = answer.initActors(most == 0 ? 0 : answer.getCount());
   for (unsigned i = 0; i < actors.size(); ++i) {
@@ -83,6 +90,22 @@ Payload Scan(const ActorStore& store, const ActorType& type, wire::ScanRequest::
     if (with_state) actors[i].setState(DataOf(state));
   }
   return Payload::Of(message);
+}
+
+void AnswerScan(LocalShard& shard, const ActorType& type, const ActorId& end,
+                kj::Own<InboundCall> call) {
+  Payload answer;
+  Version newest;
+  call->NoteBegin();
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] {
+                 capnp::FlatArrayMessageReader reader(call->params().words());
+                 answer = Scan(shard.replica().store(), type, reader.getRoot<wire::ScanRequest>(),
+                               end, newest);
+               })) {
+    return call->Finish(Failed(Words(*e)));
+  }
+  call->NoteEnd();
+  shard.AnswerRead(kj::mv(call), std::move(answer), newest);
 }
 
 }  // namespace
@@ -118,21 +141,21 @@ void ShardScans::Run(ShardId id, kj::Own<InboundCall> call) {
   if (call->deadline() <= self_.Now())
     return call->Finish(Overloaded("the query has waited for others until its deadline"));
   LocalShard* const shard = copies_.Find(id);
-  if (shard == nullptr || shard->closed() || !shard->replica().Admit(CallKind::kReadOnly).ok())
+  if (shard == nullptr || !shard->takes_calls() ||
+      !shard->replica().Admit(CallKind::kReadOnly).ok())
     return call->Finish(Moved{self_.map_version(), absl::StrCat("shard ", id, " is moving")});
-  Payload answer;
-  Version newest;
-  call->NoteBegin();
+  const ActorType& type = *self_.registry.Find(call->header().actor.type);
+  IdRange range;
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] {
                  capnp::FlatArrayMessageReader reader(call->params().words());
-                 answer =
-                     Scan(shard->replica().store(), *self_.registry.Find(call->header().actor.type),
-                          reader.getRoot<wire::ScanRequest>(), newest);
+                 range = RangeOf(type, reader.getRoot<wire::ScanRequest>());
                })) {
     return call->Finish(Failed(Words(*e)));
   }
-  call->NoteEnd();
-  shard->AnswerRead(kj::mv(call), std::move(answer), newest);
+  shard->Read({{range}, kReadBytesAtOnce},
+              [shard, &type, call = kj::mv(call)](const ActorId& end) mutable {
+                AnswerScan(*shard, type, end, kj::mv(call));
+              });
 }
 
 }  // namespace troupe

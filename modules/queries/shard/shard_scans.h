@@ -17,6 +17,7 @@ namespace troupe {
 // 0.2 ms.
 inline constexpr size_t kScannedAtOnce = 256;
 inline constexpr size_t kScannedBytesAtOnce = 256 << 10;
+inline constexpr size_t kReadBytesAtOnce = 24 << 10;  // From the disk. About so many small actors.
 
 class ShardScans {
  public:

@@ -11,21 +11,21 @@
 
 namespace troupe {
 
-// Looks at a bounded number of entries from `from` on. Returns where to go on, or nothing if it is
-// done with this shard.
-using WalkStep = std::function<std::optional<ActorId>(LocalShard& shard, const ActorId& from)>;
+// Looks at a bounded number of entries from `from` on. Resolves to where to go on, or to nothing if
+// it is done with this shard.
+using WalkStep =
+    std::function<kj::Promise<std::optional<ActorId>>(LocalShard& shard, const ActorId& from)>;
 
 inline kj::Promise<void> WalkShards(kj::Timer& timer, ShardCopies& copies, WalkStep step,
                                     ShardId id = 0, ActorId from = {}) {
   const auto& all = copies.all();
   for (; id < all.size() && (all[id] == nullptr || !all[id]->runs_actors()); ++id) from = {};
   if (id >= all.size()) return kj::READY_NOW;
-  const std::optional<ActorId> next = step(*all[id], from);
-  return timer.afterDelay(1 * kj::MILLISECONDS)
-      .then([&timer, &copies, step = std::move(step), id, next]() mutable {
-        return WalkShards(timer, copies, std::move(step), next ? id : id + 1,
-                          next.value_or(ActorId()));
-      });
+  return step(*all[id], from).then([&timer, &copies, step, id](std::optional<ActorId> next) {
+    return timer.afterDelay(1 * kj::MILLISECONDS).then([&timer, &copies, step, id, next] {
+      return WalkShards(timer, copies, step, next ? id : id + 1, next.value_or(ActorId()));
+    });
+  });
 }
 
 }  // namespace troupe

@@ -86,7 +86,7 @@ std::optional<ActorId> TopActors::Measure(LocalShard& shard, const ActorId& from
   if (from.type == 0) row_bytes_.clear();
   std::optional<ActorId> next;
   size_t looked_at = 0;
-  shard.replica().store().Scan(from, [&](const ActorId& id, const StoredActor& stored) {
+  shard.replica().store().Scan({from}, [&](const ActorId& id, const StoredActor& stored) {
     if (++looked_at > kScannedAtOnce) {
       next = id;
       return false;

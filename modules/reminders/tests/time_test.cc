@@ -226,7 +226,7 @@ TEST_P(TimeTest, AReminderOfARestoredActorWakesIt) {
   ExportedActors backup;
   Finish(backup.Take(*client_));
   cluster_.reset();
-  Start({"a", "b", "c"});
+  Start({"a", "b", "c"}, {.seed = GetParam() + 1000});
   EXPECT_TRUE(Look("x").served.empty());
   backup.PutInto(*cluster_, *client_);
   cluster_->Run(absl::Seconds(45));

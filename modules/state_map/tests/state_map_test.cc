@@ -328,7 +328,7 @@ TEST_P(StateMapTest, IsInABackupAndIsRestoredIntoOtherShards) {
   ExportedActors backup;
   backup.TakeFrom(*cluster_, *client_);
   cluster_ = nullptr;
-  Start({"a", "b", "c"}, {.seed = GetParam(), .config = {.shards = 5}});
+  Start({"a", "b", "c"}, {.seed = GetParam() + 1000, .config = {.shards = 5}});
   // Digest() activates the actor with empty maps. After the restore, the actor must see the
   // restored entries all the same.
   const uint64_t empty = Digest();

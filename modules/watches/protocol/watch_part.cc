@@ -287,10 +287,10 @@ void ShardWatches::OnMap() {
   std::set<ActorId> actors = index.EndedBy(shard_.worker().map());
   actors.merge(std::exchange(restored_, {}));
   for (const ActorId& actor : actors) {
-    ActorParts* parts = shard_.Nudge(actor);
-    if (ActorPart* part = parts == nullptr ? nullptr : parts->Find(Watches::kTable)) {
-      static_cast<WatchPart*>(part)->OnNewerMap();
-    }
+    shard_.Nudge(actor, [](ActorParts& parts) {
+      if (ActorPart* part = parts.Find(Watches::kTable))
+        static_cast<WatchPart*>(part)->OnNewerMap();
+    });
   }
 }
 

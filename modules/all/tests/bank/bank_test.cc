@@ -66,7 +66,8 @@ TEST_P(BankTest, ABackupDuringTransfersAndKillsHasAllTheMoney) {
     }
   }
   for (const ExportedActors& backup : backups) {
-    sim::Cluster another({.seed = GetParam(), .config = {.shards = 5}}, registry_);
+    // With the same seed, it would have the same id, and so be the backup's own cluster.
+    sim::Cluster another({.seed = GetParam() + 1000, .config = {.shards = 5}}, registry_);
     auto& client = another.AddClient("restorer");
     ASSERT_TRUE(another.AwaitStable()) << another.Describe();
     backup.PutInto(another, client);

@@ -106,6 +106,7 @@ std::string CheckRestored(const MadeBackup& made, const WorkloadPlan& plan, Rand
   if (random.Chance(0.3)) registry = registry.OnDisk();
   ClusterOptions options{.seed = random.Next(), .workers = 1 + random.Below(2)};
   options.config.shards = 1 + static_cast<uint32_t>(random.Below(9));
+  if (random.Chance(0.7)) options.node.replica.resident_bytes = 0;
   Cluster cluster(options, registry);
   Client& client = cluster.AddClient(kOperator);
   if (!cluster.AwaitStable()) return "the nodes found no cluster";

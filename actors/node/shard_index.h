@@ -1,0 +1,47 @@
+// ShardIndex: the rows by which the primary of a durable shard knows of its actors without reading
+// them: when they want to wake, and how many they are (docs/protocol.md P6.34).
+//
+// Does no I/O and reads no clock.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "absl/container/inlined_vector.h"
+#include "troupe/actors/replication/actor_source.h"
+#include "troupe/actors/replication/actor_store.h"
+#include "troupe/actors/state/actor_books.h"
+
+namespace troupe {
+
+class Registry;
+
+struct ShardSummary {
+  uint64_t actors = 0;
+  int64_t reckoned_ms = 0;  // The latest WakeTime::reckoned that any actor has had.
+
+  static ShardSummary Of(const ActorStore& store);
+  friend bool operator==(const ShardSummary&, const ShardSummary&) = default;
+};
+
+class ShardIndex {
+ public:
+  explicit ShardIndex(const Registry& registry);
+
+  static ActorId RowOf(const ActorId& actor, absl::Time wake);
+  static WakeTime WakeOf(const StoredActor& row);
+  // Returns where an actor with these books has rows, of its own and in the index.
+  std::vector<IdRange> RangesOf(const ActorId& actor, std::string_view books) const;
+
+  // Passes the changes of `source` on to `take`, together with those of the index.
+  void Add(const ActorStore& store, absl::FunctionRef<void(ActorSource::Take)> source,
+           ActorSource::Take take) const;
+
+ private:
+  using IndexRows = absl::InlinedVector<ActorId, 2>;
+  IndexRows RowsOf(const ActorId& actor, const BooksSummary& books) const;
+
+  TableSet read_at_start_ = 0;
+};
+
+}  // namespace troupe

@@ -1,0 +1,158 @@
+// What the modules do for actors that are on disk only (docs/protocol.md P3.29, P6.34).
+#include "cluster_fixture.h"
+#include "dormouse.troupe.h"
+#include "exported_actors.h"
+#include "seeds.h"
+#include "troupe/actors/replication/shard_replica.h"
+#include "troupe/queries/queries.h"
+#include "troupe/reminders/reminders.h"
+#include "troupe/watches/watches.h"
+
+namespace troupe {
+namespace {
+
+class DormouseActor final : public Dormouse::Actor, public Reminded, public Watching {
+ public:
+  explicit DormouseActor(std::map<std::string, int>& woken) : woken_(woken) {}
+
+ private:
+  Task<void> Doze(uint32_t seconds) override {
+    if (seconds > 0) SetReminder(context(), "wake", {.after = absl::Seconds(seconds)});
+    ++naps_;
+    co_return;
+  }
+  Task<void> Guard(std::string node) override {
+    WatchNode(context(), node);
+    co_return;
+  }
+  Task<uint64_t> Naps() override { co_return naps_; }
+  Task<void> OnReminder(const DueReminder&) override {
+    ++woken_[std::string(context().key())];
+    co_return;
+  }
+  Task<void> OnNotice(const Notice&) override {
+    ++woken_[std::string(context().key())];
+    co_return;
+  }
+  void Save(DormouseState::Builder out) const override { out.setNaps(naps_); }
+  void Load(DormouseState::Reader in) override { naps_ = in.getNaps(); }
+
+  std::map<std::string, int>& woken_;
+  uint64_t naps_ = 0;
+};
+
+class ColdModulesTest : public ClusterFixture {
+ protected:
+  static constexpr int kMice = 700;  // They fill several pages of each shard.
+
+  ~ColdModulesTest() noexcept override { cluster_ = nullptr; }
+  void Host(std::optional<absl::Duration> expire_after = std::nullopt) {
+    registry_.Host<DormouseActor>(
+        [this] { return kj::heap<DormouseActor>(woken_); },
+        {.idle_timeout = absl::Milliseconds(100), .expire_after = expire_after});
+  }
+  void Begin(uint32_t shards = 2) {
+    sim::ClusterOptions options{.seed = GetParam() + shards, .config = {.shards = shards}};
+    options.node.replica.resident_bytes = 0;
+    options.node.replica.wall_patience = absl::ZeroDuration();
+    cluster_ = nullptr;
+    Start({"a", "b", "c"}, options);
+  }
+  Dormouse::Ref At(int i) { return client_->Get<Dormouse>(absl::StrCat("mouse", i)); }
+  void DozeAll(const std::function<uint32_t(int)>& seconds) {
+    kj::Vector<kj::Promise<void>> all;
+    for (int i = 0; i < kMice; ++i) all.add(At(i).Doze(seconds(i)));
+    cluster_->Await(kj::joinPromises(all.releaseAsArray()));
+    cluster_->Run(absl::Seconds(4));
+  }
+  size_t InMemory() {
+    size_t entries = 0;
+    for (const auto& node : cluster_->names()) {
+      cluster_->node(node).ForEachReplica([&](auto& copy) { entries += copy.store().size(); });
+    }
+    return entries;
+  }
+  int WokenOnce() {
+    return static_cast<int>(
+        std::ranges::count_if(woken_, [](auto& one) { return one.second == 1; }));
+  }
+  uint64_t Count(const char* where = "") {
+    return cluster_->Await(ActorQueries(*client_).Count<Dormouse>({.where = where}));
+  }
+
+  std::map<std::string, int> woken_;
+};
+
+TEST_P(ColdModulesTest, RemindersNeedNoMemoryAndComeInTime) {
+  Host();
+  Begin();
+  DozeAll([](int i) { return i % 2 == 0 ? 20 : 3600; });
+  EXPECT_LT(InMemory(), 30u);
+  cluster_->Kill("a", SimDiskAfter::kKeep);
+  cluster_->Restart("a");
+  cluster_->Run(absl::Seconds(15));
+  EXPECT_EQ(WokenOnce(), 0);
+  cluster_->Run(absl::Seconds(3));
+  EXPECT_EQ(WokenOnce(), kMice / 2);
+  cluster_->Await(At(1).Doze(10));  // Earlier than all that the shard has listed.
+  cluster_->Run(absl::Milliseconds(10'300));
+  EXPECT_EQ(WokenOnce(), kMice / 2 + 1);
+  cluster_->Run(absl::Seconds(4));
+  EXPECT_LT(InMemory(), 30u);
+}
+
+TEST_P(ColdModulesTest, RemindersOfAClockThatWasAheadDoNotWaitForIt) {
+  Host();
+  Begin();
+  for (const auto& node : cluster_->names()) cluster_->world().SetWallClock(node, absl::Hours(5));
+  DozeAll([](int) { return 20; });
+  for (const auto& node : cluster_->names())
+    cluster_->world().SetWallClock(node, absl::ZeroDuration());
+  cluster_->Run(absl::Seconds(40));
+  EXPECT_EQ(WokenOnce(), kMice);
+}
+
+TEST_P(ColdModulesTest, AWatcherHearsOfItsNodeAfterAFailover) {
+  Host();
+  Begin(6);
+  for (int i = 0; i < 20; ++i) cluster_->Await(At(i).Guard("a"));
+  cluster_->Run(absl::Seconds(4));
+  cluster_->Kill("a");
+  cluster_->Run(absl::Seconds(2));
+  EXPECT_EQ(WokenOnce(), 20);
+}
+
+TEST_P(ColdModulesTest, AreCountedAndExpire) {
+  Host(absl::Seconds(30));
+  Begin();
+  DozeAll([](int) { return 0; });
+  cluster_->Await(At(5).Doze(3600));
+  EXPECT_EQ(Count(), kMice);
+  EXPECT_EQ(Count("naps = 2"), 1u);
+  EXPECT_LT(InMemory(), kMice / 2);
+  cluster_->Run(absl::Seconds(45));
+  EXPECT_EQ(Count(), 1u);
+}
+
+TEST_P(ColdModulesTest, AreInABackupAndAreNotOverwrittenByARestore) {
+  Host();
+  Begin();
+  DozeAll([](int i) { return i % 2 == 0 ? 30 : 0; });
+  ExportedActors backup;
+  backup.TakeFrom(*cluster_, *client_);
+  Begin(3);
+  EXPECT_EQ(backup.PutInto(*cluster_, *client_).actors, kMice);
+  cluster_->Run(absl::Seconds(40));
+  EXPECT_EQ(WokenOnce(), kMice / 2);
+  cluster_->Await(At(1).Doze(0));
+  cluster_->Run(absl::Seconds(4));
+  const StoredBackup stored = backup.backup();
+  EXPECT_TRUE(cluster_->Await(ClusterRestore(*client_, stored).Run()).refused.contains(At(1).id()));
+  EXPECT_EQ(cluster_->Await(At(1).Naps()), 2u);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, ColdModulesTest,
+                         ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 5))));
+
+}  // namespace
+}  // namespace troupe
