@@ -40,20 +40,21 @@ class ColdTest : public ClusterFixture {
     cluster_->node(node).ForEachReplica([&](auto& copy) { entries += copy.store().size(); });
     return entries;
   }
-  // One backup misses the changes, and their primary dies.
+  // One backup misses the changes, and their primary dies. All pairs are tried, so that in some
+  // this backup becomes the primary.
   int WrongAfterAnUnevenFailover(const ReplicaMutations& mutations) {
-    Begin(mutations);
-    for (const char* behind : {"b", "c"}) {
-      cluster_->Cut("a", behind);
+    int wrong = 0;
+    for (std::vector<std::string> order{"a", "b", "c"};;) {
+      cluster_ = nullptr;
+      Begin(mutations);
+      cluster_->Cut(order[0], order[1]);
       auto deposits = Deposit(30).eagerlyEvaluate(nullptr);
       cluster_->Run(absl::Milliseconds(50));
-      cluster_->Kill("a", SimDiskAfter::kKeep);
-      cluster_->Heal();
+      cluster_->Kill(order[0], SimDiskAfter::kKeep);
       cluster_->Await(kj::mv(deposits));
-      cluster_->Restart("a");
-      cluster_->Run(absl::Seconds(20));
+      wrong += WithOtherBalance(2, 30);
+      if (!std::ranges::next_permutation(order).found) return wrong;
     }
-    return WithOtherBalance(3, 30);
   }
 };
 

@@ -101,15 +101,18 @@ class BackupTest : public ClusterFixture {
       return random_.Chance(0.5) ? At(from).Give(to, 0).AsPromise() : At(from).Post(to).AsPromise();
     });
   }
-  // The delays of messages differ so much that the cuts of the nodes are far apart.
+  // One node is so far from the operator that coins reach it between the cut of the others and its
+  // own.
   int BackupsWithWrongSums(const ReplicaMutations& mutations) {
     sim::ClusterOptions options = Options();
     options.node.replica.mutations = &mutations;
-    options.world.link.latency_max = absl::Milliseconds(10);
     StartWith(options);
+    Client& operating = cluster_->AddClient("operator");
+    constexpr absl::Duration kFar = absl::Milliseconds(25);
+    cluster_->world().SetLink("operator", "c", {.latency_min = kFar, .latency_max = kFar});
     TradeByCalls();
     std::vector<ExportedActors> backups(6);
-    for (ExportedActors& backup : backups) backup.TakeFrom(*cluster_, *client_);
+    for (ExportedActors& backup : backups) backup.TakeFrom(*cluster_, operating);
     return static_cast<int>(std::ranges::count_if(backups, [this](const ExportedActors& backup) {
       StartAnother();
       backup.PutInto(*cluster_, *client_);
