@@ -215,7 +215,7 @@ inline std::vector<BrokenRule> AllMutations() {
                 "ExposedChanges.ThatReachALearnerOneByOneAreFoundOut"),
       COPY_RULE(repeat_overtaken, "C5", FoundBy::kModel,
                 "LocalCallTest.AToldCallThatOvertakesARepeatIsFoundOut"),
-      COPY_RULE(cut_not_held, "P6.23", FoundBy::kTrial, "BackupTest.WhoseCutIsNotHeldIsFoundOut"),
+      COPY_RULE(cut_not_held, "P6.23", FoundBy::kModel, "BackupTest.WhoseCutIsNotHeldIsFoundOut"),
       COPY_RULE(cold_taken_for_absent, "P3.29", FoundBy::kModel,
                 "ColdTest.WhomANewPrimaryDoesNotReadIsFoundOut"),
   };
