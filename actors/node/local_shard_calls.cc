@@ -120,11 +120,12 @@ bool LocalShard::DeliverLetter(kj::Own<InboundCall>& call) {
   worker_.Measure(*call, now);
   if (HasFlag(call->header(), kWraps)) call = Unwrap(kj::mv(call));
   if (call.get() == nullptr || !FindMethod(*call, type)) return true;
-  if (admitting_ || HoldsUpAMove(*call)) {
-    active != nullptr&& cold_.loading() == 0 ? Give(now, kj::mv(call), *active)
-                                             : Give(now, kj::mv(call), *type);
-  } else {
+  if (!admitting_ && !HoldsUpAMove(*call)) {
     SendBack(*call, absl::StrCat("shard ", shard_, " is moving"));
+  } else if (active != nullptr && cold_.loading() == 0) {
+    Give(now, kj::mv(call), *active);
+  } else {
+    Give(now, kj::mv(call), *type);
   }
   return true;
 }

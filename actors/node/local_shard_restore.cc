@@ -1,4 +1,4 @@
-// LocalShard: stays closed, and takes actors, during `troupe restore` (P6.23).
+// LocalShard: stays closed, and takes actors, during `troupe restore` (P6.33).
 #include <utility>
 
 #include "absl/strings/str_cat.h"

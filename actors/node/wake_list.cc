@@ -63,8 +63,12 @@ void WakeList::TakeRows(absl::Time now, const ActorId& end) {
   const ActorId horizon = ShardIndex::RowOf({}, now + kListedAhead);
   ActorId next = end;
   store_.Scan({listed_, end}, [&](const ActorId& row, const StoredActor& stored) {
-    row < horizon ? Take(now, row, stored) : (void)(next = row);
-    return row < horizon;
+    if (row >= horizon) {
+      next = row;
+      return false;
+    }
+    Take(now, row, stored);
+    return true;
   });
   listed_ = std::max(listed_, std::min(next, horizon));
   const auto first_unlisted = next == TimedRows().end ? std::nullopt : WakeRowId::Decode(next);

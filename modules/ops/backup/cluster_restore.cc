@@ -261,16 +261,15 @@ Task<void> ClusterRestore::ImportActors() {
 void ClusterRestore::Add(ActorUpdate image) {
   const ActorId owner(OwnerOf(image.actor));
   if (!IsChosen(owner) || !contents_.types.contains(owner.type)) return;
+  const ShardId shard = ShardOf(owner, *map_);
   std::string books;
-  if (HasGoneOn(ShardOf(owner, *map_))) {
+  if (HasGoneOn(shard)) {
     if (ActorView::Equal()(image.actor, Savepoint::RowOfLetters(owner))) return;
     image.books = books = ActorBooks{BooksSummary::Of(image.books)}.Encode({});
   }
   outcome_.actors += image.actor.type != kRowType;
   unsent_bytes_ += image.encoded_bytes();
-  std::string encoded;
-  image.AppendTo(encoded);
-  unsent_[ShardOf(owner, *map_)] += encoded;
+  image.AppendTo(unsent_[shard]);
 }
 
 kj::Promise<void> ClusterRestore::SendActors() {

@@ -12,6 +12,13 @@
 namespace troupe {
 namespace {
 
+// Returns nothing if they are malformed. The result borrows from the request.
+std::optional<Updates> ImagesOf(wire::ImportRequest::Reader request) {
+  if (!request.isActors()) return Updates();
+  const auto bytes = request.getActors().asChars();
+  return Updates::Check({bytes.begin(), bytes.size()});
+}
+
 bool IsStoredAlready(const ActorStore& store, const ActorUpdate& image) {
   const StoredActor* stored = store.Find(ActorId(image.actor));
   return stored != nullptr && *stored->state == image.state &&
@@ -39,8 +46,7 @@ std::string WhyRefused(const WorkerSelf& self, const ActorStore& store, const Ac
 // Returns false if it has sent the call back.
 bool ImportActors(const WorkerSelf& self, LocalShard& shard, InboundCall& call,
                   wire::ImportRequest::Reader request, wire::ImportAnswer::Builder out) {
-  const auto bytes = request.getActors().asChars();
-  const auto images = Updates::Check({bytes.begin(), bytes.size()});
+  const auto images = ImagesOf(request);
   KJ_REQUIRE(images.has_value(), "an actor of the backup is malformed");
   const ActorStore& store = shard.replica().store();
   std::vector<ActorUpdate> accepted;
@@ -130,11 +136,9 @@ void AnswerImport(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall
 
 void Import(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall>& call) {
   capnp::FlatArrayMessageReader reader(call->params().words());
-  const auto request = reader.getRoot<wire::ImportRequest>();
-  const auto bytes = request.isActors() ? request.getActors().asChars() : nullptr;
+  const Updates images = ImagesOf(reader.getRoot<wire::ImportRequest>()).value_or(Updates());
   DiskRead read;
-  for (const ActorUpdate& image :
-       Updates::Check({bytes.begin(), bytes.size()}).value_or(Updates())) {
+  for (const ActorUpdate& image : images) {
     read.ranges.push_back(IdRange::Only(image.actor));
     if (image.actor.type == kRowType) read.ranges.push_back(IdRange::Only(OwnerOf(image.actor)));
   }
