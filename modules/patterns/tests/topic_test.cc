@@ -287,12 +287,13 @@ TEST_P(TopicTest, WhoFallsBehindTheLogIsToldHowManyItHasMissed) {
   Follow("ann");
   Follow("slow");
   office_.overloaded["slow"] = 1000000;
-  for (int i = 0; i < 50; ++i) Publish();
-  KillTopic();
-  EXPECT_TRUE(Comes("ann", 50));  // Ann's node may have been killed, too.
-  for (int i = 0; i < 50; ++i) Publish();
+  for (size_t count = 1; count <= 100; ++count) {
+    Publish();
+    if (count == 50) KillTopic();
+    // Ann keeps up, even while her shard moves.
+    EXPECT_TRUE(Comes("ann", count));
+  }
   office_.overloaded.clear();
-  EXPECT_TRUE(Comes("ann", 100));
   EXPECT_TRUE(Comes("slow", 20));
   Publish();
   EXPECT_TRUE(cluster_->RunUntil([&] { return Seen("slow").numbers.back() == 101; }));
