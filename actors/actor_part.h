@@ -86,6 +86,9 @@ class ActorAccess {
   // `called`, if the program has no such module.
   virtual ActorPart& Part(TableId table, std::string_view module, std::string_view called) = 0;
   virtual Rows rows(TableId table, Rows::IsSound is_sound = nullptr) = 0;
+  // Reads a cold row from the disk (rows.h). It stays in memory while the result is held. Only in a
+  // turn, which must own the promise.
+  virtual kj::Promise<Row> Fetch(TableId table, uint64_t number) = 0;
 
   // Throws FAILED, naming the function `called`, unless this kind of turn is running.
   enum class Turn : uint8_t {

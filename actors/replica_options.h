@@ -13,6 +13,7 @@ namespace troupe {
 
 class LearnerSlots;
 class PeerHealth;
+class RecordStore;
 class RedoWriter;
 class WorkerMemory;
 struct ReplicaMutations;
@@ -38,7 +39,8 @@ struct ReplicaOptions {
   // A primary whose node is leaving the cluster waits up to this time for long-running methods
   // before it hands over (P3.14).
   absl::Duration move_limit = absl::Seconds(5);
-  bool durable = false;  // Copies are kept on disk (P3.19).
+  bool durable = false;            // Copies are kept on disk (P3.19).
+  RecordStore* records = nullptr;  // Of that disk, for its snapshots. It outlives the copies.
   // A durable copy up to this size stays in memory. A larger one keeps there only what is in use or
   // has just changed (P3.29).
   size_t resident_bytes = 64 << 10;

@@ -31,6 +31,9 @@ using Row = std::shared_ptr<const std::string>;  // Null if there is no such row
 inline size_t SizeOfRow(const Row& row) { return row == nullptr ? 0 : row->size(); }
 inline constexpr uint64_t kHeadRow = 0;
 inline constexpr uint64_t kRowNumberMax = (uint64_t{1} << 56) - 1;
+// Add this to the number of a row to make it *cold*. A durable actor is read from the disk without
+// its cold rows, which may also leave memory again while it is active (ActorAccess::Fetch()).
+inline constexpr uint64_t kColdRow = uint64_t{1} << 62;
 
 // Limit for the rows that one turn writes without saving them. All these rows go into one batch,
 // and the other actors of the shard wait until the copies have this batch.
@@ -49,6 +52,9 @@ class Rows {
 
   Row Read(uint64_t number) const;  // Also returns null if the row is not sound.
   bool IsDamaged(uint64_t number) const;
+  // Returns true if a cold row must be fetched before it is read. A turn that can be undone after
+  // it has succeeded must also fetch the rows that it replaces or deletes.
+  bool IsOnDiskOnly(uint64_t number) const;
   // Throws FAILED if the row has more than 8 MiB, or the turn is far beyond kTurnRowBytesMax.
   void Write(uint64_t number, std::string bytes);
   void Delete(uint64_t number);

@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -39,22 +40,9 @@ struct EraseRecords {
 };
 using RecordChange = std::variant<PutRecord, EraseRecord, EraseRecords>;
 
-class RecordStore {
+class RecordReader {
  public:
-  virtual ~RecordStore() noexcept(false) = default;
-
-  // Applies `changes` in order. Either all or none of them are applied, even if the process or the
-  // computer crashes meanwhile. Resolves, on the loop of `host`, once the changes would survive a
-  // loss of power. Dropping the promise does not cancel the write.
-  //
-  // Writes of one loop are applied in the order of the calls, so after a crash the store has all
-  // writes up to some point and none after it. The store writes all waiting writes together, and
-  // waits for the disk only once. The store does not limit how many writes wait. Its callers do: a
-  // copy of a shard accepts no more changes while too much of its data waits for the disk.
-  //
-  // Rejects with FAILED and the reason when the disk fails. From then on every write rejects until
-  // the store is opened again, because nobody knows which of the last writes are on the disk.
-  virtual kj::Promise<void> Write(Host& host, std::vector<RecordChange> changes) = 0;
+  virtual ~RecordReader() noexcept(false) = default;
 
   // Calls `show` for all records with begin <= key < end, in byte order, as they were at one
   // moment. Writes that have not resolved yet, or that were rejected, may be included. Scan()
@@ -68,6 +56,27 @@ class RecordStore {
       std::string_view begin, std::string_view end,
       const std::function<void(std::string_view key, std::string_view value)>& show,
       size_t bytes_max = SIZE_MAX) = 0;
+};
+
+class RecordStore : public RecordReader {
+ public:
+  // Applies `changes` in order. Either all or none of them are applied, even if the process or the
+  // computer crashes meanwhile. Resolves, on the loop of `host`, once the changes would survive a
+  // loss of power. Dropping the promise does not cancel the write.
+  //
+  // Writes of one loop are applied in the order of the calls, so after a crash the store has all
+  // writes up to some point and none after it. The store writes all waiting writes together, and
+  // waits for the disk only once. The store does not limit how many writes wait. Its callers do: a
+  // copy of a shard accepts no more changes while too much of its data waits for the disk.
+  //
+  // Rejects with FAILED and the reason when the disk fails. From then on every write rejects until
+  // the store is opened again, because nobody knows which of the last writes are on the disk.
+  virtual kj::Promise<void> Write(Host& host, std::vector<RecordChange> changes) = 0;
+
+  // Returns the records as they are now: with all writes that have resolved, and none that begins
+  // later. Does not block. The disk keeps them while the result exists, unless the store must be
+  // opened again. Its scans then return Aborted.
+  virtual std::shared_ptr<RecordReader> Snapshot() = 0;
 
   virtual void Close() {}  // Finishes the waiting writes. Called before the directory is unlocked.
 };

@@ -36,6 +36,8 @@ class ActivationShard {
   virtual Epoch epoch() const = 0;
   // The shard's actors and their rows, as of the last replication batch.
   virtual const ActorStore& store() const = 0;
+  // Calls `then` while the store has this entry, if it exists. Drops it if the shard stops serving.
+  virtual void Fetch(const ActorId& entry, kj::Function<void()> then) = 0;
   // Begins at random, so that no two turns of an actor have the same number.
   uint64_t next_turn = 0;
   NextBatch next_batch;

@@ -114,6 +114,25 @@ ActorPart& ActorParts::Part(TableId table, std::string_view module, std::string_
              ErrorCode::kNoSuchModule));
 }
 
+kj::Promise<Row> ActorParts::Fetch(TableId table, uint64_t number) {
+  ForgetColdRows();
+  auto fetched = kj::newPromiseAndFulfiller<Row>();
+  const uint64_t id = IdOfRow(table, number);
+  self.shard.Fetch(RowId{self.id, id}.Encode(),
+                   [this, id, turn = kj::mv(fetched.fulfiller)]() mutable {
+                     if (turn->isWaiting()) turn->fulfill(kept.Rows().Keep(id));
+                   });
+  return kj::mv(fetched.promise);
+}
+
+void ActorParts::ForgetColdRows() {
+  constexpr uint64_t kShareOfMemory = 64;  // For the cold rows of one actor.
+  const MemoryBudget& budget = self.worker.memory().budget();
+  if (budget.limit_bytes() == 0) return;
+  const bool enough = budget.level() == MemoryLevel::kEnough;
+  kept.Rows().ForgetCold(enough ? budget.limit_bytes() / kShareOfMemory : 0);
+}
+
 void ActorParts::Require(Turn turn, std::string_view called) const {
   if (turn == Turn::kChanging) return kept.RequireTurn(called);
   kept.RequireTurnThatGoesOn(called);
@@ -296,6 +315,7 @@ void ActorParts::OnEnd(ActorEnd end, const std::string& why) {
 
 bool ActorParts::NoteSavedRows() {
   if (kept.rows == nullptr || !kept.rows->TakeNews()) return false;
+  ForgetColdRows();
   UpdateAgenda();
   return true;
 }

@@ -109,6 +109,7 @@ class ActorParts final : public ActorAccess {
   Rows rows(TableId table, Rows::IsSound is_sound = nullptr) override {
     return Rows(kept.Rows(), table, is_sound);
   }
+  kj::Promise<Row> Fetch(TableId table, uint64_t number) override;
   void Require(Turn turn, std::string_view called) const override;
   void Commit() override;
   void StartTurn(PartTurn turn) override;
@@ -117,6 +118,7 @@ class ActorParts final : public ActorAccess {
   template <typename Work>
   kj::Maybe<kj::Exception> RunHook(Work work);
   bool MayRunHooks() const;
+  void ForgetColdRows();
   WakeTime NextWakeOf(TableId table);
   bool UpdateAgenda();  // Returns true if it has changed.
   void RunFirst(Queue& queue);

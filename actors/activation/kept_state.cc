@@ -62,7 +62,8 @@ ActorRows& KeptState::Rows() {
     const StoredActor* row = self.shard.store().Find(RowId{self.id, id}.Encode());
     return row == nullptr ? nullptr : row->state;
   };
-  rows = std::make_unique<ActorRows>(agenda == nullptr ? 0 : agenda->tables, stored);
+  rows = std::make_unique<ActorRows>(agenda == nullptr ? 0 : agenda->tables, stored,
+                                     [&self = self_] { return self.shard.store().partial(); });
   return *rows;
 }
 

@@ -42,11 +42,24 @@ ActorView OwnerOf(ActorView id) {
   return {FromBigEndian(id.key.substr(0, 8)), id.key.substr(10, id.key.size() - 18)};
 }
 
+bool IsColdRow(ActorView id) {
+  return id.type == kRowType && id.key.size() >= 18 && !IsWakeRow(id) &&
+         IsColdRow(FromBigEndian(id.key.substr(id.key.size() - 8)));
+}
+
 IdRange IdRange::Only(ActorView id) { return {ActorId(id), {id.type, std::string(id.key) + '\0'}}; }
 
 IdRange IdRange::RowsOf(ActorView owner) {
   const std::string prefix = PrefixOfRows(owner);
   return {{kRowType, prefix}, {kRowType, prefix + std::string(9, '\xff')}};
+}
+
+IdRange IdRange::RowsBeforeCold(ActorView owner) {
+  return {RowsOf(owner).first, RowId{ActorId(owner), uint64_t{1} << 62}.Encode()};
+}
+
+IdRange IdRange::RowsAfterCold(ActorView owner) {
+  return {RowId{ActorId(owner), uint64_t{2} << 62}.Encode(), RowsOf(owner).end};
 }
 
 IdRange IdRange::ShardsOwnRows() { return {{kRowType, ""}, {kRowType, ToBigEndian(kWakeRowMark)}}; }

@@ -19,11 +19,13 @@ namespace troupe {
 inline constexpr uint64_t kRowType = 0x7061676573;
 inline constexpr size_t kRowKeyBytesMax = 24 + kKeyBytesMax;
 
-// The id of a row has its table in the highest byte, and its number in the others.
+// The id of a row has its table in the highest byte, and its number in the others. The two highest
+// bits mark the old values of a savepoint, and cold rows (rows.h).
 constexpr uint64_t IdOfRow(uint8_t table, uint64_t number) {
   return uint64_t{table} << 56 | number;
 }
 constexpr uint8_t TableOfRow(uint64_t id) { return static_cast<uint8_t>(id >> 56); }
+constexpr bool IsColdRow(uint64_t id) { return id >> 62 == 1; }
 using TableSet = uint64_t;  // One bit for each table.
 constexpr TableSet SetOf(uint8_t table) { return table < 64 ? TableSet{1} << table : 0; }
 inline constexpr uint8_t kSavepointTable = 0;  // The only table of the core.
@@ -48,6 +50,7 @@ struct WakeRowId {
 };
 
 ActorView OwnerOf(ActorView id);  // Of a row of either kind. An actor owns itself.
+bool IsColdRow(ActorView id);
 inline bool IsShardsOwn(ActorView id) { return OwnerOf(id).type == 0; }
 
 // The ids from `first` on and before `end`.
@@ -57,6 +60,8 @@ struct IdRange {
 
   static IdRange Only(ActorView id);
   static IdRange RowsOf(ActorView owner);
+  static IdRange RowsBeforeCold(ActorView owner);
+  static IdRange RowsAfterCold(ActorView owner);
   static IdRange ShardsOwnRows();
   static IdRange WakeRows(uint64_t first_ms, uint64_t end_ms);
 };

@@ -8,11 +8,17 @@ namespace troupe {
 
 void ColdActors::Read(DiskRead read, kj::Function<void(const ActorId& end)> then) {
   if (!store_.partial() || read.ranges.empty()) return then(IdRange().end);
+  ReadImagesOf(std::move(read), [then = kj::mv(then)](const ReadImages& done) mutable {
+    then(done.rest.value_or(IdRange().end));
+  });
+}
+
+void ColdActors::ReadImagesOf(DiskRead read, kj::Function<void(const ReadImages&)> then) {
   const auto open = reads_.insert(reads_.end(), {nullptr, kj::mv(then)});
   open->pending = begin_(std::move(read), [this, open](absl::Time, const ReadImages& done, auto&) {
     auto go_on = kj::mv(open->then);
     reads_.erase(open);
-    go_on(done.rest.value_or(IdRange().end));
+    go_on(done);
   });
 }
 

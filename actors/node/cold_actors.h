@@ -25,6 +25,7 @@ class ColdActors {
 
   // `then` gets the id before which the read has ended.
   void Read(DiskRead read, kj::Function<void(const ActorId& end)> then);
+  void ReadImagesOf(DiskRead read, kj::Function<void(const ReadImages&)> then);  // Always waits.
   // Reads an actor with its rows. The callbacks for one actor run in order.
   void Load(const ActorId& actor, kj::Function<void()> then);
   bool IsLoading(ActorView actor) const { return loads_.contains(actor); }
@@ -34,7 +35,7 @@ class ColdActors {
  private:
   struct OpenRead {
     OwnedRead pending;
-    kj::Function<void(const ActorId& end)> then;
+    kj::Function<void(const ReadImages&)> then;
   };
   void LoadRows(const ActorId& actor);
   void EndLoad(const ActorId& actor);

@@ -141,6 +141,9 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void Read(DiskRead read, kj::Function<void(const ActorId& end)> then) {
     cold_.Read(std::move(read), kj::mv(then));
   }
+  void ReadSnapshot(DiskRead read, kj::Function<void(const ReadImages&)> then) {  // Likewise.
+    cold_.ReadImagesOf(std::move(read), kj::mv(then));
+  }
   // Changes an actor that is not active, or a row. Null erases it.
   void Store(const ActorId& actor, const StoredActor* stored);
   // Answers `call` when the copies have all changes that the shard has made so far.
@@ -183,6 +186,9 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   uint64_t lineage() const override { return replica_.view().entry.lineage; }
   Epoch epoch() const override { return replica_.epoch(); }
   const ActorStore& store() const override { return replica_.store(); }
+  void Fetch(const ActorId& entry, kj::Function<void()> then) override {
+    cold_.Read({{IdRange::Only(entry)}}, [then = kj::mv(then)](const ActorId&) mutable { then(); });
+  }
   uint64_t AskForBatch() override;
   bool IsSafe(SafePoint needed) const override { return Safe().Covers(needed); }
   void Hold(SafePoint needed, HeldAnswers::Done done) override;

@@ -102,6 +102,7 @@ void ShardCopies::CountPrimaries() {
 LocalShard& ShardCopies::MakeCopy(ShardId shard) {
   auto options = self_.options.replica;
   options.durable = self_.map->IsDurable(shard) && self_.options.records != nullptr;
+  options.records = self_.options.records;
   options.redo = self_.map->IsLogged(shard) ? redo_.get() : nullptr;
   options.health = &health_;
   options.learner_slots = &learner_slots_;
@@ -145,6 +146,9 @@ void ShardCopies::TakeShard(ShardId shard, const ClusterState* before) {
 
 void ShardCopies::Tick(absl::Time now, Deadlines deadlines) {
   LookAtDisk(now);
+  // Many reads share a trip, so only a very long one says that the disk is at fault (P3.25).
+  if (const auto owed = disk_.ReadsOwe(now); owed > self_.options.replica.times.disk_hangs)
+    health_.OnOwnDisk(owed);
   if (deadlines == Deadlines::kCheck) {
     self_.memory.budget().Measure();
     const MemoryLevel level = self_.memory.level();

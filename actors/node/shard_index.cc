@@ -64,7 +64,8 @@ ShardIndex::IndexRows ShardIndex::RowsOf(const ActorId& actor, const BooksSummar
 std::vector<IdRange> ShardIndex::RangesOf(const ActorId& actor, std::string_view bytes) const {
   const BooksSummary books = BooksSummary::Of(bytes);
   std::vector<IdRange> out;
-  if (books.agenda.tables != 0) out.push_back(IdRange::RowsOf(actor));
+  if (books.agenda.tables != 0) out.push_back(IdRange::RowsBeforeCold(actor));
+  if (books.agenda.tables & SetOf(kSavepointTable)) out.push_back(IdRange::RowsAfterCold(actor));
   for (const ActorId& row : RowsOf(actor, books)) out.push_back(IdRange::Only(row));
   return out;
 }

@@ -30,7 +30,8 @@ class ShardIndex {
 
   static ActorId RowOf(const ActorId& actor, absl::Time wake);
   static WakeTime WakeOf(const StoredActor& row);
-  // Returns where an actor with these books has rows, of its own and in the index.
+  // Returns where an actor with these books has rows, of its own and in the index, but not cold
+  // ones.
   std::vector<IdRange> RangesOf(const ActorId& actor, std::string_view books) const;
 
   // Passes the changes of `source` on to `take`, together with those of the index.

@@ -55,7 +55,9 @@ void WorkerDisk::BeginReads(ReadQueue& queue) {
     auto done = OrEnd(self_.host.OffloadRead([jobs, records = self_.options.records] {
       for (Job& job : *jobs) job.result = job.journal.Read(*records, job.read);
     }));
-    self_.tasks.add(done.then([this, &queue, jobs, callers = std::move(callers)]() mutable {
+    const auto began = reads_began_.insert(reads_began_.end(), self_.Now() - self_.stalled);
+    self_.tasks.add(done.then([this, &queue, jobs, began, callers = std::move(callers)]() mutable {
+      reads_began_.erase(began);
       ++queue.free_threads;
       BeginReads(queue);
       for (size_t i = 0; i < callers.size(); ++i) {

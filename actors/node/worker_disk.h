@@ -6,6 +6,7 @@
 #pragma once
 
 #include <deque>
+#include <list>
 #include <vector>
 
 #include "troupe/actors/node/worker_self.h"
@@ -26,6 +27,10 @@ class WorkerDisk {
   using OnRead = kj::Function<void(const ReadImages& read)>;
   void Read(ShardId shard, DiskRead read, OnRead then);
   kj::Promise<void> Erase(ShardId shard);  // Resolves after all earlier writes were reported.
+  // Returns for how long the oldest read has been on its thread, while the event loop ran.
+  absl::Duration ReadsOwe(absl::Time now) const {
+    return reads_began_.empty() ? absl::ZeroDuration() : now - self_.stalled - reads_began_.front();
+  }
 
  private:
   struct WaitingRead {
@@ -50,6 +55,7 @@ class WorkerDisk {
   std::vector<RecordChange> changes_;
   std::vector<std::pair<ShardId, uint64_t>> writes_;  // Whose changes these are.
   kj::ForkedPromise<void> reading_ = kj::Promise<void>(kj::READY_NOW).fork();
+  std::list<absl::Time> reads_began_;  // Each less WorkerSelf::stalled at that time.
   ReadQueue short_reads_{.at_once = 32, .free_threads = 2};
   ReadQueue long_reads_{.at_once = 1, .free_threads = 1};
   Deferred read_{[this] {

@@ -225,7 +225,8 @@ void ActorStore::Preserve(const Table::value_type& entry) {
 }
 
 const StoredActor* ActorStore::Find(const View& view, const ActorId& actor) const {
-  if (const auto old = view.old_.find(actor); old != view.old_.end()) return &old->second;
+  if (const auto old = view.old_.find(actor); old != view.old_.end())
+    return old->second.tombstone() ? nullptr : &old->second;
   const StoredActor* held = Find(actor);
   return held != nullptr && held->version <= view.batch_ ? held : nullptr;
 }
@@ -237,7 +238,7 @@ void ActorStore::Scan(const View& view,
   for (bool more = true; more && (old != view.old_.end() || held != in_order_.end());) {
     if (held == in_order_.end() || (old != view.old_.end() && old->first <= (*held)->first)) {
       if (held != in_order_.end() && old->first == (*held)->first) ++held;
-      more = visit(old->first, &old->second);
+      more = visit(old->first, old->second.tombstone() ? nullptr : &old->second);
       ++old;
     } else {
       const auto& [actor, stored] = **held++;

@@ -33,6 +33,8 @@
 
 namespace troupe {
 
+class RecordReader;
+
 struct StoredActor {
   Version version = {};
   // Null in a tombstone. Its bytes do not change while anybody else holds them.
@@ -48,6 +50,9 @@ struct StoredActor {
 class ActorStore {
  public:
   ActorStore() = default;
+  ActorStore(absl::Time now, const Updates& images) {  // From a disk.
+    for (const ActorUpdate& image : images) Fill(now, image);
+  }
   ActorStore(ActorStore&&) = default;
   ActorStore& operator=(ActorStore&&) = default;
 
@@ -104,16 +109,24 @@ class ActorStore {
   }
 
   // Shows the store of a primary as it was after one batch, for as long as that epoch lasts. A view
-  // costs nothing until an actor changes, and then keeps its old value.
+  // costs nothing until an actor changes, and then keeps its old value. One of a partial store
+  // has a snapshot of the disk instead. Read that into a new store, and pass the view to this one.
   class View {
    public:
-    explicit View(Version batch) : batch_(batch) {}
+    explicit View(Version batch, std::shared_ptr<RecordReader> disk = nullptr)
+        : batch_(batch), disk_(std::move(disk)) {}
+    const std::shared_ptr<RecordReader>& disk() const { return disk_; }
+    // For a view that the store has not opened. Null stands for an actor that was erased.
+    void Keep(const ActorId& actor, const StoredActor* stored) {
+      old_.emplace(actor, stored == nullptr ? StoredActor() : *stored);
+    }
     Version batch() const { return batch_; }
     void ForgetBefore(const ActorId& first);  // These actors are not read any more.
 
    private:
     friend class ActorStore;
     const Version batch_;
+    const std::shared_ptr<RecordReader> disk_;
     ActorId first_;
     std::map<ActorId, StoredActor> old_;
   };

@@ -48,8 +48,7 @@ void Backup::OnReportRequest(const ReplicaMessage& message, const ReportRequest&
                              ReplicaEffects& out) {
   bool again = request.request == request_;
   if (request.request < request_) return;
-  bool learner = request.scope == ReportRequest::Scope::kAll;
-  if (learner) {
+  if (request.scope != ReportRequest::Scope::kAboveMark) {
     // The primary has repeated an old request. This copy has already answered it, and has then got
     // the whole snapshot. So ignore the request.
     if (again && mode_ != Mode::kLearning) return;
@@ -69,7 +68,8 @@ void Backup::OnReportRequest(const ReplicaMessage& message, const ReportRequest&
     mode_ = Mode::kReported;
   }
   request_ = request.request;
-  learner ? ReportAll(message, out) : SendReport(message, copy_.store.ListAboveMark(), out);
+  if (request.scope == ReportRequest::Scope::kAll) return ReportAll(message, out);
+  SendReport(message, copy_.store.ListAboveMark(), out);
 }
 
 void Backup::ReportAll(const ReplicaMessage& message, ReplicaEffects& out) {
@@ -84,8 +84,10 @@ void Backup::ReportAll(const ReplicaMessage& message, ReplicaEffects& out) {
 
 void Backup::SendReport(const ReplicaMessage& message, const std::vector<Report::Entry>& entries,
                         ReplicaEffects& out) {
-  for (Report& report : ReportInChunks(request_, copy_.store.mark(), entries))
+  for (Report& report : ReportInChunks(request_, copy_.store.mark(), entries)) {
+    report.position = copy_.position;
     out.send.push_back({message.primary, message.Reply(std::move(report))});
+  }
 }
 
 void Backup::OnBatch(absl::Time now, const Batch& batch) {
@@ -115,20 +117,14 @@ void Backup::TakeOrPutOff(absl::Time now, uint64_t seq, const Updates& updates) 
 // Returns false if all that the deltas change is in memory.
 bool Backup::ReadBases(const Updates& updates) {
   if (!copy_.store.partial()) return false;
-  const auto is_delta = [](const ActorUpdate& update) {
-    return update.kind == ActorUpdate::Kind::kDelta && !IsShardsOwn(update.actor);
-  };
   DiskRead read{.urgent = true};
-  bool lacks = false;
   for (const ActorUpdate& update : updates) {
-    if (!is_delta(update)) continue;
-    read.ranges.push_back(IdRange::Only(update.actor));  // Or it could leave meanwhile.
-    lacks |= copy_.store.FindWithTombstones(update.actor) == nullptr;
+    if (update.kind == ActorUpdate::Kind::kDelta && !IsShardsOwn(update.actor))
+      read.ranges.push_back(IdRange::Only(update.actor));
   }
-  if (!lacks) return false;
   reading_ =
-      copy_.disk->Read(std::move(read), [this](absl::Time now, auto&&...) { TakePutOff(now); });
-  return true;
+      copy_.ReadIfCold(std::move(read), [this](absl::Time now, auto&&...) { TakePutOff(now); });
+  return reading_ != nullptr;
 }
 
 // OnWritten() acknowledges them.
@@ -171,8 +167,7 @@ void Backup::Take(absl::Time now, uint64_t seq, const Updates& updates) {
   if (mode_ != Mode::kSynced) synced_at_ = seq;
   mode_ = Mode::kSynced;
   seq_ = seq;
-  copy_.position = version;
-  copy_.unchecked = false;
+  copy_.MoveTo(version);
   copy_.Keep(now, updates);
 }
 
@@ -214,8 +209,8 @@ void Backup::OnSnapshot(absl::Time now, const ReplicaMessage& message, const Sna
     for (const ActorUpdate& update : Updates(std::exchange(deferred_, {}))) take(update);
     mode_ = Mode::kSynced;
     seq_ = synced_at_ = snapshot.seq;
-    copy_.position = {epoch_, seq_};
-    copy_.unchecked = false;
+    copy_.MoveTo({epoch_, seq_});
+    if (copy_.disk) copy_.disk->changes().OnSnapshot(copy_.position);
   }
   copy_.Keep(now, Updates(std::move(for_disk)));
 }

@@ -7,12 +7,15 @@ namespace {
 
 constexpr size_t kEntryBytes = 56;  // What an image takes beside its key and contents.
 
-DiskRead VersionsFrom(ActorId first, uint64_t number = 0) {
+DiskRead PageOfVersions(PendingRead::Of of, ActorId first = {}, uint64_t number = 0) {
   constexpr size_t kPageBytes = 1 << 20;
-  return {.ranges = {{std::move(first)}},
-          .bytes_max = kPageBytes,
-          .versions_only = true,
-          .number = number};
+  DiskRead read{.bytes_max = kPageBytes, .versions_only = true, .number = number};
+  if (of == PendingRead::Of::kChanges) {
+    read.list_from = std::move(first);
+  } else {
+    read.ranges = {{std::move(first)}};
+  }
+  return read;
 }
 
 }  // namespace
@@ -24,6 +27,7 @@ DiskWrite& CopyDisk::BeginWrite(const ActorStore& store, uint64_t lineage, Versi
   write.lineage = lineage;
   write.position = position;
   write.mark = store.mark();
+  write.listed_since = changes_.since_on_disk();
   return write;
 }
 
@@ -31,7 +35,7 @@ void CopyDisk::Record(absl::Time now, const Updates& updates, const ActorStore& 
                       uint64_t lineage, Version position) {
   DiskWrite& write = BeginWrite(store, lineage, position);
   book_.Plan(now, updates, store, resident_bytes_ / 2, write);
-  if (write.index == 0) NoteImages(write);
+  if (write.index == 0) NoteImages(now, write);
 }
 
 void CopyDisk::Tidy(absl::Time now, const ActorStore& store, uint64_t lineage, Version position,
@@ -39,22 +43,26 @@ void CopyDisk::Tidy(absl::Time now, const ActorStore& store, uint64_t lineage, V
   const bool rests = std::exchange(last_at_tidy_, last_number_) == last_number_;
   const bool frees_memory =
       IsLarge(store) && book_.has_changes() && book_.image_bytes() >= resident_bytes_ / 2;
-  const bool due = rests ? store.mark() >= position && (frees_memory || book_.has_erasures())
+  const bool erases = book_.has_erasures() || changes_.IsOutdated(now);
+  const bool due = rests ? store.mark() >= position && (frees_memory || erases)
                          : frees_memory && memory == Memory::kShort;
   if (!due || !begun_.empty()) return;
   DiskWrite& write = BeginWrite(store, lineage, position);
   book_.PlanImages(now, store, write);
-  NoteImages(write);
+  NoteImages(now, write);
 }
 
-void CopyDisk::NoteImages(const DiskWrite& write) {
+void CopyDisk::NoteImages(absl::Time now, DiskWrite& write) {
   Imaged& imaged = imaged_.emplace_back(Imaged{write.number, write.erased});
   for (const ActorUpdate& image : write.images) imaged.actors.emplace_back(image.actor);
   for (const ActorId& actor : imaged.actors) unsettled_[actor] = write.number;
+  changes_.Plan(now, imaged.actors.size(), write);
+  write.listed_since = changes_.since_on_disk();
 }
 
 void CopyDisk::BeginAnew() {
   book_ = DiskBook();
+  changes_ = ChangeList();
   anew_ = true;
   reads_.clear();
   swept_ = false;
@@ -89,15 +97,26 @@ std::optional<absl::Duration> CopyDisk::waiting_since() const {
 // ---- Actors that are on disk only
 
 OwnedRead CopyDisk::Read(DiskRead read, PendingRead::Then then) {
-  auto pending =
-      std::make_shared<PendingRead>(PendingRead{std::move(then), last_done_, read.versions_only});
+  using enum PendingRead::Of;
+  const auto of = read.list_from       ? kChanges
+                  : read.versions_only ? kAllVersions
+                  : read.snapshot      ? kSnapshot
+                                       : kImages;
+  auto pending = std::make_shared<PendingRead>(PendingRead{std::move(then), last_done_, of});
   reads_[read.number = ++last_read_] = pending;
   unbegun_reads_.push_back(std::move(read));
   return pending;
 }
 
 OwnedRead CopyDisk::ReadVersions(PendingRead::Then then) {
-  return Read(VersionsFrom({}), std::move(then));
+  return Read(PageOfVersions(PendingRead::Of::kAllVersions), std::move(then));
+}
+
+OwnedRead CopyDisk::ReadChanges(const std::vector<Report::Entry>& reported,
+                                PendingRead::Then then) {
+  DiskRead read = PageOfVersions(PendingRead::Of::kChanges);
+  for (const Report::Entry& entry : reported) read.ranges.push_back(IdRange::Only(entry.actor));
+  return Read(std::move(read), std::move(then));
 }
 
 void CopyDisk::OnRead(absl::Time now, uint64_t number, const ReadImages& read, ActorStore& store,
@@ -105,9 +124,11 @@ void CopyDisk::OnRead(absl::Time now, uint64_t number, const ReadImages& read, A
   const auto found = reads_.find(number);
   const OwnedRead pending = found == reads_.end() ? nullptr : found->second.lock();
   if (pending == nullptr) return;
-  if (pending->versions_only) {
+  if (pending->of == PendingRead::Of::kSnapshot) {
+    reads_.erase(found);
+  } else if (pending->of != PendingRead::Of::kImages) {
     pending->versions.push_back(read.images);
-    if (read.rest) return unbegun_reads_.push_back(VersionsFrom(*read.rest, number));
+    if (read.rest) return unbegun_reads_.push_back(PageOfVersions(pending->of, *read.rest, number));
   } else {
     reads_.erase(found);
     for (const ActorUpdate& image : read.images) {
@@ -123,15 +144,38 @@ void CopyDisk::OnRead(absl::Time now, uint64_t number, const ReadImages& read, A
 std::vector<Report::Entry> CopyDisk::ListAll(const PendingRead& listing,
                                              const ActorStore& store) const {
   std::vector<Report::Entry> out = store.ListAll();
+  const auto add = [&](ActorView actor, Version version) {
+    if (store.FindWithTombstones(actor) == nullptr) out.push_back({ActorId(actor), version});
+  };
   const auto in_memory = std::ssize(out);
   for (const Updates& page : listing.versions) {
     for (const ActorUpdate& image : page) {
-      if (!Shadows(image.actor) && store.FindWithTombstones(image.actor) == nullptr)
-        out.push_back({ActorId(image.actor), image.version});
+      const bool erased = image.kind == ActorUpdate::Kind::kTombstone;
+      if (!Shadows(image.actor)) add(image.actor, erased ? Version() : image.version);
     }
   }
-  std::ranges::inplace_merge(out, out.begin() + in_memory, {}, &Report::Entry::actor);
+  if (listing.of == PendingRead::Of::kAllVersions) {
+    std::ranges::inplace_merge(out, out.begin() + in_memory, {}, &Report::Entry::actor);
+    return out;
+  }
+  ForEachShadowed([&](const ActorId& actor) { add(actor, {}); });
+  std::ranges::sort(out, {}, &Report::Entry::actor);
+  out.erase(std::ranges::unique(out, {}, &Report::Entry::actor).begin(), out.end());
   return out;
+}
+
+void CopyDisk::ForEachShadowed(absl::FunctionRef<void(const ActorId&)> visit) const {
+  book_.ForEachInLog(visit);
+  for (const auto& [actor, write] : unsettled_) visit(actor);
+}
+
+std::shared_ptr<ActorStore::View> CopyDisk::OpenView(Version last_batch, const ActorStore& store,
+                                                     RecordStore* records) const {
+  auto view = std::make_shared<ActorStore::View>(last_batch,
+                                                 store.partial() ? records->Snapshot() : nullptr);
+  const auto keep = [&](const ActorId& actor, auto&&...) { view->Keep(actor, store.Find(actor)); };
+  store.partial() ? ForEachShadowed(keep) : store.ForEach(keep);
+  return view;
 }
 
 bool CopyDisk::IsLarge(const ActorStore& store) const {
@@ -166,7 +210,8 @@ void CopyDisk::Evict(ActorStore& store, absl::FunctionRef<bool(ActorView owner)>
   if (!IsLarge(store)) return released_.clear();
   if (!std::exchange(swept_, true)) Release({}, store);
   for (const ActorId& actor : std::exchange(released_, {})) {
-    if (!Shadows(actor) && !IsShardsOwn(actor) && !in_use(OwnerOf(actor))) store.Evict(actor);
+    if (Shadows(actor) || IsShardsOwn(actor)) continue;
+    if (IsColdRow(actor) || !in_use(OwnerOf(actor))) store.Evict(actor);
   }
 }
 

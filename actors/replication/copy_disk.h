@@ -16,8 +16,10 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "troupe/actors/replication/change_list.h"
 #include "troupe/actors/replication/disk_book.h"
 #include "troupe/actors/replication/replica_effects.h"
+#include "troupe/runtime/record_store.h"
 
 namespace troupe {
 
@@ -27,7 +29,7 @@ struct PendingRead {
   using Then = std::function<void(absl::Time now, const ReadImages& read, ReplicaEffects& out)>;
   Then then;
   uint64_t last_write = 0;  // That was done when the read began.
-  bool versions_only = false;
+  enum class Of : uint8_t { kImages, kSnapshot, kAllVersions, kChanges } of = Of::kImages;
   bool done = false;
   std::vector<Updates> versions = {};
 };
@@ -35,9 +37,13 @@ using OwnedRead = std::shared_ptr<PendingRead>;
 
 class CopyDisk {
  public:
-  // `book` and `written` are what was read from the disk.
-  explicit CopyDisk(size_t resident_bytes, DiskBook book = {}, Version written = {})
-      : resident_bytes_(resident_bytes), book_(std::move(book)), written_(written) {}
+  // All but the first are what was read from the disk.
+  explicit CopyDisk(size_t resident_bytes, DiskBook book = {}, Version written = {},
+                    ChangeList changes = {})
+      : resident_bytes_(resident_bytes),
+        book_(std::move(book)),
+        changes_(changes),
+        written_(written) {}
 
   // Prepares a write of `updates`, which `store` has just applied. `position` is the last batch
   // that the copy has after these updates. `lineage` is a number that rises when the shard has lost
@@ -63,15 +69,24 @@ class CopyDisk {
 
   [[nodiscard]] OwnedRead Read(DiskRead read, PendingRead::Then then);
   [[nodiscard]] OwnedRead ReadVersions(PendingRead::Then then);  // Of all images, in pages.
+  // Reads only the versions of the listed images, and of `reported`.
+  [[nodiscard]] OwnedRead ReadChanges(const std::vector<Report::Entry>& reported,
+                                      PendingRead::Then then);
   void OnRead(absl::Time now, uint64_t number, const ReadImages& read, ActorStore& store,
               ReplicaEffects& out);
-  // Returns the versions of all entries, for as long as a finished read of all versions is kept.
+  // Returns the present versions of the store's entries, and of those in a finished read of
+  // versions. After ReadChanges(), the result also names what was erased, with the version (0, 0).
   std::vector<Report::Entry> ListAll(const PendingRead& listing, const ActorStore& store) const;
+  // Returns a view that needs nothing of the store any more, so its entries may leave memory, or
+  // change unread. `records` is used only for a partial store.
+  std::shared_ptr<ActorStore::View> OpenView(Version last_batch, const ActorStore& store,
+                                             RecordStore* records) const;
   // Returns true if the store alone knows the actor, and a read may show an outdated image.
   bool Shadows(ActorView actor) const { return book_.IsInLog(actor) || unsettled_.contains(actor); }
   void Release(const IdRange& range, const ActorStore& store);  // These may not be in use any more.
   void Evict(ActorStore& store, absl::FunctionRef<bool(ActorView owner)> in_use);
 
+  ChangeList& changes() { return changes_; }
   // The last batch that the copy has on disk.
   Version written() const { return written_; }
   // When the oldest unfinished write began, by the clock CopyState::RunTime(). Returns nullopt if
@@ -94,12 +109,14 @@ class CopyDisk {
   };
 
   DiskWrite& BeginWrite(const ActorStore& store, uint64_t lineage, Version position);
-  void NoteImages(const DiskWrite& write);
+  void NoteImages(absl::Time now, DiskWrite& write);
   bool IsLarge(const ActorStore& store) const;
   void Settle();
+  void ForEachShadowed(absl::FunctionRef<void(const ActorId&)> visit) const;
 
   size_t resident_bytes_;
   DiskBook book_;
+  ChangeList changes_;
   bool anew_ = false;
   std::vector<DiskWrite> unbegun_;
   std::deque<Begun> begun_;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "absl/time/time.h"
 #include "troupe/actors/replica_options.h"
@@ -87,6 +88,11 @@ struct CopyState {
     lineage = its_lineage;
   }
 
+  void MoveTo(Version batch) {
+    position = batch;
+    if (std::exchange(unchecked, false) && disk.has_value()) disk->changes().OnChecked(batch);
+  }
+
   bool on_disk() const { return disk.has_value() || options.redo != nullptr; }
   // Prepares the disk write of `updates`, if this copy is on disk. The store must already have
   // applied the updates, and `position` must be up to date.
@@ -95,6 +101,17 @@ struct CopyState {
     if (options.redo != nullptr) options.redo->Append(*this, updates.bytes());
   }
 
+  std::shared_ptr<ActorStore::View> OpenView() {
+    return disk ? disk->OpenView(position, store, options.records) : store.OpenView(position);
+  }
+  // Begins a read, unless these actors are in memory. All of them are while `then` runs.
+  [[nodiscard]] OwnedRead ReadIfCold(DiskRead actors, PendingRead::Then then) {
+    const auto in_memory = [this](const IdRange& one) {
+      return store.FindWithTombstones(one.first);
+    };
+    if (!store.partial() || std::ranges::all_of(actors.ranges, in_memory)) return nullptr;
+    return disk->Read(std::move(actors), std::move(then));
+  }
   // Returns the versions of all entries. A partial store needs `listing`: if that is null, begins a
   // read, and returns nothing until the read has called `then`.
   std::optional<std::vector<Report::Entry>> ListAll(OwnedRead& listing, PendingRead::Then then) {

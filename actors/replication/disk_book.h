@@ -32,6 +32,9 @@ class DiskBook {
   uint32_t next_index() const { return next_index_; }
   // Returns true if the actor's image on disk, or the lack of one, is outdated.
   bool IsInLog(ActorView actor) const { return changed_.contains(actor); }
+  void ForEachInLog(absl::FunctionRef<void(const ActorId&)> visit) const {  // In no certain order.
+    for (const auto& [actor, bytes] : changed_) visit(actor);
+  }
   bool has_changes() const { return !changed_.empty(); }
   bool has_erasures() const { return has_erasures_; }
   size_t image_bytes() const { return carried_bytes_ + changed_bytes_; }  // Of these, about.

@@ -6,9 +6,9 @@
 
 namespace troupe {
 
-LearnerFeed::LearnerFeed(ActorStore& store, uint64_t request, Version batch,
-                         std::vector<Report::Entry> actors)
-    : request_(request), view_(store.OpenView(batch)) {
+LearnerFeed::LearnerFeed(const ActorStore& store, uint64_t request,
+                         std::shared_ptr<ActorStore::View> view, std::vector<Report::Entry> actors)
+    : request_(request), view_(std::move(view)) {
   for (Report::Entry& entry : actors) {
     const StoredActor* held = store.FindWithTombstones(entry.actor);
     unread_.push_back({std::move(entry), held != nullptr && held->tombstone()});
@@ -16,21 +16,20 @@ LearnerFeed::LearnerFeed(ActorStore& store, uint64_t request, Version batch,
 }
 
 DiskRead LearnerFeed::NextRead() const {
-  DiskRead read{{}, kChunkBytes};
+  DiskRead read{.bytes_max = kChunkBytes, .snapshot = view_->disk()};
   for (size_t i = 0; i < std::min(unread_.size(), kChunkActorsMax); ++i)
     read.ranges.push_back(IdRange::Only(unread_[i].entry.actor));
   return read;
 }
 
-void LearnerFeed::AddChunk(absl::Time now, const ActorStore& store, const ActorId& rest) {
+void LearnerFeed::AddChunk(absl::Time now, const ActorStore& store, Version mark,
+                           const ActorId& rest) {
   std::string bytes;
   for (size_t count = 0; !unread_.empty() && count < kChunkActorsMax; ++count) {
     const auto& [actor, version] = unread_.front().entry;
     if (actor >= rest) break;
     const StoredActor tombstone{version};
     const StoredActor* stored = unread_.front().erased ? &tombstone : store.Find(*view_, actor);
-    // The remains of a restore that was given up are overwritten unread. A later batch has them.
-    if (stored == nullptr && store.VersionOf(actor) > view_->batch()) stored = &tombstone;
     KJ_REQUIRE(stored != nullptr, "an actor of a snapshot is missing", actor.ToString().c_str());
     const ActorUpdate image = stored->Whole(now, actor);
     if (!bytes.empty() && bytes.size() + image.encoded_bytes() > kChunkBytes) break;
@@ -40,13 +39,13 @@ void LearnerFeed::AddChunk(absl::Time now, const ActorStore& store, const ActorI
   complete_ = unread_.empty();
   if (!complete_) view_->ForgetBefore(unread_.front().entry.actor);
   const auto number = acknowledged_ + static_cast<uint32_t>(window_.size());
-  window_.push_back({request_, seq(), number, complete_, Updates(std::move(bytes)), store.mark()});
+  window_.push_back({request_, seq(), number, complete_, Updates(std::move(bytes)), mark});
 }
 
 std::vector<Snapshot> LearnerFeed::Collect(absl::Time now, const ActorStore& store, size_t bytes) {
   std::vector<Snapshot> out;
-  for (size_t collected = 0; HasUnsent(store) && collected < bytes; ++sent_) {
-    if (sent_ == window_.size()) AddChunk(now, store);
+  for (size_t collected = 0; HasUnsent() && collected < bytes; ++sent_) {
+    if (sent_ == window_.size()) AddChunk(now, store, store.mark());
     out.push_back(window_[sent_]);
     collected += out.back().updates.bytes().size();
   }

@@ -15,20 +15,18 @@ namespace troupe {
 
 class LearnerFeed {
  public:
-  // `actors` are sorted, and `batch` is the last that `store` has applied. `request` identifies the
-  // snapshot: it is the number of the ReportRequest with which the primary asked the learner what
-  // data it already has.
-  LearnerFeed(ActorStore& store, uint64_t request, Version batch,
+  // `actors` are sorted, and `view` shows `store` as it is now. `request` identifies the snapshot:
+  // it is the number of the ReportRequest with which the primary asked the learner what data it
+  // already has.
+  LearnerFeed(const ActorStore& store, uint64_t request, std::shared_ptr<ActorStore::View> view,
               std::vector<Report::Entry> actors);
 
-  bool HasUnsent(const ActorStore& store) const {
-    return sent_ < window_.size() || (HasRoom() && !store.partial());
-  }
-  // For a partial store: if there is room, perform NextRead(), and then call AddChunk() with
-  // `rest`.
-  bool HasRoom() const { return !complete_ && window_.size() < kWindow; }
+  bool HasUnsent() const { return sent_ < window_.size() || (HasRoom() && !view_->disk()); }
+  // If this is true, perform NextRead(), and call AddChunk() with its images and its `rest`.
+  bool WantsRead() const { return HasRoom() && view_->disk(); }
   DiskRead NextRead() const;
-  void AddChunk(absl::Time now, const ActorStore& store, const ActorId& rest = IdRange().end);
+  void AddChunk(absl::Time now, const ActorStore& store, Version mark,
+                const ActorId& rest = IdRange().end);
   // Returns the next chunks to send, about `bytes` in total. Returns at least one if HasUnsent().
   std::vector<Snapshot> Collect(absl::Time now, const ActorStore& store, size_t bytes);
   // Notes that the learner has every chunk below `next_chunk`. Returns false if this was known
@@ -44,6 +42,8 @@ class LearnerFeed {
  private:
   static constexpr size_t kWindow = 4;
   static constexpr size_t kChunkActorsMax = 2048;
+
+  bool HasRoom() const { return !complete_ && window_.size() < kWindow; }
 
   uint64_t request_;
   std::shared_ptr<ActorStore::View> view_;

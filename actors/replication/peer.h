@@ -26,6 +26,7 @@ struct Peer {
   bool lost = false;     // The copy has said that it cannot apply the batches any more.
   bool no_room = false;  // The copy's last message says that its disk is full.
   uint64_t request = 0;  // Number of the newest ReportRequest sent to the copy.
+  ReportRequest::Scope scope = ReportRequest::Scope::kAboveMark;  // Of that request.
   ReportAssembly report;
   // The last batch that the copy had when this epoch began. nullopt until the copy has answered.
   std::optional<Version> position;
@@ -55,7 +56,8 @@ struct Peer {
 
   // Makes the primary's next Tick() ask the copy to report its version of each actor. This request
   // gets the number `number`.
-  void BeginReport(uint64_t number) {
+  void BeginReport(uint64_t number, ReportRequest::Scope wanted) {
+    scope = wanted;
     stage = Stage::kReporting;
     request = number;
     report.Begin(request);

@@ -187,7 +187,7 @@ std::string PeerHealth::WhySlow(CopyId copy) const {
   if (!IsSlow(copy, Kept::kOnDisk)) return "";
   const Peer& peer = peers_.at(copy);
   const Verdict& verdict = peer.of_disk.slow ? peer.of_disk : peer.of_answers;
-  const char* what = peer.of_disk.slow ? "a write to its disk takes "
+  const char* what = peer.of_disk.slow ? "its disk takes "
                      : peer.loop_is_cause
                          ? "a worker is late again and again (by long methods, or for lack of "
                            "processor time), and answers after "

@@ -25,7 +25,7 @@ namespace troupe {
 
 // What a worker tells another node in each frame.
 struct HealthReport {
-  absl::Duration write;  // The sender's longest write to disk in its last round, or zero.
+  absl::Duration write;  // The sender's longest wait for its disk in its last round, or zero.
   bool late = false;     // The sender's event loop has been late.
   // The sender finds that the receiver's disk, or the network to the receiver, is slow.
   bool your_disk = false;
@@ -65,7 +65,7 @@ class PeerHealth {
   void OnFrameAnswered(CopyId from, std::optional<absl::Duration> took);
 
   // ---- Slowness.
-  void OnOwnWrite(absl::Duration took) { own_disk_.Add(took); }
+  void OnOwnDisk(absl::Duration took) { own_disk_.Add(took); }
   void OnOwnTick(absl::Duration late) { own_loop_.Add(late); }
   HealthReport ReportFor(CopyId to) const;
   // Returns true if the node has just begun to find this one slow.

@@ -62,7 +62,6 @@ void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
     copy_.store.Restamp(actor, NextVersion()).Whole(now, actor).AppendTo(batch);
   }
   EndBatch(now);
-  copy_.unchecked = false;
   led_.phase = LedEpoch::Phase::kReconciling;
   for (auto& [id, peer] : peers_) {
     if (peer.stage == Peer::Stage::kReported) peer.stage = Peer::Stage::kStreaming;
@@ -80,14 +79,13 @@ bool Primary::ReadReported(const std::vector<CopyReport>& reports) {
     for (const Report::Entry& entry : report.entries)
       read.ranges.push_back(IdRange::Only(entry.actor));
   }
-  if (read.ranges.empty()) return false;
-  reading_ = copy_.disk->Read(
+  reading_ = copy_.ReadIfCold(
       std::move(read), [this, isr = entry().isr](absl::Time now, auto&&, ReplicaEffects& out) {
         if (entry().isr != isr) reading_ = nullptr;
         TryReconcile(now, out);
         if (reading_ != nullptr && reading_->done) reading_ = nullptr;
       });
-  return true;
+  return reading_ != nullptr;
 }
 
 // Updates which batches count as complete. Called after every event that may change this.
@@ -122,7 +120,7 @@ void Primary::Progress(absl::Time now, ReplicaEffects& out) {
 
 std::shared_ptr<ActorStore::View> Primary::HoldBack() {
   if (!copy_.mutations.cut_not_held) led_.held_after = led_.log.newest();
-  return copy_.store.OpenView({led_.epoch, led_.log.newest()});
+  return copy_.OpenView();
 }
 
 void Primary::EndHold(absl::Time now, ReplicaEffects& out) {
@@ -223,7 +221,7 @@ void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
   if (change.state != nullptr) update.state = *change.state;
   std::optional<std::string> patch;
   if (change.removed) {
-    if (!copy_.store.Has(actor)) return;
+    if (!copy_.store.Has(actor) && !(copy_.store.partial() && IsColdRow(actor))) return;
     update = {.actor = actor, .kind = ActorUpdate::Kind::kTombstone, .version = update.version};
   } else if (const StoredActor* held = copy_.store.Find(actor)) {
     update.kind = ActorUpdate::Kind::kDelta;
@@ -270,7 +268,7 @@ void Primary::Cut(absl::Time now, const std::vector<Report::Entry>& restamp) {
 }
 
 void Primary::EndBatch(absl::Time now) {
-  copy_.position = NextVersion();
+  copy_.MoveTo(NextVersion());
   led_.log.Append();
   copy_.Keep(now, led_.log.At(led_.log.newest()));
 }

@@ -6,6 +6,7 @@
 namespace troupe {
 
 namespace {
+using Scope = ReportRequest::Scope;
 // Limit for the total size of the batches that one call of CollectFor() returns.
 constexpr size_t kCollectBytesMax = 4 << 20;
 // How many bytes of batches a primary whose memory is full keeps for a learner.
@@ -30,7 +31,7 @@ void Primary::SyncPeers() {
     if (left || (!member && !learner)) peer.Reset();
     peer.in_isr = Contains(entry().isr, copy);
     if (member && led_.collecting() && peer.stage == Peer::Stage::kIdle) {
-      peer.BeginReport(++last_request_);
+      peer.BeginReport(++last_request_, Scope::kAboveMark);
     }
   }
   BeginLearners();
@@ -57,7 +58,8 @@ void Primary::BeginLearners() {
       peer.slot = copy_.view.IsUp(copy) ? slots->Take(copy, copy_.shard, need) : nullptr;
       if (peer.slot == nullptr) continue;
     }
-    peer.BeginReport(++last_request_);
+    peer.BeginReport(++last_request_,
+                     copy_.store.partial() ? Scope::kLearnerAboveMark : Scope::kAll);
   }
 }
 
@@ -85,7 +87,8 @@ void Primary::OnReport(absl::Time now, CopyId from, const Report& report, Replic
     // The learner knows of an acknowledged batch that this copy never had (P3.27).
     const bool lacks = report.mark > led_.began_at && report.mark.epoch < led_.epoch;
     if (lacks && copy_.on_disk()) out.set_back.push_back(copy_.self);
-    if (!peer.began_empty) peer.began_empty = peer.report.report().entries.empty();
+    if (!peer.began_empty && peer.scope == Scope::kAll)
+      peer.began_empty = peer.report.report().entries.empty();
     StartLearner(now, peer);
   }
 }
@@ -96,26 +99,28 @@ void Primary::OnReport(absl::Time now, CopyId from, const Report& report, Replic
 // gives the actor a still newer version.
 void Primary::StartLearner(absl::Time now, Peer& peer) {
   const auto again = [this, &peer](absl::Time later, auto&&...) { StartLearner(later, peer); };
-  const auto& theirs = peer.report.report().entries;
+  const CopyReport& theirs = peer.report.report();
+  const Version mark = peer.scope == Scope::kAll ? Version() : theirs.mark;
+  if (peer.scope != Scope::kAll) {
+    if (!copy_.disk->changes().Covers(mark, theirs.position))
+      return peer.BeginReport(++last_request_, Scope::kAll);
+    if (peer.listing == nullptr) peer.listing = copy_.disk->ReadChanges(theirs.entries, again);
+  }
   auto own = copy_.ListAll(peer.listing, again);
   if (!own) return;
-  LearnerDifference difference = CompareLearner(*std::move(own), theirs);
+  LearnerDifference difference = CompareLearner(*std::move(own), theirs.entries, mark);
   if (!difference.restamp.empty() && !copy_.mutations.no_restamp) {
     DiskRead read;
-    bool lacks = false;
     for (const auto& [actor, version] : difference.restamp) {
-      if (version == Version()) continue;
-      read.ranges.push_back(IdRange::Only(actor));
-      lacks |= copy_.store.FindWithTombstones(actor) == nullptr;
+      if (version != Version()) read.ranges.push_back(IdRange::Only(actor));
     }
-    if (lacks) return (void)(peer.reading = copy_.disk->Read(std::move(read), again));
+    if ((peer.reading = copy_.ReadIfCold(std::move(read), again))) return;
     Cut(now, difference.restamp);
-    difference = CompareLearner(*copy_.ListAll(peer.listing, again), theirs);
+    difference = CompareLearner(*copy_.ListAll(peer.listing, again), theirs.entries, mark);
   }
   peer.listing = peer.reading = nullptr;
   peer.report.Begin(0);
-  peer.feed.emplace(copy_.store, peer.request, Version{led_.epoch, led_.log.newest()},
-                    std::move(difference.send));
+  peer.feed.emplace(copy_.store, peer.request, copy_.OpenView(), std::move(difference.send));
   peer.stage = Peer::Stage::kSnapshot;
   peer.sent = peer.acked = peer.taken = led_.log.newest();
   peer.progress = now;
@@ -124,11 +129,13 @@ void Primary::StartLearner(absl::Time now, Peer& peer) {
 
 // Keeps the window of a snapshot filled from the disk.
 void Primary::ReadForLearner(Peer& peer) {
-  if (!peer.feed || !copy_.store.partial() || !peer.feed->HasRoom() || peer.reading) return;
+  if (!peer.feed || !peer.feed->WantsRead() || peer.reading) return;
   peer.reading = copy_.disk->Read(
       peer.feed->NextRead(), [this, &peer](absl::Time now, const ReadImages& read, auto&) {
         peer.reading = nullptr;
-        peer.feed->AddChunk(now, copy_.store, read.rest.value_or(IdRange().end));
+        if (read.snapshot_lost) return peer.Reset();
+        peer.feed->AddChunk(now, ActorStore(now, read.images), copy_.store.mark(),
+                            read.rest.value_or(IdRange().end));
         ReadForLearner(peer);
       });
 }
@@ -317,9 +324,7 @@ void Primary::TickPeers(absl::Time now, ReplicaEffects& out) {
     const bool overdue =
         waits && now >= peer.progress + copy_.Patience(now, id, copy_.options.resend_after);
     if (peer.stage == Peer::Stage::kReporting && overdue) {
-      auto scope =
-          led_.collecting() ? ReportRequest::Scope::kAboveMark : ReportRequest::Scope::kAll;
-      Send(now, id, peer, ReportRequest{scope, peer.request}, out);
+      Send(now, id, peer, ReportRequest{peer.scope, peer.request}, out);
       peer.progress = now;
       // The copy will answer this request with a report, and a report grants no lease. So also send
       // a heartbeat now: the answer to a heartbeat can grant a lease.
@@ -344,7 +349,7 @@ bool Primary::HasUnsent(CopyId copy) const {
 bool Primary::HasUnsentSnapshot(CopyId copy) const {
   auto it = peers_.find(copy);
   return it != peers_.end() && it->second.stage == Peer::Stage::kSnapshot &&
-         it->second.feed->HasUnsent(copy_.store) && HasMemoryToLearn(copy);
+         it->second.feed->HasUnsent() && HasMemoryToLearn(copy);
 }
 
 bool Primary::HasAnythingUnsent() const {

@@ -1,5 +1,6 @@
 #include "troupe/actors/replication/reconciliation.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 
@@ -15,6 +16,7 @@ void ReportAssembly::Take(const Report& chunk) {
   if (report_.entries.size() + chunk.entries.size() > kReportEntriesMax) return;
   ++next_chunk_;
   report_.mark = chunk.mark;
+  report_.position = chunk.position;
   report_.entries.insert(report_.entries.end(), chunk.entries.begin(), chunk.entries.end());
   whole_ = chunk.last;
 }
@@ -45,16 +47,19 @@ std::vector<ActorId> DifferingActors(const ActorStore& own,
 }
 
 LearnerDifference CompareLearner(std::vector<Report::Entry> own,
-                                 const std::vector<Report::Entry>& theirs) {
+                                 const std::vector<Report::Entry>& theirs, Version mark) {
   LearnerDifference out;
   auto other = theirs.begin();
   for (Report::Entry& entry : own) {
     for (; other != theirs.end() && other->actor < entry.actor; ++other)
       out.restamp.push_back({other->actor, {}});
-    const Version held =
-        other != theirs.end() && other->actor == entry.actor ? other++->version : Version();
-    if (held != entry.version)
-      (held < entry.version ? out.send : out.restamp).push_back(std::move(entry));
+    const bool reported = other != theirs.end() && other->actor == entry.actor;
+    const Version held = reported ? other++->version : std::min(mark, entry.version);
+    if (held < entry.version) {
+      out.send.push_back(std::move(entry));
+    } else if (held > entry.version || entry.version == Version()) {
+      out.restamp.push_back(std::move(entry));
+    }
   }
   for (; other != theirs.end(); ++other) out.restamp.push_back({other->actor, {}});
   return out;

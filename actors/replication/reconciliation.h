@@ -20,6 +20,7 @@ namespace troupe {
 struct CopyReport {
   Version mark;
   std::vector<Report::Entry> entries;
+  Version position = {};
 };
 
 // How many actors a copy may list in one report. A report with so many actors has about 1 GiB.
@@ -61,9 +62,10 @@ struct LearnerDifference {
   // Each has the version of the primary.
   std::vector<Report::Entry> restamp;
 };
-// Both lists are sorted, and so are those of the result.
+// Both lists are sorted, and so are those of the result. They may leave out actors that are equal
+// and no newer than `mark`. In `own`, the version (0, 0) stands for an actor that was erased.
 LearnerDifference CompareLearner(std::vector<Report::Entry> own,
-                                 const std::vector<Report::Entry>& theirs);
+                                 const std::vector<Report::Entry>& theirs, Version mark = {});
 
 // Splits the report of a copy, which lists its actors and their versions, into messages of limited
 // size. `request` is the number of the ReportRequest that the report answers. `mark` is the version

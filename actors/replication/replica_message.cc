@@ -22,7 +22,9 @@ void Fields(auto& code, Ack& m) {
        m.disk_owes_ms, m.no_lease, m.short_lease, m.position);
 }
 void Fields(auto& code, Reject& m) { code(m.promised); }
-void Fields(auto& code, Report& m) { code(m.request, m.chunk, m.last, m.mark).Rest(m.entries); }
+void Fields(auto& code, Report& m) {
+  code(m.request, m.chunk, m.last, m.mark, m.position).Rest(m.entries);
+}
 
 struct FieldWriter {
   std::string& out;
@@ -58,7 +60,7 @@ struct FieldReader {
   void Read(bool& field) { field = Next<uint8_t>() != 0; }
   void Read(SyncState& field) { Expect(TakeFlat(in, field) && field <= SyncState::kLost); }
   void Read(ReportRequest::Scope& field) {
-    Expect(TakeFlat(in, field) && field <= ReportRequest::Scope::kAll);
+    Expect(TakeFlat(in, field) && field <= ReportRequest::Scope::kLearnerAboveMark);
   }
   FieldReader& operator()(auto&... fields) { return (Read(fields), ..., *this); }
   template <typename Number>

@@ -42,10 +42,11 @@ struct Batch {
   Updates updates;
 };
 
-// Asks for a Report, at the start of an epoch. With kAll, the copy becomes a learner instead, which
-// gets no batches before its snapshot. The primary repeats the request until the report is whole.
+// Asks for a Report, at the start of an epoch. With the other scopes, the copy becomes a learner
+// instead, which gets no batches before its snapshot. The primary repeats the request until the
+// report is whole.
 struct ReportRequest {
-  enum class Scope : uint8_t { kAboveMark, kAll } scope = Scope::kAboveMark;
+  enum class Scope : uint8_t { kAboveMark, kAll, kLearnerAboveMark } scope = Scope::kAboveMark;
   uint64_t request = 0;  // A request with a higher number replaces earlier requests.
 };
 
@@ -94,8 +95,9 @@ struct Report {
   uint64_t request = 0;
   uint32_t chunk = 0;
   bool last = false;
-  // If the request said kAboveMark, only actors that have changed after this version are listed.
+  // Unless the request said kAll, only actors that have changed after this version are listed.
   Version mark;
+  Version position;
   struct Entry {
     ActorId actor;
     Version version;

@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "troupe/actors/replication/actor_store.h"
+#include "troupe/actors/replication/change_list.h"
 #include "troupe/actors/replication/disk_book.h"
 
 namespace troupe {
@@ -13,7 +14,8 @@ struct RestoredCopy {
   uint64_t lineage = 0;  // Rises when the shard loses its state. 0 if there is no data on disk.
   Version position;
   ActorStore store;
-  DiskBook book;  // Only of a durable copy, like Take().
+  DiskBook book;  // Only of a durable copy, like all that follows.
+  ChangeList changes;
 
   // Takes a record of the log. The store must have the images that it changes. Returns false if the
   // record does not follow what came before.

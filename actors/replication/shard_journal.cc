@@ -1,5 +1,6 @@
 #include "troupe/actors/replication/shard_journal.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -16,19 +17,21 @@
 namespace troupe {
 namespace {
 
-constexpr uint32_t kFormat = 6;
+constexpr uint32_t kFormat = 7;
 
 // The key of a record begins with "s", the shard and one of these letters, so the records are read
 // in this order. Numbers are big-endian.
 constexpr char kShards = 's';
-constexpr char kMeta = 'D';   // The value is a DiskShard.
-constexpr char kImage = 'I';  // The actor follows. The value is one update.
-constexpr char kLog = 'L';    // The index follows. The value is a DiskLogHead and any updates.
+constexpr char kMeta = 'D';    // The value is a DiskShard.
+constexpr char kImage = 'I';   // The actor follows. The value is one update.
+constexpr char kListed = 'K';  // Likewise, but without contents. It may be a tombstone.
+constexpr char kLog = 'L';     // The index follows. The value is a DiskLogHead and any updates.
 constexpr size_t kPrefixBytes = 1 + 4;
 
 struct DiskLogHead {
   Version position;
   Version mark;
+  Version listed_since;
 };
 
 template <typename Number>
@@ -42,8 +45,8 @@ std::string PrefixOf(ShardId shard) {
   return key;
 }
 
-std::string ImageKey(ShardId shard, ActorView actor) {
-  std::string key = PrefixOf(shard) + kImage;
+std::string KeyOf(ShardId shard, char kind, ActorView actor) {
+  std::string key = PrefixOf(shard) + kind;
   Append(key, actor.type);
   key += actor.key;
   return key;
@@ -58,9 +61,28 @@ std::string LogKey(ShardId shard, uint32_t index) {
 PutRecord LogRecord(ShardId shard, const DiskWrite& write) {
   PutRecord record{LogKey(shard, write.index), {}};
   record.value.reserve(sizeof(DiskLogHead) + write.updates.bytes().size());
-  AppendFlat(DiskLogHead{write.position, write.mark}, record.value);
+  AppendFlat(DiskLogHead{write.position, write.mark, write.listed_since}, record.value);
   record.value += write.updates.bytes();
   return record;
+}
+
+PutRecord RecordOf(ShardId shard, char kind, const ActorUpdate& update) {
+  PutRecord record{KeyOf(shard, kind, update.actor), {}};
+  update.AppendTo(record.value);
+  return record;
+}
+
+EraseRecords WholeList(ShardId shard) {
+  return {PrefixOf(shard) + kListed, PrefixOf(shard) + char{kListed + 1}};
+}
+
+void AddToList(ShardId shard, const DiskWrite& write, std::vector<RecordChange>& changes) {
+  for (const ActorUpdate& image : write.images)
+    changes.push_back(RecordOf(shard, kListed, {.actor = image.actor, .version = image.version}));
+  for (const ActorId& actor : write.erased) {
+    changes.push_back(
+        RecordOf(shard, kListed, {actor, ActorUpdate::Kind::kTombstone, write.position}));
+  }
 }
 
 [[noreturn]] void RefuseCopy(ShardId shard, const std::string& problem) {
@@ -72,26 +94,34 @@ PutRecord LogRecord(ShardId shard, const DiskWrite& write) {
 // Reads the records of one shard. Blocks.
 class Reading {
  public:
-  Reading(ShardId shard, RecordStore& records) : shard_(shard), records_(records) {}
+  Reading(ShardId shard, RecordReader& records) : shard_(shard), records_(records) {}
 
   ReadImages Images(const DiskRead& read) {
     std::string images;
     std::optional<ActorId> rest;
-    size_t left = read.bytes_max;
+    size_t left = read.list_from ? SIZE_MAX : read.bytes_max;
     bool sound = true;
+    char kind = kImage;
     const auto take = [&](std::string_view key, std::string_view value) {
       const auto updates = Updates::Check(value);
       ActorUpdate image = updates && !value.empty() ? *updates->begin() : ActorUpdate();
-      sound &= image.kind == ActorUpdate::Kind::kImage && key == ImageKey(shard_, image.actor) &&
-               image.encoded_bytes() == value.size();
+      sound &= (image.kind == ActorUpdate::Kind::kImage || kind == kListed) &&
+               key == KeyOf(shard_, kind, image.actor) && image.encoded_bytes() == value.size();
       if (read.versions_only) image.state = image.books = {};
       image.AppendTo(images);
       if ((left -= std::min(left, value.size())) == 0) rest = IdRange::Only(image.actor).end;
     };
-    for (auto range = read.ranges.begin(); range != read.ranges.end() && !rest; ++range)
-      Scan(ImageKey(shard_, range->first), ImageKey(shard_, range->end), take, left);
+    const auto scan = [&](const IdRange& range) {
+      if (!rest) Scan(KeyOf(shard_, kind, range.first), KeyOf(shard_, kind, range.end), take, left);
+    };
+    std::ranges::for_each(read.ranges, scan);
+    if (read.list_from) {
+      kind = kListed;
+      left = read.bytes_max;
+      scan({*read.list_from});
+    }
     if (!sound) RefuseCopy(shard_, "an update is malformed");
-    return {Updates(std::move(images)), std::move(rest)};
+    return {Updates(std::move(images)), std::move(rest), aborted_};
   }
 
   RestoredCopy Copy(absl::Time now, Id128 cluster, size_t resident_bytes) && {
@@ -107,9 +137,11 @@ class Reading {
       read = Images({{IdRange::ShardsOwnRows()}});
     }
     for (const ActorUpdate& image : read.images) copy_.store.Fill(now, image);
-    for (const PutRecord& record : List(prefix + char{kImage + 1}, PrefixOf(shard_ + 1)))
+    const EraseRecords list = WholeList(shard_);
+    for (const PutRecord& record : List(list.end, PrefixOf(shard_ + 1)))
       TakeRecord(now, std::string_view(record.key).substr(kPrefixBytes), record.value);
     if (copy_.book.next_index() == 0) RefuseCopy(shard_, "its log is missing");
+    copy_.changes = {listed_since_, !List(list.begin, list.end, 1).empty(), copy_.position};
     return std::move(copy_);
   }
 
@@ -117,7 +149,8 @@ class Reading {
   void Scan(const std::string& begin, const std::string& end,
             const std::function<void(std::string_view, std::string_view)>& show, size_t bytes_max) {
     const absl::Status scanned = records_.Scan(begin, end, show, bytes_max);
-    if (!scanned.ok()) RefuseCopy(shard_, std::string(scanned.message()));
+    aborted_ |= absl::IsAborted(scanned);
+    if (!scanned.ok() && !aborted_) RefuseCopy(shard_, std::string(scanned.message()));
   }
   std::vector<PutRecord> List(const std::string& begin, const std::string& end,
                               size_t bytes_max = SIZE_MAX) {
@@ -136,6 +169,7 @@ class Reading {
     const auto updates = Updates::Check(value);
     if (!updates) RefuseCopy(shard_, "an update is malformed");
     copy_.position = head.position;
+    listed_since_ = head.listed_since;
     copy_.store.RaiseMark(head.mark);
     for (const ActorUpdate& update : *updates) {
       if (update.kind != ActorUpdate::Kind::kDelta || copy_.book.IsInLog(update.actor) ||
@@ -167,8 +201,10 @@ class Reading {
   }
 
   const ShardId shard_;
-  RecordStore& records_;
+  RecordReader& records_;
+  bool aborted_ = false;
   RestoredCopy copy_;
+  Version listed_since_;
 };
 
 }  // namespace
@@ -183,7 +219,7 @@ kj::Promise<RestoredCopy> ShardJournal::Load(Host& host, RecordStore& records,
 }
 
 ReadImages ShardJournal::Read(RecordStore& records, const DiskRead& read) const {
-  return Reading(shard_, records).Images(read);
+  return Reading(shard_, read.snapshot ? *read.snapshot : records).Images(read);
 }
 
 void ShardJournal::Write(const DiskWrite& write, std::vector<RecordChange>& changes) const {
@@ -193,12 +229,11 @@ void ShardJournal::Write(const DiskWrite& write, std::vector<RecordChange>& chan
   // Erased ranges would slow down all later reads.
   for (uint32_t index = 1; index < write.old_records; ++index)
     changes.push_back(EraseRecord{LogKey(shard_, index)});
-  for (const ActorUpdate& image : write.images) {
-    PutRecord record{ImageKey(shard_, image.actor), {}};
-    image.AppendTo(record.value);
-    changes.push_back(std::move(record));
-  }
-  for (const ActorId& actor : write.erased) changes.push_back(EraseRecord{ImageKey(shard_, actor)});
+  for (const ActorUpdate& image : write.images) changes.push_back(RecordOf(shard_, kImage, image));
+  for (const ActorId& actor : write.erased)
+    changes.push_back(EraseRecord{KeyOf(shard_, kImage, actor)});
+  if (write.list == DiskWrite::List::kGrows) AddToList(shard_, write, changes);
+  if (write.list == DiskWrite::List::kIsErased) changes.push_back(WholeList(shard_));
   MessageOut<wire::DiskShard> meta;
   meta->setFormat(kFormat);
   meta->setClusterHi(cluster_.hi);

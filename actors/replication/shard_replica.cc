@@ -14,7 +14,7 @@ namespace {
 void ReportLongWrite(const CopyState& copy, absl::Time now) {
   if (copy.options.health == nullptr || !copy.DiskIsBusy()) return;
   const absl::Duration age = copy.DiskOwes(now);
-  if (age > copy.options.times.answer) copy.options.health->OnOwnWrite(age);
+  if (age > copy.options.times.answer) copy.options.health->OnOwnDisk(age);
 }
 
 }  // namespace
@@ -46,7 +46,8 @@ void ShardReplica::Restore(absl::Time now, RestoredCopy restored) {
   copy_.unchecked = true;
   copy_.store = std::move(restored.store);
   if (copy_.options.durable)
-    copy_.disk.emplace(copy_.options.resident_bytes, std::move(restored.book), restored.position);
+    copy_.disk.emplace(copy_.options.resident_bytes, std::move(restored.book), restored.position,
+                       restored.changes);
 }
 
 void ShardReplica::OnLogged(absl::Time now, Version batch, ReplicaEffects& out) {
@@ -55,7 +56,7 @@ void ShardReplica::OnLogged(absl::Time now, Version batch, ReplicaEffects& out) 
 
 void ShardReplica::OnWritten(absl::Time now, uint64_t number, ReplicaEffects& out) {
   if (!copy_.disk.has_value()) return;
-  if (copy_.options.health != nullptr) copy_.options.health->OnOwnWrite(copy_.DiskOwes(now));
+  if (copy_.options.health != nullptr) copy_.options.health->OnOwnDisk(copy_.DiskOwes(now));
   copy_.disk->OnWritten(number);
   if (primary_) {
     primary_->OnWritten(now, out);
@@ -110,6 +111,7 @@ void ShardReplica::TakeView(absl::Time now, const ShardView& view, ReplicaEffect
   copy_.view = view;
   const ShardEntry& entry = copy_.view.entry;
   copy_.Promise(entry.lineage, entry.epoch);
+  if (copy_.disk.has_value()) copy_.disk->changes().SetWanted(view.lacks_copy);
   if (entry.no_wait != 0) copy_.grants.Void(entry.no_wait, entry.epoch, copy_.mutations);
   bool leader = entry.primary == copy_.self && view.self_up;
   if (primary_) {

@@ -34,6 +34,8 @@ ShardView ViewOf(const ClusterState& state, ShardId shard, CopyId self) {
     if (state.IsUp(copy)) view.up.push_back(copy);
     if (Runs(state, copy)) view.alive.push_back(copy);
   }
+  view.lacks_copy = (Contains(entry.isr, self) || Contains(entry.elr, self)) &&
+                    entry.isr.size() < std::min<size_t>(state.config.replicas, state.nodes.size());
   view.self_up = Runs(state, self);
   return view;
 }

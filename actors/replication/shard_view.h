@@ -18,9 +18,10 @@ struct ShardView {
   // How many nodes are members. If there are several, a primary without other in-sync copies may
   // answer only if the voters have lately confirmed that it is still the primary (P3.13).
   uint32_t nodes = 1;
-  CopySet up;            // Copies of this shard whose node is in state kUp.
-  CopySet alive;         // Copies of this shard whose node is up or draining.
-  bool self_up = false;  // The node of this process is up or draining.
+  CopySet up;               // Copies of this shard whose node is in state kUp.
+  CopySet alive;            // Copies of this shard whose node is up or draining.
+  bool lacks_copy = false;  // This copy can be elected, and another one may return (P3.30).
+  bool self_up = false;     // The node of this process is up or draining.
 
   // True if the copy may become an in-sync copy, or primary by a move, because its node is in state
   // kUp.

@@ -1,10 +1,18 @@
 #include "troupe/actors/state/actor_rows.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
+namespace {
+
+static_assert(IsColdRow(kColdRow));
+bool IsRowNumber(uint64_t number) { return (number & ~kColdRow) <= kRowNumberMax; }
+
+}  // namespace
 
 Row ActorRows::Saved(uint64_t id) const {
   if (const auto known = known_.find(id); known != known_.end()) return known->second.row;
@@ -20,8 +28,35 @@ Row ActorRows::Read(uint64_t id, Rows::IsSound is_sound) {
   }
   Row row = Saved(id);
   if (row == nullptr || (is_sound != nullptr && !is_sound(row))) return nullptr;
-  known_[id] = {row};
+  Know(id, {row});
   return row;
+}
+
+void ActorRows::Know(uint64_t id, Known known) {
+  if (IsColdRow(id)) cold_bytes_ += SizeOfRow(known.row);
+  known_[id] = std::move(known);
+}
+
+bool ActorRows::IsOnDiskOnly(uint64_t id) const {
+  return IsColdRow(id) && partial_() && !known_.contains(id) && !unsaved_.list().contains(id) &&
+         stored_(id) == nullptr;
+}
+
+Row ActorRows::Keep(uint64_t id) {
+  if (!known_.contains(id)) Know(id, {stored_(id), false});
+  return known_[id].row;
+}
+
+// The store or saved_ holds each row that the disk lacks. A savepoint may need the old values of
+// unsaved rows.
+void ActorRows::ForgetCold(size_t bytes_max) {
+  constexpr size_t kBytesPerLook = 64;  // So that the search takes a constant time for each row.
+  if (cold_bytes_ <= std::max(bytes_max, kBytesPerLook * known_.size())) return;
+  cold_bytes_ = 0;
+  absl::erase_if(known_, [this](const auto& entry) {
+    const auto& [id, known] = entry;
+    return IsColdRow(id) && known.row.use_count() == 1 && !unsaved_.list().contains(id);
+  });
 }
 
 void ActorRows::Set(uint64_t id, Row row, Trust trust) {
@@ -31,7 +66,7 @@ void ActorRows::Set(uint64_t id, Row row, Trust trust) {
   const Row* present = unsaved != unsaved_.list().end() ? &unsaved->second
                        : known != known_.end()          ? &known->second.row
                                                         : nullptr;
-  if (present == nullptr ? row == nullptr && Saved(id) == nullptr
+  if (present == nullptr ? row == nullptr && Saved(id) == nullptr && !IsOnDiskOnly(id)
                          : *present == row || (*present && row && **present == *row)) {
     return;
   }
@@ -55,7 +90,7 @@ void ActorRows::Save() {
   news_ |= !unsaved_.empty();
   for (const auto& [id, row] : unsaved_.list()) {
     saved_.Set(id, row);
-    known_[id] = {row};
+    Know(id, {row});
     if (id != IdOfRow(TableOfRow(id), kHeadRow)) continue;
     const TableSet table = SetOf(TableOfRow(id));
     tables_ = row == nullptr ? tables_ & ~table : tables_ | table;
@@ -83,18 +118,22 @@ void ActorRows::Undo() {
 // ---- Rows
 
 Row Rows::Read(uint64_t number) const {
-  return number > kRowNumberMax ? nullptr : all_->Read(IdOfRow(table_, number), is_sound_);
+  return !IsRowNumber(number) ? nullptr : all_->Read(IdOfRow(table_, number), is_sound_);
 }
 
 bool Rows::IsDamaged(uint64_t number) const {
-  if (number > kRowNumberMax) return true;
+  if (!IsRowNumber(number)) return true;
   const uint64_t id = IdOfRow(table_, number);
   return Read(number) == nullptr && !all_->unsaved().list().contains(id) &&
          all_->Saved(id) != nullptr;
 }
 
+bool Rows::IsOnDiskOnly(uint64_t number) const {
+  return IsRowNumber(number) && all_->IsOnDiskOnly(IdOfRow(table_, number));
+}
+
 void Rows::Write(uint64_t number, std::string bytes) {
-  if (number > kRowNumberMax || bytes.size() > kStateBytesMax ||
+  if (!IsRowNumber(number) || bytes.size() > kStateBytesMax ||
       all_->unsaved().bytes() > kWaitingRowBytesMax) {
     kj::throwFatalException(Failed(
         absl::StrCat("row ", number, " of table ", table_, " with ", bytes.size(),
@@ -105,7 +144,7 @@ void Rows::Write(uint64_t number, std::string bytes) {
 }
 
 void Rows::Delete(uint64_t number) {
-  if (number <= kRowNumberMax) all_->Set(IdOfRow(table_, number), nullptr);
+  if (IsRowNumber(number)) all_->Set(IdOfRow(table_, number), nullptr);
 }
 
 Rows::Room Rows::CheckRoom() const { return all_->CheckRoom(); }

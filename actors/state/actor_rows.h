@@ -25,8 +25,11 @@ class ActorRows {
  public:
   using Stored = std::function<Row(uint64_t id)>;  // Reads the shard's store.
 
-  // `tables` are those in which the store has rows of the actor.
-  ActorRows(TableSet tables, Stored stored) : tables_(tables), stored_(std::move(stored)) {}
+  // `tables` are those in which the store has rows of the actor. `partial` says whether the store
+  // may lack cold rows.
+  ActorRows(
+      TableSet tables, Stored stored, std::function<bool()> partial = [] { return false; })
+      : tables_(tables), stored_(std::move(stored)), partial_(std::move(partial)) {}
 
   Row Read(uint64_t id, Rows::IsSound is_sound = nullptr);
   Row Saved(uint64_t id) const;  // Ignores the changes of the running turn, and checks nothing.
@@ -34,6 +37,11 @@ class ActorRows {
   enum class Trust : uint8_t { kChecked, kUnchecked };
   void Set(uint64_t id, Row row, Trust trust = Trust::kChecked);
   Rows::Room CheckRoom() const;
+
+  bool IsOnDiskOnly(uint64_t id) const;
+  Row Keep(uint64_t id);  // Call it while the store has a row that was fetched, if it exists.
+  // Forgets the cold rows that nobody else holds, if more than `bytes_max` of them may be here.
+  void ForgetCold(size_t bytes_max);
 
   void Save();
   void Undo();
@@ -52,16 +60,19 @@ class ActorRows {
     Row row;
     bool checked = true;
   };
+  void Know(uint64_t id, Known known);
   void ForgetDeleted();
 
   TableSet tables_;
   const Stored stored_;
+  const std::function<bool()> partial_;
   RowChanges unsaved_;
   RowChanges saved_;
   std::vector<uint64_t> unchecked_;  // Of unsaved_.
   // The rows that were read or saved. The bytes are shared with the shard's store.
   absl::flat_hash_map<uint64_t, Known> known_;
-  size_t forget_at_ = 0;  // The size of known_ at which ForgetDeleted() is due.
+  size_t forget_at_ = 0;   // The size of known_ at which ForgetDeleted() is due.
+  size_t cold_bytes_ = 0;  // That have entered known_ since they were last forgotten.
   uint64_t writes_ = 0;
   bool news_ = false;
 };

@@ -118,6 +118,7 @@ class DiskBookTest : public ::testing::Test, private RecordStore {
   size_t written_bytes_ = 0;
 
  private:
+  std::shared_ptr<RecordReader> Snapshot() override { return nullptr; }
   kj::Promise<void> Write(Host&, std::vector<RecordChange> changes) override {
     for (const RecordChange& change : changes) {
       if (const auto* put = std::get_if<PutRecord>(&change))
@@ -226,6 +227,32 @@ TEST_F(DiskBookTest, ASlowReadBringsBackNeitherAnOldStateNorAnErasedActor) {
     Evict();
     EXPECT_EQ(store_.size(), 0u);
   }
+}
+
+TEST(ChangeList, CoversNoCopyThatLeftBeforeItBegan) {
+  ChangeList list;
+  DiskWrite write;
+  write.mark = {1, 10};
+  list.Plan({}, 1, write);
+  list.SetWanted(true);
+  write.mark = {1, 20};
+  list.Plan({}, 1, write);
+  EXPECT_TRUE(list.Covers({1, 9}, {1, 10}));
+  EXPECT_FALSE(list.Covers({1, 9}, {1, 9}));
+  EXPECT_FALSE(list.IsOutdated(absl::UnixEpoch()));
+  list.Plan(absl::UnixEpoch() + absl::Hours(25), 1, write);
+  EXPECT_EQ(write.list, DiskWrite::List::kIsErased);
+  EXPECT_FALSE(list.Covers({1, 9}, {1, 10}));
+  list.OnSnapshot({1, 30});
+  EXPECT_FALSE(list.Covers({1, 25}, {1, 25}));
+}
+
+TEST(ChangeList, CoversNoCopyThatHasWhatThisDiskLost) {
+  ChangeList list({1, 5}, true, {1, 10});
+  list.OnChecked({3, 1});
+  EXPECT_TRUE(list.Covers({1, 10}, {1, 11}));
+  EXPECT_FALSE(list.Covers({1, 11}, {1, 11}));
+  EXPECT_TRUE(list.Covers({3, 1}, {3, 1}));
 }
 
 TEST(CopyDisk, CountsWhatIsWrittenUpToTheNumberThatIsDone) {

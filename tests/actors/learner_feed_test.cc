@@ -28,7 +28,7 @@ std::vector<Report::Entry> Fill(ActorStore& store, int actors, size_t state_byte
 
 TEST(LearnerFeed, GivesNoMoreAtOnceThanAskedForButForOneChunk) {
   ActorStore store;
-  LearnerFeed feed(store, 1, kVersion, Fill(store, 1000, 2000));
+  LearnerFeed feed(store, 1, store.OpenView(kVersion), Fill(store, 1000, 2000));
   size_t chunks = 0, updates = 0;
   for (bool last = false; !last;) {
     const auto some = feed.Collect({}, store, 1);
@@ -40,12 +40,12 @@ TEST(LearnerFeed, GivesNoMoreAtOnceThanAskedForButForOneChunk) {
   }
   EXPECT_EQ(updates, 1000u);
   EXPECT_GT(chunks, 4u);
-  EXPECT_FALSE(feed.HasUnsent(store));
+  EXPECT_FALSE(feed.HasUnsent());
 }
 
 TEST(LearnerFeed, SendsTheSameChunksAgainAfterALostLink) {
   ActorStore store;
-  LearnerFeed feed(store, 1, kVersion, Fill(store, 300, 2000));
+  LearnerFeed feed(store, 1, store.OpenView(kVersion), Fill(store, 300, 2000));
   const auto before = feed.Collect({}, store, 10 << 20);
   feed.Rewind();
   const auto after = feed.Collect({}, store, 10 << 20);

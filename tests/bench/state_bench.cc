@@ -87,7 +87,7 @@ class StateBench {
     Return("new_node", 0);
     Add("new_node/memory", PeakMebibytes(cluster_.nodes()[2].pid), "MiB", kMemoryMebibytes, "");
     cluster_.processes().Kill(0, SIGKILL);
-    ClosedLoop([this](uint64_t) { return AmendAny(); }, 64, Latencies::kIgnore)
+    ClosedLoop([this](uint64_t) { return AmendOneOf(placed_); }, 64, Latencies::kIgnore)
         .Run(cluster_.scope(), 3);
   }
 
@@ -128,8 +128,8 @@ class StateBench {
       }
     }
   }
-  kj::Promise<void> AmendAny() {
-    const uint64_t number = 1 + random_.Below(placed_);
+  kj::Promise<void> AmendOneOf(uint64_t orders) {
+    const uint64_t number = 1 + random_.Below(orders);
     return At(number).Amend().AsPromise().then(
         [number](uint64_t found) { KJ_REQUIRE(found == number, "an order was lost"); });
   }
@@ -138,13 +138,18 @@ class StateBench {
     Sleep(3 * kj::SECONDS);
     const auto disk = DiskReadTimes(DirectoryOf(0), random_);
     for (size_t node = 0; node < 3; ++node) DropFromPageCache(DirectoryOf(node));
-    const LoopResult calls =
-        ClosedLoop([this](uint64_t) { return AmendAny(); }, 1, Latencies::kKeep)
-            .Run(cluster_.scope(), 3);
-    Add("cold_call/p99", Quantile(calls.latencies_us, 0.99) / 1000, "ms", 5,
-        absl::StrCat("a change; median ", absl::SixDigits(Median(calls.latencies_us) / 1000),
+    const auto measure = [this](uint64_t among) {
+      return ClosedLoop([=, this](uint64_t) { return AmendOneOf(among); }, 1, Latencies::kKeep)
+          .Run(cluster_.scope(), 3)
+          .latencies_us;
+    };
+    const auto cold = measure(placed_), active = measure(1);
+    Add("cold_call/p99", Quantile(cold, 0.99) / 1000, "ms", 5,
+        absl::StrCat("a change; median ", absl::SixDigits(Median(cold) / 1000),
                      "; a read of the disk: p99 ", Quantile(disk, 0.99), ", median ",
                      Median(disk)));
+    Add("active_call/p99", Quantile(active, 0.99) / 1000, "ms", {},
+        absl::StrCat("a change; median ", absl::SixDigits(Median(active) / 1000)));
   }
 
   // Kills the last node, and starts it when it has missed so many orders, or with 0 on an empty

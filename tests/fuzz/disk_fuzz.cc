@@ -19,6 +19,7 @@ class GivenRecords final : public RecordStore {
       records_[std::string("s\0\0\0\0", 5) + TextOf(key)] = TextOf(value);
     }
   }
+  std::shared_ptr<RecordReader> Snapshot() override { return nullptr; }
   kj::Promise<void> Write(Host&, std::vector<RecordChange>) override { return kj::READY_NOW; }
   absl::Status Scan(std::string_view begin, std::string_view end,
                     const std::function<void(std::string_view, std::string_view)>& show,

@@ -2,7 +2,9 @@
 #include "cluster_fixture.h"
 #include "mutating.h"
 #include "seeds.h"
+#include "troupe/actors/replication/shard_journal.h"
 #include "troupe/actors/replication/shard_replica.h"
+#include "troupe/sim/sim_record_store.h"
 #include "vault.h"
 
 namespace troupe {
@@ -39,6 +41,47 @@ class ColdTest : public ClusterFixture {
     size_t entries = 0;
     cluster_->node(node).ForEachReplica([&](auto& copy) { entries += copy.store().size(); });
     return entries;
+  }
+  std::map<ActorId, Version> VaultsOnDisk(const std::string& node) {
+    std::map<ActorId, Version> out;
+    RecordStore& records = *cluster_->world().machine(node).record_store();
+    for (ShardId shard = 0; shard < cluster_->NewestMap()->shards.size(); ++shard) {
+      const ReadImages read = ShardJournal(shard, {}).Read(records, {{IdRange()}});
+      for (const ActorUpdate& image : read.images) {
+        if (image.actor.type != kRowType) out[ActorId(image.actor)] = image.version;
+      }
+    }
+    return out;
+  }
+  SimRecords& RecordsOf(const std::string& node) {
+    return cluster_->world().disk(node).record_store();
+  }
+  // Stops node c while ten vaults change, and ten others are erased.
+  void MissSome() {
+    cluster_->Kill("c", SimDiskAfter::kKeep);
+    cluster_->Await(Deposit(10));
+    for (int i = 1; i <= 10; ++i) cluster_->Await(At(kVaults - i).Close());
+    Cool();
+  }
+  // Starts node c, and returns how many records all nodes read until it is in sync.
+  size_t ReadsToReturn() {
+    const auto scanned = [this] {
+      return RecordsOf("a").scanned() + RecordsOf("b").scanned() + RecordsOf("c").scanned();
+    };
+    const size_t before = scanned();
+    cluster_->Restart("c");
+    EXPECT_TRUE(cluster_->AwaitStable());
+    const size_t reads = scanned() - before;
+    Cool();
+    EXPECT_EQ(VaultsOnDisk("c").size(), kVaults - 10u);
+    EXPECT_TRUE(VaultsOnDisk("c") == VaultsOnDisk("a"));
+    return reads;
+  }
+  void RestartTheOthers() {
+    for (const char* node : {"a", "b"}) cluster_->PowerOff(node, SimDiskAfter::kKeep);
+    for (const char* node : {"a", "b"}) cluster_->Restart(node);
+    cluster_->Await(Deposit(20));
+    Cool();
   }
   // One backup misses the changes, and their primary dies. All pairs are tried, so that in some
   // this backup becomes the primary.
@@ -102,6 +145,42 @@ TEST_P(ColdTest, ReachNodesThatReturnOrAreNew) {
   for (const char* node : {"a", "b", "c"}) EXPECT_LE(InMemory(node), kOwnRowsMax) << node;
   cluster_->Kill("a");
   EXPECT_EQ(WithOtherBalance(2), 0);
+}
+
+TEST_P(ColdTest, ANodeThatReturnsComparesOnlyWhatItHasMissed) {
+  Begin();
+  const size_t records = RecordsOf("a").contents().size();
+  MissSome();
+  EXPECT_LT(ReadsToReturn(), kVaults / 2u);
+  EXPECT_LE(RecordsOf("a").contents().size(), records - 5) << "the list is erased";
+}
+
+TEST_P(ColdTest, TheListOfChangesSurvivesARestart) {
+  Begin();
+  MissSome();
+  RestartTheOthers();
+  EXPECT_LT(ReadsToReturn(), kVaults * 2u / 3);
+}
+
+TEST_P(ColdTest, ANodeThatTheListDoesNotCoverComparesAll) {
+  Begin();
+  MissSome();
+  RestartTheOthers();
+  RestartTheOthers();
+  EXPECT_GT(ReadsToReturn(), kVaults * 3u / 2);
+}
+
+TEST_P(ColdTest, ANodeWhoseReadsHangLosesItsShards) {
+  Begin();
+  cluster_->world().disk("a").Set(SimDiskFault::kReadsStall);
+  const absl::Time began = cluster_->world().Now();
+  DepositAll();
+  EXPECT_LT(cluster_->world().Now() - began, absl::Seconds(4));
+  EXPECT_TRUE(cluster_->world().log().Contains("a is much slower than the other nodes: its disk"));
+  cluster_->Run(absl::Seconds(20));
+  EXPECT_EQ(WithOtherBalance(2), 0);
+  cluster_->world().disk("a").Clear(SimDiskFault::kReadsStall);
+  EXPECT_TRUE(cluster_->AwaitStable());
 }
 
 TEST_P(ColdTest, ABackupReadsALargeActorToPatchIt) {

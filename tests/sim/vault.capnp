@@ -13,6 +13,8 @@ interface Vault $Troupe.actor(state = "VaultState") $Troupe.durable {
   # fill() adds this number of bytes to the state.
   accrue @4 (millis :UInt32) -> (balance :UInt64) $Troupe.checkpointed;
   # accrue() waits for this many milliseconds, and then adds 1.
+  close @5 () -> ();
+  # close() erases the account.
 }
 
 struct VaultState {

@@ -23,6 +23,10 @@ class VaultActor final : public Vault::Actor {
     if (millis > 0) co_await context().Sleep(absl::Milliseconds(millis));
     co_return ++balance_;
   }
+  Task<void> Close() override {
+    context().Erase();
+    co_return;
+  }
   void Save(VaultState::Builder out) const override {
     out.setBalance(balance_);
     if (ballast_ > 0) out.initBallast(ballast_);

@@ -31,11 +31,12 @@ class SimRecords;
 class SimRedoFolder;
 
 enum class SimDiskFault {
-  kFail,   // Writes reject and leave the old or the new contents; reads return Unavailable.
-  kFull,   // Writes reject and leave the old contents. But a RecordStore waits for free space.
-  kStall,  // Writes make no progress until the fault is cleared.
-  kTorn,   // A crash during a write may leave a damaged record, but not in a RecordStore.
-  kSlow,   // Each write takes SimDisk::slow_by longer.
+  kFail,        // Writes reject and leave the old or the new contents; reads return Unavailable.
+  kFull,        // Writes reject and leave the old contents. But a RecordStore waits for free space.
+  kStall,       // Writes make no progress until the fault is cleared.
+  kTorn,        // A crash during a write may leave a damaged record, but not in a RecordStore.
+  kSlow,        // Each write takes SimDisk::slow_by longer.
+  kReadsStall,  // Host::OffloadRead() makes no progress until the fault is cleared.
 };
 
 // The part of a disk that SimDisk::SetBack() strikes. The redo log goes with the record store.
@@ -62,6 +63,7 @@ class SimDisk {
 
   void Set(SimDiskFault fault) { faults_.insert(fault); }
   void Clear(SimDiskFault fault);
+  bool Has(SimDiskFault fault) const { return faults_.contains(fault); }
   bool sound() const { return faults_.empty(); }
   // Damages a record, if it exists. Reading the record then returns DataLoss until the record is
   // written again.
@@ -110,7 +112,6 @@ class SimDisk {
   void Begin(const std::string& name);
   absl::Duration WriteTime(Random& random) const;
   void Finish(const std::string& name);
-  bool Has(SimDiskFault fault) const { return faults_.contains(fault); }
 
   static uint64_t BirthOf(std::string_view name);
 

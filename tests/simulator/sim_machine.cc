@@ -100,7 +100,7 @@ SimMachine::SimMachine(SimProcess& process, SimFabric& fabric, SimExits& exits, 
 SimMachine::~SimMachine() noexcept(false) {}
 
 kj::Own<SimHost> SimMachine::MakeHost(const std::string& role) {
-  return kj::heap<SimHost>(process_, fabric_, process_.random().Fork(role),
+  return kj::heap<SimHost>(process_, fabric_, disk_, process_.random().Fork(role),
                            Log(log_, process_.computer().name));
 }
 
@@ -194,6 +194,13 @@ std::optional<kj::Promise<void>> SimMachine::WatchExit(const ProcessIdentity& pr
 kj::Promise<void> SimHost::Offload(kj::Function<void()> work) {
   if (process_.dead()) return kj::NEVER_DONE;
   return kj::newAdaptedPromise<void, SimOffload>(loop_, kj::mv(work));
+}
+
+kj::Promise<void> SimHost::OffloadRead(kj::Function<void()> work) {
+  if (!disk_.Has(SimDiskFault::kReadsStall)) return Offload(kj::mv(work));
+  return timer().afterDelay(50 * kj::MILLISECONDS).then([this, work = kj::mv(work)]() mutable {
+    return OffloadRead(kj::mv(work));
+  });
 }
 
 kj::Promise<void> SimMachine::Offload(kj::Function<void()> work) {

@@ -17,8 +17,9 @@ namespace troupe::internal {
 
 class SimHost final : public Host {
  public:
-  SimHost(SimProcess& process, SimFabric& fabric, Random random, Log log)
+  SimHost(SimProcess& process, SimFabric& fabric, const SimDisk& disk, Random random, Log log)
       : process_(process),
+        disk_(disk),
         loop_(process),
         random_(random),
         network_(fabric, loop_),
@@ -36,6 +37,7 @@ class SimHost final : public Host {
   LoopSample Sample() const override { return {loop_.pauses(), loop_.blocker(), {}}; }
   ThreadTime thread_time() const override { return {}; }
   kj::Promise<void> Offload(kj::Function<void()> work) override;
+  kj::Promise<void> OffloadRead(kj::Function<void()> work) override;
 
   void Stop() { stopped_ = true; }
   SimLoop& loop() { return loop_; }
@@ -44,6 +46,7 @@ class SimHost final : public Host {
   void Enqueue(kj::Function<void()> work, size_t counts);
 
   SimProcess& process_;
+  const SimDisk& disk_;
   SimLoop loop_;
   Random random_;
   SimNetwork network_;

@@ -48,12 +48,26 @@ class SimRecordStore final : public RecordStore, public DiskRoom {
   absl::Status Scan(std::string_view begin, std::string_view end,
                     const std::function<void(std::string_view key, std::string_view value)>& show,
                     size_t bytes_max) override {
-    return records_.Scan(begin, end, show, bytes_max);
+    return records_.Scan(records_.contents_, begin, end, show, bytes_max);
   }
+  std::shared_ptr<RecordReader> Snapshot() override { return std::make_shared<Copy>(records_); }
   bool IsFull() const override { return records_.IsFull(); }
   absl::Duration Unfinished() const override { return absl::ZeroDuration(); }
 
  private:
+  struct Copy final : RecordReader {
+    explicit Copy(const SimRecords& of) : records(of) {}
+    absl::Status Scan(std::string_view begin, std::string_view end,
+                      const std::function<void(std::string_view key, std::string_view value)>& show,
+                      size_t bytes_max) override {
+      if (openings != records.openings_) return absl::AbortedError("the record store was reopened");
+      return records.Scan(contents, begin, end, show, bytes_max);
+    }
+    const SimRecords& records;
+    const uint64_t openings = records.openings_;
+    const decltype(records.contents_) contents = records.contents_;
+  };
+
   SimRecords& records_;
   SimProcess& process_;
 };
@@ -110,19 +124,21 @@ void SimRecords::CopyFrom(const SimRecords& other) {
 }
 
 absl::Status SimRecords::Scan(
-    std::string_view begin, std::string_view end,
+    const std::map<std::string, std::string, std::less<>>& contents, std::string_view begin,
+    std::string_view end,
     const std::function<void(std::string_view key, std::string_view value)>& show,
     size_t bytes_max) const {
   if (disk_.Has(SimDiskFault::kFail)) {
     return absl::UnavailableError(
         absl::StrCat("the record store of ", disk_.name_, " cannot be used: input/output error"));
   }
-  for (auto record = contents_.lower_bound(begin); record != contents_.end() && record->first < end;
+  for (auto record = contents.lower_bound(begin); record != contents.end() && record->first < end;
        ++record) {
     if (damaged_.contains(record->first)) {
       return absl::DataLossError(
           absl::StrCat("the record store of ", disk_.name_, " is damaged: checksum mismatch"));
     }
+    ++scanned_;
     show(record->first, record->second);
     if (record->second.size() >= bytes_max) break;
     bytes_max -= record->second.size();

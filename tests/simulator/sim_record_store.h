@@ -52,6 +52,8 @@ class SimRecords {
   void Lose() { Erase(); }
   // Returns the records as they are after the last completed write.
   const std::map<std::string, std::string, std::less<>>& contents() const { return contents_; }
+  void EndSnapshots() { ++openings_; }         // As when a real store is opened again.
+  size_t scanned() const { return scanned_; }  // How many records all scans have shown.
 
  private:
   friend class SimDisk;
@@ -62,7 +64,8 @@ class SimRecords {
   void Erase();
   void CopyFrom(const SimRecords& other);
   void Crash(internal::SimProcess& process);
-  absl::Status Scan(std::string_view begin, std::string_view end,
+  absl::Status Scan(const std::map<std::string, std::string, std::less<>>& contents,
+                    std::string_view begin, std::string_view end,
                     const std::function<void(std::string_view key, std::string_view value)>& show,
                     size_t bytes_max = SIZE_MAX) const;
   kj::Promise<void> Write(internal::SimProcess& process, Host& host,
@@ -79,6 +82,8 @@ class SimRecords {
   SimDisk& disk_;
   Random random_;
   std::map<std::string, std::string, std::less<>> contents_;
+  mutable size_t scanned_ = 0;
+  uint64_t openings_ = 0;
   // Keys of damaged records. May also have keys of records that were erased later.
   std::set<std::string, std::less<>> damaged_;
 

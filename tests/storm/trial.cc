@@ -92,7 +92,7 @@ class Trial final : public SimRun {
     // one that the log names.
     auto& world = cluster_->world();
     for (const auto& [name, usual] : slow_disks_) {
-      if (world.log().Contains(name + " is much slower than the other nodes: a write to its disk"))
+      if (world.log().Contains(name + " is much slower than the other nodes: its disk takes"))
         world.disk(name).write_max = usual;
     }
     return invariants_->Healed(kHealingLimit);

@@ -230,7 +230,7 @@ void WriteSnapshots(Corpus& corpus) {
   write("snapshot", Snapshot{1, 2, 0, true, Update(ActorUpdate::Kind::kImage)});
   write("ack", Ack{SyncState::kSynced, 1, 0, 0, 5, 1});
   write("reject", Reject{2});
-  write("report", Report{1, 0, true, {1, 1}, {{{0x1234, "key"}, {1, 1}}}});
+  write("report", Report{1, 0, true, {1, 1}, {1, 2}, {{{0x1234, "key"}, {1, 1}}}});
 }
 
 // Writes the messages that bring a backup in sync, followed by a batch with a patch.
@@ -297,13 +297,14 @@ void WritePages(Corpus& corpus) {
 void WriteDisk(Corpus& corpus) {
   capnp::MallocMessageBuilder meta;
   auto shard = meta.initRoot<wire::DiskShard>();
-  shard.setFormat(6);
+  shard.setFormat(7);
   shard.setClusterHi(5);
   shard.setClusterLo(5);
   shard.setLineage(1);
   Text logged;
   AppendFlat(Version{2, 2}, logged);  // The position.
   AppendFlat(Version{2, 1}, logged);  // The mark.
+  AppendFlat(Version{1, 1}, logged);  // Where the list of changes begins.
   const Text image = Piece(Text("L\0\0\0\0", 5)) +
                      Piece(logged + Text(Update(ActorUpdate::Kind::kImage, {2, 1}).bytes()));
   logged += Update(ActorUpdate::Kind::kDelta).bytes();

@@ -48,7 +48,7 @@ class NoLog final : public rocksdb::Logger {
   void Logv(const char*, va_list) override {}
 };
 
-rocksdb::Options MakeOptions(uint64_t memory_bytes) {
+rocksdb::Options MakeOptions(uint64_t memory_bytes, absl::Duration file_age) {
   rocksdb::Options options;
   // A loss of power can damage only the last write in RocksDB's write-ahead log, and that write was
   // never acknowledged. This mode drops such a write, and reports any other damage. The default,
@@ -63,6 +63,7 @@ rocksdb::Options MakeOptions(uint64_t memory_bytes) {
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
   options.max_background_jobs = 2;
+  options.ttl = absl::ToInt64Seconds(file_age);
   options.max_open_files = kOpenFilesMax;
   const size_t share = std::max<size_t>(memory_bytes / kMemoryShare, 1 << 20);
   options.write_buffer_size = std::min(kWriteBufferBytes, share);
@@ -74,6 +75,11 @@ rocksdb::Options MakeOptions(uint64_t memory_bytes) {
   table.partition_filters = true;
   table.cache_index_and_filter_blocks = true;
   options.level_compaction_dynamic_level_bytes = true;
+  // Each compaction of the newest tables rewrites the whole first level, so that stays small. Only
+  // the last level is worth compressing: it has nine tenths of the data.
+  options.max_bytes_for_level_base = 8 * options.write_buffer_size;
+  options.target_file_size_base = 2 * options.write_buffer_size;
+  options.bottommost_compression = std::exchange(options.compression, rocksdb::kNoCompression);
   // RocksDB 7.8 and 9.10 both know this format, so each can read files that the other wrote.
   table.format_version = 5;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
@@ -147,26 +153,57 @@ rocksdb::Status Add(rocksdb::WriteBatch& batch, const RecordChange& change) {
 
 }  // namespace
 
-RecordFiles::RecordFiles(std::string path, uint64_t memory_bytes)
+RecordFiles::RecordFiles(std::string path, uint64_t memory_bytes, absl::Duration file_age)
     : path_(std::move(path)),
+      file_age_(file_age),
       memory_bytes_(memory_bytes == 0 ? MemoryLimit() : std::min(memory_bytes, MemoryLimit())) {}
 
-RecordFiles::~RecordFiles() = default;
+RecordFiles::~RecordFiles() { Close(); }
 
 void RecordFiles::Close() {
   std::unique_lock use(use_);
+  {
+    std::lock_guard lock(snapshots_mutex_);
+    for (const auto& [number, snapshot] : std::exchange(snapshots_, {}))
+      open_db_->ReleaseSnapshot(snapshot);
+    open_db_ = nullptr;
+  }
   db_ = nullptr;
+}
+
+uint64_t RecordFiles::TakeSnapshot() {
+  std::lock_guard lock(snapshots_mutex_);
+  ++last_snapshot_;
+  if (open_db_ != nullptr) snapshots_[last_snapshot_] = open_db_->GetSnapshot();
+  return last_snapshot_;
+}
+
+void RecordFiles::ReleaseSnapshot(uint64_t number) {
+  std::lock_guard lock(snapshots_mutex_);
+  if (const auto entry = snapshots_.extract(number)) open_db_->ReleaseSnapshot(entry.mapped());
 }
 
 absl::Status RecordFiles::Write(std::span<const RecordChange> changes) {
   absl::Status written = CheckRoom();
   if (!written.ok()) return written;
-  written = TryToWrite(changes);
   // After the disk was full, RocksDB accepts no writes until it is reopened. The reopened store has
   // all acknowledged writes, and perhaps also this write. That does no harm, because the caller
-  // repeats this write in any case.
-  if (absl::IsResourceExhausted(written)) Close();
+  // repeats this write in any case. Until there is room, the old one serves the reads.
+  if (must_reopen_) Close();
+  written = TryToWrite(changes);
+  must_reopen_ = absl::IsResourceExhausted(written);
   return written;
+}
+
+// RocksDB looks for old files only when its set of files changes, and flushes only if it has data.
+void RecordFiles::Age() {
+  std::shared_lock use(use_);
+  const auto db = Open(IfMissing::kLeave);
+  if (!db.ok() || *db == nullptr || !CheckRoom().ok()) return;
+  rocksdb::FlushOptions flush;
+  flush.wait = false;
+  // The next write meets any error again.
+  if ((*db)->Delete({}, "").ok()) (*db)->Flush(flush).PermitUncheckedError();
 }
 
 // Returns an error if too little disk space is left. Some space must stay free for the node's
@@ -194,15 +231,20 @@ absl::Status RecordFiles::TryToWrite(std::span<const RecordChange> changes) {
 
 absl::Status RecordFiles::Scan(
     std::string_view begin, std::string_view end,
-    const std::function<void(std::string_view key, std::string_view value)>& show,
-    size_t bytes_max) {
+    const std::function<void(std::string_view key, std::string_view value)>& show, size_t bytes_max,
+    uint64_t snapshot) {
   std::shared_lock use(use_);
   const auto ended = absl::CancelledError(absl::StrCat("the record store ", path_, " is closed"));
   if (scans_end_) return ended;
+  rocksdb::ReadOptions options;
+  if (snapshot != 0) {
+    std::lock_guard lock(snapshots_mutex_);
+    if (!snapshots_.contains(snapshot)) return absl::AbortedError("the record store was reopened");
+    options.snapshot = snapshots_[snapshot];
+  }
   auto db = Open(IfMissing::kLeave);
   if (!db.ok()) return db.status();
   if (*db == nullptr || begin >= end) return absl::OkStatus();
-  rocksdb::ReadOptions options;
   if (end.size() == begin.size() + 1 && end.starts_with(begin) && end.back() == '\0') {
     std::string value;  // Only a search for one key can use the Bloom filters.
     const rocksdb::Status found = (*db)->Get(options, ToSlice(begin), &value);
@@ -232,10 +274,11 @@ absl::StatusOr<rocksdb::DB*> RecordFiles::Open(IfMissing if_missing) {
   }
   if (auto known = CheckFormat(); !known.ok()) return known;
   rocksdb::DB* db = nullptr;
-  auto opened = rocksdb::DB::Open(MakeOptions(memory_bytes_), path_, &db);
+  auto opened = rocksdb::DB::Open(MakeOptions(memory_bytes_, file_age_), path_, &db);
   if (!opened.ok()) return ToStatus(opened, path_);
   db_.reset(db);
-  return db;
+  std::lock_guard snapshots(snapshots_mutex_);
+  return open_db_ = db;
 }
 
 absl::StatusOr<bool> RecordFiles::Exists() const {
@@ -253,7 +296,7 @@ absl::Status RecordFiles::Make() const {
   std::error_code error;
   std::filesystem::remove_all(unfinished, error);
   if (error) return SystemError(path_, absl::StrCat("remove ", unfinished), error.value());
-  rocksdb::Options options = MakeOptions(memory_bytes_);
+  rocksdb::Options options = MakeOptions(memory_bytes_, file_age_);
   options.create_if_missing = true;
   rocksdb::DB* db = nullptr;
   auto made = rocksdb::DB::Open(options, unfinished, &db);

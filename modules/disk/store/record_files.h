@@ -1,11 +1,12 @@
 // RecordFiles: the files of a RocksRecordStore. They are a RocksDB database, which the first write
 // creates.
 //
-// All functions block. Threads: any, but only one Write() at a time.
+// All functions block, except those for snapshots. Threads: any, but only one Write() at a time.
 #pragma once
 
 #include <atomic>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <shared_mutex>
@@ -15,11 +16,13 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "troupe/runtime/record_store.h"
 
 namespace rocksdb {
 class DB;
-}
+class Snapshot;
+}  // namespace rocksdb
 
 namespace troupe {
 
@@ -27,7 +30,9 @@ class RecordFiles {
  public:
   // The constructor does not touch the disk. `path` is the store's own directory. The parent
   // directory must exist, and this process must have locked it.
-  explicit RecordFiles(std::string path, uint64_t memory_bytes = 0);  // See DiskAt().
+  // `memory_bytes`: see DiskAt(). `file_age`: see Age().
+  explicit RecordFiles(std::string path, uint64_t memory_bytes = 0,
+                       absl::Duration file_age = absl::Hours(24));
   ~RecordFiles();
   RecordFiles(const RecordFiles&) = delete;
   RecordFiles& operator=(const RecordFiles&) = delete;
@@ -41,7 +46,13 @@ class RecordFiles {
   // Scan() finds no records and does not create the store.
   absl::Status Scan(std::string_view begin, std::string_view end,
                     const std::function<void(std::string_view key, std::string_view value)>& show,
-                    size_t bytes_max = SIZE_MAX);
+                    size_t bytes_max = SIZE_MAX, uint64_t snapshot = 0);
+  uint64_t TakeSnapshot();  // Returns its number. Close() ends all snapshots.
+  void ReleaseSnapshot(uint64_t number);
+
+  // Begins to drop the bytes of records that were erased or replaced more than `file_age` before. A
+  // record counts from the next call. Call it regularly, on the thread that writes.
+  void Age();
 
   // Returns ResourceExhausted if the disk is full, and otherwise OK. Writes nothing.
   absl::Status CheckRoom() const;
@@ -61,11 +72,17 @@ class RecordFiles {
   absl::Status CheckFormat() const;
 
   const std::string path_;
+  const absl::Duration file_age_;
   const uint64_t memory_bytes_;
+  bool must_reopen_ = false;
   std::atomic<bool> scans_end_ = false;
   std::shared_mutex use_;  // Held shared while db_ is used, and exclusively while it is closed.
   std::mutex opening_;     // Held, as well as use_, by the thread that opens db_.
   std::unique_ptr<rocksdb::DB> db_;
+  std::mutex snapshots_mutex_;  // Never held while the disk is used.
+  rocksdb::DB* open_db_ = nullptr;
+  std::map<uint64_t, const rocksdb::Snapshot*> snapshots_;
+  uint64_t last_snapshot_ = 0;
 };
 
 }  // namespace troupe

@@ -15,6 +15,7 @@
 namespace troupe {
 namespace {
 
+constexpr std::chrono::hours kAgeEvery(1);
 constexpr int kLooksUntilSaid = 40;
 using Time = std::chrono::steady_clock::time_point;
 
@@ -24,6 +25,21 @@ size_t BytesOf(const RecordChange& change) {
   const auto& range = std::get<EraseRecords>(change);
   return range.begin.size() + range.end.size();
 }
+
+class RocksSnapshot final : public RecordReader {
+ public:
+  explicit RocksSnapshot(std::shared_ptr<RecordFiles> files) : files_(std::move(files)) {}
+  ~RocksSnapshot() noexcept override { files_->ReleaseSnapshot(number_); }
+  absl::Status Scan(std::string_view begin, std::string_view end,
+                    const std::function<void(std::string_view key, std::string_view value)>& show,
+                    size_t bytes_max) override {
+    return files_->Scan(begin, end, show, bytes_max, number_);
+  }
+
+ private:
+  const std::shared_ptr<RecordFiles> files_;
+  const uint64_t number_ = files_->TakeSnapshot();
+};
 
 }  // namespace
 
@@ -57,7 +73,7 @@ class RocksRecordStore::Waiter {
 
 RocksRecordStore::RocksRecordStore(std::string path, std::function<void()> on_full,
                                    uint64_t memory_bytes)
-    : files_(std::make_unique<RecordFiles>(std::move(path), memory_bytes)),
+    : files_(std::make_shared<RecordFiles>(std::move(path), memory_bytes)),
       on_full_(std::move(on_full)) {}
 
 RocksRecordStore::~RocksRecordStore() noexcept(false) { Close(); }
@@ -102,6 +118,10 @@ absl::Status RocksRecordStore::Scan(
   return scanned;
 }
 
+std::shared_ptr<RecordReader> RocksRecordStore::Snapshot() {
+  return std::make_shared<RocksSnapshot>(files_);
+}
+
 absl::Duration RocksRecordStore::Unfinished() const {
   const auto since = writes_since_.load();
   if (full_ || since == Time()) return absl::ZeroDuration();
@@ -110,7 +130,17 @@ absl::Duration RocksRecordStore::Unfinished() const {
 
 void RocksRecordStore::Run() {
   SetThreadName("records");
-  for (Jobs jobs = TakeBatch(); !jobs.empty(); jobs = TakeBatch()) WriteBatch(jobs);
+  for (Jobs jobs = TakeBatch(); !jobs.empty(); jobs = TakeBatch()) {
+    WriteBatch(jobs);
+    AgeFiles();
+  }
+}
+
+void RocksRecordStore::AgeFiles() {
+  const Time now = std::chrono::steady_clock::now();
+  if (now < aged_ + kAgeEvery || !failed_.ok()) return;
+  aged_ = now;
+  files_->Age();
 }
 
 // Waits for writes, and returns a batch of them. Returns an empty batch when the store is being
@@ -123,6 +153,7 @@ RocksRecordStore::Jobs RocksRecordStore::TakeBatch() {
                             [this] { return ended_ || !waiting_.empty(); })) {
     lock.unlock();  // A disk that has failed may take long to answer.
     full_ = absl::IsResourceExhausted(files_->CheckRoom());
+    AgeFiles();
     lock.lock();
   }
   Jobs jobs;

@@ -45,6 +45,7 @@ class RocksRecordStore final : public RecordStore, public DiskRoom {
   absl::Status Scan(std::string_view begin, std::string_view end,
                     const std::function<void(std::string_view key, std::string_view value)>& show,
                     size_t bytes_max = SIZE_MAX) override;
+  std::shared_ptr<RecordReader> Snapshot() override;
   bool IsFull() const override { return full_; }
   absl::Duration Unfinished() const override;
 
@@ -57,6 +58,7 @@ class RocksRecordStore final : public RecordStore, public DiskRoom {
   class Waiter;
   using Jobs = std::vector<std::shared_ptr<Job>>;
   void Run();
+  void AgeFiles();
   Jobs TakeBatch();
   void WriteBatch(const Jobs& jobs);
   // Waits until it is time to check for free space again. Returns false when the store is being
@@ -64,7 +66,8 @@ class RocksRecordStore final : public RecordStore, public DiskRoom {
   bool WaitForRoom();
   static void Resolve(const Jobs& jobs, const absl::Status& status);
 
-  const std::unique_ptr<RecordFiles> files_;
+  const std::shared_ptr<RecordFiles> files_;
+  std::chrono::steady_clock::time_point aged_ = std::chrono::steady_clock::now();  // Of writer_.
   std::mutex mutex_;
   std::condition_variable changed_;
   std::deque<std::shared_ptr<Job>> waiting_;

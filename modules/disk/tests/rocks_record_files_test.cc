@@ -69,6 +69,50 @@ TEST_F(RecordFilesTest, DamageInTheMiddleOfTheLogIsDataLoss) {
   EXPECT_EQ(ErrorOf(Put("k", "v")), std::string(error.message()));
 }
 
+TEST_F(RecordFilesTest, ASnapshotShowsOldRecordsUntilTheStoreIsClosed) {
+  Close();
+  RecordFiles files(records());
+  ASSERT_TRUE(files.Write({{PutRecord{"a", "old"}, PutRecord{"b", "gone"}}}).ok());
+  const uint64_t snapshot = files.TakeSnapshot();
+  ASSERT_TRUE(files.Write({{PutRecord{"a", "new"}, EraseRecord{"b"}}}).ok());
+  std::string seen;
+  const auto scan = [&](std::string_view end) {
+    return files.Scan(
+        "a", end, [&](auto, auto value) { seen += value; }, SIZE_MAX, snapshot);
+  };
+  EXPECT_TRUE(scan("z").ok() && scan({"a\0", 2}).ok());
+  EXPECT_EQ(seen, "oldgoneold");
+  files.Close();
+  EXPECT_EQ(scan("z").code(), absl::StatusCode::kAborted);
+  files.ReleaseSnapshot(snapshot);
+}
+
+TEST_F(RecordFilesTest, ErasedBytesLeaveTheDiskOfAnIdleStore) {
+  Close();
+  const std::string secret = "q8Zk1-secret-Xv5Tw";
+  const auto on_disk = [&] {
+    return std::ranges::any_of(
+        std::filesystem::directory_iterator(records()), [&](const auto& file) {
+          std::ifstream in(file.path(), std::ios::binary);
+          return std::string(std::istreambuf_iterator<char>(in), {}).find(secret) !=
+                 std::string::npos;
+        });
+  };
+  RecordFiles files(records(), 0, absl::Seconds(1));
+  ASSERT_TRUE(files.Write({{PutRecord{"k", secret}, PutRecord{"other", "v"}}}).ok());
+  // Four tables are compacted for their number. The two later ones are compacted only for their
+  // age.
+  for (int i = 0; i < 4; ++i, ::usleep(250'000)) files.Age();
+  ASSERT_TRUE(files.Write({{EraseRecord{"k"}}}).ok());
+  ASSERT_TRUE(on_disk());
+  files.Age();
+  ::sleep(2);
+  files.Age();
+  for (int i = 0; i < 200 && on_disk(); ++i) ::usleep(50'000);
+  files.Close();
+  EXPECT_FALSE(on_disk());
+}
+
 TEST_F(RecordFilesTest, DamageInATableIsDataLoss) {
   for (int i = 0; i < 10; ++i) Await(Put(absl::StrCat("k", i), std::string(1000, 'x')));
   Reopen();

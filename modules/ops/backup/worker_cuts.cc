@@ -19,6 +19,11 @@ constexpr size_t kCutsMax = 4;
 // A page ends after so many entries, even if all are newer than the cut.
 constexpr int kPageStepsMax = 4096;
 
+kj::Exception CutIsGone(ShardId shard) {
+  return Disconnected(absl::StrCat(
+      "shard ", shard, " has moved during the backup, or its node has run out of memory"));
+}
+
 // The store has all entries before `end`.
 Payload PageOf(const ActorStore& store, const ActorStore::View& view, ActorId end) {
   std::string page;
@@ -134,15 +139,23 @@ void WorkerCuts::AnswerPage(LocalShard& shard, wire::ExportRequest::Reader reque
   const auto cut = cuts_.find(request.getCut());
   if (cut == cuts_.end() || !cut->second.shards.contains(id) ||
       shard.replica().epoch() != request.getPage().getEpoch()) {
-    return call->Finish(Disconnected(absl::StrCat(
-        "shard ", id, " has moved during the backup, or its node has run out of memory")));
+    return call->Finish(CutIsGone(id));
   }
   const ActorId first = ReadName(request.getPage().getFirst());
-  shard.Read({{{first}}, kChunkBytes}, [&shard, first, view = cut->second.shards.at(id).view,
-                                        call = kj::mv(call)](const ActorId& end) mutable {
-    view->ForgetBefore(first);
-    shard.AnswerRead(kj::mv(call), PageOf(shard.replica().store(), *view, end), view->batch());
-  });
+  const auto& view = cut->second.shards.at(id).view;
+  view->ForgetBefore(first);
+  if (view->disk() == nullptr) {
+    return shard.AnswerRead(kj::mv(call), PageOf(shard.replica().store(), *view, IdRange().end),
+                            view->batch());
+  }
+  auto answer = [&shard, id, view, call = kj::mv(call)](const ReadImages& read) mutable {
+    if (read.snapshot_lost) return call->Finish(CutIsGone(id));
+    shard.AnswerRead(kj::mv(call),
+                     PageOf(ActorStore({}, read.images), *view, read.rest.value_or(IdRange().end)),
+                     view->batch());
+  };
+  shard.ReadSnapshot({.ranges = {{first}}, .bytes_max = kChunkBytes, .snapshot = view->disk()},
+                     kj::mv(answer));
 }
 
 void WorkerCuts::ForgetUnused(absl::Time now) {

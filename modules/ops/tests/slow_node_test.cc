@@ -115,7 +115,7 @@ TEST_P(SlowNodeTest, ASlowDiskLosesItsDurableCopiesUntilItIsPrompt) {
   EXPECT_LT(CallsIn(Seconds(15)).back(), Milliseconds(50));
   EXPECT_EQ(MapVersion(), version) << "no flapping";
   EXPECT_EQ(CopiesOn("c"), 12u) << "the copies in memory stay";
-  EXPECT_THAT(Status(), HasSubstr("c is much slower than the other nodes: a write to its disk"));
+  EXPECT_THAT(Status(), HasSubstr("c is much slower than the other nodes: its disk takes"));
   cluster_->world().disk("c").Clear(SimDiskFault::kSlow);
   EXPECT_TRUE(cluster_->AwaitStable(Seconds(6))) << cluster_->Describe();
   cluster_->Run(Seconds(1));  // The client gets the map.
