@@ -12,7 +12,8 @@
 //
 // troupe saves the map itself: Save() and Load() do not mention it. A change of an entry replicates
 // a few KiB, however large the map is. A new object of the actor decodes only the entries that it
-// asks for. No function waits, because all entries are in the memory of the node.
+// asks for. No function waits, because all entries of an active actor are in memory (but see
+// disk_map.h).
 //
 // The map has the guarantees of all state. Its changes are saved together with the other changes of
 // the turn, or by Persisted(), and are undone if the turn fails or its transaction is aborted.
@@ -48,6 +49,9 @@
 namespace troupe {
 
 template <typename Key, typename Value>
+class DiskMap;
+
+template <typename Key, typename Value>
 class StateMap {
   using KeyIn = typename MapKey<Key>::In;
   using ValueIn = typename MapValue<Value>::In;
@@ -68,10 +72,7 @@ class StateMap {
     using difference_type = std::ptrdiff_t;
 
     Iterator() = default;
-    Entry operator*() const {
-      std::string_view key = position_.key();
-      return {MapKey<Key>::Take(key), MapValue<Value>::Decode(position_.value(), *map_)};
-    }
+    Entry operator*() const { return EntryAt(position_, *map_); }
     Iterator& operator++() {
       map_->Advance(position_, step_);
       return *this;
@@ -93,9 +94,7 @@ class StateMap {
 
   // `name` identifies the map in the actor's stored state. So each map of an actor needs its own
   // name, and later versions of the program must use the same name.
-  StateMap(ActorBase& actor, std::string name)
-      : map_(actor, std::move(name), MapKey<Key>::Code() + MapValue<Value>::kCode,
-             StructOfValues()) {}
+  StateMap(ActorBase& actor, std::string name) : StateMap(actor, std::move(name), "") {}
 
   std::optional<ValueOut> Get(KeyIn key) const {
     const MapPosition found = map_.Find(Encode(key));
@@ -125,6 +124,14 @@ class StateMap {
   Range DescendingFrom(KeyIn key) const { return Descend(Encode(key)); }
 
  private:
+  friend class DiskMap<Key, Value>;
+  StateMap(ActorBase& actor, std::string name, const char* code)
+      : map_(actor, std::move(name), code + MapKey<Key>::Code() + MapValue<Value>::kCode,
+             StructOfValues()) {}
+  static Entry EntryAt(const MapPosition& position, const UntypedStateMap& map) {
+    std::string_view key = position.key();
+    return {MapKey<Key>::Take(key), MapValue<Value>::Decode(position.value(), map)};
+  }
   static std::optional<capnp::StructSchema> StructOfValues() {
     if constexpr (requires { typename MapValue<Value>::Struct; })
       return capnp::Schema::from<typename MapValue<Value>::Struct>();

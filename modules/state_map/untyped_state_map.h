@@ -12,12 +12,14 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "capnp/any.h"
 #include "capnp/capability.h"
 #include "capnp/schema.h"
 #include "kj/function.h"
 #include "troupe/actors/module.h"
+#include "troupe/runtime/task.h"
 
 namespace troupe {
 
@@ -32,6 +34,8 @@ inline constexpr size_t kStateMapValueBytesMax = 1 << 20;
 // low, because adding an entry to any map replicates the list of all the actor's maps.
 inline constexpr size_t kStateMapNameBytesMax = 64;
 inline constexpr size_t kStateMapsMax = 64;
+
+inline constexpr char kDiskMapCode[] = "D";  // Begins the code of the types of a DiskMap.
 
 // Says which entry a search finds: the nearest one whose key is at or above the given key, and so
 // on.
@@ -76,6 +80,14 @@ class UntypedStateMap {
   bool Erase(std::string_view key);
   void Clear();
 
+  // For a DiskMap, whose leaves may have to be read first.
+  Task<MapPosition> FetchAndFind(std::string key) const;
+  Task<std::vector<MapPosition>> FetchAndList(std::optional<std::string> key, MapSearch search,
+                                              size_t count) const;
+  Task<void> FetchAndPut(std::string key, std::string value);
+  Task<bool> FetchAndErase(std::string key);
+  void ClearUnread();
+
   // Convert between bytes and a Cap'n Proto struct, which may contain refs. `root` is valid as long
   // as `owner` exists.
   struct Message {
@@ -90,6 +102,8 @@ class UntypedStateMap {
   Rows PagesToChange();
   template <typename Operation>
   auto Run(Rows pages, Operation operation) const;
+  template <typename Operation>
+  Task<void> FetchFor(Operation operation) const;
   std::string Describe() const;
   void RequireDeclared(const ActorType& type) const;
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "depot.troupe.h"
-#include "troupe/state_map/state_map.h"
+#include "troupe/state_map/disk_map.h"
 
 namespace troupe {
 
@@ -25,6 +25,7 @@ class DepotActor final : public Depot::Actor {
 
   uint64_t rounds = 0;  // Written by Save().
   StateMap<int64_t, std::string> goods{*this, "goods"};
+  DiskMap<int64_t, std::string> cellar{*this, "cellar"};
   ActorTimer timer;
 
  private:

@@ -98,7 +98,7 @@ PageTree::PageTree(Rows pages, std::string_view name, std::string_view types)
   if (listed.types != types) {
     throw Error{
         "its entries were saved with other types of keys or values: declare the map with its old "
-        "types, and give the map with the new types another name"};
+        "types and class, and give the map with the new types another name"};
   }
   root_ = listed.root;
   size_ = listed.size;
@@ -106,6 +106,7 @@ PageTree::PageTree(Rows pages, std::string_view name, std::string_view types)
 
 MapPage PageTree::Read(uint64_t number) {
   Row bytes = pages_.Read(number);
+  if (bytes == nullptr && pages_.IsOnDiskOnly(number)) throw OnDiskOnly{number};
   if (bytes == nullptr) throw DamagedPage(number);
   return MapPage(std::move(bytes));
 }
@@ -234,7 +235,8 @@ std::vector<PageTree::Sibling> PageTree::WriteOrSplit(uint64_t number, int level
   // get no more entries, so keep it full, and move only the new entry to the new page.
   if (added == Place::kLast) middle = entries.size() - 1;
   auto siblings = WriteOrSplit(number, level, entries.first(middle), Place::kInside);
-  const uint64_t second = next_number_++;
+  const bool cold = level == 0 && types_.starts_with(kDiskMapCode);
+  const uint64_t second = next_number_++ | (cold ? kColdRow : 0);
   siblings.push_back({std::string(entries[middle].key), ToBigEndian(second)});
   for (Sibling& more : WriteOrSplit(second, level, entries.subspan(middle), Place::kInside)) {
     siblings.push_back(std::move(more));
@@ -248,7 +250,9 @@ bool PageTree::Erase(std::string_view key) {
   if (!Find(key)) return false;
   if (EraseFrom(root_, Read(root_), key)) {
     --size_;
-    for (MapPage root = Read(root_); root.level() > 0 && root.size() == 1; root = Read(root_)) {
+    while ((root_ & kColdRow) == 0) {
+      const MapPage root = Read(root_);
+      if (root.level() == 0 || root.size() > 1) break;
       pages_.Delete(std::exchange(root_, root.child(0)));
     }
   } else {
@@ -281,8 +285,10 @@ bool PageTree::EraseFrom(uint64_t number, const MapPage& page, std::string_view 
 }
 
 // Moves the entries of the child after `left` into the child `left`, and deletes the emptied child.
-// Returns false, and changes nothing, if the result would be too large.
+// Returns false, and changes nothing, if the result would be too large, or a child is on disk only.
 bool PageTree::Merge(const MapPage& parent, size_t left) {
+  if (pages_.IsOnDiskOnly(parent.child(left)) || pages_.IsOnDiskOnly(parent.child(left + 1)))
+    return false;
   const MapPage first = ReadChild(parent, left), second = ReadChild(parent, left + 1);
   std::vector<Entry> moved = second.Entries();
   // The key of a page's first child has no meaning. The parent has the real key.

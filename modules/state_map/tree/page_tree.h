@@ -37,6 +37,11 @@ class PageTree {
   struct Error {
     std::string what;
   };
+  // All leaves of a DiskMap but its first are cold rows. A function that needs one which is not in
+  // memory throws this, before it has changed anything.
+  struct OnDiskOnly {
+    uint64_t number;
+  };
 
   // `types` is a code for the types of the keys and values. Throws if the map has entries of other
   // types. All arguments must outlive the PageTree.

@@ -120,6 +120,65 @@ void UntypedStateMap::Clear() {
   Run(PagesToChange(), [](PageTree& tree) { tree.Clear(); });
 }
 
+// ---- DiskMap
+
+// Repeats `operation` until it has all its leaves. It finds out before it changes anything.
+template <typename Operation>
+Task<void> UntypedStateMap::FetchFor(Operation operation) const {
+  for (std::vector<Row> fetched;;) {
+    uint64_t leaf = 0;
+    try {
+      operation();
+      co_return;
+    } catch (const PageTree::OnDiskOnly& page) {
+      leaf = page.number;
+    }
+    auto fetching = ContextOf(actor_).Access(kCalled).Fetch(StateMaps::kTable, leaf);
+    Row row = co_await fetching;
+    fetched.push_back(std::move(row));
+  }
+}
+
+Task<MapPosition> UntypedStateMap::FetchAndFind(std::string key) const {
+  MapPosition found;
+  auto fetching = FetchFor([&] { found = Find(key); });
+  co_await fetching;
+  co_return found;
+}
+
+Task<std::vector<MapPosition>> UntypedStateMap::FetchAndList(std::optional<std::string> key,
+                                                             MapSearch search, size_t count) const {
+  const MapSearch step = search == MapSearch::kAtOrAbove ? MapSearch::kAbove : MapSearch::kBelow;
+  std::vector<MapPosition> found;
+  auto fetching = FetchFor([&] {
+    while (found.size() < count) {
+      MapPosition next = found.empty() ? Seek(key, search) : found.back();
+      if (!found.empty()) Advance(next, step);
+      if (!next) return;
+      found.push_back(std::move(next));
+    }
+  });
+  co_await fetching;
+  co_return found;
+}
+
+Task<void> UntypedStateMap::FetchAndPut(std::string key, std::string value) {
+  return FetchFor([this, key = std::move(key), value = std::move(value)] { Put(key, value); });
+}
+
+Task<bool> UntypedStateMap::FetchAndErase(std::string key) {
+  bool erased = false;
+  auto fetching = FetchFor([&] { erased = Erase(key); });
+  co_await fetching;
+  co_return erased;
+}
+
+// A savepoint could not put back the leaves that were never read.
+void UntypedStateMap::ClearUnread() {
+  ContextOf(actor_).Access(kCalled).Require(ActorAccess::Turn::kFinal, "DiskMap::Clear()");
+  Clear();
+}
+
 std::string UntypedStateMap::EncodeMessage(
     kj::FunctionParam<void(capnp::AnyPointer::Builder)> write) {
   OutgoingMessage message;
