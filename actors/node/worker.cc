@@ -413,7 +413,7 @@ WorkerStatus Worker::status() const {
     if (!shard_copy) continue;
     const bool serves = shard_copy->replica().serving();
     if (const auto since = shard_copy->StalledFor(now);
-        since >= (serves ? kStalled : kStartsSlowly)) {
+        since >= (serves ? kStalled : kStartsSlowly) || shard_copy->closed()) {
       out.stalled.push_back({shard_copy->replica().shard(), since});
     }
     if (out.stuck_letters.empty()) out.stuck_letters = shard_copy->WhyLettersWait();

@@ -198,7 +198,7 @@ TEST_P(MemoryTest, OfOneBackupStopsTheGrowthOfItsShards) {
   EXPECT_EQ(Try(At("x").Fill(200)), kFine);
 }
 
-TEST_P(MemoryTest, ThatIsLowOnlySlowsARestoreDown) {
+TEST_P(MemoryTest, ThatIsLowOrBrieflyFullOnlySlowsARestoreDown) {
   const sim::ClusterOptions one_shard{.seed = GetParam(), .config = {.shards = 1}};
   Start({"a"}, one_shard);
   for (int i = 0; i < 64; ++i) ASSERT_EQ(Try(At(i).Fill(kActorBytes)), kFine);
@@ -207,6 +207,11 @@ TEST_P(MemoryTest, ThatIsLowOnlySlowsARestoreDown) {
   cluster_ = nullptr;
   Start({"a", "b", "c"}, {.seed = GetParam() + 1000, .config = one_shard.config});
   Use(70);
+  const absl::Time room = cluster_->world().Now() + absl::Seconds(10);
+  cluster_->world().SetMemory("b", kLimit, [this, room] {
+    return kLimit / 100 * (cluster_->world().Now() < room ? 85 : 70);
+  });
+  cluster_->Run(absl::Seconds(2));
   backup.PutInto(*cluster_, *client_);
   for (int i = 0; i < 64; ++i) EXPECT_EQ(cluster_->Await(At(i).Size()), kActorBytes);
 }

@@ -21,6 +21,8 @@ namespace {
 constexpr size_t kNotesAtOnce = 256;
 constexpr size_t kImportsAtOnce = 16;
 constexpr size_t kUnsentBytesMax = 8 << 20;
+constexpr absl::Duration kRoomLimit = absl::Seconds(30);
+constexpr absl::Duration kRoomAgain = absl::Milliseconds(200);
 constexpr absl::Duration kOutlinesLimit = absl::Seconds(30);
 constexpr absl::Duration kOutlinesAgain = absl::Milliseconds(20);
 
@@ -107,6 +109,18 @@ kj::Promise<Payload> ClusterRestore::Import(ShardId shard, const ShardCalls::Wri
     request.setIsNewHome(!HasGoneOn(shard));
     write(request);
   });
+}
+
+Task<Payload> ClusterRestore::ImportWhenThereIsRoom(ShardId shard, ShardCalls::WriteImport write) {
+  for (const kj::TimePoint late = client_.timer().now() + ToKj(kRoomLimit);;) {
+    auto importing = Import(shard, write);
+    auto outcome = co_await Settled(importing);
+    if (outcome.ok()) co_return std::move(outcome.value());
+    if (ErrorCodeOf(outcome.exception()) != ErrorCode::kMemoryFull || client_.timer().now() >= late)
+      co_await Fail(kj::mv(outcome.exception()));
+    auto waiting = client_.timer().afterDelay(ToKj(kRoomAgain));
+    co_await waiting;
+  }
 }
 
 kj::Promise<void> ClusterRestore::GiveUp(Client& client) {
@@ -283,7 +297,8 @@ kj::Promise<void> ClusterRestore::SendActors() {
 Task<void> ClusterRestore::SendActors(ShardId shard) {
   const auto parts = Updates(std::move(unsent_.extract(shard).mapped())).Split(kChunkBytes);
   for (const Updates& part : parts) {
-    auto sending = Import(shard, [&](auto request) { request.setActors(DataOf(part.bytes())); });
+    auto sending = ImportWhenThereIsRoom(
+        shard, [&](auto request) { request.setActors(DataOf(part.bytes())); });
     const Payload answer = co_await sending;
     const MessageIn<wire::ImportAnswer> in(answer.bytes());
     for (const auto refusal : in->getRefused())
@@ -298,7 +313,7 @@ Task<void> ClusterRestore::SendLetters(ShardId shard, const std::vector<OpenLett
     size_t bytes = letters[end++].letter.bytes().size();
     while (end < letters.size() && (bytes += letters[end].letter.bytes().size()) <= kChunkBytes)
       ++end;
-    auto sending = calls_.Import(shard, [&](auto request) {
+    auto sending = ImportWhenThereIsRoom(shard, [&](auto request) {
       request.initLetters().setSender(sender);
       size_t next = first;
       for (auto out : request.getLetters().initList(static_cast<unsigned>(end - first))) {
@@ -309,7 +324,7 @@ Task<void> ClusterRestore::SendLetters(ShardId shard, const std::vector<OpenLett
         out.setTimeLeftMs(absl::ToInt64Milliseconds(open.time_left));
       }
     });
-    co_await sending;
+    const Payload answer = co_await sending;
   }
 }
 

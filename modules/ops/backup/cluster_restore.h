@@ -58,6 +58,7 @@ class ClusterRestore {
   Task<void> AddOutlines();
   Task<void> ImportActors();
   void Add(ActorUpdate image);
+  Task<Payload> ImportWhenThereIsRoom(ShardId shard, ShardCalls::WriteImport write);
   kj::Promise<void> SendActors();
   Task<void> SendActors(ShardId shard);
   Task<void> SendLetters(ShardId shard, const std::vector<OpenLetter>& letters);

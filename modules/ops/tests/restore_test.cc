@@ -136,6 +136,7 @@ TEST_P(RestoreTest, LetsCallsWaitAndSaysWhyUntilItIsDoneOrGivenUp) {
   Interrupt();
   EXPECT_THAT(Summary(cluster_->Await(AskForStatus(*client_, absl::Seconds(1)))),
               HasSubstr("closed until `troupe restore` is done"));
+  EXPECT_FALSE(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))).healthy());
   const auto reader = client_->Get<Reader>("r0", {.deadline = absl::Seconds(10)});
   EXPECT_THAT(ErrorOf(reader.Follow("other").AsPromise().ignoreResult()),
               HasSubstr("is closed until `troupe restore` has put all actors in"));
