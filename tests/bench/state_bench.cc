@@ -77,9 +77,9 @@ class StateBench {
         absl::StrCat(refused_, " calls were refused so far"));
     MeasureColdCalls();
     Return("return", kMissedOrders);
-    double peak = 0;
-    for (const NodeProcess& node : cluster_.nodes()) peak = std::max(peak, PeakMebibytes(node.pid));
-    Add("memory", peak, "MiB", kMemoryMebibytes, "the highest resident size of any node so far");
+    NotePeaks();
+    RestartAll();
+    Add("memory", peak_, "MiB", kMemoryMebibytes, "the highest resident size of any node so far");
   }
 
   // Afterwards, the last node alone must have all that the first had.
@@ -152,9 +152,28 @@ class StateBench {
         absl::StrCat("a change; median ", absl::SixDigits(Median(active) / 1000)));
   }
 
+  void NotePeaks() {
+    for (const NodeProcess& node : cluster_.nodes())
+      peak_ = std::max(peak_, PeakMebibytes(node.pid));
+  }
+
+  void RestartAll() {
+    for (size_t node = 0; node < 3; ++node) cluster_.processes().Kill(node, SIGKILL);
+    for (size_t node = 0; node < 3; ++node) DropFromPageCache(DirectoryOf(node));
+    const absl::Time began = absl::Now();
+    for (size_t node = 0; node < 3; ++node) cluster_.processes().Start(node);
+    auto calls = kj::heapArrayBuilder<kj::Promise<void>>(kPlacedAtOnce);
+    while (!calls.isFull()) calls.add(AmendOneOf(placed_));
+    kj::joinPromises(calls.finish()).wait(cluster_.scope());
+    Add("restart_of_all", SecondsSince(began), "s", 2,
+        "from the start after kill -9, until all shards have answered");
+    while (!Cover(*cluster_.client().map()).full()) Sleep(10 * kj::MILLISECONDS);
+  }
+
   // Kills the last node, and starts it when it has missed so many orders, or with 0 on an empty
   // disk.
   void Return(const std::string& name, uint64_t missed) {
+    NotePeaks();
     cluster_.processes().Kill(2, SIGKILL);
     Place(placed_ + std::max<uint64_t>(missed, 1000));
     if (missed == 0) std::filesystem::remove_all(DirectoryOf(2));
@@ -177,6 +196,7 @@ class StateBench {
   std::string name_;
   uint64_t placed_ = 0;
   uint64_t refused_ = 0;
+  double peak_ = 0;
 };
 
 }  // namespace
