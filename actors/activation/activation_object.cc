@@ -108,6 +108,7 @@ void Activation::OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, Ta
   if (std::exchange(refused_for_memory_, false) && kind != TurnKind::kDeactivate) {
     // The node's log says already that memory is full.
     failures_.Pause();
+    if (kind == TurnKind::kPart) self_.shard.OnWakeRefused();
     if (kind == TurnKind::kActivate) RefuseWaiting(failure);
     return AnnounceWake();
   }

@@ -86,6 +86,7 @@ class ActivationShard {
   virtual void Retire(Activation& activation) = 0;
   // Tells the shard at which wall-clock time it must call Activation::Wake(), if ever.
   virtual void WakeAt(const ActorId& actor, absl::Time due) = 0;
+  virtual void OnWakeRefused() = 0;  // For lack of memory, or because of a congestion.
   virtual void OnSuspended(const ActorId& actor, bool suspended) = 0;
   virtual void OnErased(const ActorId& actor) = 0;  // Ends its suspension, for whatever reason.
 

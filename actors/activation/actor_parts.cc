@@ -129,8 +129,9 @@ void ActorParts::ForgetColdRows() {
   constexpr uint64_t kShareOfMemory = 64;  // For the cold rows of one actor.
   const MemoryBudget& budget = self.worker.memory().budget();
   if (budget.limit_bytes() == 0) return;
-  const bool enough = budget.level() == MemoryLevel::kEnough;
-  kept.Rows().ForgetCold(enough ? budget.limit_bytes() / kShareOfMemory : 0);
+  // A quarter as much at each further level.
+  kept.Rows().ForgetCold(budget.limit_bytes() / kShareOfMemory >>
+                         2 * static_cast<int>(budget.level()));
 }
 
 void ActorParts::Require(Turn turn, std::string_view called) const {

@@ -30,6 +30,7 @@ class Activations {
 
   Activation* Find(ActorView actor) const;  // Null if the actor is not active.
   Activation& Add(kj::Own<Activation> activation);
+  size_t looked_after() const { return looked_after_.size(); }  // Those that are not idle, about.
   size_t size() const { return by_actor_.size(); }
   std::vector<Activation*> List() const;  // In the order of their ids.
 

@@ -152,6 +152,7 @@ HeldLetter& Deliveries::Open(Lane& lane) {
   --lane.room;
   ++lane.open;
   if (lane.kind == LaneKind::kAwaited) open_awaited_bytes_ += lane.waiting.front().bytes().size();
+  lane.opened = &lane.waiting.front();
   return lane.waiting.Pop();
 }
 
@@ -256,14 +257,16 @@ const Letter* Deliveries::FindRefused() const {
 }
 
 std::map<Congestion::Place, std::pair<const Letter*, size_t>> Deliveries::FindBacklogs(
-    size_t bytes) const {
+    size_t bytes, size_t lane_bytes) const {
   std::map<Congestion::Place, std::pair<const Letter*, size_t>> out;
-  if (bytes_ < bytes) return out;
+  if (bytes_ + lanes_.size() * lane_bytes < bytes) return out;
   for (const auto& [name, lane] : lanes_) {
-    if (lane->waiting.empty() || lane->kind == LaneKind::kAwaited) continue;
-    const Letter& letter = lane->waiting.front();
+    const bool in_mailbox = lane->open == 1 && lane->caller == nullptr;
+    if (lane->kind == LaneKind::kAwaited || (lane->waiting.empty() && !in_mailbox)) continue;
+    const Letter& letter = in_mailbox ? *lane->opened : lane->waiting.front();
     if (lane->target == 0) lane->target = Congestion::OfActor(ActorId(letter.target()));
-    out.try_emplace(lane->target, &letter, 0).first->second.second += lane->waiting.bytes();
+    out.try_emplace(lane->target, &letter, 0).first->second.second +=
+        lane_bytes + lane->waiting.bytes() + (in_mailbox ? letter.bytes().size() : 0);
   }
   std::erase_if(out, [bytes](const auto& entry) { return entry.second.second < bytes; });
   return out;

@@ -59,7 +59,9 @@ class Deliveries {
   kj::Own<InboundCall> Reopen(CallHeader cut);
   const Letter* FindRefused() const;  // Returns one that has been refused for seconds, or null.
   // Returns one letter of each target for which at least `bytes` wait, and their sum, by its place.
-  std::map<Congestion::Place, std::pair<const Letter*, size_t>> FindBacklogs(size_t bytes) const;
+  // Each lane counts as `lane_bytes` more.
+  std::map<Congestion::Place, std::pair<const Letter*, size_t>> FindBacklogs(
+      size_t bytes, size_t lane_bytes) const;
 
  private:
   struct Lane : Recycled {
@@ -67,6 +69,7 @@ class Deliveries {
     std::basic_string<char, std::char_traits<char>, Recycler<char>> name;
     RecycledMap<std::string_view, std::unique_ptr<Lane>>::iterator place;
     LetterQueue waiting;
+    const Letter* opened = nullptr;  // The last one. It may be gone unless it is the only open one.
     LaneKind kind = LaneKind::kTold;
     int room = 1;         // How many more letters may be handed over.
     uint16_t open = 0;    // How many are.

@@ -14,13 +14,6 @@
 namespace troupe {
 namespace {
 
-// How many actors one Tick() wakes, so that it does not block the event
-// loop.
-constexpr size_t kWokenAtOnce = 256;
-constexpr size_t kWokenFromDiskAtOnce = 32;  // The reads of calls wait behind theirs.
-// If the wall clock is set back by more than this, the shard calculates all wake times
-// again.
-constexpr absl::Duration kSetBack = absl::Seconds(1);
 constexpr absl::Duration kYield = absl::Milliseconds(500);
 
 }  // namespace
@@ -145,7 +138,7 @@ void LocalShard::CheckDeadlines(absl::Time now) {
 
 absl::Time LocalShard::NextWork(absl::Time now) const {
   const bool starts_or_moves = restoring() || (replica_.epoch() != 0 && !admitting_);
-  if (starts_or_moves || !parked_.calls.empty()) return now;
+  if (starts_or_moves || waits_to_tidy_ || !parked_.calls.empty()) return now;
   const absl::Time next =
       std::min({deadline_ == absl::InfinitePast() ? replica_.NextDeadline() : deadline_,
                 activations_.NextLook(),
@@ -321,7 +314,7 @@ void LocalShard::Activate(const ActorId& actor, kj::Function<void(Activation&)> 
              [this, actor, type, then = kj::mv(then)]() mutable { then(Activate(actor, *type)); });
 }
 
-// ---- Parts, wake times
+// ---- Parts
 
 ShardPart* LocalShard::PartOf(TableId table) {
   const auto found = std::ranges::find(parts_, table, [](const auto& part) { return part.first; });
@@ -330,23 +323,6 @@ ShardPart* LocalShard::PartOf(TableId table) {
 
 void LocalShard::Nudge(const ActorId& actor, kj::Function<void(ActorParts&)> then) {
   Activate(actor, [then = kj::mv(then)](Activation& active) mutable { then(active.Nudge()); });
-}
-
-void LocalShard::WakeDue() {
-  const absl::Time now = worker_.WallNow();
-  // If the wall clock was set back, it may have been ahead when due times were calculated. So
-  // calculate all due times again.
-  const absl::Duration offset = now - host_.clock().Now();
-  if (std::exchange(wall_offset_, offset) > offset + kSetBack) {
-    wakes_.List(now);
-  }
-  if (wakes_.next() > now || !MayChange()) return;
-  const size_t most =
-      store().partial() ? kWokenFromDiskAtOnce - std::min(kWokenFromDiskAtOnce - 1, cold_.loading())
-                        : kWokenAtOnce;
-  const std::vector<ActorId> due = wakes_.TakeDue(now, most);
-  for (const ActorId& actor : due) Activate(actor, [](Activation& woken) { woken.Wake(); });
-  if (due.size() < most) wakes_.ListMore(now);
 }
 
 // ---- For the replica and the activations

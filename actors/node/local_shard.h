@@ -212,6 +212,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     wakes_.Set(actor, due);
     worker_.MarkDue(shard_);
   }
+  void OnWakeRefused() override { wake_refused_ = host_.clock().Now(); }
   void OnSuspended(const ActorId& actor, bool suspended) override {
     activations_.SetSuspended(actor, suspended);
   }
@@ -251,6 +252,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void Unsuspend(kj::Own<InboundCall> call);
   void LoadRestoreNote();
   void WakeDue();
+  size_t WokenMax(absl::Time now) const;
   kj::Own<InboundCall> Unwrap(kj::Own<InboundCall> call);
 
   Host& host_;
@@ -273,6 +275,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   bool starting_ =
       false;  // It reads the actors that run without a call, and nothing leaves memory.
   absl::Time next_tidy_ = absl::InfinitePast();
+  bool waits_to_tidy_ = false;
   const std::shared_ptr<LocalShard*> alive_ =
       std::make_shared<LocalShard*>(this);  // For its reads.
 
@@ -301,6 +304,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   } parked_;
 
   WakeList wakes_;
+  absl::Time woke_ = absl::InfinitePast(), wake_refused_ = absl::InfinitePast();
   absl::Duration wall_offset_ = -absl::InfiniteDuration();  // Wall clock minus steady clock.
   std::string restore_note_;                                // Empty unless closed.
   std::vector<std::pair<TableId, std::shared_ptr<ShardPart>>> parts_;  // While actors run.

@@ -43,7 +43,8 @@ void LocalShard::OnRead(uint64_t number, const ReadImages& read) {
 
 void LocalShard::TickDisk(absl::Time now) {
   Evict();
-  if (now < next_tidy_) return;
+  waits_to_tidy_ = now >= next_tidy_ && worker_.disk().WritesManyImages();
+  if (now < next_tidy_ || waits_to_tidy_) return;
   next_tidy_ = now + kTidyEvery;
   Do([&](auto& out) { replica_.Tidy(now, out); });
 }

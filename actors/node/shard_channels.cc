@@ -378,7 +378,9 @@ void ShardChannels::LookForCongestion(absl::Time now) {
     trouble_ = absl::StrCat("memory is full, and shard ", id_, " alone holds ",
                             deliveries_.bytes() >> 10, " KiB of told calls");
   }
-  for (const auto& [place, backlog] : deliveries_.FindBacklogs(kCongestedBytes)) {
+  const uint64_t memory = actors_.memory().budget().limit_bytes();
+  const size_t lane_bytes = memory == 0 ? 0 : kCongestedBytes * kMemoryPerCaller / memory;
+  for (const auto& [place, backlog] : deliveries_.FindBacklogs(kCongestedBytes, lane_bytes)) {
     note(place, backlog.second);
     trouble_ = absl::StrCat(backlog.second >> 20, " MiB of told calls wait for ",
                             actors_.NameOf(ActorId(backlog.first->target())),

@@ -41,7 +41,7 @@ absl::Time WakeList::NextListing() const {
 }
 
 void WakeList::ListMore(absl::Time now) {
-  if (NextListing() > now) return;
+  if (NextListing() > now || (due_.next() <= now && due_.next() < look_at_)) return;
   reading_ = true;
   const bool lists = look_at_ <= now;
   cold_->Read({{{lists ? listed_ : *unchecked_, TimedRows().end}}, kListedBytesAtOnce},

@@ -21,8 +21,8 @@ class WakeList {
 
   void List(absl::Time now);  // Forgets all, and takes the times from the store.
   void Clear();
-  // Reads one more page of the index, if that is due. Call it only when TakeDue() has left nothing,
-  // so that a million actors that are due at once need no more memory than a few.
+  // Reads one more page of the index, if that is due and no earlier actor waits. So a million
+  // actors that are due at once need no more memory than a few.
   void ListMore(absl::Time now);
 
   void Set(const ActorId& actor, absl::Time due) { due_.Set(actor, due); }

@@ -105,8 +105,9 @@ std::string Watchdog::Culprit(const Blockage& blockage) const {
     return "unknown code (troupe's own, or a continuation of a promise)";
   const Suspect& longest = *std::ranges::max_element(blockage.suspects, {}, &Suspect::time);
   const UserCode::Owner& owner = longest.code.owner();
+  const char* const place = longest.code.occasion().place;
   return absl::StrCat(2 * longest.time < blockage.time ? "a series of methods, among them " : "",
-                      longest.code.occasion().place, " on ",
+                      *place == 0 ? "troupe's own work" : place, " on ",
                       NameOf({owner.type, owner.key}, membership_.map().get()));
 }
 

@@ -27,6 +27,8 @@ kj::Promise<void> WorkerDisk::Restore(ShardId shard,
 void WorkerDisk::Write(ShardId shard, const DiskWrite& write) {
   JournalOf(shard).Write(write, changes_);
   writes_.emplace_back(shard, write.number);
+  unwritten_image_bytes_ += write.images.bytes().size();
+  unflushed_image_bytes_ += write.images.bytes().size();
   flush_.RequestLast();
 }
 
@@ -34,6 +36,7 @@ void WorkerDisk::Read(ShardId shard, DiskRead read, OnRead then) {
   auto& waiting = (read.bytes_max == SIZE_MAX ? short_reads_ : long_reads_).waiting;
   const auto place = read.urgent ? waiting.begin() : waiting.end();
   waiting.insert(place, {shard, std::move(read), kj::mv(then)});
+  ++open_reads_;
   read_.RequestLast();
 }
 
@@ -58,6 +61,7 @@ void WorkerDisk::BeginReads(ReadQueue& queue) {
     const auto began = reads_began_.insert(reads_began_.end(), self_.Now() - self_.stalled);
     self_.tasks.add(done.then([this, &queue, jobs, began, callers = std::move(callers)]() mutable {
       reads_began_.erase(began);
+      open_reads_ -= callers.size();
       ++queue.free_threads;
       BeginReads(queue);
       for (size_t i = 0; i < callers.size(); ++i) {
@@ -78,7 +82,9 @@ kj::Promise<void> WorkerDisk::Erase(ShardId shard) {
 kj::Promise<void> WorkerDisk::Flush() {
   if (changes_.empty()) return kj::READY_NOW;
   auto done = self_.options.records->Write(self_.host, std::exchange(changes_, {}));
-  return OrEnd(done.then([this, writes = std::exchange(writes_, {})] {
+  return OrEnd(done.then([this, writes = std::exchange(writes_, {}),
+                          image_bytes = std::exchange(unflushed_image_bytes_, 0)] {
+    unwritten_image_bytes_ -= image_bytes;
     const absl::Time now = self_.Now();
     for (const auto& [shard, number] : writes) written_(now, shard, number);
   }));

@@ -27,6 +27,10 @@ class WorkerDisk {
   using OnRead = kj::Function<void(const ReadImages& read)>;
   void Read(ShardId shard, DiskRead read, OnRead then);
   kj::Promise<void> Erase(ShardId shard);  // Resolves after all earlier writes were reported.
+  // Images that can wait should do so while this is true. On their way to the disk they are copied
+  // three times, and many shards may have them at once.
+  bool WritesManyImages() const { return unwritten_image_bytes_ > 1 << 20; }
+  size_t open_reads() const { return open_reads_; }
   // Returns for how long the oldest read has been on its thread, while the event loop ran.
   absl::Duration ReadsOwe(absl::Time now) const {
     return reads_began_.empty() ? absl::ZeroDuration() : now - self_.stalled - reads_began_.front();
@@ -54,7 +58,10 @@ class WorkerDisk {
   OnWritten written_;
   std::vector<RecordChange> changes_;
   std::vector<std::pair<ShardId, uint64_t>> writes_;  // Whose changes these are.
+  size_t unwritten_image_bytes_ = 0;
+  size_t unflushed_image_bytes_ = 0;  // Those in changes_.
   kj::ForkedPromise<void> reading_ = kj::Promise<void>(kj::READY_NOW).fork();
+  size_t open_reads_ = 0;
   std::list<absl::Time> reads_began_;  // Each less WorkerSelf::stalled at that time.
   ReadQueue short_reads_{.at_once = 32, .free_threads = 2};
   ReadQueue long_reads_{.at_once = 1, .free_threads = 1};

@@ -33,8 +33,10 @@ Row ActorRows::Read(uint64_t id, Rows::IsSound is_sound) {
 }
 
 void ActorRows::Know(uint64_t id, Known known) {
-  if (IsColdRow(id)) cold_bytes_ += SizeOfRow(known.row);
-  known_[id] = std::move(known);
+  Known& before = known_[id];
+  if (IsColdRow(id))
+    cold_bytes_ += std::max(SizeOfRow(known.row), SizeOfRow(before.row)) - SizeOfRow(before.row);
+  before = std::move(known);
 }
 
 bool ActorRows::IsOnDiskOnly(uint64_t id) const {

@@ -72,7 +72,7 @@ class ActorRows {
   // The rows that were read or saved. The bytes are shared with the shard's store.
   absl::flat_hash_map<uint64_t, Known> known_;
   size_t forget_at_ = 0;   // The size of known_ at which ForgetDeleted() is due.
-  size_t cold_bytes_ = 0;  // That have entered known_ since they were last forgotten.
+  size_t cold_bytes_ = 0;  // By which known_ has grown since it last forgot cold rows.
   uint64_t writes_ = 0;
   bool news_ = false;
 };

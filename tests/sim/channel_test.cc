@@ -231,6 +231,17 @@ TEST_P(ChannelTest, ABacklogRefusesOnlyTheClientsThatFeedIt) {
   EXPECT_EQ(TryPour("source", "first", 1, 0), "no error");
 }
 
+TEST_P(ChannelTest, OneLetterEachOfManyCallersIsABacklog) {
+  constexpr int kCallersMax = 100;
+  Begin();
+  cluster_->world().SetMemory(NodeOf(sink_), kCallersMax * kMemoryPerCaller, [] { return 0; });
+  cluster_->Run(absl::Seconds(2));
+  works_.stuck = {sink_};
+  for (int i = 0; i <= kCallersMax; ++i) TryPour(absl::StrCat("spring", i), sink_, 1, 0);
+  cluster_->Run(absl::Milliseconds(500));
+  EXPECT_THAT(TryPour("late", sink_, 1, 0), HasSubstr("too many wait"));
+}
+
 TEST_P(ChannelTest, TwoCongestedActorsThatTellEachOtherGoOn) {
   Begin();
   works_.next = {{"source", sink_}, {sink_, "source"}};

@@ -28,7 +28,9 @@ class DormouseActor final : public Dormouse::Actor, public Reminded, public Watc
   Task<uint64_t> Naps() override { co_return naps_; }
   Task<void> OnReminder(const DueReminder&) override {
     ++woken_[std::string(context().key())];
-    co_return;
+    if (woken_.contains("slowly")) co_await context().Sleep(absl::Seconds(2));
+    if (woken_.contains("hungry"))
+      SetReminder(context(), "a longer name than the first", {.after = absl::Hours(1)});
   }
   Task<void> OnNotice(const Notice&) override {
     ++woken_[std::string(context().key())];
@@ -54,6 +56,7 @@ class ColdModulesTest : public ClusterFixture {
   void Begin(uint32_t shards = 2) {
     sim::ClusterOptions options{.seed = GetParam() + shards, .config = {.shards = shards}};
     options.node.replica.resident_bytes = 0;
+    options.world.work = work_;
     options.node.replica.wall_patience = absl::ZeroDuration();
     cluster_ = nullptr;
     Start({"a", "b", "c"}, options);
@@ -80,6 +83,7 @@ class ColdModulesTest : public ClusterFixture {
     return cluster_->Await(ActorQueries(*client_).Count<Dormouse>({.where = where}));
   }
 
+  SimWork work_;
   std::map<std::string, int> woken_;
 };
 
@@ -149,6 +153,37 @@ TEST_P(ColdModulesTest, AreInABackupAndAreNotOverwrittenByARestore) {
   const StoredBackup stored = backup.backup();
   EXPECT_TRUE(cluster_->Await(ClusterRestore(*client_, stored).Run()).refused.contains(At(1).id()));
   EXPECT_EQ(cluster_->Await(At(1).Naps()), 2u);
+}
+
+TEST_P(ColdModulesTest, DueActorsStayOnDiskWhileMemoryIsLowAndOthersAreBusy) {
+  Host();
+  Begin();
+  for (const auto& node : cluster_->names())
+    cluster_->world().SetMemory(node, 100'000'000, [] { return 70'000'000; });
+  DozeAll([](int) { return 10; });
+  woken_["slowly"];
+  ASSERT_TRUE(cluster_->RunUntil([&] { return woken_.size() > 1; }));
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_LT(woken_.size(), 100u);
+  cluster_->Run(absl::Seconds(40));
+  EXPECT_EQ(WokenOnce(), kMice);
+}
+
+TEST_P(ColdModulesTest, RemindersThatAreRefusedKeepNoCallWaiting) {
+  Host();
+  work_ = SimWork::Typical();
+  work_.turn = absl::Milliseconds(1);
+  Begin(1);
+  DozeAll([](int) { return 10; });
+  woken_["hungry"];
+  cluster_->world().SetMemory("a", 100'000'000, [] { return 85'000'000; });
+  cluster_->Run(absl::Seconds(12));
+  const absl::Time began = cluster_->world().Now();
+  for (int i = 0; i < 20; ++i) cluster_->Await(At(kMice).Naps());
+  EXPECT_LT((cluster_->world().Now() - began) / 20, absl::Milliseconds(20));
+  cluster_->world().SetMemory("a", 0, [] { return 0; });
+  cluster_->Run(absl::Seconds(8));
+  EXPECT_EQ(woken_.size(), kMice + 1u);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ColdModulesTest,

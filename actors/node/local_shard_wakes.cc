@@ -1,0 +1,54 @@
+// LocalShard: wakes the actors whose time has come, no faster than the node can take them (P6.13).
+#include <algorithm>
+#include <utility>
+
+#include "troupe/actors/node/local_shard.h"
+
+namespace troupe {
+namespace {
+
+constexpr size_t kWokenAtOnce = 256;         // So that one Tick() does not block the event loop.
+constexpr size_t kWokenFromDiskAtOnce = 32;  // The reads of calls wait behind theirs.
+constexpr size_t kShortQueue = 8;
+constexpr absl::Duration kRefusalCounts = absl::Seconds(5);
+constexpr absl::Duration kOneAtLeastEvery = absl::Seconds(1);
+// If the wall clock is set back by more than this, the shard calculates all wake times
+// again.
+constexpr absl::Duration kSetBack = absl::Seconds(1);
+
+}  // namespace
+
+// Millions may be due at once. While memory is low, they stay on disk until the shard has little
+// else to do. After a refusal, the next turns are likely to be refused, too. So they must not take
+// the worker's time from the actors that can end the shortage.
+size_t LocalShard::WokenMax(absl::Time now) const {
+  size_t most = kWokenAtOnce;
+  const auto limit = [&most](size_t room, size_t used) {
+    most = std::min(most, room - std::min(room, used));
+  };
+  if (store().partial()) {
+    const bool low = worker_.memory().level() >= MemoryLevel::kLow;
+    limit(kWokenFromDiskAtOnce, cold_.loading() + (low ? activations_.looked_after() : 0));
+  }
+  if (now < wake_refused_ + kRefusalCounts)
+    limit(kShortQueue, worker_.slice().waiting() + worker_.disk().open_reads());
+  return most == 0 && now >= woke_ + kOneAtLeastEvery ? 1 : most;
+}
+
+void LocalShard::WakeDue() {
+  const absl::Time now = worker_.WallNow();
+  // If the wall clock was set back, it may have been ahead when due times were calculated. So
+  // calculate all due times again.
+  const absl::Duration offset = now - host_.clock().Now();
+  if (std::exchange(wall_offset_, offset) > offset + kSetBack) {
+    wakes_.List(now);
+  }
+  if (wakes_.next() > now || !MayChange()) return;
+  const size_t most = WokenMax(host_.clock().Now());
+  if (most > 0) woke_ = host_.clock().Now();
+  for (const ActorId& actor : wakes_.TakeDue(now, most))
+    Activate(actor, [](Activation& woken) { woken.Wake(); });
+  wakes_.ListMore(now);
+}
+
+}  // namespace troupe
