@@ -26,9 +26,10 @@ size_t LocalShard::WokenMax(absl::Time now) const {
   const auto limit = [&most](size_t room, size_t used) {
     most = std::min(most, room - std::min(room, used));
   };
-  if (store().partial()) {
-    const bool low = worker_.memory().level() >= MemoryLevel::kLow;
-    limit(kWokenFromDiskAtOnce, cold_.loading() + (low ? activations_.looked_after() : 0));
+  if (store().partial() && worker_.memory().level() >= MemoryLevel::kLow) {
+    limit(kWokenFromDiskAtOnce, cold_.loading() + activations_.looked_after());
+  } else if (store().partial()) {
+    limit(kWokenFromDiskAtOnce, std::min(kWokenFromDiskAtOnce - 1, cold_.loading()));
   }
   if (now < wake_refused_ + kRefusalCounts)
     limit(kShortQueue, worker_.slice().waiting() + worker_.disk().open_reads());

@@ -41,7 +41,8 @@ absl::Time WakeList::NextListing() const {
 }
 
 void WakeList::ListMore(absl::Time now) {
-  if (NextListing() > now || (due_.next() <= now && due_.next() < look_at_)) return;
+  const bool earlier_wait = due_.next() <= now && due_.next() < look_at_ + absl::Milliseconds(1);
+  if (NextListing() > now || earlier_wait) return;
   reading_ = true;
   const bool lists = look_at_ <= now;
   cold_->Read({{{lists ? listed_ : *unchecked_, TimedRows().end}}, kListedBytesAtOnce},

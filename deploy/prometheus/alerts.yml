@@ -38,7 +38,7 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} shards of {{ $labels.instance }} answer no calls, although calls wait"
+          summary: "{{ $value }} shards of {{ $labels.instance }} keep calls waiting, or are closed for a restore"
 
       - alert: TroupeActorsSuspended
         expr: troupe_actors_suspended > 0

@@ -6,6 +6,7 @@
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/queries/queries.h"
 #include "troupe/reminders/reminders.h"
+#include "troupe/runtime/work.h"
 #include "troupe/watches/watches.h"
 
 namespace troupe {
@@ -28,6 +29,7 @@ class DormouseActor final : public Dormouse::Actor, public Reminded, public Watc
   Task<uint64_t> Naps() override { co_return naps_; }
   Task<void> OnReminder(const DueReminder&) override {
     ++woken_[std::string(context().key())];
+    Spend(context().node().host.clock(), Work::kTurn);
     if (woken_.contains("slowly")) co_await context().Sleep(absl::Seconds(2));
     if (woken_.contains("hungry"))
       SetReminder(context(), "a longer name than the first", {.after = absl::Hours(1)});
@@ -175,11 +177,12 @@ TEST_P(ColdModulesTest, RemindersThatAreRefusedKeepNoCallWaiting) {
   work_.turn = absl::Milliseconds(1);
   Begin(1);
   DozeAll([](int) { return 10; });
+  cluster_->Await(At(kMice).Doze(0));
   woken_["hungry"];
   cluster_->world().SetMemory("a", 100'000'000, [] { return 85'000'000; });
   cluster_->Run(absl::Seconds(12));
   const absl::Time began = cluster_->world().Now();
-  for (int i = 0; i < 20; ++i) cluster_->Await(At(kMice).Naps());
+  for (int i = 0; i < 20; ++i) cluster_->Await(At(kMice).Doze(0));
   EXPECT_LT((cluster_->world().Now() - began) / 20, absl::Milliseconds(20));
   cluster_->world().SetMemory("a", 0, [] { return 0; });
   cluster_->Run(absl::Seconds(8));

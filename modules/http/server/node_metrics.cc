@@ -125,7 +125,7 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
             "Told calls and messages of topics that have failed for good.",
             static_cast<double>(sum.told_failures));
     out.Add("troupe_shards_stalled", "gauge",
-            "Shards of this node that answer no calls, although calls wait.",
+            "Shards of this node that keep calls waiting, or are closed for a restore.",
             static_cast<double>(sum.stalled.size()));
     out.Add("troupe_blocked_seconds_total", "counter",
             "Time for which event loops were blocked, for example by a method that computes.",

@@ -106,11 +106,9 @@ void AnswerImport(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall
         Disconnected(absl::StrCat("shard ", shard.replica().shard(),
                                   " was opened or lost during the restore: run it again")));
   }
-  // A backup of a cluster that was full must fit into a cluster of the same size. But durable
-  // actors leave the memory in a moment.
-  const bool durable = self.map->IsDurable(shard.replica().shard());
-  const std::string why = shard.WhyNoMemory(durable ? MemoryLevel::kFull : MemoryLevel::kOverfull);
-  if (adds && !why.empty()) return call->Finish(Overloaded(why, ErrorCode::kMemoryFull));
+  // A backup of a cluster that was full must fit into a cluster of the same size.
+  if (const std::string why = shard.WhyNoMemory(MemoryLevel::kOverfull); adds && !why.empty())
+    return call->Finish(Overloaded(why, ErrorCode::kMemoryFull));
   if (request.isComplete() && request.getBackup() != 0) {
     const StoredActor row{.state = std::make_shared<const std::string>()};
     shard.Store(RowOfRestore(request.getBackup()), &row);

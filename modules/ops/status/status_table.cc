@@ -139,7 +139,7 @@ std::string ShardLine(const StatusReport& report, Paint paint) {
     longest = std::max(longest, shard.since);
   }
   list(stalled, "stalled  ",
-       absl::StrFormat("for up to %.1f s: their primaries wait for copies or leases",
+       absl::StrFormat("for up to %.1f s: their primaries wait for copies, leases or a restore",
                        absl::ToDoubleSeconds(longest)));
   return absl::StrCat(out, "health   ", Painted(troubles, down ? kRed : kYellow, paint), "\n");
 }
