@@ -17,13 +17,20 @@ bool IsWakeRow(ActorView id) {
          FromBigEndian(id.key.substr(0, 8)) == kWakeRowMark;
 }
 
+// Returns RowId::id, without copying the owner.
+std::optional<uint64_t> IdIn(ActorView row) {
+  if (row.type != kRowType || row.key.size() < 18 || IsWakeRow(row)) return std::nullopt;
+  return FromBigEndian(row.key.substr(row.key.size() - 8));
+}
+
 }  // namespace
 
 ActorId RowId::Encode() const { return {kRowType, PrefixOfRows(owner) + ToBigEndian(id)}; }
 
 std::optional<RowId> RowId::Decode(const ActorId& id) {
-  if (id.type != kRowType || id.key.size() < 18 || IsWakeRow(id)) return std::nullopt;
-  return RowId{ActorId(OwnerOf(id)), FromBigEndian(id.key.substr(id.key.size() - 8))};
+  const std::optional<uint64_t> row = IdIn(id);
+  if (!row) return std::nullopt;
+  return RowId{ActorId(OwnerOf(id)), *row};
 }
 
 ActorId WakeRowId::Encode() const {
@@ -42,10 +49,7 @@ ActorView OwnerOf(ActorView id) {
   return {FromBigEndian(id.key.substr(0, 8)), id.key.substr(10, id.key.size() - 18)};
 }
 
-bool IsColdRow(ActorView id) {
-  return id.type == kRowType && id.key.size() >= 18 && !IsWakeRow(id) &&
-         IsColdRow(FromBigEndian(id.key.substr(id.key.size() - 8)));
-}
+bool IsColdRow(ActorView id) { return IsColdRow(IdIn(id).value_or(0)); }
 
 IdRange IdRange::Only(ActorView id) { return {ActorId(id), {id.type, std::string(id.key) + '\0'}}; }
 

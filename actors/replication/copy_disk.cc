@@ -124,18 +124,23 @@ void CopyDisk::OnRead(absl::Time now, uint64_t number, const ReadImages& read, A
   const auto found = reads_.find(number);
   const OwnedRead pending = found == reads_.end() ? nullptr : found->second.lock();
   if (pending == nullptr) return;
-  if (pending->of == PendingRead::Of::kSnapshot) {
-    reads_.erase(found);
-  } else if (pending->of != PendingRead::Of::kImages) {
-    pending->versions.push_back(read.images);
-    if (read.rest) return unbegun_reads_.push_back(PageOfVersions(pending->of, *read.rest, number));
-  } else {
-    reads_.erase(found);
-    for (const ActorUpdate& image : read.images) {
-      if (Shadows(image.actor)) continue;
-      store.Fill(now, image);
-      released_.emplace_back(image.actor);
-    }
+  switch (pending->of) {
+    case PendingRead::Of::kAllVersions:
+    case PendingRead::Of::kChanges:
+      pending->versions.push_back(read.images);
+      if (read.rest)
+        return unbegun_reads_.push_back(PageOfVersions(pending->of, *read.rest, number));
+      break;  // It stays in reads_, so that the store keeps what changes while the versions are
+              // used.
+    case PendingRead::Of::kImages:
+      for (const ActorUpdate& image : read.images) {
+        if (Shadows(image.actor)) continue;
+        store.Fill(now, image);
+        released_.emplace_back(image.actor);
+      }
+      [[fallthrough]];
+    case PendingRead::Of::kSnapshot:
+      reads_.erase(found);
   }
   pending->done = true;
   std::exchange(pending->then, nullptr)(now, read, out);

@@ -1,7 +1,9 @@
 // DiskMap: a StateMap (state_map.h) that may be larger than memory. Its functions are awaited.
 //
-//   Task<void> SetPrice(std::string item, int64_t cents) override { return prices_.Put(item,
-//   cents); } Task<int64_t> Price(std::string item) override {
+//   Task<void> SetPrice(std::string item, int64_t cents) override {
+//     co_await prices_.Put(item, cents);
+//   }
+//   Task<int64_t> Price(std::string item) override {
 //     const auto cents = co_await prices_.Get(item);
 //     co_return cents.value_or(0);
 //   }
