@@ -390,6 +390,7 @@ Nemesis::End MemoryFull(Arena& arena) {
 }
 Nemesis::End DiskStall(Arena& arena) { return BadDisk(arena, SimDiskFault::kStall); }
 Nemesis::End DiskSlow(Arena& arena) { return BadDisk(arena, SimDiskFault::kSlow); }
+Nemesis::End ReadsStall(Arena& arena) { return BadDisk(arena, SimDiskFault::kReadsStall); }
 
 // Kills a node in the middle of its writes, which may leave a damaged record.
 Nemesis::End TornWrite(Arena& arena) {
@@ -648,6 +649,7 @@ const std::vector<Nemesis>& AllNemeses() {
       {"replace", "a new node replaces one that seems gone, which then returns", Replace},
       {"remove-node", "an operator removes a node that seems gone, which then returns",
        RemoveByOperator},
+      {"reads-stall", "the reads of a disk make no progress, but its writes do", ReadsStall},
   };
   return all;
 }

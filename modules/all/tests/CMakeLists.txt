@@ -4,6 +4,7 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS storm/*.cc)
 add_library(storm_of_modules OBJECT ${sources})
 troupe_program_schemas(storm_of_modules storm/diary.capnp)
+troupe_schema(storm_of_modules storm/archive.capnp)
 troupe_schema(storm_of_modules storm/traders/trader.capnp)
 target_link_libraries(storm_of_modules PUBLIC troupe::storm troupe::all PRIVATE ops_test_helpers troupe_flags)
 target_include_directories(storm_of_modules PRIVATE storm)

@@ -1,6 +1,7 @@
 // What the modules add to each storm (workload.h, liveness.h).
 #include <algorithm>
 
+#include "archives.h"
 #include "backups.h"
 #include "diary.h"
 #include "traders.h"
@@ -16,6 +17,8 @@ std::vector<Workload::Maker> HostWorkloadsOfModules(const WorkloadPlan& plan, Re
   if (plan.one_process &&
       (Random(plan.seed).Fork("operator").Chance(0.3) || plan.choice == WorkloadChoice::kAll))
     out.push_back(MakeBackups(plan));
+  if (Random(plan.seed).Fork("archivist").Chance(0.4) || plan.choice == WorkloadChoice::kAll)
+    out.push_back(HostArchives(plan, registry));
   Random random = Random(plan.seed).Fork("diaries");
   const bool chosen = random.Chance(0.5) || plan.choice == WorkloadChoice::kAll;
   if (!chosen || !plan.one_process) return out;
