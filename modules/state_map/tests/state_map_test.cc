@@ -507,6 +507,21 @@ TEST_P(StateMapTest, OfStructsMustBeDeclaredSoThatTheClusterKnowsThem) {
   }
 }
 
+class ShedActor final : public Shed::Actor {
+  Task<void> Store() override { co_return tools_.Put(1, 1); }
+  StateMap<int, int> tools_{*this, "tools"};
+};
+
+TEST_P(StateMapTest, NeedsATypeWithStateOrItsLossWouldNotBeReported) {
+  cluster_ = nullptr;
+  registry_.Host<ShedActor>();
+  EXPECT_TRUE(registry_.Find(capnp::typeId<Shed>())->durable) << "for its reminders";
+  Start({"a"});
+  const auto error =
+      kj::runCatchingExceptions([&] { cluster_->Await(client_->Get<Shed>("x").Store()); });
+  EXPECT_THAT(Words(KJ_ASSERT_NONNULL(error)), HasSubstr("its type says that it has no state"));
+}
+
 TEST_P(StateMapTest, StoresNumbersStructsAndRefs) {
   struct Maps {
     DepotActor& depot;

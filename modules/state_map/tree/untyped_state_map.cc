@@ -50,6 +50,12 @@ void UntypedStateMap::RequireDeclared(const ActorType& type) const {
 
 Rows UntypedStateMap::PagesToRead() const {
   ActorAccess& actor = ContextOf(actor_).Access(kCalled);
+  // Otherwise nobody would report its loss, list the actor, or let it expire.
+  if (!actor.type().has_state) {
+    kj::throwFatalException(Failed(absl::StrCat(
+        Describe(), "its type says that it has no state: write $Troupe.actor(state = \"",
+        actor.type().name, "State\") in the schema; that struct may be empty")));
+  }
   if (unchecked_) RequireDeclared(actor.type());
   return static_cast<MapsPart&>(actor.Part(StateMaps::kTable, "troupe::StateMaps", kCalled)).pages;
 }
