@@ -63,6 +63,7 @@ rocksdb::Options MakeOptions(uint64_t memory_bytes, absl::Duration file_age) {
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
   options.max_background_jobs = 2;
+  options.bytes_per_sync = 512 << 10;  // Calls would wait behind the flush of a whole table.
   options.ttl = absl::ToInt64Seconds(file_age);
   options.max_open_files = kOpenFilesMax;
   const size_t share = std::max<size_t>(memory_bytes / kMemoryShare, 1 << 20);

@@ -193,6 +193,11 @@ void BackupWriter::Write(std::string_view bytes) {
   for (ssize_t written = 0; !bytes.empty(); bytes.remove_prefix(static_cast<size_t>(written))) {
     if ((written = write(file_.get(), bytes.data(), bytes.size())) < 0) ThrowUnwritable(directory_);
   }
+  // A node may share this disk, and its calls would wait behind one large flush at the end.
+  if (sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) !=
+          0 &&
+      (errno == EIO || errno == ENOSPC || errno == EDQUOT))
+    ThrowUnwritable(directory_);
 }
 
 std::string BackupWriter::Finish(BackupInfo info, std::string blobs) {
@@ -201,8 +206,7 @@ std::string BackupWriter::Finish(BackupInfo info, std::string blobs) {
   if (!base_.empty()) manifest_.base = base_.front()->manifest().info.id;
   Write(manifest_.Encode());
   const std::string name = NameOfBackup(number_, base_.empty() ? Kind::kFull : Kind::kChanges);
-  // syncfs() also flushes the blobs.
-  if (fsync(file_.get()) != 0 || syncfs(file_.get()) != 0 ||
+  if (fsync(file_.get()) != 0  ||
       renameat(lock_.get(), kUnfinishedFile, lock_.get(), name.c_str()) != 0 ||
       fsync(lock_.get()) != 0)
     ThrowUnwritable(directory_);

@@ -19,6 +19,8 @@ constexpr size_t kWaitingScansMax = 1024;  // About a second of work.
 // time.
 constexpr absl::Duration kTurnsLately = absl::Milliseconds(100);
 constexpr kj::Duration kPauseForCalls = 300 * kj::MICROSECONDS;
+// Other workers make this many steps for one request, because each costs the disk a seek.
+constexpr size_t kStepsWithoutCalls = 8;
 
 // Returns the state without the changes that can still be undone.
 std::string_view FinalState(const ActorStore& store, const ActorId& id, const StoredActor& stored) {
@@ -50,7 +52,7 @@ IdRange RangeOf(const ActorType& type, wire::ScanRequest::Reader request) {
 // The store has the entries before `end`. Raises `newest` to the versions that the answer depends
 // on.
 Payload Scan(const ActorStore& store, const ActorType& type, wire::ScanRequest::Reader request,
-             const ActorId& end, Version& newest) {
+             const ActorId& end, size_t steps, Version& newest) {
   if (!type.state)
     kj::throwFatalException(Failed(absl::StrCat("actors of type ", type.name, " keep no state")));
   const auto where = request.getWhere();
@@ -66,21 +68,21 @@ Payload Scan(const ActorStore& store, const ActorType& type, wire::ScanRequest::
   if (end < range.end) answer.setNext(DataOf(end.key));
   std::vector<std::pair<std::string_view, std::string_view>> found;
   size_t looked_at = 0, bytes = 0;
-  store.Scan({range.first, std::min(end, range.end)},
-             [&](const ActorId& id, const StoredActor& stored) {
-               bytes += id.key.size() + (condition || with_state ? SizeOfRow(stored.state) : 0);
-               if (looked_at++ > 0 && (looked_at > kScannedAtOnce || bytes > kScannedBytesAtOnce ||
-                                       (most > 0 && found.size() == most))) {
-                 answer.setIsLast(false);
-                 answer.setNext(DataOf(id.key));
-                 return false;
-               }
-               newest = std::max(newest, stored.version);
-               const std::string_view state = FinalState(store, id, stored);
-               if (!state.empty() && (!condition || Meets(condition, type, id, state)))
-                 found.emplace_back(id.key, state);
-               return true;
-             });
+  store.Scan(
+      {range.first, std::min(end, range.end)}, [&](const ActorId& id, const StoredActor& stored) {
+        bytes += id.key.size() + (condition || with_state ? SizeOfRow(stored.state) : 0);
+        if (looked_at++ > 0 && (looked_at > steps * kScannedAtOnce || bytes > kScannedBytesAtOnce ||
+                                (most > 0 && found.size() == most))) {
+          answer.setIsLast(false);
+          answer.setNext(DataOf(id.key));
+          return false;
+        }
+        newest = std::max(newest, stored.version);
+        const std::string_view state = FinalState(store, id, stored);
+        if (!state.empty() && (!condition || Meets(condition, type, id, state)))
+          found.emplace_back(id.key, state);
+        return true;
+      });
   answer.setCount(static_cast<uint32_t>(found.size()));
   auto actors = answer.initActors(most == 0 ? 0 : answer.getCount());
   for (unsigned i = 0; i < actors.size(); ++i) {
@@ -92,7 +94,7 @@ Payload Scan(const ActorStore& store, const ActorType& type, wire::ScanRequest::
   return Payload::Of(message);
 }
 
-void AnswerScan(LocalShard& shard, const ActorType& type, const ActorId& end,
+void AnswerScan(LocalShard& shard, const ActorType& type, const ActorId& end, size_t steps,
                 kj::Own<InboundCall> call) {
   Payload answer;
   Version newest;
@@ -100,7 +102,7 @@ void AnswerScan(LocalShard& shard, const ActorType& type, const ActorId& end,
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] {
                  capnp::FlatArrayMessageReader reader(call->params().words());
                  answer = Scan(shard.replica().store(), type, reader.getRoot<wire::ScanRequest>(),
-                               end, newest);
+                               end, steps, newest);
                })) {
     return call->Finish(Failed(Words(*e)));
   }
@@ -124,11 +126,12 @@ void ShardScans::Add(ShardId shard, kj::Own<InboundCall> call) {
   RunSoon();
 }
 
+bool ShardScans::HasCalls() const { return self_.Now() < slice_.asked() + kTurnsLately; }
+
 void ShardScans::RunSoon() {
   if (waiting_.empty() || std::exchange(scheduled_, true)) return;
-  const bool called = self_.Now() < slice_.asked() + kTurnsLately;
   self_.tasks.add(
-      self_.host.timer().afterDelay(called ? kPauseForCalls : 0 * kj::SECONDS).then([this] {
+      self_.host.timer().afterDelay(HasCalls() ? kPauseForCalls : 0 * kj::SECONDS).then([this] {
         auto next = std::move(waiting_.front());
         waiting_.pop_front();
         scheduled_ = false;
@@ -146,15 +149,20 @@ void ShardScans::Run(ShardId id, kj::Own<InboundCall> call) {
     return call->Finish(Moved{self_.map_version(), absl::StrCat("shard ", id, " is moving")});
   const ActorType& type = *self_.registry.Find(call->header().actor.type);
   IdRange range;
+  size_t steps = 1;
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] {
                  capnp::FlatArrayMessageReader reader(call->params().words());
-                 range = RangeOf(type, reader.getRoot<wire::ScanRequest>());
+                 const auto request = reader.getRoot<wire::ScanRequest>();
+                 range = RangeOf(type, request);
+                 const bool needs_few = request.getWhere().size() == 0 && request.getMost() > 0 &&
+                                        request.getMost() < kScannedAtOnce;
+                 if (!needs_few && !HasCalls()) steps = kStepsWithoutCalls;
                })) {
     return call->Finish(Failed(Words(*e)));
   }
-  shard->Read({{range}, kReadBytesAtOnce},
-              [shard, &type, call = kj::mv(call)](const ActorId& end) mutable {
-                AnswerScan(*shard, type, end, kj::mv(call));
+  shard->Read({{range}, steps * kReadBytesAtOnce},
+              [shard, &type, steps, call = kj::mv(call)](const ActorId& end) mutable {
+                AnswerScan(*shard, type, end, steps, kj::mv(call));
               });
 }
 

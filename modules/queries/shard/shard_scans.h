@@ -27,6 +27,7 @@ class ShardScans {
   void Add(ShardId shard, kj::Own<InboundCall> call);
 
  private:
+  bool HasCalls() const;
   void RunSoon();
   void Run(ShardId shard, kj::Own<InboundCall> call);
 
