@@ -14,4 +14,5 @@ struct DiskShard {
   clusterHi @1 :UInt64;
   clusterLo @2 :UInt64;
   lineage @3 :UInt64;
+  hasColdActors @4 :Bool;  # Then a start need not try whether all images fit into memory.
 }

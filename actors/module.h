@@ -79,8 +79,8 @@ class Module {
   virtual std::shared_ptr<WorkerExtension> StartWorker(const WorkerParts&) const { return nullptr; }
   // Called when this node begins to serve a shard. Returns the module's part of it, or null.
   virtual std::shared_ptr<ShardPart> StartShard(ActivationShard&) const { return nullptr; }
-  // True if StartShard() reads the module's rows. They are then in memory during that call.
-  virtual bool reads_rows_at_start() const { return false; }
+  // True if the index of a durable shard must list the actors that have rows of this module.
+  virtual bool lists_actors() const { return false; }
   // Takes a call of a method with the flag kWraps (calls/part_method.h), and returns the call
   // within. Returns null if it has answered the call. Sets `why_later` if the call must be sent
   // again later.

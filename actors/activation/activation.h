@@ -91,8 +91,8 @@ class Activation final : private ActorTurns,
   // Answers a call that asks for the actor's state. The answer is the state that was saved last,
   // without tentative changes.
   void DeliverAskState(kj::Own<InboundCall> call);
-  void Wake();          // Called by the shard when the wake time of the actor may have come.
-  ActorParts& Nudge();  // See ActivationShard::Nudge().
+  void Wake();  // Called by the shard when the wake time of the actor may have come.
+  void Nudge() { RunReadySoon(); }  // See ActivationShard::Nudge().
 
   // Called regularly by the shard. Answers calls whose deadline has passed, and ends turns that
   // last too long. Returns the latest time at which the shard must call Look() again. Returns

@@ -35,11 +35,6 @@ ActorParts& Activation::Parts() {
   return *parts_;
 }
 
-ActorParts& Activation::Nudge() {
-  RunReadySoon();
-  return Parts();
-}
-
 void Activation::Wake() {
   if (self_.stopped) return;
   Parts().PutDueWakes(self_.worker.WallNow()) ? RunReady() : AnnounceWake();

@@ -8,12 +8,14 @@
 
 #include "absl/time/time.h"
 #include "kj/function.h"
+#include "kj/timer.h"
 #include "troupe/actors/activation/activation_worker.h"
 #include "troupe/actors/activation/next_batch.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/actors/names/actor_view.h"
 #include "troupe/actors/replication/actor_store.h"
+#include "troupe/actors/replication/disk_write.h"
 #include "troupe/actors/replication/held_answers.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/runtime/recycled.h"
@@ -21,7 +23,6 @@
 namespace troupe {
 
 class Activation;
-class ActorParts;
 class Journals;
 class Letter;
 class Mailbox;
@@ -31,13 +32,15 @@ struct BegunTurn;
 class ActivationShard {
  public:
   virtual ActivationWorker& worker() = 0;
+  virtual kj::Timer& timer() = 0;
   virtual ShardId shard_id() const = 0;
   virtual uint64_t lineage() const = 0;
   virtual Epoch epoch() const = 0;
   // The shard's actors and their rows, as of the last replication batch.
   virtual const ActorStore& store() const = 0;
-  // Calls `then` while the store has this entry, if it exists. Drops it if the shard stops serving.
-  virtual void Fetch(const ActorId& entry, kj::Function<void()> then) = 0;
+  // Calls `then` when these entries are in the store, up to the id that it gets. Drops it if the
+  // shard stops serving first.
+  virtual void Read(DiskRead read, kj::Function<void(const ActorId& end)> then) = 0;
   // Begins at random, so that no two turns of an actor have the same number.
   uint64_t next_turn = 0;
   NextBatch next_batch;
@@ -92,9 +95,9 @@ class ActivationShard {
 
   // Returns what the module with this table keeps for the shard, or null.
   virtual ShardPart* PartOf(TableId table) = 0;
-  // Activates the actor, calls `then`, perhaps at once, and lets its parts work between turns soon.
+  // Activates the actor, and lets its parts work between turns soon.
   // Logs an error instead if this node does not host its type.
-  virtual void Nudge(const ActorId& actor, kj::Function<void(ActorParts&)> then) = 0;
+  virtual void Nudge(const ActorId& actor) = 0;
 
  protected:
   ~ActivationShard() = default;

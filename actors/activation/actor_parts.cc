@@ -118,10 +118,10 @@ kj::Promise<Row> ActorParts::Fetch(TableId table, uint64_t number) {
   ForgetColdRows();
   auto fetched = kj::newPromiseAndFulfiller<Row>();
   const uint64_t id = IdOfRow(table, number);
-  self.shard.Fetch(RowId{self.id, id}.Encode(),
-                   [this, id, turn = kj::mv(fetched.fulfiller)]() mutable {
-                     if (turn->isWaiting()) turn->fulfill(kept.Rows().Keep(id));
-                   });
+  self.shard.Read({{IdRange::Only(RowId{self.id, id}.Encode())}},
+                  [this, id, turn = kj::mv(fetched.fulfiller)](const ActorId&) mutable {
+                    if (turn->isWaiting()) turn->fulfill(kept.Rows().Keep(id));
+                  });
   return kj::mv(fetched.promise);
 }
 

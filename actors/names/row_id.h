@@ -42,7 +42,11 @@ struct RowId {
 // An entry in a durable shard's index of the actors that want to wake (P6.34). It is a row, and its
 // key is 1, `at_ms`, and the actor, so the index is sorted by time.
 struct WakeRowId {
-  uint64_t at_ms = 0;  // Since 1970. 0 if the shard must read the actor when it begins to serve.
+  static constexpr uint64_t kAtStart = 0;  // The shard reads the actor when it begins to serve.
+  static constexpr uint64_t kListed = 1;   // See Module::lists_actors().
+  static constexpr uint64_t kFirstTime = 2;
+
+  uint64_t at_ms = 0;  // Since 1970, or one of the above.
   ActorId actor = {};
 
   ActorId Encode() const;

@@ -321,8 +321,8 @@ ShardPart* LocalShard::PartOf(TableId table) {
   return found == parts_.end() ? nullptr : found->second.get();
 }
 
-void LocalShard::Nudge(const ActorId& actor, kj::Function<void(ActorParts&)> then) {
-  Activate(actor, [then = kj::mv(then)](Activation& active) mutable { then(active.Nudge()); });
+void LocalShard::Nudge(const ActorId& actor) {
+  Activate(actor, [](Activation& active) { active.Nudge(); });
 }
 
 // ---- For the replica and the activations

@@ -136,12 +136,10 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void Activate(const ActorId& actor, kj::Function<void(Activation&)> then);
   bool IsInUse(ActorView actor) const;    // It is active, or about to be.
   bool Deactivate(const ActorId& actor);  // Begins to do so. Returns false if it was not in use.
-  // Calls `then` when these entries are in the store, up to the id that it gets. Drops it if the
-  // shard stops serving first.
-  void Read(DiskRead read, kj::Function<void(const ActorId& end)> then) {
+  void Read(DiskRead read, kj::Function<void(const ActorId& end)> then) override {
     cold_.Read(std::move(read), kj::mv(then));
   }
-  void ReadSnapshot(DiskRead read, kj::Function<void(const ReadImages&)> then) {  // Likewise.
+  void ReadSnapshot(DiskRead read, kj::Function<void(const ReadImages&)> then) {
     cold_.ReadImagesOf(std::move(read), kj::mv(then));
   }
   // Changes an actor that is not active, or a row. Null erases it.
@@ -186,9 +184,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   uint64_t lineage() const override { return replica_.view().entry.lineage; }
   Epoch epoch() const override { return replica_.epoch(); }
   const ActorStore& store() const override { return replica_.store(); }
-  void Fetch(const ActorId& entry, kj::Function<void()> then) override {
-    cold_.Read({{IdRange::Only(entry)}}, [then = kj::mv(then)](const ActorId&) mutable { then(); });
-  }
+  kj::Timer& timer() override { return host_.timer(); }
   uint64_t AskForBatch() override;
   bool IsSafe(SafePoint needed) const override { return Safe().Covers(needed); }
   void Hold(SafePoint needed, HeldAnswers::Done done) override;
@@ -218,7 +214,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   }
   void OnErased(const ActorId& actor) override;
   ShardPart* PartOf(TableId table) override;
-  void Nudge(const ActorId& actor, kj::Function<void(ActorParts&)> then) override;
+  void Nudge(const ActorId& actor) override;
 
   ShardChannels& MakeChannels();
   kj::Promise<void> Begin(RestoredCopy restored);

@@ -84,7 +84,7 @@ void LocalShard::Evict() {
 void LocalShard::StartActors() {
   if (!store().partial()) return StartLoaded();
   starting_ = true;
-  const IdRange rows = IdRange::WakeRows(0, 1);
+  const IdRange rows = IdRange::WakeRows(WakeRowId::kAtStart, WakeRowId::kListed);
   cold_.Read({{rows}}, [this, rows](const ActorId&) {
     std::vector<ActorId> actors;
     store().Scan(rows, [&actors](const ActorId& row, const StoredActor&) {

@@ -38,13 +38,13 @@ ShardSummary ShardSummary::Of(const ActorStore& store) {
 
 ShardIndex::ShardIndex(const Registry& registry) {
   for (const auto& module : registry.modules()) {
-    if (module->reads_rows_at_start()) read_at_start_ |= SetOf(module->table());
+    if (module->lists_actors()) listed_ |= SetOf(module->table());
   }
 }
 
 ActorId ShardIndex::RowOf(const ActorId& actor, absl::Time wake) {
-  return WakeRowId{static_cast<uint64_t>(std::max<int64_t>(absl::ToUnixMillis(wake), 1)), actor}
-      .Encode();
+  const auto at_ms = std::max<int64_t>(absl::ToUnixMillis(wake), WakeRowId::kFirstTime);
+  return WakeRowId{static_cast<uint64_t>(at_ms), actor}.Encode();
 }
 
 WakeTime ShardIndex::WakeOf(const StoredActor& row) {
@@ -55,8 +55,8 @@ WakeTime ShardIndex::WakeOf(const StoredActor& row) {
 ShardIndex::IndexRows ShardIndex::RowsOf(const ActorId& actor, const BooksSummary& books) const {
   IndexRows out;
   const auto& [tables, wake] = books.agenda;
-  if (books.MustRun() || (tables & read_at_start_) != 0)
-    out.push_back(WakeRowId{0, actor}.Encode());
+  if (books.MustRun()) out.push_back(WakeRowId{WakeRowId::kAtStart, actor}.Encode());
+  if ((tables & listed_) != 0) out.push_back(WakeRowId{WakeRowId::kListed, actor}.Encode());
   if (!wake.never() && !wake.at_once()) out.push_back(RowOf(actor, wake.at));
   return out;
 }

@@ -42,7 +42,7 @@ class ShardIndex {
   using IndexRows = absl::InlinedVector<ActorId, 2>;
   IndexRows RowsOf(const ActorId& actor, const BooksSummary& books) const;
 
-  TableSet read_at_start_ = 0;
+  TableSet listed_ = 0;
 };
 
 }  // namespace troupe

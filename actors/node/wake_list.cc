@@ -8,7 +8,7 @@ namespace {
 constexpr absl::Duration kListedAhead = absl::Seconds(3);  // So a shard seldom reads more often.
 constexpr size_t kListedBytesAtOnce = 16 << 10;
 
-IdRange TimedRows() { return IdRange::WakeRows(1, UINT64_MAX); }
+IdRange TimedRows() { return IdRange::WakeRows(WakeRowId::kFirstTime, UINT64_MAX); }
 
 }  // namespace
 

@@ -13,12 +13,18 @@ kj::Promise<void> WorkerDisk::OrEnd(kj::Promise<void> operation) {
 
 kj::Promise<void> WorkerDisk::Restore(ShardId shard,
                                       kj::Function<kj::Promise<void>(RestoredCopy&&)> begin) {
+  constexpr size_t kRestoredAtOnce = 3;  // A disk serves several reads as fast as one.
+  kj::Promise<void> turn = kj::READY_NOW;
+  if (restores_.size() == kRestoredAtOnce) {
+    turn = kj::mv(restores_.front());
+    restores_.pop_front();
+  }
   auto ended = kj::newPromiseAndFulfiller<void>();
-  auto read = reading_.addBranch().then([this, shard] {
+  auto read = turn.then([this, shard] {
     return JournalOf(shard).Load(self_.host, *self_.options.records,
                                  self_.options.replica.resident_bytes);
   });
-  reading_ = ended.promise.fork();
+  restores_.push_back(kj::mv(ended.promise));
   // Lets the next read begin, even if this one is cancelled.
   auto next = kj::defer([ended = kj::mv(ended.fulfiller)]() mutable { ended->fulfill(); });
   return OrEnd(read.then(kj::mv(begin)).attach(kj::mv(next)));

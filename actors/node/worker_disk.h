@@ -21,7 +21,7 @@ class WorkerDisk {
   using OnWritten = kj::Function<void(absl::Time now, ShardId shard, uint64_t number)>;
   WorkerDisk(WorkerSelf& self, OnWritten written) : self_(self), written_(kj::mv(written)) {}
 
-  // Reads one shard at a time, and passes it to `begin`.
+  // Reads a few shards at a time, and passes each to its `begin`.
   kj::Promise<void> Restore(ShardId shard, kj::Function<kj::Promise<void>(RestoredCopy&&)> begin);
   void Write(ShardId shard, const DiskWrite& write);
   using OnRead = kj::Function<void(const ReadImages& read)>;
@@ -59,8 +59,8 @@ class WorkerDisk {
   std::vector<RecordChange> changes_;
   std::vector<std::pair<ShardId, uint64_t>> writes_;  // Whose changes these are.
   size_t unwritten_image_bytes_ = 0;
-  size_t unflushed_image_bytes_ = 0;  // Those in changes_.
-  kj::ForkedPromise<void> reading_ = kj::Promise<void>(kj::READY_NOW).fork();
+  size_t unflushed_image_bytes_ = 0;        // Those in changes_.
+  std::deque<kj::Promise<void>> restores_;  // The ends of the last that were asked for.
   size_t open_reads_ = 0;
   std::list<absl::Time> reads_began_;  // Each less WorkerSelf::stalled at that time.
   ReadQueue short_reads_{.at_once = 32, .free_threads = 2};

@@ -27,6 +27,7 @@ DiskWrite& CopyDisk::BeginWrite(const ActorStore& store, uint64_t lineage, Versi
   write.lineage = lineage;
   write.position = position;
   write.mark = store.mark();
+  write.has_cold_actors = store.partial();
   write.listed_since = changes_.since_on_disk();
   return write;
 }

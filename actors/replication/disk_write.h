@@ -32,6 +32,7 @@ struct DiskWrite {
 
   // With the index 0, the write begins a new log, and also changes images.
   uint32_t old_records = 0;
+  bool has_cold_actors = false;
   Updates images;
   std::vector<ActorId> erased;
   enum class List : uint8_t { kIsEmpty, kGrows, kIsErased } list = List::kIsEmpty;

@@ -17,7 +17,7 @@
 namespace troupe {
 namespace {
 
-constexpr uint32_t kFormat = 7;
+constexpr uint32_t kFormat = 8;
 
 // The key of a record begins with "s", the shard and one of these letters, so the records are read
 // in this order. Numbers are big-endian.
@@ -131,8 +131,9 @@ class Reading {
     if (first[0].key != prefix + kMeta)
       RefuseCopy(shard_, "it has actors, but not the epoch and lineage that they belong to");
     TakeMeta(MessageIn<wire::DiskShard>(first[0].value), cluster);
-    ReadImages read = Images({{IdRange()}, resident_bytes});
-    if (read.rest) {
+    ReadImages read;
+    if (!copy_.store.partial()) read = Images({{IdRange()}, resident_bytes});
+    if (copy_.store.partial() || read.rest) {
       copy_.store.SetPartial();
       read = Images({{IdRange::ShardsOwnRows()}});
     }
@@ -198,6 +199,7 @@ class Reading {
               ": start the node on its data directory for this cluster, or on an empty one"));
     }
     copy_.lineage = in->getLineage();
+    if (in->getHasColdActors()) copy_.store.SetPartial();
   }
 
   const ShardId shard_;
@@ -239,6 +241,7 @@ void ShardJournal::Write(const DiskWrite& write, std::vector<RecordChange>& chan
   meta->setClusterHi(cluster_.hi);
   meta->setClusterLo(cluster_.lo);
   meta->setLineage(write.lineage);
+  meta->setHasColdActors(write.has_cold_actors);
   changes.push_back(PutRecord{PrefixOf(shard_) + kMeta, meta.ToBytes()});
 }
 

@@ -8,7 +8,7 @@
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/rpc/status.h"
 #include "troupe/testing/harness.h"
-#include "troupe/watches/protocol/watch_index.h"
+#include "troupe/watches/protocol/shard_watches.h"
 #include "troupe/watches/protocol/watch_methods.h"
 #include "troupe/watches/watches.h"
 

@@ -77,7 +77,7 @@ class Watches final : public Module {
   bool built_in() const override { return true; }
   std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
   std::shared_ptr<ShardPart> StartShard(ActivationShard& shard) const override;
-  bool reads_rows_at_start() const override { return true; }
+  bool lists_actors() const override { return true; }
 };
 
 }  // namespace troupe

@@ -128,6 +128,27 @@ TEST_P(ColdModulesTest, AWatcherHearsOfItsNodeAfterAFailover) {
   EXPECT_EQ(WokenOnce(), 20);
 }
 
+TEST_P(ColdModulesTest, WatchersNeedNoMemoryAndHearOfEachNode) {
+  Host();
+  Begin(1);
+  cluster_->Add("d");
+  ASSERT_TRUE(cluster_->AwaitStable());
+  for (int i = 0; i < kMice; ++i) cluster_->Await(At(i).Guard("d"));
+  cluster_->Run(absl::Seconds(4));
+  size_t most = 0;
+  cluster_->OnStep([&] { most = std::max(most, InMemory()); });
+  const std::string primary = cluster_->PrimaryOf(At(0).id());
+  cluster_->Kill(primary, SimDiskAfter::kKeep);
+  cluster_->Restart(primary);
+  cluster_->Run(absl::Seconds(4));
+  cluster_->OnStep([] {});
+  EXPECT_LT(most, kMice / 2u);
+  EXPECT_EQ(WokenOnce(), 0);
+  cluster_->Kill("d");
+  cluster_->Run(absl::Seconds(3));
+  EXPECT_EQ(WokenOnce(), kMice);
+}
+
 TEST_P(ColdModulesTest, AreCountedAndExpire) {
   Host(absl::Seconds(30));
   Begin();

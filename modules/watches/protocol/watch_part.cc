@@ -14,7 +14,7 @@
 #include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/wire_id.h"
-#include "troupe/watches/protocol/watch_index.h"
+#include "troupe/watches/protocol/shard_watches.h"
 #include "troupe/watches/protocol/watch_methods.h"
 
 namespace troupe {
@@ -38,18 +38,6 @@ Payload NoticeMessage(Id128 watch, Notice::Why why, const std::string& text) {
   return Payload::Of(message);
 }
 
-// Activates the actors of a shard for which a new map shows the end of what they watch.
-class ShardWatches final : public ShardPart {
- public:
-  explicit ShardWatches(ActivationShard& shard);
-  void OnMap() override;
-  WatchIndex index;
-
- private:
-  ActivationShard& shard_;
-  std::set<ActorId> restored_;  // These name shards and nodes of another cluster.
-};
-
 class WatchPart final : public DeepPart {
  public:
   explicit WatchPart(ActorParts& actor)
@@ -63,7 +51,6 @@ class WatchPart final : public DeepPart {
   void Watch(const ActorId& target);
   void WatchNode(std::string_view node);
   bool Unwatch(const ActorId& target);
-  void OnNewerMap() { compared_ = std::nullopt; }
 
  private:
   WakeTime NextWake() const override {
@@ -108,7 +95,7 @@ class WatchPart final : public DeepPart {
   KeptState& kept_;
   HeadRow<WatchTable> row_;
   std::optional<Id128> served_;            // The watch whose notice is running.
-  std::optional<WatchSnapshot> compared_;  // What was last compared with the newest map.
+  std::shared_ptr<ActiveWatches> minded_;  // What was last compared with a map.
 };
 
 // ---- What the actor's own turns ask for
@@ -235,12 +222,11 @@ void WatchPart::OnErase() {
 // ---- The end of actors and nodes that this actor watches
 
 void WatchPart::BetweenTurns() {
-  if (compared_ == row_.Get().snapshot()) return;
+  if (minded_ != nullptr && minded_->compared && minded_->lists == row_.Get().snapshot()) return;
   Change([this](WatchTable& table) { table.EndByMap(self_.worker.map()); });
   actor_.Commit();
-  compared_ = row_.Get().snapshot();
   if (ShardPart* shard = self_.shard.PartOf(Watches::kTable)) {
-    static_cast<ShardWatches*>(shard)->index.Set(self_.id, *compared_);
+    minded_ = static_cast<ShardWatches*>(shard)->Add(self_.id, row_.Get().snapshot());
   }
 }
 
@@ -266,32 +252,6 @@ void WatchPart::Wake(absl::Time, std::optional<int64_t>) {
 void WatchPart::OnTurnEnd(Changes changes) {
   if (changes == Changes::kStay) Change([this](WatchTable& table) { table.Remove(*served_); });
   served_ = std::nullopt;
-}
-
-// ---- The shard
-
-ShardWatches::ShardWatches(ActivationShard& shard) : shard_(shard) {
-  shard.store().ForEachWithoutRows([&](const ActorId& actor, const StoredActor& stored) {
-    if ((BooksSummary::Of(stored.books).agenda.tables & SetOf(Watches::kTable)) == 0) return;
-    // An actor with a malformed row is reported when it is activated.
-    (void)kj::runCatchingExceptions([&] {
-      const WatchSnapshot lists = StoredWatches(shard.store(), actor).snapshot();
-      if (lists == nullptr || lists->watched.empty()) return;
-      if (lists->cluster == shard.worker().map().cluster) return index.Set(actor, lists);
-      restored_.insert(actor);
-    });
-  });
-}
-
-void ShardWatches::OnMap() {
-  std::set<ActorId> actors = index.EndedBy(shard_.worker().map());
-  actors.merge(std::exchange(restored_, {}));
-  for (const ActorId& actor : actors) {
-    shard_.Nudge(actor, [](ActorParts& parts) {
-      if (ActorPart* part = parts.Find(Watches::kTable))
-        static_cast<WatchPart*>(part)->OnNewerMap();
-    });
-  }
 }
 
 }  // namespace

@@ -5,7 +5,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "troupe/watches/protocol/watch_index.h"
 #include "troupe/watches/watches.h"
 
 namespace troupe {
@@ -161,28 +160,6 @@ TEST(NoticeText, IsCutBetweenLetters) {
   EXPECT_LE(cut.size(), kNoticeTextMax);
   EXPECT_EQ(cut.substr(cut.size() - 3), "…");
   EXPECT_EQ((cut.size() - 3) % 2, 0u);
-}
-
-TEST(WatchIndex, NamesWhoseWatchAMapEnds) {
-  WatchTable of_x, of_y;
-  ASSERT_TRUE(of_x.Watch(Of({0, "a"}, 1, 1)).ok());
-  ASSERT_TRUE(of_y.Watch(Of(kX, 2, /*since=*/1, /*shard=*/1)).ok());
-  ASSERT_TRUE(of_y.Watch(Of({7, "unknown"}, 3)).ok());
-  WatchIndex index;
-  index.Set(kX, of_x.snapshot());
-  index.Set(kY, of_y.snapshot());
-  auto map = Map();
-  EXPECT_THAT(index.EndedBy(map), IsEmpty());
-  map.shards[1].lineage = 2;
-  EXPECT_THAT(index.EndedBy(map), ElementsAre(kY));
-  map.nodes[0].boot = 3;
-  EXPECT_THAT(index.EndedBy(map), ElementsAre(kX, kY));
-  index.Set(kY, nullptr);
-  EXPECT_THAT(index.EndedBy(map), ElementsAre(kX));
-  index.Set(kX, of_x.snapshot());
-  index.Set(kX, nullptr);
-  EXPECT_TRUE(index.empty());
-  EXPECT_THAT(index.EndedBy(map), IsEmpty());
 }
 
 TEST(WatchTable, ComesBackFromItsRow) {

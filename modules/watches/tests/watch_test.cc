@@ -11,7 +11,7 @@
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/shard_replica.h"
-#include "troupe/watches/protocol/watch_index.h"
+#include "troupe/watches/protocol/shard_watches.h"
 
 namespace troupe {
 namespace {

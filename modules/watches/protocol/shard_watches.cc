@@ -1,0 +1,115 @@
+#include "troupe/watches/protocol/shard_watches.h"
+
+#include <algorithm>
+
+#include "troupe/actors/state/actor_books.h"
+
+namespace troupe {
+namespace {
+
+// A page of the index has about 50 actors. Each may be activated, and then stays for a second.
+constexpr size_t kSearchedBytesAtOnce = 4 << 10;
+constexpr kj::Duration kSearchPause = 50 * kj::MILLISECONDS;
+constexpr kj::Duration kSearchPauseForMemory = 1 * kj::SECONDS;
+
+ActorId RowOfWatches(const ActorId& actor) {
+  return RowId{actor, IdOfRow(Watches::kTable, kHeadRow)}.Encode();
+}
+
+IdRange ListedRows() { return IdRange::WakeRows(WakeRowId::kListed, WakeRowId::kFirstTime); }
+
+}  // namespace
+
+WatchTable StoredWatches(const ActorStore& store, const ActorId& actor) {
+  const StoredActor* row = store.Find(RowOfWatches(actor));
+  return row == nullptr ? WatchTable() : WatchTable::Decode(*row->state);
+}
+
+bool ShardWatches::Subject::HasEnded(const ClusterState& map) const {
+  Watched watch;
+  watch.target.type = is_node ? 0 : 1;  // Any type of actor will do.
+  watch.shard = shard;
+  watch.since = since;
+  return EndShown(watch, map).has_value();
+}
+
+std::shared_ptr<ActiveWatches> ShardWatches::Add(const ActorId& actor, WatchSnapshot lists) {
+  Note(lists);
+  const auto entry = active_->insert(active_->end(), {actor, std::move(lists)});
+  return {&*entry, [all = active_, entry](auto*) { all->erase(entry); }};
+}
+
+// Notes what is watched. Returns true if the watcher must look at the map.
+bool ShardWatches::Note(const WatchSnapshot& lists) {
+  if (lists == nullptr || lists->watched.empty()) return false;
+  const ClusterState& map = shard_.worker().map();
+  if (lists->cluster != map.cluster) return true;  // It was restored.
+  bool ended = false;
+  for (const Watched& watch : lists->watched) {
+    if (watch.ended) continue;
+    const Subject subject{watch.is_node(), watch.shard, watch.since};
+    subject.HasEnded(map) ? void(ended = true) : void(subjects_.insert(subject));
+  }
+  return ended;
+}
+
+void ShardWatches::OnMap() {
+  const ClusterState& map = shard_.worker().map();
+  if (std::erase_if(subjects_, [&map](const Subject& one) { return one.HasEnded(map); }) > 0) {
+    must_search_ = true;
+    for (ActiveWatches& active : *active_) {
+      if (!Note(active.lists)) continue;
+      active.compared = false;
+      shard_.Nudge(active.actor);
+    }
+  }
+  Search();
+}
+
+void ShardWatches::Search() {
+  if (searching_ || !std::exchange(must_search_, false)) return;
+  searching_ = shard_.store().partial();
+  if (searching_) return SearchDisk(ListedRows().first);
+  std::vector<ActorId> actors;
+  shard_.store().ForEachWithoutRows([&actors](const ActorId& actor, const StoredActor& stored) {
+    if (BooksSummary::Of(stored.books).agenda.tables & SetOf(Watches::kTable))
+      actors.push_back(actor);
+  });
+  std::ranges::sort(actors);
+  Look(actors);
+}
+
+void ShardWatches::SearchDisk(const ActorId& from) {
+  auto read_rows = [this, alive = weak_from_this(), from](const ActorId& read) {
+    if (alive.expired()) return;
+    const ActorId end = std::min(read, ListedRows().end);
+    std::vector<ActorId> actors;
+    DiskRead rows;
+    shard_.store().Scan({from, end}, [&](const ActorId& listed, const StoredActor&) {
+      rows.ranges.push_back(IdRange::Only(RowOfWatches(actors.emplace_back(OwnerOf(listed)))));
+      return true;
+    });
+    shard_.Read(std::move(rows), [this, alive, actors, end](const ActorId&) {
+      if (alive.expired()) return;
+      Look(actors);
+      searching_ = end != ListedRows().end;
+      if (!searching_) return Search();
+      const bool low = shard_.worker().memory().level() >= MemoryLevel::kLow;
+      auto paused = shard_.timer().afterDelay(low ? kSearchPauseForMemory : kSearchPause);
+      pause_ = paused.then([this, end] { SearchDisk(end); }).eagerlyEvaluate(nullptr);
+    });
+  };
+  shard_.Read({{{from, ListedRows().end}}, kSearchedBytesAtOnce}, kj::mv(read_rows));
+}
+
+// The store has their rows. One that is malformed is reported when its actor is activated.
+void ShardWatches::Look(const std::vector<ActorId>& actors) {
+  for (const ActorId& actor : actors) {
+    WatchSnapshot lists;
+    (void)kj::runCatchingExceptions(
+        [&] { lists = StoredWatches(shard_.store(), actor).snapshot(); });
+    if (Note(lists)) shard_.Nudge(actor);
+  }
+}
+
+}  // namespace troupe
