@@ -4,7 +4,7 @@
 // The store is in the data directory and protected by the directory's lock. The store keeps the
 // state of the actors that are to survive a restart of the whole cluster (durable types). The
 // node's identity, its votes on new cluster maps and its newest cluster map are stored in the
-// DataDirectory itself.
+// DataDirectory itself. Keys must not begin with three bytes 255.
 //
 // Threads: all event loops of a process share one store, and may call all functions.
 #pragma once

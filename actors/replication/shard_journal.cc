@@ -151,7 +151,9 @@ class Reading {
             const std::function<void(std::string_view, std::string_view)>& show, size_t bytes_max) {
     const absl::Status scanned = records_.Scan(begin, end, show, bytes_max);
     aborted_ |= absl::IsAborted(scanned);
-    if (!scanned.ok() && !aborted_) RefuseCopy(shard_, std::string(scanned.message()));
+    if (scanned.ok() || aborted_) return;
+    kj::throwFatalException(Failed(absl::StrCat("the copy of shard ", shard_,
+                                                " on disk cannot be used: ", scanned.message())));
   }
   std::vector<PutRecord> List(const std::string& begin, const std::string& end,
                               size_t bytes_max = SIZE_MAX) {

@@ -93,6 +93,7 @@ void Membership::Impl::SetAddress(const std::string& address) {
 }
 
 void Membership::Impl::OnPrepared() {
+  prepared_ = true;
   every_second_.Set(self.Now() + absl::Seconds(1));
   stranded.Start();
   if (maps.map() != nullptr) Taken(nullptr);
@@ -157,7 +158,7 @@ void Membership::Impl::Taken(const SharedMap& before) {
                        votes ? Swim::MapNews::kAnnounce : Swim::MapNews::kInHeaders);
   });
   LogMapChanges(self.log(), before, *maps.map());
-  record.Store();
+  if (prepared_) record.Store();  // A disk with a map but no identity counts as damaged.
   spread.OnNewMap();
   evidence.OnNewMap();
   link_keeper.Update();

@@ -115,6 +115,7 @@ struct Membership::Impl final : private ControlLinks::Watcher,
   bool Coordinates() override { return coordination.Coordinates(); }
   void OnVerdict() override { coordination.UpdateOrder(); }
 
+  bool prepared_ = false;
   Alarm every_second_;
 };
 

@@ -49,9 +49,9 @@ absl::Status Registrar::Load() {
   if (!record.ok()) return record.status();
   if (!record->has_value()) {
     if (const auto map = directory->Read("map"); map.ok() && map->has_value()) {
-      self_.log().Error(
-          "the data directory has lost its file \"identity\", so its vote and its copies no longer "
-          "count: if no other node has them, stop this one and put the file back");
+      return absl::DataLossError(
+          "the data directory has lost its file \"identity\": put it back or, if the other nodes "
+          "have copies in sync, start this node on an empty data directory");
     }
     self_.storage = self_.host.RandomId();
     return absl::OkStatus();

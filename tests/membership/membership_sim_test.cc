@@ -1281,6 +1281,14 @@ TEST_P(MembershipSim, ADamagedDirectoryIsSaidAtStart) {
   }
 }
 
+TEST_P(MembershipSim, ADirectoryWithoutItsIdentityIsLeftAsItIs) {
+  MembershipWorld world(seed(), {}, Disks::kKept);
+  world.AddMachines({"a"});
+  auto written = world.world().machine("a").data_directory()->Write("map", {});
+  world.world().RunFor(absl::Seconds(1));
+  EXPECT_EQ(world.TryStart("a", world.OptionsOf("a", {})).code(), absl::StatusCode::kDataLoss);
+}
+
 TEST_P(MembershipSim, AnothersDirectoryIsRefused) {
   MembershipWorld world(seed(), {}, Disks::kKept);
   world.AddMachines({"a"});

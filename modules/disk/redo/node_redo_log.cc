@@ -115,12 +115,12 @@ void NodeRedoLog::Close() {
   for (Worker& worker : workers_) worker.redo = nullptr;
   if (revocation_ != Revocation::kNone) revocation_ = Revocation::kDone;
   Unlocked(lock, [this] { Step(); });
-  if (!std::exchange(ended_, true) && appender_.marker() != Marker::kFlushed) {
-    control_.log().Error(
-        "this node ends without its redo log: types that are not durable survive only on other "
-        "nodes",
-        {{"reason", trouble_}});
-  }
+  if (std::exchange(ended_, true)) return;
+  if (appender_.marker() == Marker::kFlushed) return appender_.NoteEnd();
+  control_.log().Error(
+      "this node ends without its redo log: types that are not durable survive only on other "
+      "nodes",
+      {{"reason", trouble_}});
 }
 
 // ---- What workers call

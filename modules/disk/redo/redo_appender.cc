@@ -64,6 +64,13 @@ absl::Status RedoAppender::FlushAll() const {
   return files_.Flush("");
 }
 
+void RedoAppender::NoteEnd() {
+  for (const std::string& name : files_.List().value_or(std::vector<std::string>())) {
+    if (name.starts_with(kRedoEnd)) files_.Remove(name).IgnoreError();
+  }
+  files_.Append(RedoEndName(last_, last_bytes_), "").IgnoreError();
+}
+
 // A loss of power may bring back a marker that is kCached, but it also outdates that one.
 absl::Status RedoAppender::Mark(Marker marker) {
   absl::Status status = marker == Marker::kFlushed ? FlushAll() : absl::OkStatus();

@@ -33,6 +33,7 @@ class RedoAppender {
   absl::Status Mark(Marker marker);
   // Removes a marker that is kCached. May be called on any thread; Mark(kNone) must follow.
   absl::Status Revoke() const { return files_.Remove(NameOf(Marker::kCached)); }
+  void NoteEnd();  // Of a flushed log. If that fails, the next process only checks less.
 
   Marker marker() const { return marker_; }
   uint64_t first() const { return first_; }

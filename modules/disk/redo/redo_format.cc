@@ -145,6 +145,11 @@ std::string RedoMarkerName(Id128 log, std::string_view cache) {
   return absl::StrCat("whole-", log.ToString(), "-", std::string(cache));
 }
 
+std::string RedoEndName(uint64_t last, uint64_t last_bytes) {
+  return absl::StrCat(kRedoEnd, absl::Dec(last, absl::kZeroPad12), "-",
+                      absl::Dec(last_bytes, absl::kZeroPad16));
+}
+
 absl::StatusOr<RedoContents> ReadRedoLog(RedoFiles& files, const std::vector<std::string>& names,
                                          absl::Time now) {
   const auto marker =
@@ -173,6 +178,10 @@ absl::StatusOr<RedoContents> ReadRedoLog(RedoFiles& files, const std::vector<std
     if (auto read = ReadNextFile(files, number, now, log); !read.ok()) return read;
   }
   if (log.first == 0) return absl::DataLossError("the images of its actors are missing");
+  for (const std::string& name : names) {
+    if (name.starts_with(kRedoEnd) && name > RedoEndName(log.last, log.last_bytes))
+      return absl::DataLossError("it is shorter than when its node was stopped");
+  }
   return log;
 }
 

@@ -56,6 +56,10 @@ std::vector<uint64_t> RedoFileNumbers(const std::vector<std::string>& names);  /
 // The log is whole for as long as RedoFiles::CacheId() is `cache`, or for ever if that is kFlushed.
 std::string RedoMarkerName(Id128 log, std::string_view cache);
 inline constexpr std::string_view kFlushed = "flushed";
+// A clean stop leaves an empty file that names the last file and its size. A later end sorts
+// higher.
+std::string RedoEndName(uint64_t last, uint64_t last_bytes);
+inline constexpr char kRedoEnd[] = "end-";
 
 struct RedoContents {
   struct Copy {

@@ -21,6 +21,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/names/big_endian.h"
 #include "troupe/disk/store/free_space.h"
 #include "troupe/runtime/os/posix.h"
 #include "troupe/runtime/os/process_limits.h"
@@ -31,7 +32,7 @@ namespace {
 // This file names the format of the store. RocksDB ignores the file. The number in kFormat changes
 // when older programs can no longer read the store.
 constexpr const char* kFormatFile = "FORMAT";
-constexpr const char* kFormat = "troupe records 4";
+constexpr const char* kFormat = "troupe records 5";
 
 constexpr size_t kWriteBufferBytes = 16 * 1024 * 1024;
 constexpr size_t kCacheBytes = 64 * 1024 * 1024;
@@ -100,14 +101,16 @@ absl::Status NoRoom(const std::string& path, const std::string& reason) {
   return absl::ResourceExhaustedError(absl::StrCat("the disk of ", path, " is full: ", reason));
 }
 
+absl::Status StoreIsDamaged(const std::string& path, const std::string& how) {
+  return absl::DataLossError(absl::StrCat(
+      "the record store ", path, " is damaged: ", how,
+      "; if the other nodes have copies in sync, start this node on an empty data directory"));
+}
+
 absl::Status ToStatus(const rocksdb::Status& status, const std::string& path) {
   if (status.ok()) return absl::OkStatus();
   if (status.IsNoSpace()) return NoRoom(path, status.ToString());
-  if (IsDamage(status)) {
-    return absl::DataLossError(absl::StrCat("the record store ", path,
-                                            " is damaged: ", status.ToString(),
-                                            "; start this node on an empty data directory"));
-  }
+  if (IsDamage(status)) return StoreIsDamaged(path, status.ToString());
   if (status.IsNotSupported()) {
     return absl::FailedPreconditionError(
         absl::StrCat("the record store ", path, " is of a format that this RocksDB does not know: ",
@@ -150,6 +153,34 @@ rocksdb::Status Add(rocksdb::WriteBatch& batch, const RecordChange& change) {
   // RocksDB returns an error for an empty range.
   if (range.begin >= range.end) return rocksdb::Status::OK();
   return batch.DeleteRange(range.begin, range.end);
+}
+
+// RocksDB takes a damaged end of its manifest for a torn write. It then drops the newest tables,
+// but keeps the later writes in its log, so the copies would look whole (P3.27). Therefore each
+// write erases the *link* of the one before, and adds its own. A hole leaves two links.
+constexpr char kLinks[] = "\xff\xff\xff";
+
+std::string LinkOfWrite(uint64_t number) { return kLinks + ToBigEndian(number); }
+
+absl::StatusOr<uint64_t> FindLastWrite(rocksdb::DB& db, const std::string& path) {
+  std::vector<uint64_t> found;
+  const std::unique_ptr<rocksdb::Iterator> links(db.NewIterator({}));
+  for (links->Seek(kLinks); links->Valid(); links->Next())
+    found.push_back(FromBigEndian(ToView(links->key()).substr(sizeof kLinks - 1)));
+  if (!links->status().ok()) return ToStatus(links->status(), path);
+  if (found.size() > 1) return StoreIsDamaged(path, "it has lost writes, but has later ones");
+  return found.empty() ? 0 : found[0];
+}
+
+// RocksDB always has a log, but would begin a new one without a word.
+absl::Status CheckHasLog(const std::string& path) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(path, error), end; !error && at != end;
+       at.increment(error)) {
+    if (at->path().extension() == ".log") return absl::OkStatus();
+  }
+  if (error) return SystemError(path, "list", error.value());
+  return StoreIsDamaged(path, "its file *.log, which has the latest changes, is missing");
 }
 
 }  // namespace
@@ -227,7 +258,11 @@ absl::Status RecordFiles::TryToWrite(std::span<const RecordChange> changes) {
   }
   rocksdb::WriteOptions options;
   options.sync = true;
-  return ToStatus((*db)->Write(options, &batch), path_);
+  rocksdb::Status written = batch.SingleDelete(LinkOfWrite(last_write_));
+  if (written.ok()) written = batch.Put(LinkOfWrite(last_write_ + 1), "");
+  if (written.ok()) written = (*db)->Write(options, &batch);
+  last_write_ += written.ok();
+  return ToStatus(written, path_);
 }
 
 absl::Status RecordFiles::Scan(
@@ -274,10 +309,15 @@ absl::StatusOr<rocksdb::DB*> RecordFiles::Open(IfMissing if_missing) {
     if (auto made = Make(); !made.ok()) return made;
   }
   if (auto known = CheckFormat(); !known.ok()) return known;
+  if (auto logged = CheckHasLog(path_); !logged.ok()) return logged;
   rocksdb::DB* db = nullptr;
   auto opened = rocksdb::DB::Open(MakeOptions(memory_bytes_, file_age_), path_, &db);
   if (!opened.ok()) return ToStatus(opened, path_);
-  db_.reset(db);
+  std::unique_ptr<rocksdb::DB> owned(db);
+  const auto last_write = FindLastWrite(*db, path_);
+  if (!last_write.ok()) return last_write.status();
+  last_write_ = *last_write;
+  db_ = std::move(owned);
   std::lock_guard snapshots(snapshots_mutex_);
   return open_db_ = db;
 }
@@ -314,9 +354,11 @@ absl::Status RecordFiles::Make() const {
 
 absl::Status RecordFiles::CheckFormat() const {
   std::ifstream file(absl::StrCat(path_, "/", kFormatFile), std::ios::binary);
+  if (!file && errno != ENOENT) return SystemError(path_, "open FORMAT", errno);
   std::string format;
   std::getline(file, format);
   if (format == kFormat) return absl::OkStatus();
+  if (format.empty()) return StoreIsDamaged(path_, "its file FORMAT is missing");
   return absl::FailedPreconditionError(
       absl::StrCat("the record store ", path_, " is of the format \"", format.substr(0, 64),
                    "\", but this program knows only \"", kFormat,

@@ -75,6 +75,7 @@ class RecordFiles {
   const absl::Duration file_age_;
   const uint64_t memory_bytes_;
   bool must_reopen_ = false;
+  uint64_t last_write_ = 0;  // Counted since the store was made.
   std::atomic<bool> scans_end_ = false;
   std::shared_mutex use_;  // Held shared while db_ is used, and exclusively while it is closed.
   std::mutex opening_;     // Held, as well as use_, by the thread that opens db_.

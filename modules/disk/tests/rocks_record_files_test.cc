@@ -130,9 +130,9 @@ TEST_F(RecordFilesTest, DamageInATableIsDataLoss) {
 TEST_F(RecordFilesTest, AMissingFileIsDataLossAndNotAnEmptyStore) {
   Await(Put("k", "v"));
   Reopen();
-  Scan();
+  Await(Put("k", "v"));
   Close();
-  for (const auto& file : {FileOf(".sst"), records() + "/CURRENT"}) {
+  for (const auto& file : {FileOf(".sst"), FileOf(".log"), records() + "/CURRENT"}) {
     std::filesystem::rename(file, path_ + "/aside");
     Reopen();
     EXPECT_EQ(ScanError().code(), absl::StatusCode::kDataLoss) << ScanError();
@@ -142,6 +142,27 @@ TEST_F(RecordFilesTest, AMissingFileIsDataLossAndNotAnEmptyStore) {
   }
   Reopen();
   EXPECT_EQ(Scan(), (Records{{"k", "v"}}));
+}
+
+TEST_F(RecordFilesTest, AManifestThatHasLostATableIsDataLoss) {
+  Await(Put("a", "v"));
+  Close();
+  RecordFiles files(records());
+  ASSERT_TRUE(files.Write({{PutRecord{"b", "v"}}}).ok());
+  std::string manifest;
+  std::ifstream(records() + "/CURRENT") >> manifest;
+  manifest = records() + "/" + manifest;
+  const auto size_without_table = std::filesystem::file_size(manifest);
+  const std::string log = FileOf(".log");
+  files.Age();
+  for (int i = 0; i < 2000 && std::filesystem::exists(log); ++i) ::usleep(10'000);
+  ASSERT_TRUE(files.Write({{PutRecord{"c", "v"}}}).ok());
+  files.Close();
+  std::filesystem::resize_file(manifest, size_without_table);
+  for (int start = 0; start < 2; ++start) {
+    Reopen();
+    EXPECT_THAT(std::string(ScanError().message()), HasSubstr("has lost writes, but has later"));
+  }
 }
 
 TEST_F(RecordFilesTest, AStoreOfAnotherFormatIsRefused) {

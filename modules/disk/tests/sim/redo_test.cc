@@ -256,6 +256,17 @@ TEST_P(RedoTest, ADamagedLogIsNotBelieved) {
   EXPECT_THAT(ErrorOfGet("k"), HasSubstr("StateLost"));
 }
 
+TEST_P(RedoTest, ALogThatIsCutAfterACleanStopIsNotBelieved) {
+  Start({"a"});
+  Add("k");
+  cluster_->Leave("a");
+  ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->has("a"); }));
+  NewestFile("a").pop_back();
+  cluster_->Restart("a");
+  EXPECT_THAT(ErrorOfGet("k"), HasSubstr("StateLost"));
+  EXPECT_TRUE(Logged("is shorter than"));
+}
+
 TEST_P(RedoTest, ALogThatWasSetBackIsFoundOutByTheOthers) {
   StartThree();
   Add("k");
