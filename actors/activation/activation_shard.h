@@ -8,7 +8,6 @@
 
 #include "absl/time/time.h"
 #include "kj/function.h"
-#include "kj/timer.h"
 #include "troupe/actors/activation/activation_worker.h"
 #include "troupe/actors/activation/next_batch.h"
 #include "troupe/actors/calls/call.h"
@@ -23,6 +22,7 @@
 namespace troupe {
 
 class Activation;
+class Host;
 class Journals;
 class Letter;
 class Mailbox;
@@ -32,7 +32,7 @@ struct BegunTurn;
 class ActivationShard {
  public:
   virtual ActivationWorker& worker() = 0;
-  virtual kj::Timer& timer() = 0;
+  virtual Host& host() = 0;
   virtual ShardId shard_id() const = 0;
   virtual uint64_t lineage() const = 0;
   virtual Epoch epoch() const = 0;
@@ -89,6 +89,7 @@ class ActivationShard {
   virtual void Retire(Activation& activation) = 0;
   // Tells the shard at which wall-clock time it must call Activation::Wake(), if ever.
   virtual void WakeAt(const ActorId& actor, absl::Time due) = 0;
+  virtual size_t AllowWakes() = 0;   // Returns how many actors may be woken or nudged now.
   virtual void OnWakeRefused() = 0;  // For lack of memory, or because of a congestion.
   virtual void OnSuspended(const ActorId& actor, bool suspended) = 0;
   virtual void OnErased(const ActorId& actor) = 0;  // Ends its suspension, for whatever reason.

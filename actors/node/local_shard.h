@@ -184,7 +184,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   uint64_t lineage() const override { return replica_.view().entry.lineage; }
   Epoch epoch() const override { return replica_.epoch(); }
   const ActorStore& store() const override { return replica_.store(); }
-  kj::Timer& timer() override { return host_.timer(); }
+  Host& host() override { return host_; }
   uint64_t AskForBatch() override;
   bool IsSafe(SafePoint needed) const override { return Safe().Covers(needed); }
   void Hold(SafePoint needed, HeldAnswers::Done done) override;
@@ -248,7 +248,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void Unsuspend(kj::Own<InboundCall> call);
   void LoadRestoreNote();
   void WakeDue();
-  size_t WokenMax(absl::Time now) const;
+  size_t AllowWakes() override;
   kj::Own<InboundCall> Unwrap(kj::Own<InboundCall> call);
 
   Host& host_;

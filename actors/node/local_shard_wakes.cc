@@ -21,7 +21,9 @@ constexpr absl::Duration kSetBack = absl::Seconds(1);
 // Millions may be due at once. While memory is low, they stay on disk until the shard has little
 // else to do. After a refusal, the next turns are likely to be refused, too. So they must not take
 // the worker's time from the actors that can end the shortage.
-size_t LocalShard::WokenMax(absl::Time now) const {
+size_t LocalShard::AllowWakes() {
+  if (!MayChange()) return 0;
+  const absl::Time now = host_.clock().Now();
   size_t most = kWokenAtOnce;
   const auto limit = [&most](size_t room, size_t used) {
     most = std::min(most, room - std::min(room, used));
@@ -33,7 +35,9 @@ size_t LocalShard::WokenMax(absl::Time now) const {
   }
   if (now < wake_refused_ + kRefusalCounts)
     limit(kShortQueue, worker_.slice().waiting() + worker_.disk().open_reads());
-  return most == 0 && now >= woke_ + kOneAtLeastEvery ? 1 : most;
+  if (most == 0 && now < woke_ + kOneAtLeastEvery) return 0;
+  woke_ = now;
+  return std::max<size_t>(most, 1);
 }
 
 void LocalShard::WakeDue() {
@@ -45,9 +49,7 @@ void LocalShard::WakeDue() {
     wakes_.List(now);
   }
   if (wakes_.next() > now || !MayChange()) return;
-  const size_t most = WokenMax(host_.clock().Now());
-  if (most > 0) woke_ = host_.clock().Now();
-  for (const ActorId& actor : wakes_.TakeDue(now, most))
+  for (const ActorId& actor : wakes_.TakeDue(now, AllowWakes()))
     Activate(actor, [](Activation& woken) { woken.Wake(); });
   wakes_.ListMore(now);
 }

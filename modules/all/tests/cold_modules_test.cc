@@ -149,6 +149,21 @@ TEST_P(ColdModulesTest, WatchersNeedNoMemoryAndHearOfEachNode) {
   EXPECT_EQ(WokenOnce(), kMice);
 }
 
+TEST_P(ColdModulesTest, AnActiveWatcherHearsOfItsNodeAfterARestore) {
+  registry_.Host<DormouseActor>([this] { return kj::heap<DormouseActor>(woken_); });
+  Begin(1);
+  cluster_->Await(At(1).Doze(0));
+  ExportedActors backup;
+  backup.TakeFrom(*cluster_, *client_);
+  cluster_->Await(ActorQueries(*client_).Erase(At(1).id()));
+  const char* const node = cluster_->PrimaryOf(At(0).id()) == "a" ? "b" : "a";
+  cluster_->Await(At(0).Guard(node));
+  backup.PutInto(*cluster_, *client_);
+  cluster_->Kill(node);
+  cluster_->Run(absl::Seconds(3));
+  EXPECT_EQ(WokenOnce(), 1);
+}
+
 TEST_P(ColdModulesTest, AreCountedAndExpire) {
   Host(absl::Seconds(30));
   Begin();

@@ -7,10 +7,8 @@
 namespace troupe {
 namespace {
 
-// A page of the index has about 50 actors. Each may be activated, and then stays for a second.
-constexpr size_t kSearchedBytesAtOnce = 4 << 10;
-constexpr kj::Duration kSearchPause = 50 * kj::MILLISECONDS;
-constexpr kj::Duration kSearchPauseForMemory = 1 * kj::SECONDS;
+constexpr size_t kSearchedBytesAtOnce = 3 << 10;  // Of the index. About 30 actors.
+constexpr kj::Duration kSearchPause = 30 * kj::MILLISECONDS;
 
 ActorId RowOfWatches(const ActorId& actor) {
   return RowId{actor, IdOfRow(Watches::kTable, kHeadRow)}.Encode();
@@ -33,10 +31,22 @@ bool ShardWatches::Subject::HasEnded(const ClusterState& map) const {
   return EndShown(watch, map).has_value();
 }
 
+// After a restore, the activations go on with another object of this class.
+ShardWatches::~ShardWatches() noexcept {
+  for (ActiveWatches& active : *active_) active.compared = false;
+}
+
 std::shared_ptr<ActiveWatches> ShardWatches::Add(const ActorId& actor, WatchSnapshot lists) {
   Note(lists);
   const auto entry = active_->insert(active_->end(), {actor, std::move(lists)});
-  return {&*entry, [all = active_, entry](auto*) { all->erase(entry); }};
+  auto remove = [this, alive = weak_from_this(), all = active_, entry](auto*) {
+    if (!entry->compared && !alive.expired()) {  // The activation has ended before it could look.
+      must_search_ = true;
+      search_.Request();
+    }
+    all->erase(entry);
+  };
+  return {&*entry, remove};
 }
 
 // Notes what is watched. Returns true if the watcher must look at the map.
@@ -68,8 +78,11 @@ void ShardWatches::OnMap() {
 
 void ShardWatches::Search() {
   if (searching_ || !std::exchange(must_search_, false)) return;
-  searching_ = shard_.store().partial();
-  if (searching_) return SearchDisk(ListedRows().first);
+  searching_ = true;
+  if (shard_.store().partial()) {
+    next_page_ = ListedRows().first;
+    return ReadPage();
+  }
   std::vector<ActorId> actors;
   shard_.store().ForEachWithoutRows([&actors](const ActorId& actor, const StoredActor& stored) {
     if (BooksSummary::Of(stored.books).agenda.tables & SetOf(Watches::kTable))
@@ -79,24 +92,20 @@ void ShardWatches::Search() {
   Look(actors);
 }
 
-void ShardWatches::SearchDisk(const ActorId& from) {
+void ShardWatches::ReadPage() {
+  const ActorId from = *std::exchange(next_page_, std::nullopt);
   auto read_rows = [this, alive = weak_from_this(), from](const ActorId& read) {
     if (alive.expired()) return;
     const ActorId end = std::min(read, ListedRows().end);
+    if (end != ListedRows().end) next_page_ = end;
     std::vector<ActorId> actors;
     DiskRead rows;
     shard_.store().Scan({from, end}, [&](const ActorId& listed, const StoredActor&) {
       rows.ranges.push_back(IdRange::Only(RowOfWatches(actors.emplace_back(OwnerOf(listed)))));
       return true;
     });
-    shard_.Read(std::move(rows), [this, alive, actors, end](const ActorId&) {
-      if (alive.expired()) return;
-      Look(actors);
-      searching_ = end != ListedRows().end;
-      if (!searching_) return Search();
-      const bool low = shard_.worker().memory().level() >= MemoryLevel::kLow;
-      auto paused = shard_.timer().afterDelay(low ? kSearchPauseForMemory : kSearchPause);
-      pause_ = paused.then([this, end] { SearchDisk(end); }).eagerlyEvaluate(nullptr);
+    shard_.Read(std::move(rows), [this, alive, actors](const ActorId&) {
+      if (!alive.expired()) Look(actors);
     });
   };
   shard_.Read({{{from, ListedRows().end}}, kSearchedBytesAtOnce}, kj::mv(read_rows));
@@ -108,8 +117,22 @@ void ShardWatches::Look(const std::vector<ActorId>& actors) {
     WatchSnapshot lists;
     (void)kj::runCatchingExceptions(
         [&] { lists = StoredWatches(shard_.store(), actor).snapshot(); });
-    if (Note(lists)) shard_.Nudge(actor);
+    if (Note(lists)) found_.push_back(actor);
   }
+  NudgeFound();
+}
+
+void ShardWatches::NudgeFound() {
+  for (size_t left = found_.empty() ? 0 : shard_.AllowWakes(); left > 0 && !found_.empty();
+       --left) {
+    shard_.Nudge(found_.front());
+    found_.pop_front();
+  }
+  searching_ = !found_.empty() || next_page_;
+  if (!searching_) return Search();
+  pauses_.add(shard_.host().timer().afterDelay(kSearchPause).then([this] {
+    found_.empty() ? ReadPage() : NudgeFound();
+  }));
 }
 
 }  // namespace troupe

@@ -5,13 +5,18 @@
 // Used on one event loop only. Exists while this node serves the shard.
 #pragma once
 
+#include <deque>
 #include <list>
 #include <memory>
+#include <optional>
 #include <set>
 #include <vector>
 
 #include "troupe/actors/activation/activation_shard.h"
 #include "troupe/actors/activation/deep_part.h"
+#include "troupe/runtime/deferred.h"
+#include "troupe/runtime/host.h"
+#include "troupe/runtime/tasks.h"
 #include "troupe/watches/protocol/watch_table.h"
 
 namespace troupe {
@@ -29,7 +34,7 @@ struct ActiveWatches {
 class ShardWatches final : public ShardPart, public std::enable_shared_from_this<ShardWatches> {
  public:
   explicit ShardWatches(ActivationShard& shard) : shard_(shard) {}
-  ~ShardWatches() noexcept override {}
+  ~ShardWatches() noexcept override;
 
   // Minds these watches until the result is dropped. That may outlive this object.
   std::shared_ptr<ActiveWatches> Add(const ActorId& actor, WatchSnapshot lists);
@@ -49,8 +54,9 @@ class ShardWatches final : public ShardPart, public std::enable_shared_from_this
 
   bool Note(const WatchSnapshot& lists);
   void Search();
-  void SearchDisk(const ActorId& from);
+  void ReadPage();
   void Look(const std::vector<ActorId>& actors);
+  void NudgeFound();
 
   ActivationShard& shard_;
   std::set<Subject> subjects_;  // Some may have no watcher any more.
@@ -58,7 +64,10 @@ class ShardWatches final : public ShardPart, public std::enable_shared_from_this
       std::make_shared<std::list<ActiveWatches>>();
   bool must_search_ = true;
   bool searching_ = false;
-  kj::Promise<void> pause_ = nullptr;
+  std::optional<ActorId> next_page_;  // Of the shard's index.
+  std::deque<ActorId> found_;
+  Tasks pauses_{shard_.host().log(), "the search for watchers failed"};
+  Deferred search_{[this] { Search(); }};
 };
 
 }  // namespace troupe

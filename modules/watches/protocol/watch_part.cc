@@ -222,7 +222,9 @@ void WatchPart::OnErase() {
 // ---- The end of actors and nodes that this actor watches
 
 void WatchPart::BetweenTurns() {
-  if (minded_ != nullptr && minded_->compared && minded_->lists == row_.Get().snapshot()) return;
+  if (minded_ != nullptr && std::exchange(minded_->compared, true) &&
+      minded_->lists == row_.Get().snapshot())
+    return;
   Change([this](WatchTable& table) { table.EndByMap(self_.worker.map()); });
   actor_.Commit();
   if (ShardPart* shard = self_.shard.PartOf(Watches::kTable)) {

@@ -1,5 +1,5 @@
-// Tests of WatchTable and WatchIndex. An actor watches other actors and nodes to be told when they
-// end. These classes store the watches.
+// Tests of WatchTable. An actor watches other actors and nodes to be told when they
+// end. This class stores the watches.
 #include "troupe/watches/protocol/watch_table.h"
 
 #include <gmock/gmock.h>
