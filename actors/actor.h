@@ -348,7 +348,11 @@ template <typename Interface>
 class Actor<Interface, void> : public ActorOf<Interface> {
  private:
   void SaveState(MessageRoot&) const final {}
-  void LoadState(capnp::AnyPointer::Reader) final {}
+  void LoadState(capnp::AnyPointer::Reader in) final {
+    KJ_REQUIRE(in.isNull(),
+               "it has a state, but its type has none in this program: name the struct of the "
+               "state again, or erase the actor");
+  }
 };
 
 using AnyCall = capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer>;

@@ -98,6 +98,10 @@ void Activation::Stop() {
 
 bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
   if (self_.stopped) return false;
+  if (self_.type.options.expire_after) {  // A call that is refused puts off the expiry, too.
+    self_.used = true;
+    KeepLooking();
+  }
   if (unfit() && !MayErase(*call)) {
     call->Finish(
         Overloaded(absl::StrCat("actor ", self_.Name(), " cannot run: ", parts_->unfit())));

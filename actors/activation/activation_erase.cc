@@ -67,8 +67,8 @@ absl::Time Activation::LastUse() const {
 
 void Activation::NoteUse() {
   const auto& life = self_.type.options.expire_after;
-  if ((!life && !kept_.was_dated) || turn_ != nullptr || tentative() || leaving() || unfit())
-    return;
+  if (!kept_.was_dated && (!life || unfit())) return;  // Malformed books must stay as they are.
+  if (turn_ != nullptr || tentative() || leaving()) return;
   const StoredActor* stored = self_.shard.store().Find(self_.id);
   if (stored == nullptr || stateless()) return;
   const BooksSummary books = BooksSummary::Of(stored->books);

@@ -18,7 +18,7 @@ constexpr uint64_t PointerToNextWord(uint64_t data_words) {
 
 PlainMessage::PlainMessage(uint16_t data_words)
     : data_words_(data_words),
-      builder_({reinterpret_cast<capnp::word*>(words_ + 1), 1u + data_words}),
+      builder_(kj::arrayPtr(reinterpret_cast<capnp::word*>(words_ + 1), 1u + data_words)),
       root_(builder_.getRoot<capnp::AnyPointer>().initAsAnyStruct(data_words, 0)) {
   words_[0] = TableOfOneSegment(data_words);
   thread_local const auto at_end_of_thread = kj::defer([] {
@@ -34,6 +34,7 @@ PlainMessage::Borrowed PlainMessage::Borrow(uint16_t data_words) {
 }
 
 void PlainMessage::GiveBack::operator()(PlainMessage* message) const {
+  if (message->builder_.segments > 1) return delete message;
   delete std::exchange(spare_messages[message->data_words_], message);
 }
 

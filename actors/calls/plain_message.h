@@ -34,11 +34,21 @@ class PlainMessage {
  private:
   static constexpr size_t kHeadWords = 2;  // The segment table and the root pointer.
 
+  // Further segments can only hold orphans, because the root has no pointer to them.
+  struct Builder final : capnp::MallocMessageBuilder {
+    using MallocMessageBuilder::MallocMessageBuilder;
+    kj::ArrayPtr<capnp::word> allocateSegment(unsigned words) override {
+      ++segments;
+      return MallocMessageBuilder::allocateSegment(words);
+    }
+    int segments = 0;
+  };
+
   explicit PlainMessage(uint16_t data_words);
 
   const uint16_t data_words_;
   uint64_t words_[kHeadWords + kDataWordsMax] = {};
-  capnp::FlatMessageBuilder builder_;
+  Builder builder_;
   capnp::AnyStruct::Builder root_;
 };
 

@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "troupe/membership/map/limits.h"
 
@@ -75,10 +76,17 @@ class OutlineMerge {
     return IsStruct(Find(in, type)) || type.starts_with('*') || type == kText || type == kData ||
            type == kCapability || type == kAny;
   }
+  static std::string WithGroups(const std::string& name) { return name; }
+  static std::string WithoutGroups(const std::string& name) {
+    return name.substr(name.rfind('.') + 1);
+  }
   // Obsolete items are often renamed, for example from "deposit" to "obsoleteDeposit".
-  static bool IsSameName(const std::string& a, const std::string& b) {
-    const auto x = absl::AsciiStrToLower(a), y = absl::AsciiStrToLower(b);
-    return x.find(y) != std::string::npos || y.find(x) != std::string::npos;
+  static std::string StemOf(const std::string& name) {
+    return "." +
+           absl::StrReplaceAll(absl::AsciiStrToLower(name), {{"obsolete", ""}, {"deprecated", ""}});
+  }
+  static bool IsSameName(const std::string& a, const std::string& b) {  // One may be in a group.
+    return StemOf(a).ends_with(StemOf(b)) || StemOf(b).ends_with(StemOf(a));
   }
 
   // Returns the type in the merged outline, or "" if Cap'n Proto does not allow the change from `a`
@@ -99,7 +107,7 @@ class OutlineMerge {
       return absl::StrCat("#", at->second);
     }
     if (a.empty() || b.empty()) return a + b;
-    return a == b || (a == kText && b == kData) || (a == kData && b == kText) ? b : "";
+    return a == b ? b : "";
   }
 
   // A list of values may become a list of structs whose first field is such a value.
@@ -125,15 +133,24 @@ class OutlineMerge {
 
   absl::StatusOr<Declaration> Merge(const Declaration& a, const Declaration& b) {
     const char* what = b.kind == 'i' ? "method" : b.kind == 'e' ? "enumerant" : "field";
-    std::map<std::string_view, unsigned> numbers;
-    for (const auto& [number, item] : b.items) numbers.emplace(item.name, number);
-    for (const auto& [number, item] : a.items) {
-      const auto at = numbers.find(item.name);
-      const auto same = b.items.find(number);
-      if (at == numbers.end() || (same != b.items.end() && same->second.name == item.name))
-        continue;
-      return Conflict("`", item.name, "` is ", what, " ", number, " of ", b.name, " in ",
-                      sides_.older, " and ", what, " ", at->second, " in ", sides_.newer);
+    for (const auto spell : {WithGroups, WithoutGroups}) {
+      const auto has = [spell](const Declaration& in, unsigned number, const Item& item) {
+        return in.items.contains(number) && spell(in.items.at(number).name) == spell(item.name);
+      };
+      std::map<std::string, unsigned> numbers;  // Of the names that are new in their place.
+      for (const auto& [number, item] : b.items) {
+        if (!has(a, number, item)) numbers.emplace(spell(item.name), number);
+      }
+      for (const auto& [number, item] : a.items) {
+        const auto at = numbers.find(spell(item.name));
+        if (at == numbers.end() || has(b, number, item)) continue;
+        // A new field of another group may have the same name.
+        if (!(a.items.contains(at->second) && b.items.contains(number)) &&
+            !IsSameName(item.name, b.items.at(at->second).name))
+          continue;
+        return Conflict("`", item.name, "` is ", what, " ", number, " of ", b.name, " in ",
+                        sides_.older, " and ", what, " ", at->second, " in ", sides_.newer);
+      }
     }
     Declaration out = b;
     out.items.insert(a.items.begin(), a.items.end());

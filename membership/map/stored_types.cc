@@ -14,7 +14,7 @@ namespace {
 
 constexpr char kKeepNumbers[] =
     ". Keep the numbers, types and default values of existing methods and fields, and give unused "
-    "numbers to new ones";
+    "numbers to new ones, with unused names";
 
 bool HasType(const std::vector<HostedType>& types, uint64_t id) {
   return std::ranges::binary_search(types, id, {}, &HostedType::id);

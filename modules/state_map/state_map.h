@@ -130,7 +130,7 @@ class StateMap {
              StructOfValues()) {}
   static Entry EntryAt(const MapPosition& position, const UntypedStateMap& map) {
     std::string_view key = position.key();
-    return {MapKey<Key>::Take(key), MapValue<Value>::Decode(position.value(), map)};
+    return {MapKey<Key>::Take(key, &map), MapValue<Value>::Decode(position.value(), map)};
   }
   static std::optional<capnp::StructSchema> StructOfValues() {
     if constexpr (requires { typename MapValue<Value>::Struct; })

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cmath>
 #include <concepts>
 #include <cstdint>
 #include <string>
@@ -20,6 +21,16 @@
 #include "troupe/state_map/untyped_state_map.h"
 
 namespace troupe {
+
+// Throws if a program with a wider type has stored a number that does not fit. `map` is for
+// the error, and may be null.
+template <typename Number, typename Stored>
+Number NarrowStored(Stored stored, const UntypedStateMap* map) {
+  const auto number = static_cast<Number>(stored);
+  if (static_cast<Stored>(number) != stored && !std::isnan(stored))
+    UntypedStateMap::ThrowTooWide(map);
+  return number;
+}
 
 // ---- Keys
 //
@@ -43,10 +54,10 @@ struct MapKey<Key> {
   static void Append(In key, std::string& out) {
     out += ToBigEndian(static_cast<uint64_t>(key) ^ kInverted);
   }
-  static Key Take(std::string_view& bytes) {
+  static Key Take(std::string_view& bytes, const UntypedStateMap* map = nullptr) {
     const std::string_view own = bytes.substr(0, 8);
     bytes.remove_prefix(own.size());
-    return static_cast<Key>(FromBigEndian(own) ^ kInverted);
+    return NarrowStored<Key>(FromBigEndian(own) ^ kInverted, map);
   }
 };
 
@@ -65,7 +76,7 @@ struct MapKey<std::string> {
     }
     out += '\0';
   }
-  static std::string Take(std::string_view& bytes) {
+  static std::string Take(std::string_view& bytes, const UntypedStateMap* = nullptr) {
     const std::string_view own = bytes.substr(0, bytes.find('\0'));
     bytes.remove_prefix(std::min(own.size() + 1, bytes.size()));
     std::string key;
@@ -86,9 +97,10 @@ struct MapKey<std::pair<First, Second>> {
     MapKey<First>::Append(key.first, out);
     MapKey<Second>::Append(key.second, out);
   }
-  static std::pair<First, Second> Take(std::string_view& bytes) {
-    First first = MapKey<First>::Take(bytes);
-    return {std::move(first), MapKey<Second>::Take(bytes)};
+  static std::pair<First, Second> Take(std::string_view& bytes,
+                                       const UntypedStateMap* map = nullptr) {
+    First first = MapKey<First>::Take(bytes, map);
+    return {std::move(first), MapKey<Second>::Take(bytes, map)};
   }
 };
 
@@ -124,8 +136,8 @@ struct MapValue<Value> {
     const auto bits = static_cast<uint64_t>(value);
     return ToBigEndian(bits).substr(static_cast<size_t>(std::countl_zero(bits)) / 8);
   }
-  static Out Decode(std::string_view bytes, const UntypedStateMap&) {
-    return static_cast<Value>(FromBigEndian(bytes));
+  static Out Decode(std::string_view bytes, const UntypedStateMap& map) {
+    return NarrowStored<Value>(FromBigEndian(bytes), &map);
   }
 };
 
@@ -137,8 +149,8 @@ struct MapValue<Value> {
   static constexpr char kCode = 'f';
 
   static std::string Encode(double value) { return ToBigEndian(std::bit_cast<uint64_t>(value)); }
-  static Out Decode(std::string_view bytes, const UntypedStateMap&) {
-    return static_cast<Value>(std::bit_cast<double>(FromBigEndian(bytes)));
+  static Out Decode(std::string_view bytes, const UntypedStateMap& map) {
+    return NarrowStored<Value>(std::bit_cast<double>(FromBigEndian(bytes)), &map);
   }
 };
 

@@ -96,6 +96,7 @@ class UntypedStateMap {
   };
   static std::string EncodeMessage(kj::FunctionParam<void(capnp::AnyPointer::Builder)> write);
   Message DecodeMessage(std::string_view bytes) const;
+  [[noreturn]] static void ThrowTooWide(const UntypedStateMap* map);
 
  private:
   Rows PagesToRead() const;

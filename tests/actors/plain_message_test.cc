@@ -1,5 +1,6 @@
 #include "troupe/actors/calls/plain_message.h"
 
+#include "capnp/schema.capnp.h"
 #include "gtest/gtest.h"
 #include "troupe/rpc/payload.h"
 
@@ -23,6 +24,13 @@ TEST(PlainMessage, HasTheBytesOfAnyOtherBuilderAndNoneOfItsLastUse) {
     EXPECT_TRUE(PlainMessage::Read(expected.words()).value().getDataSection() ==
                 root.asReader().getDataSection());
   }
+}
+
+TEST(PlainMessage, HasRoomForOrphans) {
+  const auto plain = PlainMessage::Borrow(1);
+  const auto root = plain->root().as<capnp::schema::Superclass>();
+  const auto orphan = capnp::Orphanage::getForMessageContaining(root).newOrphan<capnp::Data>(99);
+  EXPECT_EQ(plain->words().size(), 3u);
 }
 
 TEST(PlainMessage, DoesNotReadAMessageWithPointersOrOfAWrongLength) {

@@ -170,6 +170,30 @@ TEST(SchemaOutline, TellsFieldsThatEnterOrLeaveAUnion) {
             "");
 }
 
+TEST(SchemaOutline, TellsFieldsThatChangePlacesOnTheirWayIntoAGroup) {
+  const std::string plain = "struct S { net @0 :Int8; tax @1 :Int8; }";
+  EXPECT_THAT(StateConflict(plain, "struct S { g :group { tax @0 :Int8; net @1 :Int8; } }"),
+              HasSubstr("`net` is field 0 of S in the one and field 1"));
+  EXPECT_EQ(
+      StateConflict(plain, "struct S { net @0 :Int8; tax @1 :Int8; g :group { net @2 :Int8; } }"),
+      "");
+}
+
+TEST(SchemaOutline, KeepsEqualNamesInOtherGroupsApart) {
+  const std::string card = "struct S { card :group { id @0 :Text; } }";
+  EXPECT_EQ(
+      StateConflict(card, "struct S { card :group { no @0 :Text; } bank :group { id @1 :Text; } }"),
+      "");
+  const auto state = [](const std::string& text) { return Outline("interface A {}" + text); };
+  const std::string dropped = MergeOutlines(state(card), state("struct S {}")).value();
+  EXPECT_NE(FindConflict(dropped, state("struct S { bank :group { id @0 :Text; } }")), "");
+}
+
+TEST(SchemaOutline, TellsTextFromDataAndANameFromOneThatContainsIt) {
+  EXPECT_NE(StateConflict("struct S { a @0 :Text; }", "struct S { a @0 :Data; }"), "");
+  EXPECT_NE(Conflict("interface A { lock @0 (); }", "interface A { unlock @0 (); }"), "");
+}
+
 TEST(SchemaOutline, TellsTheArgumentsOfGenerics) {
   const std::string types =
       "struct Box(T) { in @0 :T; } struct P { x @0 :Int8; } struct Q { y @0 :Text; }";

@@ -206,7 +206,7 @@ std::string BackupWriter::Finish(BackupInfo info, std::string blobs) {
   if (!base_.empty()) manifest_.base = base_.front()->manifest().info.id;
   Write(manifest_.Encode());
   const std::string name = NameOfBackup(number_, base_.empty() ? Kind::kFull : Kind::kChanges);
-  if (fsync(file_.get()) != 0  ||
+  if (fsync(file_.get()) != 0 ||
       renameat(lock_.get(), kUnfinishedFile, lock_.get(), name.c_str()) != 0 ||
       fsync(lock_.get()) != 0)
     ThrowUnwritable(directory_);

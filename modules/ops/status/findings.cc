@@ -126,12 +126,17 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
   if (report.stands_still) {
     down.insert(down.end(), report.gone.begin(), report.gone.end());
     std::ranges::sort(down);
+    // They may only stand still. After a minute, the other nodes advise `recover`.
+    const auto adviser = std::ranges::find_if(
+        report.nodes, [](const NodeRow& node) { return !node.answer.notice.empty(); });
     out.push_back(
         {Grade::kBad,
          absl::StrCat(JoinNames(down), Do(down), " not answer. Too few of the voters ",
                       JoinNames(report.voters), " are left to decide who takes over: start ",
                       down.size() == 1 ? "it" : "them", " again"),
-         "",  // They may only stand still. After a minute, the other nodes advise `recover`.
+         adviser == report.nodes.end()
+             ? ""
+             : absl::StrCat(adviser->name, " reports that ", adviser->answer.notice),
          Since(report, down.front())});
     return;
   }
@@ -149,10 +154,11 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
                    kAwait});
   }
   FindCuts(report, out);
-  const std::string copies = report.copies_possible < report.config.replicas
-                                 ? absl::StrCat("each shard has ", report.copies_possible, " of ",
-                                                report.config.replicas, " copies")
-                                 : "";
+  const std::string copies =
+      report.copies_possible > 0 && report.copies_possible < report.config.replicas
+          ? absl::StrCat("each shard has ", report.copies_possible, " of ", report.config.replicas,
+                         " copies")
+          : "";
   const bool served =
       report.no_primary + report.lost + report.unled.size() + report.stalled.size() == 0;
   if (!down.empty()) {
@@ -204,6 +210,15 @@ void FindShards(const StatusReport& report, std::vector<Finding>& out) {
         {Grade::kBad,
          absl::StrCat("Calls to ", Count(report.stalled.size(), "shard"), " wait", reported),
          reported.empty() ? "The cause is unknown here: see the logs of the nodes" : ""});
+  }
+}
+
+void FindAbandonedTypes(const StatusReport& report, std::vector<Finding>& out) {
+  for (const HostedType& type : report.types) {
+    if (type.retired || std::ranges::binary_search(report.hosted, type.name)) continue;
+    out.push_back({Grade::kWarning,
+                   absl::StrCat("No node hosts ", type.name, ", so calls to its actors fail"),
+                   absl::StrCat("Start one that does, or any node with --retire ", type.name)});
   }
 }
 
@@ -261,6 +276,7 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
   FindShards(report, out);
   FindActors(report, out);
   FindMissingCopies(report, out);  // After the notices of the nodes, which may name the cause.
+  FindAbandonedTypes(report, out);
   FindFailedCalls(report, out);
   std::ranges::stable_sort(out, std::ranges::greater(), &Finding::grade);
   if (out.empty()) {

@@ -4,6 +4,7 @@
 #include "exported_actors.h"
 #include "piggy.troupe.h"
 #include "seeds.h"
+#include "troupe/ops/status/findings.h"
 
 namespace troupe {
 namespace {
@@ -20,6 +21,11 @@ class PiggyActor final : public Actor<Piggy, State> {
   void Save(typename State::Builder out) const override { out.setCoins(coins_); }
   void Load(typename State::Reader in) override { coins_ = in.getCoins(); }
   uint64_t coins_ = 0;
+};
+
+template <>
+class PiggyActor<void> final : public Actor<Piggy> {
+  kj::Promise<void> put(PutContext) override { return kj::READY_NOW; }
 };
 
 class AuntActor final : public Aunt::Actor {
@@ -116,6 +122,30 @@ TEST_P(SchemaChangeTest, TheNumberOfAFieldIsNotFreeAfterARollback) {
   EXPECT_THAT(Refusal("b"), HasSubstr("is `debt` in the cluster and `bonus` in node b"));
   Upgrade(ProgramWith<PiggyWithDebt>({}));
   EXPECT_EQ(Put(0), 100u);
+}
+
+TEST_P(SchemaChangeTest, AProgramWithoutTheStateDoesNotOverwriteIt) {
+  const Registry& first = ProgramWith<PiggyState>({});
+  StartWith(first);
+  Put(100);
+  Upgrade(ProgramWith<void>({}));
+  EXPECT_THAT(ErrorOf(client_->Get<Piggy>("p").Put(1).AsPromise().ignoreResult()),
+              HasSubstr("it has a state, but its type has none"));
+  Upgrade(first);
+  EXPECT_EQ(Put(0), 100u);
+}
+
+TEST_P(SchemaChangeTest, StatusNamesATypeThatHasLeftWithItsNodes) {
+  StartWith(ProgramWith<PiggyState>({}));
+  for (const auto& node : nodes_) {
+    cluster_->Add(node + "2");
+    ASSERT_TRUE(cluster_->AwaitStable());
+    cluster_->Leave(node);
+    ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->has(node); }, absl::Seconds(60)));
+  }
+  cluster_->Run(absl::Seconds(5));
+  EXPECT_THAT(Summary(cluster_->Await(AskForStatus(*client_, absl::Seconds(1)))),
+              AllOf(HasSubstr("No node hosts Piggy"), HasSubstr("--retire")));
 }
 
 TEST_P(SchemaChangeTest, ClientsGetNoOutlines) {

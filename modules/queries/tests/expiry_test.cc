@@ -57,6 +57,29 @@ TEST_P(ExpiryTest, AnActorWithWorkStays) {
   EXPECT_THAT(AllKeys(), ElementsAre("1"));
 }
 
+TEST_P(ExpiryTest, CallsThatAnOlderProgramRefusesKeepAnActor) {
+  Registry older = registry_;
+  older.Host<DocketActor>({.durable = true, .expire_after = kLife});
+  ActorTypeOptions newer{.durable = true, .expire_after = kLife};
+  newer.state_version = 1;
+  registry_.Host<DocketActor>(newer);
+  Start({"a"}, {.seed = GetParam()});
+  Place("", 1);
+  const auto run = [&](const Registry& program) {
+    cluster_->SetProgram("a", program);
+    cluster_->Kill("a", SimDiskAfter::kKeep);
+    cluster_->Restart("a");
+  };
+  run(older);
+  for (int i = 0; i < 8; ++i) {
+    cluster_->Run(kLife / 4);
+    EXPECT_THAT(ErrorOf(DocketAt("0").Total().AsPromise().ignoreResult()), HasSubstr("newer"));
+  }
+  run(registry_);
+  cluster_->Run(kLife / 4);
+  EXPECT_EQ(Count(), 1u);
+}
+
 TEST_P(ExpiryTest, TheTimeOfOlderActorsBeginsWithTheOption) {
   Registry before;
   before.Host<DocketActor>({.durable = true});

@@ -11,7 +11,7 @@ interface Depot $Troupe.actor(state = "DepotState") {
   changeWithin @2 (step :UInt32) -> (result :UInt64) $Troupe.reentrant;
   lookWithin @3 (step :UInt32) -> (result :UInt64) $Troupe.reentrant $Troupe.readOnly;
 }
-interface Shed $Troupe.actor() $Troupe.durable { store @0 () -> (); }  # Lacks a state.
+interface Shed $Troupe.actor() { store @0 () -> (); }  # Lacks a state.
 struct DepotState { rounds @0 :UInt64; }
 
 struct Crate $Troupe.value {

@@ -507,6 +507,24 @@ TEST_P(StateMapTest, OfStructsMustBeDeclaredSoThatTheClusterKnowsThem) {
   }
 }
 
+TEST_P(StateMapTest, DoesNotCutANumberThatAWiderTypeHasStored) {
+  Change([](DepotActor& depot) {
+    StateMap<int64_t, int64_t> wide(depot, "n");
+    wide.Put(-1, -1);
+    wide.Put(1, int64_t{1} << 32);
+    wide.Put(int64_t{1} << 32, 1);
+    StateMap<int, double>(depot, "f").Put(1, 0.1);
+  });
+  using Narrow = StateMap<int, int>;
+  Change([](DepotActor& depot) { EXPECT_EQ((*Narrow(depot, "n").begin()).value, -1); });
+  const auto refused = HasSubstr("a stored number does not fit");
+  EXPECT_THAT(ErrorOfChange([](DepotActor& depot) { Narrow(depot, "n").Get(1); }), refused);
+  EXPECT_THAT(ErrorOfChange([](DepotActor& depot) { *Narrow(depot, "n").From(2).begin(); }),
+              refused);
+  EXPECT_THAT(ErrorOfChange([](DepotActor& depot) { StateMap<int, float>(depot, "f").Get(1); }),
+              refused);
+}
+
 class ShedActor final : public Shed::Actor {
   Task<void> Store() override { co_return tools_.Put(1, 1); }
   StateMap<int, int> tools_{*this, "tools"};
@@ -515,7 +533,6 @@ class ShedActor final : public Shed::Actor {
 TEST_P(StateMapTest, NeedsATypeWithStateOrItsLossWouldNotBeReported) {
   cluster_ = nullptr;
   registry_.Host<ShedActor>();
-  EXPECT_TRUE(registry_.Find(capnp::typeId<Shed>())->durable) << "for its reminders";
   Start({"a"});
   const auto error =
       kj::runCatchingExceptions([&] { cluster_->Await(client_->Get<Shed>("x").Store()); });

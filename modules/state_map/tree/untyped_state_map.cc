@@ -35,6 +35,12 @@ std::string UntypedStateMap::Describe() const {
                       ContextOf(actor_).Access(kCalled).Name(), ": ");
 }
 
+void UntypedStateMap::ThrowTooWide(const UntypedStateMap* map) {
+  kj::throwFatalException(Failed((map == nullptr ? "" : map->Describe()) +
+                                 "a stored number does not fit its type in this program: use the "
+                                 "wider type that it was stored with"));
+}
+
 // Maps are members of an object, and no object exists when the node tells the cluster its schemas.
 void UntypedStateMap::RequireDeclared(const ActorType& type) const {
   const auto declared = type.stored.by_name.find(name_);
