@@ -1286,7 +1286,8 @@ TEST_P(MembershipSim, ADirectoryWithoutItsIdentityIsLeftAsItIs) {
   world.AddMachines({"a"});
   auto written = world.world().machine("a").data_directory()->Write("map", {});
   world.world().RunFor(absl::Seconds(1));
-  EXPECT_EQ(world.TryStart("a", world.OptionsOf("a", {})).code(), absl::StatusCode::kDataLoss);
+  EXPECT_THAT(world.TryStart("a", world.OptionsOf("a", {})).ToString(),
+              ::testing::HasSubstr("the data directory has lost its file"));
 }
 
 TEST_P(MembershipSim, AnothersDirectoryIsRefused) {
