@@ -65,7 +65,12 @@ void Deliveries::MakeReady(Lane& lane) {
 }
 
 Deliveries::Lane* Deliveries::TakeReady(LaneKind kind) {
-  auto& ready = kind == LaneKind::kTold ? ready_told_ : ready_awaited_;
+  const auto may_go = [this](const Lane& cold) {
+    return cold.waiting.empty() || owner_.MayTell(cold.waiting.front().target());
+  };
+  auto& ready = kind == LaneKind::kAwaited                 ? ready_awaited_
+                : !cold_.empty() && may_go(*cold_.front()) ? cold_
+                                                           : ready_told_;
   if (ready.empty() || stopped_ || !owner_.AdmitsLetters(kind)) return nullptr;
   Lane* const lane = ready.front();
   ready.pop_front();
@@ -111,6 +116,8 @@ void Deliveries::HandOver(Lane& lane) {
   if (lane.caller != nullptr) return CallOutside(lane);
   if (lane.kind == LaneKind::kTold) {
     if (!worker_.congestion().empty() && SlowDown(lane)) return;
+    lane.listed = !owner_.MayTell(lane.waiting.front().target());
+    if (lane.listed) return cold_.push_back(&lane);
     HeldLetter& letter = Open(lane);
     if (owner_.RunDirectly(letter, [&] { return CallOf(lane, letter); }))
       End(lane, letter, Payload());

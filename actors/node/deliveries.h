@@ -29,6 +29,8 @@ class Deliveries {
     virtual void DeliverSoon() = 0;  // Asks for a call of Run().
     virtual void TickAt(absl::Time time) = 0;
     virtual bool AdmitsLetters(LaneKind kind) const = 0;
+    // Returns false while too many cold actors are being woken to add this one. Run() follows.
+    virtual bool MayTell(ActorView target) const = 0;
     // Gives the call to its actor, which finishes it in the same change as its effect.
     virtual void Deliver(const Letter& letter, kj::Own<InboundCall> call) = 0;
     // Likewise for a told letter. Returns true if it has run without a call being made.
@@ -45,7 +47,9 @@ class Deliveries {
 
   void Add(HeldLetter& letter);
   bool HasLaneOf(const Letter& letter) const { return lanes_.contains(letter.lane()); }
-  bool has_ready() const { return !(ready_told_.empty() && ready_awaited_.empty()) && !running_; }
+  bool has_ready() const {
+    return !(ready_told_.empty() && ready_awaited_.empty() && cold_.empty()) && !running_;
+  }
   size_t bytes() const { return bytes_; }  // Of the told letters.
 
   bool has_waiting_asks() const { return awaited_bytes_ > open_awaited_bytes_; }
@@ -73,7 +77,7 @@ class Deliveries {
     LaneKind kind = LaneKind::kTold;
     int room = 1;         // How many more letters may be handed over.
     uint16_t open = 0;    // How many are.
-    bool listed = false;  // Ready or paused.
+    bool listed = false;  // Ready, cold or paused.
     bool slowed = false;  // Its next letter has waited because of a congestion.
     absl::Duration pause;
     std::string trouble;                     // Why an awaited letter was last sent back.
@@ -99,6 +103,7 @@ class Deliveries {
   const ReplicaMutations& mutations_;
   RecycledMap<std::string_view, std::unique_ptr<Lane>> lanes_;
   RecycledList<Lane*> ready_told_, ready_awaited_;
+  RecycledList<Lane*> cold_;  // These wait for Owner::MayTell().
   std::multimap<absl::Time, Lane*> paused_;
   Lane* newest_ = nullptr;  // To which a letter was added last.
   size_t bytes_ = 0;

@@ -322,7 +322,7 @@ ShardPart* LocalShard::PartOf(TableId table) {
 }
 
 void LocalShard::Nudge(const ActorId& actor) {
-  Activate(actor, [](Activation& active) { active.Nudge(); });
+  BeginWake(actor, OpenWakes::kShard, [](Activation& woken) { woken.Nudge(); });
 }
 
 // ---- For the replica and the activations

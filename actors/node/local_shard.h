@@ -49,6 +49,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     // Makes the worker's next tick visit the copy, because NextWork() may have become earlier.
     virtual void MarkDue(ShardId shard) = 0;
     virtual void Measure(InboundCall& call, absl::Time now) = 0;
+    OpenWakes open_wakes;
     virtual WorkerDisk& disk() = 0;
     virtual void OnRoundsLogged() = 0;  // See RedoWriter::Owner.
     virtual const WorkerExtensions& extensions() const = 0;
@@ -167,6 +168,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   }
   bool CannotRun(const ActorId& actor) const override;
   bool AdmitsLetters(LaneKind kind) const override;
+  bool MayTell(ActorView target) const override;
   bool DeliverLetter(kj::Own<InboundCall>& call) override;
 
   // Implements Activation::Shard.
@@ -249,6 +251,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void LoadRestoreNote();
   void WakeDue();
   size_t AllowWakes() override;
+  void BeginWake(const ActorId& actor, OpenWakes::By cause, kj::Function<void(Activation&)> wake);
   kj::Own<InboundCall> Unwrap(kj::Own<InboundCall> call);
 
   Host& host_;
@@ -300,6 +303,8 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   } parked_;
 
   WakeList wakes_;
+  OpenWakes open_wakes_;
+  Tasks wake_ends_{host_.log(), "waking failed"};
   absl::Time woke_ = absl::InfinitePast(), wake_refused_ = absl::InfinitePast();
   absl::Duration wall_offset_ = -absl::InfiniteDuration();  // Wall clock minus steady clock.
   std::string restore_note_;                                // Empty unless closed.

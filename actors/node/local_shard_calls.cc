@@ -239,9 +239,11 @@ void LocalShard::Give(absl::Time now, kj::Own<InboundCall> call, const ActorType
     return Give(now, kj::mv(call), callee);
   }
   const ActorId cold = actor;
-  Activate(cold, [this, call = kj::mv(call)](Activation& callee) mutable {
+  const bool wakes = IsToldLetter(call->header().id) && !cold_.IsLoading(cold);
+  auto give = [this, call = kj::mv(call)](Activation& callee) mutable {
     Give(host_.clock().Now(), kj::mv(call), callee);
-  });
+  };
+  wakes ? BeginWake(cold, OpenWakes::kLetter, kj::mv(give)) : Activate(cold, kj::mv(give));
 }
 
 void LocalShard::Give(absl::Time now, kj::Own<InboundCall> call, Activation& callee) {

@@ -10,7 +10,7 @@ constexpr absl::Duration kTidyEvery = absl::Seconds(1);
 // The shards of a durable set may keep one idle object for so much of a node's memory, and further
 // ones only briefly. Otherwise the objects of actors that are called once would keep memory low for
 // ever.
-constexpr uint64_t kMemoryPerIdleObject = 8 << 10;
+constexpr uint64_t kMemoryPerIdleObject = 32 << 10;
 
 }  // namespace
 

@@ -375,8 +375,7 @@ void ShardChannels::LookForCongestion(absl::Time now) {
   });
   if (!has_memory && deliveries_.bytes() >= limit) {
     congestion.Note(now, Congestion::OfShard(id_));
-    trouble_ = absl::StrCat("memory is full, and shard ", id_, " alone holds ",
-                            deliveries_.bytes() >> 10, " KiB of told calls");
+    trouble_ = absl::StrCat("memory is full, so told calls to shard ", id_, " are held back");
   }
   const uint64_t memory = actors_.memory().budget().limit_bytes();
   const size_t lane_bytes = memory == 0 ? 0 : kCongestedBytes * kMemoryPerCaller / memory;

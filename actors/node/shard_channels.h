@@ -44,6 +44,7 @@ class ShardChannels final : private Deliveries::Owner,
     virtual bool takes_calls() const = 0;  // False during a restore, and while it starts.
     virtual bool CannotRun(const ActorId& actor) const = 0;
     virtual bool AdmitsLetters(LaneKind kind) const = 0;
+    virtual bool MayTell(ActorView target) const = 0;  // See Deliveries::Owner.
     // Returns false, and leaves `call` as it is, if its actor belongs to another shard.
     virtual bool DeliverLetter(kj::Own<InboundCall>& call) = 0;
 
@@ -101,6 +102,7 @@ class ShardChannels final : private Deliveries::Owner,
   void DeliverSoon() override { worker_.DeliverSoon(id_); }
   void TickAt(absl::Time time) override;
   bool AdmitsLetters(LaneKind kind) const override { return shard_.AdmitsLetters(kind); }
+  bool MayTell(ActorView target) const override { return shard_.MayTell(target); }
   void Deliver(const Letter& letter, kj::Own<InboundCall> call) override;
   bool RunDirectly(const HeldLetter& letter,
                    absl::FunctionRef<kj::Own<InboundCall>()> make_call) override;

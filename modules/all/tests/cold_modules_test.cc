@@ -4,6 +4,7 @@
 #include "exported_actors.h"
 #include "seeds.h"
 #include "troupe/actors/replication/shard_replica.h"
+#include "troupe/ops/status/status_report.h"
 #include "troupe/queries/queries.h"
 #include "troupe/reminders/reminders.h"
 #include "troupe/runtime/work.h"
@@ -26,10 +27,15 @@ class DormouseActor final : public Dormouse::Actor, public Reminded, public Watc
     WatchNode(context(), node);
     co_return;
   }
+  Task<void> Lull(uint32_t mice) override {
+    while (mice > 0) context().Tell<Dormouse>(absl::StrCat("mouse", --mice)).Doze(0);
+    co_return;
+  }
   Task<uint64_t> Naps() override { co_return naps_; }
   Task<void> OnReminder(const DueReminder&) override {
     ++woken_[std::string(context().key())];
-    Spend(context().node().host.clock(), Work::kTurn);
+    for (int left = woken_.contains("heavily") ? 3 : 1; left > 0; --left)
+      Spend(context().node().host.clock(), Work::kTurn);
     if (woken_.contains("slowly")) co_await context().Sleep(absl::Seconds(2));
     if (woken_.contains("hungry"))
       SetReminder(context(), "a longer name than the first", {.after = absl::Hours(1)});
@@ -223,6 +229,49 @@ TEST_P(ColdModulesTest, RemindersThatAreRefusedKeepNoCallWaiting) {
   cluster_->world().SetMemory("a", 0, [] { return 0; });
   cluster_->Run(absl::Seconds(8));
   EXPECT_EQ(woken_.size(), kMice + 1u);
+}
+
+TEST_P(ColdModulesTest, RemindersThatAreDueTogetherLetCallsPass) {
+  Host();
+  work_ = SimWork::Typical();
+  work_.turn = absl::Microseconds(300);
+  Begin(3);
+  constexpr int kDue = 9000;
+  const absl::Time due = cluster_->world().Now() + absl::Seconds(20);
+  for (int i = 0; i < kDue;) {
+    kj::Vector<kj::Promise<void>> some;
+    const auto seconds = static_cast<uint32_t>(absl::ToInt64Seconds(due - cluster_->world().Now()));
+    while (some.size() < 100) some.add(At(i++).Doze(seconds));
+    cluster_->Await(kj::joinPromises(some.releaseAsArray()));
+  }
+  woken_["heavily"];
+  ASSERT_TRUE(cluster_->RunUntil([&] { return woken_.size() > 1; }, absl::Seconds(30)));
+  absl::Duration longest;
+  while (woken_.size() <= kDue && cluster_->world().Now() < due + absl::Seconds(10)) {
+    const absl::Time began = cluster_->world().Now();
+    cluster_->Await(At(kDue).Doze(0));
+    longest = std::max(longest, cluster_->world().Now() - began);
+  }
+  EXPECT_EQ(WokenOnce(), kDue);
+  EXPECT_LT(longest, absl::Milliseconds(400));
+}
+
+TEST_P(ColdModulesTest, ToldCallsWakeOnlySomeColdActorsAtATime) {
+  Host();
+  work_ = SimWork::Typical();
+  work_.turn = absl::Microseconds(500);
+  Begin(1);
+  DozeAll([](int) { return 0; });
+  constexpr int kTold = 6000;
+  cluster_->Await(At(kTold).Lull(kTold));
+  uint64_t active = 0;
+  for (int i = 0; i < 30; ++i) {
+    cluster_->Run(absl::Milliseconds(200));
+    for (const auto& node : cluster_->Await(AskForStatus(*client_, absl::Seconds(1))).nodes)
+      active = std::max(active, node.answer.actors);
+  }
+  EXPECT_LT(active, kTold / 4u);
+  EXPECT_EQ(Count("naps > 0"), kTold);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ColdModulesTest,

@@ -9,6 +9,7 @@ interface Dormouse $Troupe.actor(state = "DormouseState") $Troupe.durable {
   doze @0 (seconds :UInt32) -> ();  # Sets a reminder, unless `seconds` is 0.
   guard @1 (node :Text) -> ();      # Watches the node.
   naps @2 () -> (naps :UInt64) $Troupe.readOnly;
+  lull @3 (mice :UInt32) -> ();  # Tells so many others to doze.
 }
 
 struct DormouseState { naps @0 :UInt64; }
