@@ -283,6 +283,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
     kj::Maybe<kj::Exception> unsaved;
     if (turn_->erases) {
       unsaved = kj::runCatchingExceptions([this] { kept_.Erase(); });
+      KJ_IF_MAYBE (e, unsaved) refused_for_memory_ |= ErrorCodeOf(*e) == ErrorCode::kMemoryFull;
       DropObject();
       if (unsaved == nullptr) object_.restarts_due = 0;
     } else if (!turn_->checkpointed || !object_.SaveLater()) {

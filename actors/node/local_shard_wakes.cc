@@ -47,8 +47,9 @@ size_t LocalShard::AllowWakes() {
 }
 
 bool LocalShard::MayTell(ActorView target) const {
-  return open_wakes_.count(OpenWakes::kLetter) == 0 ||
-         worker_.open_wakes.count(OpenWakes::kLetter) < kOpenWakesByLettersMax || IsInUse(target);
+  if (open_wakes_.count(OpenWakes::kLetter) == 0) return true;
+  const size_t most = kOpenWakesByLettersMax >> static_cast<int>(worker_.memory().level());
+  return worker_.open_wakes.count(OpenWakes::kLetter) < most || IsInUse(target);
 }
 
 // A wake is under way until the actor is read, has had its slice, and the copies have its change.

@@ -31,6 +31,9 @@ class DormouseActor final : public Dormouse::Actor, public Reminded, public Watc
     while (mice > 0) context().Tell<Dormouse>(absl::StrCat("mouse", --mice)).Doze(0);
     co_return;
   }
+  Task<void> Follow(std::string mouse) override {
+    co_return WatchActor(context(), context().Get<Dormouse>(mouse));
+  }
   Task<uint64_t> Naps() override { co_return naps_; }
   Task<void> OnReminder(const DueReminder&) override {
     ++woken_[std::string(context().key())];
@@ -272,6 +275,23 @@ TEST_P(ColdModulesTest, ToldCallsWakeOnlySomeColdActorsAtATime) {
   }
   EXPECT_LT(active, kTold / 4u);
   EXPECT_EQ(Count("naps > 0"), kTold);
+}
+
+TEST_P(ColdModulesTest, AnErasureSendsNoFloodOfNoticesIntoFullMemory) {
+  Host();
+  Begin();
+  cluster_->Await(At(0).Doze(0));
+  for (int i = 1; i <= 20; ++i) cluster_->Await(At(i).Follow("mouse0"));
+  cluster_->world().SetMemory("a", 100'000'000, [] { return 78'000'000; });
+  cluster_->Run(absl::Seconds(2));
+  EXPECT_THAT(ErrorOf(ActorQueries(*client_).Erase(At(0).id()).ignoreResult()),
+              ::testing::HasSubstr("is not erased, because its many watchers need notices"));
+  cluster_->world().SetMemory("a", 0, [] { return 0; });
+  cluster_->Run(absl::Seconds(3));
+  EXPECT_EQ(WokenOnce(), 0);
+  EXPECT_TRUE(cluster_->Await(ActorQueries(*client_).Erase(At(0).id())));
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_EQ(WokenOnce(), 20);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ColdModulesTest,

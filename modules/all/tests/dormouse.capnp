@@ -10,6 +10,7 @@ interface Dormouse $Troupe.actor(state = "DormouseState") $Troupe.durable {
   guard @1 (node :Text) -> ();      # Watches the node.
   naps @2 () -> (naps :UInt64) $Troupe.readOnly;
   lull @3 (mice :UInt32) -> ();  # Tells so many others to doze.
+  follow @4 (mouse :Text) -> ();  # Watches it.
 }
 
 struct DormouseState { naps @0 :UInt64; }

@@ -216,8 +216,12 @@ inline std::vector<BrokenRule> AllMutations() {
       COPY_RULE(repeat_overtaken, "C5", FoundBy::kModel,
                 "LocalCallTest.AToldCallThatOvertakesARepeatIsFoundOut"),
       COPY_RULE(cut_not_held, "P6.23", FoundBy::kModel, "BackupTest.WhoseCutIsNotHeldIsFoundOut"),
-      COPY_RULE(cold_taken_for_absent, "P3.29", FoundBy::kModel,
-                "ColdTest.WhomANewPrimaryDoesNotReadIsFoundOut"),
+      {"cold_taken_for_absent", "P3.29",
+       [](RunOptions& options) {
+         options.replica.cold_taken_for_absent = true;
+         options.state = StateChoice::kOnDisk;
+       },
+       FoundBy::kModel, "ColdTest.WhomANewPrimaryDoesNotReadIsFoundOut"},
   };
 #undef MAP_RULE
 #undef COPY_RULE

@@ -211,6 +211,14 @@ void WatchPart::TellWatchers(Notice::Why why, const std::string& text) {
 }
 
 void WatchPart::OnErase() {
+  constexpr size_t kFewWatchers = 16;  // The notices of more take more memory than is freed.
+  if (!row_.Get().empty() && row_.Get().snapshot()->watchers.size() > kFewWatchers) {
+    if (const std::string why = self_.shard.WhyNoMemory(MemoryLevel::kFull); !why.empty())
+      kj::throwFatalException(
+          Overloaded(absl::StrCat(self_.Name(),
+                                  " is not erased, because its many watchers need notices: ", why),
+                     ErrorCode::kMemoryFull));
+  }
   std::vector<Watched> watched;
   Change([&](WatchTable& table) { watched = table.TakeWatched(); });
   for (const Watched& watch : watched) {
