@@ -147,7 +147,8 @@ void ShardCopies::TakeShard(ShardId shard, const ClusterState* before) {
 void ShardCopies::Tick(absl::Time now, Deadlines deadlines) {
   LookAtDisk(now);
   // Many reads share a trip, so only a very long one says that the disk is at fault (P3.25).
-  if (const auto owed = disk_.ReadsOwe(now); owed > self_.options.replica.times.disk_hangs)
+  // With the time that the others need to judge, that makes the limit for writes.
+  if (const auto owed = disk_.ReadsOwe(now); owed > self_.options.replica.times.disk_hangs * 2 / 3)
     health_.OnOwnDisk(owed);
   if (deadlines == Deadlines::kCheck) {
     self_.memory.budget().Measure();

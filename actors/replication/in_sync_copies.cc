@@ -118,8 +118,17 @@ bool InSyncCopies::IsSlowItself() const {
   const auto agrees = [&](CopyId copy) {
     return copy == copy_.self || health->FindsUsSlow(copy, copy_.kept());
   };
-  return health != nullptr && std::ranges::all_of(entry().isr, agrees) &&
-         EnoughArePrompt(copy_.self);
+  if (health == nullptr || !std::ranges::all_of(entry().isr, agrees)) return false;
+  const auto prompt = [this](CopyId copy) {
+    return copy != copy_.self && copy_.view.IsUp(copy) && HasRoom(copy) && !copy_.IsSlow(copy);
+  };
+  // A learner that waits for the reads of this disk gets its snapshot from the next primary.
+  const auto waits = [&](CopyId copy) {
+    return prompt(copy) && copy_.store.partial() && !Follows(copy);
+  };
+  const auto backups = std::ranges::count_if(entry().isr, prompt);
+  return backups > 0 &&
+         backups + std::ranges::count_if(entry().learners, waits) >= copy_.view.min_isr;
 }
 
 bool InSyncCopies::HasSlowOne() const {

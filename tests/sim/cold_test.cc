@@ -183,6 +183,18 @@ TEST_P(ColdTest, ANodeWhoseReadsHangLosesItsShards) {
   EXPECT_TRUE(cluster_->AwaitStable());
 }
 
+TEST_P(ColdTest, ANodeWhoseReadsHangDoesNotKeepALearnerOut) {
+  Begin();
+  cluster_->Kill("c");
+  DepositAll();
+  Cool();
+  cluster_->world().disk("a").Set(SimDiskFault::kReadsStall);
+  cluster_->Restart("c");
+  const absl::Time began = cluster_->world().Now();
+  DepositAll();
+  EXPECT_LT(cluster_->world().Now() - began, absl::Seconds(6));
+}
+
 TEST_P(ColdTest, ABackupReadsALargeActorToPatchIt) {
   Begin();
   for (int i = 0; i < 8; ++i) cluster_->Await(At(i).Fill(100'000));
