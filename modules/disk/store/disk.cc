@@ -1,5 +1,6 @@
 #include "troupe/disk/disk.h"
 
+#include "troupe/actors/node.h"
 #include "troupe/disk/redo/node_redo_log.h"
 #include "troupe/disk/store/posix_redo_files.h"
 #include "troupe/disk/store/rocks_record_store.h"
