@@ -9,7 +9,7 @@ namespace troupe {
 namespace {
 
 constexpr size_t kWokenAtOnce = 256;  // So that one Tick() does not block the event loop.
-// So many wakes of a worker may be under way. Calls wait behind them, for about 10 ms.
+// So many wakes of a worker may be under way. Calls wait behind them.
 constexpr size_t kOpenWakesMax = 1024;
 constexpr size_t kOpenWakesFromDiskMax = 96;
 constexpr size_t kOpenWakesByLettersMax = 512;  // More, because letters wait in memory.
