@@ -98,6 +98,7 @@ void Coordination::KeepLiveVoters(std::vector<Command>& plan) {
       std::min(std::exchange(voters_kept_since_, absl::InfiniteFuture()), self_.Now());
   auto* change = plan.empty() ? nullptr : std::get_if<SetPendingVoters>(&plan.front());
   if (change == nullptr) return;
+  AvoidOwnSlowDisk(*change);
   const auto may_return = [this](const VoterId& voter) {
     const NodeEntry* node = maps_.map()->FindNode(voter.node);
     return node != nullptr && node->state == NodeState::kFenced && voters_.SeesAlive(voter);
@@ -117,6 +118,18 @@ void Coordination::KeepLiveVoters(std::vector<Command>& plan) {
   if (shrinks_early) voters_kept_since_ = since;
   if (to == from || (shrinks_early && self_.Now() < since + kVoterMayReturn))
     plan.erase(plan.begin());
+}
+
+// If one voter remains, the plan chooses the first, which is the coordinator. Every later map would
+// wait for its disk.
+void Coordination::AvoidOwnSlowDisk(SetPendingVoters& change) const {
+  auto& [from, to] = change;
+  if (to != std::vector{self_.voter()} || shell_.voter().IsPrompt()) return;
+  for (const VoterId& voter : from) {
+    const NodeEntry* node = maps_.map()->FindNode(voter.node);
+    const bool up = node != nullptr && node->state == NodeState::kUp && VoterOf(*node) == voter;
+    if (up && links_.PeerOf(voter.node) != nullptr) to = {voter};
+  }
 }
 
 // Looks at the shards whose primary is on this node. If this node cannot reach enough copies of

@@ -52,6 +52,7 @@ class Coordination {
   void RepairSoon();
   void Repair();
   void KeepLiveVoters(std::vector<Command>& plan);
+  void AvoidOwnSlowDisk(SetPendingVoters& change) const;
   void AskForLearners();
   void LogBalance(const Balance& balance);
 

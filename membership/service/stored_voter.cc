@@ -61,18 +61,25 @@ void StoredVoter::Vote(const VoterRequest& request, Reply reply) {
   Persist();
 }
 
+bool StoredVoter::IsPrompt() const {
+  const absl::Duration present = writing_ ? self_.Now() - write_began_ : absl::ZeroDuration();
+  return votes_ && std::max(present, last_write_took_) <= self_.options.times.prompt;
+}
+
 // Writes the voter's state to disk, one write at a time. Changes that come meanwhile share the next
 // write.
 void StoredVoter::Persist() {
   if (!dirty_ || writing_ || !votes_) return;
   dirty_ = false;
   writing_ = true;
+  write_began_ = self_.Now();
   auto replies = std::exchange(after_write_, {});
   auto written = self_.machine.data_directory()->Write(
       kAcceptorRecord, Encode(StoredAcceptor{self_.voter(), acceptor_.state()}));
   tasks_.add(written.then(
       [this, replies = std::move(replies)]() -> kj::Promise<void> {
         writing_ = false;
+        last_write_took_ = self_.Now() - write_began_;
         for (const auto& reply : replies) reply();
         Persist();
         return kj::READY_NOW;

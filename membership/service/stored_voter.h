@@ -34,6 +34,7 @@ class StoredVoter {
   // answer.
   using Reply = std::function<void(VoterReply reply)>;
   void Vote(const VoterRequest& request, Reply reply);
+  bool IsPrompt() const;  // False if the last write, or the present one, is slow or has failed.
   // See RegisterAcceptor.
   void Enter(uint64_t generation) { acceptor_.Enter(generation); }
   bool VotesIn(uint64_t generation) const { return acceptor_.VotesIn(generation); }
@@ -57,6 +58,8 @@ class StoredVoter {
   bool votes_ = true;  // False while the disk cannot be written.
   bool dirty_ = false;
   bool writing_ = false;
+  absl::Time write_began_;
+  absl::Duration last_write_took_;
   std::vector<std::function<void()>> after_write_;  // Replies that wait for the disk.
   Tasks tasks_;
 };

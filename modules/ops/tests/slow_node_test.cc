@@ -142,6 +142,16 @@ TEST_P(SlowNodeTest, ANodeThatLeavesWaitsNoLongerForItsHungDiskThanAnyOther) {
   EXPECT_LT(CallsIn(Seconds(4)).back(), Seconds(1.7));
 }
 
+TEST_P(SlowNodeTest, ASlowDiskDoesNotBecomeTheOnlyVoter) {
+  StartDurableCalls();
+  cluster_->world().disk("b").Set(SimDiskFault::kSlow);
+  cluster_->Run(Seconds(3));
+  cluster_->Leave("a");
+  cluster_->Run(Seconds(5));
+  EXPECT_THAT(cluster_->NewestMap()->voters,
+              ::testing::ElementsAre(::testing::Field(&VoterId::node, "c")));
+}
+
 TEST_P(SlowNodeTest, IfAllDisksAreSlowNoneLosesAnything) {
   StartDurableCalls();
   const uint64_t version = MapVersion();
