@@ -9,8 +9,8 @@
 // nothing until it is called. Parameters, results and state can contain refs, in fields of the
 // interface's type (:Account) or of type ActorRef (troupe.capnp).
 //
-// Use a ref only on the event loop on which it was made. An empty ref names no actor, and its calls
-// fail.
+// Any thread may use the refs of a Client with its own thread. Use other refs only on the event
+// loop on which they were made. An empty ref names no actor, and its calls fail.
 #pragma once
 
 #include <compare>

@@ -45,11 +45,15 @@ struct CallOptions {
   absl::Duration TimeLimit() const { return deadline.value_or(kDeadlineDefault); }
 };
 
+class Completion;
+
 // A call that has just been made. It has `results` already, unless `later` is set.
 struct StartedCall {
   Payload results = {};
   kj::Maybe<kj::Promise<Payload>> later = nullptr;
+  Completion* completion = nullptr;  // Set if `later` needs no event loop: see Task.
 
+  static StartedCall Refused(kj::Promise<Payload> rejected);
   kj::Promise<Payload> AsPromise() && {
     KJ_IF_MAYBE (promise, later) return kj::mv(*promise);
     return std::move(results);
@@ -75,12 +79,20 @@ class CallOrigin : public kj::Refcounted {
   // Called instead of Call() if the parameters could not be encoded. Reports the error `why` in the
   // same way as Call() reports errors.
   virtual kj::Promise<Payload> Refuse(kj::Exception&& why);
+
+  // An origin that any thread may use cannot count its owners as kj::addRef() does. See Share().
+  bool any_thread() const { return any_thread_; }
+  virtual kj::Own<CallOrigin> ShareAcrossThreads() { return {}; }
+
+ protected:
+  bool any_thread_ = false;
 };
 
 // Returns another owning pointer to `origin`; null if `origin` is null.
 inline kj::Own<CallOrigin> Share(const kj::Own<CallOrigin>& origin) {
   if (origin.get() == nullptr) return {};
-  return kj::addRef(const_cast<CallOrigin&>(*origin));
+  auto& shared = const_cast<CallOrigin&>(*origin);
+  return shared.any_thread() ? shared.ShareAcrossThreads() : kj::addRef(shared);
 }
 
 }  // namespace troupe

@@ -1,8 +1,8 @@
-// Client: calls actors of a cluster from a program that is not one of its nodes.
+// Client: calls actors of a cluster from code that is no actor.
 //
-//   Client client(machine.control(), {.nodes = {"10.0.0.1:7100", "10.0.0.2:7100"}});
+//   Client client({"10.0.0.1:7100", "10.0.0.2:7100"});
 //   auto alice = client.Get<Account>("alice");
-//   uint64_t balance = co_await alice.Deposit(5);
+//   uint64_t balance = alice.Deposit(5).Wait();  // Or Then(), or see async.h.
 //
 // The client knows several nodes. It gets the cluster's map, which says where the actors are, from
 // any of them, and sends each call to the node that has the actor. When nodes die or actors move,
@@ -11,8 +11,10 @@
 // reach its observers (observer.h). If the cluster was lost and most of its nodes now belong to a
 // new cluster, the client switches to the new cluster. Calls under way then fail with DISCONNECTED.
 //
-// Threads: use a Client only on the event loop of its Host. After fork(), only one of the two
-// processes may use the client.
+// Threads: a client has its own thread, unless it is given the Host of an event loop. With its own,
+// any thread may use Get(), Pool(), Run() and the refs, and the calls of one thread to one actor
+// run in order. All else, and all of a client with a Host, is for the client's event loop only.
+// After fork(), the child can use only a client with a Host, and only if the parent does not.
 #pragma once
 
 #include <memory>
@@ -29,6 +31,7 @@
 #include "troupe/actors/ref.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/rpc/payload.h"
+#include "troupe/runtime/handoff.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {
@@ -46,14 +49,19 @@ struct ClientOptions {
   // the ref's value is used.
   CallMetadata metadata = {};
   bool fail_fast = false;  // For all calls: see CallOptions.
+  // For a client with its own thread: the directory of its certificates (runtime/certificates.h).
+  std::string certs = {};
 };
 
 class Client final {
  public:
   // `host` must outlive the client. Throws FAILED if `options.nodes` is empty, or has an entry that
   // is not "host:port". Other errors are reported by Connected() and by calls to actors.
+  Client(std::initializer_list<std::string> nodes) : Client(ClientOptions{.nodes = nodes}) {}
+  explicit Client(ClientOptions options);
   Client(Host& host, ClientOptions options);
-  ~Client() noexcept(false);
+  // Open calls fail with DISCONNECTED. Do not destroy a client on its own thread.
+  ~Client();
   KJ_DISALLOW_COPY(Client);
 
   // Returns a ref to an actor. Sends nothing. The ref is valid as long as the client exists. Throws
@@ -70,6 +78,20 @@ class Client final {
   RefOf<Interface> Pool(CallOptions options = {}) {
     Know<Interface>();
     return ReferTo<Interface>(Origin(), {capnp::typeId<Interface>(), PoolKey()}, options);
+  }
+
+  // Calls `work` on the client's own thread, where it may use transactions, streams, observers and
+  // all else that needs an event loop. `work` returns a Task, and lives until that ends.
+  template <typename Work>
+  auto Run(Work work) -> decltype(work()) {
+    using Result = Handoff<decltype(work().Wait())>;
+    Result result(thread_id());
+    decltype(work()) task(result.Receiver(), result.completion());
+    Post([result = std::move(result), work = kj::mv(work)]() mutable {
+      return Result::Forward(std::move(result),
+                             kj::evalNow([&] { return StartTask(kj::mv(work)).AsPromise(); }));
+    });
+    return task;
   }
 
   // For modules. Throws OVERLOADED if too many scopes are open. `what` names them in that error.
@@ -115,6 +137,10 @@ class Client final {
 
  private:
   class Impl;
+  class Thread;
+  Impl& impl() const;
+  std::thread::id thread_id() const;
+  void Post(kj::Function<Task<void>()> work);
   // Before the first call that uses an interface, sends a hash of the interface's schema to the
   // nodes. So the nodes notice if this program was built from a schema that does not fit theirs.
   template <typename Interface>
@@ -124,7 +150,8 @@ class Client final {
   bool Knows(uint64_t type) const;
   void Know(capnp::InterfaceSchema schema);
 
-  std::unique_ptr<Impl> impl_;
+  std::unique_ptr<Impl> impl_;  // One of the two is null.
+  std::shared_ptr<Thread> thread_;
 };
 
 }  // namespace troupe

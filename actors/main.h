@@ -7,7 +7,8 @@
 // second signal ends the process at once. On SIGHUP, the node reads its gossip keys and its
 // certificates again, if it has any.
 //
-// Threads: the thread that calls Run() becomes the control loop.
+// Threads: the thread that calls Run() becomes the control loop. For a program that does more than
+// be a node, see embedded_node.h.
 #pragma once
 
 #include <functional>
@@ -27,6 +28,7 @@ namespace troupe {
 class CertificateRenewal;
 struct Certificates;
 class Node;
+class NodeOwner;
 class UvMachine;
 struct NodeSettings;
 
@@ -34,6 +36,9 @@ class Main {
  public:
   // The node hosts the types of `registry`, and those that Host() adds.
   Main(int argc, char** argv, Registry registry = {});
+  // Takes the arguments without the name of the program.
+  explicit Main(std::vector<std::string> arguments) : arguments_(std::move(arguments)) {}
+  Main(std::initializer_list<std::string> arguments) : arguments_(arguments) {}
 
   template <typename ActorClass>
   Main& Host(ActorTypeOptions options = {}) {
@@ -74,13 +79,17 @@ class Main {
   int Run();
 
  private:
+  friend class EmbeddedNode;
+  int RunFor(NodeOwner& owner);
+  int ReadSettingsAndRun();
   int Refuse(const std::string& complaint, int code) const;
   int RunNode(const NodeSettings& settings, const std::optional<Certificates>& certificates);
   kj::Promise<int> ReloadKeys(UvMachine& machine, Node& node, std::optional<std::string> path,
                               CertificateRenewal* renewal) const;
   int RunOn(UvMachine& machine, const NodeSettings& settings, CertificateRenewal* renewal);
 
-  std::string program_;
+  NodeOwner* owner_ = nullptr;
+  std::string program_ = "troupe";
   std::vector<std::string> arguments_;
   Registry registry_;
 };

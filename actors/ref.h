@@ -3,8 +3,7 @@
 //
 // Refer<Interface>() and ReferTo<Interface>() return the interface's own ref class if capnpc-troupe
 // has generated one ($Troupe.actor), else an ordinary Cap'n Proto client. Making a ref sends
-// nothing and never blocks; an actor is created by its first call. Use a ref only on the event loop
-// of the client or actor that made it.
+// nothing and never blocks; an actor is created by its first call. For threads, see any_ref.h.
 #pragma once
 
 #include <optional>

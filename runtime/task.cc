@@ -62,6 +62,12 @@ kj::Exception CaughtException() {
 
 void TaskFrameBase::unhandled_exception() noexcept { result_.addException(CaughtException()); }
 
+void TaskFrameBase::ExpectException() noexcept {
+  if (result_.exception != nullptr) return;
+  result_.addException(
+      KJ_EXCEPTION(FAILED, "a coroutine with a result has ended without co_return"));
+}
+
 class ReadyNode final : public FrameNode {
  public:
   void destroy() override {}

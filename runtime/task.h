@@ -24,8 +24,9 @@
 // If a lambda is a coroutine, its captures stay in the lambda object. So keep the lambda alive
 // until the task ends, or use StartTask().
 //
-// Threads: use a Task only on the KJ event loop that it was made on. If a task is canceled and the
-// destructor of one of its local variables throws, the process ends.
+// Threads: use a Task only on the KJ event loop that it was made on. But the calls of a Client with
+// its own thread belong to no loop. If a task is canceled and the destructor of one of its local
+// variables throws, the process ends.
 //
 // Why not kj::Promise<T> itself: g++ 12 cannot compile a coroutine whose return type has a
 // destructor that may throw (GCC bug 102051).
@@ -40,6 +41,7 @@
 #include "kj/common.h"
 #include "kj/debug.h"
 #include "kj/exception.h"
+#include "kj/function.h"
 #include "kj/memory.h"
 #include "troupe/runtime/task_frame.h"
 
@@ -47,13 +49,23 @@ namespace troupe {
 
 kj::Promise<void> ReadyNow();  // Like kj::READY_NOW, but allocates nothing.
 
+class Completion;  // Defined in handoff.h.
+
+namespace internal {
+// These throw FAILED if `completion` is null.
+void WaitFor(Completion* completion);
+void CallAfter(Completion* completion, kj::Function<void()> callback);
+}  // namespace internal
+
 template <typename T>
 class [[nodiscard]] Task {
  public:
   using promise_type = internal::TaskFrame<T>;
 
   Task(decltype(kj::READY_NOW)) requires std::is_void_v<T> : Task(ReadyNow()) {}
-  Task(kj::Promise<T>&& promise) : node_(kj::_::PromiseNode::from(kj::mv(promise))) {}
+  // Once `completion` is set, `promise` must have its result without any event loop.
+  Task(kj::Promise<T>&& promise, Completion* completion = nullptr)
+      : node_(kj::_::PromiseNode::from(kj::mv(promise))), completion_(completion) {}
   Task(Task&&) noexcept = default;
   Task& operator=(Task&&) = default;
   ~Task() noexcept {}
@@ -63,7 +75,29 @@ class [[nodiscard]] Task {
 
   // Runs the event loop until the task is done. Call it only from outside the loop, like
   // kj::Promise::wait(). Consumes the task.
-  T Wait(kj::WaitScope& scope) { return kj::mv(*this).AsPromise().wait(scope); }
+  T Wait(kj::WaitScope& scope) {
+    try {
+      return kj::mv(*this).AsPromise().wait(scope);
+    } catch (const kj::Exception& error) {
+      internal::ThrowIfDeclared(error);
+      throw;
+    }
+  }
+
+  // For the calls of a Client with its own thread. Both consume the task. Wait() blocks, and throws
+  // a CallError if the call fails. `callback` gets an Outcome<T>, on the client's thread, or at
+  // once if the call has ended. It must not block.
+  T Wait() {
+    internal::WaitFor(completion());
+    return TakeOutcome().Get();
+  }
+  template <typename Callback>
+  void Then(Callback callback) {
+    Completion* const ended = completion();
+    internal::CallAfter(ended, [task = kj::mv(*this), callback = kj::mv(callback)]() mutable {
+      callback(task.TakeOutcome());
+    });
+  }
 
   // Returns the task's result if its coroutine has already finished with a value, and null
   // otherwise. With this, a caller can get the result without waiting for the event loop.
@@ -75,7 +109,18 @@ class [[nodiscard]] Task {
   friend class internal::TaskFrame<T>;
   Task(internal::OwnPromiseNode node, internal::TaskFrame<T>& frame)
       : node_(kj::mv(node)), frame_(&frame) {}
+  Completion* completion() {
+    KJ_REQUIRE(node_.get() != nullptr, "the result of a task can be taken only once");
+    return completion_;
+  }
+  Outcome<T> TakeOutcome() {
+    kj::_::ExceptionOr<kj::_::FixVoid<T>> result;
+    internal::OwnPromiseNode(kj::mv(node_))->get(result);
+    return Outcome<T>(kj::mv(result));
+  }
+
   internal::OwnPromiseNode node_;
+  Completion* completion_ = nullptr;
   internal::TaskFrame<T>* frame_ = nullptr;  // Null if the task was made from a promise.
 };
 
@@ -138,6 +183,11 @@ class Outcome {
   ~Outcome() noexcept {}
 
   bool ok() const { return result_.exception == nullptr; }
+  // Moves the value out, or throws the error (call_error.h).
+  T Get() {
+    if (!ok()) Throw(exception());
+    return kj::_::returnMaybeVoid(kj::mv(value()));
+  }
   // Call only when ok().
   kj::_::FixVoid<T>& value() {
     return KJ_REQUIRE_NONNULL(result_.value, "value() was called, but the outcome is an error");

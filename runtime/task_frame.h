@@ -16,6 +16,7 @@
 #include "kj/async.h"
 #include "kj/exception.h"
 #include "kj/memory.h"
+#include "troupe/runtime/call_error.h"
 #include "troupe/runtime/kj_version.h"
 #include "troupe/runtime/recycled.h"
 #include "troupe/runtime/user_code.h"
@@ -91,6 +92,8 @@ class TaskFrameBase : public FrameNode, public FrameEvent, public Recycled {
 
  protected:
   kj::Maybe<kj::Own<kj::_::Event>> fire() override;
+  // Called for a task without a value. g++ does not warn if a coroutine lacks its co_return.
+  [[gnu::cold]] void ExpectException() noexcept;
 
  private:
   class FrameDisposer;
@@ -127,7 +130,10 @@ template <typename T>
 class Awaiter : public AwaiterBase<T> {
  public:
   using AwaiterBase<T>::AwaiterBase;
-  T await_resume() { return kj::_::convertToReturn(kj::mv(this->result_)); }
+  T await_resume() {
+    KJ_IF_MAYBE (e, this->result_.exception) ThrowIfDeclared(*e);
+    return kj::_::convertToReturn(kj::mv(this->result_));
+  }
 };
 
 template <typename T>
@@ -144,7 +150,7 @@ class FailureAwaiter {
   ~FailureAwaiter() noexcept {}
   bool await_ready() const noexcept { return false; }
   void await_suspend(std::coroutine_handle<>) noexcept { frame_.EndWith(kj::mv(exception_)); }
-  void await_resume() const noexcept {}
+  [[noreturn]] void await_resume() const noexcept { __builtin_unreachable(); }
 
  private:
   TaskFrameBase& frame_;
@@ -219,7 +225,10 @@ class TaskFrame final : public TaskFrameAwaits {
   void return_value(U&& value) {
     result_.value = T(std::forward<U>(value));
   }
-  void get(kj::_::ExceptionOrValue& output) noexcept override { output.as<T>() = kj::mv(result_); }
+  void get(kj::_::ExceptionOrValue& output) noexcept override {
+    if (result_.value == nullptr) ExpectException();
+    output.as<T>() = kj::mv(result_);
+  }
 
  private:
   kj::_::ExceptionOr<T> result_;

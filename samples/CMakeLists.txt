@@ -12,6 +12,7 @@ troupe_program(troupe-demo SOURCES wordcount/demo.cc DEPENDS troupe_wordcount)
 
 troupe_program(troupe-hello-core SOURCES hello/hello.cc DEPENDS troupe::actors)
 troupe_schema(troupe-hello-core hello/hello.capnp)
+add_subdirectory(embedded)
 
 # The samples above need only the core. The others have all modules.
 if(NOT TARGET troupe_all)

@@ -24,7 +24,8 @@ foreach(version first second)
   troupe_schema(troupe-ledger-${version} process/ledger/${version}/ledger.capnp)
 endforeach()
 target_compile_definitions(troupe-ledger-second PRIVATE LEDGER_SECOND)
-troupe_process_tests(process PROGRAMS troupe-wordcount troupe-ledger-first troupe-ledger-second)
+troupe_process_tests(process PROGRAMS troupe-wordcount troupe-ledger-first troupe-ledger-second
+  DEPENDS embedded_counter)
 troupe_schema(process_tests process/ledger/second/ledger.capnp)
 if(NOT TROUPE_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "Release")
   troupe_script_test(process_core_alone_test process/core_alone_test.sh troupe-hello-core

@@ -4,10 +4,15 @@
 #include "troupe/actors/calls/call_ref.h"
 #include "troupe/actors/calls/method_context.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/handoff.h"
 
 namespace troupe {
 
 kj::Promise<Payload> CallOrigin::Refuse(kj::Exception&& why) { return kj::mv(why); }
+
+StartedCall StartedCall::Refused(kj::Promise<Payload> rejected) {
+  return {.later = kj::mv(rejected), .completion = &Completion::Past()};
+}
 
 OutCall::OutCall(const AnyRef& ref, uint64_t interface_id, uint16_t method_id,
                  absl::Duration deadline)
@@ -15,26 +20,25 @@ OutCall::OutCall(const AnyRef& ref, uint64_t interface_id, uint16_t method_id,
 
 Task<void> OutCall::Send() {
   StartedCall call = Start();
-  KJ_IF_MAYBE (later, call.later) return later->ignoreResult();
+  KJ_IF_MAYBE (later, call.later) return {later->ignoreResult(), call.completion};
   return ReadyNow();
 }
 
 StartedCall OutCall::Start() {
   kj::Own<CallOrigin> origin = Origin();
   if (origin.get() == nullptr) {
-    return {
-        .later = kj::Promise<Payload>(Failed(
-            "a ref that refers to nobody was called; use a ref from Get() or from another actor"))};
+    return StartedCall::Refused(Failed(
+        "a ref that refers to nobody was called; use a ref from Get() or from another actor"));
   }
   Payload params;
   try {
     params = message_.Take();
   } catch (...) {
-    return {.later = origin->Refuse(internal::CaughtException())};
+    return StartedCall::Refused(origin->Refuse(internal::CaughtException()));
   }
   CallOptions options = ref_.options_;
   if (!options.deadline && deadline_ > absl::ZeroDuration()) options.deadline = deadline_;
-  if (TicketKey::Decode(ref_.key()))
+  if (TicketKey::Decode(ref_.key()) && !origin->any_thread())  // Else its own thread does this.
     return {.later = CallRef(*origin, ref_.actor_, interface_id_, method_id_, std::move(params),
                              options)};
   return origin->Start(ref_.actor_, interface_id_, method_id_, std::move(params), options);

@@ -49,21 +49,23 @@ class OutCall {
   Task<T> Send(T (*read)(capnp::AnyStruct::Reader)) {
     StartedCall call = Start();
     KJ_IF_MAYBE (later, call.later) {
-      return later->then([read, origin = Origin()](Payload&& results) mutable {
+      auto decode = [read, origin = Origin()](Payload&& results) mutable {
         return read(IncomingMessage(std::move(results), kj::mv(origin)).Struct());
-      });
+      };
+      return {later->then(kj::mv(decode)), call.completion};
     }
     IncomingMessage results(std::move(call.results), Origin());
     return Decode(read, results);
   }
   template <typename Struct>
   Task<capnp::Response<Struct>> SendForResponse() {
-    auto origin = Origin();
-    return Start().AsPromise().then([origin = kj::mv(origin)](Payload&& payload) mutable {
+    auto decode = [origin = Origin()](Payload&& payload) mutable {
       auto message = kj::heap<ResponseMessage>(std::move(payload), kj::mv(origin));
       auto results = message->root().template getAs<Struct>();
       return capnp::Response<Struct>(results, kj::mv(message));
-    });
+    };
+    StartedCall call = Start();
+    return {std::move(call).AsPromise().then(kj::mv(decode)), call.completion};
   }
 
  private:

@@ -90,8 +90,8 @@ class ActorHook final : public PlainClientHook, public kj::Refcounted {
 
   Request NewCall(uint64_t interface_id, uint16_t method_id,
                   kj::Maybe<capnp::MessageSize> hint) override {
-    auto request = kj::heap<ActorRequest>(kj::addRef(*origin_), actor_, options_, interface_id,
-                                          method_id, hint);
+    auto request =
+        kj::heap<ActorRequest>(Share(origin_), actor_, options_, interface_id, method_id, hint);
     auto root = request->root();
     return Request(root, kj::mv(request));
   }
@@ -126,7 +126,7 @@ class ActorHook final : public PlainClientHook, public kj::Refcounted {
     return hook.getBrand() == &kBrand ? &kj::downcast<ActorHook>(hook) : nullptr;
   }
   const ActorId& actor() const { return actor_; }
-  AnyRef ToRef() { return AnyRef(kj::addRef(*origin_), actor_, options_); }
+  AnyRef ToRef() { return AnyRef(Share(origin_), actor_, options_); }
   kj::Maybe<int> getFd() override { return nullptr; }
 
  private:

@@ -125,7 +125,7 @@ capnp::AnyPointer::Reader IncomingMessage::root() {
       table = kj::heapArray<kj::Maybe<kj::Own<capnp::ClientHook>>>(refs.size());
       for (unsigned i = 0; i < refs.size(); ++i) {
         if (refs[i].getType() == 0) continue;
-        table[i] = HookOf(kj::addRef(*origin_), DecodeActor(refs[i]), CallOptions());
+        table[i] = HookOf(Share(origin_), DecodeActor(refs[i]), CallOptions());
       }
     }
     arena_->refs.emplace(kj::mv(table));

@@ -7,6 +7,7 @@
 #include "troupe/actors/calls/schema_links.h"
 #include "troupe/actors/names/setting_values.h"
 #include "troupe/actors/node/client_impl.h"
+#include "troupe/actors/node/client_thread.h"
 #include "troupe/actors/schemas.capnp.h"
 #include "troupe/membership/map/cluster_codec.h"
 #include "troupe/rpc/link_rpc.h"
@@ -124,6 +125,7 @@ Client::Impl::Impl(Host& host, ClientOptions options)
         "ClientOptions::nodes has \"", node,
         "\"; expected host:port, such as 10.0.0.1:7100, node1.example:7100 or [::1]:7100")));
   }
+  KJ_REQUIRE(options_.certs.empty(), "a client with a Host has the certificates of its UvMachine");
   finder_.Start();
 }
 
@@ -312,27 +314,45 @@ kj::Promise<void> Client::Impl::Unsuspend(const ActorId& actor, absl::Duration l
 
 Client::Client(Host& host, ClientOptions options)
     : impl_(std::make_unique<Impl>(host, std::move(options))) {}
-Client::~Client() noexcept(false) = default;
-
-kj::Own<CallOrigin> Client::Origin() { return impl_->Origin(); }
-kj::Own<CallScope> Client::BeginScope(std::string_view what) { return impl_->BeginScope(what); }
-kj::Own<ObserverPlace> Client::Observe(uint64_t type, kj::Own<ActorBase> object) {
-  return impl_->Observe(type, kj::mv(object));
+Client::Client(ClientOptions options) : thread_(std::make_shared<Thread>(std::move(options))) {}
+Client::~Client() {
+  if (thread_) thread_->Stop();
 }
-Host& Client::host() { return impl_->host(); }
-kj::Timer& Client::timer() { return impl_->timer(); }
-kj::Promise<void> Client::Connected(absl::Duration limit) { return impl_->Connected(limit); }
+
+Client::Impl& Client::impl() const { return thread_ ? thread_->impl() : *impl_; }
+std::thread::id Client::thread_id() const {
+  KJ_REQUIRE(thread_ != nullptr, "a client with a Host needs no Run(): call the function itself");
+  return thread_->id();
+}
+void Client::Post(kj::Function<Task<void>()> work) {
+  KJ_IF_MAYBE (why, thread_->Post(kj::mv(work))) Throw(*why);
+}
+
+kj::Own<CallOrigin> Client::Origin() {
+  return thread_ ? thread_->ShareAcrossThreads() : impl_->Origin();
+}
+kj::Own<CallScope> Client::BeginScope(std::string_view what) { return impl().BeginScope(what); }
+kj::Own<ObserverPlace> Client::Observe(uint64_t type, kj::Own<ActorBase> object) {
+  return impl().Observe(type, kj::mv(object));
+}
+Host& Client::host() { return impl().host(); }
+kj::Timer& Client::timer() { return impl().timer(); }
+kj::Promise<void> Client::Connected(absl::Duration limit) { return impl().Connected(limit); }
 kj::Promise<Payload> Client::Status(std::string node, absl::Duration limit) {
-  return impl_->Status(std::move(node), limit);
+  return impl().Status(std::move(node), limit);
 }
 kj::Promise<void> Client::Unsuspend(const ActorId& actor, absl::Duration limit) {
-  return impl_->Unsuspend(actor, limit);
+  return impl().Unsuspend(actor, limit);
 }
-const SharedMap& Client::map() const { return impl_->map(); }
+const SharedMap& Client::map() const { return impl().map(); }
 void Client::OnMapChange(kj::Function<void(const ClusterState&)> watcher) {
-  impl_->OnMapChange(kj::mv(watcher));
+  impl().OnMapChange(kj::mv(watcher));
 }
-bool Client::Knows(uint64_t type) const { return impl_->Knows(type); }
-void Client::Know(capnp::InterfaceSchema schema) { impl_->Know(schema); }
+bool Client::Knows(uint64_t type) const {
+  return thread_ ? thread_->Knows(type) : impl_->Knows(type);
+}
+void Client::Know(capnp::InterfaceSchema schema) {
+  thread_ ? thread_->Know(schema) : impl_->Know(schema);
+}
 
 }  // namespace troupe

@@ -14,6 +14,7 @@
 #include "troupe/actors/node.h"
 #include "troupe/actors/program/advertised_address.h"
 #include "troupe/actors/program/certificate_renewal.h"
+#include "troupe/actors/program/node_owner.h"
 #include "troupe/actors/program/node_settings.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/os/file_descriptors.h"
@@ -73,6 +74,30 @@ int RunInstead(const ProgramSetup& setup, const std::optional<Certificates>& cer
   return setup.instead((*machine)->control()).wait((*machine)->wait_scope()) ? 0 : 1;
 }
 
+class WholeProcess final : public NodeOwner {
+ public:
+  explicit WholeProcess(std::string program) : program_(std::move(program)) {
+    UseAllFileDescriptors();
+  }
+
+ private:
+  bool handles_crashes() const override { return true; }
+  kj::Promise<std::string> AskedToLeave(UvMachine& machine) override {
+    return machine.OnSignal({SIGTERM, SIGINT}).then([](int signal) {
+      return std::string(signal == SIGINT ? "SIGINT" : "SIGTERM");
+    });
+  }
+  kj::Promise<void> AskedToReloadKeys(UvMachine& machine) override {
+    return machine.OnSignal({SIGHUP}).ignoreResult();
+  }
+  void OnRefused(const std::string& complaint) override {
+    std::cerr << program_ << ": " << complaint << std::endl;
+  }
+  void OnBlockedEnd(int exit_code) override { std::_Exit(exit_code); }
+
+  const std::string program_;
+};
+
 }  // namespace
 
 Main::Main(int argc, char** argv, Registry registry)
@@ -82,11 +107,28 @@ Main::Main(int argc, char** argv, Registry registry)
 }
 
 int Main::Refuse(const std::string& complaint, int code) const {
-  std::cerr << program_ << ": " << complaint << std::endl;
+  owner_->OnRefused(complaint);
   return code;
 }
 
 int Main::Run() {
+  WholeProcess process(program_);
+  return RunFor(process);
+}
+
+int Main::RunFor(NodeOwner& owner) {
+  owner_ = &owner;
+  KJ_DEFER(owner_ = nullptr);
+  try {
+    return ReadSettingsAndRun();
+  } catch (const kj::Exception& e) {
+    return Refuse(Words(e), 1);
+  } catch (const std::exception& e) {
+    return Refuse(e.what(), 1);
+  }
+}
+
+int Main::ReadSettingsAndRun() {
   SettingSources sources{arguments_, Environment(), ReadFile};
   auto table = NodeSettingTable(DefaultsHere());
   for (const auto& module : registry_.modules()) module->AddSettings(table, sources);
@@ -114,8 +156,6 @@ int Main::Run() {
     }
     certificates = *std::move(read);
   }
-  // Ignore SIGPIPE. Otherwise, a write to a closed connection would end the process.
-  std::signal(SIGPIPE, SIG_IGN);
   ProgramSetup setup{program_, registry_, node->node, node->disk ? &*node->disk : nullptr};
   for (const auto& module : std::vector(registry_.modules())) {
     if (auto done = module->Configure(*settings, setup); !done.ok()) {
@@ -133,20 +173,14 @@ int Main::Run() {
   }
   SetStandardErrorLogLevel(node->log_level);
   SetStandardErrorLogFormat(node->log_format);
-  try {
-    return RunNode(*node, certificates);
-  } catch (const kj::Exception& e) {
-    return Refuse(Words(e), 1);
-  } catch (const std::exception& e) {
-    return Refuse(e.what(), 1);
-  }
+  return RunNode(*node, certificates);
 }
 
 // Reads the gossip keys and the certificates again at each SIGHUP. If a file is invalid, the old
 // keys or certificates stay in use.
 kj::Promise<int> Main::ReloadKeys(UvMachine& machine, Node& node, std::optional<std::string> path,
                                   CertificateRenewal* renewal) const {
-  return machine.OnSignal({SIGHUP}).then([this, &machine, &node, path, renewal](int) {
+  return owner_->AskedToReloadKeys(machine).then([this, &machine, &node, path, renewal] {
     const Log& log = machine.control().log();
     if (path) {
       auto keys = ReadGossipKeys(*path);
@@ -164,12 +198,11 @@ kj::Promise<int> Main::ReloadKeys(UvMachine& machine, Node& node, std::optional<
 }
 
 int Main::RunNode(const NodeSettings& settings, const std::optional<Certificates>& certificates) {
-  UseAllFileDescriptors();
   UvMachineOptions options;
   options.node = settings.node.membership.node;
   options.disk = settings.disk;
   options.certificates = certificates;
-  options.reports_crashes = true;
+  options.reports_crashes = owner_->handles_crashes();
   auto machine = UvMachine::Create(std::move(options));
   if (!machine.ok()) {
     return Refuse(absl::StrCat(std::string(machine.status().message()),
@@ -195,34 +228,40 @@ int Main::RunOn(UvMachine& machine, const NodeSettings& settings, CertificateRen
   }
   // Install the signal handlers before the node starts, so that the node also shuts down cleanly if
   // a signal arrives while it is still joining the cluster.
-  auto asked = kj::newPromiseAndFulfiller<int>();
-  membership.end = [&asked] { asked.fulfiller->fulfill(SIGTERM); };
-  auto signalled = machine.OnSignal({SIGTERM, SIGINT}).exclusiveJoin(kj::mv(asked.promise));
+  auto asked = kj::newPromiseAndFulfiller<std::string>();
+  membership.end = [&asked] { asked.fulfiller->fulfill("an operator"); };
+  auto signalled = owner_->AskedToLeave(machine).exclusiveJoin(kj::mv(asked.promise));
   Node node(machine, registry_, options);
   if (auto started = node.Start(); !started.ok()) return Refuse(StartComplaint(started), 1);
   log.Info("listening", {{"address", node.address()}, {"cluster", membership.cluster_name}});
+  owner_->OnListening(node.membership().Introduce().address);
 
+  const auto fail = [&](const char* what, const std::string& why) {
+    log.Error(what, {{"reason", why}});
+    owner_->OnFailure(absl::StrCat(what, ": ", why));
+    return 1;
+  };
+  auto cut = owner_->AskedToEndAtOnce().then([&] {
+    return fail("this node has to end", "it could not leave within the limit of Stop()");
+  });
   auto ended = signalled
-                   .then([&](int signal) {
-                     log.Info("told to end", {{"signal", signal == SIGINT ? "SIGINT" : "SIGTERM"}});
+                   .then([&](const std::string& by) {
+                     log.Info("told to end", {{"by", by}});
                      return node.Drain(settings.drain_limit);
                    })
                    .then([] { return 0; });
-  auto failed = node.Failed().then([] { return 1; },
-                                   [&](kj::Exception&& e) {
-                                     log.Error("this node has to end", {{"reason", Words(e)}});
-                                     return 1;
-                                   });
+  auto failed = node.Failed().then(
+      [] { return 1; }, [&](kj::Exception&& e) { return fail("this node has to end", Words(e)); });
   auto ready = node.Ready().then(
       [&]() -> kj::Promise<int> {
         log.Info("ready", {{"node", membership.node},
                            {"address", node.membership().Introduce().address},
                            {"cluster", membership.cluster_name}});
+        owner_->OnReady();
         return kj::NEVER_DONE;
       },
       [&](kj::Exception&& e) -> kj::Promise<int> {
-        log.Error("this node cannot join", {{"reason", Words(e)}});
-        return 1;
+        return fail("this node cannot join", Words(e));
       });
   auto follows = advertise.empty()
                      ? kj::Promise<void>(kj::NEVER_DONE)
@@ -230,12 +269,13 @@ int Main::RunOn(UvMachine& machine, const NodeSettings& settings, CertificateRen
   auto reloads = ReloadKeys(machine, node, settings.gossip_key_file, renewal);
   auto renews = renewal != nullptr ? renewal->Run() : kj::Promise<void>(kj::NEVER_DONE);
   const int code = ended.exclusiveJoin(kj::mv(failed))
+                       .exclusiveJoin(kj::mv(cut))
                        .exclusiveJoin(kj::mv(reloads))
                        .exclusiveJoin(renews.then([] { return 1; }))
                        .exclusiveJoin(kj::mv(ready))
                        .exclusiveJoin(follows.then([] { return 1; }))
                        .wait(machine.wait_scope());
-  if (node.blocked()) std::_Exit(code);
+  if (node.blocked()) owner_->OnBlockedEnd(code);
   return code;
 }
 

@@ -122,9 +122,10 @@ UvEventPort::UvEventPort(Inbox& inbox) : inbox_(inbox), timer_(Now()), handles_(
              "this thread has an event port already, and can have only one");
   [[maybe_unused]] static const int hooked = ::pthread_atfork(nullptr, nullptr, &DisownPort);
   port_is_inherited = false;
-  ::signal(SIGPIPE,
-           // Makes a write to a closed connection return an error instead of ending the process.
-           SIG_IGN);
+  // A write to a closed connection must not end the process. A guest thread blocks that signal.
+  sigset_t blocked;
+  ::pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
+  if (!::sigismember(&blocked, SIGPIPE)) ::signal(SIGPIPE, SIG_IGN);
   Handles& h = *handles_;
   h.inbox = &inbox;
   if (const int error = uv_loop_init(&h.loop); error != 0) {

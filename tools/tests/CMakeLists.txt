@@ -50,3 +50,8 @@ if(TROUPE_INSTALL AND NOT TROUPE_SANITIZE)
   set_tests_properties(install_test PROPERTIES COST 500)
   add_subdirectory(packages)
 endif()
+
+if(TARGET troupe-in-asio AND TARGET troupe-in-grpc)
+  troupe_script_test(embedded_samples_test embedded_samples_test.sh
+    troupe-in-threads troupe-in-asio troupe-in-grpc)
+endif()

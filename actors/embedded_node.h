@@ -1,0 +1,56 @@
+// EmbeddedNode: a node inside a program that has its own main(), threads and signal handling.
+//
+//   troupe::EmbeddedNode node(troupe::Main({"--listen", "127.0.0.1:7100"}).Host<CounterActor>());
+//   troupe::Client client({node.address()});
+//
+// The node runs on threads of its own. Unless it is asked to, it installs no signal handler,
+// changes no limit of the process, and never ends it. See docs/guide/embedding.md.
+//
+// Threads: any thread may use it, but Stop() only one at a time, and none of the node's own.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <thread>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "troupe/actors/main.h"
+
+namespace troupe {
+
+struct EmbeddedNodeOptions {
+  // Installs handlers for fatal signals, which tell the cluster whose code has crashed, and then
+  // call the earlier handlers. Also ends the process when an actor takes all its memory. Without
+  // this, a call that crashes one node is repeated on the next. For at most one node of a process.
+  bool handles_crashes = false;
+  // Called on the node's thread if it has ended without Stop(): with OK if an operator has told it
+  // to.
+  std::function<void(const absl::Status& why)> on_end = nullptr;
+};
+
+class EmbeddedNode {
+ public:
+  // Returns when the node listens. Throws a CallError that names the setting if it cannot start.
+  explicit EmbeddedNode(Main main, EmbeddedNodeOptions options = {});
+  ~EmbeddedNode() { Stop().IgnoreError(); }
+  KJ_DISALLOW_COPY(EmbeddedNode);
+
+  const std::string& address() const;  // For a Client, as "host:port".
+
+  // Waits until the node has joined its cluster. Calls need not wait for this. Returns
+  // DeadlineExceeded after `limit`, or why the node has ended.
+  absl::Status WaitUntilReady(absl::Duration limit);
+
+  // Hands the shards over, leaves the cluster, and ends the threads. After `limit`, the node ends
+  // as if it were killed, and the result says so. A worker that an actor blocks is left behind.
+  absl::Status Stop(absl::Duration limit = absl::Minutes(1));
+
+ private:
+  class Guest;
+  const std::shared_ptr<Guest> guest_;
+  std::thread thread_;
+};
+
+}  // namespace troupe

@@ -1,0 +1,71 @@
+#include "troupe/runtime/handoff.h"
+
+namespace troupe {
+namespace {
+
+void RunCallback(kj::Function<void()>& callback) {
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { callback(); }))
+    KJ_LOG(ERROR, "the callback of a call has thrown", *e);
+}
+
+Completion& Needed(Completion* completion) {
+  if (completion != nullptr) return *completion;
+  Throw(
+      KJ_EXCEPTION(FAILED,
+                   "this task belongs to an event loop: use co_await or Wait(wait_scope), or make "
+                   "the call by a Client that has its own thread"));
+}
+
+}  // namespace
+
+Completion& Completion::Past() {
+  static Completion* const past = [] {
+    auto* made = new Completion;  // Is never destroyed, because threads may outlive main().
+    made->Set();
+    return made;
+  }();
+  return *past;
+}
+
+void Completion::Set() {
+  std::unique_lock lock(mutex_);
+  set_ = true;
+  auto callback = std::exchange(callback_, nullptr);
+  lock.unlock();
+  changed_.notify_all();
+  KJ_IF_MAYBE (waiting, callback) RunCallback(*waiting);
+}
+
+void Completion::Wait() {
+  if (std::this_thread::get_id() == setter_) {
+    Throw(KJ_EXCEPTION(FAILED,
+                       "Wait() was called on the client's own thread, which would wait for ever: "
+                       "use Then() or co_await"));
+  }
+  std::unique_lock lock(mutex_);
+  changed_.wait(lock, [this] { return set_; });
+}
+
+void Completion::Then(kj::Function<void()> callback) {
+  std::unique_lock lock(mutex_);
+  if (!set_) return (void)(callback_ = kj::mv(callback));
+  lock.unlock();
+  RunCallback(callback);
+}
+
+kj::Promise<void> Completion::WhenSet() {
+  auto set = kj::newPromiseAndCrossThreadFulfiller<void>();
+  Then([fulfiller = kj::mv(set.fulfiller)]() mutable { fulfiller->fulfill(); });
+  return kj::mv(set.promise);
+}
+
+kj::Exception internal::HandoffDropped() {
+  return KJ_EXCEPTION(DISCONNECTED, "the client has ended");
+}
+
+void internal::WaitFor(Completion* completion) { Needed(completion).Wait(); }
+void internal::CallAfter(Completion* completion, kj::Function<void()> callback) {
+  Needed(completion).Then(kj::mv(callback));
+}
+
+}  // namespace troupe

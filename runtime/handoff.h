@@ -1,0 +1,100 @@
+// Handoff<T>: carries one result from an event loop to another thread, which needs no loop.
+// Completion: the moment at which that result is there.
+//
+// Thread-safe. The receiver gets a Task (task.h).
+#pragma once
+
+#include <condition_variable>
+#include <memory>
+#include <mutex>
+#include <thread>
+
+#include "kj/function.h"
+#include "troupe/runtime/task.h"
+
+namespace troupe {
+
+class Completion {
+ public:
+  explicit Completion(std::thread::id setter = {}) : setter_(setter) {}
+  static Completion& Past();  // Returns one that is set.
+
+  void Set();
+  void Wait();  // Throws FAILED on the thread `setter`, which would wait for itself.
+  // Use one of these two, once. `callback` runs within Set(), or at once if that has happened. What
+  // it throws is logged. WhenSet() needs an event loop.
+  void Then(kj::Function<void()> callback);
+  kj::Promise<void> WhenSet();
+
+ private:
+  const std::thread::id setter_;
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  bool set_ = false;
+  kj::Maybe<kj::Function<void()>> callback_;
+};
+
+namespace internal {
+kj::Exception HandoffDropped();
+}
+
+// The sender's end. If it is destroyed without a result, the receiver gets DISCONNECTED.
+template <typename T>
+class Handoff {
+ public:
+  explicit Handoff(std::thread::id sender) : shared_(std::make_shared<Shared>(sender)) {}
+  Handoff(Handoff&&) = default;
+  ~Handoff() {
+    if (shared_ != nullptr) Send({false, internal::HandoffDropped()});
+  }
+
+  // Call this once. The completion lives as long as the promise.
+  kj::Promise<T> Receiver() const {
+    auto* node = new Node(shared_);
+    return kj::_::PromiseNode::to<kj::Promise<T>>(internal::OwnNode(*node, *node));
+  }
+  Completion* completion() const { return shared_.get(); }
+
+  // Sends the outcome of `promise`.
+  static Task<void> Forward(Handoff to, Task<T> promise) {
+    auto outcome = co_await Settled(promise);
+    outcome.ok() ? to.Send(kj::mv(outcome.value())) : to.Send({false, kj::mv(outcome.exception())});
+  }
+
+ private:
+  using Result = kj::_::ExceptionOr<kj::_::FixVoid<T>>;
+  struct Shared : Completion {
+    using Completion::Completion;
+    ~Shared() noexcept {}
+    Result result;
+  };
+
+  class Node final : public internal::FrameNode, public kj::Disposer {
+   public:
+    explicit Node(std::shared_ptr<Shared> shared) : shared_(std::move(shared)) {}
+
+   private:
+    void destroy() override { delete this; }
+    void disposeImpl(void*) const override { delete this; }
+    void onReady(kj::_::Event* event) noexcept override {
+      if (awaited_.get() == nullptr) awaited_ = PromiseNode::from(shared_->WhenSet());
+      awaited_->onReady(event);
+    }
+    void get(kj::_::ExceptionOrValue& out) noexcept override {
+      out.as<kj::_::FixVoid<T>>() = kj::mv(shared_->result);
+    }
+    void tracePromise(kj::_::TraceBuilder&, bool) override {}
+
+    const std::shared_ptr<Shared> shared_;
+    internal::OwnPromiseNode awaited_;  // Null unless the receiver waits on an event loop.
+  };
+
+  void Send(Result result) {
+    shared_->result = kj::mv(result);
+    std::exchange(shared_, nullptr)->Set();
+  }
+
+  std::shared_ptr<Shared> shared_;
+};
+
+}  // namespace troupe

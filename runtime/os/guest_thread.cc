@@ -1,0 +1,23 @@
+#include "troupe/runtime/guest_thread.h"
+
+#include <signal.h>
+
+#include "kj/common.h"
+#include "troupe/runtime/thread_name.h"
+
+namespace troupe {
+
+std::thread StartGuestThread(std::string name, std::function<void()> body) {
+  sigset_t blocked, before;
+  ::sigfillset(&blocked);
+  for (int signal : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT, SIGTRAP, SIGSYS, SIGPROF})
+    ::sigdelset(&blocked, signal);
+  ::pthread_sigmask(SIG_SETMASK, &blocked, &before);
+  KJ_DEFER(::pthread_sigmask(SIG_SETMASK, &before, nullptr));
+  return std::thread([name = std::move(name), body = std::move(body)] {
+    SetThreadName(name);
+    body();
+  });
+}
+
+}  // namespace troupe

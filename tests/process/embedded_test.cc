@@ -1,0 +1,146 @@
+// Nodes and clients inside a program that has its own threads and signals.
+#include <gmock/gmock.h>
+
+#include <csignal>
+#include <filesystem>
+
+#include "counter_actor.h"
+#include "troupe/actors/async.h"
+#include "troupe/actors/client.h"
+#include "troupe/actors/embedded_node.h"
+
+namespace troupe {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::ThrowsMessage;
+
+class Embedded : public ::testing::Test {
+ protected:
+  static Main Settings(std::vector<std::string> more = {}) {
+    more.insert(more.end(), {"--listen", "127.0.0.1:0", "--shards", "8", "--log-level", "error"});
+    return Main(more).Host<CounterActor>();
+  }
+  static auto FailsWith(const char* text) { return ThrowsMessage<CallError>(HasSubstr(text)); }
+  static constexpr absl::Duration kLimit = absl::Seconds(30);
+  static constexpr char kNobody[] = "127.0.0.1:1";
+};
+
+TEST_F(Embedded, ThreadsShareARefWhileItsNodeLeaves) {
+  EmbeddedNode first(Settings());
+  EmbeddedNode second(Settings({"--join", first.address()}));
+  ASSERT_TRUE(second.WaitUntilReady(kLimit).ok());
+  Client client({first.address()});
+  const Counter::Ref shared = client.Get<Counter>("shared");
+  std::atomic<uint64_t> answered = shared.Add().Wait();
+  {
+    std::vector<std::jthread> threads;
+    for (int i = 0; i < 16; ++i) {
+      threads.emplace_back([&, i](std::stop_token stop) {
+        for (uint64_t own = 1; own < 50 || !stop.stop_requested(); ++own, ++answered) {
+          Counter::Ref(shared).Add().Wait();
+          EXPECT_EQ(client.Get<Counter>(std::to_string(i)).Add().Wait(), own);
+        }
+      });
+    }
+    EXPECT_EQ(first.Stop(), absl::OkStatus());
+  }
+  EXPECT_EQ(shared.Value().Wait(), answered);
+}
+
+TEST_F(Embedded, CallsRunInOrderThoughNobodyWaits) {
+  EmbeddedNode node(Settings());
+  Client client({node.address()});
+  std::vector<std::future<uint64_t>> values;
+  for (int i = 0; i < 200; ++i) {
+    (void)client.Get<Counter>("a").Add();
+    values.push_back(AsFuture(client.Get<Counter>("a").Add()));
+  }
+  for (size_t i = 0; i < values.size(); ++i) EXPECT_EQ(values[i].get(), 2 * (i + 1));
+}
+
+TEST_F(Embedded, RunHasTheEventLoop) {
+  EmbeddedNode node(Settings());
+  Client client({node.address()});
+  const auto counter = client.Get<Counter>("a");
+  const auto work = [&]() -> Task<uint64_t> {
+    co_await client.timer().afterDelay(kj::MILLISECONDS);
+    EXPECT_THAT([&] { counter.Value().Wait(); }, FailsWith("on the client's own thread"));
+    EXPECT_THAT([] { Task<void>(kj::READY_NOW).Wait(); }, FailsWith("belongs to an event loop"));
+    co_return co_await counter.Add(5);
+  };
+  EXPECT_EQ(client.Run(work).Wait(), 5u);
+  EXPECT_THAT([&] { client.timer(); }, FailsWith("do it within Client::Run()"));
+}
+
+TEST_F(Embedded, EveryCallEndsEvenIfItsClientDoes) {
+  Counter::Ref counter;
+  EXPECT_THAT([&] { counter.Add().Wait(); }, FailsWith("refers to nobody"));
+  std::vector<std::future<uint64_t>> open;
+  {
+    Client client({kNobody});
+    counter = client.Get<Counter>("a");
+    auto late = std::async([&] { counter.WithDeadline(absl::Milliseconds(50)).Add().Wait(); });
+    EXPECT_THROW(late.get(), CallError);
+    for (int i = 0; i < 1000; ++i) open.push_back(AsFuture(counter.Add()));
+  }
+  for (auto& call : open) EXPECT_THROW(call.get(), CallError);
+  EXPECT_THAT([&] { counter.Add().Wait(); }, FailsWith("the client has ended"));
+}
+
+TEST_F(Embedded, WrongSettingsAreThrown) {
+  EXPECT_THAT([] { Client({"nowhere"}); }, FailsWith("expected host:port"));
+  EXPECT_THAT([] { Client({.nodes = {kNobody}, .certs = "/none"}); }, FailsWith("certs: "));
+  EXPECT_THAT([] { EmbeddedNode(Settings({"--wrokers", "1"})); }, FailsWith("wrokers"));
+  EmbeddedNode node(Settings());
+  EXPECT_THAT(
+      [&] {
+        EmbeddedNode(Main({"--listen", node.address()}));
+      },
+      FailsWith("has this port"));
+}
+
+TEST_F(Embedded, ANodeThatFindsNoClusterStillStops) {
+  EmbeddedNode node(Settings({"--join", kNobody}));
+  EXPECT_TRUE(absl::IsDeadlineExceeded(node.WaitUntilReady(absl::Milliseconds(100))));
+  EXPECT_EQ(node.Stop(), absl::OkStatus());
+}
+
+TEST_F(Embedded, ANodeWithoutItsVoterStopsAtTheLimit) {
+  EmbeddedNode voter(Settings());
+  EmbeddedNode other(Settings({"--join", voter.address()}));
+  ASSERT_TRUE(other.WaitUntilReady(kLimit).ok());
+  voter.Stop(absl::ZeroDuration()).IgnoreError();
+  EXPECT_THAT(other.Stop(absl::Milliseconds(20)).ToString(),
+              HasSubstr("could not leave within the limit"));
+}
+
+TEST_F(Embedded, TheProcessStaysAsItWas) {
+  const auto handlers = [] {
+    std::vector<void*> all;
+    struct sigaction action = {};
+    for (int signal = 1; signal < SIGRTMIN - 2; ++signal) {
+      ::sigaction(signal, nullptr, &action);
+      all.push_back(reinterpret_cast<void*>(action.sa_handler));
+    }
+    return all;
+  };
+  const auto files = [] {
+    return std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {});
+  };
+  const auto run = [&, before = handlers()] {
+    EmbeddedNode node(Settings());
+    EXPECT_EQ(Client({node.address()}).Get<Counter>("a").Add().Wait(), 1u);
+    EXPECT_EQ(handlers(), before);
+  };
+  run();  // libuv keeps a few files for the whole process.
+  const auto open = files();
+  const auto earlier = std::signal(SIGPIPE, SIG_DFL);
+  Client({kNobody});
+  EXPECT_EQ(std::signal(SIGPIPE, earlier), SIG_DFL);
+  run();
+  EXPECT_EQ(files(), open);
+}
+
+}  // namespace
+}  // namespace troupe
