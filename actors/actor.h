@@ -116,18 +116,6 @@ class ActorContext {
     return typename Ref::Interface::Tell(AnyRef(ToldOrigin(), ref.id(), {}));
   }
 
-  // Replicates the changes and the Tell() calls that the method has made so far, without waiting
-  // for the end of the method. Resolves once they are replicated. May only be called in a mutating
-  // method. Use it for state that must be recorded before something outside the cluster happens:
-  // `paying_ = true; co_await context().Persisted(); Pay();`
-  //
-  // If the method throws later, or the node is lost, only the changes made after Persisted() are
-  // undone. If the node was lost, a retry of the call fails with a FAILED error that begins with
-  // "Interrupted". But if the method is marked $Troupe.resumable, the retry runs the method again
-  // from the beginning, and Interrupted() returns true.
-  virtual Task<void> Persisted() = 0;
-  virtual bool Interrupted() const = 0;
-
   // Asks the framework to run Resume() as soon as the current turn's changes are replicated, and
   // again after every failover, until CancelResume() is called. The request is part of the actor's
   // state. May only be called within a turn.

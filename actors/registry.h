@@ -29,7 +29,6 @@ namespace troupe {
 struct MethodInfo {
   std::string name;  // For example "Counter.add".
   bool read_only = false;
-  bool resumable = false;
   bool reentrant = false;
   bool idempotent = false;
   bool checkpointed = false;

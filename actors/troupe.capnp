@@ -11,7 +11,7 @@
 #
 # The code generator capnpc-troupe, which the CMake function troupe_schema() runs, reads all
 # annotations, and refuses annotations that are used wrongly. When a node runs, it reads the
-# annotations readOnly, resumable, reentrant, idempotent, checkpointed, idleTimeout, durable, memoryOnly and
+# annotations readOnly, reentrant, idempotent, checkpointed, idleTimeout, durable, memoryOnly and
 # startsEmpty from the schema that is compiled into the program. So these annotations also work
 # without capnpc-troupe.
 
@@ -37,12 +37,6 @@ annotation readOnly @0xc0f8a7b2d3e41596 (method) :Void;
 # time. These calls are answered without replication, and leave no trace, so a retry may run
 # the method again.
 
-annotation resumable @0xd4b1907c6ae3f582 (method) :Void;
-# If a node dies while it runs a resumable method that has called Persisted(), a retry of the call
-# runs the method again from the beginning. The actor's state then has the changes that Persisted()
-# has replicated, and ActorContext::Interrupted() returns true. If the method is not resumable, the
-# retry fails with the error that the call was interrupted.
-
 annotation idempotent @0xb83e5d17c2a9f640 (method) :Void;
 # An idempotent method does no harm if it runs twice. So troupe does not record its answers to
 # clients, which saves memory and traffic, and lets a retry get results of any size. After a failure,
@@ -50,8 +44,8 @@ annotation idempotent @0xb83e5d17c2a9f640 (method) :Void;
 
 annotation checkpointed @0xe9264fa0b7d1c853 (method) :Void;
 # After a checkpointed method, troupe does not call Save(). The changes of the state stay in the
-# actor's object until the next checkpoint: the start of any other turn that may change the actor, a
-# call of Persisted(), or the removal of the object. If the node dies or a checkpointed method
+# actor's object until the next checkpoint: the start of any other turn that may change the actor,
+# or the removal of the object. If the node dies or a checkpointed method
 # fails, the actor goes back to its last checkpoint, although the calls since then were answered.
 # See docs/guide/speed.md.
 

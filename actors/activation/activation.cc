@@ -31,11 +31,11 @@ bool Intercepted(const ActorSelf& self, InboundCall& call, bool by_ticket) {
 }
 
 kj::Exception WasInterrupted(const ActorSelf& self, const InboundCall& call) {
-  return Failed(absl::StrCat("Interrupted: ", self.Describe(call),
-                             " had begun when its node was lost, and only its changes up to its "
-                             "last call of Persisted() are kept: check the state of the actor, or "
-                             "make the method $Troupe.resumable"),
-                ErrorCode::kInterrupted);
+  return Failed(
+      absl::StrCat("Interrupted: ", self.Describe(call),
+                   " had begun when its node was lost, and only its changes up to the "
+                   "last $Troupe.reentrant call within it are kept: check the state of the actor"),
+      ErrorCode::kInterrupted);
 }
 
 }  // namespace
@@ -128,7 +128,7 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
   }
   const bool nested = link != nullptr && Waits(*link);
   const bool read_only = self_.IsRead(*call);
-  if (call->header().interrupted && !self_.InfoOf(*call).resumable) {
+  if (call->header().interrupted) {
     call->Finish(WasInterrupted(self_, *call));
     return true;
   }

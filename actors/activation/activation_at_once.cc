@@ -54,7 +54,6 @@ void Activation::StartMutating(DirectCall& call) {
   BeginTurn(TurnKind::kCall, self_.code.For(call.occasion), call.deadline);
   turn_->insists = call.insists;
   turn_->direct = &call;
-  turn_->frame.resumable = call.method.resumable;
   turn_->frame.metadata = std::move(call.metadata);
   turn_->context = kj::refcounted<MethodContext>(call.params, origins_.OfTurns());
   auto running = object_.Dispatch(call, *turn_->context);

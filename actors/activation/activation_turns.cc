@@ -71,8 +71,6 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
     Parts().HolderOf(*header.claim).OnTurn(*header.claim);
     turn_->tentative = true;
   }
-  turn_->frame.resumable = self_.InfoOf(*call).resumable;
-  turn_->frame.interrupted = header.interrupted;
   turn_->context = kj::refcounted<MethodContext>(call->params(), origins_.OfTurns());
   turn_->frame.metadata = header.metadata;
   call->NoteBegin();
@@ -115,8 +113,8 @@ void Activation::EndMutating(kj::Maybe<kj::Exception> failure) {
 // Returns true if the call of the running turn may simply run again when it is repeated (P6.27).
 bool Activation::MayRunTwice(const InboundCall& call) const {
   return self_.InfoOf(call).idempotent && !IsLetter(call.header().id) &&
-         call.header().claim == nullptr && !turn_->persisted && !call.header().interrupted &&
-         turn_->frame.ordinals.empty() && turn_->told == 0;
+         call.header().claim == nullptr && !turn_->persisted && turn_->frame.ordinals.empty() &&
+         turn_->told == 0;
 }
 
 // Closes the turn of a call, and answers the call.
@@ -127,11 +125,9 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   call->NoteEnd();
   auto context = kj::mv(turn_->context);
   CallOutcome outcome = context->Outcome(failure, [&] { return self_.Describe(*call); });
-  ClosedTurn closed{
-      .may_run_twice = MayRunTwice(*call),
-      .run = turn_->frame.RunWithSteps(),
-      .resumes = turn_->persisted && self_.InfoOf(*call).resumable && !kept_.KeepsFailures(),
-      .traceless = !turn_->waits && call->header().claim == nullptr};
+  ClosedTurn closed{.may_run_twice = MayRunTwice(*call),
+                    .run = turn_->frame.RunWithSteps(),
+                    .traceless = !turn_->waits && call->header().claim == nullptr};
   if (IsToldLetter(call->header().id))
     turn_->frees_bytes = static_cast<uint32_t>(sizeof(HeldLetter) + call->params().size_bytes());
   closed.undone = CloseTurn(failure);
@@ -140,10 +136,10 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
 
 void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
                         kj::Maybe<kj::Exception>& failure, const ClosedTurn& turn) {
-  const auto& [undone, may_run_twice, run, resumes, traceless] = turn;
+  const auto& [undone, may_run_twice, run, traceless] = turn;
   const bool refused = undone && refused_for_memory_;
   const bool made_again = IsMadeAgain(call->header().id, failure);
-  const bool again = made_again && (undone || resumes);
+  const bool again = made_again && undone;
   if (made_again && !again && call->header().claim == nullptr) {
     // The turn has failed, but some of its changes stay, so the error is final and the call
     // never runs again. The caller retries after any error except FAILED, and would get the
@@ -330,7 +326,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   return all;
 }
 
-// ---- Persisted(): saving in the middle of a turn
+// ---- Saving in the middle of a turn, after a $reentrant call
 
 // Saves what the running turn has changed so far. If the turn fails later, only its later changes
 // are undone. The call is still answered only at the end of the turn (P6.8).
@@ -355,21 +351,19 @@ kj::Maybe<kj::Exception> Activation::Persist() {
   if (!std::exchange(turn_->persisted, true) && turn_->part != 0) {
     self_.shard.journals().ForgetUndone(self_.id, turn_->run_of_part);  // See KeepsQueries().
   }
-  // Some changes are now saved, so only a $resumable method runs again from the beginning after a
-  // failover. For any other method, delete the note that says which turn is running. If a failover
-  // cuts the method short, its caller gets the error Interrupted.
-  if (call != nullptr && !self_.InfoOf(*call).resumable) ForgetBegunTurn(kept_);
+  // Some changes are now saved, so the method must not run again. If a failover cuts it short, its
+  // caller gets the error Interrupted.
+  if (call != nullptr) ForgetBegunTurn(kept_);
   kept_.MarkDirty();
   return nullptr;
 }
 
 // Tells the shard's copies which turn is running, so that the next primary can repeat it after a
 // failover. Leaves out the turn's call if it must not be repeated: that is, if the method has
-// already saved some changes by Persisted() and is not marked $resumable.
+// already saved some changes.
 void Activation::NoteBegun() {
   const InboundCall* call = CallOfTurn();
-  const bool runs_once = call != nullptr && turn_->persisted && !self_.InfoOf(*call).resumable;
-  NoteBegunTurn(self_, kept_, runs_once ? nullptr : call);
+  NoteBegunTurn(self_, kept_, turn_->persisted ? nullptr : call);
 }
 
 }  // namespace troupe

@@ -242,10 +242,9 @@ bool CallOrigins::MayRunAgain() const {
          &kept_.turn->running() != &kept_.turn->frame;
 }
 
-// After Persisted(), a second run may skip reads, and would take their answers for later ones.
+// After Persist(), a second run may skip reads, and would take their answers for later ones.
 bool CallOrigins::KeepsQueries() const {
-  return kept_.open() && MayRunAgain() && !kept_.turn->running().resumable &&
-         !(kept_.turn->part != 0 && kept_.turn->persisted);
+  return kept_.open() && MayRunAgain() && !(kept_.turn->part != 0 && kept_.turn->persisted);
 }
 
 // Makes the call unless the journal has its outcome (C14).

@@ -10,30 +10,10 @@
 #include "troupe/runtime/work.h"
 
 namespace troupe {
-namespace {
-
-constexpr uint64_t kSpent = UINT64_MAX;  // In TurnFrame::ordinals.
-
-}  // namespace
 
 Id128 TurnFrame::TakeId(const ActorId& callee, uint64_t interface_id, uint16_t method_id) {
   uint64_t& ordinal = ordinals[{callee, interface_id, method_id}];
-  if (ordinal == kSpent) {
-    kj::throwFatalException(Failed(absl::StrCat(
-        "a $Troupe.resumable method calls the same method of the actor \"", callee.key,
-        "\" before and after Persisted(). After a failover, the second call could be taken for the "
-        "first. Use Tell, or do the steps in Resume()")));
-  }
   return DerivedId(inbound, callee, interface_id, method_id, ordinal++);
-}
-
-void TurnFrame::SpendIds() {
-  for (auto& [target, ordinal] : ordinals) ordinal = kSpent;
-}
-
-bool TurnFrame::IsSpent(const ActorId& callee, uint64_t interface_id, uint16_t method_id) const {
-  const auto ordinal = ordinals.find({callee, interface_id, method_id});
-  return ordinal != ordinals.end() && ordinal->second == kSpent;
 }
 
 void TurnFrame::Identify(const ActorId& self, Id128 id, const std::vector<ChainLink>& callers) {

@@ -41,10 +41,6 @@ struct TurnFrame {
   // The actors that wait for this method, the first caller first. The running actor itself is last.
   std::vector<ChainLink> chain;
   absl::Time deadline;
-  // True if a failover has cut short an earlier run of the method, after Persisted() had saved some
-  // of its changes.
-  bool interrupted = false;
-  bool resumable = false;  // The method may run again after Persisted().
   CallMetadata metadata = {};
   uint64_t relay = 0;      // See ActorCall::relay.
   bool read_only = false;  // True for a $readOnly method that runs within the turn.
@@ -64,11 +60,6 @@ struct TurnFrame {
   // Returns the id for the running method's next call to the given method of `callee`. If the
   // running method is repeated after a failover, this call gets the same id.
   Id128 TakeId(const ActorId& callee, uint64_t interface_id, uint16_t method_id);
-  // A second run of a $resumable method may skip what came before Persisted(). A later call to the
-  // same method of the same callee would then get the id of an earlier one. So Persisted() spends
-  // the ids of all that the method has called, and TakeId() throws FAILED for these (P6.8).
-  void SpendIds();
-  bool IsSpent(const ActorId& callee, uint64_t interface_id, uint16_t method_id) const;
   std::optional<Id128> RunWithSteps() const {
     return ordinals.empty() ? std::nullopt : std::optional(inbound);
   }
@@ -85,7 +76,7 @@ class KeptState {
   void Load(const StoredActor& stored);  // Throws FAILED if its books are malformed.
 
   // The values that are restored if a turn fails. The encoded state is not needed here, because it
-  // does not change before the turn succeeds or calls Persisted().
+  // does not change before the turn succeeds or Persist() saves it.
   struct Snapshot {
     uint32_t told = 0;
     bool resume = false;

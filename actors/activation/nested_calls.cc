@@ -43,14 +43,14 @@ TurnFrame& NestedCalls::Innermost() const {
   return runs_.empty() ? parts_.kept.Frame() : runs_.back()->frame;
 }
 
-// A repeated run must first come to the step that has caused the call, unless it may skip that.
+// A repeated run must first come to the step that has caused the call.
 bool NestedCalls::MayStart(const InboundCall& call) const {
   const ActorSelf& self = parts_.self;
   const ChainLink* const link = self.OwnLink(call);
   const ActorId& callee = link == &call.header().chain.back() ? self.id : link[1].actor;
   const TurnFrame& frame = Innermost();
   return link->turn == frame.chain.back().turn &&
-         (frame.interrupted || !self.shard.journals().IsCatchingUp(self.id, frame.inbound, callee));
+         !self.shard.journals().IsCatchingUp(self.id, frame.inbound, callee);
 }
 
 void NestedCalls::Run() {
@@ -76,8 +76,6 @@ void NestedCalls::Start(kj::Own<InboundCall> call) {
   frame.read_only = self.InfoOf(*call).read_only;
   frame.relay = relay;
   call->NoteBegin();
-  frame.resumable = self.InfoOf(*call).resumable;
-  frame.interrupted = header.interrupted;
   run.before = kept.TakeSnapshot();
   run.context = kj::refcounted<MethodContext>(call->params(), origins.OfTurns());
   run.call = kj::mv(call);
@@ -132,7 +130,7 @@ void NestedCalls::End(NestedRun& run) {
 }
 
 // Called when a nested call (a callback that runs within a waiting turn) ends. If it has changed
-// the actor, saves all changes of the turn so far, as Persisted() does. Otherwise a failover would
+// the actor, saves all changes of the turn so far. Otherwise a failover would
 // lose the change: the turn would run again, but the nested call, already answered, would not. If
 // the nested call has changed the actor and then failed, makes the whole turn fail, because the
 // changes of one nested call cannot be undone alone.

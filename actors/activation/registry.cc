@@ -11,7 +11,6 @@ namespace {
 
 // Ids of the annotations, as in troupe.capnp.
 constexpr uint64_t kReadOnly = 0xc0f8a7b2d3e41596ull;
-constexpr uint64_t kResumable = 0xd4b1907c6ae3f582ull;
 constexpr uint64_t kReentrant = 0xa41f86d3c7095be2ull;
 constexpr uint64_t kIdempotent = 0xb83e5d17c2a9f640ull;
 constexpr uint64_t kCheckpointed = 0xe9264fa0b7d1c853ull;
@@ -38,11 +37,8 @@ void AddMethods(capnp::InterfaceSchema schema, ActorType& type) {
     const auto annotations = method.getProto().getAnnotations();
     type.methods[{schema.getProto().getId(), method.getOrdinal()}] =
         MethodInfo{absl::StrCat(ShortName(schema), ".", std::string(name.begin(), name.size())),
-                   Has(annotations, kReadOnly),
-                   Has(annotations, kResumable),
-                   Has(annotations, kReentrant),
-                   Has(annotations, kIdempotent),
-                   Has(annotations, kCheckpointed)};
+                   Has(annotations, kReadOnly), Has(annotations, kReentrant),
+                   Has(annotations, kIdempotent), Has(annotations, kCheckpointed)};
   }
   for (auto parent : schema.getSuperclasses()) AddMethods(parent, type);
 }

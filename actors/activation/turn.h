@@ -42,7 +42,6 @@ struct Activation::ClosedTurn {
   bool undone = false;
   bool may_run_twice = false;
   std::optional<Id128> run = std::nullopt;  // If it has a journal.
-  bool resumes = false;
   bool traceless = true;
 };
 

@@ -56,9 +56,7 @@ kj::Promise<void> TurnContext::RunElsewhere(kj::Function<void()> work) {
 
 std::optional<Id128> TurnContext::TakeEffectId(const std::string& target) {
   const ActorId outside{0, target};
-  if (!kept_.HasRepeatableIds() || kept_.Frame().IsSpent(outside, kActivationInterface, 0)) {
-    return std::nullopt;
-  }
+  if (!kept_.HasRepeatableIds()) return std::nullopt;
   return kept_.Frame().TakeId(outside, kActivationInterface, 0);
 }
 
@@ -77,22 +75,7 @@ ActorAccess& TurnContext::Access(std::string_view) {
   return self_.turns.Parts();
 }
 
-// ---- Persisted() and Resume() (P6.8)
-
-Task<void> TurnContext::Persisted() {
-  kept_.RequireTurnThatGoesOn("Persisted()");
-  kept_.RequireFinal("Persisted()");
-  if (kept_.turn->erases) {
-    return kj::Promise<void>(
-        Failed(absl::StrCat("actor ", self_.Name(),
-                            " called Persisted() after Erase(): there is no state left to save")));
-  }
-  KJ_IF_MAYBE (e, self_.turns.Persist()) return kj::Promise<void>(kj::mv(*e));
-  if (kept_.turn->running().resumable) kept_.turn->running().SpendIds();
-  return kept_.EarlierSafe();
-}
-
-bool TurnContext::Interrupted() const { return kept_.open() && kept_.turn->running().interrupted; }
+// ---- Resume()
 
 void TurnContext::RequestResume() {
   kept_.RequireTurnThatGoesOn("RequestResume()");

@@ -62,7 +62,7 @@ struct CallHeader {
   // helper objects (children.h).
   bool by_actor = false;
   wire::Patience patience = wire::Patience::WILL_WAIT;
-  bool interrupted = false;  // An earlier run of its method has called Persisted(). Never sent.
+  bool interrupted = false;  // An earlier run of its method has saved changes (P6.8). Never sent.
   // Not 0 for a local call: a call between two actors of one shard that does not wait for
   // replication (P6.24). The value is the shard's epoch. The call may depend on changes that only
   // this primary has, so it never leaves the process, and does not run in another epoch.

@@ -15,7 +15,7 @@ class HeldLetter : public Letter {
  public:
   explicit HeldLetter(Letter letter) : Letter(std::move(letter)) {}
 
-  // Its method has saved some changes by Persisted(), and has not ended (P6.8).
+  // Its method has saved some changes by a $reentrant call, and has not ended (P6.8).
   bool interrupted() const { return interrupted_; }
 
   absl::Time deadline = absl::InfiniteFuture();  // If it is timed(), by the clock of this node.

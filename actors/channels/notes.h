@@ -38,7 +38,7 @@ struct StepNote {
   Id128 step = {};
   Id128 ask = {};  // Letter::id() of the call.
   Ending outcome = Ending::kOpen;
-  uint8_t interrupted = false;  // The called method has saved changes by Persisted().
+  uint8_t interrupted = false;  // The called method has saved changes before its end (P6.8).
   uint8_t undone = false;       // It has no effect, so a further attempt of the run makes it anew.
   // Only a step has the rest.
   uint8_t query = false;  // Its answer has shown that it may be made again, as a read may (C14).

@@ -25,8 +25,7 @@ void AddKey(ActorContext& context, WebRequest& request) {
       "Fetch(): this ", method, " to ", request.url.substr(0, request.url.find('?')),
       " needs a header Idempotency-Key that names the work, such as the number of an order. troupe "
       "has no key that would be the same in a second attempt: not in Resume() or beside it, "
-      "timers, OnActivate(), OnDeactivate(), $Troupe.readOnly methods and children, nor for a URL "
-      "that a $Troupe.resumable method has called before Persisted()")));
+      "timers, OnActivate(), OnDeactivate(), $Troupe.readOnly methods and children")));
 }
 
 }  // namespace

@@ -16,7 +16,7 @@
 // disk_map.h).
 //
 // The map has the guarantees of all state. Its changes are saved together with the other changes of
-// the turn, or by Persisted(), and are undone if the turn fails or its transaction is aborted.
+// the turn, and are undone if the turn fails or its transaction is aborted.
 // ActorContext::Erase() deletes all maps of the actor. The program needs the module StateMaps.
 //
 // Keys are std::string, integers, or a std::pair of keys. They are sorted as in a std::map. Values
@@ -28,7 +28,7 @@
 // destructor. Put(), Erase() and Clear() throw FAILED
 //   - outside of a turn that may change the actor, for example in a $readOnly method or in Load(),
 //   - if a key or value is too large (untyped_state_map.h),
-//   - if the turn has changed 16 MiB of the actor's maps since its start or its last Persisted().
+//   - if the turn has changed 16 MiB of the actor's maps.
 // They throw OVERLOADED if 64 MiB of earlier changes still wait to be replicated. See
 // docs/guide/large-state.md.
 #pragma once

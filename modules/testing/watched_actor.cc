@@ -29,8 +29,6 @@ class WatchedActor::Context final : public ActorContext {
   CallMetadata Metadata() const override { return real_.Metadata(); }
   std::string KeyBeside(std::string_view name) const override { return real_.KeyBeside(name); }
   Task<void> Sleep(absl::Duration duration) override { return real_.Sleep(duration); }
-  Task<void> Persisted() override { return real_.Persisted(); }
-  bool Interrupted() const override { return real_.Interrupted(); }
   void RequestResume() override { real_.RequestResume(); }
   void CancelResume() override { real_.CancelResume(); }
   void Deactivate() override { real_.Deactivate(); }

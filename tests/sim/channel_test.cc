@@ -143,16 +143,6 @@ TEST_P(ChannelTest, WaitingLettersMoveWithTheirShards) {
   EXPECT_TRUE(Gets(300));
 }
 
-TEST_P(ChannelTest, ALetterThatWasCutShortAfterPersistedIsNotRunAgain) {
-  Begin();
-  works_.stuck = {sink_};
-  Pour(3);
-  cluster_->Run(absl::Seconds(1));
-  cluster_->Kill(NodeOf(sink_));
-  works_.stuck.clear();
-  EXPECT_TRUE(Gets(3));
-}
-
 TEST_P(ChannelTest, ADurableSenderKeepsItsLettersUntilAReceiverInMemoryHasRunThem) {
   Begin();
   const auto pour = [&] { cluster_->Await(client_->Get<Spring>("spring").Pour(sink_)); };

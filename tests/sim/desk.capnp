@@ -6,7 +6,7 @@ $Cxx.namespace("troupe");
 using Troupe = import "/troupe/actors/troupe.capnp";
 
 interface Desk $Troupe.actor(state = "DeskState") {
-  tour @0 (way :List(Text), how :Text) -> (tours :UInt64, marks :UInt64) $Troupe.resumable;
+  tour @0 (way :List(Text), how :Text) -> (tours :UInt64, marks :UInt64);
   # tour() counts half a tour, and sends a call through the desks in `way`. The last of these desks
   # calls back: it calls mark() of the desk that runs tour() and waits. Then tour() counts the other
   # half.

@@ -34,7 +34,7 @@ class DeskActor final : public Desk::Actor {
   }
 
   Task<Desk::TourReply> Tour(Way way, std::string how) override {
-    if (!context().Interrupted()) ++halves_;
+    ++halves_;
     if (office_.tour == "tell, fail") context().Tell<Desk>("ledger").Told();
     if (office_.tour == "resume") context().RequestResume();
     auto passed = Pass(way, std::string(context().key()), how);

@@ -13,9 +13,6 @@ namespace troupe {
 struct GiroOffice {
   std::map<std::string, int> overloaded;  // How many payments an account refuses as OVERLOADED.
   std::map<std::string, int> failing;     // How many payments an account refuses as FAILED.
-  bool stops_between_steps = false;       // walk() hangs after its first step.
-  bool fails_between_steps = false;       // walk() throws after its first step.
-  uint64_t walks = 0;                     // How many calls of walk() and walkOn() have begun.
 };
 
 class GiroActor final : public Giro::Actor {
@@ -54,30 +51,6 @@ class GiroActor final : public Giro::Actor {
   }
   Task<Giro::LookReply> Look() override { co_return {balance_, paid_, out_of_order_}; }
 
-  Task<uint64_t> Walk() override {
-    ++office_.walks;
-    ++steps_;
-    PayOne("toll", 1);
-    co_await context().Persisted();
-    co_await Between();
-    co_return ++steps_;
-  }
-  Task<Giro::WalkOnReply> WalkOn() override {
-    ++office_.walks;
-    const bool interrupted = context().Interrupted();
-    if (!interrupted) {
-      ++steps_;
-      co_await context().Persisted();
-    }
-    co_await Between();
-    co_return {++steps_, interrupted};
-  }
-  Task<void> Peek() override { co_await context().Persisted(); }
-
-  Task<void> Between() {
-    if (office_.stops_between_steps) co_await kj::Promise<void>(kj::NEVER_DONE);
-    if (office_.fails_between_steps) co_await Fail("stumbled");
-  }
   void PayOne(const std::string& to, uint64_t amount) {
     balance_ -= static_cast<int64_t>(amount);
     ++paid_;
@@ -97,7 +70,6 @@ class GiroActor final : public Giro::Actor {
     out.setBalance(balance_);
     out.setPaid(paid_);
     out.setOutOfOrder(out_of_order_);
-    out.setSteps(steps_);
     Write(payees_, out.initPayees(static_cast<unsigned>(payees_.size())));
     Write(payers_, out.initPayers(static_cast<unsigned>(payers_.size())));
   }
@@ -105,7 +77,6 @@ class GiroActor final : public Giro::Actor {
     balance_ = in.getBalance();
     paid_ = in.getPaid();
     out_of_order_ = in.getOutOfOrder();
-    steps_ = in.getSteps();
     for (auto payee : in.getPayees()) payees_[payee.getName()] = payee.getNumber();
     for (auto payer : in.getPayers()) payers_[payer.getName()] = payer.getNumber();
   }
@@ -114,7 +85,6 @@ class GiroActor final : public Giro::Actor {
   int64_t balance_ = 0;
   uint64_t paid_ = 0;
   uint64_t out_of_order_ = 0;
-  uint64_t steps_ = 0;
   std::map<std::string, uint64_t> payees_;
   std::map<std::string, uint64_t> payers_;
 };

@@ -50,7 +50,6 @@ class MillActor final : public Mill::Actor {
     if (how == "fail") co_await Fail("the stone is worn");
     if (how == "tell") context().Tell<Miller>("x").Ask();
     if (how == "remind") context().Access("SetReminder()");
-    if (how == "persist") co_await context().Persisted();
   }
   Task<uint64_t> CallBack(std::string miller) override {
     auto asked = context().Get<Miller>(miller).Ask();

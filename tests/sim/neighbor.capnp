@@ -25,7 +25,7 @@ interface Neighbor $Troupe.actor(state = "NeighborState") {
   set @11 (value :UInt64, bytes :UInt64) -> (filler :Data) $Troupe.idempotent;
   step @12 (how :Text) -> (value :UInt64) $Troupe.checkpointed;
   # step() adds 1. If `how` is "fail", step() then fails. If `how` is "grow", step() makes the
-  # state 1 MiB larger. If `how` is "persist", step() calls Persisted(). If `how` is "timer", step()
+  # state 1 MiB larger. If `how` is "keep", step() calls keep(). If `how` is "timer", step()
   # starts a timer that changes nothing.
   setAndAdd @13 (to :Text) -> ();
   # setAndAdd() sets `to` to 0, adds 5 to it, and then waits for a second.
@@ -52,6 +52,8 @@ interface Neighbor $Troupe.actor(state = "NeighborState") {
   # Gives take() of `to` 300 ms. Adds 1 to `report` if it answers, else 2, and waits 3 s.
 
   lookAndSend @24 (at :Text) -> ();  # Sends the value out of the cluster, and waits for a second.
+
+  keep @25 () -> () $Troupe.reentrant;  # Changes the state, and so saves the turn that waits.
 }
 
 struct NeighborState {

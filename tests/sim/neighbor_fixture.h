@@ -19,7 +19,7 @@ struct NeighborLog {
   uint64_t out_of_order = 0;
   std::map<uint64_t, int> refusals;  // How often take() refuses each number with OVERLOADED.
   absl::Duration take_lasts;         // How long take() waits.
-  bool take_persists = false;        // take() begins with Persisted().
+  bool take_keeps = false;           // take() begins with a call of its own keep().
   absl::Duration add_many_waits;     // How long addMany() waits after its calls.
   bool tells_steps = false;          // tellMany() tells step() instead of take().
   bool save_fails = false;           // Save() throws.
@@ -98,11 +98,15 @@ class NeighborActor final : public Neighbor::Actor {
   }
   Task<void> Take(uint64_t number) override {
     if (!log_.take_adds_to.empty()) co_await At(log_.take_adds_to).Add(1);
-    if (log_.take_persists) co_await context().Persisted();
+    if (log_.take_keeps) co_await Self().Keep();
     if (log_.take_lasts > absl::ZeroDuration()) co_await context().Sleep(log_.take_lasts);
     if (log_.refusals[number]-- > 0) co_await Fail(kj::Exception::Type::OVERLOADED, "not now");
     log_.out_of_order += number != ++value_;
     ++log_.taken;
+  }
+  Task<void> Keep() override {
+    ++filler_bytes_;
+    co_return;
   }
   Task<void> Bounce(std::string to) override {
     ++log_.bounces;
@@ -116,7 +120,7 @@ class NeighborActor final : public Neighbor::Actor {
   Task<uint64_t> Step(std::string how) override {
     ++value_;
     if (how == "grow") filler_bytes_ += 1 << 20;
-    if (how == "persist") co_await context().Persisted();
+    if (how == "keep") co_await Self().Keep();
     if (how == "timer") {
       timer_ = context().StartTimer({.after = absl::Milliseconds(1)},
                                     [] { return kj::Promise<void>(kj::READY_NOW); });

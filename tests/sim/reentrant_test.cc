@@ -55,6 +55,7 @@ class ReentrantTest : public ClusterFixture {
     Random random(GetParam());
     bool stop = false;
     uint64_t running = 0, wrong = 0;
+    std::map<std::string, uint64_t> interrupted;  // Such a tour leaves only its mark.
     std::function<kj::Promise<void>(std::string, uint64_t)> next =
         [&](std::string key, uint64_t done) -> kj::Promise<void> {
       if (stop) {
@@ -70,10 +71,12 @@ class ReentrantTest : public ClusterFixture {
       return Tour(key, way)
           .AsPromise()
           .then(
-              [&, done](Desk::TourReply&& reply) {
-                if (reply.tours != done + 1 || reply.marks != done + 1) ++wrong;
+              [&, key, done](Desk::TourReply&& reply) {
+                if (reply.tours + interrupted[key] != done + 1 || reply.marks != done + 1) ++wrong;
               },
-              [&](kj::Exception&&) { ++wrong; })
+              [&, key](kj::Exception&& e) {
+                ++(ErrorCodeOf(e) == ErrorCode::kInterrupted ? interrupted[key] : wrong);
+              })
           .then([pause = kj::mv(pause)]() mutable { return kj::mv(pause); })
           .then([&, key, done] { return next(key, done + 1); });
     };

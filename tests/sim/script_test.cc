@@ -6,7 +6,7 @@
 //   play B ( ... )       calls that method of the actor B with a script; likewise `back`, `read`
 //   tell B ( ... )
 //   start play B ( ... ) does not wait for the answer until `join`
-//   try play B ( ... )   goes on after an error, which it notes as "!"; likewise `try persist`
+//   try play B ( ... )   goes on after an error, which it notes as "!"
 //   within 10            the deadline of the next call
 //   refuse               fails with OVERLOADED, but only the first time
 #include <sstream>
@@ -59,7 +59,6 @@ class MimeActor : public Mime::Actor {
   }
 
   Task<void> Do(std::string word, std::istream& in, absl::Duration limit = kDeadlineDefault) {
-    if (word == "persist") return context().Persisted();
     const std::string argument = Next(in);
     if (word == "sleep") return context().Sleep(absl::Milliseconds(std::stoi(argument)));
     if (word == "within") return Do(Next(in), in, absl::Milliseconds(std::stoi(argument)));
@@ -220,8 +219,34 @@ TEST_P(ScriptTest, ACallbackThatIsAttemptedAgainMakesItsCallsOnce) {
   EXPECT_EQ(StateOf("A") + StateOf("C"), "ac");
 }
 
+TEST_P(ScriptTest, WhatACallbackHasSavedStaysThoughTheMethodFails) {
+  RunFor(1000, At("A").Play("+1 tell B ( +b ) back A ( +2 ) +3 refuse"));
+  EXPECT_EQ(StateOf("A") + StateOf("B"), "12b");
+}
+
+TEST_P(ScriptTest, ACallThatIsCutShortAfterACallbackIsNotRunAgain) {
+  auto played = At("A")
+                    .Play("+1 back A ( +2 ) sleep 2000 +3")
+                    .AsPromise()
+                    .ignoreResult()
+                    .eagerlyEvaluate(nullptr);
+  cluster_->Run(absl::Milliseconds(500));
+  cluster_->Kill(NodeOf("A"));
+  EXPECT_THAT(
+      ErrorOf(kj::mv(played)),
+      ::testing::ContainsRegex("Interrupted: Mime.play on .* had begun when its node was lost"));
+  EXPECT_EQ(StateOf("A"), "12");
+}
+
+TEST_P(ScriptTest, ALetterThatIsCutShortAfterACallbackIsNotRunAgain) {
+  RunFor(500, At("E").Play("tell A ( +1 back A ( +2 ) sleep 2000 +3 ) tell A ( +4 )"));
+  cluster_->Kill(NodeOf("A"));
+  cluster_->Run(absl::Seconds(8));
+  EXPECT_EQ(StateOf("A"), "124");
+}
+
 TEST_P(ScriptTest, ACallbackCannotSaveOnADeposedPrimary) {
-  RunFor(200, At("A").Play("play B ( back A ( sleep 300 +1 try persist +2 try persist ) )"));
+  RunFor(200, At("A").Play("play B ( back A ( sleep 300 try back A ( +1 ) try back A ( +2 ) ) )"));
   cluster_->Isolate(NodeOf("A"));
   cluster_->Run(absl::Seconds(4));
   cluster_->Heal();

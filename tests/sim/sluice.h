@@ -12,7 +12,7 @@ namespace troupe {
 // Tells the sluices how to behave, by their keys.
 struct Waterworks {
   std::set<std::string> closed;             // take() fails with OVERLOADED.
-  std::set<std::string> stuck;              // take() calls Persisted(), and hangs.
+  std::set<std::string> stuck;              // take() hangs.
   std::map<std::string, std::string> next;  // take() passes its call on, after a millisecond.
   std::map<std::string, int> echoes;        // take() tells its own actor so many calls.
   std::set<std::string> fickle;             // take() lasts 10 ms, and deactivates its actor.
@@ -35,10 +35,7 @@ class SluiceActor final : public Sluice::Actor {
     const std::string key(context().key());
     if (works_.closed.contains(key)) co_await Fail(kj::Exception::Type::OVERLOADED, "closed");
     out_of_order_ += number != ++taken_;
-    if (works_.stuck.contains(key)) {
-      co_await context().Persisted();
-      co_await context().Sleep(absl::Hours(1));
-    }
+    if (works_.stuck.contains(key)) co_await context().Sleep(absl::Hours(1));
     for (int i = 0; works_.echoes.contains(key) && i < works_.echoes.at(key); ++i)
       context().Tell<Sluice>(key).Take(0, water);
     if (works_.fickle.contains(key)) {

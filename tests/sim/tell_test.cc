@@ -1,5 +1,4 @@
-// Tests of one-way calls made with Tell(), which arrive once and in order. Also tests Persisted(),
-// which saves what a method has done so far, even if the method fails later.
+// Tests of one-way calls made with Tell(), which arrive once and in order.
 #include "cluster_fixture.h"
 #include "giro.h"
 #include "mutating.h"
@@ -10,7 +9,6 @@
 namespace troupe {
 namespace {
 
-using ::testing::AllOf;
 using ::testing::HasSubstr;
 
 class TellTest : public ClusterFixture {
@@ -30,9 +28,6 @@ class TellTest : public ClusterFixture {
     });
   }
   Giro::LookReply Look(const std::string& key) { return cluster_->Await(At(key).Look()); }
-  void KillPrimaryOf(const std::string& key) {
-    cluster_->Kill(cluster_->PrimaryOf({capnp::typeId<Giro>(), key}));
-  }
   bool Comes(const std::string& key, int64_t balance, absl::Duration limit = absl::Seconds(20)) {
     return cluster_->RunUntil([&] { return Look(key).balance == balance; }, limit);
   }
@@ -214,51 +209,6 @@ TEST_P(TellTest, OutlivesWhoHasToldAndGoes) {
   EXPECT_EQ(Look("erased").paid, 0u);
   cluster_->Restart("b");
   ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
-}
-
-// ---- Tests of Persisted()
-
-TEST_P(TellTest, PersistedStaysThoughTheMethodFails) {
-  Start({"a", "b", "c"});
-  office_.fails_between_steps = true;
-  EXPECT_THAT(ErrorOf(At("x").Walk().AsPromise().ignoreResult()), HasSubstr("stumbled"));
-  EXPECT_EQ(Look("x").paid, 1u);
-  EXPECT_TRUE(Comes("toll", 1));  // This one-way call was made before Persisted().
-  office_.fails_between_steps = false;
-  EXPECT_EQ(cluster_->Await(At("x").Walk()), 3u);
-}
-
-TEST_P(TellTest, ACallThatWasCutShortAfterPersistedIsNotRunAgain) {
-  Start({"a", "b", "c"});
-  office_.stops_between_steps = true;
-  auto walked = At("x").Walk().AsPromise().ignoreResult().eagerlyEvaluate(nullptr);
-  EXPECT_TRUE(Comes("toll", 1));  // The one-way call was sent, so Persisted() has finished.
-  office_.stops_between_steps = false;
-  KillPrimaryOf("x");
-  EXPECT_THAT(ErrorOf(kj::mv(walked)), HasSubstr("Interrupted: Giro.walk on Giro/x had begun"));
-  EXPECT_EQ(office_.walks, 1u);
-  EXPECT_EQ(cluster_->Await(At("x").Walk()), 3u);
-}
-
-TEST_P(TellTest, AResumableCallThatWasCutShortGoesOnFromWhatItPersisted) {
-  Start({"a", "b", "c"});
-  office_.stops_between_steps = true;
-  auto walked = At("x").WalkOn().AsPromise().eagerlyEvaluate(nullptr);
-  cluster_->Run(absl::Milliseconds(200));
-  office_.stops_between_steps = false;
-  KillPrimaryOf("x");
-  const auto reply = cluster_->Await(kj::mv(walked));
-  EXPECT_EQ(reply.steps, 2u);
-  EXPECT_TRUE(reply.interrupted);
-  EXPECT_EQ(office_.walks, 2u);
-  EXPECT_FALSE(cluster_->Await(At("x").WalkOn()).interrupted);
-}
-
-TEST_P(TellTest, PersistedInAReadIsRefused) {
-  Start({"a", "b", "c"});
-  EXPECT_THAT(ErrorOf(At("x").Peek().AsPromise()),
-              AllOf(HasSubstr("actor Giro/x called Persisted()"),
-                    HasSubstr(" in a $Troupe.readOnly method")));
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, TellTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));

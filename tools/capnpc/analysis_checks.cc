@@ -15,13 +15,17 @@ struct TakenName {
   const char* name;
 };
 
-constexpr TakenName kOurs[] = {
-    {annotation::kActor, "actor"},           {annotation::kReadOnly, "readOnly"},
-    {annotation::kDeadline, "deadline"},     {annotation::kIdleTimeout, "idleTimeout"},
-    {annotation::kValue, "value"},           {annotation::kReentrant, "reentrant"},
-    {annotation::kDurable, "durable"},       {annotation::kResumable, "resumable"},
-    {annotation::kIdempotent, "idempotent"}, {annotation::kCheckpointed, "checkpointed"},
-    {annotation::kMemoryOnly, "memoryOnly"}, {annotation::kStartsEmpty, "startsEmpty"}};
+constexpr TakenName kOurs[] = {{annotation::kActor, "actor"},
+                               {annotation::kReadOnly, "readOnly"},
+                               {annotation::kDeadline, "deadline"},
+                               {annotation::kIdleTimeout, "idleTimeout"},
+                               {annotation::kValue, "value"},
+                               {annotation::kReentrant, "reentrant"},
+                               {annotation::kDurable, "durable"},
+                               {annotation::kIdempotent, "idempotent"},
+                               {annotation::kCheckpointed, "checkpointed"},
+                               {annotation::kMemoryOnly, "memoryOnly"},
+                               {annotation::kStartsEmpty, "startsEmpty"}};
 
 }  // namespace
 
@@ -112,12 +116,6 @@ void Analysis::CheckNode(Node node) {
     const auto of_method = method.getAnnotations();
     Once(node, member, of_method);
     CheckDuration(node, member, of_method, annotation::kDeadline, "deadline");
-    if (Find(of_method, annotation::kResumable).times > 0 &&
-        Find(of_method, annotation::kReadOnly).times > 0) {
-      schema_.Complain(node, member,
-                       "$Troupe.resumable of `" + member +
-                           "`: a $Troupe.readOnly method keeps nothing to go on with. Remove one");
-    }
     if (Find(of_method, annotation::kCheckpointed).times > 0 &&
         Find(of_method, annotation::kReadOnly).times > 0) {
       schema_.Complain(node, member,

@@ -143,14 +143,6 @@ class ChargingKiosk final : public Kiosk::Actor, public Reminded {
     co_await slept;
     co_return Self();
   }
-  Task<void> Twice(std::string what) override {
-    for (int i = 0; i < 2; ++i) {
-      auto step =
-          what == "fetch" ? till_.Charge(context()) : context().Get<Kiosk>("x").Twice("fetch");
-      co_await step;
-      co_await context().Persisted();
-    }
-  }
   Task<void> Notify(schema::HttpRequest::Reader) override { co_return; }
   Task<Kiosk::Ref> Share(std::string) override { co_return Self(); }
   Task<bool> Close(Kiosk::Ref) override { co_return false; }
@@ -241,16 +233,6 @@ TEST_P(FetchTest, APostIsRefusedWhereItsKeyWouldChange) {
         << place;
   }
   EXPECT_GT(ChargeIn("reminder"), 0);
-}
-
-// A second run that skips the first step would give the id of this step to the second one.
-TEST_P(FetchTest, AResumableMethodGetsNoIdForWhatItHasCalledBeforePersisted) {
-  BeginWithTill();
-  cluster_->Await(client_->Get<Kiosk>("shop").Twice("fetch"));
-  EXPECT_EQ(cashier_->charged["order"], 1);
-  EXPECT_THAT(till_.errors, ::testing::ElementsAre(HasSubstr("has called before Persisted()")));
-  EXPECT_THAT(ErrorOf(client_->Get<Kiosk>("shop").Twice("call").AsPromise()),
-              HasSubstr("before and after Persisted()"));
 }
 
 TEST_P(FetchTest, ARequestWithItsOwnKeyIsSentFromEverywhere) {

@@ -15,8 +15,6 @@ interface Kiosk $Troupe.actor(state = "KioskState") {
   # close() revokes a ref that share() has returned.
   other @5 (key :Text) -> (kiosk :Kiosk);
   # other() returns a ref to the kiosk with the key `key`.
-  twice @6 (what :Text) -> () $Troupe.resumable;
-  # twice() does the same before and after Persisted(): "fetch" or "call".
 }
 struct KioskState {
   paid @0 :UInt64;

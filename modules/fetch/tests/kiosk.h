@@ -33,7 +33,6 @@ class KioskActor final : public Kiosk::Actor {
   }
   Task<Kiosk::Ref> Other(std::string key) override { co_return context().Get<Kiosk>(key); }
   Task<bool> Close(Kiosk::Ref kiosk) override { co_return Revoke(context(), kiosk); }
-  Task<void> Twice(std::string) override { co_return; }
 
   void Save(KioskState::Builder out) const override {
     out.setPaid(paid_);

@@ -20,8 +20,9 @@ constexpr uint64_t kReadOnlyMark = 0xc0f8a7b2d3e41596ull;
 constexpr uint64_t kDeadlineMark = 0x97d3f1a86c2e4b05ull;
 // The annotations that change what a caller of the method may rely on.
 constexpr std::pair<uint64_t, const char*> kMethodMarks[] = {
-    {kReadOnlyMark, "readOnly"},           {0xd4b1907c6ae3f582ull, "resumable"},
-    {0xb83e5d17c2a9f640ull, "idempotent"}, {0xe9264fa0b7d1c853ull, "checkpointed"},
+    {kReadOnlyMark, "readOnly"},
+    {0xb83e5d17c2a9f640ull, "idempotent"},
+    {0xe9264fa0b7d1c853ull, "checkpointed"},
     {0xa41f86d3c7095be2ull, "reentrant"},
 };
 

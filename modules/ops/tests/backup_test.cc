@@ -28,10 +28,22 @@ class CofferActor final : public Coffer::Actor {
     co_return;
   }
   Task<void> Hoard(uint32_t wait_ms) override {
-    if (!context().Interrupted()) ++coins_;
-    co_await context().Persisted();
+    ++coins_;
     co_await context().Get<Coffer>("slow").Add(0, wait_ms);
     coins_ += 10;
+  }
+  Task<void> PostStash() override {
+    context().Tell(Self()).Stash();
+    co_return;
+  }
+  Task<void> Stash() override {
+    co_await Self().Keep();
+    co_await context().Sleep(absl::Seconds(5));
+    coins_ += 10;
+  }
+  Task<void> Keep() override {
+    ++coins_;
+    co_return;
   }
   Task<int64_t> Count() override { co_return coins_; }
   Task<void> Erase() override {
@@ -150,7 +162,17 @@ TEST_P(BackupTest, WaitsForNoMethodAndHardlyDelaysCalls) {
   cluster_->Run(absl::Seconds(25));
   EXPECT_EQ(Coins("giver"), -1);
   EXPECT_EQ(Coins("slow"), 1);
-  EXPECT_EQ(Coins("hoarder"), 11) << "it knows that it was interrupted";
+  EXPECT_EQ(Coins("hoarder"), 11);
+}
+
+TEST_P(BackupTest, RepeatsNoToldCallWhoseCallbackHasSaved) {
+  cluster_->Await(At("hoarder").PostStash());
+  cluster_->Run(absl::Milliseconds(100));
+  BackUp();
+  StartAnother();
+  Restore();
+  cluster_->Run(absl::Seconds(10));
+  EXPECT_EQ(Coins("hoarder"), 1);
 }
 
 TEST_P(BackupTest, WhoseProgramDiesDelaysCallsByLessThan100Ms) {

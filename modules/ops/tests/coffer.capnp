@@ -10,9 +10,12 @@ interface Coffer $Troupe.actor(state = "CofferState") {
   add @0 (coins :Int64, waitMs :UInt32) -> (coins :Int64);
   give @1 (to :Text, waitMs :UInt32) -> ();  # Awaits add() of one coin.
   post @2 (to :Text) -> ();                  # Tells it.
-  hoard @3 (waitMs :UInt32) -> () $Troupe.resumable;  # Adds a coin and persists it, then ten more.
+  hoard @3 (waitMs :UInt32) -> ();            # Adds a coin, awaits a call, and adds ten more.
   count @4 () -> (coins :Int64) $Troupe.readOnly;
   erase @5 () -> ();
+  postStash @6 () -> ();  # Tells itself stash().
+  stash @7 () -> ();      # Awaits keep(), sleeps, and adds ten coins.
+  keep @8 () -> () $Troupe.reentrant;  # Adds a coin.
 }
 
 struct CofferState { coins @0 :Int64; }

@@ -224,11 +224,9 @@ TEST_P(ChildrenTest, AreStartedUnderNamesOfTheirOwn) {
 
 TEST_P(ChildrenTest, HaveNoTurnsAndNoState) {
   Begin();
-  for (const auto* what : {"tell", "persist"}) {
-    EXPECT_THAT(Error(nursery_.Misuse("a", what)),
-                AllOf(HasSubstr("child a of Nursery/n called "),
-                      HasSubstr("a child has no stored state, so let its parent do this")));
-  }
+  EXPECT_THAT(Error(nursery_.Misuse("a", "tell")),
+              AllOf(HasSubstr("child a of Nursery/n called "),
+                    HasSubstr("a child has no stored state, so let its parent do this")));
   EXPECT_THAT(Error(nursery_.CallAsOther("a")),
               HasSubstr("child a of Nursery/n is of another type than the ref that calls it"));
   cluster_->Await(nursery_.Misuse("a", "keep"));

@@ -99,10 +99,6 @@ class PartActor final : public Part::Actor {
 
   Task<void> Misuse(std::string what) override {
     if (what == "tell") context().Tell<Nursery>("n").Touch();
-    if (what == "persist") {
-      auto persisted = context().Persisted();
-      co_await persisted;
-    }
     if (what == "keep") office_.kept = context().Get<Nursery>("n");
     co_return;
   }

@@ -231,7 +231,6 @@ TEST_P(PoolTest, RefusesWhatItCannotKeep) {
   EXPECT_THAT(misuse("tell"),
               HasSubstr("an actor of the pool Mill called Tell(): actors of a pool have no state"));
   EXPECT_THAT(misuse("remind"), HasSubstr("called SetReminder()"));
-  EXPECT_THAT(misuse("persist"), HasSubstr("called Persisted()"));
   EXPECT_THAT(ErrorOf(client_->Pool<Miller>().Work(1).AsPromise().ignoreResult()),
               HasSubstr("actors of type Miller have state, so there is no pool of them"));
 }

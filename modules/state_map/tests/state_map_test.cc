@@ -128,20 +128,16 @@ class StateMapFixture : public ClusterFixture {
   void SendRandomCalls(Random& random, int count) {
     for (; count > 0; --count) {
       const uint64_t seed = random.Below(1 << 30), kind = random.Below(20);
-      const bool persists = kind < 2, fails = kind < 4, erases = kind == 4 && seed % 4 == 0;
+      const bool fails = kind < 4, erases = kind == 4 && seed % 4 == 0;
       const uint32_t step = AsyncStep([=](DepotActor& depot) -> Task<uint64_t> {
         Restock(depot, seed);
-        if (persists) {
-          co_await depot.context().Persisted();
-          Restock(depot, seed + 1);
-        }
         if (seed % 3 == 0) co_await depot.context().Sleep(absl::Milliseconds(1));
         if (fails) co_await Fail("the shelf broke");
         if (seed % 16 == 1) depot.context().Deactivate();
         if (erases) depot.context().Erase();
         co_return DigestOfDepot(depot);
       });
-      if (persists || !fails) Restock(model_, seed);
+      if (!fails) Restock(model_, seed);
       ++unanswered_;
       tasks_.add(Ref().Change(step).AsPromise().then(
           [this, fails, expected = DigestOfDepot(model_)](uint64_t digest) {
@@ -457,23 +453,27 @@ TEST_P(StateMapTest, LimitsWhatOneTurnChanges) {
   };
   EXPECT_THAT(ErrorOfChange([=](DepotActor& depot) { put_megabytes(depot, 0, 20); }),
               HasSubstr("StateMap \"goods\" of actor Depot/north: this turn has changed 16 MiB"));
+  // A reentrant call that changes something saves the turn so far.
+  const uint32_t save =
+      AsyncStep([](DepotActor& depot) -> Task<uint64_t> { co_return ++depot.rounds; });
   const uint32_t in_two_parts = AsyncStep([=](DepotActor& depot) -> Task<uint64_t> {
     put_megabytes(depot, 0, 16);
-    co_await depot.context().Persisted();
+    co_await depot.Self().ChangeWithin(save);
     put_megabytes(depot, 16, 20);
     co_return depot.goods.size();
   });
   EXPECT_EQ(cluster_->Await(Ref().Change(in_two_parts)), 20u);
 
-  // This method never awaits Persisted(), so none of its changes is replicated while it runs. They
-  // pile up until they exceed the limit, and the method fails.
-  const auto error = ErrorOfChange([=](DepotActor& depot) {
+  // This method saves faster than its changes are replicated, so they pile up.
+  const uint32_t hasty = AsyncStep([=](DepotActor& depot) -> Task<uint64_t> {
     for (int64_t key = 100; key < 200; key += 8) {
       put_megabytes(depot, key, key + 8);
-      auto not_awaited = depot.context().Persisted();
+      co_await depot.Self().ChangeWithin(save);
     }
+    co_return 0;
   });
-  EXPECT_THAT(error, HasSubstr("MiB of earlier changes of the actor's maps still wait"));
+  EXPECT_THAT(ErrorOf(Ref().Change(hasty)),
+              HasSubstr("MiB of earlier changes of the actor's maps still wait"));
 }
 
 TEST_P(StateMapTest, IteratesInBothDirectionsAlsoWhileItChanges) {

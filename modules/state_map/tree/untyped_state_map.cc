@@ -76,7 +76,7 @@ Rows UntypedStateMap::PagesToChange() {
     kj::throwFatalException(Failed(
         absl::StrCat(Describe(), "this turn has changed ", kTurnRowBytesMax >> 20,
                      " MiB of the actor's maps, which is the limit: make the changes in several "
-                     "calls, or call Persisted() between them")));
+                     "calls")));
   }
   if (room == Rows::Room::kTooManyWait) {
     kj::throwFatalException(Overloaded(

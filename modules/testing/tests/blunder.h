@@ -63,9 +63,6 @@ class BlunderActor final : public Blunder::Actor {
       WatchNode(context(), "nowhere");
     } else if (what == "unserved reminder") {
       SetReminder(context(), "bell", {.after = second});
-    } else if (what == "kept after erasure") {
-      context().Erase();
-      co_await context().Persisted();
     } else if (what == "large results") {
       co_return std::string(9 << 20, 'x');
     } else if (what == "results that are not kept") {

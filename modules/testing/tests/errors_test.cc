@@ -100,7 +100,6 @@ TEST_F(ErrorsTest, OfWhatIsPartOfATurnSayWhereItWasCalled) {
   EXPECT_THAT(scene_.stray_call, HasSubstr("made a call outside of a turn: wait for it"));
   harness_->Restart(blunder_);
   EXPECT_THAT(scene_.last_tell, HasSubstr("in OnDeactivate(), its object's last turn"));
-  EXPECT_THAT(Commit("kept after erasure"), HasSubstr("called Persisted() after Erase()"));
 }
 
 TEST_F(ErrorsTest, OfARefWhoseActorIsGoneSaySo) {

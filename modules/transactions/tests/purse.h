@@ -48,7 +48,6 @@ class PurseActor final : public Purse::Actor, public Reminded {
     ++moves_;
     if (what == "erase") context().Erase();
     if (what == "deactivate") context().Deactivate();
-    if (what == "persist") co_await context().Persisted();
     if (what == "call") co_await context().Get<Purse>("other").Deposit(1);
     if (what == "transact") {
       auto nested = Transact(context(), [](Transaction&) -> Task<void> { co_return; });

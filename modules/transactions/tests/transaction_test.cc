@@ -187,7 +187,6 @@ TEST_P(TransactionTest, WhatATurnInItMayNotDoIsRefused) {
       AllOf(HasSubstr("actor Purse/x called Erase() in a call that is part of a transaction"),
             HasSubstr("do this in a method that is called outside of transactions")));
   EXPECT_THAT(ErrorOfTry("deactivate"), HasSubstr("called Deactivate() in a call that is part"));
-  EXPECT_THAT(ErrorOfTry("persist"), HasSubstr("called Persisted() in a call that is part"));
   EXPECT_THAT(ErrorOfTry("transact"), HasSubstr("called Transact() in a call that is part"));
   EXPECT_THAT(ErrorOfTry("call"),
               HasSubstr("actor Purse/x called Purse/other in a call that is part of a transaction: "

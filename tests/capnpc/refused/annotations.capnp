@@ -19,8 +19,7 @@ interface Times $Troupe.actor() $Troupe.idleTimeout(milliseconds = 0) {  # error
   none @0 () -> () $Troupe.deadline(milliseconds = 0);  # error: zero; write $Troupe.deadline(milliseconds = 5000)
   long @1 () -> () $Troupe.deadline(milliseconds = 300001);  # error: 300001 ms; at most 300000 ms, 5 minutes, are possible
   most @2 () -> () $Troupe.deadline(milliseconds = 300000);
-  both @3 () -> () $Troupe.readOnly $Troupe.resumable;  # error: a $Troupe.readOnly method keeps nothing to go on with. Remove one
-  neither @4 () -> () $Troupe.readOnly $Troupe.checkpointed;  # error: a $Troupe.readOnly method changes nothing. Remove one
+  neither @3 () -> () $Troupe.readOnly $Troupe.checkpointed;  # error: a $Troupe.readOnly method changes nothing. Remove one
 }
 
 interface OnDisk $Troupe.durable {}  # error: $Troupe.durable of OnDisk, which is no actor: add $Troupe.actor

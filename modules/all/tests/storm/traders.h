@@ -9,9 +9,9 @@
 //   clients die. A deal must happen completely or not at all, only once, and nobody may see half of
 //   a deal (P6.15). Calls that a deal makes with Tell() may be sent only if the transaction
 //   commits;
-// - steps and tours: methods that call Persisted() or are $resumable. If such a method fails, the
-//   changes that Persisted() saved must stay, and the others must be undone. If a method runs again
-//   after an interruption, the actor must be able to see that (P6.8). $reentrant calls must take
+// - steps and tours: methods within which a $reentrant call saves changes. If such a method fails,
+//   the saved changes must stay, and the others must be undone. After an interruption, it must
+//   not run again (P6.8). $reentrant calls must take
 //   effect together with the method that waits for them (P6.17);
 // - bulletins: items of a topic. Each item must reach every subscriber once, and all subscribers
 //   must get the items in the same order (P6.19). Subscribers are actors and observers;

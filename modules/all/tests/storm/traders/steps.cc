@@ -84,11 +84,10 @@ class Steps final : public Trade {
       return "its persisted changes are gone";
     }
     if (entry.outcome == Outcome::kInterrupted) {
-      if (entry.kind == Entry::Kind::kTour) return "its method is $resumable";
       if (begun == 0) return "its persisted changes are gone";
       if (ended > 0) return "it continued after the interruption";
     }
-    if (entry.kind == Entry::Kind::kTour && ended > marked) return "it has no mark of its visit";
+    if (ended > marked) return "it has no mark";
     return "";
   }
 

@@ -1,5 +1,4 @@
-# Traders: test actors that use Tell(), transactions, Persisted(), topics, watches and reentrant
-# calls.
+# Traders: test actors that use Tell(), transactions, topics, watches and reentrant calls.
 @0xa4f7c1902e6db835;
 
 using Cxx = import "/capnp/c++.capnp";
@@ -27,10 +26,10 @@ interface Trader extends(Bulletin) $Troupe.actor(state = "TraderState") {
   # broker() makes this actor begin a transaction. All other transactions are begun by clients.
 
   step @5 (entry :UInt64, to :Text, at :Text, how :Text) -> ();
-  # step() notes that the entry has begun, pays `to`, and calls Persisted(). Then step() reads the
+  # step() notes that the entry has begun, pays `to`, and calls its own mark(). Then step() reads the
   # state of the trader `at`, and notes that the entry has ended. If `how` is "fail early" or "fail
-  # late", step() fails before or after Persisted().
-  tour @6 (entry :UInt64, to :Text) -> () $Troupe.resumable;
+  # late", step() fails before or after mark().
+  tour @6 (entry :UInt64, to :Text) -> ();
   # tour() notes that the entry has begun, and calls visit() of `to`, which calls mark() of this
   # trader. Then tour() notes that the entry has ended.
   visit @7 (entry :UInt64, back :Text, place :UInt64) -> ();

@@ -77,7 +77,7 @@ Task<void> TraderActor::Step(uint64_t entry, std::string to, std::string at, std
   book_.begun.push_back(entry);
   PayOne(to);
   if (how == "fail early") co_await Fail("told to fail");
-  co_await context().Persisted();
+  co_await Self().Mark(entry);
   auto shown = context().Get<Trader>(at).Show();
   auto reply = co_await shown;
   if (how == "fail late") co_await Fail("told to fail");
@@ -85,12 +85,10 @@ Task<void> TraderActor::Step(uint64_t entry, std::string to, std::string at, std
 }
 
 Task<void> TraderActor::Tour(uint64_t entry, std::string to) {
-  const bool kept = IsAmong(book_.begun, entry);
-  if (kept != context().Interrupted()) {
-    const char* const what = kept ? " was begun and not" : " was not begun but";
-    book_.Wrong(absl::StrCat("entry ", entry, what, " interrupted"));
+  if (IsAmong(book_.begun, entry)) {
+    book_.Wrong(absl::StrCat("entry ", entry, " runs again though its beginning was persisted"));
   }
-  if (!kept) book_.begun.push_back(entry);
+  book_.begun.push_back(entry);
   co_await context().Get<Trader>(to).Visit(entry, Key(), book_.begun.size());
   if (!IsAmong(book_.marked, entry)) {
     book_.Wrong(absl::StrCat("entry ", entry, ": the visit was answered and left no mark"));
