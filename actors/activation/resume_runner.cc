@@ -59,8 +59,8 @@ void ResumeRunner::End(kj::Maybe<kj::Exception> failure) {
     const auto& log = self_.host.log();
     const std::initializer_list<LogField> fields = {{"actor", self_.id.ToString(self_.type.name)},
                                                     {"error", Words(*e)}};
-    // Sagas run in Resume(), and it is normal that a saga fails and is tried again. So only log a
-    // warning after several failures in a row.
+    // It is normal that Resume() fails and is tried again. So only log a warning after
+    // several failures in a row.
     if (pause_ >= kFailsForLong) {
       log.Warning("Resume() failed again, and will be tried again", fields);
     } else {

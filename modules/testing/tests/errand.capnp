@@ -1,8 +1,7 @@
-# A saga whose step calls a shop. The shop is busy, refuses, or fails before its method runs.
+# An actor whose Resume() calls a shop. The shop is busy, refuses, or fails before its method runs.
 @0xd5a8c1e2f4b39067;
 
 using Troupe = import "/troupe/actors/troupe.capnp";
-using Saga = import "/troupe/patterns/saga.capnp";
 
 interface Errand $Troupe.actor(state = "ErrandState") {
   begin @0 () -> ();
@@ -11,7 +10,8 @@ interface Errand $Troupe.actor(state = "ErrandState") {
 struct ErrandState {
   over @0 :Bool;
   done @1 :Bool;
-  progress @2 :Saga.SagaProgress;
+  refused @2 :Bool;
+  error @3 :Text;
 }
 
 interface Shop $Troupe.actor(state = "ShopState") {

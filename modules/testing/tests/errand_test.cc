@@ -1,12 +1,11 @@
-// Tests that a saga tells two kinds of errors apart: those that the called method throws, and those
-// that the framework reports, for example when the called actor cannot be activated.
+// Tests that Resume() tells two kinds of errors apart: those that the called method throws, and
+// those that the framework reports, for example when the called actor cannot be activated.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <string>
 
 #include "errand.troupe.h"
-#include "troupe/patterns/saga.h"
 #include "troupe/rpc/status.h"
 #include "troupe/testing/harness.h"
 
@@ -50,18 +49,19 @@ class ErrandActor final : public Errand::Actor {
     context().RequestResume();
     co_return;
   }
-  Task<Errand::LookReply> Look() override {
-    co_return {over_, done_, progress_.refused, progress_.error};
-  }
+  Task<Errand::LookReply> Look() override { co_return {over_, done_, refused_, error_}; }
   Task<void> Resume(troupe::ResumeContext& work) override {
-    troupe::Saga saga(work, 1, progress_);
-    saga.Step([&](troupe::Id128 id) { return work.Get<Shop>("s", id).Buy(); },
-              [](troupe::Id128) -> Task<void> { co_return; });
-    auto ended = saga.Run();
-    auto outcome = co_await ended;
+    auto call = work.Get<Shop>("s", troupe::Id128{0, 1}).Buy();
+    auto outcome = co_await troupe::Settled(call);
+    if (!outcome.ok() && outcome.exception().getType() != kj::Exception::Type::FAILED)
+      co_await troupe::Fail(kj::cp(outcome.exception()));
     auto turn = work.InTurn([&] {
       over_ = true;
-      done_ = outcome.done;
+      done_ = outcome.ok();
+      if (!done_) {
+        refused_ = IsFromCallee(outcome.exception());
+        error_ = troupe::Words(outcome.exception());
+      }
       context().CancelResume();
     });
     co_await turn;
@@ -69,15 +69,17 @@ class ErrandActor final : public Errand::Actor {
   void Save(ErrandState::Builder out) const override {
     out.setOver(over_);
     out.setDone(done_);
-    progress_.Write(out.initProgress());
+    out.setRefused(refused_);
+    out.setError(error_.c_str());
   }
   void Load(ErrandState::Reader in) override {
     over_ = in.getOver();
     done_ = in.getDone();
-    progress_ = troupe::SagaProgress::Read(in.getProgress());
+    refused_ = in.getRefused();
+    error_ = in.getError().cStr();
   }
-  bool over_ = false, done_ = false;
-  troupe::SagaProgress progress_;
+  bool over_ = false, done_ = false, refused_ = false;
+  std::string error_;
 };
 
 class ErrandTest : public ::testing::Test {
