@@ -1,10 +1,7 @@
 // Actor: the base classes from which you derive your actors.
 //
 //   class CounterActor final : public Counter::Actor {
-//     Task<uint64_t> Add(uint64_t by) override { co_return value_ += by; }
-//     void Save(CounterState::Builder out) const override { out.setValue(value_); }
-//     void Load(CounterState::Reader in) override { value_ = in.getValue(); }
-//     uint64_t value_ = 0;
+//     Task<uint64_t> Add(uint64_t by) override { co_return state_.value += by; }
 //   };
 //
 // For an interface marked $Troupe.actor, the code generator capnpc-troupe writes the base class
@@ -360,6 +357,19 @@ class TypedActor : public Actor<Interface, State> {
   Dispatched UnknownMethod(uint64_t interface_id, uint16_t method_id, AnyCall call) {
     return Interface::Server::dispatchCall(interface_id, method_id, call);
   }
+};
+
+// Their base class if the state can be a plain C++ value (docs/guide/state.md).
+template <typename Interface, typename State, typename StateValue>
+class ActorWithState : public TypedActor<Interface, State> {
+ public:
+  using WithState = ActorWithState;
+  // Override both to keep the state in members of your own.
+  void Save(typename State::Builder out) const override { state_.Write(out); }
+  void Load(typename State::Reader in) override { state_ = StateValue::Read(in); }
+
+ protected:
+  StateValue state_;  // Is stored after each turn. No other member is.
 };
 
 }  // namespace troupe

@@ -21,6 +21,7 @@
 #include "troupe/actors/actor_options.h"
 #include "troupe/actors/interceptor.h"
 #include "troupe/actors/module.h"
+#include "troupe/actors/schemas/encode_schema.h"
 #include "troupe/actors/schemas/schema_outline.h"
 #include "troupe/actors/stored_structs.h"
 
@@ -58,6 +59,7 @@ struct ActorType {
   capnp::InterfaceSchema interface;
   std::optional<capnp::StructSchema> state;  // The struct for the state, if the actor has one.
   StoredStructs stored;
+  std::vector<MethodError> errors;
 
   const MethodInfo* FindMethod(uint64_t interface_id, uint16_t method_id) const {  // Or null.
     const auto found = methods.find({interface_id, method_id});
@@ -75,6 +77,13 @@ template <typename ActorClass>
 concept HasOwnOnDeactivate = !requires {
   requires std::is_same_v<decltype(&ActorClass::OnDeactivate), decltype(&ActorBase::OnDeactivate)>;
 };
+
+template <typename ActorClass>
+concept InheritsSave =
+    std::is_same_v<decltype(&ActorClass::Save), decltype(&ActorClass::WithState::Save)>;
+template <typename ActorClass>
+concept InheritsLoad =
+    std::is_same_v<decltype(&ActorClass::Load), decltype(&ActorClass::WithState::Load)>;
 
 // Only for use in decltype. For an actor class A, StateOf(static_cast<const A*>(nullptr)) has the
 // type "pointer to the state struct of A", or void* if A has no state.
@@ -110,6 +119,8 @@ class Registry {
   // need other objects of the program. `make` is called on the event loops of the workers.
   template <typename ActorClass>
   void Host(std::function<kj::Own<ActorBase>()> make, ActorTypeOptions options = {}) {
+    static_assert(InheritsSave<ActorClass> == InheritsLoad<ActorClass>,
+                  "override both Save() and Load(), or neither and use state_");
     ActorType type;
     type.make = std::move(make);
     type.options = options;
@@ -120,6 +131,8 @@ class Registry {
     using State = std::remove_pointer_t<decltype(StateOf(static_cast<const ActorClass*>(nullptr)))>;
     if constexpr (!std::is_void_v<State>) type.state = capnp::Schema::from<State>();
     if constexpr (requires { ActorClass::Declare(type.stored); }) ActorClass::Declare(type.stored);
+    if constexpr (requires { ActorClass::ListErrors(type.errors); })
+      ActorClass::ListErrors(type.errors);
     Add(capnp::Schema::from<typename ActorClass::ActorInterface>(), std::move(type));
   }
 

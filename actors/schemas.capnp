@@ -35,5 +35,12 @@ struct TypeSchema {
   # so that programs can call actors although they were built without their schema.
   interface @0 :UInt64;          # Id of the actor's interface.
   state @1 :UInt64;              # Id of the struct for the actor's state. 0 if it keeps no state.
-  nodes @2 :List(Schema.Node);   # The interface, the state, and all types that these use.
+  nodes @2 :List(Schema.Node);   # The interface, the state, the errors, and all types that these use.
+  errors @3 :List(MethodError);
+
+  struct MethodError {  # A struct that a method names in $Troupe.throws.
+    interface @0 :UInt64;
+    method @1 :UInt16;
+    id @2 :UInt64;
+  }
 }

@@ -37,6 +37,11 @@ annotation readOnly @0xc0f8a7b2d3e41596 (method) :Void;
 # time. These calls are answered without replication, and leave no trace, so a retry may run
 # the method again.
 
+annotation throws @0xa6e83c51f09d27b4 (method) :List(Text);
+# Names the errors that callers should handle, which are structs of the same file. For
+# `$Troupe.throws(["Overdrawn"])`, the method throws an Overdrawn::Error, and callers catch one. See
+# declared_error.h.
+
 annotation idempotent @0xb83e5d17c2a9f640 (method) :Void;
 # An idempotent method does no harm if it runs twice. So troupe does not record its answers to
 # clients, which saves memory and traffic, and lets a retry get results of any size. After a failure,
@@ -66,7 +71,8 @@ struct Duration {
 annotation value @0xb5c91e70d84f2a36 (struct) :Void;
 # For a struct Money, the annotation $Troupe.value generates Money::Value, a plain C++ struct.
 # Actors of other files can use Money::Value, too. Without the annotation, a struct gets a class
-# Value only if it is small and an actor of the same file uses it.
+# Value only if an actor of the same file uses it, and methods take that class only if it is small:
+# without lists, unions and groups.
 
 annotation reentrant @0xa41f86d3c7095be2 (method) :Void;
 # While an actor waits for a call that it has made, the callee may call the actor back, directly or

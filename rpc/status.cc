@@ -3,6 +3,7 @@
 #include <cstring>
 
 #include "kj/string.h"
+#include "troupe/runtime/call_error.h"
 
 namespace troupe {
 namespace {
@@ -72,6 +73,10 @@ void EncodeFailure(const kj::Exception& exception, wire::Failure::Builder out) {
   out.setText(kj::StringPtr(words.c_str(), words.size()));
   out.setByTroupe(!IsFromCallee(exception));
   out.setCode(static_cast<uint16_t>(ErrorCodeOf(exception)));
+  if (const auto value = internal::FindValue(exception)) {
+    out.setDeclared(value->id);
+    out.setValue(kj::arrayPtr(value->message.data(), value->message.size()).asBytes());
+  }
   switch (exception.getType()) {
     case Type::FAILED:
       return out.setKind(wire::Failure::Kind::FAILED);
@@ -100,7 +105,11 @@ kj::Exception DecodeFailure(wire::Failure::Reader in) {
     case wire::Failure::Kind::FAILED:
       break;
   }
-  return make(Type::FAILED);
+  kj::Exception error = make(Type::FAILED);
+  const auto value = in.getValue().asChars();
+  if (in.getDeclared() != 0 && value.size() <= internal::kErrorValueBytesMax)
+    internal::AttachValue(error, {in.getDeclared(), {value.begin(), value.size()}});
+  return error;
 }
 
 kj::Exception CalleeError(Type type, std::string_view text) {

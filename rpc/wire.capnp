@@ -114,6 +114,8 @@ struct Failure {
   byTroupe @2 :Bool;  # True: troupe itself made the error. False: the called method ran and
                       # failed with this error.
   code @3 :UInt16;    # An ErrorCode (rpc/status.h). 0 unless `byTroupe` is set.
+  declared @4 :UInt64;  # If the schema declares the error ($Troupe.throws): the id of its struct,
+  value @5 :Data;       # and a message with that struct.
 
   enum Kind {
     failed @0;         # The actor's own error, or a mistake of the caller: do not retry.

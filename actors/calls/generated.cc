@@ -24,7 +24,20 @@ Task<void> OutCall::Send() {
   return ReadyNow();
 }
 
-StartedCall OutCall::Start() {
+StartedCall OutCall::WithErrorClasses(StartedCall call) const {
+  auto classify = [classes = errors_](kj::Exception&& error) {
+    const auto value = internal::FindValue(error);
+    for (const internal::ErrorClass* known : classes) {
+      if (value && value->id == known->id) AttachValue(error, *value, known);
+    }
+    return kj::_::PropagateException()(kj::mv(error));
+  };
+  KJ_IF_MAYBE (later, call.later)
+    *later = later->then([](Payload&& results) { return std::move(results); }, kj::mv(classify));
+  return call;
+}
+
+StartedCall OutCall::Begin() {
   kj::Own<CallOrigin> origin = Origin();
   if (origin.get() == nullptr) {
     return StartedCall::Refused(Failed(
@@ -61,6 +74,12 @@ void WriteResults(AnyCall call, kj::FunctionParam<void(MessageRoot&)> write) {
   OutgoingMessage results;
   write(results);
   call.getResults().set(results.root());
+}
+
+void ThrowNotChosen(const char* member) {
+  Throw(Failed(std::string(member) +
+               " is set, but `which` of its union names another member: set `which`, and clear "
+               "the other members"));
 }
 
 }  // namespace troupe

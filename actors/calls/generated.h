@@ -6,19 +6,17 @@
 #pragma once
 
 #include <cstdint>
-#include <cstring>
-#include <string>
-#include <string_view>
+#include <span>
 #include <utility>
 
 #include "absl/time/time.h"
 #include "capnp/any.h"
-#include "capnp/blob.h"
 #include "capnp/capability.h"
 #include "kj/async.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/any_ref.h"
 #include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/calls/values.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe {
@@ -38,6 +36,13 @@ class OutCall {
   template <typename Reader>
   void SetParams(Reader params) {
     message_.root().setAs<capnp::FromReader<Reader>>(params);
+  }
+
+  // Lets the caller catch these classes (declared_error.h).
+  template <typename... Errors>
+  void Throws() {
+    static constexpr const internal::ErrorClass* kClasses[] = {&Errors::kClass...};
+    errors_ = kClasses;
   }
 
   // Returns the size of the parameters written so far.
@@ -73,13 +78,16 @@ class OutCall {
   static Task<T> Decode(T (*read)(capnp::AnyStruct::Reader), IncomingMessage& results) {
     co_return read(results.Struct());
   }
-  StartedCall Start();
+  StartedCall Start() { return errors_.empty() ? Begin() : WithErrorClasses(Begin()); }
+  StartedCall Begin();
+  StartedCall WithErrorClasses(StartedCall call) const;
   kj::Own<CallOrigin> Origin() const { return Share(ref_.origin_); }
 
   const AnyRef& ref_;
   const uint64_t interface_id_;
   const uint16_t method_id_;
   const absl::Duration deadline_;
+  std::span<const internal::ErrorClass* const> errors_;
   OutgoingMessage message_;
 };
 
@@ -104,20 +112,6 @@ Dispatched Answer(Task<T> task, AnyCall call, void (*write)(MessageRoot&, const 
             WriteResults(call, [&](MessageRoot& results) { write(results, value); });
           }),
           false};
-}
-
-inline std::string ToString(capnp::Text::Reader text) { return {text.begin(), text.size()}; }
-inline std::string ToString(capnp::Data::Reader data) {
-  const auto chars = data.asChars();
-  return {chars.begin(), chars.size()};
-}
-
-// Room() returns the size that a message field needs for `bytes`. Fill() copies `bytes` into a
-// field of this size.
-inline unsigned Room(std::string_view bytes) { return static_cast<unsigned>(bytes.size()); }
-template <typename Builder>
-void Fill(Builder out, std::string_view bytes) {
-  if (!bytes.empty()) std::memcpy(out.begin(), bytes.data(), bytes.size());
 }
 
 }  // namespace troupe

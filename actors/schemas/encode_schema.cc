@@ -45,8 +45,8 @@ class SchemaCollector {
 
 }  // namespace
 
-Payload EncodeTypeSchema(capnp::InterfaceSchema interface,
-                         std::optional<capnp::StructSchema> state) {
+Payload EncodeTypeSchema(capnp::InterfaceSchema interface, std::optional<capnp::StructSchema> state,
+                         std::span<const MethodError> errors) {
   SchemaCollector collector;
   collector.Add(interface);
   if (state) collector.Add(*state);
@@ -54,6 +54,13 @@ Payload EncodeTypeSchema(capnp::InterfaceSchema interface,
   auto out = message.initRoot<wire::TypeSchema>();
   out.setInterface(interface.getProto().getId());
   if (state) out.setState(state->getProto().getId());
+  auto listed = out.initErrors(static_cast<unsigned>(errors.size()));
+  for (unsigned i = 0; i < listed.size(); ++i) {
+    collector.Add(errors[i].schema);
+    listed[i].setInterface(errors[i].interface_id);
+    listed[i].setMethod(errors[i].method_id);
+    listed[i].setId(errors[i].schema.getProto().getId());
+  }
   auto nodes = out.initNodes(static_cast<unsigned>(collector.found().size()));
   for (unsigned i = 0; i < nodes.size(); ++i) {
     nodes.setWithCaveats(i, collector.found()[i].getProto());

@@ -4,14 +4,22 @@
 #pragma once
 
 #include <optional>
+#include <span>
 
 #include "capnp/schema.h"
 #include "troupe/rpc/payload.h"
 
 namespace troupe {
 
+// An error that a method declares with $Troupe.throws.
+struct MethodError {
+  uint64_t interface_id;
+  uint16_t method_id;
+  capnp::StructSchema schema;
+};
+
 // Returns the schema of an actor type as a message. `state` is the struct for the actor's state.
-Payload EncodeTypeSchema(capnp::InterfaceSchema interface,
-                         std::optional<capnp::StructSchema> state);
+Payload EncodeTypeSchema(capnp::InterfaceSchema interface, std::optional<capnp::StructSchema> state,
+                         std::span<const MethodError> errors = {});
 
 }  // namespace troupe

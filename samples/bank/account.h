@@ -4,15 +4,12 @@
 #include "bank.troupe.h"
 
 class AccountActor final : public Account::Actor {
-  Task<uint64_t> Deposit(uint64_t amount) override { co_return balance_ += amount; }
+  Task<uint64_t> Deposit(uint64_t amount) override { co_return state_.balance += amount; }
   Task<uint64_t> Transfer(Account::Ref to, uint64_t amount) override {
-    if (amount > balance_) co_await troupe::Fail("the balance is too small");
-    balance_ -= amount;
+    if (amount > state_.balance) throw Overdrawn::Error({.missing = amount - state_.balance});
+    state_.balance -= amount;
     context().Tell(to).Deposit(amount);
-    co_return balance_;
+    co_return state_.balance;
   }
-  Task<uint64_t> Balance() override { co_return balance_; }
-  void Save(AccountState::Builder out) const override { out.setBalance(balance_); }
-  void Load(AccountState::Reader in) override { balance_ = in.getBalance(); }
-  uint64_t balance_ = 0;
+  Task<uint64_t> Balance() override { co_return state_.balance; }
 };

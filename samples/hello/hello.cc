@@ -4,11 +4,8 @@
 
 class GreeterActor final : public Greeter::Actor {
   Task<Greeter::GreetReply> Greet(std::string name) override {
-    co_return {"Hello, " + name + "!", ++times_};
+    co_return {"Hello, " + name + "!", ++state_.times};
   }
-  void Save(GreeterState::Builder out) const override { out.setTimes(times_); }
-  void Load(GreeterState::Reader in) override { times_ = in.getTimes(); }
-  uint64_t times_ = 0;
 };
 
 int main(int argc, char** argv) { return troupe::Main(argc, argv).Host<GreeterActor>().Run(); }

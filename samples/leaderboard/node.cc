@@ -32,9 +32,6 @@ class LeaderboardActor final : public Leaderboard::Actor {
     co_return;
   }
 
-  void Save(LeaderboardState::Builder) const override {}
-  void Load(LeaderboardState::Reader) override {}
-
   troupe::StateMap<std::string, int64_t> scores_{*this, "scores"};
   // All players, sorted by their scores. Only the keys matter.
   troupe::StateMap<std::pair<int64_t, std::string>, bool> ranking_{*this, "ranking"};

@@ -327,6 +327,14 @@ TEST_F(TaskTest, StartTaskKeepsTheLambda) {
   EXPECT_EQ(kj::mv(task).Wait(scope_), "kept");
 }
 
+#if !defined(__clang__) && !defined(__SANITIZE_ADDRESS__)  // These two find it by themselves.
+TEST_F(TaskTest, AForgottenCoReturnIsAnError) {
+  const auto forgets = []() -> Task<int> { co_await Nothing(); };
+  const auto error = kj::runCatchingExceptions([&] { forgets().Wait(scope_); });
+  EXPECT_TRUE(KJ_ASSERT_NONNULL(error).getDescription().endsWith("has ended without co_return"));
+}
+#endif
+
 TEST_F(TaskTest, JoinsAndRacesLikePromises) {
   auto never = []() -> Task<int> {
     kj::Promise<int> p = kj::NEVER_DONE;

@@ -218,7 +218,7 @@ std::optional<T> Cluster::TryAwait(kj::Promise<T> promise, absl::Duration limit)
                          })
                      .eagerlyEvaluate(nullptr);
   if (!RunUntil([&done] { return done; }, limit)) return std::nullopt;
-  return watched.wait(world_.scope());
+  return AsTask(kj::mv(watched)).Wait(world_.scope());
 }
 
 }  // namespace troupe::sim

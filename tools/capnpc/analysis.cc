@@ -94,6 +94,12 @@ bool Analysis::ExtendsAnActor(Node node) const {
 }
 
 std::string Analysis::CppName(Node node) const {
+  if (node.isStruct() && node.getStruct().getIsGroup()) {
+    for (auto field : schema_.Get(node.getScopeId()).getStruct().getFields()) {
+      if (field.isGroup() && field.getGroup().getTypeId() == node.getId())
+        return Pascal(NameOrRenamed(field.getName().cStr(), field.getAnnotations()));
+    }
+  }
   return NameOrRenamed(schema_.ShortName(node), node.getAnnotations());
 }
 
@@ -186,22 +192,22 @@ std::optional<Node> Analysis::FindStruct(Node from, const std::string& name) con
   return found;
 }
 
-std::string Analysis::StateOf(Node node) {
+std::optional<Node> Analysis::StateOf(Node node) {
   const auto options = Find(node.getAnnotations(), annotation::kActor)
                            .value.getStruct()
                            .getAs<schema::ActorOptions>();
   const std::string wanted = options.getState().cStr();
-  if (wanted.empty()) return "";
+  if (wanted.empty()) return std::nullopt;
   const auto found = FindStruct(node, wanted);
   if (!found || !found->isStruct()) {
     schema_.Complain(node, "",
                      "the state of " + schema_.ShortName(node) + ", " + wanted +
                          (found ? ", is not a struct" : ", is not a struct of this file"));
-    return "";
+    return std::nullopt;
   }
   if (found->getIsGeneric()) {
     schema_.Complain(node, "", "the state " + wanted + " has type parameters; a state cannot");
-    return "";
+    return std::nullopt;
   }
   Seen seen;
   for (auto field : found->getStruct().getFields()) {
@@ -213,7 +219,7 @@ std::string Analysis::StateOf(Node node) {
     const std::string name = field.getName().cStr();
     schema_.Complain(*found, name, "`" + name + "` of the state " + wanted + " " + why);
   }
-  return NameOf(*found);
+  return found;
 }
 
 }  // namespace troupe::capnpc

@@ -16,9 +16,14 @@
 
 namespace troupe::capnpc {
 
-// A struct with at most this many fields becomes a plain C++ value. The fields of nested structs
-// count, too.
+// Methods take a struct with at most this many fields as a plain C++ value. The fields of nested
+// structs count, too. A list, a union or a group counts as too many.
 inline constexpr int kValueFieldsMax = 16;
+
+inline constexpr char kWhatIsNoValue[] =
+    ": a value cannot contain itself, type parameters, fields of any type, lists with a default, "
+    "or "
+    "structs from files where they have no $Troupe.value";
 
 class Analysis {
  public:
@@ -60,8 +65,12 @@ class Analysis {
   void SetDefault(const std::string& holder, capnp::schema::Field::Slot::Reader slot,
                   Field& out) const;
   bool Plain(Node node, int& fields, std::set<uint64_t>& within) const;
-  bool IsValue(Node node) const;
-  void NeedValue(Node node);
+  bool Plain(capnp::schema::Type::Reader type, int& fields, std::set<uint64_t>& within) const;
+  bool CanBeValue(Node node) const;
+  bool IsValue(Node node) const;     // True if methods take and return it as a value.
+  std::string NeedValue(Node node);  // Generates it, and returns its name.
+  std::string NeedValue(capnp::schema::Type::Reader type);
+  Field MemberOf(const std::string& holder, capnp::schema::Field::Reader field);
   std::string ValueName(Node node) const { return FreeName(node, "Value"); }
   // Returns `name`, with underscores added if the struct uses this name already.
   std::string FreeName(Node node, std::string name) const;
@@ -83,8 +92,9 @@ class Analysis {
   std::optional<std::vector<Field>> FieldsOf(Node of, const std::string& member, const char* what,
                                              Node holder, const std::string& name,
                                              const Bindings& within);
+  void AddErrors(Node of, SchemaMethod method, Method& out);
   std::optional<Node> FindStruct(Node from, const std::string& name) const;
-  std::string StateOf(Node node);
+  std::optional<Node> StateOf(Node node);
   void CheckNames(Node node, const Interface& interface);
   Declarations& DeclarationsOf(Node node);
   void Declare(Node node, const std::string& line);
@@ -96,6 +106,7 @@ class Analysis {
   // the same name.
   std::set<std::string> hidden_;
   std::set<uint64_t> values_;
+  std::set<uint64_t> errors_;
   std::set<uint64_t> actors_done_;
   std::set<uint64_t> included_;
 };

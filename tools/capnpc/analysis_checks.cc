@@ -25,7 +25,8 @@ constexpr TakenName kOurs[] = {{annotation::kActor, "actor"},
                                {annotation::kIdempotent, "idempotent"},
                                {annotation::kCheckpointed, "checkpointed"},
                                {annotation::kMemoryOnly, "memoryOnly"},
-                               {annotation::kStartsEmpty, "startsEmpty"}};
+                               {annotation::kStartsEmpty, "startsEmpty"},
+                               {annotation::kThrows, "throws"}};
 
 }  // namespace
 
@@ -80,11 +81,7 @@ void Analysis::CheckNode(Node node) {
   Once(node, "", annotations);
   if (node.isStruct()) {
     if (Find(annotations, annotation::kValue).times > 0 && !IsValue(node)) {
-      schema_.Complain(node, "",
-                       "$Troupe.value of " + name +
-                           ": a value has no lists, unions, groups, type parameters or fields of "
-                           "any type, and no structs with such or from files where they have no "
-                           "$Troupe.value");
+      schema_.Complain(node, "", "$Troupe.value of " + name + kWhatIsNoValue);
     }
     return;
   }
@@ -97,7 +94,7 @@ void Analysis::CheckNode(Node node) {
   if (durable && !IsActor(node)) {
     schema_.Complain(node, "",
                      "$Troupe.durable of " + name + ", which is no actor: add $Troupe.actor");
-  } else if (durable && StateOf(node).empty()) {
+  } else if (durable && !StateOf(node)) {
     schema_.Complain(node, "",
                      "$Troupe.durable of " + name +
                          ", whose actors keep nothing: name their state with $Troupe.actor(state = "

@@ -21,7 +21,10 @@ void Analysis::AddInterface(Node node) {
   out.path = Relative(node);
   out.name = schema_.ShortName(node);
   out.doc = schema_.DocOf(node.getId());
-  out.state = StateOf(node);
+  if (const auto state = StateOf(node)) {
+    out.state = NameOf(*state);
+    if (CanBeValue(*state)) out.state_value = NeedValue(*state);
+  }
   std::set<uint64_t> seen;
   AddMethods(node, nullptr, node, out, seen);
   CheckNames(node, out);
@@ -83,7 +86,30 @@ std::optional<Method> Analysis::MethodOf(Node of, const Bindings& within, Node a
   }
   if (!AddParams(of, within, method, out)) return std::nullopt;
   if (!out.stream && !AddResults(of, within, actor, method, out)) return std::nullopt;
+  AddErrors(of, method, out);
   return out;
+}
+
+void Analysis::AddErrors(Node of, SchemaMethod method, Method& out) {
+  const auto found = Find(method.getAnnotations(), annotation::kThrows);
+  if (found.times == 0) return;
+  for (auto name : found.value.getList().getAs<capnp::List<capnp::Text>>()) {
+    const auto node = FindStruct(of, name.cStr());
+    const bool here =
+        node && node->isStruct() && schema_.FileOf(*node).getId() == requested_.getId();
+    if (!here || !CanBeValue(*node)) {
+      schema_.Complain(of, out.schema_name,
+                       "`" + out.schema_name + "` throws " + name.cStr() +
+                           (here ? kWhatIsNoValue : ", which is not a struct of the actor's file"));
+      continue;
+    }
+    const std::string local = FreeName(*node, "Error");
+    out.errors.push_back({NameOf(*node), Relative(*node) + "::" + local, local, NeedValue(*node)});
+    out.remarks.push_back("Throws " + out.errors.back().path + ".");
+    if (!errors_.insert(node->getId()).second) continue;
+    Declare(*node, "class " + local + ";");
+    out_.errors.push_back(out.errors.back());
+  }
 }
 
 // Returns the fields of `holder`, the struct that Cap'n Proto makes for a method's parameters or
@@ -157,10 +183,7 @@ bool Analysis::AddResults(Node of, const Bindings& within, Node actor, SchemaMet
     }
     out.results_struct = NameOf(results, bindings);
     out.results = IsValue(results) ? Results::kWhole : Results::kBuilder;
-    if (out.results == Results::kWhole) {
-      NeedValue(results);
-      out.result_type = out.results_struct + "::" + ValueName(results);
-    }
+    if (out.results == Results::kWhole) out.result_type = NeedValue(results);
     return true;
   }
   out.results_struct = NameOf(of, within) + "::" + Pascal(MethodOrRenamed(method)) + "Results" +

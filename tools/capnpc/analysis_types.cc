@@ -111,10 +111,8 @@ std::optional<Field> Analysis::FieldOf(const std::string& holder,
     out.kind = Kind::kAnyRef;
     out.type = "::troupe::AnyRef";
   } else if (type.isStruct() && IsValue(schema_.Get(type.getStruct().getTypeId()))) {
-    const Node node = schema_.Get(type.getStruct().getTypeId());
-    NeedValue(node);
     out.kind = Kind::kValue;
-    out.type += "::" + ValueName(node);
+    out.type = NeedValue(type);
   } else {
     const bool any = type.isAnyPointer() && (!type.getAnyPointer().isUnconstrained() ||
                                              type.getAnyPointer().getUnconstrained().isAnyKind());
@@ -199,23 +197,44 @@ bool Analysis::Sendable(const UsedType& used, Seen& seen, std::string& why) cons
 
 bool Analysis::Plain(Node node, int& fields, std::set<uint64_t>& within) const {
   if (!node.isStruct() || node.getIsGeneric() || !within.insert(node.getId()).second) return false;
-  if (node.getStruct().getDiscriminantCount() > 0) return false;
+  const auto layout = node.getStruct();
   const bool here = schema_.FileOf(node).getId() == requested_.getId();
-  if (!here && Find(node.getAnnotations(), annotation::kValue).times == 0) return false;
-  for (auto field : node.getStruct().getFields()) {
-    if (!field.isSlot()) return false;
-    const auto type = field.getSlot().getType();
-    if (type.isList() || (type.isAnyPointer() && !IsCapability(type))) return false;
-    std::set<std::string> seen;
-    std::string why;
-    if (type.isInterface() && !Sendable({type, nullptr}, seen, why)) return false;
+  if (!here && !layout.getIsGroup() && Find(node.getAnnotations(), annotation::kValue).times == 0)
+    return false;
+  if (layout.getDiscriminantCount() > 0 || layout.getIsGroup()) fields += kValueFieldsMax;
+  for (auto field : layout.getFields()) {
     ++fields;
-    if (type.isStruct() && !Plain(schema_.Get(type.getStruct().getTypeId()), fields, within)) {
-      return false;
+    if (layout.getDiscriminantCount() > 0 && field.getName() == "which") return false;
+    if (field.isGroup()) {
+      if (!Plain(schema_.Get(field.getGroup().getTypeId()), fields, within)) return false;
+      continue;
     }
+    const auto type = field.getSlot().getType();
+    if (type.isList() && field.getSlot().getHadExplicitDefault()) return false;
+    if (!Plain(type, fields, within)) return false;
   }
   within.erase(node.getId());
   return true;
+}
+
+bool Analysis::Plain(Type type, int& fields, std::set<uint64_t>& within) const {
+  if (type.isStruct()) return Plain(schema_.Get(type.getStruct().getTypeId()), fields, within);
+  if (type.isAnyPointer()) return IsCapability(type);
+  if (type.isList()) {
+    fields += kValueFieldsMax;
+    const auto item = type.getList().getElementType();
+    if (item.isInterface()) return IsActor(schema_.Get(item.getInterface().getTypeId()));
+    return !item.isAnyPointer() && !item.isVoid() && Plain(item, fields, within);
+  }
+  Seen seen;
+  std::string why;
+  return Sendable({type, nullptr}, seen, why);
+}
+
+bool Analysis::CanBeValue(Node node) const {
+  int fields = 0;
+  std::set<uint64_t> within;
+  return Plain(node, fields, within);
 }
 
 bool Analysis::IsValue(Node node) const {
@@ -233,26 +252,67 @@ std::string Analysis::FreeName(Node node, std::string name) const {
     for (auto nested : node.getNestedNodes()) {
       if (nested.getName() == name.c_str()) return true;
     }
+    if (!node.isStruct()) return false;
+    for (auto field : node.getStruct().getFields()) {
+      if (field.isGroup() && CppName(schema_.Get(field.getGroup().getTypeId())) == name)
+        return true;
+    }
     return false;
   };
   while (taken()) name += '_';
   return name;
 }
 
-void Analysis::NeedValue(Node node) {
-  if (schema_.FileOf(node).getId() != requested_.getId()) return Include(node);
-  if (!values_.insert(node.getId()).second) return;
-  if (!IsValue(node)) return;  // CheckNode() reports this error.
+std::string Analysis::NeedValue(Node node) {
   const auto type = NameOf(node);
   const auto local = ValueName(node);
-  ValueStruct value{type, Relative(node) + "::" + local, local, schema_.DocOf(node.getId()), {},
-                    true};
-  if (value.doc.empty()) value.doc = schema_.ShortName(node) + " as a C++ value.";
-  for (auto field : node.getStruct().getFields()) {
-    if (auto made = FieldOf(type, field, nullptr)) value.fields.push_back(*made);
+  Include(node);
+  const bool here = schema_.FileOf(node).getId() == requested_.getId();
+  // CheckNode() reports a struct that cannot be a value.
+  if (here && values_.insert(node.getId()).second && CanBeValue(node)) {
+    ValueStruct value{type,
+                      Relative(node) + "::" + local,
+                      local,
+                      schema_.DocOf(node.getId()),
+                      {},
+                      true,
+                      node.getStruct().getDiscriminantCount() > 0};
+    if (value.doc.empty()) value.doc = schema_.ShortName(node) + " as a C++ value.";
+    for (auto field : node.getStruct().getFields()) {
+      Field member = MemberOf(type, field);
+      if (member.kind != Kind::kVoid || !member.choice.empty()) value.fields.push_back(member);
+    }
+    Declare(node, "struct " + local + ";");
+    out_.values.push_back(std::move(value));
   }
-  Declare(node, "struct " + local + ";");
-  out_.values.push_back(std::move(value));
+  return type + "::" + local;
+}
+
+std::string Analysis::NeedValue(Type type) {
+  if (type.isList()) return "::std::vector<" + NeedValue(type.getList().getElementType()) + ">";
+  if (type.isStruct()) return NeedValue(schema_.Get(type.getStruct().getTypeId()));
+  if (type.isText() || type.isData()) return "::std::string";
+  if (type.isInterface()) Include(schema_.Get(type.getInterface().getTypeId()));
+  return TypeName({type, nullptr}) + (type.isInterface() ? "::Ref" : "");
+}
+
+// Like FieldOf(), but within a value, where nothing can be a reader.
+Field Analysis::MemberOf(const std::string& holder, capnp::schema::Field::Reader field) {
+  const std::string name = NameOrRenamed(field.getName().cStr(), field.getAnnotations());
+  Field out;
+  out.name = SnakeCase(name);
+  out.accessor = Pascal(name);
+  out.kind = field.isGroup() ? Kind::kValue : Kind::kVoid;
+  if (field.isGroup()) out.type = NeedValue(schema_.Get(field.getGroup().getTypeId()));
+  if (field.isSlot()) out = FieldOf(holder, field, nullptr).value_or(out);
+  if (out.kind == Kind::kReader) {
+    out.kind = field.getSlot().getType().isList() ? Kind::kList : Kind::kValue;
+    out.type = NeedValue(field.getSlot().getType());
+    SetDefault(holder, field.getSlot(), out);
+  }
+  if (field.getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT)
+    out.choice = holder + "::" + UpperCase(name);
+  return out;
 }
 
 }  // namespace troupe::capnpc

@@ -23,10 +23,12 @@ std::string MethodComment(const Method& method) {
 std::string HeaderValueText(const ValueStruct& value) {
   std::string out = Comment(value.doc, "");
   out += "struct " + value.path + " {\n";
+  if (value.has_union) out += "  " + value.type + "::Which which = {};\n";
   for (const auto& field : value.fields) {
-    out += "  " + field.type + " " + field.name;
-    if (!field.initial.empty()) out += " = " + field.initial;
-    out += ";\n";
+    if (field.kind == Kind::kVoid) continue;
+    out += "  " + field.type + " " + field.name + " = " +
+           (field.initial.empty() ? "{}" : field.initial) + ";";
+    out += field.choice.empty() ? "\n" : "  // Only if `which` is " + field.choice + ".\n";
   }
   if (value.converts) {
     out += "\n  static " + value.local + " Read(" + value.type + "::Reader in_);\n";
@@ -35,6 +37,23 @@ std::string HeaderValueText(const ValueStruct& value) {
   out += "  friend bool operator==(const " + value.local + "&, const " + value.local +
          "&) = default;\n};\n\n";
   return out;
+}
+
+std::string ErrorText(const ErrorClass& error) {
+  return "class " + error.path + "\n    : public ::troupe::DeclaredError<" + error.local + ", " +
+         error.type + ", " + error.value +
+         "> {\n public:\n  using DeclaredError::DeclaredError;\n};\n\n";
+}
+
+std::string ListErrorsText(const Interface& interface) {
+  std::string out;
+  for (const auto& method : interface.methods) {
+    for (const auto& error : method.errors) {
+      out += "    errors_.push_back({" + Hex(method.interface_id) + ", " +
+             std::to_string(method.ordinal) + ", ::capnp::Schema::from<" + error.type + ">()});\n";
+    }
+  }
+  return out.empty() ? "" : "\n  static void ListErrors(auto& errors_) {\n" + out + "  }\n";
 }
 
 std::string RefText(const Interface& interface) {
@@ -113,13 +132,16 @@ std::string ActorText(const Interface& interface) {
   const auto& type = interface.type;
   std::string doc = interface.doc;
   if (!doc.empty()) doc += "\n";
-  doc +=
-      "Derive your actor class from this class. " +
-      (interface.state.empty() ? "The actor has no stored state."
-                               : "Save() and Load() store its state as " + interface.state + ".");
+  doc += "Derive your actor class from this class. " +
+         (interface.state.empty() ? "The actor has no stored state."
+          : !interface.state_value.empty()
+              ? "Its member state_ is stored."
+              : "Save() and Load() store its state as " + interface.state + ".");
   std::string out = Comment(doc, "");
-  out += "class " + interface.path + "::Actor : public ::troupe::TypedActor<" + type;
+  out += "class " + interface.path + "::Actor : public ::troupe::" +
+         (interface.state_value.empty() ? "TypedActor<" : "ActorWithState<") + type;
   if (!interface.state.empty()) out += ", " + interface.state;
+  if (!interface.state_value.empty()) out += ", " + interface.state_value;
   out += "> {\n public:\n";
   for (const auto& method : interface.methods) {
     if (&method != &interface.methods.front()) out += "\n";
@@ -134,18 +156,18 @@ std::string ActorText(const Interface& interface) {
       "  template <typename = void>\n"
       "  static ::troupe::Dispatched Dispatch(\n"
       "      Actor& self_, uint64_t interface_, uint16_t method_, ::troupe::AnyCall call_);\n";
-  return out + "};\n\n";
+  return out + ListErrorsText(interface) + "};\n\n";
 }
 
 }  // namespace
 
 std::string HeaderText(const File& file) {
-  std::string out =
-      "// Generated from " + BaseName(file.schema) +
-      ".capnp by capnpc-troupe. To change it, change the schema.\n#pragma once\n\n"
-      "#include <cstdint>\n#include <limits>\n#include <string>\n#include <string_view>\n\n"
-      "#include \"" +
-      BaseName(file.schema) + ".capnp.h\"\n";
+  std::string out = "// Generated from " + BaseName(file.schema) +
+                    ".capnp by capnpc-troupe. To change it, change the schema.\n#pragma once\n\n"
+                    "#include <cstdint>\n#include <limits>\n#include <string>\n#include "
+                    "<string_view>\n#include <vector>\n\n"
+                    "#include \"" +
+                    BaseName(file.schema) + ".capnp.h\"\n";
   if (!file.interfaces.empty()) {
     out += "#include \"kj/function.h\"\n#include \"troupe/actors/actor.h\"\n";
   }
@@ -153,6 +175,7 @@ std::string HeaderText(const File& file) {
                   [](const Interface& interface) { return interface.streams(); })) {
     out += "#include \"troupe/actors/stream.h\"\n";
   }
+  if (!file.errors.empty()) out += "#include \"troupe/actors/declared_error.h\"\n";
   if (file.any_refs) out += "#include \"troupe/actors/calls/any_capability.h\"\n";
   const std::set<std::string> includes(file.includes.begin(), file.includes.end());
   for (const auto& include : includes) out += "#include " + include + "\n";
@@ -160,6 +183,7 @@ std::string HeaderText(const File& file) {
   for (const auto& interface : file.interfaces) out += RefText(interface);
   for (const auto& value : file.values) out += HeaderValueText(value);
   for (const auto& reply : file.replies) out += HeaderValueText(reply);
+  for (const auto& error : file.errors) out += ErrorText(error);
   for (const auto& interface : file.interfaces) out += TellText(interface);
   for (const auto& interface : file.interfaces) {
     if (interface.streams()) out += WriterText(interface);

@@ -1,16 +1,9 @@
 #include <algorithm>
-#include <cstdio>
 
 #include "text.h"
 
 namespace troupe::capnpc {
 namespace {
-
-std::string Hex(uint64_t id) {
-  char text[24];
-  std::snprintf(text, sizeof text, "0x%016llxu", static_cast<unsigned long long>(id));
-  return text;
-}
 
 // Returns a C++ expression that reads the field from the reader `in`.
 std::string Get(const Field& field, const std::string& in) {
@@ -23,6 +16,8 @@ std::string Get(const Field& field, const std::string& in) {
       return "::troupe::ToString(" + get + ")";
     case Kind::kValue:
       return field.type + "::Read(" + get + ")";
+    case Kind::kList:
+      return "::troupe::ToVector<" + field.type + ">(" + get + ")";
     case Kind::kRef:
       return field.type + "(" + get + ")";
     case Kind::kAnyRef:
@@ -30,6 +25,7 @@ std::string Get(const Field& field, const std::string& in) {
     case Kind::kScalar:
     case Kind::kReader:
     case Kind::kAny:
+    case Kind::kVoid:
       break;
   }
   return get;
@@ -39,7 +35,10 @@ std::string Get(const Field& field, const std::string& in) {
 std::string Set(const Field& field, const std::string& out, const std::string& value) {
   const std::string& name = field.accessor;
   switch (field.kind) {
+    case Kind::kVoid:
+      return out + ".set" + name + "();";
     case Kind::kBytes:
+    case Kind::kList:
       return "::troupe::Fill(" + out + ".init" + name + "(::troupe::Room(" + value + ")), " +
              value + ");";
     case Kind::kValue:
@@ -62,13 +61,24 @@ std::string InlineValueText(const ValueStruct& value) {
       "inline " + value.path + " " + value.path + "::Read(" + value.type + "::Reader in_) {\n";
   if (value.fields.empty()) out += "  (void)in_;\n";
   out += "  " + value.local + " value_;\n";
+  if (value.has_union) out += "  value_.which = in_.which();\n";
   for (const auto& field : value.fields) {
+    if (field.kind == Kind::kVoid) continue;
+    if (!field.choice.empty()) out += "  if (value_.which == " + field.choice + ")\n  ";
     out += "  value_." + field.name + " = " + Get(field, "in_") + ";\n";
   }
   out += "  return value_;\n}\n\n";
   out += "inline void " + value.path + "::Write(" + value.type + "::Builder out_) const {\n";
   if (value.fields.empty()) out += "  (void)out_;\n";
-  for (const auto& field : value.fields) out += "  " + Set(field, "out_", field.name) + "\n";
+  for (const auto& field : value.fields) {
+    if (!field.choice.empty()) out += "  if (which == " + field.choice + ")\n  ";
+    out += "  " + Set(field, "out_", field.name) + "\n";
+    if (field.choice.empty() || field.kind == Kind::kVoid) continue;
+    out += "  else if (" + field.name + " != " + value.local + "()." + field.name +
+           ")\n    ::troupe::ThrowNotChosen(\"" + value.type + "." + field.name + "\");\n";
+  }
+  if (value.has_union)
+    out += "  KJ_REQUIRE(out_.which() == which, \"a union has a member of a newer schema\");\n";
   return out + "}\n\n";
 }
 
@@ -146,10 +156,14 @@ std::string CallingText(const Method& method, const std::string& begin, const st
 }
 
 std::string RefMethodText(const Interface& interface, const Method& method) {
+  std::string errors;
+  for (const auto& error : method.errors)
+    errors += (errors.empty() ? "" : ", ") + error.type + "::" + error.local;
+  if (!errors.empty()) errors = "  call_.Throws<" + errors + ">();\n";
   return CallingText(
       method,
       "::troupe::Task<" + RefResult(method) + "> " + interface.path + "::Ref::" + method.name,
-      " const {", "call_.", "  ::troupe::OutCall call_(*this, " + Named(method) + ");\n",
+      " const {", "call_.", "  ::troupe::OutCall call_(*this, " + Named(method) + ");\n" + errors,
       Sending(method));
 }
 

@@ -18,6 +18,8 @@ enum class Kind {
   kScalar,  // Numbers, bools and enums.
   kBytes,   // Text and data, as std::string.
   kValue,   // A small struct, as a plain value: Money::Value.
+  kList,    // A list within a value, as std::vector.
+  kVoid,    // A member of a union that has no content.
   kRef,     // An actor of a known type: Account::Ref.
   kAnyRef,  // An actor of any type: troupe::AnyRef.
   kReader,  // A value of any other type, as a Cap'n Proto reader.
@@ -32,6 +34,7 @@ struct Field {
   std::string interface;      // For a troupe::AnyRef: the interface that the schema names, if any.
   std::string initial;        // C++ initialiser, or empty if none is needed.
   std::string default_value;  // Default argument in C++, or empty if callers must pass a value.
+  std::string choice;         // For a member of a union: its value of `which`, "Shape::CIRCLE".
 };
 
 // A generated C++ struct: Money::Value, or the struct that a method returns.
@@ -42,6 +45,15 @@ struct ValueStruct {
   std::string doc;
   std::vector<Field> fields;
   bool converts = false;  // True if the struct has Read() and Write().
+  bool has_union = false;
+};
+
+// A generated exception class: Overdrawn::Error.
+struct ErrorClass {
+  std::string type;  // The Cap'n Proto struct.
+  std::string path;  // As in ValueStruct.
+  std::string local;
+  std::string value;  // "Overdrawn::Value".
 };
 
 // How an actor's method returns the results of a call.
@@ -75,6 +87,7 @@ struct Method {
   Results results = Results::kNone;
   std::vector<Field> result_fields;
   std::string result_type;  // "uint64_t" or "Account::BalanceReply". Empty means void.
+  std::vector<ErrorClass> errors;
 };
 
 struct Interface {
@@ -87,6 +100,7 @@ struct Interface {
   std::string name;  // The last part of `path`.
   std::string doc;
   std::string state;                 // Name of the struct with the actor's state, or empty.
+  std::string state_value;           // "AccountState::Value", or empty if there can be none.
   std::vector<Method> methods;       // Inherited methods come first.
   std::vector<std::string> parents;  // Parents that are actors, such as "Named".
 };
@@ -111,6 +125,7 @@ struct File {
   std::vector<std::string> includes;
   std::vector<ValueStruct> values;  // A struct comes after the structs that it contains.
   std::vector<ValueStruct> replies;
+  std::vector<ErrorClass> errors;
   std::vector<Interface> interfaces;  // An interface comes after its parents.
   std::vector<Declarations> declarations;
   bool any_refs = false;  // True if some field is a troupe::AnyRef.

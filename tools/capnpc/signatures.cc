@@ -1,9 +1,16 @@
 #include <algorithm>
+#include <cstdio>
 #include <string_view>
 
 #include "text.h"
 
 namespace troupe::capnpc {
+
+std::string Hex(uint64_t id) {
+  char text[24];
+  std::snprintf(text, sizeof text, "0x%016llxu", static_cast<unsigned long long>(id));
+  return text;
+}
 
 std::string BaseName(const std::string& schema) {
   const size_t slash = schema.rfind('/');

@@ -44,4 +44,6 @@ std::string Listed(const std::string& begin, const std::vector<std::string>& ite
 // in kUsedNamespaces. Keeps the "::" if a namespace of the user may shadow the name in this file.
 std::string Unqualified(const File& file, const std::string& text);
 
+std::string Hex(uint64_t id);  // As a C++ literal.
+
 }  // namespace troupe::capnpc

@@ -4,10 +4,6 @@ if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
 endif()
 
-# A function without co_await or co_return is not a coroutine. If such a function also lacks a
-# return statement, it crashes.
-add_compile_options(-Werror=return-type)
-
 find_package(troupe REQUIRED)
 find_package(GTest REQUIRED)
 

@@ -1,5 +1,5 @@
-// CounterActor: each key has its own counter. The methods of a counter run one at a time. What
-// Save() writes survives the death of a node.
+// CounterActor: each key has its own counter. The methods of a counter run one at a time. Its
+// state_ survives the death of a node.
 #pragma once
 
 #include "counter.troupe.h"
@@ -7,10 +7,7 @@
 class CounterActor final : public Counter::Actor {
   Task<uint64_t> Add(uint64_t by) override {
     KJ_REQUIRE(by > 0, "nothing to add");  // The caller gets this error. Nothing changes.
-    co_return value_ += by;
+    co_return state_.value += by;
   }
-  Task<uint64_t> Value() override { co_return value_; }
-  void Save(CounterState::Builder out) const override { out.setValue(value_); }
-  void Load(CounterState::Reader in) override { value_ = in.getValue(); }
-  uint64_t value_ = 0;
+  Task<uint64_t> Value() override { co_return state_.value; }
 };

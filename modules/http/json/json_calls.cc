@@ -9,6 +9,7 @@
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/call_ref.h"
 #include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/declared_error.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/schemas/encode_schema.h"
 #include "troupe/http/json/json_message.h"
@@ -68,7 +69,8 @@ kj::Promise<JsonCalls::SharedSchema> JsonCalls::SchemaOf(uint64_t type) {
     const ActorType* own = registry_->Find(type);
     const auto language = registry_->languages().find(type);
     if (own != nullptr) {
-      return keep(std::make_shared<const TypeSchema>(EncodeTypeSchema(own->interface, own->state)));
+      return keep(std::make_shared<const TypeSchema>(
+          EncodeTypeSchema(own->interface, own->state, own->errors)));
     }
     if (language != registry_->languages().end()) {
       return keep(
@@ -93,6 +95,18 @@ kj::Promise<std::string> JsonCalls::Call(SharedSchema schema, const TypeSchema::
         return ToJson(results.root().getAs<capnp::DynamicStruct>(method.schema.getResultType()),
                       *map);
       });
+}
+
+std::optional<JsonCalls::Declared> JsonCalls::FindDeclared(const TypeSchema::Method& method,
+                                                           const kj::Exception& error) {
+  std::optional<Declared> found;
+  for (const capnp::StructSchema schema : method.errors) {
+    internal::ReadDeclared(error, schema.getProto().getId(), [&](capnp::AnyPointer::Reader in) {
+      found = {schema.getShortDisplayName().cStr(),
+               ToJson(in.getAs<capnp::DynamicStruct>(schema), *map_())};
+    });
+  }
+  return found;
 }
 
 Payload JsonCalls::ParamsOf(const TypeSchema::Method& method, std::string_view json) {

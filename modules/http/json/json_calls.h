@@ -48,6 +48,14 @@ class JsonCalls {
   kj::Promise<std::string> Call(SharedSchema schema, const TypeSchema::Method& method,
                                 const ActorId& actor, Payload params, CallOptions options);
 
+  struct Declared {
+    std::string name;
+    std::string value;  // A JSON object.
+  };
+  // Returns nothing unless `method` declares this error.
+  std::optional<Declared> FindDeclared(const TypeSchema::Method& method,
+                                       const kj::Exception& error);
+
   // Resolves to the state of an actor, or to "null" if it has none.
   kj::Promise<std::string> State(SharedSchema schema, const ActorId& actor, CallOptions options);
 

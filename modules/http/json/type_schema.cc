@@ -204,6 +204,12 @@ TypeSchema::TypeSchema(const Payload& encoded) {
   KJ_REQUIRE(interface.getProto().isInterface(), "the schema of an actor type has no interface");
   name_ = ShortNameOf(interface);
   AddMethods(interface.asInterface());
+  for (auto& [name, method] : methods_) {
+    for (auto error : in.getErrors()) {
+      if (error.getInterface() == method.interface_id && error.getMethod() == method.id)
+        method.errors.push_back(loader_.get(error.getId()).asStruct());
+    }
+  }
   if (in.getState() != 0) state_ = loader_.get(in.getState()).asStruct();
 }
 

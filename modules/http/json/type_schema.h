@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "capnp/schema-loader.h"
@@ -34,6 +35,7 @@ class TypeSchema {
     uint16_t id = 0;
     bool read_only = false;
     std::optional<absl::Duration> deadline = std::nullopt;  // As the schema sets it.
+    std::vector<capnp::StructSchema> errors = {};           // $Troupe.throws.
   };
 
   // Throws FAILED if `encoded` is not a message of EncodeTypeSchema().

@@ -317,10 +317,16 @@ kj::Promise<HttpReply> HttpGateway::Call(const HttpRequest& request, std::string
     const absl::Duration limit =
         options.deadline.value_or(method->deadline.value_or(kDeadlineDefault));
     auto reply =
-        calls_.Call(kj::mv(schema), *method, actor, std::move(params), std::move(options))
+        calls_.Call(schema, *method, actor, std::move(params), std::move(options))
             .then([](std::string&& results) { return HttpReply{.body = std::move(results)}; },
-                  [this, started, limit](kj::Exception&& e) {
-                    return ProblemOf(e, host_.clock().Now() - started > limit * 0.9);
+                  [this, schema, method, started, limit](kj::Exception&& e) {
+                    HttpReply problem = ProblemOf(e, host_.clock().Now() - started > limit * 0.9);
+                    if (const auto error = calls_.FindDeclared(*method, e)) {
+                      Json body = Json::Raw(problem.body);
+                      body.Add({{"error", error->name}, {"value", Json::Raw(error->value)}});
+                      problem.body = body.text();
+                    }
+                    return problem;
                   });
     if (!IsExcluded(pages_)) return reply;
     return reply.exclusiveJoin(SendElsewhere(host_, pages_));

@@ -58,6 +58,8 @@ Json ProblemSchema() {
        {"title", OfType("string")},
        {"status", OfType("integer")},
        {"detail", OfType("string")},
+       {"error", OfType("string")},
+       {"value", OfType("object")},
        {"kind", OneOfTexts({"failed", "overloaded", "disconnected", "unimplemented"})}});
   return OfType("object").Add(
       {{"properties", properties}, {"required", JsonList{"title", "status", "detail"}}});
@@ -83,6 +85,13 @@ class OpenApiTypes {
       const JsonList pairs = PairsOfUnion(schema);
       if (!pairs.empty()) out.Add({{"not", AnyOf(pairs)}});
     }
+    return out;
+  }
+
+  Json Errors(const TypeSchema::Method& method) {
+    Json out = Json::Object({});
+    for (auto error : method.errors)
+      out.Add({{error.getShortDisplayName().cStr(), Use(error, /*is_result=*/true)}});
     return out;
   }
 
@@ -292,6 +301,7 @@ Json Operation(const TypeSchema& type, const TypeSchema::Method& method, bool re
   if (!reads) {
     out.Add({{"requestBody", RequestBody(types.Object(method.schema.getParamType(), false))}});
   }
+  if (!method.errors.empty()) out.Add({{"x-troupe-errors", types.Errors(method)}});
   return out.Add({{"responses", CallResponses(types.Object(method.schema.getResultType(), true))}});
 }
 

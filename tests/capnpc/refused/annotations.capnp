@@ -33,4 +33,8 @@ interface Later $Troupe.actor() $Troupe.durable {  # error: , whose actors keep 
   again @0 () -> () $Troupe.reentrant;
 }
 
-struct Many $Troupe.value { all @0 :List(Text); }  # error: a value has no lists, unions, groups, type parameters
+struct Many $Troupe.value { all @0 :List(Many); }  # error: a value cannot contain itself, type parameters
+
+interface Thrower $Troupe.actor() {
+  go @0 () -> () $Troupe.throws(["Missing"]);  # error: , which is not a struct of the actor's file
+}

@@ -1,0 +1,61 @@
+// DeclaredError: the base class of the errors that a schema declares with $Troupe.throws.
+//
+//   throw Overdrawn::Error({.missing = 5});                              // In the method.
+//   catch (const Overdrawn::Error& error) { error.value().missing; }     // In its caller.
+//
+// Otherwise it is a FAILED error like any other: it undoes the turn, and a repeated call gets it
+// again. A plain value.
+#pragma once
+
+#include <optional>
+#include <utility>
+
+#include "capnp/any.h"
+#include "capnp/message.h"
+#include "capnp/schema.h"
+#include "kj/function.h"
+#include "troupe/runtime/call_error.h"
+
+namespace troupe {
+namespace internal {
+
+kj::Exception MakeDeclared(const ErrorClass& known, capnp::StructSchema schema,
+                           capnp::MessageBuilder& value);
+// Calls `read` if `error` has a value of the struct with this id.
+void ReadDeclared(const kj::Exception& error, uint64_t id,
+                  kj::FunctionParam<void(capnp::AnyPointer::Reader)> read);
+
+}  // namespace internal
+
+template <typename Self, typename Struct, typename Value>
+class DeclaredError : public CallError {
+ public:
+  // Throws FAILED if the value has more than 4 KiB, or a ref.
+  explicit DeclaredError(Value value = {}) : CallError(Encode(value)), value_(std::move(value)) {}
+
+  const Value& value() const { return value_; }
+
+  // Returns the value if `error` is of this kind. For an Outcome, which throws nothing.
+  static std::optional<Value> In(const kj::Exception& error) {
+    std::optional<Value> found;
+    internal::ReadDeclared(error, kClass.id, [&](capnp::AnyPointer::Reader in) {
+      found = Value::Read(in.getAs<Struct>());
+    });
+    return found;
+  }
+
+ private:
+  friend class OutCall;
+  static void Raise(const kj::Exception& error) { throw Self(*In(error)); }
+  static constexpr internal::ErrorClass kClass{.id = capnp::typeId<Struct>(), .raise = &Raise};
+
+  static kj::Exception Encode(const Value& value) {
+    capnp::MallocMessageBuilder message;
+    value.Write(message.initRoot<Struct>());
+    return internal::MakeDeclared(kClass, capnp::Schema::from<Struct>(), message);
+  }
+
+  Value value_;
+};
+
+}  // namespace troupe
