@@ -278,6 +278,8 @@ class ActorBase {
   // ResumeContext::InTurn().
   virtual Task<void> Resume(ResumeContext&) { return kj::READY_NOW; }
 
+  // Returns the object of the user's class, which differs only if a test has wrapped that.
+  virtual ActorBase& Unwrapped() { return *this; }
   void Attach(ActorContext& context) { context_ = &context; }
 
  protected:

@@ -33,6 +33,7 @@ struct MethodInfo {
   bool reentrant = false;
   bool idempotent = false;
   bool checkpointed = false;
+  bool workflow = false;
 };
 
 struct ActorType {

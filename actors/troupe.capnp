@@ -37,6 +37,10 @@ annotation readOnly @0xc0f8a7b2d3e41596 (method) :Void;
 # time. These calls are answered without replication, and leave no trace, so a retry may run
 # the method again.
 
+annotation workflow @0xdb47f2a0c8196e53 (method) :Void;
+# A call of such a method starts a workflow, and is answered once that start is stored. The first
+# parameter is `id :Text`, and there are no results. See docs/guide/workflows.md.
+
 annotation throws @0xa6e83c51f09d27b4 (method) :List(Text);
 # Names the errors that callers should handle, which are structs of the same file. For
 # `$Troupe.throws(["Overdrawn"])`, the method throws an Overdrawn::Error, and callers catch one. See

@@ -4,7 +4,9 @@
 #include <deque>
 #include <iostream>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "call_command.h"
 #include "connection.h"
 #include "troupe/actors/names/actor_name.h"
@@ -12,6 +14,7 @@
 #include "troupe/http/json/json_listing.h"
 #include "troupe/http/json/json_message.h"
 #include "troupe/rpc/status.h"
+#include "troupe/workflows/workflows.capnp.h"
 
 namespace troupe {
 namespace {
@@ -55,6 +58,56 @@ void PrintActors(Connection& connection, const CallCommand& command, const ListF
   }
 }
 
+Task<void> PrintWorkflowsOf(Client& client, const CallCommand& command, ActorId actor) {
+  constexpr uint16_t kPage = 1000;
+  const std::string name = NameOf(actor, client.map().get());
+  for (std::string after; std::cout;) {
+    auto request = ReferTo<schema::HasWorkflows>(client.Origin(), actor, OptionsOf(command))
+                       .listWorkflowsRequest();
+    request.setAfter(after.c_str());
+    request.setLimit(kPage);
+    kj::Promise<capnp::Response<schema::HasWorkflows::ListWorkflowsResults>> asked = request.send();
+    const auto page = co_await asked;
+    for (const auto one : page.getWorkflows()) {
+      after = one.getId().cStr();
+      const auto line =
+          kj::str(one.getId(), " ", one.getMethod(), " ", one.getStatus(), " ", one.getDetail());
+      std::cout << (command.cluster.json
+                        ? Json::Raw(ToJson(one, *client.map())).Add({{"actor", name}}).text()
+                        : name + " " +
+                              absl::StrReplaceAll(absl::Utf8SafeCEscape(line.cStr()),
+                                                  {{"\\\"", "\""}}))
+                << '\n';
+    }
+    if (page.getWorkflows().size() < kPage) break;
+  }
+}
+
+// Calls each actor, so the cold ones are loaded. One that fails does not hide the others.
+int PrintWorkflows(Connection& connection, const CallCommand& command, ActorQuery query,
+                   uint64_t type) {
+  int code = 0;
+  query.limit = 1000;
+  do {
+    const ActorPage page = ActorQueries(connection.client)
+                               .List(type, query, OptionsOf(command))
+                               .wait(connection.wait_scope());
+    std::vector<Task<void>> open;
+    for (const ListedActor& actor : page.actors)
+      open.push_back(PrintWorkflowsOf(connection.client, command, {type, actor.key}));
+    for (auto& listing : open) {
+      KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { listing.Wait(connection.wait_scope()); })) {
+        if (e->getType() == kj::Exception::Type::UNIMPLEMENTED)
+          throw WithPrefix("the type has no workflows: ", *e);
+        std::cerr << "troupe: " << Words(*e) << std::endl;
+        code = 1;
+      }
+    }
+    query.after = page.next;
+  } while (query.after && std::cout);
+  return code;
+}
+
 // Returns 1 if an actor had no state, as `rm` does for a missing file.
 int EraseActors(Connection& connection, const CallCommand& command) {
   constexpr size_t kErasedAtOnce = 256;
@@ -80,9 +133,12 @@ int EraseActors(Connection& connection, const CallCommand& command) {
 
 absl::Status CheckActorsCommand(const std::vector<std::string>& words, const ListFlags& list) {
   const std::string verb = words.empty() ? "" : words[0];
-  if (verb == "rm" ? words.size() < 2 : (verb != "ls" && verb != "count") || words.size() != 2) {
+  if (verb == "rm"
+          ? words.size() < 2
+          : (verb != "ls" && verb != "count" && verb != "workflows") || words.size() != 2) {
     return absl::InvalidArgumentError(
-        "actors: expected ls TYPE[/PREFIX], count TYPE[/PREFIX] or rm TYPE/KEY...");
+        "actors: expected ls TYPE[/PREFIX], count TYPE[/PREFIX], workflows TYPE[/PREFIX] or rm "
+        "TYPE/KEY...");
   }
   for (size_t i = 1; verb == "rm" && i < words.size(); ++i) {
     if (list.where.empty() && words[i].find('/') != std::string::npos) continue;
@@ -123,6 +179,9 @@ int RunActorsCommand(const std::vector<std::string>& arguments) {
   Connection connection(command.cluster);
   if (command.words[0] == "rm") return EraseActors(connection, command);
   const ActorId start = FindActor(command.words[1], *connection.client.map());
+  if (command.words[0] == "workflows")
+    return PrintWorkflows(connection, command, {.prefix = start.key, .where = list.where},
+                          start.type);
   if (command.words[0] == "ls") {
     PrintActors(connection, command, list, start);
     return 0;

@@ -50,7 +50,7 @@ _troupe() {
     return
   fi
   case ${all[1]}:${#words[@]} in
-    actors:0) COMPREPLY=($(compgen -W 'ls count rm' -- "$word")) ;;
+    actors:0) COMPREPLY=($(compgen -W 'ls count rm workflows' -- "$word")) ;;
     files:0) COMPREPLY=($(compgen -W 'put get ls rm' -- "$word")) ;;
     files:*)
       if [[ ${words[0]}:${#words[@]} == put:1 || ${words[0]}:${#words[@]} == get:2 ]]; then

@@ -64,6 +64,8 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
   actors ls TYPE[/PREFIX]  lists the actors of a type: `troupe actors ls Order --where 'total > 100'`
   actors count TYPE[/PREFIX]
                            counts them
+  actors workflows TYPE[/PREFIX]
+                           lists their workflows, with what each waits for
   actors rm TYPE/KEY...    erases actors, also suspended or stuck ones. Their open calls fail
   backup DIR               copies the running cluster into a directory; --verify checks a backup
   restore DIR              copies the actors of a backup into a new cluster, which may have another

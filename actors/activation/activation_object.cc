@@ -112,6 +112,8 @@ void Activation::OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, Ta
     if (kind == TurnKind::kActivate) RefuseWaiting(failure);
     return AnnounceWake();
   }
+  DeepPart* const deep = part == 0 ? nullptr : parts_->FindDeep(part);
+  if (deep != nullptr && deep->TakesFailure(failure)) return;
   self_.host.log().Warning("a turn without a caller failed",
                            {{"actor", self_.Name()}, {"turn", what}, {"error", Words(failure)}});
   if (kind == TurnKind::kDeactivate) return;

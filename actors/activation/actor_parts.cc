@@ -104,6 +104,11 @@ DeepPart* ActorParts::FindDeep(TableId table) {
   return part == nullptr ? nullptr : part->deep();
 }
 
+bool ActorParts::busy() const {
+  return std::ranges::any_of(parts_,
+                             [](const Entry& entry) { return entry.deep && entry.deep->busy(); });
+}
+
 ActorPart& ActorParts::Part(TableId table, std::string_view module, std::string_view called) {
   if (ActorPart* part = Find(table)) return *part;
   kj::throwFatalException(

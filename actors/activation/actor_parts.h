@@ -64,6 +64,7 @@ class ActorParts final : public ActorAccess {
   ActorPart::Names NamesOf(TableId table) const;
   Holder& HolderOf(const Claim& claim) { return static_cast<Holder&>(*Find(claim.table)); }
   Holder* holder() const { return holder_; }  // Of the savepoint, or null.
+  bool busy() const;
 
   // ---- Calls for parts
   // Queues or answers the call. `no_room` says why the actor must not grow, or is empty.

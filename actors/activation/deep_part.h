@@ -28,6 +28,9 @@ class DeepPart : public ActorPart {
   virtual const char* NameOfCalls() const = 0;  // For errors, such as "a watch".
 
   virtual void BetweenTurns() {}
+  virtual bool busy() const { return false; }  // The activation stays, unless its shard moves.
+  // Called after a turn of this part was undone. If it returns true, the actor has not failed.
+  virtual bool TakesFailure(const kj::Exception&) { return false; }
   virtual void OnEnd(ActorEnd, const std::string& /*why*/) {}  // Called between turns.
 };
 

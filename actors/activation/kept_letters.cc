@@ -10,7 +10,8 @@
 namespace troupe {
 
 void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                     const Payload& params, const CallMetadata& metadata) {
+                     const Payload& params, const CallMetadata& metadata,
+                     std::string_view reply_note) {
   RequireTurnThatGoesOn("Tell()");
   if (target.type == 0) {
     kj::throwFatalException(
@@ -36,7 +37,7 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
   const uint64_t parent = call != 0 ? call : Frame().inbound.lo;
   const uint64_t descent = (std::rotl(parent, 29) + turn->told + 1) * 0xBF58476D1CE4E5B9;
   Letter letter({self_.id, target, interface_id, method_id, params.words(),
-                 turn->running().metadata.And(metadata), Letter::Kind::kCall, descent});
+                 turn->running().metadata.And(metadata), Letter::Kind::kCall, descent, reply_note});
   const size_t bytes = turn->letter_bytes + letter.bytes().size();
   limit("the told calls of this turn", bytes, kToldBytesMax);
   if (savepoint != nullptr)

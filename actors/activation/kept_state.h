@@ -158,7 +158,7 @@ class KeptState {
   // Tells a call of the user's code, as a part of the running turn. Throws FAILED if it is wrong or
   // too large, and OVERLOADED if it is new work for a congested place (docs/channels.md C5).
   void Tell(const ActorId& target, uint64_t interface_id, uint16_t method_id, const Payload& params,
-            const CallMetadata& metadata);
+            const CallMetadata& metadata, std::string_view reply_note = {});
   // Tells a call to a part of `target`. It cannot fail. Between turns, nothing undoes it.
   void TellPart(const ActorId& target, uint16_t method_id, const Payload& params);
   void Post(Letter letter);

@@ -27,7 +27,7 @@ class Letter {
     kCall,      // A told call.
     kReturned,  // A call of a part that has failed, on its way back. See kWhyReturned.
     kHasRun,    // For a shard, not an actor. Its parameters are the number of a letter (C18).
-    // The others have a note (notes.h).
+    // The others always have a note (notes.h).
     kAsk,  // A call whose caller waits.
     kAnswer,
     // These never leave their shard.
@@ -73,6 +73,7 @@ class Letter {
   bool urgent() const {  // See kUrgent.
     return (head().lane & kUrgentLane) != 0 || kind() == Kind::kHasRun || kind() == Kind::kAnswer;
   }
+  bool has_note() const { return head().note_words > 0; }
   template <typename Note>
   const Note& note() const {
     return *reinterpret_cast<const Note*>(words().begin() - head().note_words);

@@ -47,6 +47,25 @@ Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note) {
                  header.metadata, Letter::Kind::kAsk, 0, bytes});
 }
 
+bool WantsReply(const Letter::Content& told) {
+  std::string_view in = told.note;
+  ReplyNote note;
+  return TakeFlat(in, note) && note.outcome == Ending::kOpen;
+}
+
+Letter MakeReply(const Letter::Content& told, const CallOutcome& outcome) {
+  std::string_view rest = told.note;
+  ReplyNote note;
+  TakeFlat(rest, note);
+  note.outcome = std::holds_alternative<Payload>(outcome) ? Ending::kResults : Ending::kError;
+  return Letter({.caller = told.target,
+                 .target = told.caller,
+                 .interface_id = kActivationInterface,
+                 .method_id = note.method,
+                 .params = EncodeOutcome(outcome).words(),
+                 .note = std::string(BytesOfNote(note)).append(rest)});
+}
+
 CallHeader HeaderOf(const Letter& letter) {
   Letter::Content content = letter.content();
   CallHeader header{.actor = ActorId(content.target),

@@ -1,5 +1,5 @@
-// The notes of letters: what a Letter has beside its parameters, unless it is a told call. These
-// structs are the bytes as they are sent and stored.
+// The notes of letters: what a Letter has beside its parameters. These structs are
+// the bytes as they are sent and stored.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +16,14 @@ enum class Ending : uint8_t {
   kError,    // The error with which it has ended for good.
   kRefusal,  // An error after which the same call may run again.
   kGone,     // Nothing: the results are too large to keep.
+};
+
+// Of a told call whose outcome is told back to a part of its caller, and of that reply (C21). What
+// follows is the part's own.
+struct ReplyNote {
+  uint16_t method = 0;             // Of the part.
+  Ending outcome = Ending::kOpen;  // Is set in the reply.
+  uint8_t unused[5] = {};
 };
 
 // Of Kind::kAsk. The chain of the call follows.
@@ -71,6 +79,8 @@ std::string_view BytesOfNote(const Note& note) {
 
 // Takes the rest of `note` from `header`, whose id is an ActorCall.
 Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note);
+bool WantsReply(const Letter::Content& told);
+Letter MakeReply(const Letter::Content& told, const CallOutcome& outcome);
 // Returns the call that a letter makes. Throws FAILED if its note is malformed.
 CallHeader HeaderOf(const Letter& letter);
 

@@ -194,7 +194,8 @@ void ShardChannels::Take(absl::Time now, const Parcel& parcel, Letter letter) {
 bool ShardChannels::RunDirectly(const HeldLetter& letter,
                                 absl::FunctionRef<kj::Own<InboundCall>()> make_call) {
   Letter::Content told = letter.content();
-  Activation* const callee = letter.interrupted() ? nullptr : shard_.FindForDirectCall(told.target);
+  Activation* const callee =
+      letter.interrupted() || letter.has_note() ? nullptr : shard_.FindForDirectCall(told.target);
   const MethodInfo* const method =
       callee == nullptr ? nullptr : callee->type().FindMethod(told.interface_id, told.method_id);
   const absl::Time now = host_.clock().Now();
@@ -284,6 +285,9 @@ void ShardChannels::OnDone(HeldLetter& letter, const CallOutcome& outcome) {
   const auto* error = std::get_if<kj::Exception>(&outcome);
   if (!letter.told()) {
     Answer(letter, outcome);
+  } else if (letter.has_note() && WantsReply(letter.content())) {
+    const bool forwarded = error == nullptr && std::get<Payload>(outcome).empty();  // By Deliver().
+    if (!forwarded) Post(MakeReply(letter.content(), outcome));
   } else if (error != nullptr && error->getType() == kj::Exception::Type::FAILED) {
     OnFailure(letter, *error);
   }

@@ -13,6 +13,7 @@
 #include "troupe/state_map/state_map.h"
 #include "troupe/transactions/transaction.h"
 #include "troupe/watches/watches.h"
+#include "troupe/workflows/workflow.h"
 
 // The linker is told to look for this symbol, so that it takes this file from the library.
 extern "C" const char troupe_all_modules = 0;
@@ -33,6 +34,7 @@ void AddLinkedModules(Registry& registry) {
   registry.With<StateMaps>();
   registry.With<Transactions>();
   registry.With<Watches>();
+  registry.With<Workflows>();
 }
 
 }  // namespace troupe

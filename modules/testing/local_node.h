@@ -80,9 +80,8 @@ class LocalNode : public Awaiting<LocalNode> {
     auto& timer = machine().control().timer();
     auto late =
         timer.afterDelay(ToKj(limit)).then([]() -> std::optional<T> { return std::nullopt; });
-    return promise.then([](T&& value) { return std::optional<T>(kj::mv(value)); })
-        .exclusiveJoin(kj::mv(late))
-        .wait(machine().wait_scope());
+    auto done = promise.then([](T&& value) { return std::optional<T>(kj::mv(value)); });
+    return AsTask(done.exclusiveJoin(kj::mv(late))).Wait(machine().wait_scope());
   }
   [[noreturn]] void ThrowStillWaiting(absl::Duration limit) const;
   void RequireNotStarted() const;

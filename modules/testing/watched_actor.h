@@ -43,6 +43,7 @@ class WatchedActor final : public ActorBase,
   };
 
   capnp::Capability::Server& server() override { return *this; }
+  ActorBase& Unwrapped() override { return object() != nullptr ? *object() : *this; }
   Dispatched dispatchCall(uint64_t interface_id, uint16_t method_id, AnyCall call) override;
   void SaveState(MessageRoot& out) const override;
   void LoadState(capnp::AnyPointer::Reader in) override;

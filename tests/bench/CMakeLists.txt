@@ -11,7 +11,7 @@ troupe_program(troupe-bench-peer
 troupe_program(troupe-bench
   SOURCES main.cc report.cc figures.cc server_process.cc
           rpc_bench.cc replicated_bench.cc failover_bench.cc busy_failover.cc scale_out_bench.cc
-          memory_bench.cc state_bench.cc
+          memory_bench.cc state_bench.cc library_bench.cc
           peers/troupe_echo.cc peers/capnp_echo.cc peers/libuv_echo.cc
           bench_cluster.cc actor_pair.cc inside_bench.cc idle_node.cc
           growth_bench.cc growth_of_clusters.cc

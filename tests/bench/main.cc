@@ -17,6 +17,7 @@
 #include "inside_bench.h"
 #include "instructions_bench.h"
 #include "kj/exception.h"
+#include "library_bench.h"
 #include "memory_bench.h"
 #include "peers_bench.h"
 #include "replicated_bench.h"
@@ -38,6 +39,8 @@ constexpr char kUsage[] =
     "  replicated    calls that change an actor on three nodes, in round trips\n"
     "  inside        large state, large calls, and idle nodes\n"
     "  growth        whether the cost of an item stays the same from 10 to 100,000 items\n"
+    "  threads       calls from 64 threads, beside calls on the client's own loop\n"
+    "  workflows     durable workflows of one step\n"
     "  failover      kills and returns of nodes under load: how long callers wait\n"
     "  scale-out     three nodes become six and three again under load; what six do more\n"
     "  memory        bytes of an actor that is active, idle, and reminded\n"
@@ -63,6 +66,8 @@ constexpr Benchmark kBenchmarks[] = {{"rpc", RunRpcBench},
                                      {"failover", RunFailoverBench},
                                      {"scale-out", RunScaleOutBench},
                                      {"memory", RunMemoryBench},
+                                     {"threads", RunThreadsBench},
+                                     {"workflows", RunWorkflowsBench},
                                      {"peers", RunPeersBench, Runs::kIfNamed},
                                      {"state", RunStateBench, Runs::kIfNamed},
                                      {"instructions", RunInstructionsBench, Runs::kIfNamed}};

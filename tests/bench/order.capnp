@@ -1,8 +1,9 @@
-# Durable actors that wait for a long time, for the benchmark `state`.
+# Durable actors for the benchmarks `state` and `workflows`.
 
 @0xa9d5f31c7e804b62;
 
 using Troupe = import "/troupe/actors/troupe.capnp";
+using import "/troupe/workflows/workflows.capnp".HasWorkflows;
 
 interface Order $Troupe.actor(state = "OrderState") $Troupe.durable {
   place @0 (number :UInt64) -> ();  # Every tenth order also sets a reminder for next month.
@@ -13,3 +14,9 @@ struct OrderState {
   amended @1 :UInt64;
   items @2 :Data;
 }
+
+interface Shop extends(HasWorkflows) $Troupe.actor(state = "ShopState") $Troupe.durable {
+  sell @0 (id :Text) -> () $Troupe.workflow;
+  sold @1 () -> (count :UInt64) $Troupe.readOnly;
+}
+struct ShopState { sold @0 :UInt64; }

@@ -1,8 +1,9 @@
-// The node of the benchmark `state`: hosts the actor Order (order.capnp).
+// The node of the benchmarks `state` and `workflows`: hosts the actors of order.capnp.
 #include "order.troupe.h"
 #include "troupe/actors/main.h"
 #include "troupe/reminders/reminders.h"
 #include "troupe/runtime/random.h"
+#include "troupe/workflows/workflow.h"
 
 namespace {
 
@@ -31,6 +32,16 @@ class OrderActor final : public Order::Actor {
   uint64_t number_ = 0, amended_ = 0;
 };
 
+class ShopActor final : public troupe::WithWorkflows<Shop, ShopActor> {
+ public:
+  static Task<void> Sell(Workflow& flow) {
+    co_return flow.Step("sell", [](ShopActor& shop) { ++shop.state_.sold; });
+  }
+  Task<uint64_t> Sold() override { co_return state_.sold; }
+};
+
 }  // namespace
 
-int main(int argc, char** argv) { return troupe::Main(argc, argv).Host<OrderActor>().Run(); }
+int main(int argc, char** argv) {
+  return troupe::Main(argc, argv).Host<OrderActor>().Host<ShopActor>().Run();
+}

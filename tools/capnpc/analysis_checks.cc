@@ -26,7 +26,8 @@ constexpr TakenName kOurs[] = {{annotation::kActor, "actor"},
                                {annotation::kCheckpointed, "checkpointed"},
                                {annotation::kMemoryOnly, "memoryOnly"},
                                {annotation::kStartsEmpty, "startsEmpty"},
-                               {annotation::kThrows, "throws"}};
+                               {annotation::kThrows, "throws"},
+                               {annotation::kWorkflow, "workflow"}};
 
 }  // namespace
 
@@ -126,6 +127,22 @@ void Analysis::CheckNode(Node node) {
                            name + " is no actor, nor does one extend it. Add $Troupe.actor");
     }
   }
+}
+
+void Analysis::CheckWorkflow(Node of, Node actor, SchemaMethod schema, const Method& method) {
+  const auto complain = [&](const char* what) {
+    schema_.Complain(of, method.schema_name, "the workflow `" + method.schema_name + what);
+  };
+  const auto given = [&](const TakenName& ours) {
+    return Find(schema.getAnnotations(), ours.id).times > 0;
+  };
+  if (method.params.empty() || method.params[0].name != "id" ||
+      method.params[0].kind != Kind::kBytes)
+    complain("` needs `id :Text` as its first parameter");
+  if (method.results != Results::kNone || method.stream)
+    complain("` cannot have results, because its caller does not wait: store them in a step");
+  if (std::ranges::count_if(kOurs, given) > 1) complain("` can have no other annotation of troupe");
+  if (!StateOf(actor)) complain("` needs an actor with a state, whose struct may be empty");
 }
 
 // Checks that no two methods, and no two parameters or results of a method, get the same C++ name.

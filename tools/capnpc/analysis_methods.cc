@@ -87,6 +87,8 @@ std::optional<Method> Analysis::MethodOf(Node of, const Bindings& within, Node a
   if (!AddParams(of, within, method, out)) return std::nullopt;
   if (!out.stream && !AddResults(of, within, actor, method, out)) return std::nullopt;
   AddErrors(of, method, out);
+  out.workflow = Find(method.getAnnotations(), annotation::kWorkflow).times > 0;
+  if (out.workflow) CheckWorkflow(of, actor, method, out);
   return out;
 }
 

@@ -23,6 +23,7 @@ inline constexpr uint64_t kStartsEmpty = 0xc47d29e6b0a3158full;
 inline constexpr uint64_t kIdempotent = 0xb83e5d17c2a9f640ull;
 inline constexpr uint64_t kCheckpointed = 0xe9264fa0b7d1c853ull;
 inline constexpr uint64_t kThrows = 0xa6e83c51f09d27b4ull;
+inline constexpr uint64_t kWorkflow = 0xdb47f2a0c8196e53ull;
 inline constexpr uint64_t kCxxNamespace = 0xb9c6f99ebf805f2cull;
 inline constexpr uint64_t kCxxName = 0xf264a779fef191ceull;
 }  // namespace annotation

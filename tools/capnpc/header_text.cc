@@ -146,6 +146,12 @@ std::string ActorText(const Interface& interface) {
   for (const auto& method : interface.methods) {
     if (&method != &interface.methods.front()) out += "\n";
     out += MethodComment(method);
+    if (method.workflow) {
+      auto parameters = ActorParameters(method);
+      parameters[0] = "Workflow& flow";
+      out += Comment(Listed("static Task<void> " + method.name, parameters, ";"), "  ");
+      continue;
+    }
     out += Listed("  virtual ::troupe::Task<" + ActorResult(method) + "> " + method.name,
                   ActorParameters(method), " = 0;") +
            "\n";
@@ -156,6 +162,17 @@ std::string ActorText(const Interface& interface) {
       "  template <typename = void>\n"
       "  static ::troupe::Dispatched Dispatch(\n"
       "      Actor& self_, uint64_t interface_, uint16_t method_, ::troupe::AnyCall call_);\n";
+  if (interface.has_workflows()) {
+    out +=
+        "\n  // For troupe::WithWorkflows, from which an actor with workflows derives.\n"
+        "  virtual ::troupe::Task<void> StartWorkflow(\n"
+        "      ::std::string id, uint64_t interface_, uint16_t method_, "
+        "::capnp::AnyStruct::Reader) = 0;\n"
+        "  template <typename Self_, typename Flow_>\n"
+        "  static ::troupe::Task<void> RunWorkflow(\n"
+        "      Flow_& flow_, uint64_t interface_, uint16_t method_, ::capnp::AnyStruct::Reader "
+        "any_);\n";
+  }
   return out + ListErrorsText(interface) + "};\n\n";
 }
 

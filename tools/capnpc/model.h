@@ -73,6 +73,7 @@ struct Method {
   uint64_t interface_id = 0;
   uint16_t ordinal = 0;
   bool read_only = false;
+  bool workflow = false;
   bool stream = false;        // True if the schema says `-> stream`.
   uint32_t deadline_ms = 0;   // 0 if the method has no deadline of its own.
   std::string params_struct;  // Such as "Account::DepositParams".
@@ -91,6 +92,7 @@ struct Method {
 };
 
 struct Interface {
+  bool has_workflows() const { return std::ranges::any_of(methods, &Method::workflow); }
   bool streams() const {
     return std::any_of(methods.begin(), methods.end(), [](const Method& m) { return m.stream; });
   }

@@ -85,7 +85,7 @@ strdupa strndupa timeradd timerclear timercmp timerisset timersub unix
 constexpr const char* kReserved = R"(
 Actor ActorInterface Attach Dispatch Interface Load LoadState OnActivate OnDeactivate OnNotice
 OnReminder Ref Resume Save SaveState Self Serves Task Tell ToString UnknownMethod WithDeadline
-WithMetadata ListErrors WithState
+WithMetadata ListErrors WithState RunWorkflow StartWorkflow Unwrapped
 )";
 
 // Names that a method in the generated class Writer cannot have, because the class uses them

@@ -24,6 +24,7 @@ constexpr std::pair<uint64_t, const char*> kMethodMarks[] = {
     {0xb83e5d17c2a9f640ull, "idempotent"},
     {0xe9264fa0b7d1c853ull, "checkpointed"},
     {0xa41f86d3c7095be2ull, "reentrant"},
+    {0xdb47f2a0c8196e53ull, "workflow"},
 };
 
 std::string ShortNameOf(capnp::Schema schema) { return schema.getShortDisplayName().cStr(); }

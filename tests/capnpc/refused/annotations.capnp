@@ -38,3 +38,12 @@ struct Many $Troupe.value { all @0 :List(Many); }  # error: a value cannot conta
 interface Thrower $Troupe.actor() {
   go @0 () -> () $Troupe.throws(["Missing"]);  # error: , which is not a struct of the actor's file
 }
+
+interface Flows $Troupe.actor(state = "Kept") {
+  nameless @0 (name :Text) -> () $Troupe.workflow;  # error: ` needs `id :Text` as its first parameter
+  answers @1 (id :Text) -> (sum :UInt8) $Troupe.workflow;  # error: cannot have results, because its caller does not wait
+  reads @2 (id :Text) -> () $Troupe.workflow $Troupe.readOnly;  # error: can have no other annotation of troupe
+}
+interface Forgetful $Troupe.actor() {
+  flow @0 (id :Text) -> () $Troupe.workflow;  # error: needs an actor with a state
+}

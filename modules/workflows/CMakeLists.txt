@@ -1,0 +1,1 @@
+troupe_module(workflows MODULES fetch state_map ROOMS . run)

@@ -1,0 +1,141 @@
+// Execution: the function of one workflow while it is in memory (README.md, W1 to W5).
+//
+// The function runs only within Advance(), which is a turn of its actor. It hears its inputs one at
+// a time. Its steps are compared with the history as far as that goes, and added to it from there
+// on.
+//
+// Used on the actor's event loop. Destroy it if a turn of Advance() is undone.
+#pragma once
+
+#include <list>
+#include <map>
+
+#include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/channels/notes.h"
+#include "troupe/workflows/run/history.h"
+
+namespace troupe::workflows {
+
+// The note of a workflow's call, and of the reply. The id of the workflow follows.
+inline constexpr uint16_t kReplyMethod = PartMethod(Workflows::kTable, 0, kRecorded);
+struct CallNote {
+  ReplyNote reply = {kReplyMethod};
+  Id128 run = {};
+  uint32_t step = 0;
+  uint32_t id_bytes = 0;
+};
+
+// Steps that have thrown, by their numbers. Only the whole turn can undo their changes, so the next
+// turn records these in place of running them.
+using ThrownSteps = std::map<uint32_t, Step>;
+
+class Execution final : private AnyWorkflow::Steps {
+ public:
+  class Owner {
+   public:
+    virtual void OnAttemptEnd(const std::string& id) = 0;  // Call StoreAttempts() between turns.
+
+   protected:
+    ~Owner() = default;
+  };
+
+  Execution(ActorParts& actor, Owner& owner, std::string id, ThrownSteps thrown);
+  ~Execution() noexcept;
+  KJ_DISALLOW_COPY(Execution);
+
+  // Runs the function until it waits or ends, and stores that. An ended workflow is `kept` so long.
+  Task<void> Advance(ActorBase& object, absl::Duration kept);
+  // Why the turn of Advance() must be undone, if it must.
+  const std::optional<kj::Exception>& abort() const { return abort_; }
+  ThrownSteps TakeThrown() { return has_thrown_ ? std::move(thrown_) : ThrownSteps(); }
+
+  // ---- Between turns
+  bool Matches(const workflows::Record& stored) const;
+  bool expects_soon() const;  // True while a call or an attempt is under way.
+  bool attempts() const;
+  void StartAttempts();
+  void StoreAttempts();
+
+ private:
+  class CallsOrigin;
+  struct Open {
+    Step step;
+    mutable kj::Own<kj::PromiseFulfiller<std::string>> fulfiller;
+    // Of a wait for a signal.
+    std::optional<std::string> signal = {};
+    std::string tag = {};
+    // Of an effect.
+    RetryPolicy policy = {};
+    Attempt attempt = nullptr;
+    kj::Maybe<kj::Promise<void>> attempting = nullptr;
+    std::optional<Outcome<std::string>> attempted = {};
+  };
+  struct Taken {
+    uint32_t number;
+    Step step;
+    bool is_new;
+  };
+
+  // ---- execution.cc: what the workflow hears
+  void Hear(Input input);
+  void Begin(const std::string& params);
+  Task<void> Finish(Task<void> function);
+  void MatchSignals();
+  bool AddDueInput();
+  void CheckReplay();
+  void Store(absl::Duration kept);
+  void Abort(kj::Exception why);
+  void Diverge(const std::string& instead);
+
+  // ---- execution_steps.cc: what the workflow does
+  const std::string& id() const override { return id_; }
+  const ActorId& actor() const override { return actor_.id(); }
+  kj::Own<CallOrigin> Origin() override;
+  kj::Own<CallOrigin> CompensatingOrigin() override;
+  void AddCompensation(kj::Function<kj::Promise<void>()> undo) override;
+  std::string Record(std::string_view name, std::string_view tag,
+                     kj::FunctionParam<std::string(ActorBase&)> work) override;
+  kj::Promise<std::string> Wait(std::optional<std::string_view> signal, std::string tag,
+                                absl::Duration limit) override;
+  kj::Promise<std::string> Perform(std::string name, std::string_view what, RetryPolicy policy,
+                                   Attempt attempt) override;
+  bool Patched(std::string_view change) override;
+  kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
+                            const Payload& params, const CallMetadata& metadata);
+  void RequireOwnCode();
+  void RunStep(uint32_t number, Step& step, kj::FunctionParam<std::string(ActorBase&)>& work);
+  Task<void> MakeAttempt(uint32_t number, Open& open);
+  std::optional<Taken> Take(Step step);
+  void SkipPatches();
+  kj::Promise<std::string> Await(Step step, kj::FunctionParam<void(const Taken&, Open&)> begin);
+  bool replays() const { return heard_ <= record_.heard; }
+  int64_t Now(absl::Duration plus = {}) const { return absl::ToUnixNanos(actor_.WallNow() + plus); }
+
+  ActorParts& actor_;
+  Owner& owner_;
+  Histories histories_{actor_};
+  const std::string id_;
+  workflows::Record record_;
+  ActorBase* object_ = nullptr;  // Null unless the workflow's own code may run now.
+  uint32_t heard_ = 0;
+  uint32_t steps_ = 0;
+  std::vector<Step> new_steps_;  // Of this turn.
+  size_t new_bytes_ = 0;
+  ThrownSteps thrown_;
+  bool has_thrown_ = false;
+  std::optional<kj::Exception> abort_;
+  bool cancelled_ = false;            // And the function has not got that error yet.
+  Status outcome_ = Status::RUNNING;  // Of the function. Its compensations may still run.
+  std::string error_;
+  bool ended_ = false;
+  std::list<Input> signals_;
+  std::map<uint32_t, Open> open_;
+  std::vector<kj::Function<kj::Promise<void>()>> compensations_;
+  const std::shared_ptr<Execution*> self_ = std::make_shared<Execution*>(this);  // For its refs.
+  std::optional<IncomingMessage> params_;
+  std::optional<Task<void>> running_;
+};
+
+kj::Exception Cancelled();
+
+}  // namespace troupe::workflows

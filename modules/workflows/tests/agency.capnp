@@ -1,0 +1,15 @@
+@0x8d2f6b41c0e7a953;
+using Cxx = import "/capnp/c++.capnp";
+$Cxx.namespace("troupe");
+using Troupe = import "/troupe/actors/troupe.capnp";
+using import "/troupe/workflows/workflows.capnp".HasWorkflows;
+
+interface Agency extends(HasWorkflows) $Troupe.actor(state = "AgencyState") {
+  book @0 (id :Text, partner :Agency, text :Text = "") -> () $Troupe.workflow;  # Runs the test's script.
+  approve @1 (id :Text, text :Text) -> ();
+  note @2 (text :Text) -> (count :UInt64) $Troupe.throws(["FullyBooked"]);
+  notes @3 () -> AgencyState $Troupe.readOnly;
+  passOn @4 (text :Text) -> ();  # To the partner in the state.
+}
+struct AgencyState $Troupe.value { notes @0 :List(Text); partner @1 :Agency; }
+struct FullyBooked { until @0 :UInt8; }

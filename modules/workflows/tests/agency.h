@@ -1,0 +1,81 @@
+// AgencyActor: its workflow runs a script of the test. WorkflowFixture: a cluster that hosts it.
+#pragma once
+
+#include "agency.troupe.h"
+#include "cashier.h"
+#include "cluster_fixture.h"
+#include "troupe/workflows/workflow.h"
+
+namespace troupe {
+
+class AgencyActor final : public WithWorkflows<Agency, AgencyActor> {
+ public:
+  static inline std::function<Task<void>(Workflow&, Agency::Ref)> script;
+  static Task<void> Book(Workflow& flow, Agency::Ref partner, std::string) {
+    return script(flow, partner);
+  }
+  static void Write(Workflow& flow, std::string text) {
+    flow.Step("write", [=](AgencyActor& self) { self.state_.notes.push_back(text); });
+  }
+  using WithWorkflows::context;
+  using WithWorkflows::state_;
+
+ private:
+  Task<void> Approve(std::string id, std::string text) override {
+    co_return Signal(id, "approval", text);
+  }
+  Task<uint64_t> Note(std::string text) override {
+    if (text == "full") throw FullyBooked::Error({.until = 9});
+    state_.notes.push_back(text);
+    co_return state_.notes.size();
+  }
+  Task<AgencyState::Value> Notes() override { co_return state_; }
+  Task<void> PassOn(std::string text) override { co_await state_.partner.Note(text); }
+};
+
+class WorkflowFixture : public ClusterFixture {
+ protected:
+  using Flow = Workflow<AgencyActor>;
+  static constexpr auto Write = AgencyActor::Write;
+
+  void Begin(ActorTypeOptions options = {}) {
+    options.durable |= GetParam() % 2 == 0;
+    registry_.Host<AgencyActor>(options);
+    StartWithCashier(Options());
+  }
+  void StartWithCashier(sim::ClusterOptions options) {
+    Start({"a", "b", "c"}, options);
+    cashier_ = std::make_unique<Cashier>(cluster_->world().AddMachine("cashier").control());
+    address_ = cluster_->world().Ip("cashier") + ":80";
+    cashier_->Serve(address_);
+  }
+  WebRequest Charge(std::string what) {
+    return {.url = "http://" + address_ + "/charges", .body = what};
+  }
+
+  Agency::Ref At(const std::string& key = "own") { return client_->Get<Agency>(key); }
+  void Do(Task<void> call) {
+    cluster_->Await(kj::mv(call));
+    cluster_->Run(absl::Milliseconds(300));
+  }
+  void Book(const std::string& id = "1") { Do(At().Book(id, At("partner"))); }
+  std::vector<std::string> Notes(const std::string& key = "own") {
+    return cluster_->Await(At(key).Notes()).notes;
+  }
+  std::string StatusOf(const std::string& id = "1", const std::string& key = "own") {
+    const auto shown = cluster_->Await(At(key).DescribeWorkflow(id));
+    return kj::str(shown.getWorkflow().getStatus(), ": ", shown.getWorkflow().getDetail()).cStr();
+  }
+  void Pass(absl::Duration time) {
+    ahead_ += time;
+    for (const auto& name : cluster_->names()) cluster_->world().SetWallClock(name, ahead_);
+    cluster_->Run(absl::Seconds(1));
+  }
+
+  decltype(AgencyActor::script)& script_ = AgencyActor::script;
+  std::unique_ptr<Cashier> cashier_;
+  std::string address_;
+  absl::Duration ahead_;
+};
+
+}  // namespace troupe
