@@ -2,7 +2,7 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc run/*.cc)
 list(FILTER sources EXCLUDE REGEX "/troupe\\.cc$")
 add_library(troupe_commands STATIC ${sources})
-target_link_libraries(troupe_commands PUBLIC troupe::compute troupe::http troupe::ops
+target_link_libraries(troupe_commands PUBLIC troupe::compute troupe::workflows troupe::http troupe::ops
   PRIVATE troupe_flags)
 target_include_directories(troupe_commands PUBLIC .)
 target_precompile_headers(troupe_commands REUSE_FROM troupe_precompiled)

@@ -1,4 +1,9 @@
-#include "counter_actor.h"
+#include "counter.troupe.h"
 #include "troupe/actors/main.h"
+
+class CounterActor final : public Counter::Actor {
+  Task<uint64_t> Add(uint64_t by) override { co_return state_.value += by; }
+  Task<uint64_t> Value() override { co_return state_.value; }
+};
 
 int main(int argc, char** argv) { return troupe::Main(argc, argv).Host<CounterActor>().Run(); }

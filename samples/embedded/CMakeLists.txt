@@ -1,7 +1,7 @@
 # troupe inside programs that have their own threads. Each is built if its library is installed.
 add_library(embedded_counter STATIC)
 troupe_schema(embedded_counter ../counter/counter.capnp)
-target_include_directories(embedded_counter PUBLIC ../counter)
+target_include_directories(embedded_counter PUBLIC .)
 target_link_libraries(embedded_counter PUBLIC troupe::actors PRIVATE troupe_flags)
 
 troupe_program(troupe-in-threads SOURCES threads.cc DEPENDS embedded_counter)
@@ -23,5 +23,6 @@ if(GRPC_FOUND AND GRPC_PLUGIN AND NOT TROUPE_SANITIZE)
     COMMAND protoc -I${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=. --grpc_out=.
             --plugin=protoc-gen-grpc=${GRPC_PLUGIN} visits.proto)
   troupe_program(troupe-in-grpc SOURCES grpc.cc ${generated} DEPENDS embedded_counter PkgConfig::GRPC)
+  set_target_properties(troupe-in-grpc PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # It has other macros.
   target_include_directories(troupe-in-grpc SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 endif()

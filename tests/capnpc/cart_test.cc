@@ -36,6 +36,7 @@ class CartTest : public ::testing::Test {
     registry.Host<CartActor>();
     return registry;
   }
+  ~CartTest() noexcept override {}
   void SetUp() override { ASSERT_TRUE(cluster_.AwaitStable()); }
 
   const troupe::Registry registry_ = Hosted();

@@ -8,6 +8,7 @@
 #include "troupe/actors/async.h"
 #include "troupe/actors/client.h"
 #include "troupe/actors/embedded_node.h"
+#include "troupe/runtime/uv_machine.h"
 
 namespace troupe {
 namespace {
@@ -63,14 +64,23 @@ TEST_F(Embedded, RunHasTheEventLoop) {
   EmbeddedNode node(Settings());
   Client client({node.address()});
   const auto counter = client.Get<Counter>("a");
-  const auto work = [&]() -> Task<uint64_t> {
-    co_await client.timer().afterDelay(kj::MILLISECONDS);
+  const auto misuse = [&]() -> Task<void> {
     EXPECT_THAT([&] { counter.Value().Wait(); }, FailsWith("on the client's own thread"));
     EXPECT_THAT([] { Task<void>(kj::READY_NOW).Wait(); }, FailsWith("belongs to an event loop"));
-    co_return co_await counter.Add(5);
+    co_return;
   };
-  EXPECT_EQ(client.Run(work).Wait(), 5u);
+  client.Run(misuse).Wait();
+  auto added = client.Run([&]() -> Task<uint64_t> {
+    co_await client.timer().afterDelay(10 * kj::MILLISECONDS);
+    co_return co_await counter.Add(5);
+  });
+  EXPECT_EQ(added.Wait(), 5u);
   EXPECT_THAT([&] { client.timer(); }, FailsWith("do it within Client::Run()"));
+
+  auto machine = UvMachine::Create({.node = "app"}).value();
+  Client on_loop(machine->control(), {.nodes = {node.address()}});
+  const uint64_t value = on_loop.Get<Counter>("a").Value().Wait(machine->wait_scope());
+  EXPECT_EQ(counter.Add().Wait(machine->wait_scope()), value + 1) << "another loop can wait, too";
 }
 
 TEST_F(Embedded, EveryCallEndsEvenIfItsClientDoes) {

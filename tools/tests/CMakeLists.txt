@@ -31,7 +31,7 @@ troupe_add_test(docs_blocks_test
           docs/guide/speed.md docs/guide/parallel.md docs/guide/teams.md docs/guide/bags.md
           docs/guide/blobs.md docs/guide/map-reduce.md docs/guide/launch.md
           docs/guide/parallel-samples.md docs/guide/modules.md docs/guide/schemas.md
-          docs/simulation.md)
+          docs/guide/embedding.md docs/guide/workflows.md docs/simulation.md)
 troupe_add_test(docs_lines_test
   COMMAND ${here}/docs/count_lines.sh
           ${PROJECT_SOURCE_DIR}/docs/guide/from-others.md)

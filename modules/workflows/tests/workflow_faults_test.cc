@@ -81,14 +81,15 @@ TEST_P(WorkflowFaultsTest, EachStepTakesEffectOnce) {
     if (fault == 0) cluster_->Kill(victim, SimDiskAfter::kKeep);
     if (fault == 1) cluster_->PowerOff(victim, SimDiskAfter::kKeep);
     if (fault == 2) cluster_->Leave(victim);
+    if (fault == 2) cluster_->Add(absl::StrCat("n", round));
     for (const auto& name : cluster_->names()) {
-      if (fault == 3 && name != victim)
-        cluster_->Cut(victim, name);  // It still reaches the others.
+      if (fault == 3 && name != victim) cluster_->Cut(victim, name);  // Not from the cashier.
       if (fault == 4) cluster_->Kill(name, SimDiskAfter::kKeep);
     }
     BookSome();
     cluster_->Run(absl::Seconds(2));
     cluster_->Heal();
+    ASSERT_TRUE(cluster_->RunUntil([&] { return cluster_->names().size() == 3; }));
     for (const auto& name : cluster_->names()) {
       if (!cluster_->has(name)) cluster_->Restart(name);
     }
