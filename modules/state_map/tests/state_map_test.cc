@@ -464,15 +464,13 @@ TEST_P(StateMapTest, LimitsWhatOneTurnChanges) {
   });
   EXPECT_EQ(cluster_->Await(Ref().Change(in_two_parts)), 20u);
 
-  // This method saves faster than its changes are replicated, so they pile up.
-  const uint32_t hasty = AsyncStep([=](DepotActor& depot) -> Task<uint64_t> {
-    for (int64_t key = 100; key < 200; key += 8) {
-      put_megabytes(depot, key, key + 8);
-      co_await depot.Self().ChangeWithin(save);
-    }
-    co_return 0;
-  });
-  EXPECT_THAT(ErrorOf(Ref().Change(hasty)),
+  // These turns come faster than their changes are replicated, so the changes pile up.
+  auto calls = kj::heapArrayBuilder<kj::Promise<void>>(14);
+  for (int64_t key = 100; !calls.isFull(); key += 8) {
+    const uint32_t hasty = Step([=](DepotActor& depot) { put_megabytes(depot, key, key + 8); });
+    calls.add(Ref().Change(hasty).AsPromise().ignoreResult());
+  }
+  EXPECT_THAT(ClusterFixture::ErrorOf(kj::joinPromises(calls.finish())),
               HasSubstr("MiB of earlier changes of the actor's maps still wait"));
 }
 

@@ -98,8 +98,7 @@ class BlunderActor final : public Blunder::Actor {
   void Stray() {
     scene_.stray_tell = Thrown([this] { context().Tell<Blunder>("other").Take(""); });
     auto told = [&scene = scene_](kj::Exception&& e) { scene.stray_call = troupe::Words(e); };
-    call_ =
-        context().Get<Blunder>("other").Take("").AsPromise().catch_(told).eagerlyEvaluate(nullptr);
+    call_ = context().Get<Blunder>("other").Take("").AsPromise().eagerlyEvaluate(kj::mv(told));
   }
 
   void Save(BlunderState::Builder out) const override {

@@ -62,7 +62,7 @@ TEST_P(TransferHarnessTest, WhatIsToldArrivesWhateverIsKilledMeanwhile) {
   harness_.Advance(absl::Seconds(10));
   EXPECT_EQ(harness_.Await(alice.Balance()), 80u);
   EXPECT_EQ(harness_.Await(bob.Balance()), 20u);
-  EXPECT_THAT(harness_.Fails(alice.Transfer(bob, 1000)), ::testing::HasSubstr("too small"));
+  EXPECT_THAT(harness_.Fails(alice.Transfer(bob, 1000)), ::testing::HasSubstr("Overdrawn"));
 }
 
 // Tests TextOf(), which turns a saved state into text. The harness compares such texts to check

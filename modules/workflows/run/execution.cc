@@ -28,6 +28,7 @@ bool Execution::Matches(const workflows::Record& stored) const {
 Task<void> Execution::Advance(ActorBase& object, absl::Duration kept) {
   object_ = &object;
   try {
+    histories_.RequireRoom();
     while (!abort_) {
       record_ = histories_.Find(id_).value();  // A step may have signalled or terminated it.
       std::erase_if(open_, [](auto& open) { return !open.second.fulfiller->isWaiting(); });

@@ -134,6 +134,11 @@ Step Histories::ReadStep(const std::string& id, uint32_t number) const {
   return step;
 }
 
+void Histories::RequireRoom() const {
+  if (rows_.CheckRoom() == Rows::Room::kTooManyWait)
+    Throw(Overloaded("too many changes of the actor wait for its copies; call again later"));
+}
+
 void Histories::Write(const std::string& id, const Record& record) {
   OnTree([&](PageTree& tree) {
     const int64_t before = FindRecord(tree, id).value_or(Record()).due;

@@ -18,9 +18,7 @@ WorkflowPart& PartOf(ActorContext& context) {
 WorkflowPart& PartToChange(ActorContext& context) {
   WorkflowPart& part = PartOf(context);
   part.actor.Require(ActorAccess::Turn::kChanging, kCalled);
-  if (part.actor.rows(Workflows::kTable).CheckRoom() == Rows::Room::kTooManyWait)
-    Throw(Overloaded(part.actor.Name() +
-                     " has too many changes that wait for the copies; call again later"));
+  part.histories.RequireRoom();
   return part;
 }
 

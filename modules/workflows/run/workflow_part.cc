@@ -114,6 +114,7 @@ Payload WorkflowPart::Handle(InboundCall& reply) {
   CallNote note;
   if (!TakeFlat(in, note) || !TakeBytes(in, note.id_bytes, name))
     Throw(Failed("only the shard of a called actor can answer a workflow"));
+  histories.RequireRoom();
   const std::string id(name), bytes(reply.params().bytes());
   if (const auto record = histories.Find(id);
       record && record->run == note.run && !record->ended()) {
