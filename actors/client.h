@@ -60,7 +60,7 @@ class Client final {
   Client(std::initializer_list<std::string> nodes) : Client(ClientOptions{.nodes = nodes}) {}
   explicit Client(ClientOptions options);
   Client(Host& host, ClientOptions options);
-  // Open calls fail with DISCONNECTED. Do not destroy a client on its own thread.
+  // Open calls fail with DISCONNECTED.
   ~Client();
   KJ_DISALLOW_COPY(Client);
 

@@ -44,11 +44,11 @@ class DeclaredError : public CallError {
     return found;
   }
 
- private:
-  friend class OutCall;
+  // For generated code.
   static void Raise(const kj::Exception& error) { throw Self(*In(error)); }
   static constexpr internal::ErrorClass kClass{.id = capnp::typeId<Struct>(), .raise = &Raise};
 
+ private:
   static kj::Exception Encode(const Value& value) {
     capnp::MallocMessageBuilder message;
     value.Write(message.initRoot<Struct>());

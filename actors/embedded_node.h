@@ -6,7 +6,7 @@
 // The node runs on threads of its own. Unless it is asked to, it installs no signal handler,
 // changes no limit of the process, and never ends it. See docs/guide/embedding.md.
 //
-// Threads: any thread may use it, but Stop() only one at a time, and none of the node's own.
+// Threads: any thread may use it, but Stop() only one at a time, and no actor.
 #pragma once
 
 #include <functional>

@@ -37,12 +37,12 @@ void Completion::Set() {
 }
 
 void Completion::Wait() {
-  if (std::this_thread::get_id() == setter_) {
+  std::unique_lock lock(mutex_);
+  if (!set_ && std::this_thread::get_id() == setter_) {
     Throw(KJ_EXCEPTION(FAILED,
                        "Wait() was called on the client's own thread, which would wait for ever: "
                        "use Then() or co_await"));
   }
-  std::unique_lock lock(mutex_);
   changed_.wait(lock, [this] { return set_; });
 }
 

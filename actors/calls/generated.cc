@@ -76,10 +76,4 @@ void WriteResults(AnyCall call, kj::FunctionParam<void(MessageRoot&)> write) {
   call.getResults().set(results.root());
 }
 
-void ThrowNotChosen(const char* member) {
-  Throw(Failed(std::string(member) +
-               " is set, but `which` of its union names another member: set `which`, and clear "
-               "the other members"));
-}
-
 }  // namespace troupe

@@ -38,9 +38,18 @@ void Fill(Builder out, const std::vector<T>& items) {
   }
 }
 
+// Bounds the memory of a list together with those inside it, because a message of a few bytes can
+// claim millions of empty items. The constructor throws FAILED.
+class ListBudget {
+ public:
+  explicit ListBudget(size_t bytes);
+  ~ListBudget();
+};
+
 template <typename Vector, typename Reader>
 Vector ToVector(Reader in) {
   using T = typename Vector::value_type;
+  const ListBudget budget(std::is_class_v<T> ? in.size() * sizeof(T) : 0);
   Vector items;
   items.reserve(in.size());
   for (auto item : in) {

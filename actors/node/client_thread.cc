@@ -47,7 +47,10 @@ void Client::Thread::Run(ClientOptions options) {
 
 void Client::Thread::Stop() {
   stop_.Set();
-  thread_.join();
+  if (std::this_thread::get_id() != id_) return thread_.join();
+  thread_local std::shared_ptr<Thread> until_the_thread_ends;
+  until_the_thread_ends = shared_from_this();
+  thread_.detach();
 }
 
 Client::Impl& Client::Thread::impl() const {

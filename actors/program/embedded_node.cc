@@ -104,7 +104,8 @@ absl::Status EmbeddedNode::WaitUntilReady(absl::Duration limit) {
 
 absl::Status EmbeddedNode::Stop(absl::Duration limit) {
   const Guest::Progress end = guest_->Stop(limit);
-  if (thread_.joinable()) end.blocked ? thread_.detach() : thread_.join();
+  const bool within_on_end = thread_.get_id() == std::this_thread::get_id();
+  if (thread_.joinable()) end.blocked || within_on_end ? thread_.detach() : thread_.join();
   return end.status;
 }
 

@@ -8,6 +8,7 @@
 
 #include "capnp/schema.h"
 #include "troupe/rpc/payload.h"
+#include "troupe/runtime/call_error.h"
 
 namespace troupe {
 
@@ -16,6 +17,7 @@ struct MethodError {
   uint64_t interface_id;
   uint16_t method_id;
   capnp::StructSchema schema;
+  const internal::ErrorClass* known;
 };
 
 // Returns the schema of an actor type as a message. `state` is the struct for the actor's state.

@@ -40,7 +40,8 @@ inline constexpr size_t kWorkflowNameBytesMax = 256;         // Of an id.
 
 inline constexpr ErrorCode kWorkflowCancelled{257};
 
-// Says how an effect outside the cluster is repeated. After a failover it may be repeated anyway.
+// Says how an effect outside the cluster is repeated. An attempt that is cut short, as by a
+// failover, does not count.
 struct RetryPolicy {
   absl::Duration pause_min = absl::Milliseconds(100);  // Doubles with each failure.
   absl::Duration pause_max = absl::Seconds(10);

@@ -62,6 +62,14 @@ TEST_F(CartTest, AMemberOfAUnionIsNotDroppedInSilence) {
               ThrowsMessage<troupe::CallError>(HasSubstr("of its union names another member")));
 }
 
+TEST(Values, AFewBytesCannotClaimMuchMemory) {
+  capnp::MallocMessageBuilder message;
+  auto root = message.initRoot<CartState>();
+  capnp::AnyStruct::Builder(root).getPointerSection()[0].initAsListOfAnyStruct(0, 0, 8'000'000);
+  EXPECT_THAT([&] { CartState::Value::Read(root); },
+              ThrowsMessage<troupe::CallError>(HasSubstr("a list would take more than ")));
+}
+
 TEST_F(CartTest, ADeclaredErrorArrivesAsItsClassAndUndoesTheTurn) {
   EXPECT_THAT([&] { cluster_.Await(cart_.Buy("milk")); },
               ThrowsMessage<SoldOut::Error>(R"(SoldOut(item = "milk", instead = ["tea"]))"));

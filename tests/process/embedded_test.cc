@@ -98,6 +98,14 @@ TEST_F(Embedded, EveryCallEndsEvenIfItsClientDoes) {
   EXPECT_THAT([&] { counter.Add().Wait(); }, FailsWith("the client has ended"));
 }
 
+TEST_F(Embedded, AClientMayEndOnItsOwnThread) {
+  auto client = std::make_unique<Client>(ClientOptions{{kNobody}});
+  auto open = client->Get<Counter>("a").Add();
+  auto brief = client->Get<Counter>("b").WithDeadline(absl::Milliseconds(50)).Add();
+  brief.Then([client = std::move(client)](auto) {});
+  EXPECT_THAT([&] { open.Wait(); }, FailsWith("the client has ended"));
+}
+
 TEST_F(Embedded, WrongSettingsAreThrown) {
   EXPECT_THAT([] { Client({"nowhere"}); }, FailsWith("expected host:port"));
   EXPECT_THAT([] { Client({.nodes = {kNobody}, .certs = "/none"}); }, FailsWith("certs: "));

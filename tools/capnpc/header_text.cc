@@ -50,7 +50,8 @@ std::string ListErrorsText(const Interface& interface) {
   for (const auto& method : interface.methods) {
     for (const auto& error : method.errors) {
       out += "    errors_.push_back({" + Hex(method.interface_id) + ", " +
-             std::to_string(method.ordinal) + ", ::capnp::Schema::from<" + error.type + ">()});\n";
+             std::to_string(method.ordinal) + ", ::capnp::Schema::from<" + error.type +
+             ">(),\n                       &" + error.type + "::" + error.local + "::kClass});\n";
     }
   }
   return out.empty() ? "" : "\n  static void ListErrors(auto& errors_) {\n" + out + "  }\n";

@@ -464,14 +464,20 @@ TEST_P(StateMapTest, LimitsWhatOneTurnChanges) {
   });
   EXPECT_EQ(cluster_->Await(Ref().Change(in_two_parts)), 20u);
 
-  // These turns come faster than their changes are replicated, so the changes pile up.
-  auto calls = kj::heapArrayBuilder<kj::Promise<void>>(14);
-  for (int64_t key = 100; !calls.isFull(); key += 8) {
-    const uint32_t hasty = Step([=](DepotActor& depot) { put_megabytes(depot, key, key + 8); });
-    calls.add(Ref().Change(hasty).AsPromise().ignoreResult());
+  // The backups are silent, so the changes of further turns pile up.
+  for (const auto& name : cluster_->names()) {
+    if (name != cluster_->PrimaryOf(depot_id_)) cluster_->Pause(name);
   }
-  EXPECT_THAT(ClusterFixture::ErrorOf(kj::joinPromises(calls.finish())),
-              HasSubstr("MiB of earlier changes of the actor's maps still wait"));
+  std::string refusal;
+  const uint32_t hasty = Step([&, key = 100](DepotActor& depot) mutable {
+    key += 8;
+    KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { put_megabytes(depot, key, key + 8); }))
+      refusal = Words(*e);
+  });
+  std::vector<Task<uint64_t>> calls;
+  while (calls.size() < 14) calls.push_back(Ref().Change(hasty));
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_THAT(refusal, HasSubstr("MiB of earlier changes of the actor's maps still wait"));
 }
 
 TEST_P(StateMapTest, IteratesInBothDirectionsAlsoWhileItChanges) {

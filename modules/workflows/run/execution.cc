@@ -13,8 +13,8 @@ constexpr absl::Duration kAttemptLease = absl::Seconds(2);
 
 kj::Exception Cancelled() { return Failed("the workflow was cancelled", kWorkflowCancelled); }
 
-Execution::Execution(ActorParts& actor, Owner& owner, std::string id, ThrownSteps thrown)
-    : actor_(actor), owner_(owner), id_(std::move(id)), thrown_(std::move(thrown)) {}
+Execution::Execution(ActorParts& actor, Owner& owner, std::string id, uint32_t alone)
+    : actor_(actor), owner_(owner), id_(std::move(id)), alone_(alone) {}
 
 Execution::~Execution() noexcept {
   running_.reset();
@@ -22,28 +22,33 @@ Execution::~Execution() noexcept {
 }
 
 bool Execution::Matches(const workflows::Record& stored) const {
-  return !abort_ && !stored.ended() && stored.run == record_.run && stored.heard == heard_;
+  return !stopped_ && !stored.ended() && stored.run == record_.run && stored.heard == heard_;
 }
 
 Task<void> Execution::Advance(ActorBase& object, absl::Duration kept) {
   object_ = &object;
+  has_changes_ = false;
   try {
     histories_.RequireRoom();
-    while (!abort_) {
+    while (!stopped_) {
       record_ = histories_.Find(id_).value();  // A step may have signalled or terminated it.
       std::erase_if(open_, [](auto& open) { return !open.second.fulfiller->isWaiting(); });
       if (ended_ || record_.ended() || (heard_ == record_.inputs && !AddDueInput())) break;
       Hear(histories_.ReadInput(id_, heard_++));
-      if (!ended_) {
-        auto all_that_follows = kj::evalLast([] {});
-        co_await all_that_follows;
+      if (!ended_ && !stopped_) {
+        auto rests = kj::newPromiseAndFulfiller<void>();
+        rests_ = kj::mv(rests.fulfiller);
+        when_loop_rests_.RequestLast();
+        co_await rests.promise;
       }
-      CheckReplay();
+      if (!stopped_) CheckReplay();
     }
+    if (stopped_) record_ = histories_.Find(id_).value();
     if (!abort_ && !record_.ended()) Store(kept);
   } catch (...) {
     Abort(internal::CaughtException());
   }
+  if (stopped_) running_.reset();
   object_ = nullptr;
 }
 
@@ -57,18 +62,14 @@ void Execution::Hear(Input input) {
   if (input.kind == kCancel) {
     cancelled_ = outcome_ == Status::RUNNING;
     for (auto& [number, open] : open_) {
-      if (open.step.kind != Step::Kind::kWait) continue;
-      open.fulfiller->reject(Cancelled());
-      cancelled_ = false;
+      if (open.step.kind == Step::Kind::kWait) open.fulfiller->reject(Cancelled());
     }
     return;
   }
   auto open = open_.extract(input.step);
   if (!open) return;  // The function no longer waits for it.
   if (input.kind == kValue) return open.mapped().fulfiller->fulfill(std::move(input.value));
-  kj::Exception error = DecodeError(input.value);
-  cancelled_ &= ErrorCodeOf(error) != kWorkflowCancelled;
-  open.mapped().fulfiller->reject(kj::mv(error));
+  open.mapped().fulfiller->reject(DecodeError(input.value));
 }
 
 void Execution::Begin(const std::string& params) {
@@ -127,27 +128,32 @@ bool Execution::AddDueInput() {
     input = Input::Value(number, "");
   }
   if (input) histories_.Add(id_, record_, *input, actor_.WallNow());
+  has_changes_ |= input.has_value();
   return input.has_value();
 }
 
 void Execution::CheckReplay() {
+  SkipPatches();
   if (!replays()) return;
   if (ended_) return Diverge(error_.empty() ? "its end" : "the error " + error_);
-  if (heard_ < record_.heard) return;
-  SkipPatches();
-  if (steps_ < record_.steps) Diverge("nothing");
+  if (steps_ < record_.steps && histories_.ReadStep(id_, steps_).heard <= heard_)
+    Diverge("nothing");
+}
+
+void Execution::StoreSteps() {
+  for (const Step& step : std::exchange(new_steps_, {}))
+    histories_.Write(id_, record_.steps++, step);
+  record_.bytes += std::exchange(new_bytes_, 0);
 }
 
 void Execution::Store(absl::Duration kept) {
+  if (stopped_) {  // It stays due.
+    StoreSteps();
+    return histories_.Write(id_, record_);
+  }
   if (!ended_ && open_.empty())
     return Abort(Failed("it waits for something that is not recorded: await only its steps"));
-  if (outcome_ == Status::COMPLETED) {
-    histories_.EraseHistory(id_, record_);
-  } else {
-    for (const Step& step : new_steps_) histories_.Write(id_, record_.steps++, step);
-  }
-  new_steps_.clear();
-  record_.bytes += std::exchange(new_bytes_, 0);
+  outcome_ == Status::COMPLETED ? histories_.EraseHistory(id_, record_) : StoreSteps();
   record_.heard = heard_;
   record_.failures = 0;
   record_.status = ended_ ? outcome_ : Status::RUNNING;
@@ -164,8 +170,15 @@ void Execution::Store(absl::Duration kept) {
   histories_.Write(id_, record_);
 }
 
+// A function that catches errors in a loop might never rest.
+void Execution::Stop() {
+  stopped_ = true;
+  if (rests_.get() != nullptr) rests_->fulfill();
+}
+
 void Execution::Abort(kj::Exception why) {
   if (!abort_) abort_.emplace(kj::mv(why));
+  Stop();
 }
 
 void Execution::Diverge(const std::string& instead) {

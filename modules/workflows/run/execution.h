@@ -25,9 +25,7 @@ struct CallNote {
   uint32_t id_bytes = 0;
 };
 
-// Steps that have thrown, by their numbers. Only the whole turn can undo their changes, so the next
-// turn records these in place of running them.
-using ThrownSteps = std::map<uint32_t, Step>;
+inline constexpr uint32_t kNoStep = UINT32_MAX;
 
 class Execution final : private AnyWorkflow::Steps {
  public:
@@ -39,7 +37,8 @@ class Execution final : private AnyWorkflow::Steps {
     ~Owner() = default;
   };
 
-  Execution(ActorParts& actor, Owner& owner, std::string id, ThrownSteps thrown);
+  // The step `alone` has thrown before, so it runs only as the first change of a turn (W2).
+  Execution(ActorParts& actor, Owner& owner, std::string id, uint32_t alone);
   ~Execution() noexcept;
   KJ_DISALLOW_COPY(Execution);
 
@@ -47,7 +46,12 @@ class Execution final : private AnyWorkflow::Steps {
   Task<void> Advance(ActorBase& object, absl::Duration kept);
   // Why the turn of Advance() must be undone, if it must.
   const std::optional<kj::Exception>& abort() const { return abort_; }
-  ThrownSteps TakeThrown() { return has_thrown_ ? std::move(thrown_) : ThrownSteps(); }
+  struct Thrown {
+    uint32_t number;
+    Step step;
+    bool alone;  // Nothing else is undone with it.
+  };
+  const std::optional<Thrown>& thrown() const { return thrown_; }  // If a step is the reason.
 
   // ---- Between turns
   bool Matches(const workflows::Record& stored) const;
@@ -84,6 +88,8 @@ class Execution final : private AnyWorkflow::Steps {
   bool AddDueInput();
   void CheckReplay();
   void Store(absl::Duration kept);
+  void StoreSteps();
+  void Stop();
   void Abort(kj::Exception why);
   void Diverge(const std::string& instead);
 
@@ -103,12 +109,14 @@ class Execution final : private AnyWorkflow::Steps {
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             const Payload& params, const CallMetadata& metadata);
   void RequireOwnCode();
-  void RunStep(uint32_t number, Step& step, kj::FunctionParam<std::string(ActorBase&)>& work);
+  kj::Exception WithClass(kj::Exception error) const;
+  kj::Promise<std::string> NotingCancellation(kj::Promise<std::string> outcome);
+  kj::Maybe<kj::Exception> RunStep(Step& step, kj::FunctionParam<std::string(ActorBase&)>& work);
   Task<void> MakeAttempt(uint32_t number, Open& open);
   std::optional<Taken> Take(Step step);
   void SkipPatches();
   kj::Promise<std::string> Await(Step step, kj::FunctionParam<void(const Taken&, Open&)> begin);
-  bool replays() const { return heard_ <= record_.heard; }
+  bool replays() const { return heard_ <= record_.heard || steps_ < record_.steps; }
   int64_t Now(absl::Duration plus = {}) const { return absl::ToUnixNanos(actor_.WallNow() + plus); }
 
   ActorParts& actor_;
@@ -121,8 +129,10 @@ class Execution final : private AnyWorkflow::Steps {
   uint32_t steps_ = 0;
   std::vector<Step> new_steps_;  // Of this turn.
   size_t new_bytes_ = 0;
-  ThrownSteps thrown_;
-  bool has_thrown_ = false;
+  bool has_changes_ = false;  // In this turn.
+  const uint32_t alone_;
+  std::optional<Thrown> thrown_;
+  bool stopped_ = false;  // The function is thrown away where it is.
   std::optional<kj::Exception> abort_;
   bool cancelled_ = false;            // And the function has not got that error yet.
   Status outcome_ = Status::RUNNING;  // Of the function. Its compensations may still run.
@@ -132,6 +142,8 @@ class Execution final : private AnyWorkflow::Steps {
   std::map<uint32_t, Open> open_;
   std::vector<kj::Function<kj::Promise<void>()>> compensations_;
   const std::shared_ptr<Execution*> self_ = std::make_shared<Execution*>(this);  // For its refs.
+  kj::Own<kj::PromiseFulfiller<void>> rests_;  // The function has done all that it can.
+  Deferred when_loop_rests_{[this] { rests_->fulfill(); }};
   std::optional<IncomingMessage> params_;
   std::optional<Task<void>> running_;
 };

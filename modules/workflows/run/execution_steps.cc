@@ -7,6 +7,9 @@
 namespace troupe::workflows {
 namespace {
 
+// Ends a function that is thrown away. It is no error, so that the function does not catch it.
+struct Unwinding {};
+
 Step NamedStep(Step::Kind kind, const char* word, std::string_view name, std::string_view tag) {
   return {{.kind = kind, .checksum = Checksum(Checksum(0, name), tag)},
           absl::StrCat(word, " \"", std::string(name), "\"")};
@@ -57,14 +60,14 @@ void Execution::AddCompensation(kj::Function<kj::Promise<void>()> undo) {
   compensations_.push_back(kj::mv(undo));
 }
 
-// Returns the step as the history has it, or adds it. Returns nothing if the turn must be undone.
+// Returns the step as the history has it, or adds it. Returns nothing if the function must stop.
 std::optional<Execution::Taken> Execution::Take(Step step) {
   RequireOwnCode();
-  if (abort_) return std::nullopt;
+  if (stopped_) return std::nullopt;
   step.heard = heard_;
   step.name.resize(std::min(step.name.size(), kWorkflowNameBytesMax));
+  SkipPatches();
   if (replays()) {
-    SkipPatches();
     Step known = steps_ < record_.steps ? histories_.ReadStep(id_, steps_) : Step();
     if (step.Repeats(known)) return Taken{steps_++, std::move(known), false};
     Diverge(step.name);
@@ -76,14 +79,20 @@ std::optional<Execution::Taken> Execution::Take(Step step) {
                               " MiB: let it start another workflow earlier")));
     return std::nullopt;
   }
+  if (std::exchange(has_changes_, true) && steps_ == alone_) {
+    Stop();
+    return std::nullopt;
+  }
   step.began = Now();
   return Taken{steps_++, new_steps_.emplace_back(std::move(step)), true};
 }
 
 // A program drops its Patched() when no workflow needs the old steps any more.
 void Execution::SkipPatches() {
-  while (steps_ < record_.steps && histories_.ReadStep(id_, steps_).kind == Step::Kind::kPatch)
-    ++steps_;
+  for (; steps_ < record_.steps; ++steps_) {
+    const Step next = histories_.ReadStep(id_, steps_);
+    if (next.kind != Step::Kind::kPatch || next.heard > heard_) return;
+  }
 }
 
 bool Execution::Patched(std::string_view change) {
@@ -100,38 +109,59 @@ bool Execution::Patched(std::string_view change) {
 
 std::string Execution::Record(std::string_view name, std::string_view tag,
                               kj::FunctionParam<std::string(ActorBase&)> work) {
+  const bool alone = !has_changes_;
   auto taken = Take(NamedStep(Step::Kind::kRecorded, "step", name, tag));
-  if (!taken) Throw(*abort_);
-  Step& step = taken->is_new ? new_steps_.back() : taken->step;
-  if (const auto thrown = thrown_.find(taken->number); taken->is_new) {
-    const bool has_run = thrown != thrown_.end() && step.Repeats(thrown->second);
-    has_run ? (void)(step = thrown->second) : RunStep(taken->number, step, work);
-    new_bytes_ += step.value.size();
+  if (!taken) throw Unwinding();
+  if (taken->step.failures > 0) Throw(WithClass(DecodeError(taken->step.value)));
+  if (!taken->is_new) return std::move(taken->step.value);
+  Step& step = new_steps_.back();
+  const auto failure = RunStep(step, work);
+  KJ_IF_MAYBE (error, failure) {
+    step.failures = 1;
+    step.value = EncodeError(*error);
+    if (!stopped_ && !IsPassing(failure)) thrown_ = {taken->number, step, alone};
+    Abort(*error);
   }
-  if (abort_) Throw(*abort_);
-  if (step.failures > 0) Throw(DecodeError(step.value));
+  if (stopped_) throw Unwinding();
+  new_bytes_ += step.value.size();
   return step.value;
 }
 
-void Execution::RunStep(uint32_t number, Step& step,
-                        kj::FunctionParam<std::string(ActorBase&)>& work) {
+kj::Maybe<kj::Exception> Execution::RunStep(Step& step,
+                                            kj::FunctionParam<std::string(ActorBase&)>& work) {
   ActorBase* const object = std::exchange(object_, nullptr);
-  const auto failure = kj::runCatchingExceptions([&] { step.value = work(*object); });
-  object_ = object;
-  if (step.value.size() > kWorkflowValueBytesMax)
-    Abort(TooLarge("the result of " + step.name, step.value.size()));
-  KJ_IF_MAYBE (error, failure) {
-    has_thrown_ = !abort_ && !IsPassing(failure);
-    step.failures = 1;
-    step.value = EncodeError(*error);
-    thrown_[number] = step;
-    Abort(*error);
+  KJ_DEFER(object_ = object);
+  return kj::runCatchingExceptions([&] {
+    step.value = work(*object);
+    if (step.value.size() > kWorkflowValueBytesMax)
+      Throw(TooLarge("the result of " + step.name, step.value.size()));
+  });
+}
+
+// A stored error knows only the id of its struct.
+kj::Exception Execution::WithClass(kj::Exception error) const {
+  const auto value = internal::FindValue(error);
+  if (!value) return error;
+  for (const auto& [id, type] : actor_.self.worker.registry().types()) {
+    for (const MethodError& declared : type.errors) {
+      if (declared.known->id == value->id) AttachValue(error, *value, declared.known);
+    }
   }
+  return error;
+}
+
+// The continuation runs only when the function awaits the step. Until then, the cancellation
+// fails all further steps, too.
+kj::Promise<std::string> Execution::NotingCancellation(kj::Promise<std::string> outcome) {
+  return outcome.catch_([this](kj::Exception&& error) -> std::string {
+    cancelled_ &= ErrorCodeOf(error) != kWorkflowCancelled;
+    kj::throwFatalException(kj::mv(error));
+  });
 }
 
 kj::Promise<std::string> Execution::Await(Step step,
                                           kj::FunctionParam<void(const Taken&, Open&)> begin) {
-  if (std::exchange(cancelled_, false)) return Cancelled();
+  if (cancelled_) return NotingCancellation(Cancelled());
   const auto taken = Take(std::move(step));
   if (!taken) return kj::NEVER_DONE;
   auto outcome = kj::newPromiseAndFulfiller<std::string>();
@@ -139,7 +169,7 @@ kj::Promise<std::string> Execution::Await(Step step,
       open_.emplace(taken->number, Open{taken->step, kj::mv(outcome.fulfiller)}).first->second;
   // The function must not see such an error, because a replay would not.
   KJ_IF_MAYBE (error, kj::runCatchingExceptions([&] { begin(*taken, open); })) Abort(*error);
-  return kj::mv(outcome.promise);
+  return NotingCancellation(kj::mv(outcome.promise));
 }
 
 kj::Promise<std::string> Execution::Wait(std::optional<std::string_view> signal, std::string tag,

@@ -96,6 +96,8 @@ void Signal(ActorContext& context, const std::string& id, std::string_view signa
 void Cancel(ActorContext& context, const std::string& id) {
   WorkflowPart& part = PartToChange(context);
   Record record = UnderWay(part, id);
+  if (record.status == Status::STUCK)
+    Refuse(part, id, " is stuck, so it cannot compensate: correct its code, or terminate it");
   if (!std::exchange(record.cancelled, true)) part.Add(id, record, {{Input::Kind::kCancel}});
 }
 

@@ -8,6 +8,7 @@ namespace troupe::workflows {
 namespace {
 
 constexpr Backoff kStuckAgain{absl::Milliseconds(250), absl::Minutes(5)};
+constexpr Backoff kRefusedAgain{absl::Milliseconds(250), absl::Seconds(5)};
 
 }  // namespace
 
@@ -28,12 +29,10 @@ void WorkflowPart::Wake(absl::Time now, std::optional<int64_t>) {
   may_be_due_ = true;
   const Record record = histories.Find(id).value();
   if (record.ended()) return histories.Erase(id);
-  auto thrown = thrown_.extract(id);
+  const auto alone = alone_.extract(id);
   Execution::Owner& owner = *this;
   Execution& execution =
-      executions_
-          .try_emplace(id, actor, owner, id, thrown ? std::move(thrown.mapped()) : ThrownSteps())
-          .first->second;
+      executions_.try_emplace(id, actor, owner, id, alone ? alone.mapped() : kNoStep).first->second;
   turn_ = id;
   Review(id);
   actor.StartTurn(
@@ -49,20 +48,25 @@ void WorkflowPart::OnTurnEnd(Changes) {
 
 bool WorkflowPart::TakesFailure(const kj::Exception& failure) {
   if (!turn_) return false;
-  auto execution = executions_.extract(*turn_);
-  if (ThrownSteps thrown = execution ? execution.mapped().TakeThrown() : ThrownSteps();
-      !thrown.empty()) {
-    thrown_[*turn_] = std::move(thrown);
-    return true;
-  }
+  const auto execution = executions_.extract(*turn_);
+  const auto thrown = execution ? execution.mapped().thrown() : std::nullopt;
   Record record = histories.Find(*turn_).value();
-  record.status = Status::STUCK;
-  record.detail = Words(failure);
-  record.due = absl::ToUnixNanos(actor.WallNow() + kStuckAgain.Doubled(record.failures));
-  record.failures += record.failures < UINT16_MAX;
+  if (thrown && thrown->alone) {
+    histories.Write(*turn_, record.steps++, thrown->step);
+    record.bytes += thrown->step.value.size();
+  } else if (thrown) {
+    alone_[*turn_] = thrown->number;
+  } else {
+    const bool stuck = failure.getType() != kj::Exception::Type::OVERLOADED;
+    const absl::Duration pause = (stuck ? kStuckAgain : kRefusedAgain).Doubled(record.failures);
+    record.status = stuck ? Status::STUCK : Status::RUNNING;
+    record.detail = Words(failure);
+    record.due = absl::ToUnixNanos(actor.WallNow() + pause);
+    record.failures += record.failures < UINT16_MAX;
+    if (stuck) Warn("a workflow is stuck", *turn_, record);
+  }
   histories.Write(*turn_, record);
   actor.Commit();
-  Warn("a workflow is stuck", *turn_, record);
   return true;
 }
 
@@ -104,7 +108,7 @@ bool WorkflowPart::busy() const {
 
 void WorkflowPart::OnErase() {
   executions_.clear();
-  thrown_.clear();
+  alone_.clear();
   histories.EraseAll();
 }
 

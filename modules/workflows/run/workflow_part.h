@@ -39,7 +39,7 @@ class WorkflowPart final : public DeepPart, private Execution::Owner {
 
   // Only those that will soon go on. The others are replayed when they do.
   std::map<std::string, Execution> executions_;
-  std::map<std::string, ThrownSteps> thrown_;
+  std::map<std::string, uint32_t> alone_;  // For the next Execution.
   std::set<std::string> to_review_;
   std::optional<std::string> turn_;  // Whose turn runs, or has just ended.
   bool may_be_due_ = false;

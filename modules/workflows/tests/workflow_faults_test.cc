@@ -24,6 +24,13 @@ class WorkflowFaultsTest : public WorkflowFixture {
     const std::string winner = co_await race;
     co_await flow.Sleep(absl::Milliseconds(100));
     flow.Step(winner, [=](AgencyActor& self) { self.state_.notes.push_back(ticket); });
+    try {
+      flow.Step("spoil", [](AgencyActor& self) {
+        self.state_.notes.clear();
+        throw FullyBooked::Error();
+      });
+    } catch (const FullyBooked::Error&) {
+    }
     flow.OnFailure(partner).Note(id + " undone");
     const auto approval = co_await flow.Receive<std::string>("approval");
     if (approval != "yes") throw std::runtime_error("rejected");

@@ -152,6 +152,59 @@ TEST_P(WorkflowTest, AStepThatThrowsIsUndoneAlone) {
   EXPECT_THAT(Notes("partner"), ElementsAre("once"));
 }
 
+TEST_P(WorkflowTest, ALoopMayTryAStepUntilItSucceeds) {
+  static const auto kTry = [](Flow& flow) {
+    const uint64_t seat = flow.Random();
+    flow.Step(std::to_string(seat), [=](auto&) {
+      if (seat % 16 != 0) throw FullyBooked::Error();
+    });
+  };
+  script_ = [](Flow& flow, auto) -> Task<void> {
+    static const auto kNested = [](Flow& flow) -> Task<void> { co_return kTry(flow); };
+    for (co_await flow.Sleep(absl::Milliseconds(1));;) try {
+        kTry(flow);
+        break;
+      } catch (const FullyBooked::Error&) {
+      }
+    for (;;) {
+      const auto tried = co_await Settled(kNested(flow));
+      if (tried.ok()) break;
+    }
+  };
+  Begin();
+  Book();
+  EXPECT_EQ(StatusOf(), "completed: ");
+}
+
+TEST_P(WorkflowTest, AStepThatNobodyAwaitsSwallowsNoCancellation) {
+  script_ = [this](Flow& flow, auto) -> Task<void> {
+    auto approval = flow.Receive("approval");
+    auto first = flow.Fetch(Charge("first")), second = flow.Fetch(Charge("second"));
+    co_await first;
+  };
+  Begin();
+  cashier_->Stop();
+  Book();
+  Do(At().CancelWorkflow("1"));
+  EXPECT_THAT(StatusOf(), HasSubstr("cancelled: "));
+}
+
+TEST_P(WorkflowTest, ARefusalOnlyDelaysIt) {
+  bool congested = true;
+  script_ = [&](Flow& flow, auto) -> Task<void> {
+    co_return flow.Step("tell", [&](auto&) {
+      if (congested) throw Overloaded("too many wait");
+    });
+  };
+  Begin();
+  Book();
+  cluster_->Run(absl::Seconds(40));
+  EXPECT_EQ(StatusOf(), "running: too many wait");
+  congested = false;
+  cluster_->Run(absl::Seconds(6));
+  EXPECT_EQ(StatusOf(), "completed: ");
+}
+
 TEST_P(WorkflowTest, ARefMovesBetweenTheWorkflowAndTheState) {
   script_ = [](Flow& flow, Agency::Ref partner) -> Task<void> {
     const auto kept =
@@ -243,6 +296,7 @@ TEST_P(WorkflowTest, AMistakeMakesItStuck) {
   EXPECT_THAT(StatusOf("type"), HasSubstr("was sent with another type than Receive() expects"));
   EXPECT_THAT(StatusOf("huge"), HasSubstr("stuck: the state of Agency/own would be"));
   EXPECT_THAT(StatusOf("endless"), HasSubstr("its history is full, at "));
+  EXPECT_THAT(ErrorOf(At().CancelWorkflow("type")), HasSubstr("is stuck, so it cannot compensate"));
   EXPECT_THAT(Notes("partner"), IsEmpty());
 }
 
