@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 // The command `troupe-client`.
 import { parseArgs } from "node:util";
+import { objectOf } from "./answers.js";
 import { fetchWithCertificates } from "./node.js";
 import { typesOf } from "./types.js";
 
@@ -27,9 +28,8 @@ if (command !== "types" || url === undefined || rest.length > 0) fail(usage, 2);
 try {
   const { certs } = args.values;
   const get = certs === undefined ? fetch : fetchWithCertificates(certs);
-  const answer = await get(new URL("/openapi.json", url));
-  if (!answer.ok) throw new Error(`status ${answer.status}`);
-  process.stdout.write(typesOf(await answer.json()));
+  const answer = await get(`${url.replace(/\/+$/, "")}/openapi.json`);
+  process.stdout.write(typesOf(await objectOf(url, answer, "paths", "components")));
 } catch (error) {
   fail(`${url}: ${error.cause?.message ?? error.message}`, 1);
 }

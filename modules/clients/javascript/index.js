@@ -1,6 +1,7 @@
 // Client: calls the actors of a troupe cluster through the HTTP interface of its nodes.
 //
 // Needs only fetch, so it runs in Node.js and in browsers. index.d.ts describes all public names.
+import { TroupeError, objectOf, problems, streamOf } from "./answers.js";
 import { Schema, toJson } from "./schema.js";
 
 // All times are in milliseconds.
@@ -19,14 +20,7 @@ const identityWait = 1_000; // How long a node may take at first to say in which
 const givesUpCluster = 10_000; // After so long without its cluster, one node can replace it.
 const topicSilence = 30_000; // Nodes send something to readers of a topic every 15 seconds.
 
-export class TroupeError extends Error {
-  constructor(message, kind, { status, cause } = {}) {
-    super(message, { cause });
-    this.name = "TroupeError";
-    this.kind = kind;
-    this.status = status;
-  }
-}
+export { TroupeError };
 
 export class Client {
   #nodes;
@@ -92,7 +86,7 @@ export class Client {
     // The schema comes first, so that the results of every call that takes effect can be read.
     const wait = limits.end - performance.now() + answerDelay;
     await within(wait, limits.signal, "the cluster", this.#loadSchema());
-    const results = await this.#send(path, request, limits, (answer) => answer.text());
+    const results = await this.#send(path, request, limits, objectOf);
     return this.#read("results", path, results);
   }
 
@@ -100,13 +94,13 @@ export class Client {
     const limits = limitsOf({ ...this.#options, signal, failFast: false });
     for (;;) {
       const headers = { Accept: "text/event-stream", ...(after && { "Last-Event-ID": after }) };
-      const open = (answer) => answer.body.getReader();
-      const reader = await this.#send(path, { headers }, limits, open);
+      const reader = await this.#send(path, { headers }, limits, streamOf);
       try {
         for await (const { id = after, event, data } of eventsOf(reader, signal)) {
           after = id;
           if (data === undefined) continue;
-          yield { id, method: event, params: await this.#read("params", `${path}/${event}`, data) };
+          const params = await this.#read("params", `${path}/${event}`, JSON.parse(data));
+          yield { id, method: event, params };
         }
       } finally {
         reader.cancel().catch(() => {});
@@ -124,6 +118,7 @@ export class Client {
     const headers = { ...request.headers, ...(token && { Authorization: `Bearer ${token}` }) };
     const start = performance.now();
     let refused = false;
+    let sent = 0;
     for (let delay = 25, tries = 1; ; delay = Math.min(2 * delay, 1_000), ++tries) {
       if (this.#cluster === undefined || this.#doubted !== undefined) {
         const left = Math.max(end - performance.now(), 1);
@@ -133,7 +128,7 @@ export class Client {
           await within(Math.min(left, longestWait), signal, "the cluster", this.#finding);
         } catch (error) {
           signal?.throwIfAborted();
-          if (error.kind === "refused" || performance.now() + delay > end) throw error;
+          if (isFinal(error) || performance.now() + delay > end) throw error;
           await pause(delay, signal);
           continue;
         }
@@ -150,11 +145,11 @@ export class Client {
       }
       const connection = new AbortController();
       const ask = async () => {
-        const init = { ...request, headers, signal: connection.signal };
+        const init = { ...request, headers, redirect: "manual", signal: connection.signal };
         const answer = await fetch(`${node}/${path}`, init);
-        if (!answer.ok) throw await problemOf(answer);
+        const result = await read(node, answer);
         this.#members.add(node);
-        return read(answer);
+        return result;
       };
       const answered = new AbortController();
       try {
@@ -164,12 +159,14 @@ export class Client {
         connection.abort();
         signal?.throwIfAborted();
         const error = cause instanceof TroupeError ? cause : lostConnection(node, cause);
-        // Without `timeout`, status 504 means that the deadline in the schema has passed.
-        const final = error.status < 502 || (error.status === 504 && timeout === undefined);
+        // A proxy that refuses now does not know what became of the earlier attempts.
+        if (++sent > 1 && isFinal(error) && !problems.has(error)) error.kind = "disconnected";
+        // Without `timeout`, a node's status 504 means that the deadline in the schema has passed.
+        const late = error.status === 504 && error.kind === "overloaded" && timeout === undefined;
         refused ||= error.kind === "overloaded";
         if (refused && failFast) throw error;
         if (error.status === 421) this.#doubted ??= performance.now();
-        if ((final && error.status !== 421) || performance.now() + delay > end) throw error;
+        if (isFinal(error) || late || performance.now() + delay > end) throw error;
       } finally {
         answered.abort();
       }
@@ -200,6 +197,7 @@ export class Client {
     const connections = new AbortController();
     const init = {
       headers: token ? { Authorization: `Bearer ${token}` } : {},
+      redirect: "manual",
       signal: connections.signal,
     };
     const answers = [];
@@ -208,8 +206,7 @@ export class Client {
     const knows = (answer, node) => answer.node === node || lists(answer, node);
     const ask = async (node) => {
       const answer = await fetch(`${node}/identity`, init);
-      if (!answer.ok) throw await problemOf(answer);
-      return { node, ...(await answer.json()) };
+      return { node, ...(await objectOf(node, answer, "cluster", "nodes")) };
     };
     await new Promise((enough) => {
       const asked = this.#nodes.map(async (node) => {
@@ -225,7 +222,7 @@ export class Client {
       Promise.all(asked).then(enough);
     });
     connections.abort();
-    if (answers.length === 0) throw errors[0];
+    if (answers.length === 0) throw errors.find((error) => !isFinal(error)) ?? errors[0];
 
     let chosen = answers.filter(({ cluster }) => cluster === this.#cluster);
     if (chosen.length === 0) {
@@ -262,7 +259,8 @@ export class Client {
     if (this.#schema === undefined) {
       const { signal, ...limits } = limitsOf(this.#options);
       const actorAt = (type, key) => this.#actorAt(type, key);
-      this.#schema = this.#send("openapi.json", {}, limits, (answer) => answer.json()).then(
+      const read = (node, answer) => objectOf(node, answer, "paths", "components");
+      this.#schema = this.#send("openapi.json", {}, limits, read).then(
         (document) => new Schema(document, actorAt),
       );
       this.#schema.catch(() => (this.#schema = undefined));
@@ -309,16 +307,8 @@ function randomKey() {
   return Array.from({ length: 3 }, () => Math.random().toString(36).slice(2)).join("-");
 }
 
-async function problemOf(answer) {
-  const text = await answer.text();
-  let problem = {};
-  try {
-    problem = JSON.parse(text);
-  } catch {
-    // The answer comes from a proxy and not from a node.
-  }
-  const { detail = `${answer.status} ${answer.statusText}`, kind = "refused" } = problem;
-  return new TroupeError(detail, kind, { status: answer.status });
+function isFinal(error) {
+  return error.kind !== "overloaded" && error.kind !== "disconnected";
 }
 
 function lostConnection(node, cause) {

@@ -3,22 +3,32 @@ import { readFileSync } from "node:fs";
 import { Agent, request } from "node:https";
 import { join } from "node:path";
 import { Readable } from "node:stream";
+import { checkServerIdentity } from "node:tls";
+
+// The certificates of all nodes have this name. They rarely have that of a forwarded port.
+const nodeName = "troupe-node";
 
 export function fetchWithCertificates(directory) {
   const read = (file) => readFileSync(join(directory, file));
-  const certificates = { ca: read("ca.crt"), cert: read("tls.crt"), key: read("tls.key") };
+  const certificates = {
+    ca: read("ca.crt"),
+    cert: read("tls.crt"),
+    key: read("tls.key"),
+    // Returns an error only if the certificate has neither name.
+    checkServerIdentity: (host, shown) =>
+      checkServerIdentity(nodeName, shown) && checkServerIdentity(host, shown),
+  };
   // A new connection costs much more than a call, so calls share some. Topics need one each.
   const calls = new Agent({ keepAlive: true, maxSockets: 32, ...certificates });
   const topics = new Agent(certificates);
   return (url, { body, ...options } = {}) =>
     new Promise((resolve, reject) => {
-      const answered = (answer) => {
-        const { statusCode: status, statusMessage: statusText } = answer;
-        resolve(new Response(Readable.toWeb(answer), { status, statusText }));
-      };
       const agent = options.headers?.Accept === "text/event-stream" ? topics : calls;
-      request(url, { agent, ...options }, answered)
+      request(url, { agent, ...options }, resolve)
         .on("error", reject)
         .end(body);
+    }).then((answer) => {
+      const { statusCode: status, headers } = answer;
+      return new Response(Readable.toWeb(answer), { status, headers });
     });
 }

@@ -36,7 +36,7 @@ export class Schema {
     this.#complete = true;
     const method = this.#methods.get(nameOf(path));
     const body = part === "params" ? method?.requestBody : method?.responses[200];
-    const value = this.#convert(body?.content["application/json"].schema, JSON.parse(json));
+    const value = this.#convert(body?.content["application/json"].schema, json);
     return { value, complete: this.#complete };
   }
 

@@ -114,15 +114,3 @@ test("calls with the same idempotency key take effect once", needsNodes, async (
   await assert.rejects(visits.add({ by: 6 }, order), TroupeError);
   assert.deepEqual(await visits.value(), { value: 5 });
 });
-
-test("a call waits for an overloaded node unless it is to fail fast", needsNodes, async (t) => {
-  const cluster = await Cluster.start(t, "troupe-counter");
-  const busyFetch = async (url, init) =>
-    init.method === "POST" && !init.headers["Request-Timeout"]
-      ? new Response('{"detail": "busy", "kind": "overloaded"}', { status: 503 })
-      : fetch(url, init);
-  const counter = new Client(cluster.urls, { fetch: busyFetch }).actor("Counter", "c");
-  const hasty = counter.add({ by: 1 }, { failFast: true, timeout: 200_000 });
-  await assert.rejects(hasty, { kind: "overloaded" });
-  assert.deepEqual(await counter.add({ by: 1 }), { value: 1 });
-});

@@ -61,7 +61,7 @@ test("every kind of result has its type", () => {
   const json = `{"text": "12345678901234567890", "data": "AP8=", "numbers": [1.5, "-Infinity"],
     "colour": "red", "point": {"x": "-9007199254740993", "next": {"x": 1, "next": null}},
     "owner": "Account/jos\\\\xc3\\\\xa9/1", "nobody": null}`;
-  assert.deepEqual(schema.read("results", "actors/kinds/a/all", json), {
+  assert.deepEqual(schema.read("results", "actors/kinds/a/all", JSON.parse(json)), {
     complete: true,
     value: {
       text: "12345678901234567890",
@@ -73,8 +73,8 @@ test("every kind of result has its type", () => {
       nobody: null,
     },
   });
-  assert.equal(schema.read("results", "actors/Kinds/a/all", '{"newer": 1}').complete, false);
-  assert.equal(schema.read("results", "actors/Kinds/a/newer", "{}").complete, false);
+  assert.equal(schema.read("results", "actors/Kinds/a/all", { newer: 1 }).complete, false);
+  assert.equal(schema.read("results", "actors/Kinds/a/newer", {}).complete, false);
 });
 
 test("every kind of parameter is written as nodes expect it", () => {

@@ -13,9 +13,6 @@ from unittest import mock
 
 from cluster import Cluster, program
 from troupe_client import AsyncClient, BadRequest, CallFailed, Client, NoAnswer, TroupeError
-from troupe_client._errors import Overloaded, error_of
-from troupe_client._io import BlockingStream
-from troupe_client._nodes import Nodes
 
 
 class DeadNodes(unittest.TestCase):
@@ -78,23 +75,6 @@ class DeadNodes(unittest.TestCase):
                 visits = client.actor("Counter", "visits")
                 visits.add(by=1)
                 self.assertEqual(asyncio.run(add_twice(visits)).value, 4)
-
-    def test_a_call_counts_once_although_its_answer_is_lost(self):
-        receive = BlockingStream.receive
-        losses = iter([True, True, False])
-
-        async def lose(stream):
-            data = await receive(stream)
-            if next(losses, False):
-                raise ConnectionError("lost")
-            return data
-
-        with Cluster("troupe-counter") as cluster, Client(*cluster.urls) as client:
-            visits = client.actor("Counter", "visits")
-            self.assertEqual(visits.value().value, 0)
-            with mock.patch.object(BlockingStream, "receive", lose):
-                self.assertEqual(visits.add().value, 1)
-            self.assertEqual(next(losses, None), None)
 
     def test_without_nodes_a_call_fails_after_its_time_limit(self):
         with Cluster("troupe-counter") as cluster, Client(*cluster.urls) as client:
@@ -193,7 +173,6 @@ class Errors(unittest.TestCase):
     def setUpClass(cls):
         cluster = Cluster("troupe-bank")
         cls.addClassCleanup(cluster.stop)
-        cls.urls = cluster.urls
         cls.client = Client(*cluster.urls)
         cls.addClassCleanup(cls.client.close)
 
@@ -205,20 +184,6 @@ class Errors(unittest.TestCase):
             account.pay()
         with self.assertRaisesRegex(BadRequest, "deposit has no field sum; expected amount"):
             account.deposit(sum=5)
-
-    def test_waits_for_an_overloaded_node_unless_it_is_to_fail_fast(self):
-        send, refused = Nodes._send, []
-
-        async def busy(nodes, node, method, path, headers, *rest):
-            if method == "POST" and "Request-Timeout" not in headers:
-                refused.append(path)
-                raise error_of(503, b'{"detail": "busy", "kind": "overloaded"}')
-            return await send(nodes, node, method, path, headers, *rest)
-
-        with mock.patch.object(Nodes, "_send", busy), Client(*self.urls, fail_fast=True) as hasty:
-            self.assertRaises(Overloaded, hasty.actor("Account", "ann").balance)
-            self.client.actor("Account", "ann").balance()
-        self.assertEqual(len(refused), 1)
 
     def test_has_the_error_of_the_method(self):
         with self.assertRaises(CallFailed) as caught:

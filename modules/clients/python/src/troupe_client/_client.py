@@ -50,7 +50,7 @@ class _Client:
         headers = {} if known.read_only else {"Idempotency-Key": uuid.uuid4().hex}
         path = f"{_path(area, type, key)}/{quote(name)}"
         answer = await self._nodes.ask("POST", path, headers, body.encode(), deadline)
-        results: Record = schema.from_json(known.results, json.loads(answer))
+        results: Record = schema.from_json(known.results, answer)
         return results
 
     async def _schema_with(
@@ -68,7 +68,7 @@ class _Client:
 
     async def _load_schema(self, deadline: float) -> Schema:
         answer = await self._nodes.ask("GET", "/openapi.json", {}, b"", deadline)
-        return Schema(json.loads(answer), self._start)
+        return Schema(answer, self._start)
 
     async def _feed(self, type: str, key: str, after: str) -> Feed:
         deadline = time.monotonic() + self._timeout

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from typing import Dict, Optional, Type
+from typing import Any, Dict, Optional, Type
 
 
 class TroupeError(Exception):
@@ -17,10 +17,11 @@ class TroupeError(Exception):
         super().__init__(detail)
         self.detail = detail
         self.status = status
+        self._problem: Dict[str, Any] = {}  # The answer, if it is from a node.
 
 
 class BadRequest(TroupeError):
-    """The call does not fit the schema. `detail` says what would. The call had no effect."""
+    """The call does not fit the schema, or a proxy has refused it. The call had no effect."""
 
 
 class NotAllowed(TroupeError):
@@ -39,28 +40,35 @@ class Overloaded(NoAnswer):
     """A node has refused the call because of its load. An earlier attempt may have taken effect."""
 
 
-_CLASSES: Dict[int, Type[TroupeError]] = {
-    400: BadRequest,
-    401: NotAllowed,
-    403: NotAllowed,
-    404: BadRequest,
-    405: BadRequest,
-    413: BadRequest,
-    415: BadRequest,
-    421: NoAnswer,  # The node is in another cluster.
-    422: CallFailed,
-    503: NoAnswer,
-    504: NoAnswer,
-}
+def is_passing(status: int) -> bool:
+    """Says whether a request that has failed with this status may succeed if it is repeated."""
+    return status < 300 or status in (408, 421, 425, 429, 499) or (status >= 500 and status != 501)
 
 
-def error_of(status: int, body: bytes) -> TroupeError:
-    """Returns the error that an answer describes (RFC 9457)."""
+def object_in(body: bytes, *members: str) -> Optional[Dict[str, Any]]:
+    """Returns the JSON object in an answer, or None if it has none with these members."""
     try:
-        problem = json.loads(body)
-        detail = str(problem["detail"])
-        if status == 503 and problem.get("kind") == "overloaded":
-            return Overloaded(detail, status)
-    except (ValueError, KeyError, TypeError):  # The answer is not from a node, but from a proxy.
-        detail = f"HTTP status {status}"
-    return _CLASSES.get(status, TroupeError)(detail, status)
+        value = json.loads(body)
+    except ValueError:
+        return None
+    return value if isinstance(value, dict) and all(name in value for name in members) else None
+
+
+def error_of(url: str, status: int, body: bytes) -> TroupeError:
+    """Returns the error for an answer without results. It is from a node (RFC 9457) or a proxy."""
+    problem = object_in(body, "title", "status", "detail") or {}
+    detail = str(problem.get("detail", f"{url}: an answer with status {status} is not from a node"))
+    kind: Type[TroupeError] = TroupeError
+    if status == 429 or (status == 503 and problem.get("kind") == "overloaded"):
+        kind = Overloaded
+    elif is_passing(status):
+        kind = NoAnswer
+    elif status in (401, 403, 407):
+        kind = NotAllowed
+    elif status == 422 and problem:
+        kind = CallFailed
+    elif status < 500:
+        kind = BadRequest
+    error = kind(detail, status)
+    error._problem = problem
+    return error

@@ -19,6 +19,8 @@ class Connection:
     def __init__(self, stream: Stream) -> None:
         self.stream = stream
         self.reusable = True
+        self.status = 0  # Of the last answer.
+        self.content_type = b""
         self._received = bytearray()
         self._chunked = False
         self._left: Optional[int] = 0  # Bytes of the body or chunk. None: until the end.
@@ -37,18 +39,25 @@ class Connection:
                 await on_silence()
                 wait = min(2 * wait, wait_max)
             self._received += data
-        version, _, rest = (await self._line()).partition(b" ")
-        if not version.startswith(b"HTTP/1.") or not rest[:3].isdigit():
-            raise ConnectionError("the answer is not HTTP")
-        headers: Dict[bytes, bytes] = {}
-        while line := await self._line():
-            name, _, value = line.partition(b":")
-            headers[name.lower()] = value.strip()
-        self._chunked = headers.get(b"transfer-encoding", b"").lower() == b"chunked"
-        length = headers.get(b"content-length")
+        await self._head()
+        return self.status
+
+    async def _head(self) -> None:
+        self.status = 0
+        while self.status < 200:  # Proxies may send interim answers.
+            version, _, rest = (await self._line()).partition(b" ")
+            if not version.startswith(b"HTTP/1.") or not rest[:3].isdigit():
+                raise ConnectionError("the answer is not HTTP")
+            self.status = int(rest[:3])
+            headers: Dict[bytes, bytes] = {}
+            while line := await self._line():
+                name, _, value = line.lower().partition(b":")
+                headers[name] = value.strip()
+        self.content_type = headers.get(b"content-type", b"")
+        self._chunked = headers.get(b"transfer-encoding") == b"chunked"
+        length = b"0" if self.status in (204, 304) else headers.get(b"content-length")
         self._left = 0 if self._chunked else _number(length, 10) if length is not None else None
         self.reusable = self._left is not None and headers.get(b"connection", b"") != b"close"
-        return int(rest[:3])
 
     async def piece(self) -> bytes:
         """Returns the next part of the body, or no bytes at its end."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import logging
 import os
 import random
@@ -15,7 +14,7 @@ from pathlib import Path
 from typing import Any, Awaitable, Callable, Dict, List, Optional, Sequence, Set, Tuple, TypeVar
 from urllib.parse import urlsplit
 
-from ._errors import NoAnswer, Overloaded, TroupeError, error_of
+from ._errors import NoAnswer, Overloaded, TroupeError, error_of, object_in
 from ._http import Connection
 from ._io import Io
 
@@ -30,6 +29,7 @@ _GIVES_UP_SECONDS = 10.0  # After so long without its cluster, one node is enoug
 _CERTIFICATE_NAME = "troupe-node"  # The DNS name in the certificates of all nodes.
 _LOST = (ssl.SSLEOFError, ssl.SSLZeroReturnError)  # The connection was closed.
 _IDENTITY = "/identity"
+_MEMBERS = {_IDENTITY: ("cluster", "nodes"), "/openapi.json": ("paths", "components")}
 _LOG = logging.getLogger("troupe_client")
 
 T = TypeVar("T")
@@ -40,7 +40,7 @@ class Node:
 
     def __init__(self, url: str, certs: Optional[str]) -> None:
         expected = "https" if certs else "https?"
-        if not re.fullmatch(expected + r"://[^/?#@\s]+/?", url):
+        if not re.fullmatch(expected + r"://[^/?#@\s]+(/[^?#\s]*)?", url):
             example = "https://HOST:7100, because of certs=" if certs else "http://HOST:7100"
             raise ValueError(f"expected the URL of a node, such as {example}, got {url!r}")
         self.url = url.rstrip("/")
@@ -48,6 +48,7 @@ class Node:
         self.host = parts.hostname or ""
         self.port = parts.port or (443 if parts.scheme == "https" else 80)
         self.authority = parts.netloc
+        self.prefix = parts.path  # Under which a proxy serves the node.
         self.idle: List[Tuple[float, Connection]] = []  # With the time since when it is idle.
 
 
@@ -101,18 +102,27 @@ class Nodes:
 
     async def ask(
         self, method: str, path: str, headers: Dict[str, str], body: bytes, deadline: float
-    ) -> bytes:
+    ) -> Dict[str, Any]:
         """Sends a request until a node answers it, and returns the answer.
 
         It may take effect more than once, unless it only reads or has an idempotency key. Raises
         the error in the answer, or NoAnswer after the deadline (time.monotonic()).
         """
+        sent = 0
 
-        async def attempt(node: Node) -> bytes:
+        async def attempt(node: Node) -> Dict[str, Any]:
+            nonlocal sent
+            sent += 1
             left = f"{max(deadline - time.monotonic(), 0.001):.3f}"
             limit = headers if self._fail_fast else {**headers, "Request-Timeout": left}
-            # The node gets a little longer, so that it can say who was slow.
-            return await self._ask(node, method, path, limit, body, deadline + 0.3)
+            try:
+                # The node gets a little longer, so that it can say who was slow.
+                return await self._ask(node, method, path, limit, body, deadline + 0.3)
+            except TroupeError as e:
+                if sent == 1 or e._problem or isinstance(e, NoAnswer):
+                    raise
+                # A proxy that refuses now does not know what became of the earlier attempts.
+                raise NoAnswer(e.detail, e.status) from None
 
         return await self._repeat(attempt, deadline, self._fail_fast)
 
@@ -124,6 +134,9 @@ class Nodes:
 
         async def attempt(node: Node) -> Connection:
             connection = await self._send(node, "GET", path, headers, b"", deadline)
+            status = connection.status
+            if status != 200 or not connection.content_type.startswith(b"text/event-stream"):
+                raise error_of(node.url, status, await self._body(node, connection))
             connection.stream.expire_at(None)
             return connection
 
@@ -178,15 +191,15 @@ class Nodes:
             now = time.monotonic()
             limit = now + min(patience, (deadline - now) / 2)  # Leaves time for the call.
             try:
-                answers[node] = json.loads(await self._ask(node, "GET", _IDENTITY, {}, b"", limit))
-            except (NoAnswer, OSError) as e:
+                answers[node] = await self._ask(node, "GET", _IDENTITY, {}, b"", limit)
+            except (TroupeError, OSError) as e:
                 errors.append(e)
                 continue
             if answers[node]["cluster"] == self._cluster:
                 self._at, self._doubted = self._nodes.index(node), None
                 return
         if not answers:
-            raise errors[0]
+            raise next((e for e in errors if isinstance(e, (NoAnswer, OSError))), errors[0])
         where = ", ".join(f"{node.url} is in cluster {a['cluster']}" for node, a in answers.items())
         if self._cluster:
             changed = len(self._members & answers.keys())
@@ -224,8 +237,16 @@ class Nodes:
         headers: Dict[str, str],
         body: bytes,
         deadline: float,
-    ) -> bytes:
+    ) -> Dict[str, Any]:
         connection = await self._send(node, method, path, headers, body, deadline)
+        status = connection.status
+        answer = await self._body(node, connection)
+        if status != 200 or (found := object_in(answer, *_MEMBERS.get(path, ()))) is None:
+            raise error_of(node.url, status, answer)
+        return found
+
+    async def _body(self, node: Node, connection: Connection) -> bytes:
+        """Reads the rest of an answer, and frees its connection."""
         try:
             answer = await connection.body()
         except BaseException:
@@ -285,8 +306,8 @@ class Nodes:
         body: bytes,
         deadline: float,
     ) -> Connection:
-        """Sends a request. Raises the error in the answer, if it has one."""
-        lines = [f"{method} {path} HTTP/1.1", f"Host: {node.authority}"]
+        """Sends a request. Returns a connection on which the head of the answer has arrived."""
+        lines = [f"{method} {node.prefix}{path} HTTP/1.1", f"Host: {node.authority}"]
         if path != _IDENTITY:
             lines.append(f"Troupe-Cluster: {self._cluster}")
         if method != "GET":
@@ -297,15 +318,11 @@ class Nodes:
         try:
             connection.stream.expire_at(deadline)
             check = (lambda: self._check(node, deadline)) if len(self._nodes) > 1 else None
-            status = await connection.request(message, check)
-            if status == 200:
-                return connection
-            answer = await connection.body()
+            await connection.request(message, check)
         except BaseException:
             self.drop(connection)
             raise
-        self._put_back(node, connection)
-        raise error_of(status, answer)
+        return connection
 
     async def _check(self, node: Node, deadline: float) -> None:
         """Raises OSError if a node that does not answer is not just waiting for a slow method."""
@@ -321,7 +338,7 @@ class Nodes:
         connection = await self._connect(node, limit)  # Older ones may lead to a blocked worker.
         try:
             connection.stream.expire_at(limit)
-            question = f"GET /ready HTTP/1.1\r\nHost: {node.authority}\r\n\r\n"
+            question = f"GET {node.prefix}/ready HTTP/1.1\r\nHost: {node.authority}\r\n\r\n"
             if await connection.request(question.encode()) == 503:
                 raise ConnectionError("no answer, and the node is not ready")
         finally:
