@@ -3,22 +3,23 @@
 // Needs only fetch, so it runs in Node.js and in browsers. index.d.ts describes all public names.
 import { TroupeError, objectOf, problems, streamOf } from "./answers.js";
 import { Schema, toJson } from "./schema.js";
+import { Copier } from "./silence.js";
 
 // All times are in milliseconds.
 const defaultTimeout = 30_000;
 const longestNodeTimeout = 300_000; // Nodes refuse longer time limits.
 const answerDelay = 500; // How long after the time limit a node's answer may arrive.
-// A node that dies does not always close its connections. So a request without an answer is sent
-// again, to the next node, after 5 seconds, and then after 10, 20, 40 seconds and so on.
+// If an answer stops in its middle, the request is sent again, to the next node, after 5 seconds,
+// and then after 10, 20, 40 seconds and so on.
 const shortestWait = 5_000;
 const longestWait = 60_000;
-// It is sent again sooner if the node, asked after `silence`, does not say in time that it is ready.
+// So is a request whose node, asked after `silence`, does not say in time that it is ready.
 // After a node has failed to, the next gets longer for a while: the network may be slow.
 const silence = { first: 200, longest: 1_000 };
 const readyWait = { usual: 300, slow: 1_000, slowFor: 2_000 };
 const identityWait = 1_000; // How long a node may take at first to say in which cluster it is.
 const givesUpCluster = 10_000; // After so long without its cluster, one node can replace it.
-const topicSilence = 30_000; // Nodes send something to readers of a topic every 15 seconds.
+const topicSilence = 20_000; // Nodes send something to readers of a topic every 15 seconds.
 
 export { TroupeError };
 
@@ -26,6 +27,7 @@ export class Client {
   #nodes;
   #current = 0; // The index of the node that gets the next request.
   #options;
+  #copier;
   #schema; // A promise, or undefined before the first call.
   #cluster; // The id of the cluster. Each request names it, so that no other cluster takes it.
   #left = new Set(); // The clusters that the client has taken to have ended.
@@ -41,6 +43,7 @@ export class Client {
     });
     if (this.#nodes.length === 0) throw new TypeError("expected the URL of at least one node");
     this.#options = options;
+    this.#copier = new Copier((url, init) => (options.fetch ?? fetch)(url, init));
   }
 
   actor(type, key) {
@@ -114,7 +117,6 @@ export class Client {
   // Sends a request to one node after the other, until a node has answered it. Returns what `read`
   // returns for the answer.
   async #send(path, request, { end, timeout, token, signal, failFast }, read) {
-    const { fetch = globalThis.fetch } = this.#options;
     const headers = { ...request.headers, ...(token && { Authorization: `Bearer ${token}` }) };
     const start = performance.now();
     let refused = false;
@@ -136,25 +138,27 @@ export class Client {
       const index = this.#current;
       const node = this.#nodes[index];
       const now = performance.now();
-      const left = Math.max(end - now, 1);
-      const wait = Math.min(Math.max(now - start, shortestWait), longestWait, left + answerDelay);
+      const left = () => Math.min(Math.max(end - performance.now(), 1), longestNodeTimeout);
+      const wait = Math.min(Math.max(now - start, shortestWait), longestWait);
       headers["Troupe-Cluster"] = this.#cluster;
-      // With this header, an overloaded node keeps a place in its queue for the call.
-      if (!failFast && (timeout !== undefined || refused)) {
-        headers["Request-Timeout"] = `${Math.min(left, longestNodeTimeout) / 1_000}`;
-      }
+      const init = () => {
+        // With this header, an overloaded node keeps a place in its queue for the call.
+        if (!failFast && (timeout !== undefined || refused)) {
+          headers["Request-Timeout"] = `${left() / 1_000}`;
+        }
+        return { ...request, headers, redirect: "manual" };
+      };
       const connection = new AbortController();
       const ask = async () => {
-        const init = { ...request, headers, redirect: "manual", signal: connection.signal };
-        const answer = await fetch(`${node}/${path}`, init);
-        const result = await read(node, answer);
+        const answer = await this.#copier.fetch(node, path, init, connection.signal);
+        const result = await within(wait, connection.signal, node, read(node, answer));
         this.#members.add(node);
         return result;
       };
       const answered = new AbortController();
       try {
         const watch = this.#nodes.length > 1 ? [this.#watch(node, answered.signal)] : [];
-        return await within(wait, signal, node, Promise.race([ask(), ...watch]));
+        return await within(left() + answerDelay, signal, node, Promise.race([ask(), ...watch]));
       } catch (cause) {
         connection.abort();
         signal?.throwIfAborted();

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Awaitable, Callable, Dict, Optional
+from typing import Dict, Optional
 
 from ._io import Stream
 
 _LINE_BYTES_MAX = 64 << 10
-_SILENCE_SECONDS = (0.2, 1.0)  # The first and the longest wait before `on_silence` is called.
 
 
 class Connection:
@@ -25,24 +24,21 @@ class Connection:
         self._chunked = False
         self._left: Optional[int] = 0  # Bytes of the body or chunk. None: until the end.
 
-    async def request(
-        self, message: bytes, on_silence: Optional[Callable[[], Awaitable[None]]] = None
-    ) -> int:
-        """Sends a request, and returns the status of the answer.
-
-        Calls `on_silence` again and again while no answer begins. It may raise to end the wait.
-        """
+    async def send(self, message: bytes, deadline: float) -> None:
+        """Sends a request, whose answer must have arrived by the deadline (time.monotonic())."""
+        self.stream.expire_at(deadline)
         await self.stream.send(message)
-        if on_silence is not None:
-            wait, wait_max = _SILENCE_SECONDS
-            while (data := await self.stream.receive_within(wait)) is None:
-                await on_silence()
-                wait = min(2 * wait, wait_max)
-            self._received += data
-        await self._head()
-        return self.status
 
-    async def _head(self) -> None:
+    async def answers_within(self, seconds: float) -> bool:
+        """Reads the head of the answer, if it begins within this time."""
+        data = await self.stream.receive_within(seconds)
+        if data is not None:
+            self._received += data
+            await self.head()
+        return data is not None
+
+    async def head(self) -> None:
+        """Reads the status and the headers of the answer."""
         self.status = 0
         while self.status < 200:  # Proxies may send interim answers.
             version, _, rest = (await self._line()).partition(b" ")

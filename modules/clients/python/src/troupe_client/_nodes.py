@@ -17,6 +17,7 @@ from urllib.parse import urlsplit
 from ._errors import NoAnswer, Overloaded, TroupeError, error_of, object_in
 from ._http import Connection
 from ._io import Io
+from ._silence import Patience, first_answer
 
 _IDLE_SECONDS = 60.0  # Nodes close connections that are idle for 75 s.
 _PAUSE_SECONDS = (0.02, 1.0)  # The first and the longest pause before a request is repeated.
@@ -24,6 +25,7 @@ _IDENTITY_SECONDS = 1.0  # How long a node may take at first to say in which clu
 # How long a silent node may take to say that it is ready. It gets the longer time if another has
 # just failed to, because the network or the client itself may be slow.
 _READY_SECONDS = (0.3, 1.0)
+_LATE_SECONDS = 0.3  # An answer may be so late, so that the node can say who was slow.
 _SLOW_SECONDS = 2.0  # What counts as "just".
 _GIVES_UP_SECONDS = 10.0  # After so long without its cluster, one node is enough to replace it.
 _CERTIFICATE_NAME = "troupe-node"  # The DNS name in the certificates of all nodes.
@@ -88,6 +90,7 @@ class Nodes:
         self._left: Set[str] = set()  # The clusters that the client has taken to have ended.
         self._doubted: Optional[float] = None  # When a node said that it is in another cluster.
         self._slow_until = 0.0
+        self._patience = Patience()
         self._pid = os.getpid()
         _ALL.add(self)
 
@@ -113,11 +116,8 @@ class Nodes:
         async def attempt(node: Node) -> Dict[str, Any]:
             nonlocal sent
             sent += 1
-            left = f"{max(deadline - time.monotonic(), 0.001):.3f}"
-            limit = headers if self._fail_fast else {**headers, "Request-Timeout": left}
             try:
-                # The node gets a little longer, so that it can say who was slow.
-                return await self._ask(node, method, path, limit, body, deadline + 0.3)
+                return await self._ask(node, method, path, headers, body, deadline + _LATE_SECONDS)
             except TroupeError as e:
                 if sent == 1 or e._problem or isinstance(e, NoAnswer):
                     raise
@@ -307,22 +307,46 @@ class Nodes:
         deadline: float,
     ) -> Connection:
         """Sends a request. Returns a connection on which the head of the answer has arrived."""
+        used: List[Connection] = []
+
+        async def send(idle: Optional[Connection] = None) -> Connection:
+            used.append(idle or await self._connect(node, deadline))
+            await used[-1].send(self._text(node, method, path, headers, body, deadline), deadline)
+            return used[-1]
+
+        check = (lambda: self._check(node, deadline)) if len(self._nodes) > 1 else None
+        try:
+            original = await send(self._take(node))
+            patience = self._patience.seconds(path, len(body))
+            answered, seconds = await first_answer(original, patience, send, check)
+            self._patience.learn(path, seconds)
+            used.remove(answered)
+            if answered is not original:  # The idle connections may be forgotten, too.
+                used.extend(connection for _, connection in self._take_all(node))
+            return answered
+        finally:
+            for connection in used:
+                self.drop(connection)
+
+    def _text(
+        self,
+        node: Node,
+        method: str,
+        path: str,
+        headers: Dict[str, str],
+        body: bytes,
+        deadline: float,
+    ) -> bytes:
         lines = [f"{method} {node.prefix}{path} HTTP/1.1", f"Host: {node.authority}"]
         if path != _IDENTITY:
             lines.append(f"Troupe-Cluster: {self._cluster}")
         if method != "GET":
             lines += ["Content-Type: application/json", f"Content-Length: {len(body)}"]
+            if not self._fail_fast:
+                left = max(deadline - _LATE_SECONDS - time.monotonic(), 0.001)
+                lines.append(f"Request-Timeout: {left:.3f}")
         lines += [f"{name}: {value}" for name, value in {**self._headers, **headers}.items()]
-        message = "\r\n".join(lines).encode() + b"\r\n\r\n" + body
-        connection = self._take(node) or await self._connect(node, deadline)
-        try:
-            connection.stream.expire_at(deadline)
-            check = (lambda: self._check(node, deadline)) if len(self._nodes) > 1 else None
-            await connection.request(message, check)
-        except BaseException:
-            self.drop(connection)
-            raise
-        return connection
+        return "\r\n".join(lines).encode() + b"\r\n\r\n" + body
 
     async def _check(self, node: Node, deadline: float) -> None:
         """Raises OSError if a node that does not answer is not just waiting for a slow method."""
@@ -337,9 +361,10 @@ class Nodes:
     async def _ask_if_ready(self, node: Node, limit: float) -> None:
         connection = await self._connect(node, limit)  # Older ones may lead to a blocked worker.
         try:
-            connection.stream.expire_at(limit)
             question = f"GET {node.prefix}/ready HTTP/1.1\r\nHost: {node.authority}\r\n\r\n"
-            if await connection.request(question.encode()) == 503:
+            await connection.send(question.encode(), limit)
+            await connection.head()
+            if connection.status == 503:
                 raise ConnectionError("no answer, and the node is not ready")
         finally:
             self.drop(connection)

@@ -13,7 +13,7 @@ from ._http import Connection
 from ._nodes import Nodes
 from ._schema import Record
 
-_QUIET_SECONDS = 40.0  # Nodes send something at least every 15 s.
+_QUIET_SECONDS = 20.0  # Nodes send something at least every 15 s.
 _PAUSE_SECONDS = 0.05
 
 

@@ -1,0 +1,77 @@
+"""What a client does while a request is not answered (see "Silence" in the clients' README)."""
+
+from __future__ import annotations
+
+import time
+from contextlib import suppress
+from typing import Awaitable, Callable, Dict, Optional, Tuple
+
+from ._errors import is_passing
+from ._http import Connection
+
+_COPY_SECONDS = 1.0  # The least silence before a copy of a request is sent.
+_COPY_GROWTH = 4  # Further copies follow after 4 s, 16 s and so on.
+_BYTES_PER_SECOND = 100_000  # A large request gets the time that a slow network needs.
+_CHECK_SECONDS = (0.2, 1.0)  # The first and the longest wait before the node is checked.
+_TURN_SECONDS = 0.02  # Several connections are watched in turn.
+_GRACE_SECONDS = 0.3  # How long the error of a copy waits for the answer to the original.
+
+
+class Patience:
+    """How long each method may be silent. Slow methods and busy clusters so get few copies."""
+
+    def __init__(self) -> None:
+        self._seconds: Dict[str, float] = {}
+
+    def seconds(self, path: str, body_bytes: int) -> float:
+        usual = self._seconds.get(_without_key(path), 0)
+        return max(usual, _COPY_SECONDS) + body_bytes / _BYTES_PER_SECOND
+
+    def learn(self, path: str, answer_seconds: float) -> None:
+        method = _without_key(path)
+        self._seconds[method] = max(2 * answer_seconds, 0.9 * self._seconds.get(method, 0))
+
+
+def _without_key(path: str) -> str:
+    parts = path.split("/")
+    return "/".join(parts[:3] + parts[4:])
+
+
+async def first_answer(
+    original: Connection,
+    patience: float,
+    send_copy: Callable[[], Awaitable[Connection]],
+    check: Optional[Callable[[], Awaitable[None]]],
+) -> Tuple[Connection, float]:
+    """Returns the connection that is answered first, and the seconds that its answer has taken.
+
+    Calls `check` again and again, which may raise to end the wait. A copy that fails does not.
+    """
+    started = time.monotonic()
+    copies: Dict[Connection, float] = {}  # With the time at which each was sent.
+    wait, wait_max = _CHECK_SECONDS
+    check_at = started + wait
+    while not await original.answers_within(_TURN_SECONDS if copies else _CHECK_SECONDS[0]):
+        for copy, sent in list(copies.items()):
+            try:
+                if not await copy.answers_within(_TURN_SECONDS):
+                    continue
+                counts = copy.status == 200 or not is_passing(copy.status)
+            except OSError:
+                counts = False
+            del copies[copy]
+            if counts:
+                # Only the original gets a result that is too large for nodes to keep.
+                grace = _TURN_SECONDS if copy.status == 200 else _GRACE_SECONDS
+                if await original.answers_within(grace):
+                    return original, time.monotonic() - started
+                return copy, time.monotonic() - sent
+        if check is not None and time.monotonic() >= check_at:
+            await check()
+            wait = min(2 * wait, wait_max)
+            check_at = time.monotonic() + wait
+        if time.monotonic() >= started + patience:
+            patience *= _COPY_GROWTH
+            with suppress(OSError):
+                copies[await send_copy()] = time.monotonic()
+    return original, time.monotonic() - started
