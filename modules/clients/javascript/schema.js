@@ -69,11 +69,13 @@ export class Schema {
     return value;
   }
 
-  // In the names of actors, bytes that are no visible ASCII characters are written as \x0a.
+  // In the names of actors, bytes that are no visible ASCII characters are written as \x0a, and a
+  // backslash is doubled.
   #actorNamed(name) {
     const [type] = name.split("/", 1);
     const key = encodeURIComponent(name.slice(type.length + 1));
-    return this.#actorAt(type, key.replace(/%5Cx(..)/g, "%$1"));
+    const plain = key.replace(/%5C(?:%5C|x(..))/g, (_, byte = "5C") => `%${byte}`);
+    return this.#actorAt(type, plain);
   }
 }
 

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any, Callable, Dict, Optional
 
-# Calls a method: area ("actors" or "topics"), type, key, method, parameters, time limit.
-Call = Callable[[str, str, str, str, Dict[str, Any], Optional[float]], Any]
+# Calls a method: area ("actors" or "topics"), type, key, method, parameters, time limit,
+# idempotency key.
+Call = Callable[[str, str, str, str, Dict[str, Any], Optional[float], Optional[str]], Any]
 
 
 class Named:
@@ -24,8 +26,12 @@ class Named:
         if method.startswith("_"):  # Python looks for special methods, for example to copy.
             raise AttributeError(method)
 
-        def call(*, timeout: Optional[float] = None, **params: Any) -> Any:
-            return self._call(self._area, self.type, self.key, method, params, timeout)
+        def call(
+            *, timeout: Optional[float] = None, idempotency_key: Optional[str] = None, **params: Any
+        ) -> Any:
+            return self._call(
+                self._area, self.type, self.key, method, params, timeout, idempotency_key
+            )
 
         call.__name__ = call.__qualname__ = method
         return call
@@ -50,8 +56,28 @@ class Actor(Named):
     also takes `timeout`, the seconds until it fails with NoAnswer. The results are the attributes
     of a Record. `str(actor)` is its name, such as "Counter/visits".
 
+    Two calls with the same `idempotency_key` and parameters take effect once.
+
     Names that are used otherwise get an underscore at the end: a parameter `from` is `from_`, a
     parameter `timeout` is `timeout_`, and a method `key` is `key_`.
     """
 
     _area = "actors"
+
+
+def bytes_of(key: str) -> bytes:
+    """A key may have bytes that are not text. Its string has them as a file name would."""
+    return key.encode(errors="surrogateescape")
+
+
+def name_of(actor: Actor) -> str:
+    """Returns how an actor is written in JSON."""
+    key = re.sub(rb"[^ -~]|\\", lambda byte: b"\\x%02x" % ord(byte[0]), bytes_of(actor.key))
+    return f"{actor.type}/{key.decode()}"
+
+
+def actor_named(call: Call, name: str) -> Actor:
+    """The reverse of name_of()."""
+    type, _, written = name.partition("/")
+    key = written.encode().decode("unicode_escape").encode("latin-1")
+    return Actor(call, type, key.decode(errors="surrogateescape"))

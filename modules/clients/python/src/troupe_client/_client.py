@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import json
+import re
 import time
 import uuid
 from typing import Any, AsyncIterator, Dict, Iterator, Optional, cast
 from urllib.parse import quote
 
-from ._actor import Actor, Named
+from ._actor import Actor, Named, bytes_of
 from ._io import AsyncIo, BlockingIo, run
 from ._nodes import Nodes
 from ._schema import Record, Schema
@@ -42,12 +43,16 @@ class _Client:
         method: str,
         params: Dict[str, Any],
         timeout: Optional[float],
+        idempotency_key: Optional[str],
     ) -> Record:
+        if idempotency_key is not None and not re.fullmatch("[!-~][ -~]*", idempotency_key):
+            raise ValueError(f"idempotency_key: expected printable ASCII, got {idempotency_key!r}")
         deadline = time.monotonic() + (self._timeout if timeout is None else _checked(timeout))
         schema = await self._schema_with(area, type, method, deadline)
         name, known = schema.find(area, type, method)
         body = json.dumps(schema.to_json(known.params, params, f"{type}.{name}"))
-        headers = {} if known.read_only else {"Idempotency-Key": uuid.uuid4().hex}
+        once = idempotency_key or uuid.uuid4().hex
+        headers = {} if known.read_only else {"Idempotency-Key": once}
         path = f"{_path(area, type, key)}/{quote(name)}"
         answer = await self._nodes.ask("POST", path, headers, body.encode(), deadline)
         results: Record = schema.from_json(known.results, answer)
@@ -222,7 +227,7 @@ class AsyncTopic(Named):
 
 
 def _path(area: str, type: str, key: str) -> str:
-    return f"/{area}/{quote(type, safe='')}/{quote(key, safe='')}"
+    return f"/{area}/{quote(type, safe='')}/{quote(bytes_of(key), safe='')}"
 
 
 def _checked(timeout: float) -> float:

@@ -25,7 +25,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Dict, Iterable, Iterator, List, Optional, Tuple
 
-from ._actor import Actor, Call
+from ._actor import Actor, Call, actor_named, name_of
 from ._errors import BadRequest
 
 _JSON_INTEGER_MAX = 2**53  # JavaScript rounds larger numbers, so they are sent as strings.
@@ -161,7 +161,7 @@ class Schema:
         if kind.kind == "enum" and value in kind.values:
             return value
         if kind.kind == "ref" and isinstance(value, Actor):
-            return str(value)
+            return name_of(value)
         if kind.kind == "int" and not isinstance(value, bool) and hasattr(value, "__index__"):
             number = operator.index(value)
             if kind.least <= number <= kind.most:
@@ -194,7 +194,7 @@ class Schema:
         if kind.kind == "data":
             return base64.b64decode(value)
         if kind.kind == "ref":
-            return Actor(self._call, *value.split("/", 1))
+            return actor_named(self._call, value)
         return value
 
     def _type(self, schema: Dict[str, Any]) -> Type:
