@@ -9,6 +9,21 @@ export class TroupeError extends Error {
   }
 }
 
+export class DeclaredError extends TroupeError {
+  constructor(message, error, value) {
+    super(message, "failed", { status: 422 });
+    this.error = error;
+    this.value = value;
+  }
+}
+
+const declared = new Map();
+
+export function declaredError(name) {
+  if (!declared.has(name)) declared.set(name, class extends DeclaredError {});
+  return declared.get(name);
+}
+
 // For each error that is from a node, the node's answer (RFC 9457).
 export const problems = new WeakMap();
 

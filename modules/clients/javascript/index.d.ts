@@ -73,6 +73,20 @@ export class TroupeError extends Error {
   readonly status?: number;
 }
 
+/** The method has failed with an error that its schema declares. */
+export class DeclaredError<Name extends string = string> extends TroupeError {
+  readonly kind: "failed";
+  /** The name of the error's struct. */
+  readonly error: Name;
+  /** The fields of the struct. */
+  readonly value: Name extends keyof Errors ? Errors[Name] : any;
+}
+
+/** Returns the class of a declared error: `e instanceof declaredError("Overdrawn")`. */
+export function declaredError<Name extends ErrorName>(
+  name: Name,
+): new (message: string, error: Name, value: DeclaredError<Name>["value"]) => DeclaredError<Name>;
+
 /** What all actors have besides their methods. */
 export interface Actor {
   /** Returns the type and the key of the actor, such as `"Account/alice"`. */
@@ -111,7 +125,10 @@ export type Integer = number | bigint;
 export interface Actors {}
 /** For each interface of topics, the messages and their parameters. */
 export interface Topics {}
+/** The errors that methods declare. */
+export interface Errors {}
 
+type ErrorName = [keyof Errors] extends [never] ? string : keyof Errors;
 type ActorType = [keyof Actors] extends [never] ? string : keyof Actors;
 type TopicType = [keyof Topics] extends [never] ? string : keyof Topics;
 type All<Params> = unknown extends Params ? any : Required<Params>;

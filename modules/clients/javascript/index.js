@@ -1,7 +1,7 @@
 // Client: calls the actors of a troupe cluster through the HTTP interface of its nodes.
 //
 // Needs only fetch, so it runs in Node.js and in browsers. index.d.ts describes all public names.
-import { TroupeError, objectOf, problems, streamOf } from "./answers.js";
+import { TroupeError, declaredError, objectOf, problems, streamOf } from "./answers.js";
 import { Schema, toJson } from "./schema.js";
 import { Copier } from "./silence.js";
 
@@ -21,7 +21,7 @@ const identityWait = 1_000; // How long a node may take at first to say in which
 const givesUpCluster = 10_000; // After so long without its cluster, one node can replace it.
 const topicSilence = 20_000; // Nodes send something to readers of a topic every 15 seconds.
 
-export { TroupeError };
+export { DeclaredError, TroupeError, declaredError } from "./answers.js";
 
 export class Client {
   #nodes;
@@ -89,7 +89,12 @@ export class Client {
     // The schema comes first, so that the results of every call that takes effect can be read.
     const wait = limits.end - performance.now() + answerDelay;
     await within(wait, limits.signal, "the cluster", this.#loadSchema());
-    const results = await this.#send(path, request, limits, objectOf);
+    const results = await this.#send(path, request, limits, objectOf).catch(async (failed) => {
+      const { error, value = {} } = problems.get(failed) ?? {};
+      if (error === undefined || failed.kind !== "failed") throw failed;
+      const Declared = declaredError(error);
+      throw new Declared(failed.message, error, await this.#read({ error }, path, value));
+    });
     return this.#read("results", path, results);
   }
 
@@ -272,7 +277,7 @@ export class Client {
     return this.#schema;
   }
 
-  // Converts the JSON of the parameters or results of a method to the types of the schema.
+  // Converts the JSON of the parameters, results or error of a method to the types of the schema.
   async #read(part, path, json) {
     const loaded = this.#loadSchema();
     const schema = await loaded;

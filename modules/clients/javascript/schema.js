@@ -29,14 +29,17 @@ export class Schema {
     this.#actorAt = actorAt;
   }
 
-  // Reads the "params" or "results" of the method with this path, such as
+  // Reads the "params", the "results" or the { error: NAME } of the method with this path, such as
   // "actors/Counter/visits/add". `complete` is false if the schema does not know the method or a
   // field.
   read(part, path, json) {
     this.#complete = true;
     const method = this.#methods.get(nameOf(path));
     const body = part === "params" ? method?.requestBody : method?.responses[200];
-    const value = this.#convert(body?.content["application/json"].schema, json);
+    const schema = part.error
+      ? method?.["x-troupe-errors"]?.[part.error]
+      : body?.content["application/json"].schema;
+    const value = this.#convert(schema, json);
     return { value, complete: this.#complete };
   }
 

@@ -2,7 +2,16 @@
 
 from ._actor import Actor
 from ._client import AsyncClient, AsyncTopic, Client, Topic
-from ._errors import BadRequest, CallFailed, NoAnswer, NotAllowed, Overloaded, TroupeError
+from ._errors import (
+    BadRequest,
+    CallFailed,
+    DeclaredError,
+    NoAnswer,
+    NotAllowed,
+    Overloaded,
+    TroupeError,
+    declared_error,
+)
 from ._schema import Record
 from ._topics import Message
 
@@ -13,6 +22,7 @@ __all__ = [
     "BadRequest",
     "CallFailed",
     "Client",
+    "DeclaredError",
     "Message",
     "NoAnswer",
     "NotAllowed",
@@ -20,4 +30,5 @@ __all__ = [
     "Record",
     "Topic",
     "TroupeError",
+    "declared_error",
 ]

@@ -7,10 +7,12 @@ import json
 import re
 import time
 import uuid
+from contextlib import suppress
 from typing import Any, AsyncIterator, Dict, Iterator, Optional, cast
 from urllib.parse import quote
 
 from ._actor import Actor, Named, bytes_of
+from ._errors import CallFailed, DeclaredError, TroupeError, declared_error
 from ._io import AsyncIo, BlockingIo, run
 from ._nodes import Nodes
 from ._schema import Record, Schema
@@ -54,9 +56,23 @@ class _Client:
         once = idempotency_key or uuid.uuid4().hex
         headers = {} if known.read_only else {"Idempotency-Key": once}
         path = f"{_path(area, type, key)}/{quote(name)}"
-        answer = await self._nodes.ask("POST", path, headers, body.encode(), deadline)
+        try:
+            answer = await self._nodes.ask("POST", path, headers, body.encode(), deadline)
+        except CallFailed as e:
+            if "error" not in e._problem:
+                raise
+            raise await self._declared(e, schema, deadline) from None
         results: Record = schema.from_json(known.results, answer)
         return results
+
+    async def _declared(self, failed: CallFailed, schema: Schema, deadline: float) -> DeclaredError:
+        name = failed._problem["error"]
+        if name not in schema.errors:  # The program of the node is newer than the schema.
+            with suppress(TroupeError):
+                schema = self._schema = await self._load_schema(deadline)
+        error = declared_error(name)(failed.detail, failed.status)
+        error.value = schema.from_json(schema.errors.get(name), failed._problem.get("value", {}))
+        return error
 
     async def _schema_with(
         self, area: str, type: str, method: Optional[str], deadline: float

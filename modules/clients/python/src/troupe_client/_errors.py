@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from typing import Any, Dict, Optional, Type
+from typing import Any, Dict, Optional, Tuple, Type
 
 
 class TroupeError(Exception):
@@ -30,6 +30,33 @@ class NotAllowed(TroupeError):
 
 class CallFailed(TroupeError):
     """The method has failed with the error in `detail`."""
+
+
+class DeclaredError(CallFailed):
+    """The method has failed with an error that its schema declares.
+
+    `error` is the name of the error's struct, and `value` is a Record with its fields.
+    """
+
+    error: str
+    value: Any
+
+    def __reduce__(self) -> Tuple[Any, ...]:  # pickle cannot import the subclasses.
+        return _unpickled, (self.error, self.detail), vars(self)
+
+
+_DECLARED: Dict[str, Type[DeclaredError]] = {}
+
+
+def declared_error(name: str) -> Type[DeclaredError]:
+    """Returns the class of a declared error: `except declared_error("Overdrawn") as e`."""
+    if name not in _DECLARED:
+        _DECLARED.setdefault(name, type(name, (DeclaredError,), {"error": name}))
+    return _DECLARED[name]
+
+
+def _unpickled(name: str, detail: str) -> DeclaredError:
+    return declared_error(name)(detail)
 
 
 class NoAnswer(TroupeError):

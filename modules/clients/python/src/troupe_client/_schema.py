@@ -113,12 +113,15 @@ class Schema:
         self._call = call
         self._components = openapi["components"]["schemas"]
         self.named: Dict[str, Type] = {}  # The structs and enums.
+        self.errors: Dict[str, Type] = {}  # The errors that methods declare.
         self.methods: Dict[Tuple[str, str], Dict[str, Method]] = {}
         for path, item in openapi["paths"].items():
             parts = path.split("/")  # Such as ["", "actors", "Counter", "{key}", "add"].
             if len(parts) != 5 or "post" not in item:
                 continue
             post = item["post"]
+            for name, error in post.get("x-troupe-errors", {}).items():
+                self.errors[name] = self._type(error)
             self.methods.setdefault((parts[1], parts[2]), {})[parts[4]] = Method(
                 self._type(_json_schema(post["requestBody"])),
                 self._type(_json_schema(post["responses"]["200"])),
