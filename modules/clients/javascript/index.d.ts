@@ -17,7 +17,7 @@ export class Client {
     type: T,
     name: string,
     options?: TopicOptions,
-  ): Topic<T extends keyof Topics ? Topics[T] : Record<string, any>>;
+  ): Topic<Known<Topics, T>, Known<TopicMessages, T>>;
 }
 
 export interface ClientOptions {
@@ -104,13 +104,13 @@ export type AnyActor = Actor & { [method: string]: Method<any, any> };
  * A topic. `for await` reads its messages, and each of its methods publishes a message. If the loop
  * loses the connection, it connects again and continues after the last message it has received.
  */
-export type Topic<Messages> = AsyncIterable<Message<Messages>> & {
+export type Topic<Messages, Received = Messages> = AsyncIterable<Message<Received>> & {
   [M in keyof Messages]: Method<Messages[M], { number: number }>;
 };
 
 /** `missed` says how many messages the topic had already deleted when the client asked for them. */
 export type Message<Messages> =
-  | { [M in keyof Messages]: { id: string; method: M; params: All<Messages[M]> } }[keyof Messages]
+  | { [M in keyof Messages]: { id: string; method: M; params: Messages[M] } }[keyof Messages]
   | { id: string; method: "missed"; params: { count: number } };
 
 /** An actor in results. `T` is its interface. */
@@ -121,14 +121,16 @@ export type RefParam<T> = (T extends keyof Actors ? Actors[T] : Actor) | string;
 /** A 64-bit integer. It is a `bigint` if it is above 2^53, because a `number` would be rounded. */
 export type Integer = number | bigint;
 
-/** The actor types of your cluster. `npx troupe-client types URL` writes them. */
+/** The actor types of your cluster. `troupe-client types URL` writes them. */
 export interface Actors {}
 /** For each interface of topics, the messages and their parameters. */
 export interface Topics {}
+/** The same messages as readers get them. */
+export interface TopicMessages {}
 /** The errors that methods declare. */
 export interface Errors {}
 
 type ErrorName = [keyof Errors] extends [never] ? string : keyof Errors;
 type ActorType = [keyof Actors] extends [never] ? string : keyof Actors;
 type TopicType = [keyof Topics] extends [never] ? string : keyof Topics;
-type All<Params> = unknown extends Params ? any : Required<Params>;
+type Known<Types, T> = T extends keyof Types ? Types[T] : Record<string, any>;

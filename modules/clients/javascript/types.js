@@ -2,67 +2,97 @@
 
 // `document` is the document that nodes serve at /openapi.json.
 export function typesOf(document) {
+  const { schemas } = document.components;
   const actors = {};
   const topics = {};
+  const messages = {};
+  const errors = new Set();
+  const structs = new Map();
+  // Defines a struct or an enum when it is first used, and returns its name.
+  const named = (component, isResult) => {
+    const name = identifier(isResult ? component.replace(/\.Input$/, "") : component);
+    if (!structs.has(name)) {
+      structs.set(name, ""); // A struct can have fields of its own type.
+      structs.set(name, `export type ${name} = ${write(schemas[component], isResult)};\n`);
+    }
+    return name;
+  };
+  const write = (schema, isResult) => typeOf(schema, isResult, schemas, named);
   for (const [path, { post }] of Object.entries(document.paths)) {
     if (post === undefined) continue; // This path is for reading a topic.
     const [, kind, type, , method] = path.split("/");
-    const params = typeOf(schemaIn(post.requestBody), false);
-    const results = typeOf(schemaIn(post.responses[200]), true);
-    if (kind === "topics") (topics[type] ??= []).push(`${method}: ${params};`);
-    else (actors[type] ??= []).push(`${method}: Method<${params}, ${results}>;`);
+    const params = write(schemaIn(post.requestBody), false);
+    if (kind === "topics") {
+      (topics[type] ??= []).push(`${method}: ${params};`);
+      (messages[type] ??= []).push(`${method}: ${write(schemaIn(post.requestBody), true)};`);
+    } else {
+      const results = write(schemaIn(post.responses[200]), true);
+      (actors[type] ??= []).push(`${method}: Method<${params}, ${results}>;`);
+    }
+    for (const [name, error] of Object.entries(post["x-troupe-errors"] ?? {})) {
+      errors.add(` ${JSON.stringify(name)}: ${write(error, true)};`);
+    }
   }
-  const structs = Object.entries(document.components.schemas)
-    .filter(([name]) => name !== "Problem" && !integers.has(name))
-    .map(([name, schema]) => {
-      return `export type ${identifier(name)} = ${typeOf(schema, !name.endsWith(".Input"))};\n`;
-    });
-  return `// The actors and topics of a troupe cluster. Written by \`npx troupe-client types\`.
-import type { Actor, Integer, Method, Ref, RefParam } from "troupe-client";
+  // Within `declare module`, the package's own names would hide structs such as Message.
+  return `// The actors and topics of a troupe cluster. Written by \`troupe-client types\`.
+import type { ${imported.join(", ")} } from "troupe-client";
 
 declare module "troupe-client" {
-  interface Actors {${members(actors, "Actor & ")}}
-  interface Topics {${members(topics, "")}}
+  interface Actors extends _Actors {}
+  interface Topics extends _Topics {}
+  interface TopicMessages extends _Messages {}
+  interface Errors extends _Errors {}
 }
-${structs.join("")}`;
+interface _Actors {${members(actors, "Actor & ")}}
+interface _Topics {${members(topics, "")}}
+interface _Messages {${members(messages, "")}}
+interface _Errors {${[...errors].join("")} }
+${[...structs.values()].join("")}`;
 }
 
 function members(types, base) {
   const all = Object.entries(types).map(
-    ([type, lines]) => `\n    ${type}: ${base}{\n      ${lines.join("\n      ")}\n    };`,
+    ([type, lines]) => `\n  ${type}: ${base}{\n    ${lines.join("\n    ")}\n  };`,
   );
-  return all.length > 0 ? `${all.join("")}\n  ` : "";
+  return all.length > 0 ? `${all.join("")}\n` : "";
 }
 
 const integers = new Set(["Int64", "UInt64"]); // Components for integers that may be above 2^53.
 const schemaIn = (body) => body.content["application/json"].schema;
-const identifier = (name) => name.replaceAll(".", "");
+const componentOf = (schema) => schema.$ref?.split("/").pop();
+const imported = ["Actor", "Integer", "Method", "Ref", "RefParam"];
+const taken = new Set([...imported, "Array", "Uint8Array"]);
+// Names in schemas have no underscores.
+const identifier = (name) => (taken.has(name) ? `${name}_` : name.replace(/\W/g, "_"));
 
-function typeOf(schema, isResult) {
-  const inner = (one) => typeOf(one, isResult);
+// A message of a topic has the schema of parameters, but readers get it in the form of results.
+function typeOf(schema, isResult, schemas, named) {
+  const inner = (one) => typeOf(one, isResult, schemas, named);
   if (schema.$ref) {
-    const name = schema.$ref.split("/").pop();
-    return integers.has(name) ? "Integer" : identifier(name);
+    return integers.has(componentOf(schema)) ? "Integer" : named(componentOf(schema), isResult);
   }
   if (schema.anyOf) {
     const types = new Set(schema.anyOf.map(inner));
-    // In parameters, null stands for the default value, as does a field that is left out.
-    if (!isResult) types.delete("null");
+    // Only a struct can be null. For other parameters, null is the same as leaving them out.
+    if (schemas[componentOf(schema.anyOf[0])]?.type !== "object") types.delete("null");
     return [...types].join(" | ");
   }
   if (schema.enum?.includes("NaN")) return "number";
-  if (schema.enum) return schema.enum.map((name) => JSON.stringify(name)).join(" | ");
+  if (schema.enum) return schema.enum.map((name) => `"${name}"`).join(" | ") || "never";
   if (schema.format?.endsWith("int64")) return "Integer";
   if (schema.contentEncoding === "base64") return "Uint8Array";
   if (schema.pattern === "^[^/]+/") {
     const type = JSON.stringify(schema.description.match(/interface (.+)$/)?.[1] ?? "");
-    return isResult ? `Ref<${type}> | null` : `RefParam<${type}>`;
+    return isResult ? `Ref<${type}> | null` : `RefParam<${type}> | null`;
   }
   if (schema.type === "array") return `Array<${inner(schema.items)}>`;
   if (schema.type === "integer") return "number";
   if (schema.type !== "object") return schema.type;
+  const union = schema.not?.anyOf.flatMap((pair) => pair.required) ?? [];
+  const isThere = (name) =>
+    schema.additionalProperties === false ? !union.includes(name) : schema.required?.includes(name);
   const fields = Object.entries(schema.properties).map(([name, field]) => {
-    return `${name}${schema.required?.includes(name) ? "" : "?"}: ${inner(field)}`;
+    return `${name}${isResult && isThere(name) ? "" : "?"}: ${inner(field)}`;
   });
   return fields.length > 0 ? `{ ${fields.join("; ")} }` : "{}";
 }

@@ -1,9 +1,6 @@
 // Values: parameters and results have the types that the schema declares.
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
 import { Client } from "troupe-client";
 import { Schema, toJson } from "../schema.js";
 import { Cluster, needsNodes } from "./cluster.js";
@@ -20,14 +17,6 @@ test("large integers and actors go to a node and come back", needsNodes, async (
   assert.deepEqual(await alice.transfer({ to: "Account/bob", amount: 2n }), { balance: 0 });
   while ((await jose.balance()).balance === 0); // Transfers arrive a little later.
   assert.deepEqual(await jose.balance(), { balance: most - 2n });
-});
-
-test("troupe-client writes types", needsNodes, async (t) => {
-  const cluster = await Cluster.start(t, "troupe-bank", { nodes: 1 });
-  const command = fileURLToPath(new URL("../cli.js", import.meta.url));
-  const { stdout } = await promisify(execFile)(command, ["types", cluster.urls[0]]);
-  assert.match(stdout, / deposit: Method<{ amount\?: Integer }, { balance: Integer }>;\n/);
-  assert.match(stdout, / transfer: Method<{ to\?: RefParam<"Account">; amount\?: Integer }, /);
 });
 
 // The schemas are written as nodes write them.

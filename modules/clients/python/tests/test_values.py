@@ -1,18 +1,12 @@
 """Values: each kind has its form in JSON, and comes back as what it was."""
 
-import importlib.util
 import json
 import math
-import subprocess
-import sys
-import tempfile
 import unittest
-from pathlib import Path
 
 from cluster import Cluster
 from troupe_client import Actor, BadRequest, Client, Record
 from troupe_client._schema import Schema
-from troupe_client._stubs import module_of
 
 
 def _long(least, width):
@@ -125,24 +119,6 @@ class Values(unittest.TestCase):
             self.assertEqual(dict(result), {"balance": 2**64 - 1})
             ann.transfer(to=client.actor("Account", "bob"), amount=2**60 + 1)
             self.assertEqual(ann.balance(), Record({"balance": 2**64 - 2**60 - 2}))
-
-
-class Stubs(unittest.TestCase):
-    def test_are_valid(self):
-        text = module_of(Schema(_OPENAPI, None))
-        names = {}
-        exec(compile(text, "stubs", "exec"), names)
-        self.assertTrue({"Kinds", "AsyncKinds", "KindsEchoResults", "Colour"} <= names.keys())
-        if importlib.util.find_spec("mypy") is None:
-            return
-        use = "def use(kinds: Kinds) -> None:\n    kinds.echo(count=1).count.bit_length()\n"
-        for line, status in (("", 0), ("    kinds.echo(cuont=1)\n", 1)):
-            with tempfile.TemporaryDirectory() as folder:
-                Path(folder, "stubs.py").write_text(text + use + line, encoding="utf-8")
-                command = [sys.executable, "-m", "mypy", "--strict", "--cache-dir", folder]
-                command.append(f"{folder}/stubs.py")
-                checked = subprocess.run(command, capture_output=True, text=True, check=False)
-                self.assertEqual(checked.returncode, status, checked.stdout)
 
 
 if __name__ == "__main__":

@@ -75,7 +75,8 @@ class Type:
     """The type of a value. Only the members that its kind needs are set."""
 
     kind: str  # none, bool, int, float, text, data, enum, list, struct or ref.
-    name: str = ""  # Of an enum or a struct, unless the struct has no name.
+    name: str = ""  # Under which the OpenAPI document has the type, if it does.
+    interface: str = ""  # Of a ref, unless it can name any actor.
     least: int = 0
     most: int = 0
     values: List[str] = field(default_factory=list)  # Of an enum.
@@ -223,7 +224,7 @@ class Schema:
         if kind == "string":
             return Type("data" if "contentEncoding" in schema else "text")
         if isinstance(kind, list):  # ["string", "null"]
-            return Type("ref")
+            return Type("ref", interface=schema.get("description", "").partition("interface ")[2])
         return Type({"boolean": "bool", "number": "float"}.get(str(kind), "none"))
 
     def _component(self, name: str) -> Type:
