@@ -211,6 +211,7 @@ export class Client {
     };
     const answers = [];
     const errors = [];
+    const failed = new Set();
     const lists = (answer, node) => answer.nodes.includes(new URL(node).host);
     const knows = (answer, node) => answer.node === node || lists(answer, node);
     const ask = async (node) => {
@@ -225,6 +226,7 @@ export class Client {
           const knowsAll = this.#nodes.every((other) => knows(answer, other));
           if (this.#cluster ? answer.cluster === this.#cluster : knowsAll) enough();
         } catch (cause) {
+          failed.add(node);
           errors.push(cause instanceof TroupeError ? cause : lostConnection(node, cause));
         }
       });
@@ -260,7 +262,9 @@ export class Client {
       this.#cluster = chosen[0].cluster;
       this.#members = new Set(this.#nodes.filter((node) => chosen.some((a) => knows(a, node))));
     }
-    if (this.#doubted !== undefined) this.#current = this.#nodes.indexOf(chosen[0].node);
+    if (this.#doubted !== undefined || failed.has(this.#nodes[this.#current])) {
+      this.#current = this.#nodes.indexOf(chosen[0].node);
+    }
     this.#doubted = undefined;
   }
 

@@ -1,0 +1,55 @@
+// Uses the types of kinds.py. tsc must refuse exactly the lines where an error is expected.
+import { Client, declaredError, type Integer, type Ref } from "troupe-client";
+
+// is<T>()(value) compiles if the value is a T, and is neither `any` nor `never`.
+type Vague<V> = 0 extends 1 & V ? [never] : [V] extends [never] ? [never] : [];
+declare function is<T>(): <V extends T>(value: V, ...vague: Vague<V>) => void;
+
+const client = new Client("http://127.0.0.1:7100");
+const kinds = client.actor("Kinds", "a");
+const counter = client.actor("Counter", "a");
+
+await kinds.echo({ bytes: 1, int: 2n ** 60n, from: -1, self: true, data: Uint8Array.of(1) });
+await kinds.echo({ colour: "red", items: [[1]], friend: kinds, anyone: counter });
+const got = await kinds.echo({ message: { next: { size: 1 } }, choice: { nothing: null } });
+await kinds.echo(got);
+is<Integer>()(got.int);
+is<number>()(got.real);
+is<Uint8Array>()(got.data);
+is<"red" | "blue" | number>()(got.colour);
+is<Integer[][]>()(got.items);
+is<Ref<"Kinds"> | null>()(got.friend);
+is<Integer>()(got.message!.next!.size);
+is<string | undefined>()(got.choice.text);
+// @ts-expect-error
+await kinds.echo({ cuont: 1 });
+// @ts-expect-error
+await kinds.echo({ int: "1" });
+// @ts-expect-error
+await kinds.echo({ colour: "pink" });
+// @ts-expect-error
+await kinds.echo({ friend: counter });
+// @ts-expect-error
+got.cuont;
+
+const topic = client.topic("Kinds", "a");
+is<number>()((await topic.echo({ int: 1 })).number);
+for await (const { method, params } of topic) {
+  if (method === "missed") {
+    is<number>()(params.count);
+  } else {
+    is<Integer>()(params.message!.size);
+    is<Ref<"Kinds"> | null>()(params.friend);
+    // @ts-expect-error
+    params.choice.text.length;
+  }
+}
+
+try {
+  await kinds.echo();
+} catch (e) {
+  if (e instanceof declaredError("Closed")) is<"Closed">()(e.error);
+  else if (e instanceof declaredError("TooLow")) is<Integer>()(e.value.missing);
+}
+// @ts-expect-error
+declaredError("TooHigh");
