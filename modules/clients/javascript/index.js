@@ -174,7 +174,9 @@ export class Client {
         const late = error.status === 504 && error.kind === "overloaded" && timeout === undefined;
         refused ||= error.kind === "overloaded";
         if (refused && failFast) throw error;
-        if (error.status === 421) this.#doubted ??= performance.now();
+        // After 421, the fetch of Node.js 18 repeats the request without its body, and fails.
+        const hidden = cause.cause?.code === "UND_ERR_REQ_CONTENT_LENGTH_MISMATCH";
+        if (error.status === 421 || hidden) this.#doubted ??= performance.now();
         if (isFinal(error) || late || performance.now() + delay > end) throw error;
       } finally {
         answered.abort();

@@ -24,13 +24,14 @@ export class Copier {
   async fetch(node, path, init, signal) {
     const [area, type, , name] = path.split("/");
     const method = `${area}/${type}/${name}`;
+    const url = `${node}/${path}`;
     const open = new Set();
     const send = async (options) => {
       const connection = new AbortController();
       open.add(connection);
       signal.addEventListener("abort", () => connection.abort());
       const sent = performance.now();
-      const answer = await this.#fetch(`${node}/${path}`, { ...options, signal: connection.signal });
+      const answer = await this.#fetch(url, { ...options, signal: connection.signal });
       return { answer, connection, took: performance.now() - sent };
     };
     const original = init();
