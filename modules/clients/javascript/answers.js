@@ -59,7 +59,8 @@ function objectIn(text, members) {
 
 function errorOf(node, status, text) {
   const problem = objectIn(text, ["title", "status", "detail"]);
-  const detail = problem?.detail ?? `${node}: an answer with status ${status} is not from a node`;
+  const words = text.slice(0, 200).replace(/\s+/g, " ").trim();
+  const detail = problem?.detail ?? `${node}: unexpected answer with status ${status}: ${words}`;
   const error = new TroupeError(detail, kindOf(status, problem), { status });
   if (problem) problems.set(error, problem);
   return error;

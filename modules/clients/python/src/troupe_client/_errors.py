@@ -84,7 +84,8 @@ def object_in(body: bytes, *members: str) -> Optional[Dict[str, Any]]:
 def error_of(url: str, status: int, body: bytes) -> TroupeError:
     """Returns the error for an answer without results. It is from a node (RFC 9457) or a proxy."""
     problem = object_in(body, "title", "status", "detail") or {}
-    detail = str(problem.get("detail", f"{url}: an answer with status {status} is not from a node"))
+    words = " ".join(body[:200].decode(errors="replace").split())
+    detail = str(problem.get("detail", f"{url}: unexpected answer with status {status}: {words}"))
     kind: Type[TroupeError] = TroupeError
     if status == 429 or (status == 503 and problem.get("kind") == "overloaded"):
         kind = Overloaded
