@@ -1,5 +1,6 @@
 """Cluster: real nodes for tests, which can be killed and started again."""
 
+import itertools
 import os
 import random
 import shutil
@@ -11,6 +12,9 @@ import unittest
 from pathlib import Path
 from typing import Any
 from unittest import mock
+
+# Used in turn, because the port of a node that is still starting seems to be free.
+_PORTS = itertools.cycle(random.sample(range(21100, 22000), 900))
 
 
 def program(name: str) -> str:
@@ -25,15 +29,14 @@ def free_ports(count: int) -> list:
     """Returns ports below those that the system gives to outgoing connections."""
     out = []
     while len(out) < count:
-        port = random.randrange(21100, 21999)
+        port = next(_PORTS)
         with socket.socket() as tcp, socket.socket(type=socket.SOCK_DGRAM) as udp:
             try:
                 tcp.bind(("127.0.0.1", port))
                 udp.bind(("127.0.0.1", port))
             except OSError:
                 continue
-        if port not in out:
-            out.append(port)
+        out.append(port)
     return out
 
 
