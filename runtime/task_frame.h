@@ -181,7 +181,7 @@ class TaskFrameAwaits : public TaskFrameBase {
   Awaiter<U> await_transform(NamedTask<U>&& task) {
     static_assert(kNever<U>,
                   "store this task in a variable first, because its function was called with a "
-                  "lambda: auto done = F([] {...}); co_await done;");
+                  "lambda or a temporary struct: auto done = F([] {...}); co_await done;");
     return await_transform(kj::mv(task).AsPromise());
   }
   template <typename U>

@@ -30,7 +30,7 @@ void AddKey(ActorContext& context, WebRequest& request) {
 
 }  // namespace
 
-Task<WebAnswer> Fetch(ActorContext& context, WebRequest request) {
+NamedTask<WebAnswer> Fetch(ActorContext& context, WebRequest request) {
   AddKey(context, request);
   ActorContext::Effect effect = context.BeginEffect("Fetch()");
   request.timeout = std::min(request.timeout, effect.time_left);

@@ -1,7 +1,8 @@
 // Fetch(): sends an HTTP request from an actor to a service outside the cluster, and waits for the
 // answer. No thread is blocked meanwhile.
 //
-//   auto paid = co_await Fetch(context(), {.url = "https://pay.example/charges", .body = json});
+//   auto paying = Fetch(context(), {.url = "https://pay.example/charges", .body = json});
+//   const WebAnswer paid = co_await paying;
 //
 // The request carries a header Idempotency-Key. If the method runs again after a failover, or if
 // the request is repeated, the key is the same, so the service can do its work once
@@ -15,6 +16,6 @@ namespace troupe {
 
 // Resolves to the answer, whatever its status is. Rejects as WebClient::Send() does (web_client.h).
 // Cannot be called in a call that is part of a transaction.
-Task<WebAnswer> Fetch(ActorContext& context, WebRequest request);
+NamedTask<WebAnswer> Fetch(ActorContext& context, WebRequest request);
 
 }  // namespace troupe

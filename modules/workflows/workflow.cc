@@ -44,7 +44,7 @@ kj::Promise<std::string> SendOnce(Host& host, WebRequest request, std::string ke
 
 }  // namespace
 
-Task<WebAnswer> AnyWorkflow::Fetch(WebRequest request, RetryPolicy policy) {
+NamedTask<WebAnswer> AnyWorkflow::Fetch(WebRequest request, RetryPolicy policy) {
   if (!request.repeats) policy.attempts_max = 1;
   // Hosts and tokens are settings, which may change while a workflow waits.
   const std::string url = WithoutQuery(request.url);

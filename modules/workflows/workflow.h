@@ -91,7 +91,7 @@ class AnyWorkflow {
 
   // Sends an HTTP request, with the same Idempotency-Key in each attempt. Repeats it if there is no
   // answer, or the status is 408, 429 or from 500 on.
-  Task<WebAnswer> Fetch(WebRequest request, RetryPolicy policy = {});
+  NamedTask<WebAnswer> Fetch(WebRequest request, RetryPolicy policy = {});
 
   // Runs `work(idempotency_key)` on another thread, and again if it throws. It must capture by
   // value.

@@ -29,6 +29,12 @@ class CartActor final : public Cart::Actor {
   }
 };
 
+#if !defined(__clang__) && __GNUC__ == 12  // It would crash in `co_await cart.Swap({...})`.
+static_assert(std::is_same_v<decltype(Cart::Ref().Swap({})), troupe::NamedTask<CartState::Value>>);
+#endif
+static_assert(std::is_same_v<decltype(Cart::Ref().Swap(std::declval<CartState::Value&>())),
+                             troupe::Task<CartState::Value>>);
+
 class CartTest : public ::testing::Test {
  protected:
   static troupe::Registry Hosted() {
@@ -65,7 +71,9 @@ TEST_F(CartTest, AMemberOfAUnionIsNotDroppedInSilence) {
 TEST(Values, AFewBytesCannotClaimMuchMemory) {
   capnp::MallocMessageBuilder message;
   auto root = message.initRoot<CartState>();
-  capnp::AnyStruct::Builder(root).getPointerSection()[0].initAsListOfAnyStruct(0, 0, 8'000'000);
+  capnp::AnyStruct::Builder(kj::cp(root))
+      .getPointerSection()[0]
+      .initAsListOfAnyStruct(0, 0, 8'000'000);
   EXPECT_THAT([&] { CartState::Value::Read(root); },
               ThrowsMessage<troupe::CallError>(HasSubstr("a list would take more than ")));
 }

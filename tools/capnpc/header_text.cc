@@ -76,8 +76,7 @@ std::string RefText(const Interface& interface) {
   for (const auto& method : interface.methods) {
     out += "\n" + MethodComment(method);
     const std::string begin = "  ::troupe::Task<" + RefResult(method) + "> " + method.name;
-    out += "  template <typename = void>\n" +
-           Listed(begin, RefParameters(method, Defaults::kShown), " const;") + "\n";
+    out += CallingHead(method, Defaults::kShown, "  ", RefResult(method), method.name, " const;");
     if (!method.in_place) continue;
     out +=
         "  // Makes the same call. `fill` runs at once and writes the parameters into the "
@@ -120,8 +119,8 @@ std::string WriterText(const Interface& interface) {
   for (const auto& method : interface.methods) {
     if (!method.stream) continue;
     const std::string begin = "  ::troupe::Task<void> " + method.name;
-    out += "\n" + MethodComment(method) + "  template <typename = void>\n" +
-           Listed(begin, RefParameters(method, Defaults::kShown), ";") + "\n";
+    out += "\n" + MethodComment(method) +
+           CallingHead(method, Defaults::kShown, "  ", "void", method.name, ";");
     if (!method.in_place) continue;
     out += "  template <typename = void>\n" +
            Listed(NamedWith(begin), FillParameters(method), ";") + "\n";

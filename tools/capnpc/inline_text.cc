@@ -139,18 +139,18 @@ std::string SettingParams(const Method& method, const std::string& call) {
 
 // Returns the C++ definition of a method that calls an actor, and of its variant such as
 // DepositWith() if there is one. The string arguments are pieces of C++ text:
-// - `begin` and `end`: the signature before and after the parameter list.
+// - `result`, `name` and `end`: see CallingHead().
 // - `made`: the statements that create the call.
 // - `call`: how the body accesses the call, "call_." or "call_->".
 // - `sending`: the statements that send the call.
-std::string CallingText(const Method& method, const std::string& begin, const std::string& end,
-                        const std::string& call, const std::string& made,
+std::string CallingText(const Method& method, const std::string& result, const std::string& name,
+                        const std::string& end, const std::string& call, const std::string& made,
                         const std::string& sending) {
-  std::string out = "template <typename>\n" +
-                    Listed(begin, RefParameters(method, Defaults::kLeftOut), end) + "\n" + made +
+  std::string out = CallingHead(method, Defaults::kLeftOut, "", result, name, end) + made +
                     SettingParams(method, call) + sending + "}\n\n";
   if (!method.in_place) return out;
-  return out + "template <typename>\n" + Listed(NamedWith(begin), FillParameters(method), end) +
+  return out + "template <typename>\n" +
+         Listed(NamedWith("::troupe::Task<" + result + "> " + name), FillParameters(method), end) +
          "\n" + made + "  fill(" + call + "Params<" + method.params_struct + ">());\n" + sending +
          "}\n\n";
 }
@@ -161,15 +161,13 @@ std::string RefMethodText(const Interface& interface, const Method& method) {
     errors += (errors.empty() ? "" : ", ") + error.type + "::" + error.local;
   if (!errors.empty()) errors = "  call_.Throws<" + errors + ">();\n";
   return CallingText(
-      method,
-      "::troupe::Task<" + RefResult(method) + "> " + interface.path + "::Ref::" + method.name,
-      " const {", "call_.", "  ::troupe::OutCall call_(*this, " + Named(method) + ");\n" + errors,
-      Sending(method));
+      method, RefResult(method), interface.path + "::Ref::" + method.name, " const {", "call_.",
+      "  ::troupe::OutCall call_(*this, " + Named(method) + ");\n" + errors, Sending(method));
 }
 
 std::string WriterMethodText(const Interface& interface, const Method& method) {
-  return CallingText(method, "::troupe::Task<void> " + interface.path + "::Writer::" + method.name,
-                     " {", "call_->", "  auto call_ = NewStreamCall(" + Named(method) + ");\n",
+  return CallingText(method, "void", interface.path + "::Writer::" + method.name, " {", "call_->",
+                     "  auto call_ = NewStreamCall(" + Named(method) + ");\n",
                      "  return SendStreamCall(kj::mv(call_));\n");
 }
 

@@ -51,6 +51,29 @@ std::vector<std::string> RefParameters(const Method& method, Defaults defaults) 
   return out;
 }
 
+// A value is a forwarding reference, so that the function knows whether it is a temporary.
+std::string CallingHead(const Method& method, Defaults defaults, const std::string& indent,
+                        const std::string& result, const std::string& name,
+                        const std::string& end) {
+  const auto or_else = [defaults](const std::string& type) {
+    return defaults == Defaults::kShown ? " = " + type : "";
+  };
+  std::vector<std::string> parameters = RefParameters(method, defaults);
+  std::string types, values;
+  for (size_t i = 0; i < parameters.size(); ++i) {
+    const Field& field = method.params[i];
+    if (field.kind != Kind::kValue) continue;
+    const std::string type = "V" + std::to_string(i) + "_";
+    types += (types.empty() ? "::troupe::ArgumentOf<" : ", ::troupe::ArgumentOf<") + field.type +
+             "> " + type + or_else(field.type);
+    values += ", " + type;
+    parameters[i] = type + "&& " + field.name;
+  }
+  const std::string task = values.empty() ? "::troupe::Task<" : "::troupe::TaskAfter<";
+  return indent + "template <" + (types.empty() ? "typename" + or_else("void") : types) + ">\n" +
+         Listed(indent + task + result + values + "> " + name, parameters, end) + "\n";
+}
+
 std::vector<std::string> FillParameters(const Method& method) {
   return {"::kj::FunctionParam<void(" + method.params_struct + "::Builder)> fill"};
 }

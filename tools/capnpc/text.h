@@ -44,6 +44,11 @@ std::string Listed(const std::string& begin, const std::vector<std::string>& ite
 // in kUsedNamespaces. Keeps the "::" if a namespace of the user may shadow the name in this file.
 std::string Unqualified(const File& file, const std::string& text);
 
+// Returns the head of a function `name` that makes a call, and returns a Task<result>. `indent`
+// goes before its lines, and `end` after its parameters.
+std::string CallingHead(const Method& method, Defaults defaults, const std::string& indent,
+                        const std::string& result, const std::string& name, const std::string& end);
+
 std::string Hex(uint64_t id);  // As a C++ literal.
 
 }  // namespace troupe::capnpc

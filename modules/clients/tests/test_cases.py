@@ -89,6 +89,12 @@ class Cases:
             self.faults("echo", [problem(422, kind="failed", error=name, value=sent)])
             self.assertEqual(self.call("Kinds.echo"), error("failed", 422, error=name, value=value))
 
+    def test_a_node_sends_a_declared_error(self):
+        self.assertEqual(
+            self.call("Account.transfer", {"to": "Account/bob", "amount": 5}),
+            error("failed", 422, error="Overdrawn", value={"missing": 5}),
+        )
+
     def test_a_refusal_is_final(self):
         refusals = [(Fault(status), "refused") for status in (302, 401, 403, 404, 413, 422)]
         for fault, kind in refusals + [(problem(422), "failed"), (problem(501), "unimplemented")]:

@@ -32,7 +32,9 @@ Task<void> Execution::Advance(ActorBase& object, absl::Duration kept) {
     histories_.RequireRoom();
     while (!stopped_) {
       record_ = histories_.Find(id_).value();  // A step may have signalled or terminated it.
-      std::erase_if(open_, [](auto& open) { return !open.second.fulfiller->isWaiting(); });
+      std::erase_if(open_, [](auto& open) {
+        return open.second.step.kind == Step::Kind::kWait && !open.second.fulfiller->isWaiting();
+      });
       if (ended_ || record_.ended() || (heard_ == record_.inputs && !AddDueInput())) break;
       Hear(histories_.ReadInput(id_, heard_++));
       if (!ended_ && !stopped_) {
@@ -68,6 +70,7 @@ void Execution::Hear(Input input) {
   }
   auto open = open_.extract(input.step);
   if (!open) return;  // The function no longer waits for it.
+  if (step_ended_.get() != nullptr) step_ended_->fulfill();
   if (input.kind == kValue) return open.mapped().fulfiller->fulfill(std::move(input.value));
   open.mapped().fulfiller->reject(DecodeError(input.value));
 }
@@ -81,12 +84,14 @@ void Execution::Begin(const std::string& params) {
   auto function = RunAs(UserCode::Current(), [&] {
     return owner->BeginWorkflow(*this, record_.interface_id, record_.method_id, params_->Struct());
   });
-  if (!IsReadyNow(function)) return (void)running_.emplace(Finish(kj::mv(function)));
+  if (!IsReadyNow(function) || !open_.empty())
+    return (void)running_.emplace(Finish(kj::mv(function)));
   outcome_ = Status::COMPLETED;
   ended_ = true;
 }
 
-// Waits for the end of the function, and compensates if it fails.
+// Waits for the end of the function and of all that it has begun, so that no compensation overtakes
+// what it undoes.
 Task<void> Execution::Finish(Task<void> function) {
   auto outcome = co_await Settled(function);
   outcome_ = outcome.ok()                                             ? Status::COMPLETED
@@ -94,6 +99,12 @@ Task<void> Execution::Finish(Task<void> function) {
                                                                       : Status::FAILED;
   cancelled_ = false;
   if (!outcome.ok()) error_ = Words(outcome.exception());
+  const auto acts = [](auto& open) { return open.second.step.kind != Step::Kind::kWait; };
+  while (std::ranges::any_of(open_, acts)) {
+    auto next = kj::newPromiseAndFulfiller<void>();
+    step_ended_ = kj::mv(next.fulfiller);
+    co_await next.promise;
+  }
   for (; !outcome.ok() && !compensations_.empty(); compensations_.pop_back()) {
     auto undoing = compensations_.back()();
     auto undone = co_await Settled(undoing);
@@ -116,13 +127,11 @@ void Execution::MatchSignals() {
   }
 }
 
-// Ends the wait that is due first, or an effect that a cancellation finds between two attempts.
+// Ends the wait that is due first.
 bool Execution::AddDueInput() {
   std::optional<Input> input;
   int64_t first = Now() + 1;
   for (const auto& [number, open] : open_) {
-    if (cancelled_ && open.attempt && open.step.failures > 0 && open.attempting == nullptr)
-      input = Input::Error(number, Cancelled());
     if (open.step.kind != Step::Kind::kWait || open.step.due >= first) continue;
     first = open.step.due;
     input = Input::Value(number, "");
@@ -153,7 +162,7 @@ void Execution::Store(absl::Duration kept) {
   }
   if (!ended_ && open_.empty())
     return Abort(Failed("it waits for something that is not recorded: await only its steps"));
-  outcome_ == Status::COMPLETED ? histories_.EraseHistory(id_, record_) : StoreSteps();
+  ended_&& outcome_ == Status::COMPLETED ? histories_.EraseHistory(id_, record_) : StoreSteps();
   record_.heard = heard_;
   record_.failures = 0;
   record_.status = ended_ ? outcome_ : Status::RUNNING;

@@ -32,6 +32,7 @@ class Execution final : private AnyWorkflow::Steps {
   class Owner {
    public:
     virtual void OnAttemptEnd(const std::string& id) = 0;  // Call StoreAttempts() between turns.
+    virtual void Warn(const char* what, const std::string& id, const std::string& why) = 0;
 
    protected:
     ~Owner() = default;
@@ -142,7 +143,8 @@ class Execution final : private AnyWorkflow::Steps {
   std::map<uint32_t, Open> open_;
   std::vector<kj::Function<kj::Promise<void>()>> compensations_;
   const std::shared_ptr<Execution*> self_ = std::make_shared<Execution*>(this);  // For its refs.
-  kj::Own<kj::PromiseFulfiller<void>> rests_;  // The function has done all that it can.
+  kj::Own<kj::PromiseFulfiller<void>> rests_;       // The function has done all that it can.
+  kj::Own<kj::PromiseFulfiller<void>> step_ended_;  // For Finish().
   Deferred when_loop_rests_{[this] { rests_->fulfill(); }};
   std::optional<IncomingMessage> params_;
   std::optional<Task<void>> running_;

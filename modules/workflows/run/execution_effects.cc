@@ -25,7 +25,8 @@ Task<void> Execution::MakeAttempt(uint32_t number, Open& open) {
   auto step_is_safe = actor_.kept.EarlierSafe();
   co_await step_is_safe;
   auto attempt = kj::evalNow([&] {
-    return open.attempt(actor_.self.host, absl::StrCat(record_.run.ToString(), "-", number));
+    return open.attempt(actor_.self.host, absl::StrCat(record_.run.ToString(), "-", number, "-",
+                                                       absl::Hex(open.step.checksum)));
   });
   auto outcome = co_await Settled(attempt);
   open.attempted.emplace(kj::mv(outcome));
@@ -52,6 +53,8 @@ void Execution::StoreAttempts() {
     step.due = Now(backoff.Doubled(step.failures++) * (0.5 + actor_.self.host.random().Unit() / 2));
     step.value = EncodeError(outcome.exception());
     open.attempting = nullptr;
+    if (step.failures >= 5)
+      owner_.Warn("an effect of a workflow keeps failing", id_, Describe(step));
     histories_.Write(id_, number, step);
     record.due = Now();  // A turn finds out what it waits for now.
     histories_.Write(id_, record);

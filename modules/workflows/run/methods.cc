@@ -1,6 +1,7 @@
 // What the methods of an actor do with its workflows: start, signal, cancel and show them.
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/values.h"
 #include "troupe/workflows/run/checksums.h"
 #include "troupe/workflows/run/workflow_part.h"
 
@@ -127,11 +128,20 @@ void Describe(ActorContext& context, const std::string& id,
   WorkflowPart& part = PartOf(context);
   const Record record = Existing(part, id);
   Show(part, id, record, out.initWorkflow());
-  auto steps = out.initSteps(record.steps);
+  std::vector<std::string> lines;
   for (uint32_t i = 0; i < record.steps; ++i) {
     const Step step = part.histories.ReadStep(id, i);
-    steps.set(i, absl::StrCat(SayTime(step.began), " ", Describe(step)).c_str());
+    lines.push_back(absl::StrCat(SayTime(step.began), " ", Describe(step)));
   }
+  for (uint32_t i = 0; i < record.inputs; ++i) {
+    using enum Input::Kind;
+    const Input input = part.histories.ReadInput(id, i);
+    if (input.kind == kValue) lines.at(input.step) += ": done";
+    if (input.kind == kError) lines.at(input.step) += ": " + Words(DecodeError(input.value));
+    if (input.kind == kSignal) lines.push_back("has got the signal \"" + input.name + "\"");
+    if (input.kind == kCancel) lines.push_back("has got a cancellation");
+  }
+  Fill(out.initSteps(Room(lines)), lines);
 }
 
 }  // namespace troupe::workflows

@@ -63,19 +63,18 @@ bool WorkflowPart::TakesFailure(const kj::Exception& failure) {
     record.detail = Words(failure);
     record.due = absl::ToUnixNanos(actor.WallNow() + pause);
     record.failures += record.failures < UINT16_MAX;
-    if (stuck) Warn("a workflow is stuck", *turn_, record);
+    if (stuck) Warn("a workflow is stuck", *turn_, record.detail);
   }
   histories.Write(*turn_, record);
   actor.Commit();
   return true;
 }
 
-void WorkflowPart::Warn(const char* what, const std::string& id, const Record& record) {
+void WorkflowPart::Warn(const char* what, const std::string& id, const std::string& why) {
   const auto held_back = actor.self.worker.retry_warnings().Admit(actor.self.Now());
   if (!held_back) return;
   actor.self.host.log().Warning(
-      what,
-      {{"actor", actor.Name()}, {"id", id}, {"error", record.detail}, {"not_logged", *held_back}});
+      what, {{"actor", actor.Name()}, {"id", id}, {"error", why}, {"not_logged", *held_back}});
 }
 
 void WorkflowPart::BetweenTurns() {
@@ -87,12 +86,12 @@ void WorkflowPart::BetweenTurns() {
     const auto record = histories.Find(id);
     const bool goes_on = record && execution.Matches(*record);
     if (goes_on) {
-      // Only just after its turn is it known that no cancellation waits.
-      if (id == turn_) execution.StartAttempts();
+      execution.StartAttempts();
       execution.StoreAttempts();
       actor.Commit();
     }
-    if (record && record->status == Status::FAILED) Warn("a workflow has failed", id, *record);
+    if (record && record->status == Status::FAILED)
+      Warn("a workflow has failed", id, record->detail);
     if (!goes_on || !execution.expects_soon()) executions_.erase(found);
   }
   turn_.reset();

@@ -35,7 +35,7 @@ class WorkflowPart final : public DeepPart, private Execution::Owner {
   bool Has(uint16_t method) const override { return method == kReplyMethod; }
   const char* NameOfCalls() const override { return "an answer for a workflow"; }
   void OnAttemptEnd(const std::string& id) override;
-  void Warn(const char* what, const std::string& id, const Record& record);
+  void Warn(const char* what, const std::string& id, const std::string& why) override;
 
   // Only those that will soon go on. The others are replayed when they do.
   std::map<std::string, Execution> executions_;

@@ -75,6 +75,16 @@ class WorkflowFaultsTest : public WorkflowFixture {
     EXPECT_EQ(cashier_->charged, charged);
   }
 
+  void RestoreIntoANewCluster(const ExportedActors& backup) {
+    const auto ledger = std::pair(cashier_->receipts, cashier_->charged);
+    cashier_ = nullptr;
+    tasks_.set = nullptr;
+    cluster_ = nullptr;
+    StartWithCashier({.seed = GetParam() + 1'000'000, .config = {.shards = 5}});
+    std::tie(cashier_->receipts, cashier_->charged) = ledger;
+    backup.PutInto(*cluster_, *client_);
+  }
+
   Random random_{GetParam()};
   int trips_ = 0, open_ = 0;
 };
@@ -111,14 +121,24 @@ TEST_P(WorkflowFaultsTest, TheyGoOnAfterARestore) {
   ASSERT_TRUE(cluster_->RunUntil([&] { return open_ == 0; }));
   ExportedActors backup;
   backup.TakeFrom(*cluster_, *client_);
-  const auto ledger = std::pair(cashier_->receipts, cashier_->charged);
-  cashier_ = nullptr;
-  tasks_.set = nullptr;
-  cluster_ = nullptr;
-  StartWithCashier({.seed = GetParam() + 1'000'000, .config = {.shards = 5}});
-  std::tie(cashier_->receipts, cashier_->charged) = ledger;
-  backup.PutInto(*cluster_, *client_);
+  RestoreIntoANewCluster(backup);
   ExpectEachStepOnce();
+}
+
+TEST_P(WorkflowFaultsTest, AnotherRequestAfterARestoreHasAnotherKey) {
+  script_ = [this](Flow& flow, auto) -> Task<void> {
+    const auto decision = co_await flow.Receive<std::string>("approval");
+    auto paying = flow.Fetch(Charge(*decision));
+    co_await paying;
+  };
+  Begin();
+  Book();
+  ExportedActors backup;
+  backup.TakeFrom(*cluster_, *client_);
+  Do(At().Approve("1", "refund"));
+  RestoreIntoANewCluster(backup);
+  Do(At().Approve("1", "ticket"));
+  EXPECT_EQ(cashier_->charged.size(), 2u);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, WorkflowFaultsTest,

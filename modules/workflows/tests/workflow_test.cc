@@ -179,14 +179,38 @@ TEST_P(WorkflowTest, ALoopMayTryAStepUntilItSucceeds) {
 TEST_P(WorkflowTest, AStepThatNobodyAwaitsSwallowsNoCancellation) {
   script_ = [this](Flow& flow, auto) -> Task<void> {
     auto approval = flow.Receive("approval");
-    auto first = flow.Fetch(Charge("first")), second = flow.Fetch(Charge("second"));
-    co_await first;
+    for (const char* what : {"first", "second"}) {
+      auto paying = flow.Fetch(Charge(what));
+      co_await paying;
+      flow.OnFailure(Charge("refund"));
+    }
   };
   Begin();
   cashier_->Stop();
   Book();
   Do(At().CancelWorkflow("1"));
+  cashier_->Serve(address_);
+  cluster_->Run(absl::Seconds(3));
   EXPECT_THAT(StatusOf(), HasSubstr("cancelled: "));
+  EXPECT_EQ(cashier_->charged, (std::map<std::string, int>{{"first", 1}, {"refund", 1}}));
+}
+
+TEST_P(WorkflowTest, WhatItHasBegunEndsBeforeItEndsOrCompensates) {
+  script_ = [this](Flow& flow, Agency::Ref partner) -> Task<void> {
+    flow.OnFailure(partner).Note("undone");
+    auto forgotten = flow.Fetch(Charge(flow.id()));
+    if (flow.id() == "fails") co_await partner.Note("full");
+  };
+  Begin();
+  cashier_->work = 3 * kj::SECONDS;
+  for (const char* id : {"1", "fails"}) Book(id);
+  EXPECT_THAT(Notes("partner"), IsEmpty());
+  cluster_->Run(absl::Seconds(4));
+  EXPECT_EQ(StatusOf(), "completed: ");
+  EXPECT_EQ(cashier_->charged.size(), 2u);
+  EXPECT_THAT(Notes("partner"), ElementsAre("undone"));
+  EXPECT_THAT(cluster_->Await(At().DescribeWorkflow("fails")).getSteps()[1].cStr(),
+              HasSubstr("Agency.note on Agency/partner: FullyBooked"));
 }
 
 TEST_P(WorkflowTest, ARefusalOnlyDelaysIt) {
@@ -228,7 +252,7 @@ TEST_P(WorkflowTest, AServiceThatIsDownSuspendsNothing) {
   cashier_->Stop();
   for (const char* id : {"1", "brief", "cancelled"}) Book(id);
   cluster_->Run(absl::Seconds(10));
-  Do(At().CancelWorkflow("cancelled"));
+  Do(At().CancelWorkflow("cancelled", true));
   EXPECT_THAT(StatusOf(),
               ::testing::MatchesRegex("running: waits for request to .*attempt . failed.*"));
   EXPECT_THAT(StatusOf("brief"), HasSubstr("failed: "));

@@ -83,7 +83,7 @@ test("errors name what exists", needsNodes, async (t) => {
   await assert.rejects(alice.deposit({ sum: 1 }), refused(400, /field sum: .* expected amount/));
   await assert.rejects(alice.transfer({ to: "Account/bob", amount: 1 }), {
     kind: "failed",
-    message: "the balance is too small",
+    message: "Overdrawn(missing = 1)",
   });
   assert.throws(() => new Client("localhost:7100"), /expected a URL such as/);
 });

@@ -191,7 +191,7 @@ class Errors(unittest.TestCase):
                 to=self.client.actor("Account", "ann"), amount=5
             )
         self.assertEqual(caught.exception.status, 422)
-        self.assertEqual(caught.exception.detail, "the balance is too small")
+        self.assertEqual(caught.exception.detail, "Overdrawn(missing = 5)")
 
 
 class Certificates(unittest.TestCase):
