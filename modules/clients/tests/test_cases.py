@@ -91,7 +91,7 @@ class Cases:
 
     def test_a_node_sends_a_declared_error(self):
         self.assertEqual(
-            self.call("Account.transfer", {"to": "Account/bob", "amount": 5}),
+            self.call("Account.transfer", {"amount": 5}),
             error("failed", 422, error="Overdrawn", value={"missing": 5}),
         )
 

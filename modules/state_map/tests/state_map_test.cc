@@ -464,20 +464,20 @@ TEST_P(StateMapTest, LimitsWhatOneTurnChanges) {
   });
   EXPECT_EQ(cluster_->Await(Ref().Change(in_two_parts)), 20u);
 
-  // The backups are silent, so the changes of further turns pile up.
-  for (const auto& name : cluster_->names()) {
-    if (name != cluster_->PrimaryOf(depot_id_)) cluster_->Pause(name);
-  }
-  std::string refusal;
-  const uint32_t hasty = Step([&, key = 100](DepotActor& depot) mutable {
-    key += 8;
-    KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { put_megabytes(depot, key, key + 8); }))
-      refusal = Words(*e);
-  });
+  // These calls wait behind a sleeper, and then run without a pause, so their changes pile up.
   std::vector<Task<uint64_t>> calls;
-  while (calls.size() < 14) calls.push_back(Ref().Change(hasty));
-  cluster_->Run(absl::Seconds(1));
-  EXPECT_THAT(refusal, HasSubstr("MiB of earlier changes of the actor's maps still wait"));
+  calls.push_back(Ref().Change(AsyncStep([](DepotActor& depot) -> Task<uint64_t> {
+    co_await ContextOf(depot).Sleep(absl::Milliseconds(100));
+    co_return 0;
+  })));
+  for (int64_t key = 100; key < 180; key += 16) {
+    calls.push_back(Ref().Change(AsyncStep([=](DepotActor& depot) -> Task<uint64_t> {
+      put_megabytes(depot, key, key + 16);
+      co_return 0;
+    })));
+  }
+  EXPECT_THAT(ErrorOf(kj::mv(calls.back())),
+              HasSubstr("MiB of earlier changes of the actor's maps still wait"));
 }
 
 TEST_P(StateMapTest, IteratesInBothDirectionsAlsoWhileItChanges) {
