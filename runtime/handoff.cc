@@ -53,10 +53,24 @@ void Completion::Then(kj::Function<void()> callback) {
   RunCallback(callback);
 }
 
+// KJ's own lock keeps the loop alive while it is woken, but a program's ThreadSanitizer cannot see
+// that one.
 kj::Promise<void> Completion::WhenSet() {
+  struct Waker {
+    std::mutex mutex;
+    kj::Own<kj::PromiseFulfiller<void>> fulfiller;
+  };
+  const auto waker = std::make_shared<Waker>();
   auto set = kj::newPromiseAndCrossThreadFulfiller<void>();
-  Then([fulfiller = kj::mv(set.fulfiller)]() mutable { fulfiller->fulfill(); });
-  return kj::mv(set.promise);
+  waker->fulfiller = kj::mv(set.fulfiller);
+  Then([waker] {
+    const std::lock_guard lock(waker->mutex);
+    if (waker->fulfiller.get() != nullptr) waker->fulfiller->fulfill();
+  });
+  return set.promise.attach(kj::defer([waker] {
+    const std::lock_guard lock(waker->mutex);
+    waker->fulfiller = nullptr;
+  }));
 }
 
 kj::Exception internal::HandoffDropped() {
