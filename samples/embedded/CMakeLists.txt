@@ -13,6 +13,8 @@ include(CheckIncludeFileCXX)
 check_include_file_cxx(asio/version.hpp HAVE_ASIO)
 if(HAVE_ASIO)
   troupe_program(troupe-in-asio SOURCES asio.cc DEPENDS embedded_counter)
+else()
+  unset(HAVE_ASIO CACHE)  # It may be installed later.
 endif()
 
 pkg_check_modules(GRPC QUIET IMPORTED_TARGET grpc++ protobuf)
