@@ -9,12 +9,19 @@
 #include "troupe/actors/client.h"
 #include "troupe/actors/embedded_node.h"
 #include "troupe/runtime/uv_machine.h"
+#include "wordcount.troupe.h"
 
 namespace troupe {
 namespace {
 
 using ::testing::HasSubstr;
 using ::testing::ThrowsMessage;
+
+class CrashingWord final : public Word::Actor {
+  Task<uint64_t> Add(uint64_t) override { co_return 0; }
+  Task<uint64_t> Count() override { co_return 0; }
+  Task<void> Crash() override { std::abort(); }
+};
 
 class Embedded : public ::testing::Test {
  protected:
@@ -131,6 +138,26 @@ TEST_F(Embedded, ANodeWithoutItsVoterStopsAtTheLimit) {
   voter.Stop(absl::ZeroDuration()).IgnoreError();
   EXPECT_THAT(other.Stop(absl::Milliseconds(20)).ToString(),
               HasSubstr("could not leave within the limit"));
+}
+
+TEST_F(Embedded, ANodeThatIsRefusedTellsTheProgram) {
+  EmbeddedNode first(Settings());
+  std::promise<absl::Status> ended;
+  EmbeddedNode other(
+      Main({"--listen", "127.0.0.1:0", "--join", first.address()}).Host<CrashingWord>(),
+      {.on_end = [&](const absl::Status& why) { ended.set_value(why); }});
+  ASSERT_THAT(other.WaitUntilReady(kLimit).ToString(), HasSubstr("Word"));
+  EXPECT_THAT(ended.get_future().get().ToString(), HasSubstr("Word"));
+}
+
+TEST_F(Embedded, ACrashNamesItsActorAndReachesTheProgramsHandler) {
+  const auto crash = [] {
+    std::signal(SIGABRT, [](int) { std::_Exit(42); });
+    EmbeddedNode node(Settings().Host<CrashingWord>(), {.handles_crashes = true});
+    Client({node.address()}).Get<Word>("a").Crash().Wait();
+  };
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_EXIT(crash(), ::testing::ExitedWithCode(42), "Word.crash");
 }
 
 TEST_F(Embedded, TheProcessStaysAsItWas) {

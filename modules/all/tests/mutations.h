@@ -221,7 +221,7 @@ inline std::vector<BrokenRule> AllMutations() {
          options.replica.cold_taken_for_absent = true;
          options.state = StateChoice::kOnDisk;
        },
-       FoundBy::kModel, "ColdTest.WhomANewPrimaryDoesNotReadIsFoundOut"},
+       FoundBy::kTrial, "ColdTest.WhomANewPrimaryDoesNotReadIsFoundOut"},
   };
 #undef MAP_RULE
 #undef COPY_RULE

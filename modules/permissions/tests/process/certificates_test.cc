@@ -108,6 +108,8 @@ TEST_F(CertificatesTest, OnlyProgramsWithACertificateConnect) {
     EXPECT_EQ(client.Get<Greeter>("world").Greet("a").Wait(wait).times, 2u);
     nodes.Start(0);
     EXPECT_TRUE(Logs(nodes.nodes()[0], "ready"));
+    Client of_threads({.nodes = nodes.addresses(), .certs = certs() + "/client"});
+    EXPECT_EQ(of_threads.Get<Greeter>("threads").Greet("a").Wait().times, 1u);
   }
   const std::string at = " --nodes " + nodes.addresses()[1];
   EXPECT_THAT(Troupe("status --certs " + certs() + "/client" + at),
