@@ -344,7 +344,7 @@ void ReplicaTraffic::OnAnswer(absl::Time now, Peer& peer, Frame& frame) {
   if (peer.snapshots_in_flight == number) OnSnapshotsTaken(peer);
   if (peer.in_flight != number) return;
   peer.in_flight = 0;
-  health.OnFrameAnswered(peer.copy, now - peer.batches_sent);
+  health.OnBatchesAnswered(peer.copy, now - peer.batches_sent);
   if (!unsent_.list().empty()) end_turn_.RequestLast();
 }
 

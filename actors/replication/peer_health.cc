@@ -83,6 +83,11 @@ void PeerHealth::OnFrameAnswered(CopyId from, std::optional<absl::Duration> took
   if (took) peer.answers.Add(*took);
 }
 
+void PeerHealth::OnBatchesAnswered(CopyId from, absl::Duration took) {
+  OnFrameAnswered(from, took);
+  peers_[from].busy = round_began_;
+}
+
 // ---- Slowness
 
 void PeerHealth::Gauge::EndRound(absl::Time now) {
@@ -98,13 +103,16 @@ std::optional<absl::Duration> PeerHealth::Recent(const Gauge& gauge) const {
 }
 
 // Returns the median wait of the other nodes that answer, without the node `but`. Returns nothing
-// if there is no such node.
+// if there is no such node. Idle nodes count only if none is busy: where all links lose packets, a
+// busy link has a long wait in each round, and an idle one hardly ever.
 std::optional<absl::Duration> PeerHealth::Usual(Gauge Peer::*gauge, CopyId but) const {
-  std::vector<absl::Duration> waits;
+  std::vector<absl::Duration> of_busy, of_idle;
   for (const auto& [copy, peer] : peers_) {
     if (copy == but || !Recent(peer.answers)) continue;
-    waits.push_back(Recent(peer.*gauge).value_or(absl::ZeroDuration()));
+    (peer.busy > round_began_ - times_.probation ? of_busy : of_idle)
+        .push_back(Recent(peer.*gauge).value_or(absl::ZeroDuration()));
   }
+  auto& waits = of_busy.empty() ? of_idle : of_busy;
   if (waits.empty()) return std::nullopt;
   std::ranges::sort(waits);
   return waits[(waits.size() - 1) / 2];

@@ -63,6 +63,7 @@ class PeerHealth {
   bool StandsStill(CopyId copy) const;
   // Called for each frame in which `from` answers. `took` is set if the frame was timed.
   void OnFrameAnswered(CopyId from, std::optional<absl::Duration> took);
+  void OnBatchesAnswered(CopyId from, absl::Duration took);
 
   // ---- Slowness.
   void OnOwnDisk(absl::Duration took) { own_disk_.Add(took); }
@@ -118,6 +119,7 @@ class PeerHealth {
     bool stands_still = false;
 
     Gauge answers, disk;
+    absl::Time busy = absl::InfinitePast();  // The last round in which it has answered batches.
     Verdict of_answers, of_disk;
     HealthReport report;
     absl::Time said_late = absl::InfinitePast();

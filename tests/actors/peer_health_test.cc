@@ -76,6 +76,20 @@ TEST(PeerHealth, FindsANodeSlowOnlyIfItIsMuchWorseThanTheOthersForAWhile) {
   EXPECT_TRUE(IsSlowAfter(health, now, 6, 200));
 }
 
+TEST(PeerHealth, ComparesABusyNodeWithOtherBusyOnes) {
+  PeerHealth health;
+  absl::Time now = kStart;
+  const auto is_slow_beside = [&](int ms_of_busy) {
+    for (int i = 0; i < 20; ++i) {
+      health.OnBatchesAnswered(kCopy + 2, absl::Milliseconds(ms_of_busy));
+      if (IsSlowAfter(health, now, 1, 200)) return true;
+    }
+    return false;
+  };
+  EXPECT_FALSE(is_slow_beside(200)) << "both lose packets, and the third node is idle";
+  EXPECT_TRUE(is_slow_beside(1));
+}
+
 TEST(PeerHealth, DoublesTheProbationWithEachRelapse) {
   PeerHealth health;
   absl::Time now = kStart;
