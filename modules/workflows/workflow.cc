@@ -46,9 +46,10 @@ kj::Promise<std::string> SendOnce(Host& host, WebRequest request, std::string ke
 
 NamedTask<WebAnswer> AnyWorkflow::Fetch(WebRequest request, RetryPolicy policy) {
   if (!request.repeats) policy.attempts_max = 1;
-  // Hosts and tokens are settings, which may change while a workflow waits.
+  // Hosts and headers are settings, which may change while a workflow waits.
   const std::string url = WithoutQuery(request.url);
-  const std::string path = url.substr(std::min(url.find('/', sizeof "https:/"), url.size()));
+  const std::string path =
+      request.url.substr(std::min(url.find('/', sizeof "https:/"), url.size()));
   const std::string what = absl::StrCat(request.method, " ", path, " ", request.body);
   auto attempt = [request = std::move(request)](Host& host, std::string key) {
     return SendOnce(host, request, std::move(key));

@@ -94,7 +94,8 @@ class AnyWorkflow {
   NamedTask<WebAnswer> Fetch(WebRequest request, RetryPolicy policy = {});
 
   // Runs `work(idempotency_key)` on another thread, and again if it throws. It must capture by
-  // value.
+  // value. The key depends on `name`, but not on the captures. So let the name say what is done, as
+  // in "refund 30": after a restore, the workflow may decide otherwise.
   template <typename Work, typename T = std::invoke_result_t<Work&, std::string>>
   NamedTask<T> Offload(std::string_view name, Work work, RetryPolicy policy = {}) {
     auto encoded = [work = std::move(work)](std::string key) mutable {

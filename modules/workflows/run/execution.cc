@@ -142,11 +142,10 @@ bool Execution::AddDueInput() {
 }
 
 void Execution::CheckReplay() {
-  SkipPatches();
+  const std::optional<Step> next = NextKnownStep();
   if (!replays()) return;
   if (ended_) return Diverge(error_.empty() ? "its end" : "the error " + error_);
-  if (steps_ < record_.steps && histories_.ReadStep(id_, steps_).heard <= heard_)
-    Diverge("nothing");
+  if (next && next->heard <= heard_) Diverge("nothing");
 }
 
 void Execution::StoreSteps() {
@@ -162,7 +161,11 @@ void Execution::Store(absl::Duration kept) {
   }
   if (!ended_ && open_.empty())
     return Abort(Failed("it waits for something that is not recorded: await only its steps"));
-  ended_&& outcome_ == Status::COMPLETED ? histories_.EraseHistory(id_, record_) : StoreSteps();
+  if (ended_ && outcome_ == Status::COMPLETED) {
+    histories_.EraseHistory(id_, record_);
+  } else {
+    StoreSteps();
+  }
   record_.heard = heard_;
   record_.failures = 0;
   record_.status = ended_ ? outcome_ : Status::RUNNING;

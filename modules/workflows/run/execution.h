@@ -115,7 +115,7 @@ class Execution final : private AnyWorkflow::Steps {
   kj::Maybe<kj::Exception> RunStep(Step& step, kj::FunctionParam<std::string(ActorBase&)>& work);
   Task<void> MakeAttempt(uint32_t number, Open& open);
   std::optional<Taken> Take(Step step);
-  void SkipPatches();
+  std::optional<Step> NextKnownStep();
   kj::Promise<std::string> Await(Step step, kj::FunctionParam<void(const Taken&, Open&)> begin);
   bool replays() const { return heard_ <= record_.heard || steps_ < record_.steps; }
   int64_t Now(absl::Duration plus = {}) const { return absl::ToUnixNanos(actor_.WallNow() + plus); }

@@ -66,10 +66,9 @@ std::optional<Execution::Taken> Execution::Take(Step step) {
   if (stopped_) return std::nullopt;
   step.heard = heard_;
   step.name.resize(std::min(step.name.size(), kWorkflowNameBytesMax));
-  SkipPatches();
+  std::optional<Step> known = NextKnownStep();
   if (replays()) {
-    Step known = steps_ < record_.steps ? histories_.ReadStep(id_, steps_) : Step();
-    if (step.Repeats(known)) return Taken{steps_++, std::move(known), false};
+    if (known && step.Repeats(*known)) return Taken{steps_++, *std::move(known), false};
     Diverge(step.name);
     return std::nullopt;
   }
@@ -87,12 +86,13 @@ std::optional<Execution::Taken> Execution::Take(Step step) {
   return Taken{steps_++, new_steps_.emplace_back(std::move(step)), true};
 }
 
-// A program drops its Patched() when no workflow needs the old steps any more.
-void Execution::SkipPatches() {
+// Skips patches: a program drops its Patched() when no workflow needs the old steps any more.
+std::optional<Step> Execution::NextKnownStep() {
   for (; steps_ < record_.steps; ++steps_) {
-    const Step next = histories_.ReadStep(id_, steps_);
-    if (next.kind != Step::Kind::kPatch || next.heard > heard_) return;
+    Step next = histories_.ReadStep(id_, steps_);
+    if (next.kind != Step::Kind::kPatch || next.heard > heard_) return next;
   }
+  return std::nullopt;
 }
 
 bool Execution::Patched(std::string_view change) {

@@ -128,7 +128,9 @@ TEST_P(WorkflowFaultsTest, TheyGoOnAfterARestore) {
 TEST_P(WorkflowFaultsTest, AnotherRequestAfterARestoreHasAnotherKey) {
   script_ = [this](Flow& flow, auto) -> Task<void> {
     const auto decision = co_await flow.Receive<std::string>("approval");
-    auto paying = flow.Fetch(Charge(*decision));
+    WebRequest request = Charge(GetParam() % 2 == 0 ? *decision : "same");
+    if (GetParam() % 2 == 1) request.url += "?for=" + *decision;
+    auto paying = flow.Fetch(request);
     co_await paying;
   };
   Begin();
