@@ -48,7 +48,6 @@ class ActorAccess;  // Defined in actor_part.h.
 class Host;         // Defined in runtime/host.h.
 class Log;          // Defined in runtime/log.h.
 class ParentSide;
-struct NumberedCall;
 
 // The functions of the framework that an actor object can call. An ActorContext is valid as long as
 // the actor object exists.
@@ -113,12 +112,6 @@ class ActorContext {
     return typename Ref::Interface::Tell(AnyRef(ToldOrigin(), ref.id(), {}));
   }
 
-  // Asks the framework to run Resume() as soon as the current turn's changes are replicated, and
-  // again after every failover, until CancelResume() is called. The request is part of the actor's
-  // state. May only be called within a turn.
-  virtual void RequestResume() = 0;
-  virtual void CancelResume() = 0;
-
   // Starts a timer. When the timer fires, `work` runs as a separate turn, which waits in the
   // mailbox like a call. A timer never has two turns at once. `work` may return nothing, a promise
   // or a Task. Timers are not replicated: a timer ends when its handle or the actor object is
@@ -141,8 +134,7 @@ class ActorContext {
   // the result, as it waits for the answer to a call. `work` must take its data by value, and must
   // not use the actor object or refs, because `work` runs on another thread and may outlive the
   // object. Rejects with what `work` throws, or with OVERLOADED if too much work waits on this node
-  // (runtime/work_pool.h). If the method runs again, `work` runs again, too. While Resume() runs,
-  // `work` begins only once the actor's changes are replicated.
+  // (runtime/work_pool.h). If the method runs again, `work` runs again, too.
   template <typename Work>
   NamedTask<std::invoke_result_t<Work&>> Offload(Work work) {
     using Result = std::invoke_result_t<Work&>;
@@ -212,45 +204,6 @@ class ActorContext {
   virtual kj::Promise<void> RunElsewhere(kj::Function<void()> work) = 0;
 };
 
-// The functions of the framework that Resume() can call. Resume() is not a turn, but runs beside
-// the actor's turns: it reads and changes the state in short turns (InTurn()), and calls other
-// actors between these turns. So two actors that call each other in Resume() cannot block each
-// other forever.
-class ResumeContext {
- public:
-  // Returns a ref for a call with the id `id`. Until Forget() or CancelResume(), it runs only once,
-  // even if Resume() repeats it. It is sent when the changes of all completed turns are
-  // replicated.
-  template <typename Interface>
-  RefOf<Interface> Get(std::string_view key, Id128 id,
-                       std::optional<absl::Duration> deadline = std::nullopt) {
-    return Refer<Interface>(ResumeOrigin(), key, {.deadline = deadline, .id = id});
-  }
-  template <HasRef Interface>
-  RefOf<Interface> Get(const AnyRef& ref, Id128 id,
-                       std::optional<absl::Duration> deadline = std::nullopt) {
-    return RefOf<Interface>(ResumeOrigin(), ref.id(), {.deadline = deadline, .id = id});
-  }
-
-  // Runs `work` as a separate turn. If `work` throws, its changes are undone, InTurn() rejects with
-  // that error, and Resume() starts again a little later.
-  virtual kj::Promise<void> InTurn(kj::Function<void()> work) = 0;
-
-  virtual kj::Promise<void> Pause(absl::Duration time) = 0;
-
-  // Says that the calls with the ids from `first` to `last` are never made again, according to the
-  // state of the actor. Otherwise their answers are kept until CancelResume().
-  virtual void Forget(Id128 first, Id128 last) = 0;
-
-  // Sends the call once all turns that have begun so far have ended, and their changes are
-  // replicated. Resolves to the results, or rejects, as any call does.
-  virtual kj::Promise<Payload> Call(NumberedCall call) = 0;
-
- protected:
-  ~ResumeContext() = default;
-  virtual kj::Own<CallOrigin> ResumeOrigin() = 0;
-};
-
 // The untyped interface through which the framework runs an actor.
 class ActorBase {
  public:
@@ -271,12 +224,6 @@ class ActorBase {
   // called after a crash or a failed turn. If it takes longer than kDeactivateLimit, its changes
   // are undone. Errors that it throws are logged.
   virtual Task<void> OnDeactivate() { return kj::READY_NOW; }
-
-  // Override this for work that must be finished even if the caller that began the work is gone.
-  // The framework calls Resume() after a turn has called RequestResume(), after a failover, and
-  // again with growing pauses, until a turn calls CancelResume(). Use the actor's state only within
-  // ResumeContext::InTurn().
-  virtual Task<void> Resume(ResumeContext&) { return kj::READY_NOW; }
 
   // Returns the object of the user's class, which differs only if a test has wrapped that.
   virtual ActorBase& Unwrapped() { return *this; }

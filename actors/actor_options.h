@@ -61,7 +61,7 @@ struct ActorTypeOptions {
   Supervision supervision = {};
   // A turn that takes longer than this (with a precision of a second) fails: its changes are
   // undone, and the actor continues with the waiting calls. With InfiniteDuration(), there is no
-  // limit. The limit does not apply to Resume().
+  // limit.
   absl::Duration turn_limit = kTurnLimitDefault;
   // If code of an actor runs this long without waiting, and so blocks its worker, the node hands
   // its shards to other nodes, and the call fails. After 30 times as long, the node ends. With

@@ -27,8 +27,7 @@ struct CallOptions {
   // by the deadline of that other call.
   std::optional<absl::Duration> deadline = std::nullopt;
 
-  // Calls of clients with the same id and credentials take effect once, for `keys_kept`. Actors set
-  // it only for the calls of Resume(): see ResumeContext.
+  // Calls of clients with the same id and credentials take effect once, for `keys_kept`.
   std::optional<Id128> id = std::nullopt;
 
   // Metadata for this call. If an actor makes the call while it runs another call, the metadata of

@@ -44,9 +44,8 @@ struct Savepoint {
   claim @1 :Wire.Id128;
   note @2 :Data;     # Only the module reads this.
   turn @3 :UInt64;   # The first tentative turn.
-  resume @4 :Bool;
-  changed @5 :List(UInt64);  # The ids of the rows that were changed since.
-  bytes @6 :UInt64;          # The size of their old values.
+  changed @4 :List(UInt64);  # The ids of the rows that were changed since.
+  bytes @5 :UInt64;          # The size of their old values.
 }
 
 struct BegunTurn {

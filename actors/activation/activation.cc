@@ -50,7 +50,6 @@ Activation::Activation(Host& host, Shard& shard, ActorId id, const ActorType& ty
       object_(self_, kept_),
       mailbox_(self_),
       failures_(self_),
-      resumer_(self_, kept_, *this),
       reads_(self_, kept_, calls_, origins_, object_),
       caller_(self_.worker.router()),
       tasks_(*this) {
@@ -65,14 +64,12 @@ Activation::~Activation() noexcept(false) {
 }
 
 void Activation::Load(const StoredActor* stored) {
-  if (stored == nullptr) return kept_.EndResumeIfDone();
+  if (stored == nullptr) return;
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { kept_.Load(*stored); })) Parts().SetUnfit(*e);
   if (kept_.agenda != nullptr) Parts().Load();
-  if (unfit()) return;      // It only refuses calls.
-  kept_.EndResumeIfDone();  // The last object's Resume() may have left calls behind.
+  if (unfit()) return;  // It only refuses calls.
   if (kept_.begun != nullptr) QueueCutTurn(self_, kept_, mailbox_);
   if (kept_.begun != nullptr || kept_.wakes_at_once()) RunReadySoon();
-  resumer_.Schedule();
 }
 
 void Activation::Stop() {
@@ -237,8 +234,7 @@ void Activation::KeepLooking() {
 bool Activation::HasWork() const {
   if (parts_ != nullptr && parts_->has_urgent()) return true;
   if (tentative()) return NextEntry().has_value();
-  return resumer_.has_turns() || object_.restarts_due > 0 || resumer_.due() ||
-         (NextEntry().has_value() && !Leaving());
+  return object_.restarts_due > 0 || (NextEntry().has_value() && !Leaving());
 }
 
 // Returns the index of the mailbox entry that may run next. While the actor has a savepoint,
@@ -301,7 +297,7 @@ bool Activation::RunTurns() {
     if (before == Pace::kPausing || PauseAtEndOfSlice(turns, first_turn)) return false;
     if (turns == 0) first_turn = self_.worker.slice().asked();
     self_.worker.OnTurn(self_.shard.shard_id(), self_.id);
-    if (kept_.reads > 0 && (!object_.ready || resumer_.has_turns())) return false;
+    if (kept_.reads > 0 && !object_.ready) return false;
     if (Quarantined()) return false;
     if (PauseForMemory()) return false;
     if (!object_.ready) {
@@ -311,11 +307,7 @@ bool Activation::RunTurns() {
     object_.restarts_due = 0;
     if (kept_.begins_anew && !CutTurnIsNext(kept_, mailbox_)) StopWaitingForCutTurn(self_, kept_);
     const bool anew = kept_.begins_anew;
-    if (!anew && !tentative() && resumer_.due()) {
-      resumer_.Start();
-    } else if (!anew && !tentative() && resumer_.has_turns()) {
-      RunInternalTurn();
-    } else if (auto next = NextEntry()) {
+    if (auto next = NextEntry()) {
       const InboundCall* call = mailbox_.at(*next).call.get();
       const bool read_only = call != nullptr && self_.IsRead(*call);
       if (read_only ? kept_.reads >= kReadersMax : kept_.reads > 0) return false;
@@ -389,7 +381,7 @@ std::string Activation::Running() const {
       return "a timer of its own";
     case TurnKind::kPart:
       return absl::StrCat(NamesOf(turn_->part).turn, " of its own");
-    case TurnKind::kResume:
+    case TurnKind::kErase:
     case TurnKind::kCall:
       break;
   }

@@ -40,7 +40,6 @@
 #include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/activation/mailbox.h"
 #include "troupe/actors/activation/read_turns.h"
-#include "troupe/actors/activation/resume_runner.h"
 #include "troupe/actors/activation/turn_context.h"
 #include "troupe/runtime/destroy_later.h"
 
@@ -63,7 +62,6 @@ inline constexpr absl::Duration kDeactivateLimit = absl::Seconds(4);
 
 class Activation final : private ActorTurns,
                          private ActorTimers::Owner,
-                         private ResumeRunner::Owner,
                          private ActorParts::Owner,
                          private kj::TaskSet::ErrorHandler {
  public:
@@ -203,7 +201,6 @@ class Activation final : private ActorTurns,
   void StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise<void>()> work,
                 TableId part = 0, int64_t note = 0);
   void EndOwn(kj::Maybe<kj::Exception> failure);
-  void RunInternalTurn();
   void TakeReturned();
   bool CloseTurn(kj::Maybe<kj::Exception>& failure);
   kj::Maybe<kj::Exception> Persist() override;
@@ -237,8 +234,6 @@ class Activation final : private ActorTurns,
   void TellOfEnd(ActorEnd end, const kj::Exception& why);
   void RefuseWaiting(const kj::Exception& why);
   std::optional<kj::Exception> Refusal(const InboundCall& call) const;
-  ActorBase* ReadyObject() override;
-  CallOrigins& origins() override { return origins_; }
   void OnSavepointEnd(ActorPart::Changes changes) override;
 
   // ---- activation_end.cc: deadlines, and the end of the activation
@@ -280,7 +275,6 @@ class Activation final : private ActorTurns,
   ActorObject object_;
   Mailbox mailbox_;
   Failures failures_;
-  ResumeRunner resumer_;
   ReadTurns reads_;
   std::unique_ptr<Turn> turn_;  // The running turn that may change the actor, or null.
   Retirement retirement_;

@@ -9,8 +9,7 @@ namespace troupe {
 bool Activation::IsFree() const {
   return pace_ == Pace::kFree && turn_ == nullptr && mailbox_.empty() && !tentative() &&
          object_.ready && !self_.stopped && !leaving() && self_.supervisor == nullptr &&
-         !resumer_.has_turns() && !resumer_.due() && !kept_.begins_anew &&
-         object_.restarts_due == 0 && !parts_wait() && !unfit() &&
+         !kept_.begins_anew && object_.restarts_due == 0 && !parts_wait() && !unfit() &&
          !self_.worker.quarantine().Concerns(self_.id);
 }
 
@@ -71,7 +70,6 @@ void Activation::StartMutating(DirectCall& call) {
   if (failure != nullptr || call.ordinary.get() != nullptr)
     return Answer(kj::mv(self_.OrdinaryOf(call)), std::move(outcome), failure, {.undone = undone});
   self_.End(call, std::move(outcome));
-  resumer_.Schedule();
 }
 
 // Returns null if no call has started the turn.

@@ -159,7 +159,7 @@ void Activation::StayAfterAll() {
 }
 
 bool Activation::HasUnfinishedWork() const {
-  return kept_.resume || kept_.wakes_at_once() || unfit() || (parts_ != nullptr && parts_->busy());
+  return kept_.wakes_at_once() || unfit() || (parts_ != nullptr && parts_->busy());
 }
 
 // Returns true if this activation runs no more calls from its mailbox. These calls then wait for

@@ -30,7 +30,7 @@ void Activation::EndTurnsForErasure(absl::Time now) {
 bool Activation::Erase() {
   const bool had_state = !kept_.state->empty();
   DropObject();
-  BeginOwnTurn(TurnKind::kResume, place::kEnd, kept_.OwnTurnId(), {}, absl::InfiniteFuture());
+  BeginOwnTurn(TurnKind::kErase, place::kEnd, kept_.OwnTurnId(), {}, absl::InfiniteFuture());
   turn_->erases = true;
   if (unfit()) parts_->DeleteStoredRows();
   kj::Maybe<kj::Exception> failure;
@@ -40,7 +40,6 @@ bool Activation::Erase() {
   if (parts_ != nullptr) parts_->SetFit();
   self_.supervisor = nullptr;
   self_.shard.OnErased(self_.id);
-  if (resumer_.due()) resumer_.Start();  // It finds no request, and so needs no object any more.
   if (kept_.begins_anew) {
     if (kept_.begun->kind != BegunTurn::Kind::kPart && CutTurnIsNext(kept_, mailbox_))
       kept_.EndRun(InboundId(kept_.begun->header.id), KeptState::Attempt::kLast);

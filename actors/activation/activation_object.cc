@@ -51,7 +51,7 @@ void Activation::DropObject() {
     object_.restarts_due = uint64_t{1} + self_.type.options.supervision.failures_max;
   object_.ready = false;
   timers_.CancelAll();
-  object_.Drop(resumer_.Drop());
+  object_.Drop();
 }
 
 // Suspends the actor, because its state was saved by a newer program. If this program loaded and
@@ -66,12 +66,8 @@ void Activation::OnNewerState(uint32_t version) {
 }
 
 void Activation::OnSavepointEnd(ActorPart::Changes changes) {
-  if (changes == ActorPart::Changes::kStay) {
-    resumer_.OnTurnOver();
-    return resumer_.Schedule();
-  }
+  if (changes == ActorPart::Changes::kStay) return;
   DropObject();  // It has the state that was undone.
-  resumer_.BeginAnew();
   AnnounceWake();
 }
 
@@ -171,8 +167,7 @@ bool Activation::Quarantined() {
     if (kept_.reads > 0) return true;
     if (object_.ready) {
       object_.Checkpoint();
-      DropObject();  // Ends its timers and its Resume().
-      resumer_.BeginAnew();
+      DropObject();  // Ends its timers.
     }
     if (!tentative()) TellOfEnd(ActorEnd::kSuspended, *suspension);
     RefuseWaiting(*suspension);
@@ -187,16 +182,10 @@ bool Activation::Quarantined() {
 // the mailbox, so that they keep nothing else waiting.
 const char* Activation::NextPlace() const {
   if (!object_.ready) return place::kLoad;
-  if (resumer_.due()) return place::kResume;
   if (mailbox_.empty()) return "";
   const Mailbox::Entry& first = mailbox_.at(0);
   if (first.part != 0 && parts_ != nullptr) return NamesOf(first.part).code;
   return first.timer.get() != nullptr ? place::kTimer : "";
-}
-
-ActorBase* Activation::ReadyObject() {
-  const bool held = self_.worker.quarantine().Holds(self_.Now(), self_.id, place::kResume);
-  return object_.ready && !held ? object_.get() : nullptr;
 }
 
 void Activation::OnQuarantine() {

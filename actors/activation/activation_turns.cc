@@ -13,19 +13,8 @@ namespace troupe {
 namespace {
 
 const char* PlaceOf(TurnKind kind) {
-  switch (kind) {
-    case TurnKind::kActivate:
-      return place::kLoad;
-    case TurnKind::kDeactivate:
-      return place::kEnd;
-    case TurnKind::kTimer:
-      return place::kTimer;
-    case TurnKind::kResume:
-    case TurnKind::kPart:
-    case TurnKind::kCall:
-      break;
-  }
-  return place::kResume;
+  if (kind == TurnKind::kActivate) return place::kLoad;
+  return kind == TurnKind::kTimer ? place::kTimer : place::kEnd;
 }
 
 }  // namespace
@@ -162,7 +151,6 @@ void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
                           (refused && traceless && !run) || (may_run_twice && failure == nullptr);
   calls_.Answer(kj::mv(call), std::move(outcome), runs_again ? kRunsAgain : kGetsThisAnswer);
   KJ_IF_MAYBE (e, failure) OnFailedCall(*e);
-  resumer_.Schedule();
 }
 
 // Called when a turn has begun. Moves the calls that this turn is waiting for out of the mailbox,
@@ -232,24 +220,7 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
     if (self_.supervisor) self_.supervisor->OnActivated();
   }
   if (part != 0) AnnounceWake();
-  resumer_.Schedule();
   RunReady();
-}
-
-void Activation::RunInternalTurn() {
-  auto turn = resumer_.TakeTurn();
-  BeginOwnTurn(TurnKind::kResume, place::kResume, kept_.OwnTurnId(), {},
-               self_.Now() + kDeadlineDefault);
-  kj::Maybe<kj::Exception> failure = kj::runCatchingExceptions([this, &turn] {
-    const UserCode::Scope scope(turn_->code);
-    turn.work();
-  });
-  CloseTurn(failure);
-  KJ_IF_MAYBE (e, failure) {
-    turn.done->reject(kj::mv(*e));
-  } else {
-    turn.done->fulfill();
-  }
 }
 
 // ---- The end of a turn
@@ -304,22 +275,17 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
     DropObject();  // The next turn creates a new object.
     kept_.GoBack(*closed);
   }
-  if (undo) resumer_.BeginAnew();
-  if (closed->before.resume) kept_.EndResumeIfDone();
   // Delete the replicated note that tells the next primary which turn to repeat after a failover.
   // Keep the note if `begins_anew` is set: then only OnActivate() has just ended, and the turn that
   // the note names has yet to be repeated.
   if (!kept_.begins_anew) ForgetBegunTurn(kept_);
-  resumer_.OnTurnOver();
   if (!undo && (closed->deactivates || closed->erases) &&
       retirement_.why != Retirement::Why::kForMove) {
     retirement_.why = Retirement::Why::kAsked;
   }
   // A caller in this shard may pass the answer on once the changes of all actors are safe (P6.24).
   const bool local = closed->kind == TurnKind::kCall && kept_.has_local_calls;
-  if (kept_.NoteMoved(*closed) || local || kept_.state_changed ||
-      kept_.resume != closed->before.resume)
-    kept_.MarkDirty();
+  if (kept_.NoteMoved(*closed) || local || kept_.state_changed) kept_.MarkDirty();
   const bool all = undo && !closed->persisted;
   // Destroy the turn later, because its own promise is running now.
   if (closed->waits) DestroyLater(self_.tasks, std::move(closed));
@@ -347,7 +313,7 @@ kj::Maybe<kj::Exception> Activation::Persist() {
   if (call != nullptr) calls_.Store(*call, nullptr);
   turn_->nested.RecordBegun();
   kept_.NoteMoved(*kept_.turn);
-  if (std::exchange(turn_->before, kept_.TakeSnapshot()).resume) kept_.EndResumeIfDone();
+  turn_->before = kept_.TakeSnapshot();
   if (!std::exchange(turn_->persisted, true) && turn_->part != 0) {
     self_.shard.journals().ForgetUndone(self_.id, turn_->run_of_part);  // See KeepsQueries().
   }

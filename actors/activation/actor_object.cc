@@ -33,11 +33,11 @@ bool ActorObject::IsNewer(uint32_t state_version) const {
   return state_version > self_.type.options.state_version;
 }
 
-void ActorObject::Drop(kj::Promise<void> user) {
+void ActorObject::Drop() {
   ready = unsaved_ = false;
   steps_ = 0;
   steps_lost_ = checkpoint_error_ != nullptr;
-  DestroyLater(self_.tasks, user.attach(kj::mv(actor_)));
+  DestroyLater(self_.tasks, kj::mv(actor_));
 }
 
 kj::Promise<void> ActorObject::Dispatch(UserCode code, uint64_t interface_id, uint16_t method_id,
@@ -60,9 +60,9 @@ std::string ActorObject::Encode() const {
 }
 
 bool ActorObject::SaveLater() {
-  // Changed rows and the request for Resume() are always saved at once. The rest of the state is
+  // Changed rows are always saved at once. The rest of the state is
   // then saved, too, so that all show the same moment.
-  const bool partly_saved = kept_.has_unsaved_rows() || kept_.resume != kept_.turn->before.resume;
+  const bool partly_saved = kept_.has_unsaved_rows();
   // If the actor is about to leave memory, a later checkpoint could come too late.
   const bool last = self_.shard.moving() || self_.worker.draining() || kept_.turn->deactivates;
   if (partly_saved || last) return false;

@@ -33,7 +33,7 @@ class ActorObject {
   kj::Maybe<kj::Exception> Make(ActorContext& context, kj::Own<CallOrigin> refs,
                                 uint32_t& state_version);
   bool IsNewer(uint32_t state_version) const;
-  void Drop(kj::Promise<void> user);  // Destroys `user` and then the object, both later.
+  void Drop();  // Destroys the object later.
 
   // Runs the method that `call` names.
   kj::Promise<void> Dispatch(const InboundCall& call, MethodContext& context) {

@@ -360,8 +360,8 @@ void ActorParts::Commit() {
 // ---- The savepoint
 
 void ActorParts::TakeSavepoint(const Claim& claim, std::string note) {
-  kept.savepoint = std::make_unique<Savepoint>(Savepoint{
-      claim.table, claim.id, std::move(note), kept.turn->number, kept.state, kept.resume});
+  kept.savepoint = std::make_unique<Savepoint>(
+      Savepoint{claim.table, claim.id, std::move(note), kept.turn->number, kept.state});
   holder_ = &HolderOf(claim);
   if (self.mutations.savepoint_outside_batch) return;
   kept.savepoint->Write(kept.Rows());
@@ -379,14 +379,12 @@ void ActorParts::RollBack() {
   kept.state = savepoint.state;
   kept.state_changed = true;
   savepoint.PutRowsBack(kept.Rows());
-  kept.resume = savepoint.resume;
   EndSavepoint(ActorPart::Changes::kAreUndone);
 }
 
 void ActorParts::EndSavepoint(ActorPart::Changes changes) {
   std::exchange(kept.savepoint, nullptr)->Delete(kept.Rows());
   holder_ = nullptr;
-  kept.EndResumeIfDone();
   kept.rows->Save();
   NoteSavedRows();
   kept.MarkDirty();

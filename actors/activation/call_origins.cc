@@ -86,29 +86,6 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
   size_t held_ = 0;
 };
 
-class CallOrigins::ResumeOrigin final : public CallOrigin {
- public:
-  explicit ResumeOrigin(kj::Own<TurnOrigin> turns) : turns_(kj::mv(turns)) {}
-
-  kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options) override {
-    if (turns_->calls() == nullptr) return Disconnected("the calling actor has been deactivated");
-    auto& self = turns_->calls()->self_;
-    const Id128 step = options.id.value_or(Id128());
-    CallHeader header{.actor = target,
-                      .interface_id = interface_id,
-                      .method_id = method_id,
-                      .id = ActorCall{.caller = self.id, .id = step, .repeats = true},
-                      .metadata = options.metadata};
-    const absl::Time deadline = self.Now() + std::min(options.TimeLimit(), kDeadlineMax);
-    return turns_->calls()->CallOfResume(
-        {std::move(header), std::move(params), deadline, kRunOfResume, step});
-  }
-
- private:
-  kj::Own<TurnOrigin> turns_;
-};
-
 // Makes letters of calls made by Tell(). If that fails, throws the error into the turn that
 // calls Tell().
 class CallOrigins::ToldOrigin final : public CallOrigin {
@@ -182,7 +159,6 @@ CallOrigins::CallOrigins(ActorSelf& self, KeptState& kept)
     : self_(self),
       kept_(kept),
       of_turns_(kj::refcounted<TurnOrigin>(*this)),
-      of_resume_(kj::refcounted<ResumeOrigin>(kj::addRef(*of_turns_))),
       told_(kj::refcounted<ToldOrigin>(kept)) {}
 
 CallOrigins::~CallOrigins() noexcept(false) { Detach(); }
@@ -279,11 +255,6 @@ Ask CallOrigins::AskOf(CallHeader&& header, Payload params, absl::Time deadline,
   return {std::move(header), std::move(params), deadline, RunOfTurn(), step};
 }
 
-kj::Promise<Payload> CallOrigins::CallOfResume(Ask ask) {
-  if (!kept_.resuming) return Disconnected("the calling actor has been deactivated");
-  return Send(std::move(ask), {});
-}
-
 // Reads take the faster way of the Router, unless a letter to the same actor is ahead of them.
 kj::Promise<Payload> CallOrigins::Send(Ask&& ask, const CallOptions& options) {
   const CallHeader& header = ask.header;
@@ -332,7 +303,7 @@ void CallOrigins::EndRead(const ActorId& callee) {
   if (--reads->second.open > 0) return;
   auto ended = reads_.extract(reads);
   for (auto& [ask, caller] : ended.mapped().behind) {
-    if (ask.run && ask.run != kRunOfResume && !kept_.Runs(*ask.run)) {
+    if (ask.run && !kept_.Runs(*ask.run)) {
       caller->reject(Disconnected("the calling method has ended"));
     } else if (caller->isWaiting()) {
       caller->fulfill(Post(std::move(ask)));

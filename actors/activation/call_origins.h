@@ -1,4 +1,4 @@
-// CallOrigins: sends the calls that an actor makes. Treats calls of a turn, of Resume(), of a
+// CallOrigins: sends the calls that an actor makes. Treats calls of a turn, of a
 // $readOnly method and of Tell() differently.
 //
 // Used on one event loop only. An actor calls other actors by refs. Each ref holds the CallOrigin
@@ -29,8 +29,6 @@ class CallOrigins {
   // Returns the CallOrigin for the refs that the methods of the actor use. Each call belongs to the
   // turn that is running when the call is made.
   kj::Own<CallOrigin> OfTurns();
-  // Returns the CallOrigin for refs that Resume() uses outside of turns.
-  kj::Own<CallOrigin> OfResume() { return kj::addRef(*of_resume_); }
   // Returns the CallOrigin for Tell(), which adds the calls to the turn instead of sending them.
   kj::Own<CallOrigin> Told() { return kj::addRef(*told_); }
   // Resolves when the running turn may send something out of the cluster.
@@ -45,13 +43,10 @@ class CallOrigins {
   // gets an id like that of a client's call, so the callee does not learn which actor made it.
   kj::Promise<Payload> CallWithoutTurn(CallHeader header, Payload params, absl::Time deadline);
 
-  kj::Promise<Payload> CallOfResume(Ask ask);
-
   void Detach();
 
  private:
   class TurnOrigin;
-  class ResumeOrigin;
   class ToldOrigin;
   class TurnScope;
 
@@ -98,7 +93,6 @@ class CallOrigins {
   ActorSelf& self_;
   KeptState& kept_;
   kj::Own<TurnOrigin> of_turns_;
-  kj::Own<CallOrigin> of_resume_;
   kj::Own<CallOrigin> told_;
   // The open reads of turns, by their callee, and the letters that must not overtake them.
   struct Reads {

@@ -30,7 +30,6 @@ void KeptState::Load(const StoredActor& stored) {
   if (stored.version.epoch == self_.shard.epoch()) batch = stored.version.seq;
   ActorBooks books = ActorBooks::Read(stored.books, stored.written);
   const BooksSummary& summary = books.summary;
-  resume = summary.resume;
   was_dated = summary.used != absl::InfinitePast();
   begun = books.begun;
   if (summary.agenda != Agenda()) agenda = std::make_shared<const Agenda>(summary.agenda);
@@ -80,18 +79,16 @@ bool KeptState::Runs(Id128 run) const {
 }
 
 bool KeptState::HasRepeatableIds() const {
-  // While a turn waits, the running code may as well be that of Resume().
-  if (!open() || turn->running().read_only || (resuming && turn->has_waited)) return false;
+  if (!open() || turn->running().read_only) return false;
   const TurnKind kind = turn->kind;
   return kind == TurnKind::kCall || kind == TurnKind::kPart;
 }
 
 KeptState::Snapshot KeptState::TakeSnapshot() const {
-  return {open() ? turn->told : 0, resume, rows == nullptr ? 0 : rows->writes()};
+  return {open() ? turn->told : 0, rows == nullptr ? 0 : rows->writes()};
 }
 
 void KeptState::GoBack(OpenTurn& failed) {
-  resume = failed.before.resume;
   failed.letters.clear();
   if (rows != nullptr) rows->Undo();
 }
@@ -101,7 +98,6 @@ void KeptState::Erase() {
   SaveRows();
   state = std::make_shared<const std::string>();
   state_changed = true;
-  resume = false;
 }
 
 void KeptState::SaveRows() {
@@ -165,12 +161,6 @@ void KeptState::EndRun(Id128 run, Attempt attempt) {
                                                                  : journals.Suspend(self_.id, run);
 }
 
-// The end of a turn or of a savepoint may still bring the request back.
-void KeptState::EndResumeIfDone() {
-  if (resume || (open() && turn->before.resume) || (savepoint && savepoint->resume)) return;
-  EndRun(kRunOfResume, Attempt::kLast);
-}
-
 // ---- Changes that go to the copies
 
 void KeptState::MarkDirty() {
@@ -209,9 +199,7 @@ kj::Promise<void> KeptState::EarlierSafe() {
 }
 
 ActorChange KeptState::TakeChange() {
-  // If a turn is running, take only those of its changes that Persist() has saved.
-  const bool resumes = open() ? turn->before.resume : resume;
-  ActorBooks books{{resumes, agenda == nullptr ? Agenda() : *agenda}, begun};
+  ActorBooks books{{agenda == nullptr ? Agenda() : *agenda}, begun};
   if (self_.type.options.expire_after && !state->empty()) {
     books.summary.used = self_.turns.LastUse();
     books.summary.life = *self_.type.options.expire_after;

@@ -27,7 +27,7 @@ namespace troupe {
 
 enum class TurnKind : uint8_t {
   kCall,
-  kResume,  // A turn that Resume() starts by InTurn().
+  kErase,
   kActivate,
   kDeactivate,
   kTimer,
@@ -79,14 +79,13 @@ class KeptState {
   // does not change before the turn succeeds or Persist() saves it.
   struct Snapshot {
     uint32_t told = 0;
-    bool resume = false;
     uint64_t row_writes = 0;  // Only shows whether a row has changed since.
     friend bool operator==(const Snapshot&, const Snapshot&) = default;
   };
   Snapshot TakeSnapshot() const;
   struct OpenTurn;
   void GoBack(OpenTurn& failed);
-  // Deletes the state and the rows, and cancels Resume().
+  // Deletes the state and the rows.
   void Erase();
   // Saves the rows that the running turn has written. Throws FAILED if the savepoint has no room.
   void SaveRows();
@@ -140,7 +139,6 @@ class KeptState {
   TurnFrame& Frame();
   bool Runs(Id128 run) const;  // True if this run, which has made a call, has not ended.
   size_t reads = 0;            // How many $readOnly methods run now.
-  bool resuming = false;       // Resume() has begun, and has not ended.
   // Returns true if the code that runs now gets the same ids from Frame() when it runs again.
   bool HasRepeatableIds() const;
 
@@ -181,7 +179,6 @@ class KeptState {
   // These end journals.
   enum class Attempt : uint8_t { kLast, kNotLast };
   void EndRun(Id128 run, Attempt attempt);
-  void EndResumeIfDone();
 
   // Returns true if the call has the claim for which the savepoint was taken.
   bool IsOfSavepoint(const InboundCall& call) const {
@@ -203,7 +200,6 @@ class KeptState {
   // restarted yet. It must run before all other turns.
   bool begins_anew = false;
   bool was_dated = false;  // The loaded books had a time of use (P6.31).
-  bool resume = false;     // RequestResume() was called, and CancelResume() was not.
 
   bool state_changed = false;  // Since the last batch.
   uint64_t batch = 1;          // Has the actor's last change. 1 if that is of an earlier epoch.

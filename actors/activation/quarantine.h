@@ -35,7 +35,6 @@ inline constexpr char kLoad[] = "the constructor, Load or OnActivate";
 inline constexpr char kSave[] = "Save";
 inline constexpr char kEnd[] = "OnDeactivate or the destructor";
 inline constexpr char kTimer[] = "a timer";
-inline constexpr char kResume[] = "Resume";
 inline constexpr char kChild[] = "a child";
 }  // namespace place
 

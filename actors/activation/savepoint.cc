@@ -22,7 +22,7 @@ std::unique_ptr<Savepoint> Savepoint::Load(ActorRows& rows) {
   MessageIn<wire::Savepoint> in(*head);
   auto out = std::make_unique<Savepoint>(Savepoint{in->getHolder(), ReadId(in->getClaim()),
                                                    TextOf(in->getNote()), in->getTurn(),
-                                                   rows.Read(kSavedState), in->getResume()});
+                                                   rows.Read(kSavedState)});
   if (out->state == nullptr) out->state = std::make_shared<const std::string>();
   for (const uint64_t id : in->getChanged()) out->changed.insert(id);
   out->bytes = in->getBytes();
@@ -47,7 +47,6 @@ void Savepoint::WriteHead(ActorRows& rows) const {
   WriteId(claim, out->initClaim());
   out->setNote(DataOf(note));
   out->setTurn(turn);
-  out->setResume(resume);
   auto ids = out->initChanged(static_cast<unsigned>(changed.size()));
   for (unsigned i = 0; const uint64_t id : changed) ids.set(i++, id);
   out->setBytes(bytes);

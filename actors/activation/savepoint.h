@@ -1,5 +1,5 @@
 // Savepoint: what an actor goes back to if a module undoes its tentative calls (see Claim in
-// calls/call.h): its state, its rows, its told calls and its request for Resume().
+// calls/call.h): its state, its rows and its told calls.
 //
 // Not thread-safe. The savepoint is kept in rows of the actor, so the next primary has it, too
 // (docs/protocol.md P6.15). It copies a row when a tentative turn first changes it.
@@ -32,7 +32,6 @@ struct Savepoint {
   std::string note;   // Whatever that module must know after a failover.
   uint64_t turn = 0;  // The first tentative turn.
   Row state;
-  bool resume = false;
   std::set<uint64_t> changed = {};  // The ids of the rows that tentative turns have changed.
   size_t bytes = 0;                 // The size of their old values.
   Row letters = nullptr;            // What tentative turns have told.

@@ -46,12 +46,7 @@ ActorContext::NodeParts TurnContext::node() { return {self_.host, self_.type.ext
 
 kj::Promise<void> TurnContext::RunElsewhere(kj::Function<void()> work) {
   if (self_.stopped) return Disconnected("the actor has been deactivated");
-  auto run = [&host = self_.host, work = UserCode::Current().Carry(kj::mv(work))]() mutable {
-    return host.Offload(kj::mv(work));
-  };
-  if (!kept_.resuming && (kept_.open() || kept_.reads > 0)) return run();
-  // Resume() calls outside services this way, for changes that a failover must not undo.
-  return kept_.EarlierSafe().then(kj::mv(run)).eagerlyEvaluate(nullptr);
+  return self_.host.Offload(UserCode::Current().Carry(kj::mv(work)));
 }
 
 std::optional<Id128> TurnContext::TakeEffectId(const std::string& target) {
@@ -75,18 +70,6 @@ ActorAccess& TurnContext::Access(std::string_view) {
   return self_.turns.Parts();
 }
 
-// ---- Resume()
-
-void TurnContext::RequestResume() {
-  kept_.RequireTurnThatGoesOn("RequestResume()");
-  kept_.resume = true;
-}
-
-void TurnContext::CancelResume() {
-  kept_.RequireTurn("CancelResume()");
-  kept_.resume = false;
-}
-
 // ---- Time
 
 ActorTimer TurnContext::AddTimer(TimerOptions options, ActorTimer::Entry::Work work) {
@@ -105,7 +88,7 @@ void TurnContext::Erase() {
   kept_.RequireTurn("Erase()");
   kept_.RequireFinal("Erase()");
   const bool has_rows = kept_.agenda != nullptr && *kept_.agenda != Agenda();
-  const bool stored = !kept_.state->empty() || has_rows || kept_.resume;
+  const bool stored = !kept_.state->empty() || has_rows;
   if (kept_.turn->kind == TurnKind::kActivate && !stored) return;  // Else no call would ever run.
   // A $reentrant call that runs within another turn must not erase the actor, because a failover
   // could undo this. The outer turn would then run again, but the $reentrant call would not come

@@ -45,8 +45,6 @@ class TurnContext final : public ActorContext, private ParentSide {
   std::optional<Id128> TakeEffectId(const std::string& target) override;
   Effect BeginEffect(std::string_view called) override;
   NodeParts node() override;
-  void RequestResume() override;
-  void CancelResume() override;
   ActorTimer AddTimer(TimerOptions options, ActorTimer::Entry::Work work) override;
   void Deactivate() override;
   void Erase() override;

@@ -67,7 +67,6 @@ Journals::Step& Journals::Insert(const Letter& entry) {
   step.params = entry.params();
   run.bytes += step.params.size_bytes();
   run.heard = std::max({run.heard, note.heard, note.timed_out});
-  if (note.run == kRunOfResume) return step;
   step.cut = true;
   run.expires = host_.clock().Now() + kRestingRunKept;
   cut_.insert(named.first.second);
@@ -118,14 +117,11 @@ void Journals::Drop(Run& run, Step& step) {
   owner_.MarkDirty();
 }
 
-void Journals::Forget(const ActorId& actor, Id128 run, Id128 first, Id128 last) {
+void Journals::Forget(const ActorId& actor, Id128 run) {
   const auto found = runs_.find(NameView{run, actor});
   if (found == runs_.end()) return;
-  auto& steps = found->second.steps;
-  for (auto at = steps.lower_bound({first, {}}); at != steps.end() && at->first.first <= last;
-       at = steps.erase(at))
-    Drop(found->second, at->second);
-  if (steps.empty()) runs_.erase(found);
+  for (auto& [name, step] : found->second.steps) Drop(found->second, step);
+  runs_.erase(found);
 }
 
 void Journals::ForgetIfUndone(const ActorId& actor, Id128 id) {
@@ -219,7 +215,7 @@ void Journals::Begin(Wait&& wait) {
   }
   const size_t steps = run == nullptr ? 0 : run->second.steps.size();
   if (auto why = WhyNotSent(wait, steps)) {
-    if (run != nullptr && note.run != kRunOfResume && steps < kStepsMax && !note.interrupted) {
+    if (run != nullptr && steps < kStepsMax && !note.interrupted) {
       Step& step = Record(*run, {note.run, note.step, name.second, ask.checksum}, Ending::kError,
                           EncodeOutcome(kj::cp(*why)));
       step.note.undone = true;
@@ -249,7 +245,7 @@ std::optional<kj::Exception> Journals::WhyNotSent(const Wait& wait, size_t steps
   if (wait.ask.deadline <= wait.since) return ArrivedLate(name(callee));
   if (steps >= kStepsMax) {
     return Failed(absl::StrCat("actor ", name(wait.ask.caller()), " has made ", steps,
-                               " calls in one method or Resume(), and its journal is full: divide "
+                               " calls in one method, and its journal is full: divide "
                                "the work, or use Tell()"));
   }
   if (owner_.map().shards[wait.to].state == ShardState::kLost &&
@@ -316,7 +312,7 @@ void Journals::OnMap(absl::Time now) {
 // The step stays open, because a further attempt of the run waits for the real answer (C13).
 void Journals::GiveUp(absl::Time now, Wait&& wait, bool lost) {
   const Ask& ask = wait.ask;
-  if (ask.run && ask.run != kRunOfResume && !log_.mutations().time_out_forgotten) {
+  if (ask.run && !log_.mutations().time_out_forgotten) {
     const auto [run, step] = Find(ask.caller(), *ask.run, ask.step, ask.header.actor);
     if (step != nullptr && wait.fulfiller->isWaiting()) {
       step->note.timed_out = ++run->heard;

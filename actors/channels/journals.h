@@ -19,8 +19,6 @@
 
 namespace troupe {
 
-inline constexpr Id128 kRunOfResume = {};
-
 struct Ask {
   CallHeader header;  // Its id is an ActorCall.
   Payload params;
@@ -78,8 +76,8 @@ class Journals {
   kj::Maybe<kj::Promise<Payload>> Recall(const ActorId& actor, const StepKey& key);
   // Returns an outcome that was just noted, after those that were heard before it.
   kj::Promise<Payload> InOrder(CallOutcome&& outcome);
-  // Forgets the steps from `first` to `last`. Their open calls are still answered.
-  void Forget(const ActorId& actor, Id128 run, Id128 first = {}, Id128 last = {~0ul, ~0ul});
+  // Forgets the steps of the run. Their open calls are still answered.
+  void Forget(const ActorId& actor, Id128 run);
   // The run has failed, and will be attempted again. Its calls without effect are then made anew.
   void Suspend(const ActorId& actor, Id128 run);
   void ForgetUndone(const ActorId& actor, Id128 run);    // Likewise, but the run goes on.

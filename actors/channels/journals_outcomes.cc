@@ -73,10 +73,10 @@ void Journals::Hear(ActorView caller, ActorView callee, const StepNote& answer, 
   if (step != nullptr && step->note.ask == answer.ask) {
     const bool fits = answer.outcome != Ending::kResults || run->HasRoomFor(params);
     const auto wait = IsFinal(answer) && !answer.undone ? waits_.end() : waits_.find(answer.ask);
-    // After a failover, a method must hear the same refusal. Resume() tries again by itself.
+    // After a failover, a method must hear the same refusal.
     const bool refused = !IsFinal(answer) &&
                          (step->cut || (wait != waits_.end() && !wait->second.may_ask_again)) &&
-                         answer.run != kRunOfResume && !answer.interrupted;
+                         !answer.interrupted;
     StepNote& note = step->note;
     note.query = IsFinal(answer) && wait != waits_.end() && wait->second.ask.may_be_query &&
                  run->HasRoomForQuery(params);

@@ -33,7 +33,6 @@ Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note) {
   const auto& id = std::get<ActorCall>(header.id);
   note.id = id.id;
   note.relay = id.relay;
-  note.told = id.told;
   note.repeats = id.repeats;
   note.chain_links = static_cast<uint32_t>(header.chain.size());
   std::string bytes;
@@ -47,16 +46,20 @@ Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note) {
                  header.metadata, Letter::Kind::kAsk, 0, bytes});
 }
 
-bool WantsReply(const Letter::Content& told) {
-  std::string_view in = told.note;
+std::optional<ReplyNote> WantedReply(const Letter& told) {
+  if (!told.told() || !told.has_note()) return std::nullopt;
+  std::string_view in = told.content().note;
   ReplyNote note;
-  return TakeFlat(in, note) && note.outcome == Ending::kOpen;
+  if (!TakeFlat(in, note) || note.outcome != Ending::kOpen) return std::nullopt;
+  return note;
 }
 
 Letter MakeReply(const Letter::Content& told, const CallOutcome& outcome) {
   std::string_view rest = told.note;
   ReplyNote note;
   TakeFlat(rest, note);
+  if (note.interface_id != 0)
+    return Letter({told.target, told.caller, note.interface_id, note.method, CopyWords(rest)});
   note.outcome = std::holds_alternative<Payload>(outcome) ? Ending::kResults : Ending::kError;
   return Letter({.caller = told.target,
                  .target = told.caller,
@@ -83,7 +86,7 @@ CallHeader HeaderOf(const Letter& letter) {
   const auto& note = letter.note<AskNote>();
   auto& id = std::get<ActorCall>(header.id);
   id.id = note.id;
-  id.told = note.told;
+  id.told = false;
   id.repeats = note.repeats;
   id.relay = note.relay;
   id.awaited = true;

@@ -23,7 +23,11 @@ enum class Ending : uint8_t {
 struct ReplyNote {
   uint16_t method = 0;             // Of the part.
   Ending outcome = Ending::kOpen;  // Is set in the reply.
-  uint8_t unused[5] = {};
+  uint8_t optional = false;        // The call has ended, too, if its callee has no such method.
+  uint8_t unused[4] = {};
+  // If set, the reply is a *receipt*: a call of `method` of the caller itself, without the outcome.
+  // Its parameters follow.
+  uint64_t interface_id = 0;
 };
 
 // Of Kind::kAsk. The chain of the call follows.
@@ -34,8 +38,7 @@ struct AskNote {
   Id128 id;
   uint64_t lineage = 0;  // Of the called shard. No other lineage runs the call.
   uint64_t relay = 0;
-  uint8_t told = false;
-  uint8_t repeats = false;
+  uint16_t repeats = false;
   uint16_t interrupted = false;
   uint32_t chain_links = 0;
 };
@@ -79,7 +82,7 @@ std::string_view BytesOfNote(const Note& note) {
 
 // Takes the rest of `note` from `header`, whose id is an ActorCall.
 Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note);
-bool WantsReply(const Letter::Content& told);
+std::optional<ReplyNote> WantedReply(const Letter& told);
 Letter MakeReply(const Letter::Content& told, const CallOutcome& outcome);
 // Returns the call that a letter makes. Throws FAILED if its note is malformed.
 CallHeader HeaderOf(const Letter& letter);

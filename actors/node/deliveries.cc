@@ -17,6 +17,12 @@ constexpr uint16_t kAwaitedAtOnceMax = 256;
 constexpr Backoff kHandOverAgain{absl::Milliseconds(5), absl::Milliseconds(40)};
 constexpr int kDeliveriesPerLookAtSlice = 16;
 
+bool EndsForGood(const Letter& told, const kj::Exception& error) {
+  return error.getType() == kj::Exception::Type::FAILED ||
+         (error.getType() == kj::Exception::Type::UNIMPLEMENTED &&
+          WantedReply(told).value_or(ReplyNote()).optional);
+}
+
 }  // namespace
 
 bool IsOutsideOfShards(ActorView target) {
@@ -214,9 +220,8 @@ void Deliveries::End(Lane& lane, HeldLetter& letter, const CallOutcome& outcome)
   ++lane.room;
   --lane.open;
   const auto* error = std::get_if<kj::Exception>(&outcome);
-  const bool failed = error != nullptr && error->getType() == kj::Exception::Type::FAILED;
   const auto* moved = std::get_if<Moved>(&outcome);
-  const bool told_again = letter.told() && error != nullptr && !failed;
+  const bool told_again = letter.told() && error != nullptr && !EndsForGood(letter, *error);
   if (!letter.told()) open_awaited_bytes_ -= letter.bytes().size();
   if (moved != nullptr || (told_again && !IsObserverKey(letter.target().key))) {
     mutations_.repeat_overtaken ? lane.waiting.Push(letter) : lane.waiting.Insert(letter);

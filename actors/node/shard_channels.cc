@@ -260,8 +260,6 @@ void ShardChannels::StoreOutcome(const CallHeader& call, const CallOutcome* outc
 void ShardChannels::Answer(const HeldLetter& ask, const CallOutcome& outcome) {
   const auto& asked = ask.note<AskNote>();
   const auto* error = std::get_if<kj::Exception>(&outcome);
-  if (asked.told && error != nullptr && error->getType() == kj::Exception::Type::FAILED)
-    worker_.OnToldCallFailed(HeaderOf(ask), *error);
   const StepNote note{asked.run,
                       asked.step,
                       ask.id(),
@@ -283,14 +281,16 @@ void ShardChannels::Answer(const HeldLetter& ask, const CallOutcome& outcome) {
 
 void ShardChannels::OnDone(HeldLetter& letter, const CallOutcome& outcome) {
   const auto* error = std::get_if<kj::Exception>(&outcome);
+  const std::optional<ReplyNote> reply = WantedReply(letter);
   if (!letter.told()) {
     Answer(letter, outcome);
-  } else if (letter.has_note() && WantsReply(letter.content())) {
-    const bool forwarded = error == nullptr && std::get<Payload>(outcome).empty();  // By Deliver().
-    if (!forwarded) Post(MakeReply(letter.content(), outcome));
-  } else if (error != nullptr && error->getType() == kj::Exception::Type::FAILED) {
+  } else if (error != nullptr && error->getType() == kj::Exception::Type::FAILED &&
+             (!reply || reply->interface_id != 0)) {
     OnFailure(letter, *error);
   }
+  // The results are empty if Deliver() has passed the letter on.
+  if (reply && (error != nullptr || !std::get<Payload>(outcome).empty()))
+    Post(MakeReply(letter.content(), outcome));
   if (const Letter::Postmark& postmark = letter.postmark();
       letter.told() && HoldsUntilRun(map(), postmark.from, id_)) {
     const kj::ArrayPtr<const capnp::word> number(

@@ -7,7 +7,7 @@ namespace troupe {
 namespace {
 
 // The bytes are these flags, and the parts that they name. Most actors need none.
-enum BooksFlags : uint8_t { kResumes = 1, kHasAgenda = 2, kHasBegun = 4, kHasUse = 8 };
+enum BooksFlags : uint8_t { kHasAgenda = 1, kHasBegun = 2, kHasUse = 4 };
 
 struct FlatAgenda {
   uint64_t tables;
@@ -25,7 +25,6 @@ bool TakeSummary(std::string_view& in, BooksSummary& out) {
   if (in.empty()) return true;
   uint8_t flags;
   if (!TakeFlat(in, flags) || flags >= 2 * kHasUse) return false;
-  out.resume = (flags & kResumes) != 0;
   out.has_begun = (flags & kHasBegun) != 0;
   if (int64_t nanos, life_ms; (flags & kHasUse) != 0) {
     if (!TakeFlat(in, nanos) || !TakeFlat(in, life_ms)) return false;
@@ -62,8 +61,8 @@ std::string ActorBooks::Encode(absl::Time now) const {
   const auto& [tables, wake] = summary.agenda;
   const bool has_agenda = summary.agenda != Agenda();
   const bool has_use = summary.used != absl::InfinitePast();
-  std::string out(1, static_cast<char>(summary.resume * kResumes | has_agenda * kHasAgenda |
-                                       (begun != nullptr) * kHasBegun | has_use * kHasUse));
+  std::string out(1, static_cast<char>(has_agenda * kHasAgenda | (begun != nullptr) * kHasBegun |
+                                       has_use * kHasUse));
   if (out[0] == 0) out.clear();
   if (has_use) {
     AppendFlat(absl::ToUnixNanos(summary.used), out);

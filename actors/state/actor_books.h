@@ -28,7 +28,6 @@ using SharedAgenda = std::shared_ptr<const Agenda>;
 
 // The books begin with a summary, so a shard can look through its actors without reading more.
 struct BooksSummary {
-  bool resume = false;  // The actor has asked for Resume().
   Agenda agenda = {};
   bool has_begun = false;  // Only set by reading.
   // About when the actor was last called, by the wall clock. Only for types that expire.
@@ -38,9 +37,7 @@ struct BooksSummary {
   // Returns the defaults if `books` are empty or malformed.
   static BooksSummary Of(std::string_view books);
   // Returns true if the actor must be active, even if nobody calls it.
-  bool MustRun() const {
-    return resume || agenda.wake.at_once() || has_begun || agenda.has_savepoint();
-  }
+  bool MustRun() const { return agenda.wake.at_once() || has_begun || agenda.has_savepoint(); }
 };
 
 struct ActorBooks {

@@ -24,7 +24,7 @@ void AddKey(ActorContext& context, WebRequest& request) {
   kj::throwFatalException(Failed(absl::StrCat(
       "Fetch(): this ", method, " to ", request.url.substr(0, request.url.find('?')),
       " needs a header Idempotency-Key that names the work, such as the number of an order. troupe "
-      "has no key that would be the same in a second attempt: not in Resume() or beside it, "
+      "has no key that would be the same in a second attempt: not in "
       "timers, OnActivate(), OnDeactivate(), $Troupe.readOnly methods and children")));
 }
 

@@ -61,6 +61,10 @@ interface Topic $Troupe.startsEmpty {
   # the id of the log to which `from` belongs. If the topic has another log now, `read` begins with
   # the oldest message. If `from` is 0, it returns no messages. `first` is the number of the first
   # message in the result, or of the next message if the result has none.
+
+  confirm @6 (serial :UInt64, bytes :UInt64) -> ();
+  # `confirm` is the receipt for a call that the topic has told to the subscriber `serial`. `bytes`
+  # was that subscriber's `toldBytes` after the call.
 }
 
 interface TopicReader {
@@ -92,5 +96,9 @@ struct TopicState {
                            # call of Listener.missed. 0: no such call is under way.
     noticeNext @5 :UInt64; # Number of the first message after those that are being reported.
     by @6 :List(TopicMessage.Credential);  # The client that has subscribed this actor, if a client has.
+    toldBytes @7 :UInt64;  # These four are the TopicWindow of an actor.
+    confirmedBytes @8 :UInt64;
+    askedMs @9 :Int64;
+    probes @10 :UInt8;
   }
 }

@@ -9,9 +9,7 @@
 //   const troupe::TopicOptions larger{.messages_max = 10000, .bytes_max = 1 << 20};
 //   main.Host<troupe::Topic>([larger] { return kj::heap<troupe::Topic>(larger); });
 //
-// Programs use topics through topic.h. The Topic actor delivers messages in the background
-// (topic_delivery.h), not while it runs the call of a publisher. So publishers do not wait for
-// subscribers.
+// Programs use topics through topic.h. Publishers do not wait for subscribers.
 #pragma once
 
 #include <cstddef>
@@ -53,7 +51,7 @@ struct TopicMessage {
 };
 
 class TopicBook;
-class TopicDelivery;
+class TopicPush;
 
 class Topic final : public Actor<schema::Topic, schema::TopicState>, public Reminded {
  public:
@@ -67,23 +65,21 @@ class Topic final : public Actor<schema::Topic, schema::TopicState>, public Remi
   kj::Promise<void> isSubscribed(IsSubscribedContext call) override;
   kj::Promise<void> look(LookContext call) override;
   kj::Promise<void> read(ReadContext call) override;
-  Task<void> Resume(ResumeContext& work) override;
+  kj::Promise<void> confirm(ConfirmContext call) override;
   Task<void> OnReminder(const DueReminder&) override;
   void Save(schema::TopicState::Builder out) const override;
   void Load(schema::TopicState::Reader in) override;
 
-  class Progress;
-  void OnProgress();
   std::string Name();  // The topic's name, without the id of the subscribers' interface.
+  bool tentative();
   void BeginTurn();
-  void Proceed();
-  void OnQuiet();
+  void EndTurn();
+  void TurnAfter(absl::Duration pause, ActorTimer& timer);
 
   const std::unique_ptr<TopicBook> book_;
-  TopicDelivery* delivery_ = nullptr;  // Owned by the running Resume(), else null.
-  ActorContext* context_of_delivery_ = nullptr;
-  // Fires after deliveries, to store in the topic's state what was delivered.
-  ActorTimer quiet_;
+  std::optional<bool> reminded_;  // Whether the reminder for deliveries is set, if that is known.
+  ActorTimer soon_, quiet_;
+  kj::Own<TopicPush> push_;
 };
 
 }  // namespace troupe

@@ -29,8 +29,6 @@ class WatchedActor::Context final : public ActorContext {
   CallMetadata Metadata() const override { return real_.Metadata(); }
   std::string KeyBeside(std::string_view name) const override { return real_.KeyBeside(name); }
   Task<void> Sleep(absl::Duration duration) override { return real_.Sleep(duration); }
-  void RequestResume() override { real_.RequestResume(); }
-  void CancelResume() override { real_.CancelResume(); }
   void Deactivate() override { real_.Deactivate(); }
   void Erase() override { real_.Erase(); }
   absl::Time WallNow() const override { return real_.WallNow(); }
@@ -293,11 +291,6 @@ Task<void> WatchedActor::OnNotice(const Notice& notice) {
 kj::Promise<void> WatchedActor::RunTimer(Timer& timer, ActorTimer::Entry::Work& work, bool once) {
   timer.over = once;
   return RunOwn("a timer", AndThen::kAnew, [&work] { return work(); });
-}
-
-Task<void> WatchedActor::Resume(ResumeContext& resume) {
-  if (object() == nullptr) return kj::READY_NOW;
-  return object_->Resume(resume);
 }
 
 }  // namespace troupe::testing

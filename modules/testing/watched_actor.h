@@ -51,7 +51,6 @@ class WatchedActor final : public ActorBase,
   Task<void> OnDeactivate() override;
   Task<void> OnReminder(const DueReminder& reminder) override;
   Task<void> OnNotice(const Notice& notice) override;
-  Task<void> Resume(ResumeContext& resume) override;
 
   // Returns the actor's object, or null for a fake. Creates the object at the first call, because
   // the actor's key is not known earlier.

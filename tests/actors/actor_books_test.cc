@@ -8,7 +8,7 @@ namespace {
 const absl::Time kBooksWritten = absl::FromUnixSeconds(1000);
 
 ActorBooks FullBooks() {
-  return {{.resume = true, .agenda = {SetOf(2), {absl::InfinitePast(), kBooksWritten}}},
+  return {{.agenda = {SetOf(2), {absl::InfinitePast(), kBooksWritten}}},
           std::make_shared<BegunTurn>(BegunTurn{.header = {.actor = {1, "a"}},
                                                 .params = EmptyResults(),
                                                 .deadline = kBooksWritten + absl::Seconds(3)})};
@@ -17,7 +17,7 @@ ActorBooks FullBooks() {
 TEST(ActorBooks, AreReadAsTheyWereWrittenWhateverTheClock) {
   const ActorBooks books = FullBooks();
   const ActorBooks read = ActorBooks::Read(books.Encode(kBooksWritten), absl::UnixEpoch());
-  EXPECT_TRUE(read.summary.resume && read.summary.has_begun);
+  EXPECT_TRUE(read.summary.has_begun);
   EXPECT_EQ(read.summary.agenda, books.summary.agenda);
   EXPECT_EQ(read.begun->deadline, absl::FromUnixSeconds(3));
 }

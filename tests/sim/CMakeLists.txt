@@ -4,7 +4,6 @@ file(GLOB schemas CONFIGURE_DEPENDS *.capnp)
 list(FILTER schemas EXCLUDE REGEX "/(counter|door)\\.capnp")
 troupe_test_actors(troupe_test_actors SCHEMAS ${schemas} DEPENDS troupe::actors)
 troupe_program_schemas(troupe_test_actors counter.capnp door.capnp)
-target_sources(troupe_test_actors PRIVATE courier.cc)
 
 troupe_precompiled_headers(troupe_precompiled_sim_test
   ${PROJECT_SOURCE_DIR}/tools/cmake/precompiled.h <gmock/gmock.h> <troupe/actors/actor.h>

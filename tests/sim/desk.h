@@ -15,11 +15,10 @@ namespace troupe {
 struct DeskOffice {
   std::function<kj::Promise<void>()> gate;  // mark("wait") and pass("late") wait for this promise.
   bool leaves_early = false;    // If true, tour() ends without waiting for the call that it sent.
-  std::string tour;             // Adds a step to tour(): "tell, fail", "resume", "both" or "flood".
+  std::string tour;             // Adds a step to tour(): "tell, fail", "both" or "flood".
   std::string then;             // If not empty, tour() also calls pass(), with this as `how`.
   std::string again = "again";  // The key of the desk whose pass() gets the text `then`.
   absl::Duration opening = absl::ZeroDuration();  // How long OnActivate() takes.
-  uint64_t resumed = 0;
 };
 
 class DeskActor final : public Desk::Actor {
@@ -36,7 +35,6 @@ class DeskActor final : public Desk::Actor {
   Task<Desk::TourReply> Tour(Way way, std::string how) override {
     ++halves_;
     if (office_.tour == "tell, fail") context().Tell<Desk>("ledger").Told();
-    if (office_.tour == "resume") context().RequestResume();
     auto passed = Pass(way, std::string(context().key()), how);
     if (office_.tour == "both") co_await Again(office_.then);
     if (office_.tour == "flood") {
@@ -122,10 +120,6 @@ class DeskActor final : public Desk::Actor {
   Task<Desk::LookReply> Look() override { co_return {halves_, tours_, marks_, told_}; }
   Task<uint64_t> Seen() override { co_return halves_; }
   Task<std::string> Beside(std::string name) override { co_return context().KeyBeside(name); }
-  Task<void> Resume(ResumeContext&) override {
-    ++office_.resumed;
-    co_return;
-  }
   Task<void> Told() override {
     ++told_;
     co_return;

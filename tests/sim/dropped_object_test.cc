@@ -50,57 +50,6 @@ TEST_P(DroppedObjectTest, ARestartIsNotTriedForEverWithoutACall) {
   EXPECT_EQ(attempts, Supervision().failures_max + 1);
 }
 
-TEST_P(DroppedObjectTest, ACallAfterCancelResumeDoesNotAnswerThatOfTheNextRequest) {
-  const auto call = [](ResumeContext& work) {
-    return work.Get<Puppet>("witness", {1, 1}).Count().AsPromise().ignoreResult();
-  };
-  const auto cancel = [](ActorContext& actor, ResumeContext& work) {
-    return work.InTurn([&actor] { actor.CancelResume(); });
-  };
-  uint64_t calls = 0;
-  for (const auto& drop : std::vector<PuppetStrings::Code>{Throw, &ActorContext::Erase}) {
-    strings_.resume = [=](ActorContext& actor, ResumeContext& work) {
-      return cancel(actor, work).then([&work, call] { return call(work); }).then([] {
-        return kj::Promise<void>(kj::NEVER_DONE);
-      });
-    };
-    Act(&ActorContext::RequestResume);
-    Act(drop);
-    strings_.resume = [=](ActorContext& actor, ResumeContext& work) {
-      return call(work).then([&, cancel] { return cancel(actor, work); });
-    };
-    Act(&ActorContext::RequestResume);
-    EXPECT_EQ(cluster_->Await(At("witness").Count()), calls += 3);
-  }
-}
-
-TEST_P(DroppedObjectTest, ACheckpointedMethodSavesItsStateWithCancelResume) {
-  strings_.resume = [](ActorContext&, ResumeContext&) { return kj::NEVER_DONE; };
-  Act(&ActorContext::RequestResume);
-  strings_.method = &ActorContext::CancelResume;
-  cluster_->Await(At().Step());
-  cluster_->Kill(cluster_->PrimaryOf(At().id()));
-  EXPECT_EQ(cluster_->Await(At().Count()), 3u);
-}
-
-TEST_P(DroppedObjectTest, ResumeOffloadsNothingForAChangeThatNoBackupHas) {
-  const std::string primary = cluster_->PrimaryOf(At().id());
-  int starts = 0;
-  bool paid = false;
-  strings_.resume = [&](ActorContext& actor, ResumeContext& work) -> kj::Promise<void> {
-    if (++starts > 1) return kj::NEVER_DONE;
-    for (const auto& name : cluster_->names()) {
-      if (name != primary) cluster_->world().Cut(primary, name);
-    }
-    return work.InTurn([&] { actor.CancelResume(); }).then([&] {
-      return kj::Promise<void>(actor.Offload([&paid] { paid = true; }).AsPromise());
-    });
-  };
-  Act(&ActorContext::RequestResume);
-  EXPECT_GE(starts, 1);
-  EXPECT_FALSE(paid);
-}
-
 INSTANTIATE_TEST_SUITE_P(Seeds, DroppedObjectTest, ::testing::Range<uint64_t>(1, 3));
 
 }  // namespace

@@ -7,8 +7,7 @@ $Cxx.namespace("troupe");
 
 interface Puppet $Troupe.actor(state = "PuppetState") {
   act @0 () -> ();
-  step @1 () -> () $Troupe.checkpointed;
-  count @2 () -> (calls :UInt64);
-  # count() returns how often all three methods have run.
+  count @1 () -> (calls :UInt64);
+  # count() returns how often both methods have run.
 }
 struct PuppetState { calls @0 :UInt64; }

@@ -11,9 +11,8 @@ namespace troupe {
 struct PuppetStrings {
   using Code = std::function<void(ActorContext&)>;
   Code on_activate = [](ActorContext&) {};
-  Code method = [](ActorContext&) {};  // Of act() and step().
-  std::function<kj::Promise<void>(ActorContext&, ResumeContext&)> resume;
-  int activations = 0;  // Those that have succeeded.
+  Code method = [](ActorContext&) {};  // Of act().
+  int activations = 0;                 // Those that have succeeded.
 };
 
 class PuppetActor final : public Puppet::Actor {
@@ -32,9 +31,7 @@ class PuppetActor final : public Puppet::Actor {
     strings_.method(context());
     co_return;
   }
-  Task<void> Step() override { return Act(); }
   Task<uint64_t> Count() override { co_return ++calls_; }
-  Task<void> Resume(ResumeContext& work) override { return strings_.resume(context(), work); }
   void Save(PuppetState::Builder out) const override { out.setCalls(calls_); }
   void Load(PuppetState::Reader in) override { calls_ = in.getCalls(); }
 

@@ -271,22 +271,6 @@ TEST_P(ReentrantTest, WhatTheTurnTellsWaitsForItsEnd) {
   EXPECT_EQ(Look("ledger").told, 0u);
 }
 
-TEST_P(ReentrantTest, ThatTheTurnAsksForResumeIsNotKeptBeforeItsEnd) {
-  Start({"a", "b", "c"});
-  bool open = false;
-  office_.gate = Gate(open);
-  office_.tour = "resume";
-  office_.then = "late";
-  auto tour = Quietly("x", {"y"}, "look").eagerlyEvaluate(nullptr);
-  cluster_->Run(absl::Seconds(1));
-  office_.tour = "";  // So tour() does not call RequestResume() when it runs again.
-  cluster_->Kill(cluster_->PrimaryOf({capnp::typeId<Desk>(), "x"}));
-  cluster_->Run(absl::Seconds(2));
-  open = true;
-  cluster_->Await(kj::mv(tour));
-  EXPECT_EQ(office_.resumed, 0u);
-}
-
 TEST_P(ReentrantTest, NothingIsKeptOfATurnThatIsToBeUndone) {
   Start({"a", "b", "c"});
   office_.then = "other";

@@ -84,7 +84,7 @@ strdupa strndupa timeradd timerclear timercmp timerisset timersub unix
 // already, and the names of these classes.
 constexpr const char* kReserved = R"(
 Actor ActorInterface Attach Dispatch Interface Load LoadState OnActivate OnDeactivate OnNotice
-OnReminder Ref Resume Save SaveState Self Serves Task Tell ToString UnknownMethod WithDeadline
+OnReminder Ref Save SaveState Self Serves Task Tell ToString UnknownMethod WithDeadline
 WithMetadata ListErrors WithState RunWorkflow StartWorkflow Unwrapped
 )";
 

@@ -181,7 +181,7 @@ TEST_P(BugTest, ACrashOfAReadOrAnInterceptorCostsItsCall) {
 
 TEST_P(BugTest, ACrashWithoutACallerSuspendsTheActorOnAllNodesAndThroughRestarts) {
   for (const std::string place :
-       {"told", "reminder", "timer", "resume", "load", "deactivate", "destructor"}) {
+       {"told", "reminder", "timer", "load", "deactivate", "destructor"}) {
     SCOPED_TRACE(place);
     Start(durable_);
     (void)ErrorOfHit("bad", place.c_str(), "SIGSEGV");

@@ -86,7 +86,6 @@ class BuggyActor final : public Buggy::Actor, public Reminded {
     if (place == "told twice") context().Tell<Buggy>("bad").Hit("told", bug);
     if (place == "reminder") SetReminder(context(), "bug", {.after = absl::Milliseconds(200)});
     if (place == "timer") StartTimer();
-    if (place == "resume") context().RequestResume();
     if (place == "load" || place == "deactivate" || place == "destructor") context().Deactivate();
     return In("method");
   }
@@ -123,10 +122,6 @@ class BuggyActor final : public Buggy::Actor, public Reminded {
   Task<void> OnReminder(const DueReminder&) override {
     ++value_;
     return In("reminder");
-  }
-  Task<void> Resume(ResumeContext& work) override {
-    return In("resume").then(
-        [this, &work] { return work.InTurn([this] { context().CancelResume(); }); });
   }
 
   void Save(BuggyState::Builder out) const override {

@@ -19,6 +19,7 @@ constexpr size_t kFilePartsErasedMax = 256;  // Between two turns.
 // to add parts (blobs) to it, so nobody can add data to an empty file after it is stored.
 constexpr uint64_t kNoFileContent = 0;
 constexpr char kFilesReminder[] = "erase unnamed contents";
+constexpr char kSweepReminder[] = "erase doomed parts";
 
 absl::Status CheckFilePart(const Blob& part) {
   if (part && part.size > 0 && part.size <= kFilePartBytesMax) return absl::OkStatus();
@@ -35,6 +36,7 @@ class StoredFilesActor final : public compute::StoredFiles::Actor, public Remind
 
  private:
   using PartKey = std::pair<uint64_t, uint64_t>;  // The content, and the index of the part.
+  using Parts = std::vector<std::pair<PartKey, Blob>>;
 
   Task<void> Add(uint64_t content, uint32_t index, schema::Blob::Reader part) override {
     if (index >= kFilePartsMax) {
@@ -100,7 +102,8 @@ class StoredFilesActor final : public compute::StoredFiles::Actor, public Remind
     co_return;
   }
 
-  Task<void> OnReminder(const DueReminder&) override {
+  Task<void> OnReminder(const DueReminder& reminder) override {
+    if (reminder.name == kSweepReminder) co_return Sweep();
     for (const auto& [content, end] : unnamed_) {
       if (end < absl::ToUnixMillis(context().WallNow()) && unnamed_.Erase(content)) Doom(content);
     }
@@ -108,34 +111,38 @@ class StoredFilesActor final : public compute::StoredFiles::Actor, public Remind
     co_return;
   }
 
-  // Erases the blobs of files that were removed, replaced or never completed (`doomed_`). The actor
-  // forgets a part of such a file only after its blob is erased.
-  Task<void> Resume(ResumeContext& work) override {
-    const Blobs blobs(context());
-    std::vector<std::pair<PartKey, Blob>> batch;
-    while (true) {
-      auto turn = work.InTurn([&] {
-        for (const auto& [key, blob] : batch) parts_.Erase(key);
-        batch = NextDoomedParts();
-        if (doomed_.empty()) context().CancelResume();
-      });
-      co_await turn;
-      if (batch.empty()) co_return;
-      // Erase the blobs only after the file's removal is replicated, because a failover could still
-      // undo it. To wait for that, the actor calls itself: a call is sent only when all earlier
-      // changes are replicated. The call is readOnly, so its id does not matter.
-      auto replicated = work.Get<compute::StoredFiles>(context().key(), Id128{1, 1}).Find("any");
-      if (auto outcome = co_await Settled(replicated); !outcome.ok()) co_return;
-      std::vector<Task<void>> erasing;
-      for (const auto& [key, blob] : batch) erasing.push_back(blobs.Erase(blob));
-      for (auto& erased : erasing) {
-        if (auto outcome = co_await Settled(erased); !outcome.ok()) co_return;  // Runs again later.
-      }
-    }
+  // Erases the blobs of files that were removed, replaced or never completed (`doomed_`). That
+  // happens beside the turns, so a silent node holds up no call.
+  void Sweep() {
+    if (sweeps_) return;
+    Parts batch = NextDoomedParts();
+    if (batch.empty()) return (void)CancelReminder(context(), kSweepReminder);
+    sweeps_ = true;
+    sweep_.emplace(EraseParts(std::move(batch)));
   }
 
-  std::vector<std::pair<PartKey, Blob>> NextDoomedParts() {
-    std::vector<std::pair<PartKey, Blob>> batch;
+  Task<void> EraseParts(Parts batch) {
+    KJ_DEFER(sweeps_ = swept_.running());  // After an error, the reminder tries again.
+    // Until the removal is replicated, a failover could undo it.
+    auto replicated = context().BeginEffect("Erase()").may_begin;
+    co_await replicated;
+    const Blobs blobs(context());
+    std::vector<Task<void>> erasing;
+    for (const auto& [key, blob] : batch) erasing.push_back(blobs.Erase(blob));
+    for (auto& erased : erasing) co_await erased;
+    ForgetSoon(std::move(batch));
+  }
+
+  void ForgetSoon(Parts erased) {
+    swept_ = context().StartTimer({.after = absl::ZeroDuration()}, [this, erased] {
+      for (const auto& [key, blob] : erased) parts_.Erase(key);
+      sweeps_ = false;
+      Sweep();
+    });
+  }
+
+  Parts NextDoomedParts() {
+    Parts batch;
     for (const auto& [content, unused] : doomed_) {
       const size_t before = batch.size();
       for (const auto& [key, blob] : parts_.From({content, 0})) {
@@ -150,7 +157,8 @@ class StoredFilesActor final : public compute::StoredFiles::Actor, public Remind
 
   void Doom(uint64_t content) {
     doomed_.Put(content, 0);
-    context().RequestResume();
+    SetReminder(context(), kSweepReminder,
+                {.after = absl::ZeroDuration(), .every = kReminderPeriodMin});
   }
   // Returns true if the file version with the id `content` is still being uploaded, and has at
   // least `count` parts.
@@ -178,6 +186,9 @@ class StoredFilesActor final : public compute::StoredFiles::Actor, public Remind
   // actor abandons the upload, in milliseconds since 1970.
   StateMap<uint64_t, int64_t> unnamed_{*this, "unnamed"};
   StateMap<uint64_t, int64_t> doomed_{*this, "doomed"};  // Contents to erase. The values are 0.
+  bool sweeps_ = false;
+  ActorTimer swept_;
+  std::optional<Task<void>> sweep_;
 };
 
 }  // namespace

@@ -50,7 +50,6 @@ class ChargingKiosk final : public Kiosk::Actor, public Reminded {
   Task<void> OnReminder(const DueReminder&) override { return ChargeIn("reminder"); }
   Task<std::string> Buy(std::string, std::string) override {
     const std::string_view place = context().key();
-    if (place.starts_with("resume")) context().RequestResume();
     if (place == "deactivate") context().Deactivate();
     if (place == "reminder") SetReminder(context(), "pay", {.after = absl::Milliseconds(1)});
     if (place == "timer") {
@@ -64,25 +63,12 @@ class ChargingKiosk final : public Kiosk::Actor, public Reminded {
     }
     co_return "";
   }
-  Task<void> Resume(ResumeContext& work) override {
-    auto pause = work.Pause(absl::Milliseconds(500));
-    co_await pause;
-    auto charged = till_.Charge(context());
-    co_await charged;
-    auto done = work.InTurn([this] { context().CancelResume(); });
-    co_await done;
-  }
   Task<Kiosk::LookReply> Look() override {
     auto charged = ChargeIn("read");
     co_await charged;
     co_return Kiosk::LookReply{};
   }
-  // Keeps a turn open while Resume() sends its request.
-  Task<Kiosk::Ref> Other(std::string) override {
-    auto slept = context().Sleep(absl::Seconds(1));
-    co_await slept;
-    co_return Self();
-  }
+  Task<Kiosk::Ref> Other(std::string) override { co_return Self(); }
   Task<void> Notify(schema::HttpRequest::Reader) override { co_return; }
   Task<Kiosk::Ref> Share(std::string) override { co_return Self(); }
   Task<bool> Close(Kiosk::Ref) override { co_return false; }
@@ -114,12 +100,11 @@ class FetchTest : public ClusterFixture {
     if (place == "read") cluster_->Await(kiosk.Look());
     cluster_->Await(kiosk.Buy("", ""));
     cluster_->Run(absl::Milliseconds(100));
-    if (place == "resume beside a turn") cluster_->Await(kiosk.Other(""));
     cluster_->Run(absl::Seconds(2));
     return cashier_->requests - before;
   }
   static std::vector<std::string> PlacesWithoutKey() {
-    return {"resume", "resume beside a turn", "timer", "activate", "deactivate", "read", "child"};
+    return {"timer", "activate", "deactivate", "read", "child"};
   }
   void BeginWithHostedTypes() {
     Start({"a", "b", "c"});

@@ -211,11 +211,7 @@ std::vector<OpenLetter> ClusterRestore::ChooseLetters() {
     const ActorId target(letter.target());
     const ShardId shard = ShardOf(OwnerOf(letter), *map_);
     if (!IsChosen(target) || refused.contains(target) || !calls_.Has(shard)) continue;
-    // These belong to its state: what Resume() has done, and the end of its transaction.
-    const bool of_state =
-        letter.kind() == Letter::Kind::kStep
-            ? letter.note<StepNote>().run == kRunOfResume && IsFinal(letter.note<StepNote>())
-            : letter.told() && letter.urgent();
+    const bool of_state = letter.told() && letter.urgent();  // The end of its transaction.
     if (!of_state && HasGoneOn(shard)) continue;
     outcome_.calls += open.is_call();
     out.push_back(std::move(open));

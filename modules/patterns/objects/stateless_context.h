@@ -36,8 +36,6 @@ class StatelessContext : public ActorContext {
   }
   std::optional<Id128> TakeEffectId(const std::string&) override { return std::nullopt; }
   Effect BeginEffect(std::string_view) override { return {}; }
-  void RequestResume() override { Refuse("RequestResume()"); }
-  void CancelResume() override { Refuse("CancelResume()"); }
   void Erase() override { Refuse("Erase()"); }
   absl::Time WallNow() const override { return host_.clock().WallNow(); }
   const Log& log() const override { return host_.log(); }

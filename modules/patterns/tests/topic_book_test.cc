@@ -74,9 +74,7 @@ TEST(TopicBook, WhatIsBeingToldIsFixed) {
   EXPECT_EQ(book.Find(ann)->notice, 5u);
   EXPECT_EQ(book.Find(ann)->notice_next, 6u);
   EXPECT_EQ(book.Find(ann)->missed, 4u);
-  EXPECT_EQ(book.Find(ann)->oldest(), 6u);
   book.EndNotice(ann);
-  EXPECT_EQ(book.Find(ann)->oldest(), 10u);
   book.Delivered(ann, 19);
   EXPECT_FALSE(book.all_delivered());
   book.BeginNotice(ann);

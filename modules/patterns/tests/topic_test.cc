@@ -1,6 +1,7 @@
 // Tests of topics: each subscriber gets every published item once and in order, and a slow
 // subscriber delays no other.
 #include "troupe/patterns/topic.h"
+#include "exported_actors.h"
 #include "topic_fixture.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/ops/status/status_report.h"
@@ -182,12 +183,27 @@ TEST_P(TopicTest, GoesOnAfterAFailoverWithoutBeingCalled) {
   Begin();
   Follow("ann");
   office_.overloaded["ann"] = 1000000;
-  Publish(10);
+  Publish(200);
   cluster_->Run(absl::Milliseconds(500));
   KillTopic();
   office_.overloaded.clear();
-  EXPECT_TRUE(Comes("ann", 10));
-  EXPECT_EQ(Seen("ann").numbers, From(1, 10));
+  EXPECT_TRUE(Comes("ann", 200));
+  EXPECT_EQ(Seen("ann").numbers, From(1, 200));
+}
+
+TEST_P(TopicTest, GoesOnAfterItsReceiptsWereLost) {
+  Begin();
+  Follow("ann");
+  office_.overloaded["ann"] = 1000000;
+  Publish(200);
+  ExportedActors backup;
+  backup.TakeFrom(*cluster_, *client_);
+  office_.overloaded.clear();
+  cluster_ = nullptr;
+  Start(nodes_, {.seed = GetParam() + 1000});
+  backup.PutInto(*cluster_, *client_, {.only = TopicId()});
+  EXPECT_TRUE(Comes("ann", 200 - TopicWindow::kCalls));
+  EXPECT_EQ(Seen("ann").numbers, From(TopicWindow::kCalls + 1, 200));
 }
 
 TEST_P(TopicTest, NothingIsDeliveredBeforeItIsSafe) {
@@ -207,9 +223,10 @@ TEST_P(TopicTest, NothingIsDeliveredBeforeItIsSafe) {
       break;
   }
   Follow(reader);
-  // The first item starts a background task of the topic, which also delivers all later items.
   Publish();
   ASSERT_TRUE(Comes(reader, 1));
+  auto screen = client_->Observe<NewsScreen>();
+  auto subscription = cluster_->Await(Daily().Subscribe(screen));
   cluster_->Run(absl::Seconds(1));
   const auto primary = cluster_->PrimaryOf(TopicId());
   for (CopyId copy : shard(TopicId()).isr) {
@@ -222,6 +239,7 @@ TEST_P(TopicTest, NothingIsDeliveredBeforeItIsSafe) {
                        .eagerlyEvaluate(nullptr);
   cluster_->Run(absl::Milliseconds(50));
   EXPECT_THAT(Seen(reader).numbers, SizeIs(1));
+  EXPECT_THAT(screen->numbers, SizeIs(0));
   cluster_->Heal();
   cluster_->Await(kj::mv(published));
   EXPECT_TRUE(Comes(reader, 2));
@@ -234,6 +252,8 @@ TEST_P(TopicTest, WhatATransactionPublishesIsDeliveredOnceItIsCommitted) {
   Publish();
   ASSERT_TRUE(Comes("ann", 1));
   auto& timer = cluster_->world().machine("client").control().timer();
+  auto screen = client_->Observe<NewsScreen>();
+  auto subscription = cluster_->Await(Daily().Subscribe(screen));
   auto transact = [&](bool fails) {
     return Transact(*client_, [this, &timer, fails](Transaction& tx) -> Task<void> {
       auto request = tx.Get<schema::Topic>(TopicId().key).publishRequest();
@@ -254,6 +274,8 @@ TEST_P(TopicTest, WhatATransactionPublishesIsDeliveredOnceItIsCommitted) {
   cluster_->Await(transact(false));
   EXPECT_TRUE(Comes("ann", 2));
   EXPECT_EQ(Seen("ann").numbers, From(1, 2));
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_THAT(screen->numbers, ElementsAre(2));
 }
 
 TEST_P(TopicTest, ASubscriberThatIsStuckHoldsUpNobody) {
@@ -294,12 +316,14 @@ TEST_P(TopicTest, WhoFallsBehindTheLogIsToldHowManyItHasMissed) {
     EXPECT_TRUE(Comes("ann", count));
   }
   office_.overloaded.clear();
-  EXPECT_TRUE(Comes("slow", 20));
+  EXPECT_TRUE(Comes("slow", TopicWindow::kCalls + 20));
   Publish();
   EXPECT_TRUE(cluster_->RunUntil([&] { return Seen("slow").numbers.back() == 101; }));
   const auto seen = Seen("slow");
-  EXPECT_EQ(seen.numbers, From(81, 101));
-  EXPECT_EQ(seen.missed, 80u);
+  auto expected = From(1, TopicWindow::kCalls);  // They were on their way.
+  for (const uint64_t number : From(81, 101)) expected.push_back(number);
+  EXPECT_EQ(seen.numbers, expected);
+  EXPECT_EQ(seen.missed, 80 - TopicWindow::kCalls);
   EXPECT_EQ(Seen("ann").missed, 0u);
 }
 
@@ -329,7 +353,7 @@ TEST_P(TopicTest, WhatIsMissedAgainAndAgainIsCountedOnceThroughKills) {
   Follow("slow");
   for (int round = 0; round < 12; ++round) {
     office_.overloaded["slow"] = static_cast<int>(random.Below(4));
-    for (uint64_t n = random.Below(12); n > 0; --n) Publish();
+    for (uint64_t n = random.Below(12); n > 0; --n) Publish(1, std::string(40000, 'x'));
     cluster_->Run(absl::Milliseconds(static_cast<int64_t>(random.Below(120))));
     if (round % 4 == 3) KillTopic();
   }
@@ -342,10 +366,7 @@ TEST_P(TopicTest, WhatIsMissedAgainAndAgainIsCountedOnceThroughKills) {
   cluster_->Run(absl::Seconds(1));
   const auto seen = Seen("slow");
   EXPECT_TRUE(std::is_sorted(seen.numbers.begin(), seen.numbers.end(), std::less_equal<>()));
-  // An item may be on its way to the reader when the topic's log drops it. Such an item counts as
-  // missed, but may still arrive.
-  EXPECT_GE(seen.numbers.size() + seen.missed, published_);
-  EXPECT_LE(seen.numbers.size() + seen.missed, published_ + 12);
+  EXPECT_EQ(seen.numbers.size() + seen.missed, published_);
 }
 
 TEST_P(TopicTest, WhoDoesNotWantToKnowWhatItMissedGetsTheRest) {
@@ -387,17 +408,6 @@ TEST_P(TopicTest, BoundsAreNamed) {
   }
   auto refused = kj::runCatchingExceptions([&] { Topic({.messages_max = 0}); });
   EXPECT_THAT(Words(KJ_ASSERT_NONNULL(refused)), HasSubstr("the log of a topic is"));
-}
-
-TEST_P(TopicTest, SubscribersRememberNothingOfWhatTheyHaveTaken) {
-  Begin();
-  Follow("ann");
-  for (size_t i = 1; i <= 20; ++i) {
-    Publish();
-    ASSERT_TRUE(Comes("ann", i));
-  }
-  cluster_->Run(absl::Seconds(5));
-  EXPECT_EQ(Logged(Letter::Kind::kStep), 0u);
 }
 
 // These seeds also apply to the tests in topic_observer_test.cc, which use the same fixture.

@@ -69,15 +69,14 @@ class Subscription::Reading final : public kj::Refcounted {
     if (params.getFirst() > next_) {
       const uint64_t count = params.getFirst() - std::exchange(next_, params.getFirst());
       missed_ += count;
-      auto told = TellMissed(count);
+      auto told = Run(MissedNotice(name_, count, next_));
       co_await told;
     }
     uint64_t number = params.getFirst();
     for (auto message : params.getMessages()) {
       if (number++ < next_) continue;
       next_ = number;
-      auto read = ReadMessage(message);
-      auto run = Run(read.interface_id, read.method_id, std::move(read.params));
+      auto run = Run(ReadMessage(message));
       co_await run;
     }
     call.getResults().setNext(next_);
@@ -104,19 +103,11 @@ class Subscription::Reading final : public kj::Refcounted {
 
   // Passes one message to the user's observer, as an ordinary call, so that the order is kept. An
   // error of the observer is ignored.
-  kj::Promise<void> Run(uint64_t interface_id, uint16_t method_id, Payload params) {
+  kj::Promise<void> Run(TopicMessage call) {
     return client_.Origin()
-        ->Call(observer_, interface_id, method_id, std::move(params),
+        ->Call(observer_, call.interface_id, call.method_id, std::move(call.params),
                {.deadline = absl::Minutes(5)})
         .then([](Payload&&) {}, [](kj::Exception&&) {});
-  }
-  kj::Promise<void> TellMissed(uint64_t count) {
-    OutgoingMessage message;
-    auto params = message.root().initAs<schema::Listener::MissedParams>();
-    params.setTopic(kj::StringPtr(name_.c_str(), name_.size()));
-    params.setCount(count);
-    params.setNext(next_);
-    return Run(capnp::typeId<schema::Listener>(), 0, message.Take());
   }
 
   Task<void> AskAgain() {

@@ -8,9 +8,11 @@
 #include "absl/strings/str_cat.h"
 #include "kj/common.h"
 #include "troupe/actors/credentials.h"
+#include "troupe/actors/names/child_key.h"
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_book.h"
-#include "troupe/patterns/topics/topic_delivery.h"
+#include "troupe/patterns/topics/topic_letters.h"
+#include "troupe/patterns/topics/topic_push.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -19,21 +21,10 @@ namespace {
 // How long after a delivery the topic saves in its state which messages have been delivered. After
 // a failover, deliveries that were not saved are repeated, and subscribers recognize them.
 constexpr absl::Duration kNoteAfter = absl::Milliseconds(50);
-constexpr char kAging[] = "aging";        // The reminder.
+constexpr char kAging[] = "aging", kDelivering[] = "delivering";  // The reminders.
 constexpr size_t kReadBytes = 256 << 10;  // How many bytes of messages read() returns, about.
 
 }  // namespace
-
-// Tells the topic when its TopicDelivery has delivered something.
-class Topic::Progress final : public TopicDelivery::Owner {
- public:
-  explicit Progress(Topic& topic) : topic_(topic) {}
-  void OnProgress() override { topic_.OnProgress(); }
-  const Log& log() const override { return topic_.context_of_delivery_->log(); }
-
- private:
-  Topic& topic_;
-};
 
 Topic::Topic(TopicOptions options) : book_(std::make_unique<TopicBook>(options)) {}
 Topic::~Topic() noexcept(false) = default;
@@ -43,20 +34,37 @@ void Topic::Load(schema::TopicState::Reader in) { book_->Load(in); }
 
 std::string Topic::Name() { return std::string(NameInKey(context().key())); }
 
+bool Topic::tentative() { return ActorParts::Of(context().Access("Topic")).kept.turn->tentative; }
+
 void Topic::BeginTurn() {
   if (book_->log() == 0) {
     book_->BeginLog(
         static_cast<uint64_t>(std::max<int64_t>(1, absl::ToUnixNanos(context().WallNow()))));
   }
-  if (delivery_ != nullptr) delivery_->NoteInBook();
+  if (push_.get() == nullptr) {
+    push_ = kj::heap<TopicPush>(ActorParts::Of(context().Access("Topic")), *book_,
+                                [this] { TurnAfter(kNoteAfter, quiet_); });
+  }
+  if (!tentative()) push_->OnTurn();
 }
 
-// Called at the end of a turn, to deliver what the turn has published. The deliveries are sent once
-// all in-sync copies have the changes of the turn.
-void Topic::Proceed() {
-  if (book_->all_delivered()) return;
-  context().RequestResume();
-  if (delivery_ != nullptr) delivery_->Proceed();
+// The reminder goes on after a failover, and for subscribers that had no room.
+void Topic::EndTurn() {
+  if (tentative() || !TellSubscribers(context().Access("Topic"), *book_) || push_->WaitsForTurn())
+    TurnAfter(absl::ZeroDuration(), soon_);
+  const bool delivers = !book_->all_delivered();
+  if (std::exchange(reminded_, delivers) == delivers) return;
+  if (!delivers) return (void)CancelReminder(context(), kDelivering);
+  SetReminder(context(), kDelivering, {.after = 4 * kNoteAfter, .every = kReminderPeriodMin});
+}
+
+void Topic::TurnAfter(absl::Duration pause, ActorTimer& timer) {
+  if (timer.running()) return;
+  timer = context().StartTimer({.after = pause, .keeps_active = true}, [this, &timer] {
+    timer = {};
+    BeginTurn();
+    EndTurn();
+  });
 }
 
 kj::Promise<void> Topic::publish(PublishContext call) {
@@ -73,7 +81,7 @@ kj::Promise<void> Topic::publish(PublishContext call) {
   call.getResults().setFirst(*first);
   if (book_->age_max() != absl::InfiniteDuration())
     SetReminder(context(), kAging, {.every = book_->age_max() / 2});  // Unless it is set.
-  Proceed();
+  EndTurn();
   return kj::READY_NOW;
 }
 
@@ -84,13 +92,11 @@ kj::Promise<void> Topic::subscribe(SubscribeContext call) {
   auto params = call.getParams();
   BeginTurn();
   const ActorId subscriber = ReadActor(params.getSubscriber());
-  if (subscriber.type == 0 || subscriber.type == capnp::typeId<schema::Topic>()) {
+  if (subscriber.type == 0 || subscriber.type == capnp::typeId<schema::Topic>() ||
+      IsChildKey(subscriber.key) || subscriber.key.size() > kKeyBytesMax) {
     call.getResults().setRefused("a topic can only have actors and observers as subscribers");
     return kj::READY_NOW;
   }
-  const auto before = book_->Find(subscriber) != nullptr
-                          ? std::optional<TopicSubscriber>(*book_->Find(subscriber))
-                          : std::nullopt;
   std::optional<uint64_t> from;
   if (params.getFrom() > 0) from = params.getFrom();
   const auto next = book_->Subscribe(subscriber, from, SubscriberCredentials(context().Metadata()));
@@ -100,10 +106,7 @@ kj::Promise<void> Topic::subscribe(SubscribeContext call) {
     return kj::READY_NOW;
   }
   call.getResults().setNext(*next);
-  if (before && delivery_ != nullptr && book_->Find(before->serial) == nullptr) {
-    delivery_->Forget(*before);
-  }
-  Proceed();
+  EndTurn();
   return kj::READY_NOW;
 }
 
@@ -111,7 +114,16 @@ kj::Promise<void> Topic::unsubscribe(UnsubscribeContext call) {
   BeginTurn();
   const auto gone = book_->Unsubscribe(ReadActor(call.getParams().getSubscriber()));
   call.getResults().setWas(gone.has_value());
-  if (gone && delivery_ != nullptr) delivery_->Forget(*gone);
+  EndTurn();
+  return kj::READY_NOW;
+}
+
+kj::Promise<void> Topic::confirm(ConfirmContext call) {
+  const auto params = call.getParams();
+  BeginTurn();
+  if (book_->Find(params.getSerial()))
+    book_->WindowOf(params.getSerial()).Confirm(params.getBytes());
+  EndTurn();
   return kj::READY_NOW;
 }
 
@@ -149,41 +161,12 @@ kj::Promise<void> Topic::read(ReadContext call) {
 
 Task<void> Topic::OnReminder(const DueReminder& reminder) {
   BeginTurn();
+  if (reminder.name == kDelivering) co_return EndTurn();
   const bool ages = book_->age_max() != absl::InfiniteDuration();  // The option may have changed.
   if (ages) book_->Age();
   if (!ages || book_->first() == book_->next()) CancelReminder(context(), reminder.name);
-  Proceed();
+  EndTurn();
   co_return;
-}
-
-// ---- Outside of turns
-
-// Delivers all messages to the subscribers. Runs until the object is destroyed, so that later
-// messages need no new Resume().
-Task<void> Topic::Resume(ResumeContext& work) {
-  context_of_delivery_ = &context();
-  Progress progress(*this);
-  TopicDelivery delivery(Name(), *book_, work, progress);
-  delivery_ = &delivery;
-  KJ_DEFER(delivery_ = nullptr);
-  delivery.Proceed();
-  auto never = kj::Promise<void>(kj::NEVER_DONE);
-  co_await never;
-}
-
-void Topic::OnProgress() {
-  if (quiet_.running()) return;
-  quiet_ = context_of_delivery_->StartTimer({.after = kNoteAfter, .keeps_active = true},
-                                            [this] { OnQuiet(); });
-}
-
-void Topic::OnQuiet() {
-  BeginTurn();
-  if (!book_->all_delivered()) {
-    if (delivery_ != nullptr) delivery_->Proceed();
-    return;
-  }
-  context().CancelResume();
 }
 
 }  // namespace troupe

@@ -148,6 +148,15 @@ bool TopicBook::all_delivered() const {
   });
 }
 
+TopicMessage MissedNotice(const std::string& topic, uint64_t count, uint64_t next) {
+  OutgoingMessage message;
+  auto params = message.root().initAs<schema::Listener::MissedParams>();
+  params.setTopic(kj::StringPtr(topic.c_str(), topic.size()));
+  params.setCount(count);
+  params.setNext(next);
+  return {capnp::typeId<schema::Listener>(), 0, message.Take()};
+}
+
 // ---- Saving and loading
 
 void WriteMessage(const TopicMessage& message, schema::TopicMessage::Builder out) {
@@ -196,6 +205,10 @@ void TopicBook::Save(schema::TopicState::Builder out) const {
     one.setMissed(subscriber.missed);
     one.setNotice(subscriber.notice);
     one.setNoticeNext(subscriber.notice_next);
+    one.setToldBytes(subscriber.window.told_bytes);
+    one.setConfirmedBytes(subscriber.window.confirmed_bytes);
+    one.setAskedMs(absl::ToUnixMillis(subscriber.window.asked));
+    one.setProbes(subscriber.window.probes);
     if (subscriber.by.empty()) continue;
     EncodeMetadata(subscriber.by,
                    one.initBy(static_cast<unsigned>(subscriber.by.entries().size())));
@@ -216,6 +229,8 @@ void TopicBook::Load(schema::TopicState::Reader in) {
     TopicSubscriber subscriber{
         ReadActor(one.getRef()), one.getSerial(),     one.getDelivered(),         one.getMissed(),
         one.getNotice(),         one.getNoticeNext(), DecodeMetadata(one.getBy())};
+    subscriber.window = {one.getToldBytes(), one.getConfirmedBytes(),
+                         absl::FromUnixMillis(one.getAskedMs()), one.getProbes()};
     serial_of_[subscriber.id] = subscriber.serial;
     subscribers_[subscriber.serial] = std::move(subscriber);
   }

@@ -19,6 +19,7 @@
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/patterns/topic.capnp.h"
 #include "troupe/patterns/topic_actor.h"
+#include "troupe/patterns/topics/topic_window.h"
 #include "troupe/rpc/payload.h"
 
 namespace troupe {
@@ -26,18 +27,16 @@ namespace troupe {
 struct TopicSubscriber {
   ActorId id;
   uint64_t serial = 0;
-  uint64_t delivered = 0;  // Messages up to this number are delivered or missed.
+  uint64_t delivered = 0;  // Messages up to this number are told, pushed or missed.
   uint64_t missed = 0;     // How many missed messages are still to be reported to the subscriber.
   // While the topic is telling the subscriber that it has missed messages: the number of missed
   // messages that is being reported. Otherwise 0.
   uint64_t notice = 0;
   uint64_t notice_next = 0;  // Number of the first message after the missed ones.
   CallMetadata by = {};      // See SubscriberCredentials().
+  TopicWindow window = {};   // Only for actors.
   bool is_reader() const;    // True for a TopicReader. It needs no notices of missed messages.
   bool is_observer() const;  // True for an observer of a client. Every TopicReader is one.
-  // Calls to a subscriber are numbered like the messages that they deliver. Returns the lowest call
-  // number that the topic may still send or resend to this subscriber.
-  uint64_t oldest() const { return notice > 0 ? notice_next : delivered + 1; }
 };
 
 class TopicBook {
@@ -66,6 +65,7 @@ class TopicBook {
   // is being sent, EndNotice() that it has been delivered.
   void BeginNotice(uint64_t serial);
   void EndNotice(uint64_t serial);
+  TopicWindow& WindowOf(uint64_t serial) { return subscribers_.at(serial).window; }
 
   const std::map<uint64_t, TopicSubscriber>& subscribers() const { return subscribers_; }
   const TopicSubscriber* Find(uint64_t serial) const;
@@ -101,6 +101,8 @@ class TopicBook {
   uint64_t next_serial_ = 1;
 };
 
+// Returns the call of Listener.missed.
+TopicMessage MissedNotice(const std::string& topic, uint64_t count, uint64_t next);
 void WriteMessage(const TopicMessage& message, schema::TopicMessage::Builder out);
 // Returns the reason why this message must not be published, or an empty string if it may be. A
 // message is a call that the topic makes to each subscriber. This call must not be one that only

@@ -1,4 +1,4 @@
-# An actor whose Resume() calls a shop. The shop is busy, refuses, or fails before its method runs.
+# An actor whose told method calls a shop. The shop is busy, refuses, or fails before its method runs.
 @0xd5a8c1e2f4b39067;
 
 using Troupe = import "/troupe/actors/troupe.capnp";
@@ -6,6 +6,7 @@ using Troupe = import "/troupe/actors/troupe.capnp";
 interface Errand $Troupe.actor(state = "ErrandState") {
   begin @0 () -> ();
   look @1 () -> (over :Bool, done :Bool, refused :Bool, error :Text) $Troupe.readOnly;
+  go @2 () -> ();
 }
 struct ErrandState {
   over @0 :Bool;
@@ -20,3 +21,11 @@ interface Shop $Troupe.actor(state = "ShopState") {
   order @1 (shop :Text) -> ();
 }
 struct ShopState { sold @0 :UInt64; }
+
+struct Tour {
+  stops @0 :List(Stop);
+  struct Stop {
+    to @0 :Shop;
+    amount @1 :UInt64;
+  }
+}

@@ -1,4 +1,4 @@
-// Tests that Resume() tells two kinds of errors apart: those that the called method throws, and
+// Tests that a method tells two kinds of errors apart: those that the called method throws, and
 // those that the framework reports, for example when the called actor cannot be activated.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -46,40 +46,23 @@ class ShopActor final : public Shop::Actor {
 
 class ErrandActor final : public Errand::Actor {
   Task<void> Begin() override {
-    context().RequestResume();
+    context().Tell(Self()).Go();
     co_return;
   }
-  Task<Errand::LookReply> Look() override { co_return {over_, done_, refused_, error_}; }
-  Task<void> Resume(troupe::ResumeContext& work) override {
-    auto call = work.Get<Shop>("s", troupe::Id128{0, 1}).Buy();
+  Task<Errand::LookReply> Look() override {
+    co_return {state_.over, state_.done, state_.refused, state_.error};
+  }
+  Task<void> Go() override {
+    auto call = context().Get<Shop>("s").Buy();
     auto outcome = co_await troupe::Settled(call);
     if (!outcome.ok() && outcome.exception().getType() != kj::Exception::Type::FAILED)
       co_await troupe::Fail(kj::cp(outcome.exception()));
-    auto turn = work.InTurn([&] {
-      over_ = true;
-      done_ = outcome.ok();
-      if (!done_) {
-        refused_ = IsFromCallee(outcome.exception());
-        error_ = troupe::Words(outcome.exception());
-      }
-      context().CancelResume();
-    });
-    co_await turn;
+    state_.over = true;
+    state_.done = outcome.ok();
+    if (outcome.ok()) co_return;
+    state_.refused = IsFromCallee(outcome.exception());
+    state_.error = troupe::Words(outcome.exception());
   }
-  void Save(ErrandState::Builder out) const override {
-    out.setOver(over_);
-    out.setDone(done_);
-    out.setRefused(refused_);
-    out.setError(error_.c_str());
-  }
-  void Load(ErrandState::Reader in) override {
-    over_ = in.getOver();
-    done_ = in.getDone();
-    refused_ = in.getRefused();
-    error_ = in.getError().cStr();
-  }
-  bool over_ = false, done_ = false, refused_ = false;
-  std::string error_;
 };
 
 class ErrandTest : public ::testing::Test {

@@ -10,7 +10,7 @@ interface Purse $Troupe.actor(state = "PurseState") {
   withdraw @1 (amount :Int64) -> (balance :Int64);
   # withdraw() fails as FAILED if the balance is smaller than `amount`.
 
-  look @2 () -> (balance :Int64, deposits :UInt64, rings :UInt64, resumed :UInt64) $Troupe.readOnly;
+  look @2 () -> (balance :Int64, deposits :UInt64, rings :UInt64) $Troupe.readOnly;
 
   move @3 (from :Text, to :Text, amount :Int64) -> (moves :UInt64);
   # move() runs a transaction that moves money between two other purses, and counts these
@@ -32,6 +32,5 @@ struct PurseState {
   deposits @1 :UInt64;
   moves @2 :UInt64;
   rings @3 :UInt64;
-  resumed @4 :UInt64;
-  filling @5 :Data;
+  filling @4 :Data;
 }

@@ -9,18 +9,7 @@
 
 namespace troupe {
 
-// Lets a test see and disturb the Resume() of all purses.
-struct PurseResumes {
-  bool fail = false;
-  uint64_t begun = 0;
-};
-
 class PurseActor final : public Purse::Actor, public Reminded {
- public:
-  PurseActor() = default;
-  explicit PurseActor(PurseResumes& resumes) : resumes_(&resumes) {}
-
- private:
   Task<int64_t> Deposit(int64_t amount) override {
     ++deposits_;
     co_return balance_ += amount;
@@ -29,7 +18,7 @@ class PurseActor final : public Purse::Actor, public Reminded {
     if (amount > balance_) co_await Fail("there is less in this purse");
     co_return balance_ -= amount;
   }
-  Task<Purse::LookReply> Look() override { co_return {balance_, deposits_, rings_, resumed_}; }
+  Task<Purse::LookReply> Look() override { co_return {balance_, deposits_, rings_}; }
 
   Task<uint64_t> Move(std::string from, std::string to, int64_t amount) override {
     auto moved = Transact(context(), [&](Transaction& tx) -> Task<void> {
@@ -54,8 +43,6 @@ class PurseActor final : public Purse::Actor, public Reminded {
       co_await nested;
     }
     if (what == "fail") co_await Fail("told to fail");
-    if (what == "resume") context().RequestResume();
-    if (what == "cancel") context().CancelResume();
     if (what == "ring") SetReminder(context(), "bell", {.after = absl::Milliseconds(100)});
     if (what == "silence") CancelReminder(context(), "bell");
   }
@@ -68,24 +55,12 @@ class PurseActor final : public Purse::Actor, public Reminded {
     ++rings_;
     co_return;
   }
-  Task<void> Resume(ResumeContext& work) override {
-    if (resumes_ != nullptr) {
-      ++resumes_->begun;
-      if (resumes_->fail) co_await Fail("told to fail");
-    }
-    auto turn = work.InTurn([this] {
-      ++resumed_;
-      context().CancelResume();
-    });
-    co_await turn;
-  }
 
   void Save(PurseState::Builder out) const override {
     out.setBalance(balance_);
     out.setDeposits(deposits_);
     out.setMoves(moves_);
     out.setRings(rings_);
-    out.setResumed(resumed_);
     out.setFilling(
         kj::arrayPtr(reinterpret_cast<const kj::byte*>(filling_.data()), filling_.size()));
   }
@@ -94,16 +69,13 @@ class PurseActor final : public Purse::Actor, public Reminded {
     deposits_ = in.getDeposits();
     moves_ = in.getMoves();
     rings_ = in.getRings();
-    resumed_ = in.getResumed();
     filling_.assign(in.getFilling().size(), 'x');
   }
 
-  PurseResumes* resumes_ = nullptr;
   int64_t balance_ = 0;
   uint64_t deposits_ = 0;
   uint64_t moves_ = 0;
   uint64_t rings_ = 0;
-  uint64_t resumed_ = 0;
   std::string filling_;
 };
 

@@ -19,10 +19,7 @@ class PurseFixture : public ClusterFixture {
   static constexpr int64_t kMoney = 100;  // The money in each purse at the beginning.
   static constexpr int64_t kAll = kPurses * kMoney;
 
-  PurseFixture() {
-    registry_.Host<PurseActor>([this] { return kj::heap<PurseActor>(resumes_); },
-                               {.idle_timeout = absl::Seconds(2)});
-  }
+  PurseFixture() { registry_.Host<PurseActor>({.idle_timeout = absl::Seconds(2)}); }
 
   static std::string Name(uint64_t i) { return "p" + std::to_string(i); }
   Purse::Ref At(const std::string& key) { return client_->Get<Purse>(key); }
@@ -137,8 +134,6 @@ class PurseFixture : public ClusterFixture {
     for (uint64_t i = 0; i < kPurses; ++i) sum += Balance(Name(i));
     return sum;
   }
-
-  PurseResumes resumes_;
 };
 
 }  // namespace troupe

@@ -147,13 +147,12 @@ TEST_P(TransactionTest, MayTellOneOfItsParticipants) {
   EXPECT_TRUE(cluster_->RunUntil([&] { return Balance("p1") == kMoney + 11; }, absl::Seconds(5)));
 }
 
-TEST_P(TransactionTest, UndoesRemindersAndResumeToo) {
+TEST_P(TransactionTest, UndoesRemindersToo) {
   Start({"a", "b", "c"});
   Wait(At("x").Try("ring"));
   EXPECT_THAT(ErrorOfTransact([&](Transaction& tx) -> Task<void> {
                 co_await tx.Get<Purse>("x").Try("silence");
                 co_await tx.Get<Purse>("y").Try("ring");
-                co_await tx.Get<Purse>("y").Try("resume");
                 auto pause = After(absl::Seconds(1));
                 co_await pause;
                 co_await Fail("rather not");
@@ -162,19 +161,12 @@ TEST_P(TransactionTest, UndoesRemindersAndResumeToo) {
   cluster_->Run(absl::Seconds(2));
   EXPECT_EQ(Look("x").rings, 1u);
   EXPECT_EQ(Look("y").rings, 0u);
-  EXPECT_EQ(Look("y").resumed, 0u);
   Wait(Transact(*client_, [&](Transaction& tx) -> Task<void> {
     co_await tx.Get<Purse>("y").Try("ring");
-    co_await tx.Get<Purse>("y").Try("resume");
     auto pause = After(absl::Seconds(1));
     co_await pause;
   }));
-  EXPECT_TRUE(cluster_->RunUntil(
-      [&] {
-        const auto seen = Look("y");
-        return seen.rings == 1 && seen.resumed == 1;
-      },
-      absl::Seconds(5)));
+  EXPECT_TRUE(cluster_->RunUntil([&] { return Look("y").rings == 1; }, absl::Seconds(5)));
 }
 
 // ---- What a transaction refuses
@@ -355,51 +347,6 @@ TEST_P(TransactionTest, ItsOwnCallsFindRoomInAFullMailbox) {
   }));
   for (auto& other : others) Wait(Task<void>(kj::mv(other)));
   EXPECT_EQ(Balance("p0"), kMoney + 2);
-}
-
-TEST_P(TransactionTest, ResumeRunsThoughOneTransactionFollowsTheOther) {
-  Start({"a", "b", "c"});
-  Fund();
-  constexpr int kRequesting = 20;  // This transaction requests Resume(). Many others wait by then.
-  int begun = 0, before_resume = 0;
-  const auto body = [&](Transaction& tx) -> Task<void> {
-    const auto seen = co_await tx.Get<Purse>("p0").Look();
-    before_resume += seen.resumed == 0;
-    if (++begun == kRequesting) co_await tx.Get<Purse>("p0").Try("resume");
-    auto pause = After(absl::Milliseconds(20));
-    co_await pause;
-  };
-  std::vector<Task<void>> callers;
-  for (int i = 0; i < 64; ++i) callers.push_back(Transact(*client_, std::ref(body)));
-  for (auto& caller : callers) Wait(kj::mv(caller));
-  EXPECT_LE(before_resume, kRequesting + 2);
-}
-
-TEST_P(TransactionTest, TheResumeThatItRequestsWaitsUntilTheCommitIsReplicated) {
-  Start({"a", "b", "c"});
-  // An earlier request is cancelled, but the pause before its next attempt goes on.
-  resumes_.fail = true;
-  Wait(At("p0").Try("resume"));
-  ASSERT_TRUE(cluster_->RunUntil([&] { return resumes_.begun == 5; }));
-  Wait(At("p0").Try("cancel"));
-  resumes_ = {};
-  bool body_ended = false;
-  auto transaction = Transact(*client_, [&](Transaction& tx) -> Task<void> {
-    co_await tx.Get<Purse>("p0").Try("resume");
-    auto pause = After(absl::Seconds(1));
-    co_await pause;
-    const std::string primary = PrimaryOf("p0");
-    for (const char* node : {"a", "b", "c"}) {
-      if (node != primary) cluster_->Cut(primary, node);
-    }
-    body_ended = true;
-  });
-  ASSERT_TRUE(cluster_->RunUntil([&] { return body_ended; }));
-  cluster_->Run(absl::Milliseconds(50));
-  EXPECT_EQ(resumes_.begun, 0u);
-  cluster_->Heal();
-  Wait(kj::mv(transaction));
-  EXPECT_TRUE(cluster_->RunUntil([&] { return resumes_.begun > 0; }));
 }
 
 TEST_P(TransactionTest, ItsCommitDoesNotWaitForTheTurnsOfOtherActors) {
