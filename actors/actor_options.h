@@ -13,7 +13,7 @@
 
 namespace troupe {
 
-// What happens after a turn has failed (docs/decisions/0010-supervision.md).
+// What happens after a turn has failed (docs/decisions.md).
 struct Supervision {
   enum class Directive : uint8_t {
     kRestart,  // Undo the turn. The actor continues from its last saved state, in a new object.

@@ -1,5 +1,5 @@
 // Mutation: a switch by which a test turns off one rule of the protocol, to show that the loss is
-// noticed (docs/simulation-mutations.md).
+// noticed (docs/simulation.md).
 //
 // Only builds with the option TROUPE_MUTATIONS have such switches. In all others a Mutation is the
 // constant false, so the compiler drops the code behind it.

@@ -2,8 +2,8 @@
 //
 // For tests only; the public API cannot set these switches. With any of them on, the simulator or a
 // random walk over a model must find a failure: a fork, lost data, an effect that happens twice, or
-// a stale read. docs/simulation-mutations.md says which test finds the failure, and after how many
-// seeds. P2.1 and the like are rules in docs/protocol.md.
+// a stale read. docs/simulation.md says how the tests search for these failures.
+// P2.1 and the like are rules in docs/protocol.md.
 #pragma once
 
 #include "troupe/runtime/mutation.h"

@@ -233,7 +233,7 @@ inline std::vector<BrokenRule> AllMutations() {
 inline uint64_t SeedThatFinds(const BrokenRule& mutation, uint64_t seeds_max, RunResult& found,
                               uint64_t first = 1) {
   RunOptions options;
-  // The numbers in docs/simulation-mutations.md are from runs in which work takes no virtual time.
+  // The search uses runs in which work takes no virtual time.
   options.work = WorkChoice::kTakesNoTime;
   mutation.set(options);
   if (!mutation.prefix.empty()) options.prefix = mutation.prefix;
