@@ -22,19 +22,12 @@ troupe_test(tools_run_plan_test SOURCES run_plan_test.cc DEPENDS troupe_commands
 troupe_test_node(troupe-test-run SOURCES run_program.cc DEPENDS troupe::compute troupe::all)
 troupe_script_test(tools_run_test run_test.sh troupe troupe-test-run troupe-hello TIMEOUT 240)
 
-troupe_add_test(docs_blocks_test
-  COMMAND ${here}/docs/check_blocks.sh ${PROJECT_SOURCE_DIR}
-          README.md docs/guide/first-actor.md docs/guide/calls.md docs/guide/testing.md
-          docs/guide/failure.md docs/guide/from-others.md docs/guide/deployment.md
-          docs/guide/streams.md docs/guide/transactions.md docs/guide/topics.md
-          docs/guide/groups.md docs/guide/queries.md docs/guide/durable.md docs/guide/large-state.md
-          docs/guide/speed.md docs/guide/parallel.md docs/guide/teams.md docs/guide/bags.md
-          docs/guide/blobs.md docs/guide/map-reduce.md docs/guide/launch.md
-          docs/guide/parallel-samples.md docs/guide/modules.md docs/guide/schemas.md
-          docs/guide/embedding.md docs/guide/workflows.md docs/simulation.md)
-troupe_add_test(docs_lines_test
-  COMMAND ${here}/docs/count_lines.sh
-          ${PROJECT_SOURCE_DIR}/docs/guide/from-others.md)
+troupe_add_test(docs_blocks_test COMMAND ${here}/docs/check_blocks.sh ${PROJECT_SOURCE_DIR})
+troupe_add_test(docs_words_test COMMAND ${here}/docs/check_words.sh ${PROJECT_SOURCE_DIR})
+find_program(PYTHON3 python3)
+if(PYTHON3)
+  troupe_add_test(docs_links_test COMMAND ${PYTHON3} ${PROJECT_SOURCE_DIR}/docs/site/pages.py)
+endif()
 troupe_add_test(docs_guards_test
   COMMAND ${here}/docs/check_guards.sh ${PROJECT_SOURCE_DIR})
 troupe_add_test(docs_errors_test COMMAND ${here}/docs/check_errors.sh ${PROJECT_SOURCE_DIR})

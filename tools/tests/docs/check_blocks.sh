@@ -1,19 +1,19 @@
 #!/usr/bin/env bash
-# check_blocks.sh ROOT DOC...: checks that code shown in the documents is code that is built. A
+# check_blocks.sh ROOT: checks that code shown in the documents is code that is built. A
 # block that begins with "```cpp samples/x/y.cc" must be a part of that file, word for word. In
 # docs/guide every block of C++, schema or CMake must name its file.
 set -euo pipefail
 
-root=$1
-shift
+cd "$1"
 status=0
-for doc in "$@"; do
+for doc in README.md docs/*.md docs/guide/*.md; do
+  [[ $doc != docs/guide/@(state|time).md ]] || continue  # guide_test checks these.
   block='' file='' inside=0 number=0
   while IFS= read -r line; do
     number=$((number + 1))
     if ((inside)) && [[ $line == '```' ]]; then
       inside=0
-      if [[ -n $file && $(<"$root/$file") != *"${block%$'\n'}"* ]]; then
+      if [[ -n $file && $(<"$file") != *"${block%$'\n'}"* ]]; then
         echo "$doc:$number: the block above is not in $file" >&2
         status=1
       fi
@@ -27,6 +27,6 @@ for doc in "$@"; do
         status=1
       fi
     fi
-  done <"$root/$doc"
+  done <"$doc"
 done
 exit "$status"

@@ -1,10 +1,7 @@
-# doxygen_filter.awk: what Doxygen reads instead of a header or a page of ours.
+# doxygen_filter.awk: what Doxygen reads instead of a header.
 #
 # In a header, a comment right above a declaration, one behind it, and the one at the top are
-# documentation; examples in them, which are indented, are code. In a page, links to files lead
-# nowhere in the reference, and are text.
-
-function is_page() { return FILENAME ~ /\.md$/ }
+# documentation; examples in them, which are indented, are code.
 
 # Nothing in a sentence is a command or a tag of Doxygen's, but for what is between backticks.
 function plain(text,    parts, count, i, out) {
@@ -42,20 +39,6 @@ function document(    i, text, indent) {
 function keep(    i) {
   for (i = 1; i <= size; ++i) print block[i]
   size = 0
-}
-
-is_page() {
-  if (/^```/) { print $1; next }
-  while (match($0, /\]\([^)]*\)/)) {
-    target = substr($0, RSTART + 2, RLENGTH - 3)
-    before = substr($0, 1, RSTART - 1)
-    after = substr($0, RSTART + RLENGTH)
-    if (target ~ /^http/) { printf "%s", before "](" target ")"; $0 = after; continue }
-    start = match(before, /\[[^\[]*$/)
-    $0 = substr(before, 1, start - 1) substr(before, start + 1) after
-  }
-  print
-  next
 }
 
 FNR == 1 && /^\/\// { print "/// \\file"; top = 1 }
