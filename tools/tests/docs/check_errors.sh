@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # check_errors.sh ROOT: checks that the errors that docs/errors.md explains exist, and that a test
-# causes them. The first cell of a row is the text of an error, with "…" for the parts that vary.
+# causes them. A row or list item begins with the text of an error, with "…" for parts that vary.
 # These "…" split the text into pieces, and each piece must be in the sources. For each error, a
 # test must have a string that is a part of a piece or contains a piece. Strings of one word or a
 # few letters do not count.
@@ -29,8 +29,8 @@ grep -E '.{10}' "$work/strings" | grep -E '[^ ] [^ ]' | sort -u >"$work/expected
 number=0
 while IFS= read -r line; do
   number=$((number + 1))
-  [[ $line == '| `'* ]] || continue
-  text=${line#'| `'}
+  [[ $line == '| `'* || $line == '- `'* ]] || continue
+  text=${line#*'`'}
   text=${text%%'`'*}
   while IFS= read -r piece; do
     piece=${piece#"${piece%%[! ]*}"}
