@@ -5,6 +5,7 @@
 
 # Nothing in a sentence is a command or a tag of Doxygen's, but for what is between backticks.
 function plain(text,    parts, count, i, out) {
+  if (text ~ /@`/) gsub(/`/, "", text)  # Doxygen would not find the end of this code.
   count = split(text, parts, "`")
   for (i = 1; i <= count; ++i) {
     if (i % 2 == 1 || i == count) gsub(/[\\<>@#%&$"~]/, "\\\\&", parts[i])
