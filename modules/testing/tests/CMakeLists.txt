@@ -7,7 +7,6 @@ target_include_directories(testing_tests PRIVATE . ${PROJECT_SOURCE_DIR}/samples
 # Tests of the code that docs/guide shows.
 troupe_test(guide_test SOURCES guide/guide_test.cc DEPENDS troupe::testing troupe::all)
 troupe_schema(guide_test guide/guide.capnp)
-target_compile_definitions(guide_test PRIVATE TROUPE_ROOT="${PROJECT_SOURCE_DIR}")
 file(GLOB sources CONFIGURE_DEPENDS guide/*_page_test.cc)
 troupe_joined_tests(guide SOURCES ${sources} DEPENDS troupe::testing troupe::all)
 troupe_schema(guide_tests guide/feed.capnp guide/desk.capnp box_office.capnp)

@@ -7,7 +7,6 @@ set -euo pipefail
 cd "$1"
 status=0
 for doc in README.md docs/*.md docs/guide/*.md; do
-  [[ $doc != docs/guide/@(state|time).md ]] || continue  # guide_test checks these.
   block='' file='' inside=0 number=0
   while IFS= read -r line; do
     number=$((number + 1))

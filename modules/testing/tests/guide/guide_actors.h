@@ -14,8 +14,8 @@ namespace guide {
 
 class OrderActor final : public Order::Actor, public troupe::Reminded {
   Task<void> Place(std::string item) override {
-    KJ_REQUIRE(item_.empty(), "this order was placed before");
-    item_ = item;
+    KJ_REQUIRE(state_.item.empty(), "this order was placed before");
+    state_.item = item;
     SetReminder(context(), "expire", {.after = absl::Hours(24)});
     co_return;
   }
@@ -30,10 +30,7 @@ class OrderActor final : public Order::Actor, public troupe::Reminded {
     co_return;
   }
 
-  Task<std::string> Item() override { co_return item_; }
-  void Save(OrderState::Builder out) const override { out.setItem(item_); }
-  void Load(OrderState::Reader in) override { item_ = in.getItem().cStr(); }
-  std::string item_;
+  Task<std::string> Item() override { co_return state_.item; }
 };
 
 class MeterActor final : public Meter::Actor, public troupe::Reminded {
@@ -85,10 +82,6 @@ class MeterActor final : public Meter::Actor, public troupe::Reminded {
 inline void HostAll(troupe::Registry& registry) {
   registry.Host<OrderActor>({.supervision = {.failures_max = 3, .window = absl::Minutes(5)}});
   registry.Host<MeterActor>({.idle_timeout = absl::Minutes(1)});
-}
-
-inline void HostOfAHigherVersion(troupe::Registry& registry) {
-  registry.Host<MeterActor>({.state_version = 1});
 }
 
 }  // namespace guide

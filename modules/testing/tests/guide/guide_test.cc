@@ -2,10 +2,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <filesystem>
-#include <fstream>
-#include <sstream>
-
 #include "guide_actors.h"
 #include "troupe/testing/harness.h"
 
@@ -14,39 +10,6 @@ namespace {
 
 using guide::MeterActor;
 using guide::OrderActor;
-
-std::string Read(const std::filesystem::path& path) {
-  std::ostringstream out;
-  out << std::ifstream(path).rdbuf();
-  return out.str();
-}
-
-// Removes all spaces and line breaks, because the guide breaks and indents the lines of its code
-// differently than the file from which the code comes.
-std::string Tight(const std::string& text) {
-  std::string out;
-  for (char c : text) {
-    if (!std::isspace(static_cast<unsigned char>(c))) out += c;
-  }
-  return out;
-}
-
-TEST(Guide, ShowsOnlyCodeThatIsCompiled) {
-  const std::filesystem::path root = TROUPE_ROOT;
-  const std::string code = Tight(Read(root / "modules/testing/tests/guide/guide_actors.h"));
-  size_t blocks = 0;
-  for (const char* page : {"state.md", "time.md", "failure.md"}) {
-    const std::string text = Read(root / "docs/guide" / page);
-    const std::string begin = "```cpp\n";
-    for (size_t at = text.find(begin); at != text.npos; at = text.find(begin, at)) {
-      at += begin.size();
-      const std::string block = text.substr(at, text.find("```", at) - at);
-      EXPECT_NE(code.find(Tight(block)), code.npos) << page << ":\n" << block;
-      ++blocks;
-    }
-  }
-  EXPECT_GE(blocks, 6u);
-}
 
 class GuideTest : public ::testing::Test {
  protected:
