@@ -1,7 +1,7 @@
 // Tests of Swim at scale: how much traffic a thousand members cause, and how fast they detect
 // deaths and spread new cluster maps.
 //
-// TROUPE_SCALE sets the largest number of members. The table in docs/scale.md is the output of
+// TROUPE_SCALE sets the largest number of members. The table in docs/performance.md comes from
 // these tests.
 #include "swim_scale.h"
 
