@@ -7,7 +7,7 @@
 // messages, so update all programs before an actor returns or stores more.
 //
 // If you change one of these limits, change the number ("8 MiB") in docs/semantics.md and
-// docs/errors.md, too. The limit for states is also in docs/guide/state.md.
+// docs/errors.md, too.
 #pragma once
 
 #include <cstddef>

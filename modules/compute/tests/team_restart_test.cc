@@ -1,5 +1,4 @@
-// Tests what docs/guide/launch.md says about two cases: a team restarts on a busy computer, and all
-// nodes restart.
+// Tests that a team restarts on a busy computer, and what happens when all nodes restart.
 #include <gmock/gmock.h>
 
 #include "team_world.h"

@@ -1,7 +1,6 @@
 // ClusterFeed: gives web pages the status of the cluster, as JSON and as server-sent events.
 //
-// docs/guide/monitoring.md lists the fields. Asks the nodes for their status only while somebody
-// reads. For one event loop only.
+// Asks the nodes for their status only while somebody reads. For one event loop only.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,4 @@
 // CollectMetrics(): collects the figures of the node for monitoring systems.
-// docs/guide/monitoring.md lists them.
 #include <algorithm>
 #include <map>
 #include <utility>
