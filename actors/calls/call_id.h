@@ -36,8 +36,7 @@ struct ActorCall {
   // The shard that holds the call as a letter sets the rest, which is never sent.
   HeldLetter* letter = nullptr;  // Valid until the call is answered.
   uint64_t descent = 0;          // See Letter::Content.
-  bool awaited = false;
-  bool returned = false;  // The called actor has told it to `caller`, where it has failed.
+  bool returned = false;         // The called actor has told it to `caller`, where it has failed.
 };
 using CallId = std::variant<ClientCall, ActorCall>;
 
@@ -50,9 +49,7 @@ inline bool IsLetter(const CallId& id) {
   const auto* call = std::get_if<ActorCall>(&id);
   return call != nullptr && call->letter != nullptr;
 }
-inline bool IsToldLetter(const CallId& id) {
-  return IsLetter(id) && !std::get<ActorCall>(id).awaited;
-}
+inline bool IsToldLetter(const CallId& id) { return IsLetter(id) && std::get<ActorCall>(id).told; }
 
 // CallFrame in call.capnp explains the fields.
 struct Sending {

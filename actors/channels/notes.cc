@@ -46,11 +46,11 @@ Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note) {
                  header.metadata, Letter::Kind::kAsk, 0, bytes});
 }
 
-std::optional<ReplyNote> WantedReply(const Letter& told) {
-  if (!told.told() || !told.has_note()) return std::nullopt;
-  std::string_view in = told.content().note;
-  ReplyNote note;
-  if (!TakeFlat(in, note) || note.outcome != Ending::kOpen) return std::nullopt;
+ReplyNote ReplyNoteOf(const Letter& letter) {
+  ReplyNote note{.outcome = Ending::kGone};
+  if (!letter.told() || !letter.has_note()) return note;
+  std::string_view in = letter.content().note;
+  TakeFlat(in, note);
   return note;
 }
 
@@ -89,7 +89,6 @@ CallHeader HeaderOf(const Letter& letter) {
   id.told = false;
   id.repeats = note.repeats;
   id.relay = note.relay;
-  id.awaited = true;
   header.interrupted = note.interrupted;
   header.chain = DecodeChain(content.note.substr(sizeof note), note.chain_links);
   return header;

@@ -22,12 +22,17 @@ enum class Ending : uint8_t {
 // follows is the part's own.
 struct ReplyNote {
   uint16_t method = 0;             // Of the part.
-  Ending outcome = Ending::kOpen;  // Is set in the reply.
-  uint8_t optional = false;        // The call has ended, too, if its callee has no such method.
-  uint8_t unused[4] = {};
+  Ending outcome = Ending::kOpen;  // Is set in the reply. kGone in a call that wants none.
+  // A call whose callee has no such method waits for a newer program, unless it is `optional`, or
+  // until it lapses. That time is in seconds since 1970.
+  uint8_t optional = false;
+  uint32_t lapses = UINT32_MAX;
   // If set, the reply is a *receipt*: a call of `method` of the caller itself, without the outcome.
   // Its parameters follow.
   uint64_t interface_id = 0;
+
+  bool wanted() const { return outcome == Ending::kOpen; }
+  bool takes_errors() const { return wanted() && interface_id == 0; }
 };
 
 // Of Kind::kAsk. The chain of the call follows.
@@ -82,7 +87,7 @@ std::string_view BytesOfNote(const Note& note) {
 
 // Takes the rest of `note` from `header`, whose id is an ActorCall.
 Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note);
-std::optional<ReplyNote> WantedReply(const Letter& told);
+ReplyNote ReplyNoteOf(const Letter& letter);
 Letter MakeReply(const Letter::Content& told, const CallOutcome& outcome);
 // Returns the call that a letter makes. Throws FAILED if its note is malformed.
 CallHeader HeaderOf(const Letter& letter);

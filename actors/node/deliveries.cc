@@ -17,10 +17,10 @@ constexpr uint16_t kAwaitedAtOnceMax = 256;
 constexpr Backoff kHandOverAgain{absl::Milliseconds(5), absl::Milliseconds(40)};
 constexpr int kDeliveriesPerLookAtSlice = 16;
 
-bool EndsForGood(const Letter& told, const kj::Exception& error) {
-  return error.getType() == kj::Exception::Type::FAILED ||
-         (error.getType() == kj::Exception::Type::UNIMPLEMENTED &&
-          WantedReply(told).value_or(ReplyNote()).optional);
+bool EndsForGood(const Letter& told, kj::Exception::Type error, absl::Time wall_now) {
+  if (error != kj::Exception::Type::UNIMPLEMENTED) return error == kj::Exception::Type::FAILED;
+  const ReplyNote note = ReplyNoteOf(told);
+  return note.optional || absl::ToUnixSeconds(wall_now) >= note.lapses;
 }
 
 }  // namespace
@@ -221,7 +221,8 @@ void Deliveries::End(Lane& lane, HeldLetter& letter, const CallOutcome& outcome)
   --lane.open;
   const auto* error = std::get_if<kj::Exception>(&outcome);
   const auto* moved = std::get_if<Moved>(&outcome);
-  const bool told_again = letter.told() && error != nullptr && !EndsForGood(letter, *error);
+  const bool told_again = letter.told() && error != nullptr &&
+                          !EndsForGood(letter, error->getType(), worker_.WallNow());
   if (!letter.told()) open_awaited_bytes_ -= letter.bytes().size();
   if (moved != nullptr || (told_again && !IsObserverKey(letter.target().key))) {
     mutations_.repeat_overtaken ? lane.waiting.Push(letter) : lane.waiting.Insert(letter);

@@ -194,8 +194,9 @@ void ShardChannels::Take(absl::Time now, const Parcel& parcel, Letter letter) {
 bool ShardChannels::RunDirectly(const HeldLetter& letter,
                                 absl::FunctionRef<kj::Own<InboundCall>()> make_call) {
   Letter::Content told = letter.content();
-  Activation* const callee =
-      letter.interrupted() || letter.has_note() ? nullptr : shard_.FindForDirectCall(told.target);
+  Activation* const callee = letter.interrupted() || !letter.told() || ReplyNoteOf(letter).wanted()
+                                 ? nullptr
+                                 : shard_.FindForDirectCall(told.target);
   const MethodInfo* const method =
       callee == nullptr ? nullptr : callee->type().FindMethod(told.interface_id, told.method_id);
   const absl::Time now = host_.clock().Now();
@@ -281,15 +282,15 @@ void ShardChannels::Answer(const HeldLetter& ask, const CallOutcome& outcome) {
 
 void ShardChannels::OnDone(HeldLetter& letter, const CallOutcome& outcome) {
   const auto* error = std::get_if<kj::Exception>(&outcome);
-  const std::optional<ReplyNote> reply = WantedReply(letter);
+  const ReplyNote reply = ReplyNoteOf(letter);
   if (!letter.told()) {
     Answer(letter, outcome);
-  } else if (error != nullptr && error->getType() == kj::Exception::Type::FAILED &&
-             (!reply || reply->interface_id != 0)) {
-    OnFailure(letter, *error);
+  } else if (error != nullptr && !reply.takes_errors()) {
+    const bool lapsed = error->getType() == kj::Exception::Type::UNIMPLEMENTED && !reply.optional;
+    if (lapsed || error->getType() == kj::Exception::Type::FAILED) OnFailure(letter, *error);
   }
   // The results are empty if Deliver() has passed the letter on.
-  if (reply && (error != nullptr || !std::get<Payload>(outcome).empty()))
+  if (reply.wanted() && (error != nullptr || !std::get<Payload>(outcome).empty()))
     Post(MakeReply(letter.content(), outcome));
   if (const Letter::Postmark& postmark = letter.postmark();
       letter.told() && HoldsUntilRun(map(), postmark.from, id_)) {

@@ -62,7 +62,7 @@ interface Topic $Troupe.startsEmpty {
   # the oldest message. If `from` is 0, it returns no messages. `first` is the number of the first
   # message in the result, or of the next message if the result has none.
 
-  confirm @6 (serial :UInt64, bytes :UInt64) -> ();
+  confirm @6 (serial :UInt64, bytes :UInt64) -> () $Troupe.checkpointed;
   # `confirm` is the receipt for a call that the topic has told to the subscriber `serial`. `bytes`
   # was that subscriber's `toldBytes` after the call.
 }

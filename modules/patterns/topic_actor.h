@@ -79,6 +79,7 @@ class Topic final : public Actor<schema::Topic, schema::TopicState>, public Remi
   const std::unique_ptr<TopicBook> book_;
   std::optional<bool> reminded_;  // Whether the reminder for deliveries is set, if that is known.
   ActorTimer soon_, quiet_;
+  ActorTimer keeps_object_;  // The pushes would end with it.
   kj::Own<TopicPush> push_;
 };
 

@@ -304,6 +304,23 @@ TEST_P(TopicTest, WhatFailsForNowComesAgainAndWhatFailsForGoodIsPassedOver) {
   EXPECT_THAT(Seen("ann").numbers, ElementsAre(1, 2, 4));
 }
 
+TEST_P(TopicTest, AMessageThatItsSubscriberDoesNotKnowLapses) {
+  if (GetParam() > 1) return;  // Ten minutes take a while.
+  Begin();
+  Follow("ann");
+  TopicMessage unknown = MissedNotice("", 0, 0);
+  unknown.method_id = 99;
+  auto request = client_->Get<schema::Topic>(TopicId().key).publishRequest();
+  WriteMessage(unknown, request.initMessages(1)[0]);
+  cluster_->Await(request.send().ignoreResult());
+  Publish();
+  EXPECT_FALSE(Comes("ann", 1, absl::Seconds(1)));
+  cluster_->Run(absl::Minutes(10));
+  EXPECT_TRUE(Comes("ann", 1));
+  EXPECT_THAT(ToTable(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))), Paint::kPlain),
+              HasSubstr("1 told call has failed"));
+}
+
 TEST_P(TopicTest, WhoFallsBehindTheLogIsToldHowManyItHasMissed) {
   Begin({.messages_max = 20});
   Follow("ann");

@@ -18,8 +18,8 @@
 namespace troupe {
 namespace {
 
-// How long after a delivery the topic saves in its state which messages have been delivered. After
-// a failover, deliveries that were not saved are repeated, and subscribers recognize them.
+// How long after a push the topic saves in its state which messages have been delivered. After
+// a failover, deliveries that were not saved are repeated, and observers recognize them.
 constexpr absl::Duration kNoteAfter = absl::Milliseconds(50);
 constexpr char kAging[] = "aging", kDelivering[] = "delivering";  // The reminders.
 constexpr size_t kReadBytes = 256 << 10;  // How many bytes of messages read() returns, about.
@@ -53,6 +53,7 @@ void Topic::EndTurn() {
   if (tentative() || !TellSubscribers(context().Access("Topic"), *book_) || push_->WaitsForTurn())
     TurnAfter(absl::ZeroDuration(), soon_);
   const bool delivers = !book_->all_delivered();
+  delivers ? TurnAfter(absl::Minutes(1), keeps_object_) : keeps_object_.Cancel();
   if (std::exchange(reminded_, delivers) == delivers) return;
   if (!delivers) return (void)CancelReminder(context(), kDelivering);
   SetReminder(context(), kDelivering, {.after = 4 * kNoteAfter, .every = kReminderPeriodMin});
@@ -118,12 +119,12 @@ kj::Promise<void> Topic::unsubscribe(UnsubscribeContext call) {
   return kj::READY_NOW;
 }
 
+// All subscribers confirm at about the same time, so one later turn does the work for all.
 kj::Promise<void> Topic::confirm(ConfirmContext call) {
   const auto params = call.getParams();
-  BeginTurn();
-  if (book_->Find(params.getSerial()))
-    book_->WindowOf(params.getSerial()).Confirm(params.getBytes());
-  EndTurn();
+  if (book_->Find(params.getSerial()) == nullptr) return kj::READY_NOW;
+  book_->WindowOf(params.getSerial()).Confirm(params.getBytes());
+  TurnAfter(absl::ZeroDuration(), soon_);
   return kj::READY_NOW;
 }
 

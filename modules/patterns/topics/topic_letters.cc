@@ -11,9 +11,12 @@ namespace {
 
 constexpr size_t kTopicTurnBytes = 1 << 20;  // Other actors get the worker after so many.
 constexpr uint16_t kConfirmMethod = 6;
+// A message that its subscriber does not know waits so long for a rolling update.
+constexpr absl::Duration kUnknownMessageWaits = absl::Minutes(10);
 
 std::string ReceiptNote(const TopicSubscriber& to, ReplyNote note) {
   note.interface_id = capnp::typeId<schema::Topic>();
+  note.outcome = Ending::kOpen;
   note.method = kConfirmMethod;
   OutgoingMessage message;
   auto params = message.root().initAs<schema::Topic::ConfirmParams>();
@@ -36,6 +39,7 @@ bool TellSubscribers(ActorAccess& topic, TopicBook& book) {
   ActorParts& actor = ActorParts::Of(topic);
   actor.kept.Frame().metadata = {};  // Each message has the rights of its own publisher.
   const absl::Time now = topic.WallNow();
+  const auto lapses = static_cast<uint32_t>(absl::ToUnixSeconds(now + kUnknownMessageWaits));
   for (const auto& [serial, to] : book.subscribers()) {
     while ((to.missed > 0 || to.delivered + 1 < book.next()) && !to.is_observer() &&
            to.window.Admits(now)) {
@@ -46,9 +50,10 @@ bool TellSubscribers(ActorAccess& topic, TopicBook& book) {
                  : book.At(to.delivered + 1);
       if (IsCongested(actor.self, to.id, call.method_id)) break;
       const bool receipt = book.WindowOf(serial).Add(now, call.bytes()) || notice;
+      const ReplyNote note{.outcome = Ending::kGone, .optional = notice, .lapses = lapses};
       actor.kept.Tell(to.id, call.interface_id, call.method_id, call.params,
                       notice ? CallMetadata() : call.publisher.And(to.by),
-                      receipt ? ReceiptNote(to, {.optional = notice}) : "");
+                      receipt ? ReceiptNote(to, note) : std::string(BytesOfNote(note)));
       if (notice) {
         book.BeginNotice(serial);
         book.EndNotice(serial);

@@ -30,6 +30,10 @@ TEST(TopicInAHarness, ReachesActorsAndObservers) {
   EXPECT_EQ(office.items, 3u);
   EXPECT_THAT(screen->numbers, ElementsAre(1, 2, 7));
   EXPECT_EQ(sub.next(), 4u);
+  harness.Await(harness.Get<Editor>("ed").Print("daily", 200, false));  // More than a window.
+  harness.Advance(absl::Seconds(1));
+  EXPECT_EQ(office.items, 203u);
+  EXPECT_EQ(sub.next(), 204u);
 }
 
 TEST(TopicOnRealSockets, ReachesActorsAndObservers) {
