@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
-#include <chrono>
 #include <cstdio>
 #include <mutex>
 #include <string>
@@ -47,6 +46,10 @@ const char* Name(LogLevel level) {
       return "error";
   }
   return "?";
+}
+
+std::string TimeOfLine() {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::Now(), absl::UTCTimeZone());
 }
 
 bool NeedsQuotes(std::string_view value) {
@@ -103,14 +106,9 @@ class StandardError final : public LogSink {
   // If poll() reports that a pipe has room, the pipe accepts this many bytes without blocking.
   static constexpr size_t kLineMax = PIPE_BUF;
 
-  std::string TextLine(LogLevel level, std::string_view node, std::string_view event,
-                       std::span<const LogField> fields) const {
-    const auto age = std::chrono::duration_cast<std::chrono::milliseconds>(
-        std::chrono::steady_clock::now() - start_);
-    char time[32];  // Printed as two integers, because a locale might change the decimal point.
-    std::snprintf(time, sizeof time, "%6lld.%03lld ", static_cast<long long>(age.count() / 1000),
-                  static_cast<long long>(age.count() % 1000));
-    std::string line = time;
+  static std::string TextLine(LogLevel level, std::string_view node, std::string_view event,
+                              std::span<const LogField> fields) {
+    std::string line = TimeOfLine() + ' ';
     line += Mark(level);
     for (std::string_view part : {node, event}) {
       line += ' ';
@@ -130,11 +128,10 @@ class StandardError final : public LogSink {
   // because cutting off the end of the line would leave invalid JSON.
   static std::string JsonLine(LogLevel level, std::string_view node, std::string_view event,
                               std::span<const LogField> fields) {
-    Json line = Json::Object(
-        {{"time", absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::Now(), absl::UTCTimeZone())},
-         {"level", Name(level)},
-         {"logger", std::string(node)},
-         {"event", std::string(event)}});
+    Json line = Json::Object({{"time", TimeOfLine()},
+                              {"level", Name(level)},
+                              {"logger", std::string(node)},
+                              {"event", std::string(event)}});
     for (const LogField& field : fields) {
       const size_t room = kLineMax - std::min(kLineMax, line.text().size() + field.key.size() + 16);
       // A value that does not fit is cut to room / 6 bytes below, because JSON escaping can turn
@@ -175,7 +172,6 @@ class StandardError final : public LogSink {
   uint64_t lost_ = 0;
   std::atomic<LogLevel> least_{LogLevel::kInfo};
   std::atomic<LogFormat> format_{LogFormat::kText};
-  const std::chrono::steady_clock::time_point start_ = std::chrono::steady_clock::now();
 };
 
 // The sink is never destroyed, because threads may log until the very end of the process.

@@ -43,8 +43,10 @@ kj::Promise<std::string> Find(Host& host, std::string name, std::string listen,
                            ", and none of these addresses reaches a node that listens on ", listen,
                            ": set --advertise to a numeric address"));
         }
-        host.log().Warning("the name in --advertise has no address now, and is looked up again",
-                           {{"advertise", name}});
+        // The name of a new container often comes some seconds after the container.
+        const auto say = pause < kLookUpAgain.max ? &Log::Info : &Log::Warning;
+        (host.log().*say)("the name in --advertise has no address now, and is looked up again",
+                          {{"advertise", name}});
         return host.timer().afterDelay(ToKj(pause)).then([&host, name, listen, pause] {
           return Find(host, name, listen, kLookUpAgain.Next(pause));
         });

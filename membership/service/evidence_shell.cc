@@ -371,10 +371,17 @@ void EvidenceShell::Cut() {
   std::erase_if(cut,
                 [this](const Command& command) { return AwaitsProof(std::get<Fence>(command)); });
   for (const Command& command : cut) {
-    auto& said = said_[std::get<Fence>(command).node];
+    const std::string& node = std::get<Fence>(command).node;
+    auto& said = said_[node];
     if (said == Describe(command)) continue;
     said = Describe(command);
-    self_.log().Warning(event, {{"command", said}});
+    // After a restart of the whole cluster, the map has processes that this one has never met.
+    const auto member = gossip_.swim().Find(node);
+    if (member && maps_.FindProcess(node, member->id.nonce) != nullptr) {
+      self_.log().Warning(event, {{"command", said}});
+    } else {
+      self_.LogAbsence(event, {{"command", said}});
+    }
   }
   shell_.Propose(std::move(cut));
 }

@@ -147,7 +147,7 @@ void Founding::SayWhatIsMissing() {
   if (self_.Now() - said_at_ <= absl::Seconds(10)) return;
   said_at_ = self_.Now();
   if (self_.options.expect == 1) {
-    return self_.log().Warning("not in a cluster yet", {{"why", Trouble()}});
+    return self_.LogAbsence("not in a cluster yet", {{"why", Trouble()}});
   }
   self_.log().Info("waiting for more nodes to found a cluster with, or for a cluster to join",
                    {{"why", Trouble()}});

@@ -33,7 +33,11 @@ kj::Promise<void> Seeds::Resolve(std::string seed, absl::Duration waited) {
   if (stopped_) return kj::READY_NOW;
   auto resolved = self_.host.network().Resolve(seed);
   return resolved.then([this, seed, waited](std::vector<std::string>&& addresses) {
-    if (addresses.empty()) Say(seed, "the name has no address now");
+    if (addresses.empty()) {
+      Visit visit;
+      visit.problem = "the name has no address now";
+      Say(seed, visit);
+    }
     stands_for_[seed] = addresses;
     const size_t before = addresses_.size();
     for (std::string& address : addresses) {
@@ -87,10 +91,11 @@ void Seeds::OnProblem(const std::string& address, const Visit& visit) {
   // After this node has joined, log a seed's problem only if the seed has refused the connection. A
   // seed that does not answer needs no log line here, because gossip reports silent members.
   if (stopped_ && !refused) return;
-  Say(address, visit.problem);
+  Say(address, visit);
 }
 
-void Seeds::Say(const std::string& seed, const std::string& text) {
+void Seeds::Say(const std::string& seed, const Visit& visit) {
+  const std::string& text = visit.problem;
   const absl::Time now = self_.Now();
   auto [at, fresh] = problems_.try_emplace(seed);
   Problem& problem = at->second;
@@ -98,7 +103,10 @@ void Seeds::Say(const std::string& seed, const std::string& text) {
   problem.text = text;
   problem.wait = kSayAgain.Next(problem.wait);
   problem.say_at = now + problem.wait;
-  self_.log().Warning("seed not reached, tried again", {{"seed", seed}, {"reason", text}});
+  const char* const event = "seed not reached, tried again";
+  const std::initializer_list<LogField> fields = {{"seed", seed}, {"reason", text}};
+  if (visit.refused) return self_.log().Warning(event, fields);
+  self_.LogAbsence(event, fields);
 }
 
 }  // namespace troupe

@@ -47,7 +47,7 @@ class Seeds {
 
   // `waited` is the time between the previous call and this one. Zero in the first call.
   kj::Promise<void> Resolve(std::string seed, absl::Duration waited);
-  void Say(const std::string& seed, const std::string& text);
+  void Say(const std::string& seed, const Visit& visit);
 
   Self& self_;
   kj::Function<void(std::vector<std::string>)> changed_;

@@ -38,10 +38,17 @@ struct Self {
   uint64_t map_version = 0;
   Boot boot = 0;
   bool leaving = false;
+  const absl::Time started = Now();
 
   const std::string& name() const { return options.node; }
   absl::Time Now() const { return host.clock().Now(); }
   const Log& log() const { return host.log(); }
+  // Logs that another node is not there. Nodes never start at the same moment, so this is a warning
+  // only after the first minute of this one.
+  void LogAbsence(std::string_view event, std::initializer_list<LogField> fields) const {
+    if (Now() - started < absl::Minutes(1)) return log().Info(event, fields);
+    log().Warning(event, fields);
+  }
   // The id of this process as a voter (P2.2). It stays the same as long as the voter keeps its
   // state.
   VoterId voter() const { return {options.node, storage.IsZero() ? nonce : storage}; }

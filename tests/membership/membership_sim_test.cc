@@ -806,8 +806,11 @@ TEST_P(MembershipSim, AnUnreachableSeedIsTriedForEver) {
   MembershipWorld world(seed());
   world.AddMachines({"a", "b"});
   world.Start("b", world.OptionsOf("b", {"a"}));
-  world.world().RunFor(absl::Seconds(60));
-  EXPECT_TRUE(world.Logged("seed not reached"));
+  world.world().RunFor(absl::Seconds(55));
+  EXPECT_TRUE(world.Logged("I b seed not reached"));
+  EXPECT_FALSE(world.Logged(" W b ")) << "the seed may be about to start";
+  world.world().RunFor(absl::Seconds(120));
+  EXPECT_TRUE(world.Logged("W b seed not reached, tried again"));
   EXPECT_EQ(world["b"].map(), nullptr);
   world.Start("a", world.OptionsOf("a", {}));
   EXPECT_TRUE(world.Until(

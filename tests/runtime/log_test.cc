@@ -26,11 +26,12 @@ std::string Captured(auto&& act) {
 
 TEST(StandardErrorLog, WritesOneLineWithTimeLevelNodeEventAndFields) {
   Log log(StandardErrorLog(), "a");
-  EXPECT_THAT(Captured([&] {
-                log.Info("member suspected", {{"member", "b"}, {"after_ms", 250}});
-              }),
-              MatchesRegex(
-                  " *[0-9]+\\.[0-9][0-9][0-9] info    a member suspected member=b after_ms=250\n"));
+  EXPECT_THAT(
+      Captured([&] {
+        log.Info("member suspected", {{"member", "b"}, {"after_ms", 250}});
+      }),
+      MatchesRegex(
+          "20[0-9-]{8}T[0-9:]{8}\\.[0-9]{3}Z info    a member suspected member=b after_ms=250\n"));
   EXPECT_THAT(Captured([&] { log.Warning("slow"); }), MatchesRegex(".* WARNING a slow\n"));
   EXPECT_THAT(Captured([&] { log.Error("gone"); }), MatchesRegex(".* ERROR   a gone\n"));
 }
@@ -89,7 +90,7 @@ TEST(StandardErrorLog, LinesOfSeveralThreadsDoNotMix) {
   });
   size_t lines = 0;
   for (size_t at = 0, end; (end = text.find('\n', at)) != text.npos; at = end + 1, ++lines) {
-    EXPECT_THAT(text.substr(at, end - at), MatchesRegex(" *[0-9.]+ info    n event value=x+"));
+    EXPECT_THAT(text.substr(at, end - at), MatchesRegex("[-0-9T:.]+Z info    n event value=x+"));
   }
   EXPECT_EQ(lines, 400u);
 }
