@@ -137,7 +137,7 @@ BlobCopier::BlobCopier(Connection& connection, std::string directory)
   backup_->Hold().Wait(connection.wait_scope());
   for (const std::string& node : backup_->NodesDown()) {
     std::cerr << "troupe: warning: node " << node
-              << " is down, so the backup lacks the blobs of which no running node has a copy"
+              << " is excluded, so the backup lacks the blobs of which no running node has a copy"
               << std::endl;
   }
 }

@@ -66,7 +66,7 @@ absl::StatusOr<OperatorCommand> ReadRemoveNode(const std::vector<std::string>& a
   });
   if (absl::Status read = flags.Read(arguments); !read.ok()) return read;
   if (!command.request.node.empty()) return command;
-  return absl::InvalidArgumentError("remove-node: expected the name of a node that is down");
+  return absl::InvalidArgumentError("remove-node: expected the name of a node that is excluded");
 }
 
 }  // namespace

@@ -87,7 +87,7 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
                            majority of the voters answers
   declare-lost SHARD...    gives up all copies of shards that have no primary, so that `recover`
                            can start these shards again
-  remove-node NAME         lets the cluster forget a node that is down for good. The node may still
+  remove-node NAME         lets the cluster forget a node that is gone for good. The node may still
                            join again
   certs [DIR]              makes an authority and certificates for nodes and for a client, with
                            which they encrypt their connections (nodes: --certs DIR/node)

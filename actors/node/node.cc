@@ -118,7 +118,7 @@ std::string Node::Impl::WhyNotReady() const {
   const SharedMap map = membership_->map();
   const NodeEntry* node = map == nullptr ? nullptr : map->FindNode(options_.membership.node);
   if (node == nullptr || node->boot != boot_) return "the cluster does not know this node yet";
-  if (node->state == NodeState::kDraining) return "this node is leaving the cluster";
+  if (node->state == NodeState::kDraining) return "this node is draining";
   if (node->state != NodeState::kUp) return "the cluster has excluded this node";
   if (membership_->IsStranded()) return "no majority of the voters answers this node";
   return WhyMostShardsFail(*map, *node);

@@ -70,7 +70,7 @@ void ReplicaTraffic::OnMap() {
     // The fault behind a fence may have broken the link, which nothing has used since.
     const bool apart = fenced || node.state == NodeState::kFenced;
     if (std::exchange(peer.apart, apart) && !apart)
-      links_.Replace(node.name, "replaced after a fence");
+      links_.Replace(node.name, "replaced after an exclusion");
   }
   for (auto it = peers_.begin(); it != peers_.end();) {
     if (present.contains(it->first)) {

@@ -240,7 +240,8 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        "other device between the nodes can refuse connections.",
        IsSwitch},
       {"forget-after", kText, "DURATION", "15m", "a time of at least 1s, such as 15m, or never",
-       "The cluster forgets a node that has been down for this long, if it is whole without the "
+       "The cluster forgets a node that has been excluded for this long, if it is whole without "
+       "the "
        "node. A node that a new one has replaced is forgotten within seconds, unless this is "
        "never. Set the same time on all nodes.",
        [](const std::string& v) { return ToForgetAfter(v).has_value(); }},

@@ -8,7 +8,7 @@ groups:
       - record: troupe:newest
         expr: troupe_cluster_map_version == on(cluster) group_left() max by(cluster) (troupe_cluster_map_version)
 
-      - alert: TroupeNodeDown
+      - alert: TroupeNodeExcluded
         expr: max by(cluster) (troupe_cluster_nodes{state="excluded"} and on(instance) troupe:newest) > 0
         labels: { severity: warning }
         annotations:

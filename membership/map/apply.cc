@@ -28,7 +28,8 @@ Result Change::operator()(const SetPendingVoters& c) {
     if (std::binary_search(c.from.begin(), c.from.end(), voter)) continue;
     const NodeEntry* node = after_.FindNode(voter.node);
     if (node == nullptr || node->state != NodeState::kUp || VoterOf(*node) != voter) {
-      return Refused("the new voter on ", voter.node, " is no current process of an UP node");
+      return Refused("the new voter on ", voter.node,
+                     " is no current process of a node that is up");
     }
   }
   after_.pending = c.to;

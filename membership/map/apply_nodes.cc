@@ -196,7 +196,7 @@ Result Change::operator()(const Unfence& c) {
   }
   if (!fenced || (node.generation != c.generation && !mutations_.fence_any_generation)) {
     return Refused("node ", c.node, " is ", Name(node.state), " in generation ", node.generation,
-                   ", expected FENCED in ", c.generation);
+                   ", expected excluded in ", c.generation);
   }
   if (absl::Status s = CheckFits(after_, node); !s.ok()) return s;
   node.state = NodeState::kUp;
@@ -211,7 +211,7 @@ Result Change::operator()(const Drain& c) {
   NodeEntry& node = **found;
   if (node.state == NodeState::kDraining) return Outcome::kAlreadySo;
   if (node.state != NodeState::kUp) {
-    return Refused("node ", c.node, " is ", Name(node.state), ", expected UP");
+    return Refused("node ", c.node, " is ", Name(node.state), ", expected up");
   }
   node.state = NodeState::kDraining;
   return Outcome::kChanged;
@@ -262,7 +262,7 @@ Result Change::operator()(const RemoveNode& c) {
   if (node.state == NodeState::kLeft) return Outcome::kAlreadySo;
   if (node.state != NodeState::kFenced || node.generation != c.generation) {
     return Refused("node ", c.node, " is ", Name(node.state), " in generation ", node.generation,
-                   ", expected FENCED in ", c.generation);
+                   ", expected excluded in ", c.generation);
   }
   if (c.grounds == RemoveNode::Grounds::kUnneeded) {
     if (absl::Status s = CheckUnneeded(after_, node); !s.ok()) return s;

@@ -49,7 +49,8 @@ Result Change::operator()(const AlterIsr& c) {
   for (CopyId copy : Difference(c.isr, shard.isr)) {
     if (mutations_.isr_takes_anyone) continue;
     if (!Contains(shard.learners, copy) || !before_.IsUp(copy)) {
-      return Refused("copy ", copy, " of shard ", c.shard, " is not a learner on an UP node");
+      return Refused("copy ", copy, " of shard ", c.shard,
+                     " is not a learner on a node that is up");
     }
   }
   shard.isr = c.isr;
@@ -62,7 +63,7 @@ Result Change::operator()(const AddLearner& c) {
   ShardEntry& shard = **found;
   if (Contains(shard.isr, c.copy) || Contains(shard.learners, c.copy)) return Outcome::kAlreadySo;
   const Copies copies(before_);
-  if (!copies.IsUp(c.copy)) return Refused("copy ", c.copy, " is on no UP node");
+  if (!copies.IsUp(c.copy)) return Refused("copy ", c.copy, " is on no node that is up");
   if (copies.TypesAt(c.copy, c.shard) == 0) {
     return Refused("node ", copies.Node(c.copy)->name, " hosts no types of role ",
                    Describe(before_.roles[before_.RoleOf(c.shard)]), ": it takes no copy of shard ",
@@ -112,7 +113,7 @@ Result Change::operator()(const MovePrimary& c) {
   const bool needed =
       c.to != 0 && copies.IsAlive(to) && before_.IsOnDisk(c.shard, *copies.Node(to));
   if (!(copies.IsUp(to) || needed) || !(Contains(shard.isr, to) || Contains(shard.elr, to))) {
-    return Refused("shard ", c.shard, " has no electable copy ", c.to, " on an UP node");
+    return Refused("shard ", c.shard, " has no electable copy ", c.to, " on a node that is up");
   }
   if (!Contains(shard.isr, to)) {
     if (IsBlocked(before_, to)) return Refused("copy ", to, " is blocked");
@@ -138,7 +139,7 @@ Result Change::operator()(const Recover& c) {
   }
   std::vector<CopyId> chosen = ChooseNodesForCopies(before_, Copies(before_), c.shard, {}, 1);
   if (chosen.empty())
-    return Refused("there is no UP node that hosts types of role ",
+    return Refused("no node that is up hosts types of role ",
                    Describe(before_.roles[before_.RoleOf(c.shard)]), " to hold shard ", c.shard);
   shard.lineage += 1;
   shard.isr = chosen;

@@ -111,7 +111,7 @@ struct Describer {
   }
   std::string operator()(const Fence& c) const {
     const char* grounds = c.grounds == Fence::Grounds::kProofOfDeath ? "proof" : "evidence";
-    return absl::StrCat("Fence ", c.node, " boot ", c.boot, " generation ", c.generation, " by ",
+    return absl::StrCat("Exclude ", c.node, " boot ", c.boot, " generation ", c.generation, " by ",
                         grounds, c.bug ? absl::StrCat(" for a bug in ", c.bug->place) : "");
   }
   std::string operator()(const Forgive& c) const {
@@ -121,7 +121,7 @@ struct Describer {
     return absl::StrCat("AddOutline of type ", absl::Hex(c.type));
   }
   std::string operator()(const Unfence& c) const {
-    return absl::StrCat("Unfence ", c.node, " boot ", c.boot, " generation ", c.generation);
+    return absl::StrCat("Readmit ", c.node, " boot ", c.boot, " generation ", c.generation);
   }
   std::string operator()(const AlterIsr& c) const {
     return absl::StrCat("AlterIsr shard ", c.shard, " epoch ", c.epoch, " isr_version ",
@@ -189,13 +189,13 @@ std::vector<std::string> AddressesOfNodes(const ClusterState& state, std::string
 const char* Name(NodeState state) {
   switch (state) {
     case NodeState::kUp:
-      return "UP";
+      return "up";
     case NodeState::kDraining:
-      return "DRAINING";
+      return "draining";
     case NodeState::kFenced:
-      return "FENCED";
+      return "excluded";
     case NodeState::kLeft:
-      return "LEFT";
+      return "left";
   }
   return "?";
 }

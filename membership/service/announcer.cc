@@ -54,7 +54,7 @@ void Announcer::TellIfForgotten() {
   const NodeEntry* entry = maps_.map()->FindNode(self_.name());
   if (entry != nullptr && (entry->boot != self_.boot || entry->state != NodeState::kLeft)) return;
   watcher_.OnOutcast({Membership::Watcher::Outcast::Kind::kForgotten,
-                      "the cluster has forgotten this node, which seemed to be down",
+                      "the cluster has forgotten this node, which was excluded",
                       AddressesOfNodes(*maps_.map(), self_.name())});
 }
 

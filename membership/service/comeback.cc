@@ -52,7 +52,7 @@ void Comeback::OnNewMap() {
       comebacks_.empty() ? kComebackTick : kHold.Doubled(comebacks_.size() - 1);
   fenced_at_ = now;
   held_until_ = now + hold;
-  self_.log().Warning("this node is fenced: it stops its actors and asks to come back",
+  self_.log().Warning("this node is excluded: it stops its actors and asks to come back",
                       {{"boot", self_.boot}, {"not_before", absl::FormatDuration(hold)}});
   alarm_.Set(now + kComebackTick);
 }
@@ -121,7 +121,7 @@ void Comeback::Ask() {
                      announcer_.TellUnfit(std::string(status.message()));
                    if (!status.ok()) return;
                    comebacks_.push_back(self_.Now());
-                   self_.log().Info("no longer fenced", {{"boot", self_.boot}});
+                   self_.log().Info("no longer excluded", {{"boot", self_.boot}});
                  }));
 }
 

@@ -361,11 +361,11 @@ void EvidenceShell::Cut() {
   if (maps_.map() == nullptr) return;
   auto cut = board_.TakeCut(self_.Now(), *maps_.map(), Signs());
   alarm_.SetNoLaterThan(board_.wake());
-  const char* event = "fencing a dead node";
+  const char* event = "excluding a dead node";
   if (cut.empty() && gossip_.swim().health() <= kHealthMax) {
     const auto one = board_.OneOfUnlinkedPair(self_.Now(), *maps_.map(), self_.name());
     if (one) cut.push_back(*one);
-    event = "fencing one of two nodes that cannot reach each other";
+    event = "excluding one of two nodes that cannot reach each other";
   }
   if (cut.empty() || !owner_.Coordinates()) return;
   std::erase_if(cut,

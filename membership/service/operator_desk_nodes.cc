@@ -1,4 +1,4 @@
-// Part of OperatorDesk: removes a node that is down for good (docs/protocol.md P2.14).
+// Part of OperatorDesk: removes a node that is excluded for good (docs/protocol.md P2.14).
 #include <algorithm>
 #include <utility>
 
@@ -19,13 +19,13 @@ constexpr absl::Duration kRemovalStepLimit = absl::Seconds(5);
 constexpr absl::Duration kRemovalAgain = absl::Milliseconds(100);
 
 absl::Status NoSuchNode(const ClusterState& map, const std::string& name) {
-  std::vector<std::string> down;
+  std::vector<std::string> excluded;
   for (const NodeEntry& node : map.nodes) {
-    if (node.state == NodeState::kFenced) down.push_back(node.name);
+    if (node.state == NodeState::kFenced) excluded.push_back(node.name);
   }
-  return absl::NotFoundError(
-      absl::StrCat("the cluster has no node named \"", name,
-                   "\"; nodes that are down: ", down.empty() ? "none" : absl::StrJoin(down, ", ")));
+  return absl::NotFoundError(absl::StrCat(
+      "the cluster has no node named \"", name,
+      "\"; nodes that are excluded: ", excluded.empty() ? "none" : absl::StrJoin(excluded, ", ")));
 }
 
 }  // namespace
@@ -39,7 +39,8 @@ bool OperatorDesk::Runs(const NodeEntry& node) const {
 absl::Status OperatorDesk::CheckRemoval(const NodeEntry& node, bool confirmed) const {
   if (node.state != NodeState::kFenced || Runs(node)) {
     return absl::FailedPreconditionError(absl::StrCat(
-        "node ", node.name, " is not down: stop it with SIGTERM, and it leaves by itself"));
+        "node ", node.name,
+        " is not excluded, or still runs: stop it with SIGTERM, and it leaves by itself"));
   }
   // The map may not show yet that the nodes with the other copies have died.
   ClusterState seen = *maps_.map();

@@ -119,9 +119,8 @@ class Display {
     const auto cover = Cover(*client_.map());
     std::vector<std::string> parts;
     for (const auto& node : client_.map()->nodes) {
-      static constexpr const char* kStates[] = {"up", "draining", "fenced", "left"};
       parts.push_back(
-          absl::StrCat(node.name, " ", kStates[static_cast<int>(node.state)], " ",
+          absl::StrCat(node.name, " ", troupe::Name(node.state), " ",
                        cover.primaries.count(node.name) ? cover.primaries.at(node.name) : 0));
     }
     return absl::StrCat("[", absl::StrJoin(parts, ", "), " shards; copies ", cover.fewest_copies,

@@ -91,7 +91,7 @@ TEST_P(RegisterUnderLoad, VotersDoNotCompeteWithACoordinatorThatWorksThroughALon
   SetLatency(10, 30);
   AskForChanges(512);
   EXPECT_LT(TimeOfChanges(), absl::Milliseconds(800));
-  EXPECT_FALSE(nodes_.Logged("FENCED"));
+  EXPECT_FALSE(nodes_.Logged("state=excluded"));
 }
 
 TEST_P(RegisterUnderLoad, ChangesGoOnSoonAfterEveryVoterWasAskedForAllOfThem) {
@@ -121,7 +121,7 @@ TEST_P(RegisterUnderLoad, ANodeThatWaitsForSlowVotersIsNotFenced) {
   AskForChanges(1);
   EXPECT_LT(TimeOfChanges(), absl::Seconds(8));
   nodes_.world().RunFor(absl::Seconds(3));
-  EXPECT_FALSE(nodes_.Logged("FENCED"));
+  EXPECT_FALSE(nodes_.Logged("state=excluded"));
 }
 
 TEST_P(RegisterUnderLoad, ANodeThatDoesNotReachTheCoordinatorIsAnsweredInItsPauses) {
@@ -132,7 +132,7 @@ TEST_P(RegisterUnderLoad, ANodeThatDoesNotReachTheCoordinatorIsAnsweredInItsPaus
     nodes_["e"]->Confirm().wait(nodes_.world().scope());
     EXPECT_LT(nodes_.world().Now() - asked, absl::Milliseconds(800));
   }
-  EXPECT_FALSE(nodes_.Logged("FENCED"));
+  EXPECT_FALSE(nodes_.Logged("state=excluded"));
 }
 
 }  // namespace

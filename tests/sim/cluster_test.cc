@@ -284,7 +284,7 @@ TEST_P(ClusterTest, ASlowerProfileGivesANodeThatReachesNoMajorityMoreTime) {
   };
   EXPECT_FALSE(cluster_->RunUntil(fenced, absl::Seconds(4)));
   EXPECT_TRUE(cluster_->RunUntil(fenced, absl::Seconds(3))) << cluster_->Describe();
-  EXPECT_TRUE(cluster_->world().log().Contains("fencing a dead node"));
+  EXPECT_TRUE(cluster_->world().log().Contains("excluding a dead node"));
   StopAndCheck(traffic);
 }
 

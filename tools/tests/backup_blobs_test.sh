@@ -69,7 +69,7 @@ fails_with "cannot write the blobs to" as admin backup "$work/blocked"
 
 { kill -9 "${pids[2]}" && wait "${pids[2]}"; } 2>/dev/null || true
 as admin backup "$work/degraded" 2>"$work/said"
-says "node n3 is down, so the backup lacks the blobs of which no running node has a copy"
+says "node n3 is excluded, so the backup lacks the blobs of which no running node has a copy"
 
 nodes=127.0.0.1:$((port + 4))
 start 4

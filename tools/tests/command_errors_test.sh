@@ -29,7 +29,7 @@ refused 2 "resume: expected one actor, got \"Greeter/b\"" "$troupe" resume Greet
 refused 2 "resume: expected TYPE/KEY, as" "$troupe" resume
 refused 2 ": expected a shard's number or a flag, got" "$troupe" recover all
 refused 2 "declare-lost: expected the numbers of the lost shards" "$troupe" declare-lost
-refused 2 "remove-node: expected the name of a node that is down" "$troupe" remove-node
+refused 2 "remove-node: expected the name of a node that is excluded" "$troupe" remove-node
 refused 2 "remove-node: expected the name of one node, got" "$troupe" remove-node a b
 refused 2 "recover --node recovers the register, not single shards: leave out the shard numbers" "$troupe" recover 1 --node a:1
 refused 2 "; add --yes to confirm this" "$troupe" recover
@@ -74,7 +74,7 @@ refused 1 "there is no shard 999" "$troupe" recover 999 --yes "${at[@]}"
 refused 1 "is not LOST, it is served by a primary" "$troupe" recover 1 --yes "${at[@]}"
 refused 1 "; only one without a primary can be declared lost" "$troupe" declare-lost 1 --yes "${at[@]}"
 refused 1 "the cluster has no node named" "$troupe" remove-node two "${at[@]}"
-refused 1 "node one is not down" "$troupe" remove-node one "${at[@]}"
+refused 1 "node one is not excluded" "$troupe" remove-node one "${at[@]}"
 refused 1 "the register needs no recovery" "$troupe" recover --node "$address" --cluster errors --yes
 
 refused 1 "; another program has this port: choose another with --listen" \

@@ -54,7 +54,7 @@ grep 'only 2 of 3 copies' "$work/refused"
 status() { "$command" status --nodes "$seeds"; }
 [[ $(status) == *'`troupe remove-node n3`'* ]]
 for _ in {1..50}; do ! "$command" remove-node n3 --nodes "$seeds" || break; sleep 0.1; done
-[[ $(status) != *'n3 is down'* ]]
+[[ $(status) != *'n3 is excluded'* ]]
 
 # One of the two that are left has the only vote. Without it, the cluster is in a bad state.
 voter=$("$command" status --nodes "$seeds" --json | grep -oP '"voters":\["n\K\d(?="\])')

@@ -312,7 +312,7 @@ TEST_P(BugTest, OtherCallsOfTheMethodGoOnEvenIfTheNodeStaysAway) {
   (void)ErrorOfHit("bad", "method", "SIGFPE");
   EXPECT_EQ(ErrorOfHit("good", "method", ""), "no error");
   EXPECT_LT(Now() - begin, absl::Seconds(2));
-  EXPECT_THAT(Status(), AllOf(HasSubstr("(SIGFPE), which is down"), Not(HasSubstr("network"))));
+  EXPECT_THAT(Status(), AllOf(HasSubstr("(SIGFPE), which is excluded"), Not(HasSubstr("network"))));
 }
 
 TEST_P(BugTest, TheOnlyNodeLearnsOfItsCrashFromItsDisk) {
@@ -347,7 +347,7 @@ TEST_P(BugTest, AnEndlessLoopCostsItsCallAndOneRestart) {
     ExpectBystandersAnswerBy(begin + absl::Seconds(2));
     EXPECT_THAT(cluster_->Await(kj::mv(call)),
                 AllOf(HasSubstr("has blocked a worker of node"), HasSubstr("with Offload()")));
-    EXPECT_THAT(Status(), HasSubstr(", which is set aside"));
+    EXPECT_THAT(Status(), HasSubstr(", which is excluded"));
     ASSERT_TRUE(cluster_->RunUntil([&] { return !Down().empty(); }, absl::Seconds(35)));
     EXPECT_THAT(cluster_->WhyEnded(Down().front()), HasSubstr("and only a restart can stop it"));
     Repair();

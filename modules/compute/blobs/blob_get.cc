@@ -154,10 +154,10 @@ class BlobDownload {
                                "; read the blob in smaller ranges"));
   }
   kj::Exception Lost(const ClusterState& map) const {
-    const auto down = std::ranges::count(map.nodes, NodeState::kFenced, &NodeEntry::state);
+    const auto excluded = std::ranges::count(map.nodes, NodeState::kFenced, &NodeEntry::state);
     return Failed(
         absl::StrCat(Name(), " is erased, or all its copies are lost", patience_.Reasons(),
-                     down == 0 ? "" : absl::StrCat("; nodes that are down: ", down)),
+                     excluded == 0 ? "" : absl::StrCat("; nodes that are excluded: ", excluded)),
         kBlobLost);
   }
 

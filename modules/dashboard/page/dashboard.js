@@ -141,10 +141,10 @@ function Types({ types, hosted }) {
 
 // Returns the grade of a node, and its state in words.
 function stateOf({ state, answered, seen }) {
-  if (state === "fenced") return ["bad", "down"];
+  if (state === "excluded") return ["bad", state];
   if (!answered) return ["bad", "does not answer"];
-  if (state === "draining") return ["warning", "leaving"];
-  return seen === "suspect" ? ["warning", "slow to answer"] : ["good", "up"];
+  if (state === "draining") return ["warning", state];
+  return seen === "suspect" ? ["warning", seen] : ["good", state];
 }
 
 function Node({ node, calls, coordinates, children }) {
@@ -247,7 +247,7 @@ function Events({ events, now }) {
 function Moves({ status }) {
   const why = {
     balance: "so that each node has its share",
-    drain: "because a node is leaving",
+    drain: "because a node is draining",
     repair: "because copies are missing",
   };
   const words = (move) =>

@@ -176,8 +176,8 @@ test("the dashboard", { timeout: 180_000 * SLOWDOWN }, async (parent) => {
         for (let attempt = 1; ; ++attempt) {
           const node = await choose();
           const kill = () => cluster.kill(node);
-          const ms = await timeUntilSeen(page, kill, `n${node} (is down|does not answer)`);
-          await sees(page, `n${node} is down; all actors are served`);
+          const ms = await timeUntilSeen(page, kill, `n${node} (is excluded|does not answer)`);
+          await sees(page, `n${node} is excluded; all actors are served`);
           await whileDown();
           cluster.startNode(node);
           await sees(page, "All is well");

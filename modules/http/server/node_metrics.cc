@@ -37,12 +37,6 @@ void AddCalls(const WorkerStatus& sum, const Registry& registry, MetricsText& ou
 
 // Adds the figures that come from this node's newest cluster map.
 void AddMap(const ClusterState& map, Boot self, MetricsText& out) {
-  std::map<std::string, int> nodes = {{"up", 0}, {"draining", 0}, {"excluded", 0}};
-  for (const NodeEntry& node : map.nodes) {
-    if (node.state == NodeState::kUp) ++nodes["up"];
-    if (node.state == NodeState::kDraining) ++nodes["draining"];
-    if (node.state == NodeState::kFenced) ++nodes["excluded"];
-  }
   const std::vector<size_t> wanted = CopiesWanted(map, Copies(map));
   int primaries = 0, copies = 0, incomplete = 0, without_primary = 0, lost = 0, moves = 0;
   for (ShardId id = 0; id < map.shards.size(); ++id) {
@@ -55,7 +49,10 @@ void AddMap(const ClusterState& map, Boot self, MetricsText& out) {
     moves += static_cast<int>(shard.learners.size());
   }
   out.Begin("troupe_cluster_nodes", "gauge", "Nodes of the cluster, by state.");
-  for (const auto& [state, count] : nodes) out.Add({{"state", state}}, count);
+  for (const NodeState state : {NodeState::kUp, NodeState::kDraining, NodeState::kFenced}) {
+    out.Add({{"state", Name(state)}},
+            static_cast<double>(std::ranges::count(map.nodes, state, &NodeEntry::state)));
+  }
   out.Add("troupe_cluster_shards", "gauge", "Shards of the cluster.",
           static_cast<double>(map.shards.size()));
   out.Add("troupe_cluster_shards_incomplete", "gauge",

@@ -38,6 +38,6 @@ await() {
 
 await 'sum(troupe_cluster_nodes{state="up"})' '"9"'
 curl -s "127.0.0.1:${ports[0]}/metrics" | promtool check metrics
-await 'ALERTS{alertname="TroupeNodeDown"}' '"result":[]'
+await 'ALERTS{alertname="TroupeNodeExcluded"}' '"result":[]'
 kill -9 "${pids[2]}"
-await 'ALERTS{alertname="TroupeNodeDown",alertstate="firing"}' '"cluster":"troupe"'
+await 'ALERTS{alertname="TroupeNodeExcluded",alertstate="firing"}' '"cluster":"troupe"'

@@ -50,7 +50,7 @@ ShardCalls::ShardCalls(Client& client) : origin_(client.Origin()) {
     if (IsRetired(*map, type) || Has(map->FirstShardOf(map->RoleOfType(type)))) continue;
     kj::throwFatalException(
         Failed(absl::StrCat("no running node hosts the actors ", NameOf({type, "*"}, map.get()),
-                            ": start the nodes that are down first")));
+                            ": start the nodes that are excluded first")));
   }
 }
 

@@ -76,7 +76,7 @@ void ClusterLog::CompareNodes(const ClusterState& before, const ClusterState& af
         break;
       case NodeState::kDraining:
         Add(now, Grade::kWarning, node.name,
-            absl::StrCat(node.name, " is leaving, and hands over its shards"));
+            absl::StrCat(node.name, " is draining, and hands over its shards"));
         break;
       case NodeState::kFenced: {
         const std::string heirs = WhoTookOver(node.boot, before, after);
@@ -99,7 +99,7 @@ void ClusterLog::CompareNodes(const ClusterState& before, const ClusterState& af
 void ClusterLog::CompareShards(const ClusterState& before, const ClusterState& after,
                                absl::Time now) {
   for (const auto& [state, text] :
-       {std::pair(ShardState::kNoPrimary, " shards cannot be called: their nodes are down"),
+       {std::pair(ShardState::kNoPrimary, " shards cannot be called: their nodes are excluded"),
         std::pair(ShardState::kLost, " shards have lost all their copies")}) {
     const size_t old = CountIn(before, state), count = CountIn(after, state);
     if (count > old) Add(now, Grade::kBad, "shards", absl::StrCat(count - old, text));

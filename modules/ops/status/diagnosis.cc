@@ -41,7 +41,7 @@ constexpr char kIfItDoesNotAnswer[] =
 
 void CheckNodes(const StatusReport& report, Results& out) {
   for (const NodeRow& node : report.nodes) {
-    if (node.state == "fenced" || node.answer.trouble.empty()) continue;
+    if (node.state == "excluded" || node.answer.trouble.empty()) continue;
     out.push_back({Grade::kBad, "ports",
                    absl::StrCat(node.name, " does not answer at ", node.address,
                                 " (TCP): ", node.answer.trouble, ". ", kIfItDoesNotAnswer)});

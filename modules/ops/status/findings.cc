@@ -78,8 +78,8 @@ void FindSlow(const StatusReport& report, std::vector<Finding>& out) {
   for (const NodeRow& node : report.nodes) {
     const auto by = std::ranges::find_if(report.nodes, [&](const NodeRow& row) {
       // An excluded node decides about no shard, so nothing follows from what it finds.
-      return row.state != "fenced" && row.answer.troubles.contains(node.name) &&
-             (node.state == "fenced" || accusers(row) <= accusers(node));
+      return row.state != "excluded" && row.answer.troubles.contains(node.name) &&
+             (node.state == "excluded" || accusers(row) <= accusers(node));
     });
     if (by == report.nodes.end()) continue;
     // The node may know better, for example that its disk is not slow but full.
@@ -102,14 +102,12 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
                      absl::StrCat(node.bug, ", which stays because shards need it"),
                      "They go on when that code ends, or the node ends itself"});
     }
-    if (node.state != "fenced") continue;
+    if (node.state != "excluded") continue;
     if (!node.bug.empty()) {
-      out.push_back(
-          {Grade::kWarning,
-           absl::StrCat(node.bug, node.blocked ? ", which is set aside" : ", which is down"),
-           node.blocked ? "It comes back when that code ends, or else ends itself"
-                        : "Start it again; its log has the stack trace",
-           Since(report, node.name)});
+      out.push_back({Grade::kWarning, absl::StrCat(node.bug, ", which is excluded"),
+                     node.blocked ? "It comes back when that code ends, or else ends itself"
+                                  : "Start it again; its log has the stack trace",
+                     Since(report, node.name)});
     }
     if (!node.blocked) (node.answer.trouble.empty() ? cut : down).push_back(node.name);
   }
@@ -165,7 +163,7 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
     const std::string but = copies.empty() ? "" : absl::StrCat(served ? ", but " : "; ", copies);
     out.push_back(
         {Grade::kWarning,
-         absl::StrCat(JoinNames(down), down.size() == 1 ? " is down" : " are down",
+         absl::StrCat(JoinNames(down), down.size() == 1 ? " is" : " are", " excluded",
                       served ? "; all actors are served" : "", but),
          absl::StrCat("Start ", down.size() == 1 ? "it" : "them",
                       " again, on the same or another computer. If ",
@@ -179,8 +177,8 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
   const std::vector<std::string> leaving = NodesIn(report, "draining");
   if (!leaving.empty()) {
     out.push_back(
-        {Grade::kWarning, absl::StrCat(JoinNames(leaving), leaving.size() == 1 ? " is" : " are",
-                                       " leaving the cluster")});
+        {Grade::kWarning,
+         absl::StrCat(JoinNames(leaving), leaving.size() == 1 ? " is" : " are", " draining")});
   }
 }
 
@@ -191,11 +189,11 @@ void FindShards(const StatusReport& report, std::vector<Finding>& out) {
                                              "recover`")});
   }
   if (report.no_primary > 0) {
-    const std::vector<std::string> down = NodesIn(report, "fenced");
+    const std::vector<std::string> down = NodesIn(report, "excluded");
     out.push_back(
         {Grade::kBad, absl::StrCat("The actors of ", Count(report.no_primary, "shard"),
                                    " cannot be called, because their copies are on nodes that are "
-                                   "down: start ",
+                                   "excluded: start ",
                                    down.empty() ? "them" : JoinNames(down), " again")});
   }
   if (!report.stalled.empty()) {

@@ -14,20 +14,6 @@ namespace {
 constexpr const char* kNotAsked = "not asked";
 constexpr size_t kBugsShown = 5;
 
-const char* Lower(NodeState state) {
-  switch (state) {
-    case NodeState::kUp:
-      return "up";
-    case NodeState::kDraining:
-      return "draining";
-    case NodeState::kFenced:
-      return "fenced";
-    case NodeState::kLeft:
-      return "left";
-  }
-  return "unknown";
-}
-
 int Badness(const std::string& seen) {
   if (seen == "dead" || seen == "starting") return 3;
   if (seen == "suspect") return 2;
@@ -67,7 +53,7 @@ NodeRow MakeRow(const NodeEntry& node, const ClusterState& map,
   NodeRow row;
   row.name = node.name;
   row.boot = node.boot;
-  row.state = Lower(node.state);
+  row.state = Name(node.state);
   row.seen = WorstSeen(node.name, answers);
   row.address = node.addresses.empty() ? "" : node.addresses.front();
   row.zone = node.zone;
@@ -270,7 +256,7 @@ StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAns
         (report.events.empty() || events.front().ago > report.events.front().ago)) {
       report.events = events;
     }
-    if (node.state == "fenced") continue;  // It may not know yet that others have its shards.
+    if (node.state == "excluded") continue;  // It may not know yet that others have its shards.
     const auto& stalled = node.answer.stalled;
     report.stalled.insert(report.stalled.end(), stalled.begin(), stalled.end());
   }

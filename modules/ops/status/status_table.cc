@@ -20,7 +20,7 @@ std::string Painted(const std::string& text, const char* colour, Paint paint) {
 }
 
 const char* ColourOf(const NodeRow& row) {
-  if (row.state == "fenced" || row.seen == "dead") return kRed;
+  if (row.state == "excluded" || row.seen == "dead") return kRed;
   return row.state == "draining" || row.seen == "suspect" ? kYellow : kGreen;
 }
 
@@ -164,7 +164,7 @@ const char* WordsFor(MoveRow::Why why) {
     case MoveRow::Why::kBalance:
       return "so that each node has its share";
     case MoveRow::Why::kDrain:
-      return "from nodes that leave";
+      return "from draining nodes";
     case MoveRow::Why::kRepair:
       return "in place of copies that are missing";
   }

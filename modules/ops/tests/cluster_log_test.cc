@@ -168,7 +168,7 @@ TEST(Findings, SayInOneSentenceWhatIsWrong) {
       << "the others hear it, so it is not known that any call waits";
   const ClusterState down = WithoutC(ThreeNodes());
   EXPECT_EQ(WorstOf(down, {a, b, Silent("c")}),
-            "c is down; all actors are served, but each shard has 2 of 3 copies");
+            "c is excluded; all actors are served, but each shard has 2 of 3 copies");
   NodeAnswer alone = a;
   alone.members["b"] = alone.members["c"] = "dead";
   EXPECT_EQ(WorstOf(down, {alone, Silent("b"), Silent("c")}),
@@ -243,7 +243,7 @@ TEST(TopScreen, FitsAnyWidth) {
   };
   EXPECT_THAT(
       draw(100, 50, Paint::kPlain),
-      AllOf(HasSubstr("c is down; all actors are served, but each shard has 2 of 3 copies"),
+      AllOf(HasSubstr("c is excluded; all actors are served, but each shard has 2 of 3 copies"),
             HasSubstr("500 calls/s"), HasSubstr("\nCounter "),
             HasSubstr("3 s ago  c did not answer and was excluded"), Not(HasSubstr("\x1b"))));
   EXPECT_THAT(draw(100, 50, Paint::kColours), HasSubstr("\x1b[31m"));

@@ -265,7 +265,7 @@ TEST_P(SlowNodeTest, ANodeThatIsCutOffFromABusyCoordinatorIsNotExcluded) {
     if (std::ranges::none_of(map->voters, votes)) cluster_->Cut(coordinator, node.name);
   }
   EXPECT_LT(CallsIn(Seconds(4)).back(), Seconds(2));
-  EXPECT_EQ(Logged("fencing a dead node"), 0u);
+  EXPECT_EQ(Logged("excluding a dead node"), 0u);
 }
 
 class VanishTest : public SlowNodeTest {};
@@ -314,7 +314,7 @@ TEST_P(VanishTest, AProcessThatOnlyStandsStillHasTimeToRefute) {
   cluster_->Run(Milliseconds(800));
   cluster_->Resume("c");
   cluster_->Run(Seconds(2));
-  EXPECT_EQ(Logged("fencing a dead node"), 0u);
+  EXPECT_EQ(Logged("excluding a dead node"), 0u);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, SlowNodeTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 2))));

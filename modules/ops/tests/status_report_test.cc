@@ -81,9 +81,9 @@ StatusReport WithoutNodeB() {
 TEST(Summary, SaysSinceWhenANodeIsDownAndWhatToDo) {
   EXPECT_EQ(
       Summary(WithoutNodeB()),
-      "b is down; all actors are served, but each shard has 2 of 3 copies (for 75 s). Start it "
+      "b is excluded; all actors are served, but each shard has 2 of 3 copies (for 75 s). Start it "
       "again, on the same or another computer. If it is gone for good: `troupe remove-node b`.");
-  EXPECT_THAT(ToTable(WithoutNodeB(), Paint::kPlain), testing::StartsWith("b is down"));
+  EXPECT_THAT(ToTable(WithoutNodeB(), Paint::kPlain), testing::StartsWith("b is excluded"));
 }
 
 // The voters a, b and c decide about the cluster. Node b was excluded first, then c died. Node a
@@ -109,7 +109,7 @@ TEST(Summary, NamesTheWorstProblemFirst) {
   auto report = WithoutNodeB();
   report.no_primary = 1;
   EXPECT_THAT(Summary(report), HasSubstr("The actors of 1 shard cannot be called, because their "
-                                         "copies are on nodes that are down: start b again."));
+                                         "copies are on nodes that are excluded: start b again."));
   report.lost = 4;
   EXPECT_THAT(Summary(report), HasSubstr("4 shards lost all copies of the actors' state"));
 }
@@ -297,8 +297,8 @@ TEST(StatusReport, SaysWhatMovesAndWhy) {
   map.nodes[0].state = NodeState::kDraining;
   report = MakeStatusReport(map, Answers());
   EXPECT_THAT(ToTable(report, Paint::kPlain),
-              HasSubstr("moves    copies: 1 to d, from nodes that leave\n"
-                        "moves    primaries: 1 to b, 1 to c, from nodes that leave\n"));
+              HasSubstr("moves    copies: 1 to d, from draining nodes\n"
+                        "moves    primaries: 1 to b, 1 to c, from draining nodes\n"));
   map.nodes[0].state = NodeState::kUp;
   map.shards[0].learners.clear();
   EXPECT_THAT(ToTable(MakeStatusReport(map, Answers()), Paint::kPlain), Not(HasSubstr("moves")));

@@ -343,9 +343,9 @@ TEST_F(HttpTest, TheDashboardTellsWhatHappens) {
   EXPECT_THAT(reader.ReadUntil("All is well"), HasSubstr("event: shards\ndata: {\"shards\":256,"));
   nodes_->Kill(2, SIGKILL);
   const std::string dead = nodes_->nodes()[2].name;
-  EXPECT_THAT(reader.ReadUntil(dead + " is down"),
+  EXPECT_THAT(reader.ReadUntil(dead + " is excluded"),
               AllOf(HasSubstr(dead + " did not answer and was excluded"),
-                    HasSubstr(dead + " is down; all actors are served")));
+                    HasSubstr(dead + " is excluded; all actors are served")));
 }
 
 TEST_F(HttpTest, TheDashboardIsNotForOtherSites) {
