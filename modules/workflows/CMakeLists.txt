@@ -1,1 +1,1 @@
-troupe_module(workflows MODULES fetch state_map ROOMS . run)
+troupe_module(workflows MODULES fetch metrics state_map ROOMS . run)

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "troupe/actors/node/node_workers.h"
-#include "troupe/http/server/metrics_text.h"
 #include "troupe/http/server/node_pages.h"
 #include "troupe/membership/map/placement.h"
+#include "troupe/metrics/metrics_text.h"
 #include "troupe/runtime/machine_figures.h"
 
 namespace troupe {
@@ -21,7 +21,7 @@ void AddCalls(const WorkerStatus& sum, const Registry& registry, MetricsText& ou
   out.Begin("troupe_call_seconds", "histogram",
             "Time from the arrival of a call at the node that runs it to its answer.");
   for_each_type([&](const std::string& type, const CallTotals& totals) {
-    out.Add({{"type", type}}, totals);
+    out.Add({{"type", type}}, CallTotals::kLimits, totals.took, absl::ToDoubleSeconds(totals.all));
   });
   out.Begin("troupe_call_errors_total", "counter",
             "Calls that got an error: from the actor (failed), or from troupe (refused).");
@@ -103,6 +103,12 @@ void AddProcess(const MachineFigures& process, MetricsText& out) {
   }
 }
 
+void AddSources(const auto& candidates, MetricsText& out) {
+  for (const auto& candidate : candidates) {
+    if (auto* source = dynamic_cast<const MetricsSource*>(candidate.get())) source->AddMetrics(out);
+  }
+}
+
 }  // namespace
 
 kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
@@ -138,6 +144,9 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
             membership.IsStranded() ? 0 : 1);
     AddMemory(node.workers().memory(), out);
     AddProcess(node.machine().figures(), out);
+    AddSources(node.registry().modules(), out);
+    if (const auto& types = node.registry().types(); !types.empty())
+      AddSources(*types.begin()->second.extensions, out);  // They are the same for all types.
     return out.Take();
   });
 }

@@ -1,6 +1,7 @@
-#include "troupe/http/server/metrics_text.h"
+#include "troupe/metrics/metrics_text.h"
 
 #include <charconv>
+#include <cmath>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
@@ -9,6 +10,8 @@ namespace troupe {
 namespace {
 
 std::string DigitsOf(double value) {
+  if (std::isnan(value)) return "NaN";
+  if (std::isinf(value)) return value > 0 ? "+Inf" : "-Inf";
   char digits[400];  // Enough for any double.
   return {digits,
           std::to_chars(digits, digits + sizeof digits, value, std::chars_format::fixed).ptr};
@@ -18,20 +21,21 @@ std::string DigitsOf(double value) {
 
 void MetricsText::Begin(std::string_view name, std::string_view kind, std::string_view help) {
   name_ = std::string(name);
-  absl::StrAppend(&text_, "# HELP ", name_, " ", std::string(help), "\n# TYPE ", name_, " ",
+  const auto escaped = absl::StrReplaceAll(std::string(help), {{"\\", "\\\\"}, {"\n", "\\n"}});
+  absl::StrAppend(&text_, "# HELP ", name_, " ", escaped, "\n# TYPE ", name_, " ",
                   std::string(kind), "\n");
 }
 
-void MetricsText::Add(const Labels& labels, const CallTotals& calls) {
+void MetricsText::Add(const Labels& labels, std::span<const double> limits, std::span<const uint64_t> counts, double sum) {
   double count = 0;
-  for (size_t i = 0; i < calls.took.size(); ++i) {
-    count += static_cast<double>(calls.took[i]);
+  for (size_t i = 0; i < counts.size(); ++i) {
+    count += static_cast<double>(counts[i]);
     Labels all = labels;
     all.emplace_back("le",
-                     i < CallTotals::kLimits.size() ? DigitsOf(CallTotals::kLimits[i]) : "+Inf");
+                     i < limits.size() ? DigitsOf(limits[i]) : "+Inf");
     Line("_bucket", all, count);
   }
-  Line("_sum", labels, absl::ToDoubleSeconds(calls.all));
+  Line("_sum", labels, sum);
   Line("_count", labels, count);
 }
 
