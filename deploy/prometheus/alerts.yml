@@ -46,6 +46,13 @@ groups:
         annotations:
           summary: "{{ $value }} actors of {{ $labels.instance }} are suspended, because they failed too often"
 
+      - alert: TroupeWorkflowsStuck
+        expr: troupe_workflows_stuck > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} workflows of {{ $labels.instance }} are stuck: `troupe status` names one"
+
       - alert: TroupeToldCallsFailed
         expr: increase(troupe_told_calls_failed_total[1h]) > 0
         labels: { severity: warning }

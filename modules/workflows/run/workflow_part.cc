@@ -67,7 +67,14 @@ bool WorkflowPart::TakesFailure(const kj::Exception& failure) {
   }
   histories.Write(*turn_, record);
   actor.Commit();
+  if (stuck_ != nullptr) CountIfStuck(*turn_);
   return true;
+}
+
+void WorkflowPart::CountIfStuck(const std::string& id) {
+  const auto record = histories.Find(id);
+  if (!record || record->status != Status::STUCK) return stuck_->Remove(actor.Name(), id);
+  stuck_->Add(actor.Name(), id, absl::FromUnixNanos(record->due));
 }
 
 void WorkflowPart::Warn(const char* what, const std::string& id, const std::string& why) {
@@ -80,6 +87,7 @@ void WorkflowPart::Warn(const char* what, const std::string& id, const std::stri
 void WorkflowPart::BetweenTurns() {
   if (actor.kept.savepoint != nullptr) return;  // What is stored now could still be undone.
   for (const std::string& id : std::exchange(to_review_, {})) {
+    if (stuck_ != nullptr && stuck_->any()) CountIfStuck(id);
     const auto found = executions_.find(id);
     if (found == executions_.end()) continue;
     Execution& execution = found->second;

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "troupe/workflows/run/execution.h"
+#include "troupe/workflows/run/stuck_workflows.h"
 
 namespace troupe::workflows {
 
@@ -36,6 +37,7 @@ class WorkflowPart final : public DeepPart, private Execution::Owner {
   const char* NameOfCalls() const override { return "an answer for a workflow"; }
   void OnAttemptEnd(const std::string& id) override;
   void Warn(const char* what, const std::string& id, const std::string& why) override;
+  void CountIfStuck(const std::string& id);
 
   // Only those that will soon go on. The others are replayed when they do.
   std::map<std::string, Execution> executions_;
@@ -43,6 +45,9 @@ class WorkflowPart final : public DeepPart, private Execution::Owner {
   std::set<std::string> to_review_;
   std::optional<std::string> turn_;  // Whose turn runs, or has just ended.
   bool may_be_due_ = false;
+  StuckWorkflows* const stuck_ =
+      ActorContext::NodeParts{actor.self.host, actor.self.type.extensions}
+          .Find<StuckWorkflows>();  // Null without a node.
 };
 
 }  // namespace troupe::workflows

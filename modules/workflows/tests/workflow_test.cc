@@ -1,5 +1,6 @@
 // What a workflow does without faults of nodes. Even seeds have a durable type.
 #include "agency.h"
+#include "troupe/ops/status/findings.h"
 #include "troupe/testing/harness.h"
 #include "troupe/workflows/run/checksums.h"
 
@@ -284,6 +285,22 @@ TEST_P(WorkflowTest, OtherCodeIsStuckUntilTheOldCodeIsBack) {
   }
   EXPECT_THAT(Notes(), ElementsAre("a", "b", "c", "d", "e"));
   EXPECT_EQ(Notes("partner").size(), 10u);
+}
+
+TEST_P(WorkflowTest, TheStatusOfTheClusterShowsItWhileItIsStuck) {
+  const auto summary = [&] {
+    return Summary(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))));
+  };
+  script_ = [](Flow&, auto) -> Task<void> { return kj::Promise<void>(kj::NEVER_DONE); };
+  Begin();
+  for (const char* id : {"1", "2"}) Book(id);
+  Pass(absl::Hours(1));
+  EXPECT_THAT(summary(), HasSubstr("2 workflows are stuck, such as \"1\" of Agency/own"));
+  Do(At().CancelWorkflow("1", true));
+  EXPECT_THAT(summary(), HasSubstr("1 workflow is stuck: \"2\" of Agency/own"));
+  script_ = Trip;
+  Pass(absl::Seconds(40));
+  EXPECT_THAT(summary(), HasSubstr("All is well"));
 }
 
 TEST_P(WorkflowTest, PatchedCodeLetsOldWorkflowsGoTheOldWay) {
