@@ -116,7 +116,7 @@ Task<WebAnswer> WebClient::Repeat(WebRequest request, absl::Time deadline) {
   absl::Duration pause = absl::ZeroDuration();
   for (;;) {
     bool reused = false;
-    auto tried = Try(place, request, reused);
+    auto tried = fake_ ? fake_(request) : Try(place, request, reused);
     auto outcome = co_await Settled(tried);
     const bool failed = !outcome.ok();
     const bool malformed = failed && IsOwn(outcome.exception());

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,10 @@ class WebClient {
   // message names the service. If the promise is dropped, the service may still do its work.
   kj::Promise<WebAnswer> Send(WebRequest request);
 
+  // For tests: each attempt goes to `fake` instead of the network.
+  using Fake = std::function<Task<WebAnswer>(const WebRequest&)>;
+  void SetFake(Fake fake) { fake_ = std::move(fake); }
+
  private:
   struct Place;
   struct Connection;
@@ -41,6 +46,7 @@ class WebClient {
   kj::Own<Connection> TakeIdle(const Place& place);
 
   Host& host_;
+  Fake fake_;
   const kj::HttpHeaderTable table_;
   std::vector<kj::Own<Connection>> idle_;
   size_t open_ = 0;  // Requests under way.
