@@ -92,6 +92,8 @@ class Harness : public Awaiting<Harness> {
     using State = internal::StateOfClass<ActorClass>;
     if constexpr (!std::is_void_v<State>) state = capnp::Schema::from<State>();
     registry_.Host<ActorClass>(AddType(schema, state, std::move(make)), options);
+    const std::string_view mangled = typeid(typename ActorClass::ActorInterface).name();
+    watch_.types.at(schema.getProto().getId()).of_troupe = mangled.starts_with("N6troupe6schema");
   }
 
   // Adds a module, as Main does. Must be called before the first Get().
@@ -119,6 +121,10 @@ class Harness : public Awaiting<Harness> {
     AllowStandIns<Interface>();
     AddStandIn({capnp::typeId<Interface>(), std::string(key)}, object);
   }
+
+  // Lets `answer` stand in for all services outside the cluster. It gets each attempt of each
+  // Fetch(). If it throws, the connection counts as broken. Call this before the first Get().
+  void FakeWeb(std::function<WebAnswer(const WebRequest&)> answer) { watch_.web = answer; }
 
   // ---- Calls, made by a client
   template <typename Interface>
@@ -209,6 +215,7 @@ class Harness : public Awaiting<Harness> {
   Client& client();
 
  private:
+  friend class Performance;
   struct GoogleTest {
     bool (*has_failed)();
     void (*fail)(const std::string& why);

@@ -41,6 +41,11 @@ std::vector<std::string> TurnLog::CallsOf(const ActorId& actor) const {
   return out;
 }
 
+bool TurnLog::HasOpenSince(absl::Time time) const {
+  return std::ranges::any_of(entries_,
+                             [&](auto& entry) { return entry.end.empty() && entry.begun <= time; });
+}
+
 std::string TurnLog::DescribeOpen(absl::Time now) const {
   std::string out;
   for (const auto& entry : entries_) {

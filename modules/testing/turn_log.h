@@ -33,6 +33,7 @@ class TurnLog {
 
   // Returns the calls that the actor has received, in the order in which they began.
   std::vector<std::string> CallsOf(const ActorId& actor) const;
+  bool HasOpenSince(absl::Time time) const;
   // DescribeOpen() returns one line for each call or timer that has not ended. DescribeLast()
   // returns one line for each of the last `most` calls and timers.
   std::string DescribeOpen(absl::Time now) const;

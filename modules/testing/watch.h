@@ -19,6 +19,7 @@
 #include "kj/function.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/registry.h"
+#include "troupe/fetch/web_request.h"
 #include "troupe/testing/call_faults.h"
 #include "troupe/testing/fake_actor.h"
 #include "troupe/testing/turn_log.h"
@@ -41,6 +42,7 @@ enum class Renewal : uint8_t {
 void RequireMethod(capnp::InterfaceSchema schema, const std::string& actor,
                    std::string_view method);
 
+class Probe;
 class WatchedActor;
 
 struct Watch {
@@ -50,6 +52,7 @@ struct Watch {
     std::optional<capnp::StructSchema> state;
     // Creates an actor object. Empty if the test itself provides all objects of this type.
     std::function<kj::Own<ActorBase>()> make;
+    bool of_troupe = false;  // Such as Topic.
   };
   // What answers an actor's calls in place of the real actor: either an object that the test owns,
   // or a FakeActor.
@@ -74,9 +77,12 @@ struct Watch {
   // the harness replaces an actor's object after each call, to test Save() and Load(). It skips
   // these actors, because a new object would know nothing of the failure.
   std::set<ActorId> failed;
-  std::set<ActorId> reported;  // Actors whose Load() was reported as incomplete.
+  std::set<ActorId> reported;  // Actors whose state has caused a report.
   TurnLog log;
   CallFaults faults;
+  uint64_t objects_made = 0;
+  Probe* probe = nullptr;                           // Only a Finder has one.
+  std::function<WebAnswer(const WebRequest&)> web;  // See Harness::FakeWeb().
 
   // ---- Set by the harness
   std::function<absl::Time()> now;

@@ -1,0 +1,133 @@
+#include "troupe/testing/probe.h"
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/ref_message.h"
+#include "troupe/rpc/status.h"
+#include "troupe/testing/dynamic_text.h"
+
+namespace troupe::testing {
+
+template <typename Base>
+class Probe::Tapped : public Base {
+ public:
+  Tapped(Probe& probe, kj::Own<Base> real, std::shared_ptr<Doer> by, Deed::Kind kind,
+         absl::Duration limit = absl::InfiniteDuration())
+      : real_(kj::mv(real)), probe_(probe), by_(std::move(by)), kind_(kind), limit_(limit) {}
+
+  kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
+                            Payload params, const CallOptions& given) override {
+    Watch& watch = *probe_.watch;
+    const ActorType* type = watch.registry.Find(target.type);
+    const MethodInfo* method = type ? type->FindMethod(interface_id, method_id) : nullptr;
+    const bool told = kind_ == Deed::Kind::kTells, observer = IsObserverKey(target.key);
+    const bool reads = IsPoolKey(target.key) || (method != nullptr && method->read_only);
+    const std::string callee = watch.NameOf(target);
+    std::string text = absl::StrCat(told ? "tells " : "calls ", callee);
+    if (method != nullptr) text += Describe(*type, interface_id, method_id, params);
+    probe_.Show(*by_, text);
+    if (given.checksum) absl::StrAppend(&text, " with the checksum ", *given.checksum);
+    probe_.Note(reads ? Deed::Kind::kOther : kind_, *by_, text);
+    if (type == nullptr && target.type != 0 && !observer)
+      watch.report(absl::StrCat(by_->place, " ", text, ", whose type the test does not host"));
+    if (type != nullptr && !observer && !IsPoolKey(target.key)) probe_.last_called = target;
+    if (!told && !reads) probe_.on_wait(method != nullptr && !observer ? &target : nullptr);
+
+    CallOptions options = given;
+    if (limit_ < options.TimeLimit()) options.deadline = limit_;
+    auto call = real_->Call(target, interface_id, method_id, std::move(params), options);
+    if (told) return call;
+    const bool may_pass = IsPoolKey(target.key) || (method != nullptr && method->reentrant) ||
+                          (reads && by_->work == Doer::Work::kReads);
+    return Await(may_pass ? kj::mv(call) : AsWait(kj::mv(call), callee));
+  }
+  kj::Promise<Payload> Refuse(kj::Exception&& why) override { return real_->Refuse(kj::mv(why)); }
+
+ protected:
+  kj::Own<Base> real_;
+
+ private:
+  std::string Describe(const ActorType& type, uint64_t interface_id, uint16_t method_id,
+                       const Payload& params) {
+    const auto schema = KJ_REQUIRE_NONNULL(type.interface.findSuperclass(interface_id));
+    const auto method = schema.getMethods()[method_id];
+    IncomingMessage message(params, kj::addRef(*this));
+    const auto name = [this](const ActorId& actor) { return probe_.watch->NameOf(actor); };
+    const auto order = kind_ == Deed::Kind::kTells ? ListOrder::kSorted : ListOrder::kAsWritten;
+    return absl::StrCat(".", method.getProto().getName().cStr(),
+                        TextOf(message.root(), method.getParamType(), name, order));
+  }
+  kj::Promise<Payload> AsWait(kj::Promise<Payload> call, const std::string& callee) {
+    auto& waits = probe_.waits_;
+    const auto wait = waits.insert(waits.end(), {*by_, callee, probe_.watch->now()});
+    return call.attach(kj::defer([&waits, wait] { waits.erase(wait); }));
+  }
+  kj::Promise<Payload> Await(kj::Promise<Payload> call) {
+    auto failed = [&probe = probe_, by = *by_](kj::Exception&& error) -> kj::Promise<Payload> {
+      if (!IsFromCallee(error)) {
+        probe.Show(by, "gets the error: " + probe.watch->Readable(error));
+        probe.has_unknown |= error.getType() != kj::Exception::Type::FAILED;
+      }
+      probe.OnError(by, error);
+      return kj::mv(error);
+    };
+    return call.catch_(kj::mv(failed)).eagerlyEvaluate(nullptr);
+  }
+
+  Probe& probe_;
+  const std::shared_ptr<Doer> by_;
+  const Deed::Kind kind_;
+  const absl::Duration limit_;
+};
+
+class Probe::TappedScope final : public Tapped<CallScope> {
+ public:
+  using Tapped::Tapped;
+  Host* host() override { return real_->host(); }
+  Id128 id() const override { return real_->id(); }
+  const ActorId& self() const override { return real_->self(); }
+  absl::Time latest() const override { return real_->latest(); }
+  void NoteUndone() override { real_->NoteUndone(); }
+};
+
+kj::Own<CallOrigin> Probe::Tap(kj::Own<CallOrigin> real, std::shared_ptr<Doer> by, Deed::Kind kind,
+                               absl::Duration limit) {
+  return kj::refcounted<Tapped<CallOrigin>>(*this, kj::mv(real), std::move(by), kind, limit);
+}
+
+kj::Own<CallScope> Probe::Tap(kj::Own<CallScope> real, std::shared_ptr<Doer> by) {
+  return kj::refcounted<TappedScope>(*this, kj::mv(real), std::move(by), Deed::Kind::kCalls);
+}
+
+void Probe::Note(Deed::Kind kind, const Doer& by, std::string text) {
+  deeds.push_back({kind, by, std::move(text), watch->now()});
+  if (by.work != Doer::Work::kTest && !by.place.starts_with("a timer")) busy_at = watch->now();
+}
+
+void Probe::OnError(const Doer& by, const kj::Exception& error) {
+  const std::string words = Words(error);
+  errors.insert(words);
+  failed_in[by.name] = by.place;
+  if (IsFromCallee(error)) return;
+  if (ErrorCodeOf(error) == ErrorCode::kRetryMismatch) {
+    watch->report(absl::StrCat(by.place, " does something else when it runs again: ", words));
+  } else if (absl::StrContains(words, "call cycle: ") || absl::StrContains(words, "readOnly")) {
+    watch->report(absl::StrCat(by.place, " does what troupe refuses: ", words));
+  }
+}
+
+std::string Probe::FindDeadlock(absl::Time since) const {
+  std::list<Wait> left = waits_;
+  const auto can_end = [&](const Wait& wait) {
+    return wait.since > since || wait.by.work == Doer::Work::kTest ||
+           std::ranges::none_of(left, [&](auto& next) { return next.by.name == wait.callee; });
+  };
+  for (auto at = left.begin(); (at = std::ranges::find_if(left, can_end)) != left.end();)
+    left.erase(at);
+  std::string text;
+  for (const Wait& wait : left)
+    absl::StrAppend(&text, "\n  ", wait.by.name, " waits in ", wait.by.place, " for ", wait.callee);
+  return text;
+}
+
+}  // namespace troupe::testing

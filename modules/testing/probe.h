@@ -1,0 +1,82 @@
+// Probe: notes all that actors and clients do in one run of a Finder, so that two runs can be
+// compared. It reports calls that cannot succeed to Watch::report.
+//
+// Single-threaded. It must outlive the nodes and clients.
+#pragma once
+
+#include <list>
+
+#include "troupe/testing/watch.h"
+
+namespace troupe::testing {
+
+// An actor's object or a client.
+struct Doer {
+  enum class Work : uint8_t { kChanges, kReads, kWorkflow, kTest };
+  std::string name;        // Such as "Counter/visits".
+  std::string place = {};  // The code that began last, such as "Counter.add".
+  Work work = Work::kTest;
+};
+
+struct Deed {
+  enum class Kind : uint8_t {
+    kBegins,
+    kResult,  // An answer, an error or a state.
+    kCalls,   // It waits for a call that may change something.
+    kTells,
+    kOther,  // Two runs of a correct program may differ here, as in a read that fills a cache.
+  } kind;
+  Doer by;
+  std::string text;
+  absl::Time at;
+};
+
+// When an actor's object is replaced by a loaded one, without its node noticing.
+enum class Swap : uint8_t { kNever, kAfterChanges, kAlways };
+
+class Probe {
+ public:
+  // Note() adds a deed, and Show() a line of the story that users read.
+  void Note(Deed::Kind kind, const Doer& by, std::string text);
+  void Show(const Doer& by, const std::string& text) { show(by.name + " " + text); }
+  void OnError(const Doer& by, const kj::Exception& error);
+
+  // These return an origin that notes the calls of `by`, and shortens their deadlines to `limit`.
+  kj::Own<CallOrigin> Tap(kj::Own<CallOrigin> real, std::shared_ptr<Doer> by, Deed::Kind kind,
+                          absl::Duration limit = absl::InfiniteDuration());
+  kj::Own<CallScope> Tap(kj::Own<CallScope> real, std::shared_ptr<Doer> by);
+
+  // Describes actors that have waited for each other since `since`. Empty if there are none.
+  std::string FindDeadlock(absl::Time since) const;
+
+  // ---- Set before the run
+  Watch* watch = nullptr;
+  Swap swap = Swap::kNever;
+  uint64_t swapped_type = 0;  // 0: all types.
+  std::function<void(const std::string&)> show;
+  // The running code waits for an effect elsewhere. `callee` is null unless that is a method.
+  std::function<void(const ActorId* callee)> on_wait;
+  std::function<void(uint64_t struct_id, capnp::AnyPointer::Reader)> on_state;
+
+  // ---- What it has seen
+  std::vector<Deed> deeds;
+  std::set<std::string> errors;                  // The words of all errors of turns and calls.
+  std::map<std::string, std::string> failed_in;  // The place of each actor's last error.
+  std::optional<Doer> fetcher;                   // Has begun a request that has not arrived yet.
+  ActorId last_called;
+  absl::Time busy_at = absl::InfinitePast();  // The last deed of an actor, except in timers.
+  bool has_unknown = false;                   // A client does not know whether its call has run.
+
+ private:
+  template <typename Base>
+  class Tapped;
+  class TappedScope;
+  struct Wait {
+    Doer by;
+    std::string callee;
+    absl::Time since;
+  };
+  std::list<Wait> waits_;
+};
+
+}  // namespace troupe::testing

@@ -1,0 +1,75 @@
+// Performance: one run of a plan in a Harness, up to its first finding.
+#pragma once
+
+#include "troupe/testing/probe.h"
+#include "troupe/testing/search/verdict.h"
+
+namespace troupe::testing {
+
+struct Manner {
+  Swap swap = Swap::kNever;
+  bool patient = false;  // Waits a minute before AtEnd(), for timers and late retries.
+};
+
+class Performance {
+ public:
+  Performance(const Script& script, const Plan& plan, Manner manner, Verdict& verdict);
+  ~Performance();
+  std::vector<Deed> Run();
+
+ private:
+  class Player;
+  struct Over {};  // Is thrown to end the run.
+
+  void Start();
+  void Take(const Step& step);
+  void Finish();
+  Task<void> Act(Player& player, const Step& step);
+  Task<bool> Attempt(const Script::Code& code, Player& player);
+  void RunAlone(const std::vector<Script::Code>& codes, const char* place);
+  WebAnswer AnswerRequest(const WebRequest& request);
+
+  // ---- Faults
+  void Strike(const Step& step);
+  void OnWait(const ActorId* callee);
+  void Kill(const std::string& node, Random& random);
+  void Disturb(const std::string& what, absl::Duration time, std::function<void()> mend);
+  void DeactivateAll();
+  void Jump(absl::Duration time);
+  bool IsWhole();
+
+  // ---- Time, during which it looks for trouble
+  bool RunUntil(const std::function<bool()>& done, absl::Duration limit);
+  void Pass(absl::Duration time);
+  void Await(const std::function<bool()>& done);
+  void AwaitRest();
+  void ReadLog();
+  void Show(const std::string& line);
+  void Find(Finding finding, const std::string& what);
+
+  sim::Cluster& cluster() { return harness_.cluster(); }
+  absl::Time Now() { return watch_.now(); }
+
+  const Script& script_;
+  const Plan& plan_;
+  const Manner manner_;
+  Verdict& verdict_;
+  bool over_ = false;
+  Finding failed_condition_ = Finding::kCondition;
+  std::shared_ptr<void> diversion_;
+  Probe probe_;
+  Harness harness_;
+  Watch& watch_ = harness_.watch_;
+  std::map<std::type_index, std::shared_ptr<void>> models_;
+  std::vector<std::unique_ptr<Player>> players_;  // The clients, the test itself, and the web.
+  std::map<std::string, std::string> requests_;   // By Idempotency-Key.
+  std::optional<Random> kill_in_call_;
+  absl::Duration next_limit_ = absl::InfiniteDuration();
+  enum class Slowed : uint8_t { kOfClient, kOfActor };
+  std::optional<Slowed> slowed_;  // The next such call outlasts a short deadline.
+  bool disturbed_ = false;
+  absl::Time whole_since_, retry_by_;
+  size_t lines_read_ = 0, ids_ = 0;
+};
+
+}  // namespace troupe::testing

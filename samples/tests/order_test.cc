@@ -1,0 +1,48 @@
+// Searches for bugs in the order sample.
+#include "troupe/testing/finder.h"
+
+#define main OrderMain  // The sample is a single file.
+#include "../order/node.cc"
+#undef main
+
+using troupe::Task;
+using troupe::testing::Finder;
+using troupe::testing::Play;
+
+TEST(OrderSample, KeepsOnlyTheMoneyOfWhatIsApprovedAndDelivered) {
+  struct Orders {
+    std::vector<std::string> ids;
+    std::map<std::string, uint64_t> prices;
+    std::set<std::string> approved;
+  };
+  Finder finder({.keys = 1, .jump = absl::Hours(73), .power_cuts = true});
+  finder.Host<CustomerActor>();
+  finder.Host<WalletActor>();
+  finder.AtStart([](Play& play) -> Task<void> { co_await play.Any<Wallet>().Deposit(500); });
+  finder.Do("order", [](Play& play) -> Task<void> {
+    auto& orders = play.model<Orders>();
+    const std::string id = orders.ids.emplace_back(play.NewId());
+    orders.prices[id] = play.Number(1, 100);
+    co_await play.Any<Customer>().Order(id, play.Any<Wallet>(), id, orders.prices[id]);
+  });
+  finder.Do("decide", [](Play& play) -> Task<void> {
+    auto& orders = play.model<Orders>();
+    if (orders.ids.empty()) co_return;
+    const std::string id = play.OneOf(orders.ids);
+    const bool approved = play.Number(0, 1);
+    if (approved) orders.approved.insert(id);
+    co_await play.Any<Customer>().Decide(id, approved);
+  });
+  finder.Always<WalletState>([](auto state) { EXPECT_LE(state.getBalance(), 500u); });
+  finder.AtEnd([](Play& play) -> Task<void> {
+    auto& orders = play.model<Orders>();
+    uint64_t money = co_await play.Any<Wallet>().Deposit(0);
+    const auto customer = co_await play.Saved<CustomerState>(play.Any<Customer>());
+    for (auto item : customer.getBought()) {
+      EXPECT_EQ(orders.approved.erase(item), 1u) << item.cStr();
+      money += orders.prices[item];
+    }
+    EXPECT_EQ(money, 500u);
+  });
+  finder.Run();
+}
