@@ -22,7 +22,9 @@ class Probe::Tapped : public Base {
     const MethodInfo* method = type ? type->FindMethod(interface_id, method_id) : nullptr;
     const bool told = kind_ == Deed::Kind::kTells, observer = IsObserverKey(target.key);
     const bool reads = IsPoolKey(target.key) || (method != nullptr && method->read_only);
-    const std::string callee = watch.NameOf(target);
+    const std::string callee =
+        observer ? "an observer"
+                 : watch.NameOf({target.type, IsPoolKey(target.key) ? "" : target.key});
     std::string text = absl::StrCat(told ? "tells " : "calls ", callee);
     if (method != nullptr) text += Describe(*type, interface_id, method_id, params);
     probe_.Show(*by_, text);

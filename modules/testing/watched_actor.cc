@@ -107,6 +107,7 @@ ActorBase* WatchedActor::object() const {
   auto& self = const_cast<WatchedActor&>(*this);
   auto& real = self.context();
   id_ = real.id();
+  pooled_ = id_.key.empty() && kj::runCatchingExceptions([&] { real.Access("a test"); }) != nullptr;
   if (auto stand_in = watch_.stand_ins.find(id_); stand_in != watch_.stand_ins.end()) {
     object_ = stand_in->second.object;
     fake_ = stand_in->second.fake.get();
@@ -142,7 +143,7 @@ ActorBase& WatchedActor::Unwrapped() {
   return *object_;
 }
 
-bool WatchedActor::IsUsers() const { return own_.get() != nullptr && !type_.of_troupe; }
+bool WatchedActor::IsUsers() const { return own_.get() != nullptr && !pooled_ && !type_.of_troupe; }
 
 ActorNamer WatchedActor::Namer() const {
   return [this](const ActorId& actor) { return watch_.NameOf(actor); };

@@ -34,6 +34,7 @@ class WatchedActor final : public ActorBase,
 
   const ActorId& id() const { return id_; }
   uint64_t number() const { return number_; }  // Later objects have higher ones.
+  bool pooled() const { return pooled_; }
   // Deactivates the actor as soon as possible.
   void Leave();
 
@@ -73,7 +74,7 @@ class WatchedActor final : public ActorBase,
   TurnLog::Number Begin(std::string call);
   ActorNamer Namer() const;
   void AttachObject() const;
-  bool IsUsers() const;  // False for stand-ins, and for troupe's own types.
+  bool IsUsers() const;  // False for stand-ins, pools and troupe's own types.
   std::string StateText() const;
   void CheckUnchanged(const std::string& method, const std::string& before);
 
@@ -97,6 +98,7 @@ class WatchedActor final : public ActorBase,
   kj::Own<ActorBase> first_;  // A swapped object that holds the handles of running timers.
   mutable kj::Own<ActorBase> own_;
   mutable ActorId id_;
+  mutable bool pooled_ = false;
   mutable bool met_ = false;  // True once object() has chosen the object or the fake.
   mutable ActorBase* object_ = nullptr;
   mutable FakeActor* fake_ = nullptr;

@@ -49,7 +49,7 @@ void WatchedActor::Enter(std::string place, Doer::Work work, std::string text) {
                    (probe_->swap == Swap::kAfterChanges && before.work != Doer::Work::kReads);
   const bool chosen = probe_->swapped_type == 0 || probe_->swapped_type == id_.type;
   if (!due || !chosen || before.place.empty() || !open_.empty() || has_children_) return;
-  if (!IsUsers() || IsPoolKey(id_.key) || SwapObject()) return;
+  if (!IsUsers() || SwapObject()) return;
   probe_->swap = Swap::kNever;
   Note(Deed::Kind::kOther, "gets an object that cannot stand in for the old one");
 }
@@ -101,7 +101,7 @@ void WatchedActor::NoteEnd(const Doer& by, const std::string& what, const std::s
 }
 
 void WatchedActor::NoteSaved(capnp::AnyPointer::Reader state) const {
-  if (!IsUsers() || IsPoolKey(id_.key)) return;
+  if (!IsUsers()) return;
   if (type_.state) {
     std::string text = "saves " + TextOf(state, *type_.state, Namer(), ListOrder::kSorted);
     Note(Deed::Kind::kResult, text);

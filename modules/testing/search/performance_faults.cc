@@ -94,7 +94,7 @@ void Performance::DeactivateAll() {
   std::vector objects(watch_.objects.begin(), watch_.objects.end());
   std::ranges::sort(objects, {}, &WatchedActor::number);
   for (WatchedActor* object : objects) {
-    if (!IsPoolKey(object->id().key)) object->Leave();
+    if (!object->pooled()) object->Leave();
   }
 }
 

@@ -256,6 +256,21 @@ TEST_F(FinderTest, AcceptsTransactionsRemindersRequestsAndWorkflows) {
   ExpectNoAlarm();
 }
 
+TEST_F(FinderTest, AcceptsPoolsAndFakes) {
+  struct DoublerActor final : Doubler::Actor {
+    Answer Twice(int64_t n) override { co_return 2 * n; }
+  };
+  code.act = [](Self& self, Other, int64_t n) -> Answer {
+    co_await self.Sink().Add(n);
+    co_return co_await self.context().Pool<Doubler>().Twice(n);
+  };
+  more = [](Finder& finder) {
+    finder.Host<DoublerActor>();
+    finder.Prepare([](Harness& harness) { harness.Fake<Suspect>("sink0"); });
+  };
+  ExpectNoAlarm();
+}
+
 // ---- Failures
 
 TEST_F(FinderTest, OutlivesCrashesAndEndlessLoops) {

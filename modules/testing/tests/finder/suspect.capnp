@@ -14,3 +14,7 @@ struct SuspectState {
   value @0 :Int64;
   members @1 :List(Int64);
 }
+
+interface Doubler $Troupe.actor() {
+  twice @0 (n :Int64) -> (value :Int64);
+}
