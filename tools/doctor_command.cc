@@ -12,6 +12,7 @@
 #include "connection.h"
 #include "operator_command.h"
 #include "troupe/ops/status/diagnosis.h"
+#include "troupe/rpc/link.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/flags.h"
 #include "troupe/runtime/json_text.h"
@@ -40,26 +41,33 @@ std::string Advice(DialOutcome outcome) {
       return ". Nothing listens there: start the node, or correct the address";
     case DialOutcome::kTimedOut:
     case DialOutcome::kUnreachable:
-      return ". The computer is down, or a firewall drops the packets";
+      return ". The computer is down, the node stands still, or a firewall drops the packets";
     default:
       return "";
   }
 }
 
-// Checks whether one of the addresses in --nodes accepts connections. Sends nothing.
-CheckResult CheckAddress(UvMachine& machine, const std::string& node) {
+// Checks whether a node answers at one of the addresses in --nodes. A forwarded port accepts
+// connections even if no node is behind it.
+CheckResult CheckAddress(UvMachine& machine, const std::string& node,
+                         const std::string& cluster_name) {
   auto& network = machine.control().network();
   auto& wait_scope = machine.wait_scope();
   const auto addresses = network.Resolve(node).wait(wait_scope);
   if (addresses.empty()) {
     return {Grade::kBad, "addresses", absl::StrCat("the name ", node, " has no address")};
   }
+  Introduction ours;
+  ours.cluster_name = cluster_name;
+  ours.role = Role::kClient;
+  ours.node = "troupe";
   for (const std::string& address : addresses) {
-    const Dialed dialed = network.Dial(address, kDialLimit).wait(wait_scope);
-    if (dialed.outcome == DialOutcome::kConnected) continue;
+    const DialedLink dialed =
+        DialLink(machine.control(), address, LinkKind::kData, 0, ours, kDialLimit).wait(wait_scope);
+    if (dialed.link.get() != nullptr) continue;
     return {Grade::kBad, "addresses", absl::StrCat(dialed.detail, Advice(dialed.outcome))};
   }
-  return {Grade::kGood, "addresses", absl::StrCat(node, " accepts connections")};
+  return {Grade::kGood, "addresses", absl::StrCat("a node answers at ", node)};
 }
 
 // Asks the nodes for their status, and returns the results of all checks of this status. If the
@@ -70,7 +78,8 @@ std::vector<CheckResult> AskCluster(const ClusterAccess& cluster) {
   auto failure = kj::runCatchingExceptions([&] {
     Connection connection(cluster);
     const absl::Time here = absl::Now();
-    out = Diagnose(AskForStatus(connection.client, kCheckupLimit).wait(connection.wait_scope()),
+    out = Diagnose(AskForStatus(connection.client, kCheckupLimit + connection.link_time)
+                       .wait(connection.wait_scope()),
                    here);
   });
   KJ_IF_MAYBE (e, failure) out.push_back({Grade::kBad, "cluster", Words(*e)});
@@ -101,7 +110,8 @@ int RunDoctorCommand(const std::vector<std::string>& arguments) {
   auto machine = MakeMachine(cluster);
   if (!machine.ok()) throw Failed(std::string(machine.status().message()));
   std::vector<CheckResult> findings;
-  for (const std::string& node : cluster.nodes) findings.push_back(CheckAddress(**machine, node));
+  for (const std::string& node : cluster.nodes)
+    findings.push_back(CheckAddress(**machine, node, cluster.cluster_name));
   *machine = nullptr;
   for (CheckResult& finding : AskCluster(cluster)) findings.push_back(std::move(finding));
 

@@ -181,6 +181,22 @@ void CheckSame(const StatusReport& report, const char* check, const char* what,
                               absl::StrJoin(parts, "; "), ". ", advice)});
 }
 
+// A good result holds only for the nodes that have answered, and must say so.
+void NameUnchecked(const StatusReport& report, Results& out) {
+  std::vector<std::string> unchecked;
+  for (const NodeRow& node : report.nodes) {
+    if (!node.answer.trouble.empty()) unchecked.push_back(node.name);
+  }
+  if (unchecked.empty()) return;
+  const auto is_good = [](const CheckResult& result) { return result.grade == Grade::kGood; };
+  if (unchecked.size() == report.nodes.size()) std::erase_if(out, is_good);
+  for (CheckResult& result : out) {
+    if (!is_good(result)) continue;
+    result.text =
+        absl::StrCat("without ", absl::StrJoin(unchecked, ", "), " (not reached): ", result.text);
+  }
+}
+
 }  // namespace
 
 std::vector<CheckResult> Diagnose(const StatusReport& report, absl::Time here) {
@@ -201,6 +217,7 @@ std::vector<CheckResult> Diagnose(const StatusReport& report, absl::Time here) {
       report, "workers", "number of workers (--workers)",
       "Use the same number on all nodes, because it decides how shards are spread",
       [](const NodeRow& node) { return absl::StrCat(node.answer.workers); }, out);
+  NameUnchecked(report, out);
   out.push_back({FindingsOf(report).front().grade, "cluster", Summary(report)});
   return out;
 }

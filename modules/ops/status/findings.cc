@@ -268,6 +268,10 @@ void FindFailedCalls(const StatusReport& report, std::vector<Finding>& out) {
 }  // namespace
 
 std::vector<Finding> FindingsOf(const StatusReport& report) {
+  if (report.blind()) {
+    return {{Grade::kBad, "No node answers here, so the state of the cluster is unknown",
+             "It may be well: check the way from this computer to the nodes"}};
+  }
   std::vector<Finding> out;
   FindSlow(report, out);
   FindNodes(report, out);

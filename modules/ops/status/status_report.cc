@@ -113,6 +113,7 @@ void FindGone(const ClusterState& map, StatusReport& report) {
     report.gone.push_back(row.name);
     if (row.seen != "alive") Insert(boots, row.boot);  // Else others may well get answers from it.
   }
+  if (report.blind()) return;  // Only a node can tell that another one is dead.
   for (ShardId id = 0; id < map.shards.size(); ++id) {
     const ShardEntry& shard = map.shards[id];
     const size_t there = std::count_if(shard.isr.begin(), shard.isr.end(),
@@ -217,6 +218,11 @@ kj::Promise<StatusReport> AskForStatus(Client& client, absl::Duration limit) {
                                                       &NodeEntry::boot, &NodeEntry::boot);
         return MakeStatusReport(same ? *newer : *map, {all.begin(), all.end()});
       });
+}
+
+bool StatusReport::blind() const {
+  const auto answered = [](const NodeRow& node) { return node.answer.trouble.empty(); };
+  return !gone.empty() && std::ranges::none_of(nodes, answered);
 }
 
 std::vector<TopEntry> StatusReport::TopOf(TopEntry::Kind kind) const {

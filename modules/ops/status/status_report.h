@@ -139,6 +139,9 @@ struct StatusReport {
 
   std::vector<TopEntry> TopOf(TopEntry::Kind kind) const;  // Of all nodes, the highest first.
 
+  // Returns true if no node has answered. Then the report says nothing about the cluster's health.
+  bool blind() const;
+
   // Returns true if each shard has a primary that answers, each shard has as many copies as are
   // possible, and no node is in `gone`.
   bool healthy() const {

@@ -82,6 +82,8 @@ std::string ShardLine(const StatusReport& report, Paint paint) {
     absl::StrAppend(&sizes, sizes.empty() ? "" : ", ", it->second, " with ", it->first);
   }
   std::string out = absl::StrCat("shards   ", report.shards, "; copies in sync: ", sizes, "\n");
+  if (report.blind())
+    return absl::StrCat(out, "health   ", Painted("unknown", kYellow, paint), "\n");
   if (report.healthy()) {
     const bool all = report.copies_possible >= report.config.replicas;
     const std::string words =

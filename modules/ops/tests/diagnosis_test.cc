@@ -52,6 +52,18 @@ TEST(Diagnose, FindsNothingWrongWithGoodNodes) {
   EXPECT_EQ(Wrong(HealthyReport(), Grade::kGood), "none");
 }
 
+TEST(Diagnose, SaysNothingGoodOfANodeThatItDidNotReach) {
+  auto report = HealthyReport();
+  report.gone = {"n2"};
+  report.nodes[1].answer.trouble = "refused";
+  for (const CheckResult& result : Diagnose(report, kHere)) {
+    if (result.grade != Grade::kGood) continue;
+    EXPECT_THAT(result.text, HasSubstr("without n2 (not reached)"));
+  }
+  for (auto& node : report.nodes) node.answer.trouble = "refused";
+  for (const CheckResult& result : Diagnose(report, kHere)) EXPECT_NE(result.grade, Grade::kGood);
+}
+
 TEST(Diagnose, NamesTheNodeWhoseClockIsWrong) {
   auto report = HealthyReport();
   report.nodes[1].answer.clock = kHere - absl::Seconds(90);

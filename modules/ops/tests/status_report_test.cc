@@ -208,6 +208,20 @@ TEST(StatusReport, IsNotHealthyWhenThoseWhoHoldTheCopiesAreGone) {
                         "majority of the voters nothing is decided"));
 }
 
+TEST(StatusReport, DoesNotTakeNodesForDeadThatOnlyThisProgramCannotReach) {
+  auto answers = Answers();
+  for (NodeAnswer& answer : answers) {
+    answer.members.clear();
+    answer.trouble = "connection refused";
+    const auto report = MakeStatusReport(Cluster(), answers);
+    EXPECT_FALSE(report.healthy());
+    EXPECT_FALSE(report.stands_still);
+    EXPECT_TRUE(report.unled.empty());
+  }
+  EXPECT_THAT(Summary(MakeStatusReport(Cluster(), answers)),
+              HasSubstr("No node answers here, so the state of the cluster is unknown"));
+}
+
 TEST(StatusReport, SuspendedActorsAreCountedAndNamed) {
   auto answers = Answers();
   EXPECT_THAT(ToTable(MakeStatusReport(Cluster(), answers), Paint::kPlain),
