@@ -18,6 +18,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,11 +38,13 @@
 namespace troupe {
 
 class ActorBase;
+struct Way;
 
 struct ClientOptions {
   // Addresses of nodes, each as "host:port". At least one must be reachable. If a host name has
   // several addresses, the client tries all of them. It looks the name up again until a node has
-  // answered.
+  // answered. A forwarded port or a load balancer will do: nodes whose own addresses do not work
+  // from here are reached through these.
   std::vector<std::string> nodes;
   std::string cluster_name = "troupe";
   std::string name = "client";  // Appears in the logs of the nodes.
@@ -96,6 +99,9 @@ class Client final {
 
   // For modules. Throws OVERLOADED if too many scopes are open. `what` names them in that error.
   kj::Own<CallScope> BeginScope(std::string_view what);
+  // For modules that open their own connections (rpc/way.h). Returns the way on which the client
+  // has last reached `node`, or nullopt if it has found none yet.
+  std::optional<Way> WayTo(std::string_view node) const;
 
   // Creates an observer: an object of this client that actors can call as long as the returned
   // handle exists. The object is a `T` made from `args`. Sends nothing. While this client has no

@@ -182,8 +182,9 @@ Preamble MakePreamble(LinkKind link_kind, uint16_t worker, bool encrypted) {
   return out;
 }
 
-kj::Promise<DialedLink> DialLink(Host& host, std::string address, LinkKind link_kind,
-                                 uint16_t worker, Introduction ours, absl::Duration limit) {
+kj::Promise<DialedLink> DialLink(Host& host, const Way& way, LinkKind link_kind, uint16_t worker,
+                                 Introduction ours, absl::Duration limit) {
+  const std::string& address = way.address;
   auto deadline = host.timer().afterDelay(ToKj(limit)).then([address, limit] {
     return DialedLink{
         DialOutcome::kTimedOut,
@@ -191,8 +192,7 @@ kj::Promise<DialedLink> DialLink(Host& host, std::string address, LinkKind link_
         std::nullopt,
         absl::StrCat("no welcome from ", address, " within ", absl::FormatDuration(limit))};
   });
-  return host.network()
-      .Dial(address, limit)
+  return DialWay(host, way, limit)
       .then([&host, address, link_kind, worker,
              ours = std::move(ours)](Dialed&& dialed) mutable -> kj::Promise<DialedLink> {
         if (dialed.outcome != DialOutcome::kConnected) {
@@ -224,7 +224,7 @@ kj::Promise<Greeting> ReadGreeting(Host& host, kj::AsyncIoStream& stream) {
               return other;
             }
             return stream.read(bytes + n, kPreambleBytes - n).then([bytes] {
-              KJ_REQUIRE(bytes[8] <= 2, "the peer asked for an unknown kind of link", bytes[8]);
+              KJ_REQUIRE(bytes[8] <= 3, "the peer asked for an unknown kind of link", bytes[8]);
               KJ_REQUIRE(bytes[9] <= 1, "the peer asked for an unknown encryption", bytes[9]);
               Greeting troupe;
               troupe.kind = Greeting::Kind::kTroupe;

@@ -2,14 +2,24 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
+#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 namespace {
 
 constexpr Backoff kDialAgain{absl::Milliseconds(10), absl::Seconds(1)};
 constexpr int kHurriedRefusalsMax = 8;
+// How long a node's own address may stay silent before a door is tried, too (RFC 8305).
+constexpr absl::Duration kHeadStart = absl::Milliseconds(100);
+// No call waits for the dials beside a link through a door, and mostly none of them ever works.
+constexpr Backoff kDialBesideDoor{absl::Seconds(1), absl::Seconds(30)};
+
+std::string BothTroubles(const std::string& direct, const std::string& detour) {
+  return absl::StrCat(direct, direct.empty() || detour.empty() ? "" : "; ", detour);
+}
 
 }  // namespace
 
@@ -36,6 +46,7 @@ void LinkPool::Want(const std::string& node, const std::string& address, Boot bo
     peer->boot = boot;
     return;
   }
+  if (peer->address != address) peer->way.reset();
   peer->address = address;
   peer->target = node == address ? "" : node;
   peer->boot = boot;
@@ -48,6 +59,7 @@ void LinkPool::Replace(const std::string& node, const char* why) {
   Retire(peer);
   peer.backoff = absl::ZeroDuration();
   DialAfter(node, absl::ZeroDuration());
+  DetourAfter(node, peer.way ? absl::ZeroDuration() : kHeadStart);
   if (!was_up) return;
   // Tells the watcher that the old link is down, because nobody will answer the requests that were
   // sent on it.
@@ -67,6 +79,7 @@ void LinkPool::Retire(Peer& peer) {
   peer.task = nullptr;
   peer.dial = 0;
   peer.waits = false;
+  EndDetour(peer);
   sweep_.Request();
 }
 
@@ -74,6 +87,7 @@ void LinkPool::Hurry(const std::string& node) {
   auto it = peers_.find(node);
   if (it == peers_.end() || !it->second->waits || it->second->refusals > kHurriedRefusalsMax)
     return;
+  if (it->second->link.get() != nullptr) return;
   it->second->backoff = absl::ZeroDuration();
   DialAfter(node, absl::ZeroDuration());
 }
@@ -92,6 +106,23 @@ bool LinkPool::HasLink() const {
 Link* LinkPool::Find(std::string_view node) {
   auto it = peers_.find(node);
   return it == peers_.end() ? nullptr : it->second->link.get();
+}
+
+std::optional<Way> LinkPool::WayTo(std::string_view node) const {
+  auto it = peers_.find(node);
+  return it == peers_.end() ? std::nullopt : it->second->way;
+}
+
+bool LinkPool::HasReachedDirectly(std::string_view node) const {
+  const auto way = WayTo(node);
+  return way && way->is_direct();
+}
+
+bool LinkPool::IsDoor(std::string_view address) const {
+  return std::ranges::any_of(peers_, [&](const auto& entry) {
+    const auto& way = entry.second->way;
+    return way && !way->is_direct() && way->address == address;
+  });
 }
 
 LinkPool::Peer* LinkPool::Dialing(const std::string& node, uint64_t dial) {
@@ -116,6 +147,7 @@ void LinkPool::DialAfter(const std::string& node, absl::Duration wait) {
                     if (peer == nullptr) return kj::NEVER_DONE;
                     peer->waits = false;
                     auto ours = introduce_();
+                    of_client_ = ours.role == Role::kClient;
                     ours.target = peer->target;
                     return DialLink(host_, peer->address, link_kind_, worker_, std::move(ours),
                                     dial_limit_);
@@ -132,13 +164,109 @@ void LinkPool::Dialed(const std::string& node, DialedLink&& dialed) {
   auto& peer = *peers_.at(node);
   const bool failed = dialed.link.get() == nullptr;
   peer.refusals = failed && dialed.outcome == DialOutcome::kConnected ? peer.refusals + 1 : 0;
-  if (failed)
-    return Lost(node, {.dial = dialed.outcome, .refused = dialed.refused, .detail = dialed.detail});
+  peer.trouble = dialed.detail;
+  if (!failed) return Use(node, kj::mv(dialed.link), peer.address);
+  if (peer.link.get() != nullptr) {
+    peer.backoff = kDialBesideDoor.Next(peer.backoff);
+    return DialAfter(node, peer.backoff);
+  }
+  using Reason = wire::Refusal::Reason;
+  if (dialed.refused == Reason::WRONG_TARGET && HasReachedDirectly(node)) peer.way.reset();
+  if (dialed.refused == Reason::BUSY && !peer.way) {
+    EndDetour(peer);  // The node itself has answered.
+  } else if (peer.detour.backoff == absl::ZeroDuration()) {
+    DetourAfter(node, absl::ZeroDuration());  // No door has been dialed yet.
+  }
+  Lost(node, {.dial = dialed.outcome,
+              .refused = dialed.refused,
+              .detail = BothTroubles(peer.trouble, peer.detour.trouble)});
+}
+
+void LinkPool::Use(const std::string& node, kj::Own<Link> link, Way way) {
+  if (Find(node) != nullptr) {
+    retired_links_.add(kj::mv(peers_.at(node)->link));
+    sweep_.Request();
+    const uint64_t dial = peers_.at(node)->dial;
+    watcher_.OnLinkDown(node,
+                        {.was_up = true, .replaced = true, .detail = "replaced by a direct link"});
+    if (Dialing(node, dial) == nullptr) return;
+  }
+  auto& peer = *peers_.at(node);
+  EndDetour(peer);
   peer.backoff = absl::ZeroDuration();
-  peer.link = kj::mv(dialed.link);
-  auto& link = *peer.link;
-  link.Start(*this);
-  watcher_.OnLinkUp(node, link);
+  peer.way = std::move(way);
+  peer.link = kj::mv(link);
+  peer.link->Start(*this);
+  if (peer.target.empty()) {  // This is a new door.
+    for (const auto& [name, other] : peers_) {
+      if (other->detour.dial == 0) DetourAfter(name, absl::ZeroDuration());
+    }
+  }
+  watcher_.OnLinkUp(node, *peer.link);
+}
+
+// Tries a door after `wait`, if `node` needs one. A node that was reached directly needs none. So
+// when it dies, its clients do not burden the nodes that are taking over.
+void LinkPool::DetourAfter(const std::string& node, absl::Duration wait) {
+  auto& peer = *peers_.at(node);
+  if (!of_client_ || peer.target.empty() || Find(node) != nullptr || HasReachedDirectly(node))
+    return;
+  const uint64_t dial = peer.detour.dial = ++last_dial_;
+  retired_tasks_.add(kj::mv(peer.detour.task));
+  sweep_.Request();
+  peer.detour.task = host_.timer()
+                         .afterDelay(ToKj(wait))
+                         .then([this, node, dial] { return TryDoor(node, dial); })
+                         .eagerlyEvaluate([this](kj::Exception&& e) {
+                           host_.log().Error("dialing failed", {{"error", Words(e)}});
+                         });
+}
+
+kj::Promise<void> LinkPool::TryDoor(const std::string& node, uint64_t dial) {
+  Peer* peer = OnDetour(node, dial);
+  if (peer == nullptr) return kj::READY_NOW;
+  const Peer* door = ChooseDoor(node);
+  if (door == nullptr) {
+    EndDetour(*peer);
+    return kj::READY_NOW;
+  }
+  peer->detour.backoff = kDialAgain.Next(peer->detour.backoff);
+  auto ours = introduce_();
+  ours.target = node;
+  const Way way(door->address, ours.cluster, node);
+  // There are two handshakes, and the door dials, too.
+  return DialLink(host_, way, link_kind_, worker_, std::move(ours), 2 * dial_limit_)
+      .then([this, node, dial, way](DialedLink&& dialed) {
+        Peer* peer = OnDetour(node, dial);
+        if (peer == nullptr) return;
+        if (dialed.link.get() != nullptr) return Use(node, kj::mv(dialed.link), way);
+        peer->detour.trouble = absl::StrCat("through ", way.address, ": ", dialed.detail);
+        DetourAfter(node, peer->detour.backoff);
+        watcher_.OnLinkDown(node, {.detail = BothTroubles(peer->trouble, peer->detour.trouble)});
+      });
+}
+
+LinkPool::Peer* LinkPool::OnDetour(const std::string& node, uint64_t dial) {
+  auto it = peers_.find(node);
+  return it == peers_.end() || it->second->detour.dial != dial ? nullptr : it->second.get();
+}
+
+// The best door is `node` itself under another address, because it has nothing to pass on.
+const LinkPool::Peer* LinkPool::ChooseDoor(const std::string& node) {
+  std::vector<const Peer*> doors;
+  for (const auto& [address, peer] : peers_) {
+    if (!peer->target.empty() || peer->link.get() == nullptr) continue;
+    if (peer->link->peer().node == node) return peer.get();
+    doors.push_back(peer.get());
+  }
+  return doors.empty() ? nullptr : doors[host_.random().Below(doors.size())];
+}
+
+void LinkPool::EndDetour(Peer& peer) {
+  if (peer.detour.dial == 0) return;
+  retired_tasks_.add(kj::mv(peer.detour.task));
+  sweep_.Request();
+  peer.detour = Detour();
 }
 
 void LinkPool::Lost(const std::string& node, LinkLoss loss) {
@@ -170,6 +298,8 @@ void LinkPool::OnEnd(Link& link, LinkEnd end, std::string detail) {
   const std::string key = *node;
   retired_links_.add(kj::mv(peers_.at(key)->link));
   sweep_.Request();
+  peers_.at(key)->backoff = absl::ZeroDuration();
+  DetourAfter(key, kDialAgain.Next(absl::ZeroDuration()));
   LinkLoss loss;
   loss.was_up = true;
   loss.end = end;

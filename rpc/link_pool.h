@@ -5,6 +5,11 @@
 // link up, frames, link down. After a failed dial, the pool dials again after 10 ms, and then after
 // twice as long each time, up to 1 s. The pool reports every failed dial, because it is evidence
 // that the node may be dead.
+//
+// The pool of a client also looks for a way through a door (way.h), as long as a node's own address
+// has never led to that node. Its doors are the peers that it knows only by their addresses. It
+// goes on dialing the node's own address, and changes to it as soon as that works. Nodes use no
+// doors.
 #pragma once
 
 #include <map>
@@ -67,8 +72,19 @@ class LinkPool final : private Link::Receiver {
 
   Link* Find(std::string_view node);  // Null while there is no link.
   bool HasLink() const;               // True if there is a link to any node.
+  // Returns the way of the newest link to `node`, even if that link has ended.
+  std::optional<Way> WayTo(std::string_view node) const;
+  bool HasReachedDirectly(std::string_view node) const;
+  bool IsDoor(std::string_view address) const;  // True if the way to some node leads through it.
 
  private:
+  // The attempts to reach a node through doors, which run beside the dials of its own address.
+  struct Detour {
+    kj::Promise<void> task = nullptr;
+    uint64_t dial = 0;  // As in Peer. 0 while there is no attempt.
+    absl::Duration backoff = absl::ZeroDuration();
+    std::string trouble;  // Why the last attempt has failed.
+  };
   struct Peer {
     std::string address;
     std::string target;
@@ -79,6 +95,9 @@ class LinkPool final : private Link::Receiver {
     uint64_t dial = 0;   // Number of the current dial. Results of older dials are ignored.
     bool waits = false;  // True during the wait before the dial.
     int refusals = 0;    // Of handshakes, in a row.
+    std::optional<Way> way;
+    std::string trouble;  // Why the last dial of `address` has failed.
+    Detour detour;
   };
 
   void OnFrame(Link& link, kj::Own<Frame> frame) override;
@@ -88,6 +107,12 @@ class LinkPool final : private Link::Receiver {
   // that attempt is no longer the current one.
   Peer* Dialing(const std::string& node, uint64_t dial);
   void Dialed(const std::string& node, DialedLink&& dialed);
+  void Use(const std::string& node, kj::Own<Link> link, Way way);
+  void DetourAfter(const std::string& node, absl::Duration wait);
+  kj::Promise<void> TryDoor(const std::string& node, uint64_t dial);
+  Peer* OnDetour(const std::string& node, uint64_t dial);  // Like Dialing().
+  const Peer* ChooseDoor(const std::string& node);
+  void EndDetour(Peer& peer);
   void Lost(const std::string& node, LinkLoss loss);
   void Retire(Peer& peer);
   const std::string* KeyOf(const Link& link) const;
@@ -99,6 +124,7 @@ class LinkPool final : private Link::Receiver {
   Watcher& watcher_;
   std::map<std::string, std::unique_ptr<Peer>, std::less<>> peers_;
   uint64_t last_dial_ = 0;
+  bool of_client_ = false;  // Known from the first dial on.
   // Links and tasks that are no longer used. They are destroyed on the next turn of the loop, not
   // at once, because one of them may be running the current code.
   kj::Vector<kj::Own<Link>> retired_links_;

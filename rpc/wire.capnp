@@ -18,6 +18,12 @@
 # The dialer sends the preamble and one hello frame. It then waits for the answer, which is a
 # welcome or a refusal. A frame over the size limit, an unknown kind below 16, or anything that
 # cannot be parsed ends the link. Unknown kinds from 16 on are skipped.
+#
+# After a preamble of the kind `door`, a client names a member: it sends the cluster's id in hex, a
+# slash and the node's name. The acceptor connects to that member and answers with an empty text, or
+# says why it does not. Each text follows its length (16 bits). With certificates, these two texts
+# have a TLS session of their own, which both sides then drop without closing it. The stream now
+# begins anew with a preamble of another kind, and the acceptor passes all bytes on unchanged.
 
 @0xb4a1f2d07c3e9a55;
 
@@ -33,6 +39,7 @@ enum LinkKind {
   control @0;  # Small messages about members and the cluster map. They never wait behind bulk data.
   data @1;     # Calls and replication between workers, and all messages of clients.
   bulk @2;     # Raw bytes of blobs and ranks, without frames (modules/compute/bulk/bulk_connection.h).
+  door @3;     # A client asks to be connected to a member that it cannot reach itself.
 }
 
 # Kinds of frames. rpc/ uses 0 to 16, membership/ 17 to 47, actors/ 48 to 79.

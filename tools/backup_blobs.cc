@@ -170,7 +170,7 @@ BlobSum VerifyBlobs(const std::string& directory, std::string_view list) {
 }
 
 void RestoreBlobs(Connection& connection, const std::string& directory, std::string_view list) {
-  BlobAccess access(connection.client.host(), connection.client.map());
+  BlobAccess access(connection.client);
   ForEachBlob(connection, ReadBlobList(list), [&access, &directory](const BlobInfo& info) {
     return RestoreBlob(access, directory, info);
   });

@@ -17,6 +17,8 @@ struct Connection {
 
   kj::Own<UvMachine> machine;
   Client client;
+  // What to add to a short time limit, so that links through a slow tunnel come up within it.
+  absl::Duration link_time;
 };
 
 }  // namespace troupe

@@ -207,7 +207,14 @@ int RunOperatorCommand(const OperatorCommand& command) {
     return 1;
   }
   OperatorReply reply;
+  std::vector<std::string> addresses;
   for (const auto& node : command.cluster.nodes) {
+    const auto found = (*machine)->control().network().Resolve(node).wait((*machine)->wait_scope());
+    if (found.empty())
+      reply.status = absl::UnavailableError("the name " + node + " has no address");
+    addresses.insert(addresses.end(), found.begin(), found.end());
+  }
+  for (const auto& node : addresses) {
     reply =
         AskNode((*machine)->control(), node, command.cluster.cluster_name, command.request, kLimit)
             .wait((*machine)->wait_scope());

@@ -57,10 +57,10 @@ class RollingRestart {
   int Restart(const NodeRow& node, size_t nodes) {
     std::cout << node.name << ": ends ... " << std::flush;
     const absl::Time begun = absl::Now();
-    const OperatorReply reply =
-        AskNode(connection_.machine->control(), node.address, cluster_.cluster_name,
-                {OperatorRequest::Kind::kEnd, {}}, kEndLimit)
-            .wait(connection_.wait_scope());
+    const Way way = connection_.client.WayTo(node.name).value_or(node.address);
+    const OperatorReply reply = AskNode(connection_.machine->control(), way, cluster_.cluster_name,
+                                        {OperatorRequest::Kind::kEnd, {}}, kEndLimit)
+                                    .wait(connection_.wait_scope());
     if (!reply.status.ok()) {
       std::cout << "refused" << std::endl;
       std::cerr << "troupe: " << std::string(reply.status.message()) << std::endl;

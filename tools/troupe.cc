@@ -156,7 +156,7 @@ int ShowStatus(const StatusRequest& request) {
   const Paint paint =
       terminal && std::getenv("NO_COLOR") == nullptr ? Paint::kColours : Paint::kPlain;
   while (true) {
-    auto report = AskForStatus(client, kAnswerLimit).wait(wait_scope);
+    auto report = AskForStatus(client, kAnswerLimit + connection.link_time).wait(wait_scope);
     const std::string text = request.cluster.json ? ToJson(report) : ToTable(report, paint);
     const bool clear = request.watch && terminal && !request.cluster.json;
     std::cout << (clear ? "\x1b[H\x1b[2J" : "") << text

@@ -335,6 +335,7 @@ kj::Own<CallScope> Client::BeginScope(std::string_view what) { return impl().Beg
 kj::Own<ObserverPlace> Client::Observe(uint64_t type, kj::Own<ActorBase> object) {
   return impl().Observe(type, kj::mv(object));
 }
+std::optional<Way> Client::WayTo(std::string_view node) const { return impl().WayTo(node); }
 Host& Client::host() { return impl().host(); }
 kj::Timer& Client::timer() { return impl().timer(); }
 kj::Promise<void> Client::Connected(absl::Duration limit) { return impl().Connected(limit); }

@@ -153,8 +153,10 @@ void ClusterFinder::OnOtherCluster(const std::string& node) {
   if (!map()) return;
   const bool gone = host_.clock().Now() - unlinked_since_ >= kGivesUpCluster;
   if (map()->FindNode(node) != nullptr) {
+    // From here, the node's address may always have led to another cluster.
+    if (!links_.HasReachedDirectly(node)) return;
     estranged_.insert(node);
-  } else if (links_.HasLink() && !ListsAddress(*map(), node)) {
+  } else if (links_.HasLink() && !ListsAddress(*map(), node) && !links_.IsDoor(node)) {
     host_.log().Warning("a node of another cluster is ignored",
                         {{"node", node}, {"cluster", map()->cluster.ToString()}});
     foreign_.insert(node);
@@ -177,7 +179,10 @@ void ClusterFinder::BeginAnew() {
                    " and are in another one: the state that actors kept in memory is lost, and it "
                    "is not known whether the call took effect");
   host_.log().Warning("the client goes on with another cluster", {{"reason", why}});
-  const std::vector<std::string> addresses = AddressesOfNodes(*map());
+  std::vector<std::string> addresses;
+  for (const NodeEntry& node : map()->nodes) {
+    if (links_.HasReachedDirectly(node.name)) addresses.push_back(links_.WayTo(node.name)->address);
+  }
   for (const auto& node : links_.wanted()) links_.Forget(node);
   estranged_.clear();
   troubles_.clear();

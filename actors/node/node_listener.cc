@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 namespace {
@@ -73,7 +74,7 @@ kj::Promise<void> NodeListener::AcceptLoop(Membership& membership, kj::TaskSet& 
     }
     if (*handed_over_ < (IsShortOfFiles() ? strangers_max_ : kNewConnectionsMax)) {
       const std::string peer = accepted.peer_address;
-      tasks.add(newcomers_.Run(peer, Greet(kj::mv(accepted), membership))
+      tasks.add(newcomers_.Run(peer, Greet(kj::mv(accepted), membership, tasks).AsPromise())
                     .catch_([this, peer](kj::Exception&& e) { refusals_.Add(peer, Words(e)); }));
     } else {
       refusals_.Add(accepted.peer_address, "the node is too busy to take more connections");
@@ -82,56 +83,65 @@ kj::Promise<void> NodeListener::AcceptLoop(Membership& membership, kj::TaskSet& 
   });
 }
 
-kj::Promise<void> NodeListener::Greet(Accepted accepted, Membership& membership) {
-  auto peer = accepted.peer_address;
-  auto& stream = *accepted.stream;
-  return ReadGreeting(host_, stream)
-      .then([this, &membership, peer,
-             stream = kj::mv(accepted.stream)](Greeting&& greeting) mutable -> kj::Promise<void> {
-        const bool encrypts = host_.network().encrypts();
-        if (encrypts && !greeting.encrypted) {
-          return TellNotEncrypted(host_, kj::mv(stream), membership.Introduce(), greeting);
-        }
-        KJ_REQUIRE(encrypts || greeting.kind == Greeting::Kind::kOther || !greeting.encrypted,
-                   "the peer uses encryption, and this node has no certificates (setting certs)");
-        if (greeting.kind == Greeting::Kind::kTroupe && greeting.link_kind == LinkKind::kControl) {
-          return AcceptLink(host_, kj::mv(stream), membership.Introduce(),
-                            [&membership](const Introduction& theirs) {
-                              return membership.JudgePeer(theirs);
-                            })
-              .then([this, &membership](kj::Own<Link> link) {
-                if (link->peer().role == Role::kClient) link->stream().CountIn(buffers_);
-                membership.OnControlLink(kj::mv(link));
-              });
-        }
-        if (greeting.kind == Greeting::Kind::kTroupe && greeting.link_kind == LinkKind::kBulk) {
-          const auto taker = std::ranges::find_if(extensions_, &NodeExtension::takes_bulk);
-          if (taker == extensions_.end()) return Failed("this node has no blobs and no ranks");
-          // The peer may be a client or a stranger. If it is a node, it tries again.
-          if (workers_.files().IsOwn(FileBudget::DescriptorOf(*stream))) {
-            return Failed("this node has no file descriptors left for blobs and ranks");
-          }
-          return (*taker)->OnBulkStream(kj::mv(stream), peer);
-        }
-        const auto& blocked = workers_.blocked();
-        size_t index = greeting.worker % workers_.size();
-        if (greeting.kind == Greeting::Kind::kOther && !blocked[index].empty()) {
-          index = (std::ranges::find(blocked, "") - blocked.begin()) % blocked.size();
-        }
-        if (!workers_.running() || !blocked[index].empty()) {
-          return TurnAway(kj::mv(stream), std::move(greeting), membership, blocked[index]);
-        }
-        auto detached = host_.network().Detach(kj::mv(stream));
-        workers_.Post(index, [detached = kj::mv(detached), greeting = std::move(greeting), peer,
-                              counted = Counted(handed_over_)](Worker& worker) mutable {
-          if (greeting.kind == Greeting::Kind::kTroupe) {
-            worker.OnDataStream(kj::mv(detached), peer);
-          } else {
-            worker.OnOtherStream(kj::mv(detached), peer, std::move(greeting.first_bytes));
-          }
+Task<void> NodeListener::Greet(Accepted accepted, Membership& membership, kj::TaskSet& tasks) {
+  auto reading = ReadGreeting(host_, *accepted.stream);
+  std::optional<Greeting> greeting = co_await reading;
+  // HandOver() refuses a peer whose encryption does not fit.
+  if (greeting->link_kind == LinkKind::kDoor && greeting->encrypted == host_.network().encrypts()) {
+    auto answering = host_.timer().timeoutAfter(
+        ToKj(kHelloLimit), door_.Answer(accepted, membership, tasks).AsPromise());
+    greeting = co_await answering;
+    if (!greeting) co_return;
+  }
+  auto handing =
+      HandOver(kj::mv(accepted.stream), accepted.peer_address, std::move(*greeting), membership);
+  co_await handing;
+}
+
+kj::Promise<void> NodeListener::HandOver(kj::Own<kj::AsyncIoStream> stream, const std::string& peer,
+                                         Greeting greeting, Membership& membership) {
+  const bool encrypts = host_.network().encrypts();
+  if (encrypts && !greeting.encrypted) {
+    return TellNotEncrypted(host_, kj::mv(stream), membership.Introduce(), greeting);
+  }
+  KJ_REQUIRE(encrypts || greeting.kind == Greeting::Kind::kOther || !greeting.encrypted,
+             "the peer uses encryption, and this node has no certificates (setting certs)");
+  if (greeting.kind == Greeting::Kind::kTroupe && greeting.link_kind == LinkKind::kControl) {
+    return AcceptLink(
+               host_, kj::mv(stream), membership.Introduce(),
+               [&membership](const Introduction& theirs) { return membership.JudgePeer(theirs); })
+        .then([this, &membership](kj::Own<Link> link) {
+          if (link->peer().role == Role::kClient) link->stream().CountIn(buffers_);
+          membership.OnControlLink(kj::mv(link));
         });
-        return kj::READY_NOW;
-      });
+  }
+  if (greeting.kind == Greeting::Kind::kTroupe && greeting.link_kind == LinkKind::kBulk) {
+    const auto taker = std::ranges::find_if(extensions_, &NodeExtension::takes_bulk);
+    if (taker == extensions_.end()) return Failed("this node has no blobs and no ranks");
+    // The peer may be a client or a stranger. If it is a node, it tries again.
+    if (workers_.files().IsOwn(FileBudget::DescriptorOf(*stream))) {
+      return Failed("this node has no file descriptors left for blobs and ranks");
+    }
+    return (*taker)->OnBulkStream(kj::mv(stream), peer);
+  }
+  const auto& blocked = workers_.blocked();
+  size_t index = greeting.worker % workers_.size();
+  if (greeting.kind == Greeting::Kind::kOther && !blocked[index].empty()) {
+    index = (std::ranges::find(blocked, "") - blocked.begin()) % blocked.size();
+  }
+  if (!workers_.running() || !blocked[index].empty()) {
+    return TurnAway(kj::mv(stream), std::move(greeting), membership, blocked[index]);
+  }
+  auto detached = host_.network().Detach(kj::mv(stream));
+  workers_.Post(index, [detached = kj::mv(detached), greeting = std::move(greeting), peer,
+                        counted = Counted(handed_over_)](Worker& worker) mutable {
+    if (greeting.kind == Greeting::Kind::kTroupe) {
+      worker.OnDataStream(kj::mv(detached), peer);
+    } else {
+      worker.OnOtherStream(kj::mv(detached), peer, std::move(greeting.first_bytes));
+    }
+  });
+  return kj::READY_NOW;
 }
 
 // Answers a connection for which no worker is there. `blocked` says what blocks the worker, and is

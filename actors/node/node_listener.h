@@ -1,5 +1,5 @@
 // NodeListener: accepts the connections to a node. Reads the first bytes of each connection, and
-// then hands the connection to the membership, a worker or an extension of the node.
+// then hands the connection to the membership, a worker, an extension or the door of the node.
 //
 // Used on the control loop only.
 #pragma once
@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "kj/async.h"
 #include "troupe/actors/node/new_connections.h"
+#include "troupe/actors/node/node_door.h"
 #include "troupe/actors/node/node_workers.h"
 #include "troupe/actors/node/refusal_log.h"
 #include "troupe/actors/node/text_protocol.h"
@@ -37,6 +38,7 @@ class NodeListener {
         strangers_max_(workers.files().Strangers(kNewConnectionsMax)),
         newcomers_(strangers_max_),
         refusals_(host),
+        door_(host, workers),
         buffers_(host.timer(), workers.memory().buffers()) {}
   KJ_DISALLOW_COPY(NodeListener);
 
@@ -55,7 +57,9 @@ class NodeListener {
 
  private:
   kj::Promise<void> AcceptLoop(Membership& membership, kj::TaskSet& tasks);
-  kj::Promise<void> Greet(Accepted accepted, Membership& membership);
+  Task<void> Greet(Accepted accepted, Membership& membership, kj::TaskSet& tasks);
+  kj::Promise<void> HandOver(kj::Own<kj::AsyncIoStream> stream, const std::string& peer,
+                             Greeting greeting, Membership& membership);
   kj::Promise<void> TurnAway(kj::Own<kj::AsyncIoStream> stream, Greeting greeting,
                              const Membership& membership, const std::string& blocked);
 
@@ -71,6 +75,7 @@ class NodeListener {
   // How many connections were given to a worker that has not taken them yet.
   std::shared_ptr<std::atomic<size_t>> handed_over_ = std::make_shared<std::atomic<size_t>>(0);
   RefusalLog refusals_;
+  NodeDoor door_;
   PeerBuffers buffers_;  // Of clients' links to the membership.
 };
 

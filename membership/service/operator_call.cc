@@ -88,7 +88,7 @@ kj::Own<capnp::Capability::Server> ServeOperator(PerformRequest perform) {
   return kj::heap<OperatorServer>(kj::mv(perform));
 }
 
-kj::Promise<OperatorReply> AskNode(Host& host, std::string address, std::string cluster_name,
+kj::Promise<OperatorReply> AskNode(Host& host, const Way& way, std::string cluster_name,
                                    OperatorRequest request, absl::Duration limit) {
   Introduction ours;
   ours.cluster_name = std::move(cluster_name);
@@ -104,8 +104,8 @@ kj::Promise<OperatorReply> AskNode(Host& host, std::string address, std::string 
           *reply = read.ok() ? *read : Refusal(read.status());
         });
   };
-  auto visited = VisitAddress(host, address, std::move(ours), limit, kj::mv(ask));
-  return visited.then([reply, address](Visit&& visit) {
+  auto visited = VisitAddress(host, way, std::move(ours), limit, kj::mv(ask));
+  return visited.then([reply, address = way.address](Visit&& visit) {
     if (visit.answered) return **reply;
     if (!*reply) visit.problem = absl::StrCat("no node answers at ", address, ": ", visit.problem);
     if (!*reply || visit.outcome != DialOutcome::kTimedOut)

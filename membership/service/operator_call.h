@@ -13,6 +13,7 @@
 #include "kj/async.h"
 #include "troupe/membership/control.capnp.h"
 #include "troupe/membership/map/cluster_state.h"
+#include "troupe/rpc/way.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {
@@ -43,9 +44,9 @@ OperatorReply Refusal(absl::Status why);
 using PerformRequest = kj::Function<kj::Promise<OperatorReply>(OperatorRequest)>;
 kj::Own<capnp::Capability::Server> ServeOperator(PerformRequest perform);
 
-// Sends a request to the node at `address`. Never rejects. Errors in the reply: Unavailable if no
-// node answers at `address`, DeadlineExceeded after `limit`.
-kj::Promise<OperatorReply> AskNode(Host& host, std::string address, std::string cluster_name,
+// Sends a request to a node. Never rejects. Errors in the reply: Unavailable if no
+// node answers, DeadlineExceeded after `limit`.
+kj::Promise<OperatorReply> AskNode(Host& host, const Way& way, std::string cluster_name,
                                    OperatorRequest request, absl::Duration limit);
 
 }  // namespace troupe

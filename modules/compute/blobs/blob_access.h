@@ -8,6 +8,7 @@
 #include <map>
 #include <string>
 
+#include "troupe/actors/client.h"
 #include "troupe/compute/blobs.h"
 #include "troupe/compute/blobs/blob_links.h"
 #include "troupe/compute/blobs/blob_store.h"
@@ -25,6 +26,7 @@ struct BlobAccess {
   // `newest` refers to the owner's variable that always holds the newest cluster map. That variable
   // must not be null during an operation.
   BlobAccess(Host& loop, const SharedMap& newest) : host(loop), map(newest), links(loop, newest) {}
+  explicit BlobAccess(Client& client) : host(client.host()), map(client.map()), links(client) {}
 
   Task<Blob> Put(SharedBytes bytes, PutOptions options);
   // A backup passes its `hold` (blob_protocol.h).

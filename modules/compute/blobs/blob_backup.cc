@@ -47,7 +47,7 @@ Task<BlobVerdict> AskForBlobPage(BlobWire& wire, BlobRequest request, std::vecto
 }  // namespace
 
 BlobBackup::BlobBackup(Client& client)
-    : access_(client.host(), client.map()),
+    : access_(client),
       hold_(client.host().RandomId().lo | 1),
       renewing_(client.host().log(), "hold on blobs failed") {}
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/client.h"
 #include "troupe/compute/blobs/blob_placement.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -11,6 +12,7 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kBlobWatchEvery = absl::Milliseconds(20);
+constexpr absl::Duration kBlobLookForWayEvery = absl::Milliseconds(1);
 // A request fails if its node is silent for this long. The cluster map usually shows a dead node
 // sooner, so this limit matters for a node that is alive but unreachable from here.
 constexpr absl::Duration kBlobSilenceLimit = absl::Seconds(5);
@@ -29,6 +31,8 @@ Task<BlobVerdict> AskForVerdict(BlobWire& wire, BlobRequest request) {
 }
 
 }  // namespace
+
+BlobLinks::BlobLinks(Client& client) : host_(client.host()), map_(client.map()), client_(&client) {}
 
 Task<BlobVerdict> BlobLinks::Ask(const NodeEntry& node, BlobRequest request) {
   return Run(node, [request](BlobWire& wire) { return AskForVerdict(wire, request); });
@@ -69,7 +73,13 @@ Task<BlobVerdict> BlobLinks::Run(const NodeEntry& node, Talk talk) {
 Task<BlobVerdict> BlobLinks::DialAndTalk(const NodeEntry& node, BlobWire& wire, const Talk& talk) {
   if (!wire.is_open()) {
     if (node.addresses.empty()) co_await Fail(Disconnected("the node has no address"));
-    auto dialing = DialBulk(host_, node.addresses.front(), {.cluster = map_->cluster});
+    // Only the hello of a link shows whether a way leads to the right node. Watch() ends this wait.
+    while (client_ != nullptr && !client_->WayTo(node.name)) {
+      auto sleep = host_.timer().afterDelay(ToKj(kBlobLookForWayEvery));
+      co_await sleep;
+    }
+    const Way way = client_ != nullptr ? *client_->WayTo(node.name) : Way(node.addresses.front());
+    auto dialing = DialBulk(host_, way, {.cluster = map_->cluster});
     auto connection = co_await dialing;
     wire.Open(kj::mv(connection));
   }

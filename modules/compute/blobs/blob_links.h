@@ -15,6 +15,8 @@
 
 namespace troupe {
 
+class Client;
+
 class BlobLinks {
  public:
   // Sends one request, and reads its answer. May be called again if a connection breaks.
@@ -23,6 +25,8 @@ class BlobLinks {
   // `map` refers to the owner's variable that always holds the newest cluster map. That variable
   // must not be null when Ask() is called.
   BlobLinks(Host& host, const SharedMap& map) : host_(host), map_(map) {}
+  // Reaches each node on the same way as `client` does.
+  explicit BlobLinks(Client& client);
 
   // Waits until a connection is free, and calls `talk` with it. If the node does not answer, the
   // result is kLater, and its text says why. `node` must live until the task is done.
@@ -56,7 +60,8 @@ class BlobLinks {
 
   Host& host_;
   const SharedMap& map_;
-  Turnstile requests_{128};  // To all nodes together.
+  const Client* client_ = nullptr;  // Null in a node.
+  Turnstile requests_{128};         // To all nodes together.
   std::map<Boot, std::shared_ptr<Peer>> peers_;
   std::deque<Idle> idle_;  // The oldest comes first.
 };

@@ -14,7 +14,7 @@ constexpr absl::Duration kBlobConnectLimit = absl::Seconds(10);
 
 class ClientBlobs final : public BlobBackend {
  public:
-  explicit ClientBlobs(Client& client) : client_(client), access_(client.host(), client.map()) {}
+  explicit ClientBlobs(Client& client) : client_(client), access_(client) {}
 
   kj::Promise<Blob> Put(SharedBytes bytes, PutOptions options) override {
     return Connected().then([this, bytes = std::move(bytes), options]() mutable {

@@ -19,8 +19,8 @@ kj::Promise<BulkConnection> EncryptBulk(Host& host, kj::Own<kj::AsyncIoStream> s
 
 }  // namespace
 
-Task<BulkConnection> DialBulk(Host& host, std::string address, BulkAddress to) {
-  auto dialing = host.network().Dial(address, kBulkOpenLimit);
+Task<BulkConnection> DialBulk(Host& host, Way way, BulkAddress to) {
+  auto dialing = DialWay(host, way, kBulkOpenLimit);
   auto dialed = co_await dialing;
   if (dialed.outcome != DialOutcome::kConnected) co_await Fail(Disconnected(dialed.detail));
   const struct {

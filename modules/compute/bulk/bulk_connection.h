@@ -12,6 +12,7 @@
 #include <string>
 
 #include "kj/async-io.h"
+#include "troupe/rpc/way.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/task.h"
 
@@ -48,10 +49,10 @@ struct BulkArrival {
   std::string peer;  // The dialer's host:port.
 };
 
-// Connects to the node at `address`. Rejects with DISCONNECTED if that fails or takes over 5 s.
+// Connects to a node. Rejects with DISCONNECTED if that fails or takes over 5 s.
 // With certificates, the promise also waits without a limit until the peer's thread has taken the
 // connection over.
-Task<BulkConnection> DialBulk(Host& host, std::string address, BulkAddress to);
+Task<BulkConnection> DialBulk(Host& host, Way way, BulkAddress to);
 // Reads the address of an accepted connection whose preamble was read. Rejects after 5 s.
 kj::Promise<BulkArrival> ReadBulkAddress(Host& host, kj::Own<kj::AsyncIoStream> stream,
                                          std::string peer);

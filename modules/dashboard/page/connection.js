@@ -44,6 +44,10 @@ export class Connection {
   // Remembers the addresses of the other nodes.
   learn(report) {
     this.nodes[this.at].name = report.node;
+    // Through a forwarded port or a load balancer, they lead nowhere or to other programs.
+    const here = location.host.replace(/^localhost:/, "127.0.0.1:");
+    const own = report.status.nodes.find(({ name }) => name === report.node);
+    if (this.at === 0 && own?.address !== here) return;
     for (const { name, address } of report.status.nodes) {
       if (address && !this.nodes.some((known) => known.name === name)) {
         this.nodes.push({ name, base: `${location.protocol}//${address}` });

@@ -1,0 +1,43 @@
+// NodeDoor: connects clients to members of the cluster that they cannot reach themselves
+// (rpc/way.h).
+//
+// It dials only addresses of the map, and with certificates only for a peer that has one. The bytes
+// pass unchanged, so the member checks the client's certificate and permissions as always.
+//
+// Used on the control loop only. Must outlive its tasks.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+
+#include "troupe/actors/node/address_counts.h"
+#include "troupe/actors/node/node_workers.h"
+#include "troupe/membership/membership.h"
+#include "troupe/rpc/link.h"
+#include "troupe/runtime/task.h"
+
+namespace troupe {
+
+class NodeDoor {
+ public:
+  NodeDoor(Host& host, NodeWorkers& workers) : host_(host), workers_(workers) {}
+  KJ_DISALLOW_COPY(NodeDoor);
+
+  // Answers a connection whose preamble has asked for a door. If the client wants this node itself,
+  // returns the greeting that follows. Otherwise a task in `tasks` takes the stream, and passes its
+  // bytes on. Rejects if the client is refused. The caller sets the time limit.
+  Task<std::optional<Greeting>> Answer(Accepted& client, const Membership& membership,
+                                       kj::TaskSet& tasks);
+
+ private:
+  kj::Promise<Dialed> DialMember(const Accepted& client, const std::string& wanted,
+                                 const Membership& membership);
+
+  Host& host_;
+  NodeWorkers& workers_;
+  size_t open_ = 0;  // Connections that are passed on, or wait for that.
+  AddressCounts open_of_;
+};
+
+}  // namespace troupe
