@@ -126,14 +126,14 @@ struct Voter $Codec.type("VoterId") {
                                 # its process.
 }
 
-enum NodeState { up @0; draining @1; fenced @2; left @3; }
+enum NodeState { up @0; draining @1; excluded @2; left @3; }
 
 struct Node $Codec.type("NodeEntry") {
   name @0 :Text;
   boot @1 :UInt64;              # The boot number of the node's process: the version of the map that
                                 # registered the process.
   nonce @2 :Wire.Id128;
-  generation @3 :UInt64;        # Raised by each Unfence command, which lets the node back in after
+  generation @3 :UInt64;        # Raised by each Readmit command, which lets the node back in after
                                 # it was excluded.
   addresses @4 :List(Text) $Codec.max("kAddressesMax");
   zone @5 :Text;
@@ -143,7 +143,7 @@ struct Node $Codec.type("NodeEntry") {
   types @9 :List(UInt64) $Codec.max("kTypesMax");
   # Ids of the actor types that the node hosts, sorted. If empty, the node gets no copies of shards.
   redoLog @10 :Wire.Id128;      # Id of the node's redo log. Zero if it has none.
-  replaced @11 :Bool;           # The node is FENCED, and a new node has joined in its place.
+  replaced @11 :Bool;           # The node is excluded, and a new node has joined in its place.
 }
 
 enum ShardState { active @0; noPrimary @1; lost @2; }
@@ -195,8 +195,8 @@ struct Command $Codec.type("Command") {
 
   union {
     register @0 :Register;
-    fence @1 :Fence;
-    unfence @2 :Unfence;
+    exclude @1 :Exclude;
+    readmit @2 :Readmit;
     alterIsr @3 :AlterIsr;
     addLearner @4 :Learner;
     removeLearner @5 :Learner;
@@ -233,7 +233,7 @@ struct Command $Codec.type("Command") {
     node @0 :Text;
     boot @1 :UInt64;
   }
-  struct Fence $Codec.type("Fence") {
+  struct Exclude $Codec.type("Exclude") {
     node @0 :Text;
     boot @1 :UInt64;
     generation @2 :UInt64;
@@ -246,7 +246,7 @@ struct Command $Codec.type("Command") {
       stuck @2;                 # The node says that a worker will stay blocked.
     }
   }
-  struct Unfence $Codec.type("Unfence") {
+  struct Readmit $Codec.type("Readmit") {
     node @0 :Text;
     boot @1 :UInt64;
     generation @2 :UInt64;

@@ -34,7 +34,7 @@ struct FailureTimes {
 
   absl::Duration dial = absl::Milliseconds(100);   // To see whether a port refuses connections.
   absl::Duration connect = absl::Seconds(1);       // To open a link, with encryption and hello.
-  absl::Duration probe = absl::Milliseconds(200);  // For the last sign of life before a fence.
+  absl::Duration probe = absl::Milliseconds(200);  // For the last sign of life before an exclusion.
   // For any other message between nodes, and for an answer of the voters.
   absl::Duration answer = absl::Milliseconds(500);
   absl::Duration evidence = absl::Seconds(2);  // How long a report about a node counts.

@@ -83,7 +83,7 @@ class Membership {
   // control loop, in the order of the events, and must not throw.
   class Watcher {
    public:
-    // Called for each newer cluster map. If the map shows this node as FENCED (excluded), the node
+    // Called for each newer cluster map. If the map shows this node as excluded, the node
     // must stop its actors.
     virtual void OnMap(const SharedMap& map) = 0;
     // Called when this process has become a member of the cluster, at most once per Membership

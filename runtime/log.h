@@ -1,5 +1,4 @@
-// Log: writes one line per event, with key=value fields, the node's name and the time since the
-// start.
+// Log: writes one line per event, with key=value fields, the node's name and the time.
 //
 // A Log is cheap to copy. It refers to a thread-safe sink, which must outlive the Log. The event of
 // a line is a short constant text, such as "member suspected". Everything that varies is in the
@@ -39,8 +38,8 @@ class LogSink {
 };
 
 // Writes to standard error. As text, a line has the form "time level node event key=value ...". The
-// time is counted from the start of the process, and values with blanks are quoted. As JSON, each
-// line is an object with the keys `time` (RFC 3339), `level`, `logger` (the node) and `event`, and
+// time is in UTC (RFC 3339), and values with blanks are quoted. As JSON, each
+// line is an object with the keys `time`, `level`, `logger` (the node) and `event`, and
 // one more key for each field.
 LogSink& StandardErrorLog();
 void SetStandardErrorLogLevel(LogLevel least);

@@ -159,7 +159,7 @@ bool Quarantine::Holds(absl::Time now, const ActorId& actor, std::string_view pl
 
 absl::Duration Quarantine::WaitForRepair() const {
   const auto& nodes = map_->nodes;
-  if (std::ranges::count(nodes, NodeState::kFenced, &NodeEntry::state) == 0) {
+  if (std::ranges::count(nodes, NodeState::kExcluded, &NodeEntry::state) == 0) {
     return kWaitWhileRepairing;
   }
   const int before = std::ranges::count_if(nodes, [this](const NodeEntry& node) {

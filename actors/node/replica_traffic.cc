@@ -53,7 +53,7 @@ HealthReport HealthReportOf(wire::ReplicaFrame::Reader in) {
 void ReplicaTraffic::OnMap() {
   auto& health = copies_.health();
   const NodeEntry* own = self_.map->FindBoot(self_.introduction.boot);
-  const bool fenced = own != nullptr && own->state == NodeState::kFenced;
+  const bool excluded = own != nullptr && own->state == NodeState::kExcluded;
   std::set<std::string> present;
   for (const auto& node : self_.map->nodes) {
     if (node.boot == self_.introduction.boot || node.state == NodeState::kLeft) continue;
@@ -67,8 +67,8 @@ void ReplicaTraffic::OnMap() {
     }
     if (node.addresses.empty()) continue;
     links_.Want(node.name, node.addresses.front(), node.boot);
-    // The fault behind a fence may have broken the link, which nothing has used since.
-    const bool apart = fenced || node.state == NodeState::kFenced;
+    // The fault behind an exclusion may have broken the link, which nothing has used since.
+    const bool apart = excluded || node.state == NodeState::kExcluded;
     if (std::exchange(peer.apart, apart) && !apart)
       links_.Replace(node.name, "replaced after an exclusion");
   }

@@ -75,7 +75,7 @@ class ReplicaTraffic {
     absl::Time snapshots_sent;
     absl::Time batches_sent;
     bool heartbeat_due = false;  // The next frame is a heartbeat of the worker.
-    bool apart = false;          // That node or this one is fenced.
+    bool apart = false;          // That node or this one is excluded.
     bool no_room = false;        // The node's last answer said that its disk is full.
 
     void Disconnect();

@@ -147,11 +147,11 @@ void Watchdog::Judge(size_t worker, Suspect& suspect) {
     return known.boot == bug.boot && known.number == bug.number;
   });
   const bool ends = stuck && MayEnd();
-  const bool fenced = self->state == NodeState::kFenced;
+  const bool excluded = self->state == NodeState::kExcluded;
   // A node that the shards have called back (Comeback) stays, unless this worker leads again.
-  if (!recorded || (!fenced && (ends || Leads(worker, *map)))) {
-    const auto grounds = ends ? Fence::Grounds::kStuck : Fence::Grounds::kEvidence;
-    Submit(Fence{self->name, self->boot, self->generation, grounds, bug});
+  if (!recorded || (!excluded && (ends || Leads(worker, *map)))) {
+    const auto grounds = ends ? Exclude::Grounds::kStuck : Exclude::Grounds::kEvidence;
+    Submit(Exclude{self->name, self->boot, self->generation, grounds, bug});
   } else if (ends) {
     end_(absl::StrCat(Describe(bug, *map), " for ", absl::ToInt64Seconds(suspect.time),
                       " s, and only a restart can stop it"));

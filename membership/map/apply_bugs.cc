@@ -1,4 +1,5 @@
-// The commands about bugs of actors: a Fence that carries a Bug, and Forgive (docs/protocol.md P8).
+// The commands about bugs of actors: an Exclude that carries a Bug, and Forgive (docs/protocol.md
+// P8).
 #include <algorithm>
 
 #include "troupe/membership/map/apply_change.h"
@@ -19,7 +20,7 @@ Bug* FindBug(ClusterState& state, Boot boot, uint32_t number) {
 bool IsWhole(const ClusterState& state) {
   for (const Bug& bug : state.bugs) {
     const NodeEntry* node = bug.repaired ? nullptr : state.FindNode(bug.node);
-    if (node != nullptr && node->state == NodeState::kFenced) return false;
+    if (node != nullptr && node->state == NodeState::kExcluded) return false;
   }
   const Copies copies(state);
   for (size_t role = 0; role < state.roles.size(); ++role) {
@@ -51,7 +52,7 @@ bool HoldsUpAShard(const ClusterState& state, Boot boot) {
 // shards only if they can go on without it: each has another copy that can lead, and enough other
 // nodes are up for the copies that it needs. If the node is stuck, it is enough that they lose
 // nothing.
-absl::Status Change::CheckOthersTakeOver(const Fence& c) const {
+absl::Status Change::CheckOthersTakeOver(const Exclude& c) const {
   const Copies copies(after_);
   for (ShardId id = 0; id < after_.shards.size(); ++id) {
     const ShardEntry& shard = after_.shards[id];
@@ -64,7 +65,7 @@ absl::Status Change::CheckOthersTakeOver(const Fence& c) const {
     const bool heir = others > 0 || std::ranges::any_of(shard.elr, [&](CopyId copy) {
                         return copies.IsUp(copy) && !IsBlocked(after_, copy);
                       });
-    const bool fine = c.grounds == Fence::Grounds::kStuck
+    const bool fine = c.grounds == Exclude::Grounds::kStuck
                           ? !IsLastCopy(shard, copies, c.boot) || after_.IsDurable(id)
                           : heir && std::max(others, hosts) >= after_.min_isr(id);
     if (!fine) return Refused("shard ", id, " cannot go on without this node");
@@ -72,7 +73,7 @@ absl::Status Change::CheckOthersTakeOver(const Fence& c) const {
   return absl::OkStatus();
 }
 
-Result Change::FenceForBug(const Fence& c) {
+Result Change::ExcludeForBug(const Exclude& c) {
   const Bug& bug = *c.bug;
   if (bug.node != c.node || bug.boot != c.boot) return Invalid("the bug is of another process");
   NodeEntry* node = Find(c.node);
@@ -84,16 +85,16 @@ Result Change::FenceForBug(const Fence& c) {
     if (!current || node->generation != c.generation) {
       return Refused("node ", c.node, " has been restarted or let back in since");
     }
-    // Shards that need the node must not keep the others there. So it is fenced once anyway, and
+    // Shards that need the node must not keep the others there. So it is excluded once anyway, and
     // these shards call it back (Comeback).
-    const bool once = c.grounds != Fence::Grounds::kStuck && HoldsUpAShard(after_, c.boot) &&
+    const bool once = c.grounds != Exclude::Grounds::kStuck && HoldsUpAShard(after_, c.boot) &&
                       FindBug(after_, bug.boot, bug.number) == nullptr;
     if (absl::Status s = lives && !once ? CheckOthersTakeOver(c) : absl::OkStatus(); !s.ok()) {
       return s;
     }
   }
-  if (lives) node->state = NodeState::kFenced;
-  if (lives && c.grounds == Fence::Grounds::kProofOfDeath) no_wait_ = c.boot;
+  if (lives) node->state = NodeState::kExcluded;
+  if (lives && c.grounds == Exclude::Grounds::kProofOfDeath) no_wait_ = c.boot;
   if (FindBug(after_, bug.boot, bug.number) != nullptr) {
     return lives ? Outcome::kChanged : Outcome::kAlreadySo;
   }

@@ -33,8 +33,8 @@ class Change {
       : before_(before), after_(after), mutations_(mutations) {}
 
   Result operator()(const Register& c);
-  Result operator()(const Fence& c);
-  Result operator()(const Unfence& c);
+  Result operator()(const Exclude& c);
+  Result operator()(const Readmit& c);
   Result operator()(const AlterIsr& c);
   Result operator()(const AddLearner& c);
   Result operator()(const RemoveLearner& c);
@@ -60,8 +60,8 @@ class Change {
   absl::StatusOr<ShardEntry*> FindActive(ShardId id, Epoch epoch);
   absl::StatusOr<ShardEntry*> FindShard(ShardId id);
   absl::Status CheckLosesNothing(const NodeEntry& node) const;
-  absl::Status CheckOthersTakeOver(const Fence& c) const;
-  Result FenceForBug(const Fence& c);
+  absl::Status CheckOthersTakeOver(const Exclude& c) const;
+  Result ExcludeForBug(const Exclude& c);
   enum class RedoLogIs : uint8_t { kWhole, kGone };
   void RenameOnDisk(CopyId old, CopyId next, RedoLogIs log);
   void ForgetOldestLeft(Boot but);

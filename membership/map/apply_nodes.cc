@@ -1,4 +1,4 @@
-// The commands about nodes: Register, Fence, Unfence, Drain, Leave and RemoveNode.
+// The commands about nodes: Register, Exclude, Readmit, Drain, Leave and RemoveNode.
 #include <algorithm>
 
 #include "troupe/membership/map/apply_change.h"
@@ -36,7 +36,7 @@ absl::Status CheckSizes(const Register& c) {
 
 // Checks that a new process may register in place of the old process that `node` describes. The new
 // process must hold the lock of the node's data directory in two cases: if the old process is still
-// UP or DRAINING, and if it is FENCED (excluded) and the new one claims its storage.
+// UP or DRAINING, and if it is excluded and the new one claims its storage.
 absl::Status CheckReplaces(const Register& c, const NodeEntry& node, bool keeps_storage) {
   if (c.holds_data_lock) return absl::OkStatus();
   if (node.state == NodeState::kUp || node.state == NodeState::kDraining) {
@@ -47,7 +47,7 @@ absl::Status CheckReplaces(const Register& c, const NodeEntry& node, bool keeps_
   // The new process has the same storage id as the old one, but not the lock of the data directory.
   // So it runs on a copy of this directory. If it registered, the cluster would take the copied
   // directory for the node's storage, and would ignore the shard copies in the original one.
-  if (keeps_storage && node.state == NodeState::kFenced) {
+  if (keeps_storage && node.state == NodeState::kExcluded) {
     return absl::PermissionDeniedError(
         absl::StrCat("node ", c.node, " boot ", node.boot, " has storage ", c.storage.ToString(),
                      "; without its data lock that is not taken over"));
@@ -165,19 +165,19 @@ void Change::TakePlaces(CopyId old, CopyId next) {
   }
 }
 
-Result Change::operator()(const Fence& c) {
-  if (c.bug) return FenceForBug(c);
+Result Change::operator()(const Exclude& c) {
+  if (c.bug) return ExcludeForBug(c);
   absl::StatusOr<NodeEntry*> found = FindCurrent(c.node, c.boot);
   if (!found.ok()) return found.status();
   NodeEntry& node = **found;
-  if (node.generation != c.generation && !mutations_.fence_any_generation) {
+  if (node.generation != c.generation && !mutations_.exclude_any_generation) {
     return Refused("node ", c.node, " is of generation ", node.generation, ", expected ",
                    c.generation);
   }
-  if (node.state == NodeState::kFenced) return Outcome::kAlreadySo;
+  if (node.state == NodeState::kExcluded) return Outcome::kAlreadySo;
   if (node.state == NodeState::kLeft) return Refused("node ", c.node, " has left");
-  node.state = NodeState::kFenced;
-  if (c.grounds == Fence::Grounds::kProofOfDeath || mutations_.no_wait_on_suspicion) {
+  node.state = NodeState::kExcluded;
+  if (c.grounds == Exclude::Grounds::kProofOfDeath || mutations_.no_wait_on_suspicion) {
     no_wait_ = c.boot;
   }
   if (mutations_.min_isr_falls) {
@@ -186,15 +186,15 @@ Result Change::operator()(const Fence& c) {
   return Outcome::kChanged;
 }
 
-Result Change::operator()(const Unfence& c) {
+Result Change::operator()(const Readmit& c) {
   absl::StatusOr<NodeEntry*> found = FindCurrent(c.node, c.boot);
   if (!found.ok()) return found.status();
   NodeEntry& node = **found;
-  bool fenced = node.state == NodeState::kFenced;
-  if (!fenced && node.state != NodeState::kLeft && node.generation == c.generation + 1) {
+  bool excluded = node.state == NodeState::kExcluded;
+  if (!excluded && node.state != NodeState::kLeft && node.generation == c.generation + 1) {
     return Outcome::kAlreadySo;
   }
-  if (!fenced || (node.generation != c.generation && !mutations_.fence_any_generation)) {
+  if (!excluded || (node.generation != c.generation && !mutations_.exclude_any_generation)) {
     return Refused("node ", c.node, " is ", Name(node.state), " in generation ", node.generation,
                    ", expected excluded in ", c.generation);
   }
@@ -260,7 +260,7 @@ Result Change::operator()(const RemoveNode& c) {
   if (!found.ok()) return found.status();
   const NodeEntry& node = **found;
   if (node.state == NodeState::kLeft) return Outcome::kAlreadySo;
-  if (node.state != NodeState::kFenced || node.generation != c.generation) {
+  if (node.state != NodeState::kExcluded || node.generation != c.generation) {
     return Refused("node ", c.node, " is ", Name(node.state), " in generation ", node.generation,
                    ", expected excluded in ", c.generation);
   }

@@ -109,8 +109,8 @@ struct Describer {
     return absl::StrCat("Register ", c.node, " nonce ", c.nonce.ToString(), " replaces boot ",
                         c.replaces);
   }
-  std::string operator()(const Fence& c) const {
-    const char* grounds = c.grounds == Fence::Grounds::kProofOfDeath ? "proof" : "evidence";
+  std::string operator()(const Exclude& c) const {
+    const char* grounds = c.grounds == Exclude::Grounds::kProofOfDeath ? "proof" : "evidence";
     return absl::StrCat("Exclude ", c.node, " boot ", c.boot, " generation ", c.generation, " by ",
                         grounds, c.bug ? absl::StrCat(" for a bug in ", c.bug->place) : "");
   }
@@ -120,7 +120,7 @@ struct Describer {
   std::string operator()(const AddOutline& c) const {
     return absl::StrCat("AddOutline of type ", absl::Hex(c.type));
   }
-  std::string operator()(const Unfence& c) const {
+  std::string operator()(const Readmit& c) const {
     return absl::StrCat("Readmit ", c.node, " boot ", c.boot, " generation ", c.generation);
   }
   std::string operator()(const AlterIsr& c) const {
@@ -192,7 +192,7 @@ const char* Name(NodeState state) {
       return "up";
     case NodeState::kDraining:
       return "draining";
-    case NodeState::kFenced:
+    case NodeState::kExcluded:
       return "excluded";
     case NodeState::kLeft:
       return "left";

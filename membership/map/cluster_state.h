@@ -25,7 +25,7 @@
 
 namespace troupe {
 
-enum class NodeState : uint8_t { kUp, kDraining, kFenced, kLeft };
+enum class NodeState : uint8_t { kUp, kDraining, kExcluded, kLeft };
 
 // Names a node's copy of a shard by the boot number of the node's current process. Boot numbers are
 // unique in the cluster. If the copy is on disk, the next process on the same storage takes it
@@ -77,7 +77,7 @@ struct NodeEntry {
   // Ids of the actor types that the node hosts, sorted. ClusterState::types has their names.
   std::vector<uint64_t> types;
   Id128 redo_log = {};  // Id of the node's redo log (P3.28). Zero if it has none.
-  // True if the node is FENCED, and a node with a new name has joined in its place (P2.14).
+  // True if the node is excluded, and a node with a new name has joined in its place (P2.14).
   bool replaced = false;
 
   // A node that hosts no actor types gets no copies of shards.
@@ -207,22 +207,22 @@ struct Register {
   Id128 redo_log = {};
   friend bool operator==(const Register&, const Register&) = default;
 };
-struct Fence {
+struct Exclude {
   std::string node;
   Boot boot = 0;
   uint64_t generation = 0;
   // With kStuck, the node itself says that a worker will stay blocked (P8.3).
   enum class Grounds : uint8_t { kEvidence, kProofOfDeath, kStuck } grounds = Grounds::kEvidence;
   // The actor's code that has crashed the process or blocks a worker. A crash is recorded even if
-  // the process is fenced or replaced already.
+  // the process is excluded or replaced already.
   std::optional<Bug> bug = std::nullopt;
-  friend bool operator==(const Fence&, const Fence&) = default;
+  friend bool operator==(const Exclude&, const Exclude&) = default;
 };
-struct Unfence {
+struct Readmit {
   std::string node;
   Boot boot = 0;
   uint64_t generation = 0;
-  friend bool operator==(const Unfence&, const Unfence&) = default;
+  friend bool operator==(const Readmit&, const Readmit&) = default;
 };
 struct AlterIsr {
   ShardId shard = 0;
@@ -262,7 +262,7 @@ struct Leave {
   Boot boot = 0;
   friend bool operator==(const Leave&, const Leave&) = default;
 };
-// Like Leave, for a FENCED node that is down and so cannot ask itself (P2.14).
+// Like Leave, for an excluded node that is down and so cannot ask itself (P2.14).
 struct RemoveNode {
   std::string node;
   Boot boot = 0;
@@ -319,7 +319,7 @@ struct AddOutline {
   friend bool operator==(const AddOutline&, const AddOutline&) = default;
 };
 
-using Command = std::variant<Register, Fence, Unfence, AlterIsr, AddLearner, RemoveLearner,
+using Command = std::variant<Register, Exclude, Readmit, AlterIsr, AddLearner, RemoveLearner,
                              MovePrimary, Drain, Leave, Recover, DeclareLost, SetPendingVoters,
                              AdoptPendingVoters, SetConfig, Forgive, RemoveNode, AddOutline>;
 

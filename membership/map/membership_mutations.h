@@ -64,12 +64,12 @@ struct MembershipMutations {
   // If true, a node's new process counts as having all shard copies of the old process. This breaks
   // rule P1.3.
   Mutation entry_by_node = false;
-  // If true, when a node is excluded (Fence), even the last in-sync copy of a shard is removed.
+  // If true, when a node is excluded, even the last in-sync copy of a shard is removed.
   // This breaks rule P1.3.
-  Mutation fence_removes_last = false;
-  // If true, the commands Fence and Unfence do not check the node's generation. This breaks rule
+  Mutation exclude_removes_last = false;
+  // If true, the commands Exclude and Readmit do not check the node's generation. This breaks rule
   // P1.4.
-  Mutation fence_any_generation = false;
+  Mutation exclude_any_generation = false;
   // If true, AlterIsr, the command that changes the in-sync set, does not check isr_version. This
   // breaks rule P3.15.
   Mutation alter_without_compare = false;
@@ -91,7 +91,7 @@ struct MembershipMutations {
   // If true, the election of a primary does not raise the epoch of the shard. This breaks rule
   // P3.2.
   Mutation epoch_stays = false;
-  // If true, when a node is excluded (Fence), the minimum of in-sync copies falls to 1. This breaks
+  // If true, when a node is excluded, the minimum of in-sync copies falls to 1. This breaks
   // rule P3.12.
   Mutation min_isr_falls = false;
   // If true, a node's read leases become void although the node is not proven dead. This breaks

@@ -242,24 +242,24 @@ std::vector<VoterId> OnTheWayTo(const VoterId& last, const ClusterState& state) 
 }  // namespace
 
 std::vector<VoterId> WantedVoters(const ClusterState& state) {
-  std::vector<VoterId> kept, fresh, fenced;
+  std::vector<VoterId> kept, fresh, excluded;
   size_t members = 0;  // The number of nodes that may vote: neither draining nor gone.
   for (const NodeEntry& node : state.nodes) {
-    bool stays = node.state == NodeState::kUp || node.state == NodeState::kFenced;
+    bool stays = node.state == NodeState::kUp || node.state == NodeState::kExcluded;
     if (!stays) continue;
     ++members;
     VoterId id = VoterOf(node);
     bool votes = std::binary_search(state.voters.begin(), state.voters.end(), id);
     if (node.state == NodeState::kUp) (votes ? kept : fresh).push_back(id);
-    if (node.state == NodeState::kFenced && votes) fenced.push_back(id);
+    if (node.state == NodeState::kExcluded && votes) excluded.push_back(id);
   }
-  // Voters whose process was replaced by a newer one come last, together with the FENCED (excluded)
+  // Voters whose process was replaced by a newer one come last, together with the excluded
   // voters. They stay voters only if there are too few others.
   for (const VoterId& voter : state.voters) {
     const NodeEntry* node = state.FindNode(voter.node);
     if (node != nullptr && node->state != NodeState::kDraining && node->state != NodeState::kLeft &&
         VoterOf(*node) != voter) {
-      fenced.push_back(voter);
+      excluded.push_back(voter);
     }
   }
   // Choose five voters only if at least four nodes are UP. With only three UP, five voters would
@@ -267,7 +267,7 @@ std::vector<VoterId> WantedVoters(const ClusterState& state) {
   const size_t up = kept.size() + fresh.size();
   size_t size = members >= 5 && up >= 4 ? 5 : members >= 3 ? 3 : 1;
   std::vector<VoterId> wanted;
-  for (const auto* candidates : {&kept, &fresh, &fenced}) {
+  for (const auto* candidates : {&kept, &fresh, &excluded}) {
     for (const VoterId& voter : *candidates) {
       if (wanted.size() < size) wanted.push_back(voter);
     }

@@ -57,7 +57,7 @@ void NoteReplacement(ClusterState& state, const Register& newcomer) {
     return std::pair(node.zone != newcomer.zone, node.boot);
   };
   for (NodeEntry& node : state.nodes) {
-    if (node.state != NodeState::kFenced || node.replaced) continue;
+    if (node.state != NodeState::kExcluded || node.replaced) continue;
     if (!std::ranges::is_permutation(node.roles, newcomer.roles)) continue;
     if (replaced == nullptr || rank(node) < rank(*replaced)) replaced = &node;
   }

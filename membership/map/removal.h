@@ -16,10 +16,10 @@ bool Votes(const ClusterState& state, const std::string& node);
 bool HasElectableCopy(const ClusterState& state, Boot boot);
 
 // Call this when `newcomer` registers under a name that the map does not have. Sets
-// NodeEntry::replaced of one FENCED node with the same roles, if there is one.
+// NodeEntry::replaced of one excluded node with the same roles, if there is one.
 void NoteReplacement(ClusterState& state, const Register& newcomer);
 
-// Returns FailedPrecondition, with the reason, if the shards need the FENCED `node`, or would be
+// Returns FailedPrecondition, with the reason, if the shards need the excluded `node`, or would be
 // safer if it came back.
 absl::Status CheckUnneeded(const ClusterState& state, const NodeEntry& node);
 

@@ -46,9 +46,9 @@ void UpdatePrimary(ShardId id, ShardEntry& shard, const Copies& copies, Boot no_
     }
     return;
   }
-  if (mutations.fence_removes_last && shard.isr.size() == 1) shard.isr.clear();
+  if (mutations.exclude_removes_last && shard.isr.size() == 1) shard.isr.clear();
   CopyId heir = copies.Elect(id, shard.elr);
-  if (mutations.fence_removes_last && heir == 0) heir = copies.Elect(id, shard.learners);
+  if (mutations.exclude_removes_last && heir == 0) heir = copies.Elect(id, shard.learners);
   if (heir == 0) return Wait(shard);
   shard.elr = Union(shard.isr, shard.elr);
   shard.isr = {heir};
@@ -132,7 +132,7 @@ void UpdateShard(ShardId id, const ShardEntry& before, ClusterState& after,
 
 namespace {
 
-// FENCED nodes keep min_isr from falling, but do not raise it: they may have been replaced.
+// excluded nodes keep min_isr from falling, but do not raise it: they may have been replaced.
 enum class Counted { kMembers, kLiving };
 
 uint32_t WantedMinIsr(const ClusterState& state, const Copies& copies, size_t role,

@@ -7,9 +7,9 @@ namespace troupe {
 namespace {
 
 bool IsUrgent(const CommandItem& item) {
-  return item.command && (std::holds_alternative<Fence>(*item.command) ||
+  return item.command && (std::holds_alternative<Exclude>(*item.command) ||
                           std::holds_alternative<Register>(*item.command) ||
-                          std::holds_alternative<Unfence>(*item.command));
+                          std::holds_alternative<Readmit>(*item.command));
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
 // CommandQueue: the commands that wait for a voter to propose them. Decides which come first.
 //
-// No I/O; not thread-safe. Fence, Register and Unfence, which exclude nodes or let them in, go
+// No I/O; not thread-safe. Exclude, Register and Readmit, which exclude nodes or let them in, go
 // first: after a failure, they must not wait behind hundreds of commands about copies of shards.
 // For all other commands, the senders take turns. So a node with few commands does not wait behind
 // another node's long queue, and does not conclude that it is cut off (docs/protocol.md P2.7, P5).
@@ -48,7 +48,7 @@ class CommandQueue {
   void PutBack(Waiting waiting);
   void Forget(AskerId asker);  // Drops all requests of this sender.
 
-  // If `item` is urgent (Fence, Register or Unfence), returns how many urgent requests wait.
+  // If `item` is urgent (Exclude, Register or Readmit), returns how many urgent requests wait.
   // Otherwise returns how many other requests wait.
   size_t CountLike(const CommandItem& item) const;
   size_t size() const { return size_; }

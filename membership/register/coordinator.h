@@ -152,7 +152,7 @@ struct VoterView {
 };
 
 // Returns all voters in the order in which to ask them. The first one is the coordinator. The order
-// is: UP voters, draining voters, fenced voters, voters that are not registered yet, and voters
+// is: UP voters, draining voters, excluded voters, voters that are not registered yet, and voters
 // that are gone. Within each of these classes, voters are sorted by id.
 std::vector<VoterId> CoordinatorOrder(const ClusterState& map, std::span<const VoterView> views);
 

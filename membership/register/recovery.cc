@@ -44,9 +44,9 @@ bool OriginalsReplace(const NodeEntry& node, const ClusterState& map,
 }
 
 // Sets the state of `node` in the first map after the recovery. If the node's process survived,
-// nothing changes. If only its disk or a copy of the disk survived, the node becomes FENCED
-// (excluded until it registers again) and keeps the copies on its disk. Otherwise the node
-// counts as having left. So does a copied disk that no shard needs, because it may be old.
+// nothing changes. If only its disk or a copy of the disk survived, the node becomes excluded until
+// it registers again and keeps the copies on its disk. Otherwise the node counts as having left. So
+// does a copied disk that no shard needs, because it may be old.
 void Outlive(NodeEntry& node, const ClusterState& map, std::span<const Remains> survivors,
              bool durable) {
   const auto survivor = std::ranges::find(survivors, node.name, &Remains::node);
@@ -58,7 +58,7 @@ void Outlive(NodeEntry& node, const ClusterState& map, std::span<const Remains> 
     node.state = NodeState::kLeft;
     return;
   }
-  node.state = NodeState::kFenced;
+  node.state = NodeState::kExcluded;
   node.storage = survivor->storage;
 }
 
@@ -129,8 +129,8 @@ absl::StatusOr<ClusterState> NextGeneration(const ClusterState& newest, uint64_t
   const NodeEntry* entry = next.FindNode(founder.name);
   if (entry == nullptr || entry->nonce != founder.nonce) {
     // True if the founder runs on the data directory of the process that it replaces. In this case,
-    // Outlive() has set the founder's node to FENCED, because the node's disk survived.
-    const bool lock = entry != nullptr && entry->state == NodeState::kFenced &&
+    // Outlive() has set the founder's node to excluded, because the node's disk survived.
+    const bool lock = entry != nullptr && entry->state == NodeState::kExcluded &&
                       !founder.storage.IsZero() && entry->storage == founder.storage;
     Register command{founder.name,
                      founder.nonce,

@@ -4,9 +4,9 @@
 // Pure functions. The newest cluster map that the surviving nodes know becomes the first value of a
 // register with one voter, the founder. In the new map, nodes that did not survive count as having
 // left, and their copies of shards are gone. But if the data directory of a node survived, the node
-// is FENCED until its new process registers, and keeps the copies on its disk. Map versions and the
-// epochs of shards on disks jump ahead. So nothing that an older generation still writes, or has on
-// disk, can seem newer than the new generation.
+// is excluded until its new process registers, and keeps the copies on its disk. Map versions and
+// the epochs of shards on disks jump ahead. So nothing that an older generation still writes, or
+// has on disk, can seem newer than the new generation.
 #pragma once
 
 #include <span>

@@ -9,7 +9,7 @@ namespace troupe {
 void Absences::Look(const ClusterState& map) {
   const auto before = std::exchange(silent_since_, {});
   for (const NodeEntry& node : map.nodes) {
-    if (node.state != NodeState::kFenced || node.name == self_.name()) continue;
+    if (node.state != NodeState::kExcluded || node.name == self_.name()) continue;
     const auto member = gossip_.swim().Find(node.name);
     if (member && member->id.nonce == node.nonce && member->IsHere()) continue;
     const Exclusion exclusion{node.boot, node.generation};

@@ -1,5 +1,5 @@
-// Absences: knows for how long each FENCED node has been silent, and plans to forget those that the
-// cluster no longer needs (docs/protocol.md P2.14).
+// Absences: knows for how long each excluded node has been silent, and plans to forget those that
+// the cluster no longer needs (docs/protocol.md P2.14).
 //
 // Every node counts, so that a new coordinator need not begin again. No I/O. Threads: use it only
 // on the control loop.
@@ -20,13 +20,13 @@ class Absences {
  public:
   Absences(const Self& self, GossipShell& gossip) : self_(self), gossip_(gossip) {}
 
-  // Notes which FENCED nodes gossip takes for dead. Call this at least once a second.
+  // Notes which excluded nodes gossip takes for dead. Call this at least once a second.
   void Look(const ClusterState& map);
   // Returns the next command that helps to forget a node, if one is due.
   std::optional<Command> Plan(const ClusterState& map) const;
 
  private:
-  using Exclusion = std::pair<Boot, uint64_t>;  // The boot and generation of a FENCED node.
+  using Exclusion = std::pair<Boot, uint64_t>;  // The boot and generation of an excluded node.
 
   const Self& self_;
   GossipShell& gossip_;

@@ -33,13 +33,13 @@ void Comeback::taskFailed(kj::Exception&& exception) {
   self_.log().Error("coming back failed", {{"error", Words(exception)}});
 }
 
-const NodeEntry* Comeback::Fenced() const {
+const NodeEntry* Comeback::Excluded() const {
   const NodeEntry* entry = maps_.map() == nullptr ? nullptr : maps_.map()->FindBoot(self_.boot);
-  return entry != nullptr && entry->state == NodeState::kFenced ? entry : nullptr;
+  return entry != nullptr && entry->state == NodeState::kExcluded ? entry : nullptr;
 }
 
 void Comeback::OnNewMap() {
-  const NodeEntry* entry = Fenced();
+  const NodeEntry* entry = Excluded();
   if (entry == nullptr) {
     generation_ = 0;
     return;
@@ -50,7 +50,7 @@ void Comeback::OnNewMap() {
   while (!comebacks_.empty() && now - comebacks_.front() > kRemembered) comebacks_.pop_front();
   const absl::Duration hold =
       comebacks_.empty() ? kComebackTick : kHold.Doubled(comebacks_.size() - 1);
-  fenced_at_ = now;
+  excluded_at_ = now;
   held_until_ = now + hold;
   self_.log().Warning("this node is excluded: it stops its actors and asks to come back",
                       {{"boot", self_.boot}, {"not_before", absl::FormatDuration(hold)}});
@@ -58,7 +58,7 @@ void Comeback::OnNewMap() {
 }
 
 // Returns true if some shard has too few copies in sync to answer calls. The cluster then urgently
-// needs this excluded (fenced) node. So the node asks to rejoin without the usual delay, and needs
+// needs this excluded node. So the node asks to rejoin without the usual delay, and needs
 // links to only half of the UP nodes, and none to a single one, which may be the faulty node.
 bool Comeback::IsMissed() const {
   const ClusterState& map = *maps_.map();
@@ -70,7 +70,7 @@ bool Comeback::IsMissed() const {
 }
 
 void Comeback::Tick() {
-  if (Fenced() == nullptr) return;
+  if (Excluded() == nullptr) return;
   alarm_.Set(self_.Now() + kComebackTick);
   const bool blocked = apply::IsBlocked(*maps_.map(), self_.boot);
   if (!asking_ && ((self_.Now() >= held_until_ && !blocked) || IsMissed())) Probe();
@@ -94,8 +94,8 @@ void Comeback::Probe() {
 
 void Comeback::Count(Round& round) {
   if (round.decided) return;
-  // Right after the fence, the other nodes may still be making up for the copies of this node.
-  const bool urgent = IsMissed() && self_.Now() >= fenced_at_ + self_.options.times.resign;
+  // Right after the exclusion, the other nodes may still be making up for the copies of this node.
+  const bool urgent = IsMissed() && self_.Now() >= excluded_at_ + self_.options.times.resign;
   const auto waits = [boot = self_.boot](const ShardEntry& shard) {
     return shard.primary == 0 && (Contains(shard.isr, boot) || Contains(shard.elr, boot));
   };
@@ -109,12 +109,12 @@ void Comeback::Count(Round& round) {
 }
 
 void Comeback::Ask() {
-  const NodeEntry* entry = Fenced();
+  const NodeEntry* entry = Excluded();
   if (entry == nullptr) {
     asking_ = false;
     return;
   }
-  tasks_.add(shell_.Execute(Unfence{entry->name, entry->boot, entry->generation}, kComebackAskLimit)
+  tasks_.add(shell_.Execute(Readmit{entry->name, entry->boot, entry->generation}, kComebackAskLimit)
                  .then([this](absl::Status&& status) {
                    asking_ = false;
                    if (absl::IsInvalidArgument(status))

@@ -1,10 +1,10 @@
-// Comeback: asks the voters to let this node back in if it was fenced (excluded from the cluster),
+// Comeback: asks the voters to let this node back in if it was excluded,
 // but is alive and well connected.
 //
 // Links must work in both directions between this node and all UP nodes. The more often this node
-// was fenced lately, the longer it waits before it asks. It also waits while an actor blocks one of
-// its workers. While shards have too few copies in sync, links to half of the UP nodes are enough,
-// and this node waits only for a second (docs/protocol.md P3.11).
+// was excluded lately, the longer it waits before it asks. It also waits while an actor blocks one
+// of its workers. While shards have too few copies in sync, links to half of the UP nodes are
+// enough, and this node waits only for a second (docs/protocol.md P3.11).
 //
 // Threads: use it only on the control loop.
 #pragma once
@@ -43,7 +43,7 @@ class Comeback final : private kj::TaskSet::ErrorHandler {
   };
 
   void taskFailed(kj::Exception&& exception) override;
-  const NodeEntry* Fenced() const;  // This node's map entry if the node is FENCED; else null.
+  const NodeEntry* Excluded() const;  // This node's map entry if the node is excluded; else null.
   bool IsMissed() const;
   void Tick();
   void Probe();
@@ -55,13 +55,13 @@ class Comeback final : private kj::TaskSet::ErrorHandler {
   MapStore& maps_;
   RegisterShell& shell_;
   Announcer& announcer_;
-  // The times at which this node was let back into the cluster after it had been fenced. Only the
+  // The times at which this node was let back into the cluster after it had been excluded. Only the
   // last ten minutes count.
   std::deque<absl::Time> comebacks_;
-  absl::Time fenced_at_ = absl::InfinitePast();
+  absl::Time excluded_at_ = absl::InfinitePast();
   absl::Time held_until_ = absl::InfinitePast();
-  // Identifies the present exclusion (fencing) of this node: the `generation` in the node's map
-  // entry, plus 1. 0 while the node is not fenced.
+  // Identifies the present exclusion of this node: the `generation` in the node's map
+  // entry, plus 1. 0 while the node is not excluded.
   uint64_t generation_ = 0;
   bool asking_ = false;
   Alarm alarm_;

@@ -19,7 +19,7 @@ constexpr absl::Duration kRepairAgain = absl::Milliseconds(500);
 constexpr size_t kRepairsAtOnce = 256;
 // How many copies a node may receive or send at once. Copying data slows down calls.
 constexpr size_t kCopiesMovedAtOnce = 4;
-// How long the voters do not become fewer while a FENCED one lives, and may be back soon (P2.6).
+// How long the voters do not become fewer while an excluded one lives, and may be back soon (P2.6).
 constexpr absl::Duration kVoterMayReturn = absl::Seconds(5);
 
 }  // namespace
@@ -65,7 +65,7 @@ std::string Coordination::CoordinatorName() const {
 
 // The coordinator acts only while it sees a majority of the voters. Without a majority, no change
 // of the map takes effect now. But a command that is proposed now could take effect later, when the
-// voters are back, and fence (exclude) nodes that were never dead.
+// voters are back, and exclude nodes that were never dead.
 bool Coordination::Coordinates() {
   UpdateOrder();
   return shell_.IsFirst() && !self_.leaving && voters_.IsMajority();
@@ -92,7 +92,7 @@ void Coordination::Repair() {
   shell_.Propose(std::move(plan));
 }
 
-// The plan knows only the map, which does not say which of the FENCED voters live.
+// The plan knows only the map, which does not say which of the excluded voters live.
 void Coordination::KeepLiveVoters(std::vector<Command>& plan) {
   const absl::Time since =
       std::min(std::exchange(voters_kept_since_, absl::InfiniteFuture()), self_.Now());
@@ -101,7 +101,7 @@ void Coordination::KeepLiveVoters(std::vector<Command>& plan) {
   AvoidOwnSlowDisk(*change);
   const auto may_return = [this](const VoterId& voter) {
     const NodeEntry* node = maps_.map()->FindNode(voter.node);
-    return node != nullptr && node->state == NodeState::kFenced && voters_.SeesAlive(voter);
+    return node != nullptr && node->state == NodeState::kExcluded && voters_.SeesAlive(voter);
   };
   const auto unlinked = [this](const VoterId& voter) {
     return voter.node != self_.name() && links_.PeerOf(voter.node) == nullptr;

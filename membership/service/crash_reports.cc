@@ -11,8 +11,8 @@ namespace troupe {
 
 namespace {
 
-// Usually the coordinator puts a bug into the map, with the fence. If that has not happened after
-// this time, each voter that knows of the bug reports it.
+// Usually the coordinator puts a bug into the map, with the exclusion. If that has not happened
+// after this time, each voter that knows of the bug reports it.
 constexpr absl::Duration kReportCrashAfter = absl::Milliseconds(100);
 constexpr absl::Duration kReportCrashLimit = absl::Seconds(2);
 
@@ -91,7 +91,7 @@ kj::Promise<void> CrashReports::ReportLastCrash() {
 kj::Promise<void> CrashReports::Report(Bug bug) {
   const auto same = [&bug](const Bug& known) { return known.boot == bug.boot && known.is_crash(); };
   if (std::ranges::any_of(maps_.map()->bugs, same)) return kj::READY_NOW;
-  return shell_.Execute(Fence{.node = bug.node, .boot = bug.boot, .bug = bug}, kReportCrashLimit)
+  return shell_.Execute(Exclude{.node = bug.node, .boot = bug.boot, .bug = bug}, kReportCrashLimit)
       .then([this](absl::Status&& status) {
         return self_.host.timer().afterDelay(status.ok() ? 0 * kj::SECONDS
                                                          : ToKj(kReportCrashAfter));

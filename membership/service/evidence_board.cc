@@ -31,7 +31,7 @@ bool CanDoWithout(const ClusterState& map, const NodeEntry& node) {
   const ptrdiff_t left = std::ranges::count_if(map.nodes, Lives) - 1;
   if (2 * left <= std::ranges::count_if(map.nodes, is_member)) return false;
   ClusterState without = map;
-  std::ranges::find(without.nodes, node.name, &NodeEntry::name)->state = NodeState::kFenced;
+  std::ranges::find(without.nodes, node.name, &NodeEntry::name)->state = NodeState::kExcluded;
   const std::vector<size_t> possible = CopiesWanted(without, Copies(without));
   for (ShardId id = 0; id < map.shards.size(); ++id) {
     const CopySet& isr = map.shards[id].isr;
@@ -47,8 +47,8 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
   if (FindLiving(map, report.subject, report.boot) == nullptr) return;
   const NodeEntry* observer = map.FindNode(report.observer);
   if (observer == nullptr || report.observer == report.subject) return;
-  // A fenced observer may itself be cut off. So only its proof of death counts, the subject's own
-  // words, and its report about the last two nodes: nobody else can say which is at fault.
+  // An excluded observer may itself be cut off. So only its proof of death counts, the subject's
+  // own words, and its report about the last two nodes: nobody else can say which is at fault.
   const bool sure = report.kind == Sighting::kExited || report.kind == Sighting::kStranded;
   const bool breaks_tie =
       report.kind == Sighting::kUnlinked && std::ranges::count_if(map.nodes, Lives) == 2;
@@ -84,7 +84,7 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
       break;
     case Sighting::kSuspected:
       subject.suspected = true;
-      if (subject.vanished.empty()) return;  // A suspicion is not enough to fence a node.
+      if (subject.vanished.empty()) return;  // A suspicion is not enough to exclude a node.
       break;
     case Sighting::kStranded:
       subject.stranded = std::min(subject.stranded, now);
@@ -113,7 +113,7 @@ bool EvidenceBoard::AgreedByObservers(absl::Time now, const ClusterState& map,
   for (const NodeEntry& other : map.nodes) {
     if (other.state == NodeState::kLeft) continue;
     all_computers.insert(ComputerOf(other));
-    if (other.name == node || other.state == NodeState::kFenced) continue;
+    if (other.name == node || other.state == NodeState::kExcluded) continue;
     if (subjects_.contains(other.name) && subjects_.at(other.name).exited) continue;
     ++others;
     auto at = subject.lost.find(other.name);
@@ -199,7 +199,7 @@ EvidenceBoard::Verdict EvidenceBoard::Judge(absl::Time now, const ClusterState& 
 }
 
 // Returns the kind of evidence against a node: proof of death, silence in gossip, or broken links.
-// The kind decides how long the coordinator waits before it excludes (fences) the node. The wait
+// The kind decides how long the coordinator waits before it excludes the node. The wait
 // gives it time to detect other nodes that have failed in the same way at the same moment.
 EvidenceBoard::Grounds EvidenceBoard::GroundsOf(Verdict verdict, const Subject& subject) {
   if (verdict == Verdict::kProven) return Grounds::kProof;
@@ -218,9 +218,9 @@ absl::Duration EvidenceBoard::WaitFor(Grounds grounds) const {
   return absl::ZeroDuration();
 }
 
-// Returns true if the fencing of a node should wait, because there is some evidence against another
-// node, but not enough yet. A moment later, both nodes may be fenced together. Ignores old
-// evidence, and nodes that were heard after the evidence against them.
+// Returns true if the exclusion of a node should wait, because there is some evidence against
+// another node, but not enough yet. A moment later, both nodes may be excluded together. Ignores
+// old evidence, and nodes that were heard after the evidence against them.
 bool EvidenceBoard::MustWait(absl::Time now, const ClusterState& map, Grounds grounds,
                              const LastSign& last_sign) const {
   if (grounds == Grounds::kProof) return false;
@@ -264,9 +264,9 @@ std::vector<Command> EvidenceBoard::TakeCut(absl::Time now, const ClusterState& 
       wake_ = std::min({wake_, limit, now + options_.gather});
       continue;
     }
-    cut.push_back(Fence{
+    cut.push_back(Exclude{
         name, subject.boot, map.FindNode(name)->generation,
-        grounds == Grounds::kProof ? Fence::Grounds::kProofOfDeath : Fence::Grounds::kEvidence,
+        grounds == Grounds::kProof ? Exclude::Grounds::kProofOfDeath : Exclude::Grounds::kEvidence,
         subject.crash});
   }
   if (!cut.empty()) wake_ = std::min(wake_, now + options_.again);
@@ -274,8 +274,8 @@ std::vector<Command> EvidenceBoard::TakeCut(absl::Time now, const ClusterState& 
 }
 
 // The node with the most broken links goes first, because its own network is probably at fault.
-std::optional<Fence> EvidenceBoard::OneOfUnlinkedPair(absl::Time now, const ClusterState& map,
-                                                      const std::string& self) const {
+std::optional<Exclude> EvidenceBoard::OneOfUnlinkedPair(absl::Time now, const ClusterState& map,
+                                                        const std::string& self) const {
   std::set<std::pair<std::string, std::string>> reports;  // The observer, and the subject.
   std::map<std::string, int> broken;
   for (const auto& [name, subject] : subjects_) {
@@ -296,7 +296,7 @@ std::optional<Fence> EvidenceBoard::OneOfUnlinkedPair(absl::Time now, const Clus
     if (node != nullptr && CanDoWithout(map, *node)) worst = node;
   }
   if (worst == nullptr) return std::nullopt;
-  return Fence{worst->name, worst->boot, worst->generation, Fence::Grounds::kEvidence};
+  return Exclude{worst->name, worst->boot, worst->generation, Exclude::Grounds::kEvidence};
 }
 
 void EvidenceBoard::Refute(const std::string& node) {

@@ -1,12 +1,12 @@
 // EvidenceBoard: collects reports about nodes that seem dead, and decides which of these nodes to
-// fence (exclude from the cluster).
+// exclude.
 //
 // No I/O; not thread-safe. Every voter has an EvidenceBoard. The board gathers reports for a moment
-// before it decides. If other nodes are under suspicion, the fencing of a dead node waits a little
-// longer. So if a whole rack fails, all its nodes are fenced in one change of the map. A link that
-// breaks only now and then does not change the map.
-// Source: docs/protocol.md P5; after Suresh et al., "Stable and Consistent Membership at Scale with
-// Rapid", 2018. Rapid's low and high watermarks are 1 and 2 here.
+// before it decides. If other nodes are under suspicion, the exclusion of a dead node waits a
+// little longer. So if a whole rack fails, all its nodes are excluded in one change of the map. A
+// link that breaks only now and then does not change the map. Source: docs/protocol.md P5; after
+// Suresh et al., "Stable and Consistent Membership at Scale with Rapid", 2018. Rapid's low and high
+// watermarks are 1 and 2 here.
 #pragma once
 
 #include <algorithm>
@@ -30,7 +30,7 @@ enum class Sighting : uint8_t {
   kCutOff,    // Nothing passes between the node and the observer, but other nodes hear the node.
   kExited,    // Proof of death: the node's process was seen to exit.
   kDead,      // Gossip declared the node dead.
-  // Gossip suspects the node. That alone is no evidence, but the fencing of other nodes may wait
+  // Gossip suspects the node. That alone is no evidence, but the exclusion of other nodes may wait
   // until the suspicion is refuted or confirmed.
   kSuspected,
   kStranded,  // The node says itself that no majority of the voters answers it.
@@ -47,17 +47,17 @@ struct EvidenceOptions {
   // How long to gather reports after the first one.
   absl::Duration gather = absl::Milliseconds(10);
   absl::Duration window = absl::Seconds(2);  // Reports older than this do not count.
-  // How long to wait before a Fence (the command that excludes a node) is proposed again, if it was
+  // How long to wait before an Exclude is proposed again, if it was
   // not chosen.
   absl::Duration again = absl::Milliseconds(200);
-  // How long the fencing of a node with broken links waits for other nodes whose links broke too,
-  // so that all are fenced together. An observer needs this time to dial the other nodes again.
+  // How long the exclusion of a node with broken links waits for other nodes whose links broke too,
+  // so that all are excluded together. An observer needs this time to dial the other nodes again.
   absl::Duration wait_links = absl::Milliseconds(100);
-  // How long the fencing of a node that gossip declared dead waits for other suspects. This is the
-  // shortest time from a suspicion until gossip declares the suspect dead.
+  // How long the exclusion of a node that gossip declared dead waits for other suspects. This is
+  // the shortest time from a suspicion until gossip declares the suspect dead.
   absl::Duration wait_silent = absl::Milliseconds(600);
   // How long a node must say that it is stranded (no majority of the voters answers it) before it
-  // is fenced. The network may work again before this time is over.
+  // is excluded. The network may work again before this time is over.
   absl::Duration stranded = absl::Milliseconds(300);
   // How long this node itself must have heard nothing from a node that others report as vanished.
   absl::Duration silence = absl::Milliseconds(300);
@@ -80,32 +80,32 @@ class EvidenceBoard {
   // the subject is UP or DRAINING.
   void Add(absl::Time now, const ClusterState& map, const EvidenceReport& report);
 
-  // What the reports say about a node. kShown: there is enough evidence to fence the node. kProven:
-  // there is proof of death.
+  // What the reports say about a node. kShown: there is enough evidence to exclude the node.
+  // kProven: there is proof of death.
   enum class Verdict : uint8_t { kNothing, kShown, kProven };
   Verdict Judge(absl::Time now, const ClusterState& map, const std::string& node,
                 const LastSign& last_sign) const;
 
-  // Adds the note of a crashed process. It is enough to fence the process, but no proof of death,
+  // Adds the note of a crashed process. It is enough to exclude the process, but no proof of death,
   // because the process still runs its handler.
   void AddCrash(absl::Time now, const ClusterState& map, const Bug& bug);
 
-  // Returns the Fence commands to propose now. Returns none while reports are being gathered, or
-  // while the fencing of a node waits for other suspected nodes. A Fence with proof of death does
-  // not wait for other nodes. If the map does not show a Fence after a while, returns the same
-  // Fence again.
+  // Returns the Exclude commands to propose now. Returns none while reports are being gathered, or
+  // while the exclusion of a node waits for other suspected nodes. An Exclude with proof of death
+  // does not wait for other nodes. If the map does not show an Exclude after a while, returns the
+  // same Exclude again.
   std::vector<Command> TakeCut(absl::Time now, const ClusterState& map, const LastSign& last_sign);
-  // Returns the Fence of one of two nodes that cannot link to each other, if there are such nodes
+  // Returns the Exclude of one of two nodes that cannot link to each other, if there are such nodes
   // and the cluster can do without one. `self` is this node, which is never chosen.
-  std::optional<Fence> OneOfUnlinkedPair(absl::Time now, const ClusterState& map,
-                                         const std::string& self) const;
+  std::optional<Exclude> OneOfUnlinkedPair(absl::Time now, const ClusterState& map,
+                                           const std::string& self) const;
   // Returns the time at which TakeCut() must be called next. Before that, it returns no commands.
   absl::Time wake() const { return wake_; }
   // Makes wake() return `at` or an earlier time. Call this if a command that TakeCut() has returned
   // was not proposed yet.
   void Again(absl::Time at) { wake_ = std::min(wake_, at); }
 
-  // Drops reports about nodes that the map shows as fenced, gone or replaced.
+  // Drops reports about nodes that the map shows as excluded, gone or replaced.
   void OnMap(const ClusterState& map);
   // Call this when `node` was heard after all. Drops all reports about the node except two kinds:
   // proof of death, and the node's own report that no majority of the voters answers it.
@@ -113,7 +113,7 @@ class EvidenceBoard {
   // Call this when `node` says that a majority of the voters answers it again.
   void Rescue(const std::string& node);
   // Call this when this node loses contact with the majority of the voters (`stranded` is true), or
-  // regains it. Any other node that reports such a loss is fenced (excluded) after a grace period.
+  // regains it. Any other node that reports such a loss is excluded after a grace period.
   // This call restarts those grace periods, because a node that is cut off cannot judge others.
   void SetStranded(absl::Time now, bool stranded);
 
@@ -130,7 +130,7 @@ class EvidenceBoard {
     std::map<std::string, absl::Time> cut_off;  // Includes `unlinked`.
     // When the last report came.
     absl::Time last = absl::InfinitePast();
-    // The time since which there has been enough evidence to fence (exclude) the node.
+    // The time since which there has been enough evidence to exclude the node.
     absl::Time shown = absl::InfiniteFuture();
     // The time since which the node has been reporting that no majority of the voters answers it.
     absl::Time stranded = absl::InfiniteFuture();
@@ -139,7 +139,7 @@ class EvidenceBoard {
     bool dead = false;
     bool suspected = false;
   };
-  // The kind of evidence against a node. It decides how long the fencing of the node waits for
+  // The kind of evidence against a node. It decides how long the exclusion of the node waits for
   // other suspected nodes.
   enum class Grounds : uint8_t { kProof, kLinks, kSilence };
   static Grounds GroundsOf(Verdict verdict, const Subject& subject);

@@ -13,7 +13,7 @@ namespace control = wire::control;
 constexpr int kFailedDialsOfUnlinked = 2;  // The first may have begun in a cut that has just ended.
 constexpr absl::Duration kReportAgain = absl::Milliseconds(50);
 // If a node on this computer seems dead, the coordinator waits this long for proof that the node's
-// process has exited, before it proposes to fence (exclude) the node. With proof, no new primary
+// process has exited, before it proposes to exclude the node. With proof, no new primary
 // has to wait until the read leases (P4) of the dead node end.
 constexpr absl::Duration kProofWait = absl::Milliseconds(20);
 // If this node's health score is above this limit (0 is the best score), its own network is
@@ -257,7 +257,7 @@ void EvidenceShell::OnSuspected(const std::string& node, const Id128& nonce) {
 }
 
 // Probes members that were not heard lately, without waiting for their turn. These members may have
-// failed together with the suspect. Then all should be fenced in the same change of the map.
+// failed together with the suspect. Then all should be excluded in the same change of the map.
 void EvidenceShell::LookAround(const std::string& suspect) {
   const absl::Time now = self_.Now();
   const absl::Duration interval = self_.options.swim.probe_interval;
@@ -369,9 +369,9 @@ void EvidenceShell::Cut() {
   }
   if (cut.empty() || !owner_.Coordinates()) return;
   std::erase_if(cut,
-                [this](const Command& command) { return AwaitsProof(std::get<Fence>(command)); });
+                [this](const Command& command) { return AwaitsProof(std::get<Exclude>(command)); });
   for (const Command& command : cut) {
-    const std::string& node = std::get<Fence>(command).node;
+    const std::string& node = std::get<Exclude>(command).node;
     auto& said = said_[node];
     if (said == Describe(command)) continue;
     said = Describe(command);
@@ -386,14 +386,14 @@ void EvidenceShell::Cut() {
   shell_.Propose(std::move(cut));
 }
 
-bool EvidenceShell::AwaitsProof(const Fence& fence) {
-  const NodeEntry* node = maps_.map()->FindNode(fence.node);
+bool EvidenceShell::AwaitsProof(const Exclude& exclude) {
+  const NodeEntry* node = maps_.map()->FindNode(exclude.node);
   const bool watched = node != nullptr && watched_.contains({node->name, node->nonce});
-  if (fence.grounds == Fence::Grounds::kProofOfDeath || !watched) return false;
+  if (exclude.grounds == Exclude::Grounds::kProofOfDeath || !watched) return false;
   const absl::Time now = self_.Now();
-  auto& [boot, since] = shown_since_[fence.node];
-  if (boot != fence.boot) {
-    boot = fence.boot;
+  auto& [boot, since] = shown_since_[exclude.node];
+  if (boot != exclude.boot) {
+    boot = exclude.boot;
     since = now;
   }
   if (now - since >= kProofWait) return false;
@@ -424,13 +424,13 @@ void EvidenceShell::LookForAbsent() {
 
 // ---- Processes that want a name which is in use.
 
-kj::Promise<std::vector<Command>> EvidenceShell::FenceIfDead(const NodeEntry& node) {
-  const Fence fence{node.name, node.boot, node.generation, Fence::Grounds::kEvidence};
-  std::vector<Command> dead{fence};
+kj::Promise<std::vector<Command>> EvidenceShell::ExcludeIfDead(const NodeEntry& node) {
+  const Exclude exclude{node.name, node.boot, node.generation, Exclude::Grounds::kEvidence};
+  std::vector<Command> dead{exclude};
   if (Current(node.name, node.boot) == 0) return std::vector<Command>();
   auto verdict = board_.Judge(self_.Now(), *maps_.map(), node.name, Signs());
   if (verdict == EvidenceBoard::Verdict::kProven) {
-    std::get<Fence>(dead.front()).grounds = Fence::Grounds::kProofOfDeath;
+    std::get<Exclude>(dead.front()).grounds = Exclude::Grounds::kProofOfDeath;
   }
   auto member = gossip_.swim().Find(node.name);
   const bool died = member && member->id.nonce == node.nonce && !member->IsHere();

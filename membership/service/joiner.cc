@@ -60,7 +60,7 @@ void Joiner::OnNewMap() {
         [this](Swim& swim, absl::Time now, SwimActions&) { swim.SetBoot(now, self_.boot); });
     announcer_.TellRegistered();
   }
-  comeback_.OnNewMap();  // Even the first map may show this process as FENCED (excluded).
+  comeback_.OnNewMap();  // Even the first map may show this process as excluded.
 }
 
 void Joiner::OnSeedProblem(const std::string& address, const Visit& visit) {

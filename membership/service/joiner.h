@@ -1,10 +1,10 @@
-// Joiner: makes this process a member of a cluster, and brings it back if it was fenced (excluded).
+// Joiner: makes this process a member of a cluster, and brings it back if it was excluded.
 //
 //   Seeds         finds the addresses of other nodes
 //   Founding      creates a cluster with these nodes if there is none
 //   LoneFounder   notices if this node created a cluster alone, but belongs to another one
 //   Registrar     registers this process
-//   Comeback      asks the voters to let this node back in after it was fenced
+//   Comeback      asks the voters to let this node back in after it was excluded
 //
 // Threads: use it only on the control loop. Joining has no time limit.
 #pragma once

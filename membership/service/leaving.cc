@@ -65,7 +65,7 @@ bool Leaving::LosesNothing() const {
     const auto member = gossip_.swim().Find(other.name);
     const bool lives =
         member && member->id.nonce == other.nonce && member->state == MemberState::kAlive;
-    if (!lives) other.state = NodeState::kFenced;
+    if (!lives) other.state = NodeState::kExcluded;
   }
   return Apply(map, troupe::Leave{self_.name(), self_.boot}).ok();
 }

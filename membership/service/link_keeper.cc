@@ -110,10 +110,10 @@ void LinkKeeper::OnProbe(const Introduction& peer, control::ProbeAnswer::Builder
 }
 
 void LinkKeeper::OnSilent(const std::string& node) {
-  // If one end is fenced, the map already says what is wrong.
+  // If one end is excluded, the map already says what is wrong.
   for (const std::string& end : {node, self_.name()}) {
     const NodeEntry* entry = maps_.map() == nullptr ? nullptr : maps_.map()->FindNode(end);
-    if (entry != nullptr && entry->state == NodeState::kFenced) return;
+    if (entry != nullptr && entry->state == NodeState::kExcluded) return;
   }
   silent_.Add(self_.Now(), node);
 }

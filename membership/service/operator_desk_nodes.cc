@@ -21,7 +21,7 @@ constexpr absl::Duration kRemovalAgain = absl::Milliseconds(100);
 absl::Status NoSuchNode(const ClusterState& map, const std::string& name) {
   std::vector<std::string> excluded;
   for (const NodeEntry& node : map.nodes) {
-    if (node.state == NodeState::kFenced) excluded.push_back(node.name);
+    if (node.state == NodeState::kExcluded) excluded.push_back(node.name);
   }
   return absl::NotFoundError(absl::StrCat(
       "the cluster has no node named \"", name,
@@ -37,7 +37,7 @@ bool OperatorDesk::Runs(const NodeEntry& node) const {
 }
 
 absl::Status OperatorDesk::CheckRemoval(const NodeEntry& node, bool confirmed) const {
-  if (node.state != NodeState::kFenced || Runs(node)) {
+  if (node.state != NodeState::kExcluded || Runs(node)) {
     return absl::FailedPreconditionError(absl::StrCat(
         "node ", node.name,
         " is not excluded, or still runs: stop it with SIGTERM, and it leaves by itself"));
@@ -45,7 +45,7 @@ absl::Status OperatorDesk::CheckRemoval(const NodeEntry& node, bool confirmed) c
   // The map may not show yet that the nodes with the other copies have died.
   ClusterState seen = *maps_.map();
   for (NodeEntry& other : seen.nodes) {
-    if (other.state != NodeState::kLeft && !Runs(other)) other.state = NodeState::kFenced;
+    if (other.state != NodeState::kLeft && !Runs(other)) other.state = NodeState::kExcluded;
   }
   const Copies copies(seen);
   const auto last = std::ranges::count_if(

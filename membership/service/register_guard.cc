@@ -42,10 +42,10 @@ kj::Promise<RegisterShell::Judgement> RegisterGuard::JudgeOld(Register command) 
     const NodeEntry* old = OldOf(command);
     // Without the lock of the old process's data directory, the new process may replace the old one
     // only if the old one is dead (P1.2).
-    auto fences = old != nullptr && !command.holds_data_lock
-                      ? evidence_.FenceIfDead(*old)
-                      : kj::Promise<std::vector<Command>>(std::vector<Command>());
-    return fences.then([command](std::vector<Command>&& first) mutable {
+    auto excludes = old != nullptr && !command.holds_data_lock
+                        ? evidence_.ExcludeIfDead(*old)
+                        : kj::Promise<std::vector<Command>>(std::vector<Command>());
+    return excludes.then([command](std::vector<Command>&& first) mutable {
       return RegisterShell::Judgement{std::move(command), std::move(first), std::nullopt};
     });
   });

@@ -1,4 +1,4 @@
-// Stranded: makes sure that this node is fenced (excluded from the cluster) if it is alive but
+// Stranded: makes sure that this node is excluded if it is alive but
 // reaches no majority of the voters.
 //
 // Such a node may still reach some other nodes, so gossip takes it for alive. But its primaries can

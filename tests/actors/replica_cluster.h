@@ -114,9 +114,9 @@ class ReplicaCluster {
     state = applied->state;
     return true;
   }
-  void FenceCopy(CopyId id, Fence::Grounds grounds = Fence::Grounds::kEvidence) {
+  void ExcludeCopy(CopyId id, Exclude::Grounds grounds = Exclude::Grounds::kEvidence) {
     const NodeEntry& node = *state.FindBoot(id);
-    ASSERT_TRUE(Do(Fence{node.name, node.boot, node.generation, grounds}));
+    ASSERT_TRUE(Do(Exclude{node.name, node.boot, node.generation, grounds}));
   }
 
   void ShowMap() {

@@ -2,7 +2,7 @@
 // protocol must hold in every walk. If a test switches off one rule, a walk must find an error.
 //
 // Half of the walks begin with a prepared situation, because purely random walks rarely find errors
-// in leases. Examples of such situations: the primary has leases, and is cut off and fenced; a
+// in leases. Examples of such situations: the primary has leases, and is cut off and excluded; a
 // learner is about to become an in-sync copy; a shard is being handed over; one backup is two
 // batches ahead of the others; the primary hears of a lease late. TROUPE_WALK_STEPS sets the number
 // of steps, TROUPE_WALK_SEED the seed.
@@ -79,7 +79,7 @@ std::vector<Step> Prefix(Random& random, int which) {
   };
   auto write = [&](uint32_t actor) { add(Act::kCall, 1, 129 + 2 * actor, 1 | (1 << 12)); };
   switch (which) {
-    case 0:  // The primary has leases, and is cut off and fenced.
+    case 0:  // The primary has leases, and is cut off and excluded.
       write(0), work(false), work(false);
       add(Act::kIsolate, 0, 1, 1 | Draw(random));
       break;
@@ -89,7 +89,7 @@ std::vector<Step> Prefix(Random& random, int which) {
       add(Act::kIsolate, 0, 1, Draw(random));
       work(false), work(false);
       break;
-    case 2:  // The primary is fenced, and the next epoch gets learners at once.
+    case 2:  // The primary is excluded, and the next epoch gets learners at once.
       add(Act::kIsolate, 0, 1, 1);
       work(true);
       for (uint32_t i = 0; i < 5; ++i) add(Act::kAddLearner, i, 1);
@@ -162,14 +162,14 @@ std::vector<Step> Prefix(Random& random, int which) {
       for (int i = 0; i < 2; ++i) {
         add(Act::kCall, 1, 128, 1 | (1 << 12));
         for (uint32_t node = 0; node < 5; ++node) add(Act::kConfirm, node, 1);
-        add(Act::kFence, 0, 1, 1), show();
+        add(Act::kExclude, 0, 1, 1), show();
         for (int k = 0; k < 4; ++k) work(false), add(Act::kTime, 4, 1);
       }
       add(Act::kCall, 1, 128, 1 | (1 << 12));
       break;
     case 10: {  // A copy gets in sync before its disk has the data. Then only this disk is left.
       uint32_t node = Draw(random) % 5;
-      add(Act::kFence, node, 0, 1), show(), work(true);
+      add(Act::kExclude, node, 0, 1), show(), work(true);
       write(0), work(false), work(false);
       add(Act::kRejoin, node), work(true);
       add(Act::kAddLearner, node, 1), show();
@@ -182,7 +182,7 @@ std::vector<Step> Prefix(Random& random, int which) {
       add(Act::kCrash, node, 1, kNothingWritten), add(Act::kRejoin, node);
       for (int i = 0; i < 3; ++i) work(true);
       for (int i = 0; i < 2; ++i) {
-        add(Act::kCrash, 0, 0, kNothingWritten | 3), add(Act::kFence, 0, 1, 1), show();
+        add(Act::kCrash, 0, 0, kNothingWritten | 3), add(Act::kExclude, 0, 1, 1), show();
         for (int k = 0; k < 4; ++k) work(true), add(Act::kTime, 4, 1);
       }
       add(Act::kCall, 1, 128, 1 | (1 << 12));
@@ -217,7 +217,7 @@ std::vector<Step> Prefix(Random& random, int which) {
       rejoin();
       for (uint32_t i = 0; i < 5; ++i) add(Act::kAddLearner, i, 1);
       work(true), work(false), work(true), work(true);
-      add(Act::kCrash, 0, 3, 3), add(Act::kFence, 0, 1, 1);
+      add(Act::kCrash, 0, 3, 3), add(Act::kExclude, 0, 1, 1);
       show(), work(false), work(false), work(false);
       write(0), work(false), work(false);
       add(Act::kReadAtOld, 0, 0, 1);

@@ -51,8 +51,8 @@ TEST(ShardReplica, HoldsAnswersBelowMinIsrUntilALearnerHasJoined) {
   CopyId primary = cluster.primary();
   HoldToken token = cluster.Write(primary, "a", "x", 1);
   for (CopyId gone : {first, second}) cluster.cut_off.insert(gone);
-  cluster.FenceCopy(first);
-  cluster.FenceCopy(second);
+  cluster.ExcludeCopy(first);
+  cluster.ExcludeCopy(second);
   cluster.ShowMap();
   cluster.Run();
   EXPECT_EQ(cluster.entry().isr, CopySet{primary});
@@ -74,7 +74,7 @@ TEST(ShardReplica, CarriesAnsweredWritesAndTheirRecordsOverAFailover) {
   cluster.Write(old, "a", "x", 1);
   cluster.Run();
   cluster.cut_off.insert(old);
-  cluster.FenceCopy(old);
+  cluster.ExcludeCopy(old);
   cluster.ShowMap();
   cluster.Advance(absl::Milliseconds(300));
   CopyId next = cluster.primary();
@@ -99,7 +99,7 @@ TEST(ShardReplica, BringsAllCopiesToTheNewPrimarysState) {
   EXPECT_EQ(cluster.Words(a, "one"), "y");
   EXPECT_EQ(cluster.Words(b, "one"), "-");
   cluster.cut_off = {old};
-  cluster.FenceCopy(old);
+  cluster.ExcludeCopy(old);
   cluster.ShowMap();
   cluster.Advance(absl::Milliseconds(300));
   EXPECT_TRUE(Serves(cluster, cluster.primary()));
@@ -112,7 +112,7 @@ TEST(ShardReplica, BringsAllCopiesToTheNewPrimarysState) {
 // to backup number `which` (counted from 0).
 CopyId WritesToOneBackup(ReplicaCluster& cluster, const std::string& key, int which) {
   const CopyId old = cluster.primary();
-  cluster.FenceCopy(old);
+  cluster.ExcludeCopy(old);
   const CopyId one = cluster.Backup(which);
   cluster.Write(old, key, "x", 1);
   cluster.Collect();
@@ -173,9 +173,9 @@ TEST(ShardReplica, ComparesACopyAnewThatLeftWhileItCollected) {
   cluster.ShowMap();
   cluster.Run();  // The copy `left` has sent its report, `late` has not.
   ASSERT_FALSE(Serves(cluster, primary));
-  cluster.FenceCopy(left);
+  cluster.ExcludeCopy(left);
   const NodeEntry node = *cluster.state.FindBoot(left);
-  ASSERT_TRUE(cluster.Do(Unfence{node.name, node.boot, node.generation}));
+  ASSERT_TRUE(cluster.Do(Readmit{node.name, node.boot, node.generation}));
   ASSERT_TRUE(cluster.Do(AddLearner{0, cluster.entry().epoch, left}));
   cluster.cut_off.erase(late);
   cluster.ShowMap();
@@ -191,7 +191,7 @@ TEST(ShardReplica, ComparesACopyAnewThatLeftWhileItCollected) {
 TEST(ShardReplica, AReportThatIsAskedForAgainLeavesACopyInSync) {
   ReplicaCluster cluster(3);
   cluster.cut_off = {cluster.primary()};
-  cluster.FenceCopy(cluster.primary());
+  cluster.ExcludeCopy(cluster.primary());
   cluster.ShowMap();
   std::vector<ReplicaCluster::Sent> requests;
   for (const auto& sent : cluster.network) {
@@ -212,7 +212,7 @@ TEST(ShardReplica, FailsWhatItHeldWhenAnotherLeads) {
   ReplicaCluster cluster(3);
   CopyId old = cluster.primary();
   HoldToken token = cluster.Write(old, "a", "x", 1);
-  cluster.FenceCopy(old);
+  cluster.ExcludeCopy(old);
   cluster.ShowMapTo(old);
   EXPECT_TRUE(Failed(cluster, old, token));
   EXPECT_EQ(cluster.copies.at(old).serving.back(), ServingChange::kStop);
@@ -222,7 +222,7 @@ TEST(ShardReplica, FailsWhatItHeldWhenAnotherLeads) {
 TEST(ShardReplica, StopsWhenItIsRejected) {
   ReplicaCluster cluster(3);
   CopyId old = cluster.primary(), backup = cluster.Backup();
-  cluster.FenceCopy(old);
+  cluster.ExcludeCopy(old);
   // The backup promises to follow the new epoch. The old primary does not know that epoch yet.
   cluster.ShowMapTo(backup);
   HoldToken token = cluster.Write(old, "a", "x", 1);
@@ -367,7 +367,7 @@ TEST(ShardReplica, WaitsNoMoreForACopyThatDiedBeforeItJoined) {
   cluster.Run();
   EXPECT_FALSE(cluster.Released(primary, token))
       << "the learner may be in sync by now, so its acknowledgement is needed";
-  cluster.FenceCopy(learner);
+  cluster.ExcludeCopy(learner);
   cluster.ShowMap();
   cluster.Run();
   EXPECT_TRUE(cluster.Released(primary, token));
@@ -377,11 +377,11 @@ TEST(ShardReplica, BeginsANewLineageEmpty) {
   ReplicaCluster cluster(2, 2);
   cluster.Write(cluster.primary(), "a", "x", 1);
   cluster.Run();
-  for (CopyId id : {1, 2}) cluster.FenceCopy(id);
+  for (CopyId id : {1, 2}) cluster.ExcludeCopy(id);
   ASSERT_TRUE(cluster.Do(DeclareLost{0, 1, cluster.entry().epoch}));
   for (CopyId id : {1, 2}) {
     const NodeEntry node = *cluster.state.FindBoot(id);
-    ASSERT_TRUE(cluster.Do(Unfence{node.name, node.boot, node.generation}));
+    ASSERT_TRUE(cluster.Do(Readmit{node.name, node.boot, node.generation}));
   }
   cluster.ShowMap();
   ASSERT_TRUE(cluster.Do(Recover{0, 1}));
@@ -424,7 +424,7 @@ void BeginToRead(ReplicaCluster& cluster) {
 // Returns true if the next primary serves at once, without waiting for old leases to expire.
 bool FailsOverAtOnce(ReplicaCluster& cluster) {
   cluster.cut_off.insert(cluster.primary());
-  cluster.FenceCopy(cluster.primary());
+  cluster.ExcludeCopy(cluster.primary());
   cluster.ShowMap();
   cluster.Run();
   return Serves(cluster, cluster.primary());
@@ -677,7 +677,7 @@ TEST(ShardReplica, WaitsOutTheLeaseItGranted) {
   CopyId old = cluster.primary();
   cluster.Advance(absl::Milliseconds(100));
   cluster.cut_off.insert(old);
-  cluster.FenceCopy(old);
+  cluster.ExcludeCopy(old);
   cluster.ShowMap();
   cluster.Run();
   cluster.Advance(absl::Milliseconds(125));
@@ -692,7 +692,7 @@ TEST(ShardReplica, DoesNotWaitForTheLeaseOfTheProvenDead) {
   CopyId old = cluster.primary();
   cluster.Advance(absl::Milliseconds(100));
   cluster.cut_off.insert(old);
-  cluster.FenceCopy(old, Fence::Grounds::kProofOfDeath);
+  cluster.ExcludeCopy(old, Exclude::Grounds::kProofOfDeath);
   cluster.ShowMap();
   cluster.Run();
   EXPECT_TRUE(Serves(cluster, cluster.primary()));
@@ -709,7 +709,7 @@ TEST(ShardReplica, DoesNotWaitForWhoHandedOverBeforeTheLastPrimaryDied) {
   const CopyId second = cluster.primary();
   ASSERT_NE(second, first);
   cluster.cut_off.insert(second);
-  cluster.FenceCopy(second, Fence::Grounds::kProofOfDeath);
+  cluster.ExcludeCopy(second, Exclude::Grounds::kProofOfDeath);
   cluster.ShowMap();
   cluster.Run();
   EXPECT_TRUE(Serves(cluster, cluster.primary()));
@@ -720,7 +720,7 @@ TEST(ShardReplica, AloneAnswersOnlyNearAConfirmation) {
   ReplicaCluster cluster(2, 2, options);
   CopyId primary = cluster.primary(), other = cluster.Backup();
   cluster.cut_off.insert(other);
-  cluster.FenceCopy(other);
+  cluster.ExcludeCopy(other);
   cluster.ShowMap();
   cluster.Advance(absl::Seconds(1));
   HoldToken sure = cluster.Write(primary, "a", "x", 1);
@@ -745,9 +745,9 @@ TEST(ShardReplica, AConfirmationOfAnEarlierEpochDoesNotCount) {
   cluster.Advance(absl::Milliseconds(25));
   const auto earlier = std::exchange(cluster.Leader().confirm, std::nullopt);
   ASSERT_TRUE(earlier.has_value());
-  cluster.FenceCopy(primary);
+  cluster.ExcludeCopy(primary);
   const NodeEntry node = *cluster.state.FindBoot(primary);
-  ASSERT_TRUE(cluster.Do(Unfence{node.name, node.boot, node.generation}));
+  ASSERT_TRUE(cluster.Do(Readmit{node.name, node.boot, node.generation}));
   cluster.ShowMap();
   cluster.Advance(absl::Milliseconds(25));
   ASSERT_TRUE(Serves(cluster, primary));
@@ -866,13 +866,13 @@ TEST(ShardReplica, ReplacesWhatALearnerHoldsBeyondThePrimary) {
   cluster.network.clear();
   EXPECT_EQ(cluster.Words(old, "a"), "xy");
   cluster.cut_off = {old};
-  cluster.FenceCopy(old);
+  cluster.ExcludeCopy(old);
   cluster.ShowMap();
   cluster.Advance(absl::Milliseconds(300));
   ASSERT_TRUE(Serves(cluster, cluster.primary()));
   cluster.cut_off.clear();
   const NodeEntry node = *cluster.state.FindBoot(old);
-  ASSERT_TRUE(cluster.Do(Unfence{node.name, node.boot, node.generation}));
+  ASSERT_TRUE(cluster.Do(Readmit{node.name, node.boot, node.generation}));
   ASSERT_TRUE(cluster.Do(AddLearner{0, cluster.entry().epoch, old}));
   cluster.ShowMap();
   cluster.Advance(absl::Milliseconds(300));
@@ -892,12 +892,12 @@ TEST(ShardReplica, ReplacesWhatALearnerHoldsBeyondByTheSnapshotAlone) {
   cluster.Collect();
   cluster.network.clear();
   cluster.cut_off = {old};
-  cluster.FenceCopy(old);
+  cluster.ExcludeCopy(old);
   cluster.ShowMap();
   cluster.Advance(absl::Milliseconds(300));
   cluster.cut_off.clear();
   const NodeEntry node = *cluster.state.FindBoot(old);
-  ASSERT_TRUE(cluster.Do(Unfence{node.name, node.boot, node.generation}));
+  ASSERT_TRUE(cluster.Do(Readmit{node.name, node.boot, node.generation}));
   ASSERT_TRUE(cluster.Do(AddLearner{0, cluster.entry().epoch, old}));
   cluster.ShowMap();
   // All messages arrive, except those with new changes.

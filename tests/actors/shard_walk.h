@@ -3,7 +3,7 @@
 //
 // The register, which holds the cluster map, is atomic and applies real commands. Nodes get new
 // maps late, and miss some of them. Messages are lost, duplicated and reordered. Nodes crash, come
-// back empty, pause, are cut off, or are fenced although they live. Clocks differ by 1 %.
+// back empty, pause, are cut off, or are excluded although they live. Clocks differ by 1 %.
 //
 // The state of an actor is the list of calls applied to it, so any two answers can be compared. All
 // answers of an actor must be prefixes of one history. No answer may be older than an answer that
@@ -47,7 +47,7 @@ enum class Act : uint8_t {
   kMove,
   kRejoin,
   kConfirm,
-  kFence,
+  kExclude,
   kCrash,
   kRestart,
   kPause,
@@ -174,7 +174,7 @@ class ShardWalk {
   const ShardEntry& shard() const { return register_->shards[0]; }
   CopyId Pick(const std::vector<CopyId>& set, uint32_t r) const { return set[r % set.size()]; }
   int ActingPrimary(bool old) const;
-  void FenceNode(int node, uint32_t r, bool at_once);
+  void ExcludeNode(int node, uint32_t r, bool at_once);
 
   void Heal();
 

@@ -160,16 +160,16 @@ inline void ShardWalk::Show(int node, uint64_t version) {
   Take(node, out);
 }
 
-inline void ShardWalk::FenceNode(int node, uint32_t r, bool at_once) {
+inline void ShardWalk::ExcludeNode(int node, uint32_t r, bool at_once) {
   const NodeEntry& entry = *register_->FindNode("n" + std::to_string(node));
-  // A Fence command may be based on proof of death only if the process is really dead.
+  // An Exclude command may be based on proof of death only if the process is really dead.
   bool dead = NodeOf(entry.boot) < 0;
-  Fence fence{entry.name, entry.boot, entry.generation,
-              dead && r % 2 ? Fence::Grounds::kProofOfDeath : Fence::Grounds::kEvidence};
+  Exclude exclude{entry.name, entry.boot, entry.generation,
+                  dead && r % 2 ? Exclude::Grounds::kProofOfDeath : Exclude::Grounds::kEvidence};
   if (at_once) {
-    Change(fence);
+    Change(exclude);
   } else {
-    commands_.push_back(fence);
+    commands_.push_back(exclude);
   }
 }
 
@@ -473,21 +473,21 @@ inline void ShardWalk::Do(const Step& step) {
         // lists an earlier process of this node. The lock proves that the earlier process is dead.
         command.holds_data_lock = entry.nonce != command.nonce;
         commands_.push_back(command);
-      } else if (entry.boot == n.boot && entry.state == NodeState::kFenced) {
-        commands_.push_back(Unfence{entry.name, entry.boot, entry.generation});
+      } else if (entry.boot == n.boot && entry.state == NodeState::kExcluded) {
+        commands_.push_back(Readmit{entry.name, entry.boot, entry.generation});
       }
       return;
     }
     case Act::kConfirm:
       return Confirm(node, b % 2);
-    case Act::kFence: {
+    case Act::kExclude: {
       if (c % 64 == 7 && node == 0) {
         const NodeEntry& entry = *register_->FindNode("n0");
         Change(Drain{entry.name, entry.boot});
         return;
       }
       int whom = b % 2 && shard().primary != 0 ? OwnerOf(shard().primary) : node;
-      return FenceNode(whom, c, c % 3);
+      return ExcludeNode(whom, c, c % 3);
     }
     case Act::kCrash:
       if (c % 4 == 3 && shard().primary != 0) node = OwnerOf(shard().primary);
@@ -550,7 +550,7 @@ inline void ShardWalk::Do(const Step& step) {
     case Act::kIsolate: {
       int whom = b % 4 && shard().primary != 0 ? OwnerOf(shard().primary) : node;
       Isolate(whom);
-      if (c % 2) FenceNode(whom, c >> 1, true);
+      if (c % 2) ExcludeNode(whom, c >> 1, true);
       return;
     }
     case Act::kMend:

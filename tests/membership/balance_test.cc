@@ -185,9 +185,9 @@ TEST(Balance, LosesNothingWhenNodesDieMeanwhile) {
     Mover mover(state);
     for (size_t i = 0; i < steps; ++i) mover.Step();
     mover.least_in_sync = 0;
-    Do(state, FenceOf(state, "b"));
+    Do(state, ExcludeOf(state, "b"));
     for (size_t i = 0; i < 3; ++i) mover.Step();
-    Do(state, FenceOf(state, "e"));
+    Do(state, ExcludeOf(state, "e"));
     mover.Run();
     ExpectEven(state, "two dead");
     for (const ShardEntry& shard : state.shards) EXPECT_THAT(shard.isr, SizeIs(3));

@@ -112,9 +112,9 @@ TEST(ClusterCodec, SurvivesDamage) {
   Random random(1);
   ClusterState state = MakeCluster(3);
   ClusterState next = state;
-  Do(next, FenceOf(next, "a"));
+  Do(next, ExcludeOf(next, "a"));
   std::vector<Bytes> good = {Encode(state), Diff(state, next),
-                             Encode(Command(FenceOf(state, "a")))};
+                             Encode(Command(ExcludeOf(state, "a")))};
   for (int i = 0; i < 6000; ++i) {
     Bytes bytes = good[i % good.size()];
     for (uint64_t n = 1 + random.Below(3); n > 0; --n) {
@@ -145,15 +145,15 @@ TEST(ClusterDiff, CarriesTheTypesOnlyWhenTheyChange) {
   std::vector<Founder> founders = {MakeFounder("a", 1)};
   founders.front().types = types;
   const ClusterState from = Found(Id128{7, 7}, ClusterConfig{}, founders);
-  ClusterState fenced = from, upgraded = from;
-  Do(fenced, FenceOf(fenced, "a"));
+  ClusterState excluded = from, upgraded = from;
+  Do(excluded, ExcludeOf(excluded, "a"));
   types.push_back({1000, "Another"});
   Register command = Rejoin("a", 40, 1);
   command.types = types;
   Do(upgraded, command);
-  const Bytes without = Diff(from, fenced), with = Diff(from, upgraded);
+  const Bytes without = Diff(from, excluded), with = Diff(from, upgraded);
   EXPECT_LT(without.size() + 200 * 24, with.size());
-  for (const auto& [diff, to] : {std::pair(without, fenced), std::pair(with, upgraded)}) {
+  for (const auto& [diff, to] : {std::pair(without, excluded), std::pair(with, upgraded)}) {
     absl::StatusOr<ClusterState> patched = ApplyDiff(from, diff);
     ASSERT_TRUE(patched.ok()) << patched.status();
     EXPECT_EQ(*patched, to);
@@ -177,7 +177,7 @@ TEST(ClusterDiff, CarriesANewRoleWithItsShards) {
 
 TEST(ClusterDiff, AppliesOnlyToItsBase) {
   ClusterState from = MakeCluster(3), to = from;
-  Do(to, FenceOf(to, "a"));
+  Do(to, ExcludeOf(to, "a"));
   Bytes diff = Diff(from, to);
   EXPECT_EQ(ApplyDiff(to, diff).status().code(), absl::StatusCode::kFailedPrecondition);
   ClusterState foreign = from;

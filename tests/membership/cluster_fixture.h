@@ -75,12 +75,12 @@ inline Register Rejoin(const std::string& node, uint64_t nonce, Boot replaces) {
   return c;
 }
 
-inline Fence FenceOf(const ClusterState& state, const std::string& node,
-                     Fence::Grounds grounds = Fence::Grounds::kEvidence) {
+inline Exclude ExcludeOf(const ClusterState& state, const std::string& node,
+                         Exclude::Grounds grounds = Exclude::Grounds::kEvidence) {
   const NodeEntry* entry = state.FindNode(node);
   return {node, entry->boot, entry->generation, grounds};
 }
-inline Unfence UnfenceOf(const ClusterState& state, const std::string& node) {
+inline Readmit ReadmitOf(const ClusterState& state, const std::string& node) {
   const NodeEntry* entry = state.FindNode(node);
   return {node, entry->boot, entry->generation};
 }

@@ -16,7 +16,7 @@ namespace {
 
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
-using Grounds = Fence::Grounds;
+using Grounds = Exclude::Grounds;
 
 // Returns a cluster with one shard on nodes a, b and c (copies 1, 2 and 3). Copy `primary` is the
 // primary.
@@ -98,7 +98,7 @@ TEST(Register, DoesNotReplaceALiveNodeWithoutItsDataLock) {
   Register command = Rejoin("a", 40, 1);
   command.holds_data_lock = false;
   EXPECT_EQ(CodeOf(state, command), absl::StatusCode::kPermissionDenied);
-  Do(state, FenceOf(state, "a"));
+  Do(state, ExcludeOf(state, "a"));
   EXPECT_TRUE(Do(state, command));
 }
 
@@ -134,10 +134,10 @@ TEST(Register, OfALastCopyMakesTheShardLost) {
   EXPECT_TRUE(Validate(state).ok());
 }
 
-TEST(Fence, ElectsFromTheIsrAndOnlyTouchesThatNodesShards) {
+TEST(Exclude, ElectsFromTheIsrAndOnlyTouchesThatNodesShards) {
   ClusterState state = MakeCluster(5, 64);
   ClusterState before = state;
-  Do(state, FenceOf(state, "a"));
+  Do(state, ExcludeOf(state, "a"));
   std::map<CopyId, int> heirs;
   for (ShardId id = 0; id < 64; ++id) {
     const ShardEntry &old = before.shards[id], &now = state.shards[id];
@@ -154,54 +154,54 @@ TEST(Fence, ElectsFromTheIsrAndOnlyTouchesThatNodesShards) {
   EXPECT_GE(heirs.size(), 3u) << "the new primaries are on too few nodes";
 }
 
-TEST(Fence, OfAStaleBootOrGenerationIsRefused) {
+TEST(Exclude, OfAStaleBootOrGenerationIsRefused) {
   ClusterState state = MakeCluster(3);
-  EXPECT_EQ(CodeOf(state, Fence{"a", 2, 0}), kRefused);
-  EXPECT_EQ(CodeOf(state, Fence{"x", 2, 0}), absl::StatusCode::kNotFound);
-  Fence delayed = FenceOf(state, "a");
+  EXPECT_EQ(CodeOf(state, Exclude{"a", 2, 0}), kRefused);
+  EXPECT_EQ(CodeOf(state, Exclude{"x", 2, 0}), absl::StatusCode::kNotFound);
+  Exclude delayed = ExcludeOf(state, "a");
   Do(state, delayed);
   EXPECT_FALSE(Do(state, delayed));
-  Do(state, UnfenceOf(state, "a"));
+  Do(state, ReadmitOf(state, "a"));
   EXPECT_EQ(state.FindNode("a")->generation, 1u);
-  ExpectRefusedBy(&MembershipMutations::fence_any_generation, state, delayed);
+  ExpectRefusedBy(&MembershipMutations::exclude_any_generation, state, delayed);
 }
 
-TEST(Fence, ByProofNamesTheBootForThatEpochAlone) {
+TEST(Exclude, ByProofNamesTheBootForThatEpochAlone) {
   ClusterState state = OneShard(1);
-  Do(state, FenceOf(state, "a", Grounds::kProofOfDeath));
+  Do(state, ExcludeOf(state, "a", Grounds::kProofOfDeath));
   EXPECT_EQ(state.shards[0].no_wait, 1u);
   CopyId heir = state.shards[0].primary;
-  Do(state, FenceOf(state, state.FindBoot(heir)->name));
+  Do(state, ExcludeOf(state, state.FindBoot(heir)->name));
   EXPECT_EQ(state.shards[0].epoch, 3u);
   EXPECT_EQ(state.shards[0].no_wait, 0u);
 }
 
-TEST(Fence, OfABlockedNodeFreesItsOtherShardsOnceIfOneNeedsIt) {
+TEST(Exclude, OfABlockedNodeFreesItsOtherShardsOnceIfOneNeedsIt) {
   ClusterState state = MakeCluster(3);
   const Boot boot = state.shards[0].primary;
   ASSERT_TRUE(Do(state, AlterOf(state, 0, {boot})));
   state.shards[0].elr.clear();
   const std::string node = state.FindBoot(boot)->name;
-  const auto blocked = [&](Fence::Grounds grounds) {
-    Fence fence = FenceOf(state, node);
-    fence.grounds = grounds;
-    fence.bug = Bug{.node = node, .boot = boot, .number = 1, .cause = "", .key = "", .place = ""};
-    return fence;
+  const auto blocked = [&](Exclude::Grounds grounds) {
+    Exclude exclude = ExcludeOf(state, node);
+    exclude.grounds = grounds;
+    exclude.bug = Bug{.node = node, .boot = boot, .number = 1, .cause = "", .key = "", .place = ""};
+    return exclude;
   };
-  EXPECT_EQ(CodeOf(state, blocked(Fence::Grounds::kStuck)), kRefused);
-  ASSERT_TRUE(Do(state, blocked(Fence::Grounds::kEvidence)));
+  EXPECT_EQ(CodeOf(state, blocked(Exclude::Grounds::kStuck)), kRefused);
+  ASSERT_TRUE(Do(state, blocked(Exclude::Grounds::kEvidence)));
   EXPECT_EQ(std::ranges::count(state.shards, boot, &ShardEntry::primary), 0);
-  ASSERT_TRUE(Do(state, UnfenceOf(state, node)));
+  ASSERT_TRUE(Do(state, ReadmitOf(state, node)));
   EXPECT_EQ(std::ranges::count(state.shards, boot, &ShardEntry::primary), 1);
-  EXPECT_EQ(CodeOf(state, blocked(Fence::Grounds::kEvidence)), kRefused);
+  EXPECT_EQ(CodeOf(state, blocked(Exclude::Grounds::kEvidence)), kRefused);
 }
 
-TEST(Fence, NeverRemovesTheLastCopies) {
+TEST(Exclude, NeverRemovesTheLastCopies) {
   ClusterState state = OneShard(1);
   Do(state, AlterOf(state, 0, {1, 2}));
-  Do(state, FenceOf(state, "b"));
+  Do(state, ExcludeOf(state, "b"));
   EXPECT_THAT(state.shards[0].elr, ElementsAre(2));
-  Do(state, FenceOf(state, "a"));
+  Do(state, ExcludeOf(state, "a"));
   const ShardEntry& shard = state.shards[0];
   EXPECT_EQ(shard.state, ShardState::kNoPrimary);
   EXPECT_EQ(shard.primary, 0u);
@@ -212,22 +212,22 @@ TEST(Fence, NeverRemovesTheLastCopies) {
   EXPECT_EQ(state.FindNode("c")->state, NodeState::kUp);
 }
 
-TEST(Fence, ElectsFromElrWhenNoIsrCopyIsUp) {
+TEST(Exclude, ElectsFromElrWhenNoIsrCopyIsUp) {
   ClusterState state = OneShard(1);
   Do(state, AlterOf(state, 0, {1}));
   EXPECT_THAT(state.shards[0].elr, ElementsAre(2, 3));
-  Do(state, FenceOf(state, "a"));
+  Do(state, ExcludeOf(state, "a"));
   const ShardEntry& shard = state.shards[0];
   EXPECT_EQ(shard.state, ShardState::kActive);
   EXPECT_THAT(shard.isr, ElementsAre(shard.primary));
   EXPECT_THAT(shard.elr, ElementsAre(1, shard.primary == 2 ? 3 : 2));
 }
 
-TEST(Fence, RemovesLearners) {
+TEST(Exclude, RemovesLearners) {
   ClusterState state = OneShard(1, 4);
   Do(state, AddLearner{0, 1, 4});
   EXPECT_THAT(state.shards[0].learners, ElementsAre(4));
-  Do(state, FenceOf(state, "d"));
+  Do(state, ExcludeOf(state, "d"));
   EXPECT_THAT(state.shards[0].learners, IsEmpty());
 }
 
@@ -235,22 +235,22 @@ TEST(AlterIsr, ThatWasToAddALearnerFailsForEverWhenTheLearnerHasGone) {
   ClusterState state = OneShard(1, 4);
   Do(state, AddLearner{0, 1, 4});
   AlterIsr delayed = AlterOf(state, 0, {1, 2, 3, 4});
-  Do(state, FenceOf(state, "d"));
-  Do(state, UnfenceOf(state, "d"));
+  Do(state, ExcludeOf(state, "d"));
+  Do(state, ReadmitOf(state, "d"));
   Do(state, AddLearner{0, 1, 4});
   EXPECT_EQ(CodeOf(state, delayed), kRefused) << "the copy may have been dropped in the meantime";
   EXPECT_TRUE(Do(state, AlterOf(state, 0, {1, 2, 3, 4})));
 }
 
-TEST(Unfence, ElectsWaitingCopiesAtOnce) {
+TEST(Readmit, ElectsWaitingCopiesAtOnce) {
   ClusterState state = OneShard(1);
-  for (const char* node : {"a", "b", "c"}) Do(state, FenceOf(state, node));
+  for (const char* node : {"a", "b", "c"}) Do(state, ExcludeOf(state, node));
   ASSERT_EQ(state.shards[0].state, ShardState::kNoPrimary);
   CopyId last = state.shards[0].isr.front();
   ASSERT_THAT(state.shards[0].isr, ElementsAre(last));
   Epoch epoch = state.shards[0].epoch;
   Boot in_elr = state.shards[0].elr.front();
-  Unfence command = UnfenceOf(state, state.FindBoot(in_elr)->name);
+  Readmit command = ReadmitOf(state, state.FindBoot(in_elr)->name);
   Do(state, command);
   EXPECT_EQ(state.shards[0].primary, in_elr);
   EXPECT_EQ(state.shards[0].epoch, epoch + 1);
@@ -258,12 +258,12 @@ TEST(Unfence, ElectsWaitingCopiesAtOnce) {
   EXPECT_FALSE(Do(state, command));
 }
 
-TEST(Unfence, OfANodeThatWasFencedAgainIsRefused) {
+TEST(Readmit, OfANodeThatWasExcludedAgainIsRefused) {
   ClusterState state = MakeCluster(3);
-  Do(state, FenceOf(state, "a"));
-  Unfence delayed = UnfenceOf(state, "a");
+  Do(state, ExcludeOf(state, "a"));
+  Readmit delayed = ReadmitOf(state, "a");
   Do(state, delayed);
-  Do(state, FenceOf(state, "a"));
+  Do(state, ExcludeOf(state, "a"));
   EXPECT_EQ(CodeOf(state, delayed), kRefused);
 }
 
@@ -359,10 +359,10 @@ TEST(Drain, GivesTheNodeNoNewPrimaryWhileAnotherCanServe) {
   ClusterState state = OneShard(1);
   Do(state, Drain{"b", 2});
   EXPECT_EQ(state.FindNode("b")->state, NodeState::kDraining);
-  Do(state, FenceOf(state, "a"));
+  Do(state, ExcludeOf(state, "a"));
   EXPECT_EQ(state.shards[0].primary, 3u);
   EXPECT_THAT(state.shards[0].isr, ElementsAre(2, 3));
-  Do(state, FenceOf(state, "c"));
+  Do(state, ExcludeOf(state, "c"));
   EXPECT_EQ(state.shards[0].primary, 2u)
       << "a copy on a draining node must become primary if there is no other";
 }
@@ -393,9 +393,9 @@ TEST(Leave, IsRefusedWhileTheOtherCopiesAreOnNodesThatDoNotLive) {
   state.shards[0].isr = {4};
   state.shards[0].elr = {5};
   state.shards[0].primary = 4;
-  Do(state, FenceOf(state, "e"));
+  Do(state, ExcludeOf(state, "e"));
   EXPECT_EQ(CodeOf(state, Leave{"d", 4}), kRefused);
-  Do(state, UnfenceOf(state, "e"));
+  Do(state, ReadmitOf(state, "e"));
   Do(state, Drain{"e", 5});
   EXPECT_TRUE(Do(state, Leave{"d", 4}))
       << "e has the last copy now, and a draining node waits until another node has a copy";
@@ -418,11 +418,11 @@ TEST(MinIsr, RisesOnlyWithTheCopiesAndFallsOnlyByLeave) {
   EXPECT_EQ(state.roles[0].min_isr, 1u);
   Do(state, Rejoin("c", 30, 0));
   EXPECT_EQ(state.roles[0].min_isr, 2u) << "with three nodes, two copies must be in sync";
-  Do(state, FenceOf(state, "a"));
-  Do(state, FenceOf(state, "b"));
+  Do(state, ExcludeOf(state, "a"));
+  Do(state, ExcludeOf(state, "b"));
   EXPECT_EQ(state.roles[0].min_isr, 2u);
-  Do(state, UnfenceOf(state, "a"));
-  Do(state, UnfenceOf(state, "b"));
+  Do(state, ReadmitOf(state, "a"));
+  Do(state, ReadmitOf(state, "b"));
   Do(state, Leave{"c", 3});
   EXPECT_EQ(state.roles[0].min_isr, 1u);
   for (const ShardEntry& shard : state.shards) EXPECT_THAT(shard.elr, IsEmpty());
@@ -455,13 +455,13 @@ TEST(SetConfig, ChecksWhatTheOperatorWants) {
 TEST(Recover, StartsALostShardInANewLineage) {
   ClusterState state = OneShard(1);
   EXPECT_EQ(CodeOf(state, Recover{0, 1}), kRefused);
-  for (const char* node : {"a", "b", "c"}) Do(state, FenceOf(state, node));
+  for (const char* node : {"a", "b", "c"}) Do(state, ExcludeOf(state, node));
   DeclareLost give_up{0, 1, state.shards[0].epoch};
   EXPECT_TRUE(Do(state, give_up));
   EXPECT_FALSE(Do(state, give_up));
   EXPECT_EQ(state.shards[0].state, ShardState::kLost);
   EXPECT_EQ(CodeOf(state, Recover{0, 1}), kRefused) << "no node is UP";
-  Do(state, UnfenceOf(state, "b"));
+  Do(state, ReadmitOf(state, "b"));
   EXPECT_EQ(state.shards[0].state, ShardState::kLost);
   Epoch epoch = state.shards[0].epoch;
   EXPECT_TRUE(Do(state, Recover{0, 1}));

@@ -80,7 +80,7 @@ class CommandWalk {
       if (now.epoch == old.epoch && now.primary != 0) {
         ASSERT_EQ(now.no_wait, old.no_wait);
       }
-      if (std::holds_alternative<Fence>(command)) {
+      if (std::holds_alternative<Exclude>(command)) {
         ASSERT_NE(now.state, Lost(old));
       }
       const Copies copies(state_);
@@ -114,7 +114,7 @@ class CommandWalk {
     }
   }
 
-  // Excluding (fencing) a node must not change whether a shard is LOST. So this function returns
+  // Excluding a node must not change whether a shard is LOST. So this function returns
   // the forbidden new state: ACTIVE if the shard was LOST before (`old`), and LOST otherwise.
   static ShardState Lost(const ShardEntry& old) {
     return old.state == ShardState::kLost ? ShardState::kActive : ShardState::kLost;
@@ -204,13 +204,13 @@ class CommandWalk {
       }
       case 1:
       case 2:
-        return Fence{
+        return Exclude{
             node.name, node.boot, generation,
-            random_.Chance(0.5) ? Fence::Grounds::kProofOfDeath : Fence::Grounds::kEvidence};
+            random_.Chance(0.5) ? Exclude::Grounds::kProofOfDeath : Exclude::Grounds::kEvidence};
       case 3:
       case 4:
       case 5:
-        return Unfence{node.name, node.boot, generation};
+        return Readmit{node.name, node.boot, generation};
       case 6:
         if (random_.Chance(0.3)) return Drain{node.name, node.boot};
         if (random_.Chance(0.3)) return Leave{node.name, node.boot};

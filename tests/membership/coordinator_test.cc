@@ -115,8 +115,8 @@ TEST(Coordinator, KeepsEachCopyElectableIfOneProposalRemovesAll) {
   const ClusterState start = MakeCluster(3);
   bench.Run(bench->OnCommands(
       kNow, 5,
-      {Item(1, FenceOf(start, "a")), Item(2, Rejoin("b", 41, 2)), Item(3, Rejoin("c", 42, 3))}));
-  bench.Run(bench->OnCommands(kNow, 5, {Item(4, UnfenceOf(start, "a"))}));
+      {Item(1, ExcludeOf(start, "a")), Item(2, Rejoin("b", 41, 2)), Item(3, Rejoin("c", 42, 3))}));
+  bench.Run(bench->OnCommands(kNow, 5, {Item(4, ReadmitOf(start, "a"))}));
   EXPECT_EQ(bench.map->shards[0].primary, start.FindNode("a")->boot);
 }
 
@@ -126,8 +126,8 @@ TEST(ApplyInPlace, KeepsTheElrIfTheCopyThatHasEmptiedItIsGoneAtOnce) {
     const ClusterState base = state;
     for (const Command& command : commands) EXPECT_TRUE(ApplyInPlace(base, state, command).ok());
   };
-  apply({FenceOf(state, "b"), FenceOf(state, "a")});
-  apply({UnfenceOf(state, "a"), Rejoin("a", 41, 1)});
+  apply({ExcludeOf(state, "b"), ExcludeOf(state, "a")});
+  apply({ReadmitOf(state, "a"), Rejoin("a", 41, 1)});
   EXPECT_THAT(state.shards[0].isr, ElementsAre(state.FindNode("b")->boot));
 }
 
@@ -172,7 +172,7 @@ TEST(Coordinator, PutsADeathBeforeWhatWaits) {
   ClusterState state = MakeCluster(3);
   auto first = bench->OnCommands(kNow, 5, {Item(1, Drain{"a", state.FindNode("a")->boot})});
   (void)bench->OnCommands(kNow, 5, {Item(2, Drain{"b", state.FindNode("b")->boot})});
-  (void)bench->OnCommands(kNow, 5, {Item(3, FenceOf(state, "c"))});
+  (void)bench->OnCommands(kNow, 5, {Item(3, ExcludeOf(state, "c"))});
   bench.Run(std::move(first));
   ASSERT_THAT(bench.answers, SizeIs(3));
   EXPECT_EQ(bench.answers[1].answer.id, 3u);
@@ -328,13 +328,13 @@ TEST(Coordinator, OfAnotherVoterOutbidsAProposerAtOnceWhenTheLinkToItBreaks) {
   EXPECT_GT(std::get<PrepareRequest>(sent[0].request).ballot, next);
 }
 
-TEST(Coordinator, TakesAFenceThoughOtherCommandsHaveFilledItsQueue) {
+TEST(Coordinator, TakesAnExclusionThoughOtherCommandsHaveFilledItsQueue) {
   CoordinatorOptions options;
   options.queue_max = 10;
   Bench bench(options);
   bench.Take(bench->OnCommands(kNow, 5, Reads(1)));
   bench.Take(bench->OnCommands(kNow, 6, Reads(10)));
-  bench.Take(bench->OnCommands(kNow, 7, {Item(1, FenceOf(MakeCluster(3), "c"))}));
+  bench.Take(bench->OnCommands(kNow, 7, {Item(1, ExcludeOf(MakeCluster(3), "c"))}));
   EXPECT_THAT(bench.answers, IsEmpty());
 }
 
@@ -368,7 +368,7 @@ TEST(CoordinatorOrder, PrefersTheLowestVoterThatIsAliveAndRegistered) {
     EXPECT_EQ(CoordinatorOrder(map, row.views), row.order);
   }
   std::vector<VoterView> all = {{v[0]}, {v[1]}, {v[2]}};
-  Do(map, FenceOf(map, "b"));
+  Do(map, ExcludeOf(map, "b"));
   Do(map, Drain{"a", 1});
   EXPECT_THAT(CoordinatorOrder(map, all), ElementsAre(v[2], v[0], v[1]));
 }

@@ -37,19 +37,19 @@ class DurableWorld {
         Restart();
         break;
       case 3:
-      // Fences a dead node, and sometimes a live node.
+      // Excludes a dead node, and sometimes a live node.
       case 4: {
         const NodeEntry& node = AnyNode();
         const bool proven = !alive_.contains(node.name) && random_.Chance(0.5);
         if (alive_.contains(node.name) && random_.Chance(0.7)) break;
-        Try(FenceOf(state_, node.name,
-                    proven ? Fence::Grounds::kProofOfDeath : Fence::Grounds::kEvidence));
+        Try(ExcludeOf(state_, node.name,
+                      proven ? Exclude::Grounds::kProofOfDeath : Exclude::Grounds::kEvidence));
         break;
       }
       case 5:
         for (const NodeEntry& node : std::vector(state_.nodes)) {
-          if (node.state == NodeState::kFenced && Lives(node.boot)) {
-            Try(UnfenceOf(state_, node.name));
+          if (node.state == NodeState::kExcluded && Lives(node.boot)) {
+            Try(ReadmitOf(state_, node.name));
           }
         }
         break;

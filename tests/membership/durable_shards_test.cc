@@ -115,7 +115,7 @@ TEST(DurableTypes, StayDurable) {
             HasSubstr("how a type is kept cannot be changed")));
   EXPECT_THAT(WhyNot(state, Restart(state, "x", 40, {thing, kLedger})),
               HasSubstr("hosts Thing (durable)"));
-  for (const char* node : {"a", "b"}) Do(state, FenceOf(state, node));
+  for (const char* node : {"a", "b"}) Do(state, ExcludeOf(state, node));
   EXPECT_EQ(CodeOf(state, Restart(state, "a", 40, {kThing, ledger})), kInvalid);
 }
 
@@ -145,7 +145,7 @@ TEST(DurableCodec, CarriesShardSetsAndTypes) {
   EXPECT_EQ(std::get<Register>(*decoded).types, command.types);
   EXPECT_EQ(ApplyDiff(from, Diff(from, to)).value(), to);
   ClusterState later = to;
-  Do(later, FenceOf(later, "a"));
+  Do(later, ExcludeOf(later, "a"));
   absl::StatusOr<ClusterState> patched = ApplyDiff(to, Diff(to, later));
   ASSERT_TRUE(patched.ok()) << patched.status();
   EXPECT_EQ(*patched, later);
@@ -189,8 +189,8 @@ TEST(Renaming, LeavesTheLeadToAnotherIfTheNextRunHostsNothingOfIt) {
 
 TEST(Renaming, OfAnElectableCopyLeavesTheEpoch) {
   ClusterState state = OneDurable(1);
-  Do(state, FenceOf(state, "b"));
-  Do(state, FenceOf(state, "c"));
+  Do(state, ExcludeOf(state, "b"));
+  Do(state, ExcludeOf(state, "c"));
   ASSERT_THAT(OnDisk(state).isr, ElementsAre(1));
   ASSERT_THAT(OnDisk(state).elr, ElementsAre(3));
   const ShardEntry before = OnDisk(state);
@@ -198,13 +198,13 @@ TEST(Renaming, OfAnElectableCopyLeavesTheEpoch) {
   EXPECT_THAT(OnDisk(state).elr, ElementsAre(BootOf(state, "c")));
   EXPECT_EQ(OnDisk(state).epoch, before.epoch);
   EXPECT_EQ(OnDisk(state).isr_version, before.isr_version);
-  Do(state, FenceOf(state, "a"));
+  Do(state, ExcludeOf(state, "a"));
   EXPECT_EQ(OnDisk(state).primary, BootOf(state, "c")) << "c has all answered changes";
 }
 
 TEST(Renaming, ElectsTheCopyThatAShardWaitsFor) {
   ClusterState state = OneDurable(1);
-  for (const char* node : {"a", "b", "c"}) Do(state, FenceOf(state, node));
+  for (const char* node : {"a", "b", "c"}) Do(state, ExcludeOf(state, node));
   ASSERT_EQ(OnDisk(state).state, ShardState::kNoPrimary);
   ASSERT_THAT(OnDisk(state).isr, ElementsAre(3));
   ASSERT_THAT(OnDisk(state).elr, ElementsAre(2));
@@ -241,7 +241,7 @@ TEST(Renaming, IsNotForAnotherStorage) {
 
 TEST(Renaming, OfTheLastCopyFailsWithItsDisk) {
   ClusterState state = OneDurable(1);
-  for (const char* node : {"a", "b", "c"}) Do(state, FenceOf(state, node));
+  for (const char* node : {"a", "b", "c"}) Do(state, ExcludeOf(state, node));
   for (const char* node : {"b", "c"}) {
     Register command = Restart(state, node, 50 + node[0]);
     command.storage = Id128{6, static_cast<uint64_t>(node[0])};
@@ -255,9 +255,9 @@ TEST(Renaming, NeedsTheDataLock) {
   Register command = Restart(state, "b", 50);
   command.holds_data_lock = false;
   EXPECT_EQ(CodeOf(state, command), kDenied);
-  Do(state, FenceOf(state, "b"));
+  Do(state, ExcludeOf(state, "b"));
   EXPECT_EQ(CodeOf(state, command), kDenied)
-      << "the storage of a fenced process must not be taken over either";
+      << "the storage of an excluded process must not be taken over either";
   command.storage = Id128{6, 6};
   EXPECT_EQ(CodeOf(state, command), absl::StatusCode::kOk);
 }
@@ -267,7 +267,7 @@ TEST(Renaming, IsNotForAnotherName) {
   Register command = Restart(state, "z", 50);
   command.storage = StorageOf("b");
   EXPECT_EQ(CodeOf(state, command), kRefused) << "b is UP and uses this storage";
-  Do(state, FenceOf(state, "b"));
+  Do(state, ExcludeOf(state, "b"));
   Do(state, command);
   EXPECT_FALSE(Contains(OnDisk(state).isr, BootOf(state, "z")));
 }
@@ -278,7 +278,7 @@ TEST(Renaming, MakesWhatWasUnderWayFail) {
   Do(state, Restart(state, "b", 50));
   EXPECT_EQ(CodeOf(state, AlterOf(before, kOnDisk, {1, 2})), kRefused);
   EXPECT_EQ(CodeOf(state, MovePrimary{kOnDisk, 1, 1, 1, 2}), kRefused);
-  EXPECT_EQ(CodeOf(state, FenceOf(before, "b")), kRefused)
+  EXPECT_EQ(CodeOf(state, ExcludeOf(before, "b")), kRefused)
       << "this command is for the previous process of b";
   EXPECT_EQ(CodeOf(state, DeclareLost{kOnDisk, 1, 1}), kRefused);
 }
@@ -298,7 +298,7 @@ TEST(Renaming, BringsAllBackWhenAllAreKilledAtOnce) {
   }
 }
 
-// Kills and restarts nodes in any order. Some dead nodes are fenced before they come back.
+// Kills and restarts nodes in any order. Some dead nodes are excluded before they come back.
 TEST(Renaming, LosesNothingHoweverNodesAreKilledAndComeBack) {
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     SCOPED_TRACE(seed);
@@ -316,7 +316,7 @@ TEST(Renaming, LosesNothingHoweverNodesAreKilledAndComeBack) {
       if (!dead.contains(node)) {
         dead.insert(node);
       } else if (random.Chance(0.5)) {
-        if (state.FindNode(node)->state == NodeState::kUp) Do(state, FenceOf(state, node));
+        if (state.FindNode(node)->state == NodeState::kUp) Do(state, ExcludeOf(state, node));
       } else {
         restart(node);
       }
@@ -403,7 +403,7 @@ TEST(NextGeneration, KeepsThoseOfOtherSurvivorsUntilTheyRegister) {
   auto next = NextGeneration(before, 2, FounderOf(before, "c", c),
                              {{RemainsOf(before, "c", c), RemainsOf(before, "b", b)}});
   ASSERT_TRUE(next.ok()) << next.status();
-  EXPECT_EQ(next->FindNode("b")->state, NodeState::kFenced);
+  EXPECT_EQ(next->FindNode("b")->state, NodeState::kExcluded);
   EXPECT_EQ(next->FindNode("a")->state, NodeState::kLeft);
   Do(*next, Restart(*next, "b", 60));
   for (ShardId id = 4; id < 8; ++id) {

@@ -65,14 +65,14 @@ TEST_F(EvidenceBoardTest, ANodeThatThreeCannotLinkToIsShownThoughItIsHeard) {
   EXPECT_EQ(Judge("e"), Verdict::kShown);
 }
 
-TEST_F(EvidenceBoardTest, AFencedNodeDecidesBetweenTheLastTwoIfTheyHaveNoLink) {
-  const auto fence = [&](const char* name) {
-    std::ranges::find(map_.nodes, name, &NodeEntry::name)->state = NodeState::kFenced;
+TEST_F(EvidenceBoardTest, AnExcludedNodeDecidesBetweenTheLastTwoIfTheyHaveNoLink) {
+  const auto exclude = [&](const char* name) {
+    std::ranges::find(map_.nodes, name, &NodeEntry::name)->state = NodeState::kExcluded;
   };
-  for (const char* node : {"b", "c"}) fence(node);
+  for (const char* node : {"b", "c"}) exclude(node);
   for (const char* node : {"a", "b"}) Say(node, "e", Sighting::kUnlinked);
   EXPECT_EQ(Judge("e"), Verdict::kNothing) << "d can still say who is right";
-  fence("d");
+  exclude("d");
   Say("b", "e", Sighting::kUnlinked);
   EXPECT_EQ(Judge("e"), Verdict::kShown);
 }
@@ -80,7 +80,7 @@ TEST_F(EvidenceBoardTest, AFencedNodeDecidesBetweenTheLastTwoIfTheyHaveNoLink) {
 // Node a reaches both halves of a split network.
 TEST_F(EvidenceBoardTest, OfNodesThatAreCutOffFromEachOtherOnlyTheWorstIsChosen) {
   const auto chosen = [&] {
-    return board_.OneOfUnlinkedPair(now_, map_, "a").value_or(Fence{}).node;
+    return board_.OneOfUnlinkedPair(now_, map_, "a").value_or(Exclude{}).node;
   };
   for (const char* node : {"b", "c", "d"}) Say(node, "e", Sighting::kCutOff);
   EXPECT_EQ(chosen(), "") << "both ends must say so";
@@ -102,8 +102,8 @@ TEST_F(EvidenceBoardTest, AStrandedNodeGetsAsMuchTimeAsTheVotersNeedAtPresent) {
   EXPECT_EQ(board.Judge(now_, map_, "e", Sign()), Verdict::kShown);
 }
 
-TEST_F(EvidenceBoardTest, AFencedVoterRemembersThatAnotherNodeIsStranded) {
-  EntryOf("a").state = NodeState::kFenced;
+TEST_F(EvidenceBoardTest, AnExcludedVoterRemembersThatAnotherNodeIsStranded) {
+  EntryOf("a").state = NodeState::kExcluded;
   Say("a", "e", Sighting::kStranded);
   EntryOf("a").state = NodeState::kUp;
   now_ += EvidenceOptions().stranded;
@@ -206,9 +206,9 @@ TEST_F(EvidenceBoardTest, ACutGathersWhatFailsTogether) {
   EXPECT_EQ(now_, kFirstReport + absl::Milliseconds(10));
   const auto cut = Cut();
   ASSERT_EQ(cut.size(), 2);
-  EXPECT_EQ(std::get<Fence>(cut[0]).node, "d");
-  EXPECT_EQ(std::get<Fence>(cut[0]).grounds, Fence::Grounds::kProofOfDeath);
-  EXPECT_EQ(std::get<Fence>(cut[1]).grounds, Fence::Grounds::kEvidence);
+  EXPECT_EQ(std::get<Exclude>(cut[0]).node, "d");
+  EXPECT_EQ(std::get<Exclude>(cut[0]).grounds, Exclude::Grounds::kProofOfDeath);
+  EXPECT_EQ(std::get<Exclude>(cut[1]).grounds, Exclude::Grounds::kEvidence);
 }
 
 TEST_F(EvidenceBoardTest, WhatCompletesThePictureLateWaitsNoMore) {
@@ -222,7 +222,7 @@ TEST_F(EvidenceBoardTest, WhatCompletesThePictureLateWaitsNoMore) {
   EXPECT_EQ(Cut().size(), 1);
 }
 
-TEST_F(EvidenceBoardTest, AFenceThatIsNotChosenIsRepeated) {
+TEST_F(EvidenceBoardTest, AnExclusionThatIsNotChosenIsRepeated) {
   Say("a", "d", Sighting::kExited);
   now_ = board_.wake();
   EXPECT_EQ(Cut().size(), 1);
@@ -266,8 +266,8 @@ TEST_F(EvidenceBoardTest, TwoRunsOfOneObserverCountAsOne) {
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
 }
 
-TEST_F(EvidenceBoardTest, AnObserverThatIsFencedOrUnknownOrTheSubjectItselfIsNotHeard) {
-  EntryOf("b").state = NodeState::kFenced;
+TEST_F(EvidenceBoardTest, AnObserverThatIsExcludedOrUnknownOrTheSubjectItselfIsNotHeard) {
+  EntryOf("b").state = NodeState::kExcluded;
   for (const auto* observer : {"a", "b", "e", "stranger"}) {
     Say(observer, "e", Sighting::kLost);
     Say(observer, "e", Sighting::kRefused);
@@ -290,7 +290,7 @@ TEST_F(EvidenceBoardTest, RefusalsAreNoProofWhereTheyAreNotTrusted) {
   now_ = board_.wake();
   const auto cut = Cut();
   ASSERT_EQ(cut.size(), 1);
-  EXPECT_EQ(std::get<Fence>(cut[0]).grounds, Fence::Grounds::kEvidence);
+  EXPECT_EQ(std::get<Exclude>(cut[0]).grounds, Exclude::Grounds::kEvidence);
 }
 
 TEST_F(EvidenceBoardTest, SilenceIsNoProofOfDeath) {
@@ -298,10 +298,10 @@ TEST_F(EvidenceBoardTest, SilenceIsNoProofOfDeath) {
   now_ = board_.wake();
   const auto cut = Cut();
   ASSERT_EQ(cut.size(), 1);
-  EXPECT_EQ(std::get<Fence>(cut[0]).grounds, Fence::Grounds::kEvidence);
+  EXPECT_EQ(std::get<Exclude>(cut[0]).grounds, Exclude::Grounds::kEvidence);
 }
 
-TEST_F(EvidenceBoardTest, WhoIsHeardAfterAllIsNotFencedByWhatWasSaidBefore) {
+TEST_F(EvidenceBoardTest, WhoIsHeardAfterAllIsNotExcludedByWhatWasSaidBefore) {
   for (const auto* observer : {"a", "b"}) {
     Say(observer, "e", Sighting::kLost);
     Say(observer, "e", Sighting::kRefused);
@@ -313,7 +313,7 @@ TEST_F(EvidenceBoardTest, WhoIsHeardAfterAllIsNotFencedByWhatWasSaidBefore) {
   EXPECT_TRUE(Cut().empty());
 }
 
-// ---- How long the board delays fencing because other nodes may be dead, too
+// ---- How long the board delays excluding because other nodes may be dead, too
 
 class EvidenceHold : public EvidenceBoardTest {
  protected:
@@ -323,14 +323,14 @@ class EvidenceHold : public EvidenceBoardTest {
       Say(observer, subject, Sighting::kRefused);
     }
   }
-  // Calls the board at each of its deadlines, until it fences nodes. Returns the names of the
-  // fenced nodes. Sets took_ to the time that passed.
+  // Calls the board at each of its deadlines, until it excludes nodes. Returns the names of the
+  // excluded nodes. Sets took_ to the time that passed.
   std::vector<std::string> Await(absl::Duration limit) {
     const absl::Time begun = now_;
     while (now_ < begun + limit) {
       now_ = std::max(now_, std::min(board_.wake(), begun + limit));
       std::vector<std::string> names;
-      for (const Command& command : Cut()) names.push_back(std::get<Fence>(command).node);
+      for (const Command& command : Cut()) names.push_back(std::get<Exclude>(command).node);
       took_ = now_ - begun;
       if (!names.empty()) return names;
     }

@@ -124,12 +124,12 @@ TEST_P(HostedTypesSim, OfNobodyMakeAMemberThatVotesWithoutCopies) {
   }
 }
 
-TEST_P(HostedTypesSim, OfAFencedNodeDoNotFitWhoCameMeanwhile) {
+TEST_P(HostedTypesSim, OfAnExcludedNodeDoNotFitWhoCameMeanwhile) {
   Found({{kOne}, {kOne}, {kOne, kTwo}});
   world_.world().RunFor(absl::Seconds(1));
   const NodeEntry c = *world_["a"].map()->FindNode("c");
-  auto fenced = world_["a"]->Submit(Fence{"c", c.boot, c.generation}).eagerlyEvaluate(nullptr);
-  ASSERT_TRUE(world_.Until([&] { return world_.StateIn("c", "c") == NodeState::kFenced; },
+  auto excluded = world_["a"]->Submit(Exclude{"c", c.boot, c.generation}).eagerlyEvaluate(nullptr);
+  ASSERT_TRUE(world_.Until([&] { return world_.StateIn("c", "c") == NodeState::kExcluded; },
                            absl::Seconds(2)));
   Start("x", {kOne, kThree}, names_);
   ASSERT_TRUE(world_.Until(

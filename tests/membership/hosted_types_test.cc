@@ -100,11 +100,11 @@ TEST(HostedTypes, OfTheProcessThatIsReplacedDoNotCount) {
 
 TEST(HostedTypes, OfNodesThatAreNotThereDoNotCount) {
   ClusterState state = ClusterOf({{kA, kB}, {kA}, {kA}});
-  Do(state, FenceOf(state, "a"));
+  Do(state, ExcludeOf(state, "a"));
   EXPECT_TRUE(Do(state, Joining("x", {kA, kC})));
-  EXPECT_EQ(CodeOf(state, UnfenceOf(state, "a")), kInvalid) << "x has joined in the meantime";
-  Do(state, FenceOf(state, "x"));
-  EXPECT_TRUE(Do(state, UnfenceOf(state, "a")));
+  EXPECT_EQ(CodeOf(state, ReadmitOf(state, "a")), kInvalid) << "x has joined in the meantime";
+  Do(state, ExcludeOf(state, "x"));
+  EXPECT_TRUE(Do(state, ReadmitOf(state, "a")));
 }
 
 TEST(HostedTypes, OfADrainingNodeStillCount) {
@@ -117,8 +117,8 @@ TEST(HostedTypes, HaveTheNameThatTheNewestNodeGivesThem) {
   ClusterState state = ClusterOf({{kA}, {kA}});
   EXPECT_TRUE(Do(state, Joining("x", {{kA.id, "Konto"}})));
   EXPECT_EQ(state.FindType(kA.id)->name, "Konto");
-  Do(state, FenceOf(state, "a"));
-  EXPECT_TRUE(Do(state, UnfenceOf(state, "a")));
+  Do(state, ExcludeOf(state, "a"));
+  EXPECT_TRUE(Do(state, ReadmitOf(state, "a")));
 }
 
 TEST(HostedTypes, AreBoundedBeforeTheyAreBelieved) {
@@ -172,7 +172,7 @@ TEST(NodesWithoutTypes, GetNoCopyByRepairsMovesElectionsOrCommand) {
   const Boot member = state.FindNode("m")->boot;
   EXPECT_EQ(CodeOf(state, AddLearner{0, state.shards[0].epoch, member}),
             absl::StatusCode::kFailedPrecondition);
-  Do(state, FenceOf(state, "a", Fence::Grounds::kProofOfDeath));
+  Do(state, ExcludeOf(state, "a", Exclude::Grounds::kProofOfDeath));
   Repair(state);
   for (const WantedMove& move : PlanMoves(state, 100)) EXPECT_NE(move.to, member);
   EXPECT_THAT(CopiesOf(state), Not(::testing::Contains(member)));
@@ -233,7 +233,7 @@ TEST(FullerNodes, AreElected) {
   Repair(state);
   const Boot fuller = state.FindNode("b")->boot;
   const ClusterState before = state;
-  Do(state, FenceOf(state, "c"));
+  Do(state, ExcludeOf(state, "c"));
   std::vector<CopyId> heirs;
   for (ShardId id = 0; id < state.shards.size(); ++id) {
     if (before.shards[id].primary == 3) heirs.push_back(state.shards[id].primary);
@@ -271,7 +271,7 @@ TEST(FullerNodes, TakeTheirShareAndKeepWhatTheyHave) {
   const auto led = std::count_if(state.shards.begin(), state.shards.end(),
                                  [&](const ShardEntry& shard) { return shard.primary == fuller; });
   EXPECT_EQ(led, 4) << "the node must lead 12 / 3 shards, although it hosts more types";
-  Do(state, FenceOf(state, "c"));
+  Do(state, ExcludeOf(state, "c"));
   EXPECT_THAT(PlanMoves(state, 100), Each(testing::Field(&WantedMove::from, testing::Ne(fuller))));
 }
 

@@ -35,19 +35,19 @@ void FoundThree(MembershipWorld& world) {
   world.world().RunFor(absl::Seconds(1));
 }
 
-size_t CountFenced(const ClusterState& map) {
+size_t CountExcluded(const ClusterState& map) {
   return static_cast<size_t>(
       std::count_if(map.nodes.begin(), map.nodes.end(),
-                    [](const NodeEntry& node) { return node.state == NodeState::kFenced; }));
+                    [](const NodeEntry& node) { return node.state == NodeState::kExcluded; }));
 }
 
-// Returns true if the maps of all nodes in `alive` show `dead` as fenced, and other nodes as
+// Returns true if the maps of all nodes in `alive` show `dead` as excluded, and other nodes as
 // primaries of all shards.
 bool TakenOver(MembershipWorld& world, const Names& alive, const std::string& dead, Boot boot) {
   for (const auto& name : alive) {
     const auto map = world[name].map();
     const NodeEntry* entry = map->FindNode(dead);
-    if (entry == nullptr || (entry->boot == boot && entry->state != NodeState::kFenced))
+    if (entry == nullptr || (entry->boot == boot && entry->state != NodeState::kExcluded))
       return false;
     for (const auto& shard : map->shards) {
       if (shard.primary == boot || !map->IsUp(shard.primary)) return false;
@@ -95,7 +95,7 @@ TEST_P(MembershipSim, AClientCannotHaveANodeExcluded) {
   }
   world.world().RunFor(absl::Seconds(3));
   for (const auto& end : deaf) EXPECT_TRUE(end->ended);
-  EXPECT_EQ(CountFenced(*world["a"].map()), 0u);
+  EXPECT_EQ(CountExcluded(*world["a"].map()), 0u);
   EXPECT_EQ(world["b"].boot(), boot);
 }
 
@@ -131,33 +131,33 @@ TEST_P(MembershipSim, AMapComesFromAnotherNodeIfTheFirstThatIsAskedDoesNotAnswer
   EXPECT_TRUE(world.Until([&] { return world["c"].map()->version > before; }, absl::Seconds(0.7)));
 }
 
-// A node may come back immediately after its first fencing. After the second fencing it must wait
-// 2 s, then 4 s, and so on. So a node that fails again and again does less harm.
-TEST_P(MembershipSim, AFencedNodeIsHeldTheLongerTheOftenerItWasFenced) {
+// A node may come back immediately after its first exclusion. After the second exclusion it must
+// wait 2 s, then 4 s, and so on. So a node that fails again and again does less harm.
+TEST_P(MembershipSim, AnExcludedNodeIsHeldTheLongerTheOftenerItWasExcluded) {
   MembershipWorld world(seed());
   FoundThree(world);
   for (const int64_t held : {0, 2, 4}) {
     const NodeEntry c = *world["a"].map()->FindNode("c");
-    auto fenced = world["a"]->Submit(Fence{"c", c.boot, c.generation}).eagerlyEvaluate(nullptr);
-    ASSERT_TRUE(world.Until([&] { return world.StateIn("c", "c") == NodeState::kFenced; },
+    auto excluded = world["a"]->Submit(Exclude{"c", c.boot, c.generation}).eagerlyEvaluate(nullptr);
+    ASSERT_TRUE(world.Until([&] { return world.StateIn("c", "c") == NodeState::kExcluded; },
                             absl::Seconds(2)));
     world.world().RunFor(absl::Seconds(held) + absl::Milliseconds(100 - 200 * (held > 0)));
-    EXPECT_EQ(world.StateIn("a", "c"), NodeState::kFenced) << held;
+    EXPECT_EQ(world.StateIn("a", "c"), NodeState::kExcluded) << held;
     EXPECT_TRUE(
         world.Until([&] { return world.StateIn("c", "c") == NodeState::kUp; }, absl::Seconds(1)))
         << held;
   }
 }
 
-TEST_P(MembershipSim, FencedNodesComeBackIfTheyCannotDialTheOnlyOtherNode) {
+TEST_P(MembershipSim, ExcludedNodesComeBackIfTheyCannotDialTheOnlyOtherNode) {
   MembershipWorld world(seed());
   FoundThree(world);
-  auto first = world["a"]->Submit(Fence{"b", world["b"].boot(), 0}).eagerlyEvaluate(nullptr);
-  auto second = world["a"]->Submit(Fence{"c", world["c"].boot(), 0}).eagerlyEvaluate(nullptr);
+  auto first = world["a"]->Submit(Exclude{"b", world["b"].boot(), 0}).eagerlyEvaluate(nullptr);
+  auto second = world["a"]->Submit(Exclude{"c", world["c"].boot(), 0}).eagerlyEvaluate(nullptr);
   ASSERT_TRUE(world.Until([&] { return CountUp(*world["b"].map()) == 1; }, absl::Seconds(1)));
-  for (const char* fenced : {"b", "c"}) {
-    world.world().Refuse(fenced, "a");
-    world.world().ResetConnections(fenced, "a");
+  for (const char* excluded : {"b", "c"}) {
+    world.world().Refuse(excluded, "a");
+    world.world().ResetConnections(excluded, "a");
   }
   EXPECT_TRUE(
       world.Until([&] { return world.StateIn("b", "b") == NodeState::kUp; }, absl::Seconds(2)));
@@ -177,19 +177,19 @@ TEST_P(MembershipSim, TheLastCopyOfAShardComesBackWithALinkToOneVoter) {
   const auto becomes = [&](NodeState state) {
     return world.Until([&] { return world.StateIn("d", "d") == state; }, absl::Seconds(1));
   };
-  auto fenced = world["a"]->Submit(Fence{"d", world["d"].boot(), 0}).eagerlyEvaluate(nullptr);
-  ASSERT_TRUE(becomes(NodeState::kFenced));
+  auto excluded = world["a"]->Submit(Exclude{"d", world["d"].boot(), 0}).eagerlyEvaluate(nullptr);
+  ASSERT_TRUE(becomes(NodeState::kExcluded));
   ASSERT_EQ(world["d"].map()->shards[0].state, ShardState::kNoPrimary);
   for (const char* other : {"b", "c"}) {
     world.world().Refuse("d", other);
     world.world().ResetConnections("d", other);
   }
   world.world().RunFor(absl::Milliseconds(800));
-  EXPECT_EQ(world.StateIn("d", "d"), NodeState::kFenced) << "copies with better links come first";
+  EXPECT_EQ(world.StateIn("d", "d"), NodeState::kExcluded) << "copies with better links come first";
   EXPECT_TRUE(becomes(NodeState::kUp)) << world.Log();
 }
 
-TEST_P(MembershipSim, ADeadVoterIsReplacedBeforeAFencedOneThatLives) {
+TEST_P(MembershipSim, ADeadVoterIsReplacedBeforeAnExcludedOneThatLives) {
   MembershipWorld world(seed());
   FoundThree(world);
   world.AddMachines({"d"});
@@ -197,13 +197,13 @@ TEST_P(MembershipSim, ADeadVoterIsReplacedBeforeAFencedOneThatLives) {
   ASSERT_TRUE(world.Until([&] { return world.Formed({"a", "b", "c", "d"}); }, absl::Seconds(5)));
   const SharedMap before = world["a"].map();
   world.Kill("b");
-  auto fenced = world["a"]->Submit(Fence{"c", world["c"].boot(), 0}).eagerlyEvaluate(nullptr);
+  auto excluded = world["a"]->Submit(Exclude{"c", world["c"].boot(), 0}).eagerlyEvaluate(nullptr);
   ASSERT_TRUE(
       world.Until([&] { return world["a"].map()->voters != before->voters; }, absl::Seconds(2)));
   EXPECT_EQ(std::ranges::count(world["a"].map()->voters, "b", &VoterId::node), 0) << world.Log();
 }
 
-TEST_P(MembershipSim, AFencedVoterWhoseNewProcessHasLostTheDiskIsReplacedFirst) {
+TEST_P(MembershipSim, AnExcludedVoterWhoseNewProcessHasLostTheDiskIsReplacedFirst) {
   MembershipWorld world(seed(), {}, Disks::kKept);
   const Names names = {"a", "b", "c", "d", "e"};
   world.AddMachines({"a", "b", "c", "d", "e", "f"});
@@ -217,7 +217,7 @@ TEST_P(MembershipSim, AFencedVoterWhoseNewProcessHasLostTheDiskIsReplacedFirst) 
   options.types.front().role = "other";
   world.Restart("c", options);
   world.world().RunFor(absl::Seconds(2));
-  ASSERT_EQ(world.StateIn("a", "c"), NodeState::kFenced);
+  ASSERT_EQ(world.StateIn("a", "c"), NodeState::kExcluded);
   const SharedMap before = world["a"].map();
   world.Start("f", world.OptionsOf("f", {"a"}));
   ASSERT_TRUE(world.Until([&] { return world["a"].map()->FindNode("f"); }, absl::Seconds(2)));
@@ -631,7 +631,7 @@ TEST_P(MembershipSim, AMinorityChangesNothingAndComesBack) {
   EXPECT_TRUE(world.Until([&] { return !failed.empty(); }, absl::Seconds(11)));
   EXPECT_NE(failed, "it did not");
   world.world().HealAll();
-  // Node c is fenced but alive, so it asks to be unfenced, and keeps its boot number.
+  // Node c is excluded but alive, so it asks to be readmitted, and keeps its boot number.
   EXPECT_TRUE(
       world.Until([&] { return world["a"].map()->IsUp(boot) && world["c"].map()->IsUp(boot); },
                   absl::Seconds(30)))
@@ -640,8 +640,8 @@ TEST_P(MembershipSim, AMinorityChangesNothingAndComesBack) {
 }
 
 // A coordinator that is cut off considers all other nodes dead. When the network works again, the
-// coordinator must not fence these nodes.
-TEST_P(MembershipSim, ACoordinatorThatWasCutOffFencesNobodyAfterwards) {
+// coordinator must not exclude these nodes.
+TEST_P(MembershipSim, ACoordinatorThatWasCutOffExcludesNobodyAfterwards) {
   MembershipWorld world(seed());
   FoundThree(world);
   const std::string cut_off = world["a"]->coordinator();
@@ -741,8 +741,8 @@ TEST_P(MembershipSim, AWholeRestartGoesOnWithoutOne) {
       },
       absl::Seconds(10)))
       << world.Log();
-  EXPECT_TRUE(
-      world.Until([&] { return world.StateIn("b", "a") == NodeState::kFenced; }, absl::Seconds(15)))
+  EXPECT_TRUE(world.Until([&] { return world.StateIn("b", "a") == NodeState::kExcluded; },
+                          absl::Seconds(15)))
       << world.Log();
 }
 
@@ -886,7 +886,7 @@ TEST_P(MembershipSim, TwoSurviveTheLossOfTheOneThatDoesNotVote) {
   world.world().RunFor(absl::Seconds(1));
   EXPECT_TRUE(world.Logged("a cluster of two nodes survives only"));
   world.Kill("b");
-  EXPECT_TRUE(world.Until([&] { return world.StateIn("a", "b") == NodeState::kFenced; },
+  EXPECT_TRUE(world.Until([&] { return world.StateIn("a", "b") == NodeState::kExcluded; },
                           absl::Milliseconds(200)))
       << world.Log();
 }
@@ -903,16 +903,16 @@ TEST_P(MembershipSim, TwoThatDieTogetherAreOneChangeOfTheMap) {
   const size_t told = world["e"].told().size();
   world.Kill("a");
   world.Kill("d");
-  auto fenced = [&](const std::string& name) {
-    return world.StateIn("e", name) == NodeState::kFenced;
+  auto excluded = [&](const std::string& name) {
+    return world.StateIn("e", name) == NodeState::kExcluded;
   };
-  EXPECT_TRUE(world.Until([&] { return fenced("a") && fenced("d"); }, absl::Milliseconds(100)))
+  EXPECT_TRUE(world.Until([&] { return excluded("a") && excluded("d"); }, absl::Milliseconds(100)))
       << world.Log();
   EXPECT_EQ(world["e"].told().size(), told + 1) << world.Log();
 }
 
 // Three of eight computers lose power. Gossip detects each of the three deaths at a different
-// moment. Still, one change of the map must fence all three nodes.
+// moment. Still, one change of the map must exclude all three nodes.
 TEST_P(MembershipSim, ARackThatLosesPowerIsOneChangeOfTheMap) {
   MembershipWorld world(seed());
   const Names names = {"a", "b", "c", "d", "e", "f", "g", "h"};
@@ -922,15 +922,15 @@ TEST_P(MembershipSim, ARackThatLosesPowerIsOneChangeOfTheMap) {
   world.world().RunFor(absl::Seconds(2));
   const Names rack = {"f", "g", "h"};
   uint64_t changes = 0;
-  size_t fenced_at_once = 0;
+  size_t excluded_at_once = 0;
   world["a"].on_map = [&](const SharedMap& map) {
-    size_t fenced = 0;
-    for (const auto& name : rack) fenced += map->FindNode(name)->state == NodeState::kFenced;
-    if (fenced > fenced_at_once) ++changes;
-    fenced_at_once = fenced;
+    size_t excluded = 0;
+    for (const auto& name : rack) excluded += map->FindNode(name)->state == NodeState::kExcluded;
+    if (excluded > excluded_at_once) ++changes;
+    excluded_at_once = excluded;
   };
   for (const auto& name : rack) world.world().PowerOff(name, SimDiskAfter::kErase);
-  EXPECT_TRUE(world.Until([&] { return fenced_at_once == 3; }, absl::Seconds(4))) << world.Log();
+  EXPECT_TRUE(world.Until([&] { return excluded_at_once == 3; }, absl::Seconds(4))) << world.Log();
   EXPECT_EQ(changes, 1) << world.Log();
 }
 
@@ -950,7 +950,7 @@ TEST_P(MembershipSim, ALinkThatFlapsIsNoChangeOfTheMap) {
   }
   world.world().RunFor(absl::Seconds(1));
   EXPECT_EQ(world["a"].map()->version, version) << world.Log();
-  EXPECT_EQ(CountFenced(*world["a"].map()), 0);
+  EXPECT_EQ(CountExcluded(*world["a"].map()), 0);
 }
 
 TEST_P(MembershipSim, ARefusedCommandSaysWhy) {
@@ -958,7 +958,7 @@ TEST_P(MembershipSim, ARefusedCommandSaysWhy) {
   FoundThree(world);
   std::string why;
   auto refused = world["b"]
-                     ->Submit(Fence{"c", world["c"].boot(), 7})
+                     ->Submit(Exclude{"c", world["c"].boot(), 7})
                      .then([&] { why = "done"; }, [&](kj::Exception&& e) { why = Words(e); })
                      .eagerlyEvaluate(nullptr);
   EXPECT_TRUE(world.Until([&] { return !why.empty(); }, absl::Seconds(1)));
@@ -1048,8 +1048,8 @@ TEST_P(MembershipSim, VotersThatAreCutOffTogetherDoNotCoordinateOneAfterTheOther
     for (const char* name : {"a", "b"}) world.world().Cut(name, other);
   }
   auto asked = world["a"]->Submit(SetConfig{}, absl::Seconds(5)).eagerlyEvaluate(nullptr);
-  const auto fenced = [&] { return world.StateIn("c", "b") == NodeState::kFenced; };
-  EXPECT_TRUE(world.Until(fenced, absl::Seconds(2))) << world.Log();
+  const auto excluded = [&] { return world.StateIn("c", "b") == NodeState::kExcluded; };
+  EXPECT_TRUE(world.Until(excluded, absl::Seconds(2))) << world.Log();
 }
 
 TEST_P(MembershipSim, DisksThatFillUpWhileTheClusterIsFoundedOnlyDelayThat) {

@@ -63,7 +63,7 @@ TEST(VotersAreWhole, OnlyWhenNoChangeIsUnderWayOrDue) {
 
 TEST(VotersAreWhole, WithTwoOfThreeLeftAsTheyCannotBeMore) {
   ClusterState state = MakeCluster(3);
-  Do(state, FenceOf(state, "c"));
+  Do(state, ExcludeOf(state, "c"));
   EXPECT_TRUE(VotersAreWhole(state)) << "a restarted node must become ready without the third node";
   Do(state, Rejoin("d", 91, 0));
   EXPECT_FALSE(VotersAreWhole(state)) << "three nodes are UP, so there must be three voters";
@@ -108,19 +108,19 @@ TEST(PlanRepairs, BeginsWithTheShardClosestToLoss) {
   EXPECT_EQ(std::get<AddLearner>(plan[0]).shard, 2u);
 }
 
-TEST(PlanRepairs, ReplacesAFencedVoterByAnUpNode) {
+TEST(PlanRepairs, ReplacesAnExcludedVoterByAnUpNode) {
   ClusterState state = MakeCluster(4);
   ASSERT_EQ(state.voters[0].node, "a");
-  Do(state, FenceOf(state, "a"));
+  Do(state, ExcludeOf(state, "a"));
   Repair(state, kAtOnce);
   EXPECT_EQ(state.voters.size(), 3u);
   EXPECT_EQ(state.voters[2].node, "d");
 }
 
-TEST(PlanRepairs, KeepsAFencedVoterForWantOfAnother) {
+TEST(PlanRepairs, KeepsAnExcludedVoterForWantOfAnother) {
   ClusterState state = MakeCluster(3);
   std::vector<VoterId> voters = state.voters;
-  Do(state, FenceOf(state, "a"));
+  Do(state, ExcludeOf(state, "a"));
   Repair(state, kAtOnce);
   EXPECT_EQ(state.voters, voters);
   Do(state, Rejoin("a", 90, 1));  // The new process of node a is a new voter.
@@ -130,10 +130,10 @@ TEST(PlanRepairs, KeepsAFencedVoterForWantOfAnother) {
 
 TEST(PlanRepairs, LeavesThreeVotersOfFiveWhenTwoAreGoneSoThatAThirdMayDie) {
   ClusterState state = MakeCluster(5);
-  Do(state, FenceOf(state, "d"));
+  Do(state, ExcludeOf(state, "d"));
   Repair(state, kAtOnce);
   EXPECT_EQ(state.voters.size(), 5u) << "with four live voters out of five, one more may die";
-  Do(state, FenceOf(state, "e"));
+  Do(state, ExcludeOf(state, "e"));
   Repair(state, kAtOnce);
   ASSERT_EQ(state.voters.size(), 3u);
   for (const VoterId& voter : state.voters) EXPECT_LT(voter.node, "d");

@@ -74,7 +74,7 @@ TEST(NextGeneration, MakesAFounderThatWasRestartedAMemberAnew) {
 TEST(NewestOf, TakesWhatMayHaveBeenChosenThoughNobodyLivesToTell) {
   const ClusterState known = MakeCluster(3);
   ClusterState accepted = known;
-  Do(accepted, FenceOf(accepted, "c"));
+  Do(accepted, ExcludeOf(accepted, "c"));
   std::vector<Remains> remains = {RemainsOf(known, "a"), RemainsOf(known, "b")};
   remains[1].acceptor.accepted = {5, "c", Id128{3, 3}};
   remains[1].acceptor.value = ValueOf(accepted);
@@ -90,7 +90,7 @@ TEST(NewestOf, TakesWhatMayHaveBeenChosenThoughNobodyLivesToTell) {
 TEST(NewestOf, IsTheNewestMapAndNeedsOne) {
   const ClusterState old = MakeCluster(3);
   ClusterState newer = old;
-  Do(newer, FenceOf(newer, "c"));
+  Do(newer, ExcludeOf(newer, "c"));
   auto newest = NewestOf(std::vector<Remains>{RemainsOf(newer, "a"), RemainsOf(old, "b")});
   ASSERT_TRUE(newest.ok());
   EXPECT_EQ(newest->version, newer.version);

@@ -115,7 +115,7 @@ TEST_P(RegisterUnderLoad, ChangesGoOnIfTheNetworkIsSlow) {
   EXPECT_LT(TimeOfChanges(), absl::Seconds(4));
 }
 
-TEST_P(RegisterUnderLoad, ANodeThatWaitsForSlowVotersIsNotFenced) {
+TEST_P(RegisterUnderLoad, ANodeThatWaitsForSlowVotersIsNotExcluded) {
   SlowDisks(300, 350);
   nodes_.world().RunFor(absl::Seconds(6));
   AskForChanges(1);

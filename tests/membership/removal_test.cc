@@ -21,7 +21,7 @@ class Removal : public ::testing::Test {
     return {node, Entry(node).boot, Entry(node).generation, grounds};
   }
   void Dies(const std::string& node) {
-    Do(state_, FenceOf(state_, node));
+    Do(state_, ExcludeOf(state_, node));
     Repair(state_);
   }
   void Joins(const std::string& node) {
@@ -74,7 +74,7 @@ TEST_F(Removal, CountsOneReplacementForEachNewName) {
   Joins("y");
   EXPECT_TRUE(Entry("d").replaced);
   EXPECT_FALSE(Entry("e").replaced);
-  Do(state_, UnfenceOf(state_, "d"));
+  Do(state_, ReadmitOf(state_, "d"));
   EXPECT_FALSE(Entry("d").replaced);
 }
 
@@ -145,7 +145,7 @@ TEST_F(Removal, ThatComesLateSparesANodeThatWasBack) {
   state_ = MakeCluster(4);
   Dies("d");
   const RemoveNode late = RemovalOf("d", kOperator);
-  Do(state_, UnfenceOf(state_, "d"));
+  Do(state_, ReadmitOf(state_, "d"));
   EXPECT_EQ(CodeOf(state_, late), kRefused);
   EXPECT_EQ(CodeOf(state_, RemovalOf("d", kOperator)), kRefused);
   Dies("d");

@@ -76,8 +76,8 @@ TEST(Roles, ThatAreNewGetShardsBehindTheOthersWhichStay) {
 TEST(Roles, KeepToTheirNodes) {
   ClusterState state = SmallClusterOf({{kA}, {kA}, {kT}, {kT}, {kA, kT}});
   Repair(state);
-  Do(state, FenceOf(state, "b"));
-  Do(state, FenceOf(state, "c"));
+  Do(state, ExcludeOf(state, "b"));
+  Do(state, ExcludeOf(state, "c"));
   Repair(state);
   for (const WantedMove& move : PlanMoves(state, 100)) {
     EXPECT_GT(Copies(state).TypesAt(move.to, move.shard), 0u);
@@ -100,8 +100,8 @@ TEST(Roles, HaveAMinIsrOfTheirOwn) {
   Repair(state);
   EXPECT_EQ(MinIsrOf(state, "gpu"), 2u);
   EXPECT_EQ(state.min_isr(0), 2u);
-  Do(state, FenceOf(state, "e"));
-  Do(state, FenceOf(state, "f"));
+  Do(state, ExcludeOf(state, "e"));
+  Do(state, ExcludeOf(state, "f"));
   EXPECT_EQ(MinIsrOf(state, "gpu"), 2u);
   for (ShardId id = kShards; id < 2 * kShards; ++id) {
     EXPECT_EQ(state.shards[id].elr.size(), 1u)
@@ -146,7 +146,7 @@ TEST(Roles, AreKeptByTypes) {
   ClusterState state = SmallClusterOf({{kA, kT}, {kA}});
   const HostedType moved{kT.id, kT.name, "default"};
   EXPECT_EQ(CodeOf(state, Joining("x", {kA, moved})), kInvalid);
-  Do(state, FenceOf(state, "a"));
+  Do(state, ExcludeOf(state, "a"));
   const absl::Status refused = Apply(state, Joining("x", {kA, moved})).status();
   EXPECT_EQ(refused.code(), kInvalid) << "the actors of this type are in the shards of gpu";
   EXPECT_THAT(std::string(refused.message()),

@@ -92,7 +92,7 @@ TEST_P(ClusterTest, ARestartFasterThanDetectionIsNotCountedAsInSync) {
   StopAndCheck(traffic);
 }
 
-TEST_P(ClusterTest, ARunThatIsFencedBeforeItKnowsItsBootComesBack) {
+TEST_P(ClusterTest, ARunThatIsExcludedBeforeItKnowsItsBootComesBack) {
   Start({"a", "b", "c"});
   const Boot before = cluster_->NewestMap()->FindNode("b")->boot;
   const auto entry = [&] { return cluster_->NewestMap()->FindNode("b"); };
@@ -107,7 +107,7 @@ TEST_P(ClusterTest, ARunThatIsFencedBeforeItKnowsItsBootComesBack) {
   cluster_->Isolate("b");
   for (const char* other : {"a", "c"}) cluster_->world().ResetConnections("b", other);
   ASSERT_EQ(cluster_->node("b").membership().boot(), 0u) << "b has registered already";
-  ASSERT_TRUE(cluster_->RunUntil([&] { return entry()->state == NodeState::kFenced; }));
+  ASSERT_TRUE(cluster_->RunUntil([&] { return entry()->state == NodeState::kExcluded; }));
   cluster_->Heal();
   // A node that stays so much slower than the others would get no copies (P3.25).
   for (const char* other : {"a", "c"}) cluster_->world().SetLink("b", other, {});
@@ -260,7 +260,7 @@ TEST_P(ClusterTest, ACoordinatorWithoutAMajorityLetsOthersExcludeASilentNode) {
   cluster_->Run(absl::Milliseconds(700));
   cluster_->Pause("b");
   EXPECT_TRUE(cluster_->RunUntil(
-      [&] { return cluster_->NewestMap()->FindNode("b")->state == NodeState::kFenced; },
+      [&] { return cluster_->NewestMap()->FindNode("b")->state == NodeState::kExcluded; },
       absl::Seconds(2)));
 }
 
@@ -279,11 +279,11 @@ TEST_P(ClusterTest, ASlowerProfileGivesANodeThatReachesNoMajorityMoreTime) {
   for (const auto& name : cluster_->names()) {
     if (name != others[0] && name != others[1]) cluster_->world().Cut(others[0], name);
   }
-  const auto fenced = [&] {
-    return cluster_->NewestMap()->FindNode(others[0])->state == NodeState::kFenced;
+  const auto excluded = [&] {
+    return cluster_->NewestMap()->FindNode(others[0])->state == NodeState::kExcluded;
   };
-  EXPECT_FALSE(cluster_->RunUntil(fenced, absl::Seconds(4)));
-  EXPECT_TRUE(cluster_->RunUntil(fenced, absl::Seconds(3))) << cluster_->Describe();
+  EXPECT_FALSE(cluster_->RunUntil(excluded, absl::Seconds(4)));
+  EXPECT_TRUE(cluster_->RunUntil(excluded, absl::Seconds(3))) << cluster_->Describe();
   EXPECT_TRUE(cluster_->world().log().Contains("excluding a dead node"));
   StopAndCheck(traffic);
 }

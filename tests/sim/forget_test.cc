@@ -27,11 +27,11 @@ class ForgetTest : public RecoveryFixture {
   }
   void Dies(const std::string& node) {
     cluster_->PowerOff(node, SimDiskAfter::kKeep);
-    ASSERT_TRUE(Becomes(node, NodeState::kFenced)) << cluster_->Describe();
+    ASSERT_TRUE(Becomes(node, NodeState::kExcluded)) << cluster_->Describe();
   }
   void CutOff(const std::string& node) {
     cluster_->Isolate(node);
-    ASSERT_TRUE(Becomes(node, NodeState::kFenced)) << cluster_->Describe();
+    ASSERT_TRUE(Becomes(node, NodeState::kExcluded)) << cluster_->Describe();
   }
   sim::ClusterOptions ForgettingAfter(absl::Duration time) {
     auto options = Options();
@@ -94,8 +94,8 @@ TEST_P(ForgetTest, NeverMeansThatEvenAReplacedNodeStays) {
 TEST_P(ForgetTest, AnExcludedNodeThatRunsIsNeitherForgottenNorRemoved) {
   Start({"a", "b", "c", "d"}, ForgettingAfter(absl::Seconds(1)));
   cluster_->Cut("c", "d");
-  const auto excluded = [&] { return StateOf("c") == NodeState::kFenced ? "c" : "d"; };
-  ASSERT_TRUE(cluster_->RunUntil([&] { return StateOf(excluded()) == NodeState::kFenced; }));
+  const auto excluded = [&] { return StateOf("c") == NodeState::kExcluded ? "c" : "d"; };
+  ASSERT_TRUE(cluster_->RunUntil([&] { return StateOf(excluded()) == NodeState::kExcluded; }));
   const std::string node = excluded();
   EXPECT_FALSE(Becomes(node, NodeState::kLeft));
   EXPECT_THAT(Remove("a", node), HasSubstr("is not excluded, or still runs: stop it with SIGTERM"));
@@ -210,7 +210,7 @@ TEST_P(ForgetTest, ACopyThatShardsWaitForIsGivenUpOnlyWithAYes) {
   DepositAndExpect(1);
   for (const std::string node : {"a", "b"}) cluster_->PowerOff(node, SimDiskAfter::kKeep);
   for (const std::string node : {"a", "c"}) cluster_->Restart(node);
-  ASSERT_TRUE(Becomes("b", NodeState::kFenced)) << cluster_->Describe();
+  ASSERT_TRUE(Becomes("b", NodeState::kExcluded)) << cluster_->Describe();
   cluster_->Add("d");
   EXPECT_FALSE(Becomes("b", NodeState::kLeft));
   // The shards in memory have their last copy on b.
@@ -231,7 +231,7 @@ INSTANTIATE_TEST_SUITE_P(Seeds, ForgetTest, ::testing::ValuesIn(SeedsOr(1, Short
 // Without this test, the two faults could stop to reach what they are for, and nobody would notice.
 TEST(ForgetStorm, ForgetsNodesAndLetsThemReturn) {
   for (const char* nemesis : {"replace", "remove-node"}) {
-    std::set<std::string> fenced, forgotten, returned;
+    std::set<std::string> excluded, forgotten, returned;
     sim::RunOptions options;
     options.seed = 1;
     options.nodes = 4;
@@ -244,8 +244,8 @@ TEST(ForgetStorm, ForgetsNodesAndLetsThemReturn) {
         if (map == nullptr) return;
         for (const NodeEntry& node : map->nodes) {
           const std::string& name = node.name;
-          if (node.state == NodeState::kFenced) fenced.insert(name);
-          if (node.state == NodeState::kLeft && fenced.contains(name)) forgotten.insert(name);
+          if (node.state == NodeState::kExcluded) excluded.insert(name);
+          if (node.state == NodeState::kLeft && excluded.contains(name)) forgotten.insert(name);
           if (node.state == NodeState::kUp && forgotten.contains(name)) returned.insert(name);
         }
       };

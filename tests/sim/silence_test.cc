@@ -114,23 +114,23 @@ TEST_P(SilenceTest, OfSomeConnectionsBetweenTwoNodesToo) {
   EXPECT_LT(LongestGap({{"a", "b"}, {"b", "a"}}, SimWays::kBoth, 0.5), 2.0);
 }
 
-TEST_P(SilenceTest, OfTheIdleLinksOfAFencedNodeDoesNotDelayItsCopies) {
+TEST_P(SilenceTest, OfTheIdleLinksOfAnExcludedNodeDoesNotDelayItsCopies) {
   Start({"a", "b", "c"});
-  const auto fenced = [this] {
-    return cluster_->NewestMap()->FindNode("c")->state == NodeState::kFenced;
+  const auto excluded = [this] {
+    return cluster_->NewestMap()->FindNode("c")->state == NodeState::kExcluded;
   };
   cluster_->Pause("c");
-  ASSERT_TRUE(cluster_->RunUntil(fenced, absl::Seconds(3)));
+  ASSERT_TRUE(cluster_->RunUntil(excluded, absl::Seconds(3)));
   cluster_->Resume("c");
   ASSERT_TRUE(cluster_->AwaitStable());
-  // After a second fence, the node stays out for long enough that its links get quiet.
+  // After a second exclusion, the node stays out for long enough that its links get quiet.
   cluster_->Pause("c");
-  ASSERT_TRUE(cluster_->RunUntil(fenced, absl::Seconds(3)));
+  ASSERT_TRUE(cluster_->RunUntil(excluded, absl::Seconds(3)));
   cluster_->Resume("c");
   cluster_->Run(absl::Seconds(1.9));
-  ASSERT_TRUE(fenced());
+  ASSERT_TRUE(excluded());
   cluster_->world().ForgetConnections("b", "c");
-  ASSERT_TRUE(cluster_->RunUntil([&] { return !fenced(); }, absl::Seconds(5)));
+  ASSERT_TRUE(cluster_->RunUntil([&] { return !excluded(); }, absl::Seconds(5)));
   const auto whole = [this] {
     return std::ranges::all_of(cluster_->NewestMap()->shards,
                                [](const ShardEntry& shard) { return shard.isr.size() == 3; });

@@ -175,11 +175,11 @@ void Invariants::CompareSets(ShardId id, const ClusterState& older, const Cluste
   }
   for (CopyId copy : after.isr) {
     const NodeEntry* node = newer.FindBoot(copy);
-    // A copy must not join the ISR (the in-sync copies) while its node is fenced (excluded). Copies
+    // A copy must not join the ISR (the in-sync copies) while its node is excluded. Copies
     // that were already in the ISR or the ELR (further copies that can become primary) are exempt:
-    // they may become primary even on a fenced node, if the shard has no other copy (P3.11).
+    // they may become primary even on an excluded node, if the shard has no other copy (P3.11).
     if (Contains(before.isr, copy) || Contains(before.elr, copy)) continue;
-    if (node != nullptr && node->state != NodeState::kFenced) continue;
+    if (node != nullptr && node->state != NodeState::kExcluded) continue;
     wrong("a copy that joined the isr is on a node that is not up");
   }
 }

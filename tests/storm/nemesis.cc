@@ -520,7 +520,7 @@ Nemesis::End SeemGone(Arena& arena, const std::function<void(const std::string&)
     };
     return arena.cluster.RunUntil(is, limit);
   };
-  if (!becomes(NodeState::kFenced, absl::Seconds(2))) return end;
+  if (!becomes(NodeState::kExcluded, absl::Seconds(2))) return end;
   forget(name);
   // A node that was cut off does not reach the nodes that have joined meanwhile.
   for (const auto& other : arena.cluster.names()) {

@@ -8,7 +8,7 @@
 namespace troupe::sim {
 
 inline constexpr auto kMoment = absl::Milliseconds(40);
-// The longest time that the cluster needs to fence a dead node.
+// The longest time that the cluster needs to exclude a dead node.
 inline constexpr auto kDetection = absl::Seconds(6);
 
 // ---- Defined in prefixes_epochs.cc

@@ -52,7 +52,7 @@ struct Stage {
   // Cuts the network so that `name` and the machines in `with` reach each other and no others.
   void CutOff(const std::string& name, const std::vector<std::string>& with);
   // Cuts the node off from all machines except those in `with`. Sometimes first resets the node's
-  // connections and refuses new ones. In this case, the cluster fences (excludes) the node at once,
+  // connections and refuses new ones. In this case, the cluster excludes the node at once,
   // while the node's leases are still valid.
   void StrikeOut(const std::string& name, const std::vector<std::string>& with);
   // Cuts all links between the machines in `one` and those in `other`.

@@ -142,7 +142,7 @@ void Handoff(Stage& s) {
   s.Run(absl::Seconds(2));
 }
 
-// A living node is fenced by mistake and comes back, again and again.
+// A living node is excluded by mistake and comes back, again and again.
 void WrongVerdicts(Stage& s) {
   const std::string victim = s.random.Chance(0.6) ? s.AnyPrimary() : s.Anyone();
   if (victim.empty()) return;

@@ -83,7 +83,7 @@ void OldCoordinator(Stage& s) {
         s.Until([&] { return s.MapVersion() > before + steps; }, absl::Seconds(3));
         break;
       }
-      case 2:  // A node is fenced by mistake and comes back.
+      case 2:  // A node is excluded by mistake and comes back.
         s.CutOff(s.Others(coordinator)[0], {});
         s.Run(absl::Seconds(3));
         s.cluster.Heal();

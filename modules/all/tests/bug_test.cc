@@ -439,7 +439,7 @@ TEST_P(BugTest, ShardsStayIfTooFewOtherCopiesCouldTakeThem) {
 }
 
 // Without data directories, the stuck node must not end while another voter is down.
-TEST_P(BugTest, AStuckNodeThatCannotEndIsNotFencedAgainAndAgain) {
+TEST_P(BugTest, AStuckNodeThatCannotEndIsNotExcludedAgainAndAgain) {
   cluster_ = std::make_unique<sim::Cluster>(
       sim::ClusterOptions{
           .seed = GetParam(), .nodes = {"a", "b", "c"}, .diskless = {"a", "b", "c"}},

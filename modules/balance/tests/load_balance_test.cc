@@ -205,7 +205,7 @@ TEST(LoadBalance, TriesAgainIfHandOversAreGivenUp) {
 TEST(LoadBalance, WaitsUntilTheClusterIsCalm) {
   const std::vector<void (*)(ClusterState&)> troubles = {
       [](ClusterState& map) { map.nodes[3].state = NodeState::kDraining; },
-      [](ClusterState& map) { map.nodes[3].state = NodeState::kFenced; },
+      [](ClusterState& map) { map.nodes[3].state = NodeState::kExcluded; },
       [](ClusterState& map) { map.shards.back().isr = {map.shards.back().primary}; },
       [](ClusterState& map) {
         map.shards.back().learners = Difference({1, 2, 3, 4}, map.shards.back().isr);

@@ -75,7 +75,7 @@ Task<void> BlobBackup::Hold() {
 std::vector<std::string> BlobBackup::NodesDown() const {
   std::vector<std::string> names;
   for (const NodeEntry& node : held_map_->nodes) {
-    if (node.state == NodeState::kFenced && KeepsDurableBlobs(node)) names.push_back(node.name);
+    if (node.state == NodeState::kExcluded && KeepsDurableBlobs(node)) names.push_back(node.name);
   }
   return names;
 }

@@ -154,7 +154,7 @@ class BlobDownload {
                                "; read the blob in smaller ranges"));
   }
   kj::Exception Lost(const ClusterState& map) const {
-    const auto excluded = std::ranges::count(map.nodes, NodeState::kFenced, &NodeEntry::state);
+    const auto excluded = std::ranges::count(map.nodes, NodeState::kExcluded, &NodeEntry::state);
     return Failed(
         absl::StrCat(Name(), " is erased, or all its copies are lost", patience_.Reasons(),
                      excluded == 0 ? "" : absl::StrCat("; nodes that are excluded: ", excluded)),

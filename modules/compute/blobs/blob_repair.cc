@@ -98,17 +98,17 @@ Task<void> BlobRepair::RunForEver() {
 Task<bool> BlobRepair::Round() {
   const SharedMap map = access_.map;
   const bool was_closed = access_.store->closed();
-  const bool fenced = !ServesBlobs(*map, access_.boot);
-  // This node is excluded from the cluster (fenced), so no other node would fetch its blobs. If it
+  const bool excluded = !ServesBlobs(*map, access_.boot);
+  // This node is excluded from the cluster, so no other node would fetch its blobs. If it
   // is also draining (its store is closed), keep them queued until it is a member again.
-  if (fenced && was_closed) co_return false;
+  if (excluded && was_closed) co_return false;
   std::deque<Case> cases;
   Targets by_node;
   for (size_t n = std::min<size_t>(queue_.size(), kBlobOffersMax); n > 0; --n, queue_.pop_front()) {
     const auto* copy = access_.store->Find(queue_.front());
-    // Skip copies that are gone or damaged. A node that is excluded from the cluster (fenced) skips
+    // Skip copies that are gone or damaged. A node that is excluded from the cluster skips
     // all copies, and offers them when it is a member again.
-    if (copy == nullptr || copy->damaged || fenced) {
+    if (copy == nullptr || copy->damaged || excluded) {
       open_.erase(queue_.front());
       continue;
     }

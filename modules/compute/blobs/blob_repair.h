@@ -32,7 +32,7 @@ class BlobRepair {
   void OnMap();
   // Hands this node's blobs over before it shuts down. Resolves when other UP nodes have all of
   // them. Keeps trying while those nodes refuse a blob, or while this node is excluded from the
-  // cluster (fenced). The node keeps its files, because it may come back.
+  // cluster. The node keeps its files, because it may come back.
   Task<void> Drain();
 
  private:

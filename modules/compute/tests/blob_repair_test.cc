@@ -105,7 +105,7 @@ TEST(BlobRepairSim, ALeavingNodeAsksAgainIfAllOthersRefuseItsBlobs) {
   ExpectNumbers(cluster, blobs);
 }
 
-TEST(BlobRepairSim, ALeavingNodeKeepsItsBlobsWhileItIsFenced) {
+TEST(BlobRepairSim, ALeavingNodeKeepsItsBlobsWhileItIsExcluded) {
   for (const uint64_t seed : SeedsOr(1, 2)) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     BlobCluster cluster({.seed = seed, .nodes = {"a", "b", "c", "d"}});
@@ -115,7 +115,7 @@ TEST(BlobRepairSim, ALeavingNodeKeepsItsBlobsWhileItIsFenced) {
     cluster.Run(absl::Seconds(2));
     cluster.Pause("d");
     ASSERT_TRUE(cluster.RunUntil(
-        [&] { return cluster.NewestMap()->FindNode("d")->state == NodeState::kFenced; }));
+        [&] { return cluster.NewestMap()->FindNode("d")->state == NodeState::kExcluded; }));
     cluster.files["a"]->SetCapacity(1 << 20);
     cluster.Resume("d");
     ASSERT_TRUE(cluster.RunUntil([&] { return !cluster.has("d"); }));

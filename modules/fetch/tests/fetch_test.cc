@@ -242,7 +242,7 @@ TEST_P(FetchTest, AnExcludedNodeSendsCallsThatItCannotPassOnElsewhere) {
   cluster_->Cut("b", "c");
   cluster_->Run(absl::Seconds(5));
   const SharedMap map = cluster_->NewestMap();
-  const auto out = std::ranges::find(map->nodes, NodeState::kFenced, &NodeEntry::state);
+  const auto out = std::ranges::find(map->nodes, NodeState::kExcluded, &NodeEntry::state);
   ASSERT_NE(out, map->nodes.end());
   std::string key = "x";
   while (cluster_->PrimaryOf({capnp::typeId<Kiosk>(), key}) == "a") key += "x";

@@ -25,7 +25,7 @@ constexpr kj::Duration kExcludedWaits = 2 * kj::SECONDS;
 bool IsExcluded(NodePages& pages) {
   const SharedMap map = pages.map();
   const NodeEntry* node = map == nullptr ? nullptr : map->FindNode(pages.node());
-  return node != nullptr && node->state == NodeState::kFenced;
+  return node != nullptr && node->state == NodeState::kExcluded;
 }
 
 // An excluded node may not reach the actor's node. So if it stays excluded, it ends a call that

@@ -49,7 +49,7 @@ void AddMap(const ClusterState& map, Boot self, MetricsText& out) {
     moves += static_cast<int>(shard.learners.size());
   }
   out.Begin("troupe_cluster_nodes", "gauge", "Nodes of the cluster, by state.");
-  for (const NodeState state : {NodeState::kUp, NodeState::kDraining, NodeState::kFenced}) {
+  for (const NodeState state : {NodeState::kUp, NodeState::kDraining, NodeState::kExcluded}) {
     out.Add({{"state", Name(state)}},
             static_cast<double>(std::ranges::count(map.nodes, state, &NodeEntry::state)));
   }

@@ -38,7 +38,7 @@ ShardCalls::ShardCalls(Client& client) : origin_(client.Origin()) {
   std::set<uint64_t> running, down;
   for (const NodeEntry& node : map->nodes) {
     if (node.state == NodeState::kLeft) continue;
-    (node.state == NodeState::kFenced ? down : running)
+    (node.state == NodeState::kExcluded ? down : running)
         .insert(node.types.begin(), node.types.end());
   }
   for (const uint64_t type : running) {

@@ -78,7 +78,7 @@ void ClusterLog::CompareNodes(const ClusterState& before, const ClusterState& af
         Add(now, Grade::kWarning, node.name,
             absl::StrCat(node.name, " is draining, and hands over its shards"));
         break;
-      case NodeState::kFenced: {
+      case NodeState::kExcluded: {
         const std::string heirs = WhoTookOver(node.boot, before, after);
         Add(now, Grade::kBad, node.name,
             absl::StrCat(node.name, " did not answer and was excluded", heirs.empty() ? "" : ": ",
@@ -89,8 +89,8 @@ void ClusterLog::CompareNodes(const ClusterState& before, const ClusterState& af
         if (!was_in) break;
         Add(now, Grade::kGood, node.name,
             absl::StrCat(node.name, old->replaced ? " was replaced, and is forgotten"
-                                    : old->state == NodeState::kFenced ? " is forgotten"
-                                                                       : " has left"));
+                                    : old->state == NodeState::kExcluded ? " is forgotten"
+                                                                         : " has left"));
         break;
     }
   }
@@ -112,7 +112,7 @@ void ClusterLog::CompareShards(const ClusterState& before, const ClusterState& a
     const NodeEntry* from = after.FindBoot(old.primary);
     const NodeEntry* to = after.FindBoot(shard.primary);
     const bool moved = from != nullptr && to != nullptr && from != to;
-    if (moved && from->state != NodeState::kFenced) ++primaries[to->name];
+    if (moved && from->state != NodeState::kExcluded) ++primaries[to->name];
     for (const CopyId copy : shard.isr) {
       const NodeEntry* node = after.FindBoot(copy);
       const bool arrived = std::ranges::binary_search(old.learners, copy);

@@ -66,7 +66,7 @@ struct NodeAnswer {
 struct NodeRow {
   std::string name;
   Boot boot = 0;
-  std::string state;  // According to the map: up, draining or fenced.
+  std::string state;  // According to the map: up, draining or excluded.
   std::string seen;   // The worst state that any node reports for this node: alive, suspect, dead;
   // or starting, if a new process has not registered yet.
   std::string address;

@@ -23,7 +23,7 @@ class BridgeTest : public ClusterFixture {
     const ShardEntry& entry = map.shards[shard];
     for (NodeEntry& node : map.nodes) {
       if (node.boot != entry.primary && Contains(entry.isr, node.boot)) {
-        node.state = NodeState::kFenced;
+        node.state = NodeState::kExcluded;
       }
     }
     return ChooseNodesForCopies(map, Copies(map), shard, {entry.primary}, kLearners);
@@ -100,7 +100,7 @@ TEST_P(BridgeTest, TwoOfFiveThatAreCutOffForAMomentKeepTheirVotes) {
   for (const char* one : {"a", "b"}) cluster_->Cut(one, "d");
   const auto both_are_out = [&] {
     const SharedMap map = cluster_->NewestMap();
-    return std::ranges::count(map->nodes, NodeState::kFenced, &NodeEntry::state) == 2;
+    return std::ranges::count(map->nodes, NodeState::kExcluded, &NodeEntry::state) == 2;
   };
   ASSERT_TRUE(cluster_->RunUntil(both_are_out, absl::Seconds(10))) << cluster_->Describe();
   cluster_->Run(absl::Seconds(1));
@@ -116,7 +116,7 @@ TEST_P(BridgeTest, OneOfTwoNodesThatCannotReachEachOtherStaysOutUntilTheyCan) {
   const std::string one = GetParam() % 2 == 0 ? "a" : "b";  // Node a is the coordinator.
   const auto excluded = [&] {
     const SharedMap map = cluster_->NewestMap();
-    return std::ranges::count(map->nodes, NodeState::kFenced, &NodeEntry::state);
+    return std::ranges::count(map->nodes, NodeState::kExcluded, &NodeEntry::state);
   };
   cluster_->Cut(one, "c");
   ASSERT_TRUE(cluster_->RunUntil([&] { return excluded() > 0; }, absl::Seconds(1.8)));

@@ -46,7 +46,7 @@ ClusterState ThreeNodes() {
 // Returns `map` after c was excluded, and a and b have taken over its shards.
 ClusterState WithoutC(ClusterState map) {
   ++map.version;
-  map.nodes[2].state = NodeState::kFenced;
+  map.nodes[2].state = NodeState::kExcluded;
   for (size_t i = 0; i < 6; ++i) {
     if (map.shards[i].primary == 3) map.shards[i].primary = i == 2 ? 1 : 2;
     map.shards[i].isr = {1, 2};
@@ -111,7 +111,7 @@ TEST(ClusterLog, KeepsTheNewestEvents) {
   ClusterState map = ThreeNodes();
   for (size_t i = 0; i < 2 * ClusterLog::kEventsMax; ++i) {
     ++map.version;
-    map.nodes[0].state = i % 2 == 0 ? NodeState::kUp : NodeState::kFenced;
+    map.nodes[0].state = i % 2 == 0 ? NodeState::kUp : NodeState::kExcluded;
     log.OnMap(Share(map), kNoon + absl::Seconds(i));
   }
   EXPECT_EQ(log.events().size(), ClusterLog::kEventsMax);
@@ -192,7 +192,7 @@ TEST(Findings, NameNodesThatDoNotHearEachOther) {
 
 TEST(Findings, DoNotBlameANodeForWhatOnlyAnExcludedOneSays) {
   ClusterState map = ThreeNodes();
-  map.nodes[2].state = NodeState::kFenced;
+  map.nodes[2].state = NodeState::kExcluded;
   NodeAnswer c = AnswerWith("c", 3, 0, 0);
   c.troubles["a"] = "is much slower";
   EXPECT_THAT(WorstOf(map, {AnswerWith("a", 1, 0, 0), AnswerWith("b", 2, 0, 0), c}),

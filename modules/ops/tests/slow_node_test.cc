@@ -302,10 +302,10 @@ TEST_P(VanishTest, ManyComputersThatVanishAtOnceCostLessThanASecondAndAHalf) {
   cluster_->Run(Milliseconds(400));
   const std::string last = cluster_->Coordinator();
   cluster_->PowerOff(last, SimDiskAfter::kKeep);
-  const auto fenced = [&] {
-    return cluster_->NewestMap()->FindNode(last)->state == NodeState::kFenced;
+  const auto excluded = [&] {
+    return cluster_->NewestMap()->FindNode(last)->state == NodeState::kExcluded;
   };
-  EXPECT_TRUE(cluster_->RunUntil(fenced, Milliseconds(1500))) << cluster_->Describe();
+  EXPECT_TRUE(cluster_->RunUntil(excluded, Milliseconds(1500))) << cluster_->Describe();
 }
 
 TEST_P(VanishTest, AProcessThatOnlyStandsStillHasTimeToRefute) {

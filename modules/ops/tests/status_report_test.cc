@@ -67,7 +67,7 @@ TEST(StatusReport, CountsWhatEachNodeHas) {
 
 StatusReport WithoutNodeB() {
   auto map = Cluster();
-  map.nodes[1].state = NodeState::kFenced;
+  map.nodes[1].state = NodeState::kExcluded;
   for (auto& shard : map.shards) {
     shard.primary = 1;
     shard.isr = {1, 3};
@@ -90,7 +90,7 @@ TEST(Summary, SaysSinceWhenANodeIsDownAndWhatToDo) {
 // alone is no majority, so it cannot decide anything.
 TEST(Summary, SaysWhenTooFewNodesAreLeftToDecide) {
   auto map = Cluster();
-  map.nodes[1].state = NodeState::kFenced;
+  map.nodes[1].state = NodeState::kExcluded;
   for (auto& shard : map.shards) {
     shard.primary = 3;
     shard.isr = {1, 3};
@@ -130,7 +130,7 @@ TEST(StatusReport, NodeWithoutAllCopiesIsNotHealthy) {
 
 TEST(StatusReport, TwoNodesCanHaveNoMoreThanTwoCopies) {
   auto map = Cluster();
-  map.nodes[2].state = NodeState::kFenced;
+  map.nodes[2].state = NodeState::kExcluded;
   for (auto& shard : map.shards) {
     shard.primary = 1;
     shard.isr = {1, 2};

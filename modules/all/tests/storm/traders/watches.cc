@@ -143,7 +143,7 @@ class Watches final : public Trade {
         absl::StrCat(watcher, " had a notice for its watch ", serial, " of ", who);
     for (const auto& [node, run] : first_runs_) {
       if (who != NodeName(node) || RunOf(node) != run || !run.lives) continue;
-      floor_.Problem("watches", absl::StrCat(what, ", which has never been fenced: its boot is ",
+      floor_.Problem("watches", absl::StrCat(what, ", which has never been excluded: its boot is ",
                                              run.boot, ", its generation ", run.generation));
     }
     const auto began = began_.find({watcher, serial});
