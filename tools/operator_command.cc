@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <iostream>
 #include <utility>
 
@@ -75,9 +76,13 @@ void AddClusterFlags(Flags& flags, ClusterAccess& cluster) {
   flags.Add({"nodes", "HOST:PORT,...", absl::StrJoin(cluster.nodes, ","), "host:port",
              "Nodes to ask. One that answers is enough."},
             [&cluster](const std::string& value) { return TakeNodes(value, cluster.nodes); });
-  flags.Text("cluster", "NAME", cluster.cluster_name, "The cluster's name.");
+  // A node reads the same variables, so the command needs no flags in the container of a node.
+  if (const char* name = std::getenv("TROUPE_CLUSTER")) cluster.cluster_name = name;
+  if (const char* certs = std::getenv("TROUPE_CERTS")) cluster.certs = certs;
+  flags.Text("cluster", "NAME", cluster.cluster_name, "The cluster's name. Or set TROUPE_CLUSTER.");
   flags.Text("certs", "DIR", cluster.certs,
-             "A directory with certificates of a client. Needed if the nodes have certificates.");
+             "A directory with certificates of a client. Needed if the nodes have certificates. "
+             "Or set TROUPE_CERTS.");
   flags.Switch("json", cluster.json, "Prints one JSON object, on one line.");
 }
 

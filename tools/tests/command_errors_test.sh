@@ -69,6 +69,10 @@ start ready --data-dir data
 
 refused 1 "no node hosts actors of type Nobody; hosted are: Greeter" "$troupe" resume Nobody/x "${at[@]}"
 refused 1 "is not suspended" "$troupe" resume Greeter/x "${at[@]}"
+# The variables of a node hold for the command, too, unless a flag says otherwise.
+TROUPE_CLUSTER=errors refused 1 "is not suspended" "$troupe" resume Greeter/x --nodes "$address"
+TROUPE_CLUSTER=other refused 1 "is not suspended" "$troupe" resume Greeter/x "${at[@]}"
+TROUPE_CERTS=nowhere refused 1 "nowhere/" "$troupe" status "${at[@]}"
 refused 1 "no shard is LOST: there is nothing to recover" "$troupe" recover --yes "${at[@]}"
 refused 1 "there is no shard 999" "$troupe" recover 999 --yes "${at[@]}"
 refused 1 "is not LOST, it is served by a primary" "$troupe" recover 1 --yes "${at[@]}"
