@@ -7,6 +7,7 @@ metadata:
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/component: node}
   ports:
     - {name: troupe, port: 7100, protocol: TCP}
 ---
@@ -16,5 +17,6 @@ metadata:
   name: troupe
 spec:
   clusterIP: None
+  selector: {app.kubernetes.io/component: node}
   ports:
     - {name: troupe, port: 7100, protocol: TCP}

@@ -25,6 +25,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       # Without this, Kubernetes would set variables such as TROUPE_PORT for a service called troupe.
       enableServiceLinks: false
+      automountServiceAccountToken: false  # A node never talks to Kubernetes.
       # Not two nodes on one computer, if possible.
       affinity:
         podAntiAffinity:
