@@ -1,18 +1,20 @@
-# An image with nothing but one program: a sample node that is linked statically.
+# An image with nothing but two statically linked programs: a sample node, and the command troupe.
 #
 #   docker build --tag troupe-hello .
 #   docker build --tag troupe-bank --build-arg SAMPLE=bank .
 #
-# The program runs as PID 1 and as user 65532, and writes only to /data.
+# The node runs as PID 1 and as user 65532, and writes only to /data.
 ARG BASE=debian:12-slim
 
 FROM ${BASE} AS compiled
 COPY . /troupe
 ARG SAMPLE=hello
-RUN /troupe/dev build release troupe-${SAMPLE}-static && mkdir -p /out/data && \
-    cp /troupe/build/release/static/troupe-${SAMPLE} /out/node
+RUN /troupe/dev build release troupe-${SAMPLE}-static troupe-static && mkdir -p /out/data && \
+    cp /troupe/build/release/static/troupe-${SAMPLE} /out/node && \
+    cp /troupe/build/release/static/troupe /out/troupe
 
 FROM scratch
+COPY --from=compiled /out/troupe /usr/bin/troupe
 COPY --from=compiled /out/node /node
 COPY --from=compiled --chown=65532:65532 /out/data /data
 USER 65532:65532

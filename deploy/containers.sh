@@ -13,10 +13,8 @@ work=$(mktemp -d)
 run=troupe-$$
 here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 
-# Podman asks for more files and processes than some computers allow.
-export CONTAINERS_CONF=$work/containers.conf
-printf '[containers]\ndefault_ulimits = ["nofile=%s:%s", "nproc=4096:4096"]\n[engine]\nruntime = "runc"\n' \
-  "$(ulimit -Hn)" "$(ulimit -Hn)" >"$CONTAINERS_CONF"
+# shellcheck source=deploy/podman.sh
+source "$here/podman.sh" "$work"
 
 say() { printf '%s\n' "$*"; }
 fail() {
@@ -155,7 +153,7 @@ stop_nodes() {
 
 make_network
 for sample; do
-  if ! "$here/image.sh" "$static/troupe-$sample" "troupe-$sample" >"$work/image.log" 2>&1 ||
+  if ! "$here/image.sh" "$static/troupe-$sample" "troupe-$sample" "$static/troupe" >"$work/image.log" 2>&1 ||
     { [[ $sample == "$1" ]] && ! podman run --rm --pull=never --network none --no-healthcheck \
       "localhost/troupe-$sample" --help >"$work/image.log" 2>&1; }; then
     tail -n 3 "$work/image.log"
@@ -171,6 +169,7 @@ for sample; do
     start "$i"
   done
   await_whole
+  podman exec "$run-n1" troupe status >/dev/null || fail "the command troupe does not work in the container"
   case $sample in
     hello) call_actor Greeter/world greet '{"name": "reader"}' times ;;
     counter) call_actor Counter/visits add '{"by": 1}' value ;;

@@ -1,15 +1,17 @@
 #!/usr/bin/env bash
-# image.sh PROGRAM NAME: makes a container image with one statically linked node (see Dockerfile).
-# Uses podman, or else docker.
+# image.sh PROGRAM NAME [TROUPE]: makes a container image with a node and the command troupe, both
+# linked statically (see Dockerfile). Uses podman, or else docker.
 set -euo pipefail
-program=$(readlink -f "$1") name=$2
+root=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/..
+program=$1 name=$2 troupe=${3:-$root/build/release/static/troupe}
+[[ -f $troupe ]] || (($# > 2)) || "$root/dev" build release troupe-static
 engine=(podman build --format docker)
 command -v podman >/dev/null || engine=(docker build)
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 mkdir "$folder/data"  # Becomes /data.
-ln "$program" "$folder/node" 2>/dev/null || cp "$program" "$folder/node"
-# The program is built already, so only the last stage is needed.
-sed -n '/^FROM scratch/,$ { s/--from=compiled //; s#/out/##; p }' \
-  "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../Dockerfile" >"$folder/Dockerfile"
+install "$program" "$folder/node"
+install "$troupe" "$folder/troupe"
+# The programs are built already, so only the last stage is needed.
+sed -n '/^FROM scratch/,$ { s/--from=compiled //; s#/out/##; p }' "$root/Dockerfile" >"$folder/Dockerfile"
 "${engine[@]}" --tag "$name" "$folder"

@@ -39,13 +39,6 @@ troupe_schema(troupe-chat-node chat/chat.capnp)
 troupe_program(troupe-chat SOURCES chat/chat.cc DEPENDS troupe::client troupe::patterns)
 troupe_schema(troupe-chat chat/chat.capnp)
 
-# The nodes as programs that need no other file, for containers. `./dev containers` builds them into
-# the folder static/.
 foreach(program hello counter bank savings chat-node wordcount)
-  get_target_property(libraries troupe-${program} LINK_LIBRARIES)
-  add_executable(troupe-${program}-static EXCLUDE_FROM_ALL $<TARGET_OBJECTS:troupe-${program}>)
-  target_link_libraries(troupe-${program}-static PRIVATE troupe::all ${libraries})
-  troupe_link_statically(troupe-${program}-static)
-  set_target_properties(troupe-${program}-static PROPERTIES
-    OUTPUT_NAME troupe-${program} RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/static)
+  troupe_static_program(troupe-${program} troupe::all)
 endforeach()

@@ -10,6 +10,7 @@ troupe_join_sources(troupe_commands)
 # The commands mostly wait for nodes, and -O1 takes a quarter less time to compile than -O2.
 target_compile_options(troupe_commands PRIVATE $<$<CONFIG:Release>:-O1>)
 troupe_program(troupe SOURCES troupe.cc DEPENDS troupe_commands)
+troupe_static_program(troupe)
 if(NOT TROUPE_INSTALL)
   return()
 endif()
