@@ -9,6 +9,3 @@ endif()
 add_test(NAME packages_test
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages_test.sh ${PROJECT_BINARY_DIR})
 set_tests_properties(packages_test PROPERTIES LABELS tools TIMEOUT 300)
-add_test(NAME packages_clean_root_test
-  COMMAND ${PROJECT_SOURCE_DIR}/dev packages test)
-set_tests_properties(packages_clean_root_test PROPERTIES LABELS long TIMEOUT 3600)

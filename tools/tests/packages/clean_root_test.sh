@@ -1,24 +1,24 @@
 #!/usr/bin/env bash
-# clean_root_test.sh PACKAGES: tests the .deb files of the folder PACKAGES in new Debian systems that
+# clean_root_test.sh PACKAGES WORK: tests the .deb files of the folder PACKAGES in new Debian systems that
 # have nothing else. In the first system, it does what a new user does: creates a project, builds
 # and runs its node, and calls its actor. Prints the time of each step. The second system has only
 # the packages for servers, and runs the program of the first one as a service.
 #
-# The systems are folders, and have the same release of Debian as this computer. Needs root,
+# The systems are folders in WORK, and have the same release of Debian as this computer. Needs root,
 # debootstrap and systemd-nspawn. `./dev packages test` runs this script.
 set -euo pipefail
 
-packages=$1
+packages=$1 systems=$2
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=/dev/null
 release=$(. /etc/os-release && echo "$VERSION_CODENAME")
-base=$packages/$release-root
+base=$systems/$release-root
 if [[ ! -f $base/.made ]]; then
   rm -rf --one-file-system "$base"
-  debootstrap --variant=minbase "$release" "$base" >"$packages/debootstrap.log"
+  debootstrap --variant=minbase "$release" "$base" >"$systems/debootstrap.log"
   touch "$base/.made"
 fi
-work=$(mktemp -d "$packages/test-XXXXXX")
+work=$(mktemp -d "$systems/test-XXXXXX")
 trap 'rm -rf --one-file-system "$work"' EXIT
 
 # new_system NAME: makes a system in $work/NAME, with the .deb files in /packages.

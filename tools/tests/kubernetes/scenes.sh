@@ -1,0 +1,141 @@
+#!/usr/bin/env bash
+# scenes.sh IMAGE MANIFESTS TROUPE [SCENE...]: starts a cluster on a real Kubernetes (lab.sh), and plays
+# the scenes while ledger.py checks calls. IMAGE is an archive of the image troupe-hello, MANIFESTS a
+# folder like deploy/kubernetes, and TROUPE the command. `./dev kubernetes` runs this script.
+set -Eeuo pipefail
+
+here=$(dirname "$(readlink -f "$0")")
+image=$(readlink -f "$1") manifests=$(readlink -f "$2") troupe=$(readlink -f "$3")
+shift 3
+scenes=(kill grow update shrink delete lose forward)
+for scene; do
+  [[ " ${scenes[*]} " == *" $scene "* ]] || { echo "no scene \"$scene\"; there are: ${scenes[*]}" >&2; exit 2; }
+done
+[[ -n ${KUBE_LAB:-} ]] || exec "$here/lab.sh" "$here/scenes.sh" "$image" "$manifests" "$troupe" "$@"
+
+nodes=(--selector app.kubernetes.io/component=node)
+replicas=3
+
+fail() {
+  trap - ERR
+  set +e
+  kubectl get events --field-selector type=Warning | tail
+  kubectl logs "${nodes[@]}" --prefix --tail 20
+  kubectl get pods --output wide
+  kubectl exec troupe-0 -- troupe status
+  echo "FAILED: $scene: $*"
+  exit 1
+} >&2
+trap '((BASH_SUBSHELL)) || fail "$BASH_COMMAND"' ERR
+
+await() {
+  local limit=$((SECONDS + 240))
+  until "$@" 2>/dev/null; do
+    ((SECONDS < limit)) || fail "waited in vain for: $*"
+    sleep 2
+  done
+}
+says_whole() { [[ $("$@" --json) == *"\"healthy\":true,\"nodes_up\":$replicas,"* ]]; }
+await_whole() {
+  kubectl wait statefulset/troupe --for "jsonpath={.status.readyReplicas}=$replicas" --timeout 4m
+  await says_whole kubectl exec troupe-0 -- troupe status
+}
+kill_nodes() {
+  kubectl get pods "$@" --no-headers --output 'custom-columns=:.status.containerStatuses[0].containerID' |
+    sed 's#.*/##' | xargs -n 1 -P 0 ctr tasks kill --signal KILL
+}
+pod_ids() { kubectl get pods "${nodes[@]}" --no-headers --output custom-columns=:.metadata.uid; }
+are_replaced() { [[ $(pod_ids | grep -cvF "$1") == "$replicas" ]]; }
+# This waits for new ids, because kubectl's own wait can hang if a pod's name comes back at once.
+delete_pods() {
+  local old
+  old=$(pod_ids)
+  kubectl delete pods "${nodes[@]}" --wait=false "$@"
+  await are_replaced "$old"
+}
+scale() {
+  replicas=$1
+  kubectl scale statefulset/troupe --replicas "$replicas"
+}
+
+# Does what the guide says. But the pods ask for less processor time, so that five fit on two cores,
+# and an update leaves them less time to recover.
+scene_start() {
+  xz --decompress --stdout --force "$image" | ctr images import -
+  ctr images tag "$(ctr images list --quiet | grep troupe-hello:)" registry.example/troupe-hello:{1,2}
+  "$troupe" certs certs
+  kubectl label namespace default pod-security.kubernetes.io/enforce=restricted
+  kubectl create secret generic troupe-certs --from-file=certs/node
+  kubectl kustomize "$manifests" | sed 's/cpu: .*/cpu: 100m/; s/minReadySeconds: .*/minReadySeconds: 5/' |
+    kubectl apply --warnings-as-errors --filename -
+  await_whole
+  kubectl exec troupe-0 -- troupe call Greeter/world greet --nodes dns:troupe
+  # Other pods of the application, such as its clients, must not count as nodes.
+  [[ $(kubectl get services troupe troupe-nodes --output wide | grep -c component=node) == 2 ]]
+}
+
+# A node crashes, and Kubernetes starts it again in its pod.
+scene_kill() {
+  kill_nodes troupe-1
+  kubectl wait pod/troupe-1 --for 'jsonpath={.status.containerStatuses[0].restartCount}=1' --timeout 4m
+}
+
+scene_grow() { scale 5; }
+
+# Each node must hand over and end by itself, before Kubernetes kills it.
+scene_update() {
+  kubectl get pods "${nodes[@]}" --watch >logs/ends \
+    --output 'jsonpath={.metadata.name} {.status.containerStatuses[0].state.terminated.exitCode}{"\n"}' &
+  await test -s logs/ends
+  kubectl set image statefulset/troupe node=registry.example/troupe-hello:2
+  kubectl rollout status statefulset/troupe --timeout 15m
+  [[ $(sort -u logs/ends | grep -c ' 0$') == "$replicas" ]] || fail "the exit codes are: $(sort -u logs/ends)"
+}
+
+scene_shrink() {
+  while ((replicas > 3)); do
+    scale $((replicas - 1))
+    kubectl wait "pod/troupe-$replicas" --for delete --timeout 4m
+    await_whole
+  done
+}
+
+# All nodes are told to end at once, so none can hand over. They come back at other addresses.
+scene_delete() { delete_pods; }
+
+# All pods vanish without a warning. Only their volumes stay.
+scene_lose() {
+  kill_nodes "${nodes[@]}"
+  delete_pods --now
+}
+
+# An operator's laptop reaches the API server, and no pod.
+scene_forward() {
+  local laptop=(nsenter --net=/run/netns/laptop) access=(--nodes 127.0.0.1:7777 --certs certs/client) key
+  ip netns add laptop
+  ip link add laptop up type veth peer name eth0 netns laptop
+  ip route add 10.90.0.2 dev laptop
+  printf '%s\n' "link set lo up" "link set eth0 up" "address add 10.90.0.2 dev eth0" \
+    "route add 10.88.0.1 dev eth0" | ip -n laptop -batch -
+  "${laptop[@]}" kubectl port-forward service/troupe 7777:7100 >logs/forward &
+  await grep -q Forwarding logs/forward
+  "${laptop[@]}" "$troupe" status "${access[@]}" >logs/status || fail "$(<logs/status)"
+  says_whole "${laptop[@]}" "$troupe" status "${access[@]}"
+  for key in {1..20}; do  # Most of these actors are on other nodes.
+    [[ $("${laptop[@]}" "$troupe" call "Greeter/laptop-$key" greet "${access[@]}") == *'"times":1}' ]]
+  done
+}
+
+for scene in start "${@:-${scenes[@]}}"; do
+  SECONDS=0
+  { "scene_$scene"; await_whole; } >/dev/null
+  if [[ $scene == start ]]; then
+    export PYTHONPATH=$here/../../../modules/clients/python/src
+    coproc ledger { python3 -B "$here/ledger.py" https://troupe:7100 certs/client; }
+  fi
+  if ! { [[ -n ${ledger[1]:-} ]] && echo >&"${ledger[1]}" && read -r -t 600 calls <&"${ledger[0]}"; }; then
+    fail "the ledger has ended"
+  fi
+  echo "$scene: $replicas healthy nodes after $SECONDS s; $calls"
+done
+echo "all is well"
