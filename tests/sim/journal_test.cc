@@ -72,7 +72,6 @@ class GuestActor final : public Puppet::Actor {
     co_await seat.Add(1);
     co_await context().Sleep(absl::Seconds(1));
   }
-  Task<void> Step() override { co_return; }
   Task<uint64_t> Count() override { co_return 0; }
   void Save(PuppetState::Builder) const override {}
   void Load(PuppetState::Reader) override {}

@@ -105,6 +105,20 @@ class SlowNodeTest : public ClusterFixture {
   std::map<ActorId, Times> took_;
 };
 
+TEST_P(SlowNodeTest, LossOnAllLinksDoesNotMakeTheBusyNodesSlow) {
+  auto options = Options();
+  options.world.link.loss = 0.04;
+  Start({"a", "b", "c", "d"}, options);
+  const ActorId hot{capnp::typeId<Counter>(), "hot"};  // One node has no copy of its shard.
+  for (int i = 0; i < 20; ++i) Call({hot.type, KeyBeside(hot, std::to_string(i))}, 1);
+  int seconds_with_slow_node = 0;
+  for (int i = 0; i < 60; ++i) {
+    cluster_->Run(Seconds(1));
+    seconds_with_slow_node += Logged("without a slow node") > Logged("is prompt again");
+  }
+  EXPECT_LE(seconds_with_slow_node, 15) << "only a run of bad luck may look like slowness";
+}
+
 TEST_P(SlowNodeTest, ASlowDiskLosesItsDurableCopiesUntilItIsPrompt) {
   StartDurableCalls();
   cluster_->world().disk("c").Set(SimDiskFault::kSlow);

@@ -318,7 +318,7 @@ TEST_P(TopicTest, AMessageThatItsSubscriberDoesNotKnowLapses) {
   cluster_->Run(absl::Minutes(10));
   EXPECT_TRUE(Comes("ann", 1));
   EXPECT_THAT(ToTable(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))), Paint::kPlain),
-              HasSubstr("1 told call has failed"));
+              HasSubstr(": method 99 from Topic/daily"));
 }
 
 TEST_P(TopicTest, WhoFallsBehindTheLogIsToldHowManyItHasMissed) {

@@ -140,7 +140,7 @@ TEST_P(WorkflowFaultsTest, AnotherRequestAfterARestoreHasAnotherKey) {
   Do(At().Approve("1", "refund"));
   RestoreIntoANewCluster(backup);
   Do(At().Approve("1", "ticket"));
-  EXPECT_EQ(cashier_->charged.size(), 2u);
+  EXPECT_EQ(cashier_->receipts.size(), 2u);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, WorkflowFaultsTest,
