@@ -15,6 +15,8 @@ namespace {
 // Each connection has two buffers, so all together take at most 64 MB.
 constexpr size_t kPassedMax = 1024;
 constexpr size_t kPassedBufferBytes = 32 << 10;
+// A closed connection keeps its port for a minute, and this node needs ports for its own links.
+constexpr absl::Duration kTimePerDial = absl::Milliseconds(10);
 constexpr absl::Duration kMemberDialLimit = absl::Seconds(1);  // The client waits twice as long.
 // Longer than a member keeps a silent connection, so it ends only those whose ends have vanished.
 constexpr absl::Duration kPassedIdleLimit = absl::Minutes(2);
@@ -124,11 +126,15 @@ kj::Promise<Dialed> NodeDoor::DialMember(const Accepted& client, const std::stri
     return refuse("knows no such member");
   }
   const size_t most = std::min(kPassedMax, workers_.memory().ConnectionsMax());
-  if (open_ > most || open_of_.Of(CountedPart(client.peer_address)) > MostOfOneAddress(most)) {
+  const absl::Time now = host_.clock().Now();
+  dials_paid_ = std::max(dials_paid_, now - kPassedMax * kTimePerDial);
+  if (dials_paid_ > now || open_ > most ||
+      open_of_.Of(CountedPart(client.peer_address)) > MostOfOneAddress(most)) {
     return refuse("passes on too many connections; let clients reach the nodes directly");
   }
   const auto why = workers_.files().WhyNoClient(FileBudget::DescriptorOf(*client.stream), SIZE_MAX);
   if (!why.empty()) return refuse(why);
+  dials_paid_ += kTimePerDial;
   return host_.network().Dial(node->addresses.front(), kMemberDialLimit).then([](Dialed&& dialed) {
     dialed.detail.insert(0, "cannot reach it either: ");
     return kj::mv(dialed);

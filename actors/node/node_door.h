@@ -38,6 +38,7 @@ class NodeDoor {
   NodeWorkers& workers_;
   size_t open_ = 0;  // Connections that are passed on, or wait for that.
   AddressCounts open_of_;
+  absl::Time dials_paid_ = absl::InfinitePast();  // Each dial moves this time on.
 };
 
 }  // namespace troupe

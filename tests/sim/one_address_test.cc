@@ -189,6 +189,15 @@ TEST_P(OneAddressTest, ADoorBoundsItsConnectionsAndEndsSilentOnes) {
   EXPECT_TRUE(EndsWithin(last, absl::Minutes(5)));
 }
 
+TEST_P(OneAddressTest, AClientThatKeepsHangingUpDoesNotUseUpTheDoorsPorts) {
+  Start({"a", "b", "c"});
+  for (const char* end : {"client", "b"})
+    cluster_->world().SetLink("a", end, {.latency_max = SimLink().latency_min});
+  int dials = 0;
+  while (dials < 3000 && AskDoorFor("b").outcome == DialOutcome::kConnected) ++dials;
+  EXPECT_LT(dials, 3000);
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, OneAddressTest, ::testing::Range<uint64_t>(1, 7));
 
 }  // namespace

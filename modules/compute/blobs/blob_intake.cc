@@ -36,7 +36,9 @@ BlobIntake::BlobIntake(kj::Timer& timer, uint64_t memory_bytes)
                                                          kPiecesMax)) {}
 
 BlobIntake::Share::Share(size_t quarters, size_t pieces_max)
-    : connections_max(kBlobConnectionsMax / 4 * quarters), pieces(pieces_max / 4 * quarters) {}
+    : connections_max(kBlobConnectionsMax / 4 * quarters),
+      of_nodes(pieces_max / 4 * quarters),
+      of_clients(pieces_max / 4 * quarters) {}
 
 BlobIntake::Seat::Seat(BlobIntake& intake, Shares::iterator share)
     : intake_(intake), share_(share) {
@@ -61,7 +63,8 @@ std::unique_ptr<BlobIntake::Seat> BlobIntake::Admit(const std::string& peer) {
 
 Task<BlobIntake::Arrived> BlobIntake::Receive(Seat& seat, BlobWire& wire, uint64_t offset,
                                               uint64_t size) {
-  Turnstile& of_address = seat.share_->second.pieces;
+  Share& share = seat.share_->second;
+  Turnstile& of_address = wire.peer_may_be_node() ? share.of_nodes : share.of_clients;
   Turnstile& of_all = wire.peer_may_be_node() ? pieces_of_nodes_ : pieces_of_clients_;
   Arrived arrived;
   auto first = of_address.Enter();

@@ -20,7 +20,8 @@ class BlobIntake {
     Share(size_t quarters, size_t pieces_max);  // How many quarters of the node's limits it gets.
     const size_t connections_max;
     size_t connections = 0;
-    Turnstile pieces;
+    Turnstile of_nodes,
+        of_clients;  // A node passes clients on, who must not hold up its own pieces.
   };
   using Shares = std::map<std::string, Share>;  // The keys are results of CountedPart().
 
