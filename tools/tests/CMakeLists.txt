@@ -13,6 +13,8 @@ troupe_script_test(tools_backup_blobs_test backup_blobs_test.sh troupe troupe-fi
 troupe_test_node(troupe-savings-later SOURCES schemas/later.cc SCHEMAS schemas/later.capnp DEPENDS troupe::all)
 troupe_script_test(tools_schemas_test schemas_test.sh troupe troupe-savings troupe-savings-later)
 troupe_script_test(tools_quiet_log_test quiet_log_test.sh troupe troupe-counter troupe-savings)
+# Nodes are right to warn if other tests hold up their disk.
+set_tests_properties(tools_quiet_log_test PROPERTIES RUN_SERIAL TRUE)
 troupe_script_test(tools_few_files_test few_files_test.sh troupe troupe-hello)
 troupe_script_test(tools_rolling_restart_test rolling_restart_test.sh troupe troupe-counter troupe-count)
 foreach(mode plain certs)

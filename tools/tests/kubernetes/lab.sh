@@ -10,6 +10,8 @@ set -euo pipefail
 if [[ -z ${KUBE_LAB:-} ]]; then
   KUBE_LAB=$(mktemp -d --tmpdir=/var/tmp)
   export KUBE_LAB
+  traces() { ls -dr /sys/fs/cgroup/{,*/}k8s.io/{*/,} /var/lib/{kubelet,cni,containers} 2>/dev/null || true; }
+  of_others=$(traces)
   unshare --net --mount --pid --uts --ipc --kill-child --mount-proc "$0" "$@" &
   lab=$!
   # shellcheck disable=SC2317
@@ -18,7 +20,7 @@ if [[ -z ${KUBE_LAB:-} ]]; then
     # shellcheck disable=SC2046
     kill -KILL $(cat "/proc/$lab/task/$lab/children") || true
     wait
-    rmdir /sys/fs/cgroup/{,*/}k8s.io/{*/,} || true
+    traces | grep -vxF "$of_others" | xargs rmdir || true
     rm -rf --one-file-system "$KUBE_LAB"
   } 2>/dev/null
   trap clean EXIT
