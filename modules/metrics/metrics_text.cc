@@ -26,13 +26,13 @@ void MetricsText::Begin(std::string_view name, std::string_view kind, std::strin
                   std::string(kind), "\n");
 }
 
-void MetricsText::Add(const Labels& labels, std::span<const double> limits, std::span<const uint64_t> counts, double sum) {
+void MetricsText::Add(const Labels& labels, std::span<const double> limits,
+                      std::span<const uint64_t> counts, double sum) {
   double count = 0;
   for (size_t i = 0; i < counts.size(); ++i) {
     count += static_cast<double>(counts[i]);
     Labels all = labels;
-    all.emplace_back("le",
-                     i < limits.size() ? DigitsOf(limits[i]) : "+Inf");
+    all.emplace_back("le", i < limits.size() ? DigitsOf(limits[i]) : "+Inf");
     Line("_bucket", all, count);
   }
   Line("_sum", labels, sum);

@@ -25,7 +25,8 @@ class MetricsText {
   // Adds a value of the metric that was begun last.
   void Add(const Labels& labels, double value) { Line("", labels, value); }
   // Adds the values of a histogram: `counts` has one for each limit, and one for all above.
-  void Add(const Labels& labels, std::span<const double> limits, std::span<const uint64_t> counts, double sum);
+  void Add(const Labels& labels, std::span<const double> limits, std::span<const uint64_t> counts,
+           double sum);
   // A metric with one value.
   void Add(std::string_view name, std::string_view kind, std::string_view help, double value) {
     Begin(name, kind, help);

@@ -43,7 +43,7 @@ void StuckWorkflows::AddStatus(StatusOfNode& status) const {
   std::string notice = status.frame.getNotice().cStr();
   absl::StrAppend(&notice, notice.empty() ? "" : ". ", count == kStuckCountedMax ? "at least " : "",
                   count, count == 1 ? " workflow is stuck: \"" : " workflows are stuck, such as \"",
-                  absl::Utf8SafeCEscape(id), "\" of ", actor);
+                  absl::Utf8SafeCEscape(id), "\" of ", absl::Utf8SafeCEscape(actor));
   status.frame.setNotice(notice.c_str());
 }
 
