@@ -131,10 +131,11 @@ std::string Founding::Trouble() const {
                         ": start the node there, or take its address out of --join if it is gone "
                         "for good");
   }
-  const std::string what = !silent.empty() ? absl::StrCat("waiting for ", silent)
-                           : choice.IsCertain()
-                               ? "the nodes of --join do not all list the same nodes"
-                               : "a host name in --join has several addresses, which may change";
+  const std::string what =
+      !silent.empty()             ? absl::StrCat("waiting for ", silent)
+      : !choice.IsCertain()       ? "a host name in --join has several addresses, which may change"
+      : choice.founders().empty() ? "the addresses of --join have not all been tried"
+                                  : "the nodes of --join do not all list the same nodes";
   return absl::StrCat(
       "no cluster to join yet: ", what,
       "; a new cluster starts when all nodes in --join run and have no cluster, or, with --expect "
