@@ -32,7 +32,7 @@ struct FinderOptions {
   size_t steps = 40;   // The most actions and faults of one run, up to 1000.
   size_t clients = 3;  // Each does one action at a time.
   size_t keys = 3;     // How many actors of a type Play::Any() chooses from.
-  // The longest jump of the wall clocks. They also jump so far before AtEnd(), up to four times, as
+  // The longest jump of the wall clocks. They also jump so far before AtEnd(), up to 20 times, as
   // long as that wakes an actor. With zero, they never jump.
   absl::Duration jump = absl::Hours(1);
   bool timeouts = true;     // Some calls get so short a deadline that their outcome is unknown.

@@ -32,6 +32,11 @@ class Probe::Tapped : public Base {
     probe_.Note(reads ? Deed::Kind::kOther : kind_, *by_, text);
     if (type == nullptr && target.type != 0 && !observer)
       watch.report(absl::StrCat(by_->place, " ", text, ", whose type the test does not host"));
+    if (by_->work == Doer::Work::kReads && !told && !reads && !observer && method != nullptr &&
+        !method->idempotent) {
+      watch.report(absl::StrCat(by_->place, " is $readOnly, but changes another actor: it ", text,
+                                ". That call can take effect twice."));
+    }
     if (type != nullptr && !observer && !IsPoolKey(target.key)) probe_.last_called = target;
     if (!told && !reads) probe_.on_wait(method != nullptr && !observer ? &target : nullptr);
 
@@ -39,6 +44,12 @@ class Probe::Tapped : public Base {
     if (limit_ < options.TimeLimit()) options.deadline = limit_;
     auto call = real_->Call(target, interface_id, method_id, std::move(params), options);
     if (told) return call;
+    if (!reads && by_->knows_time) {
+      call = call.then([&probe = probe_, by = *by_](Payload&& answer) -> kj::Promise<Payload> {
+        if (probe.on_effect(by)) return kj::NEVER_DONE;
+        return std::move(answer);
+      });
+    }
     const bool may_pass = IsPoolKey(target.key) || (method != nullptr && method->reentrant) ||
                           (reads && by_->work == Doer::Work::kReads);
     return Await(may_pass ? kj::mv(call) : AsWait(kj::mv(call), callee));

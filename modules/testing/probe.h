@@ -16,6 +16,7 @@ struct Doer {
   std::string name;        // Such as "Counter/visits".
   std::string place = {};  // The code that began last, such as "Counter.add".
   Work work = Work::kTest;
+  bool knows_time = false;  // That code may change the actor, and has called WallNow().
 };
 
 struct Deed {
@@ -56,7 +57,11 @@ class Probe {
   std::function<void(const std::string&)> show;
   // The running code waits for an effect elsewhere. `callee` is null unless that is a method.
   std::function<void(const ActorId* callee)> on_wait;
+  // An effect that `by` waits for has happened. Returns true if its node is about to die.
+  std::function<bool(const Doer& by)> on_effect;
   std::function<void(uint64_t struct_id, capnp::AnyPointer::Reader)> on_state;
+
+  absl::Duration later;  // Is added to the WallNow() of all actors.
 
   // ---- What it has seen
   std::vector<Deed> deeds;

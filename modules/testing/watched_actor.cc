@@ -45,7 +45,11 @@ class WatchedActor::Context final : public ActorContext {
     owner_.Note(Deed::Kind::kResult, "erases itself");
     real_.Erase();
   }
-  absl::Time WallNow() const override { return real_.WallNow(); }
+  absl::Time WallNow() const override {
+    if (!owner_.probe_) return real_.WallNow();
+    owner_.doer_->knows_time = owner_.doer_->work == Doer::Work::kChanges;
+    return real_.WallNow() + owner_.probe_->later;
+  }
   const Log& log() const override { return real_.log(); }
   NodeParts node() override { return real_.node(); }
   ActorAccess& Access(std::string_view called) override { return real_.Access(called); }

@@ -116,17 +116,35 @@ class Reach {
   std::map<std::string, Action> actions_;
 };
 
-std::string ReportOf(const Plan& plan, const Verdict& verdict, const std::string& test) {
-  if (verdict.finding == Finding::kNone) return "";
-  auto lines = LinesOf(verdict.story);
+// Leaves out the middle of a long story, but no fault.
+std::vector<std::string> StoryOf(const Verdict& verdict) {
+  const std::string gap = "    ...";
+  const auto faults = LinesOf(verdict.faults), kept = LinesOf(verdict.story);
+  std::vector<std::string> lines, shown;
+  for (const std::string& fault : faults) {
+    if (std::ranges::count(kept, fault) == 0) lines.push_back(fault);
+  }
+  if (!lines.empty()) lines.push_back(gap);
+  lines.insert(lines.end(), kept.begin(), kept.end());
   std::erase_if(lines, [&](const std::string& line) {
     return absl::Seconds(std::atof(line.c_str())) > verdict.story_end + absl::Microseconds(500);
   });
-  if (lines.size() > kStoryLinesMax)
-    *lines.erase(lines.begin() + kStoryLinesMax / 2, lines.end() - kStoryLinesMax / 2) = "    ...";
+  for (size_t i = 0; i < lines.size(); ++i) {
+    if (std::min(i, lines.size() - 1 - i) < kStoryLinesMax / 2 ||
+        std::ranges::count(faults, lines[i]) > 0) {
+      shown.push_back(lines[i]);
+    } else if (shown.back() != gap) {
+      shown.push_back(gap);
+    }
+  }
+  return shown;
+}
+
+std::string ReportOf(const Plan& plan, const Verdict& verdict, const std::string& test) {
+  if (verdict.finding == Finding::kNone) return "";
   return absl::StrCat(
       verdict.what.str(), "\n\nSeed ", plan.seed, ", reduced to ", plan.steps.size(),
-      plan.steps.size() == 1 ? " step:\n" : " steps:\n", absl::StrJoin(lines, "\n"),
+      plan.steps.size() == 1 ? " step:\n" : " steps:\n", absl::StrJoin(StoryOf(verdict), "\n"),
       "\n\nTo repeat just this run, in one process:\n  TROUPE_REPLAY=", plan.ToString(), " ",
       program_invocation_name, " --gtest_filter=", test);
 }

@@ -2,6 +2,7 @@
 
 #include <span>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/testing/search/performance.h"
 #include "troupe/testing/search/real_clock.h"
@@ -69,21 +70,33 @@ std::string Contrast(const Difference& difference, const char* one, const char* 
                       " ", difference.other.text);
 }
 
+std::string ExplainChance(const Difference& difference) {
+  std::string what = difference.one.by.place + " does something else when it runs again";
+  std::string advice =
+      "Look for a real clock, a random number, a static or uninitialized variable, or the order of "
+      "a hash table.";
+  if (difference.one.by.work == Doer::Work::kTest) {
+    advice = "Keep what the test changes in play.model(), and choose by play.Number().";
+  } else if (difference.one.kind != Deed::Kind::kCalls &&
+             difference.other.kind != Deed::Kind::kCalls) {
+    what += ", in its outcome";  // So that allowing this does not allow awaited calls to differ.
+    absl::StrAppend(&advice,
+                    "\nThis is safe in production, unless an awaited call or effect of the same "
+                    "turn depends on it. To accept it:\n  finder.Allow(\"",
+                    absl::CEscape(what), "\");");
+  }
+  return absl::StrCat(what, ":", Contrast(difference, "in one run", "in another"), "\n", advice);
+}
+
 // Returns the finding, or an empty text. May replace `difference` by one that shows more.
-std::string Explain(Difference& difference, const Deeds& kept, const Deeds& swapped,
+std::string Explain(Difference& difference, const Deeds& kept, const Deeds& swapped, int repeats,
                     const std::function<Deeds(Swap)>& run) {
-  for (int i = 0; i < kRepeats; ++i) {
+  for (int i = 0; i < repeats; ++i) {
     const auto again = Compare(kept, run(Swap::kNever));
     if (!again) continue;
     difference = *again;
     if (again->one.by.work == Doer::Work::kWorkflow) return "";  // Its steps are recorded.
-    return absl::StrCat(
-        again->one.by.place,
-        " does something else when it runs again:", Contrast(*again, "in one run", "in another"),
-        again->one.by.work == Doer::Work::kTest
-            ? "\nKeep what the test changes in play.model(), and choose by play.Number()."
-            : "\nLook for a real clock, a random number, a static or uninitialized variable, or "
-              "the order of a hash table.");
+    return ExplainChance(*again);
   }
   if (difference.one.by.work == Doer::Work::kTest) return "";  // It got a list in another order.
   if (Compare(swapped, run(Swap::kAlways))) return "";         // It is chance after all.
@@ -117,13 +130,22 @@ void Judge(const Script& script, const Plan& plan, Verdict& verdict) {
   const auto first = std::make_unique<Verdict>(verdict);
   const Deeds swapped = run(Swap::kAlways);
   if (auto difference = Compare(kept, swapped)) {
-    const std::string what = Explain(*difference, kept, swapped, run);
+    // Chance that is allowed comes up in every seed, and must never pass for an unsaved member.
+    const bool allowed = IsAllowed(script, ExplainChance(*difference));
+    const std::string what =
+        Explain(*difference, kept, swapped, allowed ? 4 * kRepeats : kRepeats, run);
     if (!what.empty() && !IsAllowed(script, what)) {
       verdict = *first;
       verdict.finding = Finding::kDifference;
       verdict.story_end = difference->one.at - verdict.start;
       return verdict.what.Set(what);
     }
+  }
+  if (first->timed_effects > 0) {
+    manner.repeated = Random(plan.seed).Fork("repeat").Below(first->timed_effects);
+    run(Swap::kNever);
+    if (verdict.finding != Finding::kNone) return;
+    manner.repeated.reset();
   }
   verdict = *first;
   manner.patient = true;

@@ -3,6 +3,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_replace.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/runtime/kj_time.h"
@@ -16,7 +17,19 @@ constexpr absl::Duration kLookEvery = absl::Milliseconds(100);
 constexpr absl::Duration kRest = absl::Milliseconds(300);  // Without a turn.
 constexpr absl::Duration kDeadlocked = absl::Seconds(2);
 constexpr absl::Duration kLastJump = absl::Hours(24 * 40);  // Wakes even monthly reminders.
+constexpr absl::Duration kWakesWithin = absl::Seconds(2);   // An idle shard sees a jump late.
 constexpr size_t kLineBytesMax = 300;
+constexpr char kTwoBodies[] = " sends two bodies with one Idempotency-Key: ";
+
+// The advice of the nodes is for operators. In a search, no code changes and no disk is lost.
+std::string WithAdviceForTests(const std::string& what) {
+  return absl::StrReplaceAll(
+      what,
+      {{"run the earlier code, or use Patched()",
+        "read clocks, random numbers and state only in flow.Step(), and use only what it returns"},
+       {"start the nodes that had copies, or see `troupe recover`",
+        "only $Troupe.durable actors survive .power_cuts"}});
+}
 
 HarnessOptions OptionsOf(const Plan& plan) {
   HarnessOptions options{.nodes = 3, .seed = plan.seed, .renewal = Renewal::kAsInProduction};
@@ -55,11 +68,15 @@ class Performance::Player final : public Play {
   std::string NewId() override { return absl::StrCat("id", ++run_.ids_); }
   Client& client() override { return client_; }
   absl::Time WallNow() override { return run_.harness_.client().host().clock().WallNow(); }
-  Task<void> Sleep(absl::Duration time) override { return client_.timer().afterDelay(ToKj(time)); }
+  Task<void> Sleep(absl::Duration time) override {
+    sleeps_until = run_.Now() + time;
+    return client_.timer().afterDelay(ToKj(time));
+  }
 
   const std::shared_ptr<Doer> doer;
   absl::Duration limit = absl::InfiniteDuration();
   bool busy = false;
+  absl::Time sleeps_until = absl::InfinitePast();
   std::string error;  // Of the last attempt that has failed.
   std::optional<Task<void>> task;
 
@@ -117,6 +134,7 @@ Performance::Performance(const Script& script, const Plan& plan, Manner manner, 
         Find(Finding::kCondition, "a condition does not hold: " + Words(*e));
     }
   };
+  probe_.on_effect = [this](const Doer& by) { return OnEffect(by); };
   probe_.on_wait = [this](const ActorId* callee) { OnWait(callee); };
 }
 
@@ -174,20 +192,27 @@ void Performance::Take(const Step& step) {
 void Performance::Finish() {
   Await([&] { return std::ranges::none_of(players_, &Player::busy); });
   AwaitRest();
-  const bool jumps = script_.options.jump > absl::ZeroDuration();
-  for (int round = 0; jumps && round < 4; ++round) {
-    const absl::Time before = probe_.busy_at;
-    Jump(script_.options.jump);
-    AwaitRest();
-    if (probe_.busy_at == before) break;
-  }
+  JumpWhileActorsWake(4, absl::ZeroDuration());
   kill_in_call_.reset();
   slowed_.reset();
-  if (manner_.patient) Pass(absl::Minutes(1));
+  if (manner_.patient) {
+    Pass(absl::Minutes(1));
+    JumpWhileActorsWake(16, kWakesWithin);
+  }
   failed_condition_ = Finding::kAtEnd;
   RunAlone(script_.at_end, "AtEnd()");
-  if (jumps) Jump(kLastJump);
+  if (script_.options.jump > absl::ZeroDuration()) Jump(kLastJump);
   AwaitRest();
+}
+
+void Performance::JumpWhileActorsWake(int times, absl::Duration wait) {
+  while (script_.options.jump > absl::ZeroDuration() && times-- > 0) {
+    const absl::Time before = probe_.busy_at;
+    Jump(script_.options.jump);
+    Pass(wait);
+    AwaitRest();
+    if (probe_.busy_at == before) return;
+  }
 }
 
 // ---- The code of the test
@@ -239,13 +264,13 @@ WebAnswer Performance::AnswerRequest(const WebRequest& request) {
       absl::StrCat("gets ", request.url, " ", request.body, " with the key ", key);
   Doer by = std::exchange(probe_.fetcher, std::nullopt)
                 .value_or(Doer{"", "a request", Doer::Work::kWorkflow});
+  OnEffect(by);
   by.name = "the web";
   probe_.Show(by, text);
   probe_.Note(Deed::Kind::kCalls, by, text);
   const std::string& first = requests_.try_emplace(request.url + key, request.body).first->second;
   if (!key.empty() && first != request.body) {
-    Find(Finding::kNoticed, absl::StrCat(by.place, " sends two bodies with one Idempotency-Key: ",
-                                         first, " and ", request.body));
+    Find(Finding::kNoticed, absl::StrCat(by.place, kTwoBodies, first, " and ", request.body));
   }
   return script_.web(*players_.back(), request);
 }
@@ -274,8 +299,16 @@ void Performance::Pass(absl::Duration time) {
 
 void Performance::Await(const std::function<bool()>& done) {
   if (RunUntil(done, Harness::kAwaitLimit)) return;
+  std::string waiting;
+  for (const auto& player : players_) {
+    if (!player->busy) continue;
+    absl::StrAppend(
+        &waiting, "\n  ", player->doer->place, " still waits after ",
+        absl::FormatDuration(Harness::kAwaitLimit),
+        player->sleeps_until >= Now() ? ", in play.Sleep(). Leave long times to .jump." : "");
+  }
   Find(Finding::kNoticed,
-       absl::StrCat("the run does not come to an end:", watch_.log.DescribeOpen(Now()),
+       absl::StrCat("the run does not come to an end:", waiting, watch_.log.DescribeOpen(Now()),
                     IsWhole() ? "" : "\n" + cluster().Describe()));
   throw Over();
 }
@@ -318,12 +351,21 @@ void Performance::Show(const std::string& line) {
   std::string text = line.substr(0, kLineBytesMax);
   std::ranges::replace_if(
       text, [](unsigned char c) { return c < ' '; }, ' ');
-  verdict_.story.Append(
-      absl::StrFormat("%9.3f s  %s\n", absl::ToDoubleSeconds(Now() - harness_.start_), text));
+  text = absl::StrFormat("%9.3f s  %s\n", absl::ToDoubleSeconds(Now() - harness_.start_), text);
+  constexpr char kTick[] = " ran a timer: done\n";
+  const std::string tick = std::exchange(tick_, text.ends_with(kTick) ? text : "");
+  if (!tick_.empty()) return;
+  if (text.starts_with(tick.substr(0, tick.rfind(kTick)) + " saves")) verdict_.story.Append(tick);
+  verdict_.story.Append(text);
+  if (line.starts_with("* ")) verdict_.faults.Append(text);
 }
 
-void Performance::Find(Finding finding, const std::string& what) {
+void Performance::Find(Finding finding, const std::string& text) {
+  const std::string what = WithAdviceForTests(text);
   if (over_ || IsAllowed(script_, what)) return;
+  if (manner_.repeated && !absl::StrContains(what, "when it runs again") &&
+      !absl::StrContains(what, kTwoBodies))
+    return;
   over_ = true;
   verdict_.finding = finding;
   verdict_.what.Set(what);

@@ -9,6 +9,9 @@ namespace troupe::testing {
 struct Manner {
   Swap swap = Swap::kNever;
   bool patient = false;  // Waits a minute before AtEnd(), for timers and late retries.
+  // The turn of this one of Verdict::timed_effects loses its node, and runs again at a later date.
+  // The test has not asked for that date, so only a differing repeat is a finding.
+  std::optional<size_t> repeated;
 };
 
 class Performance {
@@ -24,6 +27,7 @@ class Performance {
   void Start();
   void Take(const Step& step);
   void Finish();
+  void JumpWhileActorsWake(int times, absl::Duration wait);
   Task<void> Act(Player& player, const Step& step);
   Task<bool> Attempt(const Script::Code& code, Player& player);
   void RunAlone(const std::vector<Script::Code>& codes, const char* place);
@@ -32,6 +36,7 @@ class Performance {
   // ---- Faults
   void Strike(const Step& step);
   void OnWait(const ActorId* callee);
+  bool OnEffect(const Doer& by);
   void Kill(const std::string& node, Random& random);
   void Disturb(const std::string& what, absl::Duration time, std::function<void()> mend);
   void DeactivateAll();
@@ -45,7 +50,7 @@ class Performance {
   void AwaitRest();
   void ReadLog();
   void Show(const std::string& line);
-  void Find(Finding finding, const std::string& what);
+  void Find(Finding finding, const std::string& text);
 
   sim::Cluster& cluster() { return harness_.cluster(); }
   absl::Time Now() { return watch_.now(); }
@@ -67,6 +72,8 @@ class Performance {
   absl::Duration next_limit_ = absl::InfiniteDuration();
   enum class Slowed : uint8_t { kOfClient, kOfActor };
   std::optional<Slowed> slowed_;  // The next such call outlasts a short deadline.
+  std::string
+      tick_;  // The line of a timer, which is shown only if the timer has changed the state.
   bool disturbed_ = false;
   absl::Time whole_since_, retry_by_;
   size_t lines_read_ = 0, ids_ = 0;

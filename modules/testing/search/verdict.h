@@ -36,10 +36,12 @@ class FixedText {
 struct Verdict {
   Finding finding = Finding::kNone;
   FixedText what;
-  FixedText story;  // Each line begins with the seconds since `start`.
+  FixedText story;   // Each line begins with the seconds since `start`.
+  FixedText faults;  // The lines of the story that tell of faults, even those that it has dropped.
   absl::Time start;
   absl::Duration story_end = absl::InfiniteDuration();  // Later lines do not matter.
   size_t steps_begun = 0;
+  size_t timed_effects = 0;   // Calls and requests that a turn has awaited after WallNow().
   FixedText methods_not_run;  // One in each line.
   FixedText errors;           // A line for each action that has failed: its name, a tab, the error.
   // By Step::number.

@@ -17,6 +17,7 @@ namespace {
 
 using ::testing::AllOf;
 using ::testing::HasSubstr;
+using ::testing::Not;
 using Other = Suspect::Ref;
 using Answer = Task<int64_t>;
 
@@ -27,6 +28,7 @@ struct Self final : WithWorkflows<Suspect, Self>, Reminded {
     std::function<int64_t(Self&)> look;
     std::function<void(Self&)> activate, remind, load;
     std::function<Task<void>(Workflow&, Other)> work;
+    bool look_adds;
   };
   static inline Code code;
 
@@ -34,7 +36,10 @@ struct Self final : WithWorkflows<Suspect, Self>, Reminded {
     if (code.act) co_return co_await code.act(*this, other, n);
     co_return state_.value += n;
   }
-  Answer Look() override { co_return code.look ? code.look(*this) : state_.value; }
+  Answer Look() override {
+    if (code.look_adds) co_await Sink().Add(1);
+    co_return code.look ? code.look(*this) : state_.value;
+  }
   Task<void> Add(int64_t n) override {
     if (n == 13) co_await Fail("bad luck");
     state_.value += n;
@@ -137,6 +142,9 @@ TEST_F(FinderTest, FindsEachKindOfChangeInARead) {
   EXPECT_THAT(Search(), HasSubstr("Suspect.look is $readOnly, but changes a member"));
   code.look = [](Self& self) { return self.map.Put(1, 1), 0; };
   EXPECT_THAT(Search(), HasSubstr("Suspect.look does what troupe refuses"));
+  code = {};
+  code.look_adds = true;
+  EXPECT_THAT(Search(), HasSubstr("Suspect.look is $readOnly, but changes another actor"));
 }
 
 TEST_F(FinderTest, MindsACacheOnlyIfItIsStale) {
@@ -205,6 +213,37 @@ TEST_F(FinderTest, MindsWallNowOnlyInWhatIsAwaited) {
   ExpectNoAlarm();
 }
 
+TEST_F(FinderTest, RepeatsATurnThatKnowsTheTimeOnAnotherDay) {
+  code.act = [](Self& self, Other, int64_t) -> Answer {
+    co_await self.Sink().Add(absl::ToUnixSeconds(self.context().WallNow()) / 86400);
+    co_return 0;
+  };
+  EXPECT_THAT(Search({.seeds = 3}), AllOf(HasSubstr(kOtherwise), HasSubstr("WallNow() jumps")));
+  code.act = [](Self& self, Other, int64_t) -> Answer {
+    const int64_t now = absl::ToUnixSeconds(self.context().WallNow());
+    co_await self.Sink().Add(std::exchange(self.state_.value, now));
+    co_return now;
+  };
+  ExpectNoAlarm();
+}
+
+TEST_F(FinderTest, AllowsHarmlessChanceAsItAdvisesButNotInAwaitedCalls) {
+  const std::string text = std::string(kOtherwise) + ", in its outcome";
+  code.act = [](Self& self, Other other, int64_t n) -> Answer {
+    if (n > 5) self.context().Tell(other).Add(time(nullptr));
+    co_return self.state_.value = std::rand();
+  };
+  EXPECT_THAT(Search(),
+              AllOf(HasSubstr("safe in production"), HasSubstr("Allow(\"" + text + "\")")));
+  more = [&](Finder& finder) { finder.Allow(text); };
+  ExpectNoAlarm();
+  code.act = [](Self& self, Other, int64_t) -> Answer {
+    co_await self.Sink().Add(std::rand());
+    co_return 0;
+  };
+  EXPECT_THAT(Search(), AllOf(HasSubstr(kOtherwise), Not(HasSubstr("safe in production"))));
+}
+
 TEST_F(FinderTest, MindsTheOrderOfAHashTableOnlyInWhatIsAwaited) {
   code.act = [](Self& self, Other, int64_t n) -> Answer {
     self.members.insert(n);
@@ -225,7 +264,7 @@ TEST_F(FinderTest, FindsAWorkflowThatReplaysDifferently) {
     co_await other.Add(std::rand());
     co_await flow.Sleep(absl::Hours(48));
   };
-  EXPECT_THAT(Search(), HasSubstr("its code differs from its history"));
+  EXPECT_THAT(Search(), AllOf(HasSubstr("only in flow.Step()"), Not(HasSubstr("Patched"))));
   code.work = [](Workflow<Self>& flow, Other other) -> Task<void> {
     co_await other.Add(time(nullptr) / 86400);
     co_await flow.Sleep(absl::Hours(48));
@@ -347,6 +386,57 @@ TEST_F(FinderTest, FindsATimeoutThatIsTakenForARefusal) {
   };
   EXPECT_THAT(Search(), HasSubstr("the next action has deadlines"));
   EXPECT_EQ(Search({.seeds = 30, .timeouts = false}), "");
+}
+
+TEST_F(FinderTest, WaitsForAWorkflowThatStartsLate) {
+  code.act = [](Self& self, Other, int64_t) -> Answer {
+    self.timer = self.context().StartTimer({.after = absl::Seconds(5)}, [&self] {
+      self.context().Tell(self.Sink()).Work("late", self.Sink(1));
+    });
+    co_return 0;
+  };
+  code.work = [](Workflow<Self>& flow, Other other) -> Task<void> {
+    for (int i = 0; i < 6; ++i) co_await flow.Sleep(absl::Minutes(20));
+    co_await other.Add(1);
+  };
+  Finder finder({.seeds = 1, .steps = 1});
+  finder.Host<Self>();
+  finder.Do("nothing", [](Play&) -> Task<void> { co_return; });
+  finder.AtStart(
+      [](Play& play) -> Task<void> { co_await play.Any<Suspect>().Act(play.Any<Suspect>(), 1); });
+  finder.AtEnd([](Play& play) -> Task<void> {
+    const int64_t value = co_await play.Get<Suspect>("sink1").Look();
+    EXPECT_EQ(value, 1);
+  });
+  finder.Run();
+}
+
+TEST_F(FinderTest, ExplainsALongSleepAndALostState) {
+  more = [](Finder& finder) {
+    finder.AtEnd([](Play& play) { return play.Sleep(absl::Hours(1)); });
+  };
+  EXPECT_THAT(Search({.seeds = 1, .steps = 1}),
+              AllOf(HasSubstr("AtEnd() still waits"), HasSubstr("in play.Sleep()")));
+  more = AddsUp;
+  EXPECT_THAT(Search({.steps = 6, .power_cuts = true}), HasSubstr("only $Troupe.durable actors"));
+}
+
+TEST_F(FinderTest, ShowsTheFaultsOfALongStoryButNoIdleTimers) {
+  code.activate = [](Self& self) {
+    self.timer = self.context().StartTimer({.every = absl::Seconds(1)}, [] {});
+  };
+  more = [](Finder& finder) {
+    const auto talk = [](Play& play) -> Task<void> {
+      for (int i = 0; i < 30; ++i) co_await play.Any<Suspect>().Add(1);
+      co_await play.Sleep(absl::Seconds(2));
+    };
+    finder.AtStart(talk);
+    finder.AtEnd(talk);
+    finder.AtEnd([](Play&) -> Task<void> { co_await Fail("wrong"); });
+  };
+  EXPECT_THAT(
+      Search({.seeds = 1, .steps = 1}),
+      AllOf(HasSubstr("    ..."), HasSubstr("* the wall clocks jump"), Not(HasSubstr("a timer"))));
 }
 
 TEST_F(FinderTest, ChecksWhatMustAlwaysHold) {
