@@ -13,9 +13,7 @@ TEST(OrderSample, KeepsOnlyTheMoneyOfWhatIsApprovedAndDelivered) {
   struct Orders {
     std::vector<std::string> ids;
     std::map<std::string, uint64_t> prices;
-    std::set<std::string> approved, rejected, timely;
-    std::map<std::string, absl::Time> placed;
-    uint64_t total = 0;
+    std::set<std::string> approved;
   };
   Finder finder({.keys = 1, .jump = absl::Hours(73), .power_cuts = true});
   finder.Host<CustomerActor>();
@@ -24,20 +22,16 @@ TEST(OrderSample, KeepsOnlyTheMoneyOfWhatIsApprovedAndDelivered) {
   finder.Do("order", [](Play& play) -> Task<void> {
     auto& orders = play.model<Orders>();
     const std::string id = orders.ids.emplace_back(play.NewId());
-    orders.total += orders.prices[id] = play.Number(1, 100);
-    const absl::Time now = play.WallNow();
+    orders.prices[id] = play.Number(1, 100);
     co_await play.Any<Customer>().Order(id, play.Any<Wallet>(), id, orders.prices[id]);
-    orders.placed[id] = now;
   });
   finder.Do("decide", [](Play& play) -> Task<void> {
     auto& orders = play.model<Orders>();
     if (orders.ids.empty()) co_return;
     const std::string id = play.OneOf(orders.ids);
     const bool approved = play.Number(0, 1);
-    (approved ? orders.approved : orders.rejected).insert(id);
-    const bool placed = orders.placed.contains(id);
+    if (approved) orders.approved.insert(id);
     co_await play.Any<Customer>().Decide(id, approved);
-    if (placed && play.WallNow() < orders.placed[id] + absl::Hours(71)) orders.timely.insert(id);
   });
   finder.Always<WalletState>([](auto state) { EXPECT_LE(state.getBalance(), 500u); });
   finder.AtEnd([](Play& play) -> Task<void> {
@@ -47,11 +41,26 @@ TEST(OrderSample, KeepsOnlyTheMoneyOfWhatIsApprovedAndDelivered) {
     for (auto item : customer.getBought()) {
       EXPECT_EQ(orders.approved.erase(item), 1u) << item.cStr();
       money += orders.prices[item];
-      orders.timely.erase(item);
     }
     EXPECT_EQ(money, 500u);
-    for (const auto& id : orders.timely)
-      EXPECT_TRUE(orders.rejected.contains(id) || orders.total > 500) << id << " is not delivered";
   });
   finder.Run();
+}
+
+TEST(OrderSample, TakesAnApprovalForThreeDays) {
+  for (const int hours : {71, 73}) {
+    troupe::testing::Harness harness;
+    harness.Host<CustomerActor>();
+    harness.Host<WalletActor>();
+    auto customer = harness.Get<Customer>("ann");
+    auto wallet = harness.Get<Wallet>("ann");
+    harness.Await(wallet.Deposit(30));
+    harness.Await(customer.Order("1", wallet, "book", 30));
+    harness.Advance(absl::Seconds(5));
+    harness.AdvanceWallClocks(absl::Hours(hours));
+    harness.Advance(absl::Seconds(5));
+    if (hours < 72) harness.Await(customer.Decide("1", true));
+    harness.Advance(absl::Seconds(5));
+    EXPECT_EQ(harness.Await(wallet.Deposit(0)), hours < 72 ? 0u : 30u);
+  }
 }
