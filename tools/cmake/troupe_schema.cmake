@@ -38,7 +38,8 @@ function(troupe_schema target)
     add_custom_command(
       OUTPUT ${generated}
       COMMAND ${CMAKE_COMMAND} -E make_directory ${out}
-      COMMAND ${CMAKE_COMMAND} -E env TROUPE_CAPNPC_CXX=${CAPNPC_CXX} TROUPE_SCHEMA_ROOT=${root}
+      COMMAND ${CMAKE_COMMAND} -E env --unset=PWD  # capnp warns if make has left it behind.
+              TROUPE_CAPNPC_CXX=${CAPNPC_CXX} TROUPE_SCHEMA_ROOT=${root}
               ${CAPNP_TOOL} compile -o$<TARGET_FILE:troupe::capnpc-troupe>:${out}
               --src-prefix=${root} ${imports} ${schema}
       DEPENDS ${files} troupe::capnpc-troupe
