@@ -12,6 +12,7 @@
 #include <typeindex>
 #include <vector>
 
+#include "troupe/actors/any_ref.h"
 #include "troupe/actors/client.h"
 #include "troupe/rpc/status.h"
 
