@@ -26,8 +26,13 @@ inline constexpr char kAnonymous[] = "troupe-anonymous";
 inline constexpr char kTokenHash[] = "troupe-token-hash";
 // The key of an entry that marks the messages that a client has published to a topic.
 inline constexpr char kPublishedByClient[] = "troupe-published-by-client";
+// The keys of the entries that a public port adds (who_calls.h). kUser is "user:NAME" or "visitor".
+inline constexpr char kUser[] = "troupe-user";
+inline constexpr char kUserClaims[] = "troupe-claims";
+// Only in what ActorContext::Metadata() returns: the user or certificate has made this very call.
+inline constexpr char kDirectCaller[] = "troupe-direct";
 inline constexpr const char* kCredentialKeys[] = {kCertificate, kAnonymous, kTokenHash,
-                                                  kPublishedByClient};
+                                                  kPublishedByClient, kUser};
 
 // Returns the entries of a call's metadata that prove who has made the call, with a hash in place
 // of the token. A topic stores these entries with each message.

@@ -185,6 +185,7 @@ class Activation final : private ActorTurns,
   void StartMutating(DirectCall& call);
   const InboundCall* CallOfTurn();
   const InboundCall* CallOfRead() override { return reads_.Current(); }
+  CallMetadata MetadataOfCall() override;
 
   // ---- activation_turns.cc: turns that may change the actor
   void BeginTurn(TurnKind kind, UserCode code, absl::Time deadline);

@@ -1,5 +1,6 @@
 // Activation: runs a call without the mailbox if the actor is free (docs/channels.md C12).
 #include "troupe/actors/activation/activation.h"
+#include "troupe/actors/activation/method_metadata.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/names/ticket_key.h"
 
@@ -70,6 +71,12 @@ void Activation::StartMutating(DirectCall& call) {
   if (failure != nullptr || call.ordinary.get() != nullptr)
     return Answer(kj::mv(self_.OrdinaryOf(call)), std::move(outcome), failure, {.undone = undone});
   self_.End(call, std::move(outcome));
+}
+
+CallMetadata Activation::MetadataOfCall() {
+  if (!kept_.open()) return reads_.Metadata();
+  const TurnFrame& frame = kept_.turn->running();
+  return MetadataForMethod(frame.metadata, &frame == &turn_->frame ? turn_->call.get() : nullptr);
 }
 
 // Returns null if no call has started the turn.

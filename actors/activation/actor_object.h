@@ -43,6 +43,8 @@ class ActorObject {
   kj::Promise<void> Dispatch(const DirectCall& call, MethodContext& context) {
     return Dispatch(self_.code.For(call.occasion), call.interface_id, call.method_id, context);
   }
+  kj::Promise<void> Dispatch(UserCode code, uint64_t interface_id, uint16_t method_id,
+                             MethodContext& context);
 
   std::string Encode() const;
   // Encodes the object's state, and puts it into KeptState if it differs from `before`. Also saves
@@ -73,8 +75,6 @@ class ActorObject {
   bool SecureCheckpoint();
 
  private:
-  kj::Promise<void> Dispatch(UserCode code, uint64_t interface_id, uint16_t method_id,
-                             MethodContext& context);
   void SaveOrThrow(const std::string& before, Admit admit);
   Payload Encode(OutgoingMessage& message) const;
   bool CanBeSaved() const;

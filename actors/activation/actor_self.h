@@ -37,6 +37,7 @@ class ActorTurns {
   virtual kj::Maybe<kj::Exception> Persist() = 0;
   virtual absl::Time LastUse() const = 0;       // By the wall clock.
   virtual const InboundCall* CallOfRead() = 0;  // See ReadTurns::Current().
+  virtual CallMetadata MetadataOfCall() = 0;    // See ActorContext::Metadata().
   virtual ActorParts& Parts() = 0;              // Makes ActorSelf::parts if it is null.
 
  protected:

@@ -34,8 +34,11 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
         return Failed(absl::StrCat("actor ", self.id.ToString(self.type.name),
                                    " made a call outside of a turn: wait for it in the method"));
       }
-      if (within != nullptr) header.chain = within->header().chain;
-      header.metadata = options.metadata;
+      if (within != nullptr) {
+        header.chain = within->header().chain;
+        header.metadata = within->header().metadata;
+      }
+      header.metadata = header.metadata.And(options.metadata);
       calls_->TryLocal(header);
       return calls_->CallWithoutTurn(std::move(header), std::move(params), deadline);
     }

@@ -78,11 +78,12 @@ class CallOrigins {
     const InboundCall* read = nullptr;  // Whose method calls, if no turn does.
     absl::Time now = {}, deadline = {};
     const MethodInfo* method = nullptr;
+    const CallMetadata* metadata = nullptr;
 
     DirectCall As(Caller caller, uint64_t hash,
                   absl::FunctionRef<kj::Own<InboundCall>()> make) const {
       const UserCode::Occasion occasion{method->name.c_str(), hash, caller};
-      return {now, interface_id, method_id, *method, params, occasion, make, deadline};
+      return {now, interface_id, method_id, *method, params, occasion, make, deadline, *metadata};
     }
   };
   bool CallDirectly(Nearby call, StartedCall& out);

@@ -31,9 +31,11 @@ bool CallOrigins::CallDirectly(Nearby call, StartedCall& out) {
   if (!kept_.open()) call.read = self_.turns.CallOfRead();
   const absl::Time now = call.now = self_.Now();
   call.deadline = DeadlineOf(call.options, now, call.read);
-  const CallMetadata& metadata = kept_.open() ? kept_.turn->frame.metadata : call.options.metadata;
+  call.metadata = kept_.open() ? &kept_.turn->frame.metadata
+                  : call.read  ? &call.read->header().metadata
+                               : &call.options.metadata;
   if (call.deadline <= now || !self_.shard.AdmitsDirectCall(now, *method) ||
-      !call.callee.MayRunDirectly(now, *method, metadata))
+      !call.callee.MayRunDirectly(now, *method, *call.metadata))
     return false;
   kept_.has_local_calls = true;
   method->read_only ? QueryDirectly(call, out) : ChangeDirectly(call, out);
@@ -45,6 +47,8 @@ void CallOrigins::ReadDirectly(const Nearby& call, StartedCall& out) {
     CallHeader header{call.callee.id(), call.interface_id, call.method_id};
     if (kept_.open()) header.chain = kept_.Frame().chain;
     if (call.read != nullptr) header.chain = call.read->header().chain;
+    header.metadata = *call.metadata;
+    header.by_actor = true;
     const absl::Duration time = call.deadline - call.now;
     auto late =
         self_.host.timer().afterDelay(ToKj(time)).then([&worker = self_.worker, header, time] {
@@ -108,7 +112,6 @@ void CallOrigins::ChangeDirectly(const Nearby& call, StartedCall& out) {
     return self_.shard.OpenNewestAsk();
   };
   DirectCall direct = call.As(Caller::kKnown, HashOfCall(step), make_ordinary);
-  direct.metadata = kept_.turn->frame.metadata;
   direct.insists = kept_.turn->insists;
   call.callee.RunDirectly(direct);
   if (!direct.ended()) return;

@@ -1,30 +1,37 @@
 #include "troupe/actors/activation/read_turns.h"
-#include "troupe/runtime/destroy_later.h"
-#include "troupe/runtime/work.h"
 
 #include <algorithm>
 #include <utility>
 #include <vector>
+
+#include "troupe/actors/activation/method_metadata.h"
+#include "troupe/actors/activation/quarantine.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/destroy_later.h"
+#include "troupe/runtime/work.h"
 
 namespace troupe {
 
 void ReadTurns::Start(kj::Own<InboundCall> call) {
   ++kept_.reads;
   Read begun{kj::mv(call), self_.shard.StartRead()};
+  const CallHeader& header = begun.call->header();
   begun.call->NoteBegin();
   begun.context = kj::refcounted<MethodContext>(begun.call->params(), origins_.OfTurns());
   starting_ = begun.call.get();
-  auto running = object_.Dispatch(*begun.call, *begun.context);
+  UserCode::Occasion occasion = OccasionOf(header, self_.InfoOf(*begun.call));
+  begun.code = occasion.call = UnusedCode(occasion.call);
+  auto running = object_.Dispatch(self_.code.For(occasion), header.interface_id, header.method_id,
+                                  *begun.context);
   starting_ = {};
   if (IsReadyNow(running)) return End(begun, nullptr);
-  begun.code = self_.CodeFor(*begun.call).occasion().call;
   WaitFor(std::move(begun), kj::mv(running));
 }
 
 void ReadTurns::Start(DirectCall& call) {
   ++kept_.reads;
   auto context = kj::refcounted<MethodContext>(call.params, origins_.OfTurns());
-  call.occasion.call = next_;
+  call.occasion.call = UnusedCode(next_);
   starting_ = &call;
   auto running = object_.Dispatch(call, *context);
   starting_ = {};
@@ -41,13 +48,31 @@ void ReadTurns::Start(DirectCall& call) {
 const InboundCall* ReadTurns::Current() {
   if (auto* direct = std::get_if<DirectCall*>(&starting_)) return self_.OrdinaryOf(**direct).get();
   if (const InboundCall* call = std::get<0>(starting_)) return call;
-  const uint64_t code = UserCode::Current().occasion().call;
-  const auto at = by_code_.lower_bound({code, 0});
-  return at == by_code_.end() || at->first != code ? nullptr : reads_.at(at->second)->call.get();
+  const auto at = by_code_.find(UserCode::Current().occasion().call);
+  return at == by_code_.end() ? nullptr : reads_.at(at->second)->call.get();
+}
+
+// Callers choose the ids of their calls, and must not be taken for each other.
+uint64_t ReadTurns::UnusedCode(uint64_t wanted) {
+  while (wanted == 0 || by_code_.contains(wanted)) wanted = next_++;
+  return wanted;
+}
+
+CallMetadata ReadTurns::Metadata() {
+  if (auto* direct = std::get_if<DirectCall*>(&starting_))
+    return MetadataForMethod((*direct)->metadata, nullptr);
+  if (const InboundCall* call = Current()) return MetadataForMethod(call->header().metadata, call);
+  for (const auto& [number, read] : reads_) {
+    if (read->call.get() == nullptr || read->call->header().metadata.empty()) continue;
+    kj::throwFatalException(Failed(
+        "cannot tell to which $readOnly call this code belongs: ask who calls in the method or "
+        "in a coroutine, not in a callback of a promise"));
+  }
+  return {};
 }
 
 std::unique_ptr<ReadTurns::Read> ReadTurns::Take(uint64_t number) {
-  by_code_.erase({reads_.at(number)->code, number});
+  by_code_.erase(reads_.at(number)->code);
   return std::move(reads_.extract(number).mapped());
 }
 

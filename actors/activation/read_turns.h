@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-#include "absl/container/btree_set.h"
+#include "absl/container/btree_map.h"
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/actor_object.h"
@@ -29,6 +29,7 @@ class ReadTurns {
   void Start(kj::Own<InboundCall> call);
   void Start(DirectCall& call);
   const InboundCall* Current();  // Of the method whose code runs now. Null if that is not known.
+  CallMetadata Metadata();       // Likewise. Throws FAILED if that is not known, and matters.
 
   // Ends methods that have run for `limit`. `error` gets the name of the method, and returns the
   // error for its caller.
@@ -52,6 +53,7 @@ class ReadTurns {
     absl::Time seen = absl::InfiniteFuture();
     kj::Promise<void> running = nullptr;
   };
+  uint64_t UnusedCode(uint64_t wanted);
   void WaitFor(Read begun, kj::Promise<void> running);
   std::unique_ptr<Read> Take(uint64_t number);
   void End(Read& read, kj::Maybe<kj::Exception> failure);
@@ -62,7 +64,7 @@ class ReadTurns {
   CallOrigins& origins_;
   ActorObject& object_;
   std::map<uint64_t, std::unique_ptr<Read>> reads_;
-  absl::btree_set<std::pair<uint64_t, uint64_t>> by_code_;  // The code and number of each.
+  absl::btree_map<uint64_t, uint64_t> by_code_;  // The number of each.
   uint64_t next_ = 1;
   std::variant<const InboundCall*, DirectCall*> starting_;  // Until its method first waits.
 };

@@ -105,7 +105,10 @@ void TurnContext::Erase() {
 // ---- ParentSide: what children need
 
 ParentSide::Within TurnContext::CallsWithin() const {
-  if (!kept_.open()) return {};
+  if (!kept_.open()) {
+    const InboundCall* read = kept_.reads > 0 ? self_.turns.CallOfRead() : nullptr;
+    return read == nullptr ? Within() : Within{.metadata = read->header().metadata};
+  }
   const TurnFrame& frame = kept_.Frame();
   return {frame.chain, frame.deadline, frame.metadata};
 }

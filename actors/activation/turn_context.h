@@ -29,9 +29,7 @@ class TurnContext final : public ActorContext, private ParentSide {
  private:
   // Implements ActorContext.
   const ActorId& id() const override { return self_.id; }
-  CallMetadata Metadata() const override {
-    return kept_.open() ? kept_.turn->running().metadata : CallMetadata();
-  }
+  CallMetadata Metadata() const override { return self_.turns.MetadataOfCall(); }
   const Log& log() const override;
   absl::Time WallNow() const override { return self_.worker.WallNow(); }
   std::string KeyBeside(std::string_view name) const override;

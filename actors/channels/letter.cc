@@ -21,6 +21,8 @@ void ExpectOfLetter(bool holds) {
   if (!holds) kj::throwFatalException(Failed("a letter is malformed"));
 }
 
+}  // namespace
+
 std::string EncodeEntries(const CallMetadata& metadata) {
   std::string out;
   if (metadata.empty()) return out;
@@ -41,8 +43,6 @@ CallMetadata DecodeEntries(std::string_view in) {
   }
   return out;
 }
-
-}  // namespace
 
 size_t Letter::Head::letter_bytes() const {
   static_assert(Flat<Head>);

@@ -125,4 +125,8 @@ class Letter {
 // The only key in the metadata of a returned letter. Its value is the text of the error.
 inline constexpr std::string_view kWhyReturned = "error";
 
+// Metadata as a letter stores it. DecodeEntries() throws FAILED if it is malformed.
+std::string EncodeEntries(const CallMetadata& metadata);
+CallMetadata DecodeEntries(std::string_view in);
+
 }  // namespace troupe

@@ -39,6 +39,7 @@
 #include "kj/async.h"
 #include "troupe/actors/client.h"
 #include "troupe/actors/registry.h"
+#include "troupe/actors/who_calls.h"
 #include "troupe/sim/cluster.h"
 #include "troupe/testing/awaiting.h"
 #include "troupe/testing/fake_actor.h"
@@ -103,6 +104,7 @@ class Harness : public Awaiting<Harness> {
   }
   // Adds an interceptor. Must be called before the first Get().
   void Intercept(std::shared_ptr<Interceptor> interceptor) {
+    AdmitUsers();
     registry_.Intercept(std::move(interceptor));
   }
 
@@ -137,6 +139,9 @@ class Harness : public Awaiting<Harness> {
     RequireHosted(capnp::Schema::from<Interface>());
     return client().Pool<Interface>(options);
   }
+  // Returns options for calls as a user of a public port, or as a visitor if `name` is empty:
+  // Get<Cart>("ann", AsUser("ann")). Methods see the user in WhoCalls(). No rules apply.
+  CallOptions AsUser(std::string_view name, const Claims& claims = {});
   // Creates an object that actors can call; see Client::Observe().
   template <typename T, typename... Args>
   Observer<T> Observe(Args&&... args) {
@@ -250,6 +255,7 @@ class Harness : public Awaiting<Harness> {
   void CutCallers(const ActorId& actor);
   std::string KillNodeOf(const ActorId& actor);
   void KillNodeWhenWhole(const ActorId& actor);
+  void AdmitUsers();
   void CheckFaults();
   void PrintTurns();
 
@@ -257,6 +263,7 @@ class Harness : public Awaiting<Harness> {
   const GoogleTest google_test_;
   const int exceptions_before_;
   Registry registry_;
+  bool admits_users_ = false;
   Watch watch_;
   absl::Time start_;
   absl::Duration wall_ahead_ = absl::ZeroDuration();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/method_metadata.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -97,6 +98,10 @@ ParentSide::Within ChildSet::Run::CallsWithin() const {
   out.deadline = call->deadline();
   out.metadata = call->header().metadata;
   return out;
+}
+
+CallMetadata ChildSet::Run::Metadata() const {
+  return MetadataForMethod(CallsWithin().metadata, nullptr);
 }
 
 void ChildSet::Run::OnError(const InboundCall* call, const kj::Exception& error) {

@@ -47,6 +47,7 @@ class ChildSet::Run final : private StatelessContext,
   kj::Promise<Payload> CallOut(CallHeader header, Payload params, absl::Time deadline) override;
   // Implements ActorContext.
   const ActorId& id() const override { return id_; }
+  CallMetadata Metadata() const override;
   void Deactivate() override;
   kj::Own<CallOrigin> Origin() override { return kj::addRef(*origin_); }
   ActorTimer AddTimer(TimerOptions options, ActorTimer::Entry::Work work) override {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/method_metadata.h"
 #include "troupe/actors/calls/interception.h"
 #include "troupe/actors/calls/late_calls.h"
 #include "troupe/actors/names/pool_key.h"
@@ -142,6 +143,10 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
 
   // Implements ActorContext.
   const ActorId& id() const override { return id_; }
+  CallMetadata Metadata() const override {
+    const InboundCall* call = mailbox_.running();
+    return call == nullptr ? CallMetadata() : MetadataForMethod(call->header().metadata, call);
+  }
   void Deactivate() override { spent_ = true; }
   std::optional<Id128> TakeEffectId(const std::string& url) override {
     if (mailbox_.running() == nullptr) return std::nullopt;

@@ -26,7 +26,6 @@ class StatelessContext : public ActorContext {
     kj::throwFatalException(Refusal(asked));
   }
 
-  CallMetadata Metadata() const override { return {}; }
   std::string KeyBeside(std::string_view) const override { Refuse("KeyBeside()"); }
   Task<void> Sleep(absl::Duration duration) override {
     return host_.timer().afterDelay(ToKj(duration));

@@ -125,6 +125,7 @@ class Execution final : private AnyWorkflow::Steps {
   Histories histories_{actor_};
   const std::string id_;
   workflows::Record record_;
+  CallMetadata metadata_;        // Of the call that has started the workflow.
   ActorBase* object_ = nullptr;  // Null unless the workflow's own code may run now.
   uint32_t heard_ = 0;
   uint32_t steps_ = 0;

@@ -45,7 +45,7 @@ struct InputHead {
 };
 struct Input : InputHead {
   std::string value = {};
-  std::string name = {};  // Of a signal.
+  std::string name = {};  // Of a signal. For the start, the metadata of its call.
 
   static Input Value(uint32_t step, std::string value);  // An error if it is too large.
   static Input Error(uint32_t step, const kj::Exception& error);

@@ -2,6 +2,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/values.h"
+#include "troupe/actors/credentials.h"
 #include "troupe/workflows/run/checksums.h"
 #include "troupe/workflows/run/workflow_part.h"
 
@@ -71,7 +72,10 @@ void Start(ActorContext& context, const std::string& id, uint64_t interface_id, 
   }
   OutgoingMessage message;
   message.root().setAs<capnp::AnyStruct>(params);
-  const Input start{{Input::Kind::kStart}, std::string(message.Borrow().bytes())};
+  // A history may stay for years, so it keeps no token.
+  const CallMetadata starter = context.Metadata().With(kAuthorization, "").With(kDirectCaller, "");
+  const Input start{
+      {Input::Kind::kStart}, std::string(message.Borrow().bytes()), EncodeEntries(starter)};
   if (start.value.size() > kWorkflowValueBytesMax)
     Throw(TooLarge("its parameters", start.value.size()));
   const RecordHead head{.run = part.actor.self.host.RandomId(),

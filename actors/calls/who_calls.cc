@@ -1,0 +1,61 @@
+#include "troupe/actors/who_calls.h"
+
+#include <algorithm>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "troupe/actors/credentials.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+constexpr std::string_view kUserPrefix = "user:";
+constexpr size_t kPassedClaimsBytesMax = kCallMetadataBytesMax / 2;  // Leaves room for the rest.
+
+}  // namespace
+
+bool CallerInfo::HasClaim(std::string_view name, std::string_view value) const {
+  const auto [begin, end] = claims.equal_range(name);
+  return std::any_of(begin, end, [value](const auto& claim) { return claim.second == value; });
+}
+
+CallerInfo WhoCalls(const CallMetadata& metadata) {
+  CallerInfo out;
+  out.certificate = metadata.Find(kCertificate);
+  const std::string_view user = metadata.Find(kUser);
+  out.is_public = !user.empty();
+  if (!user.starts_with(kUserPrefix)) return out;
+  out.user = user.substr(kUserPrefix.size());
+  const std::vector<std::string> lines =
+      absl::StrSplit(std::string(metadata.Find(kUserClaims)), '\n');
+  for (size_t i = 0; i + 1 < lines.size(); i += 2) {
+    std::string name, value;
+    if (absl::CUnescape(lines[i], &name) && absl::CUnescape(lines[i + 1], &value))
+      out.claims.emplace(std::move(name), std::move(value));
+  }
+  return out;
+}
+
+CallerInfo WhoCalls(const ActorContext& context) {
+  const CallMetadata metadata = context.Metadata();
+  CallerInfo out = WhoCalls(metadata);
+  out.is_direct = !metadata.Find(kDirectCaller).empty();
+  return out;
+}
+
+CallMetadata MetadataOfUser(std::string_view name, const Claims& claims) {
+  if (name.empty()) return {{kUser, "visitor"}};
+  std::string lines;
+  for (const auto& [claim, value] : claims)
+    absl::StrAppend(&lines, absl::Utf8SafeCEscape(claim), "\n", absl::Utf8SafeCEscape(value), "\n");
+  if (lines.size() > kPassedClaimsBytesMax) {
+    kj::throwFatalException(
+        Failed(absl::StrCat("the claims to pass on have ", lines.size(),
+                            " bytes, expected at most ", kPassedClaimsBytesMax)));
+  }
+  return CallMetadata().With(kUser, std::string(kUserPrefix).append(name)).With(kUserClaims, lines);
+}
+
+}  // namespace troupe

@@ -1,0 +1,39 @@
+// WhoCalls(): tells a method for whom it works.
+//
+//   const troupe::CallerInfo caller = troupe::WhoCalls(context());
+//   KJ_REQUIRE(caller.user == state_.owner || caller.HasClaim("roles", "admin"));
+//
+// Nodes vouch for all of it, and clients can forge none. It stays the same along a chain of calls
+// and one-way calls, and is empty in turns that no call has started, such as timers.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "troupe/actors/actor.h"
+
+namespace troupe {
+
+// What is known about a user, such as {"roles", "admin"}. A list has one entry for each item.
+using Claims = std::multimap<std::string, std::string, std::less<>>;
+
+struct CallerInfo {
+  bool is_public = false;   // The first call came through a public port.
+  std::string user;         // Of that port. Empty for a visitor without a token.
+  Claims claims;            // Those that the port passes on.
+  std::string certificate;  // The name in the certificate of a client of the cluster.
+  // True if that user, visitor or client has made this very call, false if an actor has.
+  bool is_direct = false;
+
+  bool HasClaim(std::string_view name, std::string_view value) const;
+};
+
+CallerInfo WhoCalls(const CallMetadata& metadata);  // For interceptors, without `is_direct`.
+CallerInfo WhoCalls(const ActorContext& context);
+
+// Returns the metadata with which a node calls for a user. Throws FAILED if it is too large.
+CallMetadata MetadataOfUser(std::string_view name, const Claims& claims = {});
+
+}  // namespace troupe
