@@ -69,7 +69,8 @@ set(CPACK_DEBIAN_TROUPE_PACKAGE_SHLIBDEPS ON)
 set(CPACK_COMPONENT_TROUPE_DEPENDS tools)
 # All packages that the project of `troupe new` needs.
 set(CPACK_DEBIAN_TROUPE_PACKAGE_DEPENDS "g++ (>= 4:12), cmake (>= 3.24), make, pkgconf, capnproto, \
-libcapnp-dev, libuv1-dev, librocksdb-dev, libabsl-dev, libssl-dev, libgmock-dev")
+libcapnp-dev, libuv1-dev, librocksdb-dev, libcjose-dev, libjansson-dev, \
+libabsl-dev, libssl-dev, libgmock-dev")
 set(CPACK_COMPONENT_TROUPE_DESCRIPTION "framework for distributed actors (development files)
 ${about}
 This package has the libraries, the headers, the code generator for schemas,
@@ -77,12 +78,12 @@ and the project that the command troupe new creates.")
 
 set(CPACK_DEBIAN_NODE_PACKAGE_NAME troupe-node)
 set(CPACK_DEBIAN_NODE_PACKAGE_SECTION admin)
-# A user's node needs RocksDB and the shared libraries that the command troupe needs, too.
+# A user's node needs RocksDB, cjose and the shared libraries that the command troupe needs, too.
 set(CPACK_COMPONENT_NODE_DEPENDS tools)
 file(REAL_PATH "${pkgcfg_lib_ROCKSDB_rocksdb}" rocksdb)
 execute_process(COMMAND dpkg-query --search ${rocksdb} OUTPUT_VARIABLE rocksdb ERROR_QUIET)
 string(REGEX REPLACE ":.*" "" rocksdb "${rocksdb}")
-set(CPACK_DEBIAN_NODE_PACKAGE_DEPENDS "systemd, ${rocksdb}")
+set(CPACK_DEBIAN_NODE_PACKAGE_DEPENDS "systemd, ${rocksdb}, libcjose0, libjansson4")
 set(CPACK_DEBIAN_NODE_PACKAGE_CONTROL_EXTRA ${from}/postinst)
 set(CPACK_COMPONENT_NODE_DESCRIPTION "framework for distributed actors (nodes as services)
 ${about}

@@ -1,0 +1,18 @@
+// KnownUser: a user whose token has been checked, or a visitor. Immutable.
+#pragma once
+
+#include <memory>
+
+#include "troupe/actors/call_metadata.h"
+#include "troupe/public_port/users.h"
+
+namespace troupe {
+
+struct KnownUser : User {
+  CallMetadata metadata = {};  // For each call of this user. Never empty.
+
+  bool is_visitor() const { return name.empty(); }
+};
+using SharedUser = std::shared_ptr<const KnownUser>;
+
+}  // namespace troupe

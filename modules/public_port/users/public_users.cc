@@ -1,0 +1,210 @@
+#include "troupe/public_port/users/public_users.h"
+
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "capnp/dynamic.h"
+#include "troupe/actors/calls/ref_message.h"
+#include "troupe/public_port/users/logins.h"
+#include "troupe/public_port/users/passed_refs.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/kj_time.h"
+
+namespace troupe {
+namespace {
+
+constexpr size_t kAskedRefsMax = 16;  // Of one call, so that it cannot cause thousands.
+constexpr int kRecheckTries = 3;      // So a failover of the asked actor ends no subscription.
+
+// A wish as rules see it.
+struct WishInRules {
+  explicit WishInRules(const Wish& wish)
+      : method(wish.method ? NameInRules(*wish.method) : ""),
+        request{wish.verb, wish.type, "", method, wish.key} {
+    // Inherited methods are often callbacks, which only topics and other actors should call.
+    request.by_name_only =
+        wish.method && wish.method->getContainingInterface().getProto().getId() != wish.type;
+  }
+  const std::string method;
+  Rules::Request request;
+};
+
+kj::Promise<bool> PutQuestion(CallOrigin& origin, const Rules::Question& question,
+                              const KnownUser& user, const std::string& key) {
+  const auto method = question.method;
+  OutgoingMessage message;
+  auto params = message.root().initAs<capnp::DynamicStruct>(method.getParamType());
+  for (auto field : method.getParamType().getFields()) {
+    const std::string& text = field.getProto().getName() == "user" ? user.name : key;
+    params.set(field, capnp::Text::Reader(text.c_str(), text.size()));
+  }
+  return origin
+      .Call(question.actor, method.getContainingInterface().getProto().getId(), method.getOrdinal(),
+            message.Take(), {.deadline = kUserCheckLimit, .metadata = user.metadata})
+      .then([type = method.getResultType()](Payload&& payload) {
+        IncomingMessage results(std::move(payload), {});
+        return results.root().getAs<capnp::DynamicStruct>(type).get(type.getFields()[0]).as<bool>();
+      });
+}
+
+}  // namespace
+
+PublicUsers::PublicUsers(Host& host, NodeUsers& node, kj::Own<CallOrigin> origin)
+    : host_(host),
+      node_(node),
+      origin_(kj::mv(origin)),
+      logins_(kj::heap<Logins>(host, node, Share(origin_))),
+      rules_(node.rules()),
+      following_(FollowRules().eagerlyEvaluate(nullptr)) {
+  ExpectChange();
+}
+
+PublicUsers::~PublicUsers() noexcept(false) = default;
+
+kj::Promise<SharedUser> PublicUsers::Identify(const std::string& token,
+                                              const std::string& address) {
+  return logins_->Identify(token, address);
+}
+
+std::optional<uint64_t> PublicUsers::TypeNamed(std::string_view name) const {
+  for (const Rule& rule : rules_->of_users.list()) {
+    if (name.starts_with('@') ? name == absl::StrFormat("@0x%016x", rule.type)
+                              : name == rule.type_name)
+      return rule.type;
+  }
+  return std::nullopt;
+}
+
+std::vector<uint64_t> PublicUsers::types() const {
+  std::set<uint64_t> named;
+  for (const Rule& rule : rules_->of_users.list()) named.insert(rule.type);
+  return {named.begin(), named.end()};
+}
+
+bool PublicUsers::Offers(const Wish& wish) const {
+  return rules_->of_users.Names(WishInRules(wish).request);
+}
+
+Rules::Verdict PublicUsers::VerdictOn(const KnownUser& user, const Wish& wish) const {
+  if (host_.clock().WallNow() >= user.expires || !IsPlainKey(wish.key) ||
+      wish.key.size() > kKeyBytesMax)
+    return {};
+  const Rules& rules = user.is_visitor() ? rules_->of_visitors : rules_->of_users;
+  return rules.Judge(WishInRules(wish).request, {user.name, &user.claims});
+}
+
+kj::Exception PublicUsers::Refusal(const KnownUser& user, const Wish& wish) const {
+  constexpr const char* kDeeds[] = {"call", "read", "publish to", "attend", "pass a ref to"};
+  if (host_.clock().WallNow() >= user.expires) return BadToken("it has expired");
+  if (wish.verb != Verb::kPass && !Offers(wish))
+    return Unimplemented("the public port offers no such method or topic");
+  const auto& rules = rules_->of_users.list();
+  const auto rule = std::ranges::find(rules, wish.type, &Rule::type);
+  const ActorId target{wish.type, wish.key.substr(0, 200)};
+  const std::string deed =
+      absl::StrCat(kDeeds[static_cast<size_t>(wish.verb)], " ",
+                   rule == rules.end() ? "an actor of this type" : target.ToString(rule->type_name),
+                   wish.method ? " with " + NameInRules(*wish.method) : "");
+  if (user.is_visitor()) return Failed("a token is needed to " + deed, ErrorCode::kNeedsToken);
+  return Failed(absl::StrCat("not allowed: user ", user.name, " may not ", deed),
+                ErrorCode::kNotAllowed);
+}
+
+std::optional<kj::Promise<void>> PublicUsers::Judge(const SharedUser& user, const Wish& wish,
+                                                    const Payload& params) {
+  std::vector<Doubt> doubts;
+  const auto may_be_allowed = [&](const Wish& one) {
+    Rules::Verdict verdict = VerdictOn(*user, one);
+    if (verdict.allowed) return true;
+    if (verdict.questions.empty() || doubts.size() > kAskedRefsMax) return false;
+    doubts.push_back({one, std::move(verdict.questions)});
+    return true;
+  };
+  if (!may_be_allowed(wish)) return kj::Promise<void>(Refusal(*user, wish));
+  if (wish.method && !params.empty()) {
+    for (const ActorId& ref : RefsPassed(params, wish.method->getParamType())) {
+      const Wish pass{Verb::kPass, ref.type, ref.key};
+      if (!may_be_allowed(pass)) return kj::Promise<void>(Refusal(*user, pass));
+    }
+  }
+  if (doubts.empty()) return std::nullopt;
+  return AskActors(user, std::move(doubts)).AsPromise();
+}
+
+kj::Promise<void> PublicUsers::Check(const SharedUser& user, const Wish& wish,
+                                     const Payload& params) {
+  auto later = Judge(user, wish, params);
+  return later ? kj::mv(*later) : kj::Promise<void>(kj::READY_NOW);
+}
+
+Task<void> PublicUsers::AskActors(SharedUser user, std::vector<Doubt> doubts) {
+  // The schema of a wish may not outlive the first wait.
+  std::vector<std::optional<kj::Exception>> refusals;
+  for (const Doubt& doubt : doubts) refusals.push_back(Refusal(*user, doubt.wish));
+  for (size_t i = 0; i < doubts.size(); ++i) {
+    bool agreed = false;
+    for (const Rules::Question& question : doubts[i].questions) {
+      try {
+        if (!agreed) agreed = co_await PutQuestion(*origin_, question, *user, doubts[i].wish.key);
+      } catch (...) {
+        const kj::Exception error = internal::CaughtException();
+        kj::Exception unknown = logins_->Conceal("right", error);
+        if (!IsFromCallee(error)) refusals[i].emplace(kj::mv(unknown));
+      }
+    }
+    if (!agreed) co_await Fail(kj::mv(*refusals[i]));
+  }
+}
+
+kj::Promise<void> PublicUsers::WhileAllowed(SharedUser user, Wish wish) {
+  const Rules::Verdict verdict = VerdictOn(*user, wish);
+  if (!verdict.allowed && verdict.questions.empty()) return Refusal(*user, wish);
+  const absl::Duration pause =  // The wall clock may jump.
+      std::min(verdict.allowed ? absl::Minutes(1) : node_.options().recheck,
+               user->expires - host_.clock().WallNow());
+  return WhenRulesChange()
+      .exclusiveJoin(host_.timer().afterDelay(ToKj(std::max(pause, absl::Milliseconds(10)))))
+      .then([this, user = std::move(user), wish = std::move(wish)] {
+        if (VerdictOn(*user, wish).questions.empty()) return WhileAllowed(user, wish);
+        return CheckAgain(user, wish).AsPromise().then([this, user, wish] {
+          return WhileAllowed(user, wish);
+        });
+      });
+}
+
+Task<void> PublicUsers::CheckAgain(SharedUser user, Wish wish) {
+  for (int tries = 1;; ++tries) {
+    // New rules wake all readers at once, and their questions should not come in one burst.
+    const absl::Duration spread = node_.options().recheck / 10 * tries;
+    co_await host_.timer().afterDelay(ToKj(spread * host_.random().Unit()));
+    try {
+      auto checked = Check(user, wish);
+      co_await checked;
+      co_return;
+    } catch (...) {
+      if (tries == kRecheckTries || ErrorCodeOf(internal::CaughtException()) != ErrorCode::kBusy)
+        throw;
+    }
+  }
+}
+
+kj::Promise<void> PublicUsers::FollowRules() {
+  if (node_.options().rules_file.empty()) return kj::READY_NOW;
+  return host_.timer().afterDelay(ToKj(kFileWatchPeriod / 4)).then([this] {
+    if (auto newest = node_.rules(); newest != rules_) {
+      rules_ = std::move(newest);
+      change_->fulfill();
+      ExpectChange();
+    }
+    return FollowRules();
+  });
+}
+
+void PublicUsers::ExpectChange() {
+  auto next = kj::newPromiseAndFulfiller<void>();
+  changed_ = next.promise.fork();
+  change_ = kj::mv(next.fulfiller);
+}
+
+}  // namespace troupe

@@ -1,0 +1,55 @@
+#include "troupe/public_port/users/published_keys.h"
+
+#include "absl/strings/str_cat.h"
+#include "troupe/fetch/web_client.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/kj_time.h"
+
+namespace troupe {
+
+PublishedKeys::PublishedKeys(Host& host, std::string address, Newest<JwtKeys>& keys)
+    : host_(host), address_(std::move(address)), keys_(keys), following_(Follow()) {}
+
+Task<void> PublishedKeys::Follow() {
+  while (true) {
+    const uint64_t fetch = ++begun_;
+    const absl::Status fetched = co_await FetchOnce();
+    if (fetched.ok()) {
+      succeeded_ = fetch;
+      trouble_.clear();
+    } else {
+      const bool is_new = trouble_.empty();
+      trouble_ =
+          absl::StrCat("cannot fetch the keys of users from ", address_, ": ", fetched.message());
+      if (is_new) host_.log().Error("the keys of users stay as they are", {{"error", trouble_}});
+    }
+    const absl::Time stale = host_.clock().Now() + kKeysRefresh;
+    co_await host_.timer().afterDelay(ToKj(kKeysRefetchPause));
+    while (fetched.ok() && wanted_ <= fetch && host_.clock().Now() < stale)
+      co_await host_.timer().afterDelay(100 * kj::MILLISECONDS);
+  }
+}
+
+Task<absl::Status> PublishedKeys::FetchOnce() {
+  constexpr size_t kBytesMax = 256 << 10;  // The control loop parses them.
+  const WebRequest request{.url = address_, .timeout = absl::Seconds(5), .repeats = false};
+  WebAnswer answer;
+  try {
+    auto sent = WebClient::Of(host_).Send(request);
+    answer = co_await sent;
+  } catch (...) {
+    co_return absl::UnavailableError(Words(internal::CaughtException()));
+  }
+  if (answer.status != 200 || answer.body.empty() || answer.body.size() > kBytesMax) {
+    co_return absl::UnavailableError(
+        absl::StrCat("got status ", answer.status, " and ", answer.body.size(), " bytes"));
+  }
+  if (answer.body == text_) co_return absl::OkStatus();
+  auto keys = ParseJwtKeys(answer.body, KeyForm::kPublished);
+  if (!keys.ok()) co_return keys.status();
+  keys_.Set(*std::move(keys));
+  text_ = std::move(answer.body);
+  co_return absl::OkStatus();
+}
+
+}  // namespace troupe
