@@ -49,26 +49,18 @@ std::unique_ptr<HttpPages> Dashboard::StartPages(Host& host, JsonCalls& calls,
   return std::make_unique<DashboardPages>(host, calls, node);
 }
 
-HttpPages::Kind DashboardPages::KindOf(std::string_view url) const {
-  if (url == "/" || url.starts_with("/?") || url.starts_with("/dashboard/")) return Kind::kFile;
-  const auto slashes = std::ranges::count(url.substr(0, url.find('?')), '/');
-  const bool data = url.starts_with("/cluster") || (url.starts_with("/actors/") && slashes <= 3);
-  return data ? Kind::kData : Kind::kNone;
+HttpPages::Kind DashboardPages::KindOf(const HttpRequest& request) const {
+  if (const auto* route = FindRoute(kDashboardRoutes, request)) return route->id;
+  return HasPath(request, "/actors/TYPE") ? Kind::kData : Kind::kNone;
 }
 
 bool DashboardPages::AllowsScript(const HttpRequest& request) {
-  const auto& path = request.path;
-  if (path.empty() || path[0] == "dashboard") return true;  // These files contain no data.
-  const bool of_dashboard =
-      path[0] == "cluster" || (path[0] == "actors" && (path.size() == 2 || path.size() == 3));
-  return of_dashboard && IsNode(request.origin);
+  const Kind kind = KindOf(request);
+  return kind == Kind::kFile || (kind == Kind::kData && IsNode(request.origin));
 }
 
 bool DashboardPages::Has(const HttpRequest& request) const {
-  const auto& path = request.path;
-  if (path.empty()) return true;
-  return (path[0] == "dashboard" && path.size() == 2) ||
-         (path[0] == "cluster" && path.size() == 1) || (path[0] == "actors" && path.size() == 3);
+  return FindRoute(kDashboardRoutes, request) != nullptr;
 }
 
 kj::Promise<HttpReply> DashboardPages::Show(const HttpRequest& request, const Identify& identify) {

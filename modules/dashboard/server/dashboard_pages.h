@@ -19,10 +19,19 @@
 #include "troupe/http/server/http_call.h"
 #include "troupe/http/server/http_message.h"
 #include "troupe/http/server/http_pages.h"
+#include "troupe/http/server/http_routes.h"
 #include "troupe/http/server/node_pages.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {
+
+inline constexpr HttpRoute<HttpPages::Kind> kDashboardRoutes[] = {
+    {HttpPages::Kind::kFile, "GET, HEAD", "/"},
+    {HttpPages::Kind::kFile, "GET, HEAD", "/dashboard/FILE"},
+    {HttpPages::Kind::kData, "GET, HEAD", "/cluster"},
+    {HttpPages::Kind::kData, "GET, HEAD", "/cluster/events"},
+    {HttpPages::Kind::kData, "GET, HEAD", "/actors/TYPE/KEY"},
+};
 
 class DashboardPages final : public HttpPages {
  public:
@@ -33,7 +42,7 @@ class DashboardPages final : public HttpPages {
 
  private:
   void OnMap() override { log_.OnMap(pages_.map(), host_.clock().Now()); }
-  Kind KindOf(std::string_view url) const override;
+  Kind KindOf(const HttpRequest& request) const override;
   bool AllowsScript(const HttpRequest& request) override;
   bool Has(const HttpRequest& request) const override;
   kj::Promise<HttpReply> Show(const HttpRequest& request, const Identify& identify) override;

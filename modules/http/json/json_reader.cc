@@ -273,6 +273,8 @@ class JsonReader {
     if (name.size() > 8 * kKeyBytesMax || name.find('/') == name.npos)
       Refuse("an actor as TYPE/KEY, such as \"Account/alice\"", in);
     auto actor = ActorNamed(name, map_);
+    // That error lists all types, which not every caller may know.
+    if (absl::IsNotFound(actor.status())) Refuse("an actor of a type that a node hosts", in);
     if (!actor.ok()) Throw(std::string(actor.status().message()));
     if (actor->key.size() > kKeyBytesMax) {
       Throw(absl::StrCat("the key of an actor has at most ", kKeyBytesMax, " bytes"));

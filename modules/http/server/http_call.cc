@@ -9,6 +9,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/actors/credentials.h"
+#include "troupe/actors/names/observer_key.h"
+#include "troupe/http/server/http_topics.h"
+#include "troupe/http/server/node_pages.h"
+#include "troupe/http/server/webhook.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -31,6 +35,45 @@ Id128 IdOf(const std::string& key, const CallMetadata& metadata) {
   std::memcpy(&out.hi, digest, sizeof out.hi);
   std::memcpy(&out.lo, digest + sizeof out.hi, sizeof out.lo);
   return out;
+}
+
+// A node that was excluded only because it stood still is back within this time.
+constexpr kj::Duration kExcludedWaits = 2 * kj::SECONDS;
+
+bool IsExcluded(NodePages& pages) {
+  const SharedMap map = pages.map();
+  const NodeEntry* node = map == nullptr ? nullptr : map->FindNode(pages.node());
+  return node != nullptr && node->state == NodeState::kExcluded;
+}
+
+// An excluded node may not reach the actor's node. So if it stays excluded, it ends a call that
+// waits, and the connection, which a load balancer then makes to another node.
+kj::Promise<HttpReply> SendElsewhere(Host& host, NodePages& pages) {
+  return host.timer().afterDelay(kExcludedWaits).then([&pages]() -> kj::Promise<HttpReply> {
+    if (!IsExcluded(pages)) return kj::NEVER_DONE;
+    HttpReply reply =
+        Problem(503, "the cluster has excluded this node: try another one", "disconnected");
+    reply.closes = true;
+    return reply;
+  });
+}
+
+// Returns the parameters in the query as a JSON object. The values of Bool, floating-point, list
+// and struct fields must be JSON already, such as `true` in `?dry=true`. All other values become
+// JSON strings.
+std::string JsonOf(const HttpRequest& request, const TypeSchema::Method& method) {
+  std::string out;
+  for (const auto& [name, value] : request.query) {
+    bool quoted = true;
+    KJ_IF_MAYBE (field, method.schema.getParamType().findFieldByName(name.c_str())) {
+      const auto type = field->getType();
+      quoted = !type.isBool() && !type.isFloat32() && !type.isFloat64() && !type.isList() &&
+               !type.isVoid() && !type.isStruct();
+    }
+    absl::StrAppend(&out, out.empty() ? "{" : ",", QuotedJson(name), ":",
+                    quoted ? QuotedJson(value) : value);
+  }
+  return out.empty() ? "{}" : out + "}";
 }
 
 }  // namespace
@@ -70,6 +113,73 @@ std::optional<HttpReply> WhyNotCalled(const HttpRequest& request, const std::str
                                      request.content_type, "\""));
   }
   return std::nullopt;
+}
+
+HttpReply ProblemOfCall(JsonCalls& calls, const TypeSchema::Method& method,
+                        const kj::Exception& error, bool late) {
+  HttpReply problem = ProblemOf(error, late);
+  if (const auto declared = calls.FindDeclared(method, error)) {
+    Json body = Json::Raw(problem.body);
+    body.Add({{"error", declared->name}, {"value", Json::Raw(declared->value)}});
+    problem.body = body.text();
+  }
+  return problem;
+}
+
+std::optional<HttpReply> HttpCall::Read(JsonCalls& calls, const HttpRequest& request,
+                                        const std::string& body, const Identify& identify) {
+  method = schema->Find(request.path[3]);
+  if (auto why = WhyNotCalled(request, body, *schema, method)) return *std::move(why);
+  const bool reads = request.reads();
+  if (request.method != kj::HttpMethod::POST && !(reads && method->read_only)) {
+    auto reply = Problem(405, absl::StrCat("method ", method->name, " is called with POST",
+                                           method->read_only ? " or GET" : ""));
+    reply.allow = method->read_only ? "GET, HEAD, POST, OPTIONS" : "POST, OPTIONS";
+    return reply;
+  }
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] {
+                 options = OptionsOf(request, identify);
+                 actor = {schema->id(), UserKey(request.path[2])};
+                 if (actor.key.size() > kKeyBytesMax) {
+                   kj::throwFatalException(
+                       Failed(absl::StrCat("the key has ", actor.key.size(), " bytes; at most ",
+                                           kKeyBytesMax, " are allowed")));
+                 }
+                 params = request.is_webhook()
+                              ? WebhookParams(request, body, *method)
+                              : calls.ParamsOf(*method, reads ? JsonOf(request, *method) : body);
+               })) {
+    return Problem(400, Words(*e));
+  }
+  return std::nullopt;
+}
+
+kj::Promise<HttpReply> HttpCall::Send(Host& host, JsonCalls& calls, NodePages& pages) {
+  const absl::Time started = host.clock().Now();
+  const absl::Duration limit =
+      options.deadline.value_or(method->deadline.value_or(kDeadlineDefault));
+  auto reply =
+      calls.Call(schema, *method, actor, std::move(params), std::move(options))
+          .then([](std::string&& results) { return HttpReply{.body = std::move(results)}; },
+                [&host, &calls, schema = schema, method = method,
+                 late = started + limit * 0.9](kj::Exception&& e) {
+                  return ProblemOfCall(calls, *method, e, host.clock().Now() > late);
+                });
+  if (!IsExcluded(pages)) return reply;
+  return reply.exclusiveJoin(SendElsewhere(host, pages));
+}
+
+kj::Promise<HttpReply> StreamTopic(HttpTopics& topics, const HttpRequest& request,
+                                   const Identify& identify) {
+  return topics.Open(request, identify).then([](HttpTopics::Opened&& opened) -> HttpReply {
+#if __has_include("troupe/http/feeds/topic_feeds.h")
+    if (opened.events.get() == nullptr) return std::move(opened.problem);
+    const auto events = std::make_shared<kj::Own<TopicEvents>>(kj::mv(opened.events));
+    return {.events = [events] { return (*events)->Next(); }};
+#else
+    return std::move(opened.problem);
+#endif
+  });
 }
 
 }  // namespace troupe

@@ -1,7 +1,5 @@
 // Functions for HTTP requests that call actors or publish to topics. They check the request, and
 // read the caller's credentials, the time limit and the call's id from it.
-//
-// Pure functions.
 #pragma once
 
 #include <functional>
@@ -9,10 +7,13 @@
 #include <string>
 
 #include "troupe/actors/call_origin.h"
-#include "troupe/http/json/type_schema.h"
+#include "troupe/http/json/json_calls.h"
 #include "troupe/http/server/http_message.h"
 
 namespace troupe {
+
+class HttpTopics;
+class NodePages;
 
 // Adds what the node knows about a client to the metadata of the client's calls.
 using Identify = std::function<CallMetadata(const CallMetadata& sent)>;
@@ -26,5 +27,28 @@ CallOptions OptionsOf(const HttpRequest& request, const Identify& identify);
 // according to its Content-Type. Otherwise returns nothing.
 std::optional<HttpReply> WhyNotCalled(const HttpRequest& request, const std::string& body,
                                       const TypeSchema& type, const TypeSchema::Method* method);
+
+// Like ProblemOf(), and adds the name and value of an error that the method declares.
+HttpReply ProblemOfCall(JsonCalls& calls, const TypeSchema::Method& method,
+                        const kj::Exception& error, bool late);
+
+// The call that /actors/TYPE/KEY/METHOD or a webhook asks for.
+struct HttpCall {
+  // Sets the members after `schema`, or returns what is wrong with the request.
+  std::optional<HttpReply> Read(JsonCalls& calls, const HttpRequest& request,
+                                const std::string& body, const Identify& identify);
+  // The arguments must outlive the promise, but this object need not.
+  kj::Promise<HttpReply> Send(Host& host, JsonCalls& calls, NodePages& pages);
+
+  JsonCalls::SharedSchema schema;  // Of TYPE.
+  const TypeSchema::Method* method = nullptr;
+  ActorId actor = {};
+  Payload params = {};
+  CallOptions options = {};
+};
+
+// Answers GET /topics/TYPE/NAME with server-sent events.
+kj::Promise<HttpReply> StreamTopic(HttpTopics& topics, const HttpRequest& request,
+                                   const Identify& identify);
 
 }  // namespace troupe

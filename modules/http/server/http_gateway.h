@@ -9,21 +9,21 @@
 #include <string>
 
 #include "kj/async-io.h"
-#include "kj/compat/http.h"
 #include "troupe/http/http.h"
 #include "troupe/http/json/json_calls.h"
 #include "troupe/http/server/http_call.h"
+#include "troupe/http/server/http_connection.h"
 #include "troupe/http/server/http_message.h"
 #include "troupe/http/server/http_pages.h"
+#include "troupe/http/server/http_routes.h"
 #include "troupe/http/server/http_topics.h"
-#include "troupe/http/server/http_traffic.h"
 #include "troupe/http/server/node_pages.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe {
 
-class HttpGateway final : private kj::HttpServerErrorHandler, private kj::HttpServerCallbacks {
+class HttpGateway final {
  public:
   // All arguments passed by reference outlive this object, and so does `more`, unless it is null.
   HttpGateway(Host& host, JsonCalls& calls, NodePages& pages, HttpPages* more, PeerBuffers& buffers,
@@ -37,10 +37,9 @@ class HttpGateway final : private kj::HttpServerErrorHandler, private kj::HttpSe
                           std::string address);
 
  private:
-  class Connection;
-  using Response = kj::HttpService::Response;
-
-  kj::Promise<HttpReply> Handle(const HttpRequest& request, std::string body,
+  kj::Promise<HttpReply> Answer(HttpConnection& http, const Identify& identify,
+                                const std::string& address);
+  kj::Promise<HttpReply> Handle(HttpPath path, const HttpRequest& request, std::string body,
                                 const Identify& identify);
   kj::Promise<HttpReply> Call(const HttpRequest& request, std::string body,
                               const Identify& identify);
@@ -48,41 +47,21 @@ class HttpGateway final : private kj::HttpServerErrorHandler, private kj::HttpSe
   HttpReply ListTypes();
   HttpReply ShowIdentity();
   std::optional<HttpReply> WhyNotThisCluster(const HttpRequest& request);
-  kj::Promise<HttpReply> ShowOpenApi();
   kj::Promise<HttpReply> ShowMetrics();
   kj::Promise<HttpReply> TellIfReady();
-  Task<void> StreamTopic(const HttpRequest& request, const Identify& identify, Response& response);
-  Task<void> StreamEvents(const HttpRequest& request, const std::string& address,
-                          Response& response);
-  kj::Own<kj::AsyncOutputStream> BeginEvents(const HttpRequest& request, Response& response);
-  void SetHeadersForScripts(const HttpRequest& request, kj::HttpHeaders& headers);
-  std::optional<HttpReply> WhyNotFromPage(kj::StringPtr url, const kj::HttpHeaders& headers) const;
-  // Says whether scripts of this web site may send requests.
-  bool Allows(const std::string& origin) const;
+  HttpReply StreamEvents(const std::string& address);
+  void AddHeadersForScripts(const HttpRequest& request, HttpReply& reply);
+  std::optional<HttpReply> WhyNotFromPage(const HttpRequest& request);
   // Says whether the script that sends this request may do so.
   bool Allows(const HttpRequest& request);
-  kj::Promise<void> Send(const HttpRequest& request, HttpReply reply, Response& response);
-
-  kj::Promise<void> handleClientProtocolError(kj::HttpHeaders::ProtocolError error,
-                                              Response& response) override;
-  kj::Promise<void> handleApplicationError(kj::Exception error,
-                                           kj::Maybe<Response&> response) override;
-
-  bool shouldClose() override { return closes_; }
 
   Host& host_;
   JsonCalls& calls_;
   NodePages& pages_;
   const HttpOptions options_;
-  const HttpNames names_;
-  HttpTraffic traffic_;
+  PeerBuffers& buffers_;
   HttpTopics topics_;
   HttpPages* const more_;
-  // Arguments of the current call of Serve(). `server_` passes them to the new Connection object.
-  const Identify* identify_ = nullptr;
-  std::string address_;
-  bool closes_ = false;  // The connection must be closed after the answer that is being sent.
-  kj::HttpServer server_;
 };
 
 }  // namespace troupe

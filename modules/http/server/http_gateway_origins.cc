@@ -4,16 +4,31 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/http/server/http_gateway.h"
+#include "troupe/http/server/http_origins.h"
 
 namespace troupe {
+namespace {
 
-bool HttpGateway::Allows(const std::string& origin) const {
-  return std::ranges::any_of(options_.origins,
-                             [&](const auto& one) { return one == "*" || one == origin; });
+// Whether a web page has made a request that has no header Origin, and from which host:port the
+// page comes.
+enum class Page : uint8_t { kNone, kOwn, kOther };
+
+Page PageOf(const HttpRequest& request) {
+  const std::string site = request.Header("sec-fetch-site");
+  if (site == "none") return Page::kNone;
+  if (!site.empty()) return site == "same-origin" ? Page::kOwn : Page::kOther;
+  // Browsers omit that header on unencrypted connections. Either of these two is enough, so that a
+  // page cannot hide the browser by overriding one.
+  const std::string language = request.Header("accept-language");
+  const bool browser = request.Header("user-agent").starts_with("Mozilla/") ||
+                       (!language.empty() && language != "*");
+  return browser ? Page::kOwn : Page::kNone;
 }
 
+}  // namespace
+
 bool HttpGateway::Allows(const HttpRequest& request) {
-  if (request.origin.empty() || Allows(request.origin)) return true;
+  if (request.origin.empty() || HasOrigin(options_.origins, request.origin)) return true;
   const bool harmless = request.reads() || request.method == kj::HttpMethod::OPTIONS;
   return harmless && more_ != nullptr && more_->AllowsScript(request);
 }
@@ -23,48 +38,32 @@ bool HttpGateway::Allows(const HttpRequest& request) {
 // Without encryption, another site can pose as that page by pointing its host name at this node
 // (DNS rebinding). So on unencrypted connections, the header Host must be an IP address, a name
 // without a dot, or a name that the setting http-origins allows.
-std::optional<HttpReply> HttpGateway::WhyNotFromPage(kj::StringPtr url,
-                                                     const kj::HttpHeaders& headers) const {
-  const auto page = HttpRequest::PageOf(headers, names_);
+std::optional<HttpReply> HttpGateway::WhyNotFromPage(const HttpRequest& request) {
+  if (!Allows(request)) return ForeignScript(request, "http-origins");
   using Kind = HttpPages::Kind;
-  const Kind kind = more_ == nullptr ? Kind::kNone : more_->KindOf({url.begin(), url.size()});
-  if (kind == Kind::kFile) return {};
-  // Requests that do not seem to come from a web page are checked only if they read the dashboard's
-  // data and have no header Origin.
-  const bool shows = headers.get(names_.origin) == nullptr && kind == Kind::kData;
-  if (page == HttpRequest::Page::kNone && !shows) return {};
-  std::optional<HttpReply> out;
-  if (page == HttpRequest::Page::kOther) {
-    out = Problem(403, "a web page has sent this request without the header Origin");
-  } else if (!host_.network().encrypts()) {
-    std::string host;
-    KJ_IF_MAYBE (known, headers.get(kj::HttpHeaderId::HOST)) host = known->cStr();
-    const std::string name = host.substr(0, host.rfind(':'));
-    const bool is_number = name.find_first_not_of("0123456789.") == name.npos;
-    const bool is_local = name.find('.') == name.npos;
-    if (is_number || is_local || Allows("http://" + host)) return {};
-    out = Problem(403, absl::StrCat("open this page by the node's IP address instead of ", host,
-                                    ", or allow http://", host, " (setting http-origins)"));
-  }
-  if (out) out->closes = true;
-  return out;
+  const Kind kind = more_ == nullptr ? Kind::kNone : more_->KindOf(request);
+  if (kind == Kind::kFile || !request.origin.empty()) return {};
+  const Page page = PageOf(request);
+  if (page == Page::kNone && kind != Kind::kData) return {};
+  if (page == Page::kOther)
+    return Problem(403, "a web page has sent this request without the header Origin");
+  const std::string& host = request.host;
+  const std::string name = host.substr(0, host.rfind(':'));
+  const bool is_number = name.find_first_not_of("0123456789.") == name.npos;
+  const bool is_local = name.find('.') == name.npos;
+  if (host_.network().encrypts() || is_number || is_local ||
+      HasOrigin(options_.origins, "http://" + host))
+    return {};
+  return Problem(403, absl::StrCat("open this page by the node's IP address instead of ", host,
+                                   ", or allow http://", host, " (setting http-origins)"));
 }
 
-// Sets the headers by which browsers know whether a script may read the answer (CORS).
-void HttpGateway::SetHeadersForScripts(const HttpRequest& request, kj::HttpHeaders& headers) {
-  if (!options_.origins.empty()) headers.set(names_.vary, "Origin");
-  if (!request.origin.empty() && Allows(request)) {
-    if (!Allows(request.origin)) headers.set(names_.allow_credentials, "true");
-    headers.set(names_.allow_origin, kj::StringPtr(request.origin.c_str()));
-    headers.set(names_.expose_headers, "Retry-After");
-    if (request.method == kj::HttpMethod::OPTIONS) {
-      headers.set(names_.allow_methods, "GET, HEAD, POST, DELETE");
-      headers.set(names_.allow_headers,
-                  "Authorization, Content-Type, Idempotency-Key, Last-Event-ID, Request-Timeout, "
-                  "Traceparent, Troupe-Cluster");
-      headers.set(names_.max_age, "600");
-    }
-  }
+void HttpGateway::AddHeadersForScripts(const HttpRequest& request, HttpReply& reply) {
+  if (!options_.origins.empty()) reply.headers += "Vary: Origin\r\n";
+  if (request.origin.empty() || !Allows(request)) return;
+  if (!HasOrigin(options_.origins, request.origin))
+    reply.headers += "Access-Control-Allow-Credentials: true\r\n";
+  LetScriptRead(request, reply);
 }
 
 }  // namespace troupe

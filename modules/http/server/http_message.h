@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,39 +18,37 @@
 
 namespace troupe {
 
-// The headers that the HTTP interface reads or writes.
-class HttpNames {
- public:
-  HttpNames();
-  KJ_DISALLOW_COPY(HttpNames);
-  const kj::HttpHeaderTable& table() const { return *table_; }
-
- private:
-  kj::HttpHeaderTable::Builder builder_;
-
- public:
-  const kj::HttpHeaderId authorization, idempotency_key, webhook_id, traceparent, request_timeout,
-      origin, last_event_id, request_method, fetch_site, allow, retry_after, authenticate,
-      cache_control, vary, allow_origin, allow_methods, allow_headers, allow_credentials,
-      expose_headers, max_age, policy, content_type_options, cluster;
-
- private:
-  const kj::Own<kj::HttpHeaderTable> table_;
-};
-
 struct HttpReply {
   unsigned status = 200;
   std::string content_type = "application/json";
   std::string body = {};
-  std::string allow = {};   // For status 405: the methods that are allowed.
-  bool closes = false;      // The connection is closed after this answer.
-  std::string policy = {};  // For web pages: what the browser lets the page do.
+  std::string allow = {};    // For status 405: the methods that are allowed.
+  bool closes = false;       // The connection is closed after this answer.
+  std::string policy = {};   // For web pages: what the browser lets the page do.
+  std::string headers = {};  // Further lines, each with its CRLF.
+  absl::Duration retry_after = absl::Seconds(1);  // For the statuses 429 and 503.
+  // In place of a body: resolves to the next server-sent events, or to an empty text at their end.
+  std::function<kj::Promise<std::string>()> events = nullptr;
+
+  std::string kind = {};  // Of a Problem().
+  // The error whose words the body quotes, unless a method has failed with them.
+  std::shared_ptr<const kj::Exception> cause = nullptr;
 };
 
 struct HttpRequest {
   kj::HttpMethod method = kj::HttpMethod::GET;
   std::vector<std::string> path;  // Without slashes, and decoded: any bytes are possible.
   std::vector<std::pair<std::string, std::string>> query;
+  std::string query_text;                                    // As it was sent.
+  std::vector<std::pair<std::string, std::string>> headers;  // With names in lower case.
+  std::string host;  // From an absolute target, or from the header Host.
+
+  uint64_t length = 0;  // Bytes of the body, unless it is `chunked`.
+  bool chunked = false;
+  bool expects_continue = false;
+  bool is_1_0 = false;  // The version of HTTP.
+  bool closes = false;  // The connection is closed after the answer.
+
   std::string content_type;
   std::string token;  // From "Authorization: Bearer TOKEN".
   std::string idempotency_key;
@@ -56,30 +56,14 @@ struct HttpRequest {
   std::string origin;  // The web site whose script sends the request. Empty if none does.
   std::string last_event_id;
   std::string cluster;  // From "Troupe-Cluster: ID": the cluster for which the request is meant.
-  uint64_t length = 0;  // Bytes of the body.
   std::optional<absl::Duration> timeout;  // From "Request-Timeout: SECONDS".
+  // Says what is wrong with one of these or with the query, for the paths that use them.
+  std::string mistake;
 
-  // Only for webhooks (webhook.h): the query as it was sent, and all headers, with names in lower
-  // case.
-  std::string query_text;
-  std::vector<std::pair<std::string, std::string>> headers;
-
-  // Returns an error reply if a proxy and this node could disagree about where the request ends
-  // (request smuggling). The connection must then be closed.
-  static std::optional<HttpReply> WhyNotSafe(const kj::HttpHeaders& headers);
-  // Says whether a web page has made a request that has no header Origin. Browsers say so in the
-  // header Sec-Fetch-Site.
-  enum class Page : uint8_t {
-    kNone,   // No page has made the request, or the header Origin names the page.
-    kOwn,    // The page comes from the host:port to which the request goes.
-    kOther,  // The page comes from another host:port.
-  };
-  static Page PageOf(const kj::HttpHeaders& headers, const HttpNames& names);
-  // Reads the parts of the request that the node uses. Throws FAILED if the path or a header is
-  // malformed.
-  static HttpRequest Read(kj::HttpMethod method, kj::StringPtr url, const kj::HttpHeaders& headers,
-                          const HttpNames& names);
-  bool closes = false;  // The client closes the connection after the answer.
+  // Returns the values of all headers with this name in lower case, joined by commas.
+  std::string Header(std::string_view name) const;
+  // Says whether such a list has `item`, in any case.
+  bool HeaderHas(std::string_view name, const char* item) const;
   bool is_webhook() const { return path.size() == 4 && path[0] == "webhooks"; }
   bool reads() const { return method == kj::HttpMethod::GET || method == kj::HttpMethod::HEAD; }
 };
@@ -91,10 +75,12 @@ HttpReply NoMapYet();  // The answer of a node that has not joined a cluster yet
 // Returns the answer for a call that has failed. `late` is true if the call had used up its time
 // limit.
 HttpReply ProblemOf(const kj::Exception& error, bool late);
+inline HttpReply Healthy() { return {.body = R"({"status":"running"})"}; }
 
-// Returns a complete HTTP response with the status 503. `why` says why the node cannot serve the
-// connection now.
-std::string BusyText(std::string_view why);
+// Returns the status line and the headers, with the empty line after them.
+std::string HeadOf(const HttpReply& reply, const HttpRequest& request);
+// Returns a complete response, after which the connection must be closed.
+std::string LastText(HttpReply reply);
 
 // Returns the standard text for a status, such as "Not Found".
 kj::StringPtr StatusText(unsigned status);

@@ -5,37 +5,15 @@
 #include "troupe/actors/program/settings.h"
 #include "troupe/http/http.h"
 #include "troupe/http/server/http_gateway.h"
+#include "troupe/http/server/http_origins.h"
 #include "troupe/http/server/probe.h"
 #include "troupe/rpc/send_and_close.h"
 
 namespace troupe {
 namespace {
 
-bool IsOrigin(const std::string& value) {
-  const size_t host = value.starts_with("https://") ? 8 : value.starts_with("http://") ? 7 : 0;
-  return value == "*" || (host > 0 && value.size() > host && value.find('/', host) == value.npos);
-}
-
 bool IsProbe(const std::string& value) {
   return value.empty() || value == "health" || value == "ready";
-}
-
-// Answers an HTTP request while no worker can. Nobody should restart the process: it may be
-// joining, and if a worker is blocked, the Watchdog knows best when the node can end without a
-// loss.
-kj::Promise<void> AnswerEarly(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
-                              std::string why) {
-  static constexpr std::string_view kHealth = "GET /health ";
-  auto begin = kj::heapArray<char>(kHealth.size());
-  auto read = stream->read(begin.begin(), begin.size());
-  return read.then([&timer, why, begin = kj::mv(begin), stream = kj::mv(stream)]() mutable {
-    const bool asks_health = std::string_view(begin.begin(), begin.size()) == kHealth;
-    return SendAndClose(
-        timer, kj::mv(stream),
-        asks_health ? "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Type: application/json\r\n"
-                      "Content-Length: 20\r\n\r\n{\"status\":\"running\"}"
-                    : BusyText(why));
-  });
 }
 
 class WorkerServer final : public TextProtocol::Server {
@@ -81,11 +59,11 @@ class Http::Protocol final : public TextProtocol {
   }
   kj::Promise<void> Refuse(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
                            std::string why) const override {
-    return SendAndClose(timer, kj::mv(stream), BusyText(why));
+    return SendAndClose(timer, kj::mv(stream), LastText(Problem(503, why, "overloaded")));
   }
   kj::Promise<void> TurnAway(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
                              std::string why) const override {
-    return AnswerEarly(timer, kj::mv(stream), std::move(why));
+    return AnswerEarly(timer, kj::mv(stream), Problem(503, why, "overloaded"));
   }
 
   HttpOptions options;

@@ -32,7 +32,7 @@ class HttpPages {
   // kFile: the same for everybody, and without data, so every web site may link to it. kData: only
   // the pages themselves may read it from a browser.
   enum class Kind : uint8_t { kNone, kFile, kData };
-  virtual Kind KindOf(std::string_view url) const = 0;
+  virtual Kind KindOf(const HttpRequest& request) const = 0;
   // Returns true if a script may send this request, although the settings do not allow its site.
   virtual bool AllowsScript(const HttpRequest& request) = 0;
 

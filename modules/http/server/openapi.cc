@@ -12,6 +12,8 @@
 #include "capnp/schema.h"
 #include "troupe/actors/call_origin.h"
 #include "troupe/actors/troupe.capnp.h"
+#include "troupe/patterns/group.capnp.h"
+#include "troupe/patterns/topic.capnp.h"
 #include "troupe/runtime/json_text.h"
 
 namespace troupe {
@@ -326,10 +328,14 @@ Json PublishTo(const TypeSchema& language, const TypeSchema::Method& method, Ope
   return Json::Object({{"parameters", JsonList{TopicNameParameter()}}, {"post", operation}});
 }
 
-Json PathsOf(const TypeSchemas& types, const TypeSchemas& languages, OpenApiTypes& components) {
+using TypeSchemas = std::vector<JsonCalls::SharedSchema>;
+
+Json PathsOf(const TypeSchemas& types, const TypeSchemas& languages, const Describes& describes,
+             OpenApiTypes& components) {
   Json paths = Json::Object({});
   for (const auto& type : types) {
     for (const auto& [name, method] : type->methods()) {
+      if (!describes(Described::kActor, *type, name)) continue;
       Json item = Json::Object({{"parameters", JsonList{KeyParameter()}},
                                 {"post", Operation(*type, method, false, components)}});
       if (method.read_only) item.Add({{"get", Operation(*type, method, true, components)}});
@@ -338,21 +344,20 @@ Json PathsOf(const TypeSchemas& types, const TypeSchemas& languages, OpenApiType
   }
   for (const auto& language : languages) {
     const std::string path = absl::StrCat("/topics/", language->name(), "/{name}");
-    paths.Add({{path, ReadTopic(*language)}});
+    if (describes(Described::kTopic, *language, "")) paths.Add({{path, ReadTopic(*language)}});
     for (const auto& [name, method] : language->methods()) {
+      if (!describes(Described::kTopic, *language, name)) continue;
       paths.Add({{absl::StrCat(path, "/", name), PublishTo(*language, method, components)}});
     }
   }
   return paths;
 }
 
-}  // namespace
-
-std::string OpenApiOf(const std::string& cluster, const TypeSchemas& types,
-                      const TypeSchemas& languages) {
+std::string OpenApiOf(const std::string& title, const Describes& describes,
+                      const TypeSchemas& types, const TypeSchemas& languages) {
   OpenApiTypes used;
-  const Json paths = PathsOf(types, languages, used);
-  const Json info = Json::Object({{"title", "Actors of the cluster " + cluster}, {"version", "1"}});
+  const Json paths = PathsOf(types, languages, describes, used);
+  const Json info = Json::Object({{"title", title}, {"version", "1"}});
   const Json schemes = Json::Object({{"token", OfType("http").Add({{"scheme", "bearer"}})}});
   const Json components =
       Json::Object({{"schemas", used.Components()}, {"securitySchemes", schemes}});
@@ -365,6 +370,33 @@ std::string OpenApiOf(const std::string& cluster, const TypeSchemas& types,
                        {"components", components},
                        {"security", security}})
       .text();
+}
+
+}  // namespace
+
+kj::Promise<HttpReply> ShowOpenApi(JsonCalls& calls, std::string title, Describes describes) {
+  const SharedMap map = calls.map();
+  if (map == nullptr) return NoMapYet();
+  kj::Vector<kj::Promise<JsonCalls::SharedSchema>> schemas;
+  auto add = [&](uint64_t type) {
+    // Leave out types that no running node hosts any more.
+    schemas.add(calls.SchemaOf(type).catch_([](auto&&) { return JsonCalls::SharedSchema(); }));
+  };
+  for (const HostedType& type : map->types) {
+    const bool own =
+        type.id == capnp::typeId<schema::Topic>() || type.id == capnp::typeId<schema::Group>();
+    if (!own) add(type.id);
+  }
+  const size_t hosted = schemas.size();
+  for (const auto& [id, schema] : calls.registry()->languages()) add(id);
+  return kj::joinPromises(schemas.releaseAsArray())
+      .then([title, describes, hosted](kj::Array<JsonCalls::SharedSchema>&& found) {
+        TypeSchemas types, languages;
+        for (size_t i = 0; i < found.size(); ++i) {
+          if (found[i] != nullptr) (i < hosted ? types : languages).push_back(found[i]);
+        }
+        return HttpReply{.body = OpenApiOf(title, describes, types, languages)};
+      });
 }
 
 }  // namespace troupe

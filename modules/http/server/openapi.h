@@ -1,23 +1,22 @@
 // OpenAPI: describes all actor types and their methods in the OpenAPI 3.1 format, for programs that
 // generate clients, documentation or tests from it.
-//
-// Pure functions.
 #pragma once
 
-#include <memory>
+#include <functional>
 #include <string>
-#include <vector>
 
-#include "troupe/http/json/type_schema.h"
+#include "troupe/http/json/json_calls.h"
+#include "troupe/http/server/http_message.h"
 
 namespace troupe {
 
-using TypeSchemas = std::vector<std::shared_ptr<const TypeSchema>>;
+// Says whether the document has a method of an actor type, or of the language of topics. An empty
+// method stands for reading such topics.
+enum class Described : uint8_t { kActor, kTopic };
+using Describes = std::function<bool(Described, const TypeSchema& type, const std::string& method)>;
 
-// Returns the document, as JSON. `cluster` is the cluster's name. `types` are the actor types, and
-// `languages` the interfaces in which messages can be published to topics. Both must not contain
-// null.
-std::string OpenApiOf(const std::string& cluster, const TypeSchemas& types,
-                      const TypeSchemas& languages);
+// Answers GET /openapi.json. `calls` must outlive the promise.
+kj::Promise<HttpReply> ShowOpenApi(
+    JsonCalls& calls, std::string title, Describes describes = [](auto&&...) { return true; });
 
 }  // namespace troupe

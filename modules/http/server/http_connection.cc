@@ -1,0 +1,205 @@
+#include "troupe/http/server/http_connection.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/http/server/http_routes.h"
+#include "troupe/rpc/send_and_close.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+constexpr auto kHeadLimit = 10 * kj::SECONDS;
+constexpr auto kIdleLimit = 75 * kj::SECONDS;  // Longer than that of common load balancers.
+constexpr size_t kFirstReadBytes = 2 << 10;
+constexpr size_t kReadBytesMax = 64 << 10;
+// After so many reads or requests that did not have to wait, other connections get their turn.
+constexpr size_t kStepsAtOnce = 16;
+
+kj::Duration TimeForTransfer(size_t bytes) {
+  return (30 + static_cast<int64_t>(bytes / (64 << 10))) * kj::SECONDS;
+}
+
+}  // namespace
+
+Task<void> HttpConnection::Serve(std::function<kj::Promise<HttpReply>()> answer) {
+  for (size_t count = 1; !request_.closes; ++count) {
+    request_ = {};
+    auto head = ReceiveHead(count == 1 ? kHeadLimit : kIdleLimit);
+    std::optional<HttpReply> reply = co_await head;
+    if (input_.empty()) co_return;
+    request_.closes |= reply.has_value();
+    if (!reply) {
+      body_waits_ = request_.chunked || request_.length > 0;
+      auto answered = answer();
+      reply = co_await answered;
+      if (stream_.get() == nullptr) co_return;
+    }
+    auto sent = Send(*std::move(reply));
+    co_await sent;
+    if (body_waits_ && !request_.closes) {
+      HttpBody ignored(request_, kReadBytesMax);
+      auto skipped = ReceiveBody(ignored);
+      co_await skipped;
+      request_.closes = ignored.problem.has_value();
+    }
+    if (count % kStepsAtOnce == 0 && input_.size() >= kFirstReadBytes) {
+      auto pause = timer_.afterDelay(0 * kj::SECONDS);
+      co_await pause;
+    }
+  }
+  auto closed = SendAndClose(timer_, kj::mv(stream_), "");
+  co_await closed;
+}
+
+// ---- Reading
+
+// Adds to `input_`. Resolves to false if nothing more comes in time.
+kj::Promise<bool> HttpConnection::Receive(size_t bytes_max, kj::TimePoint deadline) {
+  input_.erase(0, std::exchange(used_, 0));
+  const size_t before = input_.size();
+  input_.resize(before + bytes_max);
+  if (input_.capacity() > 2 * input_.size()) input_.shrink_to_fit();
+  return stream_->tryRead(input_.data() + before, 1, bytes_max)
+      .exclusiveJoin(timer_.atTime(deadline).then([] { return size_t{0}; }))
+      .then([this, before](size_t n) {
+        input_.resize(before + n);
+        return n > 0;
+      });
+}
+
+// Sets `request_`, or returns what is wrong with it. Leaves `input_` empty if no request comes.
+Task<std::optional<HttpReply>> HttpConnection::ReceiveHead(kj::Duration idle_limit) {
+  if (unused() == "\r\n") used_ += 2;
+  if (unused().empty()) {
+    auto first = Receive(kFirstReadBytes, timer_.now() + idle_limit);
+    const bool came = co_await first;
+    if (!came) co_return std::nullopt;
+  }
+  if (unused()[0] == 22) co_return Problem(400, "this port does not use TLS: use http:// or ws://");
+  const kj::TimePoint deadline = timer_.now() + kHeadLimit;
+  for (size_t searched = 0; searched < sizes_.head_bytes;) {
+    const std::string_view input = unused().substr(0, sizes_.head_bytes);
+    if (const size_t size = HeadSize(input, searched); size > 0) {
+      used_ += size;
+      co_return ReadHead(input.substr(0, size), request_);
+    }
+    searched = input.size();
+    if (searched == sizes_.head_bytes) break;
+    auto more = Receive(std::min(kFirstReadBytes, sizes_.head_bytes - searched), deadline);
+    const bool came = co_await more;
+    if (!came) co_return Problem(408, "the headers have not come in time");
+  }
+  co_return Problem(431, absl::StrCat("the request has more than ", sizes_.head_bytes,
+                                      " bytes of path and headers"));
+}
+
+kj::Promise<HttpReply> HttpConnection::WithBody(
+    kj::Function<kj::Promise<HttpReply>(std::string)> use) {
+  if (!body_waits_) return use("");
+  auto body = kj::heap<HttpBody>(request_, sizes_.body_bytes);
+  auto received = ReceiveBody(*body);
+  return received.then(
+      [this, body = kj::mv(body), use = kj::mv(use)]() mutable -> kj::Promise<HttpReply> {
+        if (!body->problem) return use(std::move(body->text));
+        request_.closes = true;
+        return *std::move(body->problem);
+      });
+}
+
+kj::Promise<void> HttpConnection::ReceiveBody(HttpBody& body) {
+  body_waits_ = false;
+  used_ += body.Take(unused());
+  if (body.ended()) return ReadyNow();
+  auto transfer = kj::heap<PeerBuffers::Transfer>(*buffers_);
+  auto ended = transfer->Ended();
+  auto received = ReceiveRest(body, *transfer).AsPromise().exclusiveJoin(kj::mv(ended));
+  return received.attach(kj::mv(transfer)).catch_([&body](kj::Exception&& e) {
+    body.problem = ProblemOf(e, false);
+  });
+}
+
+// Takes memory and time only for what has come, so that announcing a large body reserves nothing.
+Task<void> HttpConnection::ReceiveRest(HttpBody& body, PeerBuffers::Transfer& transfer) {
+  if (request_.expects_continue) {
+    auto written = Write("HTTP/1.1 100 Continue\r\n\r\n");
+    co_await written;
+  }
+  const kj::TimePoint began = timer_.now();
+  for (size_t count = 1; !body.ended(); ++count) {
+    const size_t have = body.text.size();
+    transfer.Hold(Counted(have));
+    auto more = Receive(std::clamp(have / 2, kFirstReadBytes, kReadBytesMax),
+                        began + TimeForTransfer(have));
+    const bool came = co_await more;
+    if (!came) body.problem = Problem(408, "the body has not come in time");
+    used_ += body.Take(unused());
+    if (count % kStepsAtOnce != 0) continue;
+    auto pause = timer_.afterDelay(0 * kj::SECONDS);
+    co_await pause;
+  }
+}
+
+size_t HttpConnection::Counted(size_t bytes) const {
+  return bytes <= sizes_.uncounted_bytes ? 0 : std::max(bytes, PeerBuffers::kUncountedBytes + 1);
+}
+
+// ---- Writing
+
+kj::Promise<void> HttpConnection::Write(std::string text) {
+  auto kept = kj::heap(std::move(text));
+  auto written = stream_->write(kept->data(), kept->size());
+  // Most writes end at once, and never get here.
+  auto stuck = kj::evalLater([this, bytes = kept->size()]() -> kj::Promise<void> {
+    auto late = timer_.afterDelay(TimeForTransfer(bytes)).then([]() -> kj::Promise<void> {
+      return Overloaded("the transfer took too long");
+    });
+    if (Counted(bytes) == 0) return late;
+    auto transfer = kj::heap<PeerBuffers::Transfer>(*buffers_);
+    auto ended = transfer->Ended();
+    transfer->Hold(Counted(bytes));
+    return late.exclusiveJoin(kj::mv(ended)).attach(kj::mv(transfer));
+  });
+  return written.exclusiveJoin(kj::mv(stuck)).attach(kj::mv(kept));
+}
+
+kj::Promise<void> HttpConnection::Send(HttpReply reply) {
+  const bool cannot_skip = request_.expects_continue || request_.length > kReadBytesMax;
+  request_.closes |= reply.closes || reply.events != nullptr || (body_waits_ && cannot_skip);
+  reply.closes = request_.closes;
+  if (request_.method == kj::HttpMethod::HEAD) return Write(HeadOf(reply, request_));
+  if (reply.events == nullptr) return Write(HeadOf(reply, request_) + reply.body);
+  // The client has nothing more to say, so a read ends when it goes away.
+  auto byte = kj::heap<char>();
+  auto gone = stream_->tryRead(byte.get(), 1, 1).then([](size_t) -> kj::Promise<void> {
+    return Disconnected("the reader of the events has gone");
+  });
+  return SendEvents(std::move(reply)).AsPromise().exclusiveJoin(gone.attach(kj::mv(byte)));
+}
+
+Task<void> HttpConnection::SendEvents(HttpReply reply) {
+  auto begun = Write(HeadOf(reply, request_));
+  co_await begun;
+  for (bool more = true; more;) {
+    auto next = reply.events();
+    std::string text = co_await next;
+    more = !text.empty();
+    if (!request_.is_1_0) text = absl::StrCat(absl::Hex(text.size()), "\r\n", text, "\r\n");
+    auto written = Write(std::move(text));
+    co_await written;
+  }
+}
+
+kj::Promise<void> AnswerEarly(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream, HttpReply why) {
+  auto http =
+      kj::heap<HttpConnection>(timer, nullptr, kj::mv(stream), HttpSizes{.head_bytes = 8 << 10});
+  auto served = http->Serve([&request = http->request(), why]() -> kj::Promise<HttpReply> {
+    request.closes = true;
+    return HasPath(request, "/health") ? Healthy() : why;
+  });
+  return kj::mv(served).AsPromise().attach(kj::mv(http));
+}
+
+}  // namespace troupe

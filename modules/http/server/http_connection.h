@@ -1,0 +1,77 @@
+// HttpConnection: the server's side of a connection, which reads requests and writes answers.
+//
+// For one event loop only. Clients may send or read slowly, on purpose or not. So each transfer has
+// a time limit, and counts in PeerBuffers.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "kj/async-io.h"
+#include "kj/timer.h"
+#include "troupe/http/server/http_message.h"
+#include "troupe/http/server/http_syntax.h"
+#include "troupe/rpc/peer_buffers.h"
+#include "troupe/runtime/task.h"
+
+namespace troupe {
+
+struct HttpSizes {
+  size_t head_bytes = 64 << 10;
+  size_t body_bytes = 0;
+  size_t uncounted_bytes = PeerBuffers::kUncountedBytes;  // A larger transfer counts.
+};
+
+class HttpConnection {
+ public:
+  // `timer` and `buffers` outlive this object. `buffers` may be null if all transfers are small.
+  HttpConnection(kj::Timer& timer, PeerBuffers* buffers, kj::Own<kj::AsyncIoStream> stream,
+                 HttpSizes sizes)
+      : timer_(timer), buffers_(buffers), sizes_(sizes), stream_(kj::mv(stream)) {}
+  KJ_DISALLOW_COPY(HttpConnection);
+
+  // Calls `answer` for one request() after the other, until the connection ends or is released.
+  // Rejects if it breaks, or if the client does not read.
+  Task<void> Serve(std::function<kj::Promise<HttpReply>()> answer);
+
+  // ---- For `answer`
+  HttpRequest& request() { return request_; }
+  // Resolves to what `use` makes of the body, or to the reason why that cannot be read. A client
+  // that waits for "100 Continue" gets it only now.
+  kj::Promise<HttpReply> WithBody(kj::Function<kj::Promise<HttpReply>(std::string)> use);
+  // Gives the connection to another protocol. The reply to this request is not sent.
+  struct Released {
+    kj::Own<kj::AsyncIoStream> stream;
+    std::string early_bytes;  // They have come after the request's head.
+  };
+  Released Release() { return {kj::mv(stream_), input_.substr(used_)}; }
+
+ private:
+  std::string_view unused() const { return std::string_view(input_).substr(used_); }
+  kj::Promise<bool> Receive(size_t bytes_max, kj::TimePoint deadline);
+  Task<std::optional<HttpReply>> ReceiveHead(kj::Duration idle_limit);
+  kj::Promise<void> ReceiveBody(HttpBody& body);
+  Task<void> ReceiveRest(HttpBody& body, PeerBuffers::Transfer& transfer);
+  size_t Counted(size_t bytes) const;
+  kj::Promise<void> Write(std::string text);
+  kj::Promise<void> Send(HttpReply reply);
+  Task<void> SendEvents(HttpReply reply);
+
+  kj::Timer& timer_;
+  PeerBuffers* const buffers_;
+  const HttpSizes sizes_;
+  kj::Own<kj::AsyncIoStream> stream_;
+  std::string input_;
+  size_t used_ = 0;  // Of `input_`.
+  HttpRequest request_;
+  bool body_waits_ = false;  // The request has a body that nobody has begun to read.
+};
+
+// Answers one request while no worker can: with `why`, except for /health. Nobody should
+// restart the process: it may be joining, and if a worker is blocked, the Watchdog knows best when
+// the node can end without a loss.
+kj::Promise<void> AnswerEarly(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream, HttpReply why);
+
+}  // namespace troupe
