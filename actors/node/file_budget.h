@@ -59,12 +59,21 @@ class FileBudget {
     return limit_ == 0 ? most : std::clamp<size_t>(Own() / 8 / threads, 2, most);
   }
 
+  // Returns the bound for the descriptors of the public port. It leaves some to the cluster's
+  // clients, and some to public connections that are being told that there is no room.
+  static constexpr uint64_t kPublicTurnedAway = 32;
+  uint64_t OfPublic() const {
+    if (limit_ == 0) return UINT64_MAX;
+    const uint64_t of_clients = std::max(limit_ - Own(), kOfClientsMin);
+    return of_clients - std::max(of_clients / 16, 2 * kPublicTurnedAway);
+  }
+
  private:
   static constexpr uint64_t kOfClientsMin = 128;
   // The record store opens up to 256 files, and the event loop of each worker needs a few.
   uint64_t OwnMin() const { return 512 + 4 * workers_; }
   uint64_t Own() const {
-    return std::min(limit_, std::max(OwnMin(), std::min<uint64_t>(limit_ / 4, 65536)));
+    return std::min(limit_, std::max(OwnMin(), std::min<uint64_t>(limit_ / 8, 65536)));
   }
 
   uint64_t limit_ = 0;

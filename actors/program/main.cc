@@ -16,6 +16,7 @@
 #include "troupe/actors/program/certificate_renewal.h"
 #include "troupe/actors/program/node_owner.h"
 #include "troupe/actors/program/node_settings.h"
+#include "troupe/actors/program/ready_line.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/os/file_descriptors.h"
 #include "troupe/runtime/program_build.h"
@@ -254,9 +255,11 @@ int Main::RunOn(UvMachine& machine, const NodeSettings& settings, CertificateRen
       [] { return 1; }, [&](kj::Exception&& e) { return fail("this node has to end", Words(e)); });
   auto ready = node.Ready().then(
       [&]() -> kj::Promise<int> {
-        log.Info("ready", {{"node", membership.node},
-                           {"address", node.membership().Introduce().address},
-                           {"cluster", membership.cluster_name}});
+        auto& line = machine.control().services().Get<ReadyLine>(machine.control());
+        log.With(line.fields)
+            .Info("ready", {{"node", membership.node},
+                            {"address", node.membership().Introduce().address},
+                            {"cluster", membership.cluster_name}});
         owner_->OnReady();
         return kj::NEVER_DONE;
       },

@@ -8,6 +8,7 @@
 #include "troupe/patterns/pools.h"
 #include "troupe/permissions/authorization.h"
 #include "troupe/permissions/narrow.h"
+#include "troupe/public_port/public_port.h"
 #include "troupe/queries/queries.h"
 #include "troupe/reminders/reminders.h"
 #include "troupe/state_map/state_map.h"
@@ -29,6 +30,7 @@ void AddLinkedModules(Registry& registry) {
   registry.With<LoadBalancing>();
   registry.With<NarrowRefs>();
   registry.With<Pools>();
+  registry.With<PublicPort>();
   registry.With<Queries>();
   registry.With<Reminders>();
   registry.With<StateMaps>();

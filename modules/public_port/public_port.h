@@ -1,0 +1,63 @@
+// PublicPort: the module that lets browsers and phones call actors and read topics, on a port apart
+// from the cluster's own. See docs/guide/public.md.
+//
+// Most options are also settings: `user_rate` is --public-user-rate. A setting replaces the
+// program's value, or adds to its list.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "troupe/actors/module.h"
+#include "troupe/public_port/users.h"
+
+namespace troupe {
+
+// Each node counts for itself. An address is an IPv4 address or an IPv6 /64.
+struct PublicLimitOptions {
+  // Requests per second. Twice as many may come at once. Thousands of users may share an address.
+  size_t user_rate = 500;
+  size_t address_rate = 20'000;
+  size_t user_connections = 64;  // Sockets and streams of events.
+  size_t address_connections = 20'000;
+  size_t connections = 1'000'000;  // The node's file descriptors and memory may allow fewer.
+  size_t body_bytes = 256 << 10;   // Of a request, or of a message on a socket.
+};
+
+struct PublicPortOptions {
+  std::string listen = {};  // Such as "0.0.0.0:443". Without it, there is no public port.
+  // The PEM files of the server's certificate, with its chain, and of its key.
+  std::string cert = {};
+  std::string key = {};
+  bool plain = false;  // Allows a port without TLS that other computers can reach.
+  // Addresses or networks, such as "10.0.0.0/8", whose header X-Forwarded-For is believed.
+  std::vector<std::string> proxies = {};
+  // Other web sites whose scripts may use the port, such as "https://shop.example". "*" allows all.
+  std::vector<std::string> origins = {};
+
+  UsersOptions users = {};  // Who they are, and what they may do.
+  // Files that everybody may read: their contents by path, such as "index.html" or "js/app.js".
+  std::map<std::string, std::string> pages = {};
+  PublicLimitOptions limits = {};
+  // Gets the bound address while the node starts. Useful with port 0.
+  std::function<void(const std::string& address)> on_listening = nullptr;
+};
+
+class PublicPort final : public Module {
+ public:
+  explicit PublicPort(PublicPortOptions options = {}) : options_(std::move(options)) {}
+
+  void AddSettings(std::vector<SettingInfo>& table, SettingSources&) const override;
+  absl::Status Configure(const Settings& settings, ProgramSetup& setup) override;
+  std::unique_ptr<NodeExtension> Extend(NodeSelf& node) const override;
+  std::shared_ptr<WorkerExtension> StartWorker(const WorkerParts& parts) const override;
+
+ private:
+  PublicPortOptions options_;
+};
+
+}  // namespace troupe

@@ -1,0 +1,163 @@
+#include "troupe/public_port/server/public_node.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "troupe/actors/node/node_workers.h"
+#include "troupe/actors/program/ready_line.h"
+#include "troupe/public_port/worker/public_errors.h"
+
+namespace troupe {
+namespace {
+
+// The control loop also gossips, so a flood of connections must leave it time.
+constexpr size_t kAcceptsPerMillisecond = 32;
+constexpr auto kPublicDrainLimit = 5 * kj::SECONDS;  // A client repeats a longer call elsewhere.
+constexpr size_t kPublicConnectionBytes = 24 << 10;  // Twice as many with TLS.
+
+kj::Promise<void> WhenZero(kj::Timer& timer, const std::atomic<size_t>& count) {
+  if (count == 0) return kj::READY_NOW;
+  return timer.afterDelay(10 * kj::MILLISECONDS).then([&timer, &count] {
+    return WhenZero(timer, count);
+  });
+}
+
+}  // namespace
+
+PublicNode::PublicNode(NodeSelf& node, const PublicPortOptions& options)
+    : node_(node),
+      host_(node.machine().control()),
+      users_(node.machine(), node.registry(), options.users),
+      shared_(new PublicShared{options, users_}) {
+  auto listener = host_.network().Listen(options.listen);
+  if (!listener.ok())
+    kj::throwFatalException(
+        Failed(absl::StrCat(listener.status().message(), " (setting public-listen)")));
+  listener_ = kj::mv(*listener);
+  const std::string url = (options.cert.empty() ? "http://" : "https://") + listener_->address();
+  host_.log().Info("the public port is open",
+                   {{"url", url}, {"connections_max", ConnectionsMax()}});
+  host_.services().Get<ReadyLine>(host_).fields.emplace_back("public", url);
+  if (options.on_listening != nullptr) options.on_listening(listener_->address());
+  tasks_.add(AcceptAll().AsPromise());
+  tasks_.add(Watch().AsPromise());
+}
+
+void PublicNode::Post(size_t worker, kj::Function<void(PublicSlot&)> work) {
+  Host& host = node_.machine().worker(worker);
+  host.PostControl([&host, work = kj::mv(work)]() mutable {
+    if (auto& slot = host.services().Get<PublicSlot>(host); slot.parts) work(slot);
+  });
+}
+
+void PublicNode::OnMap(const SharedMap&, const Introduction&) {
+  shared_->ready = node_.WhyNotReady().empty();
+  if (std::exchange(serves_, true)) return;
+  for (size_t i = 0; i < node_.workers().size(); ++i) {
+    Post(i, [&shared = *shared_](PublicSlot& slot) {
+      slot.server = std::make_unique<PublicServer>(*slot.parts, shared);
+    });
+  }
+}
+
+kj::Promise<void> PublicNode::Drain() {
+  drains_ = true;
+  if (!serves_) return kj::READY_NOW;
+  const auto open = std::make_shared<std::atomic<size_t>>(node_.workers().size());
+  for (size_t i = 0; i < node_.workers().size(); ++i)
+    Post(i, [open](PublicSlot& slot) { slot.server->Drain([open] { --*open; }); });
+  return WhenZero(host_.timer(), *open)
+      .exclusiveJoin(host_.timer().afterDelay(kPublicDrainLimit))
+      .attach(kj::cp(open));
+}
+
+Task<void> PublicNode::AcceptAll() {
+  for (size_t count = 1;; ++count) {
+    auto accepted = listener_->Accept().then([this](Accepted&& one) { HandOver(kj::mv(one)); });
+    auto result = co_await Settled(accepted);
+    if (!result.ok())
+      host_.log().Debug("a public connection has ended", {{"reason", Words(result.exception())}});
+    if (count % kAcceptsPerMillisecond != 0) continue;
+    auto pause = host_.timer().afterDelay(1 * kj::MILLISECONDS);
+    co_await pause;
+  }
+}
+
+// The connections get at most half of the node's memory.
+size_t PublicNode::ConnectionsMax() const {
+  const PublicPortOptions& options = shared_->options;
+  const uint64_t memory = node_.workers().memory().limit_bytes();
+  const size_t each = kPublicConnectionBytes * (options.cert.empty() ? 1 : 2);
+  return std::min<uint64_t>({options.limits.connections, node_.workers().files().OfPublic(),
+                             memory == 0 ? UINT64_MAX : memory / 2 / each});
+}
+
+void PublicNode::HandOver(Accepted accepted) {
+  NodeWorkers& workers = node_.workers();
+  const auto& blocked = workers.blocked();
+  if (!serves_ || drains_ || std::ranges::count(blocked, "") == 0)
+    return TurnAway(kj::mv(accepted), NotReady());
+  const std::string peer = accepted.peer_address;
+  const bool fits = FileBudget::DescriptorOf(*accepted.stream) < workers.files().OfPublic();
+  // While memory is full, a few users can still come to read and erase.
+  const size_t room = ConnectionsMax() / (workers.memory().level() < MemoryLevel::kFull ? 1 : 16);
+  auto seated = shared_->limits.SeatAtPort(shared_->proxies.Has(peer) ? "" : CountedPart(peer),
+                                           fits ? room : 0);
+  if (seated.refusal) return TurnAway(kj::mv(accepted), ProblemOf(*seated.refusal));
+  do {
+    last_worker_ = (last_worker_ + 1) % blocked.size();
+  } while (!blocked[last_worker_].empty());
+  // The worker's inbox may outlive the node.
+  Post(last_worker_, [stream = host_.network().Detach(kj::mv(accepted.stream)), peer,
+                      seat = seated.seat.attach(kj::cp(shared_))](PublicSlot& slot) mutable {
+    slot.server->Accept(kj::mv(stream), peer, kj::mv(seat));
+  });
+}
+
+void PublicNode::TurnAway(Accepted accepted, HttpReply why) {
+  auto told = shared_->Open(host_, kj::mv(accepted.stream))
+                  .then([this, why](kj::Own<kj::AsyncIoStream> stream) {
+                    return AnswerEarly(host_.timer(), kj::mv(stream), why);
+                  });
+  tasks_.add(turned_away_.Run(accepted.peer_address, kj::mv(told)).catch_([](kj::Exception&&) {}));
+}
+
+// Keeps the workers informed, so that the public never makes them ask this loop. Tells the operator
+// which limits are reached.
+Task<void> PublicNode::Watch() {
+  auto logged = shared_->limits.figures().refused;
+  for (absl::Time quiet_until = absl::InfinitePast();;) {
+    shared_->ready = serves_ && !drains_ && node_.WhyNotReady().empty();
+    shared_->room.most_bytes = node_.workers().memory().buffers().most_bytes.load();
+    const auto refused = shared_->limits.figures().refused;
+    if (refused != logged && host_.clock().Now() >= quiet_until) {
+      for (size_t i = 0; i < refused.size(); ++i) {
+        if (refused[i] == logged[i]) continue;
+        const char* also = i == PublicLimits::kOfPort ? ", ulimit -n or memory" : "";
+        host_.log().Warning("the public port holds clients back",
+                            {{"limit", absl::StrCat(PublicLimits::kSettings[i], also)},
+                             {"times", refused[i] - logged[i]}});
+      }
+      logged = refused;
+      quiet_until = host_.clock().Now() + absl::Seconds(10);
+    }
+    auto pause = host_.timer().afterDelay(500 * kj::MILLISECONDS);
+    co_await pause;
+  }
+}
+
+void PublicNode::AddMetrics(MetricsText& out) const {
+  const PublicLimits::Figures figures = shared_->limits.figures();
+  out.Add("troupe_public_connections", "gauge", "Open connections of the public port.",
+          static_cast<double>(figures.connections));
+  out.Add("troupe_public_connections_max", "gauge",
+          "How many the settings, files and memory allow.", static_cast<double>(ConnectionsMax()));
+  out.Add("troupe_public_requests_total", "counter", "Requests within the limits of rate.",
+          static_cast<double>(figures.requests));
+  out.Begin("troupe_public_limited_total", "counter", "Requests and connections over a limit.");
+  for (size_t i = 0; i < figures.refused.size(); ++i)
+    out.Add({{"limit", PublicLimits::kSettings[i]}}, static_cast<double>(figures.refused[i]));
+  out.Add({{"limit", "slow-transfers"}}, static_cast<double>(shared_->room.ended));
+}
+
+}  // namespace troupe

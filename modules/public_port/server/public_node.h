@@ -1,0 +1,48 @@
+// PublicNode: listens on the public port of a node, and deals the connections out to its workers.
+//
+// Used on the control loop.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+
+#include "troupe/actors/node/new_connections.h"
+#include "troupe/actors/node_extension.h"
+#include "troupe/metrics/metrics_text.h"
+#include "troupe/public_port/server/public_server.h"
+#include "troupe/public_port/users/node_users.h"
+
+namespace troupe {
+
+class PublicNode final : public NodeExtension, public MetricsSource {
+ public:
+  // Both arguments outlive this object. Throws FAILED, naming the setting, if it cannot listen.
+  PublicNode(NodeSelf& node, const PublicPortOptions& options);
+
+  void OnMap(const SharedMap& map, const Introduction& self) override;
+  kj::Promise<void> Drain() override;
+  void Stop() override { serves_ = false; }
+  void AddStatus(StatusOfNode& status) const override { users_.AddStatus(status); }
+  void AddMetrics(MetricsText& out) const override;
+
+ private:
+  Task<void> AcceptAll();
+  void HandOver(Accepted accepted);
+  void TurnAway(Accepted accepted, HttpReply why);
+  void Post(size_t worker, kj::Function<void(PublicSlot&)> work);
+  size_t ConnectionsMax() const;
+  Task<void> Watch();
+
+  NodeSelf& node_;
+  Host& host_;
+  NodeUsers users_;
+  const std::shared_ptr<PublicShared> shared_;
+  kj::Own<Listener> listener_;
+  bool serves_ = false;  // The workers have their servers.
+  bool drains_ = false;
+  size_t last_worker_ = 0;
+  NewConnections turned_away_{FileBudget::kPublicTurnedAway};
+  Tasks tasks_{host_.log(), "a task of the public port has failed"};
+};
+
+}  // namespace troupe

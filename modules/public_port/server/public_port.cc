@@ -1,0 +1,134 @@
+// PublicPort: reads the settings, and connects the port with the node and each worker.
+#include "troupe/public_port/public_port.h"
+
+#include <algorithm>
+
+#include "absl/strings/numbers.h"
+#include "troupe/actors/program/node_settings.h"
+#include "troupe/actors/program/settings.h"
+#include "troupe/http/server/http_origins.h"
+#include "troupe/public_port/server/public_node.h"
+#include "troupe/public_port/users/users_settings.h"
+#include "troupe/runtime/socket_address.h"
+
+namespace troupe {
+namespace {
+
+constexpr struct {
+  const char* name;
+  size_t PublicLimitOptions::*value;
+  const char* help;
+} kLimitSettings[] = {
+    {"public-user-rate", &PublicLimitOptions::user_rate, "Requests per second of one user."},
+    {"public-address-rate", &PublicLimitOptions::address_rate,
+     "Requests per second from one IPv4 address or IPv6 /64."},
+    {"public-user-connections", &PublicLimitOptions::user_connections,
+     "Sockets and streams of events of one user."},
+    {"public-address-connections", &PublicLimitOptions::address_connections,
+     "Connections from one IPv4 address or IPv6 /64."},
+    {"public-connections", &PublicLimitOptions::connections,
+     "Connections of the public port, if file descriptors and memory allow so many."},
+    {"public-body-bytes", &PublicLimitOptions::body_bytes,
+     "Size of a body, or of a message on a socket."},
+};
+
+bool IsLimit(const std::string& text) {
+  size_t value = 0;
+  return absl::SimpleAtoi(text, &value) && value >= 1 && value <= 1'000'000'000;
+}
+
+// Returns what is wrong with the options of an open port, or an empty text.
+std::string MistakeIn(const PublicPortOptions& options) {
+  if (!SocketAddress::Parse(options.listen).ok() || options.listen.starts_with("unix:"))
+    return absl::StrCat(
+        "public-listen: expected an IP address and a port, such as 0.0.0.0:443, got \"",
+        options.listen, "\"");
+  if (options.cert.empty() != options.key.empty() || (options.plain && !options.cert.empty()))
+    return "the public port needs both public-cert and public-key, or public-plain alone";
+  if (options.cert.empty() && !options.plain && !IsLoopback(options.listen)) {
+    return absl::StrCat("the public port ", options.listen,
+                        " would take tokens without encryption: set public-cert and public-key, or "
+                        "add the switch --public-plain if a proxy encrypts");
+  }
+  for (const auto& limit : kLimitSettings) {
+    if (options.limits.*limit.value == 0) return absl::StrCat(limit.name, ": expected at least 1");
+  }
+  for (const auto& proxy : options.proxies) {
+    if (!Proxies::IsNetwork(proxy))
+      return absl::StrCat("public-proxies: expected an address or a network, got \"", proxy, "\"");
+  }
+  return "";
+}
+
+// Lets the server of a worker end before the parts that it uses.
+class PublicSlotKeeper final : public WorkerExtension {
+ public:
+  explicit PublicSlotKeeper(const WorkerParts& parts)
+      : slot_(parts.self.host.services().Get<PublicSlot>(parts.self.host)) {
+    slot_.parts.emplace(parts);
+  }
+  ~PublicSlotKeeper() noexcept(false) override {
+    slot_.server = nullptr;
+    slot_.parts.reset();
+  }
+
+ private:
+  PublicSlot& slot_;
+};
+
+}  // namespace
+
+void PublicPort::AddSettings(std::vector<SettingInfo>& table, SettingSources&) const {
+  using enum SettingKind;
+  table.insert(
+      table.end(),
+      {{"public-listen", kText, "ADDRESS", options_.listen, "an address such as 0.0.0.0:443",
+        "Opens a port for browsers and phones, which offers only what the public rules name."},
+       {"public-cert", kText, "FILE", options_.cert, "a PEM file",
+        "The public port's certificate with its chain. Read again when it changes."},
+       {"public-key", kText, "FILE", options_.key, "a PEM file", "The key of that certificate."},
+       {"public-plain", kSwitch, "", options_.plain ? "true" : "false", "true or false",
+        "Lets other computers reach the public port without TLS, because a proxy encrypts.",
+        IsSwitch},
+       {"public-proxies", kList, "NETWORK,...", "", "an address, or a network such as 10.0.0.0/8",
+        "The proxies whose header X-Forwarded-For is believed.", Proxies::IsNetwork},
+       {"public-origins", kList, "ORIGIN,...", "", "a web site such as https://shop.example, or *",
+        "Other web sites whose scripts may use the public port.", IsOrigin},
+       {"public-pages", kText, "PATH", "", "a directory",
+        "Files that the public port serves to everybody. Read at the start."}});
+  for (const auto& limit : kLimitSettings) {
+    table.push_back({limit.name, kNumber, "N", absl::StrCat(options_.limits.*limit.value),
+                     "a number from 1 to 1000000000", limit.help, IsLimit});
+  }
+  AddUsersSettings(table);
+}
+
+absl::Status PublicPort::Configure(const Settings& settings, ProgramSetup& setup) {
+  options_.listen = settings.Text("public-listen");
+  if (options_.listen.empty() || setup.instead != nullptr) return absl::OkStatus();
+  options_.cert = settings.Text("public-cert");
+  options_.key = settings.Text("public-key");
+  options_.plain = settings.On("public-plain");
+  std::ranges::copy(settings.List("public-proxies"), std::back_inserter(options_.proxies));
+  std::ranges::copy(settings.List("public-origins"), std::back_inserter(options_.origins));
+  for (const auto& limit : kLimitSettings)
+    options_.limits.*limit.value = static_cast<size_t>(settings.Number(limit.name));
+  if (const auto why = MistakeIn(options_); !why.empty()) return absl::InvalidArgumentError(why);
+  if (const Setting& pages = settings.Find("public-pages"); !pages.value.empty()) {
+    const absl::Status read = PublicPages::Read(pages.value, options_.pages);
+    if (!read.ok()) return BadSetting(pages, std::string(read.message()));
+  }
+  return ConfigureUsers(settings, setup.registry, options_.users);
+}
+
+std::unique_ptr<NodeExtension> PublicPort::Extend(NodeSelf& node) const {
+  if (options_.listen.empty()) return nullptr;
+  if (const auto why = MistakeIn(options_); !why.empty()) kj::throwFatalException(Failed(why));
+  return std::make_unique<PublicNode>(node, options_);
+}
+
+std::shared_ptr<WorkerExtension> PublicPort::StartWorker(const WorkerParts& parts) const {
+  return options_.listen.empty() ? nullptr : std::make_shared<PublicSlotKeeper>(parts);
+}
+
+}  // namespace troupe

@@ -1,0 +1,152 @@
+#include "troupe/public_port/server/public_server.h"
+
+#include <utility>
+
+#include "troupe/http/server/http_origins.h"
+#include "troupe/public_port/server/user_request.h"
+#include "troupe/public_port/worker/public_description.h"
+#include "troupe/public_port/worker/public_errors.h"
+
+namespace troupe {
+namespace {
+
+// The longest head, and the largest transfer that only the number of connections limits.
+constexpr size_t kPublicHeadBytes = 16 << 10;
+// Slows down a client that does not mind being refused.
+constexpr auto kRefusalDelay = 5 * kj::MILLISECONDS;
+
+}  // namespace
+
+struct PublicServer::Connection {
+  Connection(PublicWorker& worker, kj::Own<kj::AsyncIoStream> stream, const std::string& from)
+      : peer(from),
+        http(worker.host.timer(), &worker.buffers, kj::mv(stream),
+             {kPublicHeadBytes, worker.options.limits.body_bytes, kPublicHeadBytes}) {}
+
+  const std::string peer;
+  HttpConnection http;
+  std::string address;                       // Of the client that has sent the last request.
+  kj::Own<PublicLimits::Seat> seat;          // Of that address, if `peer` is a proxy.
+  kj::Promise<void> socket = kj::READY_NOW;  // Serves the connection after an upgrade.
+};
+
+void PublicServer::Accept(kj::Own<DetachedStream> stream, std::string peer,
+                          kj::Own<PublicLimits::Seat> seat) {
+  Host& host = worker_.host;
+  auto opened =
+      kj::evalNow([&] { return worker_.shared.Open(host, host.network().Attach(kj::mv(stream))); });
+  auto served = opened.then(
+      [this, peer](kj::Own<kj::AsyncIoStream> open) { return Serve(kj::mv(open), peer); });
+  tasks_.add(served.attach(kj::mv(seat)).catch_([&host](kj::Exception&& e) {
+    host.log().Debug("a public connection has ended", {{"reason", Words(e)}});
+  }));
+}
+
+kj::Promise<void> PublicServer::Serve(kj::Own<kj::AsyncIoStream> stream, const std::string& peer) {
+  auto connection = kj::heap<Connection>(worker_, kj::mv(stream), peer);
+  auto served =
+      connection->http.Serve([this, &known = *connection] { return Answer(known); }).AsPromise();
+  return served.then([connection = kj::mv(connection)]() mutable {
+    return connection->socket.attach(kj::mv(connection->seat));  // All else is freed.
+  });
+}
+
+kj::Promise<HttpReply> PublicServer::Answer(Connection& connection) {
+  ++unanswered_;
+  return kj::evalNow([&] { return Route(connection); })
+      .attach(kj::defer([this] { --unanswered_; }))
+      .catch_(
+          [](kj::Exception&& e) { return ProblemOf(TroupeError(e.getType(), Words(e)), false); })
+      .then([this,
+             &request = connection.http.request()](HttpReply&& inside) -> kj::Promise<HttpReply> {
+        HttpReply reply = ForPublic(worker_.host, std::move(inside));
+        reply.closes |= !drain_.fulfiller->isWaiting();
+        reply.headers += "Vary: Origin\r\n";
+        if (reply.policy.empty() && reply.events == nullptr)
+          reply.headers += "Cache-Control: no-store\r\n";
+        if (!request.origin.empty() && AllowsScript(request)) LetScriptRead(request, reply);
+        if (reply.status != 429) return reply;
+        return worker_.host.timer().afterDelay(kRefusalDelay).then([reply] { return reply; });
+      });
+}
+
+kj::Promise<HttpReply> PublicServer::Route(Connection& connection) {
+  using enum PublicPath;
+  const HttpRequest& request = connection.http.request();
+  const auto& route = *FindRoute(kPublicRoutes, request);
+  const PublicPath path = route.id;
+  // The answers up to the limits cost no more than a refusal would.
+  if (auto why = WhyNotMethod(route.methods, request)) return path == kPage ? NotPublic() : *why;
+  if (path == kHealth) return Healthy();
+  if (path == kReady)
+    return worker_.shared.ready ? HttpReply{.body = R"({"status":"ready"})"} : NotReady();
+  if (path != kPage && !AllowsScript(request)) return ForeignScript(request, "public-origins");
+  if (request.method == kj::HttpMethod::OPTIONS) return HttpReply{.status = 204};
+  if (!drain_.fulfiller->isWaiting()) return NotReady();
+
+  const bool of_user = path == kCall || path == kEvents || path == kPublish;  // Counted later.
+  if (auto why = WhyOverLimit(connection, of_user ? 0 : path == kOpenApi ? kCostOfDescription : 1))
+    return *why;
+  if (of_user) return AnswerUser(connection, path);
+  if (path == kSocket) return Upgrade(connection);
+  if (path == kOpenApi) return DescribePublic(worker_);
+  HttpReply page = worker_.shared.pages.Show(request);
+  worker_.limits.ChargeBytes(worker_.self.Now(), "", connection.address, page.body.size());
+  return page;
+}
+
+// Also sets the address of the connection.
+std::optional<HttpReply> PublicServer::WhyOverLimit(Connection& connection, size_t cost) {
+  const Proxies& proxies = worker_.shared.proxies;
+  connection.address =
+      proxies.ClientOf(connection.peer, connection.http.request().Header("x-forwarded-for"));
+  if (proxies.Has(connection.peer)) {
+    connection.seat = nullptr;
+    auto seated = worker_.limits.SeatOfAddress(connection.address);
+    if (seated.refusal) return ProblemOf(*seated.refusal);
+    connection.seat = kj::mv(seated.seat);
+  }
+  const auto refusal = worker_.limits.Take(worker_.self.Now(), "", connection.address, cost);
+  if (refusal) return ProblemOf(*refusal);
+  return std::nullopt;
+}
+
+kj::Promise<HttpReply> PublicServer::AnswerUser(Connection& connection, PublicPath path) {
+  if (const auto& mistake = connection.http.request().mistake; !mistake.empty())
+    return Problem(400, mistake);
+  auto request = kj::heap<UserRequest>(worker_, connection.http, connection.address, draining_);
+  const Verb verb = path == PublicPath::kCall     ? Verb::kCall
+                    : path == PublicPath::kEvents ? Verb::kRead
+                                                  : Verb::kPublish;
+  auto answer = request->Answer(verb).AsPromise();
+  return answer.attach(kj::mv(request));
+}
+
+HttpReply PublicServer::Upgrade(Connection& connection) {
+  // SOCKET: judge connection.http.request(), and return a Problem() if it is no upgrade. Else:
+  //   auto released = connection.http.Release();
+  //   connection.socket = <write the 101, then serve released.stream, .early_bytes,
+  //   connection.address>; return {};
+  (void)connection;
+  return NotPublic();
+}
+
+// No cookie proves a user here, so a site that points its own name at this node gains nothing.
+bool PublicServer::AllowsScript(const HttpRequest& request) const {
+  const std::string& origin = request.origin;
+  return origin.empty() || origin == "https://" + request.host ||
+         origin == "http://" + request.host || HasOrigin(worker_.options.origins, origin);
+}
+
+void PublicServer::Drain(kj::Function<void()> done) {
+  drain_.fulfiller->fulfill();
+  tasks_.add(WhenAnswered().then(kj::mv(done)));
+}
+
+kj::Promise<void> PublicServer::WhenAnswered() {
+  auto pause = worker_.host.timer().afterDelay(20 * kj::MILLISECONDS);  // The last bytes leave.
+  if (unanswered_ == 0) return pause;
+  return pause.then([this] { return WhenAnswered(); });
+}
+
+}  // namespace troupe

@@ -1,0 +1,53 @@
+// PublicServer: serves the public connections of one worker.
+//
+// For that worker's event loop only.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+
+#include "troupe/http/server/http_connection.h"
+#include "troupe/public_port/server/public_routes.h"
+#include "troupe/public_port/worker/public_worker.h"
+#include "troupe/runtime/tasks.h"
+
+namespace troupe {
+
+class PublicServer {
+ public:
+  PublicServer(const WorkerParts& parts, PublicShared& shared) : worker_(parts, shared) {}
+  KJ_DISALLOW_COPY(PublicServer);
+
+  // `peer` is "host:port". `seat` is kept as long as the connection.
+  void Accept(kj::Own<DetachedStream> stream, std::string peer, kj::Own<PublicLimits::Seat> seat);
+  // Sends the clients to other nodes, and calls `done` when the open requests are answered.
+  void Drain(kj::Function<void()> done);
+
+ private:
+  struct Connection;
+  kj::Promise<void> Serve(kj::Own<kj::AsyncIoStream> stream, const std::string& peer);
+  kj::Promise<HttpReply> Answer(Connection& connection);
+  kj::Promise<HttpReply> Route(Connection& connection);
+  std::optional<HttpReply> WhyOverLimit(Connection& connection, size_t cost);
+  kj::Promise<HttpReply> AnswerUser(Connection& connection, PublicPath path);
+  HttpReply Upgrade(Connection& connection);
+  bool AllowsScript(const HttpRequest& request) const;
+  kj::Promise<void> WhenAnswered();
+
+  PublicWorker worker_;
+
+  size_t unanswered_ = 0;
+  kj::PromiseFulfillerPair<void> drain_ = kj::newPromiseAndFulfiller<void>();
+  kj::ForkedPromise<void> draining_ = drain_.promise.fork();
+  Tasks tasks_{worker_.host.log(), "a task of the public port has failed"};
+};
+
+// Where the node finds the server of a worker, among the LoopServices.
+struct PublicSlot {
+  explicit PublicSlot(Host&) {}
+  std::optional<WorkerParts> parts;
+  std::unique_ptr<PublicServer> server;
+};
+
+}  // namespace troupe

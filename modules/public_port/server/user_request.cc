@@ -1,0 +1,114 @@
+#include "troupe/public_port/server/user_request.h"
+
+#include <utility>
+
+#include "troupe/public_port/worker/public_errors.h"
+
+namespace troupe {
+namespace {
+
+// For an error of PublicUsers, whose words are meant for users.
+HttpReply RefusalByRules(const kj::Exception& error) {
+  if (error.getType() == kj::Exception::Type::UNIMPLEMENTED) return NotPublic();
+  HttpReply reply = ProblemOf(error, false);
+  reply.cause = nullptr;
+  return reply;
+}
+
+// Passes events on until `end` settles. If it rejects, a last event says why.
+class EndingEvents {
+ public:
+  EndingEvents(decltype(HttpReply::events) events, kj::Promise<void> end)
+      : events_(std::move(events)),
+        ended_(end.then([this] { last_ = ""; },
+                        [this](kj::Exception&& e) {
+                          last_ = absl::StrCat("event: troupe-end\ndata: ", RefusalByRules(e).body,
+                                               "\n\n");
+                        })
+                   .fork()) {}
+
+  kj::Promise<std::string> Next() {
+    if (last_) return std::exchange(*last_, "");
+    return events_().exclusiveJoin(ended_.addBranch().then([this] { return Next(); }));
+  }
+
+ private:
+  const decltype(HttpReply::events) events_;
+  std::optional<std::string> last_;
+  kj::ForkedPromise<void> ended_;
+};
+
+}  // namespace
+
+// An EventSource cannot set headers. When it reconnects, its own header names a later event.
+void UserRequest::ReadQueryOfEvents() {
+  for (const auto& [name, value] : request_.query) {
+    if ((name == "access_token" || name == "token") && request_.token.empty())
+      request_.token = value;
+    if (name == "last_event_id" && request_.last_event_id.empty()) request_.last_event_id = value;
+  }
+}
+
+Task<HttpReply> UserRequest::Answer(Verb verb) {
+  if (verb == Verb::kRead) ReadQueryOfEvents();
+  request_.traceparent.clear();
+  auto identified = worker_.users.Identify(std::exchange(request_.token, ""), address_);
+  auto user = co_await Settled(identified);
+  if (user.ok()) user_ = user.value();
+  if (auto refusal = worker_.limits.Take(worker_.self.Now(), user_ ? user_->name : "", address_))
+    co_return ProblemOf(*refusal);
+  if (!user.ok()) co_return RefusalByRules(user.exception());
+
+  const auto type = worker_.users.TypeNamed(request_.path[1]);
+  // HttpTopics looks the name up again, and must find the type that is judged here.
+  if (!type ||
+      (verb != Verb::kCall && worker_.calls.TypeNamed(request_.path[1]).value_or(0) != *type))
+    co_return NotPublic();
+  wish_ = {verb, *type, request_.path[2]};
+  if (verb == Verb::kRead) co_return co_await Stream();
+
+  auto found = worker_.calls.SchemaOf(*type);
+  const JsonCalls::SharedSchema schema = co_await found;
+  if (const auto* method = schema->Find(request_.path[3])) wish_.method = method->schema;
+  if (!wish_.method || !worker_.users.Offers(wish_)) co_return NotPublic();
+  auto answered = http_.WithBody(
+      [this, schema](std::string body) { return Send(schema, std::move(body)).AsPromise(); });
+  HttpReply reply = co_await answered;
+  worker_.limits.ChargeBytes(worker_.self.Now(), user_->name, address_, reply.body.size());
+  co_return reply;
+}
+
+// Calls or publishes.
+Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string body) {
+  worker_.limits.ChargeBytes(worker_.self.Now(), user_->name, address_, body.size());
+  HttpCall call{schema};
+  if (auto why = call.Read(worker_.calls, request_, body, identify_)) co_return *std::move(why);
+  if (wish_.verb == Verb::kCall) {
+    wish_.key = call.actor.key;
+    std::string().swap(body);  // Only the parameters count as memory of the call.
+  }
+  auto checked = worker_.users.Check(user_, wish_, call.params);
+  auto verdict = co_await Settled(checked);
+  if (!verdict.ok()) co_return RefusalByRules(verdict.exception());
+  auto sent = wish_.verb == Verb::kCall
+                  ? call.Send(worker_.host, worker_.calls, worker_.node)
+                  : worker_.topics.Publish(request_, std::move(body), identify_);
+  co_return co_await sent;
+}
+
+Task<HttpReply> UserRequest::Stream() {
+  auto checked = worker_.users.Check(user_, wish_);
+  auto verdict = co_await Settled(checked);
+  if (!verdict.ok()) co_return RefusalByRules(verdict.exception());
+  auto seated = worker_.limits.SeatOfUser(user_->name);
+  if (seated.refusal) co_return ProblemOf(*seated.refusal);
+  auto end = worker_.users.WhileAllowed(user_, wish_).exclusiveJoin(draining_.addBranch());
+  auto opened = StreamTopic(worker_.topics, request_, identify_);
+  HttpReply reply = co_await opened;
+  if (reply.events == nullptr) co_return reply;
+  auto events = std::make_shared<EndingEvents>(reply.events, end.attach(kj::mv(seated.seat)));
+  reply.events = [events] { return events->Next(); };
+  co_return reply;
+}
+
+}  // namespace troupe

@@ -1,0 +1,39 @@
+// UserRequest: answers one HTTP request that the public rules judge.
+//
+// For one event loop only. All arguments outlive this object, which outlives its promise.
+#pragma once
+
+#include <string>
+
+#include "troupe/http/server/http_connection.h"
+#include "troupe/public_port/worker/public_worker.h"
+
+namespace troupe {
+
+class UserRequest {
+ public:
+  // Streams of events end when `draining` resolves.
+  UserRequest(PublicWorker& worker, HttpConnection& http, const std::string& address,
+              kj::ForkedPromise<void>& draining)
+      : worker_(worker), http_(http), address_(address), draining_(draining) {}
+  KJ_DISALLOW_COPY(UserRequest);
+
+  Task<HttpReply> Answer(Verb verb);
+
+ private:
+  void ReadQueryOfEvents();
+  Task<HttpReply> Send(JsonCalls::SharedSchema schema, std::string body);
+  Task<HttpReply> Stream();
+
+  PublicWorker& worker_;
+  HttpConnection& http_;
+  HttpRequest& request_ = http_.request();
+  const std::string& address_;
+  kj::ForkedPromise<void>& draining_;
+  SharedUser user_;
+  Wish wish_;
+  // Neither the token nor a trace that the client has chosen goes any further.
+  const Identify identify_ = [this](const CallMetadata&) { return user_->metadata; };
+};
+
+}  // namespace troupe

@@ -1,0 +1,5 @@
+troupe_test_actors(public_test_actors SCHEMAS plaza.capnp DEPENDS troupe::public_port)
+troupe_test_node(troupe-plaza SOURCES plaza_node.cc DEPENDS public_test_actors)
+
+file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
+troupe_joined_tests(public_port SOURCES ${sources} DEPENDS public_test_actors troupe::sim)

@@ -1,0 +1,37 @@
+// The actors of plaza.capnp.
+#pragma once
+
+#include <string>
+
+#include "plaza.troupe.h"
+#include "troupe/actors/registry.h"
+#include "troupe/patterns/topic.h"
+
+namespace troupe {
+
+class StallActor final : public Stall::Actor {
+  Task<uint64_t> Add(uint64_t by) override { co_return state_.value += by; }
+  Task<uint64_t> Value() const override { co_return state_.value; }
+  Task<void> Say(std::string topic, std::string text) override {
+    GetTopic<Crier>(context(), topic).Tell([&](auto& all) { all.Said(text); });
+    co_return;
+  }
+  Task<uint64_t> Slow(uint32_t ms) override {
+    ++state_.value;
+    auto slept = context().Sleep(absl::Milliseconds(ms));
+    co_await slept;
+    co_return state_.value;
+  }
+  Task<void> Refuse(std::string text) override { throw std::runtime_error(text); }
+  Task<std::string> Big(uint32_t bytes) const override { co_return std::string(bytes, 'x'); }
+  Task<void> Secret() override { co_return; }
+  Task<void> Meet(Stall::Ref) override { co_return; }
+};
+
+inline void HostPlaza(Registry& registry) {
+  registry.Host<StallActor>();
+  registry.Host<Topic>();
+  registry.Know<Crier>();
+}
+
+}  // namespace troupe

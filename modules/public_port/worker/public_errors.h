@@ -1,0 +1,19 @@
+// Errors as the public may read them.
+#pragma once
+
+#include "troupe/http/server/http_message.h"
+#include "troupe/public_port/limits/public_limits.h"
+#include "troupe/runtime/host.h"
+
+namespace troupe {
+
+// The one answer for all that does not exist or is not public.
+HttpReply NotPublic();
+HttpReply NotReady();
+HttpReply ProblemOf(const PublicLimits::Refusal& refusal);
+
+// Returns a reply of ProblemOf() or ProblemOfCall() without the words of troupe, which name nodes,
+// addresses and other actors. These go to the log. The words with which a method fails stay.
+HttpReply ForPublic(Host& host, HttpReply reply);
+
+}  // namespace troupe

@@ -1,0 +1,29 @@
+// PublicPages: the static files of a program's web site. They are all in memory, so no request
+// reaches the disk.
+//
+// Immutable.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "absl/status/status.h"
+#include "troupe/http/server/http_message.h"
+
+namespace troupe {
+
+class PublicPages {
+ public:
+  using Files = std::map<std::string, std::string>;  // See PublicPortOptions::pages.
+  // Adds the files below `directory`, except for hidden ones. Blocks.
+  static absl::Status Read(const std::string& directory, Files& files);
+
+  explicit PublicPages(const Files& files);  // They outlive this object.
+  HttpReply Show(const HttpRequest& request) const;
+
+ private:
+  const Files& files_;
+  Files tags_;  // For the header ETag.
+};
+
+}  // namespace troupe

@@ -1,0 +1,46 @@
+#include "troupe/public_port/worker/public_worker.h"
+
+#include <utility>
+
+#include "troupe/actors/calls/router.h"
+#include "troupe/actors/node/inbound_links.h"
+
+namespace troupe {
+namespace {
+
+class PublicOrigin final : public CallOrigin {
+ public:
+  explicit PublicOrigin(PublicWorker& worker) : worker_(worker), caller_(worker.parts.router) {}
+  kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
+                            Payload params, const CallOptions& options) override {
+    if (auto why = worker_.WhyNoMemoryFor(params.size_bytes())) return *std::move(why);
+    return caller_.Call({target, interface_id, method_id}, std::move(params), options);
+  }
+
+ private:
+  PublicWorker& worker_;
+  Router::Caller caller_;
+};
+
+}  // namespace
+
+kj::Promise<kj::Own<kj::AsyncIoStream>> PublicShared::Open(Host&,
+                                                           kj::Own<kj::AsyncIoStream> stream) {
+  return kj::mv(stream);
+}
+
+PublicWorker::PublicWorker(const WorkerParts& of_worker, PublicShared& of_node)
+    : parts(of_worker),
+      shared(of_node),
+      calls(
+          kj::refcounted<PublicOrigin>(*this), [this] { return self.map; }, &self.registry) {}
+
+std::optional<kj::Exception> PublicWorker::WhyNoMemoryFor(size_t call_bytes) {
+  self.memory.OnTaken(call_bytes + kWaitingCallBytes);
+  const Router& router = parts.router;
+  const size_t held = router.outstanding_bytes() + router.outstanding() * kWaitingCallBytes;
+  if (auto why = self.WhyNoMemoryFor(call_bytes, 2 * held)) return Overloaded(*why);
+  return std::nullopt;
+}
+
+}  // namespace troupe

@@ -1,0 +1,58 @@
+// PublicWorker: what all parts of the public port use on one worker.
+//
+// For that worker's event loop only. Outlives these parts.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <optional>
+
+#include "troupe/actors/node/worker_extension.h"
+#include "troupe/actors/node/worker_self.h"
+#include "troupe/http/json/json_calls.h"
+#include "troupe/http/server/http_topics.h"
+#include "troupe/http/server/node_pages.h"
+#include "troupe/public_port/limits/proxies.h"
+#include "troupe/public_port/limits/public_limits.h"
+#include "troupe/public_port/public_port.h"
+#include "troupe/public_port/users/public_users.h"
+#include "troupe/public_port/worker/public_pages.h"
+#include "troupe/rpc/peer_buffers.h"
+
+namespace troupe {
+
+// What the workers of a node share. Thread-safe, and outlives them.
+struct PublicShared {
+  // Encrypts an accepted connection, if the port has a certificate.
+  kj::Promise<kj::Own<kj::AsyncIoStream>> Open(Host& host, kj::Own<kj::AsyncIoStream> stream);
+
+  const PublicPortOptions& options;
+  NodeUsers& users;
+  const Proxies proxies{options.proxies};
+  const PublicPages pages{options.pages};
+  std::atomic<bool> ready = false;  // What /ready says.
+  PublicLimits limits{options.limits};
+  PeerBuffers::Room room = {};  // Apart from that of the cluster's clients.
+};
+
+struct PublicWorker {
+  PublicWorker(const WorkerParts& parts, PublicShared& shared);
+
+  // Returns an error if a call of this size has to be refused. The public gets only half of the
+  // memory for unanswered calls. The origin of `calls` asks by itself.
+  std::optional<kj::Exception> WhyNoMemoryFor(size_t call_bytes);
+
+  const WorkerParts parts;
+  PublicShared& shared;
+  WorkerSelf& self = parts.self;
+  Host& host = self.host;
+  const PublicPortOptions& options = shared.options;
+  PublicLimits& limits = shared.limits;
+  PeerBuffers buffers{host.timer(), shared.room};
+  JsonCalls calls;
+  HttpTopics topics{host, calls};
+  NodePages node{self};
+  PublicUsers users{host, shared.users, calls.origin()};
+};
+
+}  // namespace troupe
