@@ -53,9 +53,10 @@ void PublicNode::Post(size_t worker, kj::Function<void(PublicSlot&)> work) {
 void PublicNode::OnMap(const SharedMap&, const Introduction&) {
   shared_->ready = node_.WhyNotReady().empty();
   if (std::exchange(serves_, true)) return;
+  const size_t strangers = std::max<size_t>(ConnectionsMax() / 2 / node_.workers().size(), 8);
   for (size_t i = 0; i < node_.workers().size(); ++i) {
-    Post(i, [&shared = *shared_](PublicSlot& slot) {
-      slot.server = std::make_unique<PublicServer>(*slot.parts, shared);
+    Post(i, [&shared = *shared_, strangers](PublicSlot& slot) {
+      slot.server = std::make_unique<PublicServer>(*slot.parts, shared, strangers);
     });
   }
 }

@@ -25,9 +25,10 @@ struct PublicServer::Connection {
 
   const std::string peer;
   HttpConnection http;
-  std::string address;                       // Of the client that has sent the last request.
-  kj::Own<PublicLimits::Seat> seat;          // Of that address, if `peer` is a proxy.
-  kj::Promise<void> socket = kj::READY_NOW;  // Serves the connection after an upgrade.
+  kj::Own<kj::PromiseFulfiller<void>> known;  // Takes the connection out of `strangers_`.
+  std::string address;                        // Of the client that has sent the last request.
+  kj::Own<PublicLimits::Seat> seat;           // Of that address, if `peer` is a proxy.
+  kj::Promise<void> socket = kj::READY_NOW;   // Serves the connection after an upgrade.
 };
 
 void PublicServer::Accept(kj::Own<DetachedStream> stream, std::string peer,
@@ -35,18 +36,29 @@ void PublicServer::Accept(kj::Own<DetachedStream> stream, std::string peer,
   Host& host = worker_.host;
   auto opened =
       kj::evalNow([&] { return worker_.shared.Open(host, host.network().Attach(kj::mv(stream))); });
-  auto served = opened.then(
-      [this, peer](kj::Own<kj::AsyncIoStream> open) { return Serve(kj::mv(open), peer); });
+  auto known = kj::newPromiseAndFulfiller<void>();
+  auto pushed_out = strangers_.Run(peer, known.promise.catch_([](kj::Exception&&) {})).then([] {
+    return kj::Promise<void>(kj::NEVER_DONE);
+  });
+  auto served = opened
+                    .then([this, peer, known = kj::mv(known.fulfiller)](
+                              kj::Own<kj::AsyncIoStream> open) mutable {
+                      return Serve(kj::mv(open), peer, kj::mv(known));
+                    })
+                    .exclusiveJoin(kj::mv(pushed_out));
   tasks_.add(served.attach(kj::mv(seat)).catch_([&host](kj::Exception&& e) {
     host.log().Debug("a public connection has ended", {{"reason", Words(e)}});
   }));
 }
 
-kj::Promise<void> PublicServer::Serve(kj::Own<kj::AsyncIoStream> stream, const std::string& peer) {
+kj::Promise<void> PublicServer::Serve(kj::Own<kj::AsyncIoStream> stream, const std::string& peer,
+                                      kj::Own<kj::PromiseFulfiller<void>> known) {
   auto connection = kj::heap<Connection>(worker_, kj::mv(stream), peer);
+  connection->known = kj::mv(known);
   auto served =
-      connection->http.Serve([this, &known = *connection] { return Answer(known); }).AsPromise();
+      connection->http.Serve([this, &open = *connection] { return Answer(open); }).AsPromise();
   return served.then([connection = kj::mv(connection)]() mutable {
+    connection->known->fulfill();
     return connection->socket.attach(kj::mv(connection->seat));  // All else is freed.
   });
 }
@@ -119,7 +131,10 @@ kj::Promise<HttpReply> PublicServer::AnswerUser(Connection& connection, PublicPa
                     : path == PublicPath::kEvents ? Verb::kRead
                                                   : Verb::kPublish;
   auto answer = request->Answer(verb).AsPromise();
-  return answer.attach(kj::mv(request));
+  return answer.then([&connection, request = kj::mv(request)](HttpReply&& reply) {
+    if (request->has_user() || reply.events != nullptr) connection.known->fulfill();
+    return std::move(reply);
+  });
 }
 
 HttpReply PublicServer::Upgrade(Connection& connection) {

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "troupe/actors/node/new_connections.h"
 #include "troupe/http/server/http_connection.h"
 #include "troupe/public_port/server/public_routes.h"
 #include "troupe/public_port/worker/public_worker.h"
@@ -16,7 +17,9 @@ namespace troupe {
 
 class PublicServer {
  public:
-  PublicServer(const WorkerParts& parts, PublicShared& shared) : worker_(parts, shared) {}
+  // `strangers_max` limits the connections that have no user, stream or socket yet.
+  PublicServer(const WorkerParts& parts, PublicShared& shared, size_t strangers_max)
+      : worker_(parts, shared), strangers_(strangers_max) {}
   KJ_DISALLOW_COPY(PublicServer);
 
   // `peer` is "host:port". `seat` is kept as long as the connection.
@@ -26,7 +29,8 @@ class PublicServer {
 
  private:
   struct Connection;
-  kj::Promise<void> Serve(kj::Own<kj::AsyncIoStream> stream, const std::string& peer);
+  kj::Promise<void> Serve(kj::Own<kj::AsyncIoStream> stream, const std::string& peer,
+                          kj::Own<kj::PromiseFulfiller<void>> known);
   kj::Promise<HttpReply> Answer(Connection& connection);
   kj::Promise<HttpReply> Route(Connection& connection);
   std::optional<HttpReply> WhyOverLimit(Connection& connection, size_t cost);
@@ -37,6 +41,7 @@ class PublicServer {
 
   PublicWorker worker_;
 
+  NewConnections strangers_;
   size_t unanswered_ = 0;
   kj::PromiseFulfillerPair<void> drain_ = kj::newPromiseAndFulfiller<void>();
   kj::ForkedPromise<void> draining_ = drain_.promise.fork();

@@ -1,0 +1,228 @@
+// The public port in a simulated cluster: it offers only what is public, limits its clients, and
+// follows the life of its node.
+#include <list>
+
+#include "public_fixture.h"
+#include "seeds.h"
+
+namespace troupe {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::EndsWith;
+using ::testing::HasSubstr;
+using ::testing::Not;
+using ::testing::StartsWith;
+
+class PublicPortTest : public PublicFixture {
+ protected:
+  PublicPortTest() {
+    for (const char* method : {"add", "value", "say", "slow", "refuse", "big", "meet"})
+      options_.users.allow.push_back(absl::StrCat("Stall.", method, "/{user}"));
+    options_.users.allow.insert(options_.users.allow.end(), {"Stall.add/all", "read Crier/{user}",
+                                                             "publish Crier.said/{user}"});
+    options_.users.jwt.secret = "0123456789abcdefghijklmnopqrstuvwxyz";
+  }
+  std::string Token(const std::string& user, int seconds = 3600) {
+    const absl::Time now = cluster_->world().machine("a").control().clock().WallNow();
+    return SignToken({user, {}, now + absl::Seconds(seconds)}, options_.users.jwt);
+  }
+  std::string Call(const std::string& user, const std::string& method, const std::string& body = "",
+                   const std::string& more = "") {
+    return Post("/actors/Stall/" + user + "/" + method, body, As(Token(user)) + more);
+  }
+  std::string Events(const std::string& user, int seconds = 3600) {
+    return Get("/topics/Crier/" + user + "?access_token=" + Token(user, seconds));
+  }
+  static ::testing::Matcher<std::string> Is(int status, const std::string& text = "") {
+    return AllOf(StartsWith(absl::StrCat("HTTP/1.1 ", status)), HasSubstr(text));
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Seeds, PublicPortTest, ::testing::ValuesIn(SeedsOr(1, 1)));
+
+TEST_P(PublicPortTest, WhatIsNotPublicLooksLikeWhatDoesNotExist) {
+  Start();
+  const std::string ann = As(Token("ann")), nothing = Ask(Get("/nothing"));
+  EXPECT_THAT(nothing, Is(404, "there is no such public path, method or topic"));
+  for (const char* path :
+       {"/", "/metrics", "/identity", "/cluster", "/actors", "/actors/Stall", "/actors/Stall/ann",
+        "/schemas/Stall", "/actors/Stall/ann/secret", "/actors/Stall/ann/none",
+        "/actors/Topic/ann/read", "/actors/None/ann/add", "/actors/Crier/ann/said",
+        "/webhooks/Stall/ann/add", "/topics/Stall/ann", "/topics/None/ann"}) {
+    EXPECT_EQ(Ask(Get(path, ann)), nothing) << path;
+    EXPECT_EQ(Ask(Get(path)), nothing) << path;
+  }
+  EXPECT_EQ(Ask(Post("/topics/Stall/ann/add", "{", ann)), nothing);
+  EXPECT_EQ(Ask("DELETE /actors/Stall/ann HTTP/1.1\r\n" + ann + "\r\n"), nothing);
+  EXPECT_THAT(Ask(Get("/actors/Stall/bob/value", ann)), Is(403));
+  EXPECT_THAT(Ask(Get("/topics/Crier/bob", ann)), Is(403));
+  EXPECT_THAT(Ask(Post("/topics/Crier/bob/said", "", ann)), Is(403));
+  EXPECT_THAT(Ask(Get("/actors/Stall/ann/value?access_token=" + Token("ann"))), Not(Is(200)));
+  EXPECT_THAT(Ask(Get("/actors/Stall/ann/value")), Is(401));
+  EXPECT_THAT(Ask(Get("/openapi.json")),
+              AllOf(Is(200, "/actors/Stall/{key}/add"), HasSubstr("/topics/Crier/{name}/said"),
+                    Not(HasSubstr("secret"))));
+}
+
+TEST_P(PublicPortTest, ErrorsTellOnlyWhatTheMethodSays) {
+  Start();
+  EXPECT_THAT(Ask(Call("ann", "refuse", R"({"text":"sold out"})")),
+              Is(422, R"("detail":"sold out")"));
+  EXPECT_THAT(Ask(Call("ann", "meet", R"({"other":"None/x"})")),
+              AllOf(Is(400), Not(HasSubstr("Topic"))));
+  EXPECT_THAT(Ask(Call("ann", "meet", R"({"other":"Stall/bob"})")), Is(403));
+  EXPECT_THAT(Ask(Call("ann", "big", R"({"bytes":20000000})")),
+              Is(422, "the call has failed inside the service"));
+  EXPECT_THAT(Ask(Call("ann", "slow", R"({"ms":3000})", "Request-Timeout: 1\r\n")),
+              Is(504, "\"the call got no answer in time, and may still run\""));
+}
+
+TEST_P(PublicPortTest, AnIdempotencyKeyBelongsToItsUserThroughAKillAndANewToken) {
+  Start();
+  const auto add = [&](const std::string& token) {
+    return Post("/actors/Stall/all/add", R"({"by":1})", As(token) + "Idempotency-Key: k\r\n");
+  };
+  EXPECT_THAT(Connect("c").Ask(add(Token("ann"))), EndsWith(":1}"));
+  cluster_->Kill("c");
+  EXPECT_THAT(Ask(add(Token("bob"))), EndsWith(":2}"));
+  EXPECT_THAT(Ask(add(Token("ann", 99))), EndsWith(":1}"));
+}
+
+TEST_P(PublicPortTest, EventsEndWithTheTokenAndGoOnWithANewOne) {
+  Start();
+  PublicPeer reader = Connect();
+  ASSERT_THAT(reader.Ask(Events("ann", 10)), Is(200, "text/event-stream"));
+  reader.ReadUntil("id: ");
+  std::string place = reader.ReadUntil("\n");
+  place.pop_back();
+  EXPECT_THAT(Ask(Post("/topics/Crier/ann/said", R"({"text":"hi"})", As(Token("ann")))), Is(200));
+  EXPECT_THAT(reader.ReadUntil("the end"),
+              AllOf(HasSubstr("\"hi\""), HasSubstr("event: troupe-end"), HasSubstr("expired"),
+                    EndsWith("\r\n0\r\n\r\n")));
+  EXPECT_TRUE(reader.ended);
+  PublicPeer again = Connect("b");
+  again.Send(Get("/topics/Crier/ann?last_event_id=" + place, As(Token("ann"))));
+  EXPECT_THAT(again.ReadUntil("\"hi\""), EndsWith("\"hi\""));
+}
+
+TEST_P(PublicPortTest, RatesHoldAcrossWorkersAndAGreedyUserSparesItsNeighbours) {
+  options_.limits = {.user_rate = 1, .address_rate = 2};
+  Start();
+  for (int i = 0; i < 2; ++i) EXPECT_THAT(Ask(Call("ann", "add")), Is(200));
+  for (int i = 0; i < 4; ++i) {
+    EXPECT_THAT(Ask(Call("ann", "add")),
+                AllOf(Is(429, "user is over its limit of 1 requests per second"),
+                      HasSubstr("Retry-After: 1")));
+  }
+  EXPECT_THAT(Ask(Call("bob", "add")), Is(200));
+  EXPECT_THAT(Ask(Get("/actors/Stall/bob/value", As("forged"))), Is(401));
+  EXPECT_THAT(Ask(Call("cid", "add", "", "X-Forwarded-For: 1.1.1.1\r\n")),
+              Is(429, "public-address-rate"));
+  EXPECT_THAT(Ask(Get("/health")), Is(200));
+  EXPECT_THAT(Connect("a", "other").Ask(Call("cid", "add")), Is(200));
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_THAT(Ask(Call("ann", "add")), Is(200));
+  EXPECT_THAT(Connect("a", "other", "7100").Ask(Get("/metrics")),
+              HasSubstr("troupe_public_limited_total{limit=\"public-user-rate\"} 4\n"));
+}
+
+TEST_P(PublicPortTest, BehindAProxyEachClientCountsForItself) {
+  options_.limits = {.address_rate = 1, .address_connections = 1};
+  options_.proxies = {"10.0.0.0/8"};
+  Start();
+  PublicPeer first = Connect(), second = Connect();
+  const std::string one = Get("/", "X-Forwarded-For: 1.1.1.1\r\n");
+  EXPECT_THAT(first.Ask(one), Is(404));
+  EXPECT_THAT(second.Ask(one), Is(429, "public-address-connections"));
+  EXPECT_THAT(first.Ask(one), Is(404));
+  EXPECT_THAT(first.Ask(one), Is(429, "public-address-rate"));
+  EXPECT_THAT(first.Ask(Get("/", "X-Forwarded-For: 2.2.2.2\r\n")), Is(404));
+}
+
+TEST_P(PublicPortTest, ConnectionsAreLimitedAndCountNoMoreWhenClosed) {
+  options_.limits = {
+      .user_connections = 1, .address_connections = 2, .connections = 3, .body_bytes = 9};
+  Start();
+  {
+    PublicPeer reader = Connect(), second = Connect();
+    EXPECT_THAT(reader.Ask(Events("ann")), Is(200));
+    EXPECT_THAT(second.Ask(Events("ann")), Is(429, "public-user-connections"));
+    EXPECT_THAT(Ask(Get("/")), Is(429, "public-address-connections"));
+    PublicPeer third = Connect("a", "other");
+    EXPECT_THAT(Connect("a", "other").Ask(Get("/")),
+                Is(503, "this server has no room for more connections"));
+    EXPECT_THAT(Ask(Get("/health")), Is(200));
+    EXPECT_THAT(third.Ask(Call("ann", "add", R"({"by":100})")), Is(413));
+  }
+  cluster_->Run(absl::Milliseconds(100));
+  EXPECT_THAT(Ask(Events("ann")), Is(200));
+}
+
+TEST_P(PublicPortTest, IdleStrangersCannotFillThePortOrPushUsersOut) {
+  options_.limits.connections = 64;
+  Start();
+  PublicPeer user = Connect();
+  EXPECT_THAT(user.Ask(Call("ann", "add")), Is(200));
+  std::list<PublicPeer> peers;
+  for (int i = 0; i < 100; ++i) peers.push_back(Connect());
+  for (int i = 0; i < 25; ++i)
+    EXPECT_THAT(peers.emplace_back(Connect()).Ask(Events("bob")), Is(200));
+  EXPECT_THAT(user.Ask(Call("ann", "add")), Is(200));
+}
+
+TEST_P(PublicPortTest, OnlyItsOwnPagesAndNamedSitesMayCall) {
+  options_.origins = {"https://friend.example"};
+  options_.pages = {{"index.html", "hello"}, {"js/app.js", "go()"}};
+  Start();
+  EXPECT_THAT(Ask(Call("ann", "add", "", "Origin: https://game.example\r\n")), Is(200));
+  EXPECT_THAT(Ask(Call("ann", "add", "", "Origin: null\r\n")), Is(403, "public-origins"));
+  EXPECT_THAT(Ask(Get("/socket", "Origin: https://game.example.evil\r\n")), Is(403));
+  EXPECT_THAT(Ask("OPTIONS /actors/A/b/c HTTP/1.1\r\nOrigin: https://friend.example\r\n\r\n"),
+              Is(204, "Allow-Origin: https://friend.example"));
+  EXPECT_THAT(Ask(Get("/js/app.js?v=1")), Is(200, "text/javascript"));
+  const std::string page = Ask(Get("/"));
+  ASSERT_THAT(page, AllOf(Is(200, "text/html"), EndsWith("hello")));
+  const size_t tag = page.find("ETag") + 4;
+  EXPECT_THAT(Ask(Get("/", "If-None-Match" + page.substr(tag, page.find('\n', tag) + 1 - tag))),
+              Is(304));
+}
+
+TEST_P(PublicPortTest, ALeavingNodeAnswersOpenCallsAndEndsItsStreams) {
+  Start();
+  std::string user = "u";
+  while (cluster_->PrimaryOf({capnp::typeId<Stall>(), user}) == "c") user += "u";
+  PublicPeer reader = Connect("c"), caller = Connect("c");
+  EXPECT_THAT(caller.Ask(Get("/ready")), Is(200));
+  EXPECT_THAT(reader.Ask(Events(user)), Is(200));
+  caller.Send(Call(user, "slow", R"({"ms":4000})"));
+  cluster_->Run(absl::Milliseconds(100));
+  cluster_->Leave("c");
+  EXPECT_THAT(reader.ReadUntil("the end"), EndsWith("\r\n0\r\n\r\n"));
+  EXPECT_THAT(Connect("c").Ask(Get("/ready")),
+              Is(503, "this server is not ready: try another one"));
+  EXPECT_THAT(caller.ReadAnswer(), Is(200, "Connection: close"));
+}
+
+TEST_P(PublicPortTest, BothPortsAreHealthyForAnyMonitorEvenBeforeTheNodeHasJoined) {
+  Start();
+  cluster_->Kill("c");
+  cluster_->Partition({{"a", "b"}, {"c"}});
+  cluster_->Restart("c");
+  for (const char* port : {"8080", "7100"}) {
+    for (const std::string head :
+         {"HEAD /health HTTP/1.0", "OPTIONS /health HTTP/1.0",
+          "GET http://n.example/health?a=% HTTP/1.1",
+          "GET /health HTTP/1.1\r\nHost: n.example\r\nUser-Agent: Mozilla/5.0",
+          "GET /health HTTP/1.1\r\nOrigin: null\r\nAuthorization: Basic eA=="}) {
+      for (const char* node : {"a", "c"})
+        EXPECT_THAT(Connect(node, "monitor", port).Ask(head + "\r\n\r\n"), Is(200)) << head;
+    }
+    EXPECT_THAT(Connect("c", "monitor", port).Ask(Get("/ready")), Is(503));
+  }
+  cluster_->Heal();
+  ASSERT_TRUE(cluster_->AwaitStable());
+  EXPECT_THAT(Connect("c").Ask(Call("ann", "add")), Is(200));
+}
+
+}  // namespace
+}  // namespace troupe

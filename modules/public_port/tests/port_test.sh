@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# port_test.sh PLAZA: checks the settings of the public port, that real clients are understood on
+# both ports, and that the public leaves file descriptors to the cluster.
+set -euo pipefail
+
+node=("$1" --listen 127.0.0.1:0 --workers 1 --public-rules rules.toml)
+work=$(mktemp -d) pid=
+cd "$work"
+trap 'kill -9 $pid 2>/dev/null; rm -rf "$work"' EXIT
+echo 'anonymous = ["Stall.add/*"]' >rules.toml
+mkdir -p site/js && echo hello >site/js/app.js && echo hidden >site/.env
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=plaza \
+  -addext subjectAltName=IP:127.0.0.1 -keyout tls.key -out tls.crt 2>/dev/null
+
+says() {
+  local out
+  out=$(timeout 30 "${@:2}" 2>&1) || true
+  [[ $out == *"$1"* ]] || { echo "FAIL: ${*:2}: expected $1, got $out"; exit 1; }
+}
+start() {
+  : >log
+  (ulimit -n 700; exec "${node[@]}" --public-listen 127.0.0.1:0 "$@") 2>log &
+  pid=$!
+  for _ in {1..600}; do grep -q ' ready ' log && break; sleep 0.05; done
+  says public=http cat log
+  public=$(sed -n 's/.* ready .*public=//p' log)
+  own=http://$(sed -n 's/.* ready .*address=\([^ ]*\).*/\1/p' log)
+}
+
+says "would take tokens without encryption" "${node[@]}" --public-listen 0.0.0.0:0
+says "expected an IP address and a port" "${node[@]}" --public-listen 443
+local=("${node[@]}" --public-listen 127.0.0.1:0)
+says "the public port needs both public-cert and public-key" "${local[@]}" --public-cert tls.crt
+says none.crt "${local[@]}" --public-cert none.crt --public-key tls.key
+says "keep keys apart from pages" "${local[@]}" --public-pages .
+
+start --public-pages site/
+says "(setting public-listen)" "${node[@]}" --public-listen "${public#*//}"
+says hello curl -s "$public/js/app.js"
+for path in .env ../tls.key; do says 404 curl -s --path-as-is "$public/$path"; done
+for port in "$own" "$public"; do
+  add=(curl -s "$port/actors/Stall/a/add" --json '{"by":1}')
+  says '{"value"' "${add[@]}" -H 'Transfer-Encoding: chunked'
+  says '{"value"' "${add[@]}" -H 'Expect: 100-continue' --expect100-timeout 60
+  says '{"value"' "${add[@]}" --proxy "$port" --noproxy ''
+  says '{"value"' "${add[@]}" --http1.0
+  says '{"value"' "${add[@]}" --http2
+  says "not compressed" "${add[@]}" -H 'Content-Encoding: gzip'
+done
+(
+  for _ in {1..800}; do exec {fd}<>"/dev/tcp/127.0.0.1/${public##*:}"; done
+  says '{"value"' curl -s "$own/actors/Stall/a/add" --json '{}'
+)
+kill $pid && wait $pid
+
+start --public-cert tls.crt --public-key tls.key
+says '{"value"' curl -s --cacert tls.crt "$public/actors/Stall/a/add" --json '{}'
+says https:// curl -s "${public/https/http}/"
