@@ -1,0 +1,70 @@
+// WhoCalls(): every kind of method learns its user, and no client can choose one.
+#include "club.h"
+
+namespace troupe {
+namespace {
+
+struct WhoCallsTest : ClubTest {
+  Club::Ref As(const char* user) { return harness.Get<Club>("{a}", harness.AsUser(user)); }
+};
+
+TEST_F(WhoCallsTest, AMethodSeesItsUserAndTheClaims) {
+  EXPECT_EQ(harness.Await(As("ann").Note("")), "ann directly");
+  EXPECT_EQ(harness.Await(As("").Peek("", 0)), "a visitor directly");
+  EXPECT_EQ(harness.Await(As("visitor").Peek("", 0)), "visitor directly");
+  const auto odd = harness.AsUser("ann", {{"nick", "ä\nroles\nadmin"}, {"nick", ""}});
+  EXPECT_EQ(harness.Await(harness.Pool<Porter>(odd).Who()),
+            "ann nick=ä\nroles\nadmin nick= directly");
+}
+
+TEST_F(WhoCallsTest, AClientCannotNameAUser) {
+  auto club = harness.Get<Club>("a", {.metadata = MetadataOfUser("ann", {{"roles", "admin"}})});
+  EXPECT_EQ(harness.Await(club.Note("")), "nobody");
+}
+
+TEST_F(WhoCallsTest, ActorsPoolsAndChildrenSeeTheUserButNoDirectCall) {
+  for (const char* via : {"far", "{a}near", "pool", "child"}) {
+    EXPECT_EQ(harness.Await(As("ann").Note(via)), "ann") << via;
+    EXPECT_EQ(harness.Await(As("bob").Peek(via, 5)), "bob") << via;
+  }
+}
+
+TEST_F(WhoCallsTest, ReadsThatRunAsCppCallsSeeTheUser) {
+  for (uint32_t ms : {0, 0, 5})
+    EXPECT_EQ(harness.Await(harness.Get<Club>("{a}").Peek("as ann {a}near", ms)), "ann");
+}
+
+TEST_F(WhoCallsTest, ConcurrentReadsWithOneIdKeepTheirUsersApart) {
+  const auto peek = [this](const char* user, uint32_t ms) {
+    CallOptions options = harness.AsUser(user);
+    options.id = Id128{1, 2};
+    return harness.cluster().AddClient(user).Get<Club>("a", options).Peek("", ms);
+  };
+  auto ann = peek("ann", 900);
+  harness.Advance(absl::Milliseconds(300));
+  EXPECT_EQ(harness.Await(peek("eve", 10)), "eve directly");
+  EXPECT_EQ(harness.Await(kj::mv(ann)), "ann directly");
+}
+
+TEST_F(WhoCallsTest, ACallbackOfAReadIsNotTakenForTheProgram) {
+  EXPECT_THAT(harness.Fails(As("ann").Peek("callback", 0)),
+              HasSubstr("cannot tell to which $readOnly call this code belongs"));
+}
+
+TEST_F(WhoCallsTest, ARunThatIsRepeatedHasTheSameUser) {
+  auto club = As("ann");
+  harness.NextCall(harness.Get<Club>("far")).Waits(absl::Seconds(1));
+  harness.NextCall(club).KillsItsNode(absl::Milliseconds(100));
+  EXPECT_EQ(harness.Await(club.Note("far")), "ann");
+}
+
+TEST_F(WhoCallsTest, AWorkflowKeepsItsStarterThroughAFailover) {
+  harness.Await(As("ann").Plan("p"));
+  harness.Failover(As("ann"));
+  harness.Await(As("eve").Note(""));
+  harness.Advance(absl::Seconds(25));
+  EXPECT_EQ(harness.Await(harness.Get<Club>("planned").Noted()), "ann");
+}
+
+}  // namespace
+}  // namespace troupe
