@@ -38,12 +38,12 @@ class ClubActor final : public WithWorkflows<Club, ClubActor> {
     co_return;
   }
   Task<void> Paid() override { co_return; }
-  Task<void> Invite(Club::Ref, std::vector<Party::Value>) override { co_return; }
+  Task<void> Invite(Club::Ref, capnp::List<Party>::Reader) override { co_return; }
   Task<void> Admit(std::string user) override {
     state_.member = user;
     co_return;
   }
-  Task<bool> IsMember(std::string user) const override {
+  Task<bool> IsMember(std::string user) override {
     if (context().key() == "broken") throw std::runtime_error("a secret");
     co_return user == state_.member;
   }
@@ -51,14 +51,14 @@ class ClubActor final : public WithWorkflows<Club, ClubActor> {
     state_.noted = co_await Peek(via, 0);
     co_return state_.noted;
   }
-  Task<std::string> Noted() const override { co_return state_.noted; }
-  Task<std::string> Peek(std::string via, uint32_t ms) const override {
+  Task<std::string> Noted() override { co_return state_.noted; }
+  Task<std::string> Peek(std::string via, uint32_t ms) override {
     if (ms > 0) co_await context().Sleep(absl::Milliseconds(ms));
     if (via.empty()) co_return DescribeCaller(context());
     auto answer = AskVia(via, ms);
     co_return co_await answer;
   }
-  Task<std::string> AskVia(const std::string& via, uint32_t ms) const {
+  Task<std::string> AskVia(const std::string& via, uint32_t ms) {
     if (via == "pool") return context().Pool<Porter>().Who();
     if (via == "child") return child_.Who();
     if (via == "callback") return kj::evalLater([this] { return DescribeCaller(context()); });
@@ -81,7 +81,7 @@ class ClubTest : public ::testing::Test {
     harness.Host<ClubActor>();
     harness.Host<PorterActor>();
   }
-  testing::Harness harness{{.nodes = 3, .renewal = testing::Renewal::kNever}};
+  testing::Harness harness{{.nodes = 3, .renewal = testing::Renewal::kAsInProduction}};
 };
 
 }  // namespace troupe
