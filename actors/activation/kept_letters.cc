@@ -1,10 +1,10 @@
 // KeptState: turns the calls that an actor tells into letters.
 #include <bit>
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/find_congestion.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/names/child_key.h"
-#include "troupe/actors/names/shard_of.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -49,8 +49,7 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
 // A turn on which letters wait must go on, or two congested actors could wait for each other.
 void KeptState::CheckCongestion(const ActorId& target, uint16_t method_id) {
   Congestion& congestion = self_.worker.congestion();
-  const auto place = congestion.Find(self_.shard.shard_id(), ShardOf(target, self_.worker.map()),
-                                     target, method_id);
+  const auto place = FindCongestion(self_, target, method_id);
   if (!place) return;
   turn->met_congestion = true;
   const Congestion::Place relay = Frame().relay;

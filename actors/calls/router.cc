@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/wait_method.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
@@ -46,7 +47,12 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, abs
   KJ_IF_MAYBE (refusal, router_.Refuse(header, params)) return kj::mv(*refusal);
   if (IsPoolKey(header.actor.key)) header.actor.key = PoolKey(router_.next_pooled_++);
   const uint64_t serial = router_.next_serial_++;
-  const auto [place, is_new] = lanes_.try_emplace(header.actor);
+  // A waiting call has a lane of its own, because a stalled lane waits for all its answers.
+  const bool waits = IsWait(header);
+  if (waits && router_.outstanding() >= kOutstandingMax / 2)
+    deadline = std::min(deadline, router_.host_.clock().Now() + kDeadlineWithoutWait);
+  const auto [place, is_new] = waits ? lanes_.try_emplace(ActorId{0, absl::StrCat(serial)})
+                                     : lanes_.try_emplace(header.actor);
   if (is_new) place->second.reset(new Lane{{}, this, place, serial});
   Lane& lane = *place->second;
   const bool to_observer = IsObserverKey(header.actor.key);

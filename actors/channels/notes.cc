@@ -1,5 +1,6 @@
 #include "troupe/actors/channels/notes.h"
 
+#include "troupe/actors/channels/receipt.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/small_message.h"
 #include "troupe/rpc/status.h"
@@ -58,8 +59,14 @@ Letter MakeReply(const Letter::Content& told, const CallOutcome& outcome) {
   std::string_view rest = told.note;
   ReplyNote note;
   TakeFlat(rest, note);
-  if (note.interface_id != 0)
-    return Letter({told.target, told.caller, note.interface_id, note.method, CopyWords(rest)});
+  if (note.interface_id != 0) {
+    const auto* error = std::get_if<kj::Exception>(&outcome);
+    const bool refused = error && (error->getType() == kj::Exception::Type::UNIMPLEMENTED ||
+                                   ErrorCodeOf(*error) == ErrorCode::kNotAllowed ||
+                                   ErrorCodeOf(*error) == ErrorCode::kNeedsToken);
+    return Letter({told.target, told.caller, note.interface_id, note.method, CopyWords(rest),
+                   refused ? CallMetadata{{kReceiptOfRefusal, "true"}} : CallMetadata()});
+  }
   note.outcome = std::holds_alternative<Payload>(outcome) ? Ending::kResults : Ending::kError;
   return Letter({.caller = told.target,
                  .target = told.caller,

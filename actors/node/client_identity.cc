@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/calls/wait_method.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/ticket_key.h"
 
@@ -37,6 +38,7 @@ std::string ClientIdentity::WhyNot(const CallHeader& header,
   if (header.interface_id != kActivationInterface || HasFlag(header, kForClients)) return "";
   switch (header.method_id) {
     case kSchemaMethod:
+    case kWaitMethod:  // It is judged as the read that it makes.
     case kScanMethod:  // Interceptors judge it.
       return "";
     case kUnsuspendMethod:

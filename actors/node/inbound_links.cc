@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/calls/wait_method.h"
 #include "troupe/actors/channels/parcel.h"
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/schemas.capnp.h"
@@ -243,12 +244,15 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
   // Throws if the payload is not a valid message. So actors never get a message that cannot be
   // read.
   CheckMessage(frame->payload());
-  const absl::Time deadline =
+  absl::Time deadline =
       DeadlineHere(self_.Now(), absl::Milliseconds(in.getTimeLeftMs()) - frame->transit());
+  // Waiting calls get half of the room, and those of clients a quarter.
+  if (IsWait(header) && self_.WhyNoMemoryFor(bytes, (of_client ? 4 : 2) * held_call_bytes_))
+    deadline = std::min(deadline, self_.Now() + kDeadlineWithoutWait);
   held_call_bytes_ += bytes;
   self_.memory.OnTaken(bytes);
   // A frame keeps the whole buffer that it was read into, which may be much more than is counted.
-  const bool copies = self_.memory.level() >= MemoryLevel::kLow;
+  const bool copies = self_.memory.level() >= MemoryLevel::kLow || IsWait(header);
   Payload params = copies ? Payload::Copy(frame->payload()) : Payload::Of(kj::mv(frame));
   auto call = kj::heap<InboundCall>(std::move(header), std::move(params), deadline,
                                     [this, id, number, bytes](CallOutcome&& outcome) {

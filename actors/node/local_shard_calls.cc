@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/waiting_part.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
@@ -31,7 +32,7 @@ bool IsForExtension(const CallHeader& header) {
 bool IsForActivation(const CallHeader& header) {
   if (header.interface_id != kActivationInterface) return false;
   return TableOf(header) != 0 || header.method_id == kUnsuspendMethod ||
-         header.method_id == kStateMethod || IsForExtension(header);
+         header.method_id == kStateMethod || IsWait(header) || IsForExtension(header);
 }
 
 // Returns true if a method on a node that is shutting down (draining) is waiting for this call.
@@ -183,9 +184,9 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
   const auto& header = call->header();
   const bool to_actor = header.interface_id != kActivationInterface;
   if (call->method == nullptr) FindMethod(*call, &type);  // A cut turn has passed no Deliver().
-  const bool read_only = to_actor
-                             ? header.claim == nullptr && call->method->read_only
-                             : header.method_id == kScanMethod || header.method_id == kExportMethod;
+  const bool read_only = to_actor ? header.claim == nullptr && call->method->read_only
+                                  : header.method_id == kScanMethod ||
+                                        header.method_id == kExportMethod || IsWait(header);
   const bool awaited = !admitting_ && HoldsUpAMove(*call);
   const auto kind = awaited     ? CallKind::kAwaited
                     : read_only ? CallKind::kReadOnly
@@ -198,6 +199,10 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
     return Give(host_.clock().Now(), kj::mv(call), type);
   }
   if (header.method_id == kUnsuspendMethod) return Unsuspend(kj::mv(call));
+  if (IsWait(header)) {
+    if (auto* part = static_cast<WaitingPart*>(PartOf(kWaitTable))) return part->Take(kj::mv(call));
+    return call->Finish(LacksModule(worker_.node(), "topics", "troupe::Topics"));
+  }
   if (IsForExtension(header)) return GiveToExtension(kj::mv(call));
   const ActorId actor = header.actor;
   Activate(actor, [call = kj::mv(call)](Activation& callee) mutable {

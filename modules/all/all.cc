@@ -6,6 +6,7 @@
 #include "troupe/http/http.h"
 #include "troupe/ops/ops.h"
 #include "troupe/patterns/pools.h"
+#include "troupe/patterns/topic_actor.h"
 #include "troupe/permissions/authorization.h"
 #include "troupe/permissions/narrow.h"
 #include "troupe/public_port/public_port.h"
@@ -34,6 +35,7 @@ void AddLinkedModules(Registry& registry) {
   registry.With<Queries>();
   registry.With<Reminders>();
   registry.With<StateMaps>();
+  registry.With<Topics>();
   registry.With<Transactions>();
   registry.With<Watches>();
   registry.With<Workflows>();

@@ -3,5 +3,5 @@ find_path(RAPIDJSON_INCLUDE_DIR rapidjson/document.h REQUIRED)  # Header-only.
 set_source_files_properties(json/json_reader.cc PROPERTIES
   COMPILE_OPTIONS -fno-sanitize=pointer-overflow)
 troupe_module(http MODULES metrics patterns queries DEPENDS CapnProto::kj-http PACKAGES kj-http
-  ROOMS . json server)
+  ROOMS . json feeds server)
 target_include_directories(troupe_http SYSTEM PRIVATE ${RAPIDJSON_INCLUDE_DIR})

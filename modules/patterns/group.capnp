@@ -23,4 +23,5 @@ interface Group {
 
 struct GroupState {
   members @0 :List(Troupe.ActorRef);
+  owners @1 :List(UInt64);  # Who has added each member (topics/list_rules.h).
 }

@@ -42,6 +42,7 @@ class Group final : public Actor<schema::Group, schema::GroupState> {
   void Save(schema::GroupState::Builder out) const override;
   void Load(schema::GroupState::Reader in) override;
 
+  std::vector<uint64_t> owners_;  // Who has added each member.
   std::vector<ActorId> members_;
 };
 

@@ -3,7 +3,7 @@
 //
 // Messages are numbered and come in batches, so no message comes twice, and missing messages are
 // noticed. If the client has no link to the cluster for a while, the subscription later continues
-// with the next message, if the topic's log still has this message. The topic sends more messages
+// with the next message, if the topic's log still has this message. It reads more messages
 // only when the observer has handled the earlier ones. So a slow observer falls behind, and in the
 // end misses the oldest messages. If the observer's interface extends Listener (topic.capnp), the
 // observer then learns how many messages it has missed.
@@ -17,7 +17,6 @@
 
 #include "kj/async.h"
 #include "kj/memory.h"
-#include "kj/refcount.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/runtime/task.h"
 
@@ -30,13 +29,12 @@ class Subscription {
   Subscription() noexcept;  // An empty handle.
   Subscription(Subscription&&) noexcept;
   Subscription& operator=(Subscription&&) noexcept;
-  // Unsubscribes the observer, but does not wait until the topic has confirmed that.
   ~Subscription() noexcept;
 
   // Returns the number of the next message. Pass this number as SubscribeOptions::from to continue
   // with that message in a later subscription.
   uint64_t next() const;
-  uint64_t missed() const;  // Number of messages missed so far.
+  uint64_t missed() const;  // Number of messages missed so far, where that is known.
 
   class Reading;
   // Called by ClientTopic::Subscribe().

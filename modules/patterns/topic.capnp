@@ -13,7 +13,8 @@ interface Listener {
 
   missed @0 (topic :Text, count :UInt64, next :UInt64) -> ();
   # `missed` tells a subscriber that it has missed `count` messages, because the topic's log no
-  # longer has them. The next message that comes has the number `next`.
+  # longer has them. The next message that comes has the number `next`. `count` is 0 if it is not
+  # known, because the topic was erased or lost. Nobody can publish this message.
 }
 
 struct TopicMessage {
@@ -22,15 +23,7 @@ struct TopicMessage {
   method @1 :UInt16;
   params @2 :Data;  # A Cap'n Proto message in standard framing, followed by its RefTable
                     # (call.capnp).
-  publisher @3 :List(Credential);
-                    # Who has published the message. Only in TopicState. The message is delivered
-                    # only to subscribers that the publisher may call.
-
-  struct Credential {
-    # An entry of a call's metadata that proves who has made the call (authorization.h).
-    key @0 :Text;
-    value @1 :Text;
-  }
+  user @3 :Text;    # The user of the public port who has published. Only the topic sets it.
 }
 
 interface Topic $Troupe.startsEmpty {
@@ -44,61 +37,67 @@ interface Topic $Troupe.startsEmpty {
   subscribe @1 (subscriber :Troupe.ActorRef, from :UInt64) -> (next :UInt64, refused :Text);
   # After `subscribe`, the subscriber gets each message from number `from` on. If `from` is 0, a new
   # subscriber gets all messages from now on, and an existing subscriber continues where it is.
-  # `next` is the number of the first message that the subscriber gets. If the topic refuses the
-  # subscriber, `refused` says why.
+  # `next` is the number of the first message that the subscriber gets. If the topic is full,
+  # `refused` says so.
 
   unsubscribe @2 (subscriber :Troupe.ActorRef) -> (was :Bool);
 
-  isSubscribed @3 (subscriber :Troupe.ActorRef) -> (is :Bool) $Troupe.readOnly;
-
-  look @4 () -> (first :UInt64, next :UInt64, bytes :UInt64, subscribers :UInt32) $Troupe.readOnly;
+  look @3 () -> (first :UInt64, next :UInt64, bytes :UInt64, subscribers :UInt32) $Troupe.readOnly;
   # `look` describes the topic's log: `first` is the number of the oldest message in the log, `next`
   # is the number that the next message will get, and `bytes` is the size of the log.
 
-  read @5 (log :UInt64, from :UInt64)
-      -> (log :UInt64, first :UInt64, messages :List(TopicMessage)) $Troupe.readOnly;
+  read @4 (log :UInt64, from :UInt64)
+      -> (log :UInt64, first :UInt64, messages :List(TopicMessage), oldest :UInt64, next :UInt64)
+      $Troupe.readOnly;
   # `read` returns messages from number `from` on, for readers that have not subscribed. `log` is
-  # the id of the log to which `from` belongs. If the topic has another log now, `read` begins with
-  # the oldest message. If `from` is 0, it returns no messages. `first` is the number of the first
-  # message in the result, or of the next message if the result has none.
+  # the id of the log to which `from` belongs, or 0. If the topic has another log now, `read` begins
+  # with the oldest message. If `from` is 0, it returns no messages. `first` is the number of the
+  # first message in the result. The log has those from `oldest` to before `next`.
 
-  confirm @6 (serial :UInt64, bytes :UInt64) -> () $Troupe.checkpointed;
+  confirm @5 (serial :UInt64, bytes :UInt64, decidesTrial :Bool) -> (refused :Text)
+      $Troupe.checkpointed;
   # `confirm` is the receipt for a call that the topic has told to the subscriber `serial`. `bytes`
-  # was that subscriber's `toldBytes` after the call.
+  # was that subscriber's `toldBytes` after the call. Clients are refused.
 }
 
-interface TopicReader {
-  # A TopicReader is an observer in a client. It receives the messages of a topic for another
-  # observer of that client.
+struct TopicWait {
+  # The parameters of the framework's method 40 (actors/calls/wait_method.h). It is Topic.read, with
+  # the same results and rights, but waits while the reader is at the end of the log: at most 55 s,
+  # and until 10 s before its deadline.
+  log @0 :UInt64;
+  from @1 :UInt64;
+  reader @2 :UInt64;  # Drawn at random.
+  cancel @3 :Bool;    # Only ends the wait of `reader`, and has no results.
+}
 
-  deliver @0 (log :UInt64, first :UInt64, messages :List(TopicMessage)) -> (next :UInt64);
-  # `deliver` sends messages to the reader. `first` is the number of the first one, and `log` is the
-  # id of the topic's log (TopicState.log). The reader skips messages that it already has. The
-  # result `next` is the number of the next message that the reader needs. It needs no earlier
-  # message again.
+struct TopicCredential {
+  # An entry of a call's metadata that proves who has made the call (credentials.h).
+  key @0 :Text;
+  value @1 :Text;
+}
+
+struct TopicRow {
+  # A message as the topic stores it.
+  message @0 :TopicMessage;
+  publishedMs @1 :Int64;
+  publisher @2 :List(TopicCredential);  # Only subscribers that it may call get the message.
 }
 
 struct TopicState {
-  log @0 :UInt64;   # Id of this log. If a topic loses its state, it starts a new log with message
-                    # number 1.
-  next @1 :UInt64;  # Number of the next message.
-  messages @2 :List(TopicMessage);  # The last messages, up to number next - 1.
-  subscribers @3 :List(Subscriber);
-  nextSerial @4 :UInt64;
-  young @5 :UInt64;  # The next reminder deletes the messages before this number.
+  subscribers @0 :List(Subscriber);
+  nextSerial @1 :UInt64;
 
   struct Subscriber {
+    # See TopicSubscriber in topics/topic_subscribers.h.
     ref @0 :Troupe.ActorRef;
-    serial @1 :UInt64;     # Number of the subscription. Later subscriptions have higher numbers.
-    delivered @2 :UInt64;  # The subscriber has received or missed all messages up to this number.
-    missed @3 :UInt64;     # How many missed messages are still to be reported to the subscriber.
-    notice @4 :UInt64;     # How many missed messages are being reported to the subscriber now, by a
-                           # call of Listener.missed. 0: no such call is under way.
-    noticeNext @5 :UInt64; # Number of the first message after those that are being reported.
-    by @6 :List(TopicMessage.Credential);  # The client that has subscribed this actor, if a client has.
-    toldBytes @7 :UInt64;  # These four are the TopicWindow of an actor.
-    confirmedBytes @8 :UInt64;
-    askedMs @9 :Int64;
-    probes @10 :UInt8;
+    serial @1 :UInt64;
+    next @2 :UInt64;
+    owner @3 :UInt64;
+    by @4 :List(TopicCredential);
+    onTrial @5 :Bool;
+    toldBytes @6 :UInt64;  # These four are its TopicWindow.
+    confirmedBytes @7 :UInt64;
+    askedMs @8 :Int64;
+    probes @9 :UInt8;
   }
 }

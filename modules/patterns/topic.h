@@ -94,15 +94,15 @@ class TopicOf : public AnyTopic {
     return AnyTopic::Publish(*recorder);
   }
 
-  // Subscribes an actor or an observer. The subscriber gets each message from now on, or from
+  // Subscribes an actor. The subscriber gets each message from now on, or from
   // `options.from` on, even if nodes die, until Unsubscribe(). Resolves to the number of the first
   // message that the subscriber gets. Rejects with OVERLOADED if the topic has too many
-  // subscribers. An observer that cannot be reached for a minute is unsubscribed.
+  // subscribers. A client can change only the subscriptions that were made with its credentials.
   Task<uint64_t> Subscribe(const typename Language::Ref& subscriber,
                            const SubscribeOptions& options = {}) const {
     return AnyTopic::Subscribe(subscriber.id(), options.from);
   }
-  // Unsubscribes an actor or an observer. Returns false if it was not subscribed. Messages that are
+  // Unsubscribes an actor. Returns false if it was not subscribed. Messages that are
   // already being sent may still arrive.
   Task<bool> Unsubscribe(const typename Language::Ref& subscriber) const {
     return AnyTopic::Unsubscribe(subscriber.id());

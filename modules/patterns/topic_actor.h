@@ -6,7 +6,7 @@
 // With Host<troupe::Topic>({.durable = true}), subscribers and messages are kept on disk.
 // To keep a larger log of messages (the options must be the same on every node):
 //
-//   const troupe::TopicOptions larger{.messages_max = 10000, .bytes_max = 1 << 20};
+//   const troupe::TopicOptions larger{.lasting_bytes = 8 << 20};
 //   main.Host<troupe::Topic>([larger] { return kj::heap<troupe::Topic>(larger); });
 //
 // Programs use topics through topic.h. Publishers do not wait for subscribers.
@@ -18,6 +18,7 @@
 
 #include "troupe/actors/actor.h"
 #include "troupe/actors/call_metadata.h"
+#include "troupe/actors/module.h"
 #include "troupe/patterns/topic.capnp.h"
 #include "troupe/reminders/reminders.h"
 #include "troupe/rpc/payload.h"
@@ -27,20 +28,22 @@ namespace troupe {
 // These options must be the same on every node that hosts topics.
 struct TopicOptions {
   // Limits for the topic's log, which keeps the latest messages for subscribers that are slow or
-  // reconnect. The whole log is written with each change of the topic. At a few hundred messages
-  // per second of a few hundred bytes each, the default holds about one second of messages, which
-  // covers the failover of a subscriber's node.
-  size_t messages_max = 1024;
-  size_t bytes_max = 256 << 10;
+  // reconnect. The defaults hold six seconds of 5,000 messages per second, of 250 bytes each.
+  size_t messages_max = 32768;
+  size_t bytes_max = 8 << 20;
   size_t subscribers_max = 1024;
   // A message leaves the log after at most this time, and not before half of it unless the log is
   // full. So a quiet topic does not keep the data of erased actors. At least 2 s, or infinite.
   absl::Duration age_max = absl::Hours(24);
+  // Only a busy topic takes much memory: the log shrinks to `lasting_bytes` as its messages get
+  // older than `burst_age`, or at once while memory is low. No more can be published at once.
+  size_t lasting_bytes = 256 << 10;
+  absl::Duration burst_age = absl::Seconds(15);
 };
 
-// The largest options that are allowed. A topic of this size still fits into the state of an actor.
+// The largest options that are allowed. One turn must be able to erase such a topic.
 inline constexpr TopicOptions kTopicLargest = {
-    .messages_max = 65536, .bytes_max = 4 << 20, .subscribers_max = 2048};
+    .messages_max = 65536, .bytes_max = 32 << 20, .subscribers_max = 2048};
 
 struct TopicMessage {
   uint64_t interface_id = 0;
@@ -50,8 +53,7 @@ struct TopicMessage {
   size_t bytes() const { return params.size_bytes() + publisher.bytes() + 32; }
 };
 
-class TopicBook;
-class TopicPush;
+class TopicSubscribers;
 
 class Topic final : public Actor<schema::Topic, schema::TopicState>, public Reminded {
  public:
@@ -62,7 +64,6 @@ class Topic final : public Actor<schema::Topic, schema::TopicState>, public Remi
   kj::Promise<void> publish(PublishContext call) override;
   kj::Promise<void> subscribe(SubscribeContext call) override;
   kj::Promise<void> unsubscribe(UnsubscribeContext call) override;
-  kj::Promise<void> isSubscribed(IsSubscribedContext call) override;
   kj::Promise<void> look(LookContext call) override;
   kj::Promise<void> read(ReadContext call) override;
   kj::Promise<void> confirm(ConfirmContext call) override;
@@ -70,17 +71,24 @@ class Topic final : public Actor<schema::Topic, schema::TopicState>, public Remi
   void Save(schema::TopicState::Builder out) const override;
   void Load(schema::TopicState::Reader in) override;
 
-  std::string Name();  // The topic's name, without the id of the subscribers' interface.
-  bool tentative();
-  void BeginTurn();
-  void EndTurn();
-  void TurnAfter(absl::Duration pause, ActorTimer& timer);
+  void Deliver();
+  void DeliverSoon();
+  bool Shrink(size_t most);
 
-  const std::unique_ptr<TopicBook> book_;
+  const TopicOptions options_;
+  const std::unique_ptr<TopicSubscribers> subscribers_;
   std::optional<bool> reminded_;  // Whether the reminder for deliveries is set, if that is known.
-  ActorTimer soon_, quiet_;
-  ActorTimer keeps_object_;  // The pushes would end with it.
-  kj::Own<TopicPush> push_;
+  ActorTimer soon_;
+};
+
+// The module that nodes need to host Topic. It keeps the messages, and the readers that wait.
+class Topics final : public Module {
+ public:
+  static constexpr TableId kTable = 8;
+  TableId table() const override { return kTable; }
+  bool built_in() const override { return true; }
+  std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
+  std::shared_ptr<ShardPart> StartShard(ActivationShard& shard) const override;
 };
 
 }  // namespace troupe

@@ -5,7 +5,7 @@
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/ref.h"
 #include "troupe/patterns/topics/named_key.h"
-#include "troupe/patterns/topics/topic_book.h"
+#include "troupe/patterns/topics/topic_message.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/json_text.h"
 
@@ -67,48 +67,44 @@ kj::Promise<HttpReply> HttpTopics::Publish(const HttpRequest& request, std::stri
       });
 }
 
-kj::Own<TopicFeed> HttpTopics::FeedOf(const ActorId& topic, JsonCalls::SharedSchema language,
-                                      const CallOptions& options) {
-  std::erase_if(feeds_, [](auto& entry) { return !entry.second->isShared(); });
-  // Only clients with the same credentials share a feed.
-  std::string rights;
-  const CallMetadata credentials = Credentials(options.metadata);
-  for (const auto& [key, value] : credentials.entries()) {
-    absl::StrAppend(&rights, key, "=", value, "\n");
-  }
-  auto& feed = feeds_[{topic, rights}];
-  if (feed.get() == nullptr) {
-    feed = kj::refcounted<TopicFeed>(host_, calls_, active_feeds_, topic, std::move(language),
-                                     CallOptions{.metadata = options.metadata});
-  }
-  return kj::addRef(*feed);
+// A read without a place returns no messages.
+TopicEvents::Judge HttpTopics::JudgeOf(ActorId topic, CallMetadata reader) {
+  if (!reader.Find(kUser).empty()) return []() -> kj::Promise<void> { return kj::READY_NOW; };
+  return [this, topic = std::move(topic), reader = std::move(reader)] {
+    auto client = ReferTo(calls_.origin(), topic, {.metadata = reader}).castAs<schema::Topic>();
+    return client.readRequest().send().ignoreResult();
+  };
 }
 
 kj::Promise<HttpTopics::Opened> HttpTopics::Open(const HttpRequest& request,
                                                  const Identify& identify) {
   const auto language = calls_.TypeNamed(request.path[1]);
   if (!language.ok()) {
-    return Opened{{}, {}, Problem(404, std::string(language.status().message()))};
+    return Opened{{}, Problem(404, std::string(language.status().message()))};
   }
   TopicPlace place;
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] {
                  if (!request.last_event_id.empty()) place = PlaceAfter(request.last_event_id);
                })) {
-    return Opened{{}, {}, Problem(400, Words(*e))};
+    return Opened{{}, Problem(400, Words(*e))};
   }
   return kj::evalNow([&]() -> kj::Promise<Opened> {
-           const ActorId topic = TopicOf(request, *language);
-           return calls_.SchemaOf(*language).then(
-               [this, place, topic, options = OptionsOf(request, identify)](auto schema) {
-                 auto feed = FeedOf(topic, std::move(schema), options);
-                 auto& reading = *feed;
-                 return reading.Read(place).then([feed = kj::mv(feed)](TopicNews&& news) mutable {
-                   return Opened{kj::mv(feed), std::move(news), {}};
-                 });
-               });
+           auto events = kj::heap<TopicEvents>(
+               host_, JudgeOf(TopicOf(request, *language), OptionsOf(request, identify).metadata));
+           auto begun = calls_.SchemaOf(*language).then([this, &reader = *events, id = *language,
+                                                         name = request.path[2],
+                                                         place](JsonCalls::SharedSchema schema) {
+             const auto follow = [this, id, schema, name, place](std::function<void()> wake) {
+               return feeds_.Follow(id, schema, name, place, std::move(wake));
+             };
+             return reader.Begin(follow).AsPromise();
+           });
+           return begun.then([events = kj::mv(events)]() mutable {
+             return Opened{kj::mv(events), {}};
+           });
          })
       .catch_([](kj::Exception&& e) {
-        return Opened{{}, {}, ProblemOf(e, false)};
+        return Opened{{}, ProblemOf(e, false)};
       });
 }
 

@@ -3,15 +3,13 @@
 // For one event loop only.
 #pragma once
 
-#include <map>
 #include <string>
-#include <utility>
 
 #include "kj/async.h"
+#include "troupe/http/feeds/topic_events.h"
 #include "troupe/http/json/json_calls.h"
 #include "troupe/http/server/http_call.h"
 #include "troupe/http/server/http_message.h"
-#include "troupe/http/server/topic_feed.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {
@@ -19,32 +17,29 @@ namespace troupe {
 class HttpTopics {
  public:
   // Both arguments outlive this object.
-  HttpTopics(Host& host, JsonCalls& calls) : host_(host), calls_(calls) {}
+  HttpTopics(Host& host, JsonCalls& calls) : host_(host), calls_(calls), feeds_(host, calls) {}
   KJ_DISALLOW_COPY(HttpTopics);
 
   // Handles POST /topics/TYPE/NAME/METHOD.
   kj::Promise<HttpReply> Publish(const HttpRequest& request, std::string body,
                                  const Identify& identify);
 
-  // Handles GET /topics/TYPE/NAME. `news` are the first events. If the topic cannot be read, `feed`
-  // is null, and `problem` is the answer. The promise never rejects.
+  // Handles GET /topics/TYPE/NAME. If the topic cannot be read, `events` is null, and `problem` is
+  // the answer. The promise never rejects. A user of the public port must have been judged there.
   struct Opened {
-    kj::Own<TopicFeed> feed;
-    TopicNews news;
+    kj::Own<TopicEvents> events;
     HttpReply problem;
   };
   kj::Promise<Opened> Open(const HttpRequest& request, const Identify& identify);
 
+  TopicFeeds& feeds() { return feeds_; }
+
  private:
-  kj::Own<TopicFeed> FeedOf(const ActorId& topic, JsonCalls::SharedSchema language,
-                            const CallOptions& options);
+  TopicEvents::Judge JudgeOf(ActorId topic, CallMetadata reader);
 
   Host& host_;
   JsonCalls& calls_;
-  size_t active_feeds_ = 0;  // Feeds that ask their topics for news.
-  // The open feeds, by topic and client credentials. Clients with the same credentials share a
-  // feed.
-  std::map<std::pair<ActorId, std::string>, kj::Own<TopicFeed>> feeds_;
+  TopicFeeds feeds_;
 };
 
 }  // namespace troupe

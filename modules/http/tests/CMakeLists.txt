@@ -1,4 +1,4 @@
-troupe_cluster_tests(http troupe::all)
+troupe_cluster_tests(http troupe::all patterns_test_actors)
 troupe_process_tests(http_process PROGRAMS troupe-bank troupe-chat-node troupe-hello
   DEPENDS troupe::all)
 

@@ -2,6 +2,7 @@
 // is cut off for a while.
 #include "topic_fixture.h"
 #include "troupe/patterns/topic.h"
+#include "troupe/queries/queries.h"
 
 namespace troupe {
 namespace {
@@ -58,12 +59,7 @@ TEST_P(TopicTest, AnObserverGoesOnWithTheLogAfterItsClientWasAway) {
   EXPECT_TRUE(cluster_->RunUntil([&] { return screen->numbers.size() == 1; }));
   cluster_->Isolate("other");
   for (int i = 0; i < 100; ++i) Publish();
-  cluster_->Run(absl::Minutes(3));  // Long enough for the topic to remove the subscriber.
-  EXPECT_EQ(cluster_->Await(
-                client_->Get<schema::Topic>(TopicId().key).lookRequest().send().then([](auto&& r) {
-                  return r.getSubscribers();
-                })),
-            0u);
+  cluster_->Run(absl::Minutes(2));  // Its calls run out of time.
   cluster_->Heal();
   EXPECT_TRUE(cluster_->RunUntil([&] { return screen->numbers.size() == 51; }, absl::Minutes(2)));
   Publish();
@@ -112,24 +108,60 @@ TEST_P(TopicTest, AnotherSubscriptionGoesOnFromTheNumberOfTheFirst) {
   EXPECT_EQ(screen->numbers, From(1, 7));
 }
 
-TEST_P(TopicTest, ARefOfAnObserverIsASubscriberToo) {
+TEST_P(TopicTest, AMessageComesWithTheAnswerToItsPublisher) {
   Begin();
-  auto& other = cluster_->AddClient("other");
-  Connect(other);
-  auto screen = other.Observe<NewsScreen>();
-  cluster_->Run(absl::Milliseconds(200));
-  News::Ref ref = ReferTo<News>(client_->Origin(), screen.ref().id());
-  EXPECT_EQ(cluster_->Await(Daily().Subscribe(ref)), 1u);
-  Publish(2);
-  KillTopic();
-  Publish(2);
-  EXPECT_TRUE(cluster_->RunUntil([&] { return screen->numbers.size() == 4; }));
-  EXPECT_EQ(screen->numbers, From(1, 4));
-  cluster_->RemoveClient("other");
+  auto screen = client_->Observe<NewsScreen>();
+  auto sub = cluster_->Await(Daily().Subscribe(screen));
+  for (const int idle_ms : {30, 170, 70000, 30}) {
+    cluster_->Run(absl::Milliseconds(idle_ms));
+    Publish();
+    cluster_->Run(absl::Milliseconds(2));
+    EXPECT_EQ(screen->numbers, From(1, published_)) << idle_ms;
+  }
+}
+
+TEST_P(TopicTest, WaitingReadersDelayNeitherCallsNorADrain) {
+  Begin();
+  std::vector<Observer<NewsScreen>> screens;
+  std::vector<Subscription> subs;
+  for (int i = 0; i < 1100; ++i) {  // More than a lane or a mailbox holds.
+    screens.push_back(client_->Observe<NewsScreen>());
+    subs.push_back(cluster_->Await(Daily().Subscribe(screens.back())));
+  }
+  const absl::Time began = Now();
   Publish();
-  cluster_->Run(absl::Minutes(2));
-  // The subscriber's client is gone, so the topic has already removed the subscriber.
-  EXPECT_FALSE(cluster_->Await(Daily().Unsubscribe(ref)));
+  const std::string node = cluster_->PrimaryOf(TopicId());
+  cluster_->Leave(node);
+  EXPECT_TRUE(cluster_->RunUntil([&] { return cluster_->PrimaryOf(TopicId()) != node; }));
+  Publish();
+  cluster_->Run(absl::Milliseconds(200));
+  EXPECT_LT(Now() - began, absl::Seconds(2));
+  for (auto& screen : screens) ASSERT_EQ(screen->numbers, From(1, 2));
+}
+
+TEST_P(TopicTest, AnObserverGoesOnAfterAnErasure) {
+  Begin();
+  auto screen = client_->Observe<NewsScreen>();
+  auto sub = cluster_->Await(Daily().Subscribe(screen));
+  Publish(3);
+  cluster_->Await(ActorQueries(*client_).Erase(TopicId()));
+  EXPECT_TRUE(cluster_->RunUntil([&] { return sub.next() == 1; }, absl::Milliseconds(100)));
+  EXPECT_EQ(Publish(2), 1u);
+  cluster_->Run(absl::Milliseconds(100));
+  EXPECT_EQ(screen->numbers, From(1, 5));
+}
+
+TEST_P(TopicTest, AnObserverMayEndItsOwnSubscription) {
+  Begin();
+  auto screen = client_->Observe<NewsScreen>();
+  auto sub = cluster_->Await(Daily().Subscribe(screen));
+  screen->on_item = [&]() -> kj::Promise<void> {
+    sub = {};
+    return kj::READY_NOW;
+  };
+  Publish(3);
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_THAT(screen->numbers, SizeIs(1));
 }
 
 }  // namespace

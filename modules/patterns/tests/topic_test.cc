@@ -5,7 +5,9 @@
 #include "topic_fixture.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/ops/status/status_report.h"
-#include "troupe/patterns/topics/topic_book.h"
+#include "troupe/patterns/topics/named_key.h"
+#include "troupe/patterns/topics/topic_message.h"
+#include "troupe/patterns/topics/topic_window.h"
 #include "troupe/permissions/authorization.h"
 #include "troupe/transactions/transaction.h"
 
@@ -52,6 +54,22 @@ TEST_P(TopicTest, OldMessagesLeaveTheLogOfAnIdleTopic) {
   Publish();
   EXPECT_TRUE(Comes("ann", 4));
   EXPECT_EQ(Seen("ann").missed, 0u);
+}
+
+TEST_P(TopicTest, ABurstIsKeptForSecondsAndThenShrinks) {
+  Begin();
+  const auto bytes = [this] {
+    auto look = client_->Get<schema::Topic>(TopicId().key).lookRequest().send();
+    return cluster_->Await(look.then([](auto&& log) { return log.getBytes(); }));
+  };
+  for (int i = 0; i < 20; ++i) Publish(500, std::string(100, 'x'));
+  cluster_->Kill(cluster_->PrimaryOf(TopicId()));
+  cluster_->Run(absl::Seconds(5));
+  auto screen = client_->Observe<NewsScreen>();
+  auto subscription = cluster_->Await(Daily().Subscribe(screen, {.from = 1}));
+  cluster_->Run(absl::Seconds(15));
+  EXPECT_EQ(screen->numbers, From(1, 10000));
+  EXPECT_NEAR(bytes(), TopicOptions().lasting_bytes - 100, 100);
 }
 
 TEST_P(TopicTest, TopicsOfOtherNamesAndLanguagesAreOthers) {
@@ -307,13 +325,16 @@ TEST_P(TopicTest, WhatFailsForNowComesAgainAndWhatFailsForGoodIsPassedOver) {
 TEST_P(TopicTest, AMessageThatItsSubscriberDoesNotKnowLapses) {
   if (GetParam() > 1) return;  // Ten minutes take a while.
   Begin();
-  Follow("ann");
-  TopicMessage unknown = MissedNotice("", 0, 0);
-  unknown.method_id = 99;
-  auto request = client_->Get<schema::Topic>(TopicId().key).publishRequest();
-  WriteMessage(unknown, request.initMessages(1)[0]);
+  // The topic's node does not know this language, so it cannot refuse the message.
+  auto topic = client_->Get<schema::Topic>(NamedKey("topic", "daily", 77));
+  auto subscribe = topic.subscribeRequest();
+  WriteActor(client_->Get<Reader>("ann").id(), subscribe.initSubscriber());
+  cluster_->Await(subscribe.send().ignoreResult());
+  auto request = topic.publishRequest();
+  auto messages = request.initMessages(2);
+  WriteMessage({capnp::typeId<News>(), 99, EmptyResults()}, messages[0]);
+  WriteMessage({capnp::typeId<News>(), 0, EmptyResults()}, messages[1]);
   cluster_->Await(request.send().ignoreResult());
-  Publish();
   EXPECT_FALSE(Comes("ann", 1, absl::Seconds(1)));
   cluster_->Run(absl::Minutes(10));
   EXPECT_TRUE(Comes("ann", 1));

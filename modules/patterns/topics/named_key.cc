@@ -1,5 +1,7 @@
 #include "troupe/patterns/topics/named_key.h"
 
+#include <charconv>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "kj/exception.h"
@@ -18,5 +20,12 @@ std::string NamedKey(std::string_view what, std::string_view name, uint64_t lang
 }
 
 std::string_view NameInKey(std::string_view key) { return key.substr(0, key.rfind('@')); }
+
+uint64_t LanguageInKey(std::string_view key) {
+  uint64_t language = 0;
+  if (const size_t at = key.rfind('@'); at != key.npos)
+    std::from_chars(key.data() + at + 1, key.data() + key.size(), language, 16);
+  return language;
+}
 
 }  // namespace troupe

@@ -20,5 +20,6 @@ inline constexpr size_t kNamedKeyNameMax = 900;
 std::string NamedKey(std::string_view what, std::string_view name, uint64_t language);
 // Returns the name that the key contains.
 std::string_view NameInKey(std::string_view key);
+uint64_t LanguageInKey(std::string_view key);  // 0 if the key has none.
 
 }  // namespace troupe

@@ -4,7 +4,7 @@
 
 #include "troupe/actors/ref.h"
 #include "troupe/patterns/topics/named_key.h"
-#include "troupe/patterns/topics/topic_book.h"
+#include "troupe/patterns/topics/topic_message.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {

@@ -1,13 +1,20 @@
-// Tells the messages of a topic to the actors among its subscribers (README.md, P6.19).
+// Tells the messages of a topic to its subscribers (README.md, P6.19).
 #pragma once
 
-#include "troupe/actors/actor_part.h"
-#include "troupe/patterns/topics/topic_book.h"
+#include "troupe/actors/activation/actor_parts.h"
+#include "troupe/patterns/topics/topic_log.h"
+#include "troupe/patterns/topics/topic_subscribers.h"
 
 namespace troupe {
 
-// Tells each actor what its window admits, and notes that in the book. Must be called in a turn of
-// the topic that is not tentative. Returns false if another turn must go on at once.
-bool TellSubscribers(ActorAccess& topic, TopicBook& book);
+enum class Untold : uint8_t {
+  kNothing,
+  kForLater,     // A subscriber has no room.
+  kForNextTurn,  // This turn has done enough.
+};
+
+// Tells each actor what its window admits, and drops those whose type is gone. Must be called in a
+// turn of the topic that is not tentative.
+Untold TellSubscribers(ActorParts& topic, const TopicLog& log, TopicSubscribers& subscribers);
 
 }  // namespace troupe

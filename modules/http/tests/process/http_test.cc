@@ -294,7 +294,7 @@ TEST_F(HttpTest, AReaderOfATopicGoesOnAtAnotherNode) {
       Ask(1, Post("/actors/Topic/a/publish", R"({"messages":[{"interface":0,"method":1}]})")),
       AllOf(StartsWith("HTTP/1.1 422"), HasSubstr("not for messages")));
   EXPECT_THAT(Ask(1, Post("/actors/Topic/a/subscribe", R"({"subscriber":"Topic/a","from":1})")),
-              HasSubstr("can only have actors and observers"));
+              HasSubstr("can only have other actors"));
 
   // The OpenAPI document describes the HTTP interface. The tests of modules/clients/ read it as
   // JSON.

@@ -1,0 +1,49 @@
+#include "troupe/http/feeds/topic_feeds.h"
+
+#include <utility>
+
+#include "troupe/http/feeds/topic_feed.h"
+#include "troupe/patterns/topics/named_key.h"
+#include "troupe/runtime/kj_time.h"
+
+namespace troupe {
+namespace {
+
+constexpr absl::Duration kSweepFeedsAfter = absl::Seconds(1);
+constexpr absl::Duration kCachedFor = absl::Seconds(5);  // Readers of a dead node come sooner.
+
+}  // namespace
+
+void TopicFeeds::Shared::TrimCache() { cache.Trim(bytes_max, host.clock().Now() - kCachedFor); }
+
+void TopicFeeds::Shared::SweepSoon() {
+  if (std::exchange(sweeps, true)) return;
+  tasks.add(host.timer().afterDelay(ToKj(kSweepFeedsAfter)).then([this] {
+    sweeps = false;
+    for (const ActorId& topic : std::exchange(left, {})) {
+      if (feeds.at(topic)->EndIfUnused()) feeds.erase(topic);
+    }
+    TrimCache();
+    if (cache.bytes() > 0) SweepSoon();
+  }));
+}
+
+TopicFeeds::TopicFeeds(Host& host, JsonCalls& calls, size_t bytes_max)
+    : shared_(new Shared{host, calls, bytes_max}) {}
+TopicFeeds::~TopicFeeds() noexcept(false) = default;
+
+std::unique_ptr<TopicCursor> TopicFeeds::Follow(uint64_t language_id,
+                                                JsonCalls::SharedSchema language,
+                                                std::string_view name, TopicPlace from,
+                                                std::function<void()> wake) {
+  const ActorId id{capnp::typeId<schema::Topic>(), NamedKey("topic", name, language_id)};
+  auto& [topic, feed] = *shared_->feeds.try_emplace(id).first;
+  if (!feed) feed.emplace(*shared_, topic);
+  return feed->Follow(std::move(language), from, std::move(wake));
+}
+
+TopicFeeds::Counts TopicFeeds::counts() const {
+  return {shared_->feeds.size(), shared_->cache.bytes(), shared_->reads};
+}
+
+}  // namespace troupe
