@@ -9,6 +9,7 @@
 #include "troupe/patterns/topic_actor.h"
 #include "troupe/permissions/authorization.h"
 #include "troupe/permissions/narrow.h"
+#include "troupe/presence/presence.h"
 #include "troupe/public_port/public_port.h"
 #include "troupe/queries/queries.h"
 #include "troupe/reminders/reminders.h"
@@ -32,6 +33,7 @@ void AddLinkedModules(Registry& registry) {
   registry.With<NarrowRefs>();
   registry.With<Pools>();
   registry.With<PublicPort>();
+  registry.With<Presence>();
   registry.With<Queries>();
   registry.With<Reminders>();
   registry.With<StateMaps>();

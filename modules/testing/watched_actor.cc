@@ -374,6 +374,16 @@ Task<void> WatchedActor::OnNotice(const Notice& notice) {
       [this, &notice]() -> kj::Promise<void> { return Watching::Notify(*object_, notice); });
 }
 
+Task<void> WatchedActor::OnJoin(std::string user) {
+  if (object() == nullptr) return kj::READY_NOW;
+  return RunOwn("join: " + user, AndThen::kAnew, [&] { return Visited::Join(*object_, user); });
+}
+
+Task<void> WatchedActor::OnLeave(std::string user) {
+  if (object() == nullptr) return kj::READY_NOW;
+  return RunOwn("leave: " + user, AndThen::kAnew, [&] { return Visited::Leave(*object_, user); });
+}
+
 kj::Promise<void> WatchedActor::RunTimer(Timer& timer, bool once) {
   return RunOwn("a timer", AndThen::kAnew, [&]() -> kj::Promise<void> {
     timer.over = once;

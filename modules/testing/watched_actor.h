@@ -16,6 +16,7 @@
 #include "kj/async.h"
 #include "kj/memory.h"
 #include "troupe/actors/actor.h"
+#include "troupe/presence/presence.h"
 #include "troupe/reminders/reminders.h"
 #include "troupe/testing/dynamic_text.h"
 #include "troupe/testing/probe.h"
@@ -26,6 +27,7 @@ namespace troupe::testing {
 class WatchedActor final : public ActorBase,
                            public Reminded,
                            public Watching,
+                           public Visited,
                            private capnp::Capability::Server {
  public:
   // `watch` must outlive this object.
@@ -56,6 +58,8 @@ class WatchedActor final : public ActorBase,
   Task<void> OnDeactivate() override;
   Task<void> OnReminder(const DueReminder& reminder) override;
   Task<void> OnNotice(const Notice& notice) override;
+  Task<void> OnJoin(std::string user) override;
+  Task<void> OnLeave(std::string user) override;
 
   // Returns the actor's object, or null for a fake. Creates the object at the first call, because
   // the actor's key is not known earlier.

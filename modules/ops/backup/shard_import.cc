@@ -1,10 +1,12 @@
 #include "troupe/ops/backup/shard_import.h"
 
+#include <deque>
 #include <map>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/state/restored_rows.h"
 #include "troupe/membership/cluster.codec.h"
 #include "troupe/ops/backup/shard_calls.h"
 #include "troupe/rpc/status.h"
@@ -17,6 +19,13 @@ std::optional<Updates> ImagesOf(wire::ImportRequest::Reader request) {
   if (!request.isActors()) return Updates();
   const auto bytes = request.getActors().asChars();
   return Updates::Check({bytes.begin(), bytes.size()});
+}
+
+// Returns null unless `image` is the head row of such a module.
+const RestoredRows* RestorerOf(const ActorUpdate& image, const Registry& registry) {
+  const auto row = RowId::Decode(ActorId(image.actor));
+  if (!row || row->id != IdOfRow(TableOfRow(row->id), kHeadRow)) return nullptr;
+  return dynamic_cast<const RestoredRows*>(registry.ModuleOf(TableOfRow(row->id)));
 }
 
 bool IsStoredAlready(const ActorStore& store, const ActorUpdate& image) {
@@ -52,10 +61,13 @@ bool ImportActors(const WorkerSelf& self, LocalShard& shard, InboundCall& call,
   std::vector<ActorUpdate> accepted;
   std::map<ActorId, std::string> refused;
   bool active = false;
-  for (const ActorUpdate& image : *images) {
+  std::deque<std::string> heads;
+  for (ActorUpdate image : *images) {
     const ActorId owner(OwnerOf(image.actor));
     KJ_REQUIRE(owner.type != 0 && ShardOf(owner, *self.map) == shard.replica().shard(),
                "an actor of the backup is for another shard");
+    if (const RestoredRows* module = RestorerOf(image, self.registry))
+      image.state = heads.emplace_back(module->RestoredHead(image.state));
     if (IsStoredAlready(store, image)) continue;
     if (std::string why = WhyRefused(self, store, owner, image, request); !why.empty()) {
       refused.emplace(owner, std::move(why));

@@ -10,8 +10,8 @@ namespace {
 constexpr size_t kSearchedBytesAtOnce = 3 << 10;  // Of the index. About 30 actors.
 constexpr kj::Duration kSearchPause = 30 * kj::MILLISECONDS;
 
-ActorId RowOfWatches(const ActorId& actor) {
-  return RowId{actor, IdOfRow(Watches::kTable, kHeadRow)}.Encode();
+ActorId RowOfWatches(const ActorId& actor, TableId table) {
+  return RowId{actor, IdOfRow(table, kHeadRow)}.Encode();
 }
 
 IdRange ListedRows() { return IdRange::WakeRows(WakeRowId::kListed, WakeRowId::kFirstTime); }
@@ -19,7 +19,7 @@ IdRange ListedRows() { return IdRange::WakeRows(WakeRowId::kListed, WakeRowId::k
 }  // namespace
 
 WatchTable StoredWatches(const ActorStore& store, const ActorId& actor) {
-  const StoredActor* row = store.Find(RowOfWatches(actor));
+  const StoredActor* row = store.Find(RowOfWatches(actor, Watches::kTable));
   return row == nullptr ? WatchTable() : WatchTable::Decode(*row->state);
 }
 
@@ -84,9 +84,8 @@ void ShardWatches::Search() {
     return ReadPage();
   }
   std::vector<ActorId> actors;
-  shard_.store().ForEachWithoutRows([&actors](const ActorId& actor, const StoredActor& stored) {
-    if (BooksSummary::Of(stored.books).agenda.tables & SetOf(Watches::kTable))
-      actors.push_back(actor);
+  shard_.store().ForEachWithoutRows([&](const ActorId& actor, const StoredActor& stored) {
+    if (BooksSummary::Of(stored.books).agenda.tables & SetOf(table_)) actors.push_back(actor);
   });
   std::ranges::sort(actors);
   Look(actors);
@@ -101,7 +100,8 @@ void ShardWatches::ReadPage() {
     std::vector<ActorId> actors;
     DiskRead rows;
     shard_.store().Scan({from, end}, [&](const ActorId& listed, const StoredActor&) {
-      rows.ranges.push_back(IdRange::Only(RowOfWatches(actors.emplace_back(OwnerOf(listed)))));
+      rows.ranges.push_back(
+          IdRange::Only(RowOfWatches(actors.emplace_back(OwnerOf(listed)), table_)));
       return true;
     });
     shard_.Read(std::move(rows), [this, alive, actors](const ActorId&) {
@@ -115,8 +115,8 @@ void ShardWatches::ReadPage() {
 void ShardWatches::Look(const std::vector<ActorId>& actors) {
   for (const ActorId& actor : actors) {
     WatchSnapshot lists;
-    (void)kj::runCatchingExceptions(
-        [&] { lists = StoredWatches(shard_.store(), actor).snapshot(); });
+    if (const StoredActor* row = shard_.store().Find(RowOfWatches(actor, table_)))
+      (void)kj::runCatchingExceptions([&] { lists = decode_(*row->state); });
     if (Note(lists)) found_.push_back(actor);
   }
   NudgeFound();

@@ -33,7 +33,10 @@ struct ActiveWatches {
 
 class ShardWatches final : public ShardPart, public std::enable_shared_from_this<ShardWatches> {
  public:
-  explicit ShardWatches(ActivationShard& shard) : shard_(shard) {}
+  // `decode` returns what an actor watches, given its head row of `table`.
+  using Decode = WatchSnapshot (*)(const std::string& row);
+  ShardWatches(ActivationShard& shard, TableId table, Decode decode)
+      : shard_(shard), table_(table), decode_(decode) {}
   ~ShardWatches() noexcept override;
 
   // Minds these watches until the result is dropped. That may outlive this object.
@@ -59,6 +62,8 @@ class ShardWatches final : public ShardPart, public std::enable_shared_from_this
   void NudgeFound();
 
   ActivationShard& shard_;
+  const TableId table_;
+  const Decode decode_;
   std::set<Subject> subjects_;  // Some may have no watcher any more.
   const std::shared_ptr<std::list<ActiveWatches>> active_ =
       std::make_shared<std::list<ActiveWatches>>();

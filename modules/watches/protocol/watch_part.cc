@@ -294,7 +294,8 @@ std::unique_ptr<ActorPart> Watches::MakePart(ActorAccess& actor) const {
 }
 
 std::shared_ptr<ShardPart> Watches::StartShard(ActivationShard& shard) const {
-  return std::make_shared<ShardWatches>(shard);
+  return std::make_shared<ShardWatches>(
+      shard, kTable, [](const std::string& row) { return WatchTable::Decode(row).snapshot(); });
 }
 
 }  // namespace troupe

@@ -1,0 +1,20 @@
+// RestoredRows: a second base class for a module whose rows tell of the world outside their actor,
+// which a restore does not set back.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace troupe {
+
+class RestoredRows {
+ public:
+  // Returns the head row that an actor gets in place of the one in the backup. Must be pure,
+  // because a restore may be repeated. Throws if the row is malformed.
+  virtual std::string RestoredHead(std::string_view row) const = 0;
+
+ protected:
+  ~RestoredRows() = default;
+};
+
+}  // namespace troupe

@@ -1,0 +1,1 @@
+troupe_module(presence MODULES watches CODECS presence.capnp ROOMS . protocol)

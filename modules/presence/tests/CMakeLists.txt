@@ -1,0 +1,2 @@
+troupe_cluster_tests(presence ops_test_helpers)
+troupe_schema(presence_tests hall.capnp)
