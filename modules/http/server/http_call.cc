@@ -172,13 +172,9 @@ kj::Promise<HttpReply> HttpCall::Send(Host& host, JsonCalls& calls, NodePages& p
 kj::Promise<HttpReply> StreamTopic(HttpTopics& topics, const HttpRequest& request,
                                    const Identify& identify) {
   return topics.Open(request, identify).then([](HttpTopics::Opened&& opened) -> HttpReply {
-#if __has_include("troupe/http/feeds/topic_feeds.h")
     if (opened.events.get() == nullptr) return std::move(opened.problem);
     const auto events = std::make_shared<kj::Own<TopicEvents>>(kj::mv(opened.events));
     return {.events = [events] { return (*events)->Next(); }};
-#else
-    return std::move(opened.problem);
-#endif
   });
 }
 

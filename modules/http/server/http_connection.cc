@@ -25,6 +25,7 @@ kj::Duration TimeForTransfer(size_t bytes) {
 }  // namespace
 
 Task<void> HttpConnection::Serve(std::function<kj::Promise<HttpReply>()> answer) {
+  kj::TimePoint polled = timer_.now();  // It advances only when the loop looks for other work.
   for (size_t count = 1; !request_.closes; ++count) {
     request_ = {};
     auto head = ReceiveHead(count == 1 ? kHeadLimit : kIdleLimit);
@@ -45,7 +46,7 @@ Task<void> HttpConnection::Serve(std::function<kj::Promise<HttpReply>()> answer)
       co_await skipped;
       request_.closes = ignored.problem.has_value();
     }
-    if (count % kStepsAtOnce == 0 && input_.size() >= kFirstReadBytes) {
+    if (count % kStepsAtOnce == 0 && std::exchange(polled, timer_.now()) == timer_.now()) {
       auto pause = timer_.afterDelay(0 * kj::SECONDS);
       co_await pause;
     }

@@ -36,7 +36,13 @@ kj::Promise<void> HttpGateway::Serve(kj::Own<kj::AsyncIoStream> stream, Identify
           return std::move(reply);
         });
   };
-  return http.Serve(std::move(answer)).AsPromise().attach(kj::mv(connection));
+  return http.Serve(std::move(answer))
+      .AsPromise()
+      .attach(kj::mv(connection))
+      .catch_([](kj::Exception&& e) -> kj::Promise<void> {
+        if (e.getType() == kj::Exception::Type::DISCONNECTED) return kj::READY_NOW;
+        return kj::mv(e);
+      });
 }
 
 // ---- Requests
