@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/wait_method.h"
+#include "troupe/actors/calls/relayed_call.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
@@ -20,6 +21,7 @@ namespace {
 constexpr size_t kOutstandingMax = 1 << 16;
 constexpr size_t kOutstandingBytesMax = 256 << 20;
 constexpr absl::Duration kDeadlineCheck = absl::Milliseconds(20);
+constexpr int kQuickRelayedAttempts = 8;
 
 }  // namespace
 
@@ -69,6 +71,7 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, abs
       router_.open_.try_emplace(router_.open_.end(), serial, std::move(header), std::move(params))
           ->second;
   call.serial = serial;
+  call.may_have_run = call.header.patience == wire::Patience::MAY_HAVE_RUN;
   call.lane = &lane;
   call.started = router_.host_.clock().Now();
   call.deadline = deadline;
@@ -133,6 +136,9 @@ void Router::OnOutcome(uint64_t number, CallOutcome&& outcome) {
   if (map() && moved->map_version > map()->version) surroundings_.NeedNewerMap(map()->version);
   if (moved->come_back_in > absl::ZeroDuration() && !lane.rests_until)
     lane.rests_until = host_.clock().Now() + moved->come_back_in;
+  // Its sender can make the shard send it back for ever, which must not keep two nodes busy.
+  if (call.attempts > kQuickRelayedAttempts && !lane.rests_until && IsRelayed(call.header, id_))
+    lane.rests_until = host_.clock().Now() + (host_.clock().Now() - call.started) / 8;
   call.may_have_run |= moved->may_have_run;
   Stall(lane);
   if (!call.fulfiller->isWaiting()) return End(call, Disconnected("cancelled"));
@@ -152,7 +158,7 @@ void Router::Complete(Outgoing& call, CallOutcome&& outcome) {
   const auto has_earlier = [&call](const auto& calls) {
     return !calls.empty() && calls.begin()->first < call.serial;
   };
-  if (call.header.sending.sequence != 0 && has_earlier(open_) && !has_earlier(lane.waiting))
+  if (call.header.sending.sender == id_ && has_earlier(open_) && !has_earlier(lane.waiting))
     unreported_[*call.shard].push_back(call.serial);
   Settle(*call.fulfiller, std::move(outcome));
 }

@@ -1,5 +1,6 @@
 // Router: sends the calls of each lane in order, and again after a pause if they come back.
 #include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/calls/relayed_call.h"
 #include "troupe/actors/calls/router.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/rpc/small_message.h"
@@ -50,7 +51,8 @@ bool Router::SendNext(Lane& lane) {
   const uint64_t lineage = shard ? map()->shards[*shard].lineage : 0;
   if (place == kLost) {
     Complete(call, pooled ? Unimplemented(why) : Overloaded(why, ErrorCode::kStateLost));
-  } else if (std::exchange(call.lineage, lineage) != lineage && call.may_have_run) {
+  } else if (std::exchange(call.lineage, lineage) != lineage && call.may_have_run &&
+             call.attempts > 0) {
     // A shard that has begun anew does not know the call, nor the calls that its method has made.
     Complete(call, StateLost(*shard, *map()));
   } else {
@@ -65,12 +67,22 @@ bool Router::SendNext(Lane& lane) {
 // A null `link` leads to this node.
 void Router::Transmit(Outgoing& call, Link* link) {
   Lane& lane = *call.lane;
-  in_flight_[call.number = next_number_++] = &call;
+  Sending& sending = call.header.sending;
+  const bool relayed = IsRelayed(call.header, id_);
+  call.number = next_number_++;
+  if (relayed) {
+    constexpr uint64_t kOwnBits = (uint64_t{1} << kRelayShift) - 1;
+    call.number = sending.number = (sending.number & ~kOwnBits) | (call.number & kOwnBits);
+  }
+  in_flight_[call.number] = &call;
   ++call.attempts;
   if (call.may_have_run) call.header.patience = wire::Patience::MAY_HAVE_RUN;
-  if (call.shard && IsOrdered(call.header)) {
-    Sending& sending =
-        call.header.sending = {id_, call.number, call.serial, lane.number, 0, open_.begin()->first};
+  if (relayed) {
+    const Outgoing& oldest = lane.sent.empty() ? call : *lane.sent.begin()->second;
+    sending.first_open = std::min(sending.first_open, oldest.header.sending.sequence);
+    sending.previous = lane.sent.empty() ? 0 : lane.sent.rbegin()->second->header.sending.sequence;
+  } else if (call.shard && IsOrdered(call.header)) {
+    sending = {id_, call.number, call.serial, lane.number, 0, open_.begin()->first};
     for (auto at = lane.sent.rbegin(); at != lane.sent.rend() && sending.previous == 0; ++at)
       sending.previous = at->second->header.sending.sequence;
     for (auto& ended = unreported_[*call.shard];
