@@ -33,6 +33,10 @@ export function isPassing(status) {
   return (status >= 200 && status < 300) || [408, 421, 425, 429, 499].includes(status);
 }
 
+export function isFinal(error) {
+  return error.kind !== "overloaded" && error.kind !== "disconnected";
+}
+
 // Returns the JSON object in an answer, which must have these members. Otherwise throws its error.
 export async function objectOf(node, answer, ...members) {
   const text = await answer.text();
@@ -57,7 +61,7 @@ function objectIn(text, members) {
   }
 }
 
-function errorOf(node, status, text) {
+export function errorOf(node, status, text) {
   const problem = objectIn(text, ["title", "status", "detail"]);
   const words = text.slice(0, 200).replace(/\s+/g, " ").trim();
   const detail = problem?.detail ?? `${node}: unexpected answer with status ${status}: ${words}`;

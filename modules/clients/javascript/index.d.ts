@@ -40,7 +40,7 @@ export interface CallOptions {
   timeout?: number;
   /** Replaces `failFast` of the client. */
   failFast?: boolean;
-  /** Replaces the `token` of the client. */
+  /** Replaces the `token` of a `Client`. A `SocketClient` has only one user. */
   token?: string;
   /** Stops waiting for the answer. The call may take effect nevertheless. */
   signal?: AbortSignal;
@@ -134,3 +134,74 @@ type ErrorName = [keyof Errors] extends [never] ? string : keyof Errors;
 type ActorType = [keyof Actors] extends [never] ? string : keyof Actors;
 type TopicType = [keyof Topics] extends [never] ? string : keyof Topics;
 type Known<Types, T> = T extends keyof Types ? Types[T] : Record<string, any>;
+
+/**
+ * Like `Client`, but through one WebSocket to the public port. If that breaks, the client connects
+ * again, to the next node. Each call runs once, the calls to one actor run in order, and readers of
+ * topics go on after their last message.
+ */
+export class SocketClient {
+  /** @param nodes URLs of public ports, or of one load balancer, such as `"wss://example.com"`. */
+  constructor(nodes: string | string[], options?: SocketOptions);
+
+  actor<T extends ActorType>(type: T, key: string): Ref<T>;
+
+  topic<T extends TopicType>(
+    type: T,
+    name: string,
+    options?: TopicOptions,
+  ): Topic<Known<Topics, T>, Known<TopicMessages, T>>;
+
+  /**
+   * Resolves once the subscription has its place in the topic. State that you read afterwards lacks
+   * nothing that the subscription does not bring.
+   */
+  subscribe<T extends TopicType>(
+    type: T,
+    name: string,
+    options?: TopicOptions,
+  ): Promise<Subscription<Known<TopicMessages, T>>>;
+
+  /** Makes the user present at an actor, until `leave()` or the end of this client. */
+  enter(type: ActorType, key: string): Promise<Stay>;
+
+  readonly state: SocketState;
+  /** The name by which the cluster knows the caller, once the client was open. */
+  readonly user?: string;
+  /** The URL of the node to which the client is connected. */
+  readonly node?: string;
+
+  /** Ends the client. Unanswered calls fail, and loops over topics end. */
+  close(): void;
+}
+
+export type SocketState = "connecting" | "open" | "closed";
+
+export interface SocketOptions {
+  /** A function is asked again shortly before its token expires, and if a node refuses it. */
+  token?: string | (() => string | Promise<string>);
+  /** How long a call may take, in milliseconds, through all connections. The default is 30,000. */
+  timeout?: number;
+  /** Makes a call fail at once if a node is overloaded, instead of waiting for its turn. */
+  failFast?: boolean;
+  /**
+   * After so many milliseconds of silence, an idle client asks whether its node is alive. The
+   * default is 2,000. A client that waits for an answer asks after 200.
+   */
+  heartbeat?: number;
+  /** Called when `state` changes. `error` says why a connection or the client has ended. */
+  onState?: (state: SocketState, error?: TroupeError) => void;
+  /** Replaces the global `WebSocket`. Node.js before 22 needs that of the package `ws`. */
+  WebSocket?: new (url: string) => unknown;
+}
+
+/** The messages of a topic, for one loop. Leaving the loop closes the subscription. */
+export interface Subscription<Messages> extends AsyncIterable<Message<Messages>> {
+  close(): void;
+}
+
+export interface Stay {
+  leave(): void;
+  /** Resolves after `leave()`, or with the error if a node has ended the stay. */
+  readonly ended: Promise<TroupeError | undefined>;
+}

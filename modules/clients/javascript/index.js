@@ -1,13 +1,12 @@
 // Client: calls the actors of a troupe cluster through the HTTP interface of its nodes.
 //
 // Needs only fetch, so it runs in Node.js and in browsers. index.d.ts describes all public names.
-import { TroupeError, declaredError, objectOf, problems, streamOf } from "./answers.js";
-import { Schema, toJson } from "./schema.js";
+import { TroupeError, isFinal, objectOf, problems, streamOf } from "./answers.js";
+import { Refs, defaultTimeout, longestNodeTimeout, pathOf, randomKey } from "./refs.js";
+import { toJson } from "./schema.js";
 import { Copier } from "./silence.js";
 
 // All times are in milliseconds.
-const defaultTimeout = 30_000;
-const longestNodeTimeout = 300_000; // Nodes refuse longer time limits.
 const answerDelay = 500; // How long after the time limit a node's answer may arrive.
 // If an answer stops in its middle, the request is sent again, to the next node, after 5 seconds,
 // and then after 10, 20, 40 seconds and so on.
@@ -22,13 +21,14 @@ const givesUpCluster = 10_000; // After so long without its cluster, one node ca
 const topicSilence = 20_000; // Nodes send something to readers of a topic every 15 seconds.
 
 export { DeclaredError, TroupeError, declaredError } from "./answers.js";
+export { SocketClient } from "./socket.js";
 
 export class Client {
   #nodes;
   #current = 0; // The index of the node that gets the next request.
   #options;
   #copier;
-  #schema; // A promise, or undefined before the first call.
+  #refs = new Refs(this.#call.bind(this), this.#fetchSchema.bind(this));
   #cluster; // The id of the cluster. Each request names it, so that no other cluster takes it.
   #left = new Set(); // The clusters that the client has taken to have ended.
   #members = new Set(); // The nodes that are known to have been in the cluster.
@@ -47,36 +47,12 @@ export class Client {
   }
 
   actor(type, key) {
-    return this.#actorAt(type, segment(key));
+    return this.#refs.actor(type, key);
   }
 
   topic(type, name, { after, signal } = {}) {
-    const path = `topics/${segment(type)}/${segment(name)}`;
-    return this.#withMethods(path, {
-      [Symbol.asyncIterator]: () => this.#messages(path, after, signal),
-    });
-  }
-
-  // `key` is written as in URLs, because the key of an actor may have bytes that are not text.
-  #actorAt(type, key) {
-    const toString = () => `${type}/${readable(key)}`;
-    return this.#withMethods(`actors/${segment(type)}/${key}`, {
-      toString,
-      toJSON: () => `${type}/${key.replaceAll("%", "\\x")}`,
-      [Symbol.for("nodejs.util.inspect.custom")]: toString,
-    });
-  }
-
-  // Returns an object with the members of `own` and with every method. The cluster refuses a call
-  // of an unknown method, with an error that names the methods that exist.
-  #withMethods(path, own) {
-    return new Proxy(own, {
-      get: (_, name) =>
-        // `await` asks every object for a method `then`.
-        name in own || name === "then" || typeof name === "symbol"
-          ? own[name]
-          : (params, options) => this.#call(`${path}/${segment(name)}`, params, options),
-    });
+    const path = pathOf("topics", type, name);
+    return this.#refs.topic(path, () => this.#messages(path, after, signal));
   }
 
   async #call(path, params = {}, options = {}) {
@@ -88,14 +64,14 @@ export class Client {
     const request = { method: "POST", headers, body: toJson(params) };
     // The schema comes first, so that the results of every call that takes effect can be read.
     const wait = limits.end - performance.now() + answerDelay;
-    await within(wait, limits.signal, "the cluster", this.#loadSchema());
-    const results = await this.#send(path, request, limits, objectOf).catch(async (failed) => {
-      const { error, value = {} } = problems.get(failed) ?? {};
-      if (error === undefined || failed.kind !== "failed") throw failed;
-      const Declared = declaredError(error);
-      throw new Declared(failed.message, error, await this.#read({ error }, path, value));
-    });
-    return this.#read("results", path, results);
+    await within(wait, limits.signal, "the cluster", this.#refs.loadSchema());
+    return this.#refs.resultsOf(path, this.#send(path, request, limits, objectOf));
+  }
+
+  #fetchSchema() {
+    const { signal, ...limits } = limitsOf(this.#options);
+    const read = (node, answer) => objectOf(node, answer, "paths", "components");
+    return this.#send("openapi.json", {}, limits, read);
   }
 
   async *#messages(path, after, signal) {
@@ -107,8 +83,7 @@ export class Client {
         for await (const { id = after, event, data } of eventsOf(reader, signal)) {
           after = id;
           if (data === undefined) continue;
-          const params = await this.#read("params", `${path}/${event}`, JSON.parse(data));
-          yield { id, method: event, params };
+          yield this.#refs.messageOf(path, id, event, JSON.parse(data));
         }
       } finally {
         reader.cancel().catch(() => {});
@@ -269,61 +244,10 @@ export class Client {
     }
     this.#doubted = undefined;
   }
-
-  #loadSchema() {
-    if (this.#schema === undefined) {
-      const { signal, ...limits } = limitsOf(this.#options);
-      const actorAt = (type, key) => this.#actorAt(type, key);
-      const read = (node, answer) => objectOf(node, answer, "paths", "components");
-      this.#schema = this.#send("openapi.json", {}, limits, read).then(
-        (document) => new Schema(document, actorAt),
-      );
-      this.#schema.catch(() => (this.#schema = undefined));
-    }
-    return this.#schema;
-  }
-
-  // Converts the JSON of the parameters, results or error of a method to the types of the schema.
-  async #read(part, path, json) {
-    const loaded = this.#loadSchema();
-    const schema = await loaded;
-    const { value, complete } = schema.read(part, path, json);
-    if (complete) return value;
-    // The program of the node is newer than the schema.
-    if (this.#schema === loaded) this.#schema = undefined;
-    return (await this.#loadSchema().catch(() => schema)).read(part, path, json).value;
-  }
 }
 
 function limitsOf({ timeout, token, signal, failFast }) {
   return { end: performance.now() + (timeout ?? defaultTimeout), timeout, token, signal, failFast };
-}
-
-// Returns a part of a path.
-function segment(text) {
-  if (text === "." || text === "..") {
-    throw new TypeError(`"${text}" cannot be a name or a key here, because URLs cannot contain it`);
-  }
-  return encodeURIComponent(text);
-}
-
-function readable(key) {
-  try {
-    return decodeURIComponent(key);
-  } catch {
-    return key;
-  }
-}
-
-// Pages without HTTPS do not have crypto.randomUUID(), and Node.js 18 has no global `crypto`.
-// Math.random() is the last choice, because processes that start from one snapshot share its state.
-function randomKey() {
-  if (globalThis.crypto) return crypto.getRandomValues(new Uint32Array(4)).join("-");
-  return Array.from({ length: 3 }, () => Math.random().toString(36).slice(2)).join("-");
-}
-
-function isFinal(error) {
-  return error.kind !== "overloaded" && error.kind !== "disconnected";
 }
 
 function lostConnection(node, cause) {

@@ -1,0 +1,111 @@
+// Refs: the actors and topics of one client, and their values, whether by HTTP or by WebSocket.
+import { declaredError, problems } from "./answers.js";
+import { Schema } from "./schema.js";
+
+// In milliseconds.
+export const defaultTimeout = 30_000;
+export const longestNodeTimeout = 300_000; // Nodes refuse longer time limits.
+
+export class Refs {
+  #call;
+  #fetchSchema;
+  #schema; // A promise, or undefined before the first call.
+
+  // `call` gets a path, parameters and options. `fetchSchema` resolves to the OpenAPI document.
+  constructor(call, fetchSchema) {
+    this.#call = call;
+    this.#fetchSchema = fetchSchema;
+  }
+
+  actor(type, key) {
+    return this.#actorAt(type, segment(key));
+  }
+
+  topic(path, messages) {
+    return this.#withMethods(path, { [Symbol.asyncIterator]: messages });
+  }
+
+  loadSchema() {
+    if (this.#schema === undefined) {
+      const actorAt = (type, key) => this.#actorAt(type, key);
+      this.#schema = this.#fetchSchema().then((document) => new Schema(document, actorAt));
+      this.#schema.catch(() => (this.#schema = undefined));
+    }
+    return this.#schema;
+  }
+
+  // `answer` is the promise of a call's JSON.
+  async resultsOf(path, answer) {
+    const results = await answer.catch(async (failed) => {
+      const { error, value = {} } = problems.get(failed) ?? {};
+      if (error === undefined || failed.kind !== "failed") throw failed;
+      const Declared = declaredError(error);
+      throw new Declared(failed.message, error, await this.#read({ error }, path, value));
+    });
+    return this.#read("results", path, results);
+  }
+
+  async messageOf(path, id, method, json) {
+    return { id, method, params: await this.#read("params", `${path}/${method}`, json) };
+  }
+
+  // `key` is written as in URLs, because the key of an actor may have bytes that are not text.
+  #actorAt(type, key) {
+    const toString = () => `${type}/${readable(key)}`;
+    return this.#withMethods(`actors/${segment(type)}/${key}`, {
+      toString,
+      toJSON: () => `${type}/${key.replaceAll("%", "\\x")}`,
+      [Symbol.for("nodejs.util.inspect.custom")]: toString,
+    });
+  }
+
+  // Returns an object with the members of `own` and with every method. The cluster refuses a call
+  // of an unknown method, with an error that names the methods that exist.
+  #withMethods(path, own) {
+    return new Proxy(own, {
+      get: (_, name) =>
+        // `await` asks every object for a method `then`.
+        name in own || name === "then" || typeof name === "symbol"
+          ? own[name]
+          : (params, options) => this.#call(`${path}/${segment(name)}`, params, options),
+    });
+  }
+
+  // Converts the JSON of the parameters, results or error of a method to the types of the schema.
+  async #read(part, path, json) {
+    const loaded = this.loadSchema();
+    const schema = await loaded;
+    const { value, complete } = schema.read(part, path, json);
+    if (complete) return value;
+    // The program of the node is newer than the schema.
+    if (this.#schema === loaded) this.#schema = undefined;
+    return (await this.loadSchema().catch(() => schema)).read(part, path, json).value;
+  }
+}
+
+export function pathOf(...parts) {
+  return parts.map(segment).join("/");
+}
+
+// Returns a part of a path.
+function segment(text) {
+  if (text === "." || text === "..") {
+    throw new TypeError(`"${text}" cannot be a name or a key here, because URLs cannot contain it`);
+  }
+  return encodeURIComponent(text);
+}
+
+function readable(key) {
+  try {
+    return decodeURIComponent(key);
+  } catch {
+    return key;
+  }
+}
+
+// Pages without HTTPS do not have crypto.randomUUID(), and Node.js 18 has no global `crypto`.
+// Math.random() is the last choice, because processes that start from one snapshot share its state.
+export function randomKey() {
+  if (globalThis.crypto) return crypto.getRandomValues(new Uint32Array(4)).join("-");
+  return Array.from({ length: 3 }, () => Math.random().toString(36).slice(2)).join("-");
+}

@@ -1,0 +1,130 @@
+// SocketCalls: the unanswered calls of a SocketClient, which each new connection sends again.
+import { TroupeError } from "./answers.js";
+import { defaultTimeout, longestNodeTimeout } from "./refs.js";
+import { toJson } from "./schema.js";
+
+const most = { calls: 65_536, bytes: 64 << 20 }; // Further calls fail at once.
+const answerDelay = 500; // How many milliseconds after the time limit a node's answer may arrive.
+const numbersBytes = 120; // What a message has beside its `text`, at most.
+const encoder = new TextEncoder();
+
+export class SocketCalls {
+  #connection;
+  // By id, in rising order. All that this connection has sent are older than all the others.
+  #sent = new Map();
+  #unsent = new Map();
+  #bytes = 0;
+  #sentBytes = 0;
+
+  constructor(connection) {
+    this.#connection = connection;
+  }
+
+  get waiting() {
+    return this.#sent.size > 0;
+  }
+
+  // Resolves to the JSON of the results.
+  add(id, path, params, { timeout, signal, idempotencyKey, failFast }) {
+    const type = path.startsWith("topics/") ? "publish" : "call";
+    const text = toJson({ type, path: `/${path}`, params, idempotencyKey, failFast });
+    const bytes = encoder.encode(text).length + numbersBytes;
+    const count = this.#sent.size + this.#unsent.size;
+    if (count >= most.calls || this.#bytes > most.bytes) {
+      const open = `${count} calls with ${this.#bytes} bytes are unanswered`;
+      throw new TroupeError(`${open}; call ${path} later`, "overloaded");
+    }
+    const limit = Math.min(timeout ?? defaultTimeout, longestNodeTimeout);
+    return new Promise((resolve, reject) => {
+      const giveUp = (error) => {
+        this.#take(id).reject(error);
+        this.#pump();
+      };
+      const abort = () => giveUp(signal.reason);
+      const timer = setTimeout(() => giveUp(this.noAnswer(path, limit)), limit + answerDelay);
+      signal?.addEventListener("abort", abort);
+      const release = () => {
+        clearTimeout(timer);
+        signal?.removeEventListener("abort", abort);
+      };
+      const times = { timeout, limit, left: countdown(limit) };
+      this.#unsent.set(id, { path, text, bytes, ...times, resolve, reject, release });
+      this.#bytes += bytes;
+      this.#pump();
+    });
+  }
+
+  onAnswer({ id, error, results }) {
+    if (error) this.#take(id)?.reject(error);
+    else this.#take(id)?.resolve(results);
+    this.#pump();
+  }
+
+  repeat() {
+    this.#unsent = new Map([...this.#sent, ...this.#unsent]);
+    this.#sent.clear();
+    this.#sentBytes = 0;
+    this.#pump();
+  }
+
+  failAll(error) {
+    for (const id of [...this.#sent.keys(), ...this.#unsent.keys()]) this.#refuse(id, error);
+  }
+
+  noAnswer(path, limit) {
+    const cause = this.#connection.error;
+    const text = `no answer for ${path} within ${limit / 1_000} s`;
+    return new TroupeError(cause ? `${text}: ${cause.message}` : text, "disconnected", { cause });
+  }
+
+  #pump() {
+    if (this.#connection.state !== "open") return;
+    const { calls, bytes } = this.#connection.welcome;
+    for (const [id, call] of this.#unsent) {
+      if (this.#sent.size >= calls || this.#sentBytes >= bytes) return;
+      if (call.left() <= 0) {
+        this.#take(id).reject(this.noAnswer(call.path, call.limit));
+      } else if (call.bytes > bytes) {
+        const text = `the call has ${call.bytes} bytes; at most ${bytes} are allowed`;
+        this.#refuse(id, new TroupeError(text, "refused", { status: 413 }));
+      } else {
+        this.#send(id, call);
+      }
+    }
+  }
+
+  #send(id, call) {
+    if (!this.waiting) this.#connection.expectAnswer();
+    this.#unsent.delete(id);
+    this.#sent.set(id, call);
+    this.#sentBytes += call.bytes;
+    const [oldest] = this.#sent.keys();
+    const timeout = call.timeout && Math.max(Math.ceil(call.left()), 1) / 1_000;
+    const numbers = JSON.stringify({ id, oldest, timeout, repeated: call.repeated });
+    this.#connection.send(`${numbers.slice(0, -1)},${call.text.slice(1)}`);
+    call.repeated = true;
+  }
+
+  #refuse(id, cause) {
+    const { repeated, reject } = this.#take(id);
+    const text = `the call may have run; then: ${cause.message}`;
+    reject(repeated ? new TroupeError(text, "disconnected", { cause }) : cause);
+  }
+
+  #take(id) {
+    const call = this.#sent.get(id) ?? this.#unsent.get(id);
+    if (call === undefined) return undefined;
+    if (this.#sent.delete(id)) this.#sentBytes -= call.bytes;
+    this.#unsent.delete(id);
+    this.#bytes -= call.bytes;
+    call.release();
+    return call;
+  }
+}
+
+// Returns a function that says how much of `limit` is left. A call must not be repeated after its
+// time, but one clock stops while the computer sleeps, and the other can be set back.
+function countdown(limit) {
+  const [steady, wall] = [performance.now(), Date.now()];
+  return () => limit - Math.max(performance.now() - steady, Date.now() - wall);
+}

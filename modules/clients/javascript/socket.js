@@ -1,0 +1,181 @@
+// SocketClient: calls, subscriptions and stays that outlast their connection to a public port.
+//
+// modules/public_port/socket/README.md has the rules. index.d.ts describes all public names.
+import { TroupeError, isFinal } from "./answers.js";
+import { Connection } from "./connection.js";
+import { Refs, defaultTimeout, pathOf } from "./refs.js";
+import { SocketCalls } from "./socket-calls.js";
+import { Subscription } from "./subscription.js";
+
+export class SocketClient {
+  #options;
+  #connection;
+  #calls;
+  #refs = new Refs(this.#call.bind(this), this.#fetchSchema.bind(this));
+  #lastId = 0;
+  // Requests that each new connection makes again, by id. Each has message(), onAnswer(message) and
+  // onEnd(error), and may have `undo`: the type of the message that takes it back.
+  #standing = new Map();
+  #stays = new Map(); // By path.
+
+  constructor(nodes, options = {}) {
+    this.#options = options;
+    this.#connection = new Connection(nodes, options, {
+      isWaiting: () => this.#calls.waiting,
+      onOpen: () => {
+        for (const id of this.#standing.keys()) this.#request(id);
+        this.#calls.repeat();
+      },
+      onMessage: (message) => this.#onMessage(message),
+      onEnd: (error) => {
+        this.#calls.failAll(error ?? closed());
+        for (const id of this.#standing.keys()) this.#remove(id).onEnd(error);
+      },
+    });
+    this.#calls = new SocketCalls(this.#connection);
+  }
+
+  get state() {
+    return this.#connection.state;
+  }
+  get user() {
+    return this.#connection.welcome?.user ?? undefined;
+  }
+  get node() {
+    return this.#connection.node?.replace(/\/socket$/, "");
+  }
+
+  actor(type, key) {
+    return this.#refs.actor(type, key);
+  }
+
+  topic(type, name, options) {
+    const subscribe = () => this.subscribe(type, name, options);
+    return this.#refs.topic(pathOf("topics", type, name), async function* () {
+      yield* await subscribe();
+    });
+  }
+
+  async subscribe(type, name, options = {}) {
+    this.#requireUsable(options);
+    this.#refs.loadSchema();
+    const path = pathOf("topics", type, name);
+    const subscription = new Subscription(path, options, this.#refs, this.#stand.bind(this));
+    await this.#begun(path, subscription, () => subscription.close());
+    return subscription;
+  }
+
+  // A node knows one stay for each actor, which all who have entered share.
+  async enter(type, key) {
+    this.#requireUsable({});
+    const path = pathOf("actors", type, key);
+    if (!this.#stays.has(path)) this.#stays.set(path, this.#stayAt(path));
+    const stay = this.#stays.get(path);
+    let end;
+    const ended = new Promise((resolve) => stay.holders.add((end = resolve)));
+    const leave = () => {
+      if (stay.holders.delete(end) && stay.holders.size === 0) stay.end();
+      end();
+    };
+    await this.#begun(path, stay, leave);
+    return { leave, ended };
+  }
+
+  close() {
+    this.#connection.close();
+  }
+
+  async #call(path, params = {}, options = {}) {
+    this.#requireUsable(options);
+    if (options.token !== undefined) throw new TypeError("a call on a socket has no own token");
+    this.#refs.loadSchema(); // The node answers this first.
+    const answer = this.#calls.add(++this.#lastId, path, params, { ...this.#options, ...options });
+    return this.#refs.resultsOf(path, answer);
+  }
+
+  #fetchSchema() {
+    return new Promise((resolve, reject) => {
+      // Calls that wait for the schema have run, so their error must not be a refusal.
+      const onEnd = (cause = closed()) =>
+        reject(new TroupeError(cause.message, "disconnected", { cause }));
+      const onAnswer = ({ results }) => {
+        withdraw();
+        resolve(results);
+      };
+      const withdraw = this.#stand({ message: () => ({ type: "schema" }), onAnswer, onEnd });
+    });
+  }
+
+  #stayAt(path) {
+    const stay = { holders: new Set() };
+    stay.begun = new Promise((resolve, reject) => {
+      stay.end = (error) => {
+        withdraw();
+        this.#stays.delete(path);
+        reject(error);
+        for (const end of stay.holders) end(error);
+        stay.holders.clear();
+      };
+      const message = () => ({ type: "enter", path: `/${path}` });
+      const withdraw = this.#stand({ message, onAnswer: resolve, onEnd: stay.end, undo: "leave" });
+    });
+    return stay;
+  }
+
+  // Waits for the promise `begun`, which giveUp() or the end of the client makes needless.
+  #begun(path, { begun }, giveUp) {
+    const { timeout = defaultTimeout } = this.#options;
+    return new Promise((resolve, reject) => {
+      const timer = setTimeout(() => {
+        reject(this.#calls.noAnswer(path, timeout));
+        giveUp();
+      }, Math.min(timeout, 2 ** 31 - 1));
+      begun.then(resolve, (error) => reject(error ?? closed())).finally(() => clearTimeout(timer));
+    });
+  }
+
+  #requireUsable({ signal }) {
+    signal?.throwIfAborted();
+    if (this.state === "closed") throw this.#connection.error ?? closed();
+  }
+
+  // Adds a standing request. Returns a function that takes it back.
+  #stand(request) {
+    if (this.state === "closed") return request.onEnd(this.#connection.error);
+    const id = ++this.#lastId;
+    this.#standing.set(id, { ...request, failures: 0 });
+    this.#request(id);
+    return () => {
+      const type = this.#remove(id)?.undo;
+      if (type && this.state === "open") this.#connection.send(JSON.stringify({ type, id }));
+    };
+  }
+
+  #request(id) {
+    const request = this.#standing.get(id);
+    clearTimeout(request.retry);
+    if (this.state === "open") this.#connection.send(JSON.stringify({ ...request.message(), id }));
+  }
+
+  #remove(id) {
+    const request = this.#standing.get(id);
+    this.#standing.delete(id);
+    clearTimeout(request?.retry);
+    return request;
+  }
+
+  #onMessage(message) {
+    const { id, error } = message;
+    const request = this.#standing.get(id);
+    if (request === undefined) return this.#calls.onAnswer(message);
+    if (error && isFinal(error)) return this.#remove(id).onEnd(error);
+    request.failures = error ? request.failures + 1 : 0;
+    if (!error) return request.onAnswer(message);
+    const pause = Math.min(100 * 2 ** request.failures, 5_000) * Math.random();
+    request.retry = setTimeout(() => this.#request(id), pause);
+  }
+}
+
+function closed() {
+  return new TroupeError("the client is closed", "refused");
+}

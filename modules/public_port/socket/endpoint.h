@@ -1,0 +1,77 @@
+// Endpoint: the server's end of one WebSocket. Answers control frames, joins what is sent in one
+// round of the event loop into one write, and closes a connection that lags.
+//
+// For one event loop only, which it never keeps for long. Outlives its promises.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "kj/async-io.h"
+#include "troupe/public_port/socket/frames.h"
+#include "troupe/rpc/peer_buffers.h"
+#include "troupe/runtime/host.h"
+#include "troupe/runtime/task.h"
+
+namespace troupe::websocket {
+
+class Endpoint {
+ public:
+  struct Opening {
+    kj::Own<kj::AsyncIoStream> stream;
+    std::string early_bytes;  // They have come after the request.
+    std::string response;
+  };
+  Endpoint(Host& host, PeerBuffers& buffers, Opening opening);
+  KJ_DISALLOW_COPY(Endpoint);
+
+  // Resolves to the next frame, which needs an answer only if it is kText. Waits while the peer does
+  // not read. Rejects if the connection is lost.
+  Task<Received> Receive(size_t message_bytes_max);
+  // Returns false only if all that was received last is younger than 25 seconds (README.md S4).
+  bool CloseIfLagging(absl::Time now);
+
+  void Send(std::initializer_list<std::string_view> text);
+  // `refill` is called before each write, and after WriteSoon(). It should send while has_room().
+  std::function<void()> refill;
+  void WriteSoon();
+  bool has_room() const { return !closed_ && unsent_.size() < kBytesAtOnce; }
+
+  // Only the first call counts, and nothing is sent after it.
+  void Close(CloseCode code, std::string_view reason);
+  bool closed() const { return closed_; }
+  kj::Promise<void> WhenClosed() { return kj::mv(closing_.promise); }  // Call it once.
+  // After Close(), and the end of Receive(). Resolves when the connection may be dropped.
+  kj::Promise<void> Finish();
+
+ private:
+  static constexpr size_t kBytesAtOnce = 16 << 10;
+
+  Task<void> ReadSome();
+  void Answer(const Received& frame);
+  void Send(Opcode opcode, std::initializer_list<std::string_view> parts);
+  Task<void> WriteAll();
+  Task<void> IgnoreAll();
+  kj::Promise<void> Ping();
+
+  Host& host_;
+  kj::Own<kj::AsyncIoStream> stream_;
+  bool closed_ = false;
+  kj::PromiseFulfillerPair<void> closing_ = kj::newPromiseAndFulfiller<void>();
+
+  FrameReader reader_;
+  std::string input_;
+  std::string_view unread_ = input_;
+  bool flowing_ = false;  // The last read has filled its buffer.
+  unsigned frames_in_a_row_ = 0;
+  const absl::Time opened_ = host_.clock().Now();
+  absl::Time echoed_ = opened_;  // When the newest answered ping was sent.
+
+  std::string unsent_;
+  size_t writing_bytes_ = 0;
+  PeerBuffers::Transfer inbound_, outbound_;
+  kj::Own<kj::PromiseFulfiller<void>> wake_writer_, wake_reader_;
+  kj::Promise<void> writing_ = nullptr, pinging_ = nullptr;
+};
+
+}  // namespace troupe::websocket

@@ -1,0 +1,147 @@
+#include "troupe/public_port/socket/socket_calls.h"
+
+#include <openssl/sha.h>
+
+#include <utility>
+
+#include "troupe/actors/calls/relayed_call.h"
+#include "troupe/http/json/json_message.h"
+#include "troupe/patterns/topics/named_key.h"
+#include "troupe/patterns/topics/topic_message.h"
+#include "troupe/public_port/worker/public_errors.h"
+
+namespace troupe {
+namespace {
+
+constexpr SocketCalls::Load kLoadOfUserMax = {4 * SocketCalls::kOpenMax, 2 << 20};
+
+// Nobody can choose a session that gives the sender of another user or actor.
+Id128 SenderOfSession(const SocketSelf& self, const ActorId& actor) {
+  const std::string& user = self.user->name;
+  const std::string text = absl::StrCat("socket ", user.size(), ":", user, self.session.size(), ":", self.session, actor.type, ":", actor.key);
+  uint64_t digest[SHA256_DIGEST_LENGTH / sizeof(uint64_t)];
+  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), reinterpret_cast<unsigned char*>(digest));
+  return {digest[0], digest[1]};
+}
+
+// Makes a call to the topic of that name and language, which has the given call as its message.
+void WrapForTopic(CallHeader& header, Payload& params) {
+  OutgoingMessage wrapped;
+  WriteMessage({header.interface_id, header.method_id, std::move(params)},
+               wrapped.root().initAs<schema::Topic::PublishParams>().initMessages(1)[0]);
+  params = wrapped.Take();
+  header.interface_id = capnp::typeId<schema::Topic>();
+  header.method_id = capnp::Schema::from<schema::Topic>().getMethodByName("publish").getOrdinal();
+  header.actor = {header.interface_id, NamedKey("topic", header.actor.key, header.actor.type)};
+}
+
+}  // namespace
+
+std::string SocketCalls::Payer() const {
+  return self_.user->is_visitor() ? absl::StrCat("at ", self_.address) : absl::StrCat("of ", self_.user->name);
+}
+
+bool SocketCalls::has_room() const {
+  const auto found = loads_.find(Payer());
+  const Load load = found == loads_.end() ? Load() : found->second;
+  return open_ < kOpenMax && load.calls < kLoadOfUserMax.calls && load.bytes < kLoadOfUserMax.bytes;
+}
+
+Task<void> SocketCalls::Begin(SocketMessage& message) {
+  if (auto why = WhyOutOfOrder(message)) co_return self_.Refuse(0, *std::move(why));
+  const auto type = worker_.users.TypeNamed(message.path[1]);
+  if (!type) co_return self_.Refuse(message, NotPublic());
+  HttpCall call;
+  auto found = worker_.calls.SchemaOf(*type);
+  call.schema = co_await found;
+
+  Wish wish{message.type == SocketRequest::kCall ? Verb::kCall : Verb::kPublish, *type};
+  if (const auto* method = call.schema->Find(message.path[3])) wish.method = method->schema;
+  if (!wish.method || !worker_.users.Offers(wish)) co_return self_.Refuse(message, NotPublic());
+  if (auto why = Read(message, call)) co_return self_.Refuse(message, *std::move(why));
+  wish.key = call.actor.key;
+  auto judged = worker_.users.Judge(self_.user, wish, call.params);
+  if (judged) {
+    auto verdict = co_await Settled(*judged);
+    if (!verdict.ok()) co_return self_.Refuse(message, RefusalByRules(verdict.exception()));
+  }
+  Send(message, call);
+}
+
+std::optional<HttpReply> SocketCalls::WhyOutOfOrder(const SocketMessage& message) {
+  if (self_.resumable && (message.id <= sequence_ || message.oldest == 0))
+    return Problem(400, absl::StrCat("expected a call of a session to have the member oldest, and an id above ", sequence_));
+  if (!self_.resumable && message.repeated)
+    return Problem(400, "expected a session in the hello, because a call is repeated");
+  sequence_ = self_.resumable ? message.id : sequence_ + 1;
+  return std::nullopt;
+}
+
+// As by HTTP, so that keys, values and errors are the same.
+std::optional<HttpReply> SocketCalls::Read(SocketMessage& message, HttpCall& call) {
+  HttpRequest request;
+  request.method = kj::HttpMethod::POST;
+  request.content_type = "application/json";
+  request.path = std::move(message.path);
+  request.idempotency_key = std::move(message.idempotency_key);
+  return call.Read(worker_.calls, request, message.params, [this](const CallMetadata&) { return self_.user->metadata; });
+}
+
+void SocketCalls::Send(const SocketMessage& message, HttpCall& call) {
+  const TypeSchema::Method& method = *call.method;
+  CallHeader header{std::move(call.actor), method.interface_id, method.id};
+  if (message.type == SocketRequest::kPublish) {
+    KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { WrapForTopic(header, call.params); }))
+      return self_.Refuse(message, Problem(400, Words(*e)));
+  }
+  header.metadata = call.options.metadata;
+  if (call.options.id) header.id = ClientCall{*call.options.id, kChosenId};
+  if (message.fail_fast) header.patience = wire::Patience::FAIL_FAST;
+  Number(message, header);
+
+  const size_t bytes = call.params.size_bytes();
+  if (auto why = worker_.WhyNoMemoryFor(bytes)) return self_.Refuse(message, ProblemOf(*why, false));
+  const absl::Time now = worker_.self.Now();
+  if (self_.endpoint.CloseIfLagging(now)) return;
+  const absl::Duration limit = std::min(message.timeout.value_or(method.deadline.value_or(kDeadlineDefault)), kDeadlineMax);
+  auto answer = [this, &method, id = message.id, type = message.type](Payload&& results) {
+    self_.Answer(id, ResultsOf(type, method, std::move(results)));
+  };
+  auto fail = [this, &method, id = message.id, repeated = message.repeated, late = now + limit * 0.9](kj::Exception&& e) {
+    const HttpReply problem = ProblemOfCall(worker_.calls, method, e, worker_.self.Now() > late);
+    const bool is_known = !repeated || IsFromCallee(e) || ErrorCodeOf(e) == ErrorCode::kResultGone;
+    self_.Refuse(id, is_known ? problem : MayHaveRun(problem));
+  };
+  auto sent = caller_.Call(std::move(header), std::move(call.params), now + limit);
+  Track(sent.then(kj::mv(answer)).catch_(kj::mv(fail)).attach(kj::mv(call.schema)), bytes);
+}
+
+void SocketCalls::Number(const SocketMessage& message, CallHeader& header) const {
+  Relay({.sender = SenderOfSession(self_, header.actor),
+         .relay = self_.connection,
+         .sequence = sequence_,
+         .first_open = self_.resumable ? message.oldest : sequence_,
+         .may_have_run = message.repeated},
+        header);
+}
+
+std::string SocketCalls::ResultsOf(SocketRequest type, const TypeSchema::Method& method, Payload payload) {
+  IncomingMessage results(std::move(payload), worker_.calls.origin());
+  if (type == SocketRequest::kPublish)
+    return absl::StrCat(R"({"number":)", results.root().getAs<schema::Topic::PublishResults>().getFirst(), "}");
+  return ToJson(results.root().getAs<capnp::DynamicStruct>(method.schema.getResultType()), *worker_.self.map);
+}
+
+void SocketCalls::Track(kj::Promise<void> call, size_t bytes) {
+  const auto load = loads_.try_emplace(Payer()).first;
+  ++open_;
+  ++load->second.calls;
+  load->second.bytes += bytes;
+  tasks_.add(call.attach(kj::defer([this, load, bytes] {
+    --open_;
+    load->second.bytes -= bytes;
+    if (--load->second.calls == 0) loads_.erase(load);
+  })));
+}
+
+}  // namespace troupe

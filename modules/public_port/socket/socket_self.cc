@@ -1,0 +1,42 @@
+#include "troupe/public_port/socket/socket_self.h"
+
+#include <utility>
+
+#include "troupe/public_port/worker/public_errors.h"
+
+namespace troupe {
+
+void SocketSelf::Answer(uint64_t id, std::string_view results) {
+  ChargeBytes(results.size());
+  endpoint.Send({R"({"type":"result","id":)", std::to_string(id), R"(,"results":)", results, "}"});
+}
+
+void SocketSelf::Refuse(uint64_t id, HttpReply problem) {
+  using enum websocket::CloseCode;
+  // The client would take this answer as final, although a new token helps.
+  if (id != 0 && CloseIfExpired()) return;
+  problem = ForPublic(worker.host, std::move(problem));
+  const std::string of = id == 0 ? std::string() : absl::StrCat("\"id\":", id, ",");
+  endpoint.Send({R"({"type":"error",)", of, R"("problem":)", problem.body, "}"});
+  const bool passes = problem.status == 429 || problem.status >= 500;
+  if (id == 0) endpoint.Close(passes ? kTryAgain : kPolicyViolation, StatusText(problem.status).cStr());
+}
+
+void SocketSelf::Refuse(const SocketMessage& request, HttpReply problem) {
+  Refuse(request.id, request.repeated ? MayHaveRun(problem) : std::move(problem));
+}
+
+bool SocketSelf::CloseIfExpired() {
+  if (user && user->expires <= worker.host.clock().WallNow()) Refuse(0, Problem(401, "the token has expired"));
+  return endpoint.closed();
+}
+
+void SocketSelf::ChargeBytes(size_t bytes) {
+  worker.limits.ChargeBytes(worker.self.Now(), name(), address, bytes);
+}
+
+HttpReply MayHaveRun(const HttpReply& problem) {
+  return Problem(503, absl::StrCat("the call may have run on an earlier connection; its repeat got status ", problem.status), "disconnected");
+}
+
+}  // namespace troupe

@@ -1,0 +1,53 @@
+#include "troupe/public_port/socket/socket_server.h"
+
+#include <utility>
+
+#include "troupe/public_port/socket/socket_talk.h"
+#include "troupe/public_port/worker/public_description.h"
+#include "troupe/public_port/worker/public_errors.h"
+
+namespace troupe {
+namespace {
+
+// A node that was excluded only because it stood still is back within so many looks.
+constexpr int kUnreadyLooksMax = 4;
+constexpr auto kLookAtNodeEvery = 150 * kj::MILLISECONDS;
+constexpr size_t kSentAwayAtOnce = 64;
+constexpr absl::Duration kDescriptionKept = absl::Seconds(1);  // Each new client asks for it.
+
+}  // namespace
+
+kj::Promise<void> SocketServer::Serve(websocket::Endpoint::Opening opening, std::string address) {
+  auto owned = kj::heap<websocket::Endpoint>(worker_.host, worker_.buffers, std::move(opening));
+  websocket::Endpoint& endpoint = *owned;
+  auto talk = kj::heap<SocketTalk>(*this, endpoint, std::move(address));
+  auto talked = talk->Run().AsPromise().exclusiveJoin(endpoint.WhenClosed());
+  return talked.attach(kj::mv(talk)).then([&endpoint] { return endpoint.Finish(); }).attach(kj::mv(owned));
+}
+
+Task<void> SocketServer::SendAllAway() {
+  for (size_t left = sockets_.size(); left > 0 && !sockets_.empty(); --left) {
+    sockets_.splice(sockets_.end(), sockets_, sockets_.begin());
+    sockets_.back()->Refuse(0, NotReady());
+    if (left % kSentAwayAtOnce == 0) co_await worker_.host.timer().afterDelay(0 * kj::SECONDS);
+  }
+}
+
+// A node that is cut off would answer pings, but no calls.
+Task<void> SocketServer::WatchNode() {
+  for (int unready = 0;;) {
+    co_await worker_.host.timer().afterDelay(kLookAtNodeEvery);
+    unready = worker_.shared.ready || sockets_.empty() ? 0 : unready + 1;
+    if (unready >= kUnreadyLooksMax) co_await SendAllAway();
+  }
+}
+
+kj::Promise<HttpReply> SocketServer::Describe() {
+  if (const absl::Time now = worker_.self.Now(); now - described_ > kDescriptionKept) {
+    description_ = DescribePublic(worker_).fork();
+    described_ = now;
+  }
+  return description_.addBranch();
+}
+
+}  // namespace troupe

@@ -1,0 +1,38 @@
+// SocketServer: serves the WebSockets of one worker. README.md has the protocol and its rules.
+//
+// For that worker's event loop only. Outlives its promises.
+#pragma once
+
+#include <list>
+#include <string>
+
+#include "troupe/presence/protocol/visitor.h"
+#include "troupe/public_port/socket/socket_calls.h"
+
+namespace troupe {
+
+class SocketServer {
+ public:
+  explicit SocketServer(PublicWorker& worker) : worker_(worker) {}
+  KJ_DISALLOW_COPY(SocketServer);
+
+  // Settles when the connection has ended. `address` is that for which limits count.
+  kj::Promise<void> Serve(websocket::Endpoint::Opening opening, std::string address);
+  Task<void> SendAllAway();
+
+ private:
+  friend class SocketTalk;
+
+  Task<void> WatchNode();
+  kj::Promise<HttpReply> Describe();
+
+  PublicWorker& worker_;
+  Visits visits_{worker_.parts};
+  SocketCalls::Loads loads_;
+  std::list<SocketSelf*> sockets_;
+  absl::Time described_ = absl::InfinitePast();
+  kj::ForkedPromise<HttpReply> description_ = nullptr;
+  Task<void> watching_ = WatchNode();
+};
+
+}  // namespace troupe

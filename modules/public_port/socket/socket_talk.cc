@@ -1,0 +1,168 @@
+#include "troupe/public_port/socket/socket_talk.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "troupe/public_port/worker/public_errors.h"
+#include "troupe/runtime/json_text.h"
+#include "troupe/runtime/kj_time.h"
+
+namespace troupe {
+namespace {
+
+constexpr auto kSocketHelloLimit = 10 * kj::SECONDS;
+constexpr size_t kSocketHelloBytesMax = kUserTokenBytesMax + 1024;
+// A socket that is not read says so within the sum of these two, which must be below a second.
+constexpr absl::Duration kSayWaitEvery = absl::Milliseconds(700);
+constexpr absl::Duration kSocketPauseMax = absl::Milliseconds(150);
+
+}  // namespace
+
+SocketTalk::SocketTalk(SocketServer& server, websocket::Endpoint& endpoint, std::string address)
+    : server_(server),
+      self_{worker_, endpoint, std::move(address)},
+      listed_(server.sockets_.insert(server.sockets_.end(), &self_)),
+      deadline_(timer_.afterDelay(kSocketHelloLimit)
+                    .then([this] { self_.Refuse(0, Problem(408, "expected a hello within 10 s")); })
+                    .eagerlyEvaluate(nullptr)) {}
+
+Task<void> SocketTalk::Run() {
+  using enum websocket::CloseCode;
+  using Kind = websocket::Received::Kind;
+  while (!self_.endpoint.closed()) {
+    auto received = self_.endpoint.Receive(self_.user ? worker_.options.limits.body_bytes : kSocketHelloBytesMax);
+    const websocket::Received frame = co_await received;
+    const bool is_goodbye = frame.code == kNormal || frame.code == kGoingAway || frame.code == kNoCode;
+    if (frame.kind == Kind::kClose && is_goodbye) standing_.LeaveAll();
+    co_await Pay(PublicLimits::CostOf(frame.data.size()));
+    if (frame.kind == Kind::kText && !self_.CloseIfExpired()) co_await Take(frame.data);
+  }
+}
+
+Task<void> SocketTalk::Take(const std::string& json) {
+  SocketMessage message = SocketMessage::Read(json);
+  if (!message.mistake.empty()) co_return self_.Refuse(message, Problem(400, message.mistake));
+  if ((message.type == SocketRequest::kHello) != (self_.user == nullptr))
+    co_return self_.Refuse(0, Problem(400, R"(expected {"type":"hello"} first, and only once)"));
+  auto done = Do(message).AsPromise().exclusiveJoin(KeepSayingWait());
+  auto outcome = co_await Settled(done);
+  if (!outcome.ok()) {
+    const kj::Exception& error = outcome.exception();  // Its words are not for the public.
+    self_.Refuse(message, ProblemOf(TroupeError(error.getType(), Words(error)), false));
+  }
+}
+
+Task<void> SocketTalk::Do(SocketMessage& message) {
+  switch (message.type) {
+    case SocketRequest::kHello:
+      return Hello(message);
+    case SocketRequest::kToken:
+      return Renew(message);
+    case SocketRequest::kPing:
+      self_.endpoint.Send({R"({"type":"pong"})"});
+      break;
+    case SocketRequest::kSchema:
+      return server_.Describe().then([this, id = message.id](HttpReply&& reply) {
+        reply.status == 200 ? self_.Answer(id, reply.body) : self_.Refuse(id, std::move(reply));
+      });
+    case SocketRequest::kCall:
+    case SocketRequest::kPublish:
+      return Call(message);
+    case SocketRequest::kSubscribe:
+    case SocketRequest::kEnter:
+      return standing_.Add(message);
+    case SocketRequest::kUnsubscribe:
+    case SocketRequest::kLeave:
+      standing_.End(message.id);
+      break;
+  }
+  return kj::READY_NOW;
+}
+
+Task<void> SocketTalk::Call(SocketMessage& message) {
+  for (absl::Duration pause = absl::Milliseconds(1); !calls_.has_room(); pause *= 2) {
+    SayWait();
+    co_await timer_.afterDelay(ToKj(std::min(pause, kSocketPauseMax)));
+  }
+  co_await calls_.Begin(message);
+}
+
+// ---- Tokens
+
+// Resolves to null if it has closed the connection.
+kj::Promise<SharedUser> SocketTalk::FindUser(const std::string& token) {
+  return worker_.users.Identify(token, self_.address).catch_([this](kj::Exception&& e) {
+    self_.Refuse(0, RefusalByRules(e));
+    return SharedUser();
+  });
+}
+
+Task<void> SocketTalk::Hello(const SocketMessage& message) {
+  const SharedUser user = co_await FindUser(message.token);
+  if (user == nullptr) co_return;
+  auto seated = worker_.limits.SeatOfUser(user->name);
+  if (seated.refusal) co_return self_.Refuse(0, ProblemOf(*seated.refusal));
+  seat_ = kj::mv(seated.seat);
+  self_.resumable = !message.session.empty();
+  self_.session = self_.resumable ? message.session : worker_.host.RandomId().ToString();
+  if (self_.resumable) self_.connection = message.connection;
+  Welcome(user);
+}
+
+Task<void> SocketTalk::Renew(const SocketMessage& message) {
+  co_await Pay(standing_.size());
+  const SharedUser user = co_await FindUser(message.token);
+  if (user == nullptr) co_return;
+  if (user->name != self_.user->name)
+    co_return self_.Refuse(0, Problem(403, "member token: expected one of the same user"));
+  Welcome(user);
+  co_await standing_.JudgeAgain();
+}
+
+void SocketTalk::Welcome(SharedUser user) {
+  Json welcome = Json::Object({{"type", "welcome"}});
+  if (!user->is_visitor()) welcome.Add({{"user", user->name}});
+  const absl::Duration left = user->expires - worker_.host.clock().WallNow();
+  if (left != absl::InfiniteDuration()) welcome.Add({{"expires", absl::ToDoubleSeconds(left)}});
+  welcome.Add({{"calls", SocketCalls::kOpenMax}, {"bytes", worker_.options.limits.body_bytes}});
+  self_.endpoint.Send({welcome.text()});
+  self_.user = std::move(user);
+  deadline_ = WatchExpiry().eagerlyEvaluate(nullptr);
+}
+
+kj::Promise<void> SocketTalk::WatchExpiry() {
+  if (self_.CloseIfExpired()) return kj::READY_NOW;
+  const absl::Duration left = self_.user->expires - worker_.host.clock().WallNow();
+  const auto pause = std::clamp(left, absl::Milliseconds(1), absl::Minutes(1));  // Clocks jump.
+  return timer_.afterDelay(ToKj(pause)).then([this] { return WatchExpiry(); });
+}
+
+// ---- Slowing down
+
+// The pauses grow, because thousands of sockets may wait for the rate of one address.
+Task<void> SocketTalk::Pay(size_t requests) {
+  for (absl::Duration least = absl::Milliseconds(20);; least *= 2) {
+    const auto refusal = worker_.limits.Take(worker_.self.Now(), self_.name(), self_.address, requests);
+    if (!refusal) co_return;
+    SayWait();
+    const absl::Duration pause = std::min(std::max(refusal->wait, least), kSocketPauseMax);
+    co_await timer_.afterDelay(ToKj(pause));
+  }
+}
+
+// The client's ping may be among what is not read, and it must not take this node for dead.
+void SocketTalk::SayWait() {
+  const absl::Time now = worker_.self.Now();
+  if (now - said_wait_ < kSayWaitEvery) return;
+  said_wait_ = now;
+  self_.endpoint.Send({R"({"type":"wait"})"});
+}
+
+kj::Promise<void> SocketTalk::KeepSayingWait() {
+  return timer_.afterDelay(ToKj(kSocketPauseMax)).then([this] {
+    SayWait();
+    return KeepSayingWait();
+  });
+}
+
+}  // namespace troupe

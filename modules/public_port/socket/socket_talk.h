@@ -1,0 +1,48 @@
+// SocketTalk: takes the messages of one socket in their order, as fast as its user's limits allow.
+//
+// For one event loop only. Its arguments outlive it, and it outlives its promise.
+#pragma once
+
+#include <list>
+#include <string>
+
+#include "troupe/public_port/socket/socket_server.h"
+#include "troupe/public_port/socket/standing_requests.h"
+
+namespace troupe {
+
+class SocketTalk {
+ public:
+  SocketTalk(SocketServer& server, websocket::Endpoint& endpoint, std::string address);
+  ~SocketTalk() noexcept(false) { server_.sockets_.erase(listed_); }
+  KJ_DISALLOW_COPY(SocketTalk);
+
+  Task<void> Run();  // Resolves when the endpoint is closed. Rejects if the connection is lost.
+
+ private:
+  Task<void> Take(const std::string& json);
+  Task<void> Do(SocketMessage& message);
+  Task<void> Hello(const SocketMessage& message);
+  Task<void> Renew(const SocketMessage& message);
+  kj::Promise<SharedUser> FindUser(const std::string& token);
+  void Welcome(SharedUser user);
+  kj::Promise<void> WatchExpiry();
+  Task<void> Call(SocketMessage& message);
+
+  Task<void> Pay(size_t requests);
+  void SayWait();
+  kj::Promise<void> KeepSayingWait();
+
+  SocketServer& server_;
+  PublicWorker& worker_ = server_.worker_;
+  kj::Timer& timer_ = worker_.host.timer();
+  SocketSelf self_;
+  const std::list<SocketSelf*>::iterator listed_;
+  kj::Own<PublicLimits::Seat> seat_;
+  SocketCalls calls_{self_, server_.loads_};
+  StandingRequests standing_{self_, server_.visits_};
+  absl::Time said_wait_ = absl::InfinitePast();
+  kj::Promise<void> deadline_;  // Of the hello, and then of the token.
+};
+
+}  // namespace troupe

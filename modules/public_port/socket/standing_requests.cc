@@ -1,0 +1,151 @@
+#include "troupe/public_port/socket/standing_requests.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "troupe/actors/names/observer_key.h"
+#include "troupe/public_port/worker/public_errors.h"
+
+namespace troupe {
+namespace {
+
+constexpr size_t kStandingRequestsMax = 256;  // They take about 2 kB each.
+// So much of a subscription counts for the rate, because a client can ask for old messages again.
+constexpr size_t kChargedPushBytes = 8 << 20;
+
+}  // namespace
+
+StandingRequests::StandingRequests(SocketSelf& self, Visits& visits) : self_(self), visits_(visits) {
+  self_.endpoint.refill = [this] { Refill(); };
+}
+
+Task<void> StandingRequests::Add(const SocketMessage& message) {
+  const uint64_t id = message.id;
+  if (entries_.contains(id)) co_return self_.Refuse(0, Problem(400, "member id: expected one that is not in use"));
+  const auto type = worker_.users.TypeNamed(message.path[1]);
+  if (!type) co_return self_.Refuse(id, NotPublic());
+  const bool reads = message.type == SocketRequest::kSubscribe;
+  const Wish wish{reads ? Verb::kRead : Verb::kAttend, *type, message.path[2]};
+  auto checked = worker_.users.Check(self_.user, wish);
+  auto verdict = co_await Settled(checked);
+  if (!verdict.ok()) co_return self_.Refuse(id, RefusalByRules(verdict.exception()));
+  if (auto why = WhyNotAdded(wish)) co_return self_.Refuse(id, *std::move(why));
+  auto found = worker_.calls.SchemaOf(*type);
+  const JsonCalls::SharedSchema schema = co_await found;
+
+  Entry& entry = *(entries_[id] = kj::heap(Entry{id, wish}));
+  Guard(entry);
+  const auto begin = [&] { reads ? Subscribe(entry, schema, message.after) : Enter(entry); };
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions(kj::cp(begin))) Refuse(entry, Problem(400, Words(*e)));
+}
+
+std::optional<HttpReply> StandingRequests::WhyNotAdded(const Wish& wish) const {
+  if (entries_.size() >= kStandingRequestsMax)
+    return Problem(400, absl::StrCat("expected at most ", kStandingRequestsMax, " subscriptions and stays on one socket"));
+  if (wish.key.size() > kKeyBytesMax)
+    return Problem(400, absl::StrCat("member path: expected a key of at most ", kKeyBytesMax, " bytes"));
+  if (wish.verb == Verb::kRead) return std::nullopt;
+  if (self_.user->is_visitor()) return Problem(401, "expected a token, because only users can enter");
+  for (const auto& [id, entry] : entries_) {
+    const Wish& other = entry->wish;
+    if (other.verb == wish.verb && other.type == wish.type && other.key == wish.key)
+      return Problem(400, "member path: expected an actor that this socket has not entered");
+  }
+  return std::nullopt;
+}
+
+void StandingRequests::Subscribe(Entry& entry, JsonCalls::SharedSchema language, TopicPlace from) {
+  entry.cursor = worker_.topics.feeds().Follow(entry.wish.type, std::move(language), entry.wish.key, from, [this, id = entry.id] { MarkDue(id); });
+  MarkDue(entry.id);
+}
+
+void StandingRequests::Enter(Entry& entry) {
+  if (!visitor_) visitor_.emplace(visits_, self_.user->name, self_.session, self_.connection);
+  entry.entering = visitor_->Enter({entry.wish.type, UserKey(entry.wish.key)})
+          .then([this, &entry] { if (!entry.ended) self_.Answer(entry.id, "{}"); })
+          .eagerlyEvaluate([this, &entry](kj::Exception&& e) { Refuse(entry, ProblemOf(e, false)); });
+}
+
+void StandingRequests::Guard(Entry& entry) {
+  entry.allowed = worker_.users.WhileAllowed(self_.user, entry.wish)
+          .eagerlyEvaluate([this, &entry](kj::Exception&& e) { Refuse(entry, RefusalByRules(e)); });
+}
+
+// Each is checked now, or frequent new tokens would put off the next check for ever.
+Task<void> StandingRequests::JudgeAgain() {
+  kj::Vector<kj::Promise<void>> checks;
+  for (auto& [id, entry] : entries_) {
+    Guard(*entry);
+    checks.add(worker_.users.Check(self_.user, entry->wish).catch_([this, id = id](kj::Exception&& e) {
+      if (entries_.contains(id)) Refuse(*entries_.at(id), RefusalByRules(e));
+    }));
+  }
+  return kj::joinPromises(checks.releaseAsArray());
+}
+
+// ---- Ending
+
+void StandingRequests::Refuse(const Entry& entry, HttpReply problem) {
+  // After an expiry the client comes back with a new token, so its user has not left.
+  if (entry.ended || self_.CloseIfExpired()) return;
+  self_.Refuse(entry.id, std::move(problem));
+  End(entry.id);
+}
+
+void StandingRequests::End(uint64_t id) {
+  auto found = entries_.extract(id);
+  if (found.empty()) return;
+  Entry& entry = *found.mapped();
+  entry.ended = true;
+  entry.cursor = nullptr;
+  std::erase(due_, id);
+  if (entry.wish.verb == Verb::kAttend) visitor_->Leave({entry.wish.type, entry.wish.key});
+  tasks_.add(kj::evalLater([] {}).attach(kj::mv(found.mapped())));  // Its promise may be running.
+}
+
+void StandingRequests::LeaveAll() {
+  if (visitor_) visitor_->LeaveAll();
+}
+
+// ---- Pushing
+
+void StandingRequests::MarkDue(uint64_t id) {
+  due_.push_back(id);
+  self_.endpoint.WriteSoon();
+}
+
+void StandingRequests::Refill() {
+  while (!due_.empty() && self_.endpoint.has_room()) {
+    Entry& entry = *entries_.at(due_.front());
+    due_.erase(due_.begin());
+    const size_t before = entry.pushed_bytes;
+    bool more = true;
+    while (more && self_.endpoint.has_room()) more = PushNext(entry);
+    if (!more) continue;
+    due_.push_back(entry.id);
+    if (before < kChargedPushBytes) self_.ChargeBytes(entry.pushed_bytes - before);
+  }
+}
+
+bool StandingRequests::PushNext(Entry& entry) {
+  using enum TopicEvent::Kind;
+  const std::optional<TopicEvent> event = entry.cursor->Next();
+  if (!event) return false;
+  if (event->kind == kFailed) {
+    Refuse(entry, ProblemOf(*event->error, false));
+    return false;
+  }
+  const std::string head = absl::StrCat(R"({"type":")", event->kind == kStart ? "subscribed" : "message", R"(","id":)", entry.id,
+                   R"(,"place":")", event->place.log, "-", event->place.next - 1, "\"");
+  const auto send = [&](std::initializer_list<std::string_view> parts) {
+    self_.endpoint.Send(parts);
+    for (const std::string_view part : parts) entry.pushed_bytes += part.size();
+    entry.pushed_bytes += 4;  // The frame's own.
+  };
+  if (event->kind == kStart) send({head, "}"});
+  if (event->kind == kMissed) send({head, R"(,"method":"missed","params":{"count":)", std::to_string(event->missed), "}}"});
+  if (event->kind == kMessage) send({head, R"(,"method":")", event->method, R"(","params":)", event->json, "}"});
+  return true;
+}
+
+}  // namespace troupe

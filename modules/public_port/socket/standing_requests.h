@@ -1,0 +1,59 @@
+// StandingRequests: the subscriptions of one socket, and its stays at actors. Each lasts until the
+// client or the rules end it (README.md S7, S8).
+//
+// For one event loop only.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "troupe/http/feeds/topic_feeds.h"
+#include "troupe/presence/protocol/visitor.h"
+#include "troupe/public_port/socket/socket_self.h"
+#include "troupe/runtime/tasks.h"
+
+namespace troupe {
+
+class StandingRequests {
+ public:
+  StandingRequests(SocketSelf& self, Visits& visits);
+  ~StandingRequests() noexcept(false) { self_.endpoint.refill = nullptr; }
+  KJ_DISALLOW_COPY(StandingRequests);
+
+  Task<void> Add(const SocketMessage& message);  // For kSubscribe and kEnter.
+  void End(uint64_t id);                         // Ignores an unknown id.
+  void LeaveAll();
+  Task<void> JudgeAgain();  // After a new token.
+  size_t size() const { return entries_.size(); }
+
+ private:
+  struct Entry {
+    uint64_t id;
+    Wish wish;
+    bool ended = false;
+    std::unique_ptr<TopicCursor> cursor = nullptr;
+    size_t pushed_bytes = 0;
+    kj::Promise<void> entering = nullptr, allowed = nullptr;
+  };
+
+  std::optional<HttpReply> WhyNotAdded(const Wish& wish) const;
+  void Subscribe(Entry& entry, JsonCalls::SharedSchema language, TopicPlace from);
+  void Enter(Entry& entry);
+  void Guard(Entry& entry);
+  void Refuse(const Entry& entry, HttpReply problem);
+  void MarkDue(uint64_t id);
+  void Refill();
+  bool PushNext(Entry& entry);
+
+  SocketSelf& self_;
+  PublicWorker& worker_ = self_.worker;
+  Visits& visits_;
+  std::optional<Visitor> visitor_;
+  std::map<uint64_t, kj::Own<Entry>> entries_;
+  std::vector<uint64_t> due_;  // The subscriptions that may have events. They take turns.
+  Tasks tasks_{worker_.host.log(), "a subscription could not be ended"};
+};
+
+}  // namespace troupe
