@@ -4,6 +4,7 @@
 
 #include "troupe/http/server/http_origins.h"
 #include "troupe/public_port/server/user_request.h"
+#include "troupe/public_port/socket/upgrade.h"
 #include "troupe/public_port/worker/public_description.h"
 #include "troupe/public_port/worker/public_errors.h"
 
@@ -58,7 +59,6 @@ kj::Promise<void> PublicServer::Serve(kj::Own<kj::AsyncIoStream> stream, const s
   auto served =
       connection->http.Serve([this, &open = *connection] { return Answer(open); }).AsPromise();
   return served.then([connection = kj::mv(connection)]() mutable {
-    connection->known->fulfill();
     return connection->socket.attach(kj::mv(connection->seat));  // All else is freed.
   });
 }
@@ -138,12 +138,14 @@ kj::Promise<HttpReply> PublicServer::AnswerUser(Connection& connection, PublicPa
 }
 
 HttpReply PublicServer::Upgrade(Connection& connection) {
-  // SOCKET: judge connection.http.request(), and return a Problem() if it is no upgrade. Else:
-  //   auto released = connection.http.Release();
-  //   connection.socket = <write the 101, then serve released.stream, .early_bytes,
-  //   connection.address>; return {};
-  (void)connection;
-  return NotPublic();
+  const HttpRequest& request = connection.http.request();
+  if (auto why = websocket::WhyNoUpgrade(request)) return *why;
+  if (!worker_.shared.ready) return NotReady();
+  auto [stream, early_bytes] = connection.http.Release();
+  connection.socket =
+      sockets_.Serve({kj::mv(stream), std::move(early_bytes), websocket::UpgradeText(request)},
+                     connection.address, kj::mv(connection.known));
+  return {};
 }
 
 // No cookie proves a user here, so a site that points its own name at this node gains nothing.
@@ -155,7 +157,8 @@ bool PublicServer::AllowsScript(const HttpRequest& request) const {
 
 void PublicServer::Drain(kj::Function<void()> done) {
   drain_.fulfiller->fulfill();
-  tasks_.add(WhenAnswered().then(kj::mv(done)));
+  auto sent_away = sockets_.SendAllAway().AsPromise();
+  tasks_.add(sent_away.then([this] { return WhenAnswered(); }).then(kj::mv(done)));
 }
 
 kj::Promise<void> PublicServer::WhenAnswered() {

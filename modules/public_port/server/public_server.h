@@ -10,6 +10,7 @@
 #include "troupe/actors/node/new_connections.h"
 #include "troupe/http/server/http_connection.h"
 #include "troupe/public_port/server/public_routes.h"
+#include "troupe/public_port/socket/socket_server.h"
 #include "troupe/public_port/worker/public_worker.h"
 #include "troupe/runtime/tasks.h"
 
@@ -40,6 +41,7 @@ class PublicServer {
   kj::Promise<void> WhenAnswered();
 
   PublicWorker worker_;
+  SocketServer sockets_{worker_};
 
   NewConnections strangers_;
   size_t unanswered_ = 0;

@@ -7,14 +7,6 @@
 namespace troupe {
 namespace {
 
-// For an error of PublicUsers, whose words are meant for users.
-HttpReply RefusalByRules(const kj::Exception& error) {
-  if (error.getType() == kj::Exception::Type::UNIMPLEMENTED) return NotPublic();
-  HttpReply reply = ProblemOf(error, false);
-  reply.cause = nullptr;
-  return reply;
-}
-
 // Passes events on until `end` settles. If it rejects, a last event says why.
 class EndingEvents {
  public:

@@ -17,12 +17,15 @@ constexpr absl::Duration kDescriptionKept = absl::Seconds(1);  // Each new clien
 
 }  // namespace
 
-kj::Promise<void> SocketServer::Serve(websocket::Endpoint::Opening opening, std::string address) {
+kj::Promise<void> SocketServer::Serve(websocket::Endpoint::Opening opening, std::string address,
+                                      kj::Own<kj::PromiseFulfiller<void>> known) {
   auto owned = kj::heap<websocket::Endpoint>(worker_.host, worker_.buffers, std::move(opening));
   websocket::Endpoint& endpoint = *owned;
-  auto talk = kj::heap<SocketTalk>(*this, endpoint, std::move(address));
+  auto talk = kj::heap<SocketTalk>(*this, endpoint, std::move(address), kj::mv(known));
   auto talked = talk->Run().AsPromise().exclusiveJoin(endpoint.WhenClosed());
-  return talked.attach(kj::mv(talk)).then([&endpoint] { return endpoint.Finish(); }).attach(kj::mv(owned));
+  return talked.attach(kj::mv(talk))
+      .then([&endpoint] { return endpoint.Finish(); })
+      .attach(kj::mv(owned));
 }
 
 Task<void> SocketServer::SendAllAway() {

@@ -16,8 +16,10 @@ class SocketServer {
   explicit SocketServer(PublicWorker& worker) : worker_(worker) {}
   KJ_DISALLOW_COPY(SocketServer);
 
-  // Settles when the connection has ended. `address` is that for which limits count.
-  kj::Promise<void> Serve(websocket::Endpoint::Opening opening, std::string address);
+  // Settles when the connection has ended. `address` is that for which limits count. `known` is
+  // fulfilled when the socket has a user or a subscription.
+  kj::Promise<void> Serve(websocket::Endpoint::Opening opening, std::string address,
+                          kj::Own<kj::PromiseFulfiller<void>> known);
   Task<void> SendAllAway();
 
  private:

@@ -18,10 +18,12 @@ constexpr absl::Duration kSocketPauseMax = absl::Milliseconds(150);
 
 }  // namespace
 
-SocketTalk::SocketTalk(SocketServer& server, websocket::Endpoint& endpoint, std::string address)
+SocketTalk::SocketTalk(SocketServer& server, websocket::Endpoint& endpoint, std::string address,
+                       kj::Own<kj::PromiseFulfiller<void>> known)
     : server_(server),
       self_{worker_, endpoint, std::move(address)},
       listed_(server.sockets_.insert(server.sockets_.end(), &self_)),
+      known_(kj::mv(known)),
       deadline_(timer_.afterDelay(kSocketHelloLimit)
                     .then([this] { self_.Refuse(0, Problem(408, "expected a hello within 10 s")); })
                     .eagerlyEvaluate(nullptr)) {}
@@ -30,12 +32,15 @@ Task<void> SocketTalk::Run() {
   using enum websocket::CloseCode;
   using Kind = websocket::Received::Kind;
   while (!self_.endpoint.closed()) {
-    auto received = self_.endpoint.Receive(self_.user ? worker_.options.limits.body_bytes : kSocketHelloBytesMax);
+    auto received = self_.endpoint.Receive(self_.user ? worker_.options.limits.body_bytes
+                                                      : kSocketHelloBytesMax);
     const websocket::Received frame = co_await received;
-    const bool is_goodbye = frame.code == kNormal || frame.code == kGoingAway || frame.code == kNoCode;
+    const bool is_goodbye =
+        frame.code == kNormal || frame.code == kGoingAway || frame.code == kNoCode;
     if (frame.kind == Kind::kClose && is_goodbye) standing_.LeaveAll();
     co_await Pay(PublicLimits::CostOf(frame.data.size()));
     if (frame.kind == Kind::kText && !self_.CloseIfExpired()) co_await Take(frame.data);
+    if (!self_.name().empty() || standing_.size() > 0) known_->fulfill();
   }
 }
 
@@ -142,7 +147,8 @@ kj::Promise<void> SocketTalk::WatchExpiry() {
 // The pauses grow, because thousands of sockets may wait for the rate of one address.
 Task<void> SocketTalk::Pay(size_t requests) {
   for (absl::Duration least = absl::Milliseconds(20);; least *= 2) {
-    const auto refusal = worker_.limits.Take(worker_.self.Now(), self_.name(), self_.address, requests);
+    const auto refusal =
+        worker_.limits.Take(worker_.self.Now(), self_.name(), self_.address, requests);
     if (!refusal) co_return;
     SayWait();
     const absl::Duration pause = std::min(std::max(refusal->wait, least), kSocketPauseMax);

@@ -13,7 +13,8 @@ namespace troupe {
 
 class SocketTalk {
  public:
-  SocketTalk(SocketServer& server, websocket::Endpoint& endpoint, std::string address);
+  SocketTalk(SocketServer& server, websocket::Endpoint& endpoint, std::string address,
+             kj::Own<kj::PromiseFulfiller<void>> known);
   ~SocketTalk() noexcept(false) { server_.sockets_.erase(listed_); }
   KJ_DISALLOW_COPY(SocketTalk);
 
@@ -38,6 +39,7 @@ class SocketTalk {
   kj::Timer& timer_ = worker_.host.timer();
   SocketSelf self_;
   const std::list<SocketSelf*>::iterator listed_;
+  kj::Own<kj::PromiseFulfiller<void>> known_;
   kj::Own<PublicLimits::Seat> seat_;
   SocketCalls calls_{self_, server_.loads_};
   StandingRequests standing_{self_, server_.visits_};

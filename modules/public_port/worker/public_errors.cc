@@ -28,6 +28,13 @@ HttpReply ProblemOf(const PublicLimits::Refusal& refusal) {
   return reply;
 }
 
+HttpReply RefusalByRules(const kj::Exception& error) {
+  if (error.getType() == kj::Exception::Type::UNIMPLEMENTED) return NotPublic();
+  HttpReply reply = ProblemOf(error, false);
+  reply.cause = nullptr;
+  return reply;
+}
+
 HttpReply ForPublic(Host& host, HttpReply reply) {
   if (reply.cause == nullptr) return reply;
   const kj::Exception& cause = *reply.cause;

@@ -11,6 +11,8 @@ namespace troupe {
 HttpReply NotPublic();
 HttpReply NotReady();
 HttpReply ProblemOf(const PublicLimits::Refusal& refusal);
+// For an error of PublicUsers, whose words are meant for users.
+HttpReply RefusalByRules(const kj::Exception& error);
 
 // Returns a reply of ProblemOf() or ProblemOfCall() without the words of troupe, which name nodes,
 // addresses and other actors. These go to the log. The words with which a method fails stay.

@@ -24,7 +24,7 @@ function listen(port) {
 
 // Returns a port that no program uses. The system gives other programs only ports above 32768.
 // This process keeps the next port as a lock, so that no other node of these tests gets the same.
-async function freePort() {
+export async function freePort() {
   for (let port = 22_000; ; port += 2) {
     const probe = (await listen(port + 1)) && (await listen(port));
     if (probe) return once(probe.close(), "close").then(() => port);
@@ -35,12 +35,14 @@ export class Cluster {
   #program;
   #nodes = [];
   #join;
+  #settings;
 
   // Starts nodes that run `program`, such as "troupe-bank", and waits until they answer. They end
-  // with the test `t`.
-  static async start(t, program, { nodes = 3 } = {}) {
+  // with the test `t`. `settings` returns further settings for the node with an index.
+  static async start(t, program, { nodes = 3, settings = () => [] } = {}) {
     const cluster = new Cluster();
     t.after(() => cluster.#nodes.forEach((_, index) => cluster.kill(index)));
+    cluster.#settings = settings;
     cluster.#program = join(programs, program);
     while (cluster.#nodes.length < nodes) cluster.#nodes.push({ port: await freePort() });
     cluster.#join = cluster.#nodes.map(({ port }) => `127.0.0.1:${port}`).join();
@@ -65,10 +67,14 @@ export class Cluster {
       "--log-level",
       "error",
     ];
-    settings.push("--name", `n${index}`, "--expect", this.#nodes.length);
+    settings.push("--name", `n${index}`, "--expect", this.#nodes.length, ...this.#settings(index));
     // Nodes read the environment as settings, and do not know NODE_BIN.
     const options = { env: {}, stdio: ["ignore", "ignore", "inherit"] };
     node.process = spawn(this.#program, settings, options);
+  }
+
+  pid(index) {
+    return this.#nodes[index].process.pid;
   }
 
   // Sends a signal to a node. SIGKILL is kill -9, and SIGSTOP makes the node silent.

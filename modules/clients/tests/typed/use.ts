@@ -1,5 +1,5 @@
 // Uses the types of kinds.py. tsc must refuse exactly the lines where an error is expected.
-import { Client, declaredError, type Integer, type Ref } from "troupe-client";
+import { Client, SocketClient, declaredError, type Integer, type Ref } from "troupe-client";
 
 // is<T>()(value) compiles if the value is a T, and is neither `any` nor `never`.
 type Vague<V> = 0 extends 1 & V ? [never] : [V] extends [never] ? [never] : [];
@@ -43,6 +43,12 @@ for await (const { method, params } of topic) {
     // @ts-expect-error
     params.choice.text.length;
   }
+}
+
+const socket = new SocketClient("wss://example.com", { token: async () => "", WebSocket });
+is<Integer>()((await socket.actor("Kinds", "a").echo()).int);
+for await (const { method, params } of await socket.subscribe("Kinds", "a")) {
+  if (method === "echo") is<Integer>()(params.int);
 }
 
 try {

@@ -1,0 +1,17 @@
+file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
+troupe_joined_tests(public_sockets SOURCES ${sources} DEPENDS public_test_actors troupe::sim)
+
+find_program(TROUPE_node node)
+find_path(TROUPE_NODE_MODULES ws/package.json PATHS /usr/share/nodejs)
+if(NOT TROUPE_node OR NOT TROUPE_NODE_MODULES)
+  message(STATUS "public_sockets_client_test is left out: it needs nodejs and node-ws")
+  return()
+endif()
+set(node env NODE_BIN=$<TARGET_FILE_DIR:troupe-plaza> NODE_PATH=${TROUPE_NODE_MODULES} node)
+troupe_add_test(public_sockets_client_test COMMAND ${node} ${CMAKE_CURRENT_SOURCE_DIR}/client.test.mjs)
+troupe_add_test(public_sockets_figures_test COMMAND ${node} ${CMAKE_CURRENT_SOURCE_DIR}/figures.mjs
+  LABELS long TIMEOUT 600)
+foreach(test public_sockets_client_test public_sockets_figures_test)
+  troupe_real_nodes(${test})
+  add_custom_target(${test} DEPENDS troupe-plaza)
+endforeach()

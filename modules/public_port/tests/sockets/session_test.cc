@@ -1,0 +1,167 @@
+// A session through several connections (socket/README.md S1 to S5, S7, S9).
+#include <list>
+
+#include "socket_fixture.h"
+
+namespace troupe {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+
+class SessionTest : public SocketFixture {
+ protected:
+  static constexpr char kFirst[] = ",'oldest':1", kAgain[] = ",'oldest':1,'repeated':true";
+
+  std::string ReadStall(const std::string& key) {
+    return Login("reader", "c")
+        .Ask("{'type':'call','id':1,'path':'/actors/Stall/", key, "/value'}");
+  }
+};
+
+TEST_P(SessionTest, ARepeatGetsTheAnswerOfItsOwnUser) {
+  Start();
+  EXPECT_EQ(Login("ann", "a", 1).Ask(Add(1, "hall", kFirst)), Value(1, 1));
+  EXPECT_EQ(Login("bob", "b", 9).Ask(Add(1, "hall", kAgain)), Value(1, 2));
+  cluster_->Run(absl::Seconds(20));  // The next token is another.
+  auto ann = Login("ann", "c", 2);
+  EXPECT_EQ(ann.Ask(Add(1, "hall", kAgain)), Value(1, 1));
+  EXPECT_THAT(ann.Ask(Add(1, "hall", kFirst)), HasSubstr("expected a call of a session"));
+  EXPECT_THAT(Login("ann").Ask(Add(1, "hall", kAgain)),
+              HasSubstr("expected a session in the hello"));
+}
+
+TEST_P(SessionTest, ARepeatIsNeverRefused) {
+  Start();
+  Login("ann", "a", 1).Ask(Add(1, "hall", kFirst));
+  auto ann = Login("ann", "b", 2, "attic");
+  EXPECT_THAT(ann.Ask(Add(1, "hall", kAgain)),
+              HasSubstr("the call may have run on an earlier connection"));
+  EXPECT_THAT(ann.Ask("{'type':'call','id':2,'path':'/actors/Stall/x/refuse'", kAgain, "}"),
+              HasSubstr("'kind':'failed'"));
+}
+
+TEST_P(SessionTest, AnOldConnectionCannotRepeatACallWhoseAnswerIsDropped) {
+  Start({"a", "b", "c", "d"});
+  const std::string primary = cluster_->PrimaryOf({capnp::typeId<Stall>(), "ann"});
+  auto others = cluster_->names();
+  std::erase(others, primary);
+  auto old = Login("ann", others[0], 1), young = Login("ann", others[1], 2);
+  EXPECT_EQ(young.Ask(Add(1, "ann", kAgain)), Value(1, 1));
+  EXPECT_EQ(young.Ask(Add(2, "ann", ",'oldest':2")), Value(2, 2));
+  cluster_->Kill(primary);
+  EXPECT_THAT(old.Ask(Add(1, "ann", ",'oldest':1,'timeout':5")), HasSubstr("'status':504"));
+  EXPECT_EQ(young.Ask(Add(3, "ann", ",'oldest':3")), Value(3, 3));
+}
+
+TEST_P(SessionTest, ACallThatIsMinutesOnItsWayDoesNotRunAgain) {
+  Start();
+  auto old = Login("ann", "a", 1);
+  EXPECT_EQ(Login("ann", "b", 2).Ask(Add(1, "ann", kAgain)), Value(1, 1));
+  for (int i = 0; i < 24; ++i) {  // What it has sent before trickles in.
+    old.Say("{'type':'unsubscribe','id':9}");
+    cluster_->Run(absl::Seconds(5));
+  }
+  old.Say(Add(1, "ann", kFirst));
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_EQ(ReadStall("ann"), Value(1, 1));
+}
+
+TEST_P(SessionTest, ASilentClientIsClosed) {
+  Start();
+  auto ann = Login("ann");
+  EXPECT_THAT(ann.tcp.ReadUntil("25 s"), HasSubstr("expected a pong for a ping"));
+}
+
+TEST_P(SessionTest, ANodeThatIsCutOffOrDrainsSendsItsSocketsAway) {
+  Start({"a", "b", "c", "d", "e"});
+  auto ann = Login("ann", "a"), bob = Login("bob", "b");
+  for (const char* other : {"b", "c", "d", "e"}) cluster_->Cut("a", other);
+  const absl::Time cut = Now();
+  EXPECT_THAT(ann.Hear(), HasSubstr("'status':503"));
+  EXPECT_LT(Now() - cut, absl::Seconds(4));
+  EXPECT_THAT(ann.Hear(), StartsWith("close 1013"));
+  cluster_->Leave("b");
+  EXPECT_THAT(bob.Hear(absl::Milliseconds(300)), HasSubstr("'status':503"));
+}
+
+// In each round, ann sends calls and messages, a node fails, and she repeats them all elsewhere.
+class SessionFaultsTest : public SessionTest {
+ protected:
+  static constexpr int kEach = 12, kSubscription = 1'000'000;
+
+  void Reconnect(const std::string& node) {
+    peers_.push_back(Login("ann", node_ = node, int(peers_.size()) + 1));
+    peers_.back().Say(Subscribe(kSubscription, place_));
+  }
+  void SendCall(int id, int oldest, const char* more) {
+    const std::string numbers = absl::StrCat(",'oldest':", oldest, more);
+    peers_.back().Say(id % 2 == 0 ? Add(id, "ann", numbers)
+                                  : Publish(id, absl::StrCat(id / 2 + 1), numbers));
+  }
+  void Harm(const std::string& node) {
+    switch (random_.Below(4)) {
+      case 0:
+        return cluster_->Kill(node);
+      case 1:
+        return cluster_->Pause(node);
+      case 2:
+        return cluster_->Isolate(node);
+      default:
+        return cluster_->Cut("phone", node);
+    }
+  }
+  void Mend(const std::string& node) {
+    cluster_->Heal();
+    if (!cluster_->has(node)) cluster_->Restart(node);
+    if (cluster_->paused(node)) cluster_->Resume(node);
+  }
+  void HearAll(int last) {
+    while (answered_ < last || heard_ < last / 2) {
+      const std::string text = peers_.back().Hear();
+      if (text.starts_with("{'type':'result'")) {
+        const int id = std::stoi(text.substr(text.find("'id':") + 5));
+        ASSERT_THAT(text, testing::EndsWith(absl::StrCat(":", (id + 1) / 2, "}}")));
+        ++answered_;
+      } else if (!text.starts_with("{'type':'subscribed'")) {
+        ASSERT_THAT(text, HasSubstr(absl::StrCat("'text':'", ++heard_, "'")));
+        place_ = PlaceIn(text);
+      }
+    }
+  }
+
+  Random random_{GetParam()};
+  std::list<SocketPeer> peers_;  // The old ones stay open.
+  std::string node_, place_;
+  int answered_ = 0, heard_ = 0;
+};
+
+TEST_P(SessionFaultsTest, CallsAndMessagesComeOnceAndInOrder) {
+  Start();
+  Reconnect("a");
+  place_ = PlaceIn(peers_.back().Hear());
+  for (int first = 1; first < 10 * kEach; first += kEach) {
+    auto nodes = cluster_->names();
+    const std::string victim = random_.Chance(0.5) ? node_ : nodes[random_.Below(3)];
+    for (int id = first, fatal = first + int(random_.Below(kEach)); id < first + kEach; ++id) {
+      SendCall(id, first, "");
+      cluster_->Run(absl::Microseconds(random_.Below(600)));
+      if (id == fatal) Harm(victim);
+    }
+    std::erase(nodes, victim);
+    Reconnect(nodes[random_.Below(2)]);
+    for (int id = first; id < first + kEach; ++id) SendCall(id, first, ",'repeated':true");
+    if (random_.Chance(0.3)) Mend(victim);
+    ASSERT_NO_FATAL_FAILURE(HearAll(first + kEach - 1));
+    Mend(victim);
+    cluster_->Run(absl::Seconds(2));
+    ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+  }
+  EXPECT_EQ(ReadStall("ann"), Value(1, answered_ / 2));
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, SessionTest, ::testing::ValuesIn(SeedsOr(1, 1)));
+INSTANTIATE_TEST_SUITE_P(Seeds, SessionFaultsTest, ::testing::ValuesIn(SeedsOr(1, 4)));
+
+}  // namespace
+}  // namespace troupe

@@ -1,0 +1,120 @@
+// One connection: its messages, rights and limits (socket/README.md S6 to S8).
+#include "socket_fixture.h"
+
+namespace troupe {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+
+class SocketTalkTest : public SocketFixture {};
+
+TEST_P(SocketTalkTest, OnlyAProperUpgradeOpensASocket) {
+  Start();
+  const std::string proper = absl::StrCat(kUpgrade, kKey);
+  EXPECT_THAT(Ask(Get("/socket")),
+              AllOf(HasSubstr("426 Upgrade"), HasSubstr("expected an upgrade to WebSocket 13")));
+  EXPECT_THAT(Ask(Get("/socket", kUpgrade)), HasSubstr("expected 16 bytes in base64"));
+  EXPECT_THAT(Ask(Get("/socket", proper + "Origin: https://evil.example\r\n")), HasSubstr(" 403 "));
+  SocketPeer hasty{Connect()};
+  EXPECT_THAT(hasty.tcp.Ask(Get("/socket", proper) + ClientFrame(0x89, "hi")), HasSubstr(" 101 "));
+  EXPECT_EQ(hasty.Hear(), "pong hi");
+  hasty.tcp.Send(ClientFrame(0x88, "\x03\xe8") + ClientFrame(0x89, "late"));
+  EXPECT_EQ(hasty.Hear(), "close 1000 ");
+  EXPECT_EQ(hasty.Hear(), "silence");
+  EXPECT_TRUE(hasty.tcp.ended);
+}
+
+TEST_P(SocketTalkTest, AStrangerGetsLittleTimeAndMemory) {
+  Start();
+  EXPECT_THAT(Open().Ask(Add(1, "ann")), HasSubstr("first, and only once"));
+  EXPECT_THAT(Open().Ask("{'type':'hello','token':'a.b.c'}"), HasSubstr("'status':401"));
+  EXPECT_THAT(Open().Ask(std::string(10'000, ' ')), StartsWith("close 1009"));
+  EXPECT_THAT(Open().Hear(absl::Seconds(11)), HasSubstr("expected a hello within 10 s"));
+  auto visitor = Open();
+  visitor.Ask("{'type':'hello'}");
+  EXPECT_THAT(visitor.Ask("{'type':'enter','id':1,'path':'/actors/Stall/x'}"),
+              HasSubstr("only users can enter"));
+}
+
+TEST_P(SocketTalkTest, EachRequestIsJudged) {
+  Start();
+  auto ann = Login("ann", "a", 0, "attic");
+  for (const auto& forbidden : {Add(1, "bob"), Subscribe(1), Publish(1, "hi")})
+    EXPECT_THAT(ann.Ask(forbidden), HasSubstr("'status':403"));
+  for (const char* hidden : {"Stall/ann/secret", "Stall/ann/nothing", "Topic/hall/publish"})
+    EXPECT_THAT(ann.Ask("{'type':'call','id':1,'path':'/actors/", hidden, "'}"),
+                HasSubstr("'status':404"));
+  EXPECT_THAT(ann.Ask("{'type':'schema','id':1}"),
+              AllOf(HasSubstr("/add"), Not(HasSubstr("secret"))));
+  EXPECT_EQ(ann.Ask(Add(1, "ann")), Value(1, 1));
+  EXPECT_EQ(ann.Ask(Add(1, "ann")), Value(1, 2)) << "without a session, an id is only a label";
+  EXPECT_THAT(ann.Ask("{'type':'token','token':'", Token("bob"), "'}"),
+              HasSubstr("of the same user"));
+  EXPECT_THAT(ann.Hear(), StartsWith("close 1008"));
+}
+
+TEST_P(SocketTalkTest, AKeyIsTheSameAsByHttp) {
+  Start();
+  EXPECT_EQ(Login("ann").Ask(Add(1, "ann", ",'idempotencyKey':'k'")), Value(1, 1));
+  EXPECT_THAT(Ask(Post("/actors/Stall/ann/add", R"({"by":1})",
+                       As(Token("ann")) + "Idempotency-Key: k\r\n")),
+              HasSubstr(R"({"value":1})"));
+}
+
+TEST_P(SocketTalkTest, ASubscriptionEndsWithItsRightOrItsToken) {
+  Start();
+  auto ann = Login("ann"), bob = Login("bob", "b");
+  EXPECT_THAT(ann.Ask(Subscribe(1)), HasSubstr("subscribed"));
+  ann.Ask("{'type':'token','token':'", Token("ann", "attic", absl::Seconds(30)), "'}");
+  EXPECT_THAT(ann.Hear(), AllOf(HasSubstr("'id':1"), HasSubstr("'status':403")));
+  EXPECT_THAT(bob.Ask(Publish(1, "private")), HasSubstr("'number':1"));
+  EXPECT_THAT(ann.Hear(absl::Seconds(11)), HasSubstr("the token has expired"));
+  EXPECT_THAT(ann.Hear(), StartsWith("close 1008"));
+}
+
+TEST_P(SocketTalkTest, SubscriptionsAreBounded) {
+  Start();
+  auto ann = Login("ann");
+  for (int id = 1; id <= 256; ++id) ann.Ask(Subscribe(id));
+  EXPECT_THAT(ann.Ask(Subscribe(257)), HasSubstr("subscriptions and stays on one socket"));
+  ann.Say("{'type':'unsubscribe','id':1}");
+  EXPECT_THAT(ann.Ask(Subscribe(257)), HasSubstr("subscribed"));
+  EXPECT_THAT(ann.Ask(Subscribe(257)), HasSubstr("not in use"));
+}
+
+TEST_P(SocketTalkTest, AReaderThatComesBackTooLateIsToldWhatItHasMissed) {
+  Start();
+  auto ann = Login("ann");
+  ann.Ask(Publish(1, "hi"));
+  ann.Ask(Subscribe(2, "5-100"));
+  EXPECT_THAT(ann.Hear(), HasSubstr("'method':'missed'"));
+}
+
+TEST_P(SocketTalkTest, AFastUserIsSlowedDownAndLosesNothing) {
+  options_.limits.user_rate = 10;
+  Start();
+  auto ann = Login("ann");
+  const absl::Time begun = Now();
+  for (int i = 0; i < 40; ++i) ann.tcp.Send(ClientFrame(0x8a, ""));
+  for (int id = 1; id <= 40; ++id) ann.Say(Add(id, "ann"));
+  EXPECT_EQ(Login("bob").Ask(Add(1, "bob")), Value(1, 1));
+  EXPECT_LT(Now() - begun, absl::Seconds(1));
+  for (int id = 1; id <= 40; ++id) ASSERT_EQ(ann.Hear(absl::Seconds(1)), Value(id, id));
+  EXPECT_GT(Now() - begun, absl::Seconds(5));
+}
+
+TEST_P(SocketTalkTest, ACallBeyondTheOpenOnesWaits) {
+  Start();
+  auto ann = Login("ann");
+  for (int id = 1; id <= 64; ++id)
+    ann.Say("{'type':'call','id':1,'path':'/actors/Stall/", id, "/slow','params':{'ms':3000}}");
+  EXPECT_EQ(ann.Ask(Add(2, "ann")), Value(1, 1));
+  EXPECT_GE(ann.waits, 3);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, SocketTalkTest, ::testing::ValuesIn(SeedsOr(1, 1)));
+
+}  // namespace
+}  // namespace troupe
