@@ -9,13 +9,13 @@
 #include "troupe/rpc/wire_id.h"
 #include "troupe/runtime/certificates.h"
 #include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/wrong_protocol.h"
 
 namespace troupe {
 namespace {
 
 constexpr char kMagic[8] = {'T', 'R', 'O', 'U', 'P', 'E', '\r', '\n'};
 constexpr size_t kPreambleBytes = sizeof(Preamble);
-constexpr kj::byte kTlsHandshake = 22;  // The first byte of a TLS connection.
 
 kj::StringPtr Ptr(const std::string& s) { return kj::StringPtr(s.c_str(), s.size()); }
 
@@ -220,7 +220,8 @@ kj::Promise<Greeting> ReadGreeting(Host& host, kj::AsyncIoStream& stream) {
             if (std::memcmp(bytes, kMagic, sizeof kMagic) != 0) {
               Greeting other;
               other.first_bytes.assign(reinterpret_cast<const char*>(bytes), n);
-              other.encrypted = bytes[0] == kTlsHandshake;
+              // A Cap'n Proto message of 23 segments has the same first byte, and then a zero.
+              other.encrypted = BeginsTls(other.first_bytes[0]) && bytes[1] != 0;
               return other;
             }
             return stream.read(bytes + n, kPreambleBytes - n).then([bytes] {
@@ -300,11 +301,6 @@ kj::Promise<kj::Own<Link>> AcceptLink(Host& host, kj::Own<kj::AsyncIoStream> raw
                       ? network.Encrypt(kj::mv(raw), Side::kAccepted).then(kj::mv(answer))
                       : answer({kj::mv(raw), "", true});
   return host.timer().timeoutAfter(ToKj(kHelloLimit), kj::mv(accepted));
-}
-
-kj::Promise<Encrypted> EncryptAccepted(Host& host, kj::Own<kj::AsyncIoStream> stream) {
-  auto encrypted = host.network().Encrypt(kj::mv(stream), Side::kAccepted);
-  return host.timer().timeoutAfter(ToKj(kHelloLimit), kj::mv(encrypted));
 }
 
 kj::Promise<void> RefuseLink(Host& host, kj::Own<kj::AsyncIoStream> stream, Introduction ours,

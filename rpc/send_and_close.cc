@@ -5,11 +5,14 @@
 namespace troupe {
 namespace {
 
-kj::Promise<void> IgnoreAll(kj::AsyncIoStream& stream) {
+// More than the largest request. A peer that sends on would keep the loop busy.
+constexpr size_t kIgnoredBytesMax = 16 << 20;
+
+kj::Promise<void> IgnoreAll(kj::AsyncIoStream& stream, size_t left = kIgnoredBytesMax) {
   auto bytes = kj::heapArray<char>(4096);
   auto read = stream.tryRead(bytes.begin(), 1, bytes.size());
-  return read.then([&stream, bytes = kj::mv(bytes)](size_t n) -> kj::Promise<void> {
-    return n == 0 ? kj::Promise<void>(kj::READY_NOW) : IgnoreAll(stream);
+  return read.then([&stream, left, bytes = kj::mv(bytes)](size_t n) -> kj::Promise<void> {
+    return n == 0 || n >= left ? kj::Promise<void>(kj::READY_NOW) : IgnoreAll(stream, left - n);
   });
 }
 

@@ -6,8 +6,6 @@
 // certs` makes an authority and certificates.
 #pragma once
 
-#include <memory>
-#include <mutex>
 #include <string>
 
 #include "absl/status/status.h"
@@ -20,34 +18,26 @@ inline constexpr char kNodeCertificateName[] = "troupe-node";
 
 // All texts are in PEM format (RFC 7468).
 struct Certificates {
-  std::string authority;    // The certificates of the authorities that this process trusts.
-  std::string certificate;  // This process's certificate, then any intermediate certificates.
-  std::string key;          // The private key of this process's certificate.
+  std::string authority;     // The certificates of the authorities that this process trusts.
+  std::string certificate;   // This process's certificate, then any intermediate certificates.
+  std::string key;           // The private key of this process's certificate.
+  std::string revoked = {};  // Revocation lists of the authorities, if there are any.
 
   friend bool operator==(const Certificates&, const Certificates&) = default;
 };
 
-// Reads the files ca.crt, tls.crt and tls.key of a directory. Kubernetes uses the same names in its
-// secrets. Errors: InvalidArgument if the files do not fit together, or if the certificate is not
-// valid now; Unavailable if a file cannot be read.
+// Reads the files ca.crt, tls.crt and tls.key of a directory, and ca.crl if it is there. Kubernetes
+// uses the same names in its secrets. Errors: InvalidArgument if the files do not fit together, or
+// if the certificate is not valid now; Unavailable if a file cannot be read.
 absl::StatusOr<Certificates> ReadCertificates(const std::string& directory);
 // Like ReadCertificates(), but also returns InvalidArgument if the certificate is not that of a
-// node.
+// node, or if a node with the same authorities would refuse it.
 absl::StatusOr<Certificates> ReadNodeCertificates(const std::string& directory);
 
-// Returns the earliest expiry time of the certificates.
-absl::Time EndOf(const Certificates& certificates);
-
-// The certificates that all threads of a process use. Thread-safe. New certificates are used for
-// new connections; existing connections keep the old ones.
-class CertificateStore {
- public:
-  void Set(Certificates certificates);
-  std::shared_ptr<const Certificates> Get() const;  // Null if the process has none.
-
- private:
-  mutable std::mutex mutex_;
-  std::shared_ptr<const Certificates> certificates_;
-};
+// The two halves of these functions. The checks use `directory` only for their errors.
+absl::StatusOr<Certificates> ReadCertificateFiles(const std::string& directory);
+absl::Status CheckCertificates(const Certificates& certificates, const std::string& directory);
+absl::Status CheckNodeCertificates(const Certificates& certificates, const std::string& directory);
+using CertificateCheck = decltype(&CheckCertificates);
 
 }  // namespace troupe

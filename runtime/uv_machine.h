@@ -26,6 +26,7 @@ namespace troupe {
 
 class MemoryGuard;
 class OwnFd;
+struct Security;
 class UvHost;
 class UvThreads;
 
@@ -74,8 +75,9 @@ class UvMachine final : public Machine {
   std::optional<kj::Promise<void>> WatchExit(const ProcessIdentity& process) override;
   kj::Promise<void> Offload(kj::Function<void()> work) override;
 
-  // Uses these certificates for new connections. Call it only if the options had certificates.
-  void RenewCertificates(Certificates certificates);
+  // Uses these certificates for new connections, and ends those of revoked peers. Call it only if
+  // the options had certificates.
+  void RenewCertificates(const Certificates& certificates);
 
   // Resolves with the first of `signals` that arrives. Afterwards the signals have their default
   // action again, so that a second Ctrl-C ends a process that hangs while it shuts down. Call it on
@@ -95,7 +97,7 @@ class UvMachine final : public Machine {
   std::string disk_path_;                      // Empty if the machine keeps nothing on disk.
   std::optional<CrashNote> last_crash_;
   WorkPool pool_;
-  const std::shared_ptr<CertificateStore> certificates_ = std::make_shared<CertificateStore>();
+  const std::shared_ptr<Security> security_;
   std::unique_ptr<UvThreads> threads_;
   std::unique_ptr<UvHost> control_;
   kj::Own<DataDirectory> data_directory_;

@@ -1,9 +1,8 @@
 // `troupe certs`: makes a certificate authority, and certificates for nodes and clients.
-//
-// The certificates are X.509 (RFC 5280) with ECDSA keys on the curve P-256.
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,18 +14,18 @@
 namespace troupe {
 
 struct CertsCommand {
+  std::string action;   // "revoke", "rotate", or empty to make certificates.
+  std::string revoked;  // A name or a file.
   std::string directory = "certs";
-  std::string client = "client";   // The name in the certificate for clients.
-  std::vector<std::string> hosts;  // Further names and addresses of the nodes.
+  std::string client = "client";                  // The name in the certificate for clients.
+  std::optional<std::vector<std::string>> hosts;  // Further names and addresses of the nodes.
   uint32_t days = 365;
 };
 
 void AddCertsFlags(Flags& flags, CertsCommand& command);
 absl::StatusOr<CertsCommand> ReadCertsCommand(const std::vector<std::string>& arguments);
 
-// Writes three folders in the directory: `authority`, unless it exists already, `node`, and one
-// with the client's name. Replaces earlier certificates of the node and the client. Returns a text
-// that says what was made. Errors name the file.
+// Carries the command out (certs_directory.h), and says what was made. Errors name the file.
 absl::StatusOr<std::string> MakeCertificates(const CertsCommand& command);
 
 // The files of a directory for --certs, as a map from file name to contents.

@@ -51,6 +51,7 @@ _troupe() {
   fi
   case ${all[1]}:${#words[@]} in
     actors:0) COMPREPLY=($(compgen -W 'ls count rm workflows' -- "$word")) ;;
+    certs:0) COMPREPLY=($(compgen -d -W 'revoke rotate' -- "$word")) ;;
     files:0) COMPREPLY=($(compgen -W 'put get ls rm' -- "$word")) ;;
     files:*)
       if [[ ${words[0]}:${#words[@]} == put:1 || ${words[0]}:${#words[@]} == get:2 ]]; then

@@ -91,6 +91,8 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
                            join again
   certs [DIR]              makes an authority and certificates for nodes and for a client, with
                            which they encrypt their connections (nodes: --certs DIR/node)
+  certs revoke WHO [DIR]   revokes the certificates of a client, of `node`, or the one in a file
+  certs rotate [DIR]       takes the next of three steps to a new authority and gossip key
   completion bash|zsh      prints a script that completes commands, types and methods in the shell
   help                     shows this text
 

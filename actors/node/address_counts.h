@@ -5,14 +5,10 @@
 #include <cstddef>
 #include <map>
 #include <string>
-#include <string_view>
+
+#include "troupe/runtime/counted_part.h"
 
 namespace troupe {
-
-// Returns the part of a peer's address by which its connections are counted: the whole IPv4
-// address, or the first 64 bits of an IPv6 address, because one computer may have all addresses
-// that begin with the same 64 bits.
-std::string CountedPart(std::string_view peer_address);
 
 class AddressCounts {
  public:
@@ -25,11 +21,6 @@ class AddressCounts {
   size_t Of(const std::string& address) const {
     auto it = counts_.find(address);
     return it == counts_.end() ? 0 : it->second;
-  }
-  size_t Highest() const {
-    size_t out = 0;
-    for (const auto& [address, count] : counts_) out = count > out ? count : out;
-    return out;
   }
 
  private:

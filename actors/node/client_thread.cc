@@ -1,6 +1,7 @@
 #include "troupe/actors/node/client_thread.h"
 
 #include "troupe/actors/calls/call_ref.h"
+#include "troupe/actors/node/certificate_renewal.h"
 #include "troupe/actors/node/client_impl.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/guest_thread.h"
@@ -31,13 +32,20 @@ Client::Thread::Thread(ClientOptions options) {
 
 void Client::Thread::Run(ClientOptions options) {
   UvMachineOptions wanted{.node = options.name};
-  if (!options.certs.empty()) {
-    auto certificates = ReadCertificates(std::exchange(options.certs, ""));
+  const std::string certs = std::exchange(options.certs, "");
+  if (!certs.empty()) {
+    auto certificates = ReadCertificates(certs);
     if (!certificates.ok()) Throw(WithPrefix("certs: ", ToException(certificates.status())));
     wanted.certificates = *std::move(certificates);
   }
-  auto machine = UvMachine::Create(std::move(wanted)).value();  // Only a disk gives an error.
+  auto machine = UvMachine::Create(wanted).value();  // Only a disk gives an error.
   Loop loop(machine->control(), std::move(options));
+  if (wanted.certificates) {
+    auto renewal =
+        kj::heap<CertificateRenewal>(*machine, certs, *wanted.certificates, &CheckCertificates);
+    auto renewing = renewal->Run();
+    loop.tasks.add(renewing.attach(kj::mv(renewal)));
+  }
   loop_ = &loop;
   started_.set_value();
   stop_.WhenSet().wait(machine->wait_scope());

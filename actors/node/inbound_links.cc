@@ -14,6 +14,7 @@
 #include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/destroy_later.h"
+#include "troupe/runtime/strangers.h"
 
 namespace troupe {
 
@@ -36,9 +37,8 @@ class InboundLinks::Reporter final : public wire::Reporter::Server {
 InboundLinks::InboundLinks(WorkerSelf& self, Owner& owner)
     : self_(self),
       owner_(owner),
-      refusals_(self.host),
       newcomers_(self.options.limits.hellos),
-      others_(self, newcomers_, refusals_, [&owner] { return owner.origin(); }),
+      others_(self, newcomers_, [&owner] { return owner.origin(); }),
       observers_(self.host, self.introduction.node, self.options.limits.observers),
       schemas_(OutlinesOf(self.registry), self.introduction.node) {}
 
@@ -77,7 +77,7 @@ void InboundLinks::Accept(kj::Own<DetachedStream> stream, std::string peer_addre
   self_.tasks.add(newcomers_.Run(peer_address, kj::mv(link))
                       .then([this, address](kj::Own<Link> link) { Open(kj::mv(link), address); },
                             [this, peer_address](kj::Exception&& e) {
-                              refusals_.Add(peer_address, Words(e));
+                              LogRefusal(self_.host, peer_address, Words(e));
                             }));
 }
 
@@ -85,7 +85,7 @@ void InboundLinks::Open(kj::Own<Link> link, const std::string& address) {
   // Check the limit for the number of clients again, because other clients may have connected since
   // Judge() has checked the hello of this client.
   if (auto refusal = Judge(link->peer(), address); refusal.has_value()) {
-    self_.host.log().Info("connection closed", {{"reason", refusal->detail}});
+    StrangerLog(self_.host).Info("connection closed", {{"reason", refusal->detail}});
     return;
   }
   const uint64_t id = next_session_++;
@@ -120,10 +120,11 @@ void InboundLinks::OnEnd(Link& link, LinkEnd end, std::string detail) {
   auto known = session_of_.find(&link);
   if (known == session_of_.end()) return;
   if (end == LinkEnd::kMalformed) {
-    self_.host.log().Warning("link ended: the peer sent a malformed message",
-                             {{"peer", link.peer().node}, {"detail", detail}});
+    StrangerLog(self_.host)
+        .Warning("link ended: the peer sent a malformed message",
+                 {{"peer", link.peer().node}, {"detail", detail}});
   } else if (end == LinkEnd::kSilent) {
-    self_.host.log().Info("link ended", {{"peer", link.peer().node}, {"detail", detail}});
+    StrangerLog(self_.host).Info("link ended", {{"peer", link.peer().node}, {"detail", detail}});
   }
   Close(sessions_.find(known->second));
 }

@@ -20,7 +20,6 @@
 #include "troupe/actors/node/client_maps.h"
 #include "troupe/actors/node/new_connections.h"
 #include "troupe/actors/node/other_clients.h"
-#include "troupe/actors/node/refusal_log.h"
 #include "troupe/actors/node/worker_self.h"
 #include "troupe/actors/stateless/observer_links.h"
 #include "troupe/rpc/link.h"
@@ -104,7 +103,6 @@ class InboundLinks final : private Link::Receiver {
   uint64_t next_session_ = 1;
   size_t clients_ = 0;
   AddressCounts clients_of_;
-  RefusalLog refusals_;
   NewConnections newcomers_;
   OtherClients others_;
   size_t held_call_bytes_ = 0;

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -17,6 +18,11 @@
 #include "troupe/actors/node/address_counts.h"
 
 namespace troupe {
+
+class Host;
+
+// Logs that a connection was refused, unless too many were.
+void LogRefusal(Host& host, const std::string& peer_address, const std::string& why);
 
 class NewConnections {
  public:
@@ -51,7 +57,8 @@ class NewConnections {
   const size_t most_;
   uint64_t last_number_ = 0;
   std::map<uint64_t, Entry> waiting_;  // The oldest connection is first.
-  AddressCounts counts_;
+  std::map<std::string, std::set<uint64_t>> of_address_;
+  std::set<std::pair<int64_t, uint64_t>> order_;  // The address that has to give way is first.
 };
 
 }  // namespace troupe

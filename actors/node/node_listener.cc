@@ -4,8 +4,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/node/monitors.h"
+#include "troupe/rpc/send_and_close.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/strangers.h"
+#include "troupe/runtime/wrong_protocol.h"
 
 namespace troupe {
 namespace {
@@ -30,6 +34,15 @@ kj::Promise<void> TellNotEncrypted(Host& host, kj::Own<kj::AsyncIoStream> stream
   if (greeting.kind == Greeting::Kind::kOther) return Failed(why);
   return RefuseLink(host, kj::mv(stream), std::move(ours),
                     {wire::Refusal::Reason::ENCRYPTION, why});
+}
+
+kj::Promise<void> TellNoCertificates(Host& host, kj::Own<kj::AsyncIoStream> stream) {
+  return SendAndClose(host.timer(), kj::mv(stream), AnswerToUnwantedTls())
+      .catch_([](kj::Exception&&) {})
+      .then([]() -> kj::Promise<void> {
+        return Failed(
+            "the peer uses encryption, and this node has no certificates (setting certs)");
+      });
 }
 
 // Counts one connection as long as this object exists.
@@ -74,10 +87,11 @@ kj::Promise<void> NodeListener::AcceptLoop(Membership& membership, kj::TaskSet& 
     }
     if (*handed_over_ < (IsShortOfFiles() ? strangers_max_ : kNewConnectionsMax)) {
       const std::string peer = accepted.peer_address;
-      tasks.add(newcomers_.Run(peer, Greet(kj::mv(accepted), membership, tasks).AsPromise())
-                    .catch_([this, peer](kj::Exception&& e) { refusals_.Add(peer, Words(e)); }));
+      tasks.add(
+          newcomers_.Run(peer, Greet(kj::mv(accepted), membership, tasks).AsPromise())
+              .catch_([this, peer](kj::Exception&& e) { LogRefusal(host_, peer, Words(e)); }));
     } else {
-      refusals_.Add(accepted.peer_address, "the node is too busy to take more connections");
+      LogRefusal(host_, accepted.peer_address, "the node is too busy to take more connections");
     }
     return AcceptLoop(membership, tasks);
   });
@@ -101,11 +115,11 @@ Task<void> NodeListener::Greet(Accepted accepted, Membership& membership, kj::Ta
 kj::Promise<void> NodeListener::HandOver(kj::Own<kj::AsyncIoStream> stream, const std::string& peer,
                                          Greeting greeting, Membership& membership) {
   const bool encrypts = host_.network().encrypts();
-  if (encrypts && !greeting.encrypted) {
+  const bool is_http = !greeting.first_bytes.empty() && BeginsHttp(greeting.first_bytes[0]);
+  if (encrypts && !greeting.encrypted && !is_http) {
     return TellNotEncrypted(host_, kj::mv(stream), membership.Introduce(), greeting);
   }
-  KJ_REQUIRE(encrypts || greeting.kind == Greeting::Kind::kOther || !greeting.encrypted,
-             "the peer uses encryption, and this node has no certificates (setting certs)");
+  if (!encrypts && greeting.encrypted) return TellNoCertificates(host_, kj::mv(stream));
   if (greeting.kind == Greeting::Kind::kTroupe && greeting.link_kind == LinkKind::kControl) {
     return AcceptLink(
                host_, kj::mv(stream), membership.Introduce(),
@@ -160,9 +174,15 @@ kj::Promise<void> NodeListener::TurnAway(kj::Own<kj::AsyncIoStream> stream, Gree
                                     : "all workers of this node are blocked";
   auto whole = PrefixedStream(std::move(greeting.first_bytes), kj::mv(stream));
   if (!host_.network().encrypts()) return text_.TurnAway(host_.timer(), kj::mv(whole), why);
-  return EncryptAccepted(host_, kj::mv(whole)).then([this, why](Encrypted&& connection) {
-    return text_.TurnAway(host_.timer(), kj::mv(connection.stream), why);
-  });
+  auto opened = greeting.encrypted ? EncryptForAnyone(host_, kj::mv(whole))
+                                   : kj::Promise<Encrypted>(Encrypted{kj::mv(whole), ""});
+  kj::Timer& timer = host_.timer();
+  return timer.timeoutAfter(ToKj(kHelloLimit), kj::mv(opened))
+      .then([this, &timer, why](Encrypted&& connection) {
+        if (!connection.peer.empty()) return text_.TurnAway(timer, kj::mv(connection.stream), why);
+        return AnswerMonitor(timer, kj::mv(connection.stream),
+                             [] { return kj::Promise<bool>(false); });
+      });
 }
 
 }  // namespace troupe

@@ -14,7 +14,6 @@
 #include "troupe/actors/node/new_connections.h"
 #include "troupe/actors/node/node_door.h"
 #include "troupe/actors/node/node_workers.h"
-#include "troupe/actors/node/refusal_log.h"
 #include "troupe/actors/node/text_protocol.h"
 #include "troupe/membership/membership.h"
 #include "troupe/rpc/link.h"
@@ -37,7 +36,6 @@ class NodeListener {
         extensions_(extensions),
         strangers_max_(workers.files().Strangers(kNewConnectionsMax)),
         newcomers_(strangers_max_),
-        refusals_(host),
         door_(host, workers),
         buffers_(host.timer(), workers.memory().buffers()) {}
   KJ_DISALLOW_COPY(NodeListener);
@@ -74,7 +72,6 @@ class NodeListener {
   NewConnections newcomers_;  // Connections whose protocol is not known yet.
   // How many connections were given to a worker that has not taken them yet.
   std::shared_ptr<std::atomic<size_t>> handed_over_ = std::make_shared<std::atomic<size_t>>(0);
-  RefusalLog refusals_;
   NodeDoor door_;
   PeerBuffers buffers_;  // Of clients' links to the membership.
 };

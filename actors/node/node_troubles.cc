@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/runtime/certificate_notices.h"
 #include "troupe/runtime/disk_room.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -137,6 +138,7 @@ std::vector<std::string> NodeTroubles::Notices() const {
   if (stall >= kDiskStalls) notices.push_back(Describe(stall));
   if (listener_.IsExhausted()) notices.emplace_back(kExhausted);
   if (listener_.IsShortOfFiles()) notices.emplace_back(kShortOfFiles);
+  for (auto& notice : CertificateNotices(machine_.control())) notices.push_back(std::move(notice));
   return notices;
 }
 

@@ -6,39 +6,15 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/node/client_identity.h"
 #include "troupe/actors/node/gateway.h"
+#include "troupe/actors/node/monitors.h"
+#include "troupe/actors/node_extension.h"
 #include "troupe/rpc/link.h"
 #include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/strangers.h"
+#include "troupe/runtime/wrong_protocol.h"
 
 namespace troupe {
-namespace {
-
-constexpr auto kFirstByteLimit = 5 * kj::SECONDS;
-
-// An HTTP request begins with the name of its method. The first byte of a Cap'n Proto message is
-// the number of its segments minus one, which is much lower than the code of 'A'.
-bool IsHttp(char first) { return first >= 'A' && first <= 'Z'; }
-
-struct Opened {
-  Encrypted connection;
-  char first = 0;
-};
-
-// Encrypts a connection, and reads its first byte.
-kj::Promise<Opened> Open(Host& host, kj::Own<kj::AsyncIoStream> stream) {
-  return EncryptAccepted(host, kj::mv(stream)).then([&host](Encrypted&& connection) {
-    auto first = kj::heap<char>();
-    auto& stream = *connection.stream;
-    auto read = stream.read(first.get(), 1)
-                    .then([first = kj::mv(first), connection = kj::mv(connection)]() mutable {
-                      connection.stream =
-                          PrefixedStream(std::string(1, *first), kj::mv(connection.stream));
-                      return Opened{kj::mv(connection), *first};
-                    });
-    return host.timer().timeoutAfter(kFirstByteLimit, kj::mv(read));
-  });
-}
-
-}  // namespace
 
 void OtherClients::Accept(kj::Own<DetachedStream> stream, std::string peer_address,
                           std::string first_bytes) {
@@ -50,26 +26,62 @@ void OtherClients::Accept(kj::Own<DetachedStream> stream, std::string peer_addre
   if (!network.encrypts()) {
     return Serve({kj::mv(attached), "", false}, file, first, peer_address);
   }
-  self_.tasks.add(
-      newcomers_.Run(peer_address, Open(self_.host, kj::mv(attached)))
-          .then(
-              [this, file, peer_address](Opened&& opened) {
-                Serve(kj::mv(opened.connection), file, opened.first, peer_address);
-              },
-              [this, peer_address](kj::Exception&& e) { refusals_.Add(peer_address, Words(e)); }));
+  auto identified = self_.host.timer().timeoutAfter(
+      ToKj(kHelloLimit), Identify(kj::mv(attached), first, peer_address).AsPromise());
+  self_.tasks.add(newcomers_.Run(peer_address, kj::mv(identified))
+                      .catch_([this, peer_address](kj::Exception&& e) {
+                        LogRefusal(self_.host, peer_address, Words(e));
+                      }));
+}
+
+// A peer without a certificate stays a stranger until its connection ends.
+Task<void> OtherClients::Identify(kj::Own<kj::AsyncIoStream> stream, char first,
+                                  std::string peer_address) {
+  const uint64_t file = FileBudget::DescriptorOf(*stream);
+  Encrypted connection{kj::mv(stream), ""};
+  if (BeginsTls(first)) {
+    auto encrypting = EncryptForAnyone(self_.host, kj::mv(connection.stream));
+    connection = co_await encrypting;
+  }
+  if (connection.peer.empty()) {
+    auto answering =
+        AnswerMonitor(self_.host.timer(), kj::mv(connection.stream), [this] { return IsReady(); });
+    co_await answering;
+    co_return;
+  }
+  auto reading = connection.stream->read(&first, 1);
+  co_await reading;
+  connection.stream = PrefixedStream(std::string(1, first), kj::mv(connection.stream));
+  Serve(kj::mv(connection), file, first, peer_address);
+}
+
+kj::Promise<bool> OtherClients::IsReady() {
+  auto answer = kj::newPromiseAndFulfiller<bool>();
+  auto ready = std::make_shared<bool>();
+  self_.control.OnNode(
+      self_.options.index,
+      [ready](NodeSelf& node) -> kj::Promise<void> {
+        *ready = node.WhyNotReady().empty();
+        return kj::READY_NOW;
+      },
+      [ready, done = kj::mv(answer.fulfiller)]() mutable { done->fulfill(kj::cp(*ready)); });
+  return kj::mv(answer.promise);
 }
 
 void OtherClients::Serve(Encrypted connection, uint64_t file, char first,
                          const std::string& peer_address) {
   const std::string address = CountedPart(peer_address);
   if (const auto why = WhyFull(file, address); !why.empty()) {
-    return Refuse(kj::mv(connection), IsHttp(first), why);
+    return Refuse(kj::mv(connection), BeginsHttp(first), why);
   }
   const ClientIdentity identity(connection.peer, self_.registry);
-  auto served = IsHttp(first)
+  auto served = BeginsHttp(first)
                     ? Server().Serve(kj::mv(connection.stream), identity, address)
                     : ServeGateway(kj::mv(connection.stream), self_.host.timer(), self_.buffers,
                                    origin_(), identity.Complete({}), [this] { return self_.map; });
+  served = served.catch_([this](kj::Exception&& e) {
+    StrangerLog(self_.host).Info("connection closed", {{"reason", Words(e)}});
+  });
   ++open_;
   open_of_.Add(address);
   self_.tasks.add(served.attach(kj::defer([this, address] {
@@ -97,6 +109,7 @@ void OtherClients::Refuse(Encrypted connection, bool is_http, const std::string&
   auto told =
       is_http ? text_.Refuse(self_.host.timer(), kj::mv(connection.stream), why)
               : RefuseGateway(kj::mv(connection.stream), self_.host.timer(), self_.buffers, why);
+  told = told.catch_([](kj::Exception&&) {});  // The client is gone already.
   ++refusing_;
   self_.tasks.add(told.attach(kj::defer([this] { --refusing_; })));
 }

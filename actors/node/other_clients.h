@@ -13,10 +13,10 @@
 #include "troupe/actors/call_origin.h"
 #include "troupe/actors/node/address_counts.h"
 #include "troupe/actors/node/new_connections.h"
-#include "troupe/actors/node/refusal_log.h"
 #include "troupe/actors/node/text_protocol.h"
 #include "troupe/actors/node/worker_self.h"
 #include "troupe/runtime/network.h"
+#include "troupe/runtime/task.h"
 
 namespace troupe {
 
@@ -25,8 +25,8 @@ class OtherClients {
   using NewOrigin = std::function<kj::Own<CallOrigin>()>;
   // `origin` makes what sends the clients' calls to their actors. The references outlive this
   // object.
-  OtherClients(WorkerSelf& self, NewConnections& newcomers, RefusalLog& refusals, NewOrigin origin)
-      : self_(self), newcomers_(newcomers), refusals_(refusals), origin_(std::move(origin)) {}
+  OtherClients(WorkerSelf& self, NewConnections& newcomers, NewOrigin origin)
+      : self_(self), newcomers_(newcomers), origin_(std::move(origin)) {}
   KJ_DISALLOW_COPY(OtherClients);
 
   // Takes a new connection, from which `first_bytes` have been read.
@@ -35,6 +35,8 @@ class OtherClients {
   void OnMap() { Server().OnMap(); }
 
  private:
+  Task<void> Identify(kj::Own<kj::AsyncIoStream> stream, char first, std::string peer_address);
+  kj::Promise<bool> IsReady();
   void Serve(Encrypted connection, uint64_t file, char first, const std::string& peer_address);
   std::string WhyFull(uint64_t file, const std::string& address) const;
   void Refuse(Encrypted connection, bool is_http, const std::string& why);
@@ -42,7 +44,6 @@ class OtherClients {
 
   WorkerSelf& self_;
   NewConnections& newcomers_;
-  RefusalLog& refusals_;
   const NewOrigin origin_;
   const TextProtocol& text_ = TextProtocolOf(self_.registry);
   size_t refusing_ = 0;  // Connections that are being told why they are refused.

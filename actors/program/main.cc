@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <csignal>
 #include <cstdlib>
+#include <filesystem>
 #include <iostream>
 #include <random>
 
@@ -12,15 +13,17 @@
 #include "absl/strings/str_format.h"
 #include "kj/debug.h"
 #include "troupe/actors/node.h"
+#include "troupe/actors/node/certificate_renewal.h"
 #include "troupe/actors/program/advertised_address.h"
-#include "troupe/actors/program/certificate_renewal.h"
 #include "troupe/actors/program/node_owner.h"
 #include "troupe/actors/program/node_settings.h"
 #include "troupe/actors/program/ready_line.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/certificate_notices.h"
 #include "troupe/runtime/os/file_descriptors.h"
 #include "troupe/runtime/program_build.h"
 #include "troupe/runtime/read_file.h"
+#include "troupe/runtime/task.h"
 #include "troupe/runtime/usable_cores.h"
 #include "troupe/runtime/uv_machine.h"
 #include "troupe/runtime/version.h"
@@ -98,6 +101,25 @@ class WholeProcess final : public NodeOwner {
 
   const std::string program_;
 };
+
+// Gossip keys change together with certificates, so they need no signal either.
+Task<void> FollowGossipKeys(UvMachine& machine, Node& node, std::string path) {
+  const auto keys = std::make_shared<absl::StatusOr<GossipKeys>>();
+  while (true) {
+    auto pause = machine.control().timer().afterDelay(CertificateRenewal::kPause);
+    co_await pause;
+    auto reading = machine.Offload([keys, path] {
+      std::error_code error;  // The file may be gone, or a pipe that can be read only once.
+      *keys = std::filesystem::is_regular_file(path, error) ? ReadGossipKeys(path)
+                                                            : absl::NotFoundError("");
+    });
+    co_await reading;
+    absl::Status set = keys->status();
+    Membership& membership = node.membership();
+    if (set.ok() && **keys != membership.gossip_keys()) set = membership.SetGossipKeys(**keys);
+    NoteRefusedRenewal(machine.control(), path, std::string(set.message()));
+  }
+}
 
 }  // namespace
 
@@ -211,7 +233,8 @@ int Main::RunNode(const NodeSettings& settings, const std::optional<Certificates
                   1);
   }
   std::optional<CertificateRenewal> renewal;
-  if (certificates) renewal.emplace(**machine, *settings.certificates, *certificates);
+  if (certificates)
+    renewal.emplace(**machine, *settings.certificates, *certificates, &CheckNodeCertificates);
   return RunOn(**machine, settings, renewal ? &*renewal : nullptr);
 }
 
@@ -270,7 +293,10 @@ int Main::RunOn(UvMachine& machine, const NodeSettings& settings, CertificateRen
                      ? kj::Promise<void>(kj::NEVER_DONE)
                      : FollowAdvertised(machine.control(), node, advertise, membership.listen);
   auto reloads = ReloadKeys(machine, node, settings.gossip_key_file, renewal);
-  auto renews = renewal != nullptr ? renewal->Run() : kj::Promise<void>(kj::NEVER_DONE);
+  auto renews = renewal != nullptr
+                    ? renewal->Run().exclusiveJoin(
+                          FollowGossipKeys(machine, node, *settings.gossip_key_file).AsPromise())
+                    : kj::Promise<void>(kj::NEVER_DONE);
   const int code = ended.exclusiveJoin(kj::mv(failed))
                        .exclusiveJoin(kj::mv(cut))
                        .exclusiveJoin(kj::mv(reloads))

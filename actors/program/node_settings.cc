@@ -253,7 +253,8 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
       {"gossip-key-file", kText, "FILE", "", "the path of a file of gossip keys",
        "A file with keys that encrypt and authenticate gossip. Each line has one key: 32 bytes in "
        "base64. The first key encrypts, and every key can decrypt. The node reads the file again "
-       "on SIGHUP. With --certs, the default is the file gossip.keys in that directory.",
+       "on SIGHUP. With --certs, also when it changes, and the default is the file gossip.keys in "
+       "that directory.",
        nullptr},
       {"gossip-secrecy", kText, "MODE", "required", "required, send or accept",
        "Whether gossip must be encrypted if there are gossip keys. accept: the node sends plain "

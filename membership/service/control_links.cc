@@ -8,6 +8,7 @@
 #include "troupe/rpc/full_packet.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/wire_id.h"
+#include "troupe/runtime/strangers.h"
 
 namespace troupe {
 namespace {
@@ -37,7 +38,8 @@ ControlLinks::~ControlLinks() noexcept(false) = default;
 
 void ControlLinks::Accept(kj::Own<Link> link) {
   if (accepted_.size() >= kAcceptedMax) {
-    self_.log().Warning("control link refused: too many", {{"links", accepted_.size()}});
+    StrangerLog(self_.host)
+        .Warning("control link refused: too many", {{"links", accepted_.size()}});
     return;
   }
   // Clients without the right are counted apart, so that they keep no operator out.
@@ -50,7 +52,8 @@ void ControlLinks::Accept(kj::Own<Link> link) {
   if (IsNode(*link)) {
     DropOlder(link->peer());
   } else if (std::ranges::count_if(accepted_, competes) >= static_cast<ptrdiff_t>(kOperatorsMax)) {
-    self_.log().Warning("control link refused: too many clients", {{"limit", kOperatorsMax}});
+    StrangerLog(self_.host)
+        .Warning("control link refused: too many clients", {{"limit", kOperatorsMax}});
     return;
   }
   Link& started = *link;
@@ -116,9 +119,11 @@ void ControlLinks::OnEnd(Link& link, LinkEnd end, std::string detail) {
   const LinkNumber number = NumberOf(link);
   if (number == 0) return;
   if (end == LinkEnd::kMalformed) {
-    self_.log().Warning("control link ended", {{"peer", link.peer().node}, {"reason", detail}});
+    StrangerLog(self_.host)
+        .Warning("control link ended", {{"peer", link.peer().node}, {"reason", detail}});
   } else if (end == LinkEnd::kSilent) {  // No warning: the node that dialed the link logs one.
-    self_.log().Info("control link ended", {{"peer", link.peer().node}, {"reason", detail}});
+    StrangerLog(self_.host)
+        .Info("control link ended", {{"peer", link.peer().node}, {"reason", detail}});
   }
   const bool is_node = IsNode(link);
   const Introduction peer = link.peer();

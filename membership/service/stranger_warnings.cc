@@ -1,6 +1,7 @@
 #include "troupe/membership/service/stranger_warnings.h"
 
 #include "absl/strings/str_cat.h"
+#include "troupe/runtime/strangers.h"
 
 namespace troupe {
 namespace {
@@ -16,9 +17,10 @@ void StrangerWarnings::Warn(const std::string& what, const SwimNotice& notice) {
   auto& until = quiet_until_[absl::StrCat(what, notice.address)];
   if (self_.Now() < until) return;
   until = self_.Now() + kWarnAgain;
-  self_.log().Warning(
-      what,
-      {{"node", notice.member.id.name}, {"address", notice.address}, {"detail", notice.detail}});
+  StrangerLog(self_.host)
+      .Warning(what, {{"node", notice.member.id.name},
+                      {"address", notice.address},
+                      {"detail", notice.detail}});
 }
 
 void StrangerWarnings::OnRefusal(const std::string& node, const std::string& detail) {

@@ -1,104 +1,85 @@
 #include "troupe/runtime/certificates.h"
 
-#include <openssl/err.h>
-#include <openssl/pem.h>
-#include <openssl/x509.h>
-
-#include <algorithm>
-#include <ctime>
-#include <string_view>
+#include <filesystem>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/runtime/os/openssl_owned.h"
+#include "troupe/runtime/os/tls_context.h"
 #include "troupe/runtime/read_file.h"
 
 namespace troupe {
 namespace {
 
-std::string Date(const ASN1_TIME* time) {
-  const OpenSslOwned<BIO> out(BIO_new(BIO_s_mem()));
-  ASN1_TIME_print(out.get(), time);
-  return TextIn(out.get());
+absl::Status BadOwnCertificate(const std::string& directory, const std::string& why) {
+  return absl::InvalidArgumentError(absl::StrCat(directory, "/tls.crt ", why));
 }
 
-absl::Status Judge(const Certificates& read, const std::string& directory) {
-  auto bad = [&directory](const char* file, const std::string& why) {
-    return absl::InvalidArgumentError(absl::StrCat(directory, "/", file, " ", why));
-  };
-  ERR_clear_error();
-  const auto no_password = [](char*, int, int, void*) { return 0; };
-  const auto authority = CertificateIn(read.authority);
-  const auto own = CertificateIn(read.certificate);
-  const OpenSslOwned<EVP_PKEY> key(
-      PEM_read_bio_PrivateKey(ReadingFrom(read.key).get(), nullptr, no_password, nullptr));
-  ERR_clear_error();
-  if (!authority) return bad("ca.crt", "has no certificate in PEM format");
-  if (!own) return bad("tls.crt", "has no certificate in PEM format");
-  if (!key) return bad("tls.key", "has no private key in PEM format without a password");
-  if (X509_check_private_key(own.get(), key.get()) != 1) {
-    ERR_clear_error();
-    return bad("tls.key", "is not the private key of the certificate in tls.crt");
-  }
-  if (X509_cmp_current_time(X509_get0_notAfter(own.get())) < 0) {
-    return bad("tls.crt", absl::StrCat("has expired on ", Date(X509_get0_notAfter(own.get()))));
-  }
-  if (X509_cmp_current_time(X509_get0_notBefore(own.get())) > 0) {
-    return bad("tls.crt", absl::StrCat("is not valid before ", Date(X509_get0_notBefore(own.get())),
-                                       "; check the clock of this computer"));
-  }
-  return absl::OkStatus();
+absl::StatusOr<Certificates> ReadAndCheck(const std::string& directory, CertificateCheck check) {
+  auto read = ReadCertificateFiles(directory);
+  if (!read.ok()) return read;
+  if (auto checked = check(*read, directory); !checked.ok()) return checked;
+  return read;
 }
 
 }  // namespace
 
-absl::StatusOr<Certificates> ReadCertificates(const std::string& directory) {
+absl::StatusOr<Certificates> ReadCertificateFiles(const std::string& directory) {
   Certificates read;
   for (auto [file, text] :
        {std::pair{"ca.crt", &read.authority}, std::pair{"tls.crt", &read.certificate},
-        std::pair{"tls.key", &read.key}}) {
-    auto pem = ReadFile(absl::StrCat(directory, "/", file));
+        std::pair{"tls.key", &read.key}, std::pair{"ca.crl", &read.revoked}}) {
+    const std::string path = absl::StrCat(directory, "/", file);
+    std::error_code error;
+    if (text == &read.revoked && !std::filesystem::exists(path, error) && !error) continue;
+    auto pem = ReadFile(path);
     if (!pem.ok()) return pem.status();
+    // A list that is being copied must not let the revoked in.
+    if (pem->empty()) return absl::InvalidArgumentError(path + " is empty");
     *text = *std::move(pem);
   }
-  if (auto judged = Judge(read, directory); !judged.ok()) return judged;
   return read;
 }
 
-absl::StatusOr<Certificates> ReadNodeCertificates(const std::string& directory) {
-  auto read = ReadCertificates(directory);
-  if (!read.ok()) return read;
-  const auto own = CertificateIn(read->certificate);
-  char name[256] = {};
-  X509_NAME_get_text_by_NID(X509_get_subject_name(own.get()), NID_commonName, name, sizeof name);
-  const bool has_host = X509_check_host(own.get(), kNodeCertificateName, 0, 0, nullptr) == 1;
-  if (has_host && std::string_view(name) == kNodeCertificateName) return read;
-  return absl::InvalidArgumentError(absl::StrCat(
-      directory, "/tls.crt is the certificate of \"", name,
-      "\", and not one of a node: its common name and a DNS name must be ", kNodeCertificateName));
-}
-
-absl::Time EndOf(const Certificates& certificates) {
-  absl::Time end = absl::InfiniteFuture();
-  for (const std::string* text : {&certificates.authority, &certificates.certificate}) {
-    const auto certificate = CertificateIn(*text);
-    std::tm time = {};
-    if (certificate && ASN1_TIME_to_tm(X509_get0_notAfter(certificate.get()), &time) == 1) {
-      end = std::min(end, absl::FromTimeT(::timegm(&time)));
+// A client's certificate may be of another authority than those of the nodes, which it trusts.
+absl::Status CheckCertificates(const Certificates& certificates, const std::string& directory) {
+  const auto context = ClusterContext(certificates, directory + "/");
+  if (!context.ok()) return context.status();
+  const X509List shown = CertificatesIn(certificates.certificate);
+  if (auto why = WhyNotValidNow(*shown[0]); !why.empty()) return BadOwnCertificate(directory, why);
+  for (const auto& certificate : shown) {
+    if ((*context)->revoked.contains(SerialOf(*certificate))) {
+      return BadOwnCertificate(directory, "is revoked by ca.crl");
     }
   }
-  return end;
+  return absl::OkStatus();
 }
 
-void CertificateStore::Set(Certificates certificates) {
-  auto made = std::make_shared<const Certificates>(std::move(certificates));
-  std::lock_guard lock(mutex_);
-  certificates_ = std::move(made);
+absl::Status CheckNodeCertificates(const Certificates& certificates, const std::string& directory) {
+  if (auto checked = CheckCertificates(certificates, directory); !checked.ok()) return checked;
+  const X509List shown = CertificatesIn(certificates.certificate);
+  const std::string name = CommonNameOf(*shown[0]);
+  if (name != kNodeCertificateName ||
+      X509_check_host(shown[0].get(), kNodeCertificateName, 0, 0, nullptr) != 1) {
+    return BadOwnCertificate(
+        directory,
+        absl::StrCat("is the certificate of \"", name,
+                     "\", and not one of a node: its common name and a DNS name must be ",
+                     kNodeCertificateName));
+  }
+  const X509List authorities = CertificatesIn(certificates.authority);
+  for (const int purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
+    const std::string why = VerifyChain(shown, authorities, purpose).error;
+    if (!why.empty()) return BadOwnCertificate(directory, "would be refused by the nodes: " + why);
+  }
+  return absl::OkStatus();
 }
 
-std::shared_ptr<const Certificates> CertificateStore::Get() const {
-  std::lock_guard lock(mutex_);
-  return certificates_;
+absl::StatusOr<Certificates> ReadCertificates(const std::string& directory) {
+  return ReadAndCheck(directory, CheckCertificates);
+}
+
+absl::StatusOr<Certificates> ReadNodeCertificates(const std::string& directory) {
+  return ReadAndCheck(directory, CheckNodeCertificates);
 }
 
 }  // namespace troupe

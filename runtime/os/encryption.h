@@ -2,36 +2,34 @@
 // Use it only on that event loop.
 #pragma once
 
-#include <openssl/ssl.h>
-
-#include <memory>
+#include <string>
 
 #include "kj/async-io.h"
 #include "kj/compat/tls.h"
-#include "troupe/runtime/certificates.h"
 #include "troupe/runtime/network.h"
+#include "troupe/runtime/os/security.h"
 
 namespace troupe {
 
+// The first three are for the cluster's port, and only the third admits a peer without certificate.
+enum class TlsRole : uint8_t { kDials, kAccepts, kAcceptsAnyone, kPublic };
+
 class Encryption {
  public:
-  // `certificates` must outlive this object and the promises that it returns.
-  explicit Encryption(const CertificateStore& certificates) : certificates_(certificates) {}
+  // `security` must outlive this object and the promises that it returns.
+  explicit Encryption(Security& security) : security_(security) {}
   KJ_DISALLOW_COPY(Encryption);
 
-  bool on() const { return certificates_.Get() != nullptr; }
+  Security& security() { return security_; }
+  bool on() const { return security_.certificates.Get() != nullptr; }
   // See Network::Encrypt().
-  kj::Promise<Encrypted> Encrypt(kj::Own<kj::AsyncIoStream> stream, Side side);
+  kj::Promise<Encrypted> Encrypt(kj::Own<kj::AsyncIoStream> stream, TlsRole role);
   // See Network::EncryptToService().
   kj::Promise<kj::Own<kj::AsyncIoStream>> EncryptToService(kj::Own<kj::AsyncIoStream> stream,
                                                            std::string name);
 
  private:
-  SSL_CTX& Context();
-
-  const CertificateStore& certificates_;
-  std::shared_ptr<const Certificates> used_;  // The certificates that `context_` has.
-  std::shared_ptr<SSL_CTX> context_;
+  Security& security_;
   kj::Own<kj::TlsContext> outside_;  // For services outside the cluster. Null before the first one.
 };
 

@@ -14,6 +14,8 @@ namespace troupe {
 struct OpenSslFree {
   void operator()(BIO* bio) const { BIO_free(bio); }
   void operator()(X509* certificate) const { X509_free(certificate); }
+  void operator()(X509_CRL* list) const { X509_CRL_free(list); }
+  void operator()(X509_STORE* store) const { X509_STORE_free(store); }
   void operator()(EVP_PKEY* key) const { EVP_PKEY_free(key); }
   void operator()(X509_EXTENSION* extension) const { X509_EXTENSION_free(extension); }
 };
@@ -23,11 +25,6 @@ using OpenSslOwned = std::unique_ptr<T, OpenSslFree>;
 // Returns a BIO from which OpenSSL reads `text`, which must outlive the BIO.
 inline OpenSslOwned<BIO> ReadingFrom(const std::string& text) {
   return OpenSslOwned<BIO>(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
-}
-
-// Returns the first certificate in a text in PEM format, or null if there is none.
-inline OpenSslOwned<X509> CertificateIn(const std::string& text) {
-  return OpenSslOwned<X509>(PEM_read_bio_X509(ReadingFrom(text).get(), nullptr, nullptr, nullptr));
 }
 
 // Returns what OpenSSL has written to a BIO in memory.

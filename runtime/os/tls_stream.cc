@@ -4,7 +4,6 @@
 #include <sys/ioctl.h>
 
 #include <algorithm>
-#include <cstring>
 
 #include "kj/debug.h"
 
@@ -14,84 +13,41 @@ namespace {
 // Bounds the buffer of each direction. From 128 KiB on, malloc() would ask the kernel for it.
 constexpr size_t kTlsBatchBytes = 112 << 10;
 constexpr size_t kTlsIdleBytes = 8 << 10;
+constexpr size_t kTlsPublicIdleBytes = 512;  // These are many, and their messages are short.
+constexpr size_t kTlsHandshakeBytes = 4 << 10;
 constexpr size_t kTlsOverheadBytes = 512;  // Of the records in a batch, usually.
 
 }  // namespace
 
-const BIO_METHOD* TlsStream::BufferMethods() {
-  static const BIO_METHOD* const kMethods = [] {
-    BIO_METHOD* methods = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "troupe");
-    BIO_meth_set_read(methods, [](BIO* bio, char* out, int room) {
-      Bytes& unread = static_cast<TlsStream*>(BIO_get_data(bio))->unread_;
-      const size_t size = std::min<size_t>(unread.size(), room);
-      size == 0 ? BIO_set_retry_read(bio) : BIO_clear_retry_flags(bio);
-      if (size == 0) return -1;
-      std::memcpy(out, unread.begin(), size);
-      unread = unread.slice(size, unread.size());
-      return static_cast<int>(size);
-    });
-    BIO_meth_set_write(methods, [](BIO* bio, const char* in, int size) {
-      static_cast<TlsStream*>(BIO_get_data(bio))->unsent_.addAll(kj::arrayPtr(in, size).asBytes());
-      return size;
-    });
-    BIO_meth_set_ctrl(
-        methods, [](BIO*, int command, long, void*) -> long { return command == BIO_CTRL_FLUSH; });
-    return methods;
-  }();
-  return kMethods;
-}
-
-TlsStream::TlsStream(SSL_CTX& context, kj::Own<kj::AsyncIoStream> socket)
-    : socket_(kj::mv(socket)), ssl_(SSL_new(&context), SSL_free) {
-  BIO* const buffers = ssl_ == nullptr ? nullptr : BIO_new(BufferMethods());
-  KJ_REQUIRE(buffers != nullptr, "OpenSSL has no memory");
-  BIO_set_data(buffers, this);
-  BIO_set_init(buffers, 1);
-  SSL_set_bio(ssl(), buffers, buffers);
-}
-
-kj::Exception TlsStream::TakeError() {
-  const char* const reason = ERR_reason_error_string(ERR_peek_last_error());
-  ERR_clear_error();
-  const long verdict = SSL_get_verify_result(ssl());
-  return {kj::Exception::Type::FAILED, __FILE__, __LINE__,
-          verdict != X509_V_OK
-              ? kj::str("TLS peer's certificate is not trusted: ",
-                        X509_verify_cert_error_string(verdict))
-              : kj::str("TLS has failed: ", reason != nullptr ? reason : "the session has ended")};
-}
+TlsStream::TlsStream(SharedTlsContext context, TlsRole role, kj::Own<kj::AsyncIoStream> socket)
+    : socket_(kj::mv(socket)), session_(std::make_shared<TlsSession>(std::move(context), role)) {}
 
 // Only bytes that have arrived get a large buffer, so no read waits with one. Strangers get none.
-kj::Promise<void> TlsStream::Receive() {
+kj::Promise<void> TlsStream::Receive(size_t min_bytes) {
   int waiting = 0;
-  if (flowing_ && SSL_is_init_finished(ssl())) {
+  if (flowing_ && session_->agreed()) {
     KJ_IF_MAYBE (fd, socket_->getFd()) ::ioctl(*fd, FIONREAD, &waiting);
   }
-  const size_t room = std::clamp<size_t>(waiting + 1, kTlsIdleBytes, kTlsBatchBytes);
-  if (received_.size() != room) received_ = kj::heapArray<kj::byte>(room);
-  return socket_->tryRead(received_.begin(), 1, room).then([this](size_t size) {
+  const size_t least = !session_->agreed()                  ? kTlsHandshakeBytes
+                       : session_->role == TlsRole::kPublic ? kTlsPublicIdleBytes
+                                                            : kTlsIdleBytes;
+  const size_t room = std::clamp<size_t>(waiting + 1, least, kTlsBatchBytes);
+  auto& received = session_->received;
+  if (received.size() != room) received = kj::heapArray<kj::byte>(room);
+  return socket_->tryRead(received.begin(), min_bytes, room).then([this](size_t size) {
+    if (peer_ != nullptr && peer_->revoked())
+      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the TLS peer's certificate is revoked"));
     if (size == 0)
       kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the TLS peer has disconnected"));
-    flowing_ = size == received_.size();
-    unread_ = received_.slice(0, size);
+    flowing_ = size == session_->received.size();
+    session_->unread = session_->received.slice(0, size);
   });
 }
 
 kj::Promise<void> TlsStream::Flush() {
-  if (unsent_.empty()) return kj::READY_NOW;
-  auto written = socket_->write(unsent_.begin(), unsent_.size());
-  return written.attach(kj::mv(unsent_));
-}
-
-kj::Promise<void> TlsStream::Handshake() {
-  ERR_clear_error();
-  const int result = SSL_get_error(ssl(), SSL_do_handshake(ssl()));
-  if (result == SSL_ERROR_NONE) return Flush();
-  if (result == SSL_ERROR_WANT_READ)
-    return Flush().then([this] { return Receive(); }).then([this] { return Handshake(); });
-  // The alert tells the peer why.
-  auto fail = [error = TakeError()]() -> kj::Promise<void> { return kj::cp(error); };
-  return Flush().catch_([](kj::Exception&&) {}).then(kj::mv(fail));
+  if (session_->unsent.empty()) return kj::READY_NOW;
+  auto written = socket_->write(session_->unsent.begin(), session_->unsent.size());
+  return written.attach(kj::mv(session_->unsent));
 }
 
 kj::Promise<size_t> TlsStream::tryRead(void* buffer, size_t min_bytes, size_t max_bytes) {
@@ -100,18 +56,19 @@ kj::Promise<size_t> TlsStream::tryRead(void* buffer, size_t min_bytes, size_t ma
 
 kj::Promise<size_t> TlsStream::Read(kj::ArrayPtr<kj::byte> buffer, size_t have, size_t min_bytes) {
   ERR_clear_error();
-  while (have < buffer.size() && read_error_ == nullptr) {
+  while (have < buffer.size() && session_->error == nullptr) {
     size_t size = 0;
     const int result = SSL_get_error(
         ssl(), SSL_read_ex(ssl(), buffer.begin() + have, buffer.size() - have, &size));
     have += size;
+    session_->moved_bytes += size;
     if (result == SSL_ERROR_ZERO_RETURN || (result == SSL_ERROR_WANT_READ && have >= min_bytes))
       return have;
     if (result == SSL_ERROR_WANT_READ)
       return Receive().then([=, this] { return Read(buffer, have, min_bytes); });
-    if (result != SSL_ERROR_NONE) read_error_ = TakeError();
+    if (result != SSL_ERROR_NONE) session_->error = session_->TakeError();
   }
-  KJ_IF_MAYBE (error, read_error_) {
+  KJ_IF_MAYBE (error, session_->error) {
     if (have < min_bytes) return kj::cp(*error);
   }
   return have;
@@ -131,14 +88,15 @@ kj::Promise<void> TlsStream::Write(Bytes first, kj::ArrayPtr<const Bytes> rest) 
   size_t left = first.size();
   for (size_t i = 0; i < rest.size() && left < kTlsBatchBytes; ++i) left += rest[i].size();
   left = std::min(left, kTlsBatchBytes);
-  unsent_.reserve(unsent_.size() + left + kTlsOverheadBytes);
+  session_->moved_bytes += left;
+  session_->unsent.reserve(session_->unsent.size() + left + kTlsOverheadBytes);
   ERR_clear_error();
   for (size_t size = 0; true; left -= size, first = first.slice(size, first.size())) {
     for (; first.size() == 0 && rest.size() > 0; rest = rest.slice(1, rest.size())) first = rest[0];
     if (first.size() == 0) return Flush();
     if (left == 0) return Flush().then([=, this] { return Write(first, rest); });
     if (SSL_write_ex(ssl(), first.begin(), std::min(first.size(), left), &size) != 1)
-      return TakeError();
+      return session_->TakeError();
   }
 }
 

@@ -11,17 +11,20 @@
 #include <memory>
 
 #include "kj/async-io.h"
-#include "kj/vector.h"
+#include "troupe/runtime/os/tls_session.h"
+#include "troupe/runtime/task.h"
 
 namespace troupe {
 
 class TlsStream final : public kj::AsyncIoStream {
  public:
-  TlsStream(SSL_CTX& context, kj::Own<kj::AsyncIoStream> socket);
+  TlsStream(SharedTlsContext context, TlsRole role, kj::Own<kj::AsyncIoStream> socket);
   KJ_DISALLOW_COPY(TlsStream);
 
-  SSL* ssl() { return ssl_.get(); }
-  kj::Promise<void> Handshake();  // Must succeed before anything is read or written.
+  SSL* ssl() { return session_->ssl(); }
+  // Must succeed before anything is read or written. The accepting side computes on the threads
+  // for strangers. `security` must outlive the stream.
+  kj::Promise<void> Handshake(Security& security);
 
   kj::Promise<size_t> tryRead(void* buffer, size_t min_bytes, size_t max_bytes) override;
   kj::Promise<void> write(const void* buffer, size_t size) override;
@@ -34,20 +37,19 @@ class TlsStream final : public kj::AsyncIoStream {
  private:
   using Bytes = kj::ArrayPtr<const kj::byte>;
 
-  static const BIO_METHOD* BufferMethods();
-  kj::Exception TakeError();
-  kj::Promise<void> Receive();
+  kj::Promise<void> Dial();
+  Task<void> Accept(StrangerThreads& strangers);
+  kj::Promise<void> EndStep();
+  Task<void> RefusePlainHttp();
+  kj::Promise<void> Receive(size_t min_bytes = 1);
   kj::Promise<void> Flush();
   kj::Promise<size_t> Read(kj::ArrayPtr<kj::byte> buffer, size_t have, size_t min_bytes);
   kj::Promise<void> Write(Bytes first, kj::ArrayPtr<const Bytes> rest);
 
   kj::Own<kj::AsyncIoStream> socket_;
-  std::unique_ptr<SSL, decltype(&SSL_free)> ssl_;
-  kj::Array<kj::byte> received_;
-  Bytes unread_;          // A part of `received_`.
+  const std::shared_ptr<TlsSession> session_;     // A step of the handshake may outlive the stream.
+  std::unique_ptr<CertificateStore::Peer> peer_;  // Null if it has shown no certificate.
   bool flowing_ = false;  // The last read of the socket suggests that more bytes wait.
-  kj::Maybe<kj::Exception> read_error_;
-  kj::Vector<kj::byte> unsent_;
   kj::Maybe<kj::Promise<void>> shutdown_;
 };
 

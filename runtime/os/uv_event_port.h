@@ -34,6 +34,7 @@ class UvEventPort final : public kj::EventPort {
 
   uv_loop_s* loop();
   kj::Timer& timer();
+  Inbox& inbox() { return inbox_; }
 
   // Runs `work` on libuv's thread pool. Resolves on this loop, or rejects with the exception that
   // `work` threw. `work` is destroyed on this loop. Dropping the promise cancels `work` if it has

@@ -36,17 +36,16 @@ absl::Time BootClock::Now() const { return absl::FromUnixNanos(NanosOf(CLOCK_BOO
 
 absl::Time BootClock::WallNow() const { return absl::FromUnixNanos(NanosOf(CLOCK_REALTIME)); }
 
-UvHost::UvHost(LogSink& sink, std::string node, WorkPool& pool,
-               const CertificateStore& certificates)
+UvHost::UvHost(LogSink& sink, std::string node, WorkPool& pool, Security& security)
     : log_(sink, std::move(node)),
       pool_(pool),
-      certificates_(certificates),
+      security_(security),
       random_(SystemRandomId().lo),
       inbox_(kInboxBound) {}
 
 void UvHost::Enter() {
   BeginUserThread();
-  loop_ = std::make_unique<Loop>(inbox_, certificates_);
+  loop_ = std::make_unique<Loop>(inbox_, security_);
   schedstat_ = OwnFd(::open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC));
 }
 

@@ -26,8 +26,8 @@ class BootClock final : public Clock {
 
 class UvHost final : public Host {
  public:
-  // `pool` and `certificates` must outlive everything made on this Host.
-  UvHost(LogSink& sink, std::string node, WorkPool& pool, const CertificateStore& certificates);
+  // `pool` and `security` must outlive everything made on this Host.
+  UvHost(LogSink& sink, std::string node, WorkPool& pool, Security& security);
 
   void Enter();
   // Ends the event loop. Later posts are refused. Work that still waits in the inbox is destroyed
@@ -56,8 +56,8 @@ class UvHost final : public Host {
 
  private:
   struct Loop {
-    Loop(Inbox& inbox, const CertificateStore& certificates)
-        : port(inbox), loop(port), scope(loop), network(port, certificates) {
+    Loop(Inbox& inbox, Security& security)
+        : port(inbox), loop(port), scope(loop), network(port, security) {
       scope.setBusyPollInterval(kBusyPollInterval);
     }
     const UserCode::Slot& running = UserCode::Slot::OfThisThread();
@@ -71,7 +71,7 @@ class UvHost final : public Host {
   Log log_;
   BootClock clock_;
   WorkPool& pool_;
-  const CertificateStore& certificates_;
+  Security& security_;
   Random random_;
   Inbox inbox_;
   std::unique_ptr<Loop> loop_;

@@ -37,9 +37,8 @@ struct UvMachine::Starting {
 };
 
 struct UvMachine::Worker {
-  Worker(LogSink& sink, const std::string& node, WorkPool& pool,
-         const CertificateStore& certificates)
-      : host(sink, node, pool, certificates) {}
+  Worker(LogSink& sink, const std::string& node, WorkPool& pool, Security& security)
+      : host(sink, node, pool, security) {}
   UvHost host;
   kj::Own<kj::PromiseFulfiller<void>> stop;  // Ends the worker. Used only on its thread.
   std::thread thread;
@@ -66,9 +65,10 @@ absl::StatusOr<kj::Own<UvMachine>> UvMachine::Create(UvMachineOptions options) {
 UvMachine::UvMachine(kj::Badge<UvMachine>, UvMachineOptions options)
     : options_(std::move(options)),
       statm_(std::make_shared<OwnFd>(::open("/proc/self/statm", O_RDONLY | O_CLOEXEC))),
-      threads_(std::make_unique<UvThreads>(*options_.log, options_.node, certificates_)),
-      control_(std::make_unique<UvHost>(*options_.log, options_.node, pool_, *certificates_)) {
-  if (options_.certificates) certificates_->Set(*options_.certificates);
+      security_(std::make_shared<Security>()),
+      threads_(std::make_unique<UvThreads>(*options_.log, options_.node, security_)),
+      control_(std::make_unique<UvHost>(*options_.log, options_.node, pool_, *security_)) {
+  if (options_.certificates) security_->certificates.Set(*options_.certificates);
   control_->Enter();
 }
 
@@ -96,7 +96,7 @@ MachineFigures UvMachine::figures() const {
     out.disk_free = uint64_t{disk.f_bavail} * disk.f_frsize;
     out.disk_size = uint64_t{disk.f_blocks} * disk.f_frsize;
   }
-  if (const auto certificates = certificates_->Get()) out.certificates_end = EndOf(*certificates);
+  out.certificates_end = security_->certificates.FirstEnd();
   return out;
 }
 
@@ -147,8 +147,7 @@ kj::Promise<void> UvMachine::StartWorkers(
   // Creates all Hosts before the first WorkerBody, because a WorkerBody may post to the Hosts of
   // the others.
   for (size_t i = 0; i < count; ++i) {
-    workers_.push_back(
-        std::make_unique<Worker>(*options_.log, options_.node, pool_, *certificates_));
+    workers_.push_back(std::make_unique<Worker>(*options_.log, options_.node, pool_, *security_));
   }
   for (size_t i = 0; i < count; ++i) {
     workers_[i]->thread = std::thread([this, i] { RunWorker(i); });
@@ -219,8 +218,8 @@ kj::Promise<void> UvMachine::Offload(kj::Function<void()> work) {
   return UvEventPort::Current().Offload(kj::mv(work));
 }
 
-void UvMachine::RenewCertificates(Certificates certificates) {
-  certificates_->Set(std::move(certificates));
+void UvMachine::RenewCertificates(const Certificates& certificates) {
+  security_->certificates.Set(certificates);
 }
 
 kj::Promise<int> UvMachine::OnSignal(std::initializer_list<int> signals) {

@@ -19,8 +19,8 @@ namespace troupe {
 
 class UvNetwork final : public Network {
  public:
-  UvNetwork(UvEventPort& port, const CertificateStore& certificates)
-      : port_(port), encryption_(certificates) {}
+  UvNetwork(UvEventPort& port, Security& security) : port_(port), encryption_(security) {}
+  Encryption& encryption() { return encryption_; }
 
   // The outcome tells whether the dial was refused, could not reach the address, or timed out.
   // kLocalFailure means that this side lacks something (descriptors, ports, memory, permission). If
@@ -36,7 +36,8 @@ class UvNetwork final : public Network {
   kj::Own<kj::AsyncIoStream> Attach(kj::Own<DetachedStream> stream) override;
   bool encrypts() const override { return encryption_.on(); }
   kj::Promise<Encrypted> Encrypt(kj::Own<kj::AsyncIoStream> stream, Side side) override {
-    return encryption_.Encrypt(kj::mv(stream), side);
+    return encryption_.Encrypt(kj::mv(stream),
+                               side == Side::kDialed ? TlsRole::kDials : TlsRole::kAccepts);
   }
   kj::Promise<kj::Own<kj::AsyncIoStream>> EncryptToService(kj::Own<kj::AsyncIoStream> stream,
                                                            std::string name) override {

@@ -28,12 +28,12 @@ void LowerPriorityOfThread() {
 
 // What the threads of one machine share. A thread that outlives the machine keeps it alive.
 struct UvThreads::Shared {
-  Shared(LogSink& log, std::string node, std::shared_ptr<const CertificateStore> certificates)
-      : log(log), node(std::move(node)), certificates(std::move(certificates)) {}
+  Shared(LogSink& log, std::string node, std::shared_ptr<Security> security)
+      : log(log), node(std::move(node)), security(std::move(security)) {}
 
   LogSink& log;
   const std::string node;
-  const std::shared_ptr<const CertificateStore> certificates;
+  const std::shared_ptr<Security> security;
   WorkPool pool;
   std::mutex mutex;  // Guards `running` and `closed`.
   std::condition_variable ended;
@@ -48,7 +48,7 @@ class UvThreads::Thread final : public BlockingThread,
   Thread(std::shared_ptr<Shared> shared, ThreadBody body)
       : shared_(std::move(shared)),
         body_(kj::mv(body)),
-        host_(shared_->log, shared_->node, shared_->pool, *shared_->certificates) {}
+        host_(shared_->log, shared_->node, shared_->pool, *shared_->security) {}
   ~Thread() noexcept override {}
 
   // The thread's main function. Starts the event loop, and reports the result through `entered`:
@@ -109,9 +109,8 @@ class UvThreads::Handle final : public ThreadHandle {
   const std::shared_ptr<Thread> thread_;
 };
 
-UvThreads::UvThreads(LogSink& log, std::string node,
-                     std::shared_ptr<const CertificateStore> certificates)
-    : shared_(std::make_shared<Shared>(log, std::move(node), std::move(certificates))) {}
+UvThreads::UvThreads(LogSink& log, std::string node, std::shared_ptr<Security> security)
+    : shared_(std::make_shared<Shared>(log, std::move(node), std::move(security))) {}
 
 void UvThreads::Close() {
   std::unique_lock lock(shared_->mutex);

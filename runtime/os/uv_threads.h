@@ -7,14 +7,14 @@
 #include <string>
 
 #include "troupe/runtime/blocking_thread.h"
-#include "troupe/runtime/certificates.h"
 #include "troupe/runtime/log.h"
+#include "troupe/runtime/os/security.h"
 
 namespace troupe {
 
 class UvThreads {
  public:
-  UvThreads(LogSink& log, std::string node, std::shared_ptr<const CertificateStore> certificates);
+  UvThreads(LogSink& log, std::string node, std::shared_ptr<Security> security);
 
   // Starts a thread, and blocks until the thread has created its event loop. Throws if the system
   // has no thread or no file descriptor left, or if Close() was called.

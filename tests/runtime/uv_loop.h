@@ -18,8 +18,8 @@ struct UvLoop {
   UvEventPort port{inbox};
   kj::EventLoop loop{port};
   kj::WaitScope scope{loop};
-  CertificateStore certificates;
-  UvNetwork network{port, certificates};
+  Security security;
+  UvNetwork network{port, security};
 };
 
 }  // namespace troupe

@@ -58,6 +58,8 @@ RunCertificates ReadRunCertificates(const std::string& directory) {
   for (const char* name : {"ca.crt", "tls.crt", "tls.key", "gossip.keys"}) {
     read.node[name] = ValueOrThrow(ReadFile(absl::StrCat(directory, "/node/", name)));
   }
+  const std::string revoked = ValueOrThrow(ReadCertificateFiles(directory + "/node")).revoked;
+  if (!revoked.empty()) read.node["ca.crl"] = revoked;
   return read;
 }
 

@@ -8,6 +8,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "troupe/ops/status/findings.h"
+#include "troupe/runtime/certificate_notices.h"
 
 namespace troupe {
 namespace {
@@ -18,7 +19,6 @@ constexpr absl::Duration kClocksApart = absl::Seconds(1);
 constexpr uint64_t kFilesLeast = 4096;
 constexpr double kNearlyFull = 0.9;
 constexpr double kMemoryLowShare = 0.65;  // Where MemoryLevel::kLow begins.
-constexpr absl::Duration kRenewBefore = absl::Hours(21 * 24);
 
 std::vector<const NodeRow*> Answering(const StatusReport& report) {
   std::vector<const NodeRow*> out;
@@ -157,7 +157,7 @@ CheckResult JudgeCertificates(const NodeRow& node, absl::Time here) {
                        left < absl::ZeroDuration()
                            ? std::string(" has expired")
                            : absl::StrCat(" expires in ", days, days == 1 ? " day" : " days"),
-                       ". Run `troupe certs` again, and copy the new files to the nodes")};
+                       ". Renew it, as by `troupe certs`, and copy the new files to the nodes")};
 }
 
 // Checks that something has the same value on all nodes.

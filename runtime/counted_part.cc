@@ -1,4 +1,4 @@
-#include "troupe/actors/node/address_counts.h"
+#include "troupe/runtime/counted_part.h"
 
 #include <arpa/inet.h>
 

@@ -1,0 +1,43 @@
+// CertificateRenewal: lets a running node or client use renewed certificates, without a restart.
+//
+// For one event loop only.
+#pragma once
+
+#include <string>
+
+#include "kj/async.h"
+#include "troupe/runtime/uv_machine.h"
+
+namespace troupe {
+
+class CertificateRenewal {
+ public:
+  static constexpr kj::Duration kPause = 2 * kj::SECONDS;  // A revocation takes so long.
+
+  // `current` are the certificates that `machine` has now. `machine` must outlive this object.
+  CertificateRenewal(UvMachine& machine, std::string directory, Certificates current,
+                     CertificateCheck check)
+      : machine_(machine),
+        directory_(std::move(directory)),
+        current_(std::move(current)),
+        check_(check) {}
+  KJ_DISALLOW_COPY(CertificateRenewal);
+
+  // Reads the certificates in the directory. If they have changed, new connections of this process
+  // use them. If `check` refuses them, logs a warning, and the current certificates stay
+  // in use.
+  kj::Promise<void> Look();
+  // Calls Look() again and again. Never resolves.
+  kj::Promise<void> Run();
+
+ private:
+  void TakeUp(absl::StatusOr<Certificates> read);
+
+  UvMachine& machine_;
+  const std::string directory_;
+  Certificates current_;
+  const CertificateCheck check_;
+  bool gone_ = false;  // The directory did not exist at the last look.
+};
+
+}  // namespace troupe

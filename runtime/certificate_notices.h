@@ -1,0 +1,20 @@
+// What the status of a node says about its certificates. Nothing in the simulator.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "troupe/runtime/host.h"
+
+namespace troupe {
+
+// Leaves a week to those who renew by themselves a month before the end, as certbot does.
+inline constexpr absl::Duration kRenewBefore = absl::Hours(21 * 24);
+
+// Returns a sentence for each certificate that expires soon, and each renewal that was refused.
+std::vector<std::string> CertificateNotices(Host& host);
+
+// Logs once that the new `files` cannot be used, and keeps a notice until `reason` is empty.
+void NoteRefusedRenewal(Host& host, const std::string& files, const std::string& reason);
+
+}  // namespace troupe

@@ -1,0 +1,94 @@
+#include "troupe/runtime/os/certificate_store.h"
+
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "kj/debug.h"
+#include "troupe/runtime/certificate_notices.h"
+#include "troupe/runtime/os/security.h"
+#include "troupe/runtime/os/tls_context.h"
+
+namespace troupe {
+
+CertificateStore::Peer::Peer(CertificateStore& store, int socket, std::vector<std::string> chain)
+    : store_(store), socket_(socket), chain_(std::move(chain)) {
+  const std::lock_guard lock(store_.mutex_);
+  store_.peers_.insert(this);
+  EndIfRevoked();  // The handshake may have used an older list.
+}
+
+CertificateStore::Peer::~Peer() {
+  const std::lock_guard lock(store_.mutex_);
+  store_.peers_.erase(this);
+}
+
+void CertificateStore::Peer::EndIfRevoked() {
+  for (const std::string& serial : chain_) {
+    if (!store_.context_->revoked.contains(serial)) continue;
+    revoked_ = true;
+    ::shutdown(socket_, SHUT_RDWR);
+  }
+}
+
+void CertificateStore::Set(const Certificates& certificates) {
+  auto made = ClusterContext(certificates, "");
+  KJ_REQUIRE(made.ok(), "the certificates cannot be used", made.status().ToString());
+  const std::lock_guard lock(mutex_);
+  context_ = *std::move(made);
+  ends_["the certificate of this node"] = context_->end;
+  ends_["the certificate of this node's authority"] = context_->authority_end;
+  for (Peer* peer : peers_) peer->EndIfRevoked();
+}
+
+std::shared_ptr<const TlsContext> CertificateStore::Get() const {
+  const std::lock_guard lock(mutex_);
+  return context_;
+}
+
+void CertificateStore::NoteEnd(const std::string& certificate, absl::Time end) {
+  const std::lock_guard lock(mutex_);
+  ends_[certificate] = end;
+}
+
+bool CertificateStore::NoteRefusal(const std::string& files, const std::string& reason) {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(refusals_[files], reason) != reason;
+}
+
+absl::Time CertificateStore::FirstEnd() const {
+  const std::lock_guard lock(mutex_);
+  absl::Time first = absl::InfiniteFuture();
+  for (const auto& [certificate, end] : ends_) first = std::min(first, end);
+  return first;
+}
+
+std::vector<std::string> CertificateStore::Notices(absl::Time now) const {
+  const std::lock_guard lock(mutex_);
+  std::vector<std::string> notices;
+  for (const auto& [certificate, end] : ends_) {
+    if (end - now > kRenewBefore) continue;
+    notices.push_back(absl::StrCat(certificate, end < now ? " has expired on " : " expires on ",
+                                   UtcText(end), ": renew it"));
+  }
+  for (const auto& [files, reason] : refusals_) {
+    if (!reason.empty()) notices.push_back("the old certificates stay in use, because " + reason);
+  }
+  return notices;
+}
+
+std::vector<std::string> CertificateNotices(Host& host) {
+  Security* const security = SecurityOf(host);
+  if (security == nullptr) return {};
+  return security->certificates.Notices(host.clock().WallNow());
+}
+
+void NoteRefusedRenewal(Host& host, const std::string& files, const std::string& reason) {
+  if (!SecurityOf(host)->certificates.NoteRefusal(files, reason) || reason.empty()) return;
+  host.log().Warning("the new certificates cannot be used; the old ones stay in use",
+                     {{"reason", reason}});
+}
+
+}  // namespace troupe

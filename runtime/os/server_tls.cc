@@ -1,0 +1,92 @@
+#include "troupe/runtime/server_tls.h"
+
+#include <mutex>
+#include <utility>
+
+#include "absl/time/clock.h"
+#include "troupe/runtime/certificate_notices.h"
+#include "troupe/runtime/os/tls_stream.h"
+#include "troupe/runtime/read_file.h"
+
+namespace troupe {
+namespace {
+
+constexpr auto kPublicHandshakeLimit = 10 * kj::SECONDS;  // Phones lose packets.
+constexpr auto kPublicFilesPause = 2 * kj::SECONDS;
+// Whoever steals the keys for tickets can read the sessions of TLS 1.2 that were made with them.
+constexpr absl::Duration kTicketKeysLife = absl::Hours(12);
+
+class FileServerTls final : public ServerTls, public std::enable_shared_from_this<FileServerTls> {
+ public:
+  FileServerTls(std::string chain_file, std::string key_file)
+      : chain_file_(std::move(chain_file)), key_file_(std::move(key_file)) {}
+
+  // Reads the files, and returns whether they have changed. Blocks.
+  absl::StatusOr<bool> Load() {
+    const std::lock_guard loading(loading_);
+    const auto chain = ReadFile(chain_file_), key = ReadFile(key_file_);
+    if (!chain.ok() || !key.ok()) return chain.ok() ? key.status() : chain.status();
+    const bool changed = *chain + *key != loaded_;
+    if (!changed && absl::Now() < loaded_at_ + kTicketKeysLife) return false;
+    auto made = PublicContext({chain_file_, *chain}, {key_file_, *key});
+    if (!made.ok()) return made.status();
+    loaded_ = *chain + *key;
+    loaded_at_ = absl::Now();
+    const std::lock_guard lock(mutex_);
+    context_ = *std::move(made);
+    return changed;
+  }
+
+  kj::Promise<void> Follow(Host& host) override {
+    SecurityOf(host)->certificates.NoteEnd("the certificate of the public port", Context()->end);
+    return host.timer()
+        .afterDelay(kPublicFilesPause)
+        .then([this, &host] { return Look(host); })
+        .then([this, &host] { return Follow(host); });
+  }
+
+  kj::Promise<kj::Own<kj::AsyncIoStream>> Accept(Host& host,
+                                                 kj::Own<kj::AsyncIoStream> socket) override {
+    auto stream = kj::heap<TlsStream>(Context(), TlsRole::kPublic, kj::mv(socket));
+    auto agreed = stream->Handshake(*SecurityOf(host));
+    return host.timer()
+        .timeoutAfter(kPublicHandshakeLimit, kj::mv(agreed))
+        .then([stream = kj::mv(stream)]() mutable -> kj::Own<kj::AsyncIoStream> {
+          return kj::mv(stream);
+        });
+  }
+
+ private:
+  SharedTlsContext Context() {
+    const std::lock_guard lock(mutex_);
+    return context_;
+  }
+
+  kj::Promise<void> Look(Host& host) {
+    auto changed = std::make_shared<absl::StatusOr<bool>>();
+    return host.OffloadRead([self = shared_from_this(), changed] { *changed = self->Load(); })
+        .then([this, &host, changed] {
+          NoteRefusedRenewal(host, chain_file_, std::string(changed->status().message()));
+          if (!changed->value_or(false)) return;
+          host.log().Info("new certificates are in use", {{"file", chain_file_}});
+        });
+  }
+
+  const std::string chain_file_, key_file_;
+  std::mutex loading_;  // Guards the next two. No event loop waits for it.
+  std::string loaded_;
+  absl::Time loaded_at_ = absl::InfinitePast();
+  std::mutex mutex_;
+  SharedTlsContext context_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::shared_ptr<ServerTls>> ServerTls::Open(std::string chain_file,
+                                                           std::string key_file) {
+  auto tls = std::make_shared<FileServerTls>(std::move(chain_file), std::move(key_file));
+  if (const auto loaded = tls->Load(); !loaded.ok()) return loaded.status();
+  return std::shared_ptr<ServerTls>(std::move(tls));
+}
+
+}  // namespace troupe

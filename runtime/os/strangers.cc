@@ -1,0 +1,66 @@
+#include "troupe/runtime/strangers.h"
+
+#include <memory>
+#include <vector>
+
+#include "troupe/runtime/counted_part.h"
+#include "troupe/runtime/os/security.h"
+#include "troupe/runtime/os/uv_network.h"
+
+namespace troupe {
+namespace {
+
+constexpr auto kStrangerWaitLimit = 5 * kj::SECONDS;
+constexpr size_t kStrangerValueBytesMax = 512;
+
+class ThrottledSink final : public LogSink {
+ public:
+  explicit ThrottledSink(Host& host)
+      : host_(host), throttles_(SecurityOf(host) ? SecurityOf(host)->log_lines : simulated_) {}
+  const Log log{*this, ""};
+
+ private:
+  bool Wants(LogLevel level) const override { return level != LogLevel::kDebug; }
+  void Write(LogLevel level, std::string_view, std::string_view event,
+             std::span<const LogField> fields) override {
+    const auto held_back = throttles_.Admit(event, host_.clock().Now());
+    if (!held_back) return;
+    std::vector<LogField> cut;
+    for (const LogField& field : fields) {
+      cut.emplace_back(field.key, field.value.substr(0, kStrangerValueBytesMax));
+    }
+    if (*held_back > 0) cut.emplace_back("not_logged", *held_back);
+    const Log out = host_.log().With(std::move(cut));
+    if (level == LogLevel::kInfo) out.Info(event);
+    if (level == LogLevel::kWarning) out.Warning(event);
+    if (level == LogLevel::kError) out.Error(event);
+  }
+
+  Host& host_;
+  EventThrottles simulated_;
+  EventThrottles& throttles_;
+};
+
+}  // namespace
+
+kj::Promise<bool> CheckStranger(Host& host, std::string_view peer_address,
+                                kj::Function<bool()> check) {
+  Security* const security = SecurityOf(host);
+  if (security == nullptr) return kj::evalLater(kj::mv(check));
+  auto proved = std::make_shared<bool>();
+  auto checked = security->strangers.Run(
+      {StrangerQueue::Port::kPublic, CountedPart(peer_address)}, absl::ZeroDuration(),
+      [proved, check = kj::mv(check)]() mutable { return *proved = check(); });
+  return host.timer().timeoutAfter(kStrangerWaitLimit,
+                                   checked.then([proved](absl::Duration) { return *proved; }));
+}
+
+kj::Promise<Encrypted> EncryptForAnyone(Host& host, kj::Own<kj::AsyncIoStream> stream) {
+  auto* const real = dynamic_cast<UvNetwork*>(&host.network());
+  return real == nullptr ? host.network().Encrypt(kj::mv(stream), Side::kAccepted)
+                         : real->encryption().Encrypt(kj::mv(stream), TlsRole::kAcceptsAnyone);
+}
+
+const Log& StrangerLog(Host& host) { return host.services().Get<ThrottledSink>(host).log; }
+
+}  // namespace troupe

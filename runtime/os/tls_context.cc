@@ -1,0 +1,116 @@
+#include "troupe/runtime/os/tls_context.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "absl/strings/str_cat.h"
+#include "kj/debug.h"
+
+namespace troupe {
+namespace {
+
+// Room for eight large certificates. Each one that a stranger shows takes time to read.
+constexpr long kPeerChainBytesMax = 16 << 10;
+
+absl::Status BadPem(const std::string& file, const std::string& why) {
+  return absl::InvalidArgumentError(absl::StrCat(file, " ", why));
+}
+
+// The peer has the root already, and would spend a third of the handshake on reading it.
+bool ShowIssuers(SSL_CTX* ssl, const X509List& chain) {
+  return std::all_of(chain.begin() + 1, chain.end(), [ssl](const auto& issuer) {
+    return X509_self_signed(issuer.get(), 0) == 1 ||
+           SSL_CTX_add1_chain_cert(ssl, issuer.get()) == 1;
+  });
+}
+
+// Sets what both ports have in common, and returns the certificates in `chain`.
+absl::StatusOr<X509List> SetIdentity(TlsContext& context, const PemFile& chain,
+                                     const PemFile& key) {
+  SSL_CTX* const ssl = context.ssl.get();
+  KJ_REQUIRE(ssl != nullptr, "OpenSSL has no memory");
+  X509List shown = CertificatesIn(chain.text);
+  const auto secret = PrivateKeyIn(key.text);
+  if (shown.empty())
+    return BadPem(chain.name, "has no certificate in PEM format, or a damaged one");
+  if (!secret) return BadPem(key.name, "has no private key in PEM format without a password");
+  if (X509_check_private_key(shown[0].get(), secret.get()) != 1) {
+    TakeOpenSslError();
+    return BadPem(key.name, "is not the private key of the certificate in " +
+                                chain.name.substr(chain.name.rfind('/') + 1));
+  }
+  SSL_CTX_set_mode(ssl, SSL_MODE_NO_AUTO_CHAIN);
+  SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_max_cert_list(ssl, kPeerChainBytesMax);
+  // With the larger groups, a stranger could make a handshake up to 100 times as expensive.
+  if (SSL_CTX_set1_groups_list(ssl, "X25519MLKEM768:X25519:P-256:P-384") != 1) {
+    TakeOpenSslError();  // The first one needs OpenSSL 3.5.
+    KJ_REQUIRE(SSL_CTX_set1_groups_list(ssl, "X25519:P-256:P-384") == 1);
+  }
+  if (SSL_CTX_use_certificate(ssl, shown[0].get()) != 1 ||
+      SSL_CTX_use_PrivateKey(ssl, secret.get()) != 1 || !ShowIssuers(ssl, shown)) {
+    return BadPem(chain.name, "is refused by OpenSSL: " + TakeOpenSslError());
+  }
+  context.end = EndOf(*shown[0]);
+  return shown;
+}
+
+// OpenSSL has checked the lengths in `offers`.
+int ChooseHttp(SSL*, const unsigned char** out, unsigned char* out_size,
+               const unsigned char* offers, unsigned size, void*) {
+  for (const std::string_view wanted : {"http/1.1", "http/1.0"}) {
+    for (unsigned at = 0; at < size; at += 1 + offers[at]) {
+      *out = offers + at + 1;
+      *out_size = offers[at];
+      if (std::equal(*out, *out + *out_size, wanted.begin(), wanted.end()))
+        return SSL_TLSEXT_ERR_OK;
+    }
+  }
+  return SSL_TLSEXT_ERR_ALERT_FATAL;
+}
+
+}  // namespace
+
+absl::StatusOr<SharedTlsContext> ClusterContext(const Certificates& certificates,
+                                                const std::string& prefix) {
+  const X509List authorities = CertificatesIn(certificates.authority);
+  if (authorities.empty()) {
+    return BadPem(prefix + "ca.crt", "has no certificate in PEM format, or a damaged one");
+  }
+  if (!certificates.revoked.empty() && RevocationListsIn(certificates.revoked).empty()) {
+    return BadPem(prefix + "ca.crl", "has no revocation list, or a damaged one");
+  }
+  auto context = std::make_shared<TlsContext>();
+  const auto shown = SetIdentity(*context, {prefix + "tls.crt", certificates.certificate},
+                                 {prefix + "tls.key", certificates.key});
+  if (!shown.ok()) return shown.status();
+  SSL_CTX* const ssl = context->ssl.get();
+  SSL_CTX_set_min_proto_version(ssl, TLS1_3_VERSION);
+  SSL_CTX_set_num_tickets(ssl, 0);
+  SSL_CTX_set_cert_store(ssl, StoreOf(authorities).release());
+  context->revoked = SerialsRevokedBy(certificates.revoked);
+  const X509List chain = VerifyChain(*shown, authorities, X509_PURPOSE_SSL_CLIENT).chain;
+  if (shown->size() == 1 && chain.size() > 1) ShowIssuers(ssl, chain);
+  for (size_t i = 1; i < chain.size(); ++i) {
+    context->authority_end = std::min(context->authority_end, EndOf(*chain[i]));
+  }
+  return SharedTlsContext(std::move(context));
+}
+
+absl::StatusOr<SharedTlsContext> PublicContext(const PemFile& chain, const PemFile& key) {
+  auto context = std::make_shared<TlsContext>();
+  const auto shown = SetIdentity(*context, chain, key);
+  if (!shown.ok()) return shown.status();
+  if (auto why = WhyNotValidNow(*shown->front()); !why.empty()) return BadPem(chain.name, why);
+  SSL_CTX* const ssl = context->ssl.get();
+  SSL_CTX_set_min_proto_version(ssl, TLS1_2_VERSION);
+  KJ_REQUIRE(SSL_CTX_set_cipher_list(ssl, "ECDHE+AESGCM:ECDHE+CHACHA20") == 1);
+  SSL_CTX_set_options(
+      ssl, SSL_OP_NO_RENEGOTIATION | SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
+  SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS);
+  SSL_CTX_set_num_tickets(ssl, 1);
+  SSL_CTX_set_alpn_select_cb(ssl, ChooseHttp, nullptr);
+  return SharedTlsContext(std::move(context));
+}
+
+}  // namespace troupe

@@ -1,0 +1,37 @@
+// TlsContext: the certificates and settings of one port, in OpenSSL's form.
+//
+// Never changes, so all threads share it. Errors: InvalidArgument, with the name of the file.
+#pragma once
+
+#include <openssl/ssl.h>
+
+#include <memory>
+#include <set>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "troupe/runtime/certificates.h"
+#include "troupe/runtime/os/x509.h"
+
+namespace troupe {
+
+struct TlsContext {
+  std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)> ssl{SSL_CTX_new(TLS_method()), SSL_CTX_free};
+  std::set<std::string> revoked;                      // See SerialOf().
+  absl::Time end;                                     // Of the own certificate.
+  absl::Time authority_end = absl::InfiniteFuture();  // The first end among its issuers.
+};
+using SharedTlsContext = std::shared_ptr<const TlsContext>;
+
+struct PemFile {
+  std::string name;
+  std::string text;
+};
+
+// TLS 1.3, and no session is resumed. Errors put `prefix` before the names of the files.
+absl::StatusOr<SharedTlsContext> ClusterContext(const Certificates& certificates,
+                                                const std::string& prefix);
+// See server_tls.h. Each context has keys of its own for tickets.
+absl::StatusOr<SharedTlsContext> PublicContext(const PemFile& chain, const PemFile& key);
+
+}  // namespace troupe
