@@ -7,6 +7,7 @@
 #include "troupe/http/server/http_routes.h"
 #include "troupe/rpc/send_and_close.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/wrong_protocol.h"
 
 namespace troupe {
 namespace {
@@ -79,7 +80,8 @@ Task<std::optional<HttpReply>> HttpConnection::ReceiveHead(kj::Duration idle_lim
     const bool came = co_await first;
     if (!came) co_return std::nullopt;
   }
-  if (unused()[0] == 22) co_return Problem(400, "this port does not use TLS: use http:// or ws://");
+  if (BeginsTls(unused()[0]))
+    co_return Problem(400, "this port does not use TLS: use http:// or ws://");
   const kj::TimePoint deadline = timer_.now() + kHeadLimit;
   for (size_t searched = 0; searched < sizes_.head_bytes;) {
     const std::string_view input = unused().substr(0, sizes_.head_bytes);

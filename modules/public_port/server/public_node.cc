@@ -29,6 +29,14 @@ PublicNode::PublicNode(NodeSelf& node, const PublicPortOptions& options)
       host_(node.machine().control()),
       users_(node.machine(), node.registry(), options.users),
       shared_(new PublicShared{options, users_}) {
+  if (!options.cert.empty()) {
+    auto tls = ServerTls::Open(options.cert, options.key);
+    if (!tls.ok())
+      kj::throwFatalException(
+          Failed(absl::StrCat(tls.status().message(), " (settings public-cert and public-key)")));
+    shared_->tls = *std::move(tls);
+    tasks_.add(shared_->tls->Follow(host_));
+  }
   auto listener = host_.network().Listen(options.listen);
   if (!listener.ok())
     kj::throwFatalException(

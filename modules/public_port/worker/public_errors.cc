@@ -1,6 +1,7 @@
 #include "troupe/public_port/worker/public_errors.h"
 
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/strangers.h"
 
 namespace troupe {
 namespace {
@@ -38,7 +39,7 @@ HttpReply RefusalByRules(const kj::Exception& error) {
 HttpReply ForPublic(Host& host, HttpReply reply) {
   if (reply.cause == nullptr) return reply;
   const kj::Exception& cause = *reply.cause;
-  host.log().Info("a public call has failed", {{"reason", Words(cause)}});
+  StrangerLog(host).Info("a public call has failed", {{"reason", Words(cause)}});
   return Problem(reply.status, PublicWordsFor(reply.status, ErrorCodeOf(cause)), reply.kind);
 }
 

@@ -24,8 +24,9 @@ class PublicOrigin final : public CallOrigin {
 
 }  // namespace
 
-kj::Promise<kj::Own<kj::AsyncIoStream>> PublicShared::Open(Host&,
+kj::Promise<kj::Own<kj::AsyncIoStream>> PublicShared::Open(Host& host,
                                                            kj::Own<kj::AsyncIoStream> stream) {
+  if (tls != nullptr) return tls->Accept(host, kj::mv(stream));
   return kj::mv(stream);
 }
 

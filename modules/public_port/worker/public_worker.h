@@ -18,6 +18,7 @@
 #include "troupe/public_port/users/public_users.h"
 #include "troupe/public_port/worker/public_pages.h"
 #include "troupe/rpc/peer_buffers.h"
+#include "troupe/runtime/server_tls.h"
 
 namespace troupe {
 
@@ -28,6 +29,7 @@ struct PublicShared {
 
   const PublicPortOptions& options;
   NodeUsers& users;
+  std::shared_ptr<ServerTls> tls = nullptr;  // Set before the first connection.
   const Proxies proxies{options.proxies};
   const PublicPages pages{options.pages};
   std::atomic<bool> ready = false;  // What /ready says.
