@@ -11,7 +11,7 @@ namespace troupe {
 
 class StallActor final : public Stall::Actor {
   Task<uint64_t> Add(uint64_t by) override { co_return state_.value += by; }
-  Task<uint64_t> Value() const override { co_return state_.value; }
+  Task<uint64_t> Value() override { co_return state_.value; }
   Task<void> Say(std::string topic, std::string text) override {
     GetTopic<Crier>(context(), topic).Tell([&](auto& all) { all.Said(text); });
     co_return;
@@ -23,7 +23,7 @@ class StallActor final : public Stall::Actor {
     co_return state_.value;
   }
   Task<void> Refuse(std::string text) override { throw std::runtime_error(text); }
-  Task<std::string> Big(uint32_t bytes) const override { co_return std::string(bytes, 'x'); }
+  Task<std::string> Big(uint32_t bytes) override { co_return std::string(bytes, 'x'); }
   Task<void> Secret() override { co_return; }
   Task<void> Meet(Stall::Ref) override { co_return; }
 };
