@@ -5,11 +5,13 @@ import { Schema } from "./schema.js";
 // In milliseconds.
 export const defaultTimeout = 30_000;
 export const longestNodeTimeout = 300_000; // Nodes refuse longer time limits.
+const reloadPause = 1_000; // After a new schema has not known a value either.
 
 export class Refs {
   #call;
   #fetchSchema;
   #schema; // A promise, or undefined before the first call.
+  #reloadsFrom = 0;
 
   // `call` gets a path, parameters and options. `fetchSchema` resolves to the OpenAPI document.
   constructor(call, fetchSchema) {
@@ -76,10 +78,12 @@ export class Refs {
     const loaded = this.loadSchema();
     const schema = await loaded;
     const { value, complete } = schema.read(part, path, json);
-    if (complete) return value;
+    if (complete || performance.now() < this.#reloadsFrom) return value;
     // The program of the node is newer than the schema.
     if (this.#schema === loaded) this.#schema = undefined;
-    return (await this.loadSchema().catch(() => schema)).read(part, path, json).value;
+    const again = (await this.loadSchema().catch(() => schema)).read(part, path, json);
+    if (!again.complete) this.#reloadsFrom = performance.now() + reloadPause;
+    return again.value;
   }
 }
 

@@ -6,7 +6,9 @@ namespace troupe {
 
 kj::Promise<HttpReply> DescribePublic(PublicWorker& worker) {
   const auto offers = [&worker](Described what, const TypeSchema& type, const std::string& method) {
-    if (method.empty()) return worker.users.Offers({Verb::kRead, type.id()});
+    // Readers need the schemas of all messages, which stand at the paths for publishing.
+    if (what == Described::kTopic && worker.users.Offers({Verb::kRead, type.id()})) return true;
+    if (method.empty()) return false;
     const Verb verb = what == Described::kActor ? Verb::kCall : Verb::kPublish;
     return worker.users.Offers({verb, type.id(), "", type.Find(method)->schema});
   };

@@ -55,6 +55,12 @@ TEST_P(SocketTalkTest, EachRequestIsJudged) {
   EXPECT_THAT(ann.Hear(), StartsWith("close 1008"));
 }
 
+TEST_P(SocketTalkTest, TheSchemaHasTheMessagesThatUsersMayOnlyRead) {
+  options_.users.allow = {"read Crier/*"};
+  Start();
+  EXPECT_THAT(Login("ann").Ask("{'type':'schema','id':1}"), HasSubstr("Crier/{name}/said"));
+}
+
 TEST_P(SocketTalkTest, AKeyIsTheSameAsByHttp) {
   Start();
   EXPECT_EQ(Login("ann").Ask(Add(1, "ann", ",'idempotencyKey':'k'")), Value(1, 1));
