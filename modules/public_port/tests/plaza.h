@@ -6,10 +6,14 @@
 #include "plaza.troupe.h"
 #include "troupe/actors/registry.h"
 #include "troupe/patterns/topic.h"
+#include "troupe/presence/presence.h"
+#include "troupe/reminders/reminders.h"
 
 namespace troupe {
 
-class StallActor final : public Stall::Actor {
+class StallActor final : public Stall::Actor, public Visited {
+  Task<void> OnJoin(std::string user) override { return Say("hall", user + " joins"); }
+  Task<void> OnLeave(std::string user) override { return Say("hall", user + " leaves"); }
   Task<uint64_t> Add(uint64_t by) override { co_return state_.value += by; }
   Task<uint64_t> Value() override { co_return state_.value; }
   Task<void> Say(std::string topic, std::string text) override {
@@ -31,6 +35,9 @@ class StallActor final : public Stall::Actor {
 inline void HostPlaza(Registry& registry) {
   registry.Host<StallActor>();
   registry.Host<Topic>();
+  registry.With<Presence>();
+  registry.With<Reminders>();
+  registry.With<Topics>();
   registry.Know<Crier>();
 }
 

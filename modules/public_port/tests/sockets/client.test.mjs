@@ -89,6 +89,23 @@ test("with one node", { concurrency: true }, async (t) => {
       assert.equal(await heard, "still here");
     },
 
+    async "a user is present until the last stay ends, or the client closes"() {
+      const news = (await plaza.login("gus").subscribe("Crier", "hall"))[Symbol.asyncIterator]();
+      const hear = async (text) => assert.equal((await news.next()).value.params.text, text);
+      const client = plaza.login("hal");
+      const [first, second] = await many(2, () => client.enter("Stall", "shop"));
+      await hear("hal joins");
+      first.leave();
+      await client.topic("Crier", "hall").said({ text: "still here" });
+      await hear("still here");
+      second.leave();
+      await hear("hal leaves");
+      const { ended } = await client.enter("Stall", "shop");
+      await hear("hal joins");
+      client.close();
+      await Promise.all([ended, hear("hal leaves")]);
+    },
+
     async "a call says why there is no connection"() {
       const client = plaza.login("fay", { urls: "ws://127.0.0.1:1" });
       await setTimeout(100);

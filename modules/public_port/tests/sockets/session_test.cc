@@ -67,6 +67,20 @@ TEST_P(SessionTest, ACallThatIsMinutesOnItsWayDoesNotRunAgain) {
   EXPECT_EQ(ReadStall("ann"), Value(1, 1));
 }
 
+TEST_P(SessionTest, AUserStaysThroughAKillAndLeavesAtOnceWithAGoodbye) {
+  Start();
+  const char* enter = "{'type':'enter','id':1,'path':'/actors/Stall/shop'}";
+  auto old = Login("ann", "a", 1), young = Login("ann", "b", 2), bob = Login("bob", "c");
+  bob.Ask(Subscribe(1));
+  EXPECT_THAT(old.Ask(enter), HasSubstr("result"));
+  EXPECT_THAT(bob.Hear(), HasSubstr("ann joins"));
+  cluster_->Kill("a");
+  EXPECT_THAT(young.Ask(enter), HasSubstr("result"));
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(bob.Hear(absl::Seconds(6)), "silence");
+  young.tcp.Send(ClientFrame(0x88, ""));
+  EXPECT_THAT(bob.Hear(absl::Seconds(1)), HasSubstr("ann leaves"));
+}
+
 TEST_P(SessionTest, ASilentClientIsClosed) {
   Start();
   auto ann = Login("ann");
