@@ -31,14 +31,22 @@ kj::Promise<void> NextRound(Host& host) { return host.timer().afterDelay(0 * kj:
 }  // namespace
 
 Endpoint::Endpoint(Host& host, PeerBuffers& buffers, Opening opening)
-    : host_(host), stream_(kj::mv(opening.stream)), input_(std::move(opening.early_bytes)),
-      unsent_(std::move(opening.response)), inbound_(buffers), outbound_(buffers) {
+    : host_(host),
+      stream_(kj::mv(opening.stream)),
+      input_(std::move(opening.early_bytes)),
+      unsent_(std::move(opening.response)),
+      inbound_(buffers),
+      outbound_(buffers) {
   auto no_room = inbound_.Ended().exclusiveJoin(outbound_.Ended());
   auto fail = [this](kj::Exception&& e) -> kj::Promise<void> {
     Close(CloseCode::kTryAgain, "");
     return kj::mv(e);
   };
-  writing_ = WriteAll().AsPromise().exclusiveJoin(kj::mv(no_room)).catch_(kj::mv(fail)).eagerlyEvaluate(nullptr);
+  writing_ = WriteAll()
+                 .AsPromise()
+                 .exclusiveJoin(kj::mv(no_room))
+                 .catch_(kj::mv(fail))
+                 .eagerlyEvaluate(nullptr);
   pinging_ = Ping().eagerlyEvaluate(nullptr);
 }
 
@@ -72,7 +80,11 @@ Task<void> Endpoint::ReadSome() {
 void Endpoint::Answer(const Received& frame) {
   using enum Received::Kind;
   if (frame.kind == kPing) Send(Opcode::kPong, {frame.data});
-  if (frame.kind == kClose) Close(frame.code, "");
+  if (frame.kind == kClose) {
+    using enum CloseCode;
+    peer_has_left_ = frame.code == kNormal || frame.code == kGoingAway || frame.code == kNoCode;
+    Close(frame.code, "");
+  }
   if (frame.kind == kViolation) Close(frame.code, frame.data);
   if (frame.kind == kBinary) Close(CloseCode::kUnsupportedData, "expected JSON as text");
   if (int64_t ms = 0; frame.kind == kPong && absl::SimpleAtoi(frame.data, &ms)) {
@@ -84,13 +96,15 @@ void Endpoint::Answer(const Received& frame) {
 kj::Promise<void> Endpoint::Ping() {
   return host_.timer().afterDelay(kPingEvery).then([this] {
     const absl::Time now = host_.clock().Now();
-    if (!CloseIfLagging(now)) Send(Opcode::kPing, {std::to_string(absl::ToInt64Milliseconds(now - opened_))});
+    if (!CloseIfLagging(now))
+      Send(Opcode::kPing, {std::to_string(absl::ToInt64Milliseconds(now - opened_))});
     return Ping();
   });
 }
 
 bool Endpoint::CloseIfLagging(absl::Time now) {
-  if (now - echoed_ > kLagMax) Close(CloseCode::kTryAgain, "expected a pong for a ping of the last 25 s");
+  if (now - echoed_ > kLagMax)
+    Close(CloseCode::kTryAgain, "expected a pong for a ping of the last 25 s");
   return closed_;
 }
 
@@ -139,7 +153,8 @@ void Endpoint::Close(CloseCode code, std::string_view reason) {
 
 // Unread bytes would make the system reset the connection, and the peer could miss the close frame.
 kj::Promise<void> Endpoint::Finish() {
-  return writing_.then([this] { return IgnoreAll().AsPromise(); }).exclusiveJoin(host_.timer().afterDelay(kClosingLimit));
+  return writing_.then([this] { return IgnoreAll().AsPromise(); })
+      .exclusiveJoin(host_.timer().afterDelay(kClosingLimit));
 }
 
 Task<void> Endpoint::IgnoreAll() {

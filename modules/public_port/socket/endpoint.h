@@ -25,8 +25,8 @@ class Endpoint {
   Endpoint(Host& host, PeerBuffers& buffers, Opening opening);
   KJ_DISALLOW_COPY(Endpoint);
 
-  // Resolves to the next frame, which needs an answer only if it is kText. Waits while the peer does
-  // not read. Rejects if the connection is lost.
+  // Resolves to the next frame, which needs an answer only if it is kText. Waits while the peer
+  // does not read. Rejects if the connection is lost.
   Task<Received> Receive(size_t message_bytes_max);
   // Returns false only if all that was received last is younger than 25 seconds (README.md S4).
   bool CloseIfLagging(absl::Time now);
@@ -40,6 +40,7 @@ class Endpoint {
   // Only the first call counts, and nothing is sent after it.
   void Close(CloseCode code, std::string_view reason);
   bool closed() const { return closed_; }
+  bool peer_has_left() const { return peer_has_left_; }  // It has closed with a normal code.
   kj::Promise<void> WhenClosed() { return kj::mv(closing_.promise); }  // Call it once.
   // After Close(), and the end of Receive(). Resolves when the connection may be dropped.
   kj::Promise<void> Finish();
@@ -56,7 +57,7 @@ class Endpoint {
 
   Host& host_;
   kj::Own<kj::AsyncIoStream> stream_;
-  bool closed_ = false;
+  bool closed_ = false, peer_has_left_ = false;
   kj::PromiseFulfillerPair<void> closing_ = kj::newPromiseAndFulfiller<void>();
 
   FrameReader reader_;

@@ -28,16 +28,17 @@ SocketTalk::SocketTalk(SocketServer& server, websocket::Endpoint& endpoint, std:
                     .then([this] { self_.Refuse(0, Problem(408, "expected a hello within 10 s")); })
                     .eagerlyEvaluate(nullptr)) {}
 
+SocketTalk::~SocketTalk() noexcept(false) {
+  server_.sockets_.erase(listed_);
+  if (self_.endpoint.peer_has_left()) standing_.LeaveAll();
+}
+
 Task<void> SocketTalk::Run() {
-  using enum websocket::CloseCode;
   using Kind = websocket::Received::Kind;
   while (!self_.endpoint.closed()) {
     auto received = self_.endpoint.Receive(self_.user ? worker_.options.limits.body_bytes
                                                       : kSocketHelloBytesMax);
     const websocket::Received frame = co_await received;
-    const bool is_goodbye =
-        frame.code == kNormal || frame.code == kGoingAway || frame.code == kNoCode;
-    if (frame.kind == Kind::kClose && is_goodbye) standing_.LeaveAll();
     co_await Pay(PublicLimits::CostOf(frame.data.size()));
     if (frame.kind == Kind::kText && !self_.CloseIfExpired()) co_await Take(frame.data);
     if (!self_.name().empty() || standing_.size() > 0) known_->fulfill();

@@ -15,7 +15,7 @@ class SocketTalk {
  public:
   SocketTalk(SocketServer& server, websocket::Endpoint& endpoint, std::string address,
              kj::Own<kj::PromiseFulfiller<void>> known);
-  ~SocketTalk() noexcept(false) { server_.sockets_.erase(listed_); }
+  ~SocketTalk() noexcept(false);
   KJ_DISALLOW_COPY(SocketTalk);
 
   Task<void> Run();  // Resolves when the endpoint is closed. Rejects if the connection is lost.
