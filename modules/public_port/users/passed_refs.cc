@@ -36,9 +36,10 @@ void CollectRefs(const capnp::DynamicValue::Reader& value, std::set<ActorId>& ou
 
 }  // namespace
 
-std::set<ActorId> RefsPassed(const Payload& params, capnp::StructSchema schema) {
+std::set<ActorId> RefsPassed(const Payload& params, capnp::StructSchema schema,
+                             kj::Own<CallOrigin> origin) {
   std::set<ActorId> out;
-  IncomingMessage message(params, {});
+  IncomingMessage message(params, kj::mv(origin));
   CollectRefs(message.root().getAs<capnp::DynamicStruct>(schema), out);
   return out;
 }

@@ -8,7 +8,9 @@
 
 namespace troupe {
 
-// `params` must have been made from JSON, which cannot fill an AnyPointer.
-std::set<ActorId> RefsPassed(const Payload& params, capnp::StructSchema schema);
+// `params` must have been made from JSON, which cannot fill an AnyPointer. Refs can be read only
+// with an `origin`, which is not called.
+std::set<ActorId> RefsPassed(const Payload& params, capnp::StructSchema schema,
+                             kj::Own<CallOrigin> origin);
 
 }  // namespace troupe

@@ -123,7 +123,7 @@ std::optional<kj::Promise<void>> PublicUsers::Judge(const SharedUser& user, cons
   };
   if (!may_be_allowed(wish)) return kj::Promise<void>(Refusal(*user, wish));
   if (wish.method && !params.empty()) {
-    for (const ActorId& ref : RefsPassed(params, wish.method->getParamType())) {
+    for (const ActorId& ref : RefsPassed(params, wish.method->getParamType(), Share(origin_))) {
       const Wish pass{Verb::kPass, ref.type, ref.key};
       if (!may_be_allowed(pass)) return kj::Promise<void>(Refusal(*user, pass));
     }
@@ -178,14 +178,11 @@ Task<void> PublicUsers::CheckAgain(SharedUser user, Wish wish) {
     // New rules wake all readers at once, and their questions should not come in one burst.
     const absl::Duration spread = node_.options().recheck / 10 * tries;
     co_await host_.timer().afterDelay(ToKj(spread * host_.random().Unit()));
-    try {
-      auto checked = Check(user, wish);
-      co_await checked;
-      co_return;
-    } catch (...) {
-      if (tries == kRecheckTries || ErrorCodeOf(internal::CaughtException()) != ErrorCode::kBusy)
-        throw;
-    }
+    auto checking = Check(user, wish);
+    auto checked = co_await Settled(checking);
+    if (checked.ok()) co_return;
+    if (tries == kRecheckTries || ErrorCodeOf(checked.exception()) != ErrorCode::kBusy)
+      co_await Fail(kj::mv(checked.exception()));
   }
 }
 

@@ -61,7 +61,8 @@ class ClubActor final : public WithWorkflows<Club, ClubActor> {
   Task<std::string> AskVia(const std::string& via, uint32_t ms) {
     if (via == "pool") return context().Pool<Porter>().Who();
     if (via == "child") return child_.Who();
-    if (via == "callback") return kj::evalLater([this] { return DescribeCaller(context()); });
+    if (via == "callback")
+      return kj::evalLater([this] { return DescribeCaller(context()); }).eagerlyEvaluate(nullptr);
     if (via.starts_with("as ann ")) {
       const CallOptions ann{.metadata = MetadataOfUser("ann")};
       return context().Get<Club>("{a}relay", ann).Peek(via.substr(7), ms);

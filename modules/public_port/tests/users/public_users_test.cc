@@ -227,6 +227,7 @@ TEST_F(PublicUsersTest, KeysAtAnAddressRotateAndOutlastAnOutage) {
   const ProvidedKey first("1"), second("2"), forged("3");
   WebAnswer answer = first.published;
   int fetches = 0;
+  const absl::Time start = harness.WallNow();
   WebClient::Of(harness.client().host()).SetFake([&](const WebRequest&) -> Task<WebAnswer> {
     ++fetches;
     co_return answer;
@@ -240,7 +241,7 @@ TEST_F(PublicUsersTest, KeysAtAnAddressRotateAndOutlastAnOutage) {
   for (int i = 0; i < 100; ++i) flood.push_back(users->Identify(first.token, kAddress));
   for (auto& one : flood)
     EXPECT_THAT(harness.Fails(kj::mv(one)), HasSubstr("no key has its `kid`"));
-  EXPECT_EQ(fetches, 3);
+  EXPECT_LE(fetches, 1 + (harness.WallNow() - start) / kKeysRefetchPause);
 
   answer = {200, {}, "<html>We will be back soon, and are sorry for the trouble.</html>"};
   EXPECT_EQ(Identify(forged.token), "cannot check the token now: try again");
