@@ -7,6 +7,7 @@
 #include "troupe/public_port/users/jwt.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/strangers.h"
 
 namespace troupe {
 namespace {
@@ -86,12 +87,15 @@ Task<Logins::Found> Logins::ByKeys(std::string token, std::string address) {
   co_return co_await Verify(token, address);
 }
 
-kj::Promise<Logins::Found> Logins::Verify(const std::string& token, const std::string&) {
+kj::Promise<Logins::Found> Logins::Verify(const std::string& token, const std::string& address) {
   auto found = std::make_shared<Found>();
   auto check = [found, token, keys = node_.keys(), options = node_.options().jwt,
-                now = host_.clock().WallNow()] { *found = VerifyJwt(token, *keys, options, now); };
-  return host_.Offload(kj::mv(check))
-      .then([found]() { return std::move(*found); },
+                now = host_.clock().WallNow()] {
+    *found = VerifyJwt(token, *keys, options, now);
+    return found->ok();
+  };
+  return CheckStranger(host_, address + ":0", kj::mv(check))
+      .then([found](bool) { return std::move(*found); },
             [](kj::Exception&&) { return Found(absl::UnavailableError("")); });
 }
 

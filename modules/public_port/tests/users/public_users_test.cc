@@ -62,7 +62,7 @@ class PublicUsersTest : public ClubTest {
     return status.frame.asReader().getNotice().cStr();
   }
 
-  static constexpr char kFine[] = "(no error)", kAddress[] = "10.0.0.1:1";
+  static constexpr char kFine[] = "(no error)", kAddress[] = "10.0.0.1";
   const std::string folder =
       ::testing::TempDir() + "troupe-users-" + std::to_string(getpid()) + "/";
   int versions = 0;
