@@ -176,9 +176,7 @@ kj::Promise<void> HttpConnection::Send(HttpReply reply) {
   if (reply.events == nullptr) return Write(HeadOf(reply, request_) + reply.body);
   // The client has nothing more to say, so a read ends when it goes away.
   auto byte = kj::heap<char>();
-  auto gone = stream_->tryRead(byte.get(), 1, 1).then([](size_t) -> kj::Promise<void> {
-    return Disconnected("the reader of the events has gone");
-  });
+  auto gone = stream_->tryRead(byte.get(), 1, 1).ignoreResult();
   return SendEvents(std::move(reply)).AsPromise().exclusiveJoin(gone.attach(kj::mv(byte)));
 }
 

@@ -23,6 +23,9 @@ struct PublicServer::Connection {
       : peer(from),
         http(worker.host.timer(), &worker.buffers, kj::mv(stream),
              {kPublicHeadBytes, worker.options.limits.body_bytes, kPublicHeadBytes}) {}
+  ~Connection() noexcept(false) {
+    if (known.get() != nullptr) known->fulfill();  // A broken promise costs much more.
+  }
 
   const std::string peer;
   HttpConnection http;

@@ -66,8 +66,7 @@ TEST_P(PublicPortTest, WhatIsNotPublicLooksLikeWhatDoesNotExist) {
 
 TEST_P(PublicPortTest, ErrorsTellOnlyWhatTheMethodSays) {
   Start();
-  EXPECT_THAT(Ask(Call("ann", "refuse", R"({"text":"sold out"})")),
-              Is(422, R"("detail":"sold out")"));
+  EXPECT_THAT(Ask(Call("ann", "refuse", R"({"text":"sold out"})")), Is(422, "sold out"));
   EXPECT_THAT(Ask(Call("ann", "meet", R"({"other":"None/x"})")),
               AllOf(Is(400), Not(HasSubstr("Topic"))));
   EXPECT_THAT(Ask(Call("ann", "meet", R"({"other":"Stall/bob"})")), Is(403));
