@@ -1,6 +1,7 @@
 #include "troupe/runtime/stranger_queue.h"
 
 #include <algorithm>
+#include <cmath>
 
 namespace troupe {
 namespace {
@@ -84,10 +85,11 @@ std::optional<uint64_t> StrangerQueue::Choose() {
 void StrangerQueue::Advance(absl::Time now) {
   budget_ = std::min(kBurst, budget_ + (now - std::exchange(filled_at_, now)) * cores_);
   if (now < forgiven_at_ + kDebtHalfLife) return;
-  forgiven_at_ = now;
+  const double kept =
+      std::exp2(-absl::FDivDuration(now - std::exchange(forgiven_at_, now), kDebtHalfLife));
   for (Line& line : lines_) {
     for (auto it = line.addresses.begin(); it != line.addresses.end();) {
-      Update(line, it++->first, [](Address& address) { address.debt /= 2; });
+      Update(line, it++->first, [kept](Address& address) { address.debt *= kept; });
     }
   }
 }

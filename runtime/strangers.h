@@ -15,7 +15,7 @@ namespace troupe {
 
 // Runs `check` for a peer of the public port, on another thread. `check` returns whether the peer
 // has proved itself, and then its time does not count against the budget. It must own all that it
-// uses, because it may still run after the promise is dropped. `peer_address` is "host:port".
+// uses, because it may still run after the promise is dropped. `peer_address` is a CountedPart().
 //
 // Resolves to the result of `check`, or rejects with what it threw. Rejects with OVERLOADED if its
 // turn has not come within 5 seconds. In the simulator, `check` runs on the loop.

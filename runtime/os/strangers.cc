@@ -3,7 +3,6 @@
 #include <memory>
 #include <vector>
 
-#include "troupe/runtime/counted_part.h"
 #include "troupe/runtime/os/security.h"
 #include "troupe/runtime/os/uv_network.h"
 
@@ -49,7 +48,7 @@ kj::Promise<bool> CheckStranger(Host& host, std::string_view peer_address,
   if (security == nullptr) return kj::evalLater(kj::mv(check));
   auto proved = std::make_shared<bool>();
   auto checked = security->strangers.Run(
-      {StrangerQueue::Port::kPublic, CountedPart(peer_address)}, absl::ZeroDuration(),
+      {StrangerQueue::Port::kPublic, std::string(peer_address)}, absl::ZeroDuration(),
       [proved, check = kj::mv(check)]() mutable { return *proved = check(); });
   return host.timer().timeoutAfter(kStrangerWaitLimit,
                                    checked.then([proved](absl::Duration) { return *proved; }));

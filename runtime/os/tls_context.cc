@@ -42,10 +42,11 @@ absl::StatusOr<X509List> SetIdentity(TlsContext& context, const PemFile& chain,
   SSL_CTX_set_mode(ssl, SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_max_cert_list(ssl, kPeerChainBytesMax);
-  // With the larger groups, a stranger could make a handshake up to 100 times as expensive.
-  if (SSL_CTX_set1_groups_list(ssl, "X25519MLKEM768:X25519:P-256:P-384") != 1) {
+  // Every peer must know P-256. Some would rather have P-384, which makes a handshake five times as
+  // expensive. This does not limit the keys of certificates.
+  if (SSL_CTX_set1_groups_list(ssl, "X25519MLKEM768:X25519:P-256") != 1) {
     TakeOpenSslError();  // The first one needs OpenSSL 3.5.
-    KJ_REQUIRE(SSL_CTX_set1_groups_list(ssl, "X25519:P-256:P-384") == 1);
+    KJ_REQUIRE(SSL_CTX_set1_groups_list(ssl, "X25519:P-256") == 1);
   }
   if (SSL_CTX_use_certificate(ssl, shown[0].get()) != 1 ||
       SSL_CTX_use_PrivateKey(ssl, secret.get()) != 1 || !ShowIssuers(ssl, shown)) {

@@ -56,12 +56,17 @@ int TlsSession::OnCertificate(int verified, X509_STORE_CTX* verification) {
   return 0;
 }
 
-// In TLS 1.2, a request to negotiate again shows only by the alert that refuses it.
-void TlsSession::OnMessage(int sent, int, int type, const void*, size_t, SSL* ssl, void*) {
+void TlsSession::OnMessage(int sent, int, int type, const void* bytes, size_t size, SSL* ssl,
+                           void*) {
   if (type != (sent ? SSL3_RT_ALERT : SSL3_RT_HANDSHAKE)) return;
   auto& self = *static_cast<TlsSession*>(BIO_get_data(SSL_get_rbio(ssl)));
-  if (++self.late_messages_ <= kLateMessagesFree + self.moved_bytes / kBytesPerLateMessage) return;
-  self.refusal_ = "it changes its keys too often";
+  if (sent) {
+    // OpenSSL would only warn, as often as it is asked.
+    if (size == 2 && static_cast<const kj::byte*>(bytes)[1] == SSL_AD_NO_RENEGOTIATION)
+      self.refusal_ = "it wants to negotiate again";
+  } else if (++self.late_messages_ > kLateMessagesFree + self.moved_bytes / kBytesPerLateMessage) {
+    self.refusal_ = "it changes its keys too often";
+  }
 }
 
 void TlsSession::Open() {

@@ -94,7 +94,7 @@ kj::Promise<Logins::Found> Logins::Verify(const std::string& token, const std::s
     *found = VerifyJwt(token, *keys, options, now);
     return found->ok();
   };
-  return CheckStranger(host_, address + ":0", kj::mv(check))
+  return CheckStranger(host_, address, kj::mv(check))
       .then([found](bool) { return std::move(*found); },
             [](kj::Exception&&) { return Found(absl::UnavailableError("")); });
 }

@@ -15,8 +15,9 @@ TEST_F(CertificatesTest, OnlyProgramsWithACertificateConnect) {
     EXPECT_EQ(client.Get<Greeter>("world").Greet("a").Wait(wait).times, 1u);
     nodes.Kill(0, SIGKILL);
     EXPECT_EQ(client.Get<Greeter>("world").Greet("a").Wait(wait).times, 2u);
+    const size_t starts = TimesLogged(nodes.nodes()[0], " ready ");
     nodes.Start(0);
-    EXPECT_TRUE(Logs(nodes.nodes()[0], "ready"));
+    EXPECT_TRUE(Logs(nodes.nodes()[0], " ready ", starts + 1));
     Client of_threads({.nodes = nodes.addresses(), .certs = certs() + "/client"});
     EXPECT_EQ(of_threads.Get<Greeter>("threads").Greet("a").Wait().times, 1u);
   }

@@ -20,6 +20,7 @@ std::string AClientHello() {
   SSL* const ssl = SSL_new(context);
   KJ_DEFER(SSL_free(ssl); SSL_CTX_free(context));
   SSL_set_bio(ssl, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
+  SSL_set1_groups_list(ssl, "P-256");
   SSL_connect(ssl);
   std::string hello(4096, '\0');
   hello.resize(BIO_read(SSL_get_wbio(ssl), hello.data(), 4096));
@@ -115,7 +116,7 @@ TEST_F(Strangers, TlsOnAPlainPortFailsClearly) {
 TEST_F(Strangers, AreCheckedOffTheLoopWhichMayGiveUpAtAnyTime) {
   auto machine = UvMachine::Create({.node = "n"}).value();
   const auto check = [&machine] {
-    return CheckStranger(machine->control(), "10.0.0.1:1", [loop = std::this_thread::get_id()] {
+    return CheckStranger(machine->control(), "10.0.0.1", [loop = std::this_thread::get_id()] {
       return std::this_thread::get_id() != loop;
     });
   };
@@ -124,7 +125,7 @@ TEST_F(Strangers, AreCheckedOffTheLoopWhichMayGiveUpAtAnyTime) {
   std::atomic<bool> go_on = false;
   std::vector<kj::Promise<bool>> waiting;
   while (waiting.size() < 17'000) {
-    waiting.push_back(CheckStranger(machine->control(), "10.0.0.1:1", [&go_on] {
+    waiting.push_back(CheckStranger(machine->control(), "10.0.0.1", [&go_on] {
       while (!go_on) absl::SleepFor(absl::Milliseconds(1));
       return false;
     }));
@@ -180,6 +181,7 @@ TEST_F(ServerTlsTest, SpeaksOnlyModernTlsAndResumes) {
     EXPECT_THAT(Visit(version + " -alpn h2,http/1.1 -sess_out session"),
                 AllOf(HasSubstr("ALPN protocol: http/1.1"), HasSubstr("welcome")));
     EXPECT_THAT(Visit(version + " -sess_in session"), HasSubstr("Reused, "));
+    EXPECT_THAT(Visit(version + " -groups P-384:X25519"), HasSubstr("Temp Key: X25519"));
   }
   EXPECT_THAT(Visit("-tls1_2 -cipher kRSA:kDHE:SHA1:SHA256:SHA384"),
               HasSubstr("handshake failure"));
