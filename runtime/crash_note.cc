@@ -23,12 +23,18 @@ std::optional<CrashNote> CrashNote::Parse(std::span<const std::byte> bytes) {
 }
 
 void CrashNote::Blame(const UserCode& code, std::string_view by) {
-  type = code.owner().type;
-  call = code.occasion().call;
+  // The fields hold zeros, or the key stream that encrypts them (membership's CrashReports).
+  const auto mix = [](std::string_view text, char* field, size_t room) {
+    text = text.substr(0, room);
+    for (const char c : text) *field++ ^= c;
+    return static_cast<uint16_t>(text.size());
+  };
+  type ^= code.owner().type;
+  call ^= code.occasion().call;
   caller = code.occasion().caller;
   by.copy(cause, sizeof cause - 1);
-  std::string_view(code.occasion().place).copy(place, kPlaceBytesMax);
-  key_bytes = static_cast<uint16_t>(code.owner().key.copy(key, sizeof key));
+  mix(code.occasion().place, place, kPlaceBytesMax);
+  key_bytes = mix(code.owner().key, key, sizeof key);
 }
 
 std::span<const std::byte> CrashNote::bytes() const {

@@ -1,5 +1,6 @@
 #include "troupe/membership/service/crash_reports.h"
 
+#include <openssl/evp.h>
 #include <openssl/sha.h>
 
 #include <algorithm>
@@ -22,6 +23,28 @@ Id128 NonceOf(const Id128& secret) {
   Id128 nonce;
   std::memcpy(static_cast<void*>(&nonce), hash, sizeof nonce);
   return nonce;
+}
+
+// Encrypts or decrypts with AES-256 in counter mode. A signal handler cannot run a cipher, so the
+// empty note is encrypted, and Blame() mixes the texts in. The secret serves for one note only.
+CrashNote MixWithKeyStream(CrashNote note, const GossipKey& gossip_key) {
+  GossipKey key;  // Gossip must not share a key stream with the notes.
+  const std::string seed = "crash note" + std::string(gossip_key.begin(), gossip_key.end());
+  SHA256(reinterpret_cast<const unsigned char*>(seed.data()), seed.size(), key.data());
+  EVP_CIPHER_CTX* cipher = EVP_CIPHER_CTX_new();
+  KJ_DEFER(EVP_CIPHER_CTX_free(cipher));
+  KJ_REQUIRE(EVP_EncryptInit_ex(cipher, EVP_aes_256_ctr(), nullptr, key.data(),
+                                reinterpret_cast<const unsigned char*>(&note.secret)) == 1);
+  const auto mix = [cipher](void* field, int size) {
+    auto* bytes = static_cast<unsigned char*>(field);
+    KJ_REQUIRE(EVP_EncryptUpdate(cipher, bytes, &size, bytes, size) == 1);
+  };
+  mix(&note.cluster, sizeof note.cluster);
+  mix(&note.type, sizeof note.type);
+  mix(&note.call, sizeof note.call);
+  mix(note.place, CrashNote::kPlaceBytesMax);
+  mix(note.key, sizeof note.key);
+  return note;
 }
 
 Bug BugOf(const std::string& node, const CrashNote& note) {
@@ -61,16 +84,33 @@ void CrashReports::OnNewMap() {
       addresses.push_back(node->addresses.front());
     }
   }
+  const CrashNote note{
+      .cluster = map.cluster, .secret = secret_, .boot = self_.boot, .build = self_.options.build};
   self_.machine.PrepareCrashNote(
-      {.cluster = map.cluster, .secret = secret_, .boot = self_.boot, .build = self_.options.build},
-      addresses);
+      keys_.empty() ? note : MixWithKeyStream(note, keys_.keys().front()), addresses);
+}
+
+void CrashReports::SetKeys(GossipKeys keys) {
+  keys_ = std::move(keys);
+  if (maps_.map() != nullptr) OnNewMap();
+}
+
+// Returns nullopt if the note is of another cluster.
+std::optional<CrashNote> CrashReports::Decrypt(const CrashNote& note) const {
+  if (note.cluster == self_.cluster && keys_.empty()) return note;
+  for (const GossipKey& key : keys_.keys()) {
+    const CrashNote plain = MixWithKeyStream(note, key);
+    if (plain.cluster == self_.cluster) return plain;
+  }
+  return std::nullopt;
 }
 
 void CrashReports::OnNote(const CrashNote& note) {
   const NodeEntry* node = maps_.map() == nullptr ? nullptr : maps_.map()->FindBoot(note.boot);
   if (node == nullptr || node->nonce != NonceOf(note.secret)) return;
-  if (!reporting_.insert(note.boot).second) return;
-  const Bug bug = BugOf(node->name, note);
+  const auto plain = Decrypt(note);
+  if (!plain || !reporting_.insert(note.boot).second) return;
+  const Bug bug = BugOf(node->name, *plain);
   announcer_.TellCrash(bug);
   evidence_.OnCrash(bug);
   tasks_.add(self_.host.timer()
@@ -82,8 +122,8 @@ void CrashReports::OnNote(const CrashNote& note) {
 kj::Promise<void> CrashReports::ReportLastCrash() {
   const auto note = self_.machine.last_crash();
   if (!note) return kj::READY_NOW;
-  auto reported = note->cluster == self_.cluster ? Report(BugOf(self_.name(), *note))
-                                                 : kj::Promise<void>(kj::READY_NOW);
+  const auto plain = Decrypt(*note);
+  auto reported = plain ? Report(BugOf(self_.name(), *plain)) : kj::Promise<void>(kj::READY_NOW);
   return reported.then([this] { self_.machine.ForgetLastCrash(); });
 }
 

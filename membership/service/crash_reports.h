@@ -28,10 +28,12 @@ class CrashReports {
   Id128 nonce() const;
 
   void OnNewMap();
+  void SetKeys(GossipKeys keys);  // They also encrypt the notes.
   void OnNote(const CrashNote& note);
   kj::Promise<void> ReportLastCrash();  // See Membership.
 
  private:
+  std::optional<CrashNote> Decrypt(const CrashNote& note) const;
   kj::Promise<void> Report(Bug bug);
 
   Self& self_;
@@ -40,6 +42,7 @@ class CrashReports {
   EvidenceShell& evidence_;
   Announcer& announcer_;
   const Id128 secret_;
+  GossipKeys keys_ = self_.options.gossip_keys;
   std::set<Boot> reporting_;
   Tasks tasks_;
 };

@@ -61,7 +61,9 @@ void Membership::OnEvidence(const std::string& node, Boot boot, Evidence evidenc
 void Membership::OnTraffic(const std::string& node, Boot boot) { impl_->OnTraffic(node, boot); }
 
 absl::Status Membership::SetGossipKeys(GossipKeys keys) {
-  return impl_->gossip.SetKeys(std::move(keys));
+  const absl::Status set = impl_->gossip.SetKeys(std::move(keys));
+  impl_->crashes.SetKeys(gossip_keys());
+  return set;
 }
 const GossipKeys& Membership::gossip_keys() const { return impl_->gossip.seal().keys(); }
 GossipSealCounters Membership::gossip_seal() const { return impl_->gossip.seal().counters(); }
