@@ -240,10 +240,13 @@ void Messenger::Dial(int rank) {
 void Messenger::OnArrival(BulkArrival arrival) {
   const auto from = static_cast<int>(arrival.to.from);
   if (tasks_ == nullptr) return;
-  Watch(from, AcceptBulk(host_, kj::mv(arrival)).then([this, from](BulkConnection&& connection) {
-    if (!connection.peer_may_be_node) return Break(from, "the peer has a client's certificate");
-    Adopt(from, kj::mv(connection));
-  }));
+  // Anybody can name a rank. So only a node's connection counts, and its dialer reports a failure.
+  auto accepted = AcceptBulk(host_, kj::mv(arrival));
+  Watch(from, accepted.then(
+                  [this, from](BulkConnection&& connection) {
+                    if (connection.peer_may_be_node) Adopt(from, kj::mv(connection));
+                  },
+                  [](kj::Exception&&) {}));
 }
 
 void Messenger::Adopt(int rank, BulkConnection connection) {
