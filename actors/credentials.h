@@ -1,5 +1,5 @@
 // Credentials: the entries in the metadata of a call that say who has made it. Nodes add and strip
-// them. Whether the caller may make the call is for interceptors to judge.
+// them. Whether the caller may make the call is for the Authorizer to judge.
 //
 // Pure.
 #pragma once
@@ -14,7 +14,7 @@ inline constexpr char kAuthorization[] = "authorization";  // The token's key in
 // Metadata keys with this prefix are reserved for troupe. A node strips such entries from the calls
 // of clients, except kTicket (see names/ticket_key.h). The node then
 // adds kCertificate if the client has a certificate. If the client has neither certificate nor
-// token, the node adds kAnonymous, provided that an interceptor asks for it.
+// token, the node adds kAnonymous, provided that it has an Authorizer.
 inline constexpr char kReservedMetadata[] = "troupe-";
 // The key of the entry with the common name in the client's certificate.
 inline constexpr char kCertificate[] = "troupe-certificate";
@@ -26,8 +26,13 @@ inline constexpr char kAnonymous[] = "troupe-anonymous";
 inline constexpr char kTokenHash[] = "troupe-token-hash";
 // The key of an entry that marks the messages that a client has published to a topic.
 inline constexpr char kPublishedByClient[] = "troupe-published-by-client";
+// The keys of the entries that a public port adds (who_calls.h). kUser is "user:NAME" or "visitor".
+inline constexpr char kUser[] = "troupe-user";
+inline constexpr char kUserClaims[] = "troupe-claims";
+// Only in what ActorContext::Metadata() returns: the user or certificate has made this very call.
+inline constexpr char kDirectCaller[] = "troupe-direct";
 inline constexpr const char* kCredentialKeys[] = {kCertificate, kAnonymous, kTokenHash,
-                                                  kPublishedByClient};
+                                                  kPublishedByClient, kUser};
 
 // Returns the entries of a call's metadata that prove who has made the call, with a hash in place
 // of the token. A topic stores these entries with each message.
@@ -35,6 +40,11 @@ CallMetadata Credentials(const CallMetadata& metadata);
 // Like Credentials(), but under other keys, and empty unless a client has called the topic. A topic
 // stores these entries with each subscriber, and adds them to its deliveries.
 CallMetadata SubscriberCredentials(const CallMetadata& metadata);
+CallMetadata SubscriberIn(const CallMetadata& delivery);  // Gives them their usual keys again.
+// Returns true for a delivery whose message a client has published, or has subscribed to.
+bool IsRelayed(const CallMetadata& delivery);
+// Returns the metadata without tokens and reserved entries.
+CallMetadata WithoutCredentials(const CallMetadata& metadata);
 inline std::string OfSubscriber(const char* key) { return std::string(key) + "-of-subscriber"; }
 
 }  // namespace troupe

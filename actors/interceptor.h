@@ -7,7 +7,7 @@
 //   };
 //   return troupe::Main(argc, argv).Intercept(std::make_shared<Audit>()).Host<...>().Run();
 //
-// All calls to actors and pools are intercepted, whoever makes them. There are three exceptions:
+// All allowed calls (authorizer.h) to actors and pools are intercepted. There are three exceptions:
 // calls to observers and children, calls of the framework itself (such as `troupe resume`), and
 // repeated calls that get a stored answer. If a node dies while an actor runs a call
 // and has already called other actors, another node runs the call again. That node does not call
@@ -66,11 +66,6 @@ class Interceptor {
   virtual void Before(CallInfo&) {}
   // Called when the call is answered, once for each Before() that did not throw.
   virtual void After(const CallInfo&, const CallResult&) {}
-  // Return true if this interceptor must tell calls made on behalf of an anonymous client (no
-  // token, no certificate) from calls that actors make on their own initiative. Nodes then add the
-  // metadata entry kAnonymous (credentials.h) to the calls of such clients, which costs a few
-  // bytes per call.
-  virtual bool JudgesCallers() const { return false; }
 };
 
 using Interceptors = std::vector<std::shared_ptr<Interceptor>>;

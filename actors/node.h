@@ -34,13 +34,6 @@ struct NodeOptions {
   // process has a lower limit, that limit applies.
   uint64_t memory_bytes = 0;
   ReplicaOptions replica;
-  // What clients may ask of the node's extensions (node_extension.h). Null if they may ask all.
-  WhyNotAllowed why_not_allowed = nullptr;
-  // Returns the reason why a caller with this metadata may not see the state of actors of this
-  // type, or an empty string if it may. Null if everybody may. Not called if the function
-  // why_no_operator in MembershipOptions is set: then only operators may see states. Thread-safe.
-  std::function<std::string(const CallMetadata& caller, const HostedType& type)> why_no_state =
-      nullptr;
 };
 
 class Node final {

@@ -27,11 +27,6 @@ struct Introduction;
 struct NodeOptions;
 struct StatusOfNode;
 
-// Returns the reason why a client with this certificate may not use `method` of `type`, such as
-// "Blobs.put" of "Blobs", or an empty string if it may. Thread-safe.
-using WhyNotAllowed = std::function<std::string(
-    const std::string& certificate, const std::string& type, const std::string& method)>;
-
 class NodeSelf {
  public:
   virtual Machine& machine() = 0;

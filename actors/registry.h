@@ -161,7 +161,7 @@ class Registry {
   // For tests.
   Registry OnDisk() const;
 
-  bool judges_callers() const;  // True if an interceptor says so (Interceptor::JudgesCallers()).
+  bool judges_callers() const;  // True if a module is an Authorizer (authorizer.h).
 
   const std::vector<std::shared_ptr<Module>>& modules() const { return modules_; }
   const Module* ModuleOf(TableId table) const;  // Null if there is none.

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <utility>
 
+#include "troupe/rpc/segments.h"
 #include "troupe/rpc/small_message.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/work.h"
@@ -202,7 +203,7 @@ kj::Own<Frame> FrameStream::NextFrame(size_t bytes_max) {
   const absl::Duration transit = TransitOf(prefix.sent_ms);
   parsed_bytes_ += kPrefixBytes + words * kWord;
   return kj::heap<Frame>(prefix.kind, transit, kj::atomicAddRef(*chunk_),
-                         kj::arrayPtr(body, prefix.header_words),
+                         FewSegments(kj::arrayPtr(body, prefix.header_words)),
                          kj::arrayPtr(body + prefix.header_words, prefix.payload_words));
 }
 

@@ -93,10 +93,17 @@ void Activation::Stop() {
 
 // ---- Calls that arrive
 
+std::optional<kj::Exception> Activation::WhyNotByTicket(const InboundCall& call) {
+  if (self_.stopped || unfit() || self_.worker.quarantine().Concerns(self_.id)) return std::nullopt;
+  return Parts().WhyNotByTicket(call);
+}
+
 bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
   if (self_.stopped) return false;
   if (self_.type.options.expire_after) {  // A call that is refused puts off the expiry, too.
-    self_.used = true;
+    if (call->method == nullptr || call->header().metadata.Find(kTicket).empty() ||
+        !WhyNotByTicket(*call))
+      self_.used = true;
     KeepLooking();
   }
   if (unfit() && !MayErase(*call)) {
@@ -144,7 +151,13 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
                          : IsFromActor(*call) ? mailbox_.size()
                                               : mailbox_.calls_of_clients();
   const bool by_ticket = !call->header().metadata.Find(kTicket).empty();
-  if (by_ticket && !Parts().PassTicket(*call)) return true;
+  if (by_ticket) {
+    if (auto why = Parts().WhyNotByTicket(*call)) {
+      call->Finish(*std::move(why));
+      return true;
+    }
+    call->SetMetadata(call->header().metadata.With(kTicket, ""));  // The actor's calls inherit it.
+  }
   if (!Intercepted(self_, *call, by_ticket)) return true;
   // Refuse the call only after the interceptors have run, because the error text says how the actor
   // has failed. A caller that an interceptor refuses must not learn that.

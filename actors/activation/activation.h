@@ -79,6 +79,8 @@ class Activation final : private ActorTurns,
   // if the activation has ended, or if the Quarantine holds
   // the method. The call must then be sent again later.
   bool Deliver(absl::Time now, kj::Own<InboundCall>& call);
+  // Returns the refusal if it is clear before Deliver() that the call's ticket does not allow it.
+  std::optional<kj::Exception> WhyNotByTicket(const InboundCall& call);
   // RunDirectly() needs that MayRunDirectly() has just returned true.
   bool MayRunDirectly(absl::Time now, const MethodInfo& method, const CallMetadata& metadata);
   void RunDirectly(DirectCall& call);

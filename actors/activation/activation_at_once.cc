@@ -1,6 +1,7 @@
 // Activation: runs a call without the mailbox if the actor is free (docs/channels.md C12).
 #include "troupe/actors/activation/activation.h"
 #include "troupe/actors/activation/turn.h"
+#include "troupe/actors/credentials.h"
 #include "troupe/actors/names/ticket_key.h"
 
 namespace troupe {
@@ -36,7 +37,8 @@ void Activation::RunAtOnce(absl::Time now, absl::FunctionRef<void()> start) {
 // Excludes each case in which Deliver() or StartMutating() would refuse the call or treat it apart.
 bool Activation::MayRunDirectly(absl::Time now, const MethodInfo& method,
                                 const CallMetadata& metadata) {
-  if (!self_.type.interceptors->empty() || !metadata.Find(kTicket).empty()) return false;
+  if (!self_.type.interceptors->empty()) return false;
+  if (!metadata.empty() && (!metadata.Find(kTicket).empty() || IsRelayed(metadata))) return false;
   const bool may_fail_to_save =
       !method.read_only &&
       (method.checkpointed || !object_.saved() || self_.worker.memory().AnyAt(MemoryLevel::kFull) ||

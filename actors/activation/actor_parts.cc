@@ -220,8 +220,7 @@ void ActorParts::BetweenTurns() {
   });
 }
 
-// The actor copies the metadata into its own calls, so the secret is removed from it.
-bool ActorParts::PassTicket(InboundCall& call) {
+std::optional<kj::Exception> ActorParts::WhyNotByTicket(const InboundCall& call) {
   const CallHeader& header = call.header();
   const std::string_view ticket = header.metadata.Find(kTicket);
   std::string why = "its ref is not valid";
@@ -232,13 +231,9 @@ bool ActorParts::PassTicket(InboundCall& call) {
     if (part != nullptr) why = part->WhyNot(ticket, header.interface_id, header.method_id);
   };
   KJ_IF_MAYBE (e, kj::runCatchingExceptions(ask)) why = "its ref cannot be checked: " + Words(*e);
-  if (why.empty()) {
-    call.SetMetadata(header.metadata.With(kTicket, ""));
-  } else {
-    call.Finish(Failed(absl::StrCat("not allowed: ", self.Describe(call), ": ", why),
-                       ErrorCode::kNotAllowed));
-  }
-  return why.empty();
+  if (why.empty()) return std::nullopt;
+  return Failed(absl::StrCat("not allowed: ", self.Describe(call), ": ", why),
+                ErrorCode::kNotAllowed);
 }
 
 // ---- Waking

@@ -145,7 +145,7 @@ std::optional<kj::Exception> Quarantine::Refusal(absl::Time now, const UserCode&
       call.place,
       " is refused until the cluster has all its nodes and copies again, because it has "
       "cost ",
-      outbreak->bugs, " nodes; the last time, ", Describe(outbreak->newest->bug, *map_)));
+      outbreak->bugs, " nodes; `troupe status` names the actors"));
 }
 
 bool Quarantine::Holds(absl::Time now, const ActorId& actor, std::string_view place) const {

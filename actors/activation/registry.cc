@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/authorizer.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/rpc/status.h"
 
@@ -97,9 +98,7 @@ void Registry::Intercept(std::shared_ptr<Interceptor> interceptor, Place place) 
   interceptors_->insert(at, std::move(interceptor));
 }
 
-bool Registry::judges_callers() const {
-  return std::ranges::any_of(*interceptors_, [](const auto& one) { return one->JudgesCallers(); });
-}
+bool Registry::judges_callers() const { return AuthorizerOf(*this) != nullptr; }
 
 void Registry::AddModule(std::shared_ptr<Module> module) {
   const Module& added = *module;

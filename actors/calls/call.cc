@@ -112,7 +112,10 @@ CallHeader DecodeCall(wire::CallFrame::Reader in) {
   out.sending = DecodeSending(in.getNumber(), in.getSending());
   out.patience = in.getPatience();
   out.by_actor = in.getByActor();
-  if (in.hasMetadata()) out.metadata = DecodeMetadata(in.getMetadata());
+  if (in.hasMetadata()) {
+    KJ_REQUIRE(in.getMetadata().size() <= kMetadataMax, "a call has too many entries of metadata");
+    out.metadata = DecodeMetadata(in.getMetadata());
+  }
   if (!in.hasChain()) return out;
   KJ_REQUIRE(in.getChain().size() <= kChainMax, "the chain of calls within calls is too long");
   for (auto actor : in.getChain()) out.chain.push_back({DecodeActor(actor), 0});

@@ -29,4 +29,25 @@ CallMetadata SubscriberCredentials(const CallMetadata& metadata) {
   return out;
 }
 
+CallMetadata SubscriberIn(const CallMetadata& delivery) {
+  CallMetadata out;
+  for (const char* key : kCredentialKeys) out = out.With(key, delivery.Find(OfSubscriber(key)));
+  return out;
+}
+
+bool IsRelayed(const CallMetadata& delivery) {
+  for (const auto& [key, value] : delivery.entries()) {
+    if (key.starts_with(kPublishedByClient)) return true;
+  }
+  return false;
+}
+
+CallMetadata WithoutCredentials(const CallMetadata& metadata) {
+  CallMetadata out = metadata;
+  for (const auto& [key, value] : metadata.entries()) {
+    if (key == kAuthorization || key.starts_with(kReservedMetadata)) out = out.With(key, "");
+  }
+  return out;
+}
+
 }  // namespace troupe

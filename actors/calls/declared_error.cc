@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "capnp/dynamic.h"
 #include "troupe/rpc/payload.h"
+#include "troupe/rpc/segments.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe::internal {
@@ -26,7 +27,7 @@ void ReadDeclared(const kj::Exception& error, uint64_t id,
   const auto value = FindValue(error);
   if (!value || value->id != id) return;
   const auto words = CopyWords(std::string_view(value->message));
-  capnp::FlatArrayMessageReader message(words);
+  capnp::FlatArrayMessageReader message(FewSegments(words));
   read(message.getRoot<capnp::AnyPointer>());
 }
 

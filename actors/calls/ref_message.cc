@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/ref.h"
+#include "troupe/rpc/segments.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -104,7 +105,10 @@ Payload EmptyResults() {
 }
 
 capnp::FlatArrayMessageReader& IncomingMessage::Reader() {
-  if (arena_.get() == nullptr) arena_ = kj::heap<Arena>(payload_);
+  if (arena_.get() == nullptr) {
+    FewSegments(payload_.words());
+    arena_ = kj::heap<Arena>(payload_);
+  }
   return arena_->reader;
 }
 
@@ -120,7 +124,7 @@ capnp::AnyPointer::Reader IncomingMessage::root() {
     kj::Array<kj::Maybe<kj::Own<capnp::ClientHook>>> table;
     const auto* end = payload_.words().end();
     if (Reader().getEnd() != end && origin_.get() != nullptr) {
-      capnp::FlatArrayMessageReader behind(kj::arrayPtr(Reader().getEnd(), end));
+      capnp::FlatArrayMessageReader behind(FewSegments(kj::arrayPtr(Reader().getEnd(), end)));
       auto refs = TableIn(behind).getRefs();
       table = kj::heapArray<kj::Maybe<kj::Own<capnp::ClientHook>>>(refs.size());
       for (unsigned i = 0; i < refs.size(); ++i) {
@@ -136,15 +140,15 @@ capnp::AnyPointer::Reader IncomingMessage::root() {
 uint32_t IncomingMessage::state_version() {
   const auto* end = payload_.words().end();
   if (Reader().getEnd() == end) return 0;
-  capnp::FlatArrayMessageReader behind(kj::arrayPtr(Reader().getEnd(), end));
+  capnp::FlatArrayMessageReader behind(FewSegments(kj::arrayPtr(Reader().getEnd(), end)));
   return TableIn(behind).getStateVersion();
 }
 
 void CheckMessage(kj::ArrayPtr<const capnp::word> words) {
   if (PlainMessage::Read(words)) return;
-  capnp::FlatArrayMessageReader message(words);
+  capnp::FlatArrayMessageReader message(FewSegments(words));
   if (message.getEnd() == words.end()) return;
-  capnp::FlatArrayMessageReader behind(kj::arrayPtr(message.getEnd(), words.end()));
+  capnp::FlatArrayMessageReader behind(FewSegments(kj::arrayPtr(message.getEnd(), words.end())));
   for (auto ref : TableIn(behind).getRefs()) (void)DecodeActor(ref);
 }
 

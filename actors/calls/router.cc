@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/worker_sender.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
@@ -28,7 +29,7 @@ Router::Router(Host& host, LinkPool& links, Surroundings& surroundings, Boot sel
       surroundings_(surroundings),
       routes_(links, surroundings, self),
       next_pooled_(host.RandomId().lo),
-      id_(host.RandomId()),
+      id_(self == 0 ? host.RandomId() : Id128{kWorkerSender, host.RandomId().lo}),
       tasks_(host.log(), "routing task failed") {}
 
 Router::Caller::~Caller() noexcept(false) {

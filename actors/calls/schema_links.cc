@@ -45,10 +45,15 @@ void AnswerSchemasPull(Link& link, const Outlines& outlines, Frame& pull) {
 
 void SchemaLinks::OnFrame(uint64_t session, Link& link, Frame& frame) {
   std::vector<uint64_t> wanted;
-  for (auto theirs : frame.header<wire::SchemasFrame>().getSchemas()) {
+  const auto schemas = frame.header<wire::SchemasFrame>().getSchemas();
+  KJ_REQUIRE(schemas.size() <= kSchemasMax, "a frame has too many schemas");
+  for (auto theirs : schemas) {
     const auto ours = ours_.find(theirs.getId());
     if (ours == ours_.end()) continue;
     const std::pair key(session, theirs.getId());
+    // A comparison costs far more than its request, so a link gets one for each type.
+    const auto known = others_.find(key);
+    if (known != others_.end() && known->second.kind != Verdict::Kind::kNotKnownYet) continue;
     if (theirs.getHash() == ours->second.hash) {
       others_.erase(key);
     } else if (!theirs.hasText()) {
@@ -60,7 +65,7 @@ void SchemaLinks::OnFrame(uint64_t session, Link& link, Frame& frame) {
       const auto both =
           MergeOutlines({text.begin(), size}, ours->second.text, {"the caller", "node " + node_});
       if (both.ok()) {
-        others_.erase(key);
+        others_[key] = {};
       } else {
         others_[key] = {Verdict::Kind::kConflict, std::string(both.status().message())};
       }

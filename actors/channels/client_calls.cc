@@ -1,7 +1,10 @@
 #include "troupe/actors/channels/client_calls.h"
 
+#include <openssl/sha.h>
+
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/argument_hash.h"
+#include "troupe/actors/calls/worker_sender.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/rpc/status.h"
 
@@ -11,19 +14,37 @@ namespace {
 // A receiver sees only a part of a frame's delay, so a call may arrive after its deadline.
 constexpr absl::Duration kSenderKeptBeyondDeadline = absl::Minutes(1);
 constexpr absl::Duration kSweepSendersEvery = absl::Seconds(10);
-constexpr size_t kSlotsMax = 1 << 17;   // Twice as many calls as a Router leaves open.
-constexpr size_t kUnchargedSlots = 64;  // So many reads of a client count for no quota.
+constexpr size_t kSlotsMax = 1 << 17;  // Twice as many calls as a Router leaves open.
+constexpr size_t kFewSlots = 64;       // A sender with more is sent back first when room is short.
+constexpr size_t kSpareSlots = 8;      // They stay charged, so that most calls change no account.
 constexpr size_t kKeysExpiredAtOnce = 1 << 16;
 
 // What the primary and the logs of three copies need.
 size_t CostOf(size_t answers, size_t result_bytes) { return 1024 * answers + 4 * result_bytes; }
 
-uint32_t PrincipalOf(const CallHeader& call) {
-  if (call.metadata.empty()) return 0;
-  uint64_t hash = 0;
+// Nobody can choose a name or a token that has the hash of another.
+Id128 PrincipalOf(const CallHeader& call) {
+  if (call.metadata.empty()) return {};
+  std::string text;
   const CallMetadata credentials = Credentials(call.metadata);
-  for (const auto& [name, value] : credentials.entries()) hash = ActorKeyHash({hash, name + value});
-  return static_cast<uint32_t>(hash);
+  for (const auto& [name, value] : credentials.entries()) {
+    if (name != kPublishedByClient) absl::StrAppend(&text, name, "=", value.size(), ":", value);
+  }
+  if (text.empty()) return {};
+  uint64_t digest[SHA256_DIGEST_LENGTH / sizeof(uint64_t)];
+  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(),
+         reinterpret_cast<unsigned char*>(digest));
+  return {digest[0], digest[1]};
+}
+
+// A key belongs to one actor and one principal.
+Id128 NameOfKey(const Id128& key, const CallHeader& call) {
+  const Id128 principal = PrincipalOf(call);
+  return DerivedId(key, call.actor, principal.lo, 0, principal.hi);
+}
+
+bool Overtakes(const CallSlot& slot) {
+  return slot.stored != nullptr || (slot.changes && (slot.admitted || slot.open != nullptr));
 }
 
 const Id128* KeyIn(const CallHeader& call) {
@@ -64,6 +85,31 @@ ClientCalls::Sender& ClientCalls::SenderOf(const Id128& id) {
   return at->second;
 }
 
+// Returns null if the sender is new, and its principal has no room for it.
+ClientCalls::Sender* ClientCalls::SenderFor(const CallHeader& call) {
+  const Id128& id = call.sending.sender;
+  const auto known = senders_.find(id.lo | kClientBit);
+  if (known != senders_.end() && known->second.charged > 0) return &known->second;
+  const uint64_t principal = id.hi == kWorkerSender ? kWorkerSender : PrincipalOf(call).lo;
+  if (known == senders_.end() && principal != kWorkerSender && !call.sending.taken &&
+      quotas_.IsUsedUp({Quotas::Use::kAnswers, principal}))
+    return nullptr;
+  Sender& sender = SenderOf(id);
+  sender.principal = principal;
+  Charge(sender);
+  return &sender;
+}
+
+ClientCalls::Slot& ClientCalls::SlotOf(Sender& sender, const Sending& sending) {
+  Slot& slot = sender.slots[sending.sequence];
+  if (sender.by_lane != nullptr) {
+    sender.by_lane->erase(std::pair(slot.lane, sending.sequence));
+    sender.by_lane->emplace(sending.lane, sending.sequence);
+  }
+  slot.lane = sending.lane;
+  return slot;
+}
+
 ClientCalls::Key* ClientCalls::KeyOf(const CallHeader& call) {
   const auto found = KeyIn(call) == nullptr ? keys_.end() : keys_.find(*KeyIn(call));
   return found == keys_.end() ? nullptr : &found->second;
@@ -98,9 +144,8 @@ void ClientCalls::Reopen(InboundCall& cut) {
   Sending& sending = cut.ChangeHeader().sending;
   sending.taken = true;
   sending.previous = 0;
-  Sender& sender = SenderOf(sending.sender);
-  Slot& slot = sender.slots[sending.sequence];
-  slot.lane = sending.lane;
+  Sender& sender = *SenderFor(cut.header());
+  Slot& slot = SlotOf(sender, sending);
   slot.changes = true;
   if (slot.open == nullptr) Open(cut, sender, slot);
 }
@@ -110,7 +155,10 @@ void ClientCalls::Reopen(InboundCall& cut) {
 bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
   CallHeader& header = call->ChangeHeader();
   Sending& sending = header.sending;
-  Sender& sender = SenderOf(sending.sender);
+  Sender* const known_sender = SenderFor(header);
+  if (known_sender == nullptr)
+    return TurnAway(*call, RefusalOf(header.patience, OverQuota(*call, Quotas::Use::kAnswers)));
+  Sender& sender = *known_sender;
   const auto out_of_order = [&call] {
     return TurnAway(*call, Moved{0, "an earlier call of its caller was sent back"});
   };
@@ -123,23 +171,16 @@ bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
   sender.taken = sending.number;
   Release(sender, sending);
   if (!IsNext(sender, sending)) return out_of_order();
-  if (sender.slots.size() >= kUnchargedSlots && !sender.slots.contains(sending.sequence)) {
-    if (sender.charged == 0) sender.principal = PrincipalOf(header);
-    Charge(sender);
-    if (sender.slots.size() >= kSlotsMax ||
-        quotas_.IsUsedUp({Quotas::Use::kAnswers, sender.principal}))
-      return TurnAway(*call, Moved{0, "its caller has too many open calls"});
-  }
-  Slot& slot = sender.slots[sending.sequence];
-  slot.lane = sending.lane;
+  if (!HasRoom(sender, sending))
+    return TurnAway(*call, Moved{0, "its caller has too many open calls"});
+  Slot& slot = SlotOf(sender, sending);
   slot.admitted = true;
   if (effect != Effect::kNone) {
     // The id names the run, and must be that by which the shard knows the call.
     if (auto* id = std::get_if<ClientCall>(&header.id)) {
       *id = KeyIn(header) == nullptr
                 ? ClientCall{sending.sender, std::min(sending.sequence, kChosenId - 1)}
-                : ClientCall{DerivedId(id->client, header.actor, PrincipalOf(header), 0, 0),
-                             kChosenId};
+                : ClientCall{NameOfKey(id->client, header), kChosenId};
     }
     Key* const key = KeyOf(header);
     if (key != nullptr && key->checksum != ChecksumOf(*call))
@@ -161,21 +202,58 @@ bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
   return true;
 }
 
+// It counts as a read, or the next call of its lane would be sent back. On a worker's lane, that is
+// the call of somebody else.
+void ClientCalls::Refuse(kj::Own<InboundCall> call, kj::Exception why) {
+  if (!senders_.contains(call->header().sending.sender.lo | kClientBit) ||
+      Admit(call, Effect::kNone))
+    call->Finish(kj::mv(why));
+}
+
+bool ClientCalls::IsRepeat(const CallHeader& call) const {
+  if (const Id128* key = KeyIn(call)) return keys_.contains(NameOfKey(*key, call));
+  const auto sender = senders_.find(call.sending.sender.lo | kClientBit);
+  if (sender == senders_.end()) return false;
+  const auto slot = sender->second.slots.find(call.sending.sequence);
+  return slot != sender->second.slots.end() && (slot->second.stored || slot->second.open);
+}
+
 bool ClientCalls::IsNext(const Sender& sender, const Sending& sending) const {
   if (sending.previous == 0 || sending.previous < sender.first_open) return true;
   const auto previous = sender.slots.find(sending.previous);
   return mutations_.overtaking || (previous != sender.slots.end() && previous->second.admitted);
 }
 
-bool ClientCalls::IsOvertaken(const Sender& sender, const Sending& sending) const {
+bool ClientCalls::HasRoom(Sender& sender, const Sending& sending) {
+  const size_t slots = sender.slots.size();
+  const size_t cost = CostOf(slots + 1, sender.result_bytes);
+  if (cost <= sender.charged || sender.slots.contains(sending.sequence)) return true;
+  const Quotas::Account account{Quotas::Use::kAnswers, sender.principal};
+  if (slots < kFewSlots ? sender.principal != kWorkerSender && quotas_.IsOverdrawn(account)
+                        : slots >= kSlotsMax || quotas_.IsUsedUp(account))
+    return false;
+  quotas_.Charge(account, sender.charged, cost);
+  return true;
+}
+
+bool ClientCalls::IsOvertaken(Sender& sender, const Sending& sending) const {
   if (mutations_.overtaken_runs) return false;
-  return std::any_of(sender.slots.upper_bound(sending.sequence), sender.slots.end(),
-                     [&sending](const auto& later) {
-                       const Slot& slot = later.second;
-                       return slot.lane == sending.lane &&
-                              (slot.stored != nullptr ||
-                               (slot.changes && (slot.admitted || slot.open != nullptr)));
-                     });
+  if (sender.by_lane == nullptr) {
+    auto later = sender.slots.upper_bound(sending.sequence);
+    for (size_t left = kFewSlots; left > 0; --left, ++later) {
+      if (later == sender.slots.end()) return false;
+      if (later->second.lane == sending.lane && Overtakes(later->second)) return true;
+    }
+    sender.by_lane = std::make_unique<decltype(sender.by_lane)::element_type>();
+    for (const auto& [sequence, slot] : sender.slots) sender.by_lane->emplace(slot.lane, sequence);
+  }
+  // A slot can only begin to overtake when a call arrives for it, and SlotOf() then lists it again.
+  for (auto later = sender.by_lane->upper_bound({sending.lane, sending.sequence});
+       later != sender.by_lane->end() && later->first == sending.lane;
+       later = sender.by_lane->erase(later)) {
+    if (Overtakes(sender.slots.at(later->second))) return true;
+  }
+  return false;
 }
 
 bool ClientCalls::MayBegin(InboundCall& call, Sender& sender, Effect effect) {
@@ -186,16 +264,26 @@ bool ClientCalls::MayBegin(InboundCall& call, Sender& sender, Effect effect) {
                               " was refused before, or out of time, and a later call of its caller "
                               "has begun; this one did not run, call again")));
   }
-  const bool keyed = KeyIn(header) != nullptr;
-  // A client with few answers goes on, whatever others of its principal have stored.
-  const bool modest = sender.charged > 0 && sender.charged < kStoredResultsBytesMax;
-  const auto use = keyed ? Quotas::Use::kKeys : Quotas::Use::kAnswers;
-  if ((!keyed && modest) || !quotas_.IsUsedUp({use, PrincipalOf(header)})) return true;
-  return TurnAway(call, Overloaded(absl::StrCat(
-                            owner_.Describe(call), " did not run: the ",
-                            keyed ? "idempotency keys" : "stored answers",
-                            " of callers with these credentials have used up their quota of ",
-                            quotas_.bytes_max(), " bytes; call again when some have expired")));
+  using enum Quotas::Use;
+  if (KeyIn(header) != nullptr) {
+    return !quotas_.IsUsedUp({kKeys, PrincipalOf(header).lo}) ||
+           TurnAway(call, OverQuota(call, kKeys));
+  }
+  const Quotas::Account account{kAnswers, sender.principal};
+  if (!quotas_.IsUsedUp(account)) return true;
+  // A client with few answers goes on, although others of its principal have stored many.
+  Charge(sender);
+  return (sender.charged < kStoredResultsBytesMax &&
+          (sender.principal == kWorkerSender || !quotas_.IsOverdrawn(account))) ||
+         TurnAway(call, OverQuota(call, kAnswers));
+}
+
+kj::Exception ClientCalls::OverQuota(const InboundCall& call, Quotas::Use use) const {
+  return Overloaded(absl::StrCat(owner_.Describe(call), " did not run: the ",
+                                 use == Quotas::Use::kKeys ? "idempotency keys" : "stored answers",
+                                 " of callers with these credentials have used up their quota of ",
+                                 quotas_.BytesMax(use),
+                                 " bytes; call again when some have expired"));
 }
 
 bool ClientCalls::Answer(InboundCall& repeat, const Known& known) {
@@ -217,11 +305,8 @@ void ClientCalls::Open(InboundCall& call, Sender& sender, Slot& slot) {
     Key& key = at->second;
     key.open = &call;
     key.checksum = ChecksumOf(call);
-    if (is_new) key.principal = PrincipalOf(call.header());
+    if (is_new) key.principal = PrincipalOf(call.header()).lo;
     stored = key.stored;
-  } else if (sender.charged == 0) {
-    sender.principal = PrincipalOf(call.header());
-    Charge(sender);
   }
   call.ChangeHeader().interrupted = stored && stored->note<StoredNote>().outcome == Ending::kOpen;
 }
@@ -255,7 +340,8 @@ void ClientCalls::Store(const CallHeader& call, const CallOutcome* outcome,
                                         .note = BytesOfNote(note)}));
   if (key == nullptr) {
     Keep(sender, sender.slots[call.sending.sequence], &stored);
-    return Charge(sender);
+    if (CostOf(sender.slots.size(), sender.result_bytes) > sender.charged) Charge(sender);
+    return;
   }
   stored.deadline = clock_.Now() + keys_kept;
   // The key also stands in for the answer, as long as this sender may repeat the call.
@@ -315,7 +401,8 @@ void ClientCalls::Release(Sender& sender, const Sending& sending) {
   for (const uint64_t sequence : sending.ended) {
     if (const auto at = sender.slots.find(sequence); at != sender.slots.end()) End(sender, at);
   }
-  if (sender.charged >= CostOf(kUnchargedSlots, 0)) Charge(sender);
+  if (sender.charged >= CostOf(sender.slots.size() + kSpareSlots, sender.result_bytes))
+    Charge(sender);
 }
 
 // Returns the next slot. All sendings of the call are older than `taken`, which keeps them out.
@@ -325,6 +412,8 @@ ClientCalls::Slots::iterator ClientCalls::End(Sender& sender, Slots::iterator at
   if (slot.open != nullptr) return ++at;
   if (slot.stored != nullptr) log_.SetTaken(sender.id.lo, {sender.id.hi, sender.taken});
   Keep(sender, slot, nullptr);
+  if (sender.slots.size() == 1) sender.by_lane = nullptr;
+  if (sender.by_lane != nullptr) sender.by_lane->erase(std::pair(slot.lane, at->first));
   return sender.slots.erase(at);
 }
 

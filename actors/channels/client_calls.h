@@ -6,6 +6,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -56,6 +57,9 @@ class ClientCalls final : private InboundCall::Watcher {
   // Returns true if the call must go to its actor, which must not destroy it before its answer is
   // safe. Otherwise answers the call or takes it.
   bool Admit(kj::Own<InboundCall>& call, Effect effect);
+  // Ends a call that may not run. That takes no room unless its sender has made an allowed call.
+  void Refuse(kj::Own<InboundCall> call, kj::Exception why);
+  bool IsRepeat(const CallHeader& call) const;  // Ask before Admit().
   void Reopen(InboundCall& cut);  // Admits a call whose turn a failover has cut short.
   // Adds the outcome of an admitted call to the next batch, or with null, that it has saved
   // changes.
@@ -67,7 +71,7 @@ class ClientCalls final : private InboundCall::Watcher {
   using Slot = CallSlot;
   struct Key : Known {
     uint64_t checksum = 0;
-    uint32_t principal = 0;
+    uint64_t principal = 0;
     size_t charged = 0;
   };
   using Slots = RecycledMap<uint64_t, Slot>;
@@ -79,16 +83,23 @@ class ClientCalls final : private InboundCall::Watcher {
     Slots slots;
     absl::Time deadline = absl::InfinitePast();  // The latest of its changing calls.
     size_t result_bytes = 0;
-    uint32_t principal = 0;
-    size_t charged = 0;  // 0 until it makes a changing call.
+    uint64_t principal = 0;
+    size_t charged = 0;  // 0 until the principal is known.
+    // The lane and the sequence of each slot that may have overtaken another. Only a sender with
+    // many calls out of order gets this index.
+    std::unique_ptr<absl::btree_set<std::pair<uint64_t, uint64_t>>> by_lane;
   };
 
   void OnClosed(InboundCall& call) override;
 
   Sender& SenderOf(const Id128& id);
+  Sender* SenderFor(const CallHeader& call);
+  Slot& SlotOf(Sender& sender, const Sending& sending);
   Key* KeyOf(const CallHeader& call);
   bool IsNext(const Sender& sender, const Sending& sending) const;
-  bool IsOvertaken(const Sender& sender, const Sending& sending) const;
+  bool IsOvertaken(Sender& sender, const Sending& sending) const;
+  bool HasRoom(Sender& sender, const Sending& sending);
+  kj::Exception OverQuota(const InboundCall& call, Quotas::Use use) const;
   bool MayBegin(InboundCall& call, Sender& sender, Effect effect);
   bool Answer(InboundCall& repeat, const Known& known);
   void Open(InboundCall& call, Sender& sender, Slot& slot);

@@ -74,9 +74,9 @@ struct StoredNote {
   int64_t time_ms = 0;  // See Letter::timed().
   ClientCall call;
   uint64_t lane_or_checksum = 0;
-  uint32_t principal = 0;
+  uint64_t principal = 0;
   Ending outcome = Ending::kOpen;
-  uint8_t unused[3] = {};
+  uint8_t unused[7] = {};
 };
 
 template <typename Note>

@@ -1,9 +1,12 @@
 // Quotas: how much memory the keys, and the stored answers, of each principal take on one worker.
 //
-// Not thread-safe. A principal is a hash of a caller's credentials. Rules: docs/channels.md C7,
-// C19.
+// Not thread-safe. A principal is a hash of a caller's credentials. Its quota is a share of the
+// room that is still free, so the sum is bounded, and those who have taken much are refused first.
+// Rules: docs/channels.md C7, C19. Source: Choudhury & Hahne, "Dynamic Queue Length Thresholds for
+// Shared-Memory Packet Switches", 1998.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "absl/container/flat_hash_map.h"
@@ -14,24 +17,40 @@ namespace troupe {
 class Quotas {
  public:
   enum class Use : uint8_t { kKeys, kAnswers };
-  using Account = std::pair<Use, uint32_t>;
+  using Account = std::pair<Use, uint64_t>;
 
   explicit Quotas(const MemoryBudget& budget) : budget_(budget) {}
 
-  size_t bytes_max() const { return budget_.QuotaBytes(); }
-  bool IsUsedUp(Account account) const {
-    const auto found = bytes_.find(account);
-    return found != bytes_.end() && found->second >= bytes_max();
+  // One principal alone gets QuotaBytes(), and all together half as much again. The last sixth of
+  // that goes out in small shares, so it takes a thousand principals to use it up.
+  size_t BytesMax(Use use) const {
+    const size_t one = budget_.QuotaBytes(), total = totals_[static_cast<size_t>(use)];
+    if (total <= one) return one;
+    const auto free_of = [total](size_t room) { return room - std::min(room, total); };
+    return std::max(4 * free_of(one + one / 4), free_of(one + one / 2) / 256);
   }
+  bool IsUsedUp(Account account) const { return Has(account, 1); }
+  // Clients that have begun may go on until the principal has twice its quota.
+  bool IsOverdrawn(Account account) const { return Has(account, 2); }
+
   // Changes what one thing takes from `charged` to `bytes`.
   void Charge(Account account, size_t& charged, size_t bytes) {
     if (charged == bytes) return;
-    if ((bytes_[account] += bytes - std::exchange(charged, bytes)) == 0) bytes_.erase(account);
+    const size_t more = bytes - std::exchange(charged, bytes);
+    totals_[static_cast<size_t>(account.first)] += more;
+    if ((bytes_[account] += more) == 0) bytes_.erase(account);
   }
 
  private:
+  bool Has(Account account, size_t quotas) const {
+    if (totals_[static_cast<size_t>(account.first)] < budget_.QuotaBytes()) return false;
+    const auto found = bytes_.find(account);
+    return (found == bytes_.end() ? 0 : found->second) >= quotas * BytesMax(account.first);
+  }
+
   const MemoryBudget& budget_;
   absl::flat_hash_map<Account, size_t> bytes_;
+  size_t totals_[2] = {};
 };
 
 }  // namespace troupe

@@ -3,17 +3,21 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/call_routes.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/credentials.h"
+#include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/ticket_key.h"
+#include "troupe/rpc/status.h"
 
 namespace troupe {
 
 ClientIdentity::ClientIdentity(const std::string& certificate, const Registry& registry)
-    : certificate_(certificate) {
+    : certificate_(certificate), authorizer_(AuthorizerOf(registry)) {
   if (!certificate.empty()) {
     known_ = unknown_ = {{kCertificate, certificate}};
-  } else if (registry.judges_callers()) {
+  } else if (authorizer_ != nullptr) {
     unknown_ = {{kAnonymous, "true"}};
   }
 }
@@ -28,8 +32,35 @@ CallMetadata ClientIdentity::Complete(const CallMetadata& sent) const {
   return out.And(out.Find(kAuthorization).empty() ? unknown_ : known_);
 }
 
-std::string ClientIdentity::WhyNot(const CallHeader& header,
-                                   const WhyNoOperator& why_no_operator) const {
+std::optional<kj::Exception> ClientIdentity::Adopt(CallHeader& header, const Payload& params,
+                                                   const ClusterState* map) {
+  if (const std::string why = WhyNot(header); !why.empty()) {
+    return Failed(
+        absl::StrCat("a client's call to ", NameOf(header.actor, map), " was refused: ", why));
+  }
+  header.by_actor = false;
+  header.chain.clear();  // No actor waits for a client's call.
+  if (auto why = WhyNotCallable(header, params, map)) return why;
+  header.sending.sender = Bind(header.sending.sender);
+  auto& id = std::get<ClientCall>(header.id);
+  // A shard binds keys to their principal.
+  if (id.sequence != kChosenId || IsPoolKey(header.actor.key)) id.client = Bind(id.client);
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { header.metadata = Complete(header.metadata); }))
+    return *e;
+  return std::nullopt;
+}
+
+// Whatever id a client states, it becomes neither that of a node nor that of another certificate.
+Id128 ClientIdentity::Bind(const Id128& id) {
+  if (!bound_ || bound_->first != id) bound_.emplace(id, DerivedId(id, {0, certificate_}, 0, 0, 0));
+  return bound_->second;
+}
+
+std::string ClientIdentity::WhyNoOperator() const {
+  return WhyNotFor(authorizer_, certificate_, {Right::Kind::kOperator});
+}
+
+std::string ClientIdentity::WhyNot(const CallHeader& header) const {
   if (std::holds_alternative<ActorCall>(header.id)) {
     return "it carries the id of an actor's call; only nodes send those, and a client gives its "
            "calls ids of its own";
@@ -37,14 +68,14 @@ std::string ClientIdentity::WhyNot(const CallHeader& header,
   if (header.interface_id != kActivationInterface || HasFlag(header, kForClients)) return "";
   switch (header.method_id) {
     case kSchemaMethod:
-    case kScanMethod:  // Interceptors judge it.
+    case kScanMethod:
       return "";
     case kUnsuspendMethod:
     case kStateMethod:
     case kExportMethod:
     case kImportMethod:
     case kTraceMethod:
-      return why_no_operator == nullptr ? "" : why_no_operator(certificate_);
+      return WhyNoOperator();
     default:
       return absl::StrCat("only actors send calls of the framework's method ", header.method_id);
   }

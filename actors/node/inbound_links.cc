@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/channels/parcel.h"
+#include "troupe/actors/node/redaction.h"
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/schemas.capnp.h"
 #include "troupe/membership/map/cluster_codec.h"
@@ -96,6 +97,7 @@ void InboundLinks::Open(kj::Own<Link> link, const std::string& address) {
     session.address = address;
     link->stream().CountIn(self_.buffers);
     session.identity = ClientIdentity(link->peer().certificate, self_.registry);
+    if (!link->peer().certificate.empty()) session.held_bytes = &held_of_[link->peer().certificate];
   }
   session.link = kj::mv(link);
   session.link->Start(*this);
@@ -179,13 +181,29 @@ kj::Promise<Payload> InboundLinks::StatusFor(uint64_t id) {
   if (!sessions_.contains(id)) return Disconnected("the link has ended");
   auto answer = kj::newPromiseAndFulfiller<Payload>();
   sessions_.at(id).status_calls.push_back(kj::mv(answer.fulfiller));
-  self_.control.Status(self_.options.index, [this, id](Payload status) {
-    if (!sessions_.contains(id)) return;
-    auto& calls = sessions_.at(id).status_calls;
-    calls.front()->fulfill(std::move(status));
-    calls.pop_front();
-  });
+  status_wanted_.push_back(id);
+  CollectStatus();
   return kj::mv(answer.promise);
+}
+
+// A status costs all threads of the node some time, so those who ask soon after one share the next.
+void InboundLinks::CollectStatus() {
+  if (status_wanted_.empty() || std::exchange(collects_status_, true)) return;
+  auto answer = [this, ids = std::exchange(status_wanted_, {})](Payload status) {
+    const Payload redacted = self_.rights.authorizer() ? RedactStatus(status) : status;
+    for (const uint64_t id : ids) {
+      if (!sessions_.contains(id)) continue;
+      Session& session = sessions_.at(id);
+      session.status_calls.front()->fulfill(
+          Payload(session.identity.WhyNoOperator().empty() ? status : redacted));
+      session.status_calls.pop_front();
+    }
+  };
+  self_.control.Status(self_.options.index, std::move(answer));
+  self_.tasks.add(self_.host.timer().afterDelay(10 * kj::MILLISECONDS).then([this] {
+    collects_status_ = false;
+    CollectStatus();
+  }));
 }
 
 // ---- Calls
@@ -220,45 +238,46 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
   const auto refuse = [&](auto why) { Answer(id, number, RefusalOf(in.getPatience(), why)); };
   if (auto full = NoRoomFor(session, bytes)) return refuse(Overloaded(*full));
   auto header = DecodeCall(in);
-  const bool of_client = session.link->peer().role == Role::kClient;
-  if (of_client) {
-    const auto why = session.identity.WhyNot(header, self_.options.why_no_operator);
-    if (!why.empty()) {
-      return refuse(Failed(
-          absl::StrCat("a client's call to ", self_.NameOf(header.actor), " was refused: ", why)));
-    }
-    header.by_actor = false;
-    header.chain.clear();  // No actor waits for a client's call.
-    auto failure = kj::runCatchingExceptions(
-        [&] { header.metadata = session.identity.Complete(header.metadata); });
-    KJ_IF_MAYBE (e, failure) return refuse(*e);
-  }
-  using Agreement = SchemaLinks::Verdict::Kind;
-  const auto& schema = schemas_.Judge(id, header.actor.type);
-  if (schema.kind == Agreement::kConflict) {
-    return refuse(Failed(absl::StrCat("the caller was built from another schema than node ",
-                                      self_.introduction.node, ": ", schema.conflict,
-                                      ". Build it with the schema of the cluster")));
-  }
   // Throws if the payload is not a valid message. So actors never get a message that cannot be
   // read.
   CheckMessage(frame->payload());
+  const bool of_client = session.link->peer().role == Role::kClient;
+  if (of_client) {
+    if (auto why = session.identity.Adopt(header, {nullptr, frame->payload()}, self_.map.get()))
+      return refuse(*why);
+  }
+  using Agreement = SchemaLinks::Verdict::Kind;
+  const auto& schema = schemas_.Judge(id, header.actor.type);
+  if (schema.kind == Agreement::kConflict) return refuse(SchemaConflict(header, schema.conflict));
   const absl::Time deadline =
       DeadlineHere(self_.Now(), absl::Milliseconds(in.getTimeLeftMs()) - frame->transit());
   held_call_bytes_ += bytes;
+  size_t* const held = session.held_bytes;
+  if (held != nullptr) *held += bytes;
   self_.memory.OnTaken(bytes);
   // A frame keeps the whole buffer that it was read into, which may be much more than is counted.
   const bool copies = self_.memory.level() >= MemoryLevel::kLow;
   Payload params = copies ? Payload::Copy(frame->payload()) : Payload::Of(kj::mv(frame));
   auto call = kj::heap<InboundCall>(std::move(header), std::move(params), deadline,
-                                    [this, id, number, bytes](CallOutcome&& outcome) {
+                                    [this, id, number, bytes, held](CallOutcome&& outcome) {
                                       held_call_bytes_ -= bytes;
+                                      if (held != nullptr) *held -= bytes;
                                       Answer(id, number, std::move(outcome));
                                     });
   if (schema.kind != Agreement::kFits && !IsObserverKey(call->header().actor.key)) {
     return owner_.SendBack(*call, "it is not known yet whether the schemas of caller and node fit");
   }
   owner_.OnCall(kj::mv(call));
+}
+
+// The conflict quotes the schema.
+kj::Exception InboundLinks::SchemaConflict(const CallHeader& call,
+                                           const std::string& conflict) const {
+  const bool shown =
+      self_.map && !self_.rights.WhyNotKnow(call.metadata, call.actor.type, *self_.map);
+  return Failed(absl::StrCat("the caller was built from another schema than node ",
+                             self_.introduction.node, ": ", shown ? conflict : kRedacted,
+                             ". Build it with the schema of the cluster"));
 }
 
 std::optional<std::string> InboundLinks::NoRoomFor(const Session& session,
@@ -269,7 +288,9 @@ std::optional<std::string> InboundLinks::NoRoomFor(const Session& session,
                         " calls are unanswered on one connection to node ", self_.introduction.node,
                         "; call again later");
   }
-  return self_.WhyNoMemoryFor(call_bytes, held_call_bytes_);
+  // One certificate gets three quarters of the room that the others leave.
+  const size_t surcharge = session.held_bytes == nullptr ? 0 : *session.held_bytes / 3;
+  return self_.WhyNoMemoryFor(call_bytes, held_call_bytes_ + surcharge);
 }
 
 void InboundLinks::Answer(uint64_t session, uint64_t number, CallOutcome&& outcome) {
@@ -321,14 +342,17 @@ void InboundLinks::SendMap(Session& session) {
   // its calls back.
   if (session.link->stream().backlog() > kBacklogPause) return;
   const uint64_t version = self_.map->version;
-  if (encoded_.version != version) {
+  const bool whole = self_.map->bugs.empty() || session.identity.WhyNoOperator().empty();
+  auto& encoded = whole ? encoded_ : redacted_;
+  if (encoded.version != version) {
     capnp::MallocMessageBuilder message;
-    Write(*self_.map, message.initRoot<wire::ClusterState>());
-    encoded_ = {Payload::Of(message), version};
+    const auto out = message.initRoot<wire::ClusterState>();
+    whole ? Write(*self_.map, out) : Write(RedactMap(*self_.map), out);
+    encoded = {Payload::Of(message), version};
   }
   capnp::MallocMessageBuilder header;
   header.initRoot<wire::MapFrame>().setVersion(version);
-  session.link->stream().Send(wire::KIND_MAP, header, encoded_.map.words());
+  session.link->stream().Send(wire::KIND_MAP, header, encoded.map.words());
 }
 
 }  // namespace troupe

@@ -76,7 +76,8 @@ class InboundLinks final : private Link::Receiver {
     ClientIdentity identity;  // Only set if the link is a client's.
     std::string address;      // For a client: its address, as CountedPart() returns it.
     bool wants_map = false;
-    size_t calls = 0;  // Unanswered calls.
+    size_t calls = 0;              // Unanswered calls.
+    size_t* held_bytes = nullptr;  // In `held_of_`. Null unless a client has shown a certificate.
     // The calls that wait for the node's status. They stay here, as only this thread may drop them.
     std::list<kj::Own<kj::PromiseFulfiller<Payload>>> status_calls;
   };
@@ -95,6 +96,8 @@ class InboundLinks final : private Link::Receiver {
   void Answer(uint64_t session, uint64_t number, CallOutcome&& outcome);
   void OnParcels(Frame& frame);
   kj::Promise<Payload> StatusFor(uint64_t id);
+  void CollectStatus();
+  kj::Exception SchemaConflict(const CallHeader& call, const std::string& conflict) const;
   void SendMap(Session& session);
 
   WorkerSelf& self_;
@@ -108,12 +111,15 @@ class InboundLinks final : private Link::Receiver {
   NewConnections newcomers_;
   OtherClients others_;
   size_t held_call_bytes_ = 0;
+  std::map<std::string, size_t> held_of_;  // The part of each certificate in that.
+  std::vector<uint64_t> status_wanted_;    // A session for each call that the next status answers.
+  bool collects_status_ = false;
   uint64_t answered_ = 0;
   ClientMaps client_maps_;
   struct {
     Payload map;  // The encoded cluster map. Empty until a client asks for the map.
     uint64_t version = 0;
-  } encoded_;
+  } encoded_, redacted_;
   ObserverLinks observers_;
   SchemaLinks schemas_;
 };

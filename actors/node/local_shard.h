@@ -16,6 +16,7 @@
 #include "troupe/actors/activation/activation.h"
 #include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/node/activations.h"
+#include "troupe/actors/node/call_rights.h"
 #include "troupe/actors/node/shard_channels.h"
 #include "troupe/actors/node/wake_list.h"
 #include "troupe/actors/node/worker_disk.h"
@@ -237,6 +238,8 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void Unpark();
   std::string WhyParked(const InboundCall& call, absl::Time now) const;
   void Take(kj::Own<InboundCall> call, const ActorType& type);
+  bool Forbids(kj::Own<InboundCall>& call);
+  std::optional<kj::Exception> WhyNotByTicket(const InboundCall& call);
   bool Awaited(const InboundCall& call) const;
   bool HoldsUpAMove(const InboundCall& call) const;
   const ActorType* FindHosted(const ActorId& actor) const;
@@ -256,6 +259,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
 
   Host& host_;
   const Registry& registry_;
+  const CallRights rights_{registry_};
   Worker& worker_;
   const ShardId shard_;
   const CopyId self_;

@@ -120,6 +120,7 @@ bool LocalShard::DeliverLetter(kj::Own<InboundCall>& call) {
   worker_.Measure(*call, now);
   if (HasFlag(call->header(), kWraps)) call = Unwrap(kj::mv(call));
   if (call.get() == nullptr || !FindMethod(*call, type)) return true;
+  if (rights_.authorizer() != nullptr && Forbids(call)) return true;
   if (!admitting_ && !HoldsUpAMove(*call)) {
     SendBack(*call, absl::StrCat("shard ", shard_, " is moving"));
   } else if (active != nullptr && cold_.loading() == 0) {
@@ -138,6 +139,7 @@ void LocalShard::Deliver(kj::Own<InboundCall> call) {
   if (call.get() == nullptr) return;
   const auto& header = call->header();
   const auto* type = registry_.Find(header.actor.type);
+  if (rights_.authorizer() != nullptr && Forbids(call)) return;
   if (!FindMethod(*call, type)) return;
   // While the shard moves to another node, new calls wait in parked_. The exception is a call that
   // a running method is waiting for: no shard can move until its methods have ended. During a
@@ -150,6 +152,37 @@ void LocalShard::Deliver(kj::Own<InboundCall> call) {
     return SendBack(*call, closed() ? WhyClosed() : absl::StrCat("shard ", shard_, " is moving"));
   }
   Take(kj::mv(call), *type);
+}
+
+// Returns true, and answers the call, if its caller lacks the right.
+bool LocalShard::Forbids(kj::Own<InboundCall>& call) {
+  CallHeader& header = call->ChangeHeader();
+  const auto refusal = rights_.Admit(header, worker_.map());
+  if (!refusal && !GoesByTicket(header)) return false;
+  // Whether the call would now go to ClientCalls, and not wait or be sent back.
+  const bool counts = !IsLetter(header.id) && IsOrdered(header) && takes_calls() && admitting_ &&
+                      parked_.calls.empty() && replica_.Admit(CallKind::kReadOnly).ok();
+  auto why = refusal || !counts ? refusal : WhyNotByTicket(*call);
+  if (!why) return false;
+  counts ? channels().clients().Refuse(kj::mv(call), *std::move(why))
+         : call->Finish(*std::move(why));
+  return true;
+}
+
+// Refuses a made-up ticket early, unless that needs the disk. The actor checks the ticket again.
+std::optional<kj::Exception> LocalShard::WhyNotByTicket(const InboundCall& call) {
+  const CallHeader& header = call.header();
+  const ActorType* type = registry_.Find(header.actor.type);
+  if (type == nullptr || !type->FindMethod(header.interface_id, header.method_id) ||
+      !IsAtHand(header.actor) ||
+      channels().clients().IsRepeat(header))  // The call may have revoked its own ticket.
+    return std::nullopt;
+  const StoredActor* stored = store().Find(header.actor);
+  if (activations_.Find(header.actor) != nullptr || (stored != nullptr && !stored->books.empty()))
+    return Activate(header.actor, *type).WhyNotByTicket(call);
+  return Failed(absl::StrCat("not allowed: the ref to ", worker_.NameOf(header.actor),
+                             " is not valid, or has been revoked"),
+                ErrorCode::kNotAllowed);
 }
 
 // Returns the call that a module has wrapped in `call`. Returns null if the call is answered.

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "troupe/actors/authorizer.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/node/empty_starts.h"
 #include "troupe/actors/node/node_impl.h"
@@ -17,6 +18,11 @@ namespace troupe {
 namespace {
 
 NodeOptions Announcing(NodeOptions options, const Registry& registry) {
+  if (const Authorizer* authorizer = AuthorizerOf(registry)) {
+    options.membership.why_no_operator = [authorizer](const std::string& certificate) {
+      return WhyNotFor(authorizer, certificate, {Right::Kind::kOperator});
+    };
+  }
   options.membership.types.clear();
   for (const auto& [id, type] : registry.types()) {
     options.membership.types.push_back({id, type.name, type.options.role, type.durable, false,

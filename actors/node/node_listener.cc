@@ -14,9 +14,9 @@ constexpr absl::Duration kShortOfFilesFor = absl::Seconds(10);
 
 // Tells a program that connects, such as `troupe status`, why this node cannot serve it now.
 kj::Promise<void> TellNotReady(Host& host, kj::Own<kj::AsyncIoStream> stream, Introduction ours,
-                               std::string why) {
-  auto judge = [why = std::move(why)](const Introduction&) {
-    return RefusalReason{wire::Refusal::Reason::BUSY, why};
+                               std::function<std::string(const std::string& certificate)> why) {
+  auto judge = [why = std::move(why)](const Introduction& theirs) {
+    return RefusalReason{wire::Refusal::Reason::BUSY, why(theirs.certificate)};
   };
   return AcceptLink(host, kj::mv(stream), std::move(ours), kj::mv(judge)).ignoreResult();
 }
@@ -154,7 +154,14 @@ kj::Promise<void> NodeListener::TurnAway(kj::Own<kj::AsyncIoStream> stream, Gree
         blocked.empty() ? absl::StrCat("node ", ours.node,
                                        " is no member of a cluster yet: ", membership.notice())
                         : absl::StrCat("on node ", ours.node, ", ", blocked);
-    return TellNotReady(host_, kj::mv(stream), ours, why);
+    const std::string in_short =  // `blocked` names an actor.
+        blocked.empty() ? why : absl::StrCat("a worker of node ", ours.node, " is blocked");
+    return TellNotReady(
+        host_, kj::mv(stream), ours,
+        [why, in_short, authorizer = authorizer_](const std::string& certificate) {
+          return WhyNotFor(authorizer, certificate, {Right::Kind::kOperator}).empty() ? why
+                                                                                      : in_short;
+        });
   }
   const char* why = blocked.empty() ? "this node is no member of a cluster yet"
                                     : "all workers of this node are blocked";

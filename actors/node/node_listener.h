@@ -34,6 +34,7 @@ class NodeListener {
       : host_(host),
         workers_(workers),
         text_(TextProtocolOf(registry)),
+        authorizer_(AuthorizerOf(registry)),
         extensions_(extensions),
         strangers_max_(workers.files().Strangers(kNewConnectionsMax)),
         newcomers_(strangers_max_),
@@ -66,6 +67,7 @@ class NodeListener {
   Host& host_;
   NodeWorkers& workers_;
   const TextProtocol& text_;
+  const Authorizer* const authorizer_;  // Or null.
   const NodeExtensions& extensions_;
   kj::Own<Listener> listener_;
   std::string address_;

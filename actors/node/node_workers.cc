@@ -36,8 +36,6 @@ kj::Promise<void> NodeWorkers::Start(WorkerControl& control, RedoLog* redo_log,
     options.replica.times = options_.membership.times;
     options.limits.files = files_;
     options.limits.hellos = files_.Strangers(options.limits.hellos, options_.workers);
-    options.why_no_state = options_.why_no_state;
-    options.why_no_operator = options_.membership.why_no_operator;
     auto worker = kj::heap<Worker>(host, registry_, control, options, introduction);
     workers_[index] = worker.get();
     return worker;

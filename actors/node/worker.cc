@@ -35,6 +35,14 @@ class Worker::OwnOrigin final : public CallOrigin {
   explicit OwnOrigin(Worker& worker) : worker_(worker) {}
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
+    if (const WorkerSelf& self = worker_.self_; self.rights.authorizer() != nullptr && self.map) {
+      // The actor's node judges the call. But what is clearly forbidden takes no room here.
+      CallHeader copy{.actor = target,
+                      .interface_id = interface_id,
+                      .method_id = method_id,
+                      .metadata = options.metadata};
+      if (auto why = self.rights.Admit(copy, *self.map)) return *std::move(why);
+    }
     const Router& router = worker_.router_;
     worker_.self_.memory.OnTaken(params.size_bytes() + kWaitingCallBytes);
     if (auto why = worker_.self_.WhyNoMemoryFor(
@@ -243,6 +251,10 @@ void Worker::Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard) {
   if (call->deadline() <= now) return call->Finish(ArrivedLate(NameOf(actor)));
   const bool asks_schema = call->header().interface_id == kActivationInterface &&
                            call->header().method_id == kSchemaMethod;
+  if (asks_schema || !shard) {  // A shard judges its own calls.
+    if (auto why = self_.rights.Admit(call->ChangeHeader(), map()))
+      return call->Finish(*std::move(why));
+  }
   if (asks_schema) return AnswerSchema(*call);
   if (!shard && IsObserverKey(actor.key)) return inbound_.CallObserver(kj::mv(call));
   Measure(*call, now);

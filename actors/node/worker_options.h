@@ -44,10 +44,6 @@ struct WorkerOptions {
   uint64_t build = 0;  // See MembershipOptions.
   ReplicaOptions replica;
   WorkerLimits limits = {};
-  // Returns the reason why a client with this certificate may not run operator commands, or an
-  // empty string if it may run them. Null if every client may run them. Thread-safe.
-  std::function<std::string(const std::string& certificate)> why_no_operator = nullptr;
-  decltype(NodeOptions::why_no_state) why_no_state = nullptr;
   std::shared_ptr<MemoryBudget> memory = std::make_shared<MemoryBudget>();  // Of the whole node.
 };
 

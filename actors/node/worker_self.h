@@ -14,6 +14,7 @@
 #include "kj/async.h"
 #include "troupe/actors/activation/quarantine.h"
 #include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/node/call_rights.h"
 #include "troupe/actors/node/failed_calls.h"
 #include "troupe/actors/node/worker_control.h"
 #include "troupe/actors/node/worker_options.h"
@@ -35,6 +36,7 @@ struct WorkerSelf {
   // This node's name, boot number and so on, which it sends on each new link.
   Introduction introduction;
   kj::TaskSet& tasks;  // Destroyed first, because its tasks use the other parts.
+  const CallRights rights{registry};
   Quarantine quarantine{options.build};
   SharedMap map = nullptr;  // Null before the first map.
   // Total time for which the event loop was blocked.

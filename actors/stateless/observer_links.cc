@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/credentials.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -104,6 +105,8 @@ void ObserverLinks::Call(kj::Own<InboundCall> call, const ObserverKey& key) {
   }
   const absl::Duration time_left = call->deadline() - host_.clock().Now();
   const uint64_t number = next_number_++;
+  // The call has inherited the token of whichever client has caused it.
+  call->SetMetadata(WithoutCredentials(call->header().metadata));
   capnp::MallocMessageBuilder message;
   EncodeCall(number, call->header(), time_left, message.initRoot<wire::CallFrame>());
   link.link->stream().Send(wire::KIND_CALL, message, call->params());

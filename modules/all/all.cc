@@ -25,7 +25,7 @@ void AddLinkedModules(Registry& registry) {
   registry.With<Dashboard>();
   registry.With<Disk>();
   registry.With<PermissionsFile>();
-  registry.With<Ops>();  // After the permissions, so that refused calls are traced.
+  registry.With<Ops>();
   registry.With<LoadBalancing>();
   registry.With<NarrowRefs>();
   registry.With<Pools>();

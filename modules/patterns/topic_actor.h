@@ -50,6 +50,7 @@ struct TopicMessage {
   size_t bytes() const { return params.size_bytes() + publisher.bytes() + 32; }
 };
 
+class Authorizer;
 class TopicBook;
 class TopicPush;
 
@@ -73,11 +74,14 @@ class Topic final : public Actor<schema::Topic, schema::TopicState>, public Remi
   std::string Name();  // The topic's name, without the id of the subscribers' interface.
   bool tentative();
   void BeginTurn();
+  void DropForbidden();
   void EndTurn();
   void TurnAfter(absl::Duration pause, ActorTimer& timer);
 
   const std::unique_ptr<TopicBook> book_;
   std::optional<bool> reminded_;  // Whether the reminder for deliveries is set, if that is known.
+  std::optional<const Authorizer*> authorizer_;
+  uint64_t rights_version_ = 0;  // By which the subscribers were last judged.
   ActorTimer soon_, quiet_;
   ActorTimer keeps_object_;  // The pushes would end with it.
   kj::Own<TopicPush> push_;

@@ -13,9 +13,9 @@
 #include "absl/status/status.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "troupe/patterns/topic.capnp.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/certificates.h"
 
 namespace troupe {
 namespace {
@@ -25,13 +25,14 @@ std::string Place(const std::string& path, const toml::node& node) {
 }
 
 // Returns true for a name such as "Order.$list".
-bool IsOwnOfTroupe(const std::string& method) { return method.find(".$") != method.npos; }
+bool IsOwnOfTroupe(std::string_view method) { return method.find(".$") != method.npos; }
 
 absl::Status Bad(const std::string& place, const std::string& why) {
   return absl::InvalidArgumentError(absl::StrCat(place, ": ", why));
 }
 
-absl::StatusOr<std::vector<std::string>> RulesIn(const toml::node& node, const std::string& path) {
+absl::StatusOr<Rules> RulesIn(const toml::node& node, const std::string& path,
+                              const RuleNames& names, std::vector<std::string>& unknown) {
   std::vector<std::string> out;
   const auto* list = node.as_array();
   if (list == nullptr) {
@@ -39,15 +40,38 @@ absl::StatusOr<std::vector<std::string>> RulesIn(const toml::node& node, const s
   }
   for (const auto& item : *list) {
     const auto* text = item.as_string();
-    const bool is_rule = text != nullptr && !text->get().empty() &&
-                         (text->get() == "*" || text->get().find('*') == std::string::npos);
-    if (!is_rule) {
+    if (text == nullptr) {
       return Bad(Place(path, item),
                  "expected a rule: a type (for all its methods), TYPE.METHOD, or \"*\"");
     }
     out.push_back(text->get());
   }
-  return out;
+  auto rules = Rules::Parse(out, names, Rules::Scope::kCluster);
+  if (!rules.ok()) return Bad(Place(path, node), std::string(rules.status().message()));
+  unknown.insert(unknown.end(), rules->unknown().begin(), rules->unknown().end());
+  return rules;
+}
+
+bool Grants(const Rules& rules, const Right& right, const Subject& who) {
+  if (right.kind == Right::Kind::kNone) return true;
+  if (right.kind == Right::Kind::kType) {
+    const auto of_topics = [](const Rule& rule) { return rule.verb != Verb::kCall; };
+    return rules.AllowsAny(right.type, right.type_name, std::nullopt, who) ||
+           (right.type == capnp::typeId<schema::Topic>() &&
+            std::ranges::any_of(rules.list(), of_topics));
+  }
+  if (!right.key)
+    return rules.Judge({Verb::kCall, right.type, right.type_name, right.method}, who).allowed;
+  return rules.AllowsCall({right.type, std::string(*right.key)}, right.type_name, right.method,
+                          who);
+}
+
+std::string NameOfRight(const Right& right) {
+  const std::string_view what = right.kind == Right::Kind::kState  ? "the state"
+                                : right.kind == Right::Kind::kType ? "any method"
+                                : right.method.empty()             ? "an observer"
+                                                                   : right.method;
+  return std::string(what).append(" of ").append(right.type_name);
 }
 
 absl::Status CheckKeys(const toml::table& table, const std::string& path,
@@ -79,18 +103,18 @@ absl::Status Read(const toml::table& table, const std::string& path, const char*
 
 }  // namespace
 
-absl::StatusOr<Permissions> Permissions::Parse(const std::string& text, const std::string& path) {
+absl::StatusOr<Permissions> Permissions::Parse(const std::string& text, const std::string& path,
+                                               const RuleNames& names) {
   auto parsed = toml::parse(text, path);
   if (!parsed) {
     return Bad(absl::StrCat(path, " line ", parsed.error().source().begin.line),
                absl::StrCat("not TOML: ", std::string(parsed.error().description())));
   }
   Permissions out;
-  out.path_ = path;
   const toml::table& file = parsed.table();
   if (auto known = CheckKeys(file, path, {"anonymous", "principal"}); !known.ok()) return known;
   if (const auto* anonymous = file.get("anonymous")) {
-    auto rules = RulesIn(*anonymous, path);
+    auto rules = RulesIn(*anonymous, path, names, out.unknown_);
     if (!rules.ok()) return rules.status();
     out.anonymous_ = std::move(*rules);
   }
@@ -117,7 +141,7 @@ absl::StatusOr<Permissions> Permissions::Parse(const std::string& text, const st
     entry.name = name.value_or("");
     entry.is_operator = is_operator.value_or(false);
     if (const auto* allow = table.get("allow")) {
-      auto rules = RulesIn(*allow, path);
+      auto rules = RulesIn(*allow, path, names, out.unknown_);
       if (!rules.ok()) return rules.status();
       entry.allow = std::move(*rules);
     }
@@ -175,95 +199,71 @@ Permissions::Digest Permissions::DigestIn(std::string_view hex) {
   return out;
 }
 
-bool Permissions::Allows(const std::vector<std::string>& rules, const std::string& type,
-                         const std::string& method, uint64_t type_id) {
-  const std::string id = absl::StrFormat("@0x%016x", type_id);
-  const std::string of_id = id + method.substr(std::min(method.find('.'), method.size()));
-  return std::any_of(rules.begin(), rules.end(), [&](const std::string& rule) {
-    return rule == "*" || rule == method || rule == of_id ||
-           ((rule == type || rule == id) && !IsOwnOfTroupe(method));
-  });
+const Permissions::Principal* Permissions::Find(const Proof& proof) const {
+  if (proof.token.empty() && proof.token_hash.empty()) {
+    const auto found = by_certificate_.find(proof.certificate);
+    return found == by_certificate_.end() ? nullptr : &found->second;
+  }
+  const auto found =
+      by_token_.find(proof.token.empty() ? DigestIn(proof.token_hash) : DigestOf(proof.token));
+  return found == by_token_.end() ? nullptr : &found->second;
 }
 
-absl::Status Permissions::CheckNames(const std::multimap<std::string, uint64_t>& types) const {
-  std::vector<std::string> rules = anonymous_;
-  for (const auto& [digest, principal] : by_token_) {
-    rules.insert(rules.end(), principal.allow.begin(), principal.allow.end());
+std::string Permissions::WhyNot(const Proof& proof, const Right& right) const {
+  if (right.kind == Right::Kind::kOperator) return WhyNoOperator(proof.certificate);
+  if (const Principal* principal = Find(proof)) {
+    const bool of_operators = right.kind == Right::Kind::kType || IsOwnOfTroupe(right.method);
+    if (principal->is_operator && of_operators) return "";
+    if (Grants(principal->allow, right, {principal->name})) return "";
+    return absl::StrCat("not allowed: principal ", principal->name, " may not call ",
+                        NameOfRight(right), right.key ? "/" + std::string(*right.key) : "");
   }
-  for (const auto& [certificate, principal] : by_certificate_) {
-    rules.insert(rules.end(), principal.allow.begin(), principal.allow.end());
-  }
-  for (const auto& rule : rules) {
-    const auto [begin, end] = types.equal_range(rule.substr(0, rule.find('.')));
-    if (begin == end || std::next(begin) == end) continue;
-    return Bad(path_, absl::StrFormat("rule \"%s\" names two types, @0x%016x and @0x%016x: write "
-                                      "the id of one of them instead of the name",
-                                      rule, begin->second, std::next(begin)->second));
-  }
-  return absl::OkStatus();
-}
-
-std::string Permissions::WhyNot(const Proof& proof, const std::string& type,
-                                const std::string& method, uint64_t type_id) const {
-  const Principal* principal = nullptr;
   if (!proof.token.empty() || !proof.token_hash.empty()) {
-    const auto found =
-        by_token_.find(proof.token.empty() ? DigestIn(proof.token_hash) : DigestOf(proof.token));
-    if (found == by_token_.end()) {
-      return absl::StrCat("not allowed: ", method, " of ", type,
-                          " was called with a token that no principal of this node has");
-    }
-    principal = &found->second;
-  } else if (auto found = by_certificate_.find(proof.certificate);
-             !proof.certificate.empty() && found != by_certificate_.end()) {
-    principal = &found->second;
+    return absl::StrCat("not allowed: ", NameOfRight(right),
+                        " was called with a token that no principal of this node has");
   }
-  if (principal == nullptr) {
-    if (Allows(anonymous_, type, method, type_id)) return "";
-    if (!proof.certificate.empty()) {
-      return absl::StrCat("not allowed: no principal of this node has the certificate \"",
-                          std::string(proof.certificate), "\", and anonymous callers may not call ",
-                          method, " of ", type);
-    }
-    return absl::StrCat("not allowed: ", method, " of ", type,
-                        " needs a token, and the call carries none in its metadata \"",
-                        kAuthorization, "\"");
+  if (Grants(anonymous_, right, {})) return "";
+  if (!proof.certificate.empty()) {
+    return absl::StrCat("not allowed: no principal of this node has the certificate \"",
+                        std::string(proof.certificate), "\", and anonymous callers may not call ",
+                        NameOfRight(right));
   }
-  if (principal->is_operator && IsOwnOfTroupe(method)) return "";
-  if (Allows(principal->allow, type, method, type_id)) return "";
-  return absl::StrCat("not allowed: principal ", principal->name, " may not call ", method, " of ",
-                      type);
+  return absl::StrCat("not allowed: ", NameOfRight(right),
+                      " needs a token, and the call carries none in its metadata \"",
+                      kAuthorization, "\"");
 }
 
-std::string Permissions::WhyNoOperator(const std::string& certificate) const {
-  const auto found = by_certificate_.find(certificate);
-  if (found != by_certificate_.end() && found->second.is_operator) return "";
-  return absl::StrCat("not allowed: the certificate \"", certificate,
+std::string Permissions::WhyNoOperator(std::string_view certificate) const {
+  const Principal* principal = Find({.certificate = certificate});
+  if (certificate == kNodeCertificateName || (principal && principal->is_operator)) return "";
+  return absl::StrCat("not allowed: the certificate \"", std::string(certificate),
                       "\" is not one of an operator: see the permissions of this node");
 }
 
-void Authorization::Before(CallInfo& call) {
-  // The mark goes from the client's call through the topic to the subscribers, and no further.
-  const bool published = !call.received.Find(kPublishedByClient).empty();
-  const bool publishes = !call.by_actor && call.actor.type == capnp::typeId<schema::Topic>();
-  if (published || publishes) {
-    call.metadata = call.metadata.With(kPublishedByClient, publishes ? "true" : "");
+void Authorization::Replace(Permissions permissions) const {
+  permissions_.Set(std::move(permissions));
+  ++version_;
+}
+
+bool Authorization::Relays(uint64_t type) const { return type == capnp::typeId<schema::Topic>(); }
+
+std::optional<kj::Exception> Authorization::WhyNot(const CallMetadata& caller,
+                                                   const Right& right) const {
+  using enum Right::Kind;
+  const Permissions::Proof proof{caller.Find(kAuthorization), caller.Find(kTokenHash),
+                                 caller.Find(kCertificate)};
+  const bool named = operators_ == Operators::kNamed || !proof.certificate.empty();
+  if (!caller.Find(kUser).empty()) {  // The public port has judged it, by its own rules.
+    if (right.kind != kOperator && right.kind != kState && !IsOwnOfTroupe(right.method)) return {};
+  } else if (right.kind == kOperator && !named) {
+    return {};
   }
-  const auto judge = [&](const Permissions::Proof& proof) {
-    auto why = permissions_.WhyNot(proof, call.type, call.method, call.actor.type);
-    if (why.empty() || call.by_ticket) return;
-    const bool anonymous =
-        proof.token.empty() && proof.token_hash.empty() && proof.certificate.empty();
-    kj::throwFatalException(
-        Failed(why, anonymous ? ErrorCode::kNeedsToken : ErrorCode::kNotAllowed));
-  };
-  const CallMetadata& in = call.received;
-  if (!call.by_actor || published)
-    judge({in.Find(kAuthorization), in.Find(kTokenHash), in.Find(kCertificate)});
-  static const std::string subscribed = OfSubscriber(kPublishedByClient);
-  if (in.Find(subscribed).empty()) return;
-  judge({"", in.Find(OfSubscriber(kTokenHash)), in.Find(OfSubscriber(kCertificate))});
-  for (const char* key : kCredentialKeys) call.metadata = call.metadata.With(OfSubscriber(key), "");
+  const std::string why =
+      permissions_.Get()->WhyNot(proof, right.kind == kState && named ? Right{kOperator} : right);
+  if (why.empty()) return {};
+  const bool anonymous =
+      proof.token.empty() && proof.token_hash.empty() && proof.certificate.empty();
+  return Failed(why, anonymous ? ErrorCode::kNeedsToken : ErrorCode::kNotAllowed);
 }
 
 }  // namespace troupe

@@ -1,4 +1,5 @@
-// Authorization: an interceptor that refuses calls for which the caller has no permission.
+// Authorization: the module that judges the requests of clients by Permissions
+// (actors/authorizer.h).
 //
 // A caller proves who it is by a token in the metadata of its calls, or by its certificate
 // (runtime/certificates.h). Whoever has a token may make the calls that the token allows. If nodes
@@ -10,11 +11,11 @@
 // subscriber, as a call of this client: the messages that it has published, and all messages to the
 // actors that it has subscribed.
 //
-// Thread-safe, because an Authorization object never changes. Errors: InvalidArgument, naming file
-// and line.
+// Thread-safe. Errors: InvalidArgument, naming file and line.
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -23,9 +24,11 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "troupe/actors/authorizer.h"
 #include "troupe/actors/credentials.h"
-#include "troupe/actors/interceptor.h"
 #include "troupe/actors/module.h"
+#include "troupe/permissions/rules.h"
+#include "troupe/permissions/watched_file.h"
 
 namespace troupe {
 
@@ -43,17 +46,18 @@ inline constexpr size_t kPrincipalsMax = 1024;
 //   name = "billing"
 //   certificate = "billing"             # The common name in the certificate.
 //   operator = true                     # May run commands such as `troupe recover`.
-//   allow = ["Invoice"]
+//   allow = ["Invoice", "Log/{user}"]    # {user} is its name. rules.h has the language.
 //
-// The rule "Order" does not allow to list or erase orders. That needs the rule "Order.$list" or
-// "Order.$erase", or "*", or an operator.
+// The rule "Order" does not allow to list or erase orders, or to lock them in a transaction. That
+// needs the rule "Order.$list", "Order.$erase" or "Order.$lock", or "*", or an operator.
 //
 // If two types have the same name, a rule must use the interface's id instead:
 // "@0xd8a5f9c3b1e04672", or with a method "@0xd8a5f9c3b1e04672.look".
 class Permissions {
  public:
   // Reads the rules from TOML text. `path` is used in error messages only.
-  static absl::StatusOr<Permissions> Parse(const std::string& text, const std::string& path);
+  static absl::StatusOr<Permissions> Parse(const std::string& text, const std::string& path,
+                                           const RuleNames& names = {});
 
   // How a caller proves who it is. If there are both a token and a certificate, the token counts.
   struct Proof {
@@ -61,25 +65,21 @@ class Permissions {
     std::string_view token_hash = {};   // In hexadecimal. Counts if there is no token.
     std::string_view certificate = {};  // The common name in the certificate.
   };
-  // Returns the reason why the call is not allowed, or an empty string if it is allowed. `method`
-  // includes the interface's name, for example "Stock.look".
-  std::string WhyNot(const Proof& proof, const std::string& type, const std::string& method,
-                     uint64_t type_id = 0) const;
+  // Returns why the caller lacks the right, or an empty string.
+  std::string WhyNot(const Proof& proof, const Right& right) const;
+  // The same for a method, such as "Stock.look", of all actors of a type.
+  std::string WhyNot(const Proof& proof, std::string_view type, std::string_view method,
+                     uint64_t type_id = 0) const {
+    return WhyNot(proof, {Right::Kind::kMethod, type_id, type, {}, method});
+  }
 
-  // Returns the reason why a client with this certificate may not run operator commands, such as
-  // `troupe recover`. Returns an empty string if the client may run them. Only principals with
-  // `operator = true` may.
-  std::string WhyNoOperator(const std::string& certificate) const;
-
-  // Returns InvalidArgument if a rule uses a name that two of the types in `types` have. Such a
-  // rule would allow calls to both types.
-  absl::Status CheckNames(const std::multimap<std::string, uint64_t>& types) const;
+  const std::vector<std::string>& unknown() const { return unknown_; }  // See Rules::unknown().
 
  private:
   using Digest = std::array<unsigned char, 32>;  // SHA-256 of a token. Tokens are not kept.
   struct Principal {
     std::string name;
-    std::vector<std::string> allow;
+    Rules allow;
     bool is_operator = false;
   };
   struct Entry {
@@ -88,35 +88,55 @@ class Permissions {
     std::optional<std::string> token;
     std::optional<std::string> certificate;
     bool is_operator = false;
-    std::optional<std::vector<std::string>> allow = std::nullopt;
+    std::optional<Rules> allow = std::nullopt;
   };
   absl::Status Add(Entry entry);
   static Digest DigestOf(std::string_view token);
   static Digest DigestIn(std::string_view hex);
-  static bool Allows(const std::vector<std::string>& rules, const std::string& type,
-                     const std::string& method, uint64_t type_id);
+  const Principal* Find(const Proof& proof) const;  // Or null.
+  std::string WhyNoOperator(std::string_view certificate) const;
 
-  std::string path_;
-  std::vector<std::string> anonymous_;
+  Rules anonymous_;
+  std::vector<std::string> unknown_;
   std::map<Digest, Principal> by_token_;
   std::map<std::string, Principal, std::less<>> by_certificate_;
 };
 
-class Authorization final : public Interceptor {
+class Authorization : public Module, public Authorizer {
  public:
-  explicit Authorization(Permissions permissions) : permissions_(std::move(permissions)) {}
-  void Before(CallInfo& call) override;
-  bool JudgesCallers() const override { return true; }
+  // Without certificates, a node cannot know who sends a command, so all clients are operators.
+  enum class Operators : uint8_t { kAll, kNamed };
+  explicit Authorization(Permissions permissions, Operators operators = Operators::kAll)
+      : operators_(operators) {
+    Replace(std::move(permissions));
+  }
+  void Replace(Permissions permissions) const;  // Also while nodes run.
 
- private:
-  const Permissions permissions_;
+  std::optional<kj::Exception> WhyNot(const CallMetadata& caller,
+                                      const Right& right) const override;
+  bool Relays(uint64_t type) const override;
+  uint64_t version() const override { return version_; }
+
+ protected:
+  Authorization() = default;
+
+  Operators operators_ = Operators::kAll;
+  mutable Newest<Permissions> permissions_;
+  mutable std::atomic<uint64_t> version_ = 0;
 };
 
-// The module that adds the setting `permissions`, and judges calls by the file that it names.
-class PermissionsFile final : public Module {
+// Adds the setting `permissions`, and judges by the newest valid text of the file that it names.
+class PermissionsFile final : public Authorization {
  public:
   void AddSettings(std::vector<SettingInfo>& table, SettingSources&) const override;
   absl::Status Configure(const Settings& settings, ProgramSetup& setup) override;
+  std::unique_ptr<NodeExtension> Extend(NodeSelf& node) const override;
+
+ private:
+  absl::Status Take(const std::string& text) const;
+
+  std::string path_, first_text_;
+  RuleNames names_;
 };
 
 }  // namespace troupe

@@ -1,9 +1,8 @@
-// PermissionsFile: reads the setting `permissions` (authorization.h).
-#include <map>
+// PermissionsFile: reads the setting `permissions`, and each later version of its file
+// (authorization.h).
 #include <memory>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/node.h"
 #include "troupe/actors/program/settings.h"
 #include "troupe/permissions/authorization.h"
 #include "troupe/runtime/read_file.h"
@@ -18,37 +17,39 @@ void PermissionsFile::AddSettings(std::vector<SettingInfo>& table, SettingSource
 }
 
 absl::Status PermissionsFile::Configure(const Settings& settings, ProgramSetup& setup) {
-  const auto bad = [](const absl::Status& status) {
-    return absl::InvalidArgumentError(absl::StrCat(status.message(), " (setting permissions)"));
-  };
-  const std::string& path = settings.Text("permissions");
-  if (path.empty()) return absl::OkStatus();
-  auto file = ReadFile(path);
-  if (!file.ok()) return bad(file.status());
-  auto parsed = Permissions::Parse(*file, path);
-  if (!parsed.ok()) return bad(parsed.status());
-  std::multimap<std::string, uint64_t> types;
-  for (const auto& [id, type] : setup.registry.types()) types.emplace(type.name, id);
-  if (auto named = parsed->CheckNames(types); !named.ok()) return bad(named);
-  const auto rules = std::make_shared<const Permissions>(*parsed);
-  // Without certificates, the node cannot know who sends an operator command, so every client may
-  // send one.
-  if (!settings.Text("certs").empty()) {
-    setup.node.membership.why_no_operator = [rules](const std::string& certificate) {
-      return rules->WhyNoOperator(certificate);
-    };
-    setup.node.why_not_allowed = [rules](const std::string& certificate, const std::string& type,
-                                         const std::string& method) {
-      return rules->WhyNot({.certificate = certificate}, type, method);
-    };
-  } else {
-    setup.node.why_no_state = [rules](const CallMetadata& caller, const HostedType& type) {
-      return rules->WhyNot({.token = caller.Find(kAuthorization)}, type.name, "the state", type.id);
-    };
-  }
-  setup.registry.Intercept(std::make_shared<Authorization>(*std::move(parsed)),
-                           Registry::Place::kOutermost);
+  path_ = settings.Text("permissions");
+  if (path_.empty()) return absl::OkStatus();
+  names_ = RuleNames::Of(setup.registry,
+                         {"$list", "$erase", "$lock", "Blobs.get", "Blobs.put", "Blobs.erase"});
+  operators_ = settings.Text("certs").empty() ? Operators::kAll : Operators::kNamed;
+  const auto file = ReadFile(path_);
+  const absl::Status taken = file.ok() ? Take(first_text_ = *file) : file.status();
+  if (taken.ok()) return taken;
+  return absl::InvalidArgumentError(absl::StrCat(taken.message(), " (setting permissions)"));
+}
+
+absl::Status PermissionsFile::Take(const std::string& text) const {
+  auto parsed = Permissions::Parse(text, path_, names_);
+  if (!parsed.ok()) return parsed.status();
+  Replace(*std::move(parsed));
   return absl::OkStatus();
+}
+
+std::unique_ptr<NodeExtension> PermissionsFile::Extend(NodeSelf& node) const {
+  if (path_.empty()) return nullptr;
+  Host& host = node.machine().control();
+  const auto warn = [this, &host] {
+    const auto now = permissions_.Get();
+    for (const std::string& rule : now->unknown())
+      host.log().Warning("a permission has no effect on this node", {{"why", rule}});
+  };
+  warn();
+  return std::make_unique<WatchedFile>(host, "permissions", path_, first_text_,
+                                       [this, warn](const std::string& text) {
+                                         const absl::Status taken = Take(text);
+                                         if (taken.ok()) warn();
+                                         return taken;
+                                       });
 }
 
 }  // namespace troupe

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "mutating.h"
+#include "troupe/actors/calls/worker_sender.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/rpc/status.h"
 #include "troupe/sim/sim_world.h"
@@ -138,6 +139,41 @@ TEST_F(ClientCallsTest, APrincipalBeyondItsQuotaKeepsItsKeysAndGetsNoNewOnes) {
   EXPECT_EQ(SendKey(keys, "bob"), "ran");
   Pass(absl::Minutes(61));
   EXPECT_EQ(SendKey(keys), "ran");
+}
+
+TEST_F(ClientCallsTest, AHundredGreedyPrincipalsLeaveRoomAndAllTogetherAreBounded) {
+  uint64_t keys = 0;
+  for (int user = 0; user < 5000; ++user) {
+    const uint64_t before = keys;
+    while (SendKey(keys, std::to_string(user).c_str()) == "ran") ASSERT_LT(++keys, 100'000u);
+    ASSERT_TRUE(user > 100 || keys > before + 30) << user;
+  }
+  EXPECT_EQ(Send({.sender = {9, 9}, .sequence = 1}), "ran");
+}
+
+TEST_F(ClientCallsTest, ManySendersEvadeNoQuotaAndStopNobodyElse) {
+  const auto send = [this](Id128 sender, uint64_t sequence, const char* token) {
+    return Send({.sender = sender, .sequence = sequence},
+                {.actor = {}, .metadata = {{kAuthorization, token}}}) == "ran";
+  };
+  EXPECT_TRUE(send({kWorkerSender, 0}, 1, "eve"));
+  size_t answers = 0;
+  for (uint64_t sequence = 1; sequence <= 3; ++sequence) {
+    for (uint64_t sender = 1; sender <= 40'000; ++sender)
+      answers += send({1, sender}, sequence, "eve");
+  }
+  EXPECT_LT(answers, 75'000u);
+  for (uint64_t sequence = 2; sequence < 200; ++sequence) {
+    ASSERT_TRUE(send({kWorkerSender, 0}, sequence, "ann"));
+    ASSERT_TRUE(send({1, 50'000}, sequence, "ann"));
+  }
+}
+
+// A search through all later calls would take more than a billion steps.
+TEST_F(ClientCallsTest, CallsInFallingOrderAreCheapAndStillNoticeWhoHasOvertakenThem) {
+  for (uint64_t i = 50'000; i > 9; --i) ASSERT_EQ(Send({.sequence = i, .lane = i}), "ran");
+  EXPECT_THAT(Send({.sequence = 9, .lane = 30'000}), ::testing::HasSubstr("a later call"));
+  EXPECT_EQ(Send({.sequence = 8, .lane = 30'000, .ended = {9, 30'000}}), "ran");
 }
 
 }  // namespace

@@ -37,6 +37,7 @@ if(PYTHON3)
 endif()
 troupe_add_test(docs_guards_test
   COMMAND ${here}/docs/check_guards.sh ${PROJECT_SOURCE_DIR})
+troupe_add_test(docs_requests_test COMMAND ${here}/docs/check_requests.sh ${PROJECT_SOURCE_DIR})
 troupe_add_test(docs_errors_test COMMAND ${here}/docs/check_errors.sh ${PROJECT_SOURCE_DIR})
 troupe_script_test(docs_deployment_test docs/deployment_test.sh troupe troupe-counter troupe-count)
 

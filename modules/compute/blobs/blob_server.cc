@@ -42,12 +42,11 @@ Task<void> DiscardPiece(BlobWire& wire, uint64_t size) {
 
 }  // namespace
 
-BlobServer::BlobServer(BlobAccess& access, BlobFetcher& fetcher, WhyNotAllowed why_not_allowed,
-                       uint64_t memory_bytes, WhyNoOperator why_no_operator)
+BlobServer::BlobServer(BlobAccess& access, BlobFetcher& fetcher, const Authorizer* authorizer,
+                       uint64_t memory_bytes)
     : access_(access),
       fetcher_(fetcher),
-      why_not_allowed_(std::move(why_not_allowed)),
-      why_no_operator_(std::move(why_no_operator)),
+      authorizer_(authorizer),
       intake_(access.host.timer(), memory_bytes),
       tasks_(access.host.log(), "blob server failed") {}
 
@@ -117,15 +116,16 @@ Task<void> BlobServer::Answer(Seat& seat, BlobWire& wire, const BlobRequest& req
 }
 
 BlobVerdict BlobServer::Permit(const BlobWire& wire, const char* method) const {
-  if (wire.peer_may_be_node() || !why_not_allowed_) return {};
-  std::string why_not = why_not_allowed_(wire.certificate(), "Blobs", method);
+  if (wire.peer_may_be_node()) return {};
+  std::string why_not =
+      WhyNotFor(authorizer_, wire.certificate(), {Right::Kind::kMethod, 0, "Blobs", {}, method});
   if (why_not.empty()) return {};
   return {BlobAnswer::kForbidden, std::move(why_not)};
 }
 
 BlobVerdict BlobServer::PermitOperator(const BlobWire& wire) const {
-  if (wire.peer_may_be_node() || !why_no_operator_) return {};
-  std::string why_not = why_no_operator_(wire.certificate());
+  if (wire.peer_may_be_node()) return {};
+  std::string why_not = WhyNotFor(authorizer_, wire.certificate(), {Right::Kind::kOperator});
   if (why_not.empty()) return {};
   return {BlobAnswer::kForbidden, std::move(why_not)};
 }

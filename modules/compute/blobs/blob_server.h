@@ -4,8 +4,7 @@
 // For the compute thread.
 #pragma once
 
-#include "troupe/actors/node/client_identity.h"
-#include "troupe/actors/node_extension.h"
+#include "troupe/actors/authorizer.h"
 #include "troupe/compute/blobs/blob_access.h"
 #include "troupe/compute/blobs/blob_fetcher.h"
 #include "troupe/compute/blobs/blob_intake.h"
@@ -15,10 +14,9 @@ namespace troupe {
 class BlobServer {
  public:
   // `access` must be that of a node. `access` and `fetcher` must outlive this object. If
-  // `why_not_allowed` is null, all clients may store, read and erase blobs. For `memory_bytes`, see
-  // BlobIntake. If `why_no_operator` is null, all clients count as operators.
-  BlobServer(BlobAccess& access, BlobFetcher& fetcher, WhyNotAllowed why_not_allowed,
-             uint64_t memory_bytes = 0, WhyNoOperator why_no_operator = nullptr);
+  // `authorizer` is null, all clients may do everything. For `memory_bytes`, see BlobIntake.
+  BlobServer(BlobAccess& access, BlobFetcher& fetcher, const Authorizer* authorizer,
+             uint64_t memory_bytes = 0);
   ~BlobServer() noexcept {}
 
   void Accept(BulkArrival arrival);
@@ -45,8 +43,7 @@ class BlobServer {
 
   BlobAccess& access_;
   BlobFetcher& fetcher_;
-  const WhyNotAllowed why_not_allowed_;
-  const WhyNoOperator why_no_operator_;
+  const Authorizer* const authorizer_;
   BlobIntake intake_;
   Tasks tasks_;
 };

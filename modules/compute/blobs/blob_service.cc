@@ -24,8 +24,7 @@ class NodeBlobs final : public BlobService {
         access_(loop.host, loop.map),
         repair_(access_),
         fetcher_(access_, [this](Id128 id) { repair_.Offer(id); }),
-        server_(access_, fetcher_, loop.limits.why_not_allowed, loop.limits.memory_bytes,
-                loop.limits.why_no_operator),
+        server_(access_, fetcher_, loop.limits.authorizer, loop.limits.memory_bytes),
         tasks_(loop.host.log(), "blob repair failed") {
     access_.store = &store_;
     access_.boot = loop.boot;

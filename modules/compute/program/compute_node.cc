@@ -163,8 +163,7 @@ std::unique_ptr<NodeExtension> Compute::Extend(NodeSelf& node) const {
   if (!HostsJobs(node.registry())) return nullptr;
   return std::make_unique<ComputeNode>(
       node.machine(), functions_,
-      NodeLimits{node.options().why_not_allowed, node.workers().memory().limit_bytes(), files_,
-                 node.options().membership.why_no_operator});
+      NodeLimits{AuthorizerOf(node.registry()), node.workers().memory().limit_bytes(), files_});
 }
 
 Blobs::Blobs(ActorContext& context) {

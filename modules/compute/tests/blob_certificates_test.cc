@@ -1,6 +1,7 @@
 // BlobServer with certificates: a peer without a certificate loses its connection soon, and a
 // forbidden put takes no memory from other senders.
 #include "blob_cluster.h"
+#include "troupe/actors/credentials.h"
 #include "troupe/compute/blobs/blob_server.h"
 
 namespace troupe::blob_test::certificates {
@@ -84,12 +85,14 @@ struct GuardedServer {
   BlobStore store{host, std::make_shared<SimBlobFiles>(), {[](Id128) {}, [](Id128) {}}};
   BlobAccess access{host, map};
   BlobFetcher fetcher{access, [](Id128) {}};
-  BlobServer server{
-      access, fetcher,
-      [](const std::string& certificate, auto&, auto&) {
-        return certificate == "ann" ? "" : "not allowed";
-      },
-      0, [](const std::string& certificate) { return certificate == "olga" ? "" : "no operator"; }};
+  struct AnnAndOlga final : Authorizer {
+    std::optional<kj::Exception> WhyNot(const CallMetadata& by, const Right& right) const override {
+      const bool operates = right.kind == Right::Kind::kOperator;
+      if (by.Find(kCertificate) == (operates ? "olga" : "ann")) return std::nullopt;
+      return Failed(operates ? "no operator" : "not allowed");
+    }
+  } authorizer;
+  BlobServer server{access, fetcher, &authorizer};
   std::deque<BlobWire> wires;
 };
 

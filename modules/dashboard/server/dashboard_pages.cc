@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "troupe/actors/credentials.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/shard_of.h"
@@ -26,11 +25,6 @@ std::string ContentTypeOf(std::string_view name) {
   if (name.ends_with(".js")) return "text/javascript; charset=utf-8";
   if (name.ends_with(".css")) return "text/css; charset=utf-8";
   return "text/html; charset=utf-8";
-}
-
-HttpReply Forbidden(const CallMetadata& caller, const std::string& why) {
-  const bool anonymous = caller.Find(kAuthorization).empty() && caller.Find(kCertificate).empty();
-  return Problem(anonymous ? 401 : 403, why);
 }
 
 // A client that reads slowly misses some reports.
@@ -139,8 +133,6 @@ kj::Promise<HttpReply> DashboardPages::ShowState(const HttpRequest& request,
   if (!named.ok()) return Problem(404, std::string(named.status().message()));
   const ActorId actor{named->type, UserKey(named->key)};
   const CallOptions options = OptionsOf(request, identify);
-  const auto why = pages_.WhyNoState(options.metadata, *map->FindType(actor.type));
-  if (!why.empty()) return Forbidden(options.metadata, why);
   if (actor.key.size() > kKeyBytesMax) {
     return Problem(400, absl::StrCat("the key has more than ", kKeyBytesMax, " bytes"));
   }

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/actors/credentials.h"
+#include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -56,6 +57,8 @@ std::optional<HttpReply> WhyNotCalled(const HttpRequest& request, const std::str
   if (method == nullptr) {
     std::vector<std::string> names;
     for (const auto& [name, one] : type.methods()) names.push_back(name);
+    // The ticket is not checked yet.
+    if (TicketKey::Decode(request.path[2])) names = {"those that the ref allows"};
     return Problem(404, absl::StrCat("type ", type.name(), " has no method ", request.path[3],
                                      "; expected one of ", absl::StrJoin(names, ", ")));
   }

@@ -8,6 +8,7 @@
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/http/server/http_actors.h"
 #include "troupe/http/server/http_call.h"
+#include "troupe/http/server/http_rights.h"
 #include "troupe/http/server/openapi.h"
 #include "troupe/http/server/webhook.h"
 #include "troupe/patterns/group.capnp.h"
@@ -94,8 +95,11 @@ class HttpGateway::Connection final : public kj::HttpService {
     if (known.reads() && known.path.size() == 3 && known.path[0] == "topics") {
       return gateway_.StreamTopic(known, identify_, response).AsPromise().attach(kj::mv(request));
     }
-    if (known.reads() && gateway_.more_ != nullptr && gateway_.more_->HasEvents(known)) {
-      return gateway_.StreamEvents(known, address_, response).AsPromise().attach(kj::mv(request));
+    if (known.reads() && gateway_.more_ != nullptr && gateway_.more_->HasEvents(known) &&
+        !WhyForbidden(gateway_.pages_, gateway_.calls_, known, identify_)) {
+      return gateway_.StreamEvents(known, identify_, address_, response)
+          .AsPromise()
+          .attach(kj::mv(request));
     }
     if (known.length > gateway_.options_.body_bytes) {
       auto reply = Problem(413, absl::StrCat("the body has ", known.length, " bytes; at most ",
@@ -161,6 +165,7 @@ kj::Promise<HttpReply> HttpGateway::Handle(const HttpRequest& request, std::stri
                                      " may not call this cluster (setting http-origins)"));
   }
   if (request.method == kj::HttpMethod::OPTIONS) return HttpReply{.status = 204};
+  if (auto no = WhyForbidden(pages_, calls_, request, identify)) return *std::move(no);
   const auto& path = request.path;
   const std::string first = path.empty() ? "" : path[0];
   if (path.size() == 4 && (first == "actors" || first == "webhooks"))
@@ -189,7 +194,7 @@ kj::Promise<HttpReply> HttpGateway::Handle(const HttpRequest& request, std::stri
   }
   if (added) return more_->Show(request, identify);
   if (first == "schemas") return ShowSchema(path[1]);
-  if (first == "openapi.json") return ShowOpenApi();
+  if (first == "openapi.json") return ShowOpenApi(request, identify);
   if (first == "identity") return ShowIdentity();
   if (first == "metrics") return ShowMetrics();
   if (first == "ready") return TellIfReady();
@@ -254,11 +259,13 @@ kj::Promise<HttpReply> HttpGateway::ShowSchema(const std::string& name) {
   });
 }
 
-kj::Promise<HttpReply> HttpGateway::ShowOpenApi() {
+kj::Promise<HttpReply> HttpGateway::ShowOpenApi(const HttpRequest& request,
+                                                const Identify& identify) {
   const SharedMap map = calls_.map();
   if (map == nullptr) return NoMapYet();
   kj::Vector<kj::Promise<JsonCalls::SharedSchema>> schemas;
   auto add = [&](uint64_t type) {
+    if (!MayKnow(pages_, calls_, request, identify, type)) return;
     // Leave out types that no running node hosts any more.
     schemas.add(calls_.SchemaOf(type).catch_([](auto&&) { return JsonCalls::SharedSchema(); }));
   };
@@ -375,8 +382,8 @@ Task<void> HttpGateway::StreamTopic(const HttpRequest& request, const Identify& 
 
 // Sends the events of other pages, until the client closes the connection. If a client does not
 // read at all, HttpTraffic ends its connection.
-Task<void> HttpGateway::StreamEvents(const HttpRequest& request, const std::string& address,
-                                     Response& response) {
+Task<void> HttpGateway::StreamEvents(const HttpRequest& request, const Identify& identify,
+                                     const std::string& address, Response& response) {
   auto events = more_->OpenEvents(address);
   if (!events.ok() || !Allows(request)) {
     auto reply = events.ok() ? Handle(request, "", {})
@@ -388,7 +395,7 @@ Task<void> HttpGateway::StreamEvents(const HttpRequest& request, const std::stri
   }
   auto stream = BeginEvents(request, response);
   if (request.method == kj::HttpMethod::HEAD) co_return;
-  for (;;) {
+  while (!WhyForbidden(pages_, calls_, request, identify)) {
     auto next = (*events)->Next();
     std::string news = co_await next;
     auto written = traffic_.Write(*stream, std::move(news));

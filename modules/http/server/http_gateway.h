@@ -48,12 +48,12 @@ class HttpGateway final : private kj::HttpServerErrorHandler, private kj::HttpSe
   HttpReply ListTypes();
   HttpReply ShowIdentity();
   std::optional<HttpReply> WhyNotThisCluster(const HttpRequest& request);
-  kj::Promise<HttpReply> ShowOpenApi();
+  kj::Promise<HttpReply> ShowOpenApi(const HttpRequest& request, const Identify& identify);
   kj::Promise<HttpReply> ShowMetrics();
   kj::Promise<HttpReply> TellIfReady();
   Task<void> StreamTopic(const HttpRequest& request, const Identify& identify, Response& response);
-  Task<void> StreamEvents(const HttpRequest& request, const std::string& address,
-                          Response& response);
+  Task<void> StreamEvents(const HttpRequest& request, const Identify& identify,
+                          const std::string& address, Response& response);
   kj::Own<kj::AsyncOutputStream> BeginEvents(const HttpRequest& request, Response& response);
   void SetHeadersForScripts(const HttpRequest& request, kj::HttpHeaders& headers);
   std::optional<HttpReply> WhyNotFromPage(kj::StringPtr url, const kj::HttpHeaders& headers) const;

@@ -3,8 +3,6 @@
 #include <memory>
 #include <utility>
 
-#include "troupe/actors/credentials.h"
-
 namespace troupe {
 
 // Runs `ask` on the control loop.
@@ -26,14 +24,6 @@ kj::Promise<std::string> NodePages::Metrics() { return AskNode<std::string>(&Col
 kj::Promise<std::string> NodePages::WhyNotReady() {
   return AskNode<std::string>([](NodeSelf& node) { return node.WhyNotReady(); })
       .catch_([](kj::Exception&&) -> std::string { return "this node is too busy to answer"; });
-}
-
-std::string NodePages::WhyNoState(const CallMetadata& caller, const HostedType& type) {
-  const WorkerOptions& options = worker_.options;
-  if (options.why_no_operator != nullptr) {
-    return options.why_no_operator(std::string(caller.Find(kCertificate)));
-  }
-  return options.why_no_state == nullptr ? "" : options.why_no_state(caller, type);
 }
 
 }  // namespace troupe

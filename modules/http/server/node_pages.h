@@ -21,9 +21,7 @@ class NodePages {
   kj::Promise<std::string> Metrics();
   // Resolves to the reason why this node should get no requests now, or to an empty string.
   kj::Promise<std::string> WhyNotReady();
-  // Returns why a caller with this metadata may not see the state of actors of this type, or an
-  // empty string.
-  std::string WhyNoState(const CallMetadata& caller, const HostedType& type);
+  const CallRights& rights() const { return worker_.rights; }
   const std::string& node() const { return worker_.introduction.node; }
   const std::string& cluster() const { return worker_.introduction.cluster_name; }
   const SharedMap& map() const { return worker_.map; }  // The newest cluster map, or null.

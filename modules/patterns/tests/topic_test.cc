@@ -77,7 +77,7 @@ TEST_P(TopicTest, AMessageReachesOnlyActorsThatItsPublisherMayCall) {
           kEditor, "'\nallow = ['*']\n"),
       "permissions.toml");
   ASSERT_TRUE(permissions.ok()) << permissions.status();
-  registry_.Intercept(std::make_shared<Authorization>(*std::move(permissions)));
+  registry_.With<Authorization>(*std::move(permissions));
   Begin();
   Follow("ann");
   Publish(2);
@@ -98,7 +98,7 @@ TEST_P(TopicTest, AClientCannotReplayMessagesToAnActorThatItMayNotCall) {
   auto permissions = Permissions::Parse(
       "anonymous = ['Topic', 'Reader.read', 'Reader.follow', 'Editor']", "permissions.toml");
   ASSERT_TRUE(permissions.ok()) << permissions.status();
-  registry_.Intercept(std::make_shared<Authorization>(*std::move(permissions)));
+  registry_.With<Authorization>(*std::move(permissions));
   Begin();
   Follow("ann");
   cluster_->Await(Daily().Subscribe(client_->Get<Reader>("eve"), {.from = 1}));

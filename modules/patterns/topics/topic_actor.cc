@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kj/common.h"
+#include "troupe/actors/authorizer.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/patterns/topics/named_key.h"
@@ -36,7 +37,26 @@ std::string Topic::Name() { return std::string(NameInKey(context().key())); }
 
 bool Topic::tentative() { return ActorParts::Of(context().Access("Topic")).kept.turn->tentative; }
 
+// Ends the subscriptions that their clients could no longer make.
+void Topic::DropForbidden() {
+  if (authorizer_ == nullptr || tentative()) return;
+  const ActorSelf& self = ActorParts::Of(context().Access("Topic")).self;
+  if (!authorizer_) authorizer_ = AuthorizerOf(self.worker.registry());
+  const uint64_t version = *authorizer_ == nullptr ? 0 : (*authorizer_)->version();
+  if (std::exchange(rights_version_, version) == version) return;
+  const Right right{Right::Kind::kMethod, self.id.type, "Topic", self.id.key, "Topic.subscribe"};
+  std::vector<ActorId> gone;
+  for (const auto& [serial, to] : book_->subscribers()) {
+    if (!to.by.empty() && (*authorizer_)->WhyNot(SubscriberIn(to.by), right)) gone.push_back(to.id);
+  }
+  if (gone.empty()) return;
+  for (const ActorId& subscriber : gone) book_->Unsubscribe(subscriber);
+  self.host.log().Warning("subscriptions have ended, because their clients have lost the right",
+                          {{"topic", Name()}, {"count", gone.size()}});
+}
+
 void Topic::BeginTurn() {
+  DropForbidden();
   if (book_->log() == 0) {
     book_->BeginLog(
         static_cast<uint64_t>(std::max<int64_t>(1, absl::ToUnixNanos(context().WallNow()))));

@@ -19,7 +19,7 @@ class FacetTest : public ClusterFixture {
     auto permissions =
         Permissions::Parse("anonymous = ['Kiosk.share', 'Kiosk.close']", "permissions.toml");
     registry_.Host<KioskActor>();
-    registry_.Intercept(std::make_shared<Authorization>(*std::move(permissions)));
+    registry_.With<Authorization>(*std::move(permissions));
     Start({"a", "b", "c"});
   }
   template <typename T>

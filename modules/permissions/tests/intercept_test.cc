@@ -1,6 +1,6 @@
 // Tests of interceptors and of call metadata. When a called actor makes further calls (ordinary or
 // one-way calls, or calls to pools or children), these must carry the metadata of the first call,
-// also when nodes are killed. Also tests the two built-in interceptors: authorization and tracing.
+// also when nodes are killed. Also tests permissions and tracing.
 #include <map>
 #include <set>
 
@@ -97,7 +97,7 @@ class InterceptTest : public ClusterFixture {
   void Permit(const std::string& file) {
     auto permissions = Permissions::Parse(file, "permissions.toml");
     ASSERT_TRUE(permissions.ok()) << permissions.status();
-    registry_.Intercept(std::make_shared<Authorization>(*std::move(permissions)));
+    registry_.With<Authorization>(*std::move(permissions));
   }
 
   std::vector<std::string> seen_;
@@ -231,7 +231,7 @@ TEST_P(InterceptTest, ATurnThatRunsAgainAfterAFailoverIsNotInterceptedAgain) {
   EXPECT_EQ(cluster_->Await(At(to).Value()), 1u);
 }
 
-// ---- The authorization interceptor
+// ---- Permissions
 
 TEST_P(InterceptTest, OnlyATokenThatAllowsItLetsACallPass) {
   Permit(absl::StrCat("anonymous = ['Relay.value']\n[[principal]]\nname = 'shop'\ntoken = '",
@@ -361,15 +361,15 @@ TEST_P(InterceptTest, ATraceFollowsWhatIsTold) {
 TEST_P(InterceptTest, WhatIsRefusedIsTracedAsAnError) {
   auto spans = std::make_shared<Spans>();
   registry_.Intercept(std::make_shared<Tracing>(spans));
-  Permit("");
+  registry_.Intercept(std::make_shared<RefusesAdd>());
   Begin();
   Random random(GetParam());
   EXPECT_THAT(
       Error(client_->Get<Relay>("x").WithMetadata(kTraceparent, NewTraceparent(random)).Add(1)),
-      HasSubstr("not allowed"));
+      HasSubstr("this relay is closed"));
   ASSERT_THAT(spans->lines_, SizeIs(1));
   EXPECT_THAT(spans->lines_[0], AllOf(HasSubstr("\"status\":{\"code\":2,"),
-                                      HasSubstr("\"message\":\"not allowed: ")));
+                                      HasSubstr("\"message\":\"this relay is closed")));
   EXPECT_THAT(seen_, IsEmpty());
 }
 

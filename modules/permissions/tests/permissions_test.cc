@@ -1,4 +1,5 @@
 // Tests of the rules that say who may call what.
+#include "capnp/schema-loader.h"
 #include "clerk_fixture.h"
 #include "seeds.h"
 #include "troupe/permissions/authorization.h"
@@ -59,13 +60,20 @@ TEST(Permissions, TellTypesOfOneNameApart) {
   auto parse = [](const std::string& rule) {
     return Permissions::Parse("anonymous = ['" + rule + "']", "p.toml").value();
   };
-  const std::multimap<std::string, uint64_t> types = {{"Order", 1}, {"Order", 2}, {"Stock", 3}};
-  EXPECT_THAT(std::string(parse("Order.place").CheckNames(types).message()),
-              HasSubstr("p.toml: rule \"Order.place\" names two types, @0x0000000000000001 and "
-                        "@0x0000000000000002: write the id"));
-  EXPECT_TRUE(parse("Stock").CheckNames(types).ok());
+  capnp::SchemaLoader loader;
+  RuleNames names;
+  for (const uint64_t id : {1, 2}) {
+    capnp::MallocMessageBuilder message;
+    auto node = message.initRoot<capnp::schema::Node>();
+    node.setId(id);
+    node.setDisplayName("Order");
+    node.initInterface();
+    names.types.push_back(loader.load(node).asInterface());
+  }
+  EXPECT_THAT(
+      Permissions::Parse("anonymous = ['Order']", "p.toml", names).status().ToString(),
+      HasSubstr("names two types, @0x0000000000000001 and @0x0000000000000002: write the id"));
   const auto one = parse("@0x0000000000000002.place");
-  EXPECT_TRUE(one.CheckNames(types).ok());
   EXPECT_EQ(one.WhyNot({}, "Order", "Order.place", 2), "");
   EXPECT_NE(one.WhyNot({}, "Order", "Order.place", 1), "");
   EXPECT_NE(one.WhyNot({}, "Order", "Order.take", 2), "");
@@ -86,7 +94,7 @@ TEST(Permissions, SayWhatIsWrongWithTheirFile) {
   EXPECT_THAT(complaint("anonymous = 'x'"), HasSubstr("expected a list of rules, such as"));
   const char* const rule = "expected a rule: a type (for all its methods), TYPE.METHOD, or \"*\"";
   EXPECT_THAT(complaint("anonymous = [1]"), HasSubstr(rule));
-  EXPECT_THAT(complaint("anonymous = ['Stock.*']"), HasSubstr(rule));
+  EXPECT_THAT(complaint("anonymous = ['Stock.*']"), HasSubstr("p.toml line 1: rule \"Stock.*\""));
   EXPECT_THAT(complaint("principal = 'x'"),
               HasSubstr("expected [[principal]], with name, token and allow"));
   EXPECT_THAT(complaint("[[principal]]\ntoken = 'x'"), HasSubstr("a principal needs a name"));
@@ -110,11 +118,11 @@ class SuspendedActorTest : public ClerkFixture {};
 
 TEST_P(SuspendedActorTest, OnlyWhoMayCallAnActorHearsWhatItFailedOf) {
   constexpr char kToken[] = "0123456789abcdef-shop";
-  registry_.Intercept(std::make_shared<Authorization>(
+  registry_.With<Authorization>(
       Permissions::Parse("[[principal]]\nname = 'shop'\ntoken = '0123456789abcdef-shop'\n"
                          "allow = ['*']\n",
                          "permissions.toml")
-          .value()));
+          .value());
   HostClerks();
   Start({"a", "b", "c"});
   office_.fails_to_activate.insert("x");

@@ -175,8 +175,8 @@ TEST_P(EraseTest, LeavesNothingInTheLogsAfterFiveMinutes) {
 }
 
 TEST_P(EraseTest, NeedsARightOfItsOwn) {
-  registry_.Intercept(std::make_shared<Authorization>(
-      *Permissions::Parse("anonymous = ['Docket', 'Docket.$list', 'Clerk.$erase']", "file")));
+  registry_.With<Authorization>(
+      *Permissions::Parse("anonymous = ['Docket', 'Docket.$list', 'Clerk.$erase']", "file"));
   Begin();
   Place("", 1);
   EXPECT_THAT(ErrorOf(Actors().Erase<Docket>("0").ignoreResult()),

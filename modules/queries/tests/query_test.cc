@@ -131,7 +131,7 @@ TEST_P(QueryTest, NeedsARightOfItsOwn) {
       "file");
   EXPECT_EQ(permissions->WhyNot({.certificate = "op"}, "Docket", "Docket.$list"), "");
   EXPECT_NE(permissions->WhyNot({.certificate = "op"}, "Docket", "Docket.place"), "");
-  registry_.Intercept(std::make_shared<Authorization>(*permissions));
+  registry_.With<Authorization>(*permissions);
   Begin();
   EXPECT_THAT(ErrorOf(Actors().Count<Docket>().ignoreResult()),
               HasSubstr("not allowed: Docket.$list of Docket needs a token"));

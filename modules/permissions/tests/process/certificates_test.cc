@@ -246,8 +246,15 @@ TEST_F(CertificatesTest, ACertificateSaysWhatAClientMayDo) {
     EXPECT_THAT(AskByHttp(*machine, nodes.addresses()[0], "GET /actors/Greeter/world"),
                 HasSubstr(operates ? "HTTP/1.1 200" : "HTTP/1.1 403"));
     EXPECT_THAT(AskByHttp(*machine, nodes.addresses()[0], "GET /cluster"),
-                HasSubstr("HTTP/1.1 200"));
+                HasSubstr(operates ? "HTTP/1.1 200" : "HTTP/1.1 403"));
   }
+  const auto call = "call Greeter/world greet --certs " + certs() + "/reader --nodes ";
+  std::ofstream(permissions) << "anonymous = [";
+  ASSERT_TRUE(Logs(nodes.nodes()[0], "the old permissions stay in use"));
+  EXPECT_THAT(Troupe(call + nodes.addresses()[0]), HasSubstr("code 0"));
+  std::ofstream(permissions) << "anonymous = []";
+  ASSERT_TRUE(Logs(nodes.nodes()[0], "read a changed file"));
+  EXPECT_THAT(Troupe(call + nodes.addresses()[0]), HasSubstr("not allowed"));
   EXPECT_THAT(EndNodes(nodes), ::testing::IsEmpty());
 }
 
