@@ -1,5 +1,5 @@
 // Credentials: the entries in the metadata of a call that say who has made it. Nodes add and strip
-// them. Whether the caller may make the call is for interceptors to judge.
+// them. Whether the caller may make the call is for the Authorizer to judge.
 //
 // Pure.
 #pragma once
@@ -14,7 +14,7 @@ inline constexpr char kAuthorization[] = "authorization";  // The token's key in
 // Metadata keys with this prefix are reserved for troupe. A node strips such entries from the calls
 // of clients, except kTicket (see names/ticket_key.h). The node then
 // adds kCertificate if the client has a certificate. If the client has neither certificate nor
-// token, the node adds kAnonymous, provided that an interceptor asks for it.
+// token, the node adds kAnonymous, provided that it has an Authorizer.
 inline constexpr char kReservedMetadata[] = "troupe-";
 // The key of the entry with the common name in the client's certificate.
 inline constexpr char kCertificate[] = "troupe-certificate";
@@ -40,6 +40,11 @@ CallMetadata Credentials(const CallMetadata& metadata);
 // Like Credentials(), but under other keys, and empty unless a client has called the topic. A topic
 // stores these entries with each subscriber, and adds them to its deliveries.
 CallMetadata SubscriberCredentials(const CallMetadata& metadata);
+CallMetadata SubscriberIn(const CallMetadata& delivery);  // Gives them their usual keys again.
+// Returns true for a delivery whose message a client has published, or has subscribed to.
+bool IsRelayed(const CallMetadata& delivery);
+// Returns the metadata without tokens and reserved entries.
+CallMetadata WithoutCredentials(const CallMetadata& metadata);
 inline std::string OfSubscriber(const char* key) { return std::string(key) + "-of-subscriber"; }
 
 }  // namespace troupe

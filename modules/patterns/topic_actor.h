@@ -71,6 +71,7 @@ class Topic final : public Actor<schema::Topic, schema::TopicState>, public Remi
   void Save(schema::TopicState::Builder out) const override;
   void Load(schema::TopicState::Reader in) override;
 
+  void DropForbidden();
   void Deliver();
   void DeliverSoon();
   bool Shrink(size_t most);
@@ -78,6 +79,7 @@ class Topic final : public Actor<schema::Topic, schema::TopicState>, public Remi
   const TopicOptions options_;
   const std::unique_ptr<TopicSubscribers> subscribers_;
   std::optional<bool> reminded_;  // Whether the reminder for deliveries is set, if that is known.
+  uint64_t rights_version_ = 0;   // By which the subscribers were last judged.
   ActorTimer soon_;
 };
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/http/server/http_actors.h"
 #include "troupe/http/server/http_call.h"
+#include "troupe/http/server/http_rights.h"
 #include "troupe/http/server/openapi.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/json_text.h"
@@ -56,10 +57,11 @@ kj::Promise<HttpReply> HttpGateway::Answer(HttpConnection& http, const Identify&
     if (auto why = WhyNotFromPage(request)) return *std::move(why);
     if (!request.mistake.empty()) return Problem(400, request.mistake);
     if (request.method == kj::HttpMethod::OPTIONS) return HttpReply{.status = 204};
+    if (auto why = WhyForbidden(pages_, calls_, request, identify)) return *std::move(why);
   }
   if (more_ != nullptr && more_->Has(request) && (request.reads() || route == nullptr)) {
     if (auto why = WhyNotMethod("GET, HEAD", request)) return *std::move(why);
-    if (more_->HasEvents(request)) return StreamEvents(address);
+    if (more_->HasEvents(request)) return StreamEvents(request, identify, address);
     return more_->Show(request, identify);
   }
   if (route == nullptr) {
@@ -89,7 +91,10 @@ kj::Promise<HttpReply> HttpGateway::Handle(HttpPath path, const HttpRequest& req
     case HttpPath::kSchema:
       return ShowSchema(request.path[1]);
     case HttpPath::kOpenApi:
-      return ShowOpenApi(calls_, "Actors of the cluster " + pages_.cluster());
+      return ShowOpenApi(calls_, "Actors of the cluster " + pages_.cluster(),
+                         [this, &request, &identify](Described, const TypeSchema& type, auto&&) {
+                           return MayKnow(pages_, request, identify, type.id());
+                         });
     case HttpPath::kEvents:
       return StreamTopic(topics_, request, identify);
     case HttpPath::kPublish:
@@ -175,11 +180,15 @@ kj::Promise<HttpReply> HttpGateway::Call(const HttpRequest& request, std::string
   });
 }
 
-HttpReply HttpGateway::StreamEvents(const std::string& address) {
+HttpReply HttpGateway::StreamEvents(const HttpRequest& request, const Identify& identify,
+                                    const std::string& address) {
   auto opened = more_->OpenEvents(address);
   if (!opened.ok()) return Problem(503, std::string(opened.status().message()), "overloaded");
   const std::shared_ptr<HttpPages::Events> events = *std::move(opened);
-  return {.events = [events] { return events->Next(); }};
+  return {.events = [this, events, request, identify]() -> kj::Promise<std::string> {
+    if (WhyForbidden(pages_, calls_, request, identify)) return std::string();
+    return events->Next();
+  }};
 }
 
 }  // namespace troupe

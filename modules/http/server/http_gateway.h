@@ -49,7 +49,8 @@ class HttpGateway final {
   std::optional<HttpReply> WhyNotThisCluster(const HttpRequest& request);
   kj::Promise<HttpReply> ShowMetrics();
   kj::Promise<HttpReply> TellIfReady();
-  HttpReply StreamEvents(const std::string& address);
+  HttpReply StreamEvents(const HttpRequest& request, const Identify& identify,
+                         const std::string& address);
   void AddHeadersForScripts(const HttpRequest& request, HttpReply& reply);
   std::optional<HttpReply> WhyNotFromPage(const HttpRequest& request);
   // Says whether the script that sends this request may do so.

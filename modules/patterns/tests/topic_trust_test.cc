@@ -14,8 +14,8 @@ using ::testing::HasSubstr;
 class TopicTrustTest : public TopicTest {
  protected:
   void Allow(const std::string& rules) {
-    registry_.Intercept(std::make_shared<Authorization>(
-        *Permissions::Parse("anonymous = [" + rules + "]", "permissions.toml")));
+    registry_.With<Authorization>(
+        *Permissions::Parse("anonymous = [" + rules + "]", "permissions.toml"));
   }
   schema::Topic::Client Raw() { return client_->Get<schema::Topic>(TopicId().key); }
   uint32_t Subscribers() {

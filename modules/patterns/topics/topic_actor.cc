@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/authorizer.h"
 #include "troupe/actors/channels/receipt.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/observer_key.h"
@@ -66,8 +67,27 @@ Topic::~Topic() noexcept(false) = default;
 void Topic::Save(schema::TopicState::Builder out) const { subscribers_->Save(out); }
 void Topic::Load(schema::TopicState::Reader in) { subscribers_->Load(in); }
 
+// Ends the subscriptions that their clients could no longer make.
+void Topic::DropForbidden() {
+  const ActorParts& topic = PartsOfTopic(context());
+  if (subscribers_->by_serial.empty() || topic.kept.turn->tentative) return;
+  const ActorSelf& self = topic.self;
+  const Authorizer* authorizer = AuthorizerOf(self.worker.registry());
+  const uint64_t version = authorizer == nullptr ? 0 : authorizer->version();
+  if (std::exchange(rights_version_, version) == version) return;
+  const Right right{Right::Kind::kMethod, self.id.type, "Topic", self.id.key, "Topic.subscribe"};
+  const size_t ended = std::erase_if(subscribers_->by_serial, [&](const auto& entry) {
+    const CallMetadata& by = entry.second.by;
+    return !by.empty() && authorizer->WhyNot(SubscriberIn(by), right);
+  });
+  if (ended == 0) return;
+  self.host.log().Warning("subscriptions have ended, because their clients have lost the right",
+                          {{"topic", std::string(NameInKey(self.id.key))}, {"count", ended}});
+}
+
 // The reminder goes on after a failover, and for subscribers that had no room.
 void Topic::Deliver() {
+  DropForbidden();
   ActorParts& topic = PartsOfTopic(context());
   const Untold untold = subscribers_->by_serial.empty() ? Untold::kNothing
                         : topic.kept.turn->tentative
