@@ -58,9 +58,8 @@ class ActorContext {
   virtual const ActorId& id() const = 0;
   std::string_view key() const { return id().key; }
 
-  // Returns the metadata of the call that the actor runs now, such as the name in the client's
-  // certificate (credentials.h). Returns empty metadata in `$readOnly` methods, in turns that no
-  // call has started (such as timers), and in pools and children.
+  // Returns the metadata of the call that the actor runs now. It is empty in turns that no call has
+  // started, such as timers. WhoCalls() in who_calls.h reads the caller from it.
   virtual CallMetadata Metadata() const = 0;
 
   // Returns a ref to another actor. If this turn runs again after a failover, a journal answers

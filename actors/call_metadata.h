@@ -1,6 +1,6 @@
 // CallMetadata: keys with values that are sent with a call beside its parameters, such as an
 // authorization token or the id of a trace. If an actor calls other actors while it runs a call,
-// these calls get the metadata of that call, too. Only `$readOnly` methods pass no metadata on.
+// these calls get the metadata of that call, too.
 //
 // A CallMetadata is immutable, and its copies share their storage. Empty metadata needs no storage.
 // Metadata is not part of a call's id or checksum. So a repeated call counts as the same call
