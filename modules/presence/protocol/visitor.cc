@@ -166,7 +166,9 @@ void ActorVisit::OnAnswer(const Payload& results) {
   if (answer.isAgain()) {
     must_send_ = true;
   } else if (answer.isRefused()) {
-    End(SeatState::kGone, DecodeFailure(answer.getRefused()));
+    kj::Exception why = DecodeFailure(answer.getRefused());
+    // A client that was let in before does not try again by itself.
+    here() && !entering_ ? OnError(kj::mv(why)) : End(SeatState::kGone, kj::mv(why));
   } else if (auto entering = std::exchange(entering_, std::nullopt)) {
     entering->fulfiller->fulfill();
   }

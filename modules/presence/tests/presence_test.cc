@@ -233,6 +233,7 @@ TEST_P(PresenceTest, ARefusalIsNoFailureOfTheActor) {
 }
 
 TEST_P(PresenceTest, EnteringAlwaysEnds) {
+  After(1);
   Visitor& ann = Connect("ann", near_);
   auto entered = ann.Enter(HallId());
   ann.LeaveAll();
