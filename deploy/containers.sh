@@ -55,17 +55,21 @@ trap clean EXIT
 client() { nsenter --net="/run/netns/$run" "$@"; }
 troupe() { client "$bin/troupe" "$@" --nodes "$nodes"; }
 nodes=10.77.0.1:7100,10.77.0.2:7100,10.77.0.3:7100
+chat_nodes=http://10.77.0.1:8000,http://10.77.0.2:8000,http://10.77.0.3:8000
+chat_secret=$(head -c 33 /dev/urandom | base64)
 
 # ---- Containers
 
 start() {
-  local i=$1 data=$work/$sample-n$1
+  local i=$1 data=$work/$sample-n$1 public=()
+  [[ $sample != chat-node ]] || public=(--env "CHAT_SECRET=$chat_secret" --env "CHAT_NODES=$chat_nodes"
+    --env TROUPE_PUBLIC_LISTEN=0.0.0.0:8000 --env TROUPE_PUBLIC_PLAIN=true)
   mkdir -p "$data"
   chown 65532:65532 "$data"
   podman run --detach --pull=never --name "$run-n$i" --hostname "n$i" \
     --network "ns:/run/netns/$run-n$i" --read-only --cap-drop all --memory 512m --no-healthcheck \
     --add-host nodes:10.77.0.1 --add-host nodes:10.77.0.2 --add-host nodes:10.77.0.3 \
-    --volume "$data:/data" --env TROUPE_INSECURE=true \
+    --volume "$data:/data" --env TROUPE_INSECURE=true "${public[@]}" \
     "localhost/troupe-$sample" --name "n$i" --join dns:nodes --expect 3 --data-dir /data >/dev/null
 }
 is_whole() { troupe status --json 2>/dev/null | grep -q '"healthy":true,"nodes_up":3,'; }
@@ -115,29 +119,15 @@ call_actor() {
   restart "$victim"
 }
 
-# Two guests of a chat room say 50 lines each, and must see all lines in the same order.
+# Users chat in a real browser, which kills the container of their socket.
 chat() {
-  local pids=() victim="" guest n
-  for guest in ann bob; do
-    mkfifo "$work/$guest"
-    client "$bin/troupe-chat" lobby "$guest" ${nodes//,/ } <"$work/$guest" >"$work/$guest.seen" 2>"$work/$guest.log" &
-    pids+=($!)
-  done
-  exec 3>"$work/ann" 4>"$work/bob"
-  for guest in ann bob; do
-    for _ in {1..100}; do ! grep -q '^in lobby' "$work/$guest.log" || break; sleep 0.1; done
-  done
-  for n in {1..50}; do
-    echo "line $n" | tee /dev/fd/3 >&4
-    ((n != 25)) || { victim=$(busy_node); kill_node "$victim"; }
-  done
-  for _ in {1..300}; do (($(cat "$work"/*.seen | wc -l) < 200)) || break; sleep 0.1; done
-  exec 3>&- 4>&-
-  wait "${pids[@]}" || true
-  say "  two guests said 50 lines each; after 25, the container $victim, which ran the room, was killed"
-  (($(wc -l <"$work/ann.seen") == 100)) || fail "ann saw $(wc -l <"$work/ann.seen") of 100 lines"
-  cmp -s "$work/ann.seen" "$work/bob.seen" || fail "the guests saw different lines"
-  say "  both saw all 100 lines in the same order"
+  local victim
+  CHAT_NODES=$chat_nodes CHAT_KILL="echo n\$1 >$work/victim; podman kill --signal KILL $run-n\$1" \
+    client node --test "$here/../samples/tests/chat.test.mjs" >"$work/browser.log" 2>&1 ||
+    fail "the test in the browser: $(cat "$work/browser.log")"
+  victim=$(<"$work/victim")
+  say "  two users posted 100 times each in a browser, while $victim, which had a socket, was killed"
+  say "  both saw all posts once and in the same order, and neither seemed to leave"
   restart "$victim"
 }
 

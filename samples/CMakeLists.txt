@@ -34,7 +34,12 @@ troupe_program(troupe-order SOURCES order/node.cc DEPENDS troupe::all)
 troupe_schema(troupe-order order/order.capnp)
 troupe_program(troupe-leaderboard SOURCES leaderboard/node.cc DEPENDS troupe::all)
 troupe_schema(troupe-leaderboard leaderboard/leaderboard.capnp)
-troupe_program(troupe-chat-node SOURCES chat/node.cc DEPENDS troupe::all)
+file(GLOB page CONFIGURE_DEPENDS chat/page/* ../modules/clients/javascript/*.js)
+add_custom_command(OUTPUT chat_page/page.inc DEPENDS ${page} VERBATIM
+  COMMAND ${CMAKE_COMMAND} -D OUT=chat_page/page.inc -D "FILES=${page}"
+          -P ${CMAKE_CURRENT_SOURCE_DIR}/chat/embed_page.cmake)
+troupe_program(troupe-chat-node SOURCES chat/node.cc chat_page/page.inc DEPENDS troupe::all)
+target_include_directories(troupe-chat-node PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/chat_page)
 troupe_schema(troupe-chat-node chat/chat.capnp)
 troupe_program(troupe-chat SOURCES chat/chat.cc DEPENDS troupe::client troupe::patterns)
 troupe_schema(troupe-chat chat/chat.capnp)

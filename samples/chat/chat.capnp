@@ -1,5 +1,40 @@
 @0xa86d0c4f13b7e925;
 using Troupe = import "/troupe/actors/troupe.capnp";
+
+interface Login $Troupe.actor(state = "LoginState") {
+  # The key is a user's name. The first call sets the password.
+  signIn @0 (password :Text) -> (token :Text) $Troupe.throws(["Refused"]);
+}
+struct LoginState {
+  salt @0 :Text;
+  hash @1 :Text;
+}
+
+interface Room $Troupe.actor(state = "RoomState") {
+  say @0 (text :Text) -> () $Troupe.throws(["Refused"]);
+  look @1 () -> (view :RoomView) $Troupe.readOnly;
+}
+struct RoomState { posts @0 :List(Post); }
+struct RoomView $Troupe.value {
+  posts @0 :List(Post);
+  users @1 :List(Text);
+}
+struct Post {
+  number @0 :UInt32;
+  who @1 :Text;
+  text @2 :Text;
+}
+
+interface RoomEvents $Troupe.actor() {
+  # The messages of a room's topic.
+  posted @0 (post :Post) -> ();
+  joined @1 (user :Text) -> ();
+  left @2 (user :Text) -> ();
+}
+
+struct Refused { why @0 :Text; }
+
+# For chat.cc, which needs nothing but a topic.
 interface Guest $Troupe.actor() {
   said @0 (who :Text, text :Text) -> ();
 }

@@ -1,7 +1,29 @@
-#include "chat.troupe.h"
+// The node of the chat. README.md explains CHAT_SECRET and CHAT_NODES.
+#include <cstdlib>
+
+#include "login.h"
+#include "room.h"
 #include "troupe/actors/main.h"
-#include "troupe/patterns/topic_actor.h"
+#include "troupe/public_port/public_port.h"
 
 int main(int argc, char** argv) {
-  return troupe::Main(argc, argv).Host<troupe::Topic>().Know<Guest>().Run();
+  troupe::PublicPortOptions port;
+  port.users.anonymous = {"Login.signIn"};
+  port.users.allow = {"Room/*", "attend Room/*", "read RoomEvents/*"};
+  if (const char* secret = std::getenv("CHAT_SECRET")) port.users.jwt.secret = secret;
+  port.origins = {"*"};  // A page may use every node. No cookie lets other sites act for a user.
+  port.pages = {
+#include "page.inc"
+  };
+  const char* nodes = std::getenv("CHAT_NODES");
+  port.pages["nodes.txt"] = nodes ? nodes : "";
+
+  return troupe::Main(argc, argv)
+      .With<troupe::PublicPort>(port)
+      .Host<LoginActor>([&] { return kj::heap<LoginActor>(port.users.jwt); })
+      .Host<RoomActor>()
+      .Host<troupe::Topic>()
+      .Know<RoomEvents>()
+      .Know<Guest>()
+      .Run();
 }

@@ -1,0 +1,136 @@
+// Two users chat in a real browser while a node is killed. `./dev browser` runs this test.
+//
+// It starts three processes, unless CHAT_NODES has the URLs of running nodes. CHAT_KILL is then a
+// shell command that kills node $1, counted from 1.
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { createRequire } from "node:module";
+import test from "node:test";
+import { setTimeout } from "node:timers/promises";
+import { promisify } from "node:util";
+import { Cluster } from "../../modules/clients/javascript/test/cluster.js";
+
+const { chromium } = createRequire(import.meta.url)("playwright-core");
+const { CHROMIUM, SCREENSHOTS, CHAT_NODES, CHAT_KILL } = process.env;
+const grace = 10_000;
+
+async function startNodes(t) {
+  if (CHAT_NODES) {
+    const kill = (index) => promisify(execFile)("sh", ["-c", CHAT_KILL, "sh", index + 1]);
+    return { publicUrls: CHAT_NODES.split(","), kill };
+  }
+  const CHAT_SECRET = randomUUID();
+  const env = (cluster) => ({ CHAT_SECRET, CHAT_NODES: cluster.publicUrls.join() });
+  return Cluster.start(t, "troupe-chat-node", { env });
+}
+
+const texts = (page, selector) => page.locator(selector).allTextContents();
+
+async function shows(page, selector, expected, limit = 30_000) {
+  const end = Date.now() + limit;
+  while (`${await texts(page, selector)}` !== `${expected}` && Date.now() < end) await setTimeout(50);
+  assert.deepEqual(await texts(page, selector), expected);
+}
+
+async function say(page, text) {
+  await page.getByLabel("Message").fill(text);
+  await page.getByLabel("Message").press("Enter");
+}
+
+// Posts "1" to "100" in five seconds, and notes each list of users that the page shows from now on.
+async function chatter() {
+  const [users, form] = document.querySelectorAll("#users, #say");
+  window.lists = [];
+  new MutationObserver(() => lists.push(users.textContent)).observe(users, { childList: true });
+  for (let n = 1; n <= 100; n++) {
+    form.text.value = n;
+    form.requestSubmit();
+    await new Promise((resolve) => window.setTimeout(resolve, 50));
+  }
+}
+
+test("the chat", { timeout: 300_000 }, async (t) => {
+  const nodes = await startNodes(t);
+  const args = ["--no-sandbox", "--no-proxy-server", "--disable-gpu", "--disable-dev-shm-usage"];
+  const browser = await chromium.launch({ executablePath: CHROMIUM, args });
+  t.after(() => browser.close());
+  const problems = [];
+
+  async function signIn(name, { password = `secret of ${name}`, only } = {}) {
+    const page = await browser.newPage({ viewport: { width: 900, height: 560 } });
+    page.on("pageerror", (error) => problems.push(error.message));
+    if (only) await page.route("**/nodes.txt", (route) => route.fulfill({ body: only }));
+    await page.goto(nodes.publicUrls[0]);
+    await page.getByLabel("Name").fill(name);
+    await page.getByLabel("Password").fill(password);
+    await page.getByText("Sign in").click();
+    return page;
+  }
+  async function nodeOf(page) {
+    const status = await page.locator("#status", { hasText: " at " }).textContent();
+    return nodes.publicUrls.findIndex((url) => status.includes(new URL(url).host));
+  }
+  const ann = await signIn("ann");
+  const bob = await signIn("bob");
+  for (const page of [ann, bob]) await shows(page, "#users li", ["ann", "bob"]);
+
+  await t.test("refuses a wrong password", async () => {
+    const thief = await signIn("ann", { password: "a good guess" });
+    await shows(thief, "#error", ["This name has another password."]);
+    await thief.close();
+  });
+
+  await t.test("shows posts as text, with their authors, also after a reload", async () => {
+    const posts = ["Hello, Bob! Grüße!", "<img src=x onerror=alert(1)>"];
+    await say(ann, posts[0]);
+    await shows(bob, "#posts span", [posts[0]]);
+    await say(bob, posts[1]);
+    await shows(ann, "#posts span", posts);
+    await ann.reload();
+    await shows(ann, "#posts span", posts);
+    await shows(ann, "#posts b", ["ann", "bob"]);
+    if (SCREENSHOTS) await ann.screenshot({ path: `${SCREENSHOTS}/chat.png` });
+  });
+
+  await t.test("keeps rooms apart", async () => {
+    await ann.getByRole("link", { name: "games" }).click();
+    await shows(bob, "#users li", ["bob"], grace / 2);
+    await shows(ann, "#posts li", []);
+    await bob.getByRole("link", { name: "games" }).click();
+    for (const page of [ann, bob]) await shows(page, "#users li", ["ann", "bob"]);
+  });
+
+  await t.test("loses no post when a node dies, and only a user who cannot return", async () => {
+    const victim = await nodeOf(ann);
+    const cleo = await signIn("cleo", { only: nodes.publicUrls[victim] });
+    await cleo.getByRole("link", { name: "games" }).click();
+    for (const page of [ann, bob]) await shows(page, "#users li", ["ann", "bob", "cleo"]);
+
+    const chatting = Promise.all([ann, bob].map((page) => page.evaluate(chatter)));
+    await ann.locator("#posts .mine").nth(10).waitFor();
+    await nodes.kill(victim);
+    await chatting;
+    const all = Array.from({ length: 100 }, (_, n) => `${n + 1}`);
+    for (const page of [ann, bob]) {
+      await shows(page, "#users li", ["ann", "bob"]);
+      await shows(page, "#posts .mine span", all);
+      await shows(page, "#posts li:not(.mine) span", all);
+      assert.notEqual(await nodeOf(page), victim);
+      assert.deepEqual(await page.evaluate("lists.filter((l) => !l.startsWith('annbob'))"), []);
+      await shows(page, "#error", [""]);
+    }
+    assert.deepEqual(await texts(ann, "#posts li"), await texts(bob, "#posts li"));
+  });
+
+  await t.test("lets a user who leaves the page go at once", async () => {
+    await bob.goto("about:blank");
+    await shows(ann, "#users li", ["ann"], grace / 2);
+  });
+
+  await t.test("signs out", async () => {
+    await ann.getByText("Sign out").click();
+    await ann.getByLabel("Password").waitFor();
+  });
+  assert.deepEqual(problems, []);
+});
