@@ -9,7 +9,7 @@ import { createRequire } from "node:module";
 import test from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { promisify } from "node:util";
-import { Cluster } from "../../modules/clients/javascript/test/cluster.js";
+import { Cluster, freePort } from "../../modules/clients/javascript/test/cluster.js";
 
 const { chromium } = createRequire(import.meta.url)("playwright-core");
 const { CHROMIUM, SCREENSHOTS, CHAT_NODES, CHAT_KILL } = process.env;
@@ -20,9 +20,14 @@ async function startNodes(t) {
     const kill = (index) => promisify(execFile)("sh", ["-c", CHAT_KILL, "sh", index + 1]);
     return { publicUrls: CHAT_NODES.split(","), kill };
   }
-  const CHAT_SECRET = randomUUID();
-  const env = (cluster) => ({ CHAT_SECRET, CHAT_NODES: cluster.publicUrls.join() });
-  return Cluster.start(t, "troupe-chat-node", { env });
+  const hosts = [];
+  while (hosts.length < 3) hosts.push(`127.0.0.1:${await freePort()}`);
+  const publicUrls = hosts.map((host) => `http://${host}`);
+  const cluster = await Cluster.start(t, "troupe-chat-node", {
+    env: { CHAT_SECRET: randomUUID(), CHAT_NODES: publicUrls.join() },
+    settings: (index) => ["--public-listen", hosts[index]],
+  });
+  return { publicUrls, kill: (index) => cluster.kill(index) };
 }
 
 const texts = (page, selector) => page.locator(selector).allTextContents();

@@ -36,13 +36,15 @@ export class Cluster {
   #nodes = [];
   #join;
   #settings;
+  #env;
 
   // Starts nodes that run `program`, such as "troupe-bank", and waits until they answer. They end
   // with the test `t`. `settings` returns further settings for the node with an index.
-  static async start(t, program, { nodes = 3, settings = () => [] } = {}) {
+  static async start(t, program, { nodes = 3, settings = () => [], env = {} } = {}) {
     const cluster = new Cluster();
     t.after(() => cluster.#nodes.forEach((_, index) => cluster.kill(index)));
     cluster.#settings = settings;
+    cluster.#env = env;
     cluster.#program = join(programs, program);
     while (cluster.#nodes.length < nodes) cluster.#nodes.push({ port: await freePort() });
     cluster.#join = cluster.#nodes.map(({ port }) => `127.0.0.1:${port}`).join();
@@ -69,7 +71,7 @@ export class Cluster {
     ];
     settings.push("--name", `n${index}`, "--expect", this.#nodes.length, ...this.#settings(index));
     // Nodes read the environment as settings, and do not know NODE_BIN.
-    const options = { env: {}, stdio: ["ignore", "ignore", "inherit"] };
+    const options = { env: this.#env, stdio: ["ignore", "ignore", "inherit"] };
     node.process = spawn(this.#program, settings, options);
   }
 
