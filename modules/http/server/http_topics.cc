@@ -67,13 +67,27 @@ kj::Promise<HttpReply> HttpTopics::Publish(const HttpRequest& request, std::stri
       });
 }
 
-// A read without a place returns no messages.
 TopicEvents::Judge HttpTopics::JudgeOf(ActorId topic, CallMetadata reader) {
   if (!reader.Find(kUser).empty()) return []() -> kj::Promise<void> { return kj::READY_NOW; };
-  return [this, topic = std::move(topic), reader = std::move(reader)] {
+  return
+      [this, topic = std::move(topic), reader = std::move(reader)] { return Judge(topic, reader); };
+}
+
+// Makes a read without a place, which returns no messages.
+kj::Promise<void> HttpTopics::Judge(const ActorId& topic, const CallMetadata& reader) {
+  const auto at = judging_.try_emplace({topic, reader.entries()}).first;
+  auto call = at->second.lock();
+  if (call == nullptr) {
     auto client = ReferTo(calls_.origin(), topic, {.metadata = reader}).castAs<schema::Topic>();
-    return client.readRequest().send().ignoreResult();
-  };
+    call.reset(new auto(client.readRequest().send().ignoreResult().fork()),
+               [this, at](auto* ended) {
+                 judging_.erase(at);
+                 delete ended;
+               });
+    at->second = call;
+  }
+  auto verdict = call->addBranch();
+  return verdict.attach(std::move(call));
 }
 
 kj::Promise<HttpTopics::Opened> HttpTopics::Open(const HttpRequest& request,

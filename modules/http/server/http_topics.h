@@ -3,7 +3,11 @@
 // For one event loop only.
 #pragma once
 
+#include <map>
+#include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "kj/async.h"
 #include "troupe/http/feeds/topic_events.h"
@@ -36,10 +40,14 @@ class HttpTopics {
 
  private:
   TopicEvents::Judge JudgeOf(ActorId topic, CallMetadata reader);
+  kj::Promise<void> Judge(const ActorId& topic, const CallMetadata& reader);
 
   Host& host_;
   JsonCalls& calls_;
   TopicFeeds feeds_;
+  // The open calls of Judge(), which readers with the same metadata share.
+  using Judged = std::pair<ActorId, std::vector<CallMetadata::Entry>>;
+  std::map<Judged, std::weak_ptr<kj::ForkedPromise<void>>> judging_;
 };
 
 }  // namespace troupe

@@ -83,7 +83,7 @@ TEST_P(TopicTrustTest, AClientCannotUnsubscribeOrBlockOrCrowdOutOthers) {
   EXPECT_THAT(Refusal(Daily().Unsubscribe(At("ann"))),
               HasSubstr("not allowed: another caller has added this actor"));
   EXPECT_THAT(Refusal(Daily().Subscribe(At("ann"), {.from = 1})), HasSubstr("another caller"));
-  for (const char* key : {"bob", "x"}) EXPECT_EQ(Refusal(Daily().Subscribe(At(key))), "");
+  for (const char* key : {"bob", "x"}) EXPECT_EQ(Refusal(Daily().Subscribe(At(key))), "no error");
   EXPECT_THAT(Refusal(Daily().Subscribe(At("y"))), HasSubstr("no more can through this caller"));
   Follow("bob");
   Follow("carl");
