@@ -42,39 +42,34 @@ Endpoint::Endpoint(Host& host, PeerBuffers& buffers, Opening opening)
     Close(CloseCode::kTryAgain, "");
     return kj::mv(e);
   };
-  writing_ = WriteAll()
-                 .AsPromise()
-                 .exclusiveJoin(kj::mv(no_room))
-                 .catch_(kj::mv(fail))
-                 .eagerlyEvaluate(nullptr);
+  writing_ =
+      WriteAll().exclusiveJoin(kj::mv(no_room)).catch_(kj::mv(fail)).eagerlyEvaluate(nullptr);
   pinging_ = Ping().eagerlyEvaluate(nullptr);
 }
 
 // ---- Reading
 
-Task<Received> Endpoint::Receive(size_t message_bytes_max) {
-  if (++frames_in_a_row_ % kFramesInARowMax == 0) co_await NextRound(host_);
-  while (unsent_.size() > 2 * kBytesAtOnce) co_await SleepOn(wake_reader_);
-  for (;;) {
-    std::optional<Received> frame = reader_.Read(unread_, message_bytes_max);
-    inbound_.Hold(reader_.held_bytes() + (frame ? frame->data.size() : 0));
-    if (frame) {
-      Answer(*frame);
-      co_return *std::move(frame);
-    }
-    co_await ReadSome();
-  }
+kj::Promise<Received> Endpoint::Receive(size_t message_bytes_max) {
+  auto again = [this, message_bytes_max] { return Receive(message_bytes_max); };
+  if (++frames_in_a_row_ % kFramesInARowMax == 0) return NextRound(host_).then(kj::mv(again));
+  if (unsent_.size() > 2 * kBytesAtOnce) return SleepOn(wake_reader_).then(kj::mv(again));
+  std::optional<Received> frame = reader_.Read(unread_, message_bytes_max);
+  inbound_.Hold(reader_.held_bytes() + (frame ? frame->data.size() : 0));
+  if (!frame) return ReadSome().then(kj::mv(again));
+  Answer(*frame);
+  return *std::move(frame);
 }
 
-Task<void> Endpoint::ReadSome() {
-  if (flowing_) co_await NextRound(host_);
+kj::Promise<void> Endpoint::ReadSome() {
   const size_t room = flowing_ ? kBytesAtOnce : kIdleReadBytes;
   if (input_.size() != room) std::string(room, '\0').swap(input_);
-  auto read = stream_->tryRead(input_.data(), 1, room);
-  const size_t bytes = co_await read;
-  if (bytes == 0) co_await Fail(Disconnected("the client has closed its connection"));
-  unread_ = std::string_view(input_).substr(0, bytes);
-  flowing_ = bytes == room;
+  return stream_->tryRead(input_.data(), 1, room).then([this](size_t bytes) -> kj::Promise<void> {
+    if (bytes == 0) return Disconnected("the client has closed its connection");
+    unread_ = std::string_view(input_).substr(0, bytes);
+    flowing_ = bytes == input_.size();
+    if (flowing_) return NextRound(host_);
+    return kj::READY_NOW;
+  });
 }
 
 void Endpoint::Answer(const Received& frame) {
@@ -115,31 +110,28 @@ void Endpoint::Send(std::initializer_list<std::string_view> text) { Send(Opcode:
 void Endpoint::Send(Opcode opcode, std::initializer_list<std::string_view> parts) {
   if (closed_) return;
   AppendFrame(opcode, parts, unsent_);
-  outbound_.Hold(writing_bytes_ + unsent_.size());
+  outbound_.Hold(leaving_.size() + unsent_.size());
   WriteSoon();
 }
 
 void Endpoint::WriteSoon() { Wake(wake_writer_); }
 
-Task<void> Endpoint::WriteAll() {
-  while (!closed_ || !unsent_.empty()) {
-    if (refill) refill();
-    if (unsent_.empty()) {
-      auto woken = SleepOn(wake_writer_).then([] { return kj::evalLast([] {}); });
-      co_await woken;
-      continue;
-    }
-    const std::string bytes = std::exchange(unsent_, std::string());
-    writing_bytes_ = bytes.size();
-    Wake(wake_reader_);
-    auto written = stream_->write(bytes.data(), bytes.size());
-    co_await written;
-    writing_bytes_ = 0;
+kj::Promise<void> Endpoint::WriteAll() {
+  if (refill) refill();
+  if (unsent_.empty() && closed_) return kj::evalNow([this] { stream_->shutdownWrite(); });
+  if (unsent_.empty())
+    return SleepOn(wake_writer_).then([this] {
+      return kj::evalLast([this] { return WriteAll(); });
+    });
+  leaving_.swap(unsent_);
+  Wake(wake_reader_);
+  return stream_->write(leaving_.data(), leaving_.size()).then([this] {
+    const bool was_long = leaving_.size() >= kBytesAtOnce;
+    std::string().swap(leaving_);
     outbound_.Hold(0);  // What is left counts as a younger transfer.
     outbound_.Hold(unsent_.size());
-    if (bytes.size() >= kBytesAtOnce) co_await NextRound(host_);
-  }
-  stream_->shutdownWrite();
+    return was_long ? NextRound(host_).then([this] { return WriteAll(); }) : WriteAll();
+  });
 }
 
 // ---- Closing
@@ -153,16 +145,12 @@ void Endpoint::Close(CloseCode code, std::string_view reason) {
 
 // Unread bytes would make the system reset the connection, and the peer could miss the close frame.
 kj::Promise<void> Endpoint::Finish() {
-  return writing_.then([this] { return IgnoreAll().AsPromise(); })
+  return writing_.then([this] { return IgnoreAll(); })
       .exclusiveJoin(host_.timer().afterDelay(kClosingLimit));
 }
 
-Task<void> Endpoint::IgnoreAll() {
-  for (;;) {
-    auto read = ReadSome();
-    const auto outcome = co_await Settled(read);
-    if (!outcome.ok()) co_return;
-  }
+kj::Promise<void> Endpoint::IgnoreAll() {
+  return ReadSome().then([this] { return IgnoreAll(); });
 }
 
 }  // namespace troupe::websocket

@@ -1,7 +1,8 @@
 // Endpoint: the server's end of one WebSocket. Answers control frames, joins what is sent in one
 // round of the event loop into one write, and closes a connection that lags.
 //
-// For one event loop only, which it never keeps for long. Outlives its promises.
+// For one event loop only, which it never keeps for long. Outlives its promises. What waits
+// while a socket is idle is no coroutine, because each of these would take 2 kB.
 #pragma once
 
 #include <functional>
@@ -11,7 +12,6 @@
 #include "troupe/public_port/socket/frames.h"
 #include "troupe/rpc/peer_buffers.h"
 #include "troupe/runtime/host.h"
-#include "troupe/runtime/task.h"
 
 namespace troupe::websocket {
 
@@ -27,7 +27,7 @@ class Endpoint {
 
   // Resolves to the next frame, which needs an answer only if it is kText. Waits while the peer
   // does not read. Rejects if the connection is lost.
-  Task<Received> Receive(size_t message_bytes_max);
+  kj::Promise<Received> Receive(size_t message_bytes_max);
   // Returns false only if all that was received last is younger than 25 seconds (README.md S4).
   bool CloseIfLagging(absl::Time now);
 
@@ -42,17 +42,17 @@ class Endpoint {
   bool closed() const { return closed_; }
   bool peer_has_left() const { return peer_has_left_; }  // It has closed with a normal code.
   kj::Promise<void> WhenClosed() { return kj::mv(closing_.promise); }  // Call it once.
-  // After Close(), and the end of Receive(). Resolves when the connection may be dropped.
+  // After Close(), and the end of Receive(). Settles when the connection may be dropped.
   kj::Promise<void> Finish();
 
  private:
   static constexpr size_t kBytesAtOnce = 16 << 10;
 
-  Task<void> ReadSome();
+  kj::Promise<void> ReadSome();
   void Answer(const Received& frame);
   void Send(Opcode opcode, std::initializer_list<std::string_view> parts);
-  Task<void> WriteAll();
-  Task<void> IgnoreAll();
+  kj::Promise<void> WriteAll();
+  kj::Promise<void> IgnoreAll();
   kj::Promise<void> Ping();
 
   Host& host_;
@@ -68,8 +68,7 @@ class Endpoint {
   const absl::Time opened_ = host_.clock().Now();
   absl::Time echoed_ = opened_;  // When the newest answered ping was sent.
 
-  std::string unsent_;
-  size_t writing_bytes_ = 0;
+  std::string unsent_, leaving_;
   PeerBuffers::Transfer inbound_, outbound_;
   kj::Own<kj::PromiseFulfiller<void>> wake_writer_, wake_reader_;
   kj::Promise<void> writing_ = nullptr, pinging_ = nullptr;

@@ -22,7 +22,7 @@ kj::Promise<void> SocketServer::Serve(websocket::Endpoint::Opening opening, std:
   auto owned = kj::heap<websocket::Endpoint>(worker_.host, worker_.buffers, std::move(opening));
   websocket::Endpoint& endpoint = *owned;
   auto talk = kj::heap<SocketTalk>(*this, endpoint, std::move(address), kj::mv(known));
-  auto talked = talk->Run().AsPromise().exclusiveJoin(endpoint.WhenClosed());
+  auto talked = talk->Run().exclusiveJoin(endpoint.WhenClosed());
   return talked.attach(kj::mv(talk))
       .then([&endpoint] { return endpoint.Finish(); })
       .attach(kj::mv(owned));

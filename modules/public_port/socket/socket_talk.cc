@@ -33,16 +33,19 @@ SocketTalk::~SocketTalk() noexcept(false) {
   if (self_.endpoint.peer_has_left()) standing_.LeaveAll();
 }
 
-Task<void> SocketTalk::Run() {
-  using Kind = websocket::Received::Kind;
-  while (!self_.endpoint.closed()) {
-    auto received = self_.endpoint.Receive(self_.user ? worker_.options.limits.body_bytes
-                                                      : kSocketHelloBytesMax);
-    const websocket::Received frame = co_await received;
-    co_await Pay(PublicLimits::CostOf(frame.data.size()));
-    if (frame.kind == Kind::kText && !self_.CloseIfExpired()) co_await Take(frame.data);
-    if (!self_.name().empty() || standing_.size() > 0) known_->fulfill();
-  }
+kj::Promise<void> SocketTalk::Run() {
+  if (self_.endpoint.closed()) return kj::READY_NOW;
+  const size_t bytes_max = self_.user ? worker_.options.limits.body_bytes : kSocketHelloBytesMax;
+  return self_.endpoint.Receive(bytes_max).then([this](websocket::Received&& frame) {
+    return OnFrame(std::move(frame)).AsPromise().then([this] { return Run(); });
+  });
+}
+
+Task<void> SocketTalk::OnFrame(websocket::Received frame) {
+  co_await Pay(PublicLimits::CostOf(frame.data.size()));
+  if (frame.kind != websocket::Received::Kind::kText || self_.CloseIfExpired()) co_return;
+  co_await Take(frame.data);
+  if (!self_.name().empty() || standing_.size() > 0) known_->fulfill();
 }
 
 Task<void> SocketTalk::Take(const std::string& json) {

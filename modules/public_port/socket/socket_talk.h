@@ -18,9 +18,10 @@ class SocketTalk {
   ~SocketTalk() noexcept(false);
   KJ_DISALLOW_COPY(SocketTalk);
 
-  Task<void> Run();  // Resolves when the endpoint is closed. Rejects if the connection is lost.
+  kj::Promise<void> Run();  // Until the endpoint is closed. Rejects if the connection is lost.
 
  private:
+  Task<void> OnFrame(websocket::Received frame);
   Task<void> Take(const std::string& json);
   Task<void> Do(SocketMessage& message);
   Task<void> Hello(const SocketMessage& message);
