@@ -5,11 +5,11 @@ import { TroupeError, errorOf, isFinal } from "./answers.js";
 import { randomKey } from "./refs.js";
 
 const askAfter = { waiting: 200, idle: 2_000 }; // So long a silence is followed by a ping.
-// How long a node may take. Each failure doubles both, because the network may be slow.
-const patience = { pong: 400, opening: 1_000, doublings: 5 };
+// How long a node may take. Each failure doubles these, because the network may be slow.
+const patience = { waiting: 500, idle: 1_000, opening: 1_000, doublings: 5 };
 const steadyAfter = 10_000; // A connection that has lasted so long makes up for earlier failures.
 const toldToWait = 1_500; // A node that is not reading says so every second.
-const pause = { first: 50, longest: 5_000 };
+const pause = { first: 50, longest: 3_000 };
 const tokenWait = 30_000;
 const longestTimer = 2 ** 31 - 1;
 const abandoned = 4000; // Unlike the close code 1000, it does not say that the user has left.
@@ -61,7 +61,7 @@ export class Connection {
 
   // Must be called when the owner begins to wait.
   expectAnswer() {
-    if (this.#askedAt === undefined) this.#after(askAfter.waiting, () => this.#watch());
+    this.#after(askAfter.waiting, () => this.#watch());
   }
 
   close(error) {
@@ -128,8 +128,10 @@ export class Connection {
     }
     if (message.type === "welcome") this.#onWelcome(message);
     else if (message.type !== "pong") this.#owner.onMessage(message);
-    else if (asked !== undefined) this.#roundTrip = this.#heardAt - asked;
-    if (asked !== undefined && this.state === "open") this.#watch();
+    if (asked === undefined || this.state !== "open") return;
+    // Clients that leave a node which is only busy make it busier.
+    this.#roundTrip = Math.max(Math.min(this.#heardAt - asked, 2_000), this.#roundTrip / 2);
+    this.#watch();
   }
 
   #onWelcome(welcome) {
@@ -181,7 +183,8 @@ export class Connection {
       this.#askedAt = now;
       this.send('{"type":"ping"}');
     }
-    const usual = this.state === "open" ? patience.pong : patience.opening;
+    const whenOpen = this.#owner.isWaiting() ? patience.waiting : patience.idle;
+    const usual = this.state === "open" ? whenOpen : patience.opening;
     const wait = usual * 2 ** Math.min(this.#silences, patience.doublings) + 2 * this.#roundTrip;
     const due = Math.max(this.#askedAt + wait, this.#excusedUntil);
     if (now < due) return this.#after(due - now, () => this.#watch());

@@ -5,6 +5,7 @@
 
 #include "troupe/actors/node/node_workers.h"
 #include "troupe/actors/program/ready_line.h"
+#include "troupe/membership/membership.h"
 #include "troupe/public_port/worker/public_errors.h"
 
 namespace troupe {
@@ -14,6 +15,12 @@ namespace {
 constexpr size_t kAcceptsPerMillisecond = 32;
 constexpr auto kPublicDrainLimit = 5 * kj::SECONDS;  // A client repeats a longer call elsewhere.
 constexpr size_t kPublicConnectionBytes = 24 << 10;  // Twice as many with TLS.
+
+bool IsInCluster(NodeSelf& node) {
+  const SharedMap map = node.membership().map();
+  const NodeEntry* entry = map == nullptr ? nullptr : map->FindBoot(node.boot());
+  return entry != nullptr && entry->state == NodeState::kUp && !node.membership().IsStranded();
+}
 
 kj::Promise<void> WhenZero(kj::Timer& timer, const std::atomic<size_t>& count) {
   if (count == 0) return kj::READY_NOW;
@@ -60,6 +67,7 @@ void PublicNode::Post(size_t worker, kj::Function<void(PublicSlot&)> work) {
 
 void PublicNode::OnMap(const SharedMap&, const Introduction&) {
   shared_->ready = node_.WhyNotReady().empty();
+  shared_->in_cluster = IsInCluster(node_);
   if (std::exchange(serves_, true)) return;
   const size_t strangers = std::max<size_t>(ConnectionsMax() / 2 / node_.workers().size(), 8);
   for (size_t i = 0; i < node_.workers().size(); ++i) {
@@ -137,6 +145,7 @@ Task<void> PublicNode::Watch() {
   auto logged = shared_->limits.figures().refused;
   for (absl::Time quiet_until = absl::InfinitePast();;) {
     shared_->ready = serves_ && !drains_ && node_.WhyNotReady().empty();
+    shared_->in_cluster = serves_ && IsInCluster(node_);
     shared_->room.most_bytes = node_.workers().memory().buffers().most_bytes.load();
     const auto refused = shared_->limits.figures().refused;
     if (refused != logged && host_.clock().Now() >= quiet_until) {

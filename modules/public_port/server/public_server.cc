@@ -143,7 +143,7 @@ kj::Promise<HttpReply> PublicServer::AnswerUser(Connection& connection, PublicPa
 HttpReply PublicServer::Upgrade(Connection& connection) {
   const HttpRequest& request = connection.http.request();
   if (auto why = websocket::WhyNoUpgrade(request)) return *why;
-  if (!worker_.shared.ready) return NotReady();
+  if (!worker_.shared.in_cluster) return NotReady();
   auto [stream, early_bytes] = connection.http.Release();
   connection.socket =
       sockets_.Serve({kj::mv(stream), std::move(early_bytes), websocket::UpgradeText(request)},

@@ -118,7 +118,7 @@ void Endpoint::WriteSoon() { Wake(wake_writer_); }
 
 kj::Promise<void> Endpoint::WriteAll() {
   if (refill) refill();
-  if (unsent_.empty() && closed_) return kj::evalNow([this] { stream_->shutdownWrite(); });
+  if (unsent_.empty() && closed_) return kj::evalLater([this] { stream_->shutdownWrite(); });
   if (unsent_.empty())
     return SleepOn(wake_writer_).then([this] {
       return kj::evalLast([this] { return WriteAll(); });

@@ -40,7 +40,7 @@ Task<void> SocketServer::SendAllAway() {
 Task<void> SocketServer::WatchNode() {
   for (int unready = 0;;) {
     co_await worker_.host.timer().afterDelay(kLookAtNodeEvery);
-    unready = worker_.shared.ready || sockets_.empty() ? 0 : unready + 1;
+    unready = worker_.shared.in_cluster || sockets_.empty() ? 0 : unready + 1;
     if (unready >= kUnreadyLooksMax) co_await SendAllAway();
   }
 }

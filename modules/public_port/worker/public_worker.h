@@ -33,6 +33,8 @@ struct PublicShared {
   const Proxies proxies{options.proxies};
   const PublicPages pages{options.pages};
   std::atomic<bool> ready = false;  // What /ready says.
+  // Unlike `ready`, it stays true while the whole cluster has trouble, and no other node is better.
+  std::atomic<bool> in_cluster = false;
   PublicLimits limits{options.limits};
   PeerBuffers::Room room = {};  // Apart from that of the cluster's clients.
 };

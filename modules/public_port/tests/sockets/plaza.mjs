@@ -37,10 +37,13 @@ export class Plaza {
     return plaza;
   }
 
-  // Waits until all nodes are ready.
+  // Waits until all nodes are ready, and all shards have their copies.
   async whole() {
-    const ready = async (url) => (await fetch(`${url}/ready`).catch(() => null))?.ok;
-    for (const url of this.cluster.urls) await until(() => ready(url));
+    const read = async (url) => (await fetch(url).catch(() => null))?.text();
+    for (const url of this.cluster.urls) {
+      await until(async () => /"ready"/.test(await read(`${url}/ready`)));
+      await until(async () => /shards_incomplete\S* 0$/m.test(await read(`${url}/metrics`)));
+    }
   }
 
   token(sub, seconds = 3_600) {

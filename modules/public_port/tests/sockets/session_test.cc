@@ -99,6 +99,20 @@ TEST_P(SessionTest, ANodeThatIsCutOffOrDrainsSendsItsSocketsAway) {
   EXPECT_THAT(bob.Hear(absl::Milliseconds(300)), HasSubstr("'status':503"));
 }
 
+TEST_P(SessionTest, SocketsStayWhileTheWholeClusterLacksCopies) {
+  HostPlaza(registry_);
+  registry_.With<PublicPort>(options_);
+  sim::ClusterOptions options{.seed = GetParam()};
+  options.config.min_isr_setting = 3;
+  cluster_ = std::make_unique<sim::Cluster>(options, registry_);
+  ASSERT_TRUE(cluster_->AwaitStable());
+  auto ann = Login("ann");
+  cluster_->Kill("b");
+  cluster_->Run(absl::Seconds(5));
+  ASSERT_THAT(Ask(Get("/ready")), HasSubstr(" 503 "));
+  EXPECT_EQ(ann.Ask("{'type':'ping'}"), "{'type':'pong'}");
+}
+
 // In each round, ann sends calls and messages, a node fails, and she repeats them all elsewhere.
 class SessionFaultsTest : public SessionTest {
  protected:
