@@ -15,6 +15,7 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kShortOfFilesFor = absl::Seconds(10);
+constexpr size_t kAcceptsPerRound = 16;  // A flood must not keep the loop from gossip and votes.
 
 // Tells a program that connects, such as `troupe status`, why this node cannot serve it now.
 kj::Promise<void> TellNotReady(Host& host, kj::Own<kj::AsyncIoStream> stream, Introduction ours,
@@ -93,7 +94,10 @@ kj::Promise<void> NodeListener::AcceptLoop(Membership& membership, kj::TaskSet& 
     } else {
       LogRefusal(host_, accepted.peer_address, "the node is too busy to take more connections");
     }
-    return AcceptLoop(membership, tasks);
+    if (++accepted_ % kAcceptsPerRound != 0) return AcceptLoop(membership, tasks);
+    return host_.timer().afterDelay(0 * kj::SECONDS).then([this, &membership, &tasks] {
+      return AcceptLoop(membership, tasks);
+    });
   });
 }
 
@@ -109,7 +113,9 @@ Task<void> NodeListener::Greet(Accepted accepted, Membership& membership, kj::Ta
   }
   auto handing =
       HandOver(kj::mv(accepted.stream), accepted.peer_address, std::move(*greeting), membership);
-  co_await handing;
+  // To throw would be a third of what a refused connection costs.
+  auto handed = co_await Settled(handing);
+  if (!handed.ok()) LogRefusal(host_, accepted.peer_address, Words(handed.exception()));
 }
 
 kj::Promise<void> NodeListener::HandOver(kj::Own<kj::AsyncIoStream> stream, const std::string& peer,

@@ -68,6 +68,7 @@ class NodeListener {
   kj::Own<Listener> listener_;
   std::string address_;
   const size_t strangers_max_;
+  size_t accepted_ = 0;
   absl::Time short_of_files_until_ = absl::InfinitePast();
   NewConnections newcomers_;  // Connections whose protocol is not known yet.
   // How many connections were given to a worker that has not taken them yet.

@@ -41,7 +41,9 @@ Task<void> OtherClients::Identify(kj::Own<kj::AsyncIoStream> stream, char first,
   Encrypted connection{kj::mv(stream), ""};
   if (BeginsTls(first)) {
     auto encrypting = EncryptForAnyone(self_.host, kj::mv(connection.stream));
-    connection = co_await encrypting;
+    auto encrypted = co_await Settled(encrypting);
+    if (!encrypted.ok()) co_await Fail(kj::cp(encrypted.exception()));  // Cheaper than to throw.
+    connection = kj::mv(encrypted.value());
   }
   if (connection.peer.empty()) {
     auto answering =

@@ -58,7 +58,9 @@ Task<void> TlsStream::Accept(StrangerThreads& strangers) {
       return session->agreed() && (session->role == TlsRole::kPublic ||
                                    SSL_get0_peer_certificate(session->ssl()) != nullptr);
     });
-    spent = co_await stepping;
+    auto stepped = co_await Settled(stepping);
+    if (!stepped.ok()) co_await Fail(kj::cp(stepped.exception()));  // Cheaper than to throw.
+    spent = stepped.value();
     auto ending = EndStep();
     co_await ending;
     if (work.rank == Queue::Rank::kReplayed) continue;
