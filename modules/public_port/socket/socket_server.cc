@@ -22,7 +22,7 @@ kj::Promise<void> SocketServer::Serve(websocket::Endpoint::Opening opening, std:
   auto owned = kj::heap<websocket::Endpoint>(worker_.host, worker_.buffers, std::move(opening));
   websocket::Endpoint& endpoint = *owned;
   auto talk = kj::heap<SocketTalk>(*this, endpoint, std::move(address), kj::mv(known));
-  auto talked = talk->Run().AsPromise().exclusiveJoin(endpoint.WhenClosed());
+  auto talked = talk->Run().exclusiveJoin(endpoint.WhenClosed());
   return talked.attach(kj::mv(talk))
       .then([&endpoint] { return endpoint.Finish(); })
       .attach(kj::mv(owned));
@@ -40,7 +40,7 @@ Task<void> SocketServer::SendAllAway() {
 Task<void> SocketServer::WatchNode() {
   for (int unready = 0;;) {
     co_await worker_.host.timer().afterDelay(kLookAtNodeEvery);
-    unready = worker_.shared.ready || sockets_.empty() ? 0 : unready + 1;
+    unready = worker_.shared.in_cluster || sockets_.empty() ? 0 : unready + 1;
     if (unready >= kUnreadyLooksMax) co_await SendAllAway();
   }
 }
