@@ -32,7 +32,7 @@ bool Covers(const Rule& rule, const Rules::Request& request) {
 
 std::optional<Verb> VerbOfTopic(std::string_view method) {
   if (method == "publish") return Verb::kPublish;
-  for (const char* reads : {"subscribe", "unsubscribe", "isSubscribed", "look", "read"}) {
+  for (const char* reads : {"subscribe", "unsubscribe", "look", "read"}) {
     if (method == reads) return Verb::kRead;
   }
   return std::nullopt;
