@@ -50,8 +50,10 @@ class StoredFilesActor final : public compute::StoredFiles::Actor, public Remind
       co_await Fail(kGivenUp);
     }
     parts_.Put({content, index}, blob);
+    // Setting it again would put it off for as long as uploads go on.
+    if (unnamed_.empty())
+      SetReminder(context(), kFilesReminder, {.every = kUnnamedContentLife / 4});
     unnamed_.Put(content, absl::ToUnixMillis(context().WallNow() + kUnnamedContentLife));
-    SetReminder(context(), kFilesReminder, {.every = kUnnamedContentLife / 4});
   }
 
   Task<void> Commit(std::string name, uint64_t content, uint32_t count) override {
@@ -156,7 +158,9 @@ class StoredFilesActor final : public compute::StoredFiles::Actor, public Remind
   }
 
   void Doom(uint64_t content) {
+    const bool reminded = !doomed_.empty();  // Sweep() cancels the reminder only when none is left.
     doomed_.Put(content, 0);
+    if (reminded) return;
     SetReminder(context(), kSweepReminder,
                 {.after = absl::ZeroDuration(), .every = kReminderPeriodMin});
   }
