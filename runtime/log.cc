@@ -7,14 +7,18 @@
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
-#include <cstdio>
+#include <chrono>
+#include <map>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "troupe/runtime/json_text.h"
+#include "troupe/runtime/log_throttle.h"
+#include "troupe/runtime/printable.h"
 
 namespace troupe {
 
@@ -60,7 +64,7 @@ bool NeedsQuotes(std::string_view value) {
   return false;
 }
 
-// Escapes control characters, so that a value from the network cannot forge a log line.
+// Quotes the value, so that one from the network cannot forge a field.
 void AppendValue(std::string& line, std::string_view value) {
   if (!NeedsQuotes(value)) {
     line += value;
@@ -73,10 +77,6 @@ void AppendValue(std::string& line, std::string_view value) {
       line += static_cast<char>(c);
     } else if (c == '\n') {
       line += "\\n";
-    } else if (c < ' ' || c == 0x7f) {
-      char escaped[5];
-      std::snprintf(escaped, sizeof escaped, "\\x%02x", c);
-      line += escaped;
     } else {
       line += static_cast<char>(c);
     }
@@ -92,6 +92,14 @@ class StandardError final : public LogSink {
 
   void Write(LogLevel level, std::string_view node, std::string_view event,
              std::span<const LogField> fields) override {
+    const std::optional<uint64_t> left_out = level < LogLevel::kWarning ? 0 : Admit(event);
+    if (!left_out) return;
+    std::vector<LogField> counted;
+    if (*left_out > 0) {
+      counted.emplace_back("lines_left_out", *left_out);
+      counted.insert(counted.end(), fields.begin(), fields.end());
+      fields = counted;
+    }
     std::string line = format() == LogFormat::kJson ? JsonLine(level, node, event, fields)
                                                     : TextLine(level, node, event, fields);
     line += '\n';
@@ -105,6 +113,17 @@ class StandardError final : public LogSink {
  private:
   // If poll() reports that a pipe has room, the pipe accepts this many bytes without blocking.
   static constexpr size_t kLineMax = PIPE_BUF;
+  static constexpr size_t kEventsMax = 1024;  // More than troupe has, but a few texts vary.
+
+  // Callers can cause many kinds of warnings, and must not fill the disk with any of them.
+  std::optional<uint64_t> Admit(std::string_view event) {
+    const std::lock_guard lock(mutex_);
+    if (throttles_.size() >= kEventsMax) throttles_.clear();
+    const auto steady = absl::FromChrono(std::chrono::steady_clock::now().time_since_epoch());
+    auto& throttle =
+        throttles_.try_emplace(std::string(event), 100, absl::Seconds(10)).first->second;
+    return throttle.Admit(absl::UnixEpoch() + steady);
+  }
 
   static std::string TextLine(LogLevel level, std::string_view node, std::string_view event,
                               std::span<const LogField> fields) {
@@ -120,8 +139,11 @@ class StandardError final : public LogSink {
       line += '=';
       AppendValue(line, field.value);
     }
-    if (line.size() >= kLineMax) line.replace(kLineMax - 4, line.npos, "...");
-    return line;
+    line = Printable(std::string_view(line).substr(0, kLineMax));
+    if (line.size() < kLineMax) return line;
+    size_t end = kLineMax - 4;
+    while ((line[end] & 0xc0) == 0x80) --end;  // Keeps UTF-8 characters whole.
+    return line.replace(end, line.npos, "...");
   }
 
   // Formats a log line as JSON. If the line would be longer than kLineMax, shortens its values,
@@ -169,6 +191,7 @@ class StandardError final : public LogSink {
   }
 
   std::mutex mutex_;
+  std::map<std::string, LogThrottle> throttles_;  // By event.
   uint64_t lost_ = 0;
   std::atomic<LogLevel> least_{LogLevel::kInfo};
   std::atomic<LogFormat> format_{LogFormat::kText};

@@ -5,10 +5,11 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/printable.h"
 
 namespace troupe {
 
-std::string ActorSelf::Name() const { return absl::StrCat(type.name, "/", id.key); }
+std::string ActorSelf::Name() const { return absl::StrCat(type.name, "/", Printable(id.key)); }
 
 const MethodInfo& ActorSelf::FindMethod(const CallHeader& call) const {
   static const MethodInfo kOfAPart{"a call of a module"};

@@ -5,18 +5,20 @@
 #include <utility>
 
 #include "troupe/rpc/wire_id.h"
+#include "troupe/runtime/printable.h"
 
 namespace troupe {
 
 void FailedCalls::Add(FailedCall call) {
   if (std::ranges::any_of(list_, [&](const auto& known) { return known.id == call.id; })) return;
+  std::ranges::replace_if(
+      call.text, [](unsigned char c) { return c < ' '; }, ' ');
+  call.text = Printable(call.text);
   if (call.text.size() > kTextBytesMax) {
     size_t end = kTextBytesMax - 3;
     while (end > 0 && (call.text[end] & 0xc0) == 0x80) --end;  // Keeps UTF-8 characters whole.
     call.text.replace(end, call.text.npos, "...");
   }
-  std::ranges::replace_if(
-      call.text, [](unsigned char c) { return c < ' '; }, ' ');
   const auto place = std::ranges::upper_bound(list_, call.at, {}, &FailedCall::at);
   list_.insert(place, std::move(call));
   if (list_.size() <= kMax) return;

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <string>
 #include <thread>
@@ -45,6 +46,25 @@ TEST(StandardErrorLog, QuotesWhatWouldBreakTheLine) {
   EXPECT_THAT(line,
               testing::EndsWith(
                   "e blank=\"x y\" quote=\"\\\"\\\\\" none=\"\" forged=\"x\\n1 error\\x1b\"\n"));
+}
+
+TEST(StandardErrorLog, SpellsOutWhatATerminalWouldObey) {
+  Log log(StandardErrorLog(), "a");
+  const auto write = [&] { log.Info("e\r", {{"key", "é\xc2\x9b\xe2\x80\x8f\xff"}}); };
+  EXPECT_THAT(Captured(write), testing::EndsWith("e\\x0d key=é\\xc2\\x9b\\xe2\\x80\\x8f\\xff\n"));
+  SetStandardErrorLogFormat(LogFormat::kJson);
+  EXPECT_THAT(Captured(write), testing::HasSubstr("é\\u009b\\u200f\\ufffd"));
+  SetStandardErrorLogFormat(LogFormat::kText);
+}
+
+TEST(StandardErrorLog, AFloodOfOneWarningIsCutAndHidesNoOther) {
+  Log log(StandardErrorLog(), "a");
+  const std::string lines = Captured([&] {
+    for (int i = 0; i < 1000; ++i) log.Warning("flood");
+    log.Warning("rare");
+  });
+  EXPECT_EQ(std::ranges::count(lines, '\n'), 101);
+  EXPECT_THAT(lines, testing::EndsWith("rare\n"));
 }
 
 TEST(StandardErrorLog, WritesJsonOfWhichEachLineIsAnObject) {

@@ -7,6 +7,7 @@
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/printable.h"
 
 namespace troupe {
 namespace {
@@ -125,30 +126,33 @@ void FindGone(const ClusterState& map, StatusReport& report) {
       !report.gone.empty() && 2 * (report.voters.size() - voters_gone) <= report.voters.size();
 }
 
+// All views of the status get their texts from here. Callers have chosen parts of many.
+std::string ShownText(capnp::Text::Reader text) { return Printable({text.begin(), text.size()}); }
+
 NodeAnswer ReadAnswer(const Payload& payload) {
   capnp::FlatArrayMessageReader reader(payload.words());
   auto frame = reader.getRoot<wire::StatusFrame>();
   NodeAnswer answer;
-  answer.node = frame.getNode().cStr();
+  answer.node = ShownText(frame.getNode());
   answer.boot = frame.getBoot();
-  answer.notice = frame.getNotice().cStr();
-  answer.coordinator = frame.getCoordinator().cStr();
+  answer.notice = ShownText(frame.getNotice());
+  answer.coordinator = ShownText(frame.getCoordinator());
   answer.map_version = frame.getMapVersion();
   answer.actors = frame.getActors();
   answer.stored_actors = frame.getStoredActors();
   answer.calls = frame.getCalls();
   answer.suspended = frame.getSuspended();
-  for (auto actor : frame.getSuspendedActors()) answer.suspended_actors.push_back(actor.cStr());
+  for (auto actor : frame.getSuspendedActors()) answer.suspended_actors.push_back(ShownText(actor));
   for (auto member : frame.getMembers()) {
-    answer.members[member.getName().cStr()] = member.getState().cStr();
+    answer.members[ShownText(member.getName())] = ShownText(member.getState());
     if (member.getTrouble().size() > 0)
-      answer.troubles[member.getName().cStr()] = member.getTrouble().cStr();
+      answer.troubles[ShownText(member.getName())] = ShownText(member.getTrouble());
   }
   for (auto shard : frame.getStalled()) {
     answer.stalled.push_back({shard.getShard(), absl::Milliseconds(shard.getMilliseconds())});
   }
   const auto checkup = frame.getCheckup();
-  answer.version = checkup.getVersion().cStr();
+  answer.version = ShownText(checkup.getVersion());
   answer.clock = absl::FromUnixMillis(checkup.getWallClock());
   answer.workers = checkup.getWorkers();
   answer.figures.open_files = checkup.getOpenFiles();
@@ -161,17 +165,17 @@ NodeAnswer ReadAnswer(const Payload& payload) {
     answer.figures.certificates_end = absl::FromUnixSeconds(checkup.getCertificatesEnd());
   }
   for (auto event : frame.getEvents()) {
-    answer.events.push_back({absl::Milliseconds(event.getAgo()), event.getSubject().cStr(),
-                             event.getText().cStr(), event.getIsTrouble()});
+    answer.events.push_back({absl::Milliseconds(event.getAgo()), ShownText(event.getSubject()),
+                             ShownText(event.getText()), event.getIsTrouble()});
   }
   answer.blocked = absl::Milliseconds(frame.getBlockedMs());
   answer.failed_calls.Read(frame.getFailedCalls());
   for (auto entry : frame.getTop())
     answer.top.push_back(
-        {TopEntry::Kind{entry.getKind()}, entry.getName().cStr(), entry.getValue()});
+        {TopEntry::Kind{entry.getKind()}, ShownText(entry.getName()), entry.getValue()});
   for (auto turn : frame.getLongTurns()) {
     answer.long_turns.push_back(
-        {turn.getText().cStr(), absl::Milliseconds(turn.getMilliseconds())});
+        {ShownText(turn.getText()), absl::Milliseconds(turn.getMilliseconds())});
   }
   for (auto figures : frame.getCallFigures()) {
     CallTotals& calls = answer.call_figures[figures.getType()];
@@ -199,7 +203,7 @@ kj::Promise<NodeAnswer> AskForStatus(Client& client, const std::string& node,
       .catch_([node](kj::Exception&& e) {
         NodeAnswer answer;
         answer.node = node;
-        answer.trouble = Words(e);
+        answer.trouble = Printable(Words(e));
         return answer;
       });
 }

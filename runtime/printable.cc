@@ -1,0 +1,43 @@
+#include "troupe/runtime/printable.h"
+
+namespace troupe {
+
+Utf8Character Utf8Character::FirstOf(std::string_view text) {
+  const auto byte = [text](size_t i) -> char32_t { return static_cast<unsigned char>(text[i]); };
+  if (byte(0) < 0x80) return {byte(0), 1};
+  const size_t size = byte(0) >= 0xf0 ? 4 : byte(0) >= 0xe0 ? 3 : 2;
+  if (byte(0) < 0xc2 || byte(0) > 0xf4 || text.size() < size) return {};
+  char32_t code = byte(0) & (0x7fu >> size);
+  for (size_t i = 1; i < size; ++i) {
+    if ((byte(i) & 0xc0) != 0x80) return {};
+    code = code << 6 | (byte(i) & 0x3f);
+  }
+  const bool overlong = (size == 3 && code < 0x800) || (size == 4 && code < 0x10000);
+  if (overlong || (code >= 0xd800 && code <= 0xdfff) || code > 0x10ffff) return {};
+  return {code, size};
+}
+
+bool Utf8Character::printable() const {
+  const auto in = [this](char32_t first, char32_t last) { return code >= first && code <= last; };
+  return !(code < 0x20 || in(0x7f, 0x9f) || code == 0x61c || in(0x200e, 0x200f) ||
+           in(0x2028, 0x202e) || in(0x2066, 0x2069) || code == kMalformed);
+}
+
+std::string Printable(std::string_view text) {
+  constexpr char kDigits[] = "0123456789abcdef";
+  std::string out;
+  while (!text.empty()) {
+    const auto first = Utf8Character::FirstOf(text);
+    for (const unsigned char byte : text.substr(0, first.bytes)) {
+      if (first.printable()) {
+        out += static_cast<char>(byte);
+      } else {
+        out += {'\\', 'x', kDigits[byte >> 4], kDigits[byte & 15]};
+      }
+    }
+    text.remove_prefix(first.bytes);
+  }
+  return out;
+}
+
+}  // namespace troupe
