@@ -4,9 +4,7 @@
 #include <deque>
 #include <iostream>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "call_command.h"
 #include "connection.h"
 #include "troupe/actors/names/actor_name.h"
@@ -14,6 +12,7 @@
 #include "troupe/http/json/json_listing.h"
 #include "troupe/http/json/json_message.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/printable.h"
 #include "troupe/workflows/workflows.capnp.h"
 
 namespace troupe {
@@ -74,9 +73,7 @@ Task<void> PrintWorkflowsOf(Client& client, const CallCommand& command, ActorId 
           kj::str(one.getId(), " ", one.getMethod(), " ", one.getStatus(), " ", one.getDetail());
       std::cout << (command.cluster.json
                         ? Json::Raw(ToJson(one, *client.map())).Add({{"actor", name}}).text()
-                        : name + " " +
-                              absl::StrReplaceAll(absl::Utf8SafeCEscape(line.cStr()),
-                                                  {{"\\\"", "\""}}))
+                        : name + " " + Printable(line.cStr()))
                 << '\n';
     }
     if (page.getWorkflows().size() < kPage) break;
@@ -99,7 +96,7 @@ int PrintWorkflows(Connection& connection, const CallCommand& command, ActorQuer
       KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { listing.Wait(connection.wait_scope()); })) {
         if (e->getType() == kj::Exception::Type::UNIMPLEMENTED)
           throw WithPrefix("the type has no workflows: ", *e);
-        std::cerr << "troupe: " << Words(*e) << std::endl;
+        PrintError(Words(*e));
         code = 1;
       }
     }

@@ -16,6 +16,7 @@
 #include "troupe/ops/backup/cluster_restore.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/flags.h"
+#include "troupe/runtime/printable.h"
 
 namespace troupe {
 namespace {
@@ -93,7 +94,7 @@ int Restore(const ClusterAccess& cluster, const std::string& path, RestoreOption
   if (refused.empty()) return 0;
   std::cerr << "troupe: " << refused.size() << " actors were not restored:\n";
   for (size_t shown = 0; const auto& [actor, why] : refused) {
-    std::cerr << "  " << (shown < kRefusedShown ? why : "...") << std::endl;
+    std::cerr << "  " << (shown < kRefusedShown ? Printable(why) : "...") << std::endl;
     if (shown++ == kRefusedShown) break;
   }
   return 1;

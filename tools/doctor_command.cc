@@ -16,6 +16,7 @@
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/flags.h"
 #include "troupe/runtime/json_text.h"
+#include "troupe/runtime/printable.h"
 
 namespace troupe {
 namespace {
@@ -92,7 +93,7 @@ std::string Shown(const CheckResult& finding, bool colours) {
                                                           : "31";
   const std::string word = absl::StrFormat("%-4s", WordFor(finding.grade));
   return absl::StrCat(colours ? absl::StrCat("\x1b[", colour, "m", word, "\x1b[0m") : word,
-                      absl::StrFormat("  %-12s  ", finding.check), finding.text, "\n");
+                      absl::StrFormat("  %-12s  ", finding.check), Printable(finding.text), "\n");
 }
 
 Json JsonOf(const CheckResult& finding) {

@@ -16,6 +16,7 @@
 #include "troupe/compute/files.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/json_text.h"
+#include "troupe/runtime/printable.h"
 
 namespace troupe {
 namespace {
@@ -107,7 +108,7 @@ void PrintFiles(Connection& connection, const FilesCommand& command) {
       rows.push_back(
           Json::Object({{"name", file.name}, {"bytes", file.size}, {"stored_at", time}}));
     } else {
-      std::cout << absl::StrFormat("%14d  %s  %s\n", file.size, time, file.name);
+      std::cout << absl::StrFormat("%14d  %s  %s\n", file.size, time, Printable(file.name));
     }
   }
   if (command.cluster.json) std::cout << Json::Object({{"files", rows}}).text() << "\n";

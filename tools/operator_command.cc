@@ -15,6 +15,7 @@
 #include "troupe/actors/names/setting_values.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/json_text.h"
+#include "troupe/runtime/printable.h"
 #include "troupe/runtime/uv_machine.h"
 
 namespace troupe {
@@ -99,7 +100,7 @@ void AddOperatorFlags(Flags& flags, OperatorCommand& command) {
               });
   }
   flags.Switch("yes", command.request.confirmed,
-               "With recover and declare-lost: does not ask for confirmation. With remove-node: "
+               "With recover, declare-lost and drop-calls: confirms the loss. With remove-node: "
                "also gives up copies that shards still count on.");
 }
 
@@ -179,6 +180,12 @@ std::string ToJson(const OperatorReply& reply) {
   return out.text() + "\n";
 }
 
+void PrintError(const std::string& text) {
+  const char* start = "troupe: ";
+  for (const auto line : absl::StrSplit(text, '\n'))
+    std::cerr << std::exchange(start, "  | ") << Printable(std::string(line)) << std::endl;
+}
+
 int RefuseArguments(const absl::Status& why) {
   std::cerr << "troupe: " << std::string(why.message()) << std::endl;
   return 2;
@@ -200,7 +207,7 @@ int RunOperatorCommand(const OperatorCommand& command) {
   if (command.cluster.nodes.size() > 1) {
     KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { Connection connection(command.cluster); })) {
       if (e->getType() == kj::Exception::Type::FAILED) {
-        std::cerr << "troupe: " << Words(*e) << std::endl;
+        PrintError(Words(*e));
         return 1;
       }
     }

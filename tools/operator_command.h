@@ -50,4 +50,7 @@ std::string ToJson(const OperatorReply& reply);  // Returns one line.
 // Sends the request and prints the reply. Returns the exit code.
 int RunOperatorCommand(const OperatorCommand& command);
 
+// Prints an error in which callers may have chosen some words.
+void PrintError(const std::string& text);
+
 }  // namespace troupe

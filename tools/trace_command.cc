@@ -16,6 +16,7 @@
 #include "troupe/runtime/flags.h"
 #include "troupe/runtime/json_text.h"
 #include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/printable.h"
 
 namespace troupe {
 namespace {
@@ -105,7 +106,7 @@ int RunTraceCommand(const std::vector<std::string>& arguments) {
           shown.results = calls.Show(method->schema.getResultType(), call.getResults());
         }
       }
-      std::cout << (cluster.json ? JsonText(shown) : Text(shown)) << std::endl;
+      std::cout << (cluster.json ? JsonText(shown) : Printable(Text(shown))) << std::endl;
     }
     client.timer().afterDelay(ToKj(kAskEvery)).wait(wait_scope);
   }

@@ -36,6 +36,7 @@
 #include "troupe/runtime/flags.h"
 #include "troupe/runtime/uv_machine.h"
 #include "troupe/runtime/version.h"
+#include "waits_command.h"
 
 namespace troupe {
 namespace {
@@ -79,6 +80,10 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
                            systemd, Kubernetes or the like must start the nodes again
   trace TYPE/KEY           shows the calls of an actor as they happen
   resume TYPE/KEY          ends the suspension of an actor, so that it is tried again at once
+  waits [TYPE/KEY]         lists locked actors, and told calls that wait. Here and in the next two
+                           commands, a name that ends with * stands for all that begin so
+  unlock TYPE/KEY          aborts the transaction that locks an actor, unless it is committed
+  drop-calls TYPE/KEY      lets the told calls that wait for an actor fail; needs --yes
   recover [SHARD...]       starts LOST shards again without their state: the named ones, or all
   recover --node HOST:PORT
                            lets the cluster continue from this node after a majority of the
@@ -186,7 +191,7 @@ int CallAndJudge(const std::string& command, const std::vector<std::string>& arg
     code = command == "actors" ? RunActorsCommand(arguments) : RunCallCommand(command, arguments);
   });
   KJ_IF_MAYBE (e, failure) {
-    std::cerr << "troupe: " << Words(*e) << std::endl;
+    PrintError(Words(*e));
     switch (e->getType()) {
       case kj::Exception::Type::OVERLOADED:
         return 3;
@@ -243,6 +248,7 @@ std::vector<Subcommand> Commands() {
   add({"status", "resume"}, RunStatus);
   add({"call", "schema", "state", "actors"}, CallAndJudge);
   add({"recover", "declare-lost", "remove-node"}, Operate);
+  add({"waits", "unlock", "drop-calls"}, RunWaitsCommand);
   add({"backup", "restore"}, RunBackupCommand);
   return out;
 }
@@ -278,7 +284,7 @@ int main(int argc, char** argv) {
   try {
     return troupe::Run({argv + std::min(argc, 1), argv + argc});
   } catch (const kj::Exception& e) {
-    std::cerr << "troupe: " << troupe::Words(e) << std::endl;
+    troupe::PrintError(troupe::Words(e));
     return 1;
   }
 }

@@ -401,9 +401,7 @@ std::string Activation::Running() const {
   return turn_->call.get() != nullptr ? self_.Describe(*turn_->call) : "nothing";
 }
 
-std::string Activation::WhoHolds() const {
-  return parts_ != nullptr && parts_->holder() != nullptr ? parts_->holder()->WhoHolds() : "";
-}
+std::string Activation::WhoHolds() const { return holder() != nullptr ? holder()->WhoHolds() : ""; }
 
 std::string Activation::OpenTurn() const {
   if (turn_ == nullptr) return reads_.Oldest();

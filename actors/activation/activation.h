@@ -154,6 +154,7 @@ class Activation final : private ActorTurns,
   void NoteWait(absl::Time now, LongestWait& longest) const;
   const ActorType& type() const { return self_.type; }
   const ActorId& id() const { return self_.id; }
+  Holder* holder() const { return parts_ == nullptr ? nullptr : parts_->holder(); }  // Or null.
 
  private:
   struct Turn;
@@ -236,7 +237,7 @@ class Activation final : private ActorTurns,
   void TellOfEnd(ActorEnd end, const kj::Exception& why);
   void RefuseWaiting(const kj::Exception& why);
   std::optional<kj::Exception> Refusal(const InboundCall& call) const;
-  void OnSavepointEnd(ActorPart::Changes changes) override;
+  void OnRollBack() override;
 
   // ---- activation_end.cc: deadlines, and the end of the activation
   absl::Time NextLook(absl::Time now) const;

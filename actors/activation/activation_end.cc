@@ -24,7 +24,7 @@ absl::Time Activation::Look(absl::Time now) {
     CheckDeadlines(now);
     erasing() && !tentative() ? EndTurnsForErasure(now) : EndWhatNeverEnds(now);
   }
-  if (parts_ != nullptr && parts_->holder() != nullptr) parts_->holder()->Look(now);
+  if (holder() != nullptr) holder()->Look(now);
   // While the shard moves, queued calls run only if a running turn may be waiting for them. Such a
   // turn may have begun since the last check, so check the mailbox again.
   if (!mailbox_.empty() && HoldsBackForMove()) RunReady();
@@ -46,9 +46,8 @@ absl::Time Activation::Look(absl::Time now) {
 // when thousands of actors wait for one busy actor.
 absl::Time Activation::NextLook(absl::Time now) const {
   if (leaving()) return now;
-  const Holder* holder = parts_ == nullptr ? nullptr : parts_->holder();
   const absl::Time next = std::min(
-      {now + kLookPauseMax, holder == nullptr ? absl::InfiniteFuture() : holder->NextLook()});
+      {now + kLookPauseMax, holder() == nullptr ? absl::InfiniteFuture() : holder()->NextLook()});
   if (idle()) return tentative() ? next : absl::InfiniteFuture();
   const absl::Time seen = TurnSeen();
   const bool only_waits =

@@ -65,8 +65,7 @@ void Activation::OnNewerState(uint32_t version) {
   AnnounceWake();
 }
 
-void Activation::OnSavepointEnd(ActorPart::Changes changes) {
-  if (changes == ActorPart::Changes::kStay) return;
+void Activation::OnRollBack() {
   DropObject();  // It has the state that was undone.
   AnnounceWake();
 }

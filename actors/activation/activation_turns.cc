@@ -70,6 +70,12 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
   auto lost = ToldCall(header.id) == nullptr ? object_.TakeCheckpointError() : nullptr;
   turn_->checkpoint_failed = lost != nullptr;
   if (lost == nullptr) lost = WhyPutOff();
+  if (header.claim != nullptr && lost == nullptr && kept_.state->empty() &&
+      self_.InfoOf(*turn_->call).read_only) {
+    const UserCode::Scope scope(turn_->code);  // The right to read must not store a new actor.
+    const auto encode = [this] { turn_->state_before = object_.Encode(); };
+    KJ_IF_MAYBE (e, kj::runCatchingExceptions(encode)) lost = std::make_unique<kj::Exception>(*e);
+  }
   auto running = lost != nullptr ? kj::Promise<void>(kj::mv(*lost))
                                  : object_.Dispatch(*turn_->call, *turn_->context);
   AwaitMethod(kj::mv(running));

@@ -366,7 +366,7 @@ void ActorParts::TakeSavepoint(const Claim& claim, std::string note) {
 
 void ActorParts::Release() {
   for (Letter& letter : kept.savepoint->ListLetters()) kept.Post(std::move(letter));
-  EndSavepoint(ActorPart::Changes::kStay);
+  EndSavepoint();
 }
 
 void ActorParts::RollBack() {
@@ -374,16 +374,16 @@ void ActorParts::RollBack() {
   kept.state = savepoint.state;
   kept.state_changed = true;
   savepoint.PutRowsBack(kept.Rows());
-  EndSavepoint(ActorPart::Changes::kAreUndone);
+  EndSavepoint();
+  owner_.OnRollBack();
 }
 
-void ActorParts::EndSavepoint(ActorPart::Changes changes) {
+void ActorParts::EndSavepoint() {
   std::exchange(kept.savepoint, nullptr)->Delete(kept.Rows());
   holder_ = nullptr;
   kept.rows->Save();
   NoteSavedRows();
   kept.MarkDirty();
-  owner_.OnSavepointEnd(changes);
 }
 
 }  // namespace troupe

@@ -27,7 +27,7 @@ class ActorParts final : public ActorAccess {
   class Owner {
    public:
     virtual void AnnounceWake() = 0;
-    virtual void OnSavepointEnd(ActorPart::Changes changes) = 0;
+    virtual void OnRollBack() = 0;
     virtual bool Erase() = 0;  // Between turns. Returns true if the actor had a state.
 
    protected:
@@ -123,7 +123,7 @@ class ActorParts final : public ActorAccess {
   bool UpdateAgenda();  // Returns true if it has changed.
   void RunFirst(Queue& queue);
   Payload Handle(InboundCall& call);
-  void EndSavepoint(ActorPart::Changes changes);
+  void EndSavepoint();
   template <typename Work>
   void ForEachDeep(Work work) const;
 

@@ -45,6 +45,7 @@ class Holder : public DeepPart {
   // These are called only while the actor has a savepoint of this module.
   virtual void Look(absl::Time now) = 0;
   virtual absl::Time NextLook() const = 0;
+  virtual void EndSoon() = 0;                // An operator wants the decision now.
   virtual std::string WhoHolds() const = 0;  // For errors. Begins with "; ".
   // Return the errors for a tentative turn that uses the function `called`, or calls an actor.
   virtual kj::Exception Forbid(std::string_view called) const = 0;

@@ -3,11 +3,50 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/calls/limits.h"
+#include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/channels/notes.h"
+#include "troupe/actors/credentials.h"
 #include "troupe/actors/names/child_key.h"
+#include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
+namespace {
+
+// So long a call waits for its method if a client may have made up its target (C22).
+constexpr absl::Duration kDoubtfulCallWaits = absl::Seconds(30);
+
+// Returns true unless this node has the method, or only other programs host the type.
+bool SeemsMadeUp(const ActivationWorker& worker, const Letter::Content& call) {
+  if (IsObserverKey(call.target.key)) return false;
+  const ActorType* type = worker.registry().Find(call.target.type);
+  if (type == nullptr) return worker.map().FindType(call.target.type) == nullptr;
+  return TableOf(call) == 0 && type->FindMethod(call.interface_id, call.method_id) == nullptr;
+}
+
+// The program chooses the interface of a call, but a ref can name any type. A topic, whose calls
+// lapse anyway, has both from its callers.
+bool MayBeChosenByClient(const Letter::Content& call, const ReplyNote& note) {
+  if (TableOf(call) != 0) return !HasFlag(call, kUrgent);
+  if (note.lapses == ReplyNote().lapses) return call.target.type != call.interface_id;
+  static const std::string subscribed = OfSubscriber(kPublishedByClient);
+  return !call.metadata.Find(kPublishedByClient).empty() || !call.metadata.Find(subscribed).empty();
+}
+
+Letter MakeToldLetter(const ActivationWorker& worker, Letter::Content call) {
+  ReplyNote note{.outcome = Ending::kGone};
+  std::string_view rest = call.note;
+  TakeFlat(rest, note);
+  if (!MayBeChosenByClient(call, note) || !SeemsMadeUp(worker, call)) return Letter(call);
+  note.lapses = static_cast<uint32_t>(absl::ToUnixSeconds(worker.WallNow() + kDoubtfulCallWaits));
+  const std::string bytes = std::string(BytesOfNote(note)).append(rest);
+  call.note = bytes;
+  return Letter(call);
+}
+
+}  // namespace
 
 void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                      const Payload& params, const CallMetadata& metadata,
@@ -36,8 +75,10 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
   const uint64_t call = turn->code.occasion().call;
   const uint64_t parent = call != 0 ? call : Frame().inbound.lo;
   const uint64_t descent = (std::rotl(parent, 29) + turn->told + 1) * 0xBF58476D1CE4E5B9;
-  Letter letter({self_.id, target, interface_id, method_id, params.words(),
-                 turn->running().metadata.And(metadata), Letter::Kind::kCall, descent, reply_note});
+  Letter letter =
+      MakeToldLetter(self_.worker, {self_.id, target, interface_id, method_id, params.words(),
+                                    turn->running().metadata.And(metadata), Letter::Kind::kCall,
+                                    descent, reply_note});
   const size_t bytes = turn->letter_bytes + letter.bytes().size();
   limit("the told calls of this turn", bytes, kToldBytesMax);
   if (savepoint != nullptr)
@@ -63,7 +104,8 @@ void KeptState::CheckCongestion(const ActorId& target, uint16_t method_id) {
 }
 
 void KeptState::TellPart(const ActorId& target, uint16_t method_id, const Payload& params) {
-  Letter letter({self_.id, target, kActivationInterface, method_id, params.words()});
+  Letter letter = MakeToldLetter(
+      self_.worker, {self_.id, target, kActivationInterface, method_id, params.words()});
   if (open()) return AddToTurn(std::move(letter));
   Post(std::move(letter));
   MarkDirty();

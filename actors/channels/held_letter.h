@@ -38,6 +38,11 @@ class LetterQueue {
   size_t bytes() const { return bytes_; }
   HeldLetter& front() const { return *first_; }
   HeldLetter& back() const { return *last_; }
+  size_t Count() const {
+    size_t count = 0;
+    for (const HeldLetter* letter = first_; letter != nullptr; letter = letter->next_) ++count;
+    return count;
+  }
 
   void Push(HeldLetter& letter) {
     letter.next_ = nullptr;

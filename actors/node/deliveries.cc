@@ -1,6 +1,7 @@
 #include "troupe/actors/node/deliveries.h"
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/channels/notes.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
@@ -16,6 +17,15 @@ constexpr uint8_t kToldToObserverMax = 16;
 constexpr uint16_t kAwaitedAtOnceMax = 256;
 constexpr Backoff kHandOverAgain{absl::Milliseconds(5), absl::Milliseconds(40)};
 constexpr int kDeliveriesPerLookAtSlice = 16;
+// An operator has so long to mend what makes an actor refuse its told calls (C22).
+constexpr absl::Duration kRefusedCallWaits = absl::Hours(7 * 24);
+constexpr size_t kLaneTroubleBytesMax = 300;
+
+// Returns false for the outcomes that modules wait for, such as that of a transaction.
+bool MayBeDropped(const Letter& told) {
+  const Letter::Content call = told.content();
+  return TableOf(call) == 0 || (HasFlag(call, kReturns) && !told.urgent());
+}
 
 bool EndsForGood(const Letter& told, kj::Exception::Type error, absl::Time wall_now) {
   if (error != kj::Exception::Type::UNIMPLEMENTED) return error == kj::Exception::Type::FAILED;
@@ -217,23 +227,36 @@ void Deliveries::CallOutside(Lane& lane) {
 
 void Deliveries::End(Lane& lane, HeldLetter& letter, const CallOutcome& outcome) {
   if (stopped_) return;
-  ++lane.room;
-  --lane.open;
   const auto* error = std::get_if<kj::Exception>(&outcome);
   const auto* moved = std::get_if<Moved>(&outcome);
   const bool told_again = letter.told() && error != nullptr &&
                           !EndsForGood(letter, error->getType(), worker_.WallNow());
+  if (told_again && HasWaitedTooLong(lane) && MayBeDropped(letter)) {
+    return End(
+        lane, letter,
+        Failed(absl::StrCat("the calls of this caller were refused for a week: ", Words(*error))));
+  }
+  ++lane.room;
+  --lane.open;
   if (!letter.told()) open_awaited_bytes_ -= letter.bytes().size();
   if (moved != nullptr || (told_again && !IsObserverKey(letter.target().key))) {
     mutations_.repeat_overtaken ? lane.waiting.Push(letter) : lane.waiting.Insert(letter);
-    if (moved != nullptr) lane.trouble = moved->text;
+    lane.trouble = moved != nullptr ? moved->text : Words(*error).substr(0, kLaneTroubleBytesMax);
     // Without a reason, it is only the activation that has ended.
     return moved != nullptr && moved->text.empty() ? GoOn(lane) : Pause(lane, error);
   }
   lane.pause = absl::ZeroDuration();
+  if (error == nullptr) lane.refused_since = absl::InfiniteFuture();
+  if (letter.told()) lane.trouble.clear();
   (letter.told() ? bytes_ : awaited_bytes_) -= letter.bytes().size();
   GoOn(lane);
   owner_.OnDone(letter, outcome);
+}
+
+bool Deliveries::HasWaitedTooLong(Lane& lane) {
+  const absl::Time now = host_.clock().Now();
+  lane.refused_since = std::min(lane.refused_since, now);
+  return now - lane.refused_since >= kRefusedCallWaits;
 }
 
 // Logs the first error, and that with which the pause reaches its maximum.
@@ -283,6 +306,35 @@ std::map<Congestion::Place, std::pair<const Letter*, size_t>> Deliveries::FindBa
   }
   std::erase_if(out, [bytes](const auto& entry) { return entry.second.second < bytes; });
   return out;
+}
+
+// ---- For operators
+
+std::vector<Deliveries::Waiting> Deliveries::ListTold() const {
+  std::vector<Waiting> out;
+  for (const auto& [name, lane] : lanes_) {
+    if (lane->kind != LaneKind::kTold || lane->waiting.empty()) continue;
+    const Letter::Content first = lane->waiting.front().content();
+    out.push_back({std::string(name), ActorId(first.caller), ActorId(first.target),
+                   lane->waiting.Count(), lane->trouble});
+  }
+  return out;
+}
+
+// The lane is listed or has an open letter, so GoOn() will destroy it later.
+size_t Deliveries::Drop(const Waiting& waiting, const kj::Exception& why) {
+  const auto found = lanes_.find(waiting.lane);
+  if (found == lanes_.end()) return 0;
+  LetterQueue& kept = found->second->waiting;
+  LetterQueue all = std::exchange(kept, {}), dropped;
+  while (!all.empty()) {
+    HeldLetter& letter = all.Pop();
+    (MayBeDropped(letter) ? dropped : kept).Push(letter);
+  }
+  bytes_ -= dropped.bytes();
+  const size_t count = dropped.Count();
+  while (!dropped.empty()) owner_.OnDone(dropped.Pop(), kj::cp(why));
+  return count;
 }
 
 }  // namespace troupe

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "troupe/actors/activation/activation_worker.h"
@@ -67,6 +68,16 @@ class Deliveries {
   std::map<Congestion::Place, std::pair<const Letter*, size_t>> FindBacklogs(
       size_t bytes, size_t lane_bytes) const;
 
+  // ---- For operators: the told letters of one lane that are not handed over.
+  struct Waiting {
+    std::string lane;
+    ActorId caller, target;
+    size_t letters = 0;
+    std::string trouble;
+  };
+  std::vector<Waiting> ListTold() const;
+  size_t Drop(const Waiting& waiting, const kj::Exception& why);  // Returns how many have failed.
+
  private:
   struct Lane : Recycled {
     explicit Lane(const Letter& letter);
@@ -80,7 +91,8 @@ class Deliveries {
     bool listed = false;  // Ready, cold or paused.
     bool slowed = false;  // Its next letter has waited because of a congestion.
     absl::Duration pause;
-    std::string trouble;                     // Why an awaited letter was last sent back.
+    absl::Time refused_since = absl::InfiniteFuture();  // Without a success in between.
+    std::string trouble;                     // Why a letter was last sent back or refused.
     Congestion::Place target = 0;            // 0 until it is needed.
     std::unique_ptr<Router::Caller> caller;  // Only for a pool or an observer.
   };
@@ -95,6 +107,7 @@ class Deliveries {
   kj::Own<InboundCall> CallOf(Lane& lane, HeldLetter& letter);
   void CallOutside(Lane& lane);
   void End(Lane& lane, HeldLetter& letter, const CallOutcome& outcome);
+  bool HasWaitedTooLong(Lane& lane);
   void Pause(Lane& lane, const kj::Exception* error);
 
   Host& host_;

@@ -83,6 +83,7 @@ class ShardChannels final : private Deliveries::Owner,
   void OnParcel(absl::Time now, const Parcel& parcel, std::string_view body,
                 const std::shared_ptr<const void>& owner);
   void Deliver() { deliveries_.Run(); }
+  Deliveries& deliveries() { return deliveries_; }
   void OnMap();
   void Tick(absl::Time now);
   Epoch epoch() const { return last_.epoch; }

@@ -9,6 +9,27 @@ $Cxx.namespace("troupe::wire");
 
 struct TraceRequest {
   after @0 :UInt64;  # The number of the last call that the asker has seen. 0: none.
+  waits @1 :WaitsRequest;  # If set, the question is for the whole shard, and gets a WaitsAnswer.
+}
+
+struct WaitsRequest {
+  actors @0 :Text;  # A name as in the answer, or its beginning and "*".
+  action @1 :Action;
+  enum Action {
+    list @0;
+    unlock @1;     # Each lock acts as at its time limit.
+    dropCalls @2;  # Told calls that are not in a mailbox fail.
+  }
+}
+
+struct WaitsAnswer {
+  entries @0 :List(Entry);  # What the action has met.
+  more @1 :UInt64;          # So many entries are left out.
+  struct Entry {
+    actor @0 :Text;
+    toldCalls @1 :UInt64;   # Of one caller. 0: the entry is a lock.
+    detail @2 :Text;
+  }
 }
 
 struct TraceAnswer {

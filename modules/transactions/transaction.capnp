@@ -18,6 +18,8 @@ struct LockNote {
   limitMs @1 :UInt32;
   first @2 :Call.ActorName;  # The actor that the transaction called first.
   lineage @3 :UInt64;
+  owner @4 :UInt64;   # See protocol/run_checks.h.
+  takenMs @5 :Int64;  # By the wall clock, since 1970.
 }
 
 struct Grant {
@@ -39,7 +41,7 @@ struct TransactedCall {
                          # start of this run. Of two transactions, the one with the lower number
                          # counts as older. If an actor is locked, an older transaction waits for
                          # the lock, and a younger one is refused.
-  limitMs @2 :UInt32;    # How long the transaction may lock an actor. At most 60,000.
+  limitMs @2 :UInt32;    # How long the transaction may lock an actor. At most 45,000.
   first @3 :Call.ActorName;  # The actor that the transaction called first. This actor decides about
                              # the commit.
   grant @4 :Grant;       # Identifies the lock that the transaction already has on the receiver, if
@@ -101,12 +103,10 @@ struct LockName {
   # Finish is a Tell() call of the first participant: the transaction is committed. No
   # results.
   #
-  # Ask asks the first participant for the outcome. It is sent by another participant
-  # whose time limit for the lock has passed. It is told, and so are its answers:
+  # Ask is told to the first participant by another one, whose lock is overdue. If the run is
+  # undecided, the receiver gives it up. It always tells Over back.
   #
-  # Undecided: the first participant is still locked by the transaction. Ask again.
-  #
-  # Over: it is not. If it had committed, Finish would have come first. So the lock is undone.
+  # Over: if the run were committed, Finish would have come first. So the lock is undone.
   id @0 :Wire.Id128;
   grant @1 :Grant;
 }

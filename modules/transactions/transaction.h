@@ -43,9 +43,10 @@ namespace troupe {
 inline constexpr size_t kTransactionCallsMax = 256;  // Calls per run of the body.
 
 struct TransactOptions {
-  // How long one run of the body may keep actors locked, at most 60 s. After that, the changes of
+  // How long one run of the body may keep actors locked, at most 45 s. After that, the changes of
   // the run are undone, and the body starts again. If the client or node that began the transaction
-  // dies, the actors also stay locked for up to this time.
+  // dies, the actors also stay locked for up to this time. If the nodes have permissions, a client
+  // loses its locks after about 2 s while others wait for them.
   absl::Duration limit = absl::Seconds(10);
   // Time limit for the whole transaction, over all runs of the body. At most kDeadlineMax. If an
   // actor begins the transaction while it runs a call, the transaction must also end by the

@@ -184,7 +184,7 @@ Task<void> TellersOfLocked(const Step& step) {
     co_await ForEachItem(step, tell);
   };
   auto ended =
-      Transact(step.client, body, {.limit = absl::Minutes(1), .deadline = troupe::kDeadlineMax});
+      Transact(step.client, body, {.limit = absl::Seconds(45), .deadline = troupe::kDeadlineMax});
   co_await ended;
   co_await UntilTargetHasAll(step);
 }

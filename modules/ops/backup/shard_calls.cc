@@ -60,18 +60,21 @@ std::vector<ShardId> ShardCalls::shards() const {
   return out;
 }
 
+kj::Promise<Payload> ShardCalls::Call(ShardId shard, uint16_t method, Payload params,
+                                      const CallOptions& options) {
+  return origin_->Call(names_.at(shard), kActivationInterface, method, std::move(params), options);
+}
+
 kj::Promise<Payload> ShardCalls::Export(ShardId shard, const WriteExport& write) {
   capnp::MallocMessageBuilder message;
   write(message.initRoot<wire::ExportRequest>());
-  return origin_->Call(names_.at(shard), kActivationInterface, kExportMethod, Payload::Of(message),
-                       {});
+  return Call(shard, kExportMethod, Payload::Of(message));
 }
 
 kj::Promise<Payload> ShardCalls::Import(ShardId shard, const WriteImport& write) {
   capnp::MallocMessageBuilder message;
   write(message.initRoot<wire::ImportRequest>());
-  return origin_->Call(names_.at(shard), kActivationInterface, kImportMethod, Payload::Of(message),
-                       {});
+  return Call(shard, kImportMethod, Payload::Of(message));
 }
 
 kj::Promise<std::vector<HostedType>> ShardCalls::ReadTypes(ShardId shard) {

@@ -22,6 +22,8 @@ class ShardCalls {
   std::vector<ShardId> shards() const;  // All that can have actors.
   bool Has(ShardId shard) const { return names_.contains(shard); }
 
+  kj::Promise<Payload> Call(ShardId shard, uint16_t method, Payload params,
+                            const CallOptions& options = {});
   using WriteExport = std::function<void(wire::ExportRequest::Builder)>;
   using WriteImport = std::function<void(wire::ImportRequest::Builder)>;
   kj::Promise<Payload> Export(ShardId shard, const WriteExport& write);

@@ -9,6 +9,8 @@
 #include "troupe/ops/spans/span_export.h"
 #include "troupe/ops/status/cluster_log.h"
 #include "troupe/ops/trace/call_tracer.h"
+#include "troupe/ops/waits/waits.h"
+#include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -55,6 +57,11 @@ class OpsOfWorker final : public WorkerExtension {
       return FailIfMalformed(call, [&] { cuts_.Answer(shard, call); });
     if (call->header().method_id == kImportMethod)
       return FailIfMalformed(call, [&] { Import(self_, shard, call); });
+    FailIfMalformed(call, [&] { Trace(shard, call); });
+  }
+  void Trace(LocalShard& shard, kj::Own<InboundCall>& call) {
+    const MessageIn<wire::TraceRequest> request(call->params().bytes());
+    if (request->hasWaits()) return AnswerWaits(shard, *self_.map, request->getWaits(), call);
     self_.follower = this;
     call->Finish(tracer_.Answer(call->header().actor, call->params()));
   }

@@ -32,3 +32,7 @@ expect Greeter/bob ls Greeter
 expect '*Greeter/ann had no state?exit 1' rm Greeter/ann Greeter/bob
 expect "*actors rm: expected TYPE/KEY and no --where*exit 2" rm Greeter
 expect 0 count Greeter
+
+[[ $(troupe waits --json) == '{"waits":[],"more":0}' ]]
+[[ $(troupe unlock Greeter/ann 2>&1) == *'nothing to end at Greeter/ann'* ]]
+[[ $(troupe drop-calls 'Greeter/*' 2>&1) == *'dropped calls never run; add --yes'* ]]

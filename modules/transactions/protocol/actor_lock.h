@@ -19,7 +19,8 @@
 
 namespace troupe {
 
-inline constexpr absl::Duration kLockLimitMax = absl::Seconds(60);
+// Counts from the arrival of a call, so that a client has no lock a minute after its last one.
+inline constexpr absl::Duration kLockLimitMax = absl::Seconds(45);
 
 // Identifies one acquisition of an actor's transaction lock. The pair is unique for the actor:
 // `turn` counts the actor's method runs and only rises. It restarts only if the shard loses its
@@ -37,12 +38,14 @@ struct TransactionStamp {
   Id128 id;         // Id of this run of the transaction.
   int64_t age = 0;  // Of two transactions, the one with the lower number is older.
   absl::Duration limit;
-  ActorId first;  // The actor that the transaction called first. It decides about the commit.
-  Grant grant;    // The lock that the transaction already has on the callee, if any.
+  ActorId first;       // The actor that the transaction called first. It decides about the commit.
+  Grant grant;         // The lock that the transaction already has on the callee, if any.
+  uint64_t owner = 0;  // OwnerOfRun(). Never sent.
 };
 
 struct TransactionClaim : Claim {
   TransactionStamp stamp;
+  absl::Time arrived;
 };
 inline const TransactionStamp& StampOf(const Claim& claim) {
   return static_cast<const TransactionClaim&>(claim).stamp;

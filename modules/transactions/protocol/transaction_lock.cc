@@ -8,41 +8,32 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
-#include "troupe/actors/names/actor_name.h"
-#include "troupe/actors/names/child_key.h"
-#include "troupe/actors/names/observer_key.h"
-#include "troupe/actors/names/pool_key.h"
-#include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
+#include "troupe/transactions/protocol/lock_allowance.h"
+#include "troupe/transactions/protocol/run_checks.h"
 #include "troupe/transactions/protocol/transaction_message.h"
 #include "troupe/transactions/transaction.capnp.h"
 
 namespace troupe {
 namespace {
 
-constexpr absl::Duration kAskAgain = absl::Seconds(1);
+// A lock has at least so long on a new primary, whose clock may differ.
+constexpr absl::Duration kLeftAfterFailover = absl::Seconds(2);
+constexpr size_t kWaitingOfOwnerMax = 256;  // Calls of one client. A quarter of the mailbox.
 // A question is only lost with the state of the asked shard.
 constexpr Backoff kAskLimit{absl::Seconds(5), absl::Minutes(1)};
 
 std::string Short(const Id128& id) { return id.ToString().substr(0, 8); }
 
-bool IsActorKey(const std::string& key) {
-  return !IsObserverKey(key) && !IsPoolKey(key) && !IsChildKey(key) && !TicketKey::Decode(key);
+absl::Time LatestEndOf(const Claim& claim) {
+  return static_cast<const TransactionClaim&>(claim).arrived + kLockLimitMax;
 }
 
-// Returns the reason why `first`, the first participant of a transaction, cannot decide whether the
-// transaction is committed. Returns an empty string if it can. Without this check, an actor that
-// takes part in the transaction would stay locked for ever, because it would ask in vain whether
-// the transaction was committed.
-std::string WhyCannotDecide(const ActorId& first, const ClusterState& map) {
-  if (!IsActorKey(first.key)) return "its first participant is no actor";
-  const bool hosted = std::ranges::any_of(map.nodes, [&first](const NodeEntry& node) {
-    const bool serves = node.state == NodeState::kUp || node.state == NodeState::kDraining;
-    return serves && std::ranges::binary_search(node.types, first.type);
-  });
-  return hosted ? "" : absl::StrCat("no node hosts its first participant, ", NameOf(first, &map));
+bool IsOfOwner(const InboundCall* call, uint64_t owner) {
+  return call != nullptr && call->header().claim != nullptr &&
+         StampOf(*call->header().claim).owner == owner;
 }
 
 class TransactionLock final : public Holder {
@@ -54,24 +45,37 @@ class TransactionLock final : public Holder {
   void OnTurn(const Claim& claim) override;
   Payload Wrap(const CallOutcome& outcome) const override;
   void Look(absl::Time now) override;
-  absl::Time NextLook() const override { return until_; }
+  absl::Time NextLook() const override;
+  void EndSoon() override {
+    until_ = self_.Now();
+    self_.turns.KeepLooking();
+  }
   std::string WhoHolds() const override;
   kj::Exception Forbid(std::string_view called) const override;
   kj::Exception ForbidCall(const ActorId& callee) const override;
   Payload Handle(InboundCall& call) override;
   bool Has(uint16_t method) const override {
     return method == kCommitMethod || method == kReleaseMethod || method == kFinishMethod ||
-           method == kAskMethod || method == kUndecidedMethod || method == kOverMethod;
+           method == kAskMethod || method == kOverMethod;
   }
   const char* NameOfCalls() const override { return "the outcome of a transaction"; }
 
   bool locked() const { return lock_ != nullptr; }
   bool asking() const { return patience_ > absl::ZeroDuration(); }
+  bool decides() const { return lock_->first == self_.id; }
+  bool gives_way() const { return gives_way_at_ != absl::InfiniteFuture(); }
+  bool OthersWait() const { return CountWaiting(lock_->owner) < mailbox_.size(); }
+  bool IsDue(absl::Time now) const {
+    return now >= until_ || (now >= gives_way_at_ && !asking() && OthersWait());
+  }
+  size_t CountWaiting(uint64_t owner) const;
+  LockVerdict VerdictOn(const Claim& claim) const;
   void Begin(ActorLock lock);
   Payload Perform(const InboundCall& call);
   CommitReply Commit(const InboundCall& call);
   void Release(const InboundCall& call, const LockName& name);
   void Hear(const ActorCall& letter, uint16_t method, const LockName& name);
+  void LetOthersPass();
   void Keep();
   void RollBack(std::string_view why);
   void AskFirst();
@@ -85,6 +89,8 @@ class TransactionLock final : public Holder {
   absl::Time since_;
   absl::Time until_;  // When the lock reaches its time limit, or when to ask for the outcome again.
   absl::Duration patience_;  // How long the open question may take. Zero if none is open.
+  absl::Time gives_way_at_;  // From then on, the lock is overdue if others wait.
+  LockAllowance allowance_;
 };
 
 // Takes over a lock that the previous primary had.
@@ -92,15 +98,19 @@ TransactionLock::TransactionLock(ActorParts& actor) : actor_(actor) {
   const Savepoint* savepoint = kept_.savepoint.get();
   if (savepoint == nullptr || savepoint->holder != Transactions::kTable) return;
   const MessageIn<wire::LockNote> note(savepoint->note);
-  Begin({savepoint->claim, note->getAge(),
-         std::min<absl::Duration>(absl::Milliseconds(note->getLimitMs()), kLockLimitMax),
-         DecodeActor(note->getFirst()), Grant{note->getLineage(), savepoint->turn}});
+  const auto limit = std::min(absl::Milliseconds(note->getLimitMs()), kLockLimitMax);
+  const auto left = absl::FromUnixMillis(note->getTakenMs()) + limit - actor.WallNow();
+  Begin({savepoint->claim, note->getAge(), std::min(limit, std::max(left, kLeftAfterFailover)),
+         DecodeActor(note->getFirst()), Grant{note->getLineage(), savepoint->turn},
+         note->getOwner()});
 }
 
 void TransactionLock::Begin(ActorLock lock) {
   if (self_.mutations.grant_not_compared) lock.grant.turn = 1;
   since_ = self_.Now();
   until_ = since_ + lock.limit;
+  const bool distrusted = lock.owner != 0 && self_.worker.registry().judges_callers();
+  gives_way_at_ = distrusted ? since_ + allowance_.Of(lock.owner, since_) : absl::InfiniteFuture();
   patience_ = absl::ZeroDuration();
   lock_ = std::make_shared<const ActorLock>(std::move(lock));
 }
@@ -121,18 +131,38 @@ kj::Exception TransactionLock::ForbidCall(const ActorId& callee) const {
 std::string TransactionLock::WhoHolds() const {
   if (!locked()) return "";
   return absl::StrCat(
-      "; transaction ", Short(lock_->id), ", which began with ", self_.worker.NameOf(lock_->first),
-      ", has held it for ",
+      "; transaction ", Short(lock_->id), " has held it for ",
       absl::FormatDuration(absl::Trunc(self_.Now() - since_, absl::Milliseconds(1))));
 }
 
 // ---- Calls
 
+size_t TransactionLock::CountWaiting(uint64_t owner) const {
+  size_t count = 0;
+  for (size_t i = 0; i < mailbox_.size(); ++i) count += IsOfOwner(mailbox_.at(i).call.get(), owner);
+  return count;
+}
+
+// Wait-die, and the bounds that keep a client from abusing it.
+LockVerdict TransactionLock::VerdictOn(const Claim& claim) const {
+  using enum LockVerdict;
+  auto stamp = StampOf(claim);
+  if (self_.mutations.grant_not_compared) stamp.grant = {};
+  LockVerdict verdict = Judge(lock_.get(), stamp);
+  const absl::Time now = self_.Now();
+  if (now >= LatestEndOf(claim) || (verdict == kRuns && (asking() || IsDue(now)))) return kGone;
+  // The holder's age may be a lie. Its lock gives way, which also ends a deadlock.
+  if (verdict == kConflict && gives_way() && stamp.owner != lock_->owner &&
+      absl::Nanoseconds(stamp.age) < -LockAllowance::kFree)
+    verdict = kWaits;
+  if (stamp.owner == 0 || (verdict != kWaits && verdict != kRuns)) return verdict;
+  const size_t room = kWaitingOfOwnerMax + (verdict == kRuns ? kTransactionCallsMax : 0);
+  return mailbox_.size() >= room && CountWaiting(stamp.owner) >= room ? kConflict : verdict;
+}
+
 // Refuses a call if its transaction may neither run nor wait at this actor.
 bool TransactionLock::Refuses(kj::Own<InboundCall>& call) {
-  auto stamp = StampOf(*call->header().claim);
-  if (self_.mutations.grant_not_compared) stamp.grant = {};
-  const auto verdict = Judge(lock_.get(), stamp);
+  const auto verdict = VerdictOn(*call->header().claim);
   TransactedAnswer answer;
   if (verdict == LockVerdict::kConflict) {
     answer.body =
@@ -150,7 +180,10 @@ void TransactionLock::OnTurn(const Claim& claim) {
   if (locked()) return;
   ActorLock lock = StampOf(claim);
   lock.grant = {self_.shard.lineage(), kept_.turn->number};
+  lock.limit = std::clamp(LatestEndOf(claim) - self_.Now(), absl::ZeroDuration(), lock.limit);
   MessageOut<wire::LockNote> note;
+  note->setOwner(lock.owner);
+  note->setTakenMs(absl::ToUnixMillis(actor_.WallNow()));
   note->setAge(lock.age);
   note->setLimitMs(static_cast<uint32_t>(absl::ToInt64Milliseconds(lock.limit)));
   EncodeActor(lock.first, note->initFirst());
@@ -165,7 +198,9 @@ void TransactionLock::OnTurn(const Claim& claim) {
     return call.header().claim != nullptr &&
            Judge(lock_.get(), StampOf(*call.header().claim)) == LockVerdict::kConflict;
   });
-  for (auto& call : waiting) Refuses(call);
+  for (auto& call : waiting) {
+    if (!Refuses(call)) mailbox_.Put(kj::mv(call));
+  }
 }
 
 // Returns the answer to a call of the transaction. The answer is also this actor's vote to commit.
@@ -196,7 +231,7 @@ Payload TransactionLock::Perform(const InboundCall& call) {
   if (method == kCommitMethod) return Encode(Commit(call));
   const LockName name = DecodeLockName(call.params());
   if (method == kReleaseMethod) {
-    Release(call, name);
+    Release(call, {BoundRunId(name.id, call.header()), {}});
   } else if (IsLetter(call.header().id)) {
     Hear(std::get<ActorCall>(call.header().id), method, name);
   }
@@ -206,12 +241,15 @@ Payload TransactionLock::Perform(const InboundCall& call) {
 // Commits the transaction, unless its lock on this actor has ended. The decision to commit, and the
 // messages that tell the other participants, are replicated as one change.
 CommitReply TransactionLock::Commit(const InboundCall& call) {
-  const auto request = DecodeCommitRequest(call.params());
+  auto request = DecodeCommitRequest(call.params());
+  request.id = BoundRunId(request.id, call.header());
   if (!locked() || lock_->id != request.id || lock_->grant != request.grant) {
     return {false, absl::StrCat("its lock on ", self_.Name(), " has ended", WhoHolds())};
   }
+  if (!decides()) return {false, absl::StrCat(self_.Name(), " is not its first participant")};
   for (const auto& other : request.others) {
-    if (!IsActorKey(other.actor.key)) return {false, "one of its participants is no actor"};
+    std::string why = WhyNoParticipant(other.actor, self_.worker.map());
+    if (!why.empty() && !getenv("MUT_participants_believed")) return {false, std::move(why)};
   }
   for (const auto& other : request.others) {
     kept_.TellPart(other.actor, kFinishMethod, Encode(LockName{request.id, other.grant}));
@@ -228,7 +266,7 @@ CommitReply TransactionLock::Commit(const InboundCall& call) {
 void TransactionLock::Release(const InboundCall& call, const LockName& name) {
   if (locked() && lock_->id == name.id) {
     const bool by_actor = std::holds_alternative<ActorCall>(call.header().id);
-    if (!by_actor || lock_->first == self_.id) {
+    if (!by_actor || decides()) {
       RollBack("it was given up");
     } else if (!asking()) {
       AskFirst();
@@ -247,29 +285,38 @@ void TransactionLock::Release(const InboundCall& call, const LockName& name) {
 
 // Takes a letter of another participant. All of them are urgent, so they stay in their order.
 void TransactionLock::Hear(const ActorCall& letter, uint16_t method, const LockName& name) {
-  const bool returned = letter.returned;
   const bool same = locked() && lock_->id == name.id;
-  if (method == kAskMethod && !returned) {
-    const bool undecided = same && !self_.mutations.over_too_soon;
-    return kept_.TellPart(letter.caller, undecided ? kUndecidedMethod : kOverMethod, Encode(name));
+  if (method == kAskMethod && !letter.returned) {
+    if (same && !decides() && getenv("MUT_any_participant_decides")) return;
+    if (same && decides() && !self_.mutations.over_too_soon) RollBack("another lock was overdue");
+    return kept_.TellPart(letter.caller, kOverMethod, Encode(name));
   }
   if (!same || letter.caller != lock_->first || name.grant != lock_->grant) return;
   if (method == kFinishMethod) return Keep();
   // An actor that cannot even be asked has neither a lock nor a commit to tell.
-  if (method == kOverMethod || returned)
-    return RollBack("its first participant says that it was aborted");
-  patience_ = absl::ZeroDuration();
-  until_ = self_.Now() + std::min(kAskAgain, lock_->limit);
+  RollBack("its first participant says that it was aborted");
 }
 
 // ---- The end of the lock
 
+// Those who have waited for this lock do not wait for the next ones of the same client, too.
+void TransactionLock::LetOthersPass() {
+  const uint64_t owner = lock_->owner;
+  if (owner == 0 || !OthersWait()) return;
+  allowance_.Charge(owner, self_.Now(), self_.Now() - since_);
+  auto own =
+      mailbox_.TakeCalls([owner](const InboundCall& call) { return IsOfOwner(&call, owner); });
+  for (auto& call : own) mailbox_.Put(kj::mv(call));
+}
+
 void TransactionLock::Keep() {
+  LetOthersPass();
   lock_ = nullptr;
   actor_.Release();
 }
 
 void TransactionLock::RollBack(std::string_view why) {
+  LetOthersPass();
   const auto lock = std::exchange(lock_, nullptr);
   self_.host.log().Debug(
       "a transaction has ended without a commit",
@@ -277,18 +324,22 @@ void TransactionLock::RollBack(std::string_view why) {
   actor_.RollBack();
 }
 
-// If the lock has reached its time limit, the first participant of the transaction ends the lock.
+absl::Time TransactionLock::NextLook() const {
+  return self_.Now() < gives_way_at_ ? std::min(until_, gives_way_at_) : until_;
+}
+
+// If the lock is overdue, the first participant of the transaction ends the lock.
 // Other participants ask the first one for the outcome.
 void TransactionLock::Look(absl::Time now) {
-  if (!locked() || kept_.open() || now < until_) return;
-  if (lock_->first == self_.id || self_.mutations.lock_ends_by_itself) {
-    RollBack("it took longer than its limit");
+  if (!locked() || kept_.open() || !IsDue(now)) return;
+  if (decides() || self_.mutations.lock_ends_by_itself) {
+    RollBack("its lock was overdue");
     return self_.turns.RunReady();
   }
   AskFirst();
 }
 
-// Asks the first participant, which decides, for the outcome of the transaction.
+// Asks the first participant, which decides, to end the transaction.
 void TransactionLock::AskFirst() {
   if (asking()) {
     self_.host.log().Warning(
@@ -310,7 +361,7 @@ kj::Own<InboundCall> Transactions::Unwrap(kj::Own<InboundCall> call, const Clust
                                           std::string& why_later) const {
   call = UnwrapTransacted(kj::mv(call));
   if (call.get() == nullptr) return call;
-  const std::string why = WhyCannotDecide(StampOf(*call->header().claim).first, map);
+  const std::string why = WhyNoParticipant(StampOf(*call->header().claim).first, map);
   if (!why.empty()) why_later = "the transaction cannot run now: " + why;
   return call;
 }

@@ -10,6 +10,7 @@
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/wire_id.h"
 #include "troupe/rpc/words.h"
+#include "troupe/transactions/protocol/run_checks.h"
 #include "troupe/transactions/transaction.capnp.h"
 
 namespace troupe {
@@ -176,8 +177,10 @@ kj::Own<InboundCall> UnwrapTransacted(kj::Own<InboundCall> call) {
   CallHeader header = call->header();
   header.interface_id = inner.interface_id;
   header.method_id = inner.method_id;
-  header.claim = std::make_shared<const TransactionClaim>(
-      TransactionClaim{{Transactions::kTable, inner.stamp.id}, std::move(inner.stamp)});
+  inner.stamp.id = BoundRunId(inner.stamp.id, header);
+  inner.stamp.owner = OwnerOfRun(header);
+  header.claim = std::make_shared<const TransactionClaim>(TransactionClaim{
+      {Transactions::kTable, inner.stamp.id}, std::move(inner.stamp), call->arrived()});
   const absl::Time deadline = call->deadline();
   return kj::heap<InboundCall>(
       std::move(header), std::move(inner.params), deadline,

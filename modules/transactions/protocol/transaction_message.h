@@ -27,7 +27,6 @@ inline constexpr uint16_t kReleaseMethod =
     PartMethod(Transactions::kTable, 2, kUrgent | kForClients);
 inline constexpr uint16_t kFinishMethod = PartMethod(Transactions::kTable, 3, kUrgent);
 inline constexpr uint16_t kAskMethod = PartMethod(Transactions::kTable, 4, kUrgent | kReturns);
-inline constexpr uint16_t kUndecidedMethod = PartMethod(Transactions::kTable, 5, kUrgent);
 inline constexpr uint16_t kOverMethod = PartMethod(Transactions::kTable, 6, kUrgent);
 
 struct TransactedCall {

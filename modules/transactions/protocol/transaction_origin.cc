@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/argument_hash.h"
+#include "troupe/actors/credentials.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/rpc/status.h"
@@ -69,6 +70,10 @@ kj::Promise<Payload> TransactionOrigin::Call(const ActorId& target, uint64_t int
   if (auto refusal = WhyNot(target); refusal != nullptr) {
     return kj::mv(KJ_ASSERT_NONNULL(refusal));
   }
+  if (!first_) metadata_ = options.metadata;
+  if (scope_->self().type == 0 &&
+      options.metadata.Find(kAuthorization) != metadata_.Find(kAuthorization))
+    return Failed("all calls of a transaction must carry the same token");
   ++calls_;
   members_.try_emplace(target);
   const bool first = !first_.has_value();
@@ -108,7 +113,7 @@ kj::Promise<Payload> TransactionOrigin::Call(const ActorId& target, uint64_t int
 
 CallOptions TransactionOrigin::Until(absl::Time deadline, Id128 id) {
   const auto left = deadline - scope_->host()->clock().Now();
-  return {std::max<absl::Duration>(left, absl::ZeroDuration()), id};
+  return {std::max<absl::Duration>(left, absl::ZeroDuration()), id, metadata_};
 }
 
 kj::Promise<Payload> TransactionOrigin::Send(const ActorId& target, TransactedCall call, Id128 id,

@@ -70,6 +70,7 @@ class TransactionOrigin final : public CallOrigin, private kj::TaskSet::ErrorHan
   const absl::Duration limit_;
   const absl::Time deadline_;
   std::optional<ActorId> first_;
+  CallMetadata metadata_;  // Of the first call. Its credentials own the run.
   std::map<ActorId, Member> members_;
   std::map<std::tuple<ActorId, uint64_t, uint16_t>, uint64_t> ordinals_;
   size_t calls_ = 0;

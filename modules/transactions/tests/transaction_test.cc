@@ -203,7 +203,7 @@ TEST_P(TransactionTest, HasItsBounds) {
   EXPECT_EQ(Balance("many"), 0);
   EXPECT_THAT(
       ErrorOfTransact([](Transaction&) -> Task<void> { co_return; }, {.limit = absl::Minutes(2)}),
-      HasSubstr("TransactOptions::limit must be from 1ms to 1m, got 2m"));
+      HasSubstr("TransactOptions::limit must be from 1ms to 45s, got 2m"));
   Wait(At("big").Fill(5 << 20));
   EXPECT_THAT(ErrorOfTransact([](Transaction& tx) -> Task<void> {
                 co_await tx.Get<Purse>("big").Fill(9 << 20);
@@ -296,14 +296,13 @@ TEST_P(TransactionTest, WhoDoesNotGetWhatAnotherHoldsIsToldByWhom) {
   EXPECT_THAT(
       ErrorOfTransact(Moving("p0", "p1", 1), {.deadline = absl::Seconds(2)}),
       AllOf(
-          HasSubstr(", which began with Purse/p0, has held it for "),
+          HasSubstr(" has held it for "),
           AnyOf(AllOf(HasSubstr("the transaction was not committed within "), HasSubstr(" runs: "),
                       HasSubstr("it waits for Purse/p0; transaction ")),
                 HasSubstr("Purse.withdraw on Purse/p0 did not get its turn before its deadline"))));
   EXPECT_THAT(
       ErrorOf(At("p0").WithDeadline(absl::Seconds(1)).Deposit(1).AsPromise().ignoreResult()),
-      AllOf(HasSubstr("did not get its turn before its deadline"),
-            HasSubstr(", which began with Purse/p0, has held it for ")));
+      AllOf(HasSubstr("did not get its turn before its deadline"), HasSubstr(" has held it for ")));
   Wait(Task<void>(kj::mv(holder)));
 }
 
@@ -340,9 +339,9 @@ TEST_P(TransactionTest, ItsOwnCallsFindRoomInAFullMailbox) {
     }
     auto pause = After(absl::Seconds(1));
     co_await pause;
-    EXPECT_THAT(ErrorOf(At("p0").Deposit(1).AsPromise().ignoreResult()),
-                AllOf(HasSubstr("the mailbox of Purse/p0 is full"),
-                      HasSubstr("which began with Purse/p0, has held it for 1")));
+    EXPECT_THAT(
+        ErrorOf(At("p0").Deposit(1).AsPromise().ignoreResult()),
+        AllOf(HasSubstr("the mailbox of Purse/p0 is full"), HasSubstr(" has held it for 1")));
     co_await tx.Get<Purse>("p0").Deposit(1);
   }));
   for (auto& other : others) Wait(Task<void>(kj::mv(other)));

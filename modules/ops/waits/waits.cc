@@ -1,0 +1,91 @@
+#include "troupe/ops/waits/waits.h"
+
+#include <algorithm>
+#include <memory>
+
+#include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/node/local_shard.h"
+#include "troupe/ops/backup/shard_calls.h"
+#include "troupe/runtime/printable.h"
+
+namespace troupe {
+namespace {
+
+constexpr size_t kWaitsListedMax = 256;  // By one shard, so that the answer fits into a frame.
+constexpr absl::Duration kWaitsAnswerLimit = absl::Seconds(5);
+
+bool FitsPattern(std::string_view name, std::string_view pattern) {
+  return pattern.ends_with('*') ? name.starts_with(pattern.substr(0, pattern.size() - 1))
+                                : name == pattern;
+}
+
+Payload EncodeWaits(const std::vector<ClusterWaits::Entry>& entries) {
+  capnp::MallocMessageBuilder message;
+  auto answer = message.initRoot<wire::WaitsAnswer>();
+  auto list = answer.initEntries(static_cast<unsigned>(std::min(entries.size(), kWaitsListedMax)));
+  for (unsigned i = 0; i < list.size(); ++i) {
+    list[i].setActor(entries[i].actor.c_str());
+    list[i].setToldCalls(entries[i].told_calls);
+    list[i].setDetail(Printable(entries[i].detail).c_str());
+  }
+  answer.setMore(entries.size() - list.size());
+  return Payload::Of(message);
+}
+
+void AddWaits(const Payload& answer, ClusterWaits& out) {
+  const MessageIn<wire::WaitsAnswer> in(answer.bytes());
+  for (const auto one : in->getEntries())
+    out.entries.push_back({one.getActor().cStr(), one.getToldCalls(), one.getDetail().cStr()});
+  out.more += in->getMore();
+}
+
+}  // namespace
+
+kj::Promise<ClusterWaits> AskForWaits(Client& client, wire::WaitsRequest::Action action,
+                                      std::string actors) {
+  capnp::MallocMessageBuilder message;
+  auto request = message.initRoot<wire::TraceRequest>().initWaits();
+  request.setAction(action);
+  request.setActors(actors.c_str());
+  ShardCalls calls(client);
+  const auto out = std::make_shared<ClusterWaits>();
+  kj::Vector<kj::Promise<void>> asked;
+  for (const ShardId shard : calls.shards()) {
+    asked.add(calls.Call(shard, kTraceMethod, Payload::Of(message), {.deadline = kWaitsAnswerLimit})
+                  .then([out](Payload&& answer) { AddWaits(answer, *out); },
+                        [out](kj::Exception&& e) { out->errors.push_back(Words(e)); }));
+  }
+  return kj::joinPromises(asked.releaseAsArray()).then([out] {
+    std::ranges::sort(out->entries, {}, &ClusterWaits::Entry::actor);
+    return std::move(*out);
+  });
+}
+
+void AnswerWaits(LocalShard& shard, const ClusterState& map, wire::WaitsRequest::Reader request,
+                 kj::Own<InboundCall>& call) {
+  using Action = wire::WaitsRequest::Action;
+  const Action action = request.getAction();
+  const std::string pattern = request.getActors().cStr();
+  std::vector<ClusterWaits::Entry> entries;
+  for (Activation* actor : shard.activations().List()) {
+    Holder* const holder = action == Action::DROP_CALLS ? nullptr : actor->holder();
+    if (holder == nullptr || !FitsPattern(NameOf(actor->id(), &map), pattern)) continue;
+    entries.push_back({NameOf(actor->id(), &map), 0, "is locked" + holder->WhoHolds()});
+    if (action == Action::UNLOCK) holder->EndSoon();
+  }
+  Deliveries& deliveries = shard.channels().deliveries();
+  for (const Deliveries::Waiting& lane : deliveries.ListTold()) {
+    std::string name = NameOf(lane.target, &map);
+    if (action == Action::UNLOCK || !FitsPattern(name, pattern)) continue;
+    const size_t count = action == Action::DROP_CALLS
+                             ? deliveries.Drop(lane, Failed("an operator has dropped the call"))
+                             : lane.letters;
+    if (count == 0) continue;
+    entries.push_back({std::move(name), count,
+                       absl::StrCat("from ", NameOf(lane.caller, &map),
+                                    lane.trouble.empty() ? "" : ": ", lane.trouble)});
+  }
+  shard.AnswerWhenSafe(kj::mv(call), EncodeWaits(entries));
+}
+
+}  // namespace troupe
