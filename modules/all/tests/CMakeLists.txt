@@ -24,8 +24,9 @@ troupe_schema(all_bank_test ${PROJECT_SOURCE_DIR}/samples/bank/bank.capnp)
 target_include_directories(all_bank_test
   PRIVATE ${PROJECT_SOURCE_DIR}/samples/bank ${PROJECT_SOURCE_DIR}/tests/sim)
 troupe_test(all_hostile_test SOURCES hostile/ends_test.cc hostile/fuzz_test.cc
-  SCHEMAS hostile/porter.capnp DEPENDS troupe::sim troupe_test_actors transactions_test_actors
+  DEPENDS troupe::sim troupe_test_actors transactions_test_actors
   PRECOMPILED troupe_precompiled_sim_test TIMEOUT 1200)
+troupe_schema(all_hostile_test hostile/porter.capnp)
 # Two processes must run the same seeds alike. `.ci/long` compares two different builds.
 troupe_add_test(all_hashes_test TIMEOUT 300 COMMAND ${PROJECT_SOURCE_DIR}/dev sim --compare
   $<TARGET_FILE:troupe-sim> $<TARGET_FILE:troupe-sim> --nodes 3 --minutes 0.03 --seeds 1..5)

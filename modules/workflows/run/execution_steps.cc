@@ -1,5 +1,6 @@
 // Execution: makes the steps of the workflow, or finds them in its history.
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/workflows/run/checksums.h"
 #include "troupe/workflows/run/execution.h"
@@ -197,7 +198,10 @@ kj::Promise<std::string> Execution::Perform(std::string name, std::string_view w
 kj::Promise<Payload> Execution::Call(const ActorId& target, uint64_t interface_id,
                                      uint16_t method_id, const Payload& params,
                                      const CallMetadata& metadata) {
-  if (target.type == 0 || IsObserverKey(target.key))
+  // A client may have chosen the target. If Tell() refused it, the workflow would be stuck for
+  // ever.
+  if (target.type == 0 || IsObserverKey(target.key) || IsChildKey(target.key) ||
+      target.key.size() > kKeyBytesMax)
     return Failed("a workflow can call only actors: tell an observer within a step");
   const ActorType* type = actor_.self.worker.registry().Find(target.type);
   const MethodInfo* method = type == nullptr ? nullptr : type->FindMethod(interface_id, method_id);

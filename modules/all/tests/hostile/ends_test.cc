@@ -109,15 +109,14 @@ TEST_P(EndsTest, AQueueOfLocksEndsWithinAMinute) {
 }
 
 TEST_P(EndsTest, SlowCallsDoNotKeepAnOverdueLock) {
-  const ActorId actor{capnp::typeId<Counter>(), "x"};
-  OutgoingMessage wait;
-  wait.root().initAs<Counter::WaitParams>().setMilliseconds(200);
-  const TransactedCall call{{kRun, 0, kLockLimitMax, actor, {}}, actor.type, 4, wait.Take()};
+  const ActorId actor{capnp::typeId<Porter>(), "x"};
+  const TransactedCall call{{kRun, 0, kLockLimitMax, actor, {}}, actor.type, 5, EmptyResults()};
   for (int i = 0; i < 200; ++i)
     liar_->Send(liar_->Header(actor, kActivationInterface, kTransactedMethod), Encode(call));
   cluster_->Run(absl::Seconds(1));
   const absl::Time began = cluster_->world().Now();
-  Add("x");
+  EXPECT_THAT(Waits(), HasSubstr("is locked"));
+  Wait(client_->Get<Porter>("x").Knock());
   EXPECT_LT(cluster_->world().Now() - began, absl::Seconds(3));
 }
 

@@ -40,6 +40,13 @@ class HostileFuzzTest : public HostileFixture {
     return found_;
   }
 
+  bool Finds(const ReplicaMutations& mutations, std::string_view what) {
+    for (uint64_t seed = 1; seed <= 100; ++seed) {
+      if (Fuzz(kFewRights, seed, mutations).find(what) != std::string::npos) return true;
+    }
+    return false;
+  }
+
   uint64_t Stored(uint64_t type) { return cluster_->Await(ActorQueries(*client_).Count(type, {})); }
 
  private:

@@ -31,6 +31,7 @@ class PorterActor final : public WithWorkflows<Porter, PorterActor>, public Watc
   Task<void> Knock() override {
     if (context().id().key == "closed") co_await Fail(Overloaded("closed\x1b[2J"));
   }
+  Task<void> Doze() override { co_await context().Sleep(absl::Milliseconds(200)); }
   Task<void> OnNotice(const Notice&) override { co_return; }
   void Save(PorterState::Builder) const override {}
   void Load(PorterState::Reader) override {}
@@ -57,7 +58,7 @@ class HostileFixture : public PurseFixture {
         [[principal]]
         name = "few"
         token = "the-token-of-few-rights"
-        allow = ["Purse.look", "Purse.$lock", "Counter.wait", "Counter.$lock", "Porter", "Topic", "Group"]
+        allow = ["Purse.look", "Purse.$lock", "Porter", "Porter.$lock", "Topic", "Group"]
         [[principal]]
         name = "none"
         token = "the-token-of-no-rights"

@@ -7,6 +7,7 @@
 
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/credentials.h"
+#include "troupe/actors/names/observer_key.h"
 #include "troupe/rpc/link.h"
 #include "troupe/sim/cluster.h"
 
@@ -35,7 +36,8 @@ class Liar final : private Link::Receiver {
     EncodeCall(sent_, header, kDeadlineMax, frame.initRoot<wire::CallFrame>());
     Link* const link = LinkTo(cluster_.PrimaryOf(header.actor));
     if (link == nullptr) return;
-    open_[sent_] = {link, std::move(then)};
+    // A call to its own observer waits for the liar itself, until its deadline.
+    if (!IsObserverKey(header.actor.key)) open_[sent_] = {link, std::move(then)};
     link->stream().Send(wire::KIND_CALL, frame, params);
   }
 

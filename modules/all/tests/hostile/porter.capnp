@@ -13,6 +13,7 @@ interface Porter extends(HasWorkflows) $Troupe.actor(state = "PorterState") {
   byWorkflow @2 (id :Text, to :Porter) -> () $Troupe.workflow;
   keepWatch @3 (id :Text, to :Porter) -> ();
   knock @4 () -> ();  # The porter "closed" fails with OVERLOADED.
+  doze @5 () -> ();   # Takes 200 ms.
 }
 
 struct PorterState { knocks @0 :UInt64; }
