@@ -215,6 +215,10 @@ struct ReplicaMutations {
   // If true, every participant of a transaction undoes its own changes at the time limit, without
   // asking for the outcome. This breaks rule P6.15.
   Mutation lock_ends_by_itself = false;
+  // If true, an actor that is asked for an outcome waits for its own first participant, or a commit
+  // may name participants that no node hosts. Each breaks rule P6.15.
+  Mutation ring_undecided = false;
+  Mutation participants_believed = false;
   // If true, an actor sends answers and calls out of its shard although they depend on changes of
   // other actors that are not acknowledged yet. This breaks rule P6.24.
   Mutation exposed_not_awaited = false;

@@ -249,7 +249,7 @@ CommitReply TransactionLock::Commit(const InboundCall& call) {
   if (!decides()) return {false, absl::StrCat(self_.Name(), " is not its first participant")};
   for (const auto& other : request.others) {
     std::string why = WhyNoParticipant(other.actor, self_.worker.map());
-    if (!why.empty() && !getenv("MUT_participants_believed")) return {false, std::move(why)};
+    if (!why.empty() && !self_.mutations.participants_believed) return {false, std::move(why)};
   }
   for (const auto& other : request.others) {
     kept_.TellPart(other.actor, kFinishMethod, Encode(LockName{request.id, other.grant}));
@@ -287,7 +287,7 @@ void TransactionLock::Release(const InboundCall& call, const LockName& name) {
 void TransactionLock::Hear(const ActorCall& letter, uint16_t method, const LockName& name) {
   const bool same = locked() && lock_->id == name.id;
   if (method == kAskMethod && !letter.returned) {
-    if (same && !decides() && getenv("MUT_any_participant_decides")) return;
+    if (same && !decides() && self_.mutations.ring_undecided) return;
     if (same && decides() && !self_.mutations.over_too_soon) RollBack("another lock was overdue");
     return kept_.TellPart(letter.caller, kOverMethod, Encode(name));
   }

@@ -116,6 +116,23 @@ TEST_P(HostileFuzzTest, APrincipalWithoutRightsHasNoEffect) {
     EXPECT_EQ(Stored(type), 0u);
 }
 
+class HostileWithoutTest : public HostileFuzzTest {};
+
+TEST_P(HostileWithoutTest, ARingIsFoundOut) {
+  REQUIRE_MUTATIONS();
+  static ReplicaMutations mutations;  // Outlives the cluster.
+  mutations.ring_undecided = true;
+  EXPECT_TRUE(Finds(mutations, "is locked"));
+}
+
+TEST_P(HostileWithoutTest, AnUnhostedParticipantIsFoundOut) {
+  REQUIRE_MUTATIONS();
+  static ReplicaMutations mutations;  // Outlives the cluster.
+  mutations.participants_believed = true;
+  EXPECT_TRUE(Finds(mutations, "no actors of type"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, HostileWithoutTest, ::testing::Values(uint64_t{1}));
 INSTANTIATE_TEST_SUITE_P(Seeds, HostileFuzzTest,
                          ::testing::ValuesIn(SeedsOr(1, ShortOrFull(3, 200))));
 
