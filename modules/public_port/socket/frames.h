@@ -12,7 +12,14 @@
 
 namespace troupe::websocket {
 
-enum class Opcode : uint8_t { kMore = 0, kText = 1, kBinary = 2, kClose = 8, kPing = 9, kPong = 10 };
+enum class Opcode : uint8_t {
+  kMore = 0,
+  kText = 1,
+  kBinary = 2,
+  kClose = 8,
+  kPing = 9,
+  kPong = 10
+};
 
 // A peer may send other codes, too.
 enum class CloseCode : uint16_t {

@@ -18,9 +18,11 @@ constexpr SocketCalls::Load kLoadOfUserMax = {4 * SocketCalls::kOpenMax, 2 << 20
 // Nobody can choose a session that gives the sender of another user or actor.
 Id128 SenderOfSession(const SocketSelf& self, const ActorId& actor) {
   const std::string& user = self.user->name;
-  const std::string text = absl::StrCat("socket ", user.size(), ":", user, self.session.size(), ":", self.session, actor.type, ":", actor.key);
+  const std::string text = absl::StrCat("socket ", user.size(), ":", user, self.session.size(), ":",
+                                        self.session, actor.type, ":", actor.key);
   uint64_t digest[SHA256_DIGEST_LENGTH / sizeof(uint64_t)];
-  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), reinterpret_cast<unsigned char*>(digest));
+  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(),
+         reinterpret_cast<unsigned char*>(digest));
   return {digest[0], digest[1]};
 }
 
@@ -38,7 +40,8 @@ void WrapForTopic(CallHeader& header, Payload& params) {
 }  // namespace
 
 std::string SocketCalls::Payer() const {
-  return self_.user->is_visitor() ? absl::StrCat("at ", self_.address) : absl::StrCat("of ", self_.user->name);
+  return self_.user->is_visitor() ? absl::StrCat("at ", self_.address)
+                                  : absl::StrCat("of ", self_.user->name);
 }
 
 bool SocketCalls::has_room() const {
@@ -70,7 +73,10 @@ Task<void> SocketCalls::Begin(SocketMessage& message) {
 
 std::optional<HttpReply> SocketCalls::WhyOutOfOrder(const SocketMessage& message) {
   if (self_.resumable && (message.id <= sequence_ || message.oldest == 0))
-    return Problem(400, absl::StrCat("expected a call of a session to have the member oldest, and an id above ", sequence_));
+    return Problem(
+        400,
+        absl::StrCat("expected a call of a session to have the member oldest, and an id above ",
+                     sequence_));
   if (!self_.resumable && message.repeated)
     return Problem(400, "expected a session in the hello, because a call is repeated");
   sequence_ = self_.resumable ? message.id : sequence_ + 1;
@@ -84,7 +90,8 @@ std::optional<HttpReply> SocketCalls::Read(SocketMessage& message, HttpCall& cal
   request.content_type = "application/json";
   request.path = std::move(message.path);
   request.idempotency_key = std::move(message.idempotency_key);
-  return call.Read(worker_.calls, request, message.params, [this](const CallMetadata&) { return self_.user->metadata; });
+  return call.Read(worker_.calls, request, message.params,
+                   [this](const CallMetadata&) { return self_.user->metadata; });
 }
 
 void SocketCalls::Send(const SocketMessage& message, HttpCall& call) {
@@ -100,14 +107,17 @@ void SocketCalls::Send(const SocketMessage& message, HttpCall& call) {
   Number(message, header);
 
   const size_t bytes = call.params.size_bytes();
-  if (auto why = worker_.WhyNoMemoryFor(bytes)) return self_.Refuse(message, ProblemOf(*why, false));
+  if (auto why = worker_.WhyNoMemoryFor(bytes))
+    return self_.Refuse(message, ProblemOf(*why, false));
   const absl::Time now = worker_.self.Now();
   if (self_.endpoint.CloseIfLagging(now)) return;
-  const absl::Duration limit = std::min(message.timeout.value_or(method.deadline.value_or(kDeadlineDefault)), kDeadlineMax);
+  const absl::Duration limit =
+      std::min(message.timeout.value_or(method.deadline.value_or(kDeadlineDefault)), kDeadlineMax);
   auto answer = [this, &method, id = message.id, type = message.type](Payload&& results) {
     self_.Answer(id, ResultsOf(type, method, std::move(results)));
   };
-  auto fail = [this, &method, id = message.id, repeated = message.repeated, late = now + limit * 0.9](kj::Exception&& e) {
+  auto fail = [this, &method, id = message.id, repeated = message.repeated,
+               late = now + limit * 0.9](kj::Exception&& e) {
     const HttpReply problem = ProblemOfCall(worker_.calls, method, e, worker_.self.Now() > late);
     const bool is_known = !repeated || IsFromCallee(e) || ErrorCodeOf(e) == ErrorCode::kResultGone;
     self_.Refuse(id, is_known ? problem : MayHaveRun(problem));
@@ -125,11 +135,14 @@ void SocketCalls::Number(const SocketMessage& message, CallHeader& header) const
         header);
 }
 
-std::string SocketCalls::ResultsOf(SocketRequest type, const TypeSchema::Method& method, Payload payload) {
+std::string SocketCalls::ResultsOf(SocketRequest type, const TypeSchema::Method& method,
+                                   Payload payload) {
   IncomingMessage results(std::move(payload), worker_.calls.origin());
   if (type == SocketRequest::kPublish)
-    return absl::StrCat(R"({"number":)", results.root().getAs<schema::Topic::PublishResults>().getFirst(), "}");
-  return ToJson(results.root().getAs<capnp::DynamicStruct>(method.schema.getResultType()), *worker_.self.map);
+    return absl::StrCat(R"({"number":)",
+                        results.root().getAs<schema::Topic::PublishResults>().getFirst(), "}");
+  return ToJson(results.root().getAs<capnp::DynamicStruct>(method.schema.getResultType()),
+                *worker_.self.map);
 }
 
 void SocketCalls::Track(kj::Promise<void> call, size_t bytes) {

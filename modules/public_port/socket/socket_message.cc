@@ -38,9 +38,12 @@ struct OuterMembers : rapidjson::BaseReaderHandler<rapidjson::UTF8<>, OuterMembe
   bool Int64(int64_t value) { return Double(static_cast<double>(value)); }
   bool Uint64(uint64_t value) { return Double(static_cast<double>(value)); }
   bool Double(double value) { return Set(value); }
-  bool String(const char* text, size_t size, bool) { return depth > 1 || Set(std::string(text, size)); }
+  bool String(const char* text, size_t size, bool) {
+    return depth > 1 || Set(std::string(text, size));
+  }
   bool Key(const char* text, size_t size, bool) {
-    return depth > 1 || (!values.contains(name.assign(text, size)) && values.size() < kSocketMembersMax);
+    return depth > 1 ||
+           (!values.contains(name.assign(text, size)) && values.size() < kSocketMembersMax);
   }
   bool StartArray() { return Set(std::monostate()) && ++depth < kSocketDepthMax; }
   bool EndArray(size_t) { return --depth > 0; }
@@ -49,7 +52,9 @@ struct OuterMembers : rapidjson::BaseReaderHandler<rapidjson::UTF8<>, OuterMembe
     if (depth == 1) begin = stream.Tell();
     return ++depth < kSocketDepthMax;
   }
-  bool EndObject(size_t) { return --depth != 1 || Set(json.substr(begin, stream.Tell() + 1 - begin)); }
+  bool EndObject(size_t) {
+    return --depth != 1 || Set(json.substr(begin, stream.Tell() + 1 - begin));
+  }
 
   std::string_view json;
   rapidjson::MemoryStream stream{json.data(), json.size()};
@@ -75,11 +80,14 @@ class SocketMessageReader {
 
  private:
   void Parse() {
-    const auto parsed = rapidjson::Reader().Parse<rapidjson::kParseIterativeFlag>(members_.stream, members_);
+    const auto parsed =
+        rapidjson::Reader().Parse<rapidjson::kParseIterativeFlag>(members_.stream, members_);
     if (!parsed.IsError() && members_.stream.Tell() == members_.json.size()) return;
     const bool says_why = parsed.IsError() && parsed.Code() != rapidjson::kParseErrorTermination;
-    out_.mistake = absl::StrCat("expected one JSON object, but at byte ", members_.stream.Tell(), ": ",
-        says_why ? rapidjson::GetParseError_En(parsed.Code()) : "Another value, a repeated name, or too many members or levels.");
+    out_.mistake =
+        absl::StrCat("expected one JSON object, but at byte ", members_.stream.Tell(), ": ",
+                     says_why ? rapidjson::GetParseError_En(parsed.Code())
+                              : "Another value, a repeated name, or too many members or levels.");
   }
 
   void ReadForm() {
@@ -102,7 +110,8 @@ class SocketMessageReader {
 
   void ReadPath(const std::string& form) {
     const std::string path = Text("path");
-    if (!path.starts_with(form.substr(0, form.find('/', 1) + 1)) || std::ranges::count(path, '/') != std::ranges::count(form, '/'))
+    if (!path.starts_with(form.substr(0, form.find('/', 1) + 1)) ||
+        std::ranges::count(path, '/') != std::ranges::count(form, '/'))
       return Expected("path", form);
     for (const absl::string_view part : absl::StrSplit(absl::string_view(path).substr(1), '/')) {
       const auto bytes = kj::decodeBinaryUriComponent(kj::arrayPtr(part.data(), part.size()));
@@ -116,7 +125,8 @@ class SocketMessageReader {
     out_.session = Text("session");
     out_.connection = Count("connection", kRelaysMax);
     if (out_.session.empty() && out_.connection == 0) return;
-    if (out_.session.size() < 16 || out_.session.size() > 128) Expected("session", "16 to 128 random characters");
+    if (out_.session.size() < 16 || out_.session.size() > 128)
+      Expected("session", "16 to 128 random characters");
     if (out_.connection == 0) Expected("connection", "a number");
   }
 
@@ -128,7 +138,8 @@ class SocketMessageReader {
     const auto seconds = Get<double>("timeout", "a number");
     if (!seconds) return;
     out_.timeout = absl::Seconds(*seconds);
-    if (*seconds <= 0 || *out_.timeout > kDeadlineMax) Expected("timeout", "seconds above 0, and at most 300");
+    if (*seconds <= 0 || *out_.timeout > kDeadlineMax)
+      Expected("timeout", "seconds above 0, and at most 300");
   }
 
   void ReadPlace() {
@@ -154,7 +165,8 @@ class SocketMessageReader {
   uint64_t Count(const char* name, uint64_t most) {
     const auto number = Get<double>(name, "a number");
     if (!number) return 0;
-    if (*number >= 1 && *number <= static_cast<double>(most) && *number == std::floor(*number)) return static_cast<uint64_t>(*number);
+    if (*number >= 1 && *number <= static_cast<double>(most) && *number == std::floor(*number))
+      return static_cast<uint64_t>(*number);
     Expected(name, absl::StrCat("a whole number from 1 to ", most));
     return 0;
   }
@@ -168,6 +180,8 @@ class SocketMessageReader {
 
 }  // namespace
 
-SocketMessage SocketMessage::Read(std::string_view json) { return SocketMessageReader(json).Read(); }
+SocketMessage SocketMessage::Read(std::string_view json) {
+  return SocketMessageReader(json).Read();
+}
 
 }  // namespace troupe

@@ -15,15 +15,27 @@
 namespace troupe {
 
 // docs/security.md has a row for each.
-enum class SocketRequest : uint8_t { kHello, kToken, kPing, kSchema, kCall, kPublish, kSubscribe, kUnsubscribe, kEnter, kLeave };
+enum class SocketRequest : uint8_t {
+  kHello,
+  kToken,
+  kPing,
+  kSchema,
+  kCall,
+  kPublish,
+  kSubscribe,
+  kUnsubscribe,
+  kEnter,
+  kLeave
+};
 
 struct SocketRequestForm {
   SocketRequest id;
   const char* type;
-  const char* members;    // Besides "type". All are optional but "id" and "path".
+  const char* members;  // Besides "type". All are optional but "id" and "path".
   const char* path = "";
 };
-inline constexpr char kMembersOfSocketCalls[] = "id path params timeout idempotencyKey failFast oldest repeated";
+inline constexpr char kMembersOfSocketCalls[] =
+    "id path params timeout idempotencyKey failFast oldest repeated";
 inline constexpr SocketRequestForm kSocketRequests[] = {
     {SocketRequest::kHello, "hello", "token session connection"},
     {SocketRequest::kToken, "token", "token"},

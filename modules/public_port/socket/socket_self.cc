@@ -19,7 +19,8 @@ void SocketSelf::Refuse(uint64_t id, HttpReply problem) {
   const std::string of = id == 0 ? std::string() : absl::StrCat("\"id\":", id, ",");
   endpoint.Send({R"({"type":"error",)", of, R"("problem":)", problem.body, "}"});
   const bool passes = problem.status == 429 || problem.status >= 500;
-  if (id == 0) endpoint.Close(passes ? kTryAgain : kPolicyViolation, StatusText(problem.status).cStr());
+  if (id == 0)
+    endpoint.Close(passes ? kTryAgain : kPolicyViolation, StatusText(problem.status).cStr());
 }
 
 void SocketSelf::Refuse(const SocketMessage& request, HttpReply problem) {
@@ -27,7 +28,8 @@ void SocketSelf::Refuse(const SocketMessage& request, HttpReply problem) {
 }
 
 bool SocketSelf::CloseIfExpired() {
-  if (user && user->expires <= worker.host.clock().WallNow()) Refuse(0, Problem(401, "the token has expired"));
+  if (user && user->expires <= worker.host.clock().WallNow())
+    Refuse(0, Problem(401, "the token has expired"));
   return endpoint.closed();
 }
 
@@ -36,7 +38,11 @@ void SocketSelf::ChargeBytes(size_t bytes) {
 }
 
 HttpReply MayHaveRun(const HttpReply& problem) {
-  return Problem(503, absl::StrCat("the call may have run on an earlier connection; its repeat got status ", problem.status), "disconnected");
+  return Problem(
+      503,
+      absl::StrCat("the call may have run on an earlier connection; its repeat got status ",
+                   problem.status),
+      "disconnected");
 }
 
 }  // namespace troupe

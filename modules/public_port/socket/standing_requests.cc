@@ -15,13 +15,15 @@ constexpr size_t kChargedPushBytes = 8 << 20;
 
 }  // namespace
 
-StandingRequests::StandingRequests(SocketSelf& self, Visits& visits) : self_(self), visits_(visits) {
+StandingRequests::StandingRequests(SocketSelf& self, Visits& visits)
+    : self_(self), visits_(visits) {
   self_.endpoint.refill = [this] { Refill(); };
 }
 
 Task<void> StandingRequests::Add(const SocketMessage& message) {
   const uint64_t id = message.id;
-  if (entries_.contains(id)) co_return self_.Refuse(0, Problem(400, "member id: expected one that is not in use"));
+  if (entries_.contains(id))
+    co_return self_.Refuse(0, Problem(400, "member id: expected one that is not in use"));
   const auto type = worker_.users.TypeNamed(message.path[1]);
   if (!type) co_return self_.Refuse(id, NotPublic());
   const bool reads = message.type == SocketRequest::kSubscribe;
@@ -41,11 +43,14 @@ Task<void> StandingRequests::Add(const SocketMessage& message) {
 
 std::optional<HttpReply> StandingRequests::WhyNotAdded(const Wish& wish) const {
   if (entries_.size() >= kStandingRequestsMax)
-    return Problem(400, absl::StrCat("expected at most ", kStandingRequestsMax, " subscriptions and stays on one socket"));
+    return Problem(400, absl::StrCat("expected at most ", kStandingRequestsMax,
+                                     " subscriptions and stays on one socket"));
   if (wish.key.size() > kKeyBytesMax)
-    return Problem(400, absl::StrCat("member path: expected a key of at most ", kKeyBytesMax, " bytes"));
+    return Problem(400,
+                   absl::StrCat("member path: expected a key of at most ", kKeyBytesMax, " bytes"));
   if (wish.verb == Verb::kRead) return std::nullopt;
-  if (self_.user->is_visitor()) return Problem(401, "expected a token, because only users can enter");
+  if (self_.user->is_visitor())
+    return Problem(401, "expected a token, because only users can enter");
   for (const auto& [id, entry] : entries_) {
     const Wish& other = entry->wish;
     if (other.verb == wish.verb && other.type == wish.type && other.key == wish.key)
@@ -55,19 +60,25 @@ std::optional<HttpReply> StandingRequests::WhyNotAdded(const Wish& wish) const {
 }
 
 void StandingRequests::Subscribe(Entry& entry, JsonCalls::SharedSchema language, TopicPlace from) {
-  entry.cursor = worker_.topics.feeds().Follow(entry.wish.type, std::move(language), entry.wish.key, from, [this, id = entry.id] { MarkDue(id); });
+  entry.cursor = worker_.topics.feeds().Follow(entry.wish.type, std::move(language), entry.wish.key,
+                                               from, [this, id = entry.id] { MarkDue(id); });
   MarkDue(entry.id);
 }
 
 void StandingRequests::Enter(Entry& entry) {
   if (!visitor_) visitor_.emplace(visits_, self_.user->name, self_.session, self_.connection);
   entry.entering = visitor_->Enter({entry.wish.type, UserKey(entry.wish.key)})
-          .then([this, &entry] { if (!entry.ended) self_.Answer(entry.id, "{}"); })
-          .eagerlyEvaluate([this, &entry](kj::Exception&& e) { Refuse(entry, ProblemOf(e, false)); });
+                       .then([this, &entry] {
+                         if (!entry.ended) self_.Answer(entry.id, "{}");
+                       })
+                       .eagerlyEvaluate([this, &entry](kj::Exception&& e) {
+                         Refuse(entry, ProblemOf(e, false));
+                       });
 }
 
 void StandingRequests::Guard(Entry& entry) {
-  entry.allowed = worker_.users.WhileAllowed(self_.user, entry.wish)
+  entry.allowed =
+      worker_.users.WhileAllowed(self_.user, entry.wish)
           .eagerlyEvaluate([this, &entry](kj::Exception&& e) { Refuse(entry, RefusalByRules(e)); });
 }
 
@@ -76,9 +87,10 @@ Task<void> StandingRequests::JudgeAgain() {
   kj::Vector<kj::Promise<void>> checks;
   for (auto& [id, entry] : entries_) {
     Guard(*entry);
-    checks.add(worker_.users.Check(self_.user, entry->wish).catch_([this, id = id](kj::Exception&& e) {
-      if (entries_.contains(id)) Refuse(*entries_.at(id), RefusalByRules(e));
-    }));
+    checks.add(
+        worker_.users.Check(self_.user, entry->wish).catch_([this, id = id](kj::Exception&& e) {
+          if (entries_.contains(id)) Refuse(*entries_.at(id), RefusalByRules(e));
+        }));
   }
   return kj::joinPromises(checks.releaseAsArray());
 }
@@ -135,16 +147,19 @@ bool StandingRequests::PushNext(Entry& entry) {
     Refuse(entry, ProblemOf(*event->error, false));
     return false;
   }
-  const std::string head = absl::StrCat(R"({"type":")", event->kind == kStart ? "subscribed" : "message", R"(","id":)", entry.id,
-                   R"(,"place":")", event->place.log, "-", event->place.next - 1, "\"");
+  const std::string head =
+      absl::StrCat(R"({"type":")", event->kind == kStart ? "subscribed" : "message", R"(","id":)",
+                   entry.id, R"(,"place":")", event->place.log, "-", event->place.next - 1, "\"");
   const auto send = [&](std::initializer_list<std::string_view> parts) {
     self_.endpoint.Send(parts);
     for (const std::string_view part : parts) entry.pushed_bytes += part.size();
     entry.pushed_bytes += 4;  // The frame's own.
   };
   if (event->kind == kStart) send({head, "}"});
-  if (event->kind == kMissed) send({head, R"(,"method":"missed","params":{"count":)", std::to_string(event->missed), "}}"});
-  if (event->kind == kMessage) send({head, R"(,"method":")", event->method, R"(","params":)", event->json, "}"});
+  if (event->kind == kMissed)
+    send({head, R"(,"method":"missed","params":{"count":)", std::to_string(event->missed), "}}"});
+  if (event->kind == kMessage)
+    send({head, R"(,"method":")", event->method, R"(","params":)", event->json, "}"});
   return true;
 }
 
