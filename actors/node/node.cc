@@ -68,7 +68,7 @@ Node::Impl::Impl(Machine& machine, const Registry& registry, NodeOptions options
       registry_(registry.OfRoles(options.membership.roles)),
       options_(Announcing(std::move(options), registry_)),
       workers_(machine, registry_, options_),
-      listener_(machine.control(), workers_, registry_, extensions_),
+      listener_(machine, workers_, registry_, extensions_),
       membership_(std::make_unique<Membership>(machine, options_.membership,
                                                static_cast<Membership::Watcher&>(*this))),
       troubles_(machine, workers_, listener_),

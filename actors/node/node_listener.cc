@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/node/arrivals.h"
 #include "troupe/actors/node/monitors.h"
 #include "troupe/rpc/send_and_close.h"
 #include "troupe/rpc/status.h"
@@ -15,7 +16,6 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kShortOfFilesFor = absl::Seconds(10);
-constexpr size_t kAcceptsPerRound = 16;  // A flood must not keep the loop from gossip and votes.
 
 // Tells a program that connects, such as `troupe status`, why this node cannot serve it now.
 kj::Promise<void> TellNotReady(Host& host, kj::Own<kj::AsyncIoStream> stream, Introduction ours,
@@ -86,18 +86,12 @@ kj::Promise<void> NodeListener::AcceptLoop(Membership& membership, kj::TaskSet& 
              .empty()) {
       short_of_files_until_ = host_.clock().Now() + kShortOfFilesFor;
     }
-    if (*handed_over_ < (IsShortOfFiles() ? strangers_max_ : kNewConnectionsMax)) {
-      const std::string peer = accepted.peer_address;
-      tasks.add(
-          newcomers_.Run(peer, Greet(kj::mv(accepted), membership, tasks).AsPromise())
-              .catch_([this, peer](kj::Exception&& e) { LogRefusal(host_, peer, Words(e)); }));
-    } else {
-      LogRefusal(host_, accepted.peer_address, "the node is too busy to take more connections");
-    }
-    if (++accepted_ % kAcceptsPerRound != 0) return AcceptLoop(membership, tasks);
-    return host_.timer().afterDelay(0 * kj::SECONDS).then([this, &membership, &tasks] {
-      return AcceptLoop(membership, tasks);
-    });
+    const std::string peer = accepted.peer_address;
+    tasks.add(newcomers_.Run(peer, Greet(kj::mv(accepted), membership, tasks).AsPromise())
+                  .catch_([this, peer](kj::Exception&& e) { LogRefusal(host_, peer, Words(e)); }));
+    auto turn = kj::newPromiseAndFulfiller<void>();
+    Arrivals::Admit(host_, [begun = kj::mv(turn.fulfiller)]() mutable { begun->fulfill(); });
+    return turn.promise.then([this, &membership, &tasks] { return AcceptLoop(membership, tasks); });
   });
 }
 
@@ -152,15 +146,22 @@ kj::Promise<void> NodeListener::HandOver(kj::Own<kj::AsyncIoStream> stream, cons
   if (!workers_.running() || !blocked[index].empty()) {
     return TurnAway(kj::mv(stream), std::move(greeting), membership, blocked[index]);
   }
+  if (*handed_over_ >= (IsShortOfFiles() ? strangers_max_ : kNewConnectionsMax)) {
+    return Failed("the node is too busy to take more connections");
+  }
   auto detached = host_.network().Detach(kj::mv(stream));
-  workers_.Post(index, [detached = kj::mv(detached), greeting = std::move(greeting), peer,
-                        counted = Counted(handed_over_)](Worker& worker) mutable {
+  auto take = [detached = kj::mv(detached), greeting = std::move(greeting), peer,
+               counted = Counted(handed_over_)](Worker& worker) mutable {
     if (greeting.kind == Greeting::Kind::kTroupe) {
       worker.OnDataStream(kj::mv(detached), peer);
     } else {
       worker.OnOtherStream(kj::mv(detached), peer, std::move(greeting.first_bytes));
     }
-  });
+  };
+  workers_.Post(index,
+                [&host = machine_.worker(index), take = kj::mv(take)](Worker& worker) mutable {
+                  Arrivals::Admit(host, [&worker, take = kj::mv(take)]() mutable { take(worker); });
+                });
   return kj::READY_NOW;
 }
 

@@ -26,18 +26,18 @@ inline constexpr size_t kNewConnectionsMax = 1024;
 
 class NodeListener {
  public:
-  // `host` must be the Host of the control loop. All arguments outlive
-  // this object.
-  NodeListener(Host& host, NodeWorkers& workers, const Registry& registry,
+  // All arguments outlive this object.
+  NodeListener(Machine& machine, NodeWorkers& workers, const Registry& registry,
                const NodeExtensions& extensions)
-      : host_(host),
+      : machine_(machine),
+        host_(machine.control()),
         workers_(workers),
         text_(TextProtocolOf(registry)),
         extensions_(extensions),
         strangers_max_(workers.files().Strangers(kNewConnectionsMax)),
         newcomers_(strangers_max_),
-        door_(host, workers),
-        buffers_(host.timer(), workers.memory().buffers()) {}
+        door_(host_, workers),
+        buffers_(host_.timer(), workers.memory().buffers()) {}
   KJ_DISALLOW_COPY(NodeListener);
 
   // Binds the port. Returns the same errors as Network::Listen().
@@ -61,6 +61,7 @@ class NodeListener {
   kj::Promise<void> TurnAway(kj::Own<kj::AsyncIoStream> stream, Greeting greeting,
                              const Membership& membership, const std::string& blocked);
 
+  Machine& machine_;
   Host& host_;
   NodeWorkers& workers_;
   const TextProtocol& text_;
@@ -68,7 +69,6 @@ class NodeListener {
   kj::Own<Listener> listener_;
   std::string address_;
   const size_t strangers_max_;
-  size_t accepted_ = 0;
   absl::Time short_of_files_until_ = absl::InfinitePast();
   NewConnections newcomers_;  // Connections whose protocol is not known yet.
   // How many connections were given to a worker that has not taken them yet.
