@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "troupe/actors/node/arrivals.h"
 #include "troupe/actors/node/node_workers.h"
 #include "troupe/actors/program/ready_line.h"
 #include "troupe/membership/membership.h"
@@ -125,9 +126,15 @@ void PublicNode::HandOver(Accepted accepted) {
     last_worker_ = (last_worker_ + 1) % blocked.size();
   } while (!blocked[last_worker_].empty());
   // The worker's inbox may outlive the node.
-  Post(last_worker_, [stream = host_.network().Detach(kj::mv(accepted.stream)), peer,
-                      seat = seated.seat.attach(kj::cp(shared_))](PublicSlot& slot) mutable {
+  auto take = [stream = host_.network().Detach(kj::mv(accepted.stream)), peer,
+               seat = seated.seat.attach(kj::cp(shared_))](PublicSlot& slot) mutable {
     slot.server->Accept(kj::mv(stream), peer, kj::mv(seat));
+  };
+  Host& host = node_.machine().worker(last_worker_);
+  Post(last_worker_, [&host, take = kj::mv(take)](PublicSlot& slot) mutable {
+    Arrivals::Admit(host, [&slot, take = kj::mv(take)]() mutable {
+      if (slot.server != nullptr) take(slot);
+    });
   });
 }
 

@@ -78,8 +78,9 @@ TEST_F(CertificatesTest, AClientsCertificateDoesNotMakeANode) {
 
 TEST_F(CertificatesTest, AnAuthorityWithoutItsKeyIsNotReplaced) {
   std::filesystem::remove(certs() + "/authority/ca.key");
-  EXPECT_THAT(Troupe("certs " + certs()),
-              AllOf(HasSubstr("ca.key is missing"), HasSubstr("code 1")));
+  EXPECT_THAT(
+      Troupe("certs " + certs()),
+      AllOf(HasSubstr("ca.key is missing: copy it back for a moment"), HasSubstr("code 1")));
 }
 
 TEST_F(CertificatesTest, RenewedCertificatesAreTakenUpWithoutARestart) {
