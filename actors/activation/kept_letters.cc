@@ -18,12 +18,15 @@ namespace {
 // So long a call waits for its method if a client may have made up its target (C22).
 constexpr absl::Duration kDoubtfulCallWaits = absl::Seconds(30);
 
-// Returns true unless this node has the method, or only other programs host the type.
+// Returns true unless this node has the method, or only other programs host the type. Of a method
+// that the program has chosen, it needs only the interface: a newer node may have published it.
 bool SeemsMadeUp(const ActivationWorker& worker, const Letter::Content& call) {
   if (IsObserverKey(call.target.key)) return false;
   const ActorType* type = worker.registry().Find(call.target.type);
   if (type == nullptr) return worker.map().FindType(call.target.type) == nullptr;
-  return TableOf(call) == 0 && type->FindMethod(call.interface_id, call.method_id) == nullptr;
+  if (TableOf(call) != 0 || type->FindMethod(call.interface_id, call.method_id)) return false;
+  return !call.metadata.Find(kPublishedByClient).empty() ||
+         type->interface.findSuperclass(call.interface_id) == nullptr;
 }
 
 // The program chooses the interface of a call, but a ref can name any type. A topic, whose calls
@@ -40,6 +43,8 @@ Letter MakeToldLetter(const ActivationWorker& worker, Letter::Content call) {
   std::string_view rest = call.note;
   TakeFlat(rest, note);
   if (!MayBeChosenByClient(call, note) || !SeemsMadeUp(worker, call)) return Letter(call);
+  // An honest call looks the same if its type starts late, so it is at stake only for strangers.
+  if (call.metadata.Find(kUser).empty() && !worker.registry().judges_callers()) return Letter(call);
   note.lapses = static_cast<uint32_t>(absl::ToUnixSeconds(worker.WallNow() + kDoubtfulCallWaits));
   const std::string bytes = std::string(BytesOfNote(note)).append(rest);
   call.note = bytes;

@@ -175,6 +175,18 @@ TEST_P(EndsTest, TheStatusShowsAKeyWithItsEscapesSpelledOut) {
   EXPECT_THAT(Status(), ::testing::AllOf(HasSubstr("Counter/\\x1b[31m"), Not(HasSubstr("\x1b"))));
 }
 
+class TrustedEndsTest : public PurseFixture {};
+
+TEST_P(TrustedEndsTest, AToldCallOfAnInheritedMethodWaitsForATypeThatStartsLate) {
+  registry_.Host<PorterActor>();
+  Start({"a"});
+  const ActorId late{kUnhostedType, "x"};
+  Wait(client_->Get<Porter>("x").ByTell("", ReferTo<Porter>(client_->Origin(), late)));
+  cluster_->Run(absl::Minutes(1));
+  EXPECT_GT(Logged(Letter::Kind::kCall), 0u);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, TrustedEndsTest, ::testing::ValuesIn(SeedsOr(1, 1)));
 INSTANTIATE_TEST_SUITE_P(Seeds, EndsTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 8))));
 
 }  // namespace
