@@ -14,6 +14,9 @@ inline constexpr absl::Duration kRenewBefore = absl::Hours(21 * 24);
 // Returns a sentence for each certificate that expires soon, and each renewal that was refused.
 std::vector<std::string> CertificateNotices(Host& host);
 
+// Ends the connections of clients whose certificates have expired since their handshakes.
+void EndExpiredClients(Host& host);
+
 // Logs once that the new `files` cannot be used, and keeps a notice until `reason` is empty.
 void NoteRefusedRenewal(Host& host, const std::string& files, const std::string& reason);
 

@@ -13,11 +13,12 @@
 
 namespace troupe {
 
-CertificateStore::Peer::Peer(CertificateStore& store, int socket, std::vector<std::string> chain)
-    : store_(store), socket_(socket), chain_(std::move(chain)) {
+CertificateStore::Peer::Peer(CertificateStore& store, int socket, std::vector<std::string> chain,
+                             absl::Time end)
+    : store_(store), socket_(socket), chain_(std::move(chain)), end_(end) {
   const std::lock_guard lock(store_.mutex_);
   store_.peers_.insert(this);
-  EndIfRevoked();  // The handshake may have used an older list.
+  EndIfDistrusted();  // The handshake may have used an older list.
 }
 
 CertificateStore::Peer::~Peer() {
@@ -25,11 +26,23 @@ CertificateStore::Peer::~Peer() {
   store_.peers_.erase(this);
 }
 
-void CertificateStore::Peer::EndIfRevoked() {
-  for (const std::string& serial : chain_) {
-    if (!store_.context_->revoked.contains(serial)) continue;
-    revoked_ = true;
-    ::shutdown(socket_, SHUT_RDWR);
+void CertificateStore::Peer::EndIfDistrusted() {
+  const auto is_in = [this](const std::set<std::string>& serials) {
+    return std::ranges::any_of(chain_, [&](const auto& one) { return serials.contains(one); });
+  };
+  if (is_in(store_.context_->revoked)) return End("is revoked");
+  if (end_ != absl::InfiniteFuture() && !is_in(store_.context_->authorities))
+    End("is of an authority that is not in ca.crt");
+}
+
+void CertificateStore::Peer::End(const char* fault) {
+  if (fault_.exchange(fault) == nullptr) ::shutdown(socket_, SHUT_RDWR);
+}
+
+void CertificateStore::EndExpired(absl::Time now) {
+  const std::lock_guard lock(mutex_);
+  for (Peer* peer : peers_) {
+    if (peer->end_ < now) peer->End("has expired");
   }
 }
 
@@ -40,7 +53,7 @@ void CertificateStore::Set(const Certificates& certificates) {
   context_ = *std::move(made);
   ends_["the certificate of this node"] = context_->end;
   ends_["the certificate of this node's authority"] = context_->authority_end;
-  for (Peer* peer : peers_) peer->EndIfRevoked();
+  for (Peer* peer : peers_) peer->EndIfDistrusted();
 }
 
 std::shared_ptr<const TlsContext> CertificateStore::Get() const {
@@ -83,6 +96,10 @@ std::vector<std::string> CertificateNotices(Host& host) {
   Security* const security = SecurityOf(host);
   if (security == nullptr) return {};
   return security->certificates.Notices(host.clock().WallNow());
+}
+
+void EndExpiredClients(Host& host) {
+  SecurityOf(host)->certificates.EndExpired(host.clock().WallNow());
 }
 
 void NoteRefusedRenewal(Host& host, const std::string& files, const std::string& reason) {

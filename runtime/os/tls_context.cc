@@ -89,6 +89,7 @@ absl::StatusOr<SharedTlsContext> ClusterContext(const Certificates& certificates
   SSL_CTX_set_min_proto_version(ssl, TLS1_3_VERSION);
   SSL_CTX_set_num_tickets(ssl, 0);
   SSL_CTX_set_cert_store(ssl, StoreOf(authorities).release());
+  for (const auto& authority : authorities) context->authorities.insert(SerialOf(*authority));
   context->revoked = SerialsRevokedBy(certificates.revoked);
   const X509List chain = VerifyChain(*shown, authorities, X509_PURPOSE_SSL_CLIENT).chain;
   if (shown->size() == 1 && chain.size() > 1) ShowIssuers(ssl, chain);

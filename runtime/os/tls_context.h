@@ -18,6 +18,7 @@ namespace troupe {
 struct TlsContext {
   std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)> ssl{SSL_CTX_new(TLS_method()), SSL_CTX_free};
   std::set<std::string> revoked;                      // See SerialOf().
+  std::set<std::string> authorities;                  // Likewise.
   absl::Time end;                                     // Of the own certificate.
   absl::Time authority_end = absl::InfiniteFuture();  // The first end among its issuers.
 };

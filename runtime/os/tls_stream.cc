@@ -35,8 +35,11 @@ kj::Promise<void> TlsStream::Receive(size_t min_bytes) {
   auto& received = session_->received;
   if (received.size() != room) received = kj::heapArray<kj::byte>(room);
   return socket_->tryRead(received.begin(), min_bytes, room).then([this](size_t size) {
-    if (peer_ != nullptr && peer_->revoked())
-      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the TLS peer's certificate is revoked"));
+    if (peer_ != nullptr && peer_->fault() != nullptr) {
+      kj::throwFatalException(
+          kj::Exception(kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__,
+                        kj::str("the TLS peer's certificate ", peer_->fault())));
+    }
     if (size == 0)
       kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the TLS peer has disconnected"));
     flowing_ = size == session_->received.size();

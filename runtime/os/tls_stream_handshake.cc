@@ -1,4 +1,5 @@
 // TlsStream: the handshake.
+#include <algorithm>
 #include <string_view>
 
 #include "kj/debug.h"
@@ -23,10 +24,15 @@ kj::Promise<void> TlsStream::Handshake(Security& security) {
     if (SSL_get0_peer_certificate(ssl()) == nullptr) return;
     const auto* const chain = SSL_get0_verified_chain(ssl());
     std::vector<std::string> serials;
-    for (int i = 0; i < sk_X509_num(chain); ++i)
-      serials.push_back(SerialOf(*sk_X509_value(chain, i)));
+    const bool is_node = CommonNameOf(*SSL_get0_peer_certificate(ssl())) == kNodeCertificateName;
+    absl::Time end = absl::InfiniteFuture();
+    for (int i = 0; i < sk_X509_num(chain); ++i) {
+      const X509& certificate = *sk_X509_value(chain, i);
+      serials.push_back(SerialOf(certificate));
+      if (!is_node) end = std::min(end, EndOf(certificate));
+    }
     peer_ = std::make_unique<CertificateStore::Peer>(security.certificates, getFd().orDefault(-1),
-                                                     std::move(serials));
+                                                     std::move(serials), end);
   });
 }
 

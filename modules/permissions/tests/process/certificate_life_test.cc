@@ -132,6 +132,36 @@ TEST_F(CertificateLife, RevokingEndsOpenConnectionsAndRefusesNewOnes) {
               HasSubstr("certificate revoked"));
 }
 
+TEST_F(CertificateLife, AnOpenConnectionOfAClientEndsWithItsAuthority) {
+  Shell("cp -r certs/client old");
+  ClusterProcesses nodes(Plan(1));
+  nodes.StartAll();
+  Client old({.nodes = nodes.addresses(), .certs = directory_ + "/old"});
+  for (size_t step = 1; step <= 3; ++step) {
+    old.Get<Greeter>("x").Greet("a").Wait();
+    Troupe("certs rotate " + certs());
+    Reload(nodes, 0, step);
+  }
+  EXPECT_ANY_THROW(old.Get<Greeter>("x", {.deadline = absl::Milliseconds(300)}).Greet("a").Wait());
+}
+
+TEST_F(CertificateLife, AnOpenConnectionOfAClientEndsWhenItsCertificateExpires) {
+  ClusterProcesses nodes(Plan(1));
+  nodes.StartAll();
+  ASSERT_TRUE(Logs(nodes.nodes()[0], "ready"));
+  const absl::Time end = absl::Now() + absl::Seconds(5);
+  Sign("brief", "brief", ours_,
+       absl::FormatTime("-startdate 200101000000Z -enddate %y%m%d%H%M%SZ", end,
+                        absl::UTCTimeZone()));
+  Client brief({.nodes = nodes.addresses(), .certs = directory_ + "/brief"});
+  brief.Get<Greeter>("x").Greet("a").Wait();
+  const auto go_on = [&] {
+    for (; absl::Now() < end + kLimit; absl::SleepFor(absl::Milliseconds(50)))
+      brief.Get<Greeter>("x", {.deadline = absl::Seconds(1)}).Greet("a").Wait();
+  };
+  EXPECT_ANY_THROW(go_on());
+}
+
 TEST_F(CertificateLife, NoCallFailsWhenTheNodesAreRevokedWithTheirGossipKey) {
   Shell("cp -r certs/node stolen");
   ClusterProcesses nodes(Plan(3));
