@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/unknown_ticket.h"
 #include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/status.h"
 
@@ -223,7 +224,8 @@ void ActorParts::BetweenTurns() {
 std::optional<kj::Exception> ActorParts::WhyNotByTicket(const InboundCall& call) {
   const CallHeader& header = call.header();
   const std::string_view ticket = header.metadata.Find(kTicket);
-  std::string why = "its ref is not valid";
+  const std::string unknown = "its ref is not valid";  // What ActorPart::WhyNot() says.
+  std::string why = unknown;
   const auto ask = [&] {
     const UserCode code = self.CodeFor(call);
     const UserCode::Scope scope(code);
@@ -232,6 +234,7 @@ std::optional<kj::Exception> ActorParts::WhyNotByTicket(const InboundCall& call)
   };
   KJ_IF_MAYBE (e, kj::runCatchingExceptions(ask)) why = "its ref cannot be checked: " + Words(*e);
   if (why.empty()) return std::nullopt;
+  if (why == unknown) return UnknownTicket(self.worker.NameOf(self.id));
   return Failed(absl::StrCat("not allowed: ", self.Describe(call), ": ", why),
                 ErrorCode::kNotAllowed);
 }

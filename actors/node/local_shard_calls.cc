@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/unknown_ticket.h"
 #include "troupe/actors/activation/waiting_part.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/child_key.h"
@@ -181,9 +182,7 @@ std::optional<kj::Exception> LocalShard::WhyNotByTicket(const InboundCall& call)
   const StoredActor* stored = store().Find(header.actor);
   if (activations_.Find(header.actor) != nullptr || (stored != nullptr && !stored->books.empty()))
     return Activate(header.actor, *type).WhyNotByTicket(call);
-  return Failed(absl::StrCat("not allowed: the ref to ", worker_.NameOf(header.actor),
-                             " is not valid, or has been revoked"),
-                ErrorCode::kNotAllowed);
+  return UnknownTicket(worker_.NameOf(header.actor));
 }
 
 // Returns the call that a module has wrapped in `call`. Returns null if the call is answered.

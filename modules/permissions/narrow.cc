@@ -62,7 +62,7 @@ struct FacetPart final : ActorPart {
                      uint16_t method_id) const override {
     const auto& facets = row.Get().by_secret;
     const auto facet = facets.find(ticket);
-    if (facet == facets.end()) return "the ref by which it was called has been revoked";
+    if (facet == facets.end()) return ActorPart::WhyNot(ticket, interface_id, method_id);
     const bool listed = std::ranges::count(facet->second, MethodId{interface_id, method_id}) > 0;
     return listed ? "" : "the ref by which it was called is for some methods only";
   }

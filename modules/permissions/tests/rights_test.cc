@@ -103,6 +103,16 @@ TEST_P(RightsTest, NoNumberOfAMethodGetsAClientWithoutRightsAnything) {
   EXPECT_EQ(Logged(Letter::Kind::kStored), 0u);
 }
 
+TEST_P(RightsTest, AMadeUpTicketDoesNotTellWhetherAnActorExists) {
+  Begin("'Relay'");
+  for (const std::string table : {"00", "03", "05"}) {
+    const CallMetadata ticket = {{kTicket, table + std::string(30, '0')}};
+    const std::string before = Try({kRelayType, table}, kRelayType, 0, ticket);
+    cluster_->Await(Ann(table).Add(1));
+    EXPECT_EQ(Try({kRelayType, table}, kRelayType, 0, ticket), before);
+  }
+}
+
 TEST_P(RightsTest, ARuleNamesKeysAndEndsOnAnOpenConnection) {
   Begin("'Relay/{user}'", {"a", "b", "c"});
   EXPECT_EQ(cluster_->Await(Ann("ann").Add(1)), 1u);
