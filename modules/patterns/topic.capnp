@@ -47,12 +47,14 @@ interface Topic $Troupe.startsEmpty {
   # is the number that the next message will get, and `bytes` is the size of the log.
 
   read @4 (log :UInt64, from :UInt64)
-      -> (log :UInt64, first :UInt64, messages :List(TopicMessage), oldest :UInt64, next :UInt64)
+      -> (log :UInt64, first :UInt64, messages :List(TopicMessage), oldest :UInt64, next :UInt64,
+          parent :UInt64, fork :UInt64)
       $Troupe.readOnly;
   # `read` returns messages from number `from` on, for readers that have not subscribed. `log` is
   # the id of the log to which `from` belongs, or 0. If the topic has another log now, `read` begins
   # with the oldest message. If `from` is 0, it returns no messages. `first` is the number of the
-  # first message in the result. The log has those from `oldest` to before `next`.
+  # first message in the result. The log has those from `oldest` to before `next`. After a
+  # restore, it shares those before `fork` with the log `parent`.
 
   confirm @5 (serial :UInt64, bytes :UInt64, decidesTrial :Bool) -> (refused :Text)
       $Troupe.checkpointed;

@@ -19,6 +19,7 @@
 #include "troupe/actors/actor.h"
 #include "troupe/actors/call_metadata.h"
 #include "troupe/actors/module.h"
+#include "troupe/actors/state/restored_rows.h"
 #include "troupe/patterns/topic.capnp.h"
 #include "troupe/reminders/reminders.h"
 #include "troupe/rpc/payload.h"
@@ -84,13 +85,14 @@ class Topic final : public Actor<schema::Topic, schema::TopicState>, public Remi
 };
 
 // The module that nodes need to host Topic. It keeps the messages, and the readers that wait.
-class Topics final : public Module {
+class Topics final : public Module, public RestoredRows {
  public:
   static constexpr TableId kTable = 8;
   TableId table() const override { return kTable; }
   bool built_in() const override { return true; }
   std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
   std::shared_ptr<ShardPart> StartShard(ActivationShard& shard) const override;
+  std::string RestoredHead(std::string_view row) const override;
 };
 
 }  // namespace troupe

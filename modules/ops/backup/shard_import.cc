@@ -66,7 +66,8 @@ bool ImportActors(const WorkerSelf& self, LocalShard& shard, InboundCall& call,
     const ActorId owner(OwnerOf(image.actor));
     KJ_REQUIRE(owner.type != 0 && ShardOf(owner, *self.map) == shard.replica().shard(),
                "an actor of the backup is for another shard");
-    if (const RestoredRows* module = RestorerOf(image, self.registry))
+    const RestoredRows* module = RestorerOf(image, self.registry);
+    if (module != nullptr && !IsStoredAlready(store, image))
       image.state = heads.emplace_back(module->RestoredHead(image.state));
     if (IsStoredAlready(store, image)) continue;
     if (std::string why = WhyRefused(self, store, owner, image, request); !why.empty()) {

@@ -4,6 +4,7 @@
 #include "topic_fixture.h"
 #include "troupe/actors/state/actor_books.h"
 #include "troupe/ops/status/findings.h"
+#include "troupe/patterns/topics/topic_reader.h"
 
 namespace troupe {
 namespace {
@@ -75,6 +76,24 @@ TEST_P(RestoreTest, RefusesAnActorWhoseModuleTheNodesLack) {
                             }};
   EXPECT_THAT(cluster_->Await(ClusterRestore(*client_, backup).Run()).refused.at(CounterId("x")),
               HasSubstr("has data of the module with table 40"));
+}
+
+TEST_P(RestoreTest, OnlyAReaderThatWasAheadOfTheBackupHasAGap) {
+  const auto span = [this] {
+    TopicReader reader(client_->host(), client_->Origin(), TopicId());
+    return cluster_->Await(reader.Read({})).span;
+  };
+  Begin();
+  Publish(2);
+  const uint64_t log = span().log;
+  BackUpAndStartAnew();
+  backup_.PutInto(*cluster_, *client_);
+  Publish(5);
+  const auto level = span().Locate({log, 3}), ahead = span().Locate({log, 5});
+  EXPECT_FALSE(level.missed.has_value());
+  EXPECT_TRUE(ahead.missed.has_value());
+  EXPECT_EQ(level.place.next, 3u);
+  EXPECT_EQ(ahead.place.next, 3u);
 }
 
 // The readers have got the items, but the topic has not noted that yet.

@@ -214,6 +214,8 @@ kj::Promise<void> Topic::read(ReadContext call) {
   out.setFirst(first);
   out.setOldest(span.first);
   out.setNext(span.next);
+  out.setParent(span.parent);
+  out.setFork(span.fork);
   auto list = out.initMessages(static_cast<unsigned>(messages.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
     WriteMessage(messages[i], list[i]);

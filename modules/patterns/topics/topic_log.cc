@@ -53,6 +53,16 @@ TopicLog::TopicLog(Rows rows) : rows_(rows) {
   KJ_REQUIRE(span().next - span().first <= kTopicLargest.messages_max, "a topic's log is damaged");
 }
 
+std::string TopicLog::RestoredHead(std::string_view row) {
+  KJ_REQUIRE(row.size() == sizeof(Head), "a topic's log is damaged");
+  Head head;
+  TakeFlat(row, head);
+  head.restored = 1;
+  std::string bytes;
+  AppendFlat(head, bytes);
+  return bytes;
+}
+
 void TopicLog::WriteHead() {
   if (span().log == 0) return;
   std::string bytes;
@@ -82,8 +92,11 @@ void TopicLog::Append(const std::vector<TopicMessage>& messages, absl::Time now,
                             " bytes were published at once; the log of this topic holds at most ",
                             options.messages_max, " messages and ", most, " bytes for long")));
   }
-  if (span().log == 0)
-    head_.span.log = static_cast<uint64_t>(std::max<int64_t>(1, absl::ToUnixNanos(now)));
+  if (std::exchange(head_.restored, 0) != 0 || span().log == 0) {
+    const auto id = static_cast<uint64_t>(std::max<int64_t>(1, absl::ToUnixNanos(now)));
+    head_.span.parent = std::exchange(head_.span.log, id == span().log ? id + 1 : id);
+    head_.span.fork = span().next;
+  }
   for (const auto& message : messages) rows_.Write(head_.span.next++, RowOfMessage(message, now));
   head_.bytes += bytes;
   while (span().next - span().first > options.messages_max || head_.bytes > options.bytes_max)

@@ -5,6 +5,8 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -19,6 +21,7 @@ void CheckTopicOptions(const TopicOptions& options);
 class TopicLog {
  public:
   explicit TopicLog(Rows rows);
+  static std::string RestoredHead(std::string_view row);
 
   const TopicSpan& span() const { return head_.span; }
   uint64_t bytes() const { return head_.bytes; }
@@ -37,7 +40,8 @@ class TopicLog {
   struct Head {  // The bytes of the head row.
     TopicSpan span;
     uint64_t bytes = 0;
-    uint64_t young = 0;  // `span.next` at the last Age().
+    uint64_t young = 0;     // `span.next` at the last Age().
+    uint64_t restored = 0;  // 1 from a restore until the next Append().
   };
   struct Entry {
     TopicMessage message;

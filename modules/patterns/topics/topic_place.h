@@ -20,6 +20,10 @@ struct TopicSpan {
   uint64_t log = 0;
   uint64_t first = 1;
   uint64_t next = 1;
+  // A restored topic uses numbers again. So its next message, number `fork`, begins another log,
+  // which shares the earlier ones with the log `parent`.
+  uint64_t parent = 0;
+  uint64_t fork = 0;
 
   TopicPlace end() const { return {log, next}; }
 
@@ -30,7 +34,10 @@ struct TopicSpan {
   // Returns where a reader goes on that names any place.
   Located Locate(TopicPlace from) const {
     if (from.next == 0) return {end()};
-    if (from.log != log && from.log != 0) return {{log, first}, 0};
+    if (from.log != log && from.log != 0) {
+      if (from.log != parent) return {{log, first}, 0};
+      if (from.next > fork) return {{log, std::max(first, fork)}, 0};
+    }
     if (from.next > next) return {end(), 0};
     if (from.next < first) return {{log, first}, first - from.next};
     return {{log, from.next}};

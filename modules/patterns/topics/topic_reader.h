@@ -21,7 +21,7 @@ inline constexpr absl::Duration kTopicWaitMax = absl::Seconds(55);
 inline constexpr char kReadByNode[] = "troupe-read-by-node";
 
 inline TopicSpan SpanIn(schema::Topic::ReadResults::Reader in) {
-  return {in.getLog(), in.getOldest(), in.getNext()};
+  return {in.getLog(), in.getOldest(), in.getNext(), in.getParent(), in.getFork()};
 }
 
 struct TopicPage {

@@ -180,6 +180,8 @@ std::unique_ptr<ActorPart> Topics::MakePart(ActorAccess& actor) const {
   return std::make_unique<TopicPart>(ActorParts::Of(actor));
 }
 
+std::string Topics::RestoredHead(std::string_view row) const { return TopicLog::RestoredHead(row); }
+
 std::shared_ptr<ShardPart> Topics::StartShard(ActivationShard& shard) const {
   if (shard.worker().registry().Find(capnp::typeId<schema::Topic>()) == nullptr) return nullptr;
   return std::make_shared<TopicWaits>(shard);
