@@ -1,5 +1,6 @@
 // Topics and groups believe nothing that a client says.
 #include "topic_fixture.h"
+#include "troupe/actors/authorizer.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/patterns/group.h"
 #include "troupe/patterns/topics/topic_message.h"
@@ -115,6 +116,31 @@ TEST_P(TopicTrustTest, AClientRemovesOnlyItsOwnMembersOfAGroup) {
   EXPECT_TRUE(cluster_->Await(hers.Join(At("eve"))));
   EXPECT_THAT(Refusal(hers.Leave(At("ann"))), HasSubstr("another caller"));
   EXPECT_TRUE(cluster_->Await(hers.Leave(At("eve"))));
+}
+
+struct RightToRead final : Module, Authorizer {
+  explicit RightToRead(std::shared_ptr<bool> flag) : gone(std::move(flag)) {}
+  std::optional<kj::Exception> WhyNot(const CallMetadata& caller,
+                                      const Right& right) const override {
+    if (!*gone || right.method != "Topic.read" || Credentials(caller).empty()) return std::nullopt;
+    return Failed("not allowed", ErrorCode::kNotAllowed);
+  }
+  uint64_t version() const override { return *gone ? 2 : 1; }
+  std::shared_ptr<bool> gone;
+};
+
+TEST_P(TopicTrustTest, AWaitingReaderGetsNothingAfterItsRightHasGone) {
+  const auto gone = std::make_shared<bool>(false);
+  registry_.With<RightToRead>(gone);
+  Begin();
+  auto screen = client_->Observe<NewsScreen>();
+  const auto subscription = cluster_->Await(Daily().Subscribe(screen));
+  for (const bool is_gone : {false, true}) {
+    *gone = is_gone;
+    Publish();
+    cluster_->Run(absl::Seconds(1));
+    EXPECT_EQ(subscription.next(), 2u);
+  }
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, TopicTrustTest, ::testing::Range<uint64_t>(1, 3));

@@ -5,6 +5,7 @@
 
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/activation/waiting_part.h"
+#include "troupe/actors/authorizer.h"
 #include "troupe/patterns/topics/topic_log.h"
 #include "troupe/patterns/topics/topic_reader.h"
 #include "troupe/rpc/status.h"
@@ -110,8 +111,17 @@ class TopicWaits final : public WaitingPart {
       auto sleep = Sleep(waiter);
       co_await sleep;
       if (!std::exchange(waiter.has_news, false)) co_return results;
-      read = ReadForAll(topic->second, call.header().actor, place);
+      auto refusal = WhyNoLonger(call.header());
+      read = refusal ? kj::Promise<Payload>(*std::move(refusal))
+                     : ReadForAll(topic->second, call.header().actor, place);
     }
+  }
+
+  // The rights may have changed during a wait, and the shared read is not judged.
+  std::optional<kj::Exception> WhyNoLonger(const CallHeader& call) const {
+    if (authorizer_ == nullptr || !call.metadata.Find(kReadByNode).empty()) return std::nullopt;
+    return authorizer_->WhyNot(call.metadata, {Right::Kind::kMethod, call.actor.type, "Topic",
+                                               call.actor.key, "Topic.read"});
   }
 
   kj::Promise<void> Sleep(Waiter& waiter) {
@@ -149,6 +159,7 @@ class TopicWaits final : public WaitingPart {
   }
 
   ActivationShard& shard_;
+  const Authorizer* const authorizer_ = AuthorizerOf(shard_.worker().registry());
   // Two callers, so that a flood of clients delays no push.
   Router::Caller for_clients_{shard_.worker().router()};
   Router::Caller for_nodes_{shard_.worker().router()};
