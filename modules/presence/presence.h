@@ -42,7 +42,9 @@ const std::set<std::string>& PresentUsers(ActorContext& context);
 class Presence final : public Module, public RestoredRows {
  public:
   // A user whose last connection is lost stays for the time `grace`, or --presence-grace.
-  explicit Presence(absl::Duration grace = absl::Seconds(10)) : grace_(grace) {}
+  // An actor has seats for `users_max` users, and reads them all when it is activated.
+  explicit Presence(absl::Duration grace = absl::Seconds(10), size_t users_max = 100'000)
+      : grace_(grace), users_max_(users_max) {}
 
   static constexpr TableId kTable = 9;
   void AddSettings(std::vector<SettingInfo>& settings, SettingSources&) const override;
@@ -56,6 +58,7 @@ class Presence final : public Module, public RestoredRows {
 
  private:
   absl::Duration grace_;
+  size_t users_max_;
 };
 
 }  // namespace troupe

@@ -14,8 +14,7 @@
 namespace troupe::presence {
 
 inline constexpr size_t kUserBytesMax = 1024;
-inline constexpr size_t kSeatsMax = 16;        // Each change of a guest writes all its seats.
-inline constexpr size_t kGuestsMax = 100'000;  // An activation reads them all.
+inline constexpr size_t kSeatsMax = 16;  // Each change of a guest writes all its seats.
 inline constexpr size_t kRowBytesMax = 1 << 20;
 inline constexpr int64_t kEndedSeatKeptMs = 60'000;  // Far longer than a report is under way.
 inline constexpr int64_t kNeverMs = INT64_MAX;

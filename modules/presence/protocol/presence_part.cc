@@ -41,7 +41,8 @@ WatchSnapshot LivingNodes(const Head& head) {
 
 class PresencePart final : public DeepPart {
  public:
-  PresencePart(ActorParts& actor, absl::Duration grace) : actor_(actor), grace_(grace) {}
+  PresencePart(ActorParts& actor, absl::Duration grace, size_t users_max)
+      : actor_(actor), grace_(grace), users_max_(users_max) {}
 
   GuestBook& Book() const {
     if (!book_ || !book_->IsCurrent())
@@ -78,6 +79,7 @@ class PresencePart final : public DeepPart {
 
   ActorParts& actor_;
   const absl::Duration grace_;
+  const size_t users_max_;
   mutable std::optional<GuestBook> book_;
   Event event_;  // Of the last turn.
   std::shared_ptr<ActiveWatches> minded_;
@@ -97,8 +99,8 @@ Payload PresencePart::Handle(InboundCall& call) {
 
 std::optional<kj::Exception> PresencePart::WhyNoRoomFor(const std::string& user) const {
   if (!Book().Find(user).empty()) return std::nullopt;
-  if (Book().head().guests >= kGuestsMax) {
-    return Overloaded(absl::StrCat(actor_.Name(), " has had ", kGuestsMax,
+  if (Book().head().guests >= users_max_) {
+    return Overloaded(absl::StrCat(actor_.Name(), " has had ", users_max_,
                                    " users in the last minute; enter it later"));
   }
   const std::string why = actor_.self.shard.WhyNoMemory(MemoryLevel::kFull);
@@ -208,7 +210,7 @@ absl::Status Presence::Configure(const Settings& settings, ProgramSetup&) {
 }
 
 std::unique_ptr<ActorPart> Presence::MakePart(ActorAccess& actor) const {
-  return std::make_unique<presence::PresencePart>(ActorParts::Of(actor), grace_);
+  return std::make_unique<presence::PresencePart>(ActorParts::Of(actor), grace_, users_max_);
 }
 
 std::shared_ptr<ShardPart> Presence::StartShard(ActivationShard& shard) const {

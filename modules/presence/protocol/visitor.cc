@@ -235,14 +235,8 @@ void Visitor::Leave(const ActorId& actor) {
 }
 
 void Visitor::LeaveAll() {
-  LeaveIf([](const ActorId&) { return true; });
-}
-
-void Visitor::LeaveIf(kj::FunctionParam<bool(const ActorId&)> must) {
-  std::erase_if(visits_, [&](const auto& entry) {
-    if (must(entry.first)) entry.second->End(SeatState::kGone);
-    return !entry.second->here();
-  });
+  for (const auto& [actor, visit] : visits_) visit->End(SeatState::kGone);
+  visits_.clear();
 }
 
 }  // namespace troupe

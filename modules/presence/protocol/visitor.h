@@ -11,7 +11,6 @@
 #include <string_view>
 
 #include "kj/async.h"
-#include "kj/function.h"
 #include "troupe/actors/names/actor_id.h"
 
 namespace troupe {
@@ -45,8 +44,6 @@ class Visitor {
   kj::Promise<void> Enter(const ActorId& actor);
   void Leave(const ActorId& actor);  // Does nothing unless this visitor has entered.
   void LeaveAll();                   // The client has closed its session.
-  // For actors that the user may no longer enter.
-  void LeaveIf(kj::FunctionParam<bool(const ActorId&)> must);
 
  private:
   VisitsOfWorker& all_;

@@ -72,7 +72,7 @@ class PresenceTest : public ClusterFixture {
  protected:
   void SetUp() override {
     registry_.Host<HallActor>({.idle_timeout = absl::Milliseconds(300)});
-    registry_.With<Presence>();
+    registry_.With<Presence>(absl::Seconds(10), users_max_);
     registry_.With<PortModule>(ports_);
     if (GetParam() % 2 == 0) registry_ = registry_.OnDisk();
     Start({"a", "b", "c"}, {.seed = GetParam(), .config = {.shards = 4}});
@@ -121,6 +121,7 @@ class PresenceTest : public ClusterFixture {
     return sum;
   }
 
+  size_t users_max_ = 100'000;
   Ports ports_;
   uint64_t made_ = 0;
   std::string home_, near_, far_;  // The hall's node, and the other two.
@@ -334,6 +335,22 @@ TEST_P(PresenceTest, JoinsAndLeavesAlternateThroughKills) {
 }
 
 // With an even seed, the actors are durable.
+struct FullPresenceTest : PresenceTest {
+  FullPresenceTest() { users_max_ = 2; }
+};
+
+TEST_P(FullPresenceTest, OnlyKnownUsersEnterUntilASeatIsForgotten) {
+  Enter("ann", near_);
+  Enter("bob", near_).LeaveAll();
+  EXPECT_THAT(ErrorOf(Connect("cat", far_).Enter(HallId())),
+              HasSubstr("has had 2 users in the last minute; enter it later"));
+  Enter("ann/2", far_);
+  After(65);
+  Enter("cat", far_);
+  EXPECT_EQ(Present(), "ann cat");
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, FullPresenceTest, ::testing::ValuesIn(SeedsOr(1, 1)));
 INSTANTIATE_TEST_SUITE_P(Seeds, PresenceTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(2, 8))));
 
 }  // namespace
