@@ -76,6 +76,7 @@ struct TopicFeeds::Shared {
 
   void TrimCache();
   void SweepSoon();
+  kj::Promise<void> Sweep();
 };
 
 }  // namespace troupe

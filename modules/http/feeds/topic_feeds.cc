@@ -10,6 +10,7 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kSweepFeedsAfter = absl::Seconds(1);
+constexpr size_t kFeedsSweptAtOnce = 64;                 // Each makes a call.
 constexpr absl::Duration kCachedFor = absl::Seconds(5);  // Readers of a dead node come sooner.
 
 }  // namespace
@@ -18,14 +19,20 @@ void TopicFeeds::Shared::TrimCache() { cache.Trim(bytes_max, host.clock().Now() 
 
 void TopicFeeds::Shared::SweepSoon() {
   if (std::exchange(sweeps, true)) return;
-  tasks.add(host.timer().afterDelay(ToKj(kSweepFeedsAfter)).then([this] {
-    sweeps = false;
-    for (const ActorId& topic : std::exchange(left, {})) {
-      if (feeds.at(topic)->EndIfUnused()) feeds.erase(topic);
-    }
-    TrimCache();
-    if (cache.bytes() > 0) SweepSoon();
-  }));
+  tasks.add(host.timer().afterDelay(ToKj(kSweepFeedsAfter)).then([this] { return Sweep(); }));
+}
+
+kj::Promise<void> TopicFeeds::Shared::Sweep() {
+  for (size_t i = 0; i < kFeedsSweptAtOnce && !left.empty(); ++i) {
+    const auto topic = left.extract(left.begin());
+    if (feeds.at(topic.value())->EndIfUnused()) feeds.erase(topic.value());
+  }
+  if (!left.empty())
+    return host.timer().afterDelay(1 * kj::MILLISECONDS).then([this] { return Sweep(); });
+  sweeps = false;
+  TrimCache();
+  if (cache.bytes() > 0) SweepSoon();
+  return kj::READY_NOW;
 }
 
 TopicFeeds::TopicFeeds(Host& host, JsonCalls& calls, size_t bytes_max)

@@ -138,6 +138,9 @@ TEST_P(TopicFeedsTest, IdleFeedsStoreNothingAndEndWithTheirReaders) {
   EXPECT_THAT(reader.numbers, ElementsAre(1));
   EXPECT_THAT(reader.gaps, IsEmpty());
   readers_.clear();
+  for (int i = 0; i < 2000 && feeds_->counts().feeds > 300; ++i)
+    cluster_->Run(absl::Milliseconds(1));
+  EXPECT_GT(feeds_->counts().feeds, 0u) << "other work goes between";
   cluster_->Run(absl::Seconds(2));
   EXPECT_EQ(feeds_->counts().feeds, 0u);
 }
