@@ -39,13 +39,8 @@ void WrapForTopic(CallHeader& header, Payload& params) {
 
 }  // namespace
 
-std::string SocketCalls::Payer() const {
-  return self_.user->is_visitor() ? absl::StrCat("at ", self_.address)
-                                  : absl::StrCat("of ", self_.user->name);
-}
-
 bool SocketCalls::has_room() const {
-  const auto found = loads_.find(Payer());
+  const auto found = loads_.find(self_.Payer());
   const Load load = found == loads_.end() ? Load() : found->second;
   return open_ < kOpenMax && load.calls < kLoadOfUserMax.calls && load.bytes < kLoadOfUserMax.bytes;
 }
@@ -146,7 +141,7 @@ std::string SocketCalls::ResultsOf(SocketRequest type, const TypeSchema::Method&
 }
 
 void SocketCalls::Track(kj::Promise<void> call, size_t bytes) {
-  const auto load = loads_.try_emplace(Payer()).first;
+  const auto load = loads_.try_emplace(self_.Payer()).first;
   ++open_;
   ++load->second.calls;
   load->second.bytes += bytes;

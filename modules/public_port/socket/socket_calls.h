@@ -30,7 +30,6 @@ class SocketCalls {
   Task<void> Begin(SocketMessage& message);
 
  private:
-  std::string Payer() const;
   std::optional<HttpReply> WhyOutOfOrder(const SocketMessage& message);
   std::optional<HttpReply> Read(SocketMessage& message, HttpCall& call);
   void Send(const SocketMessage& message, HttpCall& call);

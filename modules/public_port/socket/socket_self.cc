@@ -37,6 +37,10 @@ void SocketSelf::ChargeBytes(size_t bytes) {
   worker.limits.ChargeBytes(worker.self.Now(), name(), address, bytes);
 }
 
+std::string SocketSelf::Payer() const {
+  return user->is_visitor() ? absl::StrCat("at ", address) : absl::StrCat("of ", user->name);
+}
+
 HttpReply MayHaveRun(const HttpReply& problem) {
   return Problem(
       503,

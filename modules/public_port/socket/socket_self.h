@@ -20,6 +20,7 @@ struct SocketSelf {
   void Refuse(const SocketMessage& request, HttpReply problem);
   bool CloseIfExpired();
   void ChargeBytes(size_t bytes);
+  std::string Payer() const;  // Whose limits count: the user, or the address of a visitor.
   std::string_view name() const { return user ? std::string_view(user->name) : ""; }
 
   PublicWorker& worker;

@@ -31,6 +31,7 @@ class SocketServer {
   PublicWorker& worker_;
   Visits visits_{worker_.parts};
   SocketCalls::Loads loads_;
+  AddressCounts standing_;  // By SocketSelf::Payer().
   std::list<SocketSelf*> sockets_;
   absl::Time described_ = absl::InfinitePast();
   kj::ForkedPromise<HttpReply> description_ = nullptr;

@@ -43,7 +43,7 @@ class SocketTalk {
   kj::Own<kj::PromiseFulfiller<void>> known_;
   kj::Own<PublicLimits::Seat> seat_;
   SocketCalls calls_{self_, server_.loads_};
-  StandingRequests standing_{self_, server_.visits_};
+  StandingRequests standing_{self_, server_.visits_, server_.standing_};
   absl::Time said_wait_ = absl::InfinitePast();
   kj::Promise<void> deadline_;  // Of the hello, and then of the token.
 };

@@ -10,14 +10,21 @@ namespace troupe {
 namespace {
 
 constexpr size_t kStandingRequestsMax = 256;  // They take about 2 kB each.
+// Each topic holds an open call of the worker, and with too many of these all readers must poll.
+constexpr size_t kTopicsOfPayerMax = 1024;
 // So much of a subscription counts for the rate, because a client can ask for old messages again.
 constexpr size_t kChargedPushBytes = 8 << 20;
 
 }  // namespace
 
-StandingRequests::StandingRequests(SocketSelf& self, Visits& visits)
-    : self_(self), visits_(visits) {
+StandingRequests::StandingRequests(SocketSelf& self, Visits& visits, AddressCounts& of_payers)
+    : self_(self), visits_(visits), of_payers_(of_payers) {
   self_.endpoint.refill = [this] { Refill(); };
+}
+
+StandingRequests::~StandingRequests() noexcept(false) {
+  self_.endpoint.refill = nullptr;
+  for (size_t i = 0; i < entries_.size(); ++i) of_payers_.Remove(self_.Payer());
 }
 
 Task<void> StandingRequests::Add(const SocketMessage& message) {
@@ -36,6 +43,7 @@ Task<void> StandingRequests::Add(const SocketMessage& message) {
   const JsonCalls::SharedSchema schema = co_await found;
 
   Entry& entry = *(entries_[id] = kj::heap(Entry{id, wish}));
+  of_payers_.Add(self_.Payer());
   Guard(entry);
   const auto begin = [&] { reads ? Subscribe(entry, schema, message.after) : Enter(entry); };
   KJ_IF_MAYBE (e, kj::runCatchingExceptions(kj::cp(begin))) Refuse(entry, Problem(400, Words(*e)));
@@ -48,7 +56,14 @@ std::optional<HttpReply> StandingRequests::WhyNotAdded(const Wish& wish) const {
   if (wish.key.size() > kKeyBytesMax)
     return Problem(400,
                    absl::StrCat("member path: expected a key of at most ", kKeyBytesMax, " bytes"));
-  if (wish.verb == Verb::kRead) return std::nullopt;
+  if (wish.verb == Verb::kRead) {
+    // Many visitors may share an address, so each socket gets one.
+    const size_t topics =
+        std::min<size_t>(of_payers_.Of(self_.Payer()), worker_.topics.feeds().counts().feeds);
+    if (entries_.empty() || topics < kTopicsOfPayerMax) return std::nullopt;
+    return Problem(429, "this user or address reads too many topics; subscribe later",
+                   "overloaded");
+  }
   if (self_.user->is_visitor())
     return Problem(401, "expected a token, because only users can enter");
   for (const auto& [id, entry] : entries_) {
@@ -109,6 +124,7 @@ void StandingRequests::End(uint64_t id) {
   if (found.empty()) return;
   Entry& entry = *found.mapped();
   entry.ended = true;
+  of_payers_.Remove(self_.Payer());
   entry.cursor = nullptr;
   std::erase(due_, id);
   if (entry.wish.verb == Verb::kAttend) visitor_->Leave({entry.wish.type, entry.wish.key});

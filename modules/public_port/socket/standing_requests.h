@@ -9,6 +9,7 @@
 #include <optional>
 #include <vector>
 
+#include "troupe/actors/node/address_counts.h"
 #include "troupe/http/feeds/topic_feeds.h"
 #include "troupe/presence/protocol/visitor.h"
 #include "troupe/public_port/socket/socket_self.h"
@@ -18,8 +19,8 @@ namespace troupe {
 
 class StandingRequests {
  public:
-  StandingRequests(SocketSelf& self, Visits& visits);
-  ~StandingRequests() noexcept(false) { self_.endpoint.refill = nullptr; }
+  StandingRequests(SocketSelf& self, Visits& visits, AddressCounts& of_payers);
+  ~StandingRequests() noexcept(false);
   KJ_DISALLOW_COPY(StandingRequests);
 
   Task<void> Add(const SocketMessage& message);  // For kSubscribe and kEnter.
@@ -50,6 +51,7 @@ class StandingRequests {
   SocketSelf& self_;
   PublicWorker& worker_ = self_.worker;
   Visits& visits_;
+  AddressCounts& of_payers_;  // The entries of all sockets of this worker.
   std::optional<Visitor> visitor_;
   std::map<uint64_t, kj::Own<Entry>> entries_;
   std::vector<uint64_t> due_;  // The subscriptions that may have events. They take turns.

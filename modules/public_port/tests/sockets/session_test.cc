@@ -81,6 +81,25 @@ TEST_P(SessionTest, AUserStaysThroughAKillAndLeavesAtOnceWithAGoodbye) {
   EXPECT_THAT(bob.Hear(absl::Seconds(1)), HasSubstr("ann leaves"));
 }
 
+TEST_P(SessionTest, OneUserCannotTakeAllWaitingCallsOfAWorker) {
+  options_.users.allow = {"read Crier/*"};
+  Start({"a", "b", "c"}, 1);
+  std::list<SocketPeer> eve;
+  for (int i = 0; i < 1025; ++i) {
+    if (i % 256 == 0) eve.push_back(Login("eve"));
+    ASSERT_THAT(
+        eve.back().Ask("{'type':'subscribe','id':", i + 1, ",'path':'/topics/Crier/t", i, "'}"),
+        HasSubstr("subscribed"));
+  }
+  EXPECT_THAT(eve.back().Ask(Subscribe(1)),
+              HasSubstr("this user or address reads too many topics; subscribe later"));
+  auto ann = Login("ann");
+  for (int id : {1, 2}) EXPECT_THAT(ann.Ask(Subscribe(id)), HasSubstr("subscribed"));
+  eve.front().tcp.Send(ClientFrame(0x88, ""));
+  cluster_->Run(absl::Milliseconds(100));
+  EXPECT_THAT(eve.back().Ask(Subscribe(1)), HasSubstr("subscribed"));
+}
+
 TEST_P(SessionTest, ASilentClientIsClosed) {
   Start();
   auto ann = Login("ann");
