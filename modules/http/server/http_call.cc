@@ -11,6 +11,7 @@
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/ticket_key.h"
+#include "troupe/actors/who_calls.h"
 #include "troupe/http/server/http_topics.h"
 #include "troupe/http/server/node_pages.h"
 #include "troupe/http/server/webhook.h"
@@ -20,6 +21,8 @@ namespace troupe {
 namespace {
 
 constexpr size_t kIdempotencyKeyBytesMax = 256;
+// All visitors are one principal, and their addresses change. Only a secret tells them apart.
+constexpr size_t kVisitorKeyBytesMin = 20;
 
 // Returns the call id for a request with this idempotency key. The id also depends on the caller's
 // credentials. Otherwise, a caller could send the key of another caller, and get that caller's
@@ -90,6 +93,13 @@ CallOptions OptionsOf(const HttpRequest& request, const Identify& identify) {
                                                 kIdempotencyKeyBytesMax, " bytes")));
   }
   if (!request.idempotency_key.empty()) {
+    if (const CallerInfo caller = WhoCalls(options.metadata);
+        caller.is_public && caller.user.empty() &&
+        request.idempotency_key.size() < kVisitorKeyBytesMin) {
+      kj::throwFatalException(Failed(
+          absl::StrCat("an idempotency key without a token must be secret: expected at least ",
+                       kVisitorKeyBytesMin, " random characters")));
+    }
     options.id = IdOf(request.idempotency_key, options.metadata);
   }
   return options;

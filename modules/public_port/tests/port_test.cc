@@ -169,6 +169,17 @@ TEST_P(PublicPortTest, IdleStrangersCannotFillThePortOrPushUsersOut) {
   EXPECT_THAT(user.Ask(Call("ann", "add")), Is(200));
 }
 
+TEST_P(PublicPortTest, AVisitorNeedsAnIdempotencyKeyThatOthersCannotGuess) {
+  options_.users.anonymous = {"Stall.add/all"};
+  Start();
+  const auto add = [](const std::string& key) {
+    return Post("/actors/Stall/all/add", R"({"by":1})", "Idempotency-Key: " + key + "\r\n");
+  };
+  EXPECT_THAT(Ask(add("order 17")), Is(400, "an idempotency key without a token must be secret"));
+  for (const char* from : {"phone", "other"})
+    EXPECT_THAT(Connect("a", from).Ask(add("6f1c0a9be2d47358c1a0")), EndsWith(":1}"));
+}
+
 TEST_P(PublicPortTest, OnlyItsOwnPagesAndNamedSitesMayCall) {
   options_.origins = {"https://friend.example"};
   options_.pages = {{"index.html", "hello"}, {"js/app.js", "go()"}};
